@@ -2,6 +2,7 @@
 // same values within the tolerances below. The stream comes from the embedded target, with renditions of 0.3, 1 and 3
 // Mbit/s in 2 s segments.
 
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { Browser } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { startTarget, type Target } from '../../../node/target/target.ts';
@@ -13,6 +14,31 @@ import { watchHls } from '../../support/web/hls/own-viewer.ts';
 const FIRST_FRAME_MS = 1500;
 const STALL_MS = 2000;
 const LATENCY_MS = 2000;
+
+const PLAY_S = 9;
+const WATCH_S_MAX = 30;
+const SEGMENT_MS = 2000;
+/** Keeps a timer that fires early from ending in the previous segment. */
+const SEGMENT_MARGIN_MS = 50;
+
+/**
+ * Waits until the target has published a segment, which it does at multiples of the segment duration in Unix time. The
+ * latency of any player depends on when it joins, by up to a whole segment, so both must start from the same playlist.
+ */
+const waitForNewSegment = () => sleep(SEGMENT_MS - (Date.now() % SEGMENT_MS) + SEGMENT_MARGIN_MS);
+
+/** Plays the stream in both players over the same period, because stalls and latency grow with time on a slow link. */
+function playTogether(browser: Browser, url: string, kbps: number) {
+  const start = Promise.withResolvers<void>();
+  const beforePlay = () => waitForNewSegment().then(start.resolve);
+  let hasReferenceEnded = false;
+  const reference = playHls(browser, url, { seconds: PLAY_S, kbps, beforePlay }).finally(() => {
+    hasReferenceEnded = true;
+  });
+  const networks = [{ percentage: '100%', down: `${kbps}kbit` }];
+  const measured = start.promise.then(() => watchHls({ url, networks }, WATCH_S_MAX, () => hasReferenceEnded));
+  return Promise.all([reference, measured]);
+}
 
 const need = needs('chromium');
 
@@ -32,10 +58,7 @@ describe.skipIf(need.isMissing)(need.title('a viewer matches hls.js'), () => {
     [2000, 360, 1_000_000],
     [250, 180, 300_000],
   ])('at a bandwidth of %d kbit/s', async (kbps, height, bps) => {
-    const url = `${target.url}/live/master.m3u8`;
-    const seconds = 9;
-    const networks = [{ percentage: '100%', down: `${kbps}kbit` }];
-    const [reference, measured] = await Promise.all([playHls(browser, url, { seconds, kbps }), watchHls({ url, networks }, seconds + 1)]);
+    const [reference, measured] = await playTogether(browser, `${target.url}/live/master.m3u8`, kbps);
     expect(measured.failures).toEqual([]);
     expect(Math.abs((measured.firstFrameMs ?? 0) - (reference.firstFrameMs ?? 0))).toBeLessThan(FIRST_FRAME_MS);
     expect([measured.rates.at(-1), reference.levels.at(-1)?.height]).toEqual([bps, height]);
@@ -44,5 +67,6 @@ describe.skipIf(need.isMissing)(need.title('a viewer matches hls.js'), () => {
     expect(Math.abs(stalledMs - referenceStalledMs)).toBeLessThan(STALL_MS);
     expect(stalledMs > 0).toBe(kbps === 250);
     expect(Math.abs((measured.latencyMs ?? 0) - (reference.latencyMs ?? 0))).toBeLessThan(LATENCY_MS);
+    expect(Math.abs((measured.dateLatencyMs ?? Number.NaN) - (reference.dateLatencyMs ?? Number.NaN))).toBeLessThan(LATENCY_MS);
   });
 });

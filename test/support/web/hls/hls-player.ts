@@ -13,6 +13,8 @@ export interface BrowserPlaybackOptions {
   readonly kbps?: number;
   /** hls.js configuration. */
   readonly config?: Readonly<Record<string, unknown>>;
+  /** Called when the page is ready. The player receives the URL as soon as the promise resolves. */
+  readonly beforePlay?: () => Promise<void>;
   /** Called halfway through playback, for example to reconfigure the server. */
   readonly during?: () => Promise<void>;
 }
@@ -27,6 +29,8 @@ export interface BrowserPlayback {
   readonly levels: readonly { readonly atMs: number; readonly height: number }[];
   /** Final distance from the live edge according to hls.js. Null for VOD. */
   readonly latencyMs: number | null;
+  /** Age of the last frame by EXT-X-PROGRAM-DATE-TIME. Null if the stream has no dates. */
+  readonly dateLatencyMs: number | null;
   readonly fragments: readonly { readonly atMs: number; readonly file: string; readonly bytes: number }[];
   /** The `details` of hls.js errors. Fatal errors are prefixed with `!`. */
   readonly errors: readonly string[];
@@ -81,9 +85,10 @@ window.play = (url, config) => {
     drawing.drawImage(video, 0, 0, 1, 1);
     endStall();
     const latencyMs = hls.latestLevelDetails?.live === false || !(hls.latency > 0) ? null : Math.round(hls.latency * 1000);
+    const dateLatencyMs = hls.playingDate === null ? null : Date.now() - hls.playingDate.getTime();
     const playedMs = begunAt === null ? 0 : Math.round((video.currentTime - begunAt) * 1000);
     const { isEnded, ...told } = seen;
-    return { ...told, latencyMs, playedMs, colour: [...drawing.getImageData(0, 0, 1, 1).data].slice(0, 3) };
+    return { ...told, latencyMs, dateLatencyMs, playedMs, colour: [...drawing.getImageData(0, 0, 1, 1).data].slice(0, 3) };
   };
   window.hasBegun = () => seen.firstFrameMs !== null || seen.errors.some((error) => error.startsWith('!'));
   window.hasEnded = () => seen.isEnded;
@@ -107,6 +112,7 @@ export async function playHls(browser: Browser, url: string, options: BrowserPla
       const conditions = { offline: false, latency: 0, downloadThroughput: bytesPerSecond, uploadThroughput: bytesPerSecond };
       await devtools.send('Network.emulateNetworkConditions', conditions);
     }
+    await options.beforePlay?.();
     await page.evaluate(`play(${JSON.stringify(url)}, ${JSON.stringify(options.config ?? {})})`);
     await page.waitForFunction('hasBegun()', undefined, { timeout: FIRST_FRAME_MS_MAX }).catch(() => {});
     const halfDurationMs = 500 * options.seconds;

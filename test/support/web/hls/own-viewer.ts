@@ -20,6 +20,8 @@ export interface ViewerPlayback {
   readonly rates: number[];
   /** Latency at the last sample. */
   latencyMs: number | null;
+  /** Age of the frame by EXT-X-PROGRAM-DATE-TIME at the last sample. */
+  dateLatencyMs: number | null;
   readonly failures: string[];
 }
 
@@ -31,13 +33,14 @@ export async function watchHls(
   isEnough = (_: ViewerPlayback): boolean => false,
 ): Promise<ViewerPlayback> {
   const clock = createTimers({ nowMs: monotonicNowMs, onFired: () => {}, onError: (error) => void playback.failures.push(String(error)) });
-  const playback: ViewerPlayback = { firstFrameMs: null, stallsMs: [], rates: [], latencyMs: null, failures: [] };
+  const playback: ViewerPlayback = { firstFrameMs: null, stallsMs: [], rates: [], latencyMs: null, dateLatencyMs: null, failures: [] };
   const series = (name: string, tags?: Tags) => {
     const record = (value: number | boolean): void => {
       if (name === 'hls_first_frame') playback.firstFrameMs = Number(value);
       if (name === 'hls_stall_duration') playback.stallsMs.push(Number(value));
       if (name === 'hls_bitrate') playback.rates.push(Number(value));
       if (name === 'hls_latency') playback.latencyMs = Number(value);
+      if (name === 'hls_date_latency') playback.dateLatencyMs = Number(value);
       if (name === 'hls_errors') playback.failures.push(String(tags?.cause));
     };
     return { record: record, add: record, set: record };
