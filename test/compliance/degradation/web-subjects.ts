@@ -36,8 +36,10 @@ function serveApi(path: string, failure: Failure | null, response: ServerRespons
 
 /** A live stream of one-second segments with a separate audio rendition. */
 function createLiveStream({ sinceOnsetMs }: Degradation) {
-  const originMs = wallNowMs() - 60_000;
+  let originMs: number | undefined;
   return (path: string, query: string, failure: Failure | null, response: ServerResponse): unknown => {
+    // The latency depends on where in a segment the viewers join, so that must not differ between the compared runs.
+    originMs ??= wallNowMs() - 60_000;
     if (failure === 'one endpoint in five') return response.writeHead(403).end();
     if (path.endsWith('.ts')) {
       if (failure === 'one stream of several' && path.includes('audio')) return response.writeHead(404).end();

@@ -5,6 +5,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Browser } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { wallNowMs } from '../../../node/adapters/clock.ts';
 import { startTarget, type Target } from '../../../node/target/target.ts';
 import { needs } from '../../support/prerequisites.ts';
 import { launchChromium } from '../../support/web/chromium.ts';
@@ -25,7 +26,7 @@ const SEGMENT_MARGIN_MS = 50;
  * Waits until the target has published a segment, which it does at multiples of the segment duration in Unix time. The
  * latency of any player depends on when it joins, by up to a whole segment, so both must start from the same playlist.
  */
-const waitForNewSegment = () => sleep(SEGMENT_MS - (Date.now() % SEGMENT_MS) + SEGMENT_MARGIN_MS);
+const waitForNewSegment = () => sleep(SEGMENT_MS - (wallNowMs() % SEGMENT_MS) + SEGMENT_MARGIN_MS);
 
 /** Plays the stream in both players over the same period, because stalls and latency grow with time on a slow link. */
 function playTogether(browser: Browser, url: string, kbps: number) {

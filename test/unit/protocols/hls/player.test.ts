@@ -23,12 +23,17 @@ const RECORDING: Partial<SimulatedStreamInit> = { isLive: false, window: 200 };
 const START_MS = 60_500;
 
 /** Starts a viewer and records its events, in seconds since the start of playback. */
-function startViewer(init: Partial<SimulatedStreamInit> = {}, link: Partial<SimulatedStreamLink> = {}, config: Partial<PlayerConfig> = {}) {
-  const clock = new ManualClock(START_MS);
+function startViewer(
+  init: Partial<SimulatedStreamInit> = {},
+  link: Partial<SimulatedStreamLink> = {},
+  config: Partial<PlayerConfig> = {},
+  startMs = START_MS,
+) {
+  const clock = new ManualClock(startMs);
   const stream = new SimulatedHlsStream({ ...LIVE, ...init }, clock, link);
   const seen: string[] = [];
   const rates: number[] = [];
-  const record = (event: string): void => void seen.push(`${((clock.nowMs() - START_MS) / 1000).toFixed(1)} ${event}`);
+  const record = (event: string): void => void seen.push(`${((clock.nowMs() - startMs) / 1000).toFixed(1)} ${event}`);
   const { openChannel } = stream;
   const common = {
     clock,
@@ -65,6 +70,14 @@ describe('a live stream', () => {
     // One playlist and one segment every two seconds, plus the initial requests.
     expect(askedFor(/high\.m3u8/)).toBe(30);
     expect(askedFor(/high\/\d+\.ts/)).toBe(31);
+  });
+
+  it('has almost a segment more latency for a viewer that joins just before the next segment', async () => {
+    const { clock, latencyS } = startViewer({}, {}, {}, 61_900);
+    await clock.advance(10_000);
+    // Playback starts at 54 s, when the source is at 62 s. The viewer learns this from the next playlist that it loads.
+    expect(latencyS()).toBeGreaterThan(7.5);
+    expect(latencyS()).toBeLessThan(8.1);
   });
 
   it.each([
