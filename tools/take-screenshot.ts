@@ -20,7 +20,7 @@ const VIEWPORT = { width: 1280, height: 2400 };
 /** Margin below the run controls, which follow the stacked charts. */
 const MARGIN_PX = 12;
 /** By this time the charts show the loss of the node and the recovery. */
-const CAPTURE_TIME = /^00:2[4-6]\s*\//;
+const CAPTURE_TIME = /^00:1[6-8]\s*\//;
 
 /** Returns the console link that the run prints. */
 async function readConsoleLink(run: ChildProcess): Promise<string> {

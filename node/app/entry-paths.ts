@@ -36,3 +36,7 @@ export function entryPaths(moduleUrl: string = import.meta.url): EntryPaths {
     clips: fileURLToPath(new URL(isSource ? './media/clips' : './clips', moduleUrl)),
   };
 }
+
+/** The package ships its scenarios beside dist/. */
+export const demoScenarioPath = (moduleUrl: string = import.meta.url): string =>
+  fileURLToPath(new URL(moduleUrl.endsWith('.ts') ? '../../scenarios/demo.yaml' : '../scenarios/demo.yaml', moduleUrl));

@@ -17,6 +17,7 @@ export interface CommandModule {
 
 export const commandTable: Readonly<Record<string, CommandEntry>> = {
   run: { about: 'run a load test on this machine', load: () => import('./commands/run.ts') },
+  demo: { about: 'run a short test against a built-in service', load: () => import('./commands/demo.ts') },
   join: { about: 'add this machine to a swarm, before or during a run', load: () => import('./commands/join.ts') },
   scout: { about: 'monitor a host under test and inject faults on it', load: () => import('./commands/scout.ts') },
   agent: { about: 'enroll this host, so that it starts a scout for every run', load: () => import('./commands/agent.ts') },

@@ -15,7 +15,7 @@ import { reportPage } from '../../results/render/html/report-page.ts';
 import type { Analysis, Marker } from '../../results/schemas/analysis-types.ts';
 import type { RunSummary } from '../../results/schemas/summary-types.ts';
 
-const DEFAULT_PAGE_NAME = 'report.html';
+export const DEFAULT_PAGE_NAME = 'report.html';
 
 const FORMATS = {
   html: (analysis) => [reportPage(analysis)],

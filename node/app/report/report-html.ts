@@ -1,8 +1,10 @@
-// Renders the HTML report of a finished run in memory, for the console's download. The result matches the file that
+// Renders the HTML report of a finished run for the console's download and the demo. The result matches the file that
 // `quilt-swarm report` writes without options.
 
 import { existsSync } from 'node:fs';
-import { join } from 'node:path';
+import { writeFile } from 'node:fs/promises';
+import { join, resolve } from 'node:path';
+import { err } from '../../adapters/terminal.ts';
 import { fail, ok, type Result } from '../../base/errors.ts';
 import { analyzeRun } from '../../results/analysis/analyze.ts';
 import { watchRequests } from '../../results/analysis/change-requests.ts';
@@ -12,6 +14,7 @@ import { RUN_FILES } from '../../runtime/run-folder.ts';
 import { CHECKPOINT_WINDOWS_MIN } from '../../runtime/statistics/checkpoint-file.ts';
 import { readFetchedReport } from './coordinator-analysis.ts';
 import { rebuildReport } from './rebuild-report.ts';
+import { DEFAULT_PAGE_NAME } from './report-files.ts';
 import { secretsOf } from './reproduction.ts';
 import { openSources } from './sources.ts';
 import { examplesOf, lostRunFolder, storedReportFolder } from './stored-run.ts';
@@ -39,4 +42,15 @@ export async function reportHtmlOf(folder: string): Promise<Result<ReportHtml>> 
   // Only the run folder records the variables, even if the report comes from a node's folder inside it.
   const analysis = analyzeRun({ ...rebuilt.value, requests, secrets: secretsOf(folder), examples: examplesOf(folder) }, details, readings);
   return ok({ runId: summary.run.runId, html: reportPage(analysis) });
+}
+
+/** Writes the report into the run folder and prints its path. A failure is printed too, and never affects the exit code. */
+export async function writeReportHtml(folder: string): Promise<void> {
+  const report = await reportHtmlOf(folder);
+  if (!report.ok) return err(`no HTML report: ${report.problems.map(({ message }) => message).join('; ')}`);
+  const path = resolve(folder, DEFAULT_PAGE_NAME);
+  await writeFile(path, `${report.value.html}\n`).then(
+    () => err(`HTML report: ${path}`),
+    (error: Error) => err(`no HTML report: ${error.message}`),
+  );
 }

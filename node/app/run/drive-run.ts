@@ -71,6 +71,8 @@ export interface DriveRunOptions {
     readonly maxCost?: number;
     readonly maxWorse?: unknown;
     readonly budget?: unknown;
+    /** The HTML report is written after the summary. */
+    readonly writesHtml?: boolean;
   };
   /** Set if instances are already tagged with the run ID. */
   readonly runId?: string;
@@ -161,7 +163,9 @@ export async function driveRun(
     if (prepared === null) return err(`left the swarm: ${message} (${describeExit(exit)})`);
     const summary = reported ?? (await rebuildSummary(folder));
     const isExitPending = flags.maxWorse !== undefined || flags.budget !== undefined;
-    showSummary(summary, message, { json: flags.json === true, color, mode: flags.summaryMode, isExitPending });
+    const { writesHtml = false } = flags;
+    showSummary(summary, message, { json: flags.json === true, color, mode: flags.summaryMode, isExitPending, writesHtml });
+    if (writesHtml && summary !== null) await (await import('../report/report-html.ts')).writeReportHtml(folder);
     if (managed === null) for (const line of reportLocationLines(folder)) err(line);
     if (summary !== null) writeSummaryOutputs(summary, flags);
     await prepared.writeK6Summaries?.({ folder, setupResult: node.setupResult(), hasColor: color, isStdoutReserved: isPlain });

@@ -81,7 +81,7 @@ const LISTEN = '/ip4/127.0.0.1/tcp/0';
 
 const clock = createRuntimeClock(monotonicNowMs, wallNowMs);
 
-async function runScenario(file: string, rawFlags: RawRunFlags, extras: Extras, argv: readonly string[]): Promise<void> {
+export async function runScenario(file: string, rawFlags: RawRunFlags, extras: Extras, argv: readonly string[]): Promise<void> {
   const prepared = await prepareRun(file, rawFlags, extras);
   if (!prepared.ok) return finishWithProblems(prepared.problems);
   const gate = await runGateOf(file, rawFlags, prepared.value.scenario.secrets.values);

@@ -67,9 +67,9 @@ describe('shipped scenarios', () => {
     const planned = parsed.ok && hosts.ok && (await planFaults(parsed.value.faultSchedule!, hosts.value, { text, file }));
     expect(planned).toMatchObject({ problems: [] });
   });
-  it('demo takes about half a minute, smoke ten seconds', () => {
+  it('demo takes about twenty seconds, smoke ten seconds', () => {
     const durationS = (name: string): number => planOf(readFileSync(`${folder}${name}`, 'utf8'), name).durationMs / 1000;
-    expect([Math.round(durationS('demo.yaml') / 10) * 10, Math.round(durationS('smoke.yaml'))]).toEqual([30, 10]);
+    expect([Math.round(durationS('demo.yaml') / 10) * 10, Math.round(durationS('smoke.yaml'))]).toEqual([20, 10]);
   });
 });
 

@@ -1,0 +1,12 @@
+// Sizes the demo's load to the machine, which the nodes share with the target and with the user's other programs.
+
+/** The target is a single process, so it cannot use the cores of a larger machine. */
+const SCALE_MAX = 3;
+/** Each step of the scale needs only a fraction of one of these cores. The rest is the margin for a slow or busy machine. */
+const CORES_PER_STEP = 2;
+
+/** Returns values for the variables of scenarios/demo.yaml. Crosstalk can only be checked with at least two meetings. */
+export function demoLoadFor(cores: number): Record<string, string> {
+  const scale = Math.max(1, Math.min(SCALE_MAX, Math.floor(cores / CORES_PER_STEP)));
+  return { meetings: String(2 * scale), watchers: String(2 * scale), browsers: String(15 * scale), visitorRate: String(2 * scale) };
+}

@@ -1,0 +1,39 @@
+// Runs `quilt-swarm target` as a child process on free loopback ports. The target exits when its standard input closes,
+// which also happens if this process is killed.
+
+import { spawn } from 'node:child_process';
+import { createInterface } from 'node:readline';
+import { fail, ok, type Result } from '../../base/errors.ts';
+import { entryPaths } from '../entry-paths.ts';
+
+export interface TargetProcess {
+  readonly url: string;
+  /** HOST:PORT. */
+  readonly sipAddress: string;
+  /** Resolves when the process has exited. */
+  stop(): Promise<void>;
+}
+
+/** Resolves when the target is ready for load. Fails with QUILT_DEMO_TARGET. */
+export async function startTargetProcess(): Promise<Result<TargetProcess>> {
+  const child = spawn(process.execPath, [entryPaths().node, 'target', '--exit-on-stdin-close'], {
+    stdio: ['pipe', 'pipe', 'inherit'],
+    // Ctrl-C reaches the whole process group, but the target must keep serving while the run drains.
+    detached: true,
+  });
+  child.stdin.on('error', () => {});
+  const exited = new Promise<string>((resolve) => {
+    child.on('error', (error) => resolve(error.message));
+    child.on('exit', (code, signal) => resolve(signal === null ? `exit code ${code}` : `signal ${signal}`));
+  });
+  const stop = async (): Promise<void> => {
+    child.stdin.end();
+    await exited;
+  };
+  for await (const line of createInterface({ input: child.stdout })) {
+    const { url, sipPort } = JSON.parse(line) as { url: string; sipPort: number };
+    return ok({ url, sipAddress: `${new URL(url).hostname}:${sipPort}`, stop });
+  }
+  const message = `the test target did not start (${await exited})`;
+  return fail({ code: 'QUILT_DEMO_TARGET', message, hint: 'check this machine with quilt-swarm doctor' });
+}

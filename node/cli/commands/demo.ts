@@ -1,0 +1,58 @@
+// `quilt-swarm demo`: starts the test target, runs scenarios/demo.yaml against it as `run` would, and writes the HTML
+// report. It accepts the flags of `run`, and the verdict determines the exit code.
+
+import { Command } from 'commander';
+import { err } from '../../adapters/terminal.ts';
+import { demoLoadFor } from '../../app/demo/load-size.ts';
+import { startTargetProcess, type TargetProcess } from '../../app/demo/target-process.ts';
+import { demoScenarioPath } from '../../app/entry-paths.ts';
+import { finishWithProblems, runCommand } from '../../app/finish.ts';
+import { type OnceFlags, onceFlagProblems } from '../../app/once/flags.ts';
+import { withConsoleDefault } from '../../app/options/console-flags.ts';
+import type { Extras } from '../../app/options/extras.ts';
+import { startWith } from '../../app/options/run-flags.ts';
+import { machineCores } from '../../runtime/telemetry/machine-limits.ts';
+import { command as defineRun, type RawRunFlags, runScenario } from './run.ts';
+
+type Flags = RawRunFlags & OnceFlags;
+
+/** One node is lost, and two remain to share its load. */
+const NODES = 3;
+/** The flags that the help text lists. */
+const LISTED_FLAGS = ['--nodes', '--run-folder', '--variable', '--quiet', '--summary-mode', '--json', '--no-color', '--console'];
+
+async function runAgainst(target: TargetProcess, given: Flags, extras: Extras, argv: readonly string[]): Promise<void> {
+  const file = demoScenarioPath();
+  const variables = { target: target.url, sip: target.sipAddress, ...demoLoadFor(machineCores()) };
+  // The load is light, so more workers would only slow the start.
+  const flags = { ...given, workers: given.workers ?? 1, variable: { ...variables, ...given.variable }, writesHtml: true };
+  if (flags.once) return (await import('../../app/once/run-once.ts')).runOnce(file, flags, extras);
+  if (!flags.quiet) {
+    err(`demo: HTTP, WebSocket, SIP and WebRTC load on a mock conferencing service at ${target.url}`);
+    err('demo: one node is stopped on purpose, and the others take over its users');
+  }
+  const variableArgs = Object.entries(variables).flatMap(([name, value]) => ['-e', `${name}=${value}`]);
+  return runScenario(file, flags, extras, [file, ...variableArgs, ...argv]);
+}
+
+async function runDemo(flags: Flags, extras: Extras, argv: readonly string[]): Promise<void> {
+  const target = await startTargetProcess();
+  if (!target.ok) return finishWithProblems(target.problems, 'internalFault');
+  await runAgainst(target.value, flags, extras, argv).finally(target.value.stop);
+}
+
+/** `argv` holds the arguments after the command name, which are recorded in the run folder. */
+export function command(argv: readonly string[] = []): Command {
+  const cli = new Command('demo').description('run a short test against a built-in service; the other options of run also apply');
+  for (const option of defineRun().options) {
+    if (option.long === '--nodes') option.default(NODES).description = 'number of load generator nodes';
+    cli.addOption(option.hideHelp(!LISTED_FLAGS.includes(option.long ?? '')));
+  }
+  return cli.action((flags: Flags) => {
+    const problems = onceFlagProblems(cli);
+    if (problems.length > 0) return finishWithProblems(problems);
+    return startWith(flags, (extras) => runDemo(flags, extras, argv), { isLocal: true });
+  });
+}
+
+export const run = (argv: readonly string[]): Promise<number> => runCommand(command(argv), withConsoleDefault(argv));
