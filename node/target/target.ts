@@ -11,6 +11,7 @@ import { controlRoutes, targetStats } from './control.ts';
 import type { TargetStats } from './counters.ts';
 import { type CallServer, startDialIn } from './dial-in.ts';
 import { type HlsStreams, openStreams } from './hls/streams.ts';
+import { loadMixerCodecs } from './mixer/codecs.ts';
 import { checkOptions, type TargetOptions } from './options.ts';
 import { CLOSE_CODES } from './room-protocol.ts';
 import { sweepRooms } from './rooms.ts';
@@ -19,7 +20,7 @@ import { closeChannels } from './sockjs/channels.ts';
 import { holdStoreSession } from './store.ts';
 import { attachUpgradeHandler, type UpgradeHandler } from './upgrade.ts';
 import { Webcasts } from './webcast/webcasts.ts';
-import { stopWebrtc } from './webrtc/routes.ts';
+import { stopWebrtc, webrtcOf } from './webrtc/routes.ts';
 
 export interface StopReport {
   /** Requests and sockets that were terminated because they did not finish within drainMsMax. */
@@ -37,6 +38,8 @@ export interface Target {
   /** UDP port, or null unless it was requested. */
   readonly gatekeeperPort: number | null;
   stats(): TargetStats;
+  /** Loads what the first calls would otherwise load, during which all requests would wait. */
+  warmUp(): Promise<void>;
   /** Drains and closes the target. Repeated calls return the same promise. */
   stop(): Promise<StopReport>;
 }
@@ -119,6 +122,9 @@ export async function startTarget(options: Partial<TargetOptions> = {}, clock: T
     h323Port: service.ports.h323,
     gatekeeperPort: service.ports.gatekeeper,
     stats: () => targetStats(service),
+    async warmUp() {
+      await Promise.all([webrtcOf(service), loadMixerCodecs()]);
+    },
     stop() {
       stopHeartbeat();
       closeStoreSession?.();

@@ -42,6 +42,7 @@ async function serve(flags: Readonly<Record<string, unknown>>): Promise<void> {
     return finishWithProblems([{ code: 'QUILT_TARGET_LISTEN', message, hint: 'choose another --port or --host' }]);
   }
   const { first, second } = stopSignals(flags.exitOnStdinClose === true);
+  await target.warmUp();
   const { url, wsUrl, sipPort, h323Port, gatekeeperPort } = target;
   out(JSON.stringify({ ready: true, url, wsUrl, sipPort, ...(h323Port !== null && { h323Port, gatekeeperPort }) }));
   if (isTty()) err('press Ctrl-C to stop');

@@ -1,5 +1,5 @@
-// The mixer's codecs, which convert between RTP payloads and 8 kHz mono samples. libopus is loaded with the first
-// participant that needs it.
+// The mixer's codecs, which convert between RTP payloads and 8 kHz mono samples. libopus is loaded by the warm-up,
+// or with the first participant that needs it.
 
 import { decodeG711, encodeG711, type G711Law } from '../../protocols/media/codec/g711.ts';
 import { G722LowBand } from '../../protocols/media/codec/g722.ts';
@@ -57,6 +57,13 @@ async function openOpus(): Promise<MixerCodec> {
       encoder.free();
     },
   };
+}
+
+/** Compiles the WebAssembly of libopus. A failure is left to the calls that use Opus, because the other codecs still work. */
+export async function loadMixerCodecs(): Promise<void> {
+  const opus = await openOpus().catch(() => null);
+  opus?.decode(opus.encode(new Int16Array(MIX_FRAME_SAMPLES)));
+  opus?.close();
 }
 
 const OPENERS = { PCMU: () => openG711('PCMU'), PCMA: () => openG711('PCMA'), G722: openG722, OPUS: openOpus };

@@ -1,5 +1,5 @@
-// The HTTP routes of WHIP and WHEP, with CORS for any origin, and a viewer page. The rest of this folder is loaded on
-// first use, so a target without WebRTC requests starts no slower and opens no UDP socket for it.
+// The HTTP routes of WHIP and WHEP, with CORS for any origin, and a viewer page. The rest of this folder is loaded by
+// the target's warm-up, or else on first use.
 
 import type { FastifyInstance, FastifyReply } from 'fastify';
 import type { TargetService } from '../service.ts';

@@ -1,5 +1,5 @@
 // The WebRTC side of the target: its network and links, the WHIP and WHEP sessions, and the SFU rooms. It is loaded on
-// the first request that needs it (routes.ts). Unlike the rest of the target, it is built on the generator's own code
+// demand (routes.ts). Unlike the rest of the target, it is built on the generator's own code
 // and therefore cannot verify that code; the Janus and Chromium tests in test/long do that.
 
 import type { WebSocket } from 'ws';
