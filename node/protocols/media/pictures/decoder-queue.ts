@@ -9,11 +9,14 @@ const CORE_SHARE = 0.05;
 const START_CPU_MS = 150;
 /** The CPU time that may be used in advance, so that a short run is checked too. */
 const BURST_CPU_MS = 1_000;
+/** Spreads that advance out, because most streams begin during the ramp, when the load needs the CPU most. */
+const SPACING_MS = 2_000;
 
 export class DecoderQueue {
   readonly #decode: Decode;
   /** The time at which the share will have covered all CPU time so far. */
   #coveredAtMs = Number.NEGATIVE_INFINITY;
+  #nextStartMs = Number.NEGATIVE_INFINITY;
   #last: Promise<unknown> = Promise.resolve();
 
   constructor(decode: Decode) {
@@ -24,6 +27,13 @@ export class DecoderQueue {
   reserve(nowMs: number): number {
     this.#coveredAtMs = Math.max(this.#coveredAtMs, nowMs) + START_CPU_MS / CORE_SHARE;
     return Math.max(nowMs, this.#coveredAtMs - BURST_CPU_MS / CORE_SHARE);
+  }
+
+  /** Returns whether a decoding that can wait may start now. If so, the next one has to wait. */
+  tryStart(nowMs: number): boolean {
+    if (nowMs < this.#nextStartMs) return false;
+    this.#nextStartMs = nowMs + SPACING_MS;
+    return true;
   }
 
   /** Returns an unused reservation. */

@@ -19,6 +19,8 @@ const KEYFRAME_WAIT_MS = 3_000;
 const CONFIRMING_EXCERPTS = 2;
 /** When no excerpt can be recorded for this long, as without keyframes, the last one no longer says what the video shows. */
 const STALE_MS = 15_000;
+/** The time that a session needs to decode an excerpt, wait for a keyframe and confirm a fault. */
+const CONFIRMATION_MS = 8_000;
 
 const FAULTS = {
   black: ['video-black', 'is black'],
@@ -27,7 +29,7 @@ const FAULTS = {
   gray: ['video-frozen', 'is a still gray image; senders in this run need a video file, such as `file: builtin`'],
 } as const;
 
-export type PictureViewer = Pick<EndpointContext, 'expect' | 'fail'>;
+export type PictureViewer = Pick<EndpointContext, 'expect' | 'fail'> & Partial<Pick<EndpointContext, 'stopAtMs'>>;
 
 export interface PictureCheckInit {
   readonly codec: DecodableCodec;
@@ -48,6 +50,8 @@ export class PictureCheck {
   #idleUntilMs = Number.NEGATIVE_INFINITY;
   /** Null unless the stream has a reservation. */
   #excerpt: Excerpt | null = null;
+  /** Null unless the excerpt is complete and waits for its decoding. */
+  #recordedMs: number | null = null;
   #keyframeDueMs = 0;
   #staleAtMs = 0;
   #isStale = false;
@@ -73,11 +77,20 @@ export class PictureCheck {
       this.#isStale = true;
       this.#expectation?.suspend();
     }
-    if (excerpt.add(sequence, timestamp, payload, atMs)) void this.#decode(excerpt);
-    else if (this.#init.required && !excerpt.hasKeyframe && atMs >= this.#keyframeDueMs) {
+    if (this.#recordedMs === null && excerpt.add(sequence, timestamp, payload, atMs)) this.#recordedMs = this.#init.nowMs();
+    if (this.#recordedMs !== null) {
+      if (this.#isUrgent(atMs) || this.#init.queue.tryStart(atMs)) void this.#decode(excerpt, this.#recordedMs);
+    } else if (this.#init.required && !excerpt.hasKeyframe && atMs >= this.#keyframeDueMs) {
       this.#keyframeDueMs = atMs + KEYFRAME_WAIT_MS;
       this.#init.requestKeyframe();
     }
+  }
+
+  /** Whether a later decoding could change the verdict or miss a fault. */
+  #isUrgent(atMs: number): boolean {
+    const { required, viewer } = this.#init;
+    const remainingMs = (viewer.stopAtMs ?? atMs) - atMs;
+    return Boolean(required) || this.#badExcerpts > 0 || remainingMs <= CONFIRMATION_MS;
   }
 
   #isSuspect(): boolean {
@@ -94,14 +107,14 @@ export class PictureCheck {
     return this.#excerpt;
   }
 
-  async #decode(excerpt: Excerpt): Promise<void> {
+  async #decode(excerpt: Excerpt, recordedMs: number): Promise<void> {
     const { codec, queue, required, nowMs } = this.#init;
     const { signal } = this.#closing;
     const frames = excerpt.frames();
+    this.#recordedMs = null;
     this.#excerpt = frames === null ? new Excerpt(codec) : null;
     if (frames === null) return;
     this.#idleUntilMs = Number.POSITIVE_INFINITY;
-    const recordedMs = nowMs();
     const result = await queue.decode(codec, frames, signal);
     if (signal.aborted) return;
     if (result === 'no-decoder') this.#unchecked &&= result;

@@ -57,11 +57,12 @@ it('an excerpt begins at a keyframe, ends before a loss, and accepts a retransmi
 });
 
 /** The decoder shows the entries of `shown` in turn, and then repeats the last. */
-function createViewers(required: PicturesOption, shown: readonly Uint8Array[][], cpuMs = 0) {
+function createViewers(required: PicturesOption, shown: readonly Uint8Array[][], cpuMs = 0, stopAtMs = Number.POSITIVE_INFINITY) {
   const seen = { decoded: 0, requests: 0, causes: [] as string[], states: [] as (boolean | null)[] };
   let frame = 0;
   const queue = new DecoderQueue(async () => ({ result: { thumbnails: shown[seen.decoded++] ?? shown.at(-1)!, errors: 0 }, cpuMs }));
   const viewer: PictureViewer = {
+    stopAtMs,
     fail: (cause) => void seen.causes.push(cause),
     expect: () =>
       ({
@@ -128,6 +129,19 @@ it.each([
   await play(10);
   await play(40, false);
   expect([checks[0]?.isFaulty, seen.states.at(-1)]).toEqual([false, state]);
+});
+
+it.each([
+  ['spreads out optional decoding', undefined, 60_000, 1],
+  ['does not delay required decoding', 'visible', 60_000, 4],
+  ['does not delay decoding in a short session', undefined, 10_000, 4],
+] as const)('%s, and needs no further keyframe', async (_title, required, stopAtMs, decodedAtOnce) => {
+  const { join, play, seen } = createViewers(required, [MOVING], 0, stopAtMs);
+  join(8);
+  await play(3);
+  expect(seen.decoded).toBe(decodedAtOnce);
+  await play(10, false);
+  expect(seen.decoded).toBe(4);
 });
 
 it('samples early and late viewers, and decodes them with about 5% of a core', async () => {
