@@ -10,6 +10,7 @@ import { resolverOf } from '../../protocols/dns/resolver.ts';
 import type { MediaPort } from '../../protocols/media/engine/engine-types.ts';
 import { acquireEngine } from '../../protocols/media/engine/shared-engine.ts';
 import { createMediaSeries, mediaMetrics } from '../../protocols/media/metrics.ts';
+import { fastestCipher } from '../../protocols/media/openssl-ciphers.ts';
 import { PictureSample } from '../../protocols/media/pictures/picture-sample.ts';
 import { resolveStream, streamWarnings } from '../../protocols/media/resolve-stream.ts';
 import {
@@ -116,6 +117,8 @@ function compileStream(stream: RtpStreamOptions, scenarioFolder: string, recorde
   const codec = codecsOf(configured)[0]!;
   const scriptFor = loadScripts(configured, scenarioFolder);
   const { to, rtcpTo, payloadType, receive, srtp } = stream;
+  // Otherwise, the first stream would wait for the cipher's self-test.
+  if (srtp !== undefined) fastestCipher();
   return {
     to: compileTemplate(to),
     rtcpTo: rtcpTo === undefined ? null : compileTemplate(rtcpTo),

@@ -12,6 +12,7 @@ import { recordStackCount } from '../../protocols/calls/metrics.ts';
 import { admitUnderNames, NamedServer } from '../../protocols/calls/named-server.ts';
 import { loadConnectionSettings } from '../../protocols/http/transport/connection-settings.ts';
 import { reportHandshake } from '../../protocols/http/transport/tls-handshakes.ts';
+import { fastestCipher } from '../../protocols/media/openssl-ciphers.ts';
 import { createSipSeries, type SipSeries } from '../../protocols/sip/endpoint/metrics.ts';
 import { createSipStack } from '../../protocols/sip/stack.ts';
 import type { SipStack, SipTls } from '../../protocols/sip/types.ts';
@@ -45,6 +46,8 @@ export async function prepareSipGroup(context: GroupContext<SipOptions>): Promis
   const namedServer = await NamedServer.resolve(context, server);
   const admitTarget = admitUnderNames(context.admitTarget, [namedServer]);
   const series = createSipSeries(recorder);
+  // Otherwise, the first stream would wait for the cipher's self-test.
+  if (options.media.srtp !== 'off') fastestCipher();
   const media = await prepareMedia(
     { ...context, admitTarget },
     { prefix: 'sip', server: namedServer.first, isMuxed: options.media.rtcpMux, media: options.media },

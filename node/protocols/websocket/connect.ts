@@ -6,6 +6,7 @@ import type { Clock } from '../../base/clock.ts';
 import { withCookies } from '../http/cookies.ts';
 import { startTrace, traceparentIn, withTraceparent } from '../http/trace-context.ts';
 import { linuxCalls } from '../media/udp/linux-calls.ts';
+import { nativeContextOf } from '../tls/native-context.ts';
 import type { ReassemblyBudget } from './codec/websocket.ts';
 import { cookieUrlOf, type WebSocketConnectionGroup, type WebSocketConnectionInit, type WebSocketConnector } from './connection.ts';
 import type { WebSocketConnectionOptions, WebSocketSessionOptions } from './options.ts';
@@ -69,6 +70,8 @@ export function connectorFor(kind: WebSocketClientKind, group: WebSocketConnecti
 /** Like `connectorFor`, but only the handshake is traced. */
 export function handshakeConnectorFor(kind: WebSocketClientKind, group: WebSocketConnectionGroup): WebSocketConnector {
   const { clock, trace, subprotocols } = group;
+  // Otherwise, the first secure connection would wait for this.
+  nativeContextOf(group.link.secureContext);
   const client = clientOf(kind, group);
   const connect = trace === undefined ? client : traceHandshake(client, trace, subprotocols);
   return (given, listener) => {

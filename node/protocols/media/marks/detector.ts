@@ -42,6 +42,12 @@ const toneSets = new Uint16Array(SYMBOL_COUNT);
 const deficits = new Float64Array(MARK_BLOCKS);
 const perSymbol = new Float64Array(SYMBOL_COUNT);
 
+/** The first call blocks the thread for some tens of milliseconds, so it should precede the media. */
+export function loadCodebook(): Codebook {
+  sharedCodebook ??= new Codebook();
+  return sharedCodebook;
+}
+
 function missingBlocks(): number {
   let wavering = 0;
   for (const deficit of deficits) if (deficit <= WAVERING.deficitMax) wavering += deficit / MARK_BLOCKS;
@@ -78,8 +84,7 @@ export class MarkDetector {
 
   constructor(onMark: (mark: HeardMark) => void) {
     this.#onMark = onMark;
-    sharedCodebook ??= new Codebook();
-    this.#codebook = sharedCodebook;
+    this.#codebook = loadCodebook();
   }
 
   /** Appends `count` samples, of which the first arrived at `atMs`. */
