@@ -38,6 +38,18 @@ describe('the compact summary at 80 columns', () => {
     expect(lastScreen).toMatch(/requests +[\d,]+ · [\d,]+\/s · .* failed.* · p95 /);
   });
 
+  it.each([
+    [['lost-on-purpose'], false],
+    [['lost-on-purpose', 'nodes-lost'], true],
+    [['lost-on-purpose', 'node-trouble'], true],
+    [[], true],
+  ])('with the notes %j, shows the consequences of a loss: %s', (codes, isShown) => {
+    const notes = [...codes, 'seconds-lost'].map((code) => ({ ...demo.verdict.reasons[0]!, level: 'note', code, message: code }));
+    const summary = { ...demo, verdict: { ...demo.verdict, reasons: [demo.verdict.reasons[0], ...notes] } } as Summary;
+    expect(text(summary).includes('seconds-lost')).toBe(isShown);
+    expect(renderSummary(summary, { color: false, columns: 80 }).join('\n')).toContain('seconds-lost');
+  });
+
   it('fits any terminal, with or without color', () => {
     for (const columns of [64, 80, 140])
       for (const line of [demo, oneHttpGroup(30)].flatMap((summary) => renderCompactSummary(summary, { color: true, columns })))

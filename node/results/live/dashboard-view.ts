@@ -54,8 +54,10 @@ export interface DashboardFacts {
     readonly peak: number;
   }[];
   readonly types: readonly TypeMetrics[];
-  /** Short names of the nodes that are down. */
+  /** Short names of the nodes that are down, other than those that a fault stopped. */
   readonly nodesLost: readonly string[];
+  /** A fault has just stopped a node, so its load is expected to be missing. */
+  readonly isTakeoverPlanned?: boolean;
   readonly nodeNames: ReadonlyMap<NodeId, string>;
   /** What nodes have reported about themselves, and their crashes. */
   readonly nodeTroubles?: ReadonlyMap<NodeId, readonly string[]>;
@@ -188,8 +190,9 @@ function problemsOf(aggregate: Aggregate, facts: DashboardFacts): DashboardAlert
   problems.push(...ofNodes, ...alarmProblems(aggregate, facts));
   const planned = facts.groups.reduce((sum, group) => sum + group.plannedRecentMin, 0);
   const { owned } = liveLoad(aggregate);
+  const expectsFullLoad = facts.phase === 'running' && facts.elapsedMs > LEVEL_STALE_MS && !facts.isTakeoverPlanned;
   // The tolerance is 2 % or two endpoints, because each node samples a ramp at a slightly different time.
-  if (facts.phase === 'running' && facts.elapsedMs > LEVEL_STALE_MS && planned - owned > Math.max(2, planned * 0.02)) {
+  if (expectsFullLoad && planned - owned > Math.max(2, planned * 0.02)) {
     problems.push({
       level: 'warning',
       text: `${formatCount(planned - owned)} of ${formatCount(planned)} planned endpoints are not running on any node`,

@@ -298,10 +298,17 @@ export function dashboardFacts(
   const members = [...chain.roster.values()].filter(({ role }) => role === 'load');
   const hellos = [...facts.hellos.values()].filter(({ author, body }) => body.role === 'load' && !facts.byes.has(author));
   const live = members.filter(({ node }) => !chain.down.has(node) && !facts.byes.has(node));
+  const injections = injectionsOf(state);
+  const lost = members.map(({ node }) => node).filter((node) => chain.down.has(node) && !hasLeft(state, node));
+  const plannedLosses = plannedLossesOf({ injections });
+  const recentLosses = plannedLosses.filter(({ fromMs, toMs }) => fromMs <= swarmMs && swarmMs < toMs);
+  const isPlanned = (node: NodeId): boolean => plannedLosses.some((loss) => loss.node === node);
+  const stoppedNames = lost.filter(isPlanned).map((node) => nodeName(state, node));
   const notes = [
     chain.phase === 'claiming' ? state.startBlocker : null,
-    formatActiveFaults(injectionsOf(state), swarmMs, chain.phase === 'draining'),
+    formatActiveFaults(injections, swarmMs, chain.phase === 'draining'),
     scaleNote(scales),
+    plannedLossNote(stoppedNames),
   ];
   const isOver = chain.phase === 'draining' || chain.phase === 'sealed';
   return {
@@ -331,13 +338,19 @@ export function dashboardFacts(
       };
     }),
     types: run?.types ?? [],
-    nodesLost: members.filter(({ node }) => chain.down.has(node) && !hasLeft(state, node)).map(({ node }) => nodeName(state, node)),
+    nodesLost: lost.filter((node) => !isPlanned(node)).map((node) => nodeName(state, node)),
+    isTakeoverPlanned: recentLosses.length > 0 && lost.every(isPlanned),
     nodeTroubles: new Map([...facts.troubles.keys()].map((node) => [node, troublesOf(facts, node)])),
     nodeNames: new Map<NodeId, string>([...facts.hellos.keys()].map((node) => [node, nodeName(state, node)])),
     thresholds,
     note: notes.filter((note) => note !== null).join('; ') || null,
     leftMs: run === null ? null : remainingMs(chain.phase, run.plan, sinceT0Ms),
   };
+}
+
+function plannedLossNote(names: readonly string[]): string | null {
+  if (names.length === 0) return null;
+  return `${names.length === 1 ? names[0] : `${names.length} nodes`} stopped as planned`;
 }
 
 /** Returns the time until the instances are shut down. Pausing the load does not extend it. */

@@ -33,6 +33,8 @@ const GROUPS_SHOWN = 8;
 const PROGRAM_METRICS_SHOWN = 6;
 /** Categories whose metrics the user's own program defines, and that no other section covers. */
 const PROGRAM_CATEGORIES: readonly string[] = ['exec', 'other'];
+/** Notes that follow from any loss of a node. After a planned loss, only the full summary has them. */
+const LOSS_CONSEQUENCES: readonly string[] = ['restart-work', 'seconds-lost'];
 
 export interface CompactFormat extends TerminalFormat {
   /** The caller writes the HTML report itself, so the summary does not print the command for it. */
@@ -90,9 +92,16 @@ function otherReasons(summary: Summary): VerdictReason[] {
   return summary.verdict.reasons.filter(({ message }) => !text.includes(message));
 }
 
+function hasOnlyPlannedLosses({ verdict, nodes }: Summary): boolean {
+  const codes = new Set(verdict.reasons.map(({ code }) => code));
+  const hasOtherLoss = codes.has('nodes-lost') || codes.has('node-trouble') || nodes.some(({ state }) => state === 'left');
+  return codes.has('lost-on-purpose') && !hasOtherLoss;
+}
+
 /** Notes do not affect the verdict, so they are printed above it and cannot push it off the screen. */
 function noteLines(summary: Summary, page: TerminalPage): string[] {
-  const notes = otherReasons(summary).filter(({ level }) => level === 'note');
+  const expectedCodes = hasOnlyPlannedLosses(summary) ? LOSS_CONSEQUENCES : [];
+  const notes = otherReasons(summary).filter(({ level, code }) => level === 'note' && !expectedCodes.includes(code));
   return notes.length === 0 ? [] : [heading('NOTES', '', page), ...notes.flatMap((note) => reasonLines(note, page))];
 }
 

@@ -26,6 +26,9 @@ export interface DashboardOptions {
 }
 
 const PLAIN_GROUPS_SHOWN = 8;
+/** The viewers of CI logs wrap longer lines. */
+const PLAIN_COLUMNS_MAX = 140;
+const PLAIN_INDENT = '  ';
 
 const PHASES = {
   forming: { meaning: 'plain', text: 'waiting for the nodes to join' },
@@ -54,10 +57,14 @@ function coordinatorText({ coordinator, term, phase }: DashboardView): string | 
   return term > 1 ? `coordinator ${truncate(sanitizeLine(coordinator), 20)} term ${term}` : null;
 }
 
+/** Under load, an unplanned loss of a node is also listed as a problem. */
+const isShortOfNodes = ({ nodesLive, nodesExpected, phase, troubles }: DashboardView): boolean =>
+  nodesLive < nodesExpected && (phase === 'forming' || troubles.length > 0);
+
 function headline(view: DashboardView, columns: number, style: Style): string {
   const parts = [
     { text: endpointsText(view), paint: style.bold },
-    { text: `nodes ${view.nodesLive}/${view.nodesExpected}`, paint: view.nodesLive < view.nodesExpected ? style.warn : String },
+    { text: `nodes ${view.nodesLive}/${view.nodesExpected}`, paint: isShortOfNodes(view) ? style.warn : String },
     { text: coordinatorText(view), paint: view.coordinator === null ? style.warn : String },
   ];
   let line = `${style.badge(view.phase.toUpperCase(), PHASES[view.phase].meaning)} ${style.bold(clockText(view, columns < 30))}`;
@@ -140,28 +147,43 @@ export function renderDashboard(view: DashboardView, size: DashboardSize, style:
   return [headline(view, columns, style), ...lines];
 }
 
-/** Renders the view as one line for logs. */
-export function renderPlain(view: DashboardView): string {
-  const coordinator = coordinatorText(view);
+function plainGroups(view: DashboardView): string[] {
   const groups = isOneGroupWithTotal(view) ? [] : view.groups;
-  const explanation = PHASES[view.phase].text;
-  const parts = [
+  return groups
+    .filter(({ active, planned, ratePerS }) => active + planned > 0 || ratePerS !== null)
+    .slice(0, PLAIN_GROUPS_SHOWN)
+    .map((group) => {
+      const { count, rate, latency } = groupCells(group);
+      return [`${sanitizeLine(group.group)} ${count}`, rate, latency].filter((part) => part !== '').join(' ');
+    });
+}
+
+/** Joins the parts into as few lines as possible. A part is only split if it is longer than a line. */
+function packParts(parts: readonly string[]): string[] {
+  const columns = PLAIN_COLUMNS_MAX - PLAIN_INDENT.length;
+  const lines: string[] = [];
+  for (const part of parts) {
+    const extended = `${lines.at(-1)} | ${part}`;
+    if (lines.length > 0 && displayWidth(extended) <= columns) lines[lines.length - 1] = extended;
+    else lines.push(...wrap(part, columns));
+  }
+  return lines.map((line, index) => (index === 0 ? line : `${PLAIN_INDENT}${line}`));
+}
+
+/** Renders the view for logs. Groups and notices that do not fit into the first line continue on indented lines. */
+export function renderPlain(view: DashboardView): string[] {
+  const total = view.total === undefined ? null : totalItems(view).join(', ');
+  const status = [
     `${view.phase} ${clockText(view)}`,
-    ...(view.total === undefined ? [] : [totalItems(view).join(', ')]),
-    ...(explanation === null ? [] : [explanation]),
+    total ?? PHASES[view.phase].text,
     endpointsText(view),
     `nodes ${view.nodesLive}/${view.nodesExpected}`,
-    ...(coordinator === null ? [] : [coordinator]),
-    ...groups
-      .filter(({ active, planned, ratePerS }) => active + planned > 0 || ratePerS !== null)
-      .slice(0, PLAIN_GROUPS_SHOWN)
-      .map((group) => {
-        const { count, rate, latency } = groupCells(group);
-        return [`${sanitizeLine(group.group)} ${count}`, rate, latency].filter((part) => part !== '').join(' ');
-      }),
+    coordinatorText(view),
+  ].filter((part) => part !== null);
+  const notices = [
     ...(view.note === null ? [] : [sanitizeLine(view.note)]),
     ...(view.spending === null ? [] : [spendingText(view.spending)]),
     ...view.troubles.map(({ text }) => `! ${sanitizeLine(text)}`),
   ];
-  return parts.join(' | ');
+  return packParts([...status, ...plainGroups(view), ...notices]);
 }

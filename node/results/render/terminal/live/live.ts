@@ -1,4 +1,4 @@
-// The Scoreboard's output drivers: live (redraws in place), plain (one line every ten seconds), JSON (one object per
+// The Scoreboard's output drivers: live (redraws in place), plain (an entry every ten seconds), JSON (one object per
 // second) and quiet. They have no timer; the caller invokes `show` for each view.
 //
 // The live driver never uses the alternate screen and clears only its own lines, so earlier output stays. Other output
@@ -99,7 +99,7 @@ function plainScoreboard({ write }: ScoreboardInit): TerminalDashboard {
       if (lastShown !== null && lastShown.phase === view.phase && lastShown.slot === slot && !isFirstTotal) return;
       hasShownTotal ||= isFirstTotal;
       lastShown = { phase: view.phase, slot };
-      write(`${renderPlain(view)}\n`);
+      for (const line of renderPlain(view)) write(`${line}\n`);
     },
     print: (line) => write(`${sanitizeLine(line)}\n`),
     close: () => {},

@@ -69,7 +69,7 @@ it('the live view warns that its metrics may be stale while no coordinator is re
   const silent = withSilenceWarning(board, 41_600);
   const warning = '! no coordinator with a majority is reachable; these metrics may be out of date';
   expect(renderDashboard(silent, { columns: 80, rows: 24 }, style)).toContain(` ${warning}`);
-  expect(renderPlain(silent)).toContain(warning);
+  expect(renderPlain(silent).join('\n')).toContain(warning);
   expect(withSilenceWarning(board, 0)).toBe(board);
 });
 

@@ -117,7 +117,7 @@ describe('the live view', () => {
 
 describe('a progress line', () => {
   it('has the request rate, the failure rate, p95 and the failing thresholds', () => {
-    expect(renderPlain(VIEW)).toMatch(/^running 00:12\/00:30 \| 100 requests\/s, 4\.0 % failed, p95 300 ms \|.*not met: too_slow/);
+    expect(renderPlain(VIEW).join('')).toMatch(/^running 00:12\/00:30 \| 100 requests\/s, 4\.0 % failed, p95 300 ms \|.*not met: too_slow/);
   });
 
   it('is printed as soon as there are results', () => {
@@ -126,7 +126,7 @@ describe('a progress line', () => {
     const board = createScoreboard({ mode: 'plain', color: false, write: (text) => written.push(text), size });
     const { total: _, ...early } = VIEW;
     for (let second = 0; second < 10; second++) board.show({ ...(second < 3 ? early : VIEW), elapsedMs: second * 1000 });
-    expect(written.map((line) => line.slice(0, 13))).toEqual(['running 00:00', 'running 00:03']);
+    expect(written.map((line) => line.slice(0, 13))).toEqual(['running 00:00', 'running 00:03', '  ! threshold']);
   });
 });
 

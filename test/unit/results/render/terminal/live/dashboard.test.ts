@@ -46,13 +46,13 @@ describe('the dashboard', () => {
   });
 
   it('does not show more users than planned as a fraction', () => {
-    expect(renderPlain({ ...VIEW, endpointsActive: 4, endpointsPlanned: 3 })).toContain('users 4 (3 planned)');
+    expect(renderPlain({ ...VIEW, endpointsActive: 4, endpointsPlanned: 3 })[0]).toContain('users 4 (3 planned)');
   });
 
   it('does not compare the last users with a plan that has ended', () => {
     const view = { ...VIEW, endpointsActive: 3, endpointsPlanned: 0 };
-    expect(renderPlain({ ...view, phase: 'draining' })).toContain('users 3 finishing |');
-    expect(renderPlain(view)).toContain('users 3 |');
+    expect(renderPlain({ ...view, phase: 'draining' })[0]).toContain('users 3 finishing |');
+    expect(renderPlain(view)[0]).toContain('users 3 |');
   });
 
   it('does not compare the users of an arrival rate with a plan of zero', () => {
@@ -63,7 +63,7 @@ describe('the dashboard', () => {
   it('shows no total duration before the load starts', () => {
     const forming: DashboardView = { ...VIEW, phase: 'forming' };
     expect(renderDashboard(forming, { columns: 100, rows: 24 }, createStyle(false))[0]).toMatch(/^ FORMING +00:22 +users/);
-    expect(renderPlain(forming)).toMatch(/^forming 00:22 \| waiting for the nodes to join \|/);
+    expect(renderPlain(forming)[0]).toMatch(/^forming 00:22 \| waiting for the nodes to join \|/);
   });
 
   it('shows problem lines only while there are problems', () => {
@@ -100,13 +100,20 @@ describe('the dashboard', () => {
     expect(troubles.some(({ text }) => /not running on any node/.test(text))).toBe(false);
   });
 
+  it('keeps the lines of a log short, without leaving out a problem', () => {
+    const text = 'a long problem '.repeat(30).trim();
+    const lines = renderPlain({ ...manyGroups(8), troubles: [{ level: 'error', text }] });
+    expect(Math.max(...lines.map(displayWidth))).toBeLessThanOrEqual(140);
+    expect(lines.map((line) => line.trim()).join(' ')).toContain(text);
+  });
+
   it('strips control codes from untrusted text', () => {
     const view = {
       ...VIEW,
       troubles: [{ level: 'error' as const, text: HOSTILE }],
       groups: [{ ...VIEW.groups[0]!, group: HOSTILE, type: HOSTILE }],
     };
-    for (const line of [...renderDashboard(view, { columns: 300, rows: 24 }, createStyle(false)), renderPlain(view)]) {
+    for (const line of [...renderDashboard(view, { columns: 300, rows: 24 }, createStyle(false)), ...renderPlain(view)]) {
       expect(line).not.toMatch(/[\u0000-\u001f\u007f-\u009f\u202e]/);
     }
   });
@@ -222,7 +229,8 @@ describe('the other drivers', () => {
     const { written, board } = collect('plain');
     for (let second = 0; second <= 25; second++) board.show({ ...VIEW, elapsedMs: second * 1000 });
     board.show({ ...VIEW, elapsedMs: 25_500, phase: 'draining' });
-    expect(written.map((line) => line.slice(0, 14))).toEqual(['running 00:00/', 'running 00:10/', 'running 00:20/', 'draining 00:25']);
+    const firstLines = written.filter((line) => !line.startsWith('  '));
+    expect(firstLines.map((line) => line.slice(0, 14))).toEqual(['running 00:00/', 'running 00:10/', 'running 00:20/', 'draining 00:25']);
     expect(written.every((line) => line.endsWith('\n') && !line.slice(0, -1).includes('\n'))).toBe(true);
   });
 
