@@ -37,6 +37,7 @@ export const ALONE = [
   'test/integration/run.test.ts',
   'test/integration/web/hls-oracle.test.ts',
   'test/long/cloud/locations.test.ts',
+  'test/long/swarm/demo.test.ts',
   'test/long/faults/{command-labels,network-queues}.test.ts',
   'test/long/media/{hybrid-meeting,meeting-members,mixers}.test.ts',
   'test/long/web/{browser-degradation,recipes,script}.test.ts',

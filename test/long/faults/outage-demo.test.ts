@@ -3,13 +3,14 @@
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { EXIT } from '../../../node/base/errors.ts';
 import { needsNetworkHarness } from '../../support/faults/network-harness.ts';
+import { haveAllExited } from '../../support/leftover-processes.ts';
 import { expectPassed, readSummaryText } from '../../support/results/verdicts.ts';
 import { until } from '../../support/until.ts';
 
@@ -26,17 +27,6 @@ function startDemo(environment: Record<string, string> = {}) {
   const demo = { folder, pid: child.pid!, text: '', ended: once(child, 'close') };
   for (const stream of [child.stdout, child.stderr]) stream.on('data', (chunk) => (demo.text += chunk));
   return demo;
-}
-
-/** A lab namespace is destroyed with its last process, and every such process inherits the folder as TMPDIR. */
-function haveAllExited(folder: string): boolean {
-  return readdirSync('/proc').every((pid) => {
-    try {
-      return !readFileSync(`/proc/${pid}/environ`, 'latin1').includes(`TMPDIR=${folder}`);
-    } catch {
-      return true;
-    }
-  });
 }
 
 describe.skipIf(need.isMissing)(need.title('the outage demo'), { timeout: 300_000 }, () => {

@@ -1,0 +1,71 @@
+// Runs `quilt-swarm demo` as a user would: to completion, interrupted and killed. It is the first command that anyone
+// tries, so a tainted run fails this test.
+
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { entryPaths } from '../../../node/app/entry-paths.ts';
+import { EXIT } from '../../../node/base/errors.ts';
+import { hasProcfs } from '../../../node/base/programs/process-status.ts';
+import { haveAllExited } from '../../support/leftover-processes.ts';
+import { until } from '../../support/until.ts';
+import { usePrograms } from '../../support/use-programs.ts';
+
+const WAIT_MS_MAX = 60_000;
+
+function startDemo(...flags: string[]) {
+  const folder = mkdtempSync(join(tmpdir(), 'quilt-demo-'));
+  const env = { ...process.env, TMPDIR: folder };
+  const child = spawn(process.execPath, [entryPaths().node, 'demo', ...flags], { cwd: folder, env, detached: true });
+  const demo = { folder, pid: child.pid!, stdout: '', stderr: '', ended: once(child, 'close') };
+  for (const name of ['stdout', 'stderr'] as const) child[name].on('data', (chunk) => (demo[name] += chunk));
+  onTestFinished(async () => {
+    child.kill();
+    await demo.ended;
+    rmSync(folder, { recursive: true, force: true, maxRetries: 5 });
+  });
+  return demo;
+}
+
+async function expectNoLeftovers(folder: string): Promise<void> {
+  if (hasProcfs()) await until('its processes have exited', () => haveAllExited(folder), WAIT_MS_MAX);
+}
+
+describe('the demo', { timeout: 3 * WAIT_MS_MAX }, () => {
+  it.for(['without', 'with'])('passes %s ffmpeg, with a calm output and an HTML report', async (variant, context) => {
+    if (variant === 'with') usePrograms(context, 'ffmpeg');
+    const demo = startDemo();
+    const [exitCode] = await demo.ended;
+    const output = demo.stderr + demo.stdout;
+    expect(exitCode, output).toBe(EXIT.pass);
+    expect(output).toContain('on 3 nodes (1 lost)');
+    expect(output).toContain('stopped as planned');
+    expect(output).toMatch(/✓ +meeting_heard/);
+    expect(output).not.toMatch(/warning|nodes lost|crash|are missing|not running on any node/);
+    const longLines = demo.stderr.split('\n').filter((line) => line.length > 140 && !line.includes(demo.folder));
+    expect(longLines).toEqual([]);
+    const [, reportPath = ''] = /^HTML report: (.+)$/m.exec(output) ?? [];
+    expect(readFileSync(reportPath, 'utf8')).toContain('node-dies');
+    await expectNoLeftovers(demo.folder);
+  });
+
+  it('keeps its target until the run has drained after Ctrl-C', async () => {
+    const demo = startDemo('--json', '--nodes', '2');
+    await until('the load runs on two nodes', () => /requests\/s.*nodes \d\/2/.test(demo.stderr), WAIT_MS_MAX);
+    process.kill(-demo.pid, 'SIGINT');
+    expect(await demo.ended, demo.stderr).toEqual([EXIT.stoppedByOperator, null]);
+    expect(JSON.parse(demo.stdout).errors.causes).toEqual([]);
+    await expectNoLeftovers(demo.folder);
+  });
+
+  it('leaves no process behind when it is killed', async () => {
+    const demo = startDemo();
+    await until('the load runs', () => demo.stderr.includes('running 00:'), WAIT_MS_MAX);
+    process.kill(demo.pid, 'SIGKILL');
+    await demo.ended;
+    await expectNoLeftovers(demo.folder);
+  });
+});
