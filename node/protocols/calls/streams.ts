@@ -36,7 +36,7 @@ const UNREPORTED_PACKETS_MAX = 500;
 
 /** The endpoint that owns the call. */
 export type CallOwner = Pick<EndpointContext, 'rng' | 'runStartMs' | 'impairedLink' | 'reportScore' | 'streamPolicy' | 'expect' | 'fail'> &
-  Partial<Pick<EndpointContext, 'endpointIndex'>>;
+  Partial<Pick<EndpointContext, 'endpointIndex' | 'stopAtMs'>>;
 
 interface OpenStream {
   readonly stream: MediaStream;
