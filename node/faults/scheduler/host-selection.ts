@@ -14,10 +14,10 @@ import { type Fault, type FaultSchedule, type Labels, matchesWhere, mayMatchWher
 import { faultStateOf, type InjectionRecord } from './fault-state.ts';
 import { type OutcomeReport, truncateForLog } from './log-messages.ts';
 
-const liveMembers = (state: NodeState): RosterMember[] =>
-  [...state.chain.roster.values()].filter(
-    ({ node }) => !state.chain.down.has(node) && !hasLeft(state, node) && !hasLostFaultLease(state, node),
-  );
+const presentMembers = (state: NodeState): RosterMember[] =>
+  [...state.chain.roster.values()].filter(({ node }) => !state.chain.down.has(node) && !hasLeft(state, node));
+
+const liveMembers = (state: NodeState): RosterMember[] => presentMembers(state).filter(({ node }) => !hasLostFaultLease(state, node));
 
 type Host = Pick<RosterMember, 'node' | 'role' | 'capabilities'>;
 type LabelRequestState = InjectionRecord['labelRequest'];
@@ -138,6 +138,10 @@ export function startBlockerOf(state: NodeState, { faults, scoutsExpected }: Fau
     const isCurrent = report !== undefined && report.faults === faults.length && report.scouts >= scouts.length - 1;
     if (!isCurrent) return waiting(`${nodeName(state, node)} to report which faults it allows`);
   }
+  const unmatched = faults.filter((fault) => matchingNodes(state, fault, 0).length === 0);
+  // A node on a busy machine can be silent for seconds while it prepares the run. It either responds or is declared lost.
+  const silent = presentMembers(state).find((member) => unmatched.some((fault) => isFaultTarget(state, fault, member)));
+  if (silent !== undefined) return waiting(`${nodeName(state, silent.node)} to respond`);
   const rejections = faults.flatMap((fault) => rejectionsOf(state, fault));
   return rejections.length === 0 ? null : { text: rejections.join('; '), isRejection: true };
 }

@@ -6,7 +6,7 @@ import { createRng } from '../../../../node/base/rng.ts';
 import { bodyShapes } from '../../../../node/core/codec/entry-validators.ts';
 import { wrapFaultReport } from '../../../../node/core/messages.ts';
 import { faultStateOf, permitCommandOf } from '../../../../node/faults/scheduler/fault-state.ts';
-import { canSwarmSurvive, peerContextOf } from '../../../../node/faults/scheduler/host-selection.ts';
+import { canSwarmSurvive, peerContextOf, startBlockerOf } from '../../../../node/faults/scheduler/host-selection.ts';
 import { bandsOf } from '../../../../node/results/aggregate/notes.ts';
 import {
   createFaultSchedulerHarness,
@@ -315,6 +315,16 @@ describe('a search', () => {
 });
 
 describe('the load', () => {
+  it('waits for load nodes that are silent but not lost, instead of rejecting their fault', async () => {
+    const faults = [faultOf('lost', { type: 'lose-node', actor: 'load' })];
+    const swarm = createFaultSchedulerHarness({ zones: '', faults });
+    await swarm.until(0);
+    const seed = swarm.story.nodes.get('seed')!;
+    const afterSilence = { ...seed, nowMs: seed.nowMs + 10_000 };
+    const blocker = startBlockerOf(afterSilence, { faults, steady: [], steadyWindowMs: 2000, scoutsExpected: 0 });
+    expect(blocker).toEqual({ text: 'waiting for n0 to respond', isRejection: false });
+  });
+
   it('waits for the scout that a fault needs', async () => {
     const swarm = createFaultSchedulerHarness({ zones: 'a', faults: [faultOf('one', { where: [{ zone: 'b' }] })] });
     await swarm.stepWhile(() => swarm.story.nowMs() < 10_000);
