@@ -146,7 +146,8 @@ if (launchedBy !== undefined && process.channel) {
 const major = Number.parseInt(process.versions.node, 10);
 if (major >= testedMajor && process.env.QUILT_USE_HOST_NODE !== '1') switchToPinnedRuntime();
 
-const useBundle = isBundleCurrent();
+// An older Node only starts the pinned runtime, which then compares the sources itself.
+const useBundle = major >= testedMajor ? isBundleCurrent() : existsSync(bundlePath);
 if (!useBundle && !hasSources) {
   giveUp(`${bundlePath} is missing: ${rootPath} was packaged without it; reinstall quilt-swarm without --ignore-scripts`);
 } else if (!useBundle && !hasPackages()) {

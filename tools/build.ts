@@ -9,7 +9,7 @@ import { cpSync, existsSync, globSync, mkdirSync, readdirSync, rmSync, statSync,
 import { join, relative, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
-import { build, type Plugin } from 'esbuild';
+import { type BuildOptions, build, type Plugin } from 'esbuild';
 import { NOTICES_FILE, SBOM_FILE } from '../bootstrap/bundle/notices.ts';
 import { chooseRuntime } from '../bootstrap/bundle/runtime.ts';
 import { cloudFiles } from '../bootstrap/cloud-registry.ts';
@@ -18,6 +18,7 @@ import { out } from '../node/adapters/terminal.ts';
 import { filesOf, type RegistryKind, registryFolder, registryKinds } from '../node/api/registry-scan.ts';
 import { endpointTypeNames } from '../node/runtime/registry/endpoint-registry.ts';
 import { buildLibrary } from './build-library.ts';
+import { type Workload, writeMerged } from './merge-chunks.ts';
 import { inventoryOf } from './notices/inventory.ts';
 import { type ModuleGraph, recordEsbuildInputs, recordViteInputs } from './notices/module-graph.ts';
 import { renderNotices, renderSbom } from './notices/render.ts';
@@ -55,6 +56,32 @@ const nodeEntries: readonly Entry[] = [
   ['node/main.ts', 'quilt-swarm.mjs'],
 ];
 
+const commandSource = (name: string): string => `node/cli/commands/${name}.ts`;
+const registrySources = (kind: RegistryKind): string[] => filesOf(kind).map((file) => join('node/api', registryFolder(kind), file));
+const WORKER_SOURCE = 'node/runtime/worker/worker.ts';
+const HTTP_SOURCE = 'node/endpoints/http/index.ts';
+const NODE_SOURCES = ['node/adapters/mesh.ts', 'node/runtime/node-process.ts'];
+/** Each of these loads only the code that it needs. Every further one splits the shared code into more files. */
+const workloads: readonly Workload[] = [
+  ['node/main.ts'],
+  [commandSource('run'), HTTP_SOURCE],
+  [commandSource('join'), ...NODE_SOURCES],
+  [commandSource('agent')],
+  [commandSource('target'), 'node/target/target.ts', 'node/target/webrtc/server.ts'],
+  ['node/app/statistics-main.ts'],
+  ['node/app/compile/compiler-main.ts'],
+  [WORKER_SOURCE, HTTP_SOURCE],
+  [WORKER_SOURCE, 'node/endpoints/websocket/index.ts', 'node/endpoints/hls/index.ts'],
+  [WORKER_SOURCE, 'node/endpoints/sip/index.ts'],
+  [
+    WORKER_SOURCE,
+    ...registrySources('endpoints'),
+    ...registrySources('signalling'),
+    'node/protocols/meetings/worker-meetings.ts',
+    'node/runtime/registry/plugin-host.ts',
+  ],
+];
+
 const startedMs = wallNowMs();
 /** Loads every type, so that an invalid registry fails the build. */
 const typeNames = await endpointTypeNames();
@@ -65,8 +92,7 @@ const moduleGraph: ModuleGraph = [];
  * CommonJS packages inside an ES module still need these three. `require` becomes a global, and the other two are
  * substituted by name, because a constant in the bundle could collide with a package's own.
  */
-const banner = `import { createRequire as bundleCreateRequire } from 'node:module';
-globalThis.require ??= bundleCreateRequire(import.meta.url);
+const banner = `globalThis.require ??= process.getBuiltinModule('node:module').createRequire(import.meta.url);
 const bundleDirname = import.meta.dirname, bundleFilename = import.meta.filename;`;
 
 /** Generates the replacement for registry-scan.ts: the same `scan`, over the files known at build time. */
@@ -263,20 +289,23 @@ if (!options['no-page']) {
 async function bundleEntries(entries: readonly Entry[], splitting: boolean): Promise<void> {
   const isOnDemand = entries === onDemandEntries;
   const isScout = entries[0]?.[1] === 'scout.mjs';
-  await build({
+  const format: BuildOptions = {
     absWorkingDir: rootPath,
-    entryPoints: entries.map(([source, bundle]) => ({ in: source, out: bundle.replace(/\.mjs$/, '') })),
     outdir: distPath,
     outExtension: { '.js': '.mjs' },
-    bundle: true,
-    // Compilation dominates startup, so each command compiles only the chunks that it imports. They are next to the
-    // entry file, because their code locates the worker and the addons relative to itself.
-    splitting,
-    chunkNames: 'part-[hash]',
     platform: 'node',
     format: 'esm',
     target: 'node24',
-    banner: { js: banner },
+    // Names are kept for readable stack traces. Removing comments and white space saves 6 MB per node.
+    minifyWhitespace: true,
+    minifySyntax: true,
+    logLevel: 'warning',
+  };
+  // The line limit exists because Node prints the whole source line of an uncaught error.
+  const finalFormat: BuildOptions = { ...format, banner: { js: banner }, lineLimit: 1000, legalComments: 'linked' };
+  const bundling: BuildOptions = {
+    entryPoints: entries.map(([source, bundle]) => ({ in: source, out: bundle.replace(/\.mjs$/, '') })),
+    bundle: true,
     define: { __dirname: 'bundleDirname', __filename: 'bundleFilename' },
     plugins: [
       recordEsbuildInputs(moduleGraph),
@@ -286,17 +315,18 @@ async function bundleEntries(entries: readonly Entry[], splitting: boolean): Pro
       leanBuiltins,
       ...(isScout ? [scoutExclusions] : []),
     ],
-    // Names are kept for readable stack traces. Removing comments and white space saves 6 MB per node. The line limit
-    // exists because Node prints the whole source line of an uncaught error.
-    minifyWhitespace: true,
-    minifySyntax: true,
     // Libraries and the scout shorten their names to keep the package small. Keeping function names would cost a scout 8 MB.
     minifyIdentifiers: isOnDemand || isScout || entries[0]?.[1] === 'demuxer.mjs',
     keepNames: isOnDemand,
-    lineLimit: 1000,
-    legalComments: 'linked',
-    logLevel: 'warning',
-  });
+  };
+  if (splitting) {
+    // Compilation dominates startup, so each command compiles only the chunks that it imports. They are next to the
+    // entry file, because their code locates the worker and the addons relative to itself.
+    const split = await build({ ...format, ...bundling, splitting, chunkNames: 'part-[hash]', metafile: true, write: false });
+    await writeMerged(split, workloads, finalFormat);
+  } else {
+    await build({ ...finalFormat, ...bundling });
+  }
   for (const [, bundle] of entries) {
     const outfile = join(distPath, bundle);
     // Backdate to the start of the build, so that a source edited during the build makes it stale (node/quilt-swarm.mjs).
