@@ -313,7 +313,7 @@ export interface EndpointContext extends AttemptReporter, SecretKeeper, SessionH
   readonly partition: EndpointPartition;
   /**
    * Scheduled start of this session, in clock time. The latency of the first action is measured from it, which avoids
-   * coordinated omission.
+   * coordinated omission. If the session started within the granularity of timers, this is its actual start.
    */
   readonly dueMs: number;
   /** Scheduled end of this session, in clock time. The signal aborts no later than this, unless an operator changes it. */

@@ -19,3 +19,15 @@ export interface Clock {
   /** Resolves to 'due' at `atMs` (immediately if it has passed), or to 'aborted' when the signal aborts. Never rejects. */
   readonly until: (atMs: number, signal?: AbortSignal) => Promise<'due' | 'aborted'>;
 }
+
+/**
+ * Node's timers count whole milliseconds, and both their start and their length are rounded. Even in an idle process,
+ * they therefore fire up to 2 ms late, plus the time that the kernel needs to wake the process.
+ */
+export const TIMER_GRANULARITY_MS = 2.5;
+
+/**
+ * Returns the time from which to measure the latency of an action that has waited for a timer. An action that starts
+ * within the timer's granularity is on time. A longer delay is a backlog, and all of it counts (P8).
+ */
+export const startAfterTimerMs = (dueMs: number, nowMs: number): number => (nowMs - dueMs <= TIMER_GRANULARITY_MS ? nowMs : dueMs);

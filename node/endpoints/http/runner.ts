@@ -3,7 +3,7 @@
 // connections and a copy of the captured values, which are merged when all of them have ended.
 
 import type { EndpointContext } from '../../api/endpoint.ts';
-import type { Clock } from '../../base/clock.ts';
+import { type Clock, startAfterTimerMs } from '../../base/clock.ts';
 import { itemValues } from '../../plan/for-each.ts';
 import { drawThinkMs, type ThinkTime } from '../../plan/option-schemas.ts';
 import type { TemplateValues } from '../../plan/template.ts';
@@ -81,10 +81,12 @@ export class JourneyRunner {
       position++;
       for (let round = 0; round < repeat; round++) {
         // Skip reading the clock if the request was already due when the previous one ended.
-        const isDue = this.dueMs <= session.lastEndMs || this.dueMs <= clock.nowMs();
+        const wasDue = this.dueMs <= session.lastEndMs;
+        const isDue = wasDue || this.dueMs <= clock.nowMs();
         if (!isDue && (await clock.until(this.dueMs, signal)) === 'aborted') return 'session-ended';
         if (signal.aborted) return 'session-ended';
-        const outcome = await session.perform(call, this.dueMs);
+        const startMs = wasDue ? this.dueMs : startAfterTimerMs(this.dueMs, clock.nowMs());
+        const outcome = await session.perform(call, startMs);
         if (outcome === 'left') return 'session-ended';
         this.#owner.onRequest(outcome === 'ok');
         // Without this pause, a journey with no think times would flood an unreachable target.

@@ -4,7 +4,7 @@
 import { inspect } from 'node:util';
 import type { EndpointContext } from '../../api/endpoint.ts';
 import { locateError } from '../../api/user-code.ts';
-import type { TimerEntry } from '../../base/clock.ts';
+import { startAfterTimerMs, type TimerEntry } from '../../base/clock.ts';
 import { durationErrorMessage, parseDuration } from '../../base/duration.ts';
 import type { ErrorFields } from '../../base/error-fields.ts';
 import { SecretShape } from '../../base/secret-shape.ts';
@@ -88,7 +88,8 @@ class Wait implements Resource {
     this.#resolve = resolve;
     this.#timer = clock.at(atMs, () => {
       session.release(this);
-      session.resume(clock.nowMs() - atMs);
+      const nowMs = clock.nowMs();
+      session.resume(nowMs - startAfterTimerMs(atMs, nowMs));
       resolve(true);
     });
   }

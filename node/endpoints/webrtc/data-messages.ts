@@ -5,6 +5,7 @@
 // or if media arrives from a participant that is known to send messages.
 
 import type { GroupContext } from '../../api/endpoint.ts';
+import { startAfterTimerMs } from '../../base/clock.ts';
 import { parseJson } from '../../base/json-path.ts';
 import { DELIVERY_INTERVAL_MS } from '../../protocols/webrtc/expectations.ts';
 import type { DataChannel } from '../../protocols/webrtc/link/types.ts';
@@ -126,7 +127,8 @@ export class DataMessages {
     const { client, name, context } = this.#visit;
     const { size, rate } = this.#options;
     client.at(dueMs, () => {
-      const times = `"sentAtMs":${(dueMs - context.runStartMs).toFixed(2)},"untilMs":${Math.round(context.stopAtMs - context.runStartMs)}`;
+      const sentMs = startAfterTimerMs(dueMs, this.#visit.clock.nowMs());
+      const times = `"sentAtMs":${(sentMs - context.runStartMs).toFixed(2)},"untilMs":${Math.round(context.stopAtMs - context.runStartMs)}`;
       const prefix = `{"from":${JSON.stringify(name)},${times},"rate":${rate},"padding":"`;
       this.#isBlocked = !this.#send(channel, envelope.wrap(`${prefix.padEnd(size - 2, 'x')}"}`));
       if (this.#options.route === 'echo') this.#expectFirst(dueMs);

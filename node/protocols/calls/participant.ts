@@ -3,6 +3,7 @@
 // up and then unregisters. conversation.ts handles each call.
 
 import type { Endpoint, EndpointContext } from '../../api/endpoint.ts';
+import { startAfterTimerMs } from '../../base/clock.ts';
 import { networkCause } from '../../base/network-cause.ts';
 import type { ExampleWriter } from '../../base/trace/session-history.ts';
 import { drawThinkMs } from '../../plan/option-schemas.ts';
@@ -101,7 +102,7 @@ export class CallParticipant<C extends Call> implements Endpoint, IncomingCallHa
     let dueMs = firstDueMs;
     let failures = 0;
     while (!signal.aborted) {
-      const outcome = await this.#callOnce(dueMs);
+      const outcome = await this.#callOnce(startAfterTimerMs(dueMs, clock.nowMs()));
       if ((outcome.kind !== 'rejoin' && outcome.kind !== 'failed') || signal.aborted) return;
       if (outcome.kind === 'rejoin') failures = 0;
       const waitMs = outcome.kind === 'rejoin' ? outcome.waitMs : this.#redialMs(outcome, failures++);

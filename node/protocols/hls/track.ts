@@ -3,7 +3,7 @@
 // player (player.ts) selects the rendition and combines the tracks.
 
 import { exponentialBackoffMs } from '../../base/backoff.ts';
-import type { Clock } from '../../base/clock.ts';
+import { type Clock, startAfterTimerMs } from '../../base/clock.ts';
 import type { SplitUrl } from '../http/types.ts';
 import type { ExpectedContent } from './codec/content-check.ts';
 import { InterruptibleSleep } from './interruptible-sleep.ts';
@@ -172,7 +172,7 @@ export class HlsTrack {
       const dueMs = isReload && !hasChanged ? this.#reloadMs : clock.nowMs();
       // Retry without delivery directives, because they may have caused the failure.
       const directives = isReload ? (this.timeline?.directives(update, this.#config.isLowLatency) ?? '') : '';
-      const loaded = await this.#loadPlaylist(index, dueMs, directives);
+      const loaded = await this.#loadPlaylist(index, startAfterTimerMs(dueMs, clock.nowMs()), directives);
       if (this.#isStopped) return;
       if (loaded.ended === 'cut') continue;
       const playlist = loaded.ended === 'ok' ? this.#read(loaded, directives) : null;

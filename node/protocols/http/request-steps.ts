@@ -3,7 +3,7 @@
 // journeys of the `http` type.
 
 import type { EndpointContext } from '../../api/endpoint.ts';
-import type { Clock } from '../../base/clock.ts';
+import { type Clock, startAfterTimerMs } from '../../base/clock.ts';
 import { drawThinkMs, type ThinkTime } from '../../plan/option-schemas.ts';
 import type { CompiledRequest } from './compile-request.ts';
 import type { HttpSession } from './http-session.ts';
@@ -42,7 +42,7 @@ export async function performRequestSteps(
     for (let round = 0; round < repeat; round++) {
       await clock.until(nextMs, signal);
       if (isOver()) return null;
-      if ((await session.perform(call, Math.min(nextMs, clock.nowMs()))) !== 'ok') return null;
+      if ((await session.perform(call, startAfterTimerMs(nextMs, clock.nowMs()))) !== 'ok') return null;
       nextMs = session.lastEndMs + (think === undefined ? 0 : drawThinkMs(think, rng.float));
     }
   }

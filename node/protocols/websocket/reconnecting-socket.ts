@@ -2,7 +2,7 @@
 // specify, until the endpoint leaves or the attempts are exhausted. If the target has rejected the endpoint, it logs in
 // again first, because its token may have expired.
 
-import type { TimerEntry } from '../../base/clock.ts';
+import { startAfterTimerMs, type TimerEntry } from '../../base/clock.ts';
 import { type CookieJar, createCookieJar } from '../http/cookies.ts';
 import type { Credentials } from '../http/login.ts';
 import { ResponseAccount } from '../http/response-account.ts';
@@ -71,7 +71,7 @@ export class ReconnectingSocket implements ConnectionAttemptOwner {
     if (dueMs <= clock.nowMs()) return this.#connect(dueMs);
     this.#reconnectTimer = clock.at(dueMs, () => {
       this.#reconnectTimer = null;
-      this.#connect(dueMs);
+      this.#connect(startAfterTimerMs(dueMs, clock.nowMs()));
     });
   }
 

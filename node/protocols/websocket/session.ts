@@ -3,7 +3,7 @@
 // on responses. The session ends when its connection closes or its endpoint leaves, and any waiting loops then exit.
 
 import type { EndpointContext } from '../../api/endpoint.ts';
-import type { Clock, TimerEntry } from '../../base/clock.ts';
+import { type Clock, startAfterTimerMs, type TimerEntry } from '../../base/clock.ts';
 import type { ErrorFields } from '../../base/error-fields.ts';
 import { getAtJsonPath, jsonText } from '../../base/json-path.ts';
 import type { SecretKeeper } from '../../base/redactor.ts';
@@ -260,7 +260,7 @@ export class WebSocketSession {
     // Start at a random offset in the interval, so that endpoints that joined together do not send together.
     let dueMs = clock.nowMs() + float() * send.intervalMs;
     while ((await clock.until(dueMs, context.signal)) === 'due' && this.isOpen) {
-      this.#sendDue(send, dueMs);
+      this.#sendDue(send, startAfterTimerMs(dueMs, clock.nowMs()));
       dueMs += isPoisson ? -send.intervalMs * Math.log(1 - float()) : send.intervalMs;
     }
   }
@@ -304,10 +304,10 @@ export class WebSocketSession {
     this.#nextPing = this.#group.clock.at(dueMs, () => {
       if (!this.isOpen) return;
       if (!Number.isNaN(this.#pingDueMs)) this.fail('no-pong', `no pong within ${periodMs} ms`);
-      this.#pingDueMs = dueMs;
+      this.#pingDueMs = startAfterTimerMs(dueMs, this.#group.clock.nowMs());
       this.#init.listener.account?.pinged(dueMs);
       const stamp = Buffer.allocUnsafe(STAMP_BYTES);
-      stamp.writeDoubleBE(dueMs);
+      stamp.writeDoubleBE(this.#pingDueMs);
       this.#connection.ping(stamp);
       this.#pingAt(dueMs + periodMs, periodMs);
     });

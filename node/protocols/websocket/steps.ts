@@ -2,7 +2,7 @@
 // both. Unlike `send`, the steps are a closed loop: each is due when the one before it and its think time have ended.
 
 import type { EndpointContext } from '../../api/endpoint.ts';
-import type { Clock } from '../../base/clock.ts';
+import { type Clock, startAfterTimerMs } from '../../base/clock.ts';
 import type { ReportError } from '../../base/error-fields.ts';
 import type { SecretKeeper } from '../../base/redactor.ts';
 import type { Trace } from '../../base/trace/trace.ts';
@@ -151,7 +151,7 @@ export class SocketSteps {
   /** Sends the step's message and waits for its match. Returns false if later steps cannot rely on it. */
   async #exchange(step: SocketStep, items: TemplateValues): Promise<boolean> {
     const { name, message, until, ack, timeoutMs } = step;
-    const dueMs = this.#dueMs;
+    const dueMs = startAfterTimerMs(this.#dueMs, this.#group.clock.nowMs());
     const local = { ...this.#lastMessage, ...this.#session.valuesFor(message, dueMs, items) };
     if (message?.isNumbered === true) this.#lastMessage = Object.fromEntries(MESSAGE_NAMES.map((key) => [key, local[key] ?? '']));
     const ackId = ack ? String(this.#ackId++) : null;

@@ -75,6 +75,36 @@ function hasOnlyInformationalFailures(summary: Summary): boolean {
   return checks?.kind === 'rate' && checks.pass < checks.total && countOf(summary, CONTENT_FAILED) === 0;
 }
 
+/** These endpoint types run programs that measure their own requests. */
+const SELF_TIMED_TYPES = ['k6', 'sipp', 'exec', 'browser'];
+/** The timers added about a millisecond, which is less than 5% of a longer latency. */
+const SHORT_LATENCY_MS = 20;
+
+function includedTimerDelay({ metric, name, percentile = 50 }: Quantity, older: Summary): boolean {
+  const allRows = rowsOf(older);
+  if (allRows.length > 0 && allRows.every(({ type }) => SELF_TIMED_TYPES.includes(type))) return false;
+  const [row] = name === undefined ? [] : rowsOf(older, name);
+  const values = row ?? valuesOf(older, metric);
+  if (values === undefined || !('p50' in values)) return false;
+  const latencyMs = percentile >= 95 ? values.p95 : values.p50;
+  return latencyMs !== null && latencyMs < SHORT_LATENCY_MS;
+}
+
+/** Stands for the latency in a row of the table of requests that is not an HTTP request. */
+const OTHER_LATENCY = 'request latency';
+
+/** The latencies whose measurement can begin when a timer fires. */
+const TIMED_LATENCIES = [
+  '((hls_|ws_)?http|hls|webrtc)_req_duration',
+  'http_(req_blocked|stream_first_event)',
+  '(ep_join|operation)_duration',
+  'ws_(connecting|delivery|ping|rtt|step_duration)',
+  '(sip|h323)_(call_setup|ringing|early_media|request_duration|register_duration)',
+  'webrtc_(join|signalling|data_delivery|data_rtt)',
+  'hls_first_frame',
+  OTHER_LATENCY,
+];
+
 const MEANING_CHANGES: readonly MeaningChange[] = [
   {
     revision: REVISION.deliveryAccount,
@@ -116,6 +146,13 @@ const MEANING_CHANGES: readonly MeaningChange[] = [
     reason: "the totals now include the requests of k6's setup and teardown",
     affects: ({ name }, _older, newer) => name === undefined && countOf(newer, 'k6_hook_duration') > 0,
   },
+  {
+    revision: REVISION.timerGranularity,
+    metrics: new RegExp(`^(${TIMED_LATENCIES.join('|')})$`),
+    reason: "latency no longer includes about 1 ms by which the generator's timers fire late",
+    onlyImproves: true,
+    affects: includedTimerDelay,
+  },
 ];
 
 const HTTP_METRICS = { latency: 'http_req_duration', failed: 'http_req_failed', count: 'http_reqs' } as const;
@@ -123,7 +160,8 @@ const HTTP_METRICS = { latency: 'http_req_duration', failed: 'http_req_failed', 
 /** Returns what a column of the table of requests measures. The metric is empty for rows whose meaning has never changed. */
 export function requestQuantity({ type, name }: RequestSummary, part: keyof typeof HTTP_METRICS, percentile?: number): Quantity {
   if (type !== 'http' && name === 'connect' && part === 'latency') return { metric: 'ws_connecting', percentile };
-  return { metric: type === 'http' || type === 'script' ? HTTP_METRICS[part] : '', name, percentile };
+  if (type === 'http' || type === 'script') return { metric: HTTP_METRICS[part], name, percentile };
+  return { metric: part === 'latency' && !SELF_TIMED_TYPES.includes(type) ? OTHER_LATENCY : '', name, percentile };
 }
 
 /** Returns why a value of these runs is not comparable, or null if it is. `isWorse` says that it regressed in the second. */

@@ -7,9 +7,11 @@ export const REVISION = {
   deliveryAccount: 2,
   /** What the scenario declares outranks the built-in rules. */
   declarations: 3,
+  /** Latency excludes the granularity of the generator's timers. */
+  timerGranularity: 4,
 } as const;
 
-export const CURRENT_REVISION = REVISION.declarations;
+export const CURRENT_REVISION = REVISION.timerGranularity;
 
 /** Runs of the first two revisions have only a version. */
 export const revisionOf = ({ revision, version }: { readonly revision?: number | undefined; readonly version: string }): number =>

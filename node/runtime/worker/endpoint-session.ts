@@ -5,7 +5,7 @@
 
 import type { Endpoint, EndpointContext, EndpointPartition, LeaveReason, SessionEvent } from '../../api/endpoint.ts';
 import { ImpairedLink } from '../../api/impaired-link.ts';
-import type { TimerEntry } from '../../base/clock.ts';
+import { startAfterTimerMs, type TimerEntry } from '../../base/clock.ts';
 import type { ErrorFields } from '../../base/error-fields.ts';
 import type { Redactor, SecretHolder } from '../../base/redactor.ts';
 import { hashInts, keyedRng, type Rng } from '../../base/rng.ts';
@@ -140,7 +140,9 @@ class EndpointSession implements RunningSession, ClientHost, MeetingHost, MediaH
   constructor(scope: SessionScope, planned: PlannedSession, dueMs: number, onEnd: OnSessionEnd) {
     this.#scope = scope;
     this.planned = planned;
-    this.dueMs = dueMs;
+    const nowMs = scope.timers.nowMs();
+    this.dueMs = startAfterTimerMs(dueMs, nowMs);
+    this.#part.startLateness.record(nowMs - dueMs);
     this.#onEnd = onEnd;
     this.#graceMs = scope.group.gracefulStopMs;
     this.#leaveTimer = this.#planLeave(this.stopAtMs);
@@ -395,14 +397,13 @@ class EndpointSession implements RunningSession, ClientHost, MeetingHost, MediaH
   }
 
   start(): void {
-    const { group, timers } = this.#scope;
+    const { group } = this.#scope;
     group.load.started++;
     group.sessions.attend(this.planned.meetingIndex, 1);
     for (const level of [group.load, group.workerLevels]) {
       level.active++;
       level.activePeak = Math.max(level.activePeak, level.active);
     }
-    this.#part.startLateness.record(timers.nowMs() - this.dueMs);
     // A synchronous throw from create() or run() must behave like a rejection, because the owner has not registered
     // this session yet.
     this.#run().then(

@@ -35,6 +35,8 @@ it.each([
   ['redirects and a regression elsewhere', run(1, byHop), run(3, { ...byChain, homeMs: 100 }), 'thresholdFailed', LOGIN],
   ['redirects that both releases measure alike', run(2, byHop), run(3, byChain), 'thresholdFailed', []],
   ['a redirect that the target added', run(1, {}), run(3, byChain), 'thresholdFailed', []],
+  ['timer delays in a short latency', run(3, { loginMs: 2 }), run(4, { loginMs: 1 }), 'pass', LOGIN],
+  ['a regression despite timer delays', run(3, { loginMs: 2 }), run(4, { loginMs: 10 }), 'thresholdFailed', []],
   ['lookups', run(2, {}), run(3, { hasLookups: true }), 'pass', ['home p(95)', 'login p(95)']],
   ['a regression despite lookups', run(2, {}), run(3, { hasLookups: true, homeMs: 100 }), 'thresholdFailed', ['login p(95)']],
   [
