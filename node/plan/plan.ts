@@ -100,6 +100,10 @@ function withExpectedCosts(shards: readonly Shard[], groups: readonly GroupSessi
   });
 }
 
+/** Returns the expected cost of a shard. Its declared cost is rounded up, which overstates that of a small one. */
+export const unroundedMillicores = (shard: Shard, group: ValidGroup): number =>
+  group.expectedUse === undefined ? group.costMillicores * shard.activeMax : shard.costMillicores;
+
 /** Returns the number of endpoint shards of each group, in the order of the groups. */
 export function stripeCounts({ shards }: Plan): number[] {
   return shards.filter(({ kind, stripe }) => kind === 'endpoints' && stripe === 0).map(({ stripes }) => stripes);

@@ -48,6 +48,8 @@ export interface NodeProcessInit {
   readonly spawnWorker: SpawnWorker;
   /** Initial number of workers. More are started if they cannot hold the connections of the node's endpoints. */
   readonly workerCount: number;
+  /** Further workers, which start only if the others become busy. */
+  readonly spareWorkers?: number | undefined;
   /** File descriptor limit per process. */
   readonly openFilesMax: number;
   readonly readScenario: ReadScenario;

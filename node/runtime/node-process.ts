@@ -364,7 +364,7 @@ class RunningNode {
 
   #startWorkers(run: LoadedRun): void {
     const { plan, scenario } = run;
-    const { clock, spawnWorker, workerCount, openFilesMax, log, config } = this.#init;
+    const { clock, spawnWorker, workerCount, spareWorkers = 0, openFilesMax, log, config } = this.#init;
     if (this.#pool !== null || this.#isEnding) return;
     this.#activity = new ActivityRelay({
       clock,
@@ -374,6 +374,7 @@ class RunningNode {
     });
     this.#pool = createWorkerPool({
       count: workerCount,
+      spare: { count: spareWorkers, graceMs: plan.gracefulStopMs, onSpread: (message) => this.#troubles.incident(message) },
       grantUntilMs: Math.max(0, this.#state.owner.grantUntilMs),
       spawn: spawnWorker,
       clock,

@@ -3,6 +3,7 @@
 // launch.
 
 import { INSTANCES_MAX } from '../../../bootstrap/launch-request.ts';
+import { unroundedMillicores } from '../../plan/plan.ts';
 import type { Shard } from '../../plan/plan-types.ts';
 import { PLUGIN_TYPE } from '../../plan/scenario-types.ts';
 import { generatorCores } from '../../results/capacity/results.ts';
@@ -25,7 +26,7 @@ export function scaledPlan({ scenario, plan }: LaunchedPlan, factor: number): La
     .filter(({ kind }) => kind === 'endpoints')
     .map((shard) => {
       const group = scenario.groups[shard.groupIndex]!;
-      const unrounded = group.expectedUse === undefined ? group.costMillicores * shard.activeMax : shard.costMillicores;
+      const unrounded = unroundedMillicores(shard, group);
       return { ...shard, activeMax: Math.ceil(shard.activeMax * factor), costMillicores: unrounded * factor };
     });
   return { scenario, plan: { ...plan, shards, activeMax: Math.ceil(plan.activeMax * factor) } };

@@ -86,6 +86,10 @@ export interface ComposeInit {
   /** Cores that a load node may use. Fractional if several nodes share the machine. */
   readonly cores?: number;
   readonly workers?: number;
+  /** Further workers, which start only if the others become busy. */
+  readonly spareWorkers?: number | undefined;
+  /** Set if the caller has already started the workers (`startWorkersEarly`). */
+  readonly spawnWorker?: SpawnWorker;
   /** This node only dials, and announces its relays. */
   readonly isRelayed?: boolean;
   /** False for a node that must never be a voter, such as a spot instance. Scouts never vote. */
@@ -142,7 +146,7 @@ const machineIdIn = (swarmId: string): string =>
     .digest('hex')
     .slice(0, 16);
 
-const workerSpawnerFor = (dataFolder: string): SpawnWorker =>
+export const workerSpawnerFor = (dataFolder: string): SpawnWorker =>
   createWorkerSpawner({ scriptPath: entryPaths().worker, logPath: join(dataFolder, 'workers.log'), runtimePath: process.execPath });
 
 const meshSettingsOf = (init: ComposeInit) => ({
@@ -172,7 +176,7 @@ export async function composeNode(init: ComposeInit): Promise<Result<ComposedNod
     return fail(pidProblem);
   }
   const workerCount = init.role === 'load' ? (init.workers ?? 0) : 0;
-  const spawnWorker = startWorkersEarly(workerSpawnerFor(dataFolder), workerCount);
+  const spawnWorker = init.spawnWorker ?? startWorkersEarly(workerSpawnerFor(dataFolder), workerCount);
   // Imported here, so that the workers load their code in parallel.
   const [{ createMesh }, { startNode }] = await Promise.all([import('../../adapters/mesh.ts'), import('../../runtime/node-process.ts')]);
   const log = createLogger({ path: join(dataFolder, 'node.log'), fields: { node: self.nodeId.slice(-6) } });
@@ -221,6 +225,7 @@ export async function composeNode(init: ComposeInit): Promise<Result<ComposedNod
     runFolder: openRunFolder(init.runFolder),
     spawnWorker,
     workerCount,
+    spareWorkers: init.spareWorkers,
     openFilesMax: openFilesMax(),
     unresolvedHosts,
     readScenario: readScenarioLazily,

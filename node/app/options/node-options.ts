@@ -35,7 +35,10 @@ export function nodesFor({ shards }: Plan, schedule?: FaultSchedule | null): num
 }
 
 export const workersOption = (): Option =>
-  new Option('--workers <count>', 'number of worker processes per node (default: one per available CPU core)')
+  new Option(
+    '--workers <count>',
+    'number of worker processes per node (default: one per available CPU core; run starts fewer for a light load)',
+  )
     .argParser(wholeNumber(1, WORKERS_MAX))
     .env('QUILT_WORKERS');
 export const runFolderOption = (): Option => new Option('--run-folder <folder>', 'parent folder for run results').default(RUNS_FOLDER);

@@ -70,6 +70,16 @@ const exitOf = (child: ChildProcess): Promise<string> =>
     child.on('exit', (code, signal) => resolve(signal === null ? `exit code ${code}` : `signal ${signal}`));
   });
 
+/** Hard-links a blob from one data folder into another, if possible. */
+export function linkBlob(fromFolder: string, toFolder: string, hash: string): void {
+  try {
+    mkdirSync(blobsFolderOf(toFolder), { recursive: true, mode: 0o700 });
+    linkSync(join(blobsFolderOf(fromFolder), hash), join(blobsFolderOf(toFolder), hash));
+  } catch {
+    // The file system has no hard links, or the blob already exists.
+  }
+}
+
 export function startChildNodes(init: ChildNodesInit): ChildNodes {
   const children = init.children.map(({ name, args }) => ({ name, child: startChild(init, name, args) }));
   // A child that is killed cannot delete its bundle itself.
@@ -105,15 +115,7 @@ export function startChildNodes(init: ChildNodesInit): ChildNodes {
       }
     },
     linkBlob(dataFolder, hash) {
-      for (const { name } of children.filter(({ child }) => isRunning(child))) {
-        try {
-          const childBlobsFolder = blobsFolderOf(join(init.folder, name));
-          mkdirSync(childBlobsFolder, { recursive: true, mode: 0o700 });
-          linkSync(join(blobsFolderOf(dataFolder), hash), join(childBlobsFolder, hash));
-        } catch {
-          // The file system has no hard links, or the blob already exists.
-        }
-      }
+      for (const { name } of children.filter(({ child }) => isRunning(child))) linkBlob(dataFolder, join(init.folder, name), hash);
     },
     async end(graceMs) {
       if (await waitForExit(graceMs)) return;

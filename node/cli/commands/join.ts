@@ -25,6 +25,7 @@ import type { Problem } from '../../base/errors.ts';
 import { shellJoin } from '../../base/shell-quote.ts';
 import { openNodeConsole } from '../../console/node-console.ts';
 import type { Departure } from '../../core/events.ts';
+import { WORKERS_MAX } from '../../plan/held-connections.ts';
 import type { MachinePrice } from '../../results/aggregate/spending.ts';
 import type { NodeProcess } from '../../runtime/node-contract.ts';
 import { RUN_FILES } from '../../runtime/run-folder.ts';
@@ -35,6 +36,7 @@ interface JoinOptions extends ArtifactFlags, ConsoleFlags, OutputFlags {
   data?: string;
   label: Record<string, string>;
   workers?: number;
+  spareWorkers?: number;
   cores?: number;
   listen?: string;
   announce?: string;
@@ -102,6 +104,7 @@ async function joinSwarm(argument: string | undefined, options: JoinOptions): Pr
     role: options.asSeed === true ? 'witness' : 'load',
     cores,
     workers: options.workers ?? workersFor(cores),
+    spareWorkers: options.spareWorkers,
     isRelayed: options.behindNat === true,
     // Spot instances of one pool can all be reclaimed together, which could cost the committee its majority.
     isVoter: options.nonVoter !== true && options.watchInterruption === undefined,
@@ -166,6 +169,11 @@ export function command(): Command {
     .option('--usd-per-gb <usd>', 'price per GB of outbound traffic', usdArgument)
     .option('--paid-since <ms>', 'start of billing, as Unix time in milliseconds (default: now)', wholeNumber(0, Number.MAX_SAFE_INTEGER))
     .option('--with-parent', 'exit when standard input closes; without a ticket, read it from there (used by run)')
+    .addOption(
+      new Option('--spare-workers <count>', 'further workers, which start when they are needed (used by run)')
+        .argParser(wholeNumber(0, WORKERS_MAX))
+        .hideHelp(),
+    )
     .action(joinSwarm);
   for (const option of [...consoleOptions(), ...artifactOptions(), ...outputOptions()]) join.addOption(option);
   return join;

@@ -1,13 +1,15 @@
 // `quilt-swarm run SCENARIO`: starts a swarm on this machine, executes one run and shuts the swarm down. The seed in
-// this process is the same as `quilt-swarm seed`, and the other nodes are `quilt-swarm join` processes. The first
-// Ctrl-C drains and still prints the summary, and the second stops immediately. The verdict determines the exit code.
+// this process is the same as `quilt-swarm seed`, and the other nodes are `quilt-swarm join` processes, except that
+// the only node of a small run shares this process.
+//
+// The first Ctrl-C drains and still prints the summary, and the second stops immediately. The verdict determines the exit code.
 
 import { join } from 'node:path';
 import { Command } from 'commander';
 import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';
 import { isConnectionRefused } from '../../adapters/connection-probe.ts';
 import { err, errLines } from '../../adapters/terminal.ts';
-import { localOutputArgs, openOutputs, sharedPortProblem } from '../../app/compose/outputs.ts';
+import { localOutputArgs, openOutputs, outputArgs, sharedPortProblem } from '../../app/compose/outputs.ts';
 import { type HostsFlag, hostsOption } from '../../app/enrollment/host-list.ts';
 import { exitOfAbsence, hostsFor, openRemoteScouts, type RemoteScouts } from '../../app/enrollment/remote-scouts.ts';
 import { missingHostProblems, resolveLocalScouts, scoutArgs, waitForScouts } from '../../app/faults/local-scouts.ts';
@@ -20,7 +22,7 @@ import { type OnceFlags, onceFlagProblems, onceOptions } from '../../app/once/fl
 import { artifactArgs, openVerifiedStore } from '../../app/options/artifact-store.ts';
 import { withConsoleDefault } from '../../app/options/console-flags.ts';
 import type { Extras } from '../../app/options/extras.ts';
-import { nodesFor, nodesOption, runFolderOption, workersFor, workersOption } from '../../app/options/node-options.ts';
+import { nodesFor, nodesOption, runFolderOption, workersOption } from '../../app/options/node-options.ts';
 import { PathArgument } from '../../app/options/path-argument.ts';
 import { addRunFlags, type RunFlags, startWith } from '../../app/options/run-flags.ts';
 import { scenarioArgument } from '../../app/options/scenario-argument.ts';
@@ -30,6 +32,8 @@ import { startRunFolder } from '../../app/report/start-record.ts';
 import { type ChildNodes, startChildNodes } from '../../app/run/child-nodes.ts';
 import { composeSeedIn, saveTicket } from '../../app/run/compose-seed.ts';
 import { type DriveRunOptions, driveRun, type ManagedNodes, STILL_UPLOADING } from '../../app/run/drive-run.ts';
+import { startHostedNode } from '../../app/run/hosted-node.ts';
+import { localWorkersFor, type WorkerCounts } from '../../app/run/local-workers.ts';
 import { type PreparedRun, prepareRun } from '../../app/run/prepare-run.ts';
 import { holdSignals, leaveEarly } from '../../app/signals.ts';
 import { EXIT, type ExitName, fail, type Problem } from '../../base/errors.ts';
@@ -38,6 +42,7 @@ import { variablesHolding } from '../../base/programs/program.ts';
 import { openNodeConsole } from '../../console/node-console.ts';
 import { DEFAULT_TIMING } from '../../core/config.ts';
 import { targetsOf } from '../../plan/allowed-targets.ts';
+import { usedTypeNames } from '../../plan/scenario-types.ts';
 import { shardForNodes } from '../../plan/shard-for-nodes.ts';
 import { UPLOAD_MS_MAX } from '../../runtime/node-artifacts.ts';
 import type { NodeProcess } from '../../runtime/node-contract.ts';
@@ -63,6 +68,8 @@ interface LocalRun {
   readonly argv: readonly string[];
   readonly extras: Extras;
   readonly prepared: PreparedRun;
+  /** Set if `drive` raises the load beyond the plan, so that all workers are needed from the start. */
+  readonly raisesLoad?: boolean;
   readonly drive: (init: DriveRunOptions & { readonly managed: ManagedNodes }) => Promise<ExitName>;
 }
 
@@ -70,6 +77,8 @@ interface CheckedRun extends LocalRun {
   readonly flags: Flags;
   readonly hosts: readonly KnownHost[];
   readonly remote: RemoteScouts;
+  /** Whether the load node runs in this process. */
+  readonly hostsNode: boolean;
 }
 
 /** Extra validity of the ticket beyond the run's time limit. */
@@ -109,7 +118,8 @@ export async function runPrepared(local: LocalRun, rawFlags: RawRunFlags): Promi
       missingHostProblems(faultSchedule, [...hosts.value.map((host) => hostLabelsOf(host.file)), ...labels], flags.nodes, file),
   });
   if (!remote.ok) return finishWithProblems(remote.problems);
-  const checked = { ...local, prepared: shardForNodes(prepared, flags.nodes), flags, hosts: hosts.value, remote: remote.value };
+  const hostsNode = rawFlags.nodes === undefined && flags.nodes === 1 && !needsNodeProcess(flags, prepared);
+  const checked = { ...local, prepared: shardForNodes(prepared, flags.nodes), flags, hosts: hosts.value, remote: remote.value, hostsNode };
   return runSwarm(checked).finally(remote.value.close);
 }
 
@@ -117,7 +127,8 @@ export async function runPrepared(local: LocalRun, rawFlags: RawRunFlags): Promi
 const losesCoordinator = ({ scenario }: PreparedRun): boolean =>
   scenario.faultSchedule?.faults.some(({ actor }) => actor === 'coordinator') === true;
 
-async function runSwarm({ file, argv, flags, extras, prepared, hosts, remote, drive }: CheckedRun): Promise<void> {
+async function runSwarm(checked: CheckedRun): Promise<void> {
+  const { file, argv, flags, extras, prepared, hosts, remote, drive } = checked;
   const artifacts = await openVerifiedStore(flags);
   if (!artifacts.ok) return finishWithProblems(artifacts.problems);
   const portProblem = sharedPortProblem(flags, flags.nodes + hosts.length);
@@ -129,7 +140,7 @@ async function runSwarm({ file, argv, flags, extras, prepared, hosts, remote, dr
   const opened = startRunFolder(flags.runFolder, prepared, flags, { verb: 'run', scenario: file, words: argv, ...startFields });
   if (!opened.ok) return finishWithProblems(opened.problems);
   const folder = opened.value;
-  const children = startNodes(folder, flags, extras, prepared);
+  const children = startNodes(folder, checked);
   const scouts = startScouts(folder, flags, hosts, prepared);
   const endChildren = (): Promise<unknown> => Promise.all([children.end(0), scouts.end(0)]);
   const seed = await composeSeedIn(folder, {
@@ -187,13 +198,34 @@ async function checkTargetListening({ scenario }: PreparedRun): Promise<Problem 
   return { code: 'QUILT_TARGET_REFUSED', message: `nothing is listening at ${address}: connection refused`, hint };
 }
 
-function startNodes(folder: string, flags: Flags, extras: Extras, { plan }: PreparedRun): ChildNodes {
+function workerCountsOf({ flags, prepared, raisesLoad }: CheckedRun, coresPerNode: number): WorkerCounts {
+  if (flags.workers !== undefined) return { workers: flags.workers, spareWorkers: 0 };
+  const counts = localWorkersFor(prepared, { nodes: flags.nodes, coresPerNode });
+  return raisesLoad ? { workers: counts.workers + counts.spareWorkers, spareWorkers: 0 } : counts;
+}
+
+/** A node keeps its own process if a fault may hit it, or if it has results to deliver even after this process is killed. */
+function needsNodeProcess(flags: Flags, { scenario }: PreparedRun): boolean {
+  const hasFaults = (scenario.faultSchedule?.faults.length ?? 0) > 0;
+  return hasFaults || flags.artifacts !== undefined || outputArgs(flags).length > 0;
+}
+
+function startNodes(folder: string, checked: CheckedRun): ChildNodes {
+  const { flags, extras, prepared } = checked;
   const coresPerNode = machineCores() / flags.nodes;
-  // A shard runs in one worker, so more workers than shards would only slow the start.
-  const shardCount = Math.max(1, plan.shards.filter(({ kind }) => kind === 'endpoints').length);
-  const workers = flags.workers ?? Math.min(workersFor(coresPerNode), shardCount);
+  const { workers, spareWorkers } = workerCountsOf(checked, coresPerNode);
+  if (checked.hostsNode) {
+    const settings = { cores: coresPerNode, workers, spareWorkers, listen: [LISTEN], extrasFolder: extras.folder };
+    return startHostedNode({
+      clock,
+      folder: join(folder, RUN_FILES.nodes),
+      name: 'node-1',
+      types: usedTypeNames(prepared.scenario),
+      ...settings,
+    });
+  }
   const common = [
-    ...['--cores', String(coresPerNode), '--workers', String(workers), '--listen', LISTEN],
+    ...['--cores', String(coresPerNode), '--workers', String(workers), '--spare-workers', String(spareWorkers), '--listen', LISTEN],
     ...artifactArgs(flags),
     ...(extras.folder === null ? [] : ['--extras', extras.folder]),
   ];

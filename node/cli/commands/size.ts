@@ -111,7 +111,7 @@ async function size(file: string, flags: Flags, extras: Extras): Promise<void> {
   const planned = { file, argv, extras, prepared: search.run, drive };
   if (flags.expectNodes !== undefined) return runJoined(planned, flags.expectNodes, flags);
   const { plan } = scaledPlan(search.run, rules.upTo / rules.from);
-  if (flags.on.length === 0) return runPrepared(planned, { ...flags, nodes: flags.nodes ?? nodesFor(plan) });
+  if (flags.on.length === 0) return runPrepared({ ...planned, raisesLoad: true }, { ...flags, nodes: flags.nodes ?? nodesFor(plan) });
   // Here --mix only selects the regions for the estimate. The instances are useless without the search in this process,
   // so there is no committee.
   const launchFlags = { ...flags, mix: [], committee: 0, onCoordinatorLoss: 'terminate' } as const;

@@ -11,8 +11,9 @@ interface EarlyWorker {
 /**
  * A worker sends nothing before its setup message. If one exits before it is adopted, the pool starts another, and
  * reports a failure only if that one fails too. Workers that are never adopted exit with the node process.
+ * `types` names the endpoint types of the run, if they are already known.
  */
-export function startWorkersEarly(spawn: SpawnWorker, count: number): SpawnWorker {
+export function startWorkersEarly(spawn: SpawnWorker, count: number, types?: readonly string[]): SpawnWorker {
   const unadopted = new Map<number, EarlyWorker>();
   for (let index = 0; index < count; index++) {
     const link = spawn(index, {
@@ -22,6 +23,7 @@ export function startWorkersEarly(spawn: SpawnWorker, count: number): SpawnWorke
         worker.handlers?.exit(description, output);
       },
     });
+    if (types !== undefined) link.send({ type: 'preload', types });
     const worker: EarlyWorker = { link, handlers: null };
     unadopted.set(index, worker);
   }

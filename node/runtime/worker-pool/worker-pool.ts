@@ -16,6 +16,7 @@ import type { GroupLoad } from '../../stats/stats-types.ts';
 import type { RuntimeClock, SpawnWorker } from '../dependencies.ts';
 import type { EventDraft } from '../node-loop.ts';
 import type { ClaimId, FromWorker, TimedClientFault, ToWorker, WorkerCheckpoint } from '../worker/protocol.ts';
+import { SpareWorkers } from './spare-workers.ts';
 import { createWorkerSlot, factMessages, type RunningLoad, type WorkerSlot } from './worker-slot.ts';
 
 export type WorkerDeltaMessage = Extract<FromWorker, { type: 'delta' }>;
@@ -24,6 +25,8 @@ type SetupMessage = Extract<ToWorker, { type: 'setup' }>;
 export interface WorkerPoolInit {
   /** Initial number of workers. */
   readonly count: number;
+  /** See spare-workers.ts. The endpoints of a shard that moves get `graceMs` to leave. */
+  readonly spare?: { readonly count: number; readonly graceMs: number; readonly onSpread: (message: string) => void };
   /** The core sends each grant once, and the current one can be older than the pool. */
   readonly grantUntilMs: number;
   readonly spawn: SpawnWorker;
@@ -77,9 +80,15 @@ export interface WorkerPool {
 /** Time after a stop's grace period within which a worker must confirm, or be killed. Below Timing.stopMs, which covers both. */
 const STOP_SLACK_MS = 800;
 
+/** The endpoints of a moved shard join again about as fast as those of a step, because their load is missing meanwhile. */
+const MOVED_STARTS_PER_S = 1_000;
+
 const WATCHDOG_INTERVAL_MS = 1_000;
 /** Longer than any garbage collection or burst of starts. It is no longer, because a hung worker generates no load meanwhile. */
 const SILENT_MS_MAX = 10_000;
+
+const spreadText = (workers: number): string =>
+  `spread its load over ${workers} workers, so some users joined again; --workers ${workers} starts with all of them`;
 
 export const claimIdOf = (claim: Claim): ClaimId => `${claim.shard}.${claim.epoch}`;
 
@@ -97,6 +106,7 @@ class Pool implements WorkerPool {
   readonly started = this.#startup.promise;
   readonly #init: WorkerPoolInit;
   readonly #slots: WorkerSlot[] = [];
+  readonly #spareWorkers: SpareWorkers;
   readonly #facts: MeetingFacts[] = [];
   readonly #scales: ScaleCommand[] = [];
   readonly #preparing: (readonly Claim[])[] = [];
@@ -117,6 +127,17 @@ class Pool implements WorkerPool {
   constructor(init: WorkerPoolInit) {
     this.#init = init;
     this.#grantUntilMs = init.grantUntilMs;
+    const { count = 0, graceMs = 0, onSpread } = init.spare ?? {};
+    this.#spareWorkers = new SpareWorkers({
+      count,
+      slots: this.#slots,
+      startWorkers: () => this.#startUpTo(init.count + count),
+      move(from, loads) {
+        for (const load of loads) load.isMoving = true;
+        from.send({ type: 'move', ids: loads.map(({ message }) => message.id), graceMs });
+      },
+      onSpread: () => onSpread?.(spreadText(this.#slots.length)),
+    });
     this.#startUpTo(init.count);
     this.#watch();
   }
@@ -222,14 +243,25 @@ class Pool implements WorkerPool {
   #sendLoad(slot: WorkerSlot, load: RunningLoad, fromMs: number): void {
     const { message, checkpoint } = load;
     load.checkpoint = { ...checkpoint, isFinal: false };
+    load.isMoving = false;
     slot.send({ ...message, fromMs, checkpoint, scales: [...this.#scales] });
+  }
+
+  /** Continues a load that has stopped in order to move. */
+  #continueMoved(stopped: RunningLoad): void {
+    const restartRatePerS = Math.max(stopped.message.restartRatePerS, MOVED_STARTS_PER_S);
+    const load = { ...stopped, message: { ...stopped.message, restartRatePerS } };
+    const slot = this.#slotWithCapacity(load.message.shard);
+    slot.loads.set(load.message.id, load);
+    if (slot.isReady()) this.#resumeLoad(slot, load);
   }
 
   #onCheckpoints(slot: WorkerSlot, reported: readonly WorkerCheckpoint[]): void {
     const checkpoints = reported.map(({ id, ...checkpoint }) => {
       const load = slot.loads.get(id);
       if (load !== undefined) load.checkpoint = checkpoint;
-      return { ...claimOf(id), ...checkpoint };
+      const willContinue = load?.isMoving === true && !load.isStopping;
+      return { ...claimOf(id), ...checkpoint, isFinal: checkpoint.isFinal && !willContinue };
     });
     this.#init.emit({ type: 'checkpointed', checkpoints });
   }
@@ -267,6 +299,7 @@ class Pool implements WorkerPool {
   scale(scale: ScaleCommand): void {
     this.#scales.push(scale);
     this.#broadcast({ type: 'scale', scale });
+    this.#spareWorkers.onScale(scale);
   }
 
   meetings(added: readonly MeetingFacts[]): void {
@@ -314,6 +347,7 @@ class Pool implements WorkerPool {
 
   close(): void {
     this.#cancelWatch();
+    this.#spareWorkers.close();
     for (const slot of this.#slots) slot.close();
   }
 
@@ -358,6 +392,7 @@ class Pool implements WorkerPool {
     this.#lastMessageMs.set(slot, this.#init.clock.nowMs());
     switch (message.type) {
       case 'ready':
+        this.#spareWorkers.onWorkerReady();
         return this.#emitPrepared();
       case 'setup-failed':
         this.#problem ??= message.message;
@@ -381,6 +416,7 @@ class Pool implements WorkerPool {
         return this.#onStopped(slot, message.ids, message.finished, message.isComplete);
       case 'delta':
         slot.lastLoad = message.load;
+        this.#spareWorkers.onCpuUse(slot, message.health.cpuCores);
         return this.#init.onDelta(slot.index, message);
       case 'fault-ended': {
         const hits = this.#faultHits.get(message.id);
@@ -425,7 +461,9 @@ class Pool implements WorkerPool {
       if (running === undefined) continue;
       slot.loads.delete(id);
       this.#segments.delete(id);
-      claims.push(running.claim);
+      const hasGrant = this.#init.clock.nowMs() < this.#grantUntilMs;
+      if (running.isMoving && !running.isStopping && !finished && hasGrant) this.#continueMoved(running);
+      else claims.push(running.claim);
     }
     if (claims.length > 0) this.#init.emit({ type: 'load-stopped', claims, finished, ...(isComplete && { isComplete }) });
   }
@@ -450,10 +488,12 @@ class Pool implements WorkerPool {
 
   /** Gives a restarted worker what its predecessor was running. */
   #resume(slot: WorkerSlot): void {
-    for (const load of slot.loads.values()) {
-      const { fromMs, t0Ms } = load.message;
-      this.#sendLoad(slot, load, Math.max(fromMs, this.#init.clock.nowMs() - t0Ms));
-    }
+    for (const load of slot.loads.values()) this.#resumeLoad(slot, load);
+  }
+
+  #resumeLoad(slot: WorkerSlot, load: RunningLoad): void {
+    const { fromMs, t0Ms } = load.message;
+    this.#sendLoad(slot, load, Math.max(fromMs, this.#init.clock.nowMs() - t0Ms));
   }
 
   /** A worker reports every second. One that hangs no longer serves its endpoints, and is replaced as if it had died. */

@@ -19,6 +19,8 @@ export interface RunningLoad {
   checkpoint: Checkpoint;
   /** Set once a stop was requested. If the worker then crashes, the load is not restarted. */
   isStopping: boolean;
+  /** Set while the load stops in order to continue on another worker. */
+  isMoving?: boolean;
 }
 export interface RunningTask {
   readonly claim: Claim;

@@ -111,6 +111,10 @@ class WorkerHostImpl implements WorkerHost {
 
   handle(message: ToWorker): void {
     switch (message.type) {
+      case 'preload':
+        // The setup loads them again, and reports a failure.
+        this.#init.loadTypes(message.types).catch(() => {});
+        break;
       case 'setup':
         this.#setUp(message).catch((error) =>
           this.#init.send({ type: 'setup-failed', message: String((error as Error).message ?? error) }),
@@ -124,6 +128,12 @@ class WorkerHostImpl implements WorkerHost {
         break;
       case 'stop':
         this.#stop(message.ids, message.graceMs > 0 ? 'drain' : 'now', message.graceMs, message.isHandover);
+        break;
+      case 'move':
+        for (const id of message.ids) {
+          this.#checkpoints.moving.add(id);
+          this.#claims.get(id)?.load.handOver(message.graceMs);
+        }
         break;
       case 'grant':
         this.#grant.renew(message.untilMs);

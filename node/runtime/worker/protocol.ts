@@ -73,6 +73,10 @@ export type ToWorker =
     }
   /** What the members of meetings have sent, according to any workers of the swarm. */
   | { readonly type: 'activity'; readonly reports: readonly Uint8Array[] }
+  /** Stops these claims as in a handover, because another worker will continue them. Responds with 'stopped'. */
+  | { readonly type: 'move'; readonly ids: readonly ClaimId[]; readonly graceMs: number }
+  /** Loads the code of these endpoint types before the setup arrives. */
+  | { readonly type: 'preload'; readonly types: readonly string[] }
   | { readonly type: 'grant'; readonly untilMs: number }
   | { readonly type: 'scale'; readonly scale: ScaleCommand }
   | { readonly type: 'client-fault'; readonly fault: TimedClientFault }

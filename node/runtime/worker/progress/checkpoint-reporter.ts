@@ -23,6 +23,8 @@ const PAUSE_MS = { perShard: 10, perEndpoint: 0.05 } as const;
 export class CheckpointReporter {
   /** Set once the node is leaving, so that other nodes run what its claims have left. */
   isHandingOver = false;
+  /** Claims that continue on another worker of this node. */
+  readonly moving = new Set<ClaimId>();
   readonly #clock: Clock;
   readonly #send: (message: FromWorker) => void;
   readonly #running = new Map<ClaimId, TrackedClaim>();
@@ -44,8 +46,9 @@ export class CheckpointReporter {
     const claim = this.#running.get(id);
     if (claim === undefined) return;
     this.#running.delete(id);
-    if (isFinished) this.#finished.push(claim);
-    else this.#close(claim);
+    if (!isFinished) return this.#close(claim);
+    this.moving.delete(id);
+    this.#finished.push(claim);
   }
 
   /** Call before the node is told that claims have ended. */
@@ -59,7 +62,7 @@ export class CheckpointReporter {
   #close(claim: TrackedClaim): void {
     const { group, progress } = claim.shard;
     group.closeShard(claim.shard);
-    if (this.isHandingOver) group.forgetLeftover(progress.stripe);
+    if (this.moving.delete(claim.id) || this.isHandingOver) group.forgetLeftover(progress.stripe);
     this.#final.push(this.#checkpointOf(claim, true));
   }
 

@@ -16,7 +16,7 @@ interface FakeWorker {
   killed: boolean;
 }
 
-function createFixture(count: number, connectionsEach = 0) {
+function createFixture(count: number, connectionsEach = 0, spareCount = 0) {
   const clock = createManualRuntimeClock();
   const workers: FakeWorker[] = [];
   const events: EventDraft[] = [];
@@ -32,6 +32,7 @@ function createFixture(count: number, connectionsEach = 0) {
   };
   const pool = createWorkerPool({
     count,
+    spare: { count: spareCount, graceMs: 500, onSpread: () => {} },
     grantUntilMs: 55,
     spawn,
     clock,
@@ -234,7 +235,7 @@ describe('the worker pool', () => {
     expect(deaths).toEqual([[0, 'blocked at test.ts:3:1', [{ group: '', active: 1 }]]]);
     ready();
     workers[1]?.say({ type: 'failing', message: 'blocked at test.ts:9:1' });
-    workers[1]?.say({ type: 'delta', load: [{ group: 'users', active: 4 }] } as unknown as FromWorker);
+    workers[1]?.say({ type: 'delta', health: {}, load: [{ group: 'users', active: 4 }] } as unknown as FromWorker);
     await clock.advance(11_500);
     expect(deaths[1]).toEqual([0, 'it did not respond for 10 s', [{ group: 'users', active: 4 }]]);
   });
@@ -249,5 +250,79 @@ describe('the worker pool', () => {
     await clock.advance(400);
     expect(workers[0]?.killed).toBe(true);
     expect(events).toEqual([{ type: 'load-stopped', claims: [{ shard: 0, epoch: 1 }], finished: false }]);
+  });
+});
+
+describe('spare workers', () => {
+  const checkpoint = { id: '1.1', atMs: 5, isFinal: true, data: Uint8Array.of(7) };
+  const claims = [{ shard: 1, epoch: 1 }];
+
+  function lightLoad() {
+    const fixture = createFixture(1, 0, 1);
+    const first = fixture.workers[0]!;
+    fixture.ready();
+    fixture.pool.grant(fixture.clock.nowMs() + 60_000);
+    for (const shard of [0, 1, 2, 3]) fixture.load(shard);
+    const use = (cpuCores: number) => first.say({ type: 'delta', load: [], health: { cpuCores } } as never);
+    const moved = () => first.sent.flatMap((message) => (message.type === 'move' ? message.ids : []));
+    const confirmStop = (finished = false): void => {
+      first.say({ type: 'checkpoints', checkpoints: [checkpoint] });
+      first.say({ type: 'stopped', ids: ['1.1'], finished });
+    };
+    return { ...fixture, use, moved, confirmStop };
+  }
+
+  function movingLoad() {
+    const fixture = lightLoad();
+    fixture.use(0.8);
+    fixture.ready();
+    fixture.use(0.8);
+    return fixture;
+  }
+
+  it('start at a peak, but take no load if it has passed', () => {
+    const { workers, use, ready, moved } = lightLoad();
+    use(0.3);
+    expect(workers).toHaveLength(1);
+    use(0.8);
+    ready();
+    use(0.3);
+    expect([workers.length, moved()]).toEqual([2, []]);
+  });
+
+  it('continue half of the shards from their final checkpoints, once and without the core', () => {
+    const { workers, events, use, moved, confirmStop, loadsOf } = movingLoad();
+    expect(loadsOf(workers[1])).toEqual([]);
+    confirmStop();
+    use(0.9);
+    expect(moved()).toEqual(['1.1', '3.1']);
+    expect(loadsOf(workers[1])).toMatchObject([{ id: '1.1', checkpoint: { isFinal: true, data: checkpoint.data } }]);
+    expect(events).toMatchObject([{ type: 'checkpointed', checkpoints: [{ isFinal: false }] }]);
+  });
+
+  it('take load before a scale command needs them', () => {
+    const { pool, workers, use, ready, moved } = lightLoad();
+    use(0.05);
+    pool.scale({ group: '*', factor: 2, atMs: 2000 });
+    expect(workers).toHaveLength(1);
+    pool.scale({ group: '*', factor: 50, atMs: 2000 });
+    ready();
+    expect(moved()).toEqual(['1.1', '3.1']);
+  });
+
+  it.each(['stopped', 'finished', 'without a grant'])('do not continue a shard that is %s meanwhile', (state) => {
+    const { pool, workers, events, confirmStop, loadsOf } = movingLoad();
+    if (state === 'stopped') pool.stop({ what: 'load', claims, graceMs: 0, reason: '' });
+    if (state === 'without a grant') pool.grant(0);
+    confirmStop(state === 'finished');
+    expect(loadsOf(workers[1])).toEqual([]);
+    expect(events.at(-1)).toEqual({ type: 'load-stopped', claims, finished: state === 'finished' });
+  });
+
+  it('do not start after the pool has closed', () => {
+    const { pool, workers, use } = lightLoad();
+    pool.close();
+    use(0.9);
+    expect(workers).toHaveLength(1);
   });
 });

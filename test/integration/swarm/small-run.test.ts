@@ -1,0 +1,44 @@
+// A small local run has one process for both nodes and one worker, and still grows, stops and dies like any swarm.
+
+import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
+import type { Summary } from '../../../node/results/schemas/summary-types.ts';
+import { machineCores } from '../../../node/runtime/telemetry/machine-limits.ts';
+import { createSwarmHarness, nodeFolder, SWARM_TIMEOUT_MS, type SwarmHarness, seedFolder } from '../../support/swarm/swarm-harness.ts';
+import { until } from '../../support/until.ts';
+
+const USERS = 4;
+
+let harness: SwarmHarness;
+beforeAll(async () => {
+  harness = await createSwarmHarness();
+}, SWARM_TIMEOUT_MS);
+afterEach(() => harness.killAll());
+afterAll(() => harness.close());
+
+async function startSmallRun(name: string) {
+  const ran = harness.start('run', harness.scenario(name, { endpoints: USERS, holdS: 110 }), '--json');
+  await until('the run folder exists', () => /forming|claiming|running/.test(ran.err()), SWARM_TIMEOUT_MS);
+  const folder = harness.runFolder();
+  await harness.untilStatus(seedFolder(folder), 'the load is running', ({ board }) => board.endpointsActive === USERS, true);
+  return { ran, folder };
+}
+
+it('has two processes, and leaves none after kill -9', { timeout: SWARM_TIMEOUT_MS }, async () => {
+  const { ran, folder } = await startSmallRun('killed');
+  expect(harness.pidOf(nodeFolder(folder, 1))).toBe(ran.pid);
+  expect(harness.processes()).toHaveLength(2);
+  process.kill(ran.pid, 'SIGKILL');
+  await until('all processes are gone', () => harness.processes().length === 0, 30_000);
+});
+
+it('gets more workers for a scaled load, and loses no user', { timeout: SWARM_TIMEOUT_MS * 2 }, async () => {
+  const { ran, folder } = await startSmallRun('scaled');
+  expect((await harness.run('scale', 'callers', '100', folder)).code).toBe(0);
+  const workers = machineCores() >= 2 ? 2 : 1;
+  await harness.untilStatus(nodeFolder(folder, 1), 'each shard has a worker', ({ workerPids }) => workerPids.length === workers);
+  await harness.untilStatus(seedFolder(folder), 'all users are active', ({ board }) => board.endpointsActive === USERS * 100, true);
+  ran.child.kill('SIGINT');
+  await ran.ended;
+  expect((JSON.parse(ran.out()) as Summary).errors.causes).toEqual([]);
+  expect(harness.processes()).toEqual([]);
+});
