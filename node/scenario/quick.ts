@@ -3,6 +3,7 @@
 
 import { formatDuration } from '../base/duration.ts';
 import { slugify } from '../base/slug.ts';
+import { gracefulStopFor, type QuickRequest, type QuickVariable, variablesSection, variableValues, withRequest } from './quick-request.ts';
 
 /** Returns true for an address that can be run in place of a scenario file. */
 export const isAddress = (text: string): boolean => /^(https?|wss?|sips?|h323|wh[ie]ps?):/i.test(text);
@@ -27,6 +28,7 @@ export interface QuickInit {
   readonly isOneLine?: boolean;
   /** The only kind of media that a WHEP viewer subscribes to. */
   readonly only?: 'audio' | 'video' | undefined;
+  readonly request?: QuickRequest;
 }
 
 const escapeText = (text: string): string => text.replaceAll("'", "''").replaceAll('${', () => '$${');
@@ -40,32 +42,40 @@ export interface QuickParts {
   readonly type: string;
   readonly load: string;
   readonly stay: string | null;
+  /** Further keys of the group. */
+  readonly settings: readonly string[];
   readonly behavior: readonly string[];
   readonly thresholds: readonly string[];
+  /** The credentials of the request, which the caller declares. */
+  readonly variables: readonly QuickVariable[];
 }
 
 export function quickParts(input: string, init: QuickInit): QuickParts {
   const scheme = input.slice(0, input.indexOf(':')).toLowerCase();
   // A stream has only one publisher.
-  const { endpoints = scheme.startsWith('whip') ? 1 : QUICK_USERS, rate, for: lengthMs = QUICK_MS } = init;
+  const { endpoints = scheme.startsWith('whip') ? 1 : QUICK_USERS, rate, for: lengthMs = QUICK_MS, request = {} } = init;
   const address = input.replace(/^wh[ie]ps?/i, scheme.endsWith('s') ? 'https' : 'http');
   const { host, origin, path } = partsOf(address);
   const { ramp, hold } = quickStages(lengthMs);
   const [type, preset, thresholds] = presetFor(scheme, { address, path, isArrival: rate !== undefined });
-  const behavior = type === 'http' && init.isOneLine !== true ? preset.toSpliced(1, 0, 'cookies: true') : preset;
+  const plainBehavior = type === 'http' && init.isOneLine !== true ? preset.toSpliced(1, 0, 'cookies: true') : preset;
+  const { behavior, variables } = withRequest(type, plainBehavior, request);
   return {
     name: slugify(host) || 'target',
     target: quote(origin),
     type,
     load: `{ ${rate === undefined ? `endpoints: ${endpoints}` : `rate: ${rate}`}, shape: [{ ramp: 100%, over: ${ramp} }, { hold: ${hold} }] }`,
     stay: rate === undefined ? null : '5s',
+    settings: type === 'http' ? gracefulStopFor(request) : [],
     behavior: init.only === undefined ? behavior : [...behavior, `subscribe: { only: ${init.only} }`],
     thresholds,
+    variables,
   };
 }
 
-export function quickScenario(address: string, init: QuickInit): string {
-  const { name, target, type, load, stay, behavior, thresholds } = quickParts(address, init);
+export const quickScenario = (address: string, init: Omit<QuickInit, 'request'>): string => scenarioText(quickParts(address, init));
+
+function scenarioText({ name, target, type, load, stay, settings, behavior, thresholds }: QuickParts): string {
   return `name: ${name}
 targets:
   service: ${target}
@@ -73,7 +83,7 @@ groups:
   people:
     type: ${type}
     load: ${load}${stay === null ? '' : `\n    stay: ${stay}                # maximum: an endpoint that finishes leaves earlier`}
-    behavior:
+${settings.map((line) => `    ${line}\n`).join('')}    behavior:
 ${behavior.map((line) => `      ${line}`).join('\n')}
 thresholds:
 ${thresholds.map((line) => `  ${line}`).join('\n')}
@@ -82,14 +92,14 @@ ${thresholds.map((line) => `  ${line}`).join('\n')}
 
 /** For a run, whose scenario is shown and stored. A password in the address becomes a variable, as if passed with -e. */
 export function quickRun(address: string, init: QuickInit): { readonly text: string; readonly variables: Record<string, string> } {
-  const text = quickScenario(address, { ...init, isOneLine: true });
+  const parts = quickParts(address, { ...init, isOneLine: true });
+  const text = scenarioText(parts);
   const [, password] = /^[a-z]+:(?:\/\/)?[^:/?#]*:([^/?#]+)@/i.exec(address) ?? [];
-  if (password === undefined) return { text, variables: {} };
+  if (password === undefined) return { text: text + variablesSection(parts.variables), variables: variableValues(parts.variables) };
   const redacted = text.replaceAll(`:${escapeText(password)}@`, () => ':${vars.password}@');
-  return {
-    text: `${redacted}variables:\n  password: { required: true }   # -e password=..., URL-encoded\n`,
-    variables: { password },
-  };
+  const declaration = '{ required: true }   # -e password=..., URL-encoded';
+  const variables = [{ name: 'password', value: password, declaration }, ...parts.variables];
+  return { text: redacted + variablesSection(variables), variables: variableValues(variables) };
 }
 
 interface AddressParts {

@@ -3,6 +3,7 @@
 // embedded target if that supports the protocol. The starter for an address runs against the service at that address.
 
 import { quickParts } from './quick.ts';
+import { type QuickRequest, variablesSection } from './quick-request.ts';
 
 export const STARTER_TYPES = ['http', 'websocket', 'hls', 'viewer', 'webrtc', 'sip', 'h323', 'rtp', 'sipp', 'exec'] as const;
 export type StarterType = (typeof STARTER_TYPES)[number];
@@ -64,13 +65,13 @@ const SUGGESTIONS: Readonly<Record<string, readonly string[]>> = {
 };
 
 /** Returns a starter for the user's own service, with one request, connection or call that only needs a response. */
-export function addressStarter(address: string): string {
-  const { name, target, type, load, behavior, thresholds } = quickParts(address, {});
+export function addressStarter(address: string, request: QuickRequest = {}): string {
+  const { name, target, type, load, settings, behavior, thresholds, variables } = quickParts(address, { request });
   return `# A quilt-swarm scenario. Check it with \`quilt-swarm validate\`, preview it with \`quilt-swarm plan\`, and run it with
 # \`quilt-swarm run\`. For more users or a longer test: \`quilt-swarm run FILE --users 200 --for 10m\`
 
 name: ${name}
-
+${variablesSection(variables)}
 # Load goes only to the targets listed here.
 targets:
   service: ${target}
@@ -80,7 +81,7 @@ groups:
     type: ${type}
     # endpoints is the number of concurrent virtual users across all machines; it is 100% in the shape.
     load: ${load}
-    behavior:
+${settings.map((line) => `    ${line}\n`).join('')}    behavior:
 ${[...behavior, ...(SUGGESTIONS[type] ?? [])].map((line) => `      ${line}`).join('\n')}
 
 # The run passes only if every threshold is met. Syntax: metric{tag:value}: aggregation operator number

@@ -16,10 +16,11 @@ import { isAddress } from '../../scenario/quick.ts';
 import { BUILTIN_METRICS } from '../../stats/metrics/builtin-metrics.ts';
 import { sum } from '../../stats/numbers.ts';
 import type { Extras } from '../options/extras.ts';
+import type { RequestFlags } from '../options/request-flags.ts';
 import { readScenario, readScenarioFile } from '../plan/read-scenario.ts';
 import { type PreparedRun, prepareParsedRun, type ScenarioFlags } from '../run/prepare-run.ts';
 
-export interface SearchFlags extends Pick<ScenarioFlags, 'variable' | 'tag' | 'target'> {
+export interface SearchFlags extends Pick<ScenarioFlags, 'variable' | 'tag' | 'target'>, RequestFlags {
   readonly upTo: number;
   readonly from?: number;
   readonly precision: number;
@@ -138,6 +139,7 @@ export async function prepareSearch(file: string, flags: SearchFlags, extras: Ex
       folder: isAddress(file) ? '.' : dirname(file),
       variables,
       extrasFolder: extras.folder,
+      built: isAddress(file) ? scenarioFile.value.built : undefined,
     });
     if (constantLoad.ok) return ok({ ...scenarioFile.value, ...constantLoad.value, text });
     // Omit source positions, because they refer to generated text.

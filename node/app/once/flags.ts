@@ -4,6 +4,7 @@ import { type Command, Option } from 'commander';
 import type { Problem } from '../../base/errors.ts';
 import { isOlderFlag } from '../options/flag-aliases.ts';
 import { K6_HEADING } from '../options/k6-flags.ts';
+import { REQUEST_HEADING } from '../options/request-flags.ts';
 
 export interface OnceFlags {
   readonly once?: true;
@@ -42,7 +43,9 @@ export function onceFlagProblems(command: Command): Problem[] {
     (option) => !isOlderFlag(option) && command.getOptionValueSource(option.attributeName()) === 'cli',
   );
   const unsupported = passedOptions.filter(({ long = '', helpGroupHeading }) =>
-    helpGroupHeading === K6_HEADING ? K6_LOAD_AND_REPORT_FLAG.test(long) : !SUPPORTED_FLAGS.includes(long),
+    helpGroupHeading === K6_HEADING
+      ? K6_LOAD_AND_REPORT_FLAG.test(long)
+      : helpGroupHeading !== REQUEST_HEADING && !SUPPORTED_FLAGS.includes(long),
   );
   // An alias such as --viewers shares its value with the flag that it stands for.
   const names = [...Map.groupBy(unsupported, (option) => option.attributeName()).values()].map((aliases) =>
@@ -50,7 +53,9 @@ export function onceFlagProblems(command: Command): Problem[] {
   );
   const message = `${names.join(', ')} cannot be used with --once, which runs one endpoint of each group without a swarm or a report`;
   return [
-    ...(names.length > 0 ? [problem(message, `--once accepts only ${SUPPORTED_FLAGS.slice(1).join(', ')}`)] : []),
+    ...(names.length > 0
+      ? [problem(message, `--once accepts only ${SUPPORTED_FLAGS.slice(1).join(', ')} and the request options for a URL`)]
+      : []),
     ...(stayMs === 0 ? [problem('--for must be longer than 0s', 'for example, write --for 10s')] : []),
   ];
 }

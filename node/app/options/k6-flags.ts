@@ -31,7 +31,8 @@ const EQUIVALENTS: Readonly<Record<string, string>> = {
   '--rps': 'use --rate',
   '--summary-export': 'use --json, or summary.json in the run folder',
   '--no-thresholds': 'remove thresholds from the scenario',
-  '--insecure-skip-tls-verify': "set insecureTls: true in the group's behavior",
+  '--insecure-skip-tls-verify': "set insecureTls: true in the group's behavior, or use --insecure with a URL",
+  '--user-agent': "set headers in the group's behavior, or use --header with a URL",
 };
 
 export function addK6Flags(command: Command): Command {

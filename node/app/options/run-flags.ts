@@ -13,6 +13,7 @@ import { type ConsoleFlags, consoleOptions, consoleProblems } from './console-fl
 import { type Extras, openExtras, withArchives, withOption } from './extras.ts';
 import { addK6Flags, type K6Flags } from './k6-flags.ts';
 import { durationArgument, lengthOption, rateOption, usersOption, viewersOption } from './node-options.ts';
+import { addRequestFlags, type RequestFlags } from './request-flags.ts';
 import { targetOption } from './scenario-argument.ts';
 import { envFileOption, variableFileOption, variableOption } from './variable-sources.ts';
 
@@ -67,7 +68,7 @@ export const maxRunTimeOption = (): Option =>
 
 type FlagTable = ReturnType<typeof runFlags>;
 type RunFlagValues = { readonly [Name in keyof FlagTable]: FlagTable[Name] extends Flag<infer Value> ? Value : never };
-export interface RunFlags extends RunFlagValues, ArtifactFlags, ConsoleFlags, OutputFlags, K6Flags {}
+export interface RunFlags extends RunFlagValues, ArtifactFlags, ConsoleFlags, OutputFlags, RequestFlags, K6Flags {}
 
 /** `descriptions` overrides the descriptions of individual flags for this command. */
 export function addRunFlags(command: Command, descriptions: { readonly [Name in keyof FlagTable]?: string } = {}): Command {
@@ -81,7 +82,7 @@ export function addRunFlags(command: Command, descriptions: { readonly [Name in 
     ...underHeading('Web console options:', consoleOptions()),
   ];
   for (const option of shared) command.addOption(option);
-  return addK6Flags(command);
+  return addK6Flags(addRequestFlags(command));
 }
 
 function nodeLossArgument(text: string): NodeLossPolicy {

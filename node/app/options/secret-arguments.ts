@@ -1,8 +1,8 @@
-// Finds and masks the secrets on a command line: the values of secret variables after -e, and credentials in URLs. Every
-// user of the machine can read a command line, and the run folder and the console show it.
+// Finds and masks the secrets on a command line: the values of secret variables after -e, and credentials in URLs, headers
+// and request bodies. Every user of the machine can read a command line, and the run folder and the console show it.
 
 import { err } from '../../adapters/terminal.ts';
-import { createRedactor } from '../../base/redactor.ts';
+import { createRedactor, type Redactor } from '../../base/redactor.ts';
 import { MASK } from '../../base/secrets.ts';
 import type { ValidScenario } from '../../plan/scenario-types.ts';
 import { isAddress } from '../../scenario/quick.ts';
@@ -28,10 +28,31 @@ function groupArguments(words: readonly string[]): { readonly words: readonly st
 export const withoutVariables = (words: readonly string[], names: readonly string[]): string[] =>
   groupArguments(words).flatMap((group) => (group.name !== undefined && names.includes(group.name) ? [] : group.words));
 
+/** Both match the flag at the start of a word. -H may follow other short flags, as in -kH. */
+const HEADER_FLAG = /^(?:-[kqw]*H|--header(?:=|$))/;
+const BODY_FLAG = /^--data-(?:raw|binary)(?:=|$)/;
+
+/** Masks the values of a flag, which are either the rest of its word or the next word. */
+function maskValuesOf(flag: RegExp, words: readonly string[], mask: (value: string) => string): string[] {
+  return words.map((word, index) => {
+    const previous = words[index - 1] ?? '';
+    if (flag.exec(previous)?.[0] === previous) return mask(word);
+    const [prefix] = flag.exec(word) ?? [];
+    return prefix === undefined ? word : prefix + mask(word.slice(prefix.length));
+  });
+}
+
+function maskHeader(header: string, redactor: Redactor): string {
+  const [, name = '', separator, value] = /^([^:@]+)(:[ \t]*)(.+)$/s.exec(header) ?? [];
+  return value === undefined ? header : `${name}${separator}${redactor.field(name, value)}`;
+}
+
 /** Paths and other settings keep their text, even if a password happens to be a part of it. */
 export function maskArguments(words: readonly string[], secrets: KnownSecrets): string[] {
   const [byValue, bySyntax] = [createRedactor(secrets.values), createRedactor()];
-  const masked = groupArguments(words).flatMap(({ words: group, name }) =>
+  const withMaskedHeaders = maskValuesOf(HEADER_FLAG, words, (header) => maskHeader(header, byValue));
+  const withMaskedRequest = maskValuesOf(BODY_FLAG, withMaskedHeaders, byValue.text);
+  const masked = groupArguments(withMaskedRequest).flatMap(({ words: group, name }) =>
     name !== undefined && secrets.variables.includes(name)
       ? group.map((word) => word.replace(/^((?:--(?:variable|env)=|(?!--(?:variable|env)=))[^=]*=).+/s, `$1${MASK}`))
       : group,
@@ -47,5 +68,7 @@ export function hideSecretArguments(secrets: KnownSecrets): void {
   const masked = maskArguments(words, secrets);
   if (masked.every((word, index) => word === words[index])) return;
   process.title = ['quilt-swarm', ...masked].join(' ');
-  err('note: a secret on the command line can be read from the process list and the shell history: use --env-file FILE or -e NAME');
+  const hasRequestFlag = words.some((word) => HEADER_FLAG.test(word) || BODY_FLAG.test(word));
+  const saferFlags = hasRequestFlag ? '--header @FILE or --data-binary @FILE' : '--env-file FILE or -e NAME';
+  err(`note: a secret on the command line can be read from the process list and the shell history: use ${saferFlags}`);
 }

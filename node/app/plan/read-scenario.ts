@@ -25,6 +25,7 @@ import { NO_FILES, type ScenarioFiles } from '../../scenario/endpoint-kind.ts';
 import { isK6Script } from '../../scenario/import/other-tools.ts';
 import { parseScenario } from '../../scenario/parse.ts';
 import { isAddress, type QuickInit, quickRun } from '../../scenario/quick.ts';
+import { BODY_FILE } from '../../scenario/quick-request.ts';
 import { redactProblems } from '../../scenario/secrets.ts';
 import { type LoadTotal, writeTotal } from '../../scenario/total.ts';
 import { UNKNOWN_TYPE } from '../../scenario/validate/groups.ts';
@@ -36,8 +37,10 @@ import { convertWithFfmpeg } from '../media/convert-file.ts';
 import { importClip } from '../media/import-clip.ts';
 import { importSpeech } from '../media/import-speech.ts';
 import { type K6Flags, totalWithK6Flags } from '../options/k6-flags.ts';
+import type { RequestFlags } from '../options/request-flags.ts';
 import { missingScenarioHint } from '../options/scenario-argument.ts';
 import { givenVariableNames, readVariables, type VariableFlags } from '../options/variable-sources.ts';
+import { readRequest, requestFlagsWithoutUrl } from './read-request.ts';
 import {
   atOptionsKey,
   type GeneratedScenario,
@@ -105,12 +108,19 @@ export function scenarioFiles(folder: string, extrasFolder: string | null = null
   };
 }
 
-export const readScenario: ReadScenario = async ({ text, file, folder, variables, extrasFolder = null, mayRunCode = true, ...source }) => {
+/** `built` holds files that exist only in memory, by their paths in the bundle. */
+type ScenarioSource = Parameters<ReadScenario>[0] & { readonly built?: ReadonlyMap<string, Uint8Array> | undefined };
+
+export const readScenario = async (source: ScenarioSource): ReturnType<ReadScenario> => {
+  const { text, file, folder, variables, extrasFolder = null, mayRunCode = true } = source;
   // Most scenarios have no faults, so their nodes skip loading the fault types.
   const faultTypes = text.includes('faults') ? await loadFaultTypes() : new Map();
   const localFiles = folder === null ? NO_FILES : scenarioFiles(folder, extrasFolder);
-  const files = source.assumesPrograms ? { ...localFiles, commandExists: () => true } : localFiles;
+  const isInMemory = (path: string): boolean => source.built?.has(normalize(path)) === true;
+  const fileExists = (path: string): boolean => isInMemory(path) || localFiles.fileExists(path);
+  const files = { ...localFiles, fileExists, ...(source.assumesPrograms && { commandExists: () => true }) };
   const builder = folder === null || source.isUnpacked ? undefined : builderIn(folder, extrasFolder);
+  for (const [path, bytes] of source.built ?? []) builder?.built.set(path, bytes);
   const derived = mayRunCode ? derivedFilesOf(files, builder) : NO_DERIVED_FILES;
   let endpointTypes = [...(await loadNamedEndpointTypes(typesMentionedIn(text))).values()];
   let parsed = parseScenario(text, file, { variables, endpointTypes, faultTypes, files, derived });
@@ -131,7 +141,8 @@ export const readScenario: ReadScenario = async ({ text, file, folder, variables
       const declarations = mergedMetrics([...metrics, ...additional]).map(({ details: _details, ...declaration }) => declaration);
       return { type, metrics: declarations, ...(clientOf.length > 0 && { clientOf }) };
     });
-  return ok({ scenario: parsed.value, types, ...(builder && { built: builder.built }) });
+  const scenario = { ...parsed.value, files: parsed.value.files.filter((path) => !isInMemory(path)) };
+  return ok({ scenario, types, ...(builder && { built: builder.built }) });
 };
 
 /**
@@ -148,6 +159,22 @@ function addressProblems(address: string, problems: readonly Problem[]): Problem
   if (/^\w+:\/\/[^/?#@:[]*:(?!\d+[/?#])[^@]*[/?#].*@/.test(address))
     return [{ code: 'QUILT_SCENARIO_FILE', message: 'the password in the URL contains /, ? or #', hint: 'write them as %2F, %3F and %23' }];
   return redactStrings([...problems], createRedactor().name);
+}
+
+/** Generates the scenario of a URL run. Its body file may be anywhere, or a pipe, so it enters the bundle as a built file. */
+async function readAddress(address: string, flags: VariableFlags & RequestFlags, extrasFolder: string | null, load: QuickInit) {
+  const request = await readRequest(address, flags);
+  if (!request.ok) return request;
+  const { text, variables: credentials } = quickRun(address, { ...load, request: request.value });
+  const given = await readVariables(flags, text);
+  if (!given.ok) return given;
+  // The request flags override the environment. The password in a URL may be a placeholder for a variable.
+  const { password: _password, ...requestCredentials } = credentials;
+  const variables = { ...credentials, ...given.value, ...requestCredentials };
+  const { body } = request.value;
+  const built = new Map(body instanceof Uint8Array ? [[BODY_FILE, body]] : []);
+  const read = await readScenario({ text, file: address, folder: '.', variables, extrasFolder, built });
+  return read.ok ? ok({ ...read.value, text, variables, name: GENERATED_SCENARIO_NAME }) : fail(...addressProblems(address, read.problems));
 }
 
 /** Returns the scenario of a YAML file or of a script of ours, with the load of the flags. */
@@ -175,7 +202,7 @@ export interface LoadLocation {
  */
 export async function readScenarioFile(
   path: string,
-  flags: VariableFlags & K6Flags & LoadLocation & { readonly target?: readonly string[] | undefined },
+  flags: VariableFlags & RequestFlags & K6Flags & LoadLocation & { readonly target?: readonly string[] | undefined },
   extrasFolder: string | null = null,
   total: LoadTotal & Pick<QuickInit, 'only'> = {},
 ) {
@@ -185,17 +212,9 @@ export async function readScenarioFile(
   }
   if (flags.target !== undefined && (isAddress(path) || !isScriptPath(path))) return fail(TARGET_WITHOUT_SCRIPT);
   const load = totalWithK6Flags(total, flags);
-  if (isAddress(path)) {
-    if (!load.ok) return load;
-    const { text, variables: additional } = quickRun(path, load.value);
-    const given = await readVariables(flags, text);
-    if (!given.ok) return given;
-    const allVariables = { ...additional, ...given.value };
-    const read = await readScenario({ text, file: path, folder: '.', variables: allVariables, extrasFolder });
-    return read.ok
-      ? ok({ ...read.value, text, variables: allVariables, name: GENERATED_SCENARIO_NAME })
-      : fail(...addressProblems(path, read.problems));
-  }
+  if (isAddress(path)) return load.ok ? readAddress(path, flags, extrasFolder, load.value) : load;
+  const requestProblems = requestFlagsWithoutUrl(flags);
+  if (requestProblems.length > 0) return fail(...requestProblems);
   const bytes = await readFileOrPipe(path, isScriptPath(path) ? BUNDLE_BYTES_MAX : SCENARIO_FILE_BYTES_MAX);
   if (!bytes.ok) {
     const formatProblem = existsSync(path) ? await otherToolProblem(path, '') : null;

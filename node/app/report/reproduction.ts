@@ -1,6 +1,6 @@
 // Builds the instructions for reproducing a run, in a form that is safe to share. Any argument may be a secret, so only
-// known-safe parts are shown: the names of flags and variables, the scenario's file or origin, and the values that size
-// the load.
+// known-safe parts are shown: the names of flags, variables and headers, the scenario's file or origin, the method, and
+// the values that size the load.
 
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -14,14 +14,15 @@ import { readStartRecord, rerunArgs, type StartRecord } from './start-record.ts'
 
 const HIDDEN = '...';
 const PUBLIC_FLAGS =
-  /^(-n|--(nodes|workers|users|viewers|rate|for|on|mix|seed-on|spot-(percent|share)|machines-max|max-(cost|run-time|wall)|on-(node|coordinator)-loss|scout))$/;
+  /^(-[nXm]|--(method|request|timeout|max-time|nodes|workers|users|viewers|rate|for|on|mix|seed-on|spot-(percent|share)|machines-max|max-(cost|run-time|wall)|on-(node|coordinator)-loss|scout))$/;
 const NAME_VALUE_FLAGS = /^(-e|--(variable(-file)?|tag|label|out))$/;
-const VALUELESS_FLAGS = /^--reserve-addresses$/;
+const VALUELESS_FLAGS = /^(-k|--(reserve-addresses|insecure|reuse-connections))$/;
 /** Matches both name and value, because a bare number could be a PIN or a meeting ID. */
 const PUBLIC_VARIABLE = /^(users|viewers|callers|people|phones|meetings|rooms|peak|rate|time|duration|hours)=\d{1,5}(ms|s|m|h)?$/i;
 
 function shownValue(flag: string, value: string): string {
   if (PUBLIC_FLAGS.test(flag) || (/^(-e|--variable)$/.test(flag) && PUBLIC_VARIABLE.test(value))) return value;
+  if (/^(-H|--header)$/.test(flag)) return `${/^[\w-]+: ?/.exec(value)?.[0] ?? ''}${HIDDEN}`;
   return `${(NAME_VALUE_FLAGS.test(flag) && /^[\w.-]+=/.exec(value)?.[0]) || ''}${HIDDEN}`;
 }
 

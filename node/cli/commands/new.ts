@@ -2,23 +2,26 @@
 // (`quilt-swarm target`). With an address it targets that service, and with --from it imports a browser recording, curl
 // commands or another tool's file. An existing file is overwritten only with --force.
 
-import { writeFileSync } from 'node:fs';
+import { existsSync, writeFileSync } from 'node:fs';
 import { basename, extname } from 'node:path';
 import { Command, Option } from 'commander';
 import { err, out } from '../../adapters/terminal.ts';
 import { finishWithProblems, runCommand } from '../../app/finish.ts';
 import { PathArgument } from '../../app/options/path-argument.ts';
+import { addRequestFlags, type RequestFlags } from '../../app/options/request-flags.ts';
 import { outputPathProblems } from '../../app/output-paths.ts';
 import { readImportSource, STANDARD_INPUT } from '../../app/plan/import-source.ts';
+import { readRequest, requestFlagsWithoutUrl } from '../../app/plan/read-request.ts';
 import { secretsNote, writeSecretsFile } from '../../app/plan/secrets-file.ts';
-import { DISK_FULL, isDiskFull, ok, type Result } from '../../base/errors.ts';
+import { DISK_FULL, fail, isDiskFull, ok, type Result } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/sanitize-text.ts';
 import { shellJoin } from '../../base/shell-quote.ts';
 import { foreignFileProblem, importScenario } from '../../scenario/import/import-scenario.ts';
-import { isAddress } from '../../scenario/quick.ts';
+import { isAddress, quickParts } from '../../scenario/quick.ts';
+import { variableValues } from '../../scenario/quick-request.ts';
 import { addressStarter, SCRIPT_STARTER, STARTER_TYPES, type StarterType, starterText } from '../../scenario/starter.ts';
 
-interface Flags {
+interface Flags extends RequestFlags {
   readonly type?: StarterType | 'script';
   readonly url?: string;
   readonly from?: string;
@@ -30,6 +33,8 @@ interface Scenario {
   readonly text: string;
   readonly notes: readonly string[];
   readonly secrets?: Readonly<Record<string, string>>;
+  /** The content of the file that the scenario sends as its request body. */
+  readonly body?: Uint8Array;
 }
 
 const baseOf = (file: string): string => basename(file, extname(file));
@@ -42,13 +47,32 @@ const defaultFileFor = ({ from, type }: Flags): string =>
       ? 'scenario.yaml'
       : `${baseOf(from)}.yaml`;
 
-async function scenarioFor(file: string, { type = 'http', url, from, keep = [] }: Flags): Promise<Result<Scenario>> {
+const bodyFileOf = (file: string): string => `${file.replace(/\.ya?ml$/i, '')}.body`;
+
+async function scenarioForUrl(file: string, url: string, flags: Flags): Promise<Result<Scenario>> {
+  const read = await readRequest(url, flags);
+  if (!read.ok) return read;
+  const bodyFile = bodyFileOf(file);
+  const request = { ...read.value, bodyFile: basename(bodyFile) };
+  const text = addressStarter(url, request);
+  const secrets = variableValues(quickParts(url, { request }).variables);
+  if (!(request.body instanceof Uint8Array)) return ok({ text, notes: [], secrets });
+  if (existsSync(bodyFile) && !flags.force)
+    return fail({ code: 'QUILT_FILE', file: bodyFile, message: 'already exists', hint: 'use --force to overwrite it' });
+  return ok({ text, notes: [`the request body is copied to ${bodyFile}`], secrets, body: request.body });
+}
+
+async function scenarioFor(file: string, flags: Flags): Promise<Result<Scenario>> {
+  const { type = 'http', url, from, keep = [] } = flags;
+  if (url !== undefined) return scenarioForUrl(file, url, flags);
+  const requestProblems = requestFlagsWithoutUrl(flags);
+  if (requestProblems.length > 0) return fail(...requestProblems);
   if (from !== undefined) {
     const source = await readImportSource(from, file);
     return source.ok ? importScenario(source.value, { keep }) : source;
   }
   if (type === 'script') return ok({ text: SCRIPT_STARTER, notes: [] });
-  const text = url === undefined ? starterText(baseOf(file).replace(/[^\w-]/g, '-') || 'scenario', type) : addressStarter(url);
+  const text = starterText(baseOf(file).replace(/[^\w-]/g, '-') || 'scenario', type);
   return ok({ text, notes: [] });
 }
 
@@ -71,6 +95,7 @@ async function writeScenario(first: string | undefined, second: string | undefin
   try {
     // 'wx' fails if the file exists, which avoids a race between checking and writing.
     writeFileSync(file, scenario.value.text, { flag: flags.force ? 'w' : 'wx' });
+    if (scenario.value.body !== undefined) writeFileSync(bodyFileOf(file), scenario.value.body, { mode: 0o600 });
   } catch (error) {
     const exists = (error as NodeJS.ErrnoException).code === 'EEXIST';
     const message = exists ? 'already exists' : `cannot be written: ${(error as Error).message}`;
@@ -93,7 +118,7 @@ async function writeScenario(first: string | undefined, second: string | undefin
 const collect = (text: string, previous: readonly string[] = []): readonly string[] => [...previous, text];
 
 export function command(): Command {
-  return new Command('new')
+  const cli = new Command('new')
     .description('create a scenario file from a template, a target URL or a recording')
     .argument('[address]', 'target URL (http, ws, sip or h323)')
     .addArgument(new PathArgument('[file]', 'file to create (default: scenario.yaml, or test.ts for a script)'))
@@ -107,6 +132,7 @@ export function command(): Command {
     .addOption(new Option('--type <TYPE>', 'endpoint type of the template (default: http)').choices([...STARTER_TYPES, 'script']))
     .option('--force', 'overwrite an existing file')
     .action(writeScenario);
+  return addRequestFlags(cli);
 }
 
 export const run = (argv: readonly string[]): Promise<number> => runCommand(command(), argv);

@@ -32,6 +32,7 @@ import {
   viewersOption,
 } from '../../app/options/node-options.ts';
 import { PathArgument } from '../../app/options/path-argument.ts';
+import { addRequestFlags, type RequestFlags } from '../../app/options/request-flags.ts';
 import { maxRunTimeOption } from '../../app/options/run-flags.ts';
 import { scenarioArgument, targetOption } from '../../app/options/scenario-argument.ts';
 import { envFileOption, type VariableFlags, variableFileOption, variableOption } from '../../app/options/variable-sources.ts';
@@ -46,7 +47,7 @@ import type { Problem } from '../../base/errors.ts';
 import { targetsOf } from '../../plan/allowed-targets.ts';
 import { makePlan } from '../../plan/plan.ts';
 
-interface Flags extends InstanceFlags, LayoutFlags, VariableFlags {
+interface Flags extends InstanceFlags, LayoutFlags, RequestFlags, VariableFlags {
   readonly nodes?: number;
   readonly cores?: number;
   readonly label: Readonly<Record<string, string>>;
@@ -150,7 +151,7 @@ export function command(): Command {
     .addOption(maxCostOption())
     .action(plan);
   for (const option of [...instanceOptions(), ...layoutOptions()]) cli.addOption(option);
-  return addK6Flags(cli).addHelpText(
+  return addK6Flags(addRequestFlags(cli)).addHelpText(
     'after',
     '\nWith --on or --mix, the plan uses those instances and shows their estimated\ncost. No instance is created.',
   );

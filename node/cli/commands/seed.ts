@@ -23,6 +23,7 @@ import { listenOf, listenOption, warnOfLoopbackTicket } from '../../app/options/
 import { durationArgument, joinWithinOption, labelOption, maxCostOption } from '../../app/options/node-options.ts';
 import { addRunFlags, type RunFlags, startWith } from '../../app/options/run-flags.ts';
 import { coordinatorTimeoutOption, minNodesOption, resolveMinNodes, type SwarmFlags } from '../../app/options/swarm-options.ts';
+import { requestFlagsWithoutUrl } from '../../app/plan/read-request.ts';
 import { composeSeed, saveTicket } from '../../app/run/compose-seed.ts';
 import { driveRun } from '../../app/run/drive-run.ts';
 import { type PreparedRun, prepareRun } from '../../app/run/prepare-run.ts';
@@ -59,6 +60,8 @@ const TICKET_TTL_MS_DEFAULT = 24 * 3_600_000;
 async function serve(flags: Flags, extras: Extras): Promise<void> {
   const minNodes = resolveMinNodes(flags.minNodes, flags.expectNodes);
   if (!minNodes.ok) return finishWithProblems(minNodes.problems);
+  const requestProblems = flags.scenario === undefined ? requestFlagsWithoutUrl(flags) : [];
+  if (requestProblems.length > 0) return finishWithProblems(requestProblems);
   const prepared = flags.scenario === undefined ? ok(null) : await prepareRun(flags.scenario, { ...flags, isLoadRemote: true }, extras);
   if (!prepared.ok) return finishWithProblems(prepared.problems);
   const planned = prepared.value && shardForNodes(prepared.value, flags.expectNodes);

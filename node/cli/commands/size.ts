@@ -24,6 +24,7 @@ import {
   workersOption,
 } from '../../app/options/node-options.ts';
 import { PathArgument } from '../../app/options/path-argument.ts';
+import { addRequestFlags, givenRequestFlags } from '../../app/options/request-flags.ts';
 import { runFlags, startWith } from '../../app/options/run-flags.ts';
 import { scenarioArgument } from '../../app/options/scenario-argument.ts';
 import { coordinatorTimeoutOption } from '../../app/options/swarm-options.ts';
@@ -101,6 +102,7 @@ async function size(file: string, flags: Flags, extras: Extras): Promise<void> {
     ...Object.entries(flags.variableFile ?? {}).flatMap(([name, path]) => ['--variable-file', `${name}=${path}`]),
     ...(flags.target ?? []).flatMap((address) => ['--target', address]),
     ...(flags.envFile ?? []).flatMap((path) => ['--env-file', path]),
+    ...givenRequestFlags(flags).flat(),
   ];
   const drive = async (init: DriveRunOptions): Promise<ExitName> => {
     print(
@@ -215,7 +217,7 @@ export function command(): Command {
       return startWith(flags, (extras) => size(file, flags, extras), { isLocal: flags.on.length === 0 && flags.expectNodes === undefined });
     });
   for (const option of launchCli.options) if (LAUNCH_FLAGS.includes(option.long ?? '')) cli.addOption(option);
-  return cli;
+  return addRequestFlags(cli);
 }
 
 export const run = (argv: readonly string[]): Promise<number> => runCommand(command(), argv);

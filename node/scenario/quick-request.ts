@@ -1,0 +1,103 @@
+// Writes the request of a URL run as the keys of a behavior. The user's text is never expanded as a template, and the
+// credentials in it become variables, so that the scenario can be stored and shown.
+
+import { credentialsInScenario, credentialsOfHeader, headerCredentialSpans } from '../base/secrets.ts';
+
+export interface QuickRequest {
+  /** The names are in lower case. */
+  readonly headers?: ReadonlyMap<string, string>;
+  readonly method?: string | undefined;
+  /** Bytes are sent from the file `bodyFile`, which the caller provides beside the scenario. */
+  readonly body?: string | Uint8Array | undefined;
+  readonly bodyFile?: string;
+  readonly timeoutMs?: number | undefined;
+  readonly insecureTls?: boolean | undefined;
+  readonly sharesConnections?: boolean | undefined;
+}
+
+export const BODY_FILE = 'request.body';
+/** Arrivals must not queue in the generator when the target slows down, as they soon would in a pool of the default size. */
+const SHARED_CONNECTIONS_MAX = 1000;
+/** Half of the default `gracefulStop`. */
+const SHORT_TIMEOUT_MS_MAX = 5000;
+/** Leaves room for a number within the limit on the name of a variable. */
+const VARIABLE_STEM_LENGTH_MAX = 50;
+
+export interface QuickVariable {
+  readonly name: string;
+  readonly value: string;
+  /** As YAML. */
+  readonly declaration: string;
+}
+
+const DECLARATIONS = {
+  credential: '{ required: true, secret: true }',
+  textWithCredentials: '{ required: true }',
+  decodedCredential: "{ default: '', secret: true }   # only masked, in case the target repeats it",
+} as const;
+
+/** Declares a variable with a name that is derived from `stem`, and returns the reference to it. */
+function declare(variables: QuickVariable[], stem: string, value: string, kind: keyof typeof DECLARATIONS): string {
+  const baseName = stem.replace(/\W/g, '_').slice(0, VARIABLE_STEM_LENGTH_MAX);
+  const takenNames = new Set(variables.map(({ name }) => name));
+  let name = baseName;
+  for (let number = 2; takenNames.has(name); number++) name = `${baseName}_${number}`;
+  variables.push({ name, value, declaration: DECLARATIONS[kind] });
+  return `\${vars.${name}}`;
+}
+
+const literal = (text: string): string => text.replaceAll('${', () => '$${');
+
+/** Also escapes invisible characters, which the scenario parser takes for mistakes. */
+const quote = (text: string): string =>
+  JSON.stringify(text).replace(/(?! )[\p{C}\p{Z}\ufffd]/gu, (character) => `\\U${character.codePointAt(0)?.toString(16).padStart(8, '0')}`);
+
+const textTemplate = (variables: QuickVariable[], stem: string, text: string): string =>
+  credentialsInScenario(text).length > 0 ? declare(variables, stem, text, 'textWithCredentials') : literal(text);
+
+function headerTemplate(variables: QuickVariable[], name: string, value: string): string {
+  const stem = `header_${name}`;
+  const spans = headerCredentialSpans(name, value).filter(({ start, end }) => end > start);
+  if (spans.length === 0) return textTemplate(variables, stem, value);
+  let template = '';
+  let copiedTo = 0;
+  for (const { start, end } of spans) {
+    template += literal(value.slice(copiedTo, start)) + declare(variables, stem, value.slice(start, end), 'credential');
+    copiedTo = end;
+  }
+  const decodedCredentials = credentialsOfHeader(name, value).slice(spans.length);
+  for (const credential of decodedCredentials) declare(variables, `${stem}_decoded`, credential, 'decodedCredential');
+  return template + literal(value.slice(copiedTo));
+}
+
+/** Adds the request to the lines of a behavior. Those of `http` end with its request, and those of `webrtc` with its signaling. */
+export function withRequest(
+  type: string,
+  preset: readonly string[],
+  { headers = new Map(), method, body, bodyFile = BODY_FILE, timeoutMs, insecureTls, sharesConnections }: QuickRequest,
+): { readonly behavior: readonly string[]; readonly variables: readonly QuickVariable[] } {
+  const variables: QuickVariable[] = [];
+  const before: string[] = [];
+  const after: string[] = [];
+  const fields = [...headers].map(([name, value]) => `  ${quote(name)}: ${quote(headerTemplate(variables, name, value))}`);
+  const headerLines = fields.length === 0 ? [] : ['headers:', ...fields];
+  if (type === 'webrtc') after.push(...headerLines.map((line) => `  ${line}`));
+  else before.push(...headerLines);
+  if (timeoutMs !== undefined) before.push(`${type === 'websocket' ? 'connectTimeout' : 'timeout'}: ${timeoutMs}ms`);
+  if (insecureTls) before.push('insecureTls: true');
+  if (sharesConnections) before.push('connections: shared', `connectionsMax: ${SHARED_CONNECTIONS_MAX}`);
+  if (method !== undefined) after.push(`    method: ${quote(method)}`);
+  if (typeof body === 'string') after.push(`    text: ${quote(textTemplate(variables, 'body', body))}`);
+  else if (body !== undefined) after.push(`    file: ${quote(literal(`./${bodyFile}`))}   # the content of --data-binary`);
+  return { behavior: [...before, ...preset, ...after], variables };
+}
+
+/** A user who leaves abandons its request shortly before `gracefulStop` ends, which must not cut a long timeout short. */
+export const gracefulStopFor = ({ timeoutMs = 0 }: QuickRequest): string[] =>
+  timeoutMs > SHORT_TIMEOUT_MS_MAX ? [`gracefulStop: ${2 * timeoutMs}ms`] : [];
+
+export const variablesSection = (variables: readonly QuickVariable[]): string =>
+  variables.length === 0 ? '' : `variables:\n${variables.map(({ name, declaration }) => `  ${name}: ${declaration}\n`).join('')}`;
+
+export const variableValues = (variables: readonly QuickVariable[]): Record<string, string> =>
+  Object.fromEntries(variables.map(({ name, value }) => [name, value]));

@@ -1,0 +1,74 @@
+// The request flags are read as curl reads them, and are refused where they would have no effect.
+
+import { mkdtempSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { Command } from 'commander';
+import { expect, it } from 'vitest';
+import { addRequestFlags, givenRequestFlags, type RequestFlags } from '../../../../node/app/options/request-flags.ts';
+import { maskArguments } from '../../../../node/app/options/secret-arguments.ts';
+import { readRequest } from '../../../../node/app/plan/read-request.ts';
+import { readScenarioFile } from '../../../../node/app/plan/read-scenario.ts';
+
+const ADDRESS = 'http://127.0.0.1/';
+const flagsOf = (...words: string[]): RequestFlags => addRequestFlags(new Command()).parse(words, { from: 'user' }).opts();
+
+function fileWith(text: string): string {
+  const path = join(mkdtempSync(join(tmpdir(), 'quilt-request-')), 'input');
+  writeFileSync(path, text);
+  return `@${path}`;
+}
+
+it.each([
+  ['Authorization Bearer MARKER', 'has no colon'],
+  ['Bearer MARKER: a', 'has no valid header name'],
+  [': MARKER', 'has no valid header name'],
+  ['A: MARKER\r\nB: c', 'contains a line break'],
+  ['User-Agent:', 'would remove user-agent'],
+])('refuses the header %j without quoting it', async (header, reason) => {
+  const result = JSON.stringify(await readRequest(ADDRESS, flagsOf('-H', 'A: b', '-H', header)));
+  expect(result).toContain(`--header number 2 ${reason}`);
+  expect(result).not.toContain('MARKER');
+});
+
+it.each([
+  ['ws://127.0.0.1/', ['-X', 'PUT'], '--method does not apply to a WebSocket URL'],
+  ['http://127.0.0.1/a.m3u8', ['--data-raw', 'a'], '--data-raw does not apply to an HLS URL'],
+  ['whep://127.0.0.1/', ['--reuse-connections'], '--reuse-connections does not apply to a WHIP or WHEP URL'],
+  ['sip:a@127.0.0.1', ['-H', 'A: b'], '--header does not apply to a SIP or H.323 address'],
+  ['test.yaml', ['-k'], '--insecure applies only to a URL'],
+])('refuses %s with %j', async (path, words, message) => {
+  expect(await readScenarioFile(path, flagsOf(...words))).toMatchObject({ problems: [{ message }] });
+});
+
+it('joins repeated headers and body parts, from flags and files', async () => {
+  const headerFile = fileWith('a: 2\r\n\r\nCookie: b=1\r\nCookie: c=2\r\nExpect:\r\nContent-Type: text/plain\r\n');
+  const flags = flagsOf('-H', 'A: 1', '-H', headerFile, '--data-raw', 'x=1', '--data-binary', fileWith('y=2\n'));
+  const headers = new Map(Object.entries({ a: '1, 2', cookie: 'b=1; c=2', 'content-type': 'text/plain' }));
+  expect(await readRequest(ADDRESS, flags)).toEqual({ ok: true, value: { headers, method: 'POST', body: Buffer.from('x=1&y=2\n') } });
+});
+
+it('lets a user who leaves wait for the whole timeout', async () => {
+  const read = await readScenarioFile(ADDRESS, flagsOf('--timeout', '1m'), null, { rate: 1 });
+  expect(read.ok && read.value.scenario.groups[0]?.gracefulStopMs).toBeGreaterThan(60_000);
+});
+
+it('prefers a header flag to a variable of the same name', async () => {
+  const envFile = [fileWith('HEADER_X_TOKEN=stale').slice(1)];
+  const read = await readScenarioFile(ADDRESS, { ...flagsOf('-H', 'X-Token: fresh'), envFile });
+  expect(read.ok && read.value.scenario.groups[0]?.behavior).toMatchObject({ headers: { 'x-token': 'fresh' } });
+});
+
+it('records flags that repeat the request', () => {
+  const flags = flagsOf('-kH', 'A: b', '--request', 'put', '-m', '1.25', '--data-raw', '@a', '--reuse-connections');
+  expect(flags).toMatchObject({ method: 'PUT', timeout: 1250 });
+  expect(flagsOf(...givenRequestFlags(flags).flat())).toEqual(flags);
+});
+
+it('masks even short credentials in every spelling of the header flag', () => {
+  const words = (secret: string): string[] => [
+    ...['-kH', `X-Token: ${secret}`, `-HCookie: a=${secret}`, `--header=Authorization: Token ${secret}`],
+    ...['--header', 'Accept: text/html', '-H', '@headers.txt'],
+  ];
+  expect(maskArguments(words('x'), { values: [], variables: [] })).toEqual(words('...'));
+});
