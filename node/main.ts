@@ -11,6 +11,7 @@ import { beginsWithAddress, SCHEMES_HINT } from './app/options/scenario-argument
 import { EXIT, isDiskFull } from './base/errors.ts';
 import { checkDisabledFastPaths } from './base/fast-paths/fast-path.ts';
 import { isHangupIgnored } from './base/programs/hangup.ts';
+import { commandHeadings, OTHER_COMMANDS_HEADING } from './cli/command-groups.ts';
 import { type CommandEntry, commandTable as others } from './cli/command-table.ts';
 import { exitCodesHelp } from './cli/exit-help.ts';
 
@@ -44,7 +45,11 @@ function runTopLevel(argv: readonly string[]): number {
     .addHelpText('after', exitCodesHelp)
     .addHelpText('after', EXAMPLES)
     .showHelpAfterError(hintFor(argv[0]));
-  for (const [command, { about }] of Object.entries(commands)) program.command(command).description(about);
+  for (const [name, heading] of commandHeadings(Object.keys(commands))) {
+    const about = commands[name]?.about ?? '';
+    program.command(name).description(about).helpGroup(heading);
+  }
+  program.commandsGroup(OTHER_COMMANDS_HEADING).helpCommand(true);
   try {
     program.parse(argv.length === 0 ? ['--help'] : [...argv], { from: 'user' });
   } catch (error) {
@@ -54,8 +59,9 @@ function runTopLevel(argv: readonly string[]): number {
   return EXIT.pass;
 }
 
-/** Word processors replace two hyphens with a dash. No flag begins with a dash, so it is safe to convert back. */
-const withHyphens = (argument: string): string => argument.replace(/^[\u2013\u2014](?=[a-z])/, '--');
+/** Word processors replace two hyphens with a dash. No flag begins with a dash, so it is safe to convert back, except in a body. */
+const withHyphens = (argument: string, index: number, argv: readonly string[]): string =>
+  /^--data-(raw|binary)$/.test(argv[index - 1] ?? '') ? argument : argument.replace(/^[\u2013\u2014](?=[a-z])/, '--');
 
 async function main(argv: readonly string[]): Promise<number> {
   // `quilt-swarm http://my-service/` is shorthand for `quilt-swarm run http://my-service/`.

@@ -10,6 +10,7 @@ import { type ListenAddress, parseListenAddress } from '../base/host-port.ts';
 import { redactKeys, sanitizeLine } from '../base/sanitize-text.ts';
 import { renderProblems } from '../base/yaml/problems.ts';
 import { addOlderFlags } from './options/flag-aliases.ts';
+import { groupFlags } from './options/help-groups.ts';
 
 /** Sets the code with which the process exits once its command is done. No later failure hides that a host may be broken. */
 export function finish(exit: ExitName): void {
@@ -54,10 +55,19 @@ const OTHER_TOOL_FLAGS: Readonly<Record<string, string>> = {
   '--arrival-rate': '--rate',
   '-r': '--rate',
   '--http-debug': '--once',
+  '--data': '--data-binary',
+  '--body': '--data-raw',
+  '--body-file': '--data-binary',
+  '-D': '--data-binary',
+  '--keepalive': '--reuse-connections',
+  '--keep-alive': '--reuse-connections',
 };
 
 /** Returns the known flag that an unknown one probably means. Commander itself suggests flags with similar spelling. */
 export function suggestFlag(errorText: string, known: readonly (string | undefined)[]): string | null {
+  // In curl and oha, -d is the body.
+  const isBodyAsDuration = /^error: option '-d, [^']*' argument '(?:[@{[<]|[^']*=)/.test(errorText);
+  if (isBodyAsDuration && known.includes('--data-binary')) return '--data-binary';
   const [, flag = ''] = /^error: unknown option '(-[\w-]+)/.exec(errorText) ?? [];
   const suggested = OTHER_TOOL_FLAGS[flag] ?? `-${flag}`;
   return flag !== '' && known.includes(suggested) ? suggested : null;
@@ -70,16 +80,21 @@ export async function runCommand(command: Command, argv: readonly string[]): Pro
   const write = usageErrorWriter(argv);
   command.configureOutput({
     writeErr(text) {
-      // A malformed variable may be a secret.
-      write(text.replace(/(?<=^error: option '(?:-e,|--env) [^']*' argument ).*(?=is invalid\.)/s, ''));
       const suggested = suggestFlag(
         text,
         command.options.map(({ long }) => long),
       );
+      const message = suggested === null ? text : text.replace(/\n\(Did you mean .*\)/, '');
+      // A malformed variable may be a secret.
+      write(message.replace(/(?<=^error: option '(?:-e,|--env) [^']*' argument ).*(?=is invalid\.)/s, ''));
       if (suggested !== null) write(`(Did you mean ${suggested}?)`);
     },
   });
-  command.configureHelp({ optionDescription, commandUsage: (each) => `quilt-swarm ${new Help().commandUsage(each)}` });
+  command.configureHelp({
+    ...groupFlags(command),
+    optionDescription,
+    commandUsage: (each) => `quilt-swarm ${new Help().commandUsage(each)}`,
+  });
   try {
     await command.parseAsync([...argv], { from: 'user' });
   } catch (error) {

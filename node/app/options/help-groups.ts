@@ -1,0 +1,68 @@
+// Groups the flags in --help by task, for the commands that have many. A flag that was declared under a heading keeps it.
+
+import { type Command, Help, type HelpConfiguration } from 'commander';
+
+/** A heading with the names of its flags. A name that ends in `*` is a prefix. */
+type Group = readonly [heading: string, names?: string];
+
+const OTHER_HEADING = 'Other options:';
+
+const RUN_GROUPS: readonly Group[] = [
+  ['Load options:', 'users viewers rate for only max-run-time'],
+  ['Request options for a URL:'],
+  ['Scenario options:', 'scenario variable variable-file env-file target with extras'],
+  ['Debugging options:', 'once show-secrets'],
+  ['Output options:', 'quiet summary-mode json no-color tag run-folder out metrics-listen artifacts*'],
+  ['Regression options:'],
+  ['Node options:', 'nodes workers cores label data expect-nodes min-nodes seeds as-seed non-voter with-parent'],
+  ['Joining options:', 'listen announce host behind-nat mesh-port bundle-port join-* ticket-ttl arch'],
+  ['Node loss options:', 'on-node-loss on-coordinator-loss coordinator-timeout watch-interruption grace-period'],
+  ['Cloud options:', 'on mix spot-percent machines-max committee seed-on allow-overload image keep-program reserve-addresses'],
+  ['Cost options:', 'max-cost yes usd-* paid-since'],
+  ['Fault and monitoring options:', 'scout proxy hosts'],
+  ['Web console options:', 'console*'],
+];
+
+const TARGET_GROUPS: readonly Group[] = [
+  ['Server options:', 'host port seed store-* max-connections max-drain-ms exit-on-stdin-close'],
+  ['HTTP options:', 'service-time-* error-rate hang-rate reset-rate garbage-rate capacity-rps queue-ms-max max-requests'],
+  ['Meeting options:', 'room-* message-* heartbeat-ms max-meetings max-participants* max-message-* max-buffered-* max-presence-*'],
+  ['SIP options:', 'sip* max-sip-*'],
+  ['H.323 options:', 'h323-* gatekeeper-*'],
+  ['Media and WebRTC options:', 'rtp-* mix-fault webrtc-* max-webrtc-*'],
+  ['HLS and webcast options:', 'hls-* webcast-*'],
+];
+
+const runGroupsStartingWith = (...headings: string[]): Group[] => [...headings.map((heading): Group => [heading]), ...RUN_GROUPS];
+
+/** The groups are shown in this order, and a flag belongs to the first that names it. */
+const COMMAND_GROUPS: Readonly<Record<string, readonly Group[]>> = {
+  run: RUN_GROUPS,
+  plan: RUN_GROUPS,
+  seed: runGroupsStartingWith('Node options:', 'Joining options:'),
+  join: runGroupsStartingWith('Node options:', 'Joining options:'),
+  launch: runGroupsStartingWith('Cloud options:', 'Cost options:'),
+  size: [['Search options:', 'up-to from need precision hold for'], ...RUN_GROUPS],
+  target: TARGET_GROUPS,
+};
+
+const isListed = (name: string, names = ''): boolean =>
+  names.split(' ').some((listed) => (listed.endsWith('*') ? name.startsWith(listed.slice(0, -1)) : name === listed));
+
+/** Gives each flag its heading, and returns the help settings that order the headings. */
+export function groupFlags(command: Command): HelpConfiguration {
+  const groups = COMMAND_GROUPS[command.name()];
+  if (groups === undefined) return {};
+  const help = new Help();
+  for (const option of help.visibleOptions(command)) {
+    const [heading = OTHER_HEADING] = groups.find(([, names]) => isListed(option.name(), names)) ?? [];
+    option.helpGroup(option.helpGroupHeading ?? heading);
+  }
+  return {
+    groupItems(_all, visible, headingOf) {
+      const grouped = Map.groupBy(visible, headingOf);
+      const headings = [...groups.map(([heading]) => heading), ...grouped.keys()];
+      return new Map(headings.map((heading) => [heading, grouped.get(heading) ?? []]));
+    },
+  };
+}
