@@ -34,3 +34,19 @@ export function httpNotes(aggregate: Aggregate, group: string): string[] {
     notes.push(`${formatCount(interrupted)} requests have no result, because their users left first; to await them, raise gracefulStop`);
   return notes.map((note) => `${note} (${group})`);
 }
+
+/** Not every request has a sample of its connection, which may have failed. A few requests show no pattern. */
+const NEW_CONNECTIONS = { fractionMin: 0.9, countMin: 10 } as const;
+
+/** Explains the latency of users that each connect for one request, as with --rate. Most other tools reuse connections there. */
+export function newConnectionNotes(aggregate: Aggregate, group: string, sessionsDue: number): string[] {
+  const countOf = (metric: string): number => {
+    const found = selectMetric(aggregate, metric, { group });
+    return found?.kind === 'trend' ? found.histogram.count : 0;
+  };
+  const requests = countOf('http_req_duration');
+  const firstConnections = Math.min(sessionsDue, countOf('http_req_connecting'));
+  if (requests < NEW_CONNECTIONS.countMin || firstConnections < NEW_CONNECTIONS.fractionMin * requests) return [];
+  const remedy = 'if the target keeps connections open, avoid this with --reuse-connections, or `connections: shared` in a scenario';
+  return [`each request opened a new connection, so its duration includes the handshake; ${remedy} (${group})`];
+}

@@ -12,7 +12,7 @@ import { selectMetric } from '../aggregate/aggregate-query.ts';
 import type { GroupFacts } from '../aggregate/summary-facts.ts';
 import { audienceNotes } from './audience-notes.ts';
 import { callNotes } from './call-notes.ts';
-import { httpNotes } from './http-notes.ts';
+import { httpNotes, newConnectionNotes } from './http-notes.ts';
 import { redirectNotes, tagValuesOf } from './redirect-notes.ts';
 import { scriptNotes } from './script-notes.ts';
 import { pictureNotes } from './summary-pictures.ts';
@@ -47,12 +47,12 @@ function undecidedStepNotes(aggregate: Aggregate, group: string): string[] {
 
 export function runNotesOf(
   aggregate: Aggregate,
-  groups: readonly Pick<GroupFacts, 'group' | 'type'>[],
+  groups: readonly (Pick<GroupFacts, 'group' | 'type'> & Partial<Pick<GroupFacts, 'sessionsDue'>>)[],
   types: readonly TypeMetrics[],
   thresholds: readonly Pick<Threshold, 'metric'>[],
 ): string[] {
   const hasChecksThreshold = thresholds.some(({ metric }) => metric === METRIC.checks);
-  return groups.flatMap(({ group, type }) => {
+  return groups.flatMap(({ group, type, sessionsDue = 0 }) => {
     const checks = selectMetric(aggregate, METRIC.checks, { group });
     const failedFraction = checks?.kind === 'rate' && !hasChecksThreshold ? (checks.total - checks.pass) / Math.max(1, checks.total) : 0;
     const sum = (metric: string): number => {
@@ -71,6 +71,7 @@ export function runNotesOf(
     return [
       ...redirectNotes(aggregate, group),
       ...httpNotes(aggregate, group),
+      ...(type === 'http' ? newConnectionNotes(aggregate, group, sessionsDue) : []),
       ...audienceNotes(aggregate, group),
       ...transportNotes(aggregate, group),
       ...(failedFraction > 0 ? [checksNote] : []),
