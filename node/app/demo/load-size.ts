@@ -6,7 +6,7 @@ const SCALE_MAX = 3;
 const CORES_PER_STEP = 2;
 
 /** Returns values for the variables of scenarios/demo.yaml. Crosstalk can only be checked with at least two meetings. */
-export function demoLoadFor(cores: number): Record<string, string> {
+export function demoLoadFor(cores: number): Record<string, number> {
   const scale = Math.max(1, Math.min(SCALE_MAX, Math.floor(cores / CORES_PER_STEP)));
-  return { meetings: String(2 * scale), watchers: String(2 * scale), browsers: String(15 * scale), visitorRate: String(2 * scale) };
+  return { meetings: 2 * scale, talkers: 3, callers: 3, watchers: 2 * scale, browsers: 18 * scale, visitorRate: scale };
 }

@@ -23,7 +23,8 @@ const LISTED_FLAGS = ['--nodes', '--run-folder', '--variable', '--quiet', '--sum
 
 async function runAgainst(target: TargetProcess, given: Flags, extras: Extras, argv: readonly string[]): Promise<void> {
   const file = demoScenarioPath();
-  const variables = { target: target.url, sip: target.sipAddress, ...demoLoadFor(machineCores()) };
+  const sizes = Object.entries(demoLoadFor(machineCores())).map(([name, size]) => [name, String(size)] as const);
+  const variables = { target: target.url, sip: target.sipAddress, ...Object.fromEntries(sizes) };
   // The load is light, so more workers would only slow the start.
   const flags = { ...given, workers: given.workers ?? 1, variable: { ...variables, ...given.variable }, writesHtml: true };
   if (flags.once) return (await import('../../app/once/run-once.ts')).runOnce(file, flags, extras);
