@@ -59,7 +59,9 @@ async function measure(harness: SwarmHarness, url: string, seconds: number): Pro
   };
   writeFileSync(join(harness.folder, 'scout.yaml'), JSON.stringify(host));
   const inside = ['env', `QUILT_JOURNAL=${join(harness.folder, 'journal')}`];
-  const run = harness.start(['run', harness.writeScenario(scenarioFor(url)), '--scout', 'scout.yaml', '--quiet'], { inside });
+  // These counts give the load node a process of its own, and the scout a worker to monitor.
+  const flags = ['--nodes', '1', '--workers', '1', '--scout', 'scout.yaml', '--quiet'];
+  const run = harness.start(['run', harness.writeScenario(scenarioFor(url)), ...flags], { inside });
   await until('the load is running', async () => (existsSync(runFolder) && (await statusOf(dataOf('seed')))?.phase === 'running') || null, [
     run,
   ]);

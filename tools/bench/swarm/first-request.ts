@@ -59,6 +59,9 @@ async function measure(name: string, runs: number, time: () => Promise<Timing>):
   return quantile(firsts, 0.5);
 }
 
+/** One node is the default for this load, and `--nodes 1` would move it into a process of its own. */
+const nodeFlags = (nodes: number): string[] => (nodes === 1 ? [] : ['--nodes', `${nodes}`]);
+
 function k6Command(k6: string, folder: string, url: string): string[] {
   const script = join(folder, 'k6.js');
   writeFileSync(script, `import http from 'k6/http';\nexport default function () { http.get('${url}'); }\n`);
@@ -71,7 +74,7 @@ export const bench = ({ quick }: BenchOptions): Promise<BenchResult> =>
     const entry = join(folder, 'node', 'quilt-swarm.mjs');
     cpSync(join(rootPath, 'node', 'quilt-swarm.mjs'), entry);
     const timeSwarm = (nodes: number) => (): Promise<Timing> =>
-      timeOnce(folder, (url) => [process.execPath, entry, url, '--users', `${nodes}`, '--for', `${LOAD_MS}ms`, '--nodes', `${nodes}`]);
+      timeOnce(folder, (url) => [process.execPath, entry, url, '--users', `${nodes}`, '--for', `${LOAD_MS}ms`, ...nodeFlags(nodes)]);
     const medianMs = await measure('1 node', runs, timeSwarm(1));
     await measure('4 nodes', runs, timeSwarm(4));
     const k6 = findExecutable('k6');
