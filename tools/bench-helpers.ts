@@ -23,13 +23,16 @@ export interface BenchOptions {
   /** For `soak` and `conference-20k`: the duration, and the size of the share in place of a search for it. */
   minutes?: number;
   meetings?: number;
-  /** For `peers`: its comma-separated rows, their rounds, whether to install missing peers, and a file for the chart. */
+  /** The comma-separated rows to measure, and the number of rounds of each. */
   rows?: string;
   rounds?: number;
+  /** For `peers`: whether to install missing peers, and a file for the chart. */
   install?: boolean;
   chart?: string;
   /** For `peers`: the dist folder of an earlier build, which the HTTP rows measure as one more peer. */
   before?: string;
+  /** For `regression` and `small-run`: the commit to compare with. */
+  commit?: string;
 }
 
 export interface BenchResult {
@@ -55,7 +58,7 @@ export interface BenchModule {
 }
 
 /** USER_HZ on every Linux that Node supports. */
-const TICKS_PER_S = 100;
+export const TICKS_PER_S = 100;
 
 /** Returns the user and system CPU seconds that a process has used (proc(5), stat). */
 export function cpuSecondsOf(pid: number): number {
@@ -96,7 +99,7 @@ const publishedRows: ResultRow[] = [];
 
 /** Prints a result, and adds it to the table that `--save` stores. */
 export function publish(measurement: string, result: string, baseline?: string, ratio?: string): void {
-  out(`${measurement}: ${result}${baseline === undefined ? '' : ` (${baseline})`}`);
+  out(`${measurement}: ${result}${baseline === undefined ? '' : ` (${baseline})`}${ratio === undefined ? '' : `; ratio ${ratio}`}`);
   publishedRows.push({ measurement, result, baseline, ratio });
 }
 

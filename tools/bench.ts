@@ -87,6 +87,7 @@ async function main(): Promise<number> {
       rows: { type: 'string' },
       chart: { type: 'string' },
       before: { type: 'string' },
+      commit: { type: 'string' },
       fault: { type: 'string' },
       service: { type: 'string' },
       interrupt: { type: 'string' },
@@ -99,13 +100,13 @@ async function main(): Promise<number> {
     err(`no such benchmark: ${unknown.join(', ')}; available: ${names.join(', ')}`);
     return EXIT.badConfiguration;
   }
-  const { quick, save, here, fault, service, interrupt, rows, chart, before, install, ...texts } = values;
+  const { quick, save, here, fault, service, interrupt, rows, chart, before, commit, install, ...texts } = values;
   if (Object.values(texts).some((text) => !/^[1-9]\d*$/.test(text))) {
     err('--pairs, --concurrency, --trials, --seed, --rounds, --minutes and --meetings must be positive integers');
     return EXIT.badConfiguration;
   }
   const selections = Object.fromEntries(
-    Object.entries({ fault, service, interrupt, rows, chart, before, install }).filter(([, value]) => value),
+    Object.entries({ fault, service, interrupt, rows, chart, before, commit, install }).filter(([, value]) => value),
   );
   const options = { quick, save, ...selections, ...Object.fromEntries(Object.entries(texts).map(([flag, text]) => [flag, Number(text)])) };
   const [first] = positionals;

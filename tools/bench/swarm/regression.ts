@@ -1,0 +1,119 @@
+// regression: alternates the current build with that of an earlier commit, through their command lines and against the
+// same servers. Each starts directly on its pinned Node. CPU time and peak memory (PSS) cover every process from start to
+// exit; steady CPU time covers only the full load, after a warm-up of 2 s.
+//
+// Against nginx over TLS, the rows run 1 user for 1 s, 50 users for 10 s, 1,000 users who log in and check compressed
+// JSON for 15 s, and 50 tight loops. The others run 200 SIP calls with audio against the test target, and 100 WebRTC
+// participants against Janus. The last three run on one core.
+//
+// A ratio is the geometric mean over the rounds, with its 90 % confidence interval. It is worse if it exceeds 1.08 and
+// its interval excludes 1. Otherwise, it is inconclusive if the interval reaches 1.18.
+
+import { monotonicNowMs } from '../../../node/adapters/clock.ts';
+import { out } from '../../../node/adapters/terminal.ts';
+import { median } from '../../../node/stats/numbers.ts';
+import { amount, type BenchOptions, type BenchResult, publish } from '../../bench-helpers.ts';
+import { type SwarmHarness, withSwarmHarness } from '../../lab/swarm-harness.ts';
+import { type Installation, installCommit, installCurrent, LAST_RELEASE } from '../shared/installation.ts';
+import { selectRows } from '../shared/select-rows.ts';
+import { type CostChange, compareCosts } from './regression/decision.ts';
+import { COSTS, type Cost, describeRun, type MeasuredRun, measureRun } from './regression/measure-run.ts';
+import { HTTPS_LOOP, JOURNEY, SIP_CALLS, SMALL_RUN, START_UP, WEBRTC_ECHO, type Workload } from './regression/workloads.ts';
+
+export const about = 'costs of start-up, a small run, a journey, HTTPS, SIP and WebRTC, against an earlier commit';
+export const minutesMax = 120;
+
+/** Without `--rounds`, no round starts after this time, so that the benchmark ends within 14 minutes. */
+const BUDGET_MS = 13 * 60_000;
+/** An inconclusive row gets up to this many times its rounds. */
+const EXTENSION_FACTOR = 3;
+
+interface Row {
+  readonly workload: Workload;
+  readonly rounds: number;
+  readonly costs: readonly Cost[];
+}
+
+const LOAD_COSTS: readonly Cost[] = ['cpuS', 'steadyCpuUs', 'memoryMb'];
+const ROWS: Readonly<Record<string, Row>> = {
+  'start-up': { workload: START_UP, rounds: 10, costs: ['firstRequestMs', 'cpuS'] },
+  small: { workload: { ...SMALL_RUN, holdS: 5 }, rounds: 3, costs: ['cpuS', 'memoryMb'] },
+  journey: { workload: JOURNEY, rounds: 3, costs: LOAD_COSTS },
+  https: { workload: HTTPS_LOOP, rounds: 3, costs: ['steadyCpuUs', 'memoryMb'] },
+  sip: { workload: SIP_CALLS, rounds: 3, costs: LOAD_COSTS },
+  webrtc: { workload: WEBRTC_ECHO, rounds: 5, costs: LOAD_COSTS },
+};
+
+const SIDES = ['current', 'earlier'] as const;
+type Builds = Readonly<Record<(typeof SIDES)[number], Installation>>;
+
+interface Comparison extends Row {
+  readonly name: string;
+  readonly current: MeasuredRun[];
+  readonly earlier: MeasuredRun[];
+  failure?: string;
+}
+
+const valuesOf = (runs: readonly MeasuredRun[], cost: Cost): number[] => runs.map((run) => run[cost]);
+const changeOf = ({ current, earlier }: Comparison, cost: Cost): CostChange =>
+  compareCosts(valuesOf(current, cost), valuesOf(earlier, cost));
+const hasVerdict = (row: Comparison, verdict: CostChange['verdict']): boolean =>
+  row.failure === undefined && row.costs.some((cost) => changeOf(row, cost).verdict === verdict);
+
+/** The builds take turns to begin. Each run gets a new server, so that neither finds it warmer. */
+async function runRound(harness: SwarmHarness, builds: Builds, row: Comparison): Promise<void> {
+  try {
+    for (const side of row.current.length % 2 === 0 ? SIDES : SIDES.toReversed()) {
+      const target = await row.workload.startTarget(harness);
+      const run = await measureRun(harness, builds[side], row.workload, target).finally(() => target.stop());
+      const missing = row.costs.find((cost) => !Number.isFinite(run[cost]));
+      if (missing !== undefined) throw new Error(`build ${builds[side].name} has no ${COSTS[missing].title}`);
+      row[side].push(run);
+      out(`  ${row.name} ${row[side].length}, ${builds[side].name}: ${describeRun(run, row.costs)}`);
+    }
+  } catch (error) {
+    row.failure = (error as Error).message;
+    out(`  ${row.name}: ${row.failure}`);
+  }
+}
+
+function publishRatios(row: Comparison, earlierName: string): void {
+  for (const cost of row.costs) {
+    const { title, unit } = COSTS[cost];
+    const { ratio, low, high, verdict } = changeOf(row, cost);
+    const medianOf = (runs: readonly MeasuredRun[]): string => amount(median(valuesOf(runs, cost)), unit);
+    const spread = row.current.length < 2 ? 'no interval' : `${low.toFixed(2)} to ${high.toFixed(2)}, ${row.current.length} rounds`;
+    publish(
+      `\`${row.name}\`, ${title}`,
+      medianOf(row.current),
+      `${earlierName}: ${medianOf(row.earlier)}`,
+      `${ratio.toFixed(2)} (${spread}): ${verdict}`,
+    );
+  }
+}
+
+export async function bench(options: BenchOptions): Promise<BenchResult> {
+  const { quick, commit = LAST_RELEASE, rows: selection = quick ? 'start-up' : undefined, rounds = quick ? 2 : undefined } = options;
+  const rows = selectRows(ROWS, selection).map(([name, row]): Comparison => ({ ...row, name, current: [], earlier: [] }));
+  const deadlineMs = monotonicNowMs() + BUDGET_MS;
+  const progressOf = (row: Comparison): number => row.current.length / (rounds ?? row.rounds);
+  function needsRound(row: Comparison): boolean {
+    if (row.failure !== undefined) return false;
+    if (rounds !== undefined || row.current.length === 0) return progressOf(row) < 1;
+    return monotonicNowMs() < deadlineMs && progressOf(row) < (hasVerdict(row, 'inconclusive') ? EXTENSION_FACTOR : 1);
+  }
+  const nextRow = (): Comparison | undefined => rows.filter(needsRound).sort((one, other) => progressOf(one) - progressOf(other))[0];
+
+  return withSwarmHarness(async (harness) => {
+    const builds = { current: installCurrent(harness), earlier: installCommit(harness, commit) };
+    for (let row = nextRow(); row !== undefined; row = nextRow()) await runRound(harness, builds, row);
+    for (const row of rows) {
+      if (row.failure === undefined) publishRatios(row, builds.earlier.name);
+      else publish(`\`${row.name}\``, `Failed: ${row.failure.split('\n')[0]}`);
+    }
+    const inconclusive = rows.filter((row) => hasVerdict(row, 'inconclusive')).map(({ name }) => name);
+    if (inconclusive.length > 0) out(`Noise could hide a regression. Repeat on an idle machine with --rows ${inconclusive.join(',')}`);
+    const rejected = rows.filter((row) => row.failure !== undefined || hasVerdict(row, 'worse'));
+    return { figure: rejected.length, unit: 'worse or failed rows', baseline: null, reach: 0, better: 'lower' };
+  });
+}
