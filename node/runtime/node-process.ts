@@ -374,7 +374,12 @@ class RunningNode {
     });
     this.#pool = createWorkerPool({
       count: workerCount,
-      spare: { count: spareWorkers, graceMs: plan.gracefulStopMs, onSpread: (message) => this.#troubles.incident(message) },
+      spare: {
+        count: spareWorkers,
+        groups: scenario.groups,
+        graceMs: plan.gracefulStopMs,
+        onSpread: (message) => this.#troubles.incident(message),
+      },
       grantUntilMs: Math.max(0, this.#state.owner.grantUntilMs),
       spawn: spawnWorker,
       clock,

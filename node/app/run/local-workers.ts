@@ -14,8 +14,8 @@ export interface WorkerCounts {
   readonly spareWorkers: number;
 }
 
-/** Only 1% of a core, because the plan assumes tiny responses. Checking real ones can cost more than ten times as much. */
-const PLANNED_MILLICORES_PER_WORKER = 10;
+/** About 60 requests per second. It is a small part of a core, because the plan cannot know how much the target will send. */
+const PLANNED_MILLICORES_PER_WORKER = 3;
 /** The declared cost of a user without think times. One such user can keep a core busy if the target is fast. */
 const UNPACED_MILLICORES = 2;
 

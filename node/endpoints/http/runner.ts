@@ -80,8 +80,8 @@ export class JourneyRunner {
       const { call, think, repeat } = instruction;
       position++;
       for (let round = 0; round < repeat; round++) {
-        // Skip reading the clock if the request was already due when the previous one ended.
-        const wasDue = this.dueMs <= session.lastEndMs;
+        // Skip reading the clock if the request was already due when the previous one ended, or when the session began.
+        const wasDue = this.dueMs <= session.lastEndMs || this.dueMs === context.dueMs;
         const isDue = wasDue || this.dueMs <= clock.nowMs();
         if (!isDue && (await clock.until(this.dueMs, signal)) === 'aborted') return 'session-ended';
         if (signal.aborted) return 'session-ended';

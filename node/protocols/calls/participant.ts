@@ -102,13 +102,14 @@ export class CallParticipant<C extends Call> implements Endpoint, IncomingCallHa
     let dueMs = firstDueMs;
     let failures = 0;
     while (!signal.aborted) {
-      const outcome = await this.#callOnce(startAfterTimerMs(dueMs, clock.nowMs()));
+      const outcome = await this.#callOnce(dueMs);
       if ((outcome.kind !== 'rejoin' && outcome.kind !== 'failed') || signal.aborted) return;
       if (outcome.kind === 'rejoin') failures = 0;
       const waitMs = outcome.kind === 'rejoin' ? outcome.waitMs : this.#redialMs(outcome, failures++);
       if (waitMs === null) return;
       dueMs = clock.nowMs() + Math.max(REDIAL_MS_MIN, waitMs);
       if ((await clock.until(dueMs, signal)) === 'aborted') return;
+      dueMs = startAfterTimerMs(dueMs, clock.nowMs());
       const blocked = this.#signaling.blocked?.() ?? null;
       if (blocked === null) continue;
       if (!(await blocked)) return;

@@ -40,9 +40,11 @@ export async function performRequestSteps(
   let nextMs = dueMs;
   for (const { call, think, repeat } of steps) {
     for (let round = 0; round < repeat; round++) {
+      const wasDue = nextMs <= clock.nowMs();
       await clock.until(nextMs, signal);
       if (isOver()) return null;
-      if ((await session.perform(call, startAfterTimerMs(nextMs, clock.nowMs()))) !== 'ok') return null;
+      const startMs = wasDue ? nextMs : startAfterTimerMs(nextMs, clock.nowMs());
+      if ((await session.perform(call, startMs)) !== 'ok') return null;
       nextMs = session.lastEndMs + (think === undefined ? 0 : drawThinkMs(think, rng.float));
     }
   }

@@ -59,6 +59,7 @@ export class SocketSteps {
   readonly #waits: MessageWaits<IncomingWebSocketMessage>;
   readonly #keepsMessages: boolean;
   #dueMs = 0;
+  #sleepEndMs = 0;
   #ackId = FIRST_ACK_ID;
   #roundsWithoutWait = 0;
   /** The values of the latest numbered message, such as its ID, which a later step can wait for. */
@@ -145,13 +146,14 @@ export class SocketSteps {
     const { clock } = this.#group;
     if (dueMs > clock.nowMs()) this.#roundsWithoutWait = 0;
     this.#dueMs = dueMs;
+    this.#sleepEndMs = dueMs;
     return clock.until(dueMs, this.#context.signal);
   }
 
   /** Sends the step's message and waits for its match. Returns false if later steps cannot rely on it. */
   async #exchange(step: SocketStep, items: TemplateValues): Promise<boolean> {
     const { name, message, until, ack, timeoutMs } = step;
-    const dueMs = startAfterTimerMs(this.#dueMs, this.#group.clock.nowMs());
+    const dueMs = this.#dueMs === this.#sleepEndMs ? startAfterTimerMs(this.#dueMs, this.#group.clock.nowMs()) : this.#dueMs;
     const local = { ...this.#lastMessage, ...this.#session.valuesFor(message, dueMs, items) };
     if (message?.isNumbered === true) this.#lastMessage = Object.fromEntries(MESSAGE_NAMES.map((key) => [key, local[key] ?? '']));
     const ackId = ack ? String(this.#ackId++) : null;

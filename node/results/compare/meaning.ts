@@ -97,7 +97,7 @@ const OTHER_LATENCY = 'request latency';
 const TIMED_LATENCIES = [
   '((hls_|ws_)?http|hls|webrtc)_req_duration',
   'http_(req_blocked|stream_first_event)',
-  '(ep_join|operation)_duration',
+  '(ep_join|iteration|operation)_duration',
   'ws_(connecting|delivery|ping|rtt|step_duration)',
   '(sip|h323)_(call_setup|ringing|early_media|request_duration|register_duration)',
   'webrtc_(join|signalling|data_delivery|data_rtt)',

@@ -1,26 +1,32 @@
-// Brings in the workers that a light load did not need at first. They start when a worker becomes busy, or when a scale
-// command is going to make it busy. Unless that was a short peak, the shards are then spread over all workers. That happens
+// Brings in the workers that a light load did not need at first. They start when a worker becomes busy. The shards are
+// spread over them only if a worker is about to taint its samples, or if a scale command multiplies its load. That happens
 // at most once, because the endpoints of a shard that moves leave and join again, as in a handover between nodes.
 
+import { scaleCommandsFor } from '../../plan/load-profile.ts';
+import { unroundedMillicores } from '../../plan/plan.ts';
 import type { ScaleCommand } from '../../plan/plan-types.ts';
+import type { ValidGroup } from '../../plan/scenario-types.ts';
+import { sum } from '../../stats/numbers.ts';
 import type { RunningLoad, WorkerSlot } from './worker-slot.ts';
 
 export interface SpareWorkersInit {
   readonly count: number;
+  readonly groups: readonly ValidGroup[];
   readonly slots: readonly WorkerSlot[];
   readonly startWorkers: () => void;
   readonly move: (from: WorkerSlot, loads: readonly RunningLoad[]) => void;
   readonly onSpread: () => void;
 }
 
-/** Well below the limit at which a worker taints its samples, so that a rising load is spread in time. */
-const BUSY_CORES = 0.6;
+/** Low enough that the spare workers are ready before a rising load needs them. */
+const BUSY_CORES = 0.5;
+/** A worker taints its samples at 0.95 cores. */
+const SATURATED_CORES = 0.85;
+/** The planned cost of about 1,000 requests per second, which fill most of a core if their responses are checked. */
+const ADDED_MILLICORES_MAX = 40;
 
 export class SpareWorkers {
   readonly #init: SpareWorkersInit;
-  readonly #cpuCores = new Map<WorkerSlot, number>();
-  /** The latest scale factor of each group. */
-  readonly #factors = new Map<string, number>();
   #isSpreadDue = false;
   #stage: 'unstarted' | 'started' | 'used';
 
@@ -30,14 +36,16 @@ export class SpareWorkers {
   }
 
   /** A command usually arrives seconds before it takes effect, so the shards can move while they are still small. */
-  onScale({ group, factor }: ScaleCommand): void {
-    const previousFactor = this.#factors.get(group) || 1;
-    this.#factors.set(group, factor);
-    const growth = factor / previousFactor;
-    const willBeBusy = this.#cpuCores.entries().some(([slot, cpuCores]) => needsRelief(slot, cpuCores * growth));
-    if (!willBeBusy) return;
-    this.#isSpreadDue = true;
-    this.#relieve();
+  onScale(scales: readonly ScaleCommand[]): void {
+    if (this.#stage === 'used') return;
+    const addedMillicoresOf = ({ message: { shard } }: RunningLoad): number => {
+      const group = this.#init.groups[shard.groupIndex]!;
+      const factor = scaleCommandsFor(group.name, scales).at(-1)?.factor ?? 1;
+      return unroundedMillicores(shard, group) * (factor - 1);
+    };
+    const sharedSlots = this.#init.slots.map(movableLoadsOf).filter((loads) => loads.length > 1);
+    this.#isSpreadDue = sharedSlots.some((loads) => sum(loads.map(addedMillicoresOf)) > ADDED_MILLICORES_MAX);
+    if (this.#isSpreadDue) this.#relieve();
   }
 
   onWorkerReady(): void {
@@ -46,9 +54,8 @@ export class SpareWorkers {
 
   /** Call it with the CPU use of each worker, once per second. */
   onCpuUse(slot: WorkerSlot, cpuCores: number): void {
-    if (this.#stage === 'used') return;
-    this.#cpuCores.set(slot, cpuCores);
-    if (needsRelief(slot, cpuCores)) this.#relieve();
+    const coresMax = this.#stage === 'unstarted' ? BUSY_CORES : SATURATED_CORES;
+    if (cpuCores >= coresMax && movableLoadsOf(slot).length > 1) this.#relieve();
   }
 
   /** Prevents a worker's last report from starting a process that nothing would stop. */
@@ -79,8 +86,6 @@ export class SpareWorkers {
     if (moves.length > 0) onSpread();
   }
 }
-
-const needsRelief = (slot: WorkerSlot, cpuCores: number): boolean => cpuCores >= BUSY_CORES && movableLoadsOf(slot).length > 1;
 
 /** A segment is a process that cannot be started again. */
 const movableLoadsOf = ({ loads }: WorkerSlot): RunningLoad[] =>

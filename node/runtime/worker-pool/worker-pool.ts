@@ -11,6 +11,7 @@ import type { Claim } from '../../core/messages.ts';
 import { UNKNOWN_PROGRESS } from '../../plan/checkpoint.ts';
 import { WORKERS_MAX, workersToHold } from '../../plan/held-connections.ts';
 import type { Hook, MeetingFacts, ScaleCommand, Shard, ShardId } from '../../plan/plan-types.ts';
+import type { ValidGroup } from '../../plan/scenario-types.ts';
 import type { Example } from '../../stats/examples/example-types.ts';
 import type { GroupLoad } from '../../stats/stats-types.ts';
 import type { RuntimeClock, SpawnWorker } from '../dependencies.ts';
@@ -26,7 +27,12 @@ export interface WorkerPoolInit {
   /** Initial number of workers. */
   readonly count: number;
   /** See spare-workers.ts. The endpoints of a shard that moves get `graceMs` to leave. */
-  readonly spare?: { readonly count: number; readonly graceMs: number; readonly onSpread: (message: string) => void };
+  readonly spare?: {
+    readonly count: number;
+    readonly groups: readonly ValidGroup[];
+    readonly graceMs: number;
+    readonly onSpread: (message: string) => void;
+  };
   /** The core sends each grant once, and the current one can be older than the pool. */
   readonly grantUntilMs: number;
   readonly spawn: SpawnWorker;
@@ -127,9 +133,10 @@ class Pool implements WorkerPool {
   constructor(init: WorkerPoolInit) {
     this.#init = init;
     this.#grantUntilMs = init.grantUntilMs;
-    const { count = 0, graceMs = 0, onSpread } = init.spare ?? {};
+    const { count = 0, groups = [], graceMs = 0, onSpread } = init.spare ?? {};
     this.#spareWorkers = new SpareWorkers({
       count,
+      groups,
       slots: this.#slots,
       startWorkers: () => this.#startUpTo(init.count + count),
       move(from, loads) {
@@ -299,7 +306,7 @@ class Pool implements WorkerPool {
   scale(scale: ScaleCommand): void {
     this.#scales.push(scale);
     this.#broadcast({ type: 'scale', scale });
-    this.#spareWorkers.onScale(scale);
+    this.#spareWorkers.onScale(this.#scales);
   }
 
   meetings(added: readonly MeetingFacts[]): void {

@@ -29,6 +29,8 @@ export interface HealthMeter {
   readonly close: () => void;
 }
 
+/** The first period can be a few milliseconds long, in which the compiler threads alone would seem to fill a core. */
+const FIRST_PERIOD_MS_MIN = 1000;
 const RESOLUTION_MS = 10;
 /** Buckets grow by the fourth root of 2 (19%) from 0.05 ms, so 80 of them reach 50 s. */
 const BUCKETS = 80;
@@ -41,6 +43,7 @@ export function createHealthMeter(startMs: number): HealthMeter {
   delay.enable();
   const buckets = new Uint32Array(BUCKETS);
   let lastMs = startMs;
+  let periodMsMin = 1;
   let lastCpu = process.cpuUsage();
   let socketDrops = 0;
   const tainted = new Set<string>();
@@ -67,7 +70,8 @@ export function createHealthMeter(startMs: number): HealthMeter {
     },
     take(nowMs, tickLateMs) {
       const cpu = process.cpuUsage(lastCpu);
-      const elapsedMs = Math.max(1, nowMs - lastMs);
+      const elapsedMs = Math.max(periodMsMin, nowMs - lastMs);
+      periodMsMin = 1;
       const waitMs = runQueueWaitMs();
       last = {
         ...peek(tickLateMs),
@@ -87,6 +91,7 @@ export function createHealthMeter(startMs: number): HealthMeter {
     peek,
     reset(nowMs) {
       last = { ...this.take(nowMs, 0), cpuCores: 0, cpuWaitCores: 0 };
+      periodMsMin = FIRST_PERIOD_MS_MIN;
     },
     close: () => {
       delay.disable();

@@ -55,6 +55,9 @@ export interface WorkerHost {
 
 type LoadMessage = Extract<ToWorker, { type: 'load' }>;
 
+/** A shard whose move takes longer misses a whole window of its load. */
+const MOVE_MS_MAX = 1_000;
+
 /** The state after a successful setup. */
 interface ReadyState extends WorkerSetup {
   readonly types: EndpointRegistry;
@@ -130,10 +133,7 @@ class WorkerHostImpl implements WorkerHost {
         this.#stop(message.ids, message.graceMs > 0 ? 'drain' : 'now', message.graceMs, message.isHandover);
         break;
       case 'move':
-        for (const id of message.ids) {
-          this.#checkpoints.moving.add(id);
-          this.#claims.get(id)?.load.handOver(message.graceMs);
-        }
+        this.#move(message.ids, message.graceMs);
         break;
       case 'grant':
         this.#grant.renew(message.untilMs);
@@ -341,11 +341,30 @@ class WorkerHostImpl implements WorkerHost {
     if (reason !== 'leave') for (const { parts } of this.#ready?.groups ?? []) for (const { account } of parts) account.cancelAbandoned();
     for (const id of ids) {
       const claim = this.#claims.get(id);
+      this.#checkpoints.moving.delete(id);
       // The node needs a response for every claim that it stops, even one that this worker never had.
       if (claim === undefined) this.#onClaimEnded(id, false);
       else if (isHandover && graceMs > 0) claim.load.handOver(graceMs);
       else claim.load.stop(reason, graceMs);
     }
+  }
+
+  #move(ids: readonly ClaimId[], graceMs: number): void {
+    const { moving } = this.#checkpoints;
+    for (const id of ids.filter((each) => this.#claims.has(each))) {
+      moving.add(id);
+      this.#claims.get(id)?.load.handOver(graceMs);
+    }
+    this.#taintWhileMoving();
+  }
+
+  /** A moving shard starts nothing until its slowest session has ended, and no latency shows that pause (P8). */
+  #taintWhileMoving(): void {
+    this.#timers.at(this.#timers.nowMs() + MOVE_MS_MAX, () => {
+      if (this.#checkpoints.moving.size === 0) return;
+      this.#health.taint('endpoints started late');
+      this.#taintWhileMoving();
+    });
   }
 
   /** Claims often end together, so their ends are reported in one message, after a delta with their final samples. */

@@ -22,6 +22,7 @@ const probe = (): string =>
 const need = needsCapability(probe, 'unshare');
 
 interface RunInit {
+  readonly flags?: readonly string[];
   readonly count?: number;
   readonly captures?: string;
   readonly hasSetup?: boolean;
@@ -29,7 +30,7 @@ interface RunInit {
   readonly onRequest?: (request: string, run: { readonly fillDisk: () => void; readonly child: ChildProcess }) => void;
 }
 
-async function runWithMeetings({ count = 2, captures = 'id: $.id', hasSetup = false, onRequest }: RunInit) {
+async function runWithMeetings({ flags = [], count = 2, captures = 'id: $.id', hasSetup = false, onRequest }: RunInit) {
   const folder = mkdtempSync(join(tmpdir(), 'quilt-left-'));
   const existing = new Set<string>();
   let created = 0;
@@ -69,7 +70,7 @@ teardown: [{ method: DELETE, url: '${url}/\${setup.tenant}' }]
 `;
   writeFileSync(join(folder, 'left.yaml'), hasSetup ? scenario + hooks : scenario);
   mkdirSync(join(folder, 'disk'));
-  const command = [process.execPath, entry, 'run', 'left.yaml', '--run-folder', 'disk', '--json', '--quiet'];
+  const command = [process.execPath, entry, 'run', 'left.yaml', '--run-folder', 'disk', '--json', '--quiet', ...flags];
   const script = `${MOUNT} disk || exit; exec "$@"`;
   const child = spawn('unshare', ['--mount', 'sh', '-c', script, 'sh', ...command], {
     cwd: folder,
@@ -99,12 +100,15 @@ describe.skipIf(need.isMissing)(need.title('a run with meetings'), { timeout: 12
     expect(run.paths.filter(run.isWritten)).toEqual(run.paths);
   });
 
-  it('runs the teardown although SIGTERM makes all load nodes leave at once', async () => {
+  it.each([
+    ['makes all load nodes leave at once', ['--nodes', '1']],
+    ['reaches the process of both nodes', []],
+  ])('runs the teardown although SIGTERM %s', async (_, flags) => {
     let loadRequests = 0;
     const onRequest: RunInit['onRequest'] = (request, { child }) => {
       if (request === 'GET load' && ++loadRequests === 1) process.kill(-(child.pid as number), 'SIGTERM');
     };
-    const run = await runWithMeetings({ hasSetup: true, onRequest });
+    const run = await runWithMeetings({ hasSetup: true, onRequest, flags });
     expect(run).toMatchObject({ exitCode: 105, note: undefined, left: [] });
     expect(JSON.stringify(run.verdict.reasons)).not.toContain('teardown');
   });

@@ -39,6 +39,9 @@ it('gets more workers for a scaled load, and loses no user', { timeout: SWARM_TI
   await harness.untilStatus(seedFolder(folder), 'all users are active', ({ board }) => board.endpointsActive === USERS * 100, true);
   ran.child.kill('SIGINT');
   await ran.ended;
-  expect((JSON.parse(ran.out()) as Summary).errors.causes).toEqual([]);
+  const { errors, load } = JSON.parse(ran.out()) as Summary;
+  expect(errors.causes).toEqual([]);
+  // Only the users of the shard that moved have started twice.
+  expect(load.total.started > USERS * 100).toBe(workers > 1);
   expect(harness.processes()).toEqual([]);
 });

@@ -32,12 +32,12 @@ function createFixture(count: number, connectionsEach = 0, spareCount = 0) {
   };
   const pool = createWorkerPool({
     count,
-    spare: { count: spareCount, graceMs: 500, onSpread: () => {} },
+    spare: { count: spareCount, groups: [{ name: 'users', expectedUse: {} } as never], graceMs: 500, onSpread: () => {} },
     grantUntilMs: 55,
     spawn,
     clock,
     setup: { scenarioText: '', scenarioFile: '', scenarioFolder: '', variables: {}, targets: [], workFolder: '' },
-    shardOf: (id) => ({ id, costMillicores: 10 * (id + 1) }) as Shard,
+    shardOf: (id) => ({ id, groupIndex: 0, costMillicores: 10 * (id + 1) }) as Shard,
     connectionsOf: (shard) => connectionsEach * (shard.id + 1),
     connectionsMax: 100,
     emit: (event) => events.push(event),
@@ -276,17 +276,17 @@ describe('spare workers', () => {
     const fixture = lightLoad();
     fixture.use(0.8);
     fixture.ready();
-    fixture.use(0.8);
+    fixture.use(0.9);
     return fixture;
   }
 
-  it('start at a peak, but take no load if it has passed', () => {
+  it('start when a worker is busy, but take no load while it copes', () => {
     const { workers, use, ready, moved } = lightLoad();
     use(0.3);
     expect(workers).toHaveLength(1);
     use(0.8);
     ready();
-    use(0.3);
+    use(0.8);
     expect([workers.length, moved()]).toEqual([2, []]);
   });
 
@@ -301,9 +301,9 @@ describe('spare workers', () => {
   });
 
   it('take load before a scale command needs them', () => {
-    const { pool, workers, use, ready, moved } = lightLoad();
-    use(0.05);
-    pool.scale({ group: '*', factor: 2, atMs: 2000 });
+    const { pool, workers, ready, moved } = lightLoad();
+    pool.scale({ group: 'users', factor: 1.2, atMs: 2000 });
+    pool.scale({ group: 'others', factor: 100, atMs: 2000 });
     expect(workers).toHaveLength(1);
     pool.scale({ group: '*', factor: 50, atMs: 2000 });
     ready();
