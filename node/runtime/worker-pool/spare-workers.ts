@@ -22,8 +22,8 @@ export interface SpareWorkersInit {
 const BUSY_CORES = 0.5;
 /** A worker taints its samples at 0.95 cores. */
 const SATURATED_CORES = 0.85;
-/** The planned cost of about 1,000 requests per second, which fill most of a core if their responses are checked. */
-const ADDED_MILLICORES_MAX = 40;
+/** The planned cost of about 500 users, whose TLS handshakes alone take most of a second. */
+const ADDED_MILLICORES_MAX = 20;
 
 export class SpareWorkers {
   readonly #init: SpareWorkersInit;

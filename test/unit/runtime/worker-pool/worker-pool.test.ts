@@ -302,7 +302,7 @@ describe('spare workers', () => {
 
   it('take load before a scale command needs them', () => {
     const { pool, workers, ready, moved } = lightLoad();
-    pool.scale({ group: 'users', factor: 1.2, atMs: 2000 });
+    pool.scale({ group: 'users', factor: 1.1, atMs: 2000 });
     pool.scale({ group: 'others', factor: 100, atMs: 2000 });
     expect(workers).toHaveLength(1);
     pool.scale({ group: '*', factor: 50, atMs: 2000 });
