@@ -75,6 +75,8 @@ async function main(argv: readonly string[]): Promise<number> {
     errLines(`quilt-swarm: ${fastPathError}`);
     return EXIT.badConfiguration;
   }
+  // With --once, this process runs the user's code, which can hold secrets.
+  if (argv[0] === 'run' && !argv.includes('--once')) (await import('./app/run/compile-cache.ts')).cacheCompiledCode();
   return (await command.load()).run(argv.slice(1));
 }
 

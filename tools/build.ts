@@ -63,7 +63,7 @@ const HTTP_SOURCE = 'node/endpoints/http/index.ts';
 const NODE_SOURCES = ['node/adapters/mesh.ts', 'node/runtime/node-process.ts'];
 /** Each of these loads only the code that it needs. Every further one splits the shared code into more files. */
 const workloads: readonly Workload[] = [
-  ['node/main.ts'],
+  ['node/main.ts', 'node/app/run/compile-cache.ts'],
   [commandSource('run'), HTTP_SOURCE],
   [commandSource('join'), ...NODE_SOURCES],
   [commandSource('agent')],
