@@ -4,6 +4,7 @@
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { fail, ok, type Result } from '../../base/errors.ts';
+import { v8PoolFlag } from '../../base/programs/v8-threads.ts';
 import { entryPaths } from '../entry-paths.ts';
 
 export interface TargetProcess {
@@ -16,7 +17,7 @@ export interface TargetProcess {
 
 /** Resolves when the target is ready for load. Fails with QUILT_DEMO_TARGET. */
 export async function startTargetProcess(): Promise<Result<TargetProcess>> {
-  const child = spawn(process.execPath, [entryPaths().node, 'target', '--exit-on-stdin-close'], {
+  const child = spawn(process.execPath, [v8PoolFlag(), entryPaths().node, 'target', '--exit-on-stdin-close'], {
     stdio: ['pipe', 'pipe', 'inherit'],
     // Ctrl-C reaches the whole process group, but the target must keep serving while the run drains.
     detached: true,

@@ -7,6 +7,7 @@ import { closeSync, linkSync, mkdirSync, openSync, readFileSync } from 'node:fs'
 import { join } from 'node:path';
 import { childEnvironment } from '../../adapters/environment.ts';
 import { loadIdentity } from '../../adapters/identity.ts';
+import { v8PoolFlag } from '../../base/programs/v8-threads.ts';
 import { blobsFolderOf } from '../../runtime/blobs.ts';
 import type { RuntimeClock } from '../../runtime/dependencies.ts';
 import { removeBundles } from '../../runtime/remove-bundles.ts';
@@ -54,7 +55,7 @@ function startChild(init: ChildNodesInit, name: string, args: readonly string[])
   const folder = join(init.folder, name);
   mkdirSync(folder, { recursive: true, mode: 0o700 });
   const output = openSync(join(folder, OUTPUT_FILE), 'a', 0o600);
-  const child = spawn(process.execPath, [entryPaths().node, ...args, '--data', folder, '--with-parent'], {
+  const child = spawn(process.execPath, [v8PoolFlag(), entryPaths().node, ...args, '--data', folder, '--with-parent'], {
     stdio: ['pipe', output, output],
     // A ticket in the user's environment belongs to another swarm.
     env: { ...childEnvironment({ QUILT_TICKET: '' }), ...Object.fromEntries((init.withheld ?? []).map((each) => [each, undefined])) },

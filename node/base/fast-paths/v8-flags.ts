@@ -10,9 +10,10 @@ import { defineFastPath } from './fast-path.ts';
 const LOW_MEMORY_FLAGS = ['--optimize-for-size', '--no-opt', '--no-maglev', '--liftoff-only', '--single-threaded'];
 /**
  * Avoids a major collection while a worker starts. HTTP endpoints that are created after one stay measurably slower,
- * probably because their objects fill the gaps that it leaves in many pages of the heap.
+ * probably because their objects fill the gaps that it leaves in many pages of the heap. Without the second flag,
+ * V8 would compact the heap 8 s after the start, which stalls the ramp of a light load.
  */
-const WORKER_HEAP_FLAGS = ['--initial-old-space-size=64'];
+const WORKER_HEAP_FLAGS = ['--initial-old-space-size=64', '--no-memory-reducer-for-small-heaps'];
 const pretenuringFlag = (isOn: boolean): string => `--${isOn ? '' : 'no-'}allocation-site-pretenuring`;
 const growthFlag = (factor: number): string => `--semi-space-growth-factor=${factor}`;
 

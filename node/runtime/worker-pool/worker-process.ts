@@ -7,6 +7,7 @@ import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
 import { stripVTControlCharacters } from 'node:util';
 import { v8FlagsFastPath } from '../../base/fast-paths/v8-flags.ts';
 import { killedWithParent } from '../../base/programs/setpriv.ts';
+import { v8PoolFlag } from '../../base/programs/v8-threads.ts';
 import { OUT_OF_MEMORY, type SpawnWorker } from '../dependencies.ts';
 
 export interface WorkerProcessInit {
@@ -23,7 +24,7 @@ export interface WorkerProcessInit {
  */
 const SEMI_SPACE_FLAG = '--max-semi-space-size=8';
 
-export const workerFlags = (): string[] => [SEMI_SPACE_FLAG, ...(v8FlagsFastPath.get()?.workerHeapFlags ?? [])];
+export const workerFlags = (): string[] => [SEMI_SPACE_FLAG, v8PoolFlag(), ...(v8FlagsFastPath.get()?.workerHeapFlags ?? [])];
 
 const READ_BYTES_MAX = 64 * 1024;
 /** Together these keep the output within the 4,096 bytes that a message in the swarm's log may have. */
