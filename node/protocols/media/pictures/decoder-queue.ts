@@ -17,6 +17,7 @@ export class DecoderQueue {
   /** The time at which the share will have covered all CPU time so far. */
   #coveredAtMs = Number.NEGATIVE_INFINITY;
   #nextStartMs = Number.NEGATIVE_INFINITY;
+  #isSpaced = true;
   #last: Promise<unknown> = Promise.resolve();
 
   constructor(decode: Decode) {
@@ -31,9 +32,14 @@ export class DecoderQueue {
 
   /** Returns whether a decoding that can wait may start now. If so, the next one has to wait. */
   tryStart(nowMs: number): boolean {
-    if (nowMs < this.#nextStartMs) return false;
+    if (this.#isSpaced && nowMs < this.#nextStartMs) return false;
     this.#nextStartMs = nowMs + SPACING_MS;
     return true;
+  }
+
+  /** Call it if a stream ended while its excerpt waited. Streams as short as that would otherwise stay unchecked. */
+  stopSpacing(): void {
+    this.#isSpaced = false;
   }
 
   /** Returns an unused reservation. */

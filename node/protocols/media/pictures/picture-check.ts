@@ -21,6 +21,8 @@ const CONFIRMING_EXCERPTS = 2;
 const STALE_MS = 15_000;
 /** The time that a session needs to decode an excerpt, wait for a keyframe and confirm a fault. */
 const CONFIRMATION_MS = 8_000;
+/** Bad video has a good score until it is decoded, so an excerpt waits no longer than this. */
+const WAIT_MS_MAX = 4_000;
 
 const FAULTS = {
   black: ['video-black', 'is black'],
@@ -90,7 +92,8 @@ export class PictureCheck {
   #isUrgent(atMs: number): boolean {
     const { required, viewer } = this.#init;
     const remainingMs = (viewer.stopAtMs ?? atMs) - atMs;
-    return Boolean(required) || this.#badExcerpts > 0 || remainingMs <= CONFIRMATION_MS;
+    const waitedMs = atMs - (this.#recordedMs ?? atMs);
+    return waitedMs >= WAIT_MS_MAX || Boolean(required) || this.#badExcerpts > 0 || remainingMs <= CONFIRMATION_MS;
   }
 
   #isSuspect(): boolean {
@@ -155,6 +158,7 @@ export class PictureCheck {
   }
 
   close(): void {
+    if (this.#recordedMs !== null) this.#init.queue.stopSpacing();
     if (this.#closing.signal.aborted) return;
     this.#closing.abort();
     this.#idleUntilMs = Number.POSITIVE_INFINITY;
