@@ -1,6 +1,7 @@
 // demo: repeats `quilt-swarm demo` from a fresh build on the pinned Node, without root and in an empty home folder. On an
 // idle machine, with and without ffmpeg on the PATH, every run must pass with an HTTP p95 below 50 ms in its first 4 s.
-// Beside one busy loop, and on one core, nine runs in ten must pass.
+// Beside one busy loop, and on one core, nine runs in ten must pass. On up to three cores, the demo has about 40 users, of
+// which 6 make SIP calls and 2 watch over WebRTC. Its protocols start one after another, so the ramp lasts 7 s.
 
 import { chmodSync, existsSync, mkdtempSync, readdirSync, symlinkSync } from 'node:fs';
 import { delimiter, join, resolve } from 'node:path';
@@ -20,6 +21,7 @@ export const about = 'runs of the demo that pass without root: idle, without ffm
 export const minutesMax = 120;
 
 const EARLY_MS = 4_000;
+const RAMP_MS = 8_000;
 
 interface Condition {
   readonly title: string;
@@ -59,9 +61,11 @@ async function repeatDemo(harness: SwarmHarness, build: Installation, condition:
   const [program, ...args] = condition.neighbor ? killedWithParent(condition.neighbor) : [];
   const neighbor = program === undefined ? null : startDaemon(program, args);
   const latenciesMs: number[] = [];
+  const rampLatenciesMs: number[] = [];
   const inspect = (_summary: unknown, runFolder: string): string => {
     const p95Ms = earlyP95Ms(runFolder, EARLY_MS);
     latenciesMs.push(p95Ms);
+    rampLatenciesMs.push(earlyP95Ms(runFolder, RAMP_MS));
     return `HTTP p95 of the first 4 s ${amount(p95Ms, 'ms')}`;
   };
   let passed = 0;
@@ -75,6 +79,7 @@ async function repeatDemo(harness: SwarmHarness, build: Installation, condition:
   const worstMs = quantile(latenciesMs, 1);
   publish(`Runs that pass, ${title}`, `${passed} of ${runs}`);
   publish(`HTTP p95 of the first 4 s, ${title}`, `median ${amount(quantile(latenciesMs, 0.5), 'ms')}, worst ${amount(worstMs, 'ms')}`);
+  publish(`HTTP p95 of the first 8 s, ${title}`, `worst ${amount(quantile(rampLatenciesMs, 1), 'ms')}`);
   return passed / runs >= passedFractionMin && (p95MsMax === undefined || worstMs < p95MsMax);
 }
 

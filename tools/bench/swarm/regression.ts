@@ -7,7 +7,8 @@
 // participants against Janus. The last three run on one core.
 //
 // A ratio is the geometric mean over the rounds, with its 90 % confidence interval. It is worse if it exceeds 1.08 and
-// its interval excludes 1. Otherwise, it is inconclusive if the interval reaches 1.18.
+// its interval excludes 1. Otherwise, it is inconclusive if the interval reaches 1.18, which also fails above 1.08.
+// Node's compile cache is off, so that it cannot hide a slower first start.
 
 import { monotonicNowMs } from '../../../node/adapters/clock.ts';
 import { out } from '../../../node/adapters/terminal.ts';
@@ -16,7 +17,7 @@ import { amount, type BenchOptions, type BenchResult, publish } from '../../benc
 import { type SwarmHarness, withSwarmHarness } from '../../lab/swarm-harness.ts';
 import { type Installation, installCommit, installCurrent, LAST_RELEASE } from '../shared/installation.ts';
 import { selectRows } from '../shared/select-rows.ts';
-import { type CostChange, compareCosts } from './regression/decision.ts';
+import { type CostChange, compareCosts, isRejected } from './regression/decision.ts';
 import { COSTS, type Cost, describeRun, type MeasuredRun, measureRun } from './regression/measure-run.ts';
 import { HTTPS_LOOP, JOURNEY, SIP_CALLS, SMALL_RUN, START_UP, WEBRTC_ECHO, type Workload } from './regression/workloads.ts';
 
@@ -65,7 +66,9 @@ async function runRound(harness: SwarmHarness, builds: Builds, row: Comparison):
   try {
     for (const side of row.current.length % 2 === 0 ? SIDES : SIDES.toReversed()) {
       const target = await row.workload.startTarget(harness);
-      const run = await measureRun(harness, builds[side], row.workload, target).finally(() => target.stop());
+      const run = await measureRun(harness, builds[side], row.workload, target, ['NODE_DISABLE_COMPILE_CACHE=1']).finally(() =>
+        target.stop(),
+      );
       const missing = row.costs.find((cost) => !Number.isFinite(run[cost]));
       if (missing !== undefined) throw new Error(`build ${builds[side].name} has no ${COSTS[missing].title}`);
       row[side].push(run);
@@ -113,7 +116,7 @@ export async function bench(options: BenchOptions): Promise<BenchResult> {
     }
     const inconclusive = rows.filter((row) => hasVerdict(row, 'inconclusive')).map(({ name }) => name);
     if (inconclusive.length > 0) out(`Noise could hide a regression. Repeat on an idle machine with --rows ${inconclusive.join(',')}`);
-    const rejected = rows.filter((row) => row.failure !== undefined || hasVerdict(row, 'worse'));
+    const rejected = rows.filter((row) => row.failure !== undefined || row.costs.some((cost) => isRejected(changeOf(row, cost))));
     return { figure: rejected.length, unit: 'worse or failed rows', baseline: null, reach: 0, better: 'lower' };
   });
 }

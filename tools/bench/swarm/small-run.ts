@@ -3,7 +3,8 @@
 // time and peak memory (PSS) cover every process from start to exit. All reported latencies include connection setup.
 //
 // Both builds start through the package's entry script, directly on the pinned Node 24, as with `npm run`. An older Node
-// on the host would stay as a wrapper process, whose time and memory are not measured here.
+// on the host would stay as a wrapper process, whose time and memory are not measured here. The first round fills the
+// current build's compile cache, and the others use it.
 
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,7 +1,7 @@
 // Tests the decisions of the regression benchmark: which runs count, and which changes of a cost exceed the noise.
 
 import { describe, expect, it } from 'vitest';
-import { compareCosts } from '../../../../tools/bench/swarm/regression/decision.ts';
+import { compareCosts, isRejected } from '../../../../tools/bench/swarm/regression/decision.ts';
 import { findRunProblem } from '../../../../tools/bench/swarm/regression/run-validity.ts';
 
 describe('compareCosts', () => {
@@ -42,4 +42,9 @@ describe('findRunProblem', () => {
   ])('judges %j', (change, problem) => {
     expect(findRunProblem({ exitCode: 0, failures: 0, delivered: 98, planned: 100, ...change })).toBe(problem);
   });
+});
+
+it('rejects a large increase even if it is too noisy to prove', () => {
+  expect(isRejected(compareCosts([1.1, 1.3, 1.6], [1, 1, 1]))).toBe(true);
+  expect(isRejected(compareCosts([0.8, 1, 1.25], [1, 1, 1]))).toBe(false);
 });

@@ -19,6 +19,9 @@ export interface CostChange {
   readonly verdict: 'worse' | 'not worse' | 'inconclusive';
 }
 
+/** A result that is too noisy to decide is no pass if its best estimate is a regression. */
+export const isRejected = ({ verdict, ratio }: CostChange): boolean => verdict !== 'not worse' && ratio > RATIO_TOLERATED;
+
 /** Both lists have one positive cost for each round. */
 export function compareCosts(current: readonly number[], earlier: readonly number[]): CostChange {
   const logRatios = current.map((cost, round) => Math.log(cost / earlier[round]!));

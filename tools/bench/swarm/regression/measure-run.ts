@@ -44,10 +44,16 @@ function steadyCpuUsOf({ rampS, holdS, counter }: Workload, cost: ProcessCost, t
 }
 
 /** Throws if the run fails or does not deliver its work. */
-export async function measureRun(harness: SwarmHarness, build: Installation, workload: Workload, target: Target): Promise<MeasuredRun> {
+export async function measureRun(
+  harness: SwarmHarness,
+  build: Installation,
+  workload: Workload,
+  target: Target,
+  variables: readonly string[] = [],
+): Promise<MeasuredRun> {
   const runs = mkdtempSync(join(harness.folder, 'runs-'));
   const scenario = harness.writeScenario(scenarioOf(workload, target.url));
-  const inside = ['env', 'OPENSSL_CONF=/dev/null', ...(workload.isPinned ? pinnedTo('generator') : [])];
+  const inside = ['env', 'OPENSSL_CONF=/dev/null', ...variables, ...(workload.isPinned ? pinnedTo('generator') : [])];
   const startedWallMs = wallNowMs();
   const run = harness.start(['run', scenario, '--quiet', '--run-folder', runs], { ...build, inside });
   const cost = await measureProcesses(run);
