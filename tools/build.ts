@@ -279,6 +279,7 @@ copyAddons();
 copyOnDemandPackages();
 copySolver();
 cpSync(join(rootPath, 'node', 'app', 'media', 'clips'), join(distPath, 'clips'), { recursive: true });
+cpSync(join(rootPath, 'scenarios', 'demo.yaml'), join(distPath, 'demo.yaml'));
 // Booting instances run it before they have Node. The seed looks for it next to its program (bootstrap/bundle/server.ts).
 cpSync(join(rootPath, 'bootstrap', 'bundle', 'spread.py'), join(distPath, 'spread.py'));
 if (!options['no-page']) {

@@ -2,6 +2,7 @@
 // are node/quilt-swarm.mjs and the TypeScript entry files; in a build they are the files that tools/build.ts writes to
 // dist/. This module's own URL shows which case applies.
 
+import { existsSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 
 /** The first argument that makes the program act as the compiler of scripts and plug-ins. */
@@ -37,6 +38,8 @@ export function entryPaths(moduleUrl: string = import.meta.url): EntryPaths {
   };
 }
 
-/** The package ships its scenarios beside dist/. */
-export const demoScenarioPath = (moduleUrl: string = import.meta.url): string =>
-  fileURLToPath(new URL(moduleUrl.endsWith('.ts') ? '../../scenarios/demo.yaml' : '../scenarios/demo.yaml', moduleUrl));
+/** A checkout and the npm package have a folder of scenarios. A bundle has only the copy in dist/. */
+export function demoScenarioPath(moduleUrl: string = import.meta.url): string {
+  const example = new URL(moduleUrl.endsWith('.ts') ? '../../scenarios/demo.yaml' : '../scenarios/demo.yaml', moduleUrl);
+  return fileURLToPath(existsSync(example) ? example : new URL('./demo.yaml', moduleUrl));
+}

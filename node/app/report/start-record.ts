@@ -40,6 +40,8 @@ const startRecordSchema = z.strictObject({
   /** The address at which cloud instances reach the launcher. */
   host: text.nullable(),
   maxCostUsd: z.number().nullable(),
+  /** Whether `quilt-swarm demo` started the run, whose target ended with it. */
+  isDemo: z.boolean().optional(),
   /** All arguments after the command name, with secrets masked. */
   words: z.array(text),
 });

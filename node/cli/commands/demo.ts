@@ -1,6 +1,9 @@
 // `quilt-swarm demo`: starts the test target, runs scenarios/demo.yaml against it as `run` would, and writes the HTML
 // report. It accepts the flags of `run`, and the verdict determines the exit code.
 
+import { accessSync, constants, mkdtempSync, readFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { Command } from 'commander';
 import { err } from '../../adapters/terminal.ts';
 import { demoLoadFor } from '../../app/demo/load-size.ts';
@@ -11,6 +14,7 @@ import { type OnceFlags, onceFlagProblems } from '../../app/once/flags.ts';
 import { withConsoleDefault } from '../../app/options/console-flags.ts';
 import type { Extras } from '../../app/options/extras.ts';
 import { startWith } from '../../app/options/run-flags.ts';
+import { readVariables } from '../../app/options/variable-sources.ts';
 import { machineCores } from '../../runtime/telemetry/machine-limits.ts';
 import { command as defineRun, type RawRunFlags, runScenario } from './run.ts';
 
@@ -23,23 +27,37 @@ const LISTED_FLAGS = ['--nodes', '--run-folder', '--variable', '--quiet', '--sum
 
 async function runAgainst(target: TargetProcess, given: Flags, extras: Extras, argv: readonly string[]): Promise<void> {
   const file = demoScenarioPath();
+  const givenVariables = await readVariables(given, readFileSync(file, 'utf8'));
+  if (!givenVariables.ok) return finishWithProblems(givenVariables.problems);
   const sizes = Object.entries(demoLoadFor(machineCores())).map(([name, size]) => [name, String(size)] as const);
-  const variables = { target: target.url, sip: target.sipAddress, ...Object.fromEntries(sizes) };
-  // The load is light, so more workers would only slow the start.
-  const flags = { ...given, workers: given.workers ?? 1, variable: { ...variables, ...given.variable }, writesHtml: true };
+  const defaultSizes = sizes.filter(([name]) => !Object.hasOwn(givenVariables.value, name));
+  const variable = { target: target.url, sip: target.sipAddress, ...Object.fromEntries(defaultSizes), ...given.variable };
+  // The default load is light, so more workers would only slow the start.
+  const isDefaultLoad = defaultSizes.length === sizes.length && (given.users ?? given.rate) === undefined;
+  const workers = given.workers ?? (isDefaultLoad ? 1 : undefined);
+  // `readVariables` remembers what it read from a pipe by this object, so it must stay the same.
+  const flags = Object.assign(given, { workers, variable, writesHtml: true, isDemo: true });
   if (flags.once) return (await import('../../app/once/run-once.ts')).runOnce(file, flags, extras);
   if (!flags.quiet) {
     err(`demo: HTTP, WebSocket, SIP and WebRTC load on a mock conferencing service at ${target.url}`);
     err('demo: one node is stopped on purpose, and the others take over its users');
   }
-  const variableArgs = Object.entries(variables).flatMap(([name, value]) => ['-e', `${name}=${value}`]);
-  return runScenario(file, flags, extras, [file, ...variableArgs, ...argv]);
+  return runScenario(file, flags, extras, [file, ...argv]);
 }
 
 async function runDemo(flags: Flags, extras: Extras, argv: readonly string[]): Promise<void> {
   const target = await startTargetProcess();
   if (!target.ok) return finishWithProblems(target.problems, 'internalFault');
   await runAgainst(target.value, flags, extras, argv).finally(target.value.stop);
+}
+
+function isWritable(folder: string): boolean {
+  try {
+    accessSync(folder, constants.W_OK);
+    return true;
+  } catch {
+    return false;
+  }
 }
 
 /** `argv` holds the arguments after the command name, which are recorded in the run folder. */
@@ -52,7 +70,9 @@ export function command(argv: readonly string[] = []): Command {
   return cli.action((flags: Flags) => {
     const problems = onceFlagProblems(cli);
     if (problems.length > 0) return finishWithProblems(problems);
-    return startWith(flags, (extras) => runDemo(flags, extras, argv), { isLocal: true });
+    const needsOtherFolder = cli.getOptionValueSource('runFolder') === 'default' && !isWritable('.');
+    const runFolder = needsOtherFolder ? mkdtempSync(join(tmpdir(), 'quilt-demo-')) : flags.runFolder;
+    return startWith(flags, (extras) => runDemo({ ...flags, runFolder }, extras, argv), { isLocal: true });
   });
 }
 

@@ -57,6 +57,8 @@ export interface RawRunFlags extends RunFlags, GateFlags, HostsFlag, Pick<SwarmF
   readonly runFolder: string;
   readonly scout: readonly string[];
   readonly proxy?: ProxyFlag;
+  /** Set by `quilt-swarm demo`. */
+  readonly isDemo?: boolean;
 }
 
 interface Flags extends RawRunFlags {
@@ -135,7 +137,7 @@ async function runSwarm(checked: CheckedRun): Promise<void> {
   const outputs = portProblem === null ? await openOutputs(flags, { keepsRun: true }) : fail(portProblem);
   if (!outputs.ok) return finishWithProblems(outputs.problems);
   const { scenario } = prepared;
-  const startFields = { nodes: flags.nodes, with: [...flags.with] };
+  const startFields = { nodes: flags.nodes, with: [...flags.with], isDemo: flags.isDemo };
   const isInterrupted = holdSignals();
   const opened = startRunFolder(flags.runFolder, prepared, flags, { verb: 'run', scenario: file, words: argv, ...startFields });
   if (!opened.ok) return finishWithProblems(opened.problems);
