@@ -85,8 +85,8 @@ export async function runCommand(command: Command, argv: readonly string[]): Pro
         command.options.map(({ long }) => long),
       );
       const message = suggested === null ? text : text.replace(/\n\(Did you mean .*\)/, '');
-      // A malformed variable may be a secret.
-      write(message.replace(/(?<=^error: option '(?:-e,|--env) [^']*' argument ).*(?=is invalid\.)/s, ''));
+      // A malformed variable may be a secret, and so may the values of curl's -u and -d, which mean something else here.
+      write(message.replace(/(?<=^error: option '(?:-[edu],|--env) [^']*' argument ).*(?=is invalid\.)/s, ''));
       if (suggested !== null) write(`(Did you mean ${suggested}?)`);
     },
   });

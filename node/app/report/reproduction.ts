@@ -1,5 +1,5 @@
 // Builds the instructions for reproducing a run, in a form that is safe to share. Any argument may be a secret, so only
-// known-safe parts are shown: the names of flags, variables and headers, the scenario's file or origin, the method, and
+// known-safe parts are shown: the names of flags, variables, headers and files, the scenario's file or origin, the method, and
 // the values that size the load.
 
 import { existsSync, readFileSync, statSync } from 'node:fs';
@@ -19,9 +19,12 @@ const NAME_VALUE_FLAGS = /^(-e|--(variable(-file)?|tag|label|out))$/;
 const VALUELESS_FLAGS = /^(-k|--(reserve-addresses|insecure|reuse-connections))$/;
 /** Matches both name and value, because a bare number could be a PIN or a meeting ID. */
 const PUBLIC_VARIABLE = /^(users|viewers|callers|people|phones|meetings|rooms|peak|rate|time|duration|hours)=\d{1,5}(ms|s|m|h)?$/i;
+const PUBLIC_HEADER = /^(accept|content-type): ?[\w*.+-]+\/[\w*.+-]+$/i;
 
 function shownValue(flag: string, value: string): string {
   if (PUBLIC_FLAGS.test(flag) || (/^(-e|--variable)$/.test(flag) && PUBLIC_VARIABLE.test(value))) return value;
+  if (/^(-H|--header|--data-binary)$/.test(flag) && value.startsWith('@')) return value;
+  if (/^(-H|--header)$/.test(flag) && PUBLIC_HEADER.test(value)) return value;
   if (/^(-H|--header)$/.test(flag)) return `${/^[\w-]+: ?/.exec(value)?.[0] ?? ''}${HIDDEN}`;
   return `${(NAME_VALUE_FLAGS.test(flag) && /^[\w.-]+=/.exec(value)?.[0]) || ''}${HIDDEN}`;
 }
@@ -34,14 +37,16 @@ function shownScenario(word: string): string {
 }
 
 export function commandWithoutSecrets(startRecord: StartRecord): string {
-  const shown = ['quilt-swarm', startRecord.verb];
+  const { verb, isDemo, scenario } = startRecord;
+  const shown = ['quilt-swarm', isDemo ? 'demo' : verb];
   /** The flag that expects the next word as its value. A value may itself look like a flag. */
   let pendingFlag: string | null = null;
   for (const word of rerunArgs(startRecord).slice(1)) {
+    if (isDemo && word === scenario) continue;
     const parts: readonly (string | undefined)[] = (pendingFlag === null && /^(--[a-z\d-]+|-[a-zA-Z])(?:=?(.+))?$/s.exec(word)) || [];
     const [, flag, value] = parts;
     if (flag !== undefined) shown.push(flag, ...(value === undefined ? [] : [shownValue(flag, value)]));
-    else shown.push(word === startRecord.scenario ? shownScenario(word) : shownValue(pendingFlag ?? '', word));
+    else shown.push(word === scenario ? shownScenario(word) : shownValue(pendingFlag ?? '', word));
     pendingFlag = flag !== undefined && value === undefined && !VALUELESS_FLAGS.test(flag) ? flag : null;
   }
   return shellJoin(...shown);

@@ -165,7 +165,7 @@ const RESPONSE_DIAGNOSES: readonly (readonly [RegExp, DiagnosisText])[] = [
 ];
 
 const TRUST_CA =
-  'for a private CA, set NODE_EXTRA_CA_CERTS=FILE in the environment or `tls: { ca: FILE }` in the behavior; `insecureTls: true` accepts any certificate';
+  'for a private CA, set NODE_EXTRA_CA_CERTS=FILE in the environment or `tls: { ca: FILE }` in the behavior; `insecureTls: true` (-k for an HTTPS or WSS URL) accepts any certificate';
 const UNTRUSTED = { text: 'the certificate is not trusted', hint: TRUST_CA };
 
 /** The first match applies. Trusting a CA helps only if the issuer is unknown. */
@@ -200,7 +200,7 @@ const TLS_DIAGNOSES = [
   {
     codes: /^CERT_(HAS_EXPIRED|NOT_YET_VALID)$/,
     text: UNTRUSTED.text,
-    hint: "check the dates of the server's certificates, and the load machines' clocks; `insecureTls: true` accepts any certificate",
+    hint: "check the dates of the server's certificates, and the load machines' clocks; `insecureTls: true` (-k for an HTTPS or WSS URL) accepts any certificate",
   },
   {
     codes: /^UNABLE_TO_VERIFY_LEAF_SIGNATURE$/,
@@ -210,7 +210,7 @@ const TLS_DIAGNOSES = [
   {
     codes: /^(INVALID_(CA|PURPOSE)|PATH_LENGTH_EXCEEDED|UNSPECIFIED)$/,
     text: UNTRUSTED.text,
-    hint: "replace the server's certificate or its chain; `insecureTls: true` accepts any certificate",
+    hint: "replace the server's certificate or its chain; `insecureTls: true` (-k for an HTTPS or WSS URL) accepts any certificate",
   },
 ];
 

@@ -47,6 +47,6 @@ export function newConnectionNotes(aggregate: Aggregate, group: string, sessions
   const requests = countOf('http_req_duration');
   const firstConnections = Math.min(sessionsDue, countOf('http_req_connecting'));
   if (requests < NEW_CONNECTIONS.countMin || firstConnections < NEW_CONNECTIONS.fractionMin * requests) return [];
-  const remedy = 'if the target keeps connections open, avoid this with --reuse-connections, or `connections: shared` in a scenario';
+  const remedy = '--reuse-connections (`connections: shared` in a scenario) avoids this, unless the target closes them';
   return [`each request opened a new connection, so its duration includes the handshake; ${remedy} (${group})`];
 }

@@ -58,6 +58,7 @@ function reproductionSection({
   const storedValue = (text: string | null): HtmlContent => (text === null ? 'not stored with this copy of the run' : code(text));
   return [
     command !== null && html`<pre>${command}</pre>`,
+    command?.includes('...') === true && note('Each ... hides a value that may be secret. Fill it in before you run the command.'),
     labeledValues([
       ['Command', command === null && storedValue(command)],
       ['Version', code(run.version)],
