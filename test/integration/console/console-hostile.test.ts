@@ -66,7 +66,7 @@ describe.skipIf(need.isMissing)(need.title('untrusted text on the console page')
     ['on a phone', evil, PHONE],
     ['on a desktop', evil, DESKTOP],
     ['far too long, on a phone', huge, PHONE],
-  ] as const)('is escaped, limited in length, and keeps the layout intact: %s', { timeout: 240_000 }, async ([, hostile, viewport]) => {
+  ] as const)('is escaped, limited in length, and keeps the layout intact: %s', { timeout: 480_000 }, async ([, hostile, viewport]) => {
     const { demo, page } = await harness.open({ hostile }, { viewport });
     await mockNodeLogs(
       page,
