@@ -92,12 +92,6 @@ describe("installed into an empty folder, on the system's Node", { timeout: TIME
     expect(readFileSync(join(project, 'report.html'), 'utf8')).toContain('graphite-web-1');
   });
 
-  it('runs the demo and writes its report', async () => {
-    const { stderr } = await quilt('demo');
-    const [, reportPath = ''] = /^HTML report: (.+)$/m.exec(stderr) ?? [];
-    expect(readFileSync(reportPath, 'utf8')).toContain('node-dies');
-  });
-
   it('serves the page', async () => {
     const link = await serve(node, folder, command, 'console', '--listen', '0');
     const response = await fetch(new URL('/', link));

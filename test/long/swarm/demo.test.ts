@@ -11,15 +11,23 @@ import { entryPaths } from '../../../node/app/entry-paths.ts';
 import { EXIT } from '../../../node/base/errors.ts';
 import { hasProcfs } from '../../../node/base/programs/process-status.ts';
 import { haveAllExited } from '../../support/leftover-processes.ts';
+import { install, pack, pathTo, TIMEOUT_MS } from '../../support/npm-package.ts';
 import { until } from '../../support/until.ts';
 import { usePrograms } from '../../support/use-programs.ts';
 
 const WAIT_MS_MAX = 60_000;
 
-function startDemo(...flags: string[]) {
+/** Returns the entry script of the installed package. */
+async function installPackage(): Promise<string> {
+  const { filename } = await pack({ isBuilding: false });
+  await install(process.execPath, pathTo('project'), pathTo('tree', filename));
+  return pathTo('project', 'node_modules', '.bin', 'quilt-swarm');
+}
+
+function startDemo(flags: readonly string[] = [], entry = entryPaths().node) {
   const folder = mkdtempSync(join(tmpdir(), 'quilt-demo-'));
   const env = { ...process.env, TMPDIR: folder };
-  const child = spawn(process.execPath, [entryPaths().node, 'demo', ...flags], { cwd: folder, env, detached: true });
+  const child = spawn(process.execPath, [entry, 'demo', ...flags], { cwd: folder, env, detached: true });
   const demo = { folder, pid: child.pid!, stdout: '', stderr: '', ended: once(child, 'close') };
   for (const name of ['stdout', 'stderr'] as const) child[name].on('data', (chunk) => (demo[name] += chunk));
   onTestFinished(async () => {
@@ -34,26 +42,30 @@ async function expectNoLeftovers(folder: string): Promise<void> {
   if (hasProcfs()) await until('its processes have exited', () => haveAllExited(folder), WAIT_MS_MAX);
 }
 
-describe('the demo', { timeout: 3 * WAIT_MS_MAX }, () => {
-  it.for(['without', 'with'])('passes %s ffmpeg, with a calm output and an HTML report', async (variant, context) => {
-    if (variant === 'with') usePrograms(context, 'ffmpeg');
-    const demo = startDemo();
-    const [exitCode] = await demo.ended;
-    const output = demo.stderr + demo.stdout;
-    expect(exitCode, output).toBe(EXIT.pass);
-    expect(output).toContain('on 3 nodes (1 lost)');
-    expect(output).toContain('stopped as planned');
-    expect(output).toMatch(/✓ +meeting_heard/);
-    expect(output).not.toMatch(/warning|nodes lost|crash|are missing|not running on any node/);
-    const longLines = demo.stderr.split('\n').filter((line) => line.length > 140 && !line.includes(demo.folder));
-    expect(longLines).toEqual([]);
-    const [, reportPath = ''] = /^HTML report: (.+)$/m.exec(output) ?? [];
-    expect(readFileSync(reportPath, 'utf8')).toContain('node-dies');
-    await expectNoLeftovers(demo.folder);
-  });
+describe('the demo', { timeout: TIMEOUT_MS }, () => {
+  it.for(['a checkout with ffmpeg', 'the installed package'])(
+    'passes from %s, with a calm output and an HTML report',
+    async (variant, context) => {
+      const isInstalled = variant === 'the installed package';
+      if (!isInstalled) usePrograms(context, 'ffmpeg');
+      const demo = isInstalled ? startDemo([], await installPackage()) : startDemo();
+      const [exitCode] = await demo.ended;
+      const output = demo.stderr + demo.stdout;
+      expect(exitCode, output).toBe(EXIT.pass);
+      expect(output).toContain('on 3 nodes (1 lost)');
+      expect(output).toContain('stopped as planned');
+      expect(output).toMatch(/✓ +meeting_heard/);
+      expect(output).not.toMatch(/warning|nodes lost|crash|are missing|not running on any node/);
+      const longLines = demo.stderr.split('\n').filter((line) => line.length > 140 && !line.includes(demo.folder));
+      expect(longLines).toEqual([]);
+      const [, reportPath = ''] = /^HTML report: (.+)$/m.exec(output) ?? [];
+      expect(readFileSync(reportPath, 'utf8')).toContain('node-dies');
+      await expectNoLeftovers(demo.folder);
+    },
+  );
 
   it('keeps its target until the run has drained after Ctrl-C', async () => {
-    const demo = startDemo('--json', '--nodes', '2');
+    const demo = startDemo(['--json', '--nodes', '2']);
     await until('the load runs on two nodes', () => /requests\/s.*nodes \d\/2/.test(demo.stderr), WAIT_MS_MAX);
     process.kill(-demo.pid, 'SIGINT');
     expect(await demo.ended, demo.stderr).toEqual([EXIT.stoppedByOperator, null]);
