@@ -40,7 +40,7 @@ function mergedFilesOf(outputs: Outputs, workloads: readonly Workload[]): Map<st
   const loadedFiles = workloads.map((workload) => filesLoadedBy(workload, outputs));
   const usersOf = (chunk: string): string => loadedFiles.flatMap((files, index) => (files.has(chunk) ? index : [])).join();
   const chunks = [...outputs.keys()].filter((file) => outputs.get(file)?.entryPoint === undefined && usersOf(file) !== '');
-  const nameOf = (members: string[]): string => `part-${createHash('sha256').update(members.join()).digest('hex').slice(0, 10)}.mjs`;
+  const nameOf = (members: string[]): string => `part-${createHash('sha256').update(members.join()).digest('hex').slice(0, 8)}.mjs`;
   const groups = [...Map.groupBy(chunks, usersOf).values()].filter((members) => members.length > 1);
   return new Map(groups.map((members) => [nameOf(members), members]));
 }
