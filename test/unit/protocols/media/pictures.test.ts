@@ -140,7 +140,7 @@ it.each([
   join(8);
   await play(3);
   expect(seen.decoded).toBe(decodedAtOnce);
-  await play(4, false);
+  await play(7, false);
   expect(seen.decoded).toBe(4);
 });
 
