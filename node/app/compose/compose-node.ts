@@ -146,8 +146,13 @@ const machineIdIn = (swarmId: string): string =>
     .digest('hex')
     .slice(0, 16);
 
-export const workerSpawnerFor = (dataFolder: string): SpawnWorker =>
-  createWorkerSpawner({ scriptPath: entryPaths().worker, logPath: join(dataFolder, 'workers.log'), runtimePath: process.execPath });
+export const workerSpawnerFor = (dataFolder: string, cores = 1): SpawnWorker =>
+  createWorkerSpawner({
+    scriptPath: entryPaths().worker,
+    logPath: join(dataFolder, 'workers.log'),
+    runtimePath: process.execPath,
+    sharesCore: cores < 1,
+  });
 
 const meshSettingsOf = (init: ComposeInit) => ({
   listen: init.listen,
@@ -176,7 +181,7 @@ export async function composeNode(init: ComposeInit): Promise<Result<ComposedNod
     return fail(pidProblem);
   }
   const workerCount = init.role === 'load' ? (init.workers ?? 0) : 0;
-  const spawnWorker = init.spawnWorker ?? startWorkersEarly(workerSpawnerFor(dataFolder), workerCount);
+  const spawnWorker = init.spawnWorker ?? startWorkersEarly(workerSpawnerFor(dataFolder, init.cores), workerCount);
   // Imported here, so that the workers load their code in parallel.
   const [{ createMesh }, { startNode }] = await Promise.all([import('../../adapters/mesh.ts'), import('../../runtime/node-process.ts')]);
   const log = createLogger({ path: join(dataFolder, 'node.log'), fields: { node: self.nodeId.slice(-6) } });

@@ -37,7 +37,7 @@ export function startHostedNode({ clock, folder, name, types, ...settings }: Hos
   // Workers inherit this environment, and must see neither the ticket of another swarm nor the credentials of outputs.
   unsetVariable('QUILT_TICKET');
   unsetHeaderVariables();
-  const spawnWorker = startWorkersEarly(workerSpawnerFor(dataFolder), settings.workers, types);
+  const spawnWorker = startWorkersEarly(workerSpawnerFor(dataFolder, settings.cores), settings.workers, types);
   const ticketText = Promise.withResolvers<string | null>();
   const started = Promise.withResolvers<NodeProcess>();
 

@@ -16,6 +16,8 @@ export interface WorkerProcessInit {
   /** File for the worker's stdout and stderr. It normally prints nothing. */
   readonly logPath: string;
   readonly runtimePath: string;
+  /** Set if the node has less than a core. Other workers keep all of V8's threads, which optimize a heavy load. */
+  readonly sharesCore?: boolean;
 }
 
 /**
@@ -24,7 +26,7 @@ export interface WorkerProcessInit {
  */
 const SEMI_SPACE_FLAG = '--max-semi-space-size=8';
 
-export const workerFlags = (): string[] => [SEMI_SPACE_FLAG, v8PoolFlag(), ...(v8FlagsFastPath.get()?.workerHeapFlags ?? [])];
+export const workerFlags = (): string[] => [SEMI_SPACE_FLAG, ...(v8FlagsFastPath.get()?.workerHeapFlags ?? [])];
 
 const READ_BYTES_MAX = 64 * 1024;
 /** Together these keep the output within the 4,096 bytes that a message in the swarm's log may have. */
@@ -69,7 +71,8 @@ export function createWorkerSpawner(init: WorkerProcessInit): SpawnWorker {
   return (_workerIndex, handlers) => {
     const logFd = openSync(init.logPath, 'a', 0o600);
     const logOffset = fstatSync(logFd).size;
-    const [command = '', ...args] = killedWithParent([init.runtimePath, ...workerFlags(), init.scriptPath]);
+    const flags = [...workerFlags(), ...(init.sharesCore ? [v8PoolFlag()] : [])];
+    const [command = '', ...args] = killedWithParent([init.runtimePath, ...flags, init.scriptPath]);
     const child = spawn(command, args, { stdio: ['ignore', logFd, logFd, 'ipc'], serialization: 'advanced' });
     closeSync(logFd);
     let hasExited = false;
