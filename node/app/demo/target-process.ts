@@ -4,6 +4,7 @@
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { fail, ok, type Result } from '../../base/errors.ts';
+import { exitOf } from '../../base/programs/exit-status.ts';
 import { v8PoolFlag } from '../../base/programs/v8-threads.ts';
 import { entryPaths } from '../entry-paths.ts';
 
@@ -23,10 +24,7 @@ export async function startTargetProcess(): Promise<Result<TargetProcess>> {
     detached: true,
   });
   child.stdin.on('error', () => {});
-  const exited = new Promise<string>((resolve) => {
-    child.on('error', (error) => resolve(error.message));
-    child.on('exit', (code, signal) => resolve(signal === null ? `exit code ${code}` : `signal ${signal}`));
-  });
+  const exited = exitOf(child);
   const stop = async (): Promise<void> => {
     child.stdin.end();
     await exited;

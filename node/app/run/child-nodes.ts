@@ -7,6 +7,7 @@ import { closeSync, linkSync, mkdirSync, openSync, readFileSync } from 'node:fs'
 import { join } from 'node:path';
 import { childEnvironment } from '../../adapters/environment.ts';
 import { loadIdentity } from '../../adapters/identity.ts';
+import { exitOf } from '../../base/programs/exit-status.ts';
 import { v8PoolFlag } from '../../base/programs/v8-threads.ts';
 import { blobsFolderOf } from '../../runtime/blobs.ts';
 import type { RuntimeClock } from '../../runtime/dependencies.ts';
@@ -64,12 +65,6 @@ function startChild(init: ChildNodesInit, name: string, args: readonly string[])
   child.stdin?.on('error', () => {});
   return child;
 }
-
-const exitOf = (child: ChildProcess): Promise<string> =>
-  new Promise((resolve) => {
-    child.on('error', (error) => resolve(error.message));
-    child.on('exit', (code, signal) => resolve(signal === null ? `exit code ${code}` : `signal ${signal}`));
-  });
 
 /** Hard-links a blob from one data folder into another, if possible. */
 export function linkBlob(fromFolder: string, toFolder: string, hash: string): void {

@@ -8,6 +8,7 @@ import type { Readable, Writable } from 'node:stream';
 import { StringDecoder } from 'node:string_decoder';
 import type { Redactor } from '../redactor.ts';
 import { isSecretName, looseName } from '../secrets.ts';
+import { exitStatusText } from './exit-status.ts';
 import { processGroupsOf } from './process-status.ts';
 import { openRedactedLog } from './redacted-log.ts';
 import { findSetpriv } from './setpriv.ts';
@@ -134,7 +135,7 @@ export function startProgram(init: ProgramInit): Program {
     // Leftover descendants would keep its output pipes open.
     child.once('exit', () => killDescendants(child, init));
     // Use 'close' instead of 'exit', so that its last output is read first.
-    child.once('close', (code, signal) => end(true, code, signal === null ? `exit code ${code}` : `signal ${signal}`));
+    child.once('close', (code, signal) => end(true, code, exitStatusText(code, signal)));
   });
   return { stdin: child.stdin, stdout: child.stdout, stderr: child.stderr, kill: () => killGroup(child.pid), ended };
 }

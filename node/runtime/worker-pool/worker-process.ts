@@ -6,6 +6,7 @@ import { spawn } from 'node:child_process';
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
 import { stripVTControlCharacters } from 'node:util';
 import { v8FlagsFastPath } from '../../base/fast-paths/v8-flags.ts';
+import { exitStatusText } from '../../base/programs/exit-status.ts';
 import { killedWithParent } from '../../base/programs/setpriv.ts';
 import { v8PoolFlag } from '../../base/programs/v8-threads.ts';
 import { OUT_OF_MEMORY, type SpawnWorker } from '../dependencies.ts';
@@ -88,7 +89,7 @@ export function createWorkerSpawner(init: WorkerProcessInit): SpawnWorker {
     });
     child.on('exit', (code, signal) => {
       if (signal === 'SIGABRT' && readLog(init.logPath, logOffset, 'last').includes('heap out of memory')) reportExit(OUT_OF_MEMORY);
-      else reportExit(signal === null ? `exit code ${code}` : `signal ${signal}`);
+      else reportExit(exitStatusText(code, signal));
     });
     return {
       pid: child.pid ?? -1,
