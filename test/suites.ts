@@ -13,7 +13,7 @@ export const QUICK = {
     'test/integration/faults/{agent,proxy}.test.ts',
     'test/integration/script/script.test.ts',
     'test/integration/sip/sip-stack.test.ts',
-    'test/integration/swarm/mesh.test.ts',
+    'test/integration/swarm/{hosted-node,mesh}.test.ts',
     'test/integration/transports/sockjs.test.ts',
     'test/integration/web/{http-features,http-framing,http-outcomes,websocket-steps}.test.ts',
     'test/integration/webrtc/webrtc-target.test.ts',

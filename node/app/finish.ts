@@ -5,7 +5,7 @@
 import { type Command, CommanderError, Help, InvalidArgumentError, type Option } from 'commander';
 import { isColorDisabled } from '../adapters/environment.ts';
 import { errLines, isTty } from '../adapters/terminal.ts';
-import { DISK_FULL, EXIT, type ExitName, type Problem } from '../base/errors.ts';
+import { EXIT, type ExitName, exitForProblems, type Problem } from '../base/errors.ts';
 import { type ListenAddress, parseListenAddress } from '../base/host-port.ts';
 import { redactKeys, sanitizeLine } from '../base/sanitize-text.ts';
 import { renderProblems } from '../base/yaml/problems.ts';
@@ -18,9 +18,9 @@ export function finish(exit: ExitName): void {
 }
 
 /** Prints all problems and sets the exit code. */
-export function finishWithProblems(problems: readonly Problem[], exit: ExitName = 'badConfiguration'): void {
+export function finishWithProblems(problems: readonly Problem[], exit?: ExitName): void {
   errLines(redactKeys(renderProblems(problems, isTty() && !isColorDisabled())));
-  finish(problems.some(({ code }) => code === DISK_FULL) ? 'storageFailed' : exit);
+  finish(exitForProblems(problems, exit));
 }
 
 /** Omits the default from the help text if it is an empty list or map. */

@@ -53,6 +53,10 @@ export const EXIT = {
 
 export type ExitName = keyof typeof EXIT;
 
+/** Returns the exit that these problems cause, which is `usualExit` unless one of them is a full disk. */
+export const exitForProblems = (problems: readonly Problem[], usualExit: ExitName = 'badConfiguration'): ExitName =>
+  problems.some(({ code }) => code === DISK_FULL) ? 'storageFailed' : usualExit;
+
 const EXIT_DESCRIPTIONS: Readonly<Record<ExitName, string>> = {
   pass: 'pass',
   internalFault: 'internal error',

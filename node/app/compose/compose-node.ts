@@ -36,7 +36,7 @@ import { createRuntimeClock } from '../../runtime/runtime-clock.ts';
 import { machineMemoryBytes } from '../../runtime/telemetry/machine-limits.ts';
 import type { OutputsOptions } from '../../runtime/telemetry/node-outputs.ts';
 import { createSpendMeter } from '../../runtime/telemetry/spend-meter.ts';
-import { startWorkersEarly } from '../../runtime/worker-pool/early-workers.ts';
+import { type EarlyWorkers, startWorkersEarly } from '../../runtime/worker-pool/early-workers.ts';
 import { createWorkerSpawner } from '../../runtime/worker-pool/worker-process.ts';
 import { entryPaths } from '../entry-paths.ts';
 import { summaryText } from '../run-report.ts';
@@ -88,8 +88,8 @@ export interface ComposeInit {
   readonly workers?: number;
   /** Further workers, which start only if the others become busy. */
   readonly spareWorkers?: number | undefined;
-  /** Set if the caller has already started the workers (`startWorkersEarly`). */
-  readonly spawnWorker?: SpawnWorker;
+  /** Set if the caller has already started the workers. It must close them if the node does not start. */
+  readonly earlyWorkers?: EarlyWorkers;
   /** This node only dials, and announces its relays. */
   readonly isRelayed?: boolean;
   /** False for a node that must never be a voter, such as a spot instance. Scouts never vote. */
@@ -111,7 +111,7 @@ export interface ComposedNode {
   readonly listenAddresses: Mesh['listenAddresses'];
   /** Whether the mesh has any peer, and if not, why. */
   readonly seedState: Mesh['seedState'];
-  /** Resolves after the control socket is closed. */
+  /** Resolves after the control socket is closed and the workers have exited. */
   readonly exited: Promise<NodeExit>;
 }
 
@@ -181,7 +181,8 @@ export async function composeNode(init: ComposeInit): Promise<Result<ComposedNod
     return fail(pidProblem);
   }
   const workerCount = init.role === 'load' ? (init.workers ?? 0) : 0;
-  const spawnWorker = init.spawnWorker ?? startWorkersEarly(workerSpawnerFor(dataFolder, init.cores), workerCount);
+  const clock = createRuntimeClock(monotonicNowMs, wallNowMs);
+  const workers = init.earlyWorkers ?? startWorkersEarly(workerSpawnerFor(dataFolder, init.cores), workerCount);
   // Imported here, so that the workers load their code in parallel.
   const [{ createMesh }, { startNode }] = await Promise.all([import('../../adapters/mesh.ts'), import('../../runtime/node-process.ts')]);
   const log = createLogger({ path: join(dataFolder, 'node.log'), fields: { node: self.nodeId.slice(-6) } });
@@ -194,7 +195,7 @@ export async function composeNode(init: ComposeInit): Promise<Result<ComposedNod
     handlers,
   });
   if (!mesh.ok) {
-    await store.value.close();
+    await Promise.all([store.value.close(), workers.close(clock)]);
     return mesh;
   }
   await mesh.value.addressesSettled();
@@ -213,7 +214,6 @@ export async function composeNode(init: ComposeInit): Promise<Result<ComposedNod
     verifyCommand: (command) =>
       isSignedCommand(swarm.swarmId, command, (bytes, signature) => verifyByKey(swarm.operatorKey, bytes, signature)),
   };
-  const clock = createRuntimeClock(monotonicNowMs, wallNowMs);
   const node = startNode({
     swarmId: swarm.swarmId,
     privateKey: self.seed,
@@ -228,7 +228,7 @@ export async function composeNode(init: ComposeInit): Promise<Result<ComposedNod
     verifyEntry: (entry) => entryCodec.isSigned(entry, verifyByNode),
     dataFolder,
     runFolder: openRunFolder(init.runFolder),
-    spawnWorker,
+    spawnWorker: workers.spawn,
     workerCount,
     spareWorkers: init.spareWorkers,
     openFilesMax: openFilesMax(),
@@ -245,7 +245,7 @@ export async function composeNode(init: ComposeInit): Promise<Result<ComposedNod
   handlers.bind(node.handlers);
   if (!config.voter || isUnthreaded(init)) limitYoungGeneration(clock, node.exited);
   const control = await openControl(dataFolder, node);
-  const exited = node.exited.finally(() => control?.close());
+  const exited = node.exited.finally(() => Promise.all([control?.close(), workers.close(clock)]));
   const { addresses, listenAddresses, seedState } = mesh.value;
   return ok({ node, addresses, listenAddresses, seedState, exited });
 }

@@ -3,7 +3,7 @@
 
 import { join } from 'node:path';
 import { unsetVariable } from '../../adapters/environment.ts';
-import { DISK_FULL, describeExit, EXIT, isDiskFull, type Problem } from '../../base/errors.ts';
+import { describeExit, EXIT, exitForProblems, isDiskFull, type Problem } from '../../base/errors.ts';
 import type { RuntimeClock } from '../../runtime/dependencies.ts';
 import { makeFolder } from '../../runtime/make-folder.ts';
 import type { NodeExit, NodeProcess } from '../../runtime/node-contract.ts';
@@ -25,8 +25,8 @@ export interface HostedNodeInit extends WorkerCounts, Pick<ComposeInit, 'listen'
   readonly types: readonly string[];
 }
 
-const exitOfProblems = (problems: readonly Problem[]): NodeExit => ({
-  exit: problems.some(({ code }) => code === DISK_FULL) ? 'storageFailed' : 'badConfiguration',
+const nodeExitOf = (problems: readonly Problem[]): NodeExit => ({
+  exit: exitForProblems(problems),
   message: problems.map(({ message }) => message).join('\n'),
 });
 
@@ -37,14 +37,14 @@ export function startHostedNode({ clock, folder, name, types, ...settings }: Hos
   // Workers inherit this environment, and must see neither the ticket of another swarm nor the credentials of outputs.
   unsetVariable('QUILT_TICKET');
   unsetHeaderVariables();
-  const spawnWorker = startWorkersEarly(workerSpawnerFor(dataFolder, settings.cores), settings.workers, types);
+  const earlyWorkers = startWorkersEarly(workerSpawnerFor(dataFolder, settings.cores), settings.workers, types);
   const ticketText = Promise.withResolvers<string | null>();
   const started = Promise.withResolvers<NodeProcess>();
 
   const runNode = async (text: string | null): Promise<NodeExit> => {
     if (text === null) return { exit: 'stoppedByOperator', message: 'the run did not start' };
     const ticket = readTicketArgument(text);
-    if (!ticket.ok) return exitOfProblems(ticket.problems);
+    if (!ticket.ok) return nodeExitOf(ticket.problems);
     const composed = await composeNode({
       ...settingsOf(ticket.value),
       ...settings,
@@ -56,9 +56,9 @@ export function startHostedNode({ clock, folder, name, types, ...settings }: Hos
       role: 'load',
       waitsLongerForCoordinator: true,
       version: ticket.value.program,
-      spawnWorker,
+      earlyWorkers,
     });
-    if (!composed.ok) return exitOfProblems(composed.problems);
+    if (!composed.ok) return nodeExitOf(composed.problems);
     started.resolve(composed.value.node);
     return composed.value.exited;
   };
@@ -66,6 +66,7 @@ export function startHostedNode({ clock, folder, name, types, ...settings }: Hos
   let outcome: NodeExit | null = null;
   const exited = ticketText.promise
     .then(runNode)
+    .finally(() => earlyWorkers.close(clock))
     .catch((error): NodeExit => ({ exit: isDiskFull(error) ? 'storageFailed' : 'internalFault', message: String(error) }))
     .then((nodeExit) => {
       outcome = nodeExit;

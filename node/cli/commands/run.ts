@@ -30,7 +30,7 @@ import { coordinatorTimeoutOption, type SwarmFlags } from '../../app/options/swa
 import type { KnownHost } from '../../app/plan/fault-plan.ts';
 import { startRunFolder } from '../../app/report/start-record.ts';
 import { type ChildNodes, startChildNodes } from '../../app/run/child-nodes.ts';
-import { composeSeedIn, saveTicket } from '../../app/run/compose-seed.ts';
+import { composeSeedIn, type SeedInit, saveTicket } from '../../app/run/compose-seed.ts';
 import { type DriveRunOptions, driveRun, type ManagedNodes, STILL_UPLOADING } from '../../app/run/drive-run.ts';
 import { startHostedNode } from '../../app/run/hosted-node.ts';
 import { localWorkersFor, type WorkerCounts } from '../../app/run/local-workers.ts';
@@ -83,6 +83,12 @@ interface CheckedRun extends LocalRun {
   readonly hostsNode: boolean;
 }
 
+interface StartedRun extends Pick<SeedInit, 'artifacts' | 'outputs'> {
+  readonly folder: string;
+  readonly children: ChildNodes;
+  readonly isInterrupted: () => boolean;
+}
+
 /** Extra validity of the ticket beyond the run's time limit. */
 const TICKET_SLACK_MS = 600_000;
 /** Time that nodes get to exit, after "stop now" and again after the run, before they are forced to. */
@@ -130,19 +136,25 @@ const losesCoordinator = ({ scenario }: PreparedRun): boolean =>
   scenario.faultSchedule?.faults.some(({ actor }) => actor === 'coordinator') === true;
 
 async function runSwarm(checked: CheckedRun): Promise<void> {
-  const { file, argv, flags, extras, prepared, hosts, remote, drive } = checked;
+  const { file, argv, flags, prepared, hosts } = checked;
   const artifacts = await openVerifiedStore(flags);
   if (!artifacts.ok) return finishWithProblems(artifacts.problems);
   const portProblem = sharedPortProblem(flags, flags.nodes + hosts.length);
   const outputs = portProblem === null ? await openOutputs(flags, { keepsRun: true }) : fail(portProblem);
   if (!outputs.ok) return finishWithProblems(outputs.problems);
-  const { scenario } = prepared;
   const startFields = { nodes: flags.nodes, with: [...flags.with], isDemo: flags.isDemo };
   const isInterrupted = holdSignals();
   const opened = startRunFolder(flags.runFolder, prepared, flags, { verb: 'run', scenario: file, words: argv, ...startFields });
   if (!opened.ok) return finishWithProblems(opened.problems);
   const folder = opened.value;
   const children = startNodes(folder, checked);
+  const started = { folder, children, artifacts: artifacts.value, outputs: outputs.value, isInterrupted };
+  // The nodes must also be gone after an exception, such as that of a full disk.
+  return formAndDrive(checked, started).finally(() => children.end(0));
+}
+
+async function formAndDrive(checked: CheckedRun, { folder, children, artifacts, outputs, isInterrupted }: StartedRun): Promise<void> {
+  const { file, flags, extras, prepared, hosts, remote, drive } = checked;
   const scouts = startScouts(folder, flags, hosts, prepared);
   const endChildren = (): Promise<unknown> => Promise.all([children.end(0), scouts.end(0)]);
   const seed = await composeSeedIn(folder, {
@@ -152,10 +164,10 @@ async function runSwarm(checked: CheckedRun): Promise<void> {
     coordinatorTimeoutMs: flags.coordinatorTimeout,
     isLedBySeed: !losesCoordinator(prepared),
     formMsMax: remote.joinMsMax + DEFAULT_TIMING.formMsMax,
-    ticketMs: (flags.maxRunTime ?? scenario.deadlineMs) + TICKET_SLACK_MS,
+    ticketMs: (flags.maxRunTime ?? prepared.scenario.deadlineMs) + TICKET_SLACK_MS,
     extrasFolder: extras.folder,
-    artifacts: artifacts.value,
-    outputs: outputs.value,
+    artifacts,
+    outputs,
   });
   if (!seed.ok) {
     await endChildren();
@@ -182,7 +194,7 @@ async function runSwarm(checked: CheckedRun): Promise<void> {
   saveTicket(folder, seed.value);
   children.onExit(seed.value.node.nodeExited);
   children.sendTicket(seed.value.ticket);
-  if (outputs.value?.scrape != null && !flags.quiet) err(metricsText(outputs.value.scrape.url, flags.metricsListen?.port === 0, folder));
+  if (outputs?.scrape != null && !flags.quiet) err(metricsText(outputs.scrape.url, flags.metricsListen?.port === 0, folder));
   const managed = managedNodes(children, scouts, seed.value.node, join(folder, RUN_FILES.nodes, 'seed'), flags);
   finish(await drive({ seed: seed.value, prepared, folder, flags, managed }));
   if (isAddress(file)) err(`the scenario of this run is saved in ${join(folder, RUN_FILES.scenario)}`);
