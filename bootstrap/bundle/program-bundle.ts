@@ -21,7 +21,7 @@ import {
 } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { basename, dirname, join, resolve } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
 import { Transform } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { promisify } from 'node:util';
@@ -195,5 +195,5 @@ async function writeArchive(archive: AsyncIterable<Buffer>, outPath: string): Pr
   return ok({ path: outPath, sha256: hash.digest('hex'), sizeBytes });
 }
 
-/** Returns the file name under which instances request the bundle. */
-export const bundleName = ({ path, sha256 }: ProgramBundle): string => `${sha256}-${basename(path)}`;
+/** Returns the file name under which instances request the bundle. It ignores the path, which differs between its servers. */
+export const bundleName = ({ sha256 }: ProgramBundle): string => `${sha256}-program.tar.gz`;
