@@ -70,8 +70,11 @@ trap 'exit 143' TERM INT HUP`;
 /**
  * Returns shell commands that run after the program is extracted. They write the ticket and the node's key, and set
  * $announce to arguments for `join`.
+ *
+ * The launcher starts the load instances once the committee has joined, and each tries the peer-to-peer download only
+ * once. The commands therefore wait until the mirror prints that it listens, or exits.
  */
 export const mirrorSteps = ({ host, port }: CommitteeBoot): string => `./runtime/node dist/mirror.mjs unseal || exit 1
-./runtime/node dist/mirror.mjs serve ${shellJoin(host)} ${port} "$wanted" &
+{ ./runtime/node dist/mirror.mjs serve ${shellJoin(host)} ${port} "$wanted" & } | read -r listening
 announce="--announce $(cat ${announce})"
 `;

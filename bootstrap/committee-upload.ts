@@ -40,7 +40,7 @@ const IDLE_MS_MAX = 15_000;
 const hmacOf = (uploadKey: string, text: string): Buffer => createHmac('sha256', Buffer.from(uploadKey, 'hex')).update(text).digest();
 const cipherKeyOf = (uploadKey: string): Buffer => hmacOf(uploadKey, 'encryption');
 
-function seal(uploadKey: string, message: StartMessage): Buffer {
+export function sealStart(uploadKey: string, message: StartMessage): Buffer {
   const nonce = randomBytes(NONCE_BYTES);
   const cipher = createCipheriv('aes-256-gcm', cipherKeyOf(uploadKey), nonce);
   return Buffer.concat([nonce, cipher.update(JSON.stringify(message)), cipher.final(), cipher.getAuthTag()]);
@@ -96,7 +96,7 @@ export const uploadProgram = (
   put(target, { name: COMMITTEE_FILES.program, sizeBytes, sha256, openBody: () => createReadStream(path) }, signal);
 
 export function uploadStart(target: UploadTarget, message: StartMessage, signal: AbortSignal): Promise<string | null> {
-  const sealed = seal(target.uploadKey, message);
+  const sealed = sealStart(target.uploadKey, message);
   const sha256 = createHash('sha256').update(sealed).digest('hex');
   return put(target, { name: COMMITTEE_FILES.start, sizeBytes: sealed.length, sha256, openBody: () => Readable.from([sealed]) }, signal);
 }

@@ -10,6 +10,7 @@ export const QUICK = {
     ...CPU_BOUND,
     'test/compliance/{endpoint,endpoint-programs,fault,metric,saved-files,cloud-gce,cloud-k8s}.test.ts',
     'test/integration/{run,exec}.test.ts',
+    'test/integration/cloud/committee-mirror.test.ts',
     'test/integration/faults/{agent,proxy}.test.ts',
     'test/integration/script/script.test.ts',
     'test/integration/sip/sip-stack.test.ts',
