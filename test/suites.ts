@@ -16,7 +16,7 @@ export const QUICK = {
     'test/integration/sip/sip-stack.test.ts',
     'test/integration/swarm/{hosted-node,mesh}.test.ts',
     'test/integration/transports/sockjs.test.ts',
-    'test/integration/web/{http-features,http-framing,http-outcomes,websocket-steps}.test.ts',
+    'test/integration/web/{http-features,http-framing,http-outcomes,warm-up,websocket-steps}.test.ts',
     'test/integration/webrtc/webrtc-target.test.ts',
     'test/long/{k6/k6,web/browser}.test.ts',
     'test/smoke/{docs,notices,reference}.test.ts',

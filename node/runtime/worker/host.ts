@@ -36,6 +36,7 @@ import { createRestartLimiter } from './restart-limiter.ts';
 import { setUpWorker, type WorkerSetup } from './setup.ts';
 import { createStartSlicer } from './start-slices.ts';
 import { createTimers } from './timers.ts';
+import { warmUp } from './warm-up.ts';
 
 export interface WorkerHostInit {
   readonly nowMs: () => number;
@@ -208,6 +209,10 @@ class WorkerHostImpl implements WorkerHost {
 
   async #setUp(message: Extract<ToWorker, { type: 'setup' }>): Promise<void> {
     const types = await this.#init.loadTypes(message.types);
+    if (message.needsWarmUp) {
+      const createHost = (send: WorkerHostInit['send']): WorkerHost => createWorkerHost({ ...this.#init, send });
+      await warmUp({ setup: message, types, nowMs: this.#init.nowMs, createHost });
+    }
     const result = await setUpWorker(message, {
       types,
       statistics: this.#statistics,

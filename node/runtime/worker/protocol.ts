@@ -36,6 +36,8 @@ export type ToWorker =
       readonly workerIndex: number;
       /** About how many connections this worker will hold at the peak. */
       readonly connections?: number;
+      /** Set if the load starts too quickly for cold code (warm-up.ts). */
+      readonly needsWarmUp?: boolean;
       /** The endpoint types that the scenario uses. Without this list, the worker loads all types. */
       readonly types?: readonly string[];
       /** A time at which the node closes a window. Deltas are sent just before, so that samples land in the right second. */

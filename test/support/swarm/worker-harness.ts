@@ -67,6 +67,7 @@ export interface WorkerHarnessInit {
   readonly scenarioFolder?: string;
   readonly variables?: Record<string, string>;
   readonly nowMs?: () => number;
+  readonly needsWarmUp?: boolean;
 }
 
 export async function startWorkerHarness({
@@ -75,6 +76,7 @@ export async function startWorkerHarness({
   scenarioFolder = tmpdir(),
   variables = {},
   nowMs = monotonicNowMs,
+  needsWarmUp = false,
 }: WorkerHarnessInit): Promise<WorkerHarness> {
   const files = {
     read: (path: string) => readWholeFile(join(scenarioFolder, path), path, Number.POSITIVE_INFINITY),
@@ -155,6 +157,7 @@ export async function startWorkerHarness({
 
   send({
     type: 'setup',
+    needsWarmUp,
     scenarioText: scenario,
     scenarioFile: 'lab.yaml',
     scenarioFolder,
