@@ -149,7 +149,7 @@ class RunningNode {
     const note = (level: Note['level'], text: string): void => this.#notes.add({ kind: 'trouble', level, text });
     const allowances = config.role === 'load' ? monitorAllowances({ warn: (text) => init.log.warn({ part: 'health' }, text) }) : null;
     this.#health = createHealthMonitor(clock.nowMs(), {
-      watchesLoop: config.role !== 'scout',
+      watchesLoop: config.role === 'load',
       cores: config.capabilities.cores,
       allowances,
       onPause: (message) => this.#troubles.incident(message),

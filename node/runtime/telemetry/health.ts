@@ -41,7 +41,7 @@ export interface HealthMonitor {
 }
 
 export interface HealthOptions {
-  /** Monitoring the event loop wakes the process 50 times per second, which is too much overhead for a host under test. */
+  /** Monitoring the event loop wakes the process 50 times per second. A witness has no use for it, and a scout must stay light. */
   readonly watchesLoop?: boolean;
   /** The cores that the node may use. If set, a tainted window also names the cause. */
   readonly cores?: number;
