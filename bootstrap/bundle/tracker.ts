@@ -6,7 +6,7 @@
 // Reports are not trusted. An instance's claims about peers (`avoid`) affect only its own responses, and false claims
 // about itself delay the others at most until they count as stalled.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { BLOCKS_MAX } from './blocks.ts';
 
 /** Limit on tracked instances, including any that a third party with the token impersonates. */

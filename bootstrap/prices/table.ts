@@ -2,7 +2,7 @@
 // date. The bundled tables are next to this file, one per provider, and public price lists are converted to the same
 // rows. A price without a source is omitted, and estimates report it as missing.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { fail, ok, type Problem, type Result } from '../../node/base/errors.ts';
 import awsTable from './aws.json' with { type: 'json' };
 import gceTable from './gce.json' with { type: 'json' };

@@ -1,7 +1,7 @@
 // Finds the plug-in in the exports of a user's module, and verifies it against its contract (plugin.ts). A plug-in in
 // JavaScript has had no type check, so every member is checked here.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { fail, ok, type Problem, type Result } from '../base/errors.ts';
 import { METRIC_UNITS } from '../stats/stats-types.ts';
 import { API_VERSION, type EndpointPlugin, type FaultPlugin, type MetricSourcePlugin, type OutputPlugin } from './plugin.ts';

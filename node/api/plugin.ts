@@ -2,7 +2,7 @@
 // The contracts are subsets of the internal ones, and are declared separately so that those can change. Everything here
 // is a promise to users, which test/golden/public-api.txt pins. The types must not refer to any package.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { networkCause as causeOfError } from '../base/network-cause.ts';
 import { durationSchema } from '../plan/option-schemas.ts';
 import type { OrtcCall } from './ortc.ts';

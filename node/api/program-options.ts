@@ -1,7 +1,7 @@
 // The options that name a user's program, for every endpoint type that runs one: their schemas, their validation, and the
 // files that are sent to the nodes with the program.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import type { Problem } from '../base/errors.ts';
 import type { CommandLine, ValidationEnvironment } from './endpoint.ts';
 

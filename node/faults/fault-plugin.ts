@@ -1,7 +1,7 @@
 // Adapts a fault plug-in (api/plugin.ts) to the interface of a fault type. The plug-in's results are verified, because
 // the journal must hold only changes that a watchdog can undo.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import type { FaultPlugin, FaultScope } from '../api/plugin.ts';
 import { contractViolations } from '../api/plugin-exports.ts';
 import { ok } from '../base/errors.ts';

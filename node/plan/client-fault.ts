@@ -2,7 +2,7 @@
 // Whether an endpoint is among "5% of the callers" depends only on the seed and its index, so the selection is the same
 // on any number of nodes.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { fail, ok, type Result } from '../base/errors.ts';
 import { keyedRng } from '../base/rng.ts';
 import { type Impairment, percentText } from './impairment.ts';

@@ -1,6 +1,6 @@
 // The operators of the condition language. Checks, `if` and message conditions add the keys that select the value.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { jsonSchema, regexSchema } from './option-schemas.ts';
 
 export const comparisonFields = {

@@ -1,6 +1,6 @@
 // The schema of a scenario's `examples` section.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { linkTemplateProblem } from '../stats/examples/example-links.ts';
 
 /** Links count toward the size limit of each example. */

@@ -1,7 +1,7 @@
 // The list of a `forEach` step, and the template values of its items: ${item} for the item itself, and ${item.a.b} for the
 // fields of an object.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { jsonText, parseJson } from '../base/json-path.ts';
 import type { SecretKeeper } from '../base/redactor.ts';
 import { jsonSchema } from './option-schemas.ts';

@@ -5,7 +5,7 @@
 // Keys added in later releases must not have defaults: plans are compared by their parsed form, so nodes of all
 // releases must parse a scenario identically.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { comparisonFields, hasComparison } from './comparison-schema.ts';
 import {
   durationSchema,

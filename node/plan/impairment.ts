@@ -3,7 +3,7 @@
 // packets, because a radio fade lasts equally long for audio and video. The media engine applies the impairment to
 // packets.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { bitrateSchema, durationSchema, nameSchema, percentageSchema } from './option-schemas.ts';
 
 /** The conditions in one direction. Probabilities are from 0 to 1. */

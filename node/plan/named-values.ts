@@ -2,7 +2,7 @@
 // Tokens (RFC 7519, with the algorithms of RFC 7518, section 3) and HMACs (RFC 2104). Templates use them as ${values.NAME}.
 
 import { createHmac, createPrivateKey, type KeyObject, sign } from 'node:crypto';
-import { z } from 'zod';
+import * as z from 'zod';
 import { durationSchema, jsonSchema, secretSchema } from './option-schemas.ts';
 import { compileJsonTemplate, compileTemplate, joinTemplates, type Template, type TemplateValues } from './template.ts';
 

@@ -2,7 +2,7 @@
 // written the same way throughout a scenario. Each schema's input is what the user writes, and its output is what the
 // endpoint uses.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { durationErrorMessage, parseDuration } from '../base/duration.ts';
 import { parseJsonPath } from '../base/json-path.ts';
 

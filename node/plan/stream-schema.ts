@@ -1,6 +1,6 @@
 // The schemas of conditions on messages, which sockets and streams share, and of the `stream` key of an HTTP request.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { COMPARISON_OPERATORS, type ComparisonOptions, comparisonFields } from './comparison-schema.ts';
 import { captureSchema, checkSchema, type HttpCallOptions } from './http-call-schema.ts';
 import { durationSchema, jsonPathSchema, nameSchema } from './option-schemas.ts';

@@ -2,7 +2,7 @@
 // options of each endpoint type apply under `behavior:` when that type is selected. ${vars.X} is also allowed wherever
 // a value other than plain text is expected.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { STANDARD_KEYS } from '../base/yaml/key-aliases.ts';
 import type { FaultRegistry, FaultType } from '../faults/fault.ts';
 import type { EndpointKind } from './endpoint-kind.ts';

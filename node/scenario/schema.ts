@@ -2,7 +2,7 @@
 // error. Checks that span several keys (a threshold's metric, unique rows, the length of the run) are in validate/, and
 // each endpoint type defines the schema of its `behavior:`. The JSON Schema for editors is generated from this file.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { isEncoding } from '../base/decode-text.ts';
 import { examplesSchema } from '../plan/examples-schema.ts';
 import type { HostPick } from '../plan/fault-types.ts';

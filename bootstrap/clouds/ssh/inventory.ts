@@ -5,7 +5,7 @@
 
 import { readFileSync } from 'node:fs';
 import { basename, extname } from 'node:path';
-import { z } from 'zod';
+import * as z from 'zod';
 import { decodeText, withLineFeeds } from '../../../node/base/decode-text.ts';
 import { fail, ok, type Problem, type Result } from '../../../node/base/errors.ts';
 import { parseYaml } from '../../../node/base/yaml/aliases.ts';

@@ -1,7 +1,7 @@
 // Asks a plug-in what a scenario needs to know about it: whether the options are valid, and what follows from them. It
 // runs in the compiler's child process (compiler-main.ts), which reports an exception with its position.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import * as mediasoup from '../../api/mediasoup.ts';
 import * as pluginApi from '../../api/plugin.ts';
 import { contractViolations, pluginOf, pluginProblem } from '../../api/plugin-exports.ts';

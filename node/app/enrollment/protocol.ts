@@ -2,7 +2,7 @@
 // and nothing that could name a program or a file. Unknown fields are ignored, so that different builds can still
 // report their versions to each other and revoke a key.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { type ListenAddress, parseListenAddress, uriHost } from '../../base/host-port.ts';
 
 export const AGENT_PORT = 4100;

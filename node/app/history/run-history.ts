@@ -5,7 +5,7 @@
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
-import { z } from 'zod';
+import * as z from 'zod';
 import { fail, ok, type Result } from '../../base/errors.ts';
 import { type FetchRunRequest, fetchRun, listStoredRuns } from '../../results/artifacts/fetch-run.ts';
 import type { ArtifactStore } from '../../results/artifacts/store.ts';

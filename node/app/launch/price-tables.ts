@@ -7,7 +7,7 @@
 
 import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { z } from 'zod';
+import * as z from 'zod';
 import { bundledPriceTables, type PriceTable, publicPricesSchema, withPublicPrices } from '../../../bootstrap/prices/table.ts';
 import { wallNowMs } from '../../adapters/clock.ts';
 import { stateFolder } from '../state-folder.ts';

@@ -4,7 +4,7 @@
 
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { z } from 'zod';
+import * as z from 'zod';
 import { wallNowMs } from '../../adapters/clock.ts';
 import { err } from '../../adapters/terminal.ts';
 import { DISK_FULL, EXIT, fail, isDiskFull, ok, type Result } from '../../base/errors.ts';

@@ -2,7 +2,7 @@
 // or non-numeric value would make every comparison pass. This check is deliberately more lenient than `summarySchema`: it
 // ignores all other fields, so that summaries of other releases remain readable.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import type { Infer } from '../../results/schemas/builders.ts';
 import type { Summary } from '../../results/schemas/summary-types.ts';
 

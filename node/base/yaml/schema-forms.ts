@@ -1,6 +1,7 @@
 // Finds out which keys a schema declares, through zod's public classes.
 
-import { type ZodType, z } from 'zod';
+import type { ZodType } from 'zod';
+import * as z from 'zod';
 
 /** Returns the schemas that may apply to a value, looking through wrappers and all members of a union. */
 export function formsOf(schema: z.core.$ZodType): ZodType[] {

@@ -1,6 +1,6 @@
 // Schemas of the comparison of two stored runs.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { type RunComparisonResult, VERDICTS } from '../../results/compare/runs.ts';
 import { nullable, numeric, rows, schemaOf, text, texts } from '../../results/schemas/builders.ts';
 import { metricSummarySchema } from '../../results/schemas/metrics.ts';

@@ -1,6 +1,6 @@
 // Schemas of the live fault state and of the available fault types. The impact of faults is part of the summary.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { count, flag, ms, named, nullable, text, texts } from '../../results/schemas/builders.ts';
 
 const HOST_STATES = ['cued', 'applied', 'healed', 'refused', 'stuck', 'unconfirmed'] as const;

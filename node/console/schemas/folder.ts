@@ -1,6 +1,6 @@
 // Schemas of the scenarios and runs in the console's working folder (Catapult).
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { DURATION_MS_MAX } from '../../base/duration.ts';
 import { count, flag, ms, named, nullable, numbers, numeric, text, texts, wallMs } from '../../results/schemas/builders.ts';
 import { exitCodeSchema } from '../../results/schemas/summary.ts';

@@ -1,6 +1,6 @@
 // Schemas of the cloud instances of a launch and of their cost.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { count, flag, ms, named, nullable, numeric, text, texts } from '../../results/schemas/builders.ts';
 import { PLACEMENTS_MAX } from '../limits.ts';
 import { problemViewSchema } from './problems.ts';

@@ -1,6 +1,6 @@
 // Schemas of the live state of the swarm and of the messages on the live WebSocket.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { count, flag, labels, ms, named, nullable, numeric, schemaOf, text, texts, wallMs } from '../../results/schemas/builders.ts';
 import { dashboardViewSchema } from '../../results/schemas/dashboard.ts';
 import { locationLatencySchema, thresholdResultSchema } from '../../results/schemas/metrics.ts';

@@ -1,7 +1,7 @@
 // The schema of all error responses. The HTTP status gives the category, `code` the specific error, and `hint` the next
 // step.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { named, nullable, text } from '../../results/schemas/builders.ts';
 
 const problemFields = {

@@ -1,6 +1,6 @@
 // The registry of request body schemas. Unlike responses, requests are published as strict: the server rejects unknown fields.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { reserveSchemaId } from '../../results/schemas/builders.ts';
 
 export const requestSchemas = z.registry<{ id: string }>();

@@ -1,6 +1,6 @@
 // Schemas of login, sessions and operator commands.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { flag, named, nullable, text } from '../../results/schemas/builders.ts';
 import { FACTOR_MAX } from '../limits.ts';
 import { namedRequest } from './request.ts';

@@ -1,6 +1,6 @@
 // API routes that return the example sessions of the watched run and of stored runs.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { ok, type Result } from '../../base/errors.ts';
 import { exampleSchema } from '../../results/schemas/analysis.ts';
 import { named, nullable, text } from '../../results/schemas/builders.ts';

@@ -1,7 +1,7 @@
 // API routes for the scenarios, plans and runs in the console's folder. They return an error if the console is attached
 // to a ticket or a single run.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { fail, ok, type Result } from '../../base/errors.ts';
 import { named } from '../../results/schemas/builders.ts';
 import { summarySchema } from '../../results/schemas/summary.ts';

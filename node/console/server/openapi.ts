@@ -2,7 +2,7 @@
 // schemas allow additional fields, which version 1 may still add. `info.version` is the API version, not the program
 // version.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { responseSchemas } from '../../results/schemas/builders.ts';
 import { allowAdditionalProperties, compactNullables, type Json, removeSafeIntegerLimits } from '../../results/schemas/json-schema.ts';
 import { CONSOLE_PROTOCOL } from '../protocol.ts';

@@ -2,7 +2,7 @@
 // same access rules as the JSON summaries.
 
 import type { FastifyReply } from 'fastify';
-import { z } from 'zod';
+import * as z from 'zod';
 import { readRun } from '../../app/history/compared-run.ts';
 import { reportHtmlOf } from '../../app/report/report-html.ts';
 import { secretsOf } from '../../app/report/reproduction.ts';

@@ -1,7 +1,7 @@
 // The table of all routes under /api/v1. To add a route, define it here or in a neighboring routes file that `API`
 // includes; it is then registered, validated and documented automatically.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { fail, ok } from '../../base/errors.ts';
 import { shellJoin } from '../../base/shell-quote.ts';
 import { named } from '../../results/schemas/builders.ts';

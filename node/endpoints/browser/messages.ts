@@ -2,7 +2,7 @@
 // them, so every message is validated. Statistics keep the names and units of the W3C "Identifiers for WebRTC's
 // Statistics API".
 
-import { z } from 'zod';
+import * as z from 'zod';
 
 const amount = z.number().min(0).max(1e12);
 const total = amount.catch(0);

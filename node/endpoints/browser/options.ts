@@ -1,7 +1,7 @@
 // Schema of `behavior:` for a group with `type: browser`: the page, the steps to perform on it, and the camera and
 // microphone input. Selectors use Playwright's syntax.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { commandSchema, environmentSchema } from '../../api/program-options.ts';
 import { durationSchema, nameSchema } from '../../plan/option-schemas.ts';
 

@@ -1,7 +1,7 @@
 // Schema of `behavior:` for a group with `type: exec`: the program, its settings, its metrics and its limits. The stdio
 // protocol is defined in protocol.ts.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { commandSchema, environmentSchema } from '../../api/program-options.ts';
 import { durationSchema, jsonSchema } from '../../plan/option-schemas.ts';
 

@@ -1,7 +1,7 @@
 // The JSON Lines protocol between a worker and an external program. Parsing is strict, because an unknown type or a
 // missing field is a bug that the program's author needs to see. It never throws.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { IDENTIFIER_KINDS } from '../../base/trace/session-history.ts';
 
 /**

@@ -2,7 +2,7 @@
 // calls. Keys have the same names as in `sip` where they mean the same. The in-call steps and most of `media:` are
 // common to all calling types.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { durationSchema, thinkSchema } from '../../plan/option-schemas.ts';
 import { callMediaOptions } from '../../protocols/calls/media-options.ts';
 import { callOptions, DEFAULT_CALL_STEPS, stepsSchema } from '../../protocols/calls/options.ts';

@@ -1,7 +1,7 @@
 // Schema of `behavior:` for a group with `type: hls`: the stream, the player options, and HTTP requests to make first.
 // Values captured in `before` are available as ${captured.NAME}.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { hookCallSchema } from '../../plan/http-call-schema.ts';
 import { streamFields } from '../../protocols/hls/options.ts';
 

@@ -2,7 +2,7 @@
 // compares the result. A variable without a value is not an error, because its existence may be what the condition
 // tests.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { jsonText } from '../../base/json-path.ts';
 import { compileComparison, TEXT_RULES } from '../../plan/comparison.ts';
 import { COMPARISON_OPERATORS, comparisonFields, hasComparison } from '../../plan/comparison-schema.ts';

@@ -2,7 +2,7 @@
 // on the response, captures and a think time. The list can also contain control-flow steps (`if`, `choose`, `until`,
 // `forEach`, `parallel`), nested to any depth.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { forEachFields } from '../../plan/for-each.ts';
 import {
   authSchema,

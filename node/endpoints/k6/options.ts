@@ -1,7 +1,7 @@
 // Schema of `behavior:` for groups with `type: k6`, and what k6 reports about the script. The script itself sets the
 // load, the duration and its thresholds.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import type { MetricDeclaration } from '../../stats/stats-types.ts';
 import type { Threshold } from '../../stats/threshold-syntax.ts';
 import { isK6Flag } from './flags.ts';

@@ -1,7 +1,7 @@
 // Schema of `behavior:` for groups with `type: rtp`: plain streams to and from addresses given by the scenario or a
 // meeting. It suits media servers that are configured through an API, and network tests with RTP alone.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { durationSchema } from '../../plan/option-schemas.ts';
 import { picturesSchema } from '../../protocols/media/pictures/options.ts';
 import { audioSchema, expectReportsSchema, videoSchema } from '../../protocols/media/stream-options.ts';

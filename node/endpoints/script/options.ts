@@ -1,7 +1,7 @@
 // Schema of `behavior:` for a group with `type: script`. The keys that pace iterations and configure HTTP have the same
 // names and meanings as in the `http` type.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import type { CompiledModule } from '../../api/user-code.ts';
 import { linkFields, poolFields } from '../../plan/http-call-schema.ts';
 import { durationSchema, headersSchema, statusesSchema } from '../../plan/option-schemas.ts';

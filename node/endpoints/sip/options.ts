@@ -1,7 +1,7 @@
 // Schema of `behavior:` for groups with `type: sip`: phones that register and place or answer calls. The in-call steps
 // and most of `media:` are common to all calling types.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { linkFields } from '../../plan/http-call-schema.ts';
 import { durationSchema, percentageSchema, thinkSchema } from '../../plan/option-schemas.ts';
 import { callMediaOptions } from '../../protocols/calls/media-options.ts';

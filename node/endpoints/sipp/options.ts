@@ -1,7 +1,7 @@
 // Schema of `behavior:` for groups with `type: sipp`: the SIPp scenario, its injection files, the server and the call
 // rate. Other SIPp features are available through `args`, except for the flags that command.ts reserves.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { durationSchema } from '../../plan/option-schemas.ts';
 
 /** Files must be written as ./relative/paths, so that they are distributed with the scenario. */

@@ -1,7 +1,7 @@
 // Schema of `behavior:` for a group with `type: viewer`: login requests, the stream and the socket, each with the
 // options of the corresponding endpoint type. Values captured in `before` are available as ${captured.NAME}.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { hookCallSchema } from '../../plan/http-call-schema.ts';
 import { streamFields } from '../../protocols/hls/options.ts';
 import { connectionFields, reconnectSchema, sessionFields } from '../../protocols/websocket/options.ts';

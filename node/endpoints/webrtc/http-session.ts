@@ -2,7 +2,7 @@
 // candidates and ICE restarts to the session URL in the response, and DELETEs that URL to leave. A WHEP server may
 // respond with 406 and a counteroffer.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { headersSchema } from '../../plan/option-schemas.ts';
 import { compileTemplate, type Template } from '../../plan/template.ts';
 import { urlEscape } from '../../plan/template-filters.ts';

@@ -1,7 +1,7 @@
 // Schema of `behavior:` for groups with `type: webrtc`: exactly one signaling protocol, configured under its name, and
 // the options common to all protocols. Values captured in `before` are available as ${captured.NAME}.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { scan } from '../../api/registry-scan.ts';
 import { assert } from '../../base/assert.ts';
 import { hookCallSchema, linkFields, serverNameSchema } from '../../plan/http-call-schema.ts';

@@ -1,6 +1,6 @@
 // Schemas for `publish` and `subscribe`, and the media profiles, stream counts and load estimates derived from them.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { bitrateSchema, durationSchema } from '../../plan/option-schemas.ts';
 import { audioFileSchema, videoFileSchema } from '../../protocols/media/clip/options.ts';
 import type { ClipSummary } from '../../protocols/media/clip/types.ts';

@@ -1,6 +1,6 @@
 // Option schemas shared by the `webrtc` type and its signaling protocols.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { durationSchema } from '../../plan/option-schemas.ts';
 
 export const httpUrlSchema = z

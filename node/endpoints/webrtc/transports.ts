@@ -1,7 +1,7 @@
 // The option `ice.transport`, which restricts a group's participants to one transport each, as firewalls do. The
 // transport depends only on the endpoint's index, so it is the same for any number of nodes and in every run.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { mix32 } from '../../base/rng.ts';
 import { percentText } from '../../plan/impairment.ts';
 import { percentageSchema } from '../../plan/option-schemas.ts';

@@ -1,7 +1,7 @@
 // Schema of `behavior:` for a group with `type: websocket`: the connection, its messages, the HTTP requests before and
 // after it, and reconnection. Values captured in `before` are available as ${captured.NAME}.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { hookCallSchema } from '../../plan/http-call-schema.ts';
 import { connectionFields, reconnectSchema, sessionFields } from '../../protocols/websocket/options.ts';
 

@@ -1,7 +1,7 @@
 // Fault `bandwidth`: limits the rate at which a host sends, separately on each interface. The rate counts whole
 // Ethernet frames. As on a real link, excess packets are first queued and then dropped.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { bitrateSchema, durationSchema } from '../../plan/option-schemas.ts';
 import type { HostFaultType } from '../fault.ts';
 import { amountSchema, peersSchema, trafficFilterFields, trafficScopeOf, trafficText, withShortForm } from '../scout/network/options.ts';

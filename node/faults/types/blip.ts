@@ -2,7 +2,7 @@
 // blocks traffic to the nodes of the other side. If both sides are the same, the hosts within that zone are partitioned
 // from each other.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { hasLabels, type Labels } from '../../plan/fault-types.ts';
 import type { HostFaultType } from '../fault.ts';
 import { dropOnPath, missingDropPrerequisite } from '../scout/network/drops.ts';

@@ -3,7 +3,7 @@
 // taking it from the process's environment would let the process make root write to any path.
 
 import { lstatSync } from 'node:fs';
-import { z } from 'zod';
+import * as z from 'zod';
 import { formatDuration, parseDuration } from '../../base/duration.ts';
 import { ok } from '../../base/errors.ts';
 import { nameSchema } from '../../plan/option-schemas.ts';

@@ -2,7 +2,7 @@
 // service's cgroup. It runs at normal priority, so the scheduler divides the cores between it and the service.
 
 import { availableParallelism } from 'node:os';
-import { z } from 'zod';
+import * as z from 'zod';
 import { nameSchema, percentageSchema } from '../../plan/option-schemas.ts';
 import { plural } from '../../stats/units.ts';
 import type { HostFaultType } from '../fault.ts';

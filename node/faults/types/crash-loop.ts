@@ -1,7 +1,7 @@
 // Fault `crash-loop`: kills a service repeatedly. Each crash is a separate journal entry that finds the processes at
 // that moment, and ends with the service running again.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { formatDuration } from '../../base/duration.ts';
 import { durationSchema, nameSchema } from '../../plan/option-schemas.ts';
 import type { HostFaultType } from '../fault.ts';

@@ -2,7 +2,7 @@
 // their router restarts. Each one reconnects according to its behavior, so the service sees a reconnection storm. The
 // endpoint type defines what a cut does (`Endpoint.cut`).
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { affectedCallersText, type ClientFault, groupsSchema } from '../../plan/client-fault.ts';
 import { percentageSchema } from '../../plan/option-schemas.ts';
 import type { ClientFaultType } from '../fault.ts';

@@ -1,7 +1,7 @@
 // Fault `delay`: delays the packets that a host sends, using netem (tc-netem(8)). Jitter adds a uniformly distributed
 // offset to each packet, so packets can be reordered.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { formatDuration } from '../../base/duration.ts';
 import { durationSchema } from '../../plan/option-schemas.ts';
 import type { HostFaultType } from '../fault.ts';

@@ -2,7 +2,7 @@
 // that host; on the service's own host it affects all its clients. The built-in ports are the client ports, plain and
 // TLS, so cluster members can still reach each other.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { suggestion } from '../../base/suggest.ts';
 import { nameSchema } from '../../plan/option-schemas.ts';
 import type { HostFaultType } from '../fault.ts';

@@ -2,7 +2,7 @@
 // the first free descriptor number rather than to zero, where poll(2) would fail in a way that no real shortage causes.
 // Child processes started during the fault inherit the limit and are also healed.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { ok } from '../../base/errors.ts';
 import { nameSchema } from '../../plan/option-schemas.ts';
 import type { HostFaultType } from '../fault.ts';

@@ -2,7 +2,7 @@
 // no packet keep working: /etc/hosts, a program's own cache, and the caches of nscd or systemd-resolved behind their
 // Unix sockets.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import type { HostFaultType } from '../fault.ts';
 import { blockService, missingModePrerequisite } from '../scout/network/drops.ts';
 import {

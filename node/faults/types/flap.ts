@@ -1,7 +1,7 @@
 // Fault `flap`: an intermittent partition that starts in the down state. The interface itself stays up, because taking
 // it down would remove its routes and break the scout's connection to the swarm.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { formatDuration } from '../../base/duration.ts';
 import { durationSchema } from '../../plan/option-schemas.ts';
 import type { HostFaultType } from '../fault.ts';

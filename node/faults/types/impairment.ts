@@ -2,7 +2,7 @@
 // options as a group's `impairment`. It needs no scout and no privileges, because the generator impairs its own
 // packets.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { affectedCallersText, groupsSchema } from '../../plan/client-fault.ts';
 import { checkImpairment, impairmentOf, impairmentSchema, type LinkConditions, percentText, presetSchema } from '../../plan/impairment.ts';
 import type { ClientFaultType } from '../fault.ts';

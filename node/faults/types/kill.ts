@@ -2,7 +2,7 @@
 // Use `restart` if the scout should start the service again. The processes of a container are signaled directly, because
 // a kill through the runtime would suspend its restart policy.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { ok } from '../../base/errors.ts';
 import { nameSchema } from '../../plan/option-schemas.ts';
 import type { HostFaultType } from '../fault.ts';

@@ -1,7 +1,7 @@
 // Fault `lose-coordinator`: the coordinator stops sending and receiving for a while, and then resumes like a machine
 // that was suspended. The other voters elect a successor within a few seconds. The node applies this fault to itself.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import type { SwarmFaultType } from '../fault.ts';
 
 export const faultType: SwarmFaultType<true> = {

@@ -1,7 +1,7 @@
 // Fault `lose-node`: a load node exits without notice, with its workers and their endpoints, as if its machine had
 // died. The scenario's `onNodeLoss` determines what happens next. The node applies this fault to itself.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import type { SwarmFaultType } from '../fault.ts';
 
 export const faultType: SwarmFaultType<true> = {

@@ -1,7 +1,7 @@
 // Fault `loss`: drops a fraction of a host's packets in the selected directions. The kernel picks the packets at
 // random, so the run's seed does not reproduce the selection.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { percentageSchema } from '../../plan/option-schemas.ts';
 import type { HostFaultType } from '../fault.ts';
 import { dropOnPath, missingDropPrerequisite } from '../scout/network/drops.ts';

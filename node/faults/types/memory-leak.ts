@@ -2,7 +2,7 @@
 // within the limit of a service's cgroup. When memory runs out, the kernel's OOM killer picks this process first, which
 // ends the fault.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { durationSchema, nameSchema, sizeSchema } from '../../plan/option-schemas.ts';
 import { formatBytes } from '../../stats/units.ts';
 import type { HostFaultType } from '../fault.ts';

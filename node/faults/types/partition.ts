@@ -2,7 +2,7 @@
 // the other hosts see the failure of a host or its switch. Connections are not reset, so each side detects the
 // partition through its own timeouts.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import type { HostFaultType } from '../fault.ts';
 import { dropOnPath, missingDropPrerequisite } from '../scout/network/drops.ts';
 import { directionSchema, peersSchema, trafficFilterFields, trafficScopeOf, trafficText, withShortForm } from '../scout/network/options.ts';

@@ -2,7 +2,7 @@
 // virtual machine. A process that is already stopped is skipped, so that healing does not resume it. Healing also
 // resumes a parent that has stopped itself along with its child, as runuser, su and sudo do.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { ok } from '../../base/errors.ts';
 import { nameSchema } from '../../plan/option-schemas.ts';
 import type { HostFaultType } from '../fault.ts';

@@ -1,7 +1,7 @@
 // Fault `port`: closes ports of this host to all peers, while the program behind them keeps running. Open connections
 // break with their next packet. The same port on other hosts stays reachable; use `dependency` to block that.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import type { HostFaultType } from '../fault.ts';
 import { blockLocalPorts, missingModePrerequisite } from '../scout/network/drops.ts';
 import {

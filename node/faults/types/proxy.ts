@@ -2,7 +2,7 @@
 // requests with an error. It needs no privileges. Unlike `delay` and `bandwidth`, it acts on the byte stream of each
 // connection, so it never drops or reorders packets.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { assert } from '../../base/assert.ts';
 import { formatDuration, parseDuration } from '../../base/duration.ts';
 import { ok } from '../../base/errors.ts';

@@ -2,7 +2,7 @@
 // `scout.yaml` or through systemd. If a supervisor restarts it earlier, the fault is shorter and the service is not
 // started twice. A shutdown is never cut short because the fault ends early.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { nameSchema } from '../../plan/option-schemas.ts';
 import type { HostFaultType } from '../fault.ts';
 import { noPrerequisites, restartChanges } from '../scout/fault-targets.ts';

@@ -3,7 +3,7 @@
 
 import { existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { z } from 'zod';
+import * as z from 'zod';
 import { ok } from '../../base/errors.ts';
 import { absolutePathSchema, nameSchema, sizeSchema } from '../../plan/option-schemas.ts';
 import { formatBytes } from '../../stats/units.ts';

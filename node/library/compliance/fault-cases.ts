@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
-import { z } from 'zod';
+import * as z from 'zod';
 import type { FaultPlugin, HostChange, HostCommand } from '../../api/plugin.ts';
 import type { FaultType } from '../../faults/fault.ts';
 import { faultTypeOfPlugin } from '../../faults/fault-plugin.ts';

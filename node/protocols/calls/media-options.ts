@@ -1,7 +1,7 @@
 // Schema, validation and resource estimates for the `media:` key of SIP and H.323 endpoints. Each endpoint type adds
 // its protocol-specific keys.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import type { DerivedFiles } from '../../api/user-code.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import { durationSchema } from '../../plan/option-schemas.ts';

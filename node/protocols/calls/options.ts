@@ -2,7 +2,7 @@
 // and redialing. A type spreads `callOptions` into its schema and passes its own steps to `stepsSchema`. `compileCalls`
 // turns both into the behavior that a `Conversation` executes.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { durationSchema, percentageSchema, type ThinkTime, thinkSchema } from '../../plan/option-schemas.ts';
 import { compileTemplate, joinTemplates, type Template } from '../../plan/template.ts';
 import type { Call } from './types.ts';

@@ -1,7 +1,7 @@
 // Scenario options for an HLS stream and its player. Endpoint types that play a stream include these fields in their
 // own schemas.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { linkFields } from '../../plan/http-call-schema.ts';
 import { bitrateSchema, durationSchema, headersSchema, percentageSchema, thinkSchema } from '../../plan/option-schemas.ts';
 

@@ -2,7 +2,7 @@
 // time, bitrate and source. The `sip`, `h323` and `rtp` types share them, and stream-scripts.ts turns them into
 // packets.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { durationSchema } from '../../plan/option-schemas.ts';
 import { audioFileSchema, videoFileSchema } from './clip/options.ts';
 import { CLIP_VIDEO_CODECS, type ClipSummary, type ClipVideoCodec } from './clip/types.ts';

@@ -3,7 +3,7 @@
 // what a report confirms, and whatever goes wrong in the generator leaves a slot unverified instead of blaming the bridge.
 
 import { deflateRawSync, inflateRawSync } from 'node:zlib';
-import { z } from 'zod';
+import * as z from 'zod';
 
 /** Identifies one call of one endpoint in the whole swarm. */
 export type MemberId = number;

@@ -3,7 +3,7 @@
 // and message IDs are described by conditions and JSON paths. Outgoing messages can use ${message.id}, ${message.seq},
 // ${message.sentAtMs} (the scheduled send time, in milliseconds from T0) and ${message.padding}.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { forEachFields } from '../../plan/for-each.ts';
 import { captureSchema, checkSchema, linkFields } from '../../plan/http-call-schema.ts';
 import {

@@ -1,7 +1,7 @@
 // Schema of the analysis of a run, which `report --out json=FILE` writes and the HTML report is rendered from. The
 // analysis is not part of the console API, so the schemas here have no names in the OpenAPI document.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import type { Example } from '../../stats/examples/example-types.ts';
 import { POOR_SCORE_BELOW } from '../../stats/session-rows.ts';
 import { count, flag, labels, ms, nullable, numbers, numeric, rows, text, texts } from './builders.ts';

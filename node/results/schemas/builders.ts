@@ -2,7 +2,7 @@
 // the published JSON Schema. Objects are strict, so tests detect undocumented fields; the published JSON Schema allows
 // additional fields in results, because a later version may add some.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { assert } from '../../base/assert.ts';
 
 type DeepReadonly<T> = T extends readonly [string, string]

@@ -1,7 +1,7 @@
 // Schema of the live dashboard's data. The view is computed from the aggregate once per second, rendered in the terminal
 // and sent unchanged to consoles.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { count, flag, ms, named, nullable, numeric, rows, text, texts } from './builders.ts';
 import { metricUnitSchema, spendingSchema, thresholdResultSchema } from './metrics.ts';
 

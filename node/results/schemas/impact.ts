@@ -1,6 +1,6 @@
 // Schemas of the fault injections and of the hosts monitored by scouts, as they appear in the summary and the timeline.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { HIT_UNITS } from '../../core/fault-injection.ts';
 import { count, flag, labels, ms, named, nullable, numeric, rows, text, texts } from './builders.ts';
 import { metricUnitSchema } from './metrics.ts';

@@ -1,6 +1,6 @@
 // Schemas that the summary and the live views share: metrics, thresholds and cost.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { METRIC_UNITS, type MetricKind, type MetricUnit } from '../../stats/stats-types.ts';
 import { count, flag, labels, ms, named, nullable, numeric, rows, schemaOf, text } from './builders.ts';
 

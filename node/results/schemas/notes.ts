@@ -1,6 +1,6 @@
 // Schemas of the events of a run, as they appear in the summary and in the live views. See ../aggregate/notes.ts.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { ms, named, text } from './builders.ts';
 
 export const noteKindSchema = named(

@@ -1,6 +1,6 @@
 // Schemas of the sections of summary.json that describe decoded media: the conversation in meetings, and pictures.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { UNCHECKED_REASONS } from '../../stats/metrics/picture-metrics.ts';
 import { count, ms, named, nullable, numeric, rows, text } from './builders.ts';
 

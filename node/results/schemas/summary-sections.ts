@@ -1,6 +1,6 @@
 // Schemas of the tabular sections of summary.json: errors, nodes, locations, integrity, files, artifacts, WebRTC, delivery and requests.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { ERROR_STAGES } from '../../base/error-fields.ts';
 import { IDENTIFIER_KINDS } from '../../base/trace/session-history.ts';
 import { ATTEMPT_UNITS, DIMENSIONS } from '../../stats/attempt-rows.ts';

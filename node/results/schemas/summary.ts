@@ -2,7 +2,7 @@
 // `report` and `compare` need no other source. Adding a field keeps the version; removing a field or changing its meaning
 // requires a new version.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { EXIT, type ExitCode, type ExitName } from '../../base/errors.ts';
 import type { EndReason } from '../../core/messages.ts';
 import { count, labels, ms, named, nullable, numbers, rows, schemaOf, text, texts, wallMs } from './builders.ts';

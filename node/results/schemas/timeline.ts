@@ -1,6 +1,6 @@
 // Schemas of timeline.json, which holds the time series of a run as columns, and of the latency heat maps.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { ms, named, numbers, rows, text } from './builders.ts';
 import { hostColumnSchema } from './impact.ts';
 

@@ -2,7 +2,7 @@
 // and APM agents, and deployments, which become chart markers. This source sets the time range and buckets of every
 // query. The NRQL is sent as a GraphQL variable, so it needs no escaping.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { type PullContext, type PulledSource, queriesOf, type SourceContext, type SourceQuery } from './metric.ts';
 import { NO_DATA_MESSAGE } from './shared/reading-builder.ts';
 import { serverTimeMsOf, validateSourceAddress } from './shared/source-request.ts';

@@ -3,7 +3,7 @@
 // its clock matters. A rate describes an earlier interval, so the default rate queries are shifted back; user queries
 // are not, because their ranges are unknown.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { median } from '../../stats/numbers.ts';
 import { type PullContext, type PulledSource, queriesOf, type SourceContext, type SourceQuery } from './metric.ts';
 import { NO_DATA_MESSAGE } from './shared/reading-builder.ts';

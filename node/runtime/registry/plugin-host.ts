@@ -1,7 +1,7 @@
 // The endpoint type with which a worker runs the groups of endpoint plug-ins. Their behavior is a PluginBehavior, which
 // the parser built from what the plug-in declared on the operator's machine, so no other process loads the plug-in.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import type { Endpoint, EndpointContext, EndpointType } from '../../api/endpoint.ts';
 import * as mediasoup from '../../api/mediasoup.ts';
 import * as pluginApi from '../../api/plugin.ts';

@@ -1,7 +1,7 @@
 // Normalizes one entry of a HAR file (HTTP Archive 1.2) across browsers. Browsers omit members, write null or -1 for
 // unknown values, and add their own (_resourceType). Any unexpected value is treated as absent.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { headerValueOf } from './headers.ts';
 import type { RecordedBody, RecordedHeader, RecordedPart, RecordedResponse, RecordedSocket } from './recording.ts';
 

@@ -1,7 +1,7 @@
 // Validates the groups and faults whose type is a plug-in. The plug-in is asked once, in a child process on the operator's
 // machine (app/compile/describe-plugin.ts). Its answer travels in the bundle, so parsing never runs the plug-in's code.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { isPackageName, isPathOrScopedName, isPluginName } from '../../api/plugin-names.ts';
 import { filesOf } from '../../api/registry-scan.ts';
 import type { DerivedFiles } from '../../api/user-code.ts';

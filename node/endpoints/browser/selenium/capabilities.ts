@@ -1,7 +1,7 @@
 // Decides which of the capabilities that a script requests are honored (W3C WebDriver, "Capabilities"). Only those that
 // are listed here are, because many others would replace the browser, its proxy or its camera, or would open a port.
 
-import { z } from 'zod';
+import * as z from 'zod';
 
 const CAPABILITIES = [
   'acceptInsecureCerts',

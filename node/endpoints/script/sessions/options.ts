@@ -1,6 +1,6 @@
 // Schema of `clients:` in a script's behavior. The parser checks the keys beside `type` against that type's own schema.
 
-import { z } from 'zod';
+import * as z from 'zod';
 
 export const clientsSchema = z
   .record(

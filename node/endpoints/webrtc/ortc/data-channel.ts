@@ -1,7 +1,7 @@
 // A data channel that user code has negotiated, with the events of the W3C's RTCDataChannel. It counts its messages, and is
 // expected to open and to accept what is sent.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import type { DataChannelParameters, OrtcDataChannel } from '../../../api/ortc.ts';
 import { DELIVERY_INTERVAL_MS } from '../../../protocols/webrtc/expectations.ts';
 import type { NegotiatedChannel } from '../../../protocols/webrtc/link/types.ts';

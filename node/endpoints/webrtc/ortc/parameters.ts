@@ -1,6 +1,6 @@
 // Checks the ORTC dictionaries that user code passes, and converts between them and the parameters of a peer connection.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import type { IceCandidate, MediaKind, RtpCapabilities, RtpParameters, TransportParameters } from '../../../api/ortc.ts';
 import { EXTENSIONS, type ExtensionIds } from '../../../protocols/media/codec/rtp-extensions.ts';
 import type { RtcCodec } from '../../../protocols/media/sdp/sdp-webrtc.ts';

@@ -1,7 +1,7 @@
 // Signaling `ortc`: the script or plug-in that starts the call exchanges the parameters with the server itself. The objects
 // that it uses for that are in ../ortc.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { hostPortOf } from '../../../base/host-port.ts';
 import { PUBLISHERS_MAX, TRACK_KINDS } from '../publish-subscribe.ts';
 import type { SignalingProtocol } from '../types.ts';

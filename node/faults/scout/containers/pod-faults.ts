@@ -1,7 +1,7 @@
 // What `delete-pod` and `evict-pod` share: their options, and the choice of the pods. They act through the Kubernetes
 // API alone, so the scout can be on any machine.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { assert } from '../../../base/assert.ts';
 import { formatDuration } from '../../../base/duration.ts';
 import { ok } from '../../../base/errors.ts';

@@ -1,6 +1,6 @@
 // The keys with which `scout.yaml` selects containers and pods. Names and labels are compared exactly.
 
-import { z } from 'zod';
+import * as z from 'zod';
 
 const valueSchema = z.union([z.string(), z.number(), z.boolean()]).transform(String);
 const labelsSchema = (key: z.ZodString, value: z.ZodType<string>) =>

@@ -3,7 +3,7 @@
 // against injection: they accept only numbers, addresses, and names without special characters.
 
 import { isIP } from 'node:net';
-import { z } from 'zod';
+import * as z from 'zod';
 import type { Labels } from '../../../plan/fault-types.ts';
 import { nameSchema } from '../../../plan/option-schemas.ts';
 import type { FaultScope } from '../../fault.ts';

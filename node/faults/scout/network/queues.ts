@@ -3,7 +3,7 @@
 // therefore share the peer selection, swarm exemptions and timeout of drop faults. Only the kernel's default qdisc is
 // replaced, because the kernel restores it automatically and a custom one cannot be rebuilt from tc's output.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { ok, type Result } from '../../../base/errors.ts';
 import type { HostChange, HostFaultContext, HostProbe } from '../../fault.ts';
 import { pathMatches, tunneledAcceptRules } from './matches.ts';

@@ -1,7 +1,7 @@
 // Resolves a fault's traffic selection on this host: the addresses of its peers, the addresses of the swarm's
 // listeners, and the interfaces. It changes nothing. Addresses reported by other nodes are validated like user input.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { fail, ok, type Result } from '../../../base/errors.ts';
 import { suggestion } from '../../../base/suggest.ts';
 import { hasLabels, type Labels } from '../../../plan/fault-types.ts';

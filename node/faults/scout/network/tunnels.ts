@@ -3,7 +3,7 @@
 // can spare the inner one. Packets are not marked instead, because marks belong to the host's routing, and WireGuard and
 // tunnels in user space do not preserve them.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import type { HostFaultContext, HostProbe } from '../../fault.ts';
 import { covers } from '../fault-policy.ts';
 import { familyOf, INTERFACE_NAME, type TrafficSelection } from './options.ts';

@@ -1,7 +1,7 @@
 // The definition of a fault proxy: where it listens and where it forwards to. It comes from `scout.yaml` or from the flag
 // `--proxy`, and never from a scenario, so the swarm cannot make a scout connect to an address.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { addressText, parseListenAddress } from '../../../base/host-port.ts';
 
 const addressSchema = (needsHost: boolean, message: string) =>

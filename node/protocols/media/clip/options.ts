@@ -1,6 +1,6 @@
 // The `file` option of video and audio, which the `sip`, `h323`, `rtp` and `webrtc` types share (docs/endpoints/media-files.md).
 
-import { z } from 'zod';
+import * as z from 'zod';
 
 /** The value of `file` that selects the clip that ships with the program. A file of that name is `./builtin`. */
 export const BUILTIN_CLIP = 'builtin';

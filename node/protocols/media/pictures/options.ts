@@ -1,6 +1,6 @@
 // Schema of the option `pictures`, which `webrtc`, `sip`, `h323` and `rtp` share.
 
-import { z } from 'zod';
+import * as z from 'zod';
 
 export const picturesSchema = z
   .literal(['visible', 'moving', false])

@@ -1,6 +1,6 @@
 // The scenario options that describe a SIP user, and their templates. Phones and WebRTC participants share them.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import type { Problem } from '../../../base/errors.ts';
 import { durationSchema, headersSchema } from '../../../plan/option-schemas.ts';
 import { compileTemplate, joinTemplates, type Template, type TemplateEscape } from '../../../plan/template.ts';

@@ -2,7 +2,7 @@
 // statuses of the last 21 executions and the metrics of the latest one. Statuses become series, and status changes
 // become chart markers.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import type { PullContext, PulledSource, SourceContext, SourceResponse } from '../metric.ts';
 import { serverTimeMsOf, urlBelow, validateSourceAddress } from '../shared/source-request.ts';
 import { type CheckMetric, parseCheckOutput } from './check-output.ts';

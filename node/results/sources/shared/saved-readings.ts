@@ -5,7 +5,7 @@
 import { hash } from 'node:crypto';
 import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { z } from 'zod';
+import * as z from 'zod';
 import type { MetricSourceData } from '../../schemas/analysis-types.ts';
 import type { ChosenSource } from './pull.ts';
 import { gapOf } from './reading-builder.ts';

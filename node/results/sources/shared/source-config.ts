@@ -2,7 +2,7 @@
 // source is contacted. Error messages never repeat an address or a line of the file, which might contain a password.
 
 import type { YAMLError } from 'yaml';
-import { z } from 'zod';
+import * as z from 'zod';
 import { parseDuration } from '../../../base/duration.ts';
 import { fail, ok, type Problem, type Result } from '../../../base/errors.ts';
 import { suggestion } from '../../../base/suggest.ts';

@@ -1,7 +1,7 @@
 // Adapts a metric source plug-in (api/plugin.ts) to the interface of a pulled source. A plug-in that ignores its signal
 // is abandoned at the timeout, so that it cannot hold up the report.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import type { MetricSourcePlugin, SourceContext as PluginContext } from '../../../api/plugin.ts';
 import { contractViolations } from '../../../api/plugin-exports.ts';
 import type { PulledSource, SourceContext } from '../metric.ts';

@@ -1,6 +1,6 @@
 // Compiles the steps of custom signaling once per group.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import type { MessageCondition } from '../../../../plan/stream-schema.ts';
 import { compileJsonTemplate, compileTemplate, type Template } from '../../../../plan/template.ts';
 import { urlEscape } from '../../../../plan/template-filters.ts';

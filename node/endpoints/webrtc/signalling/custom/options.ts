@@ -1,7 +1,7 @@
 // Schema and validation of `custom:`. Each step is an HTTP call (if it has a `url`) or a WebSocket message, with the
 // same keys as in the `http` and `websocket` types.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import type { Problem } from '../../../../base/errors.ts';
 import { callFields, validateCall } from '../../../../plan/http-call-schema.ts';
 import { messageConditionSchema } from '../../../../plan/stream-schema.ts';

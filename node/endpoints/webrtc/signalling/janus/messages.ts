@@ -1,6 +1,6 @@
 // Schemas for the fields that are read from Janus and plugin messages. Other fields are ignored.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { parseJson } from '../../../../base/json-path.ts';
 import { visitTargetError } from '../../visit-error.ts';
 

@@ -1,6 +1,6 @@
 // Schema of `janus:`, and the capabilities of each plugin.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { PUBLISHERS_MAX, TRACK_KINDS } from '../../publish-subscribe.ts';
 import { socketUrlSchema } from '../../schemas.ts';
 import type { SignalingCapabilities } from '../../types.ts';

@@ -1,6 +1,6 @@
 // Signaling `livekit`: joins a LiveKit room with a given token, or with one generated from the API key and secret.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { compileTemplate } from '../../../../plan/template.ts';
 import { urlEscape } from '../../../../plan/template-filters.ts';
 import { PUBLISHERS_MAX, TRACK_KINDS } from '../../publish-subscribe.ts';

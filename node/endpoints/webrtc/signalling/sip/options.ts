@@ -1,6 +1,6 @@
 // Schema of the signaling `sip`. A key that the endpoint type `sip` also has means the same here.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { headersSchema, thinkSchema } from '../../../../plan/option-schemas.ts';
 import { callOptions, digitsSchema, STEPS_MAX } from '../../../../protocols/calls/options.ts';
 import {
