@@ -73,6 +73,19 @@ export function suggestFlag(errorText: string, known: readonly (string | undefin
   return flag !== '' && known.includes(suggested) ? suggested : null;
 }
 
+/** Removes the arguments that a usage error repeats and that may be secrets. */
+function withoutPossibleSecrets(errorText: string): string {
+  // A malformed variable, or the values of curl's -u and -d, which mean something else here.
+  const invalidValue = /(?<=^error: option '(?:-[edu],|--env) [^']*' argument ).*(?=is invalid\.)/s;
+  const valueOfUnknownFlag = /(?<=^error: unknown option '--[\w-]+)=.*(?=')/s;
+  // The words of a header whose quotes were forgotten.
+  const excessArguments = /(?<=^error: too many arguments.*? but got \d+): .*\./s;
+  return errorText
+    .replace(invalidValue, '')
+    .replace(valueOfUnknownFlag, '')
+    .replace(excessArguments, '. Put quotes around a value that contains spaces.');
+}
+
 /** Parses and runs one command. Commander prints usage errors, with a suggestion for a mistyped flag. */
 export async function runCommand(command: Command, argv: readonly string[]): Promise<number> {
   addOlderFlags(command);
@@ -85,8 +98,7 @@ export async function runCommand(command: Command, argv: readonly string[]): Pro
         command.options.map(({ long }) => long),
       );
       const message = suggested === null ? text : text.replace(/\n\(Did you mean .*\)/, '');
-      // A malformed variable may be a secret, and so may the values of curl's -u and -d, which mean something else here.
-      write(message.replace(/(?<=^error: option '(?:-[edu],|--env) [^']*' argument ).*(?=is invalid\.)/s, ''));
+      write(withoutPossibleSecrets(message));
       if (suggested !== null) write(`(Did you mean ${suggested}?)`);
     },
   });

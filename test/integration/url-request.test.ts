@@ -128,3 +128,13 @@ it('refuses a malformed header and a missing body file together, before anything
   expect(result).toMatchObject({ code: 104, output: expect.stringMatching(/has no colon.*missing\.json does not exist/s) });
   expect([received, readdirSync(folder)]).toEqual([[], ['bytes.bin']]);
 });
+
+it.each([
+  [['-H', 'Authorization:', 'Bearer', 'MARKER-1'], 'Put quotes around a value'],
+  [['--headers=X-Api-Key:MARKER-1'], "unknown option '--headers'"],
+])('does not repeat a credential in the usage error of %j', async (flags, expected) => {
+  const { url, quilt } = await setUp();
+  const { code, output } = await quilt(url, ...flags);
+  expect([code, output]).toEqual([104, expect.stringContaining(expected)]);
+  expect(output).not.toContain('MARKER');
+});
