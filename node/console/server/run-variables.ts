@@ -66,8 +66,11 @@ export async function resolveRunVariables(root: string, input: VariablesInput): 
   });
 }
 
-/** A run must not be repeated with a default in place of a secret, or with a masked URL. */
-export function notRecordedProblem({ omittedVariables, words }: StartRecord, values: StringRecord): Problem | null {
+/** A run must not be repeated with a default in place of a secret, with a masked URL, or without the demo's own target. */
+export function notRecordedProblem({ omittedVariables, words, isDemo }: StartRecord, values: StringRecord): Problem | null {
+  if (isDemo === true) {
+    return { code: 'QUILT_NOT_KEPT', message: 'the service that this demo tested has ended with it', hint: 'run quilt-swarm demo again' };
+  }
   const names = omittedVariables.filter((name) => !Object.hasOwn(values, name));
   const hasMaskedUrl = withoutVariables(words, omittedVariables).some((word) => word.includes('://') && word.includes(MASK));
   if (names.length === 0 && !hasMaskedUrl) return null;
