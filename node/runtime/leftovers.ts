@@ -114,7 +114,7 @@ export class Leftovers {
     const problem = await runLoneTeardown({
       spawn: this.#node.spawnWorker,
       clock,
-      setup: { ...workerSetupOf(run, this.#node), connections: 0 },
+      setup: { ...workerSetupOf(run, this.#node), connections: 0, needsWarmUp: false },
       shardOf: (id) => run.plan.shards[id]!,
       onNote: (level, message) => this.#node.log[level]({ part: 'worker' }, message),
       setupResult: cipher.decryptText(setupProgress(state).result?.data ?? '') ?? '',

@@ -2,7 +2,7 @@
 
 import { connectionsOf } from '../plan/held-connections.ts';
 import { levelAt } from '../plan/load-profile.ts';
-import { usedTypeNames, type ValidGroup, type ValidScenario } from '../plan/scenario-types.ts';
+import { type LoadSegment, usedTypeNames, type ValidScenario } from '../plan/scenario-types.ts';
 import { sum } from '../stats/numbers.ts';
 import { activityBatchMs } from './activity-relay.ts';
 import type { LoadedRun } from './load-run.ts';
@@ -13,15 +13,21 @@ import type { WorkerPoolInit } from './worker-pool/worker-pool.ts';
 const COLD_STARTS_MAX = 500;
 const FIRST_SECOND_MS = 1000;
 
-/** Returns about how many users of the group start in the first second of its load. */
-function firstSecondStartsOf({ load: { segments } }: ValidGroup): number {
-  const first = segments.find(({ fromLevel, toLevel }) => fromLevel > 0 || toLevel > 0);
-  return first === undefined ? 0 : Math.max(first.fromLevel, levelAt(segments, first.fromMs + FIRST_SECOND_MS));
+const loadStartMsOf = (segments: readonly LoadSegment[]): number =>
+  segments.find(({ fromLevel, toLevel }) => fromLevel > 0 || toLevel > 0)?.fromMs ?? Number.POSITIVE_INFINITY;
+
+function peakLevelBefore(segments: readonly LoadSegment[], untilMs: number): number {
+  return segments
+    .filter(({ fromMs }) => fromMs < untilMs)
+    .reduce((peak, { fromLevel, toMs, toLevel }) => Math.max(peak, fromLevel, toMs <= untilMs ? toLevel : levelAt(segments, untilMs)), 0);
 }
 
+/** Only the first second of HTTP load counts, because that load warms the workers for any later step. */
 export function needsWarmUp({ groups }: ValidScenario, swarmWorkers: number): boolean {
-  const httpGroups = groups.filter(({ type }) => type === 'http');
-  return sum(httpGroups.map(firstSecondStartsOf)) / swarmWorkers > COLD_STARTS_MAX;
+  const curves = groups.filter(({ type }) => type === 'http').map(({ load }) => load.segments);
+  const untilMs = Math.min(...curves.map(loadStartMsOf)) + FIRST_SECOND_MS;
+  const starts = sum(curves.map((segments) => peakLevelBefore(segments, untilMs)));
+  return starts / swarmWorkers > COLD_STARTS_MAX;
 }
 
 export function workerSetupOf(run: LoadedRun, { config, dataFolder, workerCount }: NodeProcessInit): WorkerPoolInit['setup'] {

@@ -122,6 +122,7 @@ class Pool implements WorkerPool {
   readonly #segments = new Map<ClaimId, { readonly slot: WorkerSlot; readonly shard: Shard; stage: 'new' | 'requested' | 'prepared' }>();
   #faults: TimedClientFault[] = [];
   #isGsoDisabled = false;
+  #hasSentLoad = false;
   /** By fault ID: the sum of the workers' counts, and the workers that have yet to report. */
   readonly #faultHits = new Map<string, { endpoints: number; readonly awaited: Set<WorkerSlot> }>();
   #cancelWatch: () => void = () => {};
@@ -156,7 +157,8 @@ class Pool implements WorkerPool {
         index,
         spawn,
         clock,
-        setup: { type: 'setup', ...setup, workerIndex: index },
+        // A warm-up under load would delay the shards that wait for this worker, and take the CPU from the others.
+        setup: () => ({ type: 'setup', ...setup, ...(this.#hasSentLoad && { needsWarmUp: false }), workerIndex: index }),
         initialMessages: () => [
           ...this.#setupData,
           ...factMessages(this.#facts),
@@ -251,6 +253,7 @@ class Pool implements WorkerPool {
     const { message, checkpoint } = load;
     load.checkpoint = { ...checkpoint, isFinal: false };
     load.isMoving = false;
+    this.#hasSentLoad = true;
     slot.send({ ...message, fromMs, checkpoint, scales: [...this.#scales] });
   }
 
@@ -395,6 +398,20 @@ class Pool implements WorkerPool {
     for (const claims of this.#preparing.splice(0)) this.#init.emit({ type: 'prepared', claims, problem: this.#problem });
   }
 
+  #isIdleSpare({ index, loads, tasks }: WorkerSlot): boolean {
+    const { count, spare } = this.#init;
+    return index >= count && index < count + (spare?.count ?? 0) && loads.size + tasks.size === 0;
+  }
+
+  /** The load runs on without this worker, so its failure is no problem of the node. */
+  #dropSpare(slot: WorkerSlot, reason: string): void {
+    slot.close();
+    this.#slots.splice(this.#slots.indexOf(slot), 1);
+    this.#init.onNote('warn', `a further worker could not start, so the load stays with the others: ${reason}`);
+    this.#spareWorkers.onWorkerReady();
+    this.#emitPrepared();
+  }
+
   #onMessage(slot: WorkerSlot, message: FromWorker): void {
     this.#lastMessageMs.set(slot, this.#init.clock.nowMs());
     switch (message.type) {
@@ -402,6 +419,7 @@ class Pool implements WorkerPool {
         this.#spareWorkers.onWorkerReady();
         return this.#emitPrepared();
       case 'setup-failed':
+        if (this.#isIdleSpare(slot)) return this.#dropSpare(slot, message.message);
         this.#problem ??= message.message;
         this.#failUnstartedHook();
         return this.#emitPrepared();

@@ -48,7 +48,8 @@ export interface WorkerSlotInit {
   readonly index: number;
   readonly spawn: SpawnWorker;
   readonly clock: RuntimeClock;
-  readonly setup: ToWorker;
+  /** Returns the first message of each process that the slot starts. */
+  readonly setup: () => ToWorker;
   /** Returns the state that every started or restarted worker needs after its setup: meeting facts and the grant. */
   readonly initialMessages: () => readonly ToWorker[];
   readonly onMessage: (slot: WorkerSlot, message: FromWorker) => void;
@@ -75,7 +76,7 @@ export function createWorkerSlot(init: WorkerSlotInit): WorkerSlot {
   const start = (): void => {
     isReady = false;
     link = init.spawn(init.index, { message: onMessage, exit: onExit });
-    link.send(init.setup);
+    link.send(init.setup());
   };
 
   const onMessage = (message: FromWorker): void => {
@@ -106,6 +107,7 @@ export function createWorkerSlot(init: WorkerSlotInit): WorkerSlot {
     if (!hasStarted && slot.loads.size === 0) {
       const message = `a worker process exited at startup (${description})${output === '' ? '' : `: ${output}`}`;
       init.onMessage(slot, { type: 'setup-failed', message });
+      if (isClosed) return;
     }
     init.onDeath(slot, description);
     // Discard queued messages: tasks have already failed, and the pool resends loads to the replacement.

@@ -15,6 +15,8 @@ it.each([
   ['the same step on many workers', { endpoints: 2500, shape: [STEP] }, 8, false],
   ['a large step after a pause', { endpoints: 2500, shape: [{ step: 0, for: '5s' }, STEP] }, 2, true],
   ['a steep ramp', { endpoints: 2500, shape: [{ ramp: '100%', over: '1s' }, { hold: '5s' }] }, 2, true],
+  ['a steep ramp that ends the load', { endpoints: 2500, shape: [{ ramp: '100%', over: '1s' }] }, 2, true],
+  ['a large step after a small one', { endpoints: 2500, shape: [{ step: 10, for: '5s' }, STEP] }, 2, false],
   ['a gentle ramp', { endpoints: 2500, shape: [{ ramp: '100%', over: '10s' }] }, 2, false],
   ['a small step', { endpoints: 50, shape: [STEP] }, 1, false],
 ])('decides for %s', async (_, load, workers, expected) => {

@@ -36,7 +36,7 @@ function createFixture(count: number, connectionsEach = 0, spareCount = 0) {
     grantUntilMs: 55,
     spawn,
     clock,
-    setup: { scenarioText: '', scenarioFile: '', scenarioFolder: '', variables: {}, targets: [], workFolder: '' },
+    setup: { scenarioText: '', scenarioFile: '', scenarioFolder: '', variables: {}, targets: [], workFolder: '', needsWarmUp: true },
     shardOf: (id) => ({ id, groupIndex: 0, costMillicores: 10 * (id + 1) }) as Shard,
     connectionsOf: (shard) => connectionsEach * (shard.id + 1),
     connectionsMax: 100,
@@ -288,6 +288,22 @@ describe('spare workers', () => {
     ready();
     use(0.8);
     expect([workers.length, moved()]).toEqual([2, []]);
+  });
+
+  it('do not warm up, because the load has begun', () => {
+    const { workers } = movingLoad();
+    expect(workers.map(({ sent }) => sent[0])).toMatchObject([{ needsWarmUp: true }, { needsWarmUp: false }]);
+  });
+
+  it('are given up if they cannot start, and leave the node usable', () => {
+    const { clock, workers, events, pool, use, load, loadsOf } = lightLoad();
+    use(0.8);
+    workers[1]!.die();
+    clock.advance(900);
+    pool.prepare([{ shard: 4, epoch: 1 }]);
+    load(4);
+    expect(events).toMatchObject([{ type: 'prepared', problem: null }]);
+    expect(workers.map((worker) => loadsOf(worker).length)).toEqual([5, 0]);
   });
 
   it('continue half of the shards from their final checkpoints, once and without the core', () => {
