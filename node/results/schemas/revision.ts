@@ -9,9 +9,11 @@ export const REVISION = {
   declarations: 3,
   /** Latency excludes the granularity of the generator's timers. */
   timerGranularity: 4,
+  /** The generator does not decide the result: neither its number of nodes, nor brief lateness that changed nothing. */
+  generatorIndependence: 5,
 } as const;
 
-export const CURRENT_REVISION = REVISION.timerGranularity;
+export const CURRENT_REVISION = REVISION.generatorIndependence;
 
 /** Runs of the first two revisions have only a version. */
 export const revisionOf = ({ revision, version }: { readonly revision?: number | undefined; readonly version: string }): number =>
