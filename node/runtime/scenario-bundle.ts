@@ -16,6 +16,8 @@ export interface Bundle {
   readonly variables: Readonly<Record<string, string>>;
   /** Tags of the run (--tag). The final coordinator writes them to the summary. */
   readonly tags: Readonly<Record<string, string>>;
+  /** Set by --strict-taint, for whichever node decides the verdict. */
+  readonly isTaintStrict?: true;
   readonly files: readonly BundleFile[];
   /** The folders of --with that nodes can fetch from their peers (shared-extras.ts). */
   readonly extras?: readonly ExtraArchive[];
@@ -138,7 +140,7 @@ export function decodeBundle(bytes: Uint8Array): Result<Bundle> {
   } catch (error) {
     return invalid((error as Error).message);
   }
-  const { scenarioFile, scenarioText, variables, tags, files, extras } = value ?? {};
+  const { scenarioFile, scenarioText, variables, tags, isTaintStrict, files, extras } = value ?? {};
   if (typeof scenarioFile !== 'string' || basename(scenarioFile) !== scenarioFile || normalizeRelativePath(scenarioFile) === undefined) {
     return invalid('its scenario file name is invalid');
   }
@@ -150,7 +152,15 @@ export function decodeBundle(bytes: Uint8Array): Result<Bundle> {
     }
   }
   if (extras !== undefined && !(Array.isArray(extras) && extras.every(isExtraArchive))) return invalid('its list of extras is invalid');
-  return ok({ scenarioFile, scenarioText, variables, tags, files, ...(extras && { extras }) });
+  return ok({
+    scenarioFile,
+    scenarioText,
+    variables,
+    tags,
+    ...(isTaintStrict === true && { isTaintStrict }),
+    files,
+    ...(extras && { extras }),
+  });
 }
 
 export const unpackedFolderOf = (parentFolder: string, hash: string): string => join(parentFolder, hash.slice(0, 16));

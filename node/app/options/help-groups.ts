@@ -14,7 +14,7 @@ const RUN_GROUPS: readonly Group[] = [
   ['Debugging options:', 'once show-secrets'],
   ['Output options:', 'quiet summary-mode json no-color tag run-folder out metrics-listen artifacts*'],
   ['Regression options:'],
-  ['Node options:', 'nodes workers cores label data expect-nodes min-nodes seeds as-seed non-voter with-parent'],
+  ['Node options:', 'nodes workers strict-taint cores label data expect-nodes min-nodes seeds as-seed non-voter with-parent'],
   ['Joining options:', 'listen announce host behind-nat mesh-port bundle-port join-* ticket-ttl arch'],
   ['Node loss options:', 'on-node-loss on-coordinator-loss coordinator-timeout watch-interruption grace-period'],
   ['Cloud options:', 'on mix spot-percent machines-max committee seed-on allow-overload image keep-program reserve-addresses'],

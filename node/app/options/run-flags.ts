@@ -53,6 +53,11 @@ export const runFlags = () => ({
       .choices(['terminate', 'reelect'])
       .env('QUILT_ON_COORDINATOR_LOSS'),
   ),
+  strictTaint: flag<true | undefined>(
+    new Option('--strict-taint', 'exit 116 if over 5% of the seconds are tainted, even if brief lateness changed nothing').env(
+      'QUILT_STRICT_TAINT',
+    ),
+  ),
   maxRunTime: flag<number | undefined>(maxRunTimeOption()),
   with: flag<readonly string[]>(withOption()),
   quiet: flag<true | undefined>(new Option('-q, --quiet', 'hide the live view and print only the summary')),

@@ -43,6 +43,7 @@ type StringRecord = Readonly<Record<string, string>>;
 /** The flags that modify the scenario. */
 export interface ScenarioFlags extends VariableFlags, K6Flags, LoadLocation {
   readonly tag: StringRecord;
+  readonly strictTaint?: true | undefined;
   readonly target?: readonly string[] | undefined;
   readonly users?: number | undefined;
   readonly rate?: number | undefined;
@@ -67,7 +68,7 @@ export async function prepareParsedRun(
   parsed: ParsedScenarioFile,
   tags: StringRecord,
   extras: Extras | null,
-  { isLoadRemote = false }: LoadLocation = {},
+  { isLoadRemote = false, strictTaint }: LoadLocation & Pick<ScenarioFlags, 'strictTaint'> = {},
 ): Promise<Result<PreparedRun>> {
   const { scenario, text, name, variables } = parsed;
   hideSecretArguments(scenario.secrets);
@@ -98,7 +99,11 @@ export async function prepareParsedRun(
   const hasK6Group = scenario.groups.some(({ type }) => type === 'k6');
   const summaries = hasK6Group ? (await import('./k6-summaries.ts')).openK6Summaries(parsed, extras?.folder ?? null) : ok(undefined);
   if (!summaries.ok) return summaries;
-  let bytes: Uint8Array | null = encodeBundle({ ...bundle.value, ...(extras?.archives && { extras: extras.archives }) });
+  let bytes: Uint8Array | null = encodeBundle({
+    ...bundle.value,
+    ...(strictTaint && { isTaintStrict: true }),
+    ...(extras?.archives && { extras: extras.archives }),
+  });
   const takeBundle = (): Uint8Array => {
     assert(bytes !== null, 'a bundle can be taken only once');
     const taken = bytes;

@@ -115,6 +115,11 @@ export interface TaintedWindow {
   readonly number: number;
   readonly startMs: number;
   readonly reasons: readonly string[];
+  /** This field and the following ones are absent in checkpoints of earlier releases. */
+  readonly durationMs?: number;
+  /** The longest stall or lateness in the window. */
+  readonly delayMs?: number;
+  readonly hasLoad?: boolean;
 }
 
 export interface Aggregate {
@@ -372,7 +377,9 @@ function addHealth(aggregate: Aggregate, node: NodeId, totals: NodeTotals, windo
   aggregate.taintedCount += 1;
   for (const reason of health.tainted) aggregate.taintedReasons.set(reason, (aggregate.taintedReasons.get(reason) ?? 0) + 1);
   if (aggregate.tainted.length < AGGREGATE_LIMITS.taintedMax) {
-    aggregate.tainted.push({ node, number: window.number, startMs: window.startMs, reasons: health.tainted });
+    const { number, startMs, durationMs } = window;
+    const delayMs = Math.max(health.loopDelayMsMax, health.latenessMsP99);
+    aggregate.tainted.push({ node, number, startMs, reasons: health.tainted, durationMs, delayMs, hasLoad });
   }
 }
 

@@ -70,6 +70,8 @@ export interface SummaryFacts {
   readonly revision?: number;
   /** The scenario was generated from the `options` of a script. */
   readonly isScript?: true;
+  /** Set by `--strict-taint`. */
+  readonly isTaintStrict?: true;
   readonly planHash: string;
   readonly tags: Tags;
   readonly startedWallMs: number | null;

@@ -6,6 +6,15 @@ import { LOST_PART } from './lost-parts.ts';
 /** A worker whose event loop stalled this long added the delay to every sample in progress. */
 export const WORKER_LOOP_DELAY_MS_MAX = 250;
 
+/** The reasons of a window in which the generator was late, but lost nothing. Stored runs hold these texts. */
+export const LATENESS = {
+  endpoints: 'endpoints started late',
+  stall: 'worker stalled',
+  cpuLimit: 'worker at its CPU limit',
+  report: 'worker silent',
+  media: 'media sent late',
+} as const;
+
 export const MORE_NODES_ADVICE = 'use more nodes on other machines (`quilt-swarm join` or `launch`), or run fewer endpoints on each';
 
 interface Explanation {

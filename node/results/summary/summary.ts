@@ -29,12 +29,12 @@ import {
   type Summary,
   type ThresholdResult,
 } from '../schemas/summary-types.ts';
-import { mostFrequentTaintCause } from '../schemas/taint-causes.ts';
 import { noteMetAtEnd } from '../verdict/breaches.ts';
 import { withDeclarations } from '../verdict/declarations.ts';
 import { deliverySummary, wrongResponseTexts } from '../verdict/delivery.ts';
 import type { GroupVerdictFacts, VerdictFacts } from '../verdict/facts.ts';
-import { hasDiedUnderLoad, hasGapsOnSurvivors, missingLoad } from '../verdict/missing-load.ts';
+import { taintCauseOfRun, wasOnlyBrieflyLate } from '../verdict/lateness.ts';
+import { hasDiedUnderLoad, hasGapsOnSurvivors, missingLoad, returnedNodesOf } from '../verdict/missing-load.ts';
 import { exhaustedPoolsText } from '../verdict/pool-queue.ts';
 import { guessedScaleNotes, idleStopConditionNotes } from '../verdict/threshold-notes.ts';
 import { computeVerdict } from '../verdict/verdict.ts';
@@ -374,7 +374,7 @@ function warmUpSummary(whole: Aggregate, facts: SummaryFacts): Pick<Summary, 'wa
 function departureFacts(
   aggregate: Aggregate,
   facts: SummaryFacts,
-): Pick<VerdictFacts, 'onNodeLoss' | 'nodesLoad' | 'nodesLost' | 'nodesLostUnderLoad' | 'hasNodeLeft' | 'hasNodeDied'> {
+): Pick<VerdictFacts, 'onNodeLoss' | 'nodesLoad' | 'nodesLost' | 'nodesLostUnderLoad' | 'hasNodeLeft' | 'hasNodeDied' | 'returnedNodes'> {
   const losses = plannedLossesOf(facts);
   const lostLoadNodes = facts.nodes.filter(
     ({ node, role, state }) => role === 'load' && state === 'lost' && !losses.some((loss) => loss.node === node),
@@ -386,6 +386,7 @@ function departureFacts(
     nodesLostUnderLoad: lostLoadNodes.filter(({ lostAtSwarmMs: atMs }) => (atMs ?? facts.endSwarmMs ?? 0) < (facts.endSwarmMs ?? 0)).length,
     hasNodeLeft: facts.nodes.some(({ role, state }) => role === 'load' && state === 'left'),
     hasNodeDied: hasDiedUnderLoad(aggregate, lostLoadNodes, facts.endSwarmMs),
+    returnedNodes: returnedNodesOf(facts, losses),
   };
 }
 
@@ -481,7 +482,8 @@ export function summarize(aggregate: Aggregate, facts: SummaryFacts, hasClockPro
     ...departureFacts(aggregate, facts),
     windows: integrity.windows,
     taintedShare: integrity.taintedShare,
-    taintCause: mostFrequentTaintCause(integrity.taintedReasons),
+    isBrieflyLate: wasOnlyBrieflyLate(aggregate, facts),
+    taintCause: taintCauseOfRun(aggregate, facts),
     ...countMissingSeconds(gaps, lost),
     hasInseparableClaims: aggregate.discarded.merged !== undefined || facts.hasMisjudgedClaims === true,
     isLoadUnknown: hasClockProblems || hasGapsOnSurvivors(gaps, facts.nodes),

@@ -83,10 +83,14 @@ export interface VerdictFacts {
   readonly nodesLostUnderLoad: number;
   /** A node died under load, even if it was restarted or declared lost only after the load had ended. */
   readonly hasNodeDied?: boolean;
+  /** The names of the load nodes that were declared lost under load, and then came back. */
+  readonly returnedNodes?: readonly string[];
   /** A load node left gracefully before the run ended. */
   readonly hasNodeLeft?: boolean;
   readonly windows: number;
   readonly taintedShare: number;
+  /** The tainted windows were so few and so slightly late that they cast no doubt on a pass. */
+  readonly isBrieflyLate?: boolean;
   /** The most frequent cause of the tainted windows, if the nodes measured one. */
   readonly taintCause?: TaintCause | undefined;
   /** Windows that surviving nodes will never deliver, and seconds of data lost with dead nodes (null if unknown). */

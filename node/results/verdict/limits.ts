@@ -3,6 +3,10 @@
 export const VERDICT_LIMITS = {
   /** Fraction of load windows that may be tainted. A one-second GC pause on one node in ten does not invalidate a minute. */
   taintedFractionMax: 0.05,
+  /** More windows may be tainted if the generator was only late in them and the run passes anyway (lateness.ts). */
+  lateFractionMax: 0.25,
+  /** A node that is late for longer without a break is overloaded. */
+  latePeriodMsMax: 5000,
   /** Fraction of due endpoint sessions that may fail to start, in addition to a tolerated node loss. */
   shortfallFractionMax: 0.02,
   /** Fraction of planned endpoint time that may be missing, because reassigning a lost node's load takes seconds. */

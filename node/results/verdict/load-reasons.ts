@@ -10,8 +10,9 @@ import { describeGroups } from './rule.ts';
 
 export const causeSuffix = (cause: TaintCause | undefined): string => (cause === undefined ? '' : `: ${TAINT_CAUSES[cause].reason}`);
 
-export function shortfallCause({ nodesLostUnderLoad, hasNodeDied, hasNodeLeft, taintCause }: VerdictFacts): TaintCause | undefined {
-  if (nodesLostUnderLoad > 0 || hasNodeDied === true) return 'node-lost';
+export function shortfallCause(facts: VerdictFacts): TaintCause | undefined {
+  const { nodesLostUnderLoad, hasNodeDied, returnedNodes = [], hasNodeLeft, taintCause } = facts;
+  if (nodesLostUnderLoad > 0 || hasNodeDied === true || returnedNodes.length > 0) return 'node-lost';
   return hasNodeLeft === true && taintCause !== 'worker-died' ? 'handover' : taintCause;
 }
 
@@ -57,6 +58,12 @@ export function missingText(facts: VerdictFacts, isOverLimit: boolean): string {
 export function originText({ soleReporter, piecedFrom }: VerdictFacts): string {
   if (piecedFrom === undefined) return `only the data that ${soleReporter} had`;
   return `the windows of ${truncatedList(piecedFrom, 5, (rest) => ` and ${rest} more`)}, whose last seconds may be missing`;
+}
+
+export function returnedNodesText({ returnedNodes = [] }: VerdictFacts): string {
+  if (returnedNodes.length === 0) return '';
+  const names = truncatedList(returnedNodes, 5, (rest) => ` and ${rest} more`);
+  return `${names} stopped responding, ${returnedNodes.length === 1 ? 'was' : 'were'} declared lost, and then came back`;
 }
 
 export const missingWindowFraction = (facts: VerdictFacts): number =>

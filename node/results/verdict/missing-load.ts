@@ -9,6 +9,7 @@ import { selectMetric, type WindowGap } from '../aggregate/aggregate-query.ts';
 import type { GroupFacts, NodeFacts, SummaryFacts } from '../aggregate/summary-facts.ts';
 import type { TimeSpan } from '../impact/deviations.ts';
 import { hasLostPart, LOST_PART } from '../schemas/lost-parts.ts';
+import { REVISION, revisionOf } from '../schemas/revision.ts';
 import type { NodeSummary } from '../schemas/summary-types.ts';
 
 export interface MissingLoad {
@@ -125,6 +126,18 @@ export function hasDiedUnderLoad(
   return (
     lost.some(endedEarly) || tainted.some(({ node, reasons }) => reasons.includes(LOST_PART.node) && (nodes.get(node)?.started ?? 0) > 0)
   );
+}
+
+/** Returns the names of the load nodes that were declared lost under load, but finished the run. A crash has its own note. */
+export function returnedNodesOf(facts: SummaryFacts, plannedLosses: readonly Pick<NodeFacts, 'node'>[]): string[] {
+  if (revisionOf(facts) < REVISION.generatorIndependence) return [];
+  const { nodes, t0SwarmMs, endSwarmMs } = facts;
+  const wasLostUnderLoad = ({ lostAtSwarmMs: atMs }: NodeFacts): boolean =>
+    atMs != null && t0SwarmMs !== null && endSwarmMs !== null && atMs > t0SwarmMs && atMs < endSwarmMs;
+  return nodes
+    .filter(({ role, state, troubles }) => role === 'load' && state === 'finished' && troubles === undefined)
+    .filter((each) => wasLostUnderLoad(each) && !plannedLosses.some(({ node }) => node === each.node))
+    .map(({ name }) => name);
 }
 
 /** Less than half an endpoint is an artifact of a window boundary. */

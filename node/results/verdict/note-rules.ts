@@ -4,7 +4,16 @@ import { formatCount, formatElapsed, formatPercent, plural } from '../../stats/u
 import { OUTAGE_MS_MIN } from '../aggregate/outages.ts';
 import { degradedStreamsText } from './delivery.ts';
 import { limitText, VERDICT_LIMITS } from './limits.ts';
-import { causeSuffix, lossOutcome, missingGroups, missingText, originText, startedText, toleratedShortGroups } from './load-reasons.ts';
+import {
+  causeSuffix,
+  lossOutcome,
+  missingGroups,
+  missingText,
+  originText,
+  returnedNodesText,
+  startedText,
+  toleratedShortGroups,
+} from './load-reasons.ts';
 import { describeGroups, faultRow, textRow, type VerdictRule } from './rule.ts';
 import { allowedStreamsText, interruptedGroups, interruptedText, streamsToExplain } from './target-reasons.ts';
 
@@ -112,6 +121,7 @@ export const NOTE_RULES: readonly VerdictRule[] = [
     message: (facts) =>
       `${formatCount(facts.nodesLost)} of ${plural(facts.nodesLoad, 'node')} ${facts.nodesLost === 1 ? 'was' : 'were'} lost${lossOutcome(facts)}`,
   },
+  textRow('node-returned', 'pass', 'A node stopped responding and was declared lost, and then came back.', returnedNodesText),
   textRow(
     'restart-work',
     'pass',
@@ -128,6 +138,15 @@ export const NOTE_RULES: readonly VerdictRule[] = [
       facts.lostSeconds === null
         ? 'an unknown number of seconds of measurements from lost nodes and workers is missing'
         : `at most ${plural(facts.lostSeconds, 'second')} of measurements from lost nodes and workers ${facts.lostSeconds === 1 ? 'is' : 'are'} missing`,
+  },
+  {
+    code: 'briefly-late',
+    description: `Without \`--strict-taint\`, a run with all its load and data passes although the generator was late in more than ${limitText(VERDICT_LIMITS.taintedFractionMax)} of the seconds with load, but in at most ${limitText(VERDICT_LIMITS.lateFractionMax)}, for at most ${formatElapsed(VERDICT_LIMITS.latePeriodMsMax)} in a row, and in total by at most ${limitText(VERDICT_LIMITS.missingLoadFractionMax)} of the time.`,
+    when: (facts) => facts.taintedShare > VERDICT_LIMITS.taintedFractionMax && facts.isBrieflyLate === true,
+    level: 'note',
+    exit: 'pass',
+    message: (facts) =>
+      `the run passes although the generator was briefly late in ${formatPercent(facts.taintedShare)} of the seconds with load, whose latencies may be too high${causeSuffix(facts.taintCause)}`,
   },
   {
     code: 'some-tainted',

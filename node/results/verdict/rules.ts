@@ -159,8 +159,8 @@ export const VERDICT_TABLE: readonly VerdictRule[] = [
   },
   {
     code: 'tainted',
-    description: `The generator fell behind in more than ${limitText(VERDICT_LIMITS.taintedFractionMax)} of the seconds with load.`,
-    when: (facts) => facts.taintedShare > VERDICT_LIMITS.taintedFractionMax,
+    description: `The generator fell behind in more than ${limitText(VERDICT_LIMITS.taintedFractionMax)} of the seconds with load, and \`briefly-late\` does not apply.`,
+    when: (facts) => facts.taintedShare > VERDICT_LIMITS.taintedFractionMax && facts.isBrieflyLate !== true,
     level: 'taint',
     exit: 'generatorOverloaded',
     message: (facts) =>

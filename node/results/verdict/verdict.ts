@@ -17,6 +17,8 @@ const DECLARABLE_CODES: readonly string[] = [
   'requests-failed',
 ];
 
+const MISSING_LOAD_NOTES: readonly string[] = ['some-load-missing', 'some-load-short'];
+
 /** Amends a verdict whose files could not be written. A fault that was not reverted still outranks that. */
 export function withStorageFailure(verdict: Verdict, message: string): Verdict {
   if (verdict.reasons.some(({ code }) => code === 'storage-failed')) return verdict;
@@ -25,7 +27,14 @@ export function withStorageFailure(verdict: Verdict, message: string): Verdict {
   return { verdict: 'fail', exit: 'storageFailed', exitCode: EXIT.storageFailed, reasons: [reason, ...verdict.reasons] };
 }
 
+/** Brief lateness is excused only in a run that had all its load and passes. It could explain a failure, so that stays tainted. */
 export function computeVerdict(facts: VerdictFacts): Verdict {
+  const verdict = applyTable(facts);
+  const isComplete = verdict.verdict === 'pass' && !verdict.reasons.some(({ code }) => MISSING_LOAD_NOTES.includes(code));
+  return facts.isBrieflyLate === true && !isComplete ? applyTable({ ...facts, isBrieflyLate: false }) : verdict;
+}
+
+function applyTable(facts: VerdictFacts): Verdict {
   const matching = VERDICT_TABLE.filter((row) => row.when(facts));
   // A node that did not see the end cannot judge the load, the thresholds or the teardown.
   const partialIndex = matching.findIndex((row) => PARTIAL_RULES.includes(row));

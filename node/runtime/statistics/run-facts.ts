@@ -231,6 +231,7 @@ export function summaryFacts(init: RunFactsInit): SummaryFacts {
     version: init.version,
     revision: CURRENT_REVISION,
     ...(/\.[cm]?[jt]s$/i.test(run.bundle.scenarioFile) && { isScript: true }),
+    ...(run.bundle.isTaintStrict && { isTaintStrict: true }),
     ...(scenario.examples !== false && { keepsExamples: true }),
     planHash: plan.hash,
     tags: { ...scenario.tags, ...run.bundle.tags },

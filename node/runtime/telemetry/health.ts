@@ -4,7 +4,7 @@
 
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { STALL_MS_MIN } from '../../results/aggregate/incidents.ts';
-import { TAINT_CAUSES, WORKER_LOOP_DELAY_MS_MAX } from '../../results/schemas/taint-causes.ts';
+import { LATENESS, TAINT_CAUSES, WORKER_LOOP_DELAY_MS_MAX } from '../../results/schemas/taint-causes.ts';
 import type { GeneratorHealth, GroupLoad } from '../../stats/stats-types.ts';
 import { BYTES_PER_MB, formatElapsed } from '../../stats/units.ts';
 import type { WorkerHealth } from '../worker/protocol.ts';
@@ -170,9 +170,9 @@ export function taintReasonsOf(workers: readonly WorkerHealth[]): string[] {
   const reasons = new Set<string>();
   for (const { cpuCores, loopDelayMsMax, latenessMsP99, socketDrops, tainted } of workers) {
     for (const reason of tainted) reasons.add(reason);
-    if (latenessMsP99 > HEALTH_LIMITS.latenessMsP99Max) reasons.add('endpoints started late');
-    if (loopDelayMsMax > HEALTH_LIMITS.workerLoopDelayMsMax) reasons.add('worker stalled');
-    if (cpuCores > HEALTH_LIMITS.workerCpuCoresMax) reasons.add('worker at its CPU limit');
+    if (latenessMsP99 > HEALTH_LIMITS.latenessMsP99Max) reasons.add(LATENESS.endpoints);
+    if (loopDelayMsMax > HEALTH_LIMITS.workerLoopDelayMsMax) reasons.add(LATENESS.stall);
+    if (cpuCores > HEALTH_LIMITS.workerCpuCoresMax) reasons.add(LATENESS.cpuLimit);
     if (socketDrops > 0) reasons.add(TAINT_CAUSES['socket-drops'].reason);
   }
   return [...reasons];

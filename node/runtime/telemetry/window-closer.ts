@@ -7,6 +7,7 @@
 
 import type { WindowFrame } from '../../core/messages.ts';
 import { LOST_PART } from '../../results/schemas/lost-parts.ts';
+import { LATENESS } from '../../results/schemas/taint-causes.ts';
 import type { ErrorCount, Series, Window } from '../../stats/stats-types.ts';
 import { encodeWindow } from '../../stats/window-codec.ts';
 import { followingSpan } from '../../stats/window-span.ts';
@@ -134,7 +135,7 @@ export function createWindowCloser(init: WindowCloserInit): WindowCloser {
     number += 1;
     const health = init.health.take(closedAtMs);
     // A silent worker's samples for this second are missing from the window.
-    const tainted = [...health.tainted, ...(isComplete ? [] : ['worker silent']), ...lostParts];
+    const tainted = [...health.tainted, ...(isComplete ? [] : [LATENESS.report]), ...lostParts];
     lostParts.clear();
     return { number, ...span, ...merged, health: { ...health, tainted } };
   };

@@ -367,7 +367,7 @@ class WorkerHostImpl implements WorkerHost {
   #taintWhileMoving(): void {
     this.#timers.at(this.#timers.nowMs() + MOVE_MS_MAX, () => {
       if (this.#checkpoints.moving.size === 0) return;
-      this.#health.taint('endpoints started late');
+      this.#health.taint('a shard paused while it moved');
       this.#taintWhileMoving();
     });
   }

@@ -5,7 +5,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { entryPaths } from '../../../node/app/entry-paths.ts';
 import { EXIT } from '../../../node/base/errors.ts';
@@ -27,7 +27,7 @@ async function installPackage(): Promise<string> {
 function startDemo(flags: readonly string[] = [], entry = entryPaths().node) {
   const folder = mkdtempSync(join(tmpdir(), 'quilt-demo-'));
   const env = { ...process.env, TMPDIR: folder };
-  const child = spawn(process.execPath, [entry, 'demo', ...flags], { cwd: folder, env, detached: true });
+  const child = spawn(process.execPath, [entry, 'demo', '--strict-taint', ...flags], { cwd: folder, env, detached: true });
   const demo = { folder, pid: child.pid!, stdout: '', stderr: '', ended: once(child, 'close') };
   for (const name of ['stdout', 'stderr'] as const) child[name].on('data', (chunk) => (demo[name] += chunk));
   onTestFinished(async () => {
@@ -60,6 +60,8 @@ describe('the demo', { timeout: TIMEOUT_MS }, () => {
       expect(longLines).toEqual([]);
       const [, reportPath = ''] = /^HTML report: (.+)$/m.exec(output) ?? [];
       expect(readFileSync(reportPath, 'utf8')).toContain('node-dies');
+      const { facts } = JSON.parse(readFileSync(join(dirname(reportPath), 'facts.json'), 'utf8'));
+      expect(facts.isTaintStrict).toBe(true);
       await expectNoLeftovers(demo.folder);
     },
   );

@@ -39,7 +39,10 @@ export async function runUnprivileged(
   }
   const dropRoot = isRoot ? ['setpriv', `--reuid=${NOBODY}`, `--regid=${NOBODY}`, '--clear-groups'] : [];
   const atHome = ['env', `--chdir=${home}`, '--unset=XDG_RUNTIME_DIR', '--unset=XDG_CACHE_HOME', `HOME=${home}`, `TMPDIR=${home}`];
-  const run = harness.start([...args, '--quiet', '--run-folder', 'runs'], { ...build, inside: [...dropRoot, ...atHome, ...inside] });
+  const run = harness.start([...args, '--strict-taint', '--quiet', '--run-folder', 'runs'], {
+    ...build,
+    inside: [...dropRoot, ...atHome, ...inside],
+  });
   const timeout = setTimeout(() => kill(run.pid), RUN_MS_MAX);
   await run.ended;
   clearTimeout(timeout);
