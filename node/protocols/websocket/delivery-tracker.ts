@@ -26,6 +26,11 @@ interface TrackedMessage {
   count: number;
 }
 
+interface NumberedMessage {
+  readonly number: number;
+  readonly sentMs: number;
+}
+
 export class DeliveryTracker {
   readonly #series: Pick<WebsocketSeries, 'audience' | 'silence'>;
   /** By slot: when its listener joined, and when it left (Infinity if it has not). */
@@ -38,8 +43,8 @@ export class DeliveryTracker {
   readonly #messages = new Map<string, TrackedMessage>();
   readonly #evaluated = new Set<string>();
   readonly #ids = new MessageIdParser();
-  /** The highest-numbered message of each sender. */
-  readonly #senders = new Map<string, { readonly number: number; readonly sentMs: number }>();
+  /** The messages of each sender with the lowest and the highest number. */
+  readonly #senders = new Map<string, { lowest: NumberedMessage; highest: NumberedMessage }>();
   /** The slots of senders that also listen in this worker. */
   readonly #senderSlots = new Map<string, number>();
   #latest: TrackedMessage | null = null;
@@ -116,18 +121,27 @@ export class DeliveryTracker {
     return this.#expect(id, sentMs, nowMs);
   }
 
-  /** Adds the messages between a sender's last one and this one, assuming that they were sent at equal intervals. */
+  /** Adds the messages between a sender's known ones and this one, which may have been overtaken by the first. */
   #expectSkipped(id: string, sentMs: number, nowMs: number): void {
     const { sender, number } = this.#ids.read(id);
-    const last = this.#senders.get(sender);
-    if (number <= (last?.number ?? -1)) return;
-    this.#senders.set(sender, { number, sentMs });
+    if (number < 0) return;
+    const message = { number, sentMs };
+    const known = this.#senders.get(sender) ?? { lowest: message, highest: message };
+    this.#senders.set(sender, known);
     evictOldest(this.#senders);
+    this.#expectBetween(sender, known.highest, message, nowMs);
+    this.#expectBetween(sender, message, known.lowest, nowMs);
+    if (number > known.highest.number) known.highest = message;
+    if (number < known.lowest.number) known.lowest = message;
+  }
+
+  /** Assumes that the messages were sent at equal intervals. */
+  #expectBetween(sender: string, earlier: NumberedMessage, later: NumberedMessage, nowMs: number): void {
+    const steps = later.number - earlier.number;
     // A larger jump means that the numbers are not sequence numbers.
-    if (last === undefined || number - last.number > MESSAGES_MAX) return;
-    const steps = number - last.number;
+    if (steps > MESSAGES_MAX) return;
     for (let step = 1; step < steps; step++)
-      this.#expect(`${sender}.${last.number + step}`, last.sentMs + ((sentMs - last.sentMs) * step) / steps, nowMs);
+      this.#expect(`${sender}.${earlier.number + step}`, earlier.sentMs + ((later.sentMs - earlier.sentMs) * step) / steps, nowMs);
   }
 
   #expect(id: string, sentMs: number, knownMs: number): TrackedMessage {

@@ -1,11 +1,14 @@
-// Detects lost messages from gaps in the sequence numbers at the end of their IDs. Messages sent before a receiver's
-// first message from a sender are not counted, and TCP preserves the order within a connection. Most receivers in a
-// large audience have one sender, so a table is allocated only for a second one.
+// Detects lost, reordered and repeated messages from the sequence numbers at the end of their IDs. TCP keeps the order of
+// a connection, but a server may write in any order, so a gap is a loss only after the reordering window. Numbers below
+// the lowest that arrived from a sender are not expected. Most receivers in a large audience have one sender and no
+// gaps, so a table is allocated only for a second sender, and a list of gaps only while one is open.
 
-import type { Recorder } from '../../stats/stats-types.ts';
+import { OpenGaps } from './open-gaps.ts';
 
 /** Maximum senders tracked per receiver. Messages from additional senders are counted without gap detection. */
 const SENDERS_MAX = 512;
+/** The granularity of timers can stamp a message slightly later than its successor. */
+const STAMP_JITTER_MS = 10;
 
 /** A parsed message ID of the form `<sender>.<number>`. */
 export interface MessageId {
@@ -45,45 +48,99 @@ export class MessageIdParser {
   }
 }
 
-export class GapDetector {
-  readonly #ids: MessageIdParser;
-  /** It is replaced when the session moves to another transport. */
-  ratio: ReturnType<Recorder['rate']>;
+/** What the listeners of a group in one worker share. */
+export interface Reordering {
+  /** How long a skipped message may still arrive. */
+  readonly windowMs: number;
+  /** Whether any of them has received a message out of order. */
+  hasOccurred: boolean;
+}
+
+/** `expired` is a message that is older than the reordering window, and was already counted as lost or as delivered. */
+export type Arrival = 'in-order' | 'reordered' | 'duplicate' | 'expired';
+
+/** The lowest and highest sequence number that arrived from a sender. */
+interface ReceivedRange {
+  lowest: number;
+  highest: number;
+}
+
+/** The detector itself holds the range of its first sender. */
+export class GapDetector implements ReceivedRange {
+  lowest = -1;
+  highest = -1;
+  readonly #reordering: Reordering;
   #sender = '';
-  #last = -1;
-  #missed = 0;
-  #otherSenders: Map<string, number> | null = null;
+  #otherSenders: Map<string, ReceivedRange> | null = null;
+  #gaps: OpenGaps | null = null;
+  /** Rounded up to whole milliseconds, which need no allocation. */
+  #newestSentMs = 0;
 
-  constructor(ids: MessageIdParser, ratio: ReturnType<Recorder['rate']>) {
-    this.#ids = ids;
-    this.ratio = ratio;
+  constructor(reordering: Reordering) {
+    this.#reordering = reordering;
   }
 
-  /** Records the arrival of a message with this ID. Returns how many of the sender's messages were skipped. */
-  record(text: string): number {
-    this.#missed = 0;
-    this.ratio.add(true);
-    const { sender, number } = this.#ids.read(text);
-    if (number < 0) return 0;
-    if (this.#last < 0) {
+  /** Records a message that was sent at `sentMs` and arrived at `nowMs`. */
+  record({ sender, number }: MessageId, sentMs: number, nowMs: number): Arrival {
+    const isNewest = sentMs > this.#newestSentMs + STAMP_JITTER_MS;
+    this.#newestSentMs = Math.max(this.#newestSentMs, Math.ceil(sentMs));
+    const range = number < 0 ? undefined : this.#rangeOf(sender, number);
+    if (range === undefined) return 'in-order';
+    if (number > range.highest) {
+      this.#openGap(sender, range.highest + 1, number - 1, nowMs);
+      range.highest = number;
+      return 'in-order';
+    }
+    if (isNewest) {
+      // Neither a late message nor a copy can be the newest, so the sender has restarted its numbers.
+      range.lowest = number;
+      range.highest = number;
+      return 'in-order';
+    }
+    const isOld = nowMs - sentMs > this.#reordering.windowMs;
+    if (number < range.lowest) {
+      // History that a server replays does not show that the messages after it were due.
+      if (isOld) return 'in-order';
+      this.#openGap(sender, number + 1, range.lowest - 1, nowMs);
+      range.lowest = number;
+    } else if (this.#gaps?.fill(sender, number) !== true) return isOld ? 'expired' : 'duplicate';
+    this.#reordering.hasOccurred = true;
+    return 'reordered';
+  }
+
+  /** Returns how many messages have been lost since the last call. */
+  takeLost(nowMs: number): number {
+    if (this.#gaps === null) return 0;
+    const lost = this.#gaps.takeLost(nowMs - this.#reordering.windowMs);
+    if (this.#gaps.isEmpty) this.#gaps = null;
+    return lost;
+  }
+
+  /** Like `takeLost`, at the end of the connection. If the server reorders, the latest gaps may be messages in flight. */
+  close(nowMs: number): number {
+    return this.takeLost(this.#reordering.hasOccurred ? nowMs : Number.POSITIVE_INFINITY);
+  }
+
+  /** A new sender's range is empty, and ends just before `number`. Returns undefined if there are too many senders. */
+  #rangeOf(sender: string, number: number): ReceivedRange | undefined {
+    if (this.lowest < 0) {
       this.#sender = sender;
-      this.#last = number;
-    } else if (sender === this.#sender) this.#last = this.#recordGap(this.#last, number);
-    else this.#recordOtherSender(sender, number);
-    return this.#missed;
-  }
-
-  #recordOtherSender(sender: string, number: number): void {
+      this.lowest = number;
+      this.highest = number - 1;
+    }
+    if (sender === this.#sender) return this;
     this.#otherSenders ??= new Map();
-    const last = this.#otherSenders.get(sender);
-    if (last !== undefined) this.#otherSenders.set(sender, this.#recordGap(last, number));
-    else if (this.#otherSenders.size < SENDERS_MAX - 1) this.#otherSenders.set(sender, number);
+    let range = this.#otherSenders.get(sender);
+    if (range === undefined && this.#otherSenders.size < SENDERS_MAX - 1) {
+      range = { lowest: number, highest: number - 1 };
+      this.#otherSenders.set(sender, range);
+    }
+    return range;
   }
 
-  /** Counts any gap, and returns the highest number received. */
-  #recordGap(last: number, number: number): number {
-    this.#missed = Math.max(0, number - last - 1);
-    if (this.#missed > 0) this.ratio.add(false, this.#missed);
-    return Math.max(last, number);
+  #openGap(sender: string, from: number, to: number, nowMs: number): void {
+    if (from > to) return;
+    this.#gaps ??= new OpenGaps();
+    this.#gaps.open(sender, from, to, nowMs);
   }
 }

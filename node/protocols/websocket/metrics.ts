@@ -81,8 +81,10 @@ const declarations = [
     kind: 'rate',
     unit: 'percent',
     help: "fraction of each sender's messages that arrived, based on gaps in their sequence numbers",
-    details: 'Only gaps within one connection count.',
+    details:
+      'Only gaps within one connection count. A message that arrives within `delivery.reorderWindow` fills its gap, and each counts once.',
   },
+  { name: 'ws_msgs_reordered', kind: 'counter', unit: 'count', help: 'delivered messages that arrived after a later one of their sender' },
   {
     name: 'ws_audience',
     kind: 'rate',
@@ -162,6 +164,7 @@ export interface WebsocketSeries {
   readonly answered: Rate;
   readonly delivery: Trend;
   readonly deliveryRatio: Rate;
+  readonly reordered: Counter;
   readonly audience: Rate;
   readonly silence: Trend;
   readonly ping: Trend;
@@ -224,6 +227,7 @@ export function createWebsocketSeries(recorder: SeriesRecorder): WebsocketSeries
     answered: recorder.rate('ws_rtt_answered'),
     delivery: recorder.trend('ws_delivery'),
     deliveryRatio: recorder.rate('ws_delivery_ratio'),
+    reordered: recorder.counter('ws_msgs_reordered'),
     audience: recorder.rate('ws_audience'),
     silence: recorder.trend('ws_silence'),
     ping: recorder.trend('ws_ping'),

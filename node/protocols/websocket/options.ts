@@ -263,6 +263,9 @@ export const sessionFields = {
           "JSON path of `${message.id}`. It is used to exclude the endpoint's own messages and to detect gaps (`ws_delivery_ratio`).",
         ),
       sentAt: jsonPathSchema.describe('JSON path of `${message.sentAtMs}`.'),
+      reorderWindow: durationSchema
+        .optional()
+        .describe('How long a message may arrive after a later one of its sender before it counts as lost. The default is 2 s.'),
       broadcast: z
         .boolean()
         .optional()

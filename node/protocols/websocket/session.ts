@@ -17,7 +17,7 @@ import { ackFor } from './codec/socket-io.ts';
 import type { CompiledMessage, CompiledWebsocket } from './compile.ts';
 import { BUFFERED_BYTES_MAX, sendBlockedText, type WebSocketConnection } from './connection.ts';
 import type { DeliveryTracker } from './delivery-tracker.ts';
-import { GapDetector, type MessageIdParser } from './gap-detector.ts';
+import { GapDetector, type MessageIdParser, type Reordering } from './gap-detector.ts';
 import type { IncomingWebSocketMessage, MessageReader } from './incoming.ts';
 import type { WebsocketSeries } from './metrics.ts';
 import type { WebSocketSessionOptions } from './options.ts';
@@ -34,6 +34,7 @@ export interface WebSocketSessionGroup {
   readonly clock: Clock;
   readonly reader: MessageReader;
   readonly idParser: MessageIdParser;
+  readonly reordering: Reordering;
   /** Null unless `delivery.broadcast` is set. */
   readonly deliveries: DeliveryTracker | null;
   readonly trace?: Trace | undefined;
@@ -184,6 +185,18 @@ export class WebSocketSession {
     if (this.#nextPing !== null) clock.cancel(this.#nextPing);
     series.sessionDuration.record(nowMs - this.#openMs);
     this.#roundTrips?.close(hasLeft || isOver, nowMs);
+    this.#countLost(this.#gaps?.close(nowMs) ?? 0);
+    this.#gaps = null;
+  }
+
+  expireGaps(nowMs: number): void {
+    this.#countLost(this.#gaps?.takeLost(nowMs) ?? 0);
+  }
+
+  #countLost(count: number): void {
+    if (count === 0) return;
+    this.series.deliveryRatio.add(false, count);
+    this.#init.listener.account?.countLost(count);
   }
 
   takeOverdue(nowMs: number): number {
@@ -432,8 +445,7 @@ export class WebSocketSession {
   }
 
   #onDelivery(message: IncomingWebSocketMessage, nowMs: number): void {
-    const { compiled, idParser, deliveries } = this.#group;
-    const { series } = this;
+    const { compiled, deliveries } = this.#group;
     const { context, idPrefix, listener } = this.#init;
     const { delivery } = compiled;
     if (delivery === null) return;
@@ -445,13 +457,29 @@ export class WebSocketSession {
     if (!Number.isFinite(sentMs) && deliveries === null) return;
     if (!Number.isFinite(sentMs) || sentMs > nowMs + AHEAD_MS_MAX) return this.#reportMissingTimestamp(message);
     if (deliveries !== null && (listener.slot === NO_SLOT || !deliveries.isExpected(listener.slot, sentMs))) return;
+    this.#recordDelivery(idText, sentMs, nowMs);
+  }
+
+  #recordDelivery(idText: string, sentMs: number, nowMs: number): void {
+    const { idParser, deliveries, reordering } = this.#group;
+    const { series } = this;
+    const { slot, account } = this.#init.listener;
     // Clocks on different machines differ by the error of the swarm time estimate, so a fast delivery can appear negative.
-    series.delivery.record(Math.max(0, nowMs - sentMs));
-    if (idText === '') return listener.account?.received(null, 0, nowMs);
-    deliveries?.recordDelivery(listener.slot, idText, sentMs, nowMs);
-    this.#gaps ??= new GapDetector(idParser, series.deliveryRatio);
-    this.#gaps.ratio = series.deliveryRatio;
-    listener.account?.received(idParser.read(idText), this.#gaps.record(idText), nowMs);
+    const delayMs = Math.max(0, nowMs - sentMs);
+    if (idText === '') {
+      series.delivery.record(delayMs);
+      return account?.received(null, nowMs);
+    }
+    deliveries?.recordDelivery(slot, idText, sentMs, nowMs);
+    const id = idParser.read(idText);
+    this.#gaps ??= new GapDetector(reordering);
+    const arrival = this.#gaps.record(id, sentMs, nowMs);
+    if (arrival === 'duplicate') return;
+    series.delivery.record(delayMs);
+    if (arrival === 'expired') return;
+    if (arrival === 'reordered') series.reordered.add(1);
+    series.deliveryRatio.add(true);
+    account?.received(id, nowMs);
   }
 
   #reportMissingTimestamp({ text }: IncomingWebSocketMessage): void {

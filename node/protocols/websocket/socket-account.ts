@@ -83,6 +83,8 @@ export interface AccountedSession {
   readonly series: WebsocketSeries;
   /** Returns how many sent messages have become overdue since the last call. */
   takeOverdue(nowMs: number): number;
+  /** Counts the skipped messages that can no longer arrive as lost. */
+  expireGaps(nowMs: number): void;
 }
 
 /** Each expectation is declared when something is first due, because an endpoint that has sent nothing expects nothing. */
@@ -145,10 +147,8 @@ export class SocketAccount {
     this.#session = null;
     this.#leaveRoom();
     this.#pingedMs = Number.POSITIVE_INFINITY;
-    for (const tally of this.#tallies) {
-      tally.report();
-      tally.expectation.set(false);
-    }
+    this.#reportRemainder();
+    for (const tally of this.#tallies) tally.expectation.set(false);
   }
 
   /** `isIntended` is false if the endpoint has given up, so that the rest of its stay counts as undelivered. */
@@ -158,10 +158,14 @@ export class SocketAccount {
     this.#hasGivenUp = !isIntended;
     this.#settleWait();
     if (isIntended || this.#unsent === null) this.#group.accounts.delete(this);
-    for (const tally of this.#tallies) {
-      tally.report();
-      if (isIntended) tally.expectation.close();
-    }
+    this.#reportRemainder();
+    if (isIntended) for (const tally of this.#tallies) tally.expectation.close();
+  }
+
+  #reportRemainder(): void {
+    // A later message revealed these losses, so on their own they must not look like a stream that has stopped.
+    if (this.#messages?.arrived === 0) this.#messages.missed = 0;
+    for (const tally of this.#tallies) tally.report();
   }
 
   countResponses(arrived: number, missed: number): void {
@@ -185,8 +189,13 @@ export class SocketAccount {
     this.#hasOwnEcho = true;
   }
 
-  /** Counts a message of another endpoint. `missed` is the number of that sender's messages that it skipped. */
-  received(id: MessageId | null, missed: number, nowMs: number): void {
+  /** Counts messages of other endpoints that were skipped and did not arrive later. */
+  countLost(count: number): void {
+    if (this.#messages !== null) this.#messages.missed += count;
+  }
+
+  /** Counts a message of another endpoint. */
+  received(id: MessageId | null, nowMs: number): void {
     const { listening } = this.#group;
     if (listening === null) return;
     listening.firstNumber ??= id?.number ?? -1;
@@ -194,7 +203,6 @@ export class SocketAccount {
     this.#receivedMs = nowMs;
     this.#messages ??= this.#expect('messages');
     this.#messages.arrived++;
-    this.#messages.missed += missed;
     if (id === null) return;
     const { rooms, stopMsOf } = listening;
     const stopMs = stopMsOf(id);
@@ -213,6 +221,7 @@ export class SocketAccount {
     if (this.#session === null) return;
     this.countResponses(0, this.#session.takeOverdue(nowMs));
     this.#responses?.report();
+    this.#session.expireGaps(nowMs);
     if (nowMs - this.#pingedMs > LATE_MS) this.#pongs?.set(false);
     if (this.#messages !== null && this.#messages.arrived > 0) this.#messages.report();
     else this.#reportSilence(nowMs);

@@ -15,6 +15,7 @@ import { createWebsocketSeries, type WebsocketSeries } from './metrics.ts';
 import type { ReconnectOptions, WebSocketConnectionOptions, WebSocketSessionOptions } from './options.ts';
 import type { SocketGroup } from './reconnecting-socket.ts';
 import { Rooms } from './rooms.ts';
+import { LATE_MS } from './socket-account.ts';
 import { transportConnectorFor } from './transports/connector.ts';
 import { createTransportHttp } from './transports/group.ts';
 import { selectTransports } from './transports/selection.ts';
@@ -53,6 +54,7 @@ export function createSocketGroup(options: ReconnectingSocketOptions, init: Sock
     clock,
     reader: new MessageReader(compiled.jsonPrefix),
     idParser: new MessageIdParser(),
+    reordering: { windowMs: options.delivery?.reorderWindow ?? LATE_MS, hasOccurred: false },
     ...createConnector(options, compiled.subprotocols, series, init),
     admitTarget,
     trace,

@@ -14,7 +14,6 @@ import { drawThinkMs, isStatusIn, statusesSchema, thinkSchema } from '../../../n
 import { compileJsonTemplate, compileTemplate, missingNames } from '../../../node/plan/template.ts';
 import { type CheckedResponse, compileCapture, compileCheck, lazyJson } from '../../../node/protocols/http/checks.ts';
 import { resolveLocation, splitUrl } from '../../../node/protocols/http/url.ts';
-import { GapDetector, MessageIdParser } from '../../../node/protocols/websocket/gap-detector.ts';
 import { endpointTypesOf } from '../../../node/runtime/registry/endpoint-registry.ts';
 import { createAdmission } from '../../../node/runtime/worker/target-allowlist.ts';
 import { createStatistics } from '../../../node/stats/stats.ts';
@@ -196,14 +195,6 @@ it.each([
   ['null', 'string'],
   ['{', 'string'],
 ])('line %s', (line, kind) => expect(typeof parseProgramLine(line)).toBe(kind));
-
-it('counts the gaps in the sequence numbers of each sender', () => {
-  const seen: boolean[] = [];
-  const gaps = new GapDetector(new MessageIdParser(), { add: (pass, count = 1) => void seen.push(...Array(count).fill(pass)) });
-  for (const id of ['a.0.5', 'a.0.6', 'b.0.0', 'a.0.9', 'a.0.8', 'odd', 'b.0.1']) gaps.record(id);
-  expect(seen.filter((pass) => !pass)).toHaveLength(2);
-  expect(seen.filter((pass) => pass)).toHaveLength(7);
-});
 
 it.each([
   [{ code: 'ECONNREFUSED' }, 'target connect-refused'],

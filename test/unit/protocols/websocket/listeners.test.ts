@@ -2,136 +2,12 @@
 // are expected to receive a message, and when a connection counts as lost.
 
 import { expect, it } from 'vitest';
-import { optionsSchema } from '../../../../node/endpoints/websocket/options.ts';
-import type { LivePlan } from '../../../../node/plan/live-plan.ts';
-import type { Credentials } from '../../../../node/protocols/http/login.ts';
-import { loadConnectionSettings } from '../../../../node/protocols/http/transport/connection-settings.ts';
-import { withJarCookies } from '../../../../node/protocols/websocket/connect.ts';
-import type { WebSocketConnector, WebSocketListener } from '../../../../node/protocols/websocket/connection.ts';
-import { ReconnectingSocket } from '../../../../node/protocols/websocket/reconnecting-socket.ts';
-import type { WebSocketSessionContext } from '../../../../node/protocols/websocket/session.ts';
-import { createSocketGroup, flushSocketGroup } from '../../../../node/protocols/websocket/socket-group.ts';
-import type { Recorder } from '../../../../node/stats/stats-types.ts';
-import { ManualClock } from '../../../support/manual-clock.ts';
-import { createSessionAccount } from '../../../support/session-account.ts';
-
-/** The server side of a mock connection. */
-interface MockConnection {
-  readonly listener: WebSocketListener;
-  readonly headers: readonly string[];
-  readonly received: unknown[];
-}
-
-function createFixture(behavior: object, login: Credentials | null = null, plan?: LivePlan) {
-  const clock = new ManualClock(0);
-  const samples: Record<string, number[]> = {};
-  const note = (name: string) => (value: number) => {
-    samples[name] = [...(samples[name] ?? []), value];
-  };
-  const recorder: Recorder = {
-    trend: (name) => ({ record: note(name) }),
-    counter: (name) => ({ add: note(name) }),
-    gauge: (name) => ({ set: note(name), add: note(name) }),
-    rate: (name) => ({ add: (pass, count = 1) => note(`${name} ${pass}`)(count) }),
-  };
-  const connections: MockConnection[] = [];
-  const connect: WebSocketConnector = (init, listener) => {
-    const { headers } = withJarCookies(init, clock);
-    const received: unknown[] = [];
-    const send = (data?: unknown): void => void received.push(data);
-    connections.push({ listener, headers, received });
-    clock.at(clock.nowMs(), () => listener.onOpen(clock.nowMs(), { 'set-cookie': 'server=7' }));
-    const connection = {
-      pending: { stage: 'upgrade', address: '' } as const,
-      isConnecting: false,
-      isOpen: true,
-      bufferedBytes: 0,
-      send,
-      ping: send,
-      close() {},
-      destroy() {
-        connection.isOpen = false;
-      },
-    };
-    return connection;
-  };
-  const options = optionsSchema.parse({ url: 'ws://127.0.0.1/', ...behavior });
-  const link = loadConnectionSettings(options, () => Buffer.alloc(0));
-  const group = { ...createSocketGroup(options, { recorder, clock, wallNowMs: clock.nowMs, link, plan, admitTarget() {} }), connect };
-  const causes: string[] = [];
-  const fail = (cause: string): void => void causes.push(cause);
-  const accounts: ReturnType<typeof createSessionAccount>[] = [];
-  const context = {
-    values: {},
-    rng: { float: () => 0.5 },
-    leaving: null,
-    graceMs: 0,
-    runStartMs: 0,
-    fail,
-    reportGeneratorError: fail,
-    joined() {},
-    stopAtMs: 60_000,
-    partition: { stripe: 0, stripes: 1, endpointsMax: 3 },
-  };
-  const sockets: ReconnectingSocket[] = [];
-  const deliver = (connectionIndex: number, text: string): void =>
-    connections[connectionIndex]?.listener.onMessage(Buffer.from(text), clock.nowMs());
-  return {
-    clock,
-    samples,
-    lines: connections,
-    causes,
-    sockets,
-    accounts,
-    deliver,
-    async connectListeners(count = 1) {
-      for (let index = 0; index < count; index++) {
-        const prefix = `p${sockets.length}.`;
-        const account = createSessionAccount(clock.nowMs);
-        accounts.push(account);
-        const init = {
-          context: { ...context, values: { 'endpoint.id': prefix }, expect: account.expect } as unknown as WebSocketSessionContext,
-          login,
-          cookies: null,
-          idPrefix: () => prefix,
-          onOver() {},
-        };
-        sockets.push(new ReconnectingSocket(group, init));
-        sockets.at(-1)?.connectAt(clock.nowMs());
-      }
-      await clock.advance(0);
-    },
-    broadcast(to: readonly number[], id: string, at: unknown = clock.nowMs()) {
-      for (const connectionIndex of to) deliver(connectionIndex, JSON.stringify({ id, at }));
-    },
-    disconnect: (connectionIndex: number) => connections[connectionIndex]?.listener.onClosed({ code: 1006, example: '' }),
-    /** Runs the server's behavior once per second, and returns the outcomes of each endpoint's streams. */
-    async outcomes(seconds: number, serve: (atS: number) => unknown): Promise<string[]> {
-      for (let atS = 1; atS <= seconds; atS++) {
-        await clock.advance(1000);
-        serve(atS);
-        flushSocketGroup(group);
-      }
-      for (const account of accounts) account.leave();
-      for (const { account } of sockets) if (account !== null && group.accounts.has(account)) account.end(true, clock.nowMs());
-      return accounts.map((account) =>
-        Object.entries(account.end())
-          .map(([name, { outcomes }]) => `${name} ${outcomes}`)
-          .join(),
-      );
-    },
-    /** Returns the received and missed counts after the delivery timeout. */
-    async deliveryCounts(): Promise<number[]> {
-      await clock.advance(11_000);
-      group.deliveries?.evaluateExpired(clock.nowMs());
-      return [true, false].map((pass) => (samples[`ws_audience ${pass}`] ?? []).reduce((sum, each) => sum + each, 0));
-    },
-  };
-}
+import type { WebSocketListener } from '../../../../node/protocols/websocket/connection.ts';
+import { createListenerFixture } from '../../../support/listener-fixture.ts';
 
 const delivery = { when: { json: '$.id' }, id: '$.id', sentAt: '$.at', broadcast: true };
 
-it.each<[string, (fixture: ReturnType<typeof createFixture>) => unknown, number[]]>([
+it.each<[string, (fixture: ReturnType<typeof createListenerFixture>) => unknown, number[]]>([
   ['a duplicate does not compensate for another listener', (fixture) => fixture.broadcast([0, 0, 1], 'a.1'), [2, 1]],
   [
     'a message that no listener received is missed by all',
@@ -169,14 +45,14 @@ it.each<[string, (fixture: ReturnType<typeof createFixture>) => unknown, number[
   ['messages from before the join are not expected', (fixture) => fixture.broadcast([0], 'a.1', -5000), [0, 0]],
   ['a sender is not expected to receive its own message', (fixture) => fixture.broadcast([0, 1, 2], 'p0.0.0'), [2, 0]],
 ])('with three listeners, %s', async (_name, script, counts) => {
-  const fixture = createFixture({ delivery, reconnect: { wait: '1s' }, send: { rate: 0.001, text: 'here' } });
+  const fixture = createListenerFixture({ delivery, reconnect: { wait: '1s' }, send: { rate: 0.001, text: 'here' } });
   await fixture.connectListeners(3);
   await script(fixture);
   expect(await fixture.deliveryCounts()).toEqual(counts);
 });
 
 it('measures the silence after the last message', async () => {
-  const fixture = createFixture({ delivery });
+  const fixture = createListenerFixture({ delivery });
   await fixture.connectListeners();
   await fixture.clock.advance(1000);
   fixture.broadcast([0], 'a.1');
@@ -186,16 +62,17 @@ it('measures the silence after the last message', async () => {
 });
 
 it.each([1_700_000_000_000, null, 'noon'])('rejects %s as a send time, and reports it once', async (at) => {
-  const fixture = createFixture({ delivery });
+  const fixture = createListenerFixture({ delivery });
   await fixture.connectListeners();
   fixture.broadcast([0, 0], 'a.1', at);
   expect([fixture.causes, fixture.samples.ws_delivery]).toEqual([['no-time'], undefined]);
 });
 
-it('rejects broadcast without id', () => expect(() => createFixture({ delivery: { ...delivery, id: undefined } })).toThrow('needs id'));
+it('rejects broadcast without id', () =>
+  expect(() => createListenerFixture({ delivery: { ...delivery, id: undefined } })).toThrow('needs id'));
 
 it.each(['', '/live,'])('recognizes Socket.IO packets by their prefix, in the namespace "%s"', async (namespace) => {
-  const fixture = createFixture({ protocol: 'socket.io', onOpen: [{ text: `40${namespace}` }, { json: ['join'] }] });
+  const fixture = createListenerFixture({ protocol: 'socket.io', onOpen: [{ text: `40${namespace}` }, { json: ['join'] }] });
   await fixture.connectListeners();
   fixture.deliver(0, `40${namespace}{"sid":"s"}`);
   fixture.deliver(0, `42${namespace}["chat","44{"]`);
@@ -205,7 +82,9 @@ it.each(['', '/live,'])('recognizes Socket.IO packets by their prefix, in the na
 });
 
 it('gives a reply an ID and its scheduled time', async () => {
-  const fixture = createFixture({ replies: [{ when: { equals: 'poll' }, after: '2s', text: '${message.id} ${message.sentAtMs}' }] });
+  const fixture = createListenerFixture({
+    replies: [{ when: { equals: 'poll' }, after: '2s', text: '${message.id} ${message.sentAtMs}' }],
+  });
   await fixture.connectListeners();
   fixture.deliver(0, 'poll');
   await fixture.clock.advance(2000);
@@ -213,7 +92,7 @@ it('gives a reply an ID and its scheduled time', async () => {
 });
 
 it('measures a late pong from its own ping', async () => {
-  const fixture = createFixture({ ping: '1s' });
+  const fixture = createListenerFixture({ ping: '1s' });
   await fixture.connectListeners();
   await fixture.clock.advance(2200);
   fixture.lines[0]?.listener.onPong(fixture.lines[0].received[0] as Buffer, 2200);
@@ -221,7 +100,7 @@ it('measures a late pong from its own ping', async () => {
 });
 
 it('drops a silent connection, and reconnects with the cookie from its upgrade', async () => {
-  const fixture = createFixture({ idleTimeout: '5s', reconnect: { wait: '1s' } });
+  const fixture = createListenerFixture({ idleTimeout: '5s', reconnect: { wait: '1s' } });
   await fixture.connectListeners();
   await fixture.clock.advance(4000);
   fixture.deliver(0, 'still here');
@@ -239,7 +118,7 @@ it.each<[string, (sent: string, atS: number) => string | null, string]>([
   ['goes silent', (sent, atS) => (atS < 10 ? sent : null), 'stopped'],
   ['responds with a wrong ID', () => '{"id":"0"}', 'never'],
 ])('accounts for the responses of a server that still sends pongs and %s', async (_, respond, outcome) => {
-  const fixture = createFixture({ ...echo, ping: '1s' });
+  const fixture = createListenerFixture({ ...echo, ping: '1s' });
   await fixture.connectListeners();
   const outcomes = await fixture.outcomes(20, (atS) => {
     for (const sent of fixture.lines[0]!.received.splice(0)) {
@@ -251,7 +130,7 @@ it.each<[string, (sent: string, atS: number) => string | null, string]>([
 });
 
 it('accounts for pongs that stop', async () => {
-  const fixture = createFixture({ ping: '1s' });
+  const fixture = createListenerFixture({ ping: '1s' });
   await fixture.connectListeners();
   const pong = (atS: number) => atS < 5 && fixture.lines[0]!.listener.onPong(Buffer.alloc(0), 1000 * atS);
   expect(await fixture.outcomes(20, pong)).toEqual(['response stopped']);
@@ -264,7 +143,7 @@ it.each<[string, number, (atS: number) => number[], string[]]>([
   ['one listener is left out', 60, () => [0], ['delivered', 'never']],
   ['nothing arrives', 60, () => [], ['never', 'never']],
 ])('accounts for the messages of a broadcast if %s', async (_, untilS, receivers, outcomes) => {
-  const fixture = createFixture({ delivery });
+  const fixture = createListenerFixture({ delivery });
   await fixture.connectListeners(2);
   const serve = (atS: number) => fixture.broadcast(receivers(atS), `a.0.p1u${untilS}.${atS}`);
   expect(await fixture.outcomes(30, serve)).toEqual(outcomes.map((outcome) => `messages ${outcome}`));
@@ -274,7 +153,7 @@ it.each([
   ['the sender starts late', 0, 0],
   ['the first messages are lost', 7, 9000],
 ])('accounts for a long wait for the first message if %s', async (_, firstNumber, undeliveredMs) => {
-  const fixture = createFixture({ delivery });
+  const fixture = createListenerFixture({ delivery });
   await fixture.connectListeners();
   const serve = (atS: number) => atS >= 25 && fixture.broadcast([0], `a.0.p1u60.${firstNumber + atS - 25}`);
   expect(await fixture.outcomes(30, serve)).toEqual(['messages delivered']);
@@ -283,7 +162,7 @@ it.each([
 });
 
 it('fails senders that receive only their own messages, whose IDs tell their schedule', async () => {
-  const fixture = createFixture({ delivery, send: { rate: 1, json: { id: '${message.id}', at: '${message.sentAtMs}' } } });
+  const fixture = createListenerFixture({ delivery, send: { rate: 1, json: { id: '${message.id}', at: '${message.sentAtMs}' } } });
   await fixture.connectListeners(2);
   const outcomes = await fixture.outcomes(10, () =>
     fixture.lines.map(({ received }, index) => fixture.deliver(index, String(received.at(-1)))),
@@ -313,7 +192,7 @@ it.each<[string, (listener: WebSocketListener) => void, string]>([
       return dueMs;
     },
   };
-  const fixture = createFixture({ headers: { token: '${captured.token}' }, reconnect: { wait: '1s' } }, login);
+  const fixture = createListenerFixture({ headers: { token: '${captured.token}' }, reconnect: { wait: '1s' } }, login);
   await fixture.connectListeners();
   reject(fixture.lines[0]!.listener);
   await fixture.clock.advance(2000);
@@ -324,7 +203,7 @@ it.each([
   ['until it has reconnected', { wait: '3500ms' }, [2500, 1500, 500]],
   ['to its planned end, if it gives up', undefined, Array(60).fill(10_000)],
 ])('counts the messages that a disconnected endpoint cannot send, %s', async (_, reconnect, waitsMs) => {
-  const fixture = createFixture({ ...echo, reconnect });
+  const fixture = createListenerFixture({ ...echo, reconnect });
   await fixture.connectListeners();
   fixture.disconnect(0);
   await fixture.outcomes(reconnect === undefined ? 70 : 4, () => {});
@@ -332,7 +211,7 @@ it.each([
 });
 
 it('blames the scenario if the ID comes back at another path', async () => {
-  const fixture = createFixture({ ...echo, roundTrip: { ...echo.roundTrip, id: '$.data.id' } });
+  const fixture = createListenerFixture({ ...echo, roundTrip: { ...echo.roundTrip, id: '$.data.id' } });
   await fixture.connectListeners();
   await fixture.outcomes(15, () => fixture.deliver(0, String(fixture.lines[0]?.received.at(-1))));
   expect(fixture.causes).toEqual(['wrong-id-path']);
@@ -350,7 +229,7 @@ it.each([
   ['/?room=lobby&user=${endpoint.id}', true, 'messages never'],
   ['/lobby', true, 'messages never'],
 ])('accounts for senders at %s who hear nobody else (own echo: %s)', async (path, hasEcho, outcome) => {
-  const fixture = createFixture({ url: `ws://127.0.0.1${path}`, delivery: inRooms, send: chat });
+  const fixture = createListenerFixture({ url: `ws://127.0.0.1${path}`, delivery: inRooms, send: chat });
   await fixture.connectListeners(2);
   const serve = () => hasEcho && fixture.lines.map(({ received }, index) => fixture.deliver(index, String(received.at(-1))));
   expect(await fixture.outcomes(10, serve)).toEqual([outcome, outcome]);
@@ -361,7 +240,7 @@ it.each([
   ['each message goes to one listener', '/lobby', [0], ''],
   ['it may be in another room', '/?room=${endpoint.id}', [0, 1], ''],
 ])('accounts for a listener without messages if %s', async (_, path, receivers, outcome) => {
-  const fixture = createFixture({ url: `ws://127.0.0.1${path}`, delivery: inRooms });
+  const fixture = createListenerFixture({ url: `ws://127.0.0.1${path}`, delivery: inRooms });
   await fixture.connectListeners(3);
   expect((await fixture.outcomes(20, (atS) => fixture.broadcast(receivers, `a.0.p1u60.${atS}`)))[2]).toBe(outcome);
 });
@@ -370,7 +249,7 @@ it.each([
   [40_000, ''],
   [20_000, 'messages never'],
 ])('accounts for a listener that leaves after 30 s if the senders start at %d ms', async (startMs, outcome) => {
-  const fixture = createFixture({ delivery }, null, { firstStartMs: () => startMs, scaledStopMs: () => Infinity });
+  const fixture = createListenerFixture({ delivery }, null, { firstStartMs: () => startMs, scaledStopMs: () => Infinity });
   await fixture.connectListeners();
   expect(await fixture.outcomes(30, () => {})).toEqual([outcome]);
 });
@@ -380,14 +259,14 @@ it.each([
   [['stopped', 'staying'], 'messages stopped'],
 ])('accounts for silence after an operator has stopped one of the senders %j', async (senders, outcome) => {
   const scaledStopMs = (id: string): number => (id.startsWith('stopped') && fixture.clock.nowMs() >= 10_000 ? 10_000 : Infinity);
-  const fixture = createFixture({ delivery }, null, { firstStartMs: () => 0, scaledStopMs });
+  const fixture = createListenerFixture({ delivery }, null, { firstStartMs: () => 0, scaledStopMs });
   await fixture.connectListeners();
   const serve = (atS: number) => atS <= 10 && senders.map((sender) => fixture.broadcast([0], `${sender}.0.p1u60.${atS}`));
   expect(await fixture.outcomes(30, serve)).toEqual([outcome]);
 });
 
 it('counts slow first round trips as delivered', async () => {
-  const fixture = createFixture(echo);
+  const fixture = createListenerFixture(echo);
   await fixture.connectListeners();
   await fixture.outcomes(15, (atS) => atS > 6 && fixture.deliver(0, String(fixture.lines[0]!.received.shift())));
   const { expectedMs, deliveredMs } = fixture.accounts[0]!.read().response!;
@@ -395,7 +274,7 @@ it('counts slow first round trips as delivered', async () => {
 });
 
 it('fails a round trip whose response arrives after the timeout', async () => {
-  const fixture = createFixture({ ...echo, roundTrip: { ...echo.roundTrip, timeout: '100ms' } });
+  const fixture = createListenerFixture({ ...echo, roundTrip: { ...echo.roundTrip, timeout: '100ms' } });
   await fixture.connectListeners();
   await fixture.clock.advance(700);
   fixture.deliver(0, String(fixture.lines[0]!.received[0]));

@@ -1,0 +1,12 @@
+// The number of cases and the seed of a property test that checks a law of the results.
+
+import { randomInt } from 'node:crypto';
+
+const { QUILT_FUZZ: fuzzIterations = '' } = process.env;
+
+/** `QUILT_FUZZ=10000` runs that many cases with a random seed, which a failure prints. */
+export const lawCases = (seed: number, numRuns: number): { seed: number; numRuns: number } =>
+  fuzzIterations === '' ? { seed, numRuns } : { seed: randomInt(1e6), numRuns: Number(fuzzIterations) };
+
+/** The time limit of such a test. */
+export const LAW_TIMEOUT = { timeout: 30_000 + 20 * Number(fuzzIterations) };
