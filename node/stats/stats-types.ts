@@ -26,6 +26,8 @@ export interface MetricDeclaration {
   readonly tagValues?: Readonly<Record<string, readonly string[]>>;
   /** For a gauge that should be 0: the text that live dashboards show after the group and the value. */
   readonly alarm?: string;
+  /** For a gauge that counts things: `min` and `max` are those of its sum over nodes and groups (results/aggregate/swarm-levels.ts). */
+  readonly isSwarmWide?: true;
   /**
    * For a counter: a note that the verdict adds when this counter is a significant fraction of the counter `of`. The
    * text follows the percentage.

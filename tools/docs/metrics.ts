@@ -13,7 +13,9 @@ const KINDS: Readonly<Record<MetricKind, string>> = {
   trend: 'A distribution of values. Percentiles come from the merged histograms of all nodes, and have three significant digits.',
   counter: 'A sum. `count` is the sum, and `rate` is per second of the run.',
   rate: 'The fraction of samples that are true, from 0 to 1.',
-  gauge: 'A level. `value` is the last one across all nodes and groups. `min` and `max` are of what one node reported for one group.',
+  gauge:
+    'A level. `value` is the last one across all nodes and groups. `min` and `max` are of the whole swarm for ' +
+    '[some gauges](../write/thresholds.md#gauges), and otherwise of one group on one node.',
 };
 
 const STREAMS = [

@@ -16,6 +16,7 @@ import type { AggregationFacts } from '../../results/analysis/aggregate-precondi
 import type { AnalyzedRun } from '../../results/analysis/analyze.ts';
 import { CLOCK_SLACK_MS, hasClockProblems } from '../../results/analysis/missing.ts';
 import { ANY_TIME, type RunAggregation } from '../../results/analysis/run-aggregation.ts';
+import { REVISION, revisionOf } from '../../results/schemas/revision.ts';
 import type { Summary } from '../../results/schemas/summary-types.ts';
 import { summarize } from '../../results/summary/summary.ts';
 import { withArtifacts } from '../../results/summary/summary-artifacts.ts';
@@ -53,9 +54,11 @@ function rulesOf(known: SavedFacts | null): AggregateInit {
   const isScout = (node: string): boolean => scouts.has(node);
   const { t0SwarmMs = null, warmUpMs } = known?.facts ?? {};
   const warmUpEndMs = (): number | null => (t0SwarmMs === null || warmUpMs === undefined ? null : t0SwarmMs + warmUpMs);
+  const hasSwarmGauges = known !== null && revisionOf(known.facts) >= REVISION.generatorIndependence;
   return {
     isWinner,
     isScout,
+    metrics: () => (hasSwarmGauges ? known.facts.types.flatMap(({ metrics }) => metrics) : []),
     warmUpEndMs,
     ...(known === null ? {} : { selectors: () => known.facts.thresholds, places: regionRulesOf(known.facts) }),
   };

@@ -13,7 +13,7 @@ export const sippMetrics: readonly MetricDeclaration[] = [
     help: 'calls still in progress when their process exited',
     details: 'Calls are killed if they are still active after 90% of `gracefulStop`.',
   },
-  { name: 'sipp_calls_active', kind: 'gauge', unit: 'count', help: 'calls in progress' },
+  { name: 'sipp_calls_active', kind: 'gauge', unit: 'count', help: 'calls in progress', isSwarmWide: true },
   { name: 'sipp_retransmissions', kind: 'counter', unit: 'count', help: 'messages that SIPp retransmitted (UDP)' },
   { name: 'sipp_unexpected', kind: 'counter', unit: 'count', help: 'messages that matched no call or were unexpected at the current step' },
   {

@@ -44,7 +44,12 @@ export function createRecentWindows(
       windowsByNode.set(node, [...(windowsByNode.get(node) ?? []).filter(isRecent), { ...window, series }]);
     },
     aggregate({ fromMs, untilMs }) {
-      const aggregate = createAggregate({ isWinner: () => true, isScout: (node) => scouts.has(node), selectors: () => selectors });
+      const aggregate = createAggregate({
+        isWinner: () => true,
+        isScout: (node) => scouts.has(node),
+        selectors: () => selectors,
+        metrics: () => metrics,
+      });
       for (const [node, windows] of windowsByNode)
         for (const window of windows)
           if (window.startMs >= fromMs && window.startMs < untilMs) addWindowToAggregate(aggregate, node, window);

@@ -109,6 +109,7 @@ export const httpMetrics: readonly MetricDeclaration[] = [
     unit: 'count',
     help: 'requests pending for more than 5 s and for twice as long as the slowest response',
     alarm: 'waiting longer for a response than any request before',
+    isSwarmWide: true,
   },
   {
     name: 'http_reqs_resent',
@@ -158,7 +159,7 @@ export const httpMetrics: readonly MetricDeclaration[] = [
   ...streamMetrics,
   { name: 'checks', kind: 'rate', unit: 'percent', help: 'fraction of checks that passed', tags: ['check'] },
   { name: 'iterations', kind: 'counter', unit: 'count', help: 'journeys completed' },
-  { name: ITERATIONS_LEFT, kind: 'gauge', unit: 'count', help: 'shared `iterations` that no endpoint has started yet' },
+  { name: ITERATIONS_LEFT, kind: 'gauge', unit: 'count', help: 'shared `iterations` that no endpoint has started yet', isSwarmWide: true },
   {
     name: 'iteration_duration',
     kind: 'trend',

@@ -13,6 +13,7 @@ import type { Tags } from '../../stats/stats-types.ts';
 import { hasLostPart, LOST_PART } from '../schemas/lost-parts.ts';
 import type { Aggregate, SeriesTotals } from './aggregate.ts';
 import { PEAK_OF_ALL_GROUPS, peakLevelOf } from './peaks.ts';
+import { type Extremes, type SwarmLevels, swarmExtremesOf } from './swarm-levels.ts';
 import { addTrendCell, cellAt, rollupKey } from './timeline.ts';
 
 /**
@@ -26,7 +27,8 @@ export type SelectedValues =
   | { readonly kind: 'trend'; readonly histogram: Histogram }
   | { readonly kind: 'counter'; readonly sum: number }
   | { readonly kind: 'rate'; readonly pass: number; readonly total: number }
-  | { readonly kind: 'gauge'; readonly value: number; readonly min: number; readonly max: number };
+  /** `min` and `max` are those of one group on one node. For a swarm-wide gauge, they are of the sum, and `perNode` has the former. */
+  | { readonly kind: 'gauge'; readonly value: number; readonly min: number; readonly max: number; readonly perNode?: Extremes };
 
 export function mergeSeriesTotals(aggregate: Aggregate, allTotals: readonly SeriesTotals[]): SelectedValues | null {
   const first = allTotals[0];
@@ -55,10 +57,12 @@ export function mergeSeriesTotals(aggregate: Aggregate, allTotals: readonly Seri
       let min = Number.POSITIVE_INFINITY;
       let max = Number.NEGATIVE_INFINITY;
       let latestMs = Number.NEGATIVE_INFINITY;
+      const swarmLevels: SwarmLevels[] = [];
       for (const totals of allTotals) {
         if (totals.kind !== 'gauge') continue;
         min = Math.min(min, totals.min);
         max = Math.max(max, totals.max);
+        if (totals.swarm !== undefined) swarmLevels.push(totals.swarm);
         // A gauge value expires with its node, except for the cost, which has already been incurred.
         const fromMs = totals.metric === METRIC.cost ? Number.NEGATIVE_INFINITY : aggregate.newestStartMs - LEVEL_STALE_MS;
         for (const { startMs, last } of totals.byNode.values()) {
@@ -66,7 +70,9 @@ export function mergeSeriesTotals(aggregate: Aggregate, allTotals: readonly Seri
           else if (startMs > latestMs) [value, latestMs] = [last, startMs];
         }
       }
-      return { kind: 'gauge', value, min, max };
+      const perNode = { min, max };
+      if (swarmLevels.length === 0) return { kind: 'gauge', value, ...perNode };
+      return { kind: 'gauge', value, ...swarmExtremesOf(swarmLevels, value, perNode), perNode };
     }
   }
 }

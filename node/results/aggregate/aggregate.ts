@@ -16,7 +16,7 @@ import { isLoadLevel, METRIC } from '../../stats/metrics/builtin-metrics.ts';
 import { isAccountMetric, overflowCause, selectedTags, UNSORTED_TAGS } from '../../stats/overflow.ts';
 import { matchesTags, memoizeKeys, OVERFLOW_TAGS, seriesKey } from '../../stats/series.ts';
 import { isSessionRow, SESSION_ROW } from '../../stats/session-rows.ts';
-import type { ErrorCount, GeneratorHealth, GroupLoad, Series, Tags, Window } from '../../stats/stats-types.ts';
+import type { ErrorCount, GeneratorHealth, GroupLoad, MetricDeclaration, Series, Tags, Window } from '../../stats/stats-types.ts';
 import type { MetricSelector } from '../../stats/threshold-syntax.ts';
 import { isPairSeries, type PairSummary, rankPairSeries } from '../../stats/worst-pairs.ts';
 import { type Attempts, addAttemptRow } from './attempts.ts';
@@ -26,6 +26,7 @@ import { addToLocations, type LocationAggregates, type LocationRules } from './l
 import { addNodeErrors, type NodeErrors } from './node-errors.ts';
 import { addPeak, createPeaks, PEAK_OF_ALL_GROUPS, type Peaks } from './peaks.ts';
 import { addRecent, type RecentRequests } from './recent-requests.ts';
+import { addSwarmLevel, createSwarmLevels, type SwarmLevels } from './swarm-levels.ts';
 import { addCauseToTimeline, addLoadToTimeline, addToTimeline, createTimeline, TIMELINE_LIMITS, type Timeline } from './timeline.ts';
 import { traceDelivery, traceRegion, traceSession } from './traces.ts';
 
@@ -54,6 +55,8 @@ export interface AggregateInit {
   readonly isScout?: (node: NodeId) => boolean;
   /** What thresholds select. If omitted, a threshold whose samples a limit may have affected is unknown. */
   readonly selectors?: () => readonly MetricSelector[] | undefined;
+  /** The declarations that say which gauges are swarm-wide. If omitted, none is. */
+  readonly metrics?: () => readonly MetricDeclaration[];
   /** Returns the swarm time at which the warm-up ends, or null if the run has none or has not started. */
   readonly warmUpEndMs?: () => number | null;
   readonly pointsMax?: number;
@@ -72,7 +75,7 @@ export type SeriesTotals = { readonly metric: string; readonly tags: Tags } & (
   | { readonly kind: 'counter'; sum: number; sumsByNode?: Map<NodeId, number> }
   | { readonly kind: 'rate'; pass: number; total: number }
   /** The value of a gauge is the sum of the last value from each node. `min` and `max` are those of single nodes. */
-  | { readonly kind: 'gauge'; readonly byNode: Map<NodeId, GaugeReading>; min: number; max: number }
+  | { readonly kind: 'gauge'; readonly byNode: Map<NodeId, GaugeReading>; min: number; max: number; swarm?: SwarmLevels }
 );
 
 export interface GroupTotals {
@@ -270,6 +273,8 @@ function totalsOf(aggregate: Aggregate, { metric, tags, data }: Series): SeriesT
   const found = aggregate.series.get(key);
   if (found !== undefined) return found;
   const created = createTotals(identity.metric, identity.tags, data.kind);
+  if (created.kind === 'gauge' && aggregate.init.metrics?.().some(({ name, isSwarmWide }) => isSwarmWide && name === created.metric))
+    created.swarm = createSwarmLevels();
   aggregate.series.set(key, created);
   return created;
 }
@@ -316,6 +321,7 @@ function addToTotals(totals: SeriesTotals, node: NodeId, window: Window, { data 
   } else if (totals.kind === 'gauge' && data.kind === 'gauge') {
     totals.min = Math.min(totals.min, data.min);
     totals.max = Math.max(totals.max, data.max);
+    if (totals.swarm !== undefined) addSwarmLevel(totals.swarm, node, window, data);
     const previous = totals.byNode.get(node);
     if (previous === undefined || previous.windowNumber < window.number) {
       totals.byNode.set(node, { windowNumber: window.number, startMs: window.startMs, last: data.last });

@@ -135,7 +135,7 @@ export function aggregateInterval(
   fromMs: number,
   untilMs: number,
 ): Aggregate {
-  const aggregate = createAggregate({ isWinner: () => true, selectors: () => criteria.thresholds });
+  const aggregate = createAggregate({ isWinner: () => true, selectors: () => criteria.thresholds, metrics: () => criteria.metrics });
   for (const { node, window } of windows) {
     const middleMs = window.startMs + window.durationMs / 2;
     if (middleMs >= fromMs && middleMs < untilMs) addWindowToAggregate(aggregate, node, window);

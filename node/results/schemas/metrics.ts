@@ -42,6 +42,9 @@ export const thresholdResultSchema = named(
     nearestRank: numeric(
       'For a percentile of a k6 script, which is interpolated as in k6: the value by the method of the tables.',
     ).optional(),
+    swarmValue: numeric(
+      'For a threshold on a swarm-wide gauge that holds only for one group on one node: the value of the whole swarm.',
+    ).optional(),
     why: text('For a threshold on faults or node labels, the reason why no value was observed, such as "never recovered".').optional(),
   }),
 );
@@ -73,6 +76,10 @@ export const metricValuesSchema = named(
       value: numeric('Last value, summed over nodes.'),
       min: numeric('Minimum.'),
       max: numeric('Maximum.'),
+      perNode: z
+        .strictObject({ min: numeric('Minimum.'), max: numeric('Maximum.') })
+        .optional()
+        .describe('The extremes of one group on one node. Present if `min` and `max` are those of the whole swarm.'),
     }),
   ]),
 );

@@ -68,7 +68,7 @@ export function metricValuesOf(selected: SelectedValues | null, durationMs: numb
     case 'rate':
       return selected.total === 0 ? null : { kind: 'rate', pass: selected.pass, total: selected.total };
     case 'gauge':
-      return { kind: 'gauge', value: selected.value, min: selected.min, max: selected.max };
+      return selected;
   }
 }
 

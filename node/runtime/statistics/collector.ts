@@ -191,6 +191,7 @@ export class Collector {
       isWinner: this.#isWinner,
       isScout: this.#isScout,
       selectors: () => this.#init.run()?.scenario.thresholds,
+      metrics: () => this.#init.run()?.types.flatMap(({ metrics }) => metrics) ?? [],
       warmUpEndMs: this.#warmUpEndMs,
       places: this.#locationRules,
     });

@@ -106,7 +106,7 @@ function valueAndDetail({ metric, tags, unit, values }: MetricRow): readonly [Ta
       ];
     }
     case 'gauge': {
-      const peak = `${formatValue(values.max, unit)} in one group on one node`;
+      const peak = `${formatValue(values.max, unit)}${values.perNode === undefined ? ' in one group on one node' : ''}`;
       return [formatValue(values.value, unit), { text: `${formatValue(values.min, unit)} to ${peak}`, short: `peak ${peak}` }];
     }
     default:

@@ -27,8 +27,9 @@ export const isMet = ({ state }: ThresholdResult): boolean => state === 'pass';
 export const observedText = ({ observed, limit, unit, why = 'no samples' }: ThresholdResult): string =>
   observed === null ? why : formatMeasured(observed, limit, unit);
 
-/** Explains why a percentile of a k6 script differs from the one in the tables, or returns an empty text. */
-function interpolationText({ observed, nearestRank, unit }: ThresholdResult): string {
+/** Explains why the observed value differs from the one in the tables, or returns an empty text. */
+function methodText({ observed, nearestRank, swarmValue, unit }: ThresholdResult): string {
+  if (swarmValue !== undefined) return `per node and group; ${formatValue(swarmValue, unit)} in the swarm`;
   if (observed === null || nearestRank === undefined) return '';
   return formatValue(observed, unit) === formatValue(nearestRank, unit) ? '' : 'interpolated as in k6';
 }
@@ -44,8 +45,8 @@ export function thresholdTable(thresholds: readonly ThresholdResult[], shown = t
       { title: 'threshold', short: '', kind: 'text', isFlexible: true, cell: ({ selector }) => selector },
       { title: 'condition', short: '', kind: 'text', tone: 'dim', cell: ({ expression }) => expression },
       { title: 'measured', short: '', isBold: true, cell: (result) => ({ text: observedText(result), tone: toneOf(result) }) },
-      ...(shown.some((result) => interpolationText(result) !== '')
-        ? [{ title: 'method', short: '', kind: 'text', optional: 1, tone: 'dim', cell: interpolationText } as const]
+      ...(shown.some((result) => methodText(result) !== '')
+        ? [{ title: 'method', short: '', kind: 'text', optional: 1, tone: 'dim', cell: methodText } as const]
         : []),
     ]),
   };
