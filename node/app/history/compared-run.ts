@@ -70,10 +70,10 @@ export function parseRun(bytes: Uint8Array, label: string): Result<ComparedRun> 
  * target's responses.
  */
 export function baselineText({ summary, profile }: ComparedRun): string {
-  const { summaryVersion, run, verdict, thresholds, load, categories, requests, delivery, warmUp, integrity, spending } = summary;
+  const { summaryVersion, run, verdict, thresholds, load, categories, requests, delivery, warmUp, integrity, spending, tls } = summary;
   const errors = { ...summary.errors, causes: [] };
   const kept = { summaryVersion, run, verdict, thresholds, load, categories, requests, delivery, warmUp, errors, integrity, spending };
-  const parts = Object.entries({ ...kept, nodes: [], places: [], events: [], files: [], profile });
+  const parts = Object.entries({ ...kept, tls, nodes: [], places: [], events: [], files: [], profile });
   return `{\n${parts.flatMap(([name, part]) => (part === undefined ? [] : `"${name}": ${JSON.stringify(part)}`)).join(',\n')}\n}\n`;
 }
 

@@ -285,7 +285,12 @@ function evaluateBudget(budget: Budget, init: BudgetsInit): Result<BudgetResult>
   const rule = { what: selectorText, budget: expressionText, unit: kind === 'rate' ? 'percent' : unit, isUpperLimit, limitOf, key };
   const { metric, tags, aggregation } = budget;
   const percentile = aggregation.name === 'p' ? aggregation.percentile : undefined;
-  const quantity = { metric, name: tags.name ?? tags.stream, percentile: aggregation.name === 'med' ? 50 : percentile };
+  const quantity = {
+    metric,
+    name: tags.name ?? tags.stream,
+    percentile: aggregation.name === 'med' ? 50 : percentile,
+    statistic: aggregation.name,
+  };
   return ok(evaluate({ ...rule, quantity }, before, after, init));
 }
 

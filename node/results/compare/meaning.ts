@@ -14,6 +14,8 @@ export interface Quantity {
   /** Set if the value is that of one request, or of one stream. */
   readonly name?: string | undefined;
   readonly percentile?: number | undefined;
+  /** Tells the extremes of a gauge, `min` and `max`, from its other values. */
+  readonly statistic?: string;
 }
 
 interface MeaningChange {
@@ -25,6 +27,9 @@ interface MeaningChange {
   readonly onlyImproves?: true;
   readonly affects: (quantity: Quantity, older: Summary, newer: Summary) => boolean;
 }
+
+const DELIVERY_RATIO = 'ws_delivery_ratio';
+const COOKIES_IGNORED = 'http_cookies_ignored';
 
 const valuesOf = ({ categories }: Summary, name: string): MetricValues | undefined =>
   categories.flatMap(({ metrics }) => metrics).find(({ metric, tags }) => metric === name && Object.keys(tags).length === 0)?.values;
@@ -73,6 +78,35 @@ function leftOutTimeouts({ metric, name }: Quantity, older: Summary, newer: Summ
 function hasOnlyInformationalFailures(summary: Summary): boolean {
   const checks = valuesOf(summary, METRIC.checks);
   return checks?.kind === 'rate' && checks.pass < checks.total && countOf(summary, CONTENT_FAILED) === 0;
+}
+
+/** Returns true if the older run lost some of this stream. Without a stream's name, the value covers all of them. */
+const hasUndelivered = ({ delivery = [] }: Summary, stream: string, name = stream): boolean =>
+  name === stream && delivery.some((row) => row.stream === stream && row.deliveredMs < row.expectedMs);
+
+const publishedVideo = ({ load, delivery = [] }: Summary): boolean =>
+  load.groups.some(({ group, type }) => type === 'webrtc' && delivery.some((row) => row.group === group && row.stream === 'video-out'));
+
+/** Every connection has a handshake, but few of those cannot move a low percentile of the requests. */
+function includedHandshakes({ metric, name, percentile = 99 }: Quantity, _older: Summary, newer: Summary): boolean {
+  const handshakes = sum(newer.tls?.map(({ full, resumed }) => full + resumed) ?? []);
+  if (handshakes === 0 || !/_req_(duration|blocked)$/.test(metric)) return handshakes > 0;
+  return handshakes >= (totalOf(newer, 'count', name) * (1 - percentile / 100)) / 2;
+}
+
+/** Only a run that lost messages can have counted late ones as lost, and any loss may have been such a message. */
+function countedLateAsLost({ metric, name }: Quantity, older: Summary): boolean {
+  const ratio = valuesOf(older, DELIVERY_RATIO);
+  if (ratio?.kind !== 'rate' || ratio.pass === ratio.total) return false;
+  return metric !== METRIC.delivered || hasUndelivered(older, 'messages', name);
+}
+
+/** A baseline does not list its nodes, so it may have had several. */
+function wasSplit({ metric, statistic }: Quantity, { nodes, load }: Summary, newer: Summary): boolean {
+  const values = valuesOf(newer, metric);
+  const isOwnGauge = values?.kind === 'gauge' && values.perNode === undefined;
+  if (isOwnGauge || (statistic !== 'min' && statistic !== 'max')) return false;
+  return nodes.filter(({ role }) => role === 'load').length !== 1 || load.groups.length > 1;
 }
 
 /** These endpoint types run programs that measure their own requests. */
@@ -147,11 +181,43 @@ const MEANING_CHANGES: readonly MeaningChange[] = [
     affects: ({ name }, _older, newer) => name === undefined && countOf(newer, 'k6_hook_duration') > 0,
   },
   {
+    revision: REVISION.declarations,
+    metrics: /^ep_delivered$/,
+    reason: 'published WebRTC audio no longer counts as undelivered while the server reports only on the video',
+    onlyImproves: true,
+    affects: ({ name }, older) => hasUndelivered(older, 'audio-out', name) && publishedVideo(older),
+  },
+  {
+    revision: REVISION.declarations,
+    metrics: /^((http_req|ws|hls)_connecting|((hls_|ws_)?http|hls|webrtc)_req_duration|http_req_blocked|ep_join_duration)$/,
+    reason: 'TLS handshakes now offer what a browser does, and resume only the sessions of their own user',
+    affects: includedHandshakes,
+  },
+  {
+    revision: REVISION.declarations,
+    metrics: /^http_cookies_ignored$/,
+    reason: 'ignored cookies now include those of later responses, and exclude those that a browser would not send',
+    affects: (_quantity, older, newer) => countOf(older, COOKIES_IGNORED) + countOf(newer, COOKIES_IGNORED) > 0,
+  },
+  {
     revision: REVISION.timerGranularity,
     metrics: new RegExp(`^(${TIMED_LATENCIES.join('|')})$`),
     reason: "latency no longer includes about 1 ms by which the generator's timers fire late",
     onlyImproves: true,
     affects: includedTimerDelay,
+  },
+  {
+    revision: REVISION.generatorIndependence,
+    metrics: /^(ws_delivery_ratio|ep_delivered)$/,
+    reason: 'a message that arrives out of order no longer counts as lost',
+    onlyImproves: true,
+    affects: countedLateAsLost,
+  },
+  {
+    revision: REVISION.generatorIndependence,
+    metrics: /^(((sip|h323|sipp)_)?calls_active|http_reqs_overdue|iterations_left)$/,
+    reason: 'the minimum and maximum are now those of the whole swarm instead of one group on one node',
+    affects: wasSplit,
   },
 ];
 
@@ -161,6 +227,7 @@ const HTTP_METRICS = { latency: 'http_req_duration', failed: 'http_req_failed', 
 export function requestQuantity({ type, name }: RequestSummary, part: keyof typeof HTTP_METRICS, percentile?: number): Quantity {
   if (type !== 'http' && name === 'connect' && part === 'latency') return { metric: 'ws_connecting', percentile };
   if (type === 'http' || type === 'script') return { metric: HTTP_METRICS[part], name, percentile };
+  if (/^delivery\b/.test(name) && part !== 'latency') return { metric: DELIVERY_RATIO };
   return { metric: part === 'latency' && !SELF_TIMED_TYPES.includes(type) ? OTHER_LATENCY : '', name, percentile };
 }
 

@@ -170,7 +170,7 @@ function measureMetric(
   const all = { of: 'metric', name, subject: name, failedShare, unit: kind === 'rate' ? 'percent' : unit, better } as const;
   const hasFewSamples = values.kind === 'trend' && values.count < SAMPLES_MIN;
   const measurement = (statistic: string, figure: StatisticEstimate, percentile?: number): Measurement => ({
-    quantity: { metric, percentile },
+    quantity: { metric, percentile, statistic },
     key: statisticKey(name, statistic),
     ...all,
     statistic,

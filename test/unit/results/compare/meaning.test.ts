@@ -3,12 +3,13 @@
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { evaluateBudgets } from '../../../../node/results/compare/evaluate.ts';
+import { changedMeaningOf, type Quantity } from '../../../../node/results/compare/meaning.ts';
 import { compareRuns } from '../../../../node/results/compare/runs.ts';
 import { requestPairs } from '../../../../node/results/render/view/run-pairs.ts';
 import { revisionOf } from '../../../../node/results/schemas/revision.ts';
 import type { Summary } from '../../../../node/results/schemas/summary-types.ts';
 import { trendOf } from '../../../../node/results/trend/trend.ts';
-import { recordRequests, scriptedRun } from '../../../support/results/scripted-run.ts';
+import { type RunScript, recordRequests, scriptedRun } from '../../../support/results/scripted-run.ts';
 
 let runCount = 0;
 function run(
@@ -56,6 +57,59 @@ it.each([
     incomparable,
   ]);
   expect(gate.value.isInconclusive).toBe(exit === 'pass');
+});
+
+const recorded = (revision: number, script: RunScript): Summary =>
+  scriptedRun(script, { revision, groups: [{ group: 'users', type: 'webrtc', sessionsDue: 0, activePeakPlanned: 0 }] }).summary;
+
+const streams =
+  (lostByStream: Record<string, number>): RunScript =>
+  (recorder) => {
+    for (const [stream, lost] of Object.entries(lostByStream))
+      for (const rate of [
+        recorder.rate('ep_delivered', { stream }),
+        ...(stream === 'messages' ? [recorder.rate('ws_delivery_ratio')] : []),
+      ]) {
+        rate.add(true, 1000 - lost);
+        rate.add(false, lost);
+      }
+  };
+const handshakes =
+  (count: number): RunScript =>
+  (recorder) => {
+    recordRequests(recorder, 'home', 100);
+    const tags = { tls_version: 'tls1.3', cipher: 'TLS_AES_128_GCM_SHA256', key_exchange: 'X25519', alpn: 'h2', handshake: 'full' };
+    recorder.counter('ep_tls_handshakes', tags).add(count);
+  };
+const cookies =
+  (count: number): RunScript =>
+  (recorder) =>
+    recorder.counter('http_cookies_ignored').add(count);
+
+const AUDIO = { metric: 'ep_delivered', name: 'audio-out' };
+const P95 = { metric: 'http_req_duration', percentile: 95 };
+
+it.each<[string, number, RunScript, Quantity, RegExp | null]>([
+  ['audio that was published with video', 3, streams({ 'audio-out': 50, 'video-out': 0 }), AUDIO, /WebRTC audio/],
+  ['audio that was published alone', 3, streams({ 'audio-out': 50 }), AUDIO, null],
+  ['video that was published with audio', 3, streams({ 'audio-out': 50, 'video-out': 50 }), { ...AUDIO, name: 'video-out' }, null],
+  ['requests with many handshakes', 3, handshakes(50), P95, /TLS/],
+  ['requests with few handshakes', 3, handshakes(1), P95, null],
+  ['connections with few handshakes', 3, handshakes(1), { metric: 'http_req_connecting' }, /TLS/],
+  ['connections without TLS', 3, handshakes(0), { metric: 'http_req_connecting' }, null],
+  ['ignored cookies', 3, cookies(1), { metric: 'http_cookies_ignored' }, /cookies/],
+  ['no ignored cookies', 3, cookies(0), { metric: 'http_cookies_ignored' }, null],
+  ['missing messages', 5, streams({ messages: 50 }), { metric: 'ws_delivery_ratio' }, /out of order/],
+  ['the stream of missing messages', 5, streams({ messages: 50 }), { metric: 'ep_delivered', name: 'messages' }, /out of order/],
+  ['another stream', 5, streams({ messages: 50, response: 50 }), { metric: 'ep_delivered', name: 'response' }, null],
+  ['complete messages', 5, streams({ messages: 0 }), { metric: 'ws_delivery_ratio' }, null],
+  ['the peak of calls', 5, () => {}, { metric: 'sip_calls_active', statistic: 'max' }, /whole swarm/],
+  ['the mean of calls', 5, () => {}, { metric: 'sip_calls_active', statistic: 'avg' }, null],
+  ["a program's own gauge", 5, (recorder) => recorder.gauge('calls_active').set(1), { metric: 'calls_active', statistic: 'max' }, null],
+])('knows whether a release changed the meaning of %s', (_, revision, script, quantity, reason) => {
+  const [before, after] = [recorded(revision - 1, script), recorded(revision, script)];
+  expect(changedMeaningOf(quantity, before, after)).toEqual(reason === null ? null : expect.stringMatching(reason));
+  expect(changedMeaningOf(quantity, after, after)).toBeNull();
 });
 
 it('reports no difference, and asks for a new baseline', () => {
