@@ -9,7 +9,7 @@ import { amount } from '../../../bench-helpers.ts';
 import type { SwarmHarness } from '../../../lab/swarm-harness.ts';
 import { pinnedTo } from '../../media/harness/harness.ts';
 import type { Installation } from '../../shared/installation.ts';
-import { coresBetween, measureProcesses, type ProcessCost } from './process-cost.ts';
+import { measureProcesses, type ProcessCost, workerCoresBetween } from './process-cost.ts';
 import { findRunProblem } from './run-validity.ts';
 import type { Target } from './targets.ts';
 import { plannedCountOf, scenarioOf, type Workload } from './workloads.ts';
@@ -19,7 +19,7 @@ const WARM_UP_S = 2;
 
 export const COSTS = {
   cpuS: { title: 'CPU time', unit: 's' },
-  steadyCpuUs: { title: 'steady CPU time per request or packet', unit: 'µs' },
+  steadyCpuUs: { title: 'steady CPU time of the workers per request or packet', unit: 'µs' },
   memoryMb: { title: 'memory', unit: 'MB' },
   processes: { title: 'processes', unit: '' },
   firstRequestMs: { title: 'time to the first request', unit: 'ms' },
@@ -33,14 +33,18 @@ export type MeasuredRun = Readonly<Record<Cost, number>> & { readonly exitCode: 
 export const describeRun = (run: MeasuredRun, costs: readonly Cost[]): string =>
   [`exit ${run.exitCode}`, ...costs.map((cost) => `${COSTS[cost].title} ${amount(run[cost], COSTS[cost].unit)}`)].join(', ');
 
-/** Fixed costs dominate a short run, and would hide a change in the cost of the load itself. */
+/**
+ * Fixed costs dominate a short run, and would hide a change in the cost of the load itself. Only the workers count here,
+ * because a run of ffmpeg or a compaction of the node's heap adds a tenth if it happens to fall into these few seconds.
+ * The total CPU time includes those.
+ */
 function steadyCpuUsOf({ rampS, holdS, counter }: Workload, cost: ProcessCost, t0WallMs: number, timeline: TimelineReport): number {
   const [fromMs, untilMs] = [(rampS + WARM_UP_S) * 1000, (rampS + holdS) * 1000];
   const rates = timeline.metrics.find(({ metric }) => metric === counter)?.perS ?? [];
   const steadyRates = timeline.atMs.flatMap((atMs, index) =>
     atMs >= fromMs && atMs + timeline.stepMs < untilMs ? [rates[index] ?? 0] : [],
   );
-  return (1e6 * coresBetween(cost, t0WallMs + fromMs, t0WallMs + untilMs)) / mean(steadyRates);
+  return (1e6 * workerCoresBetween(cost, t0WallMs + fromMs, t0WallMs + untilMs)) / mean(steadyRates);
 }
 
 /** Throws if the run fails or does not deliver its work. */

@@ -18,7 +18,8 @@ export interface ProcessCost {
   readonly memoryMb: number;
   /** The peak number of concurrent processes. */
   readonly processes: number;
-  readonly cpuSamples: readonly { readonly wallMs: number; readonly cpuS: number }[];
+  /** The CPU time of the worker processes so far, without the programs that they start. */
+  readonly workerCpuSamples: readonly { readonly wallMs: number; readonly cpuS: number }[];
 }
 
 const childrenOf = (pid: number): number[] =>
@@ -27,6 +28,7 @@ const childrenOf = (pid: number): number[] =>
   );
 const proportionalMbOf = (pid: number): number =>
   Number(/^Pss: +(\d+)/m.exec(readFileSync(`/proc/${pid}/smaps_rollup`, 'utf8'))?.[1] ?? 0) * (1024 / 1e6);
+const isWorker = (pid: number): boolean => readFileSync(`/proc/${pid}/cmdline`, 'utf8').includes('worker.mjs');
 /** The fields cutime and cstime. */
 const reapedCpuS = (): number => sum(statFieldsOf(process.pid).slice(13, 15).map(Number)) / TICKS_PER_S;
 
@@ -34,15 +36,18 @@ const reapedCpuS = (): number => sum(statFieldsOf(process.pid).slice(13, 15).map
 export async function measureProcesses(command: HarnessProcess): Promise<ProcessCost> {
   const reapedBeforeS = reapedCpuS();
   const cpuSByPid = new Map([[command.pid, 0]]);
-  const cpuSamples = [];
+  const workerCpuSByPid = new Map<number, number>();
+  const workerCpuSamples = [];
   const peak = { memoryMb: 0, processes: 0 };
   const timeout = setTimeout(() => kill(command.pid), RUN_MS_MAX);
   while (command.isRunning()) {
     let [memoryMb, processes] = [0, 0];
     for (const pid of cpuSByPid.keys()) {
       try {
-        cpuSByPid.set(pid, cpuSecondsOf(pid));
-        if (cpuSamples.length % SAMPLES_PER_MEMORY_READING === 0) memoryMb += proportionalMbOf(pid);
+        const cpuS = cpuSecondsOf(pid);
+        cpuSByPid.set(pid, cpuS);
+        if (isWorker(pid)) workerCpuSByPid.set(pid, cpuS);
+        if (workerCpuSamples.length % SAMPLES_PER_MEMORY_READING === 0) memoryMb += proportionalMbOf(pid);
         processes++;
         for (const child of childrenOf(pid)) if (!cpuSByPid.has(child)) cpuSByPid.set(child, 0);
       } catch {
@@ -51,18 +56,18 @@ export async function measureProcesses(command: HarnessProcess): Promise<Process
     }
     peak.memoryMb = Math.max(peak.memoryMb, memoryMb);
     peak.processes = Math.max(peak.processes, processes);
-    cpuSamples.push({ wallMs: wallNowMs(), cpuS: sum([...cpuSByPid.values()]) });
+    workerCpuSamples.push({ wallMs: wallNowMs(), cpuS: sum([...workerCpuSByPid.values()]) });
     await sleep(SAMPLE_INTERVAL_MS);
   }
   clearTimeout(timeout);
   await command.ended;
   // The kernel's total is exact, unless a parent did not wait for its child. The samples miss only the last moments.
-  const cpuS = Math.max(reapedCpuS() - reapedBeforeS, cpuSamples.at(-1)?.cpuS ?? 0);
-  return { ...peak, cpuS, cpuSamples };
+  const cpuS = Math.max(reapedCpuS() - reapedBeforeS, sum([...cpuSByPid.values()]));
+  return { ...peak, cpuS, workerCpuSamples };
 }
 
-export function coresBetween({ cpuSamples }: ProcessCost, fromWallMs: number, untilWallMs: number): number {
-  const samples = cpuSamples.filter(({ wallMs }) => wallMs >= fromWallMs && wallMs <= untilWallMs);
+export function workerCoresBetween({ workerCpuSamples }: ProcessCost, fromWallMs: number, untilWallMs: number): number {
+  const samples = workerCpuSamples.filter(({ wallMs }) => wallMs >= fromWallMs && wallMs <= untilWallMs);
   const [first, last] = [samples[0], samples.at(-1)];
   return first && last ? (1000 * (last.cpuS - first.cpuS)) / (last.wallMs - first.wallMs) : Number.NaN;
 }
