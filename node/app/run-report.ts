@@ -29,8 +29,6 @@ interface SummaryOptions {
   readonly mode?: SummaryMode;
   /** The command writes the HTML report after the summary. */
   readonly writesHtml?: boolean;
-  /** A regression budget follows the summary and can change the exit code. */
-  readonly isExitPending?: boolean;
 }
 
 export function showSummary(summary: Summary | null, message: string, { json, mode = 'compact', ...format }: SummaryOptions): void {

@@ -198,6 +198,7 @@ class RunningNode {
       onReplica: (message) => this.#delivery.fromReplica(message),
       outputFiles: init.outputs?.run ?? [],
       outputTypes: init.outputs?.runTypes ?? {},
+      onOutputFailure: init.outputs?.onFailure,
       emit: (event) => this.#push(event),
       onInternalError: (error) => this.#onInternalError(error),
     });

@@ -61,11 +61,9 @@ describe('the compact summary at 80 columns', () => {
     expect(renderSummary(oneHttpGroup(60), { color: false, columns: 80 }).join('\n')).toMatch(/NODES +1 load node /);
   });
 
-  it('does not announce exit 0 before a regression budget is evaluated', () => {
-    const pending = (limitMs: number): string =>
-      renderCompactSummary(oneHttpGroup(limitMs), { color: false, columns: 80, isExitPending: true }).join('\n');
-    expect(pending(60)).toMatch(/^ {2}PASS .* budget below$/m);
-    expect(pending(30)).toMatch(/^ {2}FAIL .* exit 99$/m);
+  it('has the exit code in its headline', () => {
+    expect(text(oneHttpGroup(60))).toMatch(/^ {2}PASS .* exit 0$/m);
+    expect(text(oneHttpGroup(30))).toMatch(/^ {2}FAIL .* exit 99$/m);
   });
 
   it('quotes the run folder in the command for the HTML page', () => {

@@ -102,7 +102,7 @@ await new Promise((resolve) => setImmediate(() => { setImmediate(resolve); throw
     );
     write('sources.yaml', 'sources: [{ source: ./hangs.ts, from: here, timeout: 100ms }]');
     const { text } = await quilt('run', 'quiet.yaml', '--out', './exits.ts', '--json');
-    for (const part of ['./exits.ts ended early with exit code 3; its data is incomplete', '"summaryVersion"'])
+    for (const part of ['./exits.ts ended early with exit code 3; its data is incomplete', '"summaryVersion"', '"code":"output-failed"'])
       expect(text).toContain(part);
     expect((await quilt('report', '--sources', 'sources.yaml', '--out', 'html=a.html')).text).toContain('a here: too slow');
   });

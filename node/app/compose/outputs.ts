@@ -6,6 +6,7 @@
 import { randomBytes } from 'node:crypto';
 import { Option } from 'commander';
 import { environmentVariable, unsetVariable } from '../../adapters/environment.ts';
+import { err } from '../../adapters/terminal.ts';
 import { isPluginName } from '../../api/plugin-names.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import type { ListenAddress } from '../../base/host-port.ts';
@@ -13,7 +14,7 @@ import { suggestion } from '../../base/suggest.ts';
 import { junit } from '../../results/outputs/junit.ts';
 import { markdown } from '../../results/outputs/markdown.ts';
 import { otlp } from '../../results/outputs/otlp.ts';
-import type { OpenNodeOutput, OutputType, SummaryOutput } from '../../results/outputs/output.ts';
+import type { OpenNodeOutput, OutputType } from '../../results/outputs/output.ts';
 import { prometheusRemoteWrite } from '../../results/outputs/prometheus-rw.ts';
 import { openRowFile, type RowFile } from '../../results/outputs/row-file.ts';
 import { startScrapeServer } from '../../results/outputs/scrape.ts';
@@ -83,16 +84,19 @@ function pluginOfOut(text: string): OutputStart | null {
 /** The output plug-ins that this process has started. */
 const pluginOutputs: OutputProcess[] = [];
 
+/** The failures of this process's outputs that no summary has named yet. */
+const outputFailures: string[] = [];
+
+const onFailure = (text: string): void => void outputFailures.push(text);
+
+export const takeOutputFailures = (): string[] => outputFailures.splice(0);
+
 async function openPluginOutput(start: OutputStart): Promise<Result<RowFile>> {
-  const started = await (await import('../plugins/output-process.ts')).startOutputProcess(start);
+  const started = await (await import('../plugins/output-process.ts')).startOutputProcess(start, onFailure);
   if (!started.ok) return started;
   pluginOutputs.push(started.value);
   return ok(started.value.rows);
 }
-
-/** Waits until the plug-ins have received the last samples and the summary. */
-export const finishPluginOutputs = (summary: Summary | null): Promise<unknown> =>
-  Promise.all(pluginOutputs.splice(0).map((output) => output.finish(summary)));
 
 const random = (): number => randomBytes(4).readUInt32LE() / 2 ** 32;
 
@@ -143,7 +147,7 @@ export async function openOutputs(
   }
   if (problems.length > 0) return fail(...problems);
   const scrape = metricsListen === undefined ? ok(null) : await startScrapeServer(metricsListen);
-  return scrape.ok ? ok({ node, run, runTypes: RUN_OUTPUTS, scrape: scrape.value }) : scrape;
+  return scrape.ok ? ok({ node, run, runTypes: RUN_OUTPUTS, scrape: scrape.value, onFailure }) : scrape;
 }
 
 const needsRunFolderProblem = (name: string): Problem => ({
@@ -151,14 +155,27 @@ const needsRunFolderProblem = (name: string): Problem => ({
   message: `--out ${name} only works with run, seed and launch, because files are written where the run folder is`,
 });
 
-/** Returns the outputs that receive the summary. */
-export const summaryOutputs = ({ out }: OutputFlags): readonly SummaryOutput[] =>
-  out.flatMap((text) => {
-    const parsed = parseOut(text);
-    if (!parsed.ok || parsed.value.type.scope !== 'summary') return [];
-    const opened = parsed.value.type.check(parsed.value.argument);
-    return opened.ok ? [opened.value] : [];
-  });
+function writeSummaryOutput(text: string, summary: Summary): void {
+  const parsed = parseOut(text);
+  if (!parsed.ok || parsed.value.type.scope !== 'summary') return;
+  const opened = parsed.value.type.check(parsed.value.argument);
+  const failWith = (message: string): void => {
+    err(message);
+    onFailure(message);
+  };
+  try {
+    if (opened.ok) opened.value(summary);
+    else for (const { message } of opened.problems) failWith(message);
+  } catch (error) {
+    failWith(`--out ${text} could not be written: ${(error as Error).message}`);
+  }
+}
+
+/** Writes the summary to its outputs, and waits until the plug-ins have received it and the last samples. */
+export async function finishOutputs(summary: Summary | null, { out }: OutputFlags): Promise<void> {
+  if (summary !== null) for (const text of out) writeSummaryOutput(text, summary);
+  await Promise.all(pluginOutputs.splice(0).map((output) => output.finish(summary)));
+}
 
 /** Keeps the receivers' credentials from workers and from the programs that a scenario starts. */
 export function unsetHeaderVariables(): void {

@@ -16,6 +16,7 @@ import { SUMMARY_VERSION, type Summary } from '../../results/schemas/summary-typ
 import { summarizeRequests } from '../../results/summary/request-rows.ts';
 import { loadEndpointTypes } from '../../runtime/registry/endpoint-registry.ts';
 import { RUN_FILES } from '../../runtime/run-folder.ts';
+import { withoutCommandResult } from '../report/command-result.ts';
 import { type OpenFlags, openRun } from '../report/open-run.ts';
 import { isStoreAddress } from '../report/stored-report.ts';
 import { hasSameMeasurements } from '../report/stored-verdict.ts';
@@ -55,14 +56,15 @@ export function parseRun(bytes: Uint8Array, label: string): Result<ComparedRun> 
       hint: 'create one from a run folder with quilt-swarm report --json',
     });
   }
-  const invalidField = findInvalidSummaryField(summary);
+  const ofRun = withoutCommandResult(summary as Summary);
+  const invalidField = findInvalidSummaryField(ofRun);
   if (invalidField !== null)
     return fail({
       code: 'QUILT_BAD_SUMMARY',
       message: `${label} is corrupt at ${invalidField}`,
       hint: 'regenerate it from its run folder',
     });
-  return ok({ label, summary: summary as Summary, profile: profileSchema.safeParse(profile).data ?? null });
+  return ok({ label, summary: ofRun, profile: profileSchema.safeParse(profile).data ?? null });
 }
 
 /**
@@ -88,7 +90,8 @@ async function rebuildFromWindows(location: string, flags: OpenFlags): Promise<R
   };
   const opened = await openRun(location, flags, { watchers: [watcher] });
   if (!opened.ok) return opened;
-  const { summary: reported, aggregate, t0SwarmMs, watched } = opened.value;
+  const { aggregate, t0SwarmMs, watched } = opened.value;
+  const reported = withoutCommandResult(opened.value.summary);
   // Runs of the first release have no per-request table, but it can be rebuilt from their windows.
   const typesOfRun = types.filter(({ type }) => opened.value.types.some((used) => used.type === type));
   const requests = reported.requests ?? summarizeRequests(aggregate, typesOfRun, reported.run.durationMs);

@@ -2,7 +2,6 @@
 // only if they are used.
 
 import { InvalidArgumentError, Option } from 'commander';
-import type { ExitName } from '../../base/errors.ts';
 import { underHeading } from '../finish.ts';
 import { type BaselineStoreFlags, baselineName, baselinesOption } from './baseline-store.ts';
 
@@ -18,9 +17,6 @@ export interface RunGateFlags extends GateFlags {
   readonly color: boolean;
   readonly variable: Readonly<Record<string, string>>;
 }
-
-/** Prints the comparison for the run in `folder`, and returns the resulting exit status. */
-export type RunGate = (exit: ExitName, folder: string) => Promise<ExitName>;
 
 /** Parses a percentage into a fraction. */
 function percentArgument(text: string): number {

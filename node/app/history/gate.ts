@@ -4,7 +4,7 @@
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import { columns, errLines, isTty, write } from '../../adapters/terminal.ts';
 import { noteInput } from '../../adapters/whole-file.ts';
-import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
+import { exitForProblems, fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import { redactStrings } from '../../base/redactor.ts';
 import { occursByChance, secretValuesOf } from '../../base/secrets.ts';
 import { type Budget, parseBudget, parseBudgets } from '../../results/compare/budget.ts';
@@ -17,10 +17,12 @@ import { planWarning, requestPairs } from '../../results/render/view/run-pairs.t
 import { createRunRedactor } from '../../results/summary/secrets.ts';
 import { loadEndpointTypes } from '../../runtime/registry/endpoint-registry.ts';
 import { finishWithProblems } from '../finish.ts';
+import type { RunGate } from '../run/conclude-run.ts';
 import { wantsColor } from '../run/live-dashboard.ts';
 import { withBaselineStore } from './baseline-store.ts';
 import { readBaseline, readRun } from './compared-run.ts';
-import type { GateFlags, RunGate, RunGateFlags } from './gate-flags.ts';
+import type { GateFlags, RunGateFlags } from './gate-flags.ts';
+import { withBudgets, withGateProblems } from './gate-verdict.ts';
 
 /** A value with a comparison operator is a budget. Otherwise it may name a file of budgets. */
 function readBudgets(argument: string): Result<readonly Budget[]> {
@@ -100,21 +102,27 @@ export async function openRunGate(scenario: string, flags: RunGateFlags, scenari
   const trialSecrets = secretsWith();
   const trialEvaluation = await evaluateRuns(comparableRun(first.value, trialSecrets), [first.value], limits.value, trialSecrets);
   if (!trialEvaluation.ok) return trialEvaluation;
-  return ok(async (exit, folder) => {
+  return ok(async (folder) => {
     const second = await readRun(folder, flags);
     const secrets = second.ok ? secretsWith(second.value) : trialSecrets;
     const base = comparableRun(first.value, secrets);
     const evaluated = second.ok ? await evaluateRuns(base, [{ ...second.value, label: 'this run' }], limits.value, secrets) : second;
     if (!evaluated.ok) {
-      finishWithProblems(evaluated.problems);
-      return exit === 'pass' ? 'badConfiguration' : exit;
+      const { problems } = evaluated;
+      return {
+        exit: exitForProblems(problems),
+        amend: (summary) => withGateProblems(summary, baseline, problems),
+        print: () => finishWithProblems(problems),
+      };
     }
     const { comparison, budget, warning } = evaluated.value[0]!;
     const notes = warning === null ? comparison.notes : [warning, ...comparison.notes];
     const format = { color: wantsColor(flags.color), columns: columns(), isUnlimitedWidth: !isTty() };
     const text = renderVerdicts(first.value.label, { ...comparison, notes }, budget, format).join('\n');
-    if (flags.json) errLines(text);
-    else write(`${text}\n`);
-    return exit === 'pass' ? (budget?.exit ?? exit) : exit;
+    return {
+      exit: budget?.exit ?? 'pass',
+      amend: (summary) => (budget === null ? summary : withBudgets(summary, baseline, budget)),
+      print: () => (flags.json ? errLines(text) : write(`${text}\n`)),
+    };
   });
 }

@@ -15,6 +15,7 @@ import { withoutSecrets } from '../../results/summary/secrets.ts';
 import { type FoundRun, readingsOf, type UnreadRun } from '../../results/trend/trend.ts';
 import { RUN_FILES } from '../../runtime/run-folder.ts';
 import { openConfiguredStore } from '../options/artifact-store.ts';
+import { withoutCommandResult } from '../report/command-result.ts';
 import type { OpenFlags } from '../report/open-run.ts';
 import { secretsOf } from '../report/reproduction.ts';
 import { isStoreAddress } from '../report/stored-report.ts';
@@ -32,7 +33,7 @@ const NO_SUMMARY = 'it has no summary: it is still running or was killed';
  */
 function readSummary(path: string): Summary | null {
   try {
-    const summary = JSON.parse(readFileSync(path, 'utf8')) as Summary;
+    const summary = withoutCommandResult(JSON.parse(readFileSync(path, 'utf8')) as Summary);
     const { run, verdict, summaryVersion } = summary;
     readingsOf(summary);
     planWarning(summary, summary);

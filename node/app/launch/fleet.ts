@@ -277,11 +277,13 @@ export async function runOnFleet(context: LaunchContext, options: FleetRunOption
     },
   };
   const drive = context.controlled?.drive ?? ((init: DriveRunOptions) => driveRun(init, context.openConsole));
-  const exit = await drive({ seed, prepared, folder: runFolder, flags, runId: record.runId, managed }).catch((error) => {
-    isWaiting = false;
-    return terminateAndRethrow(teardown)(error);
-  });
+  const exit = await drive({ seed, prepared, folder: runFolder, flags, gate: context.gate, runId: record.runId, managed }).catch(
+    (error) => {
+      isWaiting = false;
+      return terminateAndRethrow(teardown)(error);
+    },
+  );
   for (const line of [...bootLogLines, ...(cannotStart ? [] : (joinWatch?.lines() ?? []))]) err(line);
   if (teardownProblems.length > 0) return finishWithProblems(teardownProblems, exitAfterTeardown(exit, teardownProblems));
-  finish(await context.gate(exit, runFolder));
+  finish(exit);
 }

@@ -32,7 +32,7 @@ export type FromOutput = { readonly problems: readonly Problem[] };
 
 export interface OutputProcess {
   readonly rows: RowFile;
-  /** Call it after the last row. It never rejects, and reports a failure on the terminal. */
+  /** Call it after the last row. It never rejects, and reports a failure on the terminal and to `onFailure`. */
   finish(summary: Summary | null): Promise<void>;
 }
 
@@ -50,7 +50,7 @@ function openUnlinkedFile(): number {
   return fd;
 }
 
-export async function startOutputProcess(start: OutputStart): Promise<Result<OutputProcess>> {
+export async function startOutputProcess(start: OutputStart, onFailure: (text: string) => void): Promise<Result<OutputProcess>> {
   const { specifier } = start;
   const fd = openUnlinkedFile();
   const [command = '', ...args] = killedWithParent([process.execPath, entryPaths().node, OUTPUT_COMMAND]);
@@ -60,7 +60,11 @@ export async function startOutputProcess(start: OutputStart): Promise<Result<Out
   const redactor = createRedactor(credentialsIn(start.argument));
   let isOver = false;
   const report = (problems: readonly Problem[]): void => {
-    for (const { message } of problems) err(sanitizeLine(`${message}; its data is incomplete`));
+    for (const { message } of problems) {
+      const text = sanitizeLine(`${message}; its data is incomplete`);
+      err(text);
+      onFailure(text);
+    }
   };
   let onResponse = report;
   const respond = (problems: readonly Problem[]): void => {

@@ -1,5 +1,6 @@
 // Keeps the verdict that a run was given when it ended. A report is recomputed from the run's windows, and a release
 // whose rules differ from those of the run's release would otherwise turn a stored PASS into a FAIL, or the reverse.
+// What the command added to the verdict (command-result.ts) cannot be recomputed at all.
 
 import { join } from 'node:path';
 import { SUMMARY_VERSION, type Summary } from '../../results/schemas/summary-types.ts';
@@ -19,6 +20,8 @@ const outcomeOf = ({ verdict, thresholds }: Summary): string =>
 export function withStoredVerdict(recomputed: Summary, folder: string): Summary {
   const stored = readJson<Summary>(join(folder, RUN_FILES.summary));
   if (stored?.summaryVersion !== SUMMARY_VERSION || findInvalidSummaryField(stored) !== null) return recomputed;
-  if (!hasSameMeasurements(stored, recomputed) || outcomeOf(stored) === outcomeOf(recomputed)) return recomputed;
-  return { ...recomputed, verdict: stored.verdict, thresholds: stored.thresholds, events: stored.events };
+  if (!hasSameMeasurements(stored, recomputed)) return recomputed;
+  const { verdict, thresholds, events, command } = stored;
+  if (command !== undefined) return { ...recomputed, verdict, thresholds, events, command };
+  return outcomeOf(stored) === outcomeOf(recomputed) ? recomputed : { ...recomputed, verdict, thresholds, events };
 }

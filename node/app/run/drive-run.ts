@@ -17,16 +17,17 @@ import type { RuntimeClock } from '../../runtime/dependencies.ts';
 import type { NodeExit, NodeProcess } from '../../runtime/node-contract.ts';
 import { RUN_FILES, writeSummaryTo } from '../../runtime/run-folder.ts';
 import { createRuntimeClock } from '../../runtime/runtime-clock.ts';
-import { finishPluginOutputs, summaryOutputs } from '../compose/outputs.ts';
+import { finishOutputs } from '../compose/outputs.ts';
 import { makeManifest, makeRunId, signOperatorCommand } from '../control/operator.ts';
 import { reportLocationLines } from '../control/report-location.ts';
 import { finish } from '../finish.ts';
 import type { OpenConsole } from '../options/console-flags.ts';
 import type { RunFlags } from '../options/run-flags.ts';
 import { rebuildReport } from '../report/rebuild-report.ts';
-import { showSummary, summaryText } from '../run-report.ts';
+import { summaryText } from '../run-report.ts';
 import { leaveOnSignals, onSignals } from '../signals.ts';
 import type { Seed } from './compose-seed.ts';
+import { concludeRun, type RunGate } from './conclude-run.ts';
 import { startLiveDashboard, wantsColor } from './live-dashboard.ts';
 import type { PreparedRun } from './prepare-run.ts';
 import { listenToRunKeys } from './run-keys.ts';
@@ -69,11 +70,11 @@ export interface DriveRunOptions {
   readonly flags: RunFlags & {
     readonly joinWithin?: number;
     readonly maxCost?: number;
-    readonly maxWorse?: unknown;
-    readonly budget?: unknown;
     /** The HTML report is written after the summary. */
     readonly writesHtml?: boolean;
   };
+  /** Absent if the run is not compared with a baseline. */
+  readonly gate?: RunGate | undefined;
   /** Set if instances are already tagged with the run ID. */
   readonly runId?: string;
   /** Whether the swarm already has the manifest of `runId`, as after a restart of the seed. */
@@ -86,9 +87,9 @@ export interface DriveRunOptions {
 export const timeLimitMs = ({ deadlineMs, hasDefaultDeadline }: PreparedRun['scenario'], joinWithinMs = 0): number =>
   deadlineMs + (hasDefaultDeadline ? joinWithinMs : 0);
 
-/** Resolves when the run has ended and the summary is printed. */
+/** Resolves to the exit of the command when the run has ended and the summary is printed. */
 export async function driveRun(
-  { seed, prepared, folder, flags, runId = makeRunId(), isSubmitted = false, managed }: DriveRunOptions,
+  { seed, prepared, folder, flags, gate, runId = makeRunId(), isSubmitted = false, managed }: DriveRunOptions,
   openConsole: OpenConsole,
 ): Promise<ExitName> {
   const { node, swarm } = seed;
@@ -155,35 +156,27 @@ export async function driveRun(
   // A node that exits before the verdict has its own exit code, and may have no report. Its log still shows the faults.
   const unhealed = unhealedFaults(reported ?? { faults: { plays: node.status().plays ?? [] } });
   if (unhealed.length > 0) finish('faultNotReverted');
-  const printResult = async (): Promise<void> => {
-    await closeConsole();
+  const printResult = async (): Promise<ExitName> => {
     if (prepared === null || reported === undefined)
       for (const line of unhealed.flatMap(({ text, commands }) => [text, ...commands])) err(sanitizeLine(line));
-    if (prepared === null) await finishPluginOutputs(null);
-    if (prepared === null) return err(`left the swarm: ${message} (${describeExit(exit)})`);
+    if (prepared === null) {
+      await closeConsole();
+      await finishOutputs(null, flags);
+      err(`left the swarm: ${message} (${describeExit(exit)})`);
+      return exit;
+    }
     const summary = reported ?? (await rebuildSummary(folder));
-    const isExitPending = flags.maxWorse !== undefined || flags.budget !== undefined;
-    const { writesHtml = false } = flags;
-    showSummary(summary, message, { json: flags.json === true, color, mode: flags.summaryMode, isExitPending, writesHtml });
-    if (writesHtml && summary !== null) await (await import('../report/report-html.ts')).writeReportHtml(folder);
+    // The console's last message is the stored summary, so it closes after the gate has decided.
+    const commandExit = await concludeRun({ folder, exit, summary, message, flags, gate }).finally(closeConsole);
+    if (flags.writesHtml && summary !== null) await (await import('../report/report-html.ts')).writeReportHtml(folder);
     if (managed === null) for (const line of reportLocationLines(folder)) err(line);
-    if (summary !== null) writeSummaryOutputs(summary, flags);
     await prepared.writeK6Summaries?.({ folder, setupResult: node.setupResult(), hasColor: color, isStdoutReserved: isPlain });
-    await finishPluginOutputs(summary);
+    return commandExit;
   };
   // Start terminating billed instances first, and print the result without waiting for that.
-  await Promise.all([managed?.end({ phase: node.status().phase, interrupts: runStopper?.count() ?? 0 }), printResult()]);
-  return unhealed.length > 0 ? 'faultNotReverted' : exit;
-}
-
-export function writeSummaryOutputs(summary: Summary, flags: RunFlags): void {
-  for (const output of summaryOutputs(flags)) {
-    try {
-      output(summary);
-    } catch (error) {
-      err(`the result could not be written: ${(error as Error).message}`);
-    }
-  }
+  const nodesGone = managed?.end({ phase: node.status().phase, interrupts: runStopper?.count() ?? 0 });
+  const [commandExit] = await Promise.all([printResult(), nodesGone]);
+  return unhealed.length > 0 ? 'faultNotReverted' : commandExit;
 }
 
 /** Rebuilds the summary from the run folder, for when another node coordinated and left before its report arrived. */

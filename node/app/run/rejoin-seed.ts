@@ -16,11 +16,11 @@ import { loadOperatorKey } from '../control/operator.ts';
 import { readSwarmSummary, resultsFolderOf } from '../control/report-location.ts';
 import type { OpenConsole } from '../options/console-flags.ts';
 import { programVersion } from '../program-version.ts';
-import { showSummary } from '../run-report.ts';
-import { type DriveRunOptions, driveRun, writeSummaryOutputs } from './drive-run.ts';
-import { wantsColor } from './live-dashboard.ts';
+import { withoutCommandResult } from '../report/command-result.ts';
+import { concludeRun } from './conclude-run.ts';
+import { type DriveRunOptions, driveRun } from './drive-run.ts';
 
-export interface RejoinInit extends Pick<DriveRunOptions, 'prepared' | 'folder' | 'flags'> {
+export interface RejoinInit extends Pick<DriveRunOptions, 'prepared' | 'folder' | 'flags' | 'gate'> {
   readonly remembered: RememberedSwarm;
   readonly onListening?: (ticket: string, addresses: readonly string[]) => void;
   readonly node: Pick<ComposeInit, 'listen' | 'announce' | 'labels' | 'extrasFolder' | 'artifacts'>;
@@ -36,17 +36,16 @@ function formerListen({ node: { listen }, remembered: { ticket } }: RejoinInit):
 }
 
 /** A run that is ending admits no node and would not wait for this one, so only its report is fetched. */
-async function awaitEnd({ folder, flags }: RejoinInit): Promise<Result<ExitName>> {
+async function awaitEnd({ folder, flags, gate }: RejoinInit): Promise<Result<ExitName>> {
   await collectReport(folder);
-  const summary = readSwarmSummary(folder);
-  if (summary === null) return fail({ code: 'QUILT_RUN_OVER', message: 'the run ended before its report reached this machine' });
-  showSummary(summary, '', { json: flags.json === true, color: wantsColor(flags.color), mode: flags.summaryMode });
-  writeSummaryOutputs(summary, flags);
-  return ok(summary.verdict.exit);
+  const stored = readSwarmSummary(folder);
+  if (stored === null) return fail({ code: 'QUILT_RUN_OVER', message: 'the run ended before its report reached this machine' });
+  const summary = withoutCommandResult(stored);
+  return ok(await concludeRun({ folder, exit: summary.verdict.exit, summary, message: '', flags, gate }));
 }
 
 export async function rejoinRun(init: RejoinInit, openConsole: OpenConsole): Promise<Result<ExitName>> {
-  const { prepared, folder, flags } = init;
+  const { prepared, folder, flags, gate } = init;
   const { ticket, list } = init.remembered;
   const versionProblem = checkProgramVersion(ticket.program);
   if (versionProblem !== null) return fail(versionProblem);
@@ -82,5 +81,5 @@ export async function rejoinRun(init: RejoinInit, openConsole: OpenConsole): Pro
   const swarm = { swarmId: ticket.swarmId, swarmKey: ticket.swarmKey, operator: operator.value };
   const seed = { ...composed.value, exited, swarm, ticket: ticketText.value, localAddresses: [] };
   const submitted = list.runId === null ? {} : { runId: list.runId, isSubmitted: true };
-  return ok(await driveRun({ seed, prepared, folder, flags, managed: null, ...submitted }, openConsole));
+  return ok(await driveRun({ seed, prepared, folder, flags, gate, managed: null, ...submitted }, openConsole));
 }

@@ -103,7 +103,7 @@ export async function runScenario(file: string, rawFlags: RawRunFlags, extras: E
   if (!prepared.ok) return finishWithProblems(prepared.problems);
   const gate = await runGateOf(file, rawFlags, prepared.value.scenario.secrets.values);
   if (!gate.ok) return finishWithProblems(gate.problems);
-  const drive: LocalRun['drive'] = async (init) => gate.value(await driveRun(init, openNodeConsole), init.folder);
+  const drive: LocalRun['drive'] = (init) => driveRun({ ...init, gate: gate.value }, openNodeConsole);
   return runPrepared({ file, argv, extras, prepared: prepared.value, drive }, rawFlags);
 }
 

@@ -11,7 +11,7 @@ import { makeSwarm } from '../../app/control/operator.ts';
 import { type HostsFlag, hostsOption } from '../../app/enrollment/host-list.ts';
 import { exitOfAbsence, openRemoteScoutsBesideTicket } from '../../app/enrollment/remote-scouts.ts';
 import { finish, finishWithProblems, runCommand, wholeNumber } from '../../app/finish.ts';
-import { type GateFlags, gateOptions, type RunGate } from '../../app/history/gate-flags.ts';
+import { type GateFlags, gateOptions } from '../../app/history/gate-flags.ts';
 import { runGateOf } from '../../app/history/run-gate.ts';
 import { BUNDLE_PORT } from '../../app/launch/ports.ts';
 import { offerDuringRun, offerProgram } from '../../app/launch/program-offer.ts';
@@ -25,6 +25,7 @@ import { addRunFlags, type RunFlags, startWith } from '../../app/options/run-fla
 import { coordinatorTimeoutOption, minNodesOption, resolveMinNodes, type SwarmFlags } from '../../app/options/swarm-options.ts';
 import { requestFlagsWithoutUrl } from '../../app/plan/read-request.ts';
 import { composeSeed, saveTicket } from '../../app/run/compose-seed.ts';
+import type { RunGate } from '../../app/run/conclude-run.ts';
 import { driveRun } from '../../app/run/drive-run.ts';
 import { type PreparedRun, prepareRun } from '../../app/run/prepare-run.ts';
 import { type RejoinInit, rejoinRun } from '../../app/run/rejoin-seed.ts';
@@ -81,7 +82,7 @@ interface SeedStart {
   readonly flags: Flags;
   readonly planned: PreparedRun | null;
   readonly node: RejoinInit['node'];
-  readonly gate: RunGate;
+  readonly gate: RunGate | undefined;
   readonly minNodes: number;
 }
 
@@ -96,9 +97,12 @@ async function startInFolder(folder: string, start: SeedStart): Promise<void> {
   const onListening = (ticket: string, addresses: readonly string[]): void => {
     if (flags.joinCommand) offering = offerDuringRun(flags, swarmKey, { ticket, addresses });
   };
-  const exit = await rejoinRun({ remembered: remembered.value, prepared: planned, folder, flags, node, onListening }, openNodeConsole);
+  const exit = await rejoinRun(
+    { remembered: remembered.value, prepared: planned, folder, flags, gate, node, onListening },
+    openNodeConsole,
+  );
   await offering;
-  return exit.ok ? finish(await gate(exit.value, join(folder, 'report'))) : finishWithProblems(exit.problems);
+  return exit.ok ? finish(exit.value) : finishWithProblems(exit.problems);
 }
 
 async function createSwarm({ flags, planned, node, gate, minNodes }: SeedStart): Promise<void> {
@@ -157,9 +161,9 @@ async function createSwarm({ flags, planned, node, gate, minNodes }: SeedStart):
   const minNodesNote = minNodes < flags.expectNodes ? ` (at least ${minNodes})` : '';
   const awaited = `${plural(flags.expectNodes, 'node')}${minNodesNote}`;
   err(`swarm ${swarm.swarmId}: waiting for ${awaited}; operator key in ${join(folder, RUN_FILES.operatorKey)}`);
-  const exit = await driveRun({ seed: seed.value, prepared: planned, folder, flags, managed: null }, openNodeConsole);
+  const exit = await driveRun({ seed: seed.value, prepared: planned, folder, flags, gate, managed: null }, openNodeConsole);
   await remote.value.close();
-  finish(await gate(exit, runFolder));
+  finish(exit);
 }
 
 /** Fails with QUILT_DATA_FOLDER. */

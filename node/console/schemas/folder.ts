@@ -222,6 +222,7 @@ export const runRowSchema = named(
     startedWallMs: nullable(wallMs('T0, or the start of the process if the run has no T0. Null if unknown.')),
     durationMs: ms('Duration of the load, or 0 if not yet known.'),
     verdict: z.enum(['pass', 'fail', 'tainted', 'running', 'unknown']).describe('unknown: the run has no report and is not in progress.'),
+    isInconclusive: z.literal(true).describe('Set if the run passed, but cannot decide a regression budget.').optional(),
     exitCode: nullable(exitCodeSchema),
     reason: text('The first reason of the verdict. May be empty.'),
     isKept: flag('Whether the start arguments were recorded, so that the run can be repeated.'),

@@ -269,12 +269,18 @@ function createPoller({ source, waitingMessage, started, wallNowMs }: FeedInit, 
     return true;
   };
 
+  /** A command stores its own verdict in the run folder shortly after the nodes have exited. */
+  const mayBeAmended = ({ isRemote }: FeedSource): boolean =>
+    !isRemote && failedPolls < FAILED_POLLS_MAX && cache.report?.summary.command === undefined;
+
   const pollAll = async (feedSource: FeedSource): Promise<void> => {
     const status = await feedSource.status();
     if (!status.ok) {
       // Nodes exit soon after the end, so the report may only be available now. If it replaces the local report of a
       // single node, the timeline must be reloaded too.
-      if (cache.needsReport() && (await pollReport(feedSource))) timelinePoller.reset();
+      if (cache.needsReport()) {
+        if (await pollReport(feedSource)) timelinePoller.reset();
+      } else if (mayBeAmended(feedSource)) await pollReport(feedSource);
       if (cache.report !== null) await timelinePoller.loadStored(feedSource);
       return reportUnreachable(status.problems[0]?.message ?? 'the swarm does not respond');
     }

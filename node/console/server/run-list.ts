@@ -124,6 +124,7 @@ function runRow(id: string, folder: string): RunRow {
       startedWallMs: startedWallMs ?? defaultRow.startedWallMs,
       durationMs,
       verdict: verdict.verdict,
+      ...(verdict.isInconclusive && { isInconclusive: true }),
       exitCode: verdict.exitCode,
       reason: verdict.reasons[0]?.message ?? '',
     };

@@ -1,13 +1,13 @@
-// `--out junit=FILE` writes the result as JUnit XML for CI servers. A run has one test case for each threshold, one for
-// a breached stop condition, and one for the run itself that covers all other failures. A comparison has one test case
-// for each budget.
+// `--out junit=FILE` writes the result as JUnit XML for CI servers. A run has one test case for each threshold and
+// budget, one for a breached stop condition, and one for the run itself that covers all other failures. A comparison has
+// one test case for each budget.
 
 import { ok } from '../../base/errors.ts';
 import { formatMeasured, formatValue } from '../../stats/units.ts';
 import type { BudgetResult, BudgetVerdict } from '../compare/evaluate.ts';
 import { unhealedFaults } from '../impact/format.ts';
 import { budgetChange, undecidedSentence } from '../render/view/differences.ts';
-import type { Summary, ThresholdResult } from '../schemas/summary-types.ts';
+import type { GateBudget, Summary, ThresholdResult } from '../schemas/summary-types.ts';
 import { stopBreachText } from '../verdict/breaches.ts';
 import type { OutputType } from './output.ts';
 import { openSummaryFile } from './summary-file.ts';
@@ -49,7 +49,14 @@ function suiteText(suite: string, cases: readonly TestCase[], seconds: number): 
 const failureOf = ({ state, observed, limit, unit, why = 'no samples' }: ThresholdResult): string | null =>
   state === 'pass' ? null : observed === null ? why : `measured ${formatMeasured(observed, limit, unit)}`;
 
+/** If one of these decides the verdict, the test cases of the budgets report the failure. */
+const BUDGET_REASONS: ReadonlySet<string | undefined> = new Set(['budget-failed', 'budget-inconclusive']);
+
 const UNDECIDED = { failure: null, skipped: 'a partial report decides no threshold' };
+
+function gateCase({ what, budget, state, message }: GateBudget, failsUndecided: boolean): TestCase {
+  return { name: `${what} ${budget}`, failure: state === 'failed' || failsUndecided ? (message ?? null) : null, skipped: message ?? null };
+}
 
 export function junitText(summary: Summary): string {
   const { run, verdict, thresholds, faults } = summary;
@@ -63,13 +70,16 @@ export function junitText(summary: Summary): string {
   const stop = run.stopCondition;
   const stopCases =
     stop === undefined ? [] : [{ name: `stop condition ${stop.selector} ${stop.expression}`, failure: stopBreachText(stop) }];
+  const gateCases = (summary.command?.gate?.budgets ?? []).map((budget) => gateCase(budget, verdict.exit === 'inconclusive'));
   // Faults can fail a run for reasons that no threshold covers.
-  const isExplained = faults === undefined && verdict.exit === 'thresholdFailed' && thresholdCases.some(({ failure }) => failure !== null);
+  const isExplainedByThreshold =
+    faults === undefined && verdict.exit === 'thresholdFailed' && thresholdCases.some(({ failure }) => failure !== null);
+  const isExplained = isExplainedByThreshold || BUDGET_REASONS.has(verdict.reasons[0]?.code);
   const runCase = { name: 'run', failure: verdict.verdict === 'pass' || isExplained ? null : `${verdict.verdict}: ${reasons.join('; ')}` };
-  return suiteText(run.scenario, [...unhealedCases, runCase, ...stopCases, ...thresholdCases], seconds);
+  return suiteText(run.scenario, [...unhealedCases, runCase, ...stopCases, ...thresholdCases, ...gateCases], seconds);
 }
 
-function budgetCase(result: BudgetResult, failsUndecided: boolean): TestCase {
+export function budgetCase(result: BudgetResult, failsUndecided: boolean): TestCase {
   const { what, budget, unit, first, second, limit, state } = result;
   const text = (value: number | null): string => (value === null ? 'no samples' : formatValue(value, unit));
   const found = `${text(second)}, ${budgetChange(result)}: the baseline is ${text(first)} and the limit is ${text(limit)}`;

@@ -1,5 +1,6 @@
 // `--out md=FILE` writes the result as Markdown, for a merge request or a CI job summary. For a run it has the verdict,
-// thresholds, faults, requests and delivery. For a comparison it has the budgets, the differences and the requests of both runs.
+// thresholds, budgets, faults, requests and delivery. For a comparison it has the budgets, the differences and the requests
+// of both runs.
 
 import { ok } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/sanitize-text.ts';
@@ -21,6 +22,7 @@ import {
   verdictCounts,
 } from '../render/view/differences.ts';
 import { hostTable, impactTable, RECOVERY_NOTE } from '../render/view/faults.ts';
+import { gateTable } from '../render/view/gate.ts';
 import { pictureTable } from '../render/view/pictures.ts';
 import { overallRequests, requestTable } from '../render/view/requests.ts';
 import { thresholdTable } from '../render/view/run.ts';
@@ -75,14 +77,18 @@ function impactLines({ faults, hosts = [] }: Summary): string[] {
 export function markdownText(summary: Summary): string {
   const { run, verdict, thresholds } = summary;
   const { text, hint } = mainReasonOf(summary);
+  const outcome = verdict.isPartial ? 'partial' : verdict.isInconclusive ? 'inconclusive' : verdict.verdict;
+  const outputFailures = verdict.reasons.filter(({ code, message }) => code === 'output-failed' && message !== text);
   return [
     ...unhealedFaultLines(summary),
-    `### ${verdict.isPartial === true ? 'PARTIAL' : verdict.verdict.toUpperCase()}: ${escapeMarkdown(run.scenario)}`,
+    `### ${outcome.toUpperCase()}: ${escapeMarkdown(run.scenario)}`,
     '',
     `${escapeMarkdown(text)}${hint === null ? '' : ` (${escapeMarkdown(hint)})`}`,
     '',
     `${formatElapsed(run.durationMs)}, exit code ${verdict.exitCode}, run \`${run.runId.replace(/[^\w-]/g, '')}\``,
+    ...outputFailures.flatMap(({ message }) => ['', escapeMarkdown(message)]),
     ...table(thresholdTable(thresholds), Number.POSITIVE_INFINITY),
+    ...table(gateTable(summary)),
     ...impactLines(summary),
     ...table(requestTable(overallRequests(summary))),
     ...table(deliveryTable(summary.delivery)),

@@ -19,6 +19,8 @@ export interface OutputComponents {
   readonly clock: OutputClock;
   /** Adds a message to the events of the run. Use it sparingly, and never include secrets. */
   readonly note: (level: 'info' | 'warning', text: string) => void;
+  /** Reports that the destination finally lacks data. The summary shows the text, so it must not include secrets either. */
+  readonly onFailure?: ((text: string) => void) | undefined;
 }
 
 export interface NodeOutput {

@@ -96,6 +96,10 @@ class HttpBatchSender implements BatchSender {
   /** Data points rejected from partially accepted batches. */
   #rejected = 0;
   #notes = 0;
+  /** The final batches that the receiver has not accepted. */
+  #finalBodies = new Set<Uint8Array>();
+  /** What the receiver did in the latest attempt that failed. */
+  #lastFailure = 'did not respond in time';
   #wake: () => void = () => {};
 
   constructor(init: BatchSenderInit) {
@@ -113,6 +117,7 @@ class HttpBatchSender implements BatchSender {
     this.#isFinishing = true;
     const queuedBodies = this.#queue.filter((body) => body !== this.#current);
     for (const body of queuedBodies) this.#drop(body);
+    this.#finalBodies = new Set(bodies);
     for (const body of bodies) this.#add(body);
     this.#start();
     const cancel = this.#init.clock.after(msMax, () => this.#deadline.abort());
@@ -120,13 +125,21 @@ class HttpBatchSender implements BatchSender {
     this.#wake();
     await this.#pumping;
     cancel();
-    if (this.#rejected > 0) this.#notify('warning', `${redactedUrl(this.#init.url)} rejected ${this.#rejected} data points in total`, true);
-    const missing = this.#dropped + this.#queue.length;
-    if (missing > 0) this.#notify('warning', `${missing} of ${this.#sent + missing} batches were not delivered${this.#totalsNote()}`, true);
+    this.#reportLosses();
   }
 
-  #totalsNote(): string {
-    return this.#queue.length > 0 ? ', including the last one, so the reported totals are too low' : '; later batches contain their totals';
+  /** Batches are cumulative, so the output has failed only if the last one is missing or data points were rejected. */
+  #reportLosses(): void {
+    const { name, url, onFailure } = this.#init;
+    const rejected = `${redactedUrl(url)} rejected ${this.#rejected} data points in total`;
+    if (this.#rejected > 0) this.#notify('warning', rejected, true);
+    const missing = this.#dropped + this.#queue.length;
+    const lacksLast = this.#finalBodies.size > 0;
+    const totals = lacksLast ? ', including the last one, so the reported totals are too low' : '; later batches contain their totals';
+    const undelivered = `${missing} of ${this.#sent + missing} batches were not delivered${totals}`;
+    if (missing > 0) this.#notify('warning', undelivered, true);
+    if (lacksLast) onFailure?.(`--out ${name}: ${redactedUrl(url)} ${this.#lastFailure}; ${undelivered}`);
+    else if (this.#rejected > 0) onFailure?.(`--out ${name}: ${rejected}`);
   }
 
   #start(): void {
@@ -182,6 +195,7 @@ class HttpBatchSender implements BatchSender {
         return 0;
       }
       this.#remove(body);
+      this.#finalBodies.delete(body);
       this.#sent += 1;
       this.#recordSuccess();
       this.#recordPartialRejection(rejection?.(response.text) ?? null);
@@ -196,6 +210,7 @@ class HttpBatchSender implements BatchSender {
 
   #recordFailure(description: string, requestedMs: number): number {
     this.#failures += 1;
+    this.#lastFailure = description;
     if (this.#failures === 1) this.#notify('warning', `${redactedUrl(this.#init.url)} ${description}; retrying while the run continues`);
     return Math.max(requestedMs, backoffMs(this.#failures, this.#init.random()));
   }
@@ -204,11 +219,8 @@ class HttpBatchSender implements BatchSender {
     this.#failures += 1;
     const why = text.replaceAll(/\s+/g, ' ').trim().slice(0, 200);
     const hint = status === 401 || status === 403 ? '; pass credentials in environment variables (docs/results/outputs.md)' : '';
-    if (this.#failures === 1)
-      this.#notify(
-        'warning',
-        `${redactedUrl(this.#init.url)} rejected a batch with status ${status}${why === '' ? '' : `: ${why}`}${hint}`,
-      );
+    this.#lastFailure = `rejected a batch with status ${status}${why === '' ? '' : `: ${why}`}${hint}`;
+    if (this.#failures === 1) this.#notify('warning', `${redactedUrl(this.#init.url)} ${this.#lastFailure}`);
   }
 
   #recordSuccess(): void {

@@ -9,6 +9,7 @@ import { count, labels, ms, named, nullable, numbers, rows, schemaOf, text, text
 import { faultsSummarySchema, hostSummarySchema } from './impact.ts';
 import { metricSummarySchema, spendingSchema, thresholdResultSchema } from './metrics.ts';
 import { noteFields } from './notes.ts';
+import { capacitySummarySchema, gateSummarySchema } from './summary-command.ts';
 import { conversationSummarySchema, picturesSummarySchema } from './summary-media.ts';
 import {
   artifactsSummarySchema,
@@ -104,10 +105,28 @@ const verdictSchema = named(
       .literal(true)
       .describe('Set if the report ends where its node left or was lost. It is then not the verdict of the run.')
       .optional(),
+    isInconclusive: z
+      .literal(true)
+      .describe('Set if the run passed, but cannot decide a regression budget. The exit code is 0, or 117 with --fail-inconclusive.')
+      .optional(),
     declarations: rows('The lines that together declare as intended what failed the built-in rules. Absent if none failed.', {
       under: text('Where the line belongs in the scenario: thresholds or groups.NAME, or in a script, options or options.thresholds.'),
       line: text('One line of YAML, or of JavaScript for a script. It replaces a line with the same key.'),
     }).optional(),
+  }),
+);
+
+const commandSummarySchema = named(
+  'CommandSummary',
+  "What the command found after its run had ended. The summary's `verdict` includes it.",
+  z.strictObject({
+    runVerdict: verdictSchema,
+    runThresholds: z
+      .array(thresholdResultSchema)
+      .describe("For a capacity search: the thresholds over all steps. The summary's `thresholds` are those of the step that decided.")
+      .optional(),
+    gate: gateSummarySchema.optional(),
+    capacity: capacitySummarySchema.optional(),
   }),
 );
 
@@ -209,5 +228,6 @@ export const summarySchema = named(
     tls: tlsSummarySchema.optional(),
     faults: faultsSummarySchema.optional(),
     hosts: z.array(hostSummarySchema).optional().describe('Absent in runs without scouts.'),
+    command: commandSummarySchema.optional(),
   }),
 );

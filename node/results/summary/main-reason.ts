@@ -2,7 +2,7 @@
 // a failed threshold explains little when the target never responded, so the errors are consulted too.
 
 import { formatCount } from '../../stats/units.ts';
-import type { Summary, VerdictReason } from '../schemas/summary-types.ts';
+import type { Summary, Verdict, VerdictReason } from '../schemas/summary-types.ts';
 import { MORE_NODES_ADVICE, TAINT_CAUSES } from '../schemas/taint-causes.ts';
 import { isAnsweredCallRow } from '../verdict/delivery.ts';
 import { diagnoseError, type ErrorDiagnosis, likelyJoinError } from './diagnosis.ts';
@@ -145,6 +145,15 @@ function targetDiagnosisOf(summary: Summary, reason: VerdictReason): MainReason 
   return isNoResponse && requestCount > 0 && count * 2 >= requestCount ? { text: formatDiagnoses([worst], total), hint } : null;
 }
 
+/** Notes that state what a command was run to find out. Such a note is the first reason of a run that passed. */
+const RESULT_NOTES: ReadonlySet<string> = new Set(['capacity', 'budget-met', 'budget-inconclusive']);
+
+const isLeading = ({ level, code }: VerdictReason, index: number): boolean => level !== 'note' || (index === 0 && RESULT_NOTES.has(code));
+
+/** Returns the reasons that a page shows next to the verdict. */
+export const leadingReasonsOf = ({ reasons }: Verdict): VerdictReason[] => reasons.filter(isLeading);
+export const otherNotesOf = ({ reasons }: Verdict): VerdictReason[] => reasons.filter((reason, index) => !isLeading(reason, index));
+
 export function mainReasonOf(summary: Summary): MainReason {
   const { verdict, thresholds } = summary;
   const decisive = verdict.reasons.find(({ level }) => level !== 'note');
@@ -152,7 +161,7 @@ export function mainReasonOf(summary: Summary): MainReason {
     const met = thresholds.length === 1 ? 'the threshold is met' : 'all thresholds are met';
     const [first] = verdict.reasons;
     const repeatedNote = verdict.reasons.find(({ code }) => REPEATED_NOTES.has(code));
-    const text = thresholds.length > 0 ? met : (first?.message ?? 'the run completed as planned');
+    const text = thresholds.length > 0 && leadingReasonsOf(verdict).length === 0 ? met : (first?.message ?? 'the run completed as planned');
     return { text: repeatedNote === undefined || text === repeatedNote.message ? text : `${text}; ${repeatedNote.message}`, hint: null };
   }
   const found = TARGET_REASON_CODES.has(decisive.code) ? targetDiagnosisOf(summary, decisive) : null;

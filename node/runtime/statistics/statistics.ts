@@ -54,6 +54,8 @@ export interface StatisticsInit
   /** The `--out` files. `close` closes them. */
   readonly outputFiles: readonly RowFile[];
   readonly outputTypes: RunOutputTypes;
+  /** Called if one of those files is incomplete. */
+  readonly onOutputFailure?: ((text: string) => void) | undefined;
   readonly onReplica: (message: FromReplica) => void;
   readonly emit: (event: EventDraft) => void;
   readonly onInternalError: (error: unknown) => void;
@@ -160,6 +162,7 @@ export class NodeStatistics {
   readonly #noteOutput = (level: 'info' | 'warning', text: string): void => {
     this.#init.log[level === 'info' ? 'info' : 'warn']({ part: 'outputs' }, text);
     this.#init.notes.add({ kind: 'trouble', level, text });
+    if (level === 'warning') this.#init.onOutputFailure?.(text);
   };
 
   #closeOutputFiles(): void {

@@ -4,6 +4,7 @@
 
 import type { NodeConfig } from '../../core/config.ts';
 import { firstManifest, type NodeState } from '../../core/state.ts';
+import { nodeName } from '../../core/view.ts';
 import type { NodeOutput, OpenNodeOutput, RunOutputTypes } from '../../results/outputs/output.ts';
 import type { RowFile } from '../../results/outputs/row-file.ts';
 import type { ScrapeServer } from '../../results/outputs/scrape.ts';
@@ -24,6 +25,8 @@ export interface OutputsOptions {
   readonly run: readonly RowFile[];
   readonly runTypes: RunOutputTypes;
   readonly scrape: ScrapeServer | null;
+  /** Receives a message for each output of this node whose destination finally lacks data. */
+  readonly onFailure?: (text: string) => void;
 }
 
 export interface NodeOutputsInit {
@@ -86,7 +89,9 @@ class MetricsExporter implements NodeOutputs {
     this.#components = components;
     this.#startWallMs = clock.wallMs();
     this.#scrape = options.scrape;
-    this.#outputs = options.node.map((open) => open({ clock, note: components.note }));
+    // Other nodes may reach a receiver that this one cannot.
+    const onFailure = (text: string): void => options.onFailure?.(`${text} (on ${nodeName(components.state, config.self)})`);
+    this.#outputs = options.node.map((open) => open({ clock, note: components.note, onFailure }));
     this.#scrape?.serve(() => this.#snapshot());
   }
 

@@ -180,6 +180,9 @@ describe('a run with outputs', () => {
     expectPassed(code, out());
     const summary = JSON.parse(out()) as Summary;
     expect(summary.load.total).toMatchObject({ started: 12, finished: 12, failed: 0 });
+    const failures = summary.verdict.reasons.filter(({ code }) => code === 'output-failed').map(({ message }) => message.split(' ', 3));
+    const exports = urls.flatMap((url) => [`--out otlp: ${url}/v1/metrics`, `--out prometheus-rw: ${url}/w`]);
+    expect(failures.map((words) => words.join(' ')).sort()).toEqual([...exports, '--out csv=/dev/full stopped'].sort());
     const log = readFileSync(join(nodeFolder(harness.runFolder(), 1), 'node.log'), 'utf8');
     for (const expected of [
       'rejected a batch with status 403: no room for this',

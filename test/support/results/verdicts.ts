@@ -18,10 +18,10 @@ export function readSummaryText(runFolder: string): string {
 }
 
 /** `json` is a summary, possibly after other lines such as the ticket that `seed` prints. */
-function verdictOf(json: string, output: string): Verdict {
+function summaryOf(json: string, output: string): Summary {
   const start = json.search(/^\{/m);
   if (start < 0) expect.fail(`The run produced no summary.\n${output}`);
-  return (JSON.parse(json.slice(start)) as Summary).verdict;
+  return JSON.parse(json.slice(start)) as Summary;
 }
 
 const decisiveCodes = ({ reasons }: Verdict): string[] => reasons.filter(({ level }) => level !== 'note').map(({ code }) => code);
@@ -31,7 +31,7 @@ const decisiveCodes = ({ reasons }: Verdict): string[] => reasons.filter(({ leve
  * have: `exitCode`, or 116 when the machine was busy. `output` is shown when the assertion fails.
  */
 export function exitCodeFor(json: string, exitCode: number, reasons: readonly string[], output = ''): number {
-  const verdict = verdictOf(json, output);
+  const { verdict } = summaryOf(json, output);
   const codes = decisiveCodes(verdict);
   const explanation = [...verdict.reasons.map(({ code, message }) => `${code}: ${message}`), output].join('\n');
   expect(
@@ -48,10 +48,22 @@ export function expectPassed(code: unknown, json: string, output = ''): void {
   expect(code, output).toBe(exitCodeFor(json, EXIT.pass, [], output));
 }
 
-/** The exit code of a comparison that exceeds its budget: 99, or 116 when a busy machine tainted one of the passing runs. */
+/** Returns a summary that has the verdict of the run alone, without what its command added. */
+export function withRunVerdict(json: string, output = ''): string {
+  const { verdict, command } = summaryOf(json, output);
+  return JSON.stringify({ verdict: command?.runVerdict ?? verdict });
+}
+
+/**
+ * The exit code of a comparison that exceeds its budget: 99, or 116 when a busy machine tainted one of the passing runs.
+ * The summary of a run that had the budget itself must have that code too.
+ */
 export function exitCodeOverBudget(jsons: readonly string[], output = ''): number {
-  const isBusy = jsons.map((json) => exitCodeFor(json, EXIT.pass, [], output)).includes(EXIT.generatorOverloaded);
-  return isBusy ? EXIT.generatorOverloaded : EXIT.thresholdFailed;
+  const isBusy = jsons.map((json) => exitCodeFor(withRunVerdict(json, output), EXIT.pass, [], output)).includes(EXIT.generatorOverloaded);
+  const exitCode = isBusy ? EXIT.generatorOverloaded : EXIT.thresholdFailed;
+  for (const { verdict, command } of jsons.map((json) => summaryOf(json, output)))
+    if (command?.gate !== undefined) expect(verdict.exitCode, output).toBe(exitCode);
+  return exitCode;
 }
 
 /** For a test that kills a large part of a short run: the load that no node ran until the takeover must taint the run. */

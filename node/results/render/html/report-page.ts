@@ -19,7 +19,7 @@ import { latencySection } from './run-latency.ts';
 import { loadSection } from './run-load.ts';
 import { costSection, generatorSection, hostsSection } from './run-machines.ts';
 import { conversationSection, mediaSection } from './run-metrics.ts';
-import { changesSection, faultsSection, thresholdsSection, verdictSection } from './run-outcome.ts';
+import { budgetsSection, changesSection, faultsSection, thresholdsSection, verdictSection } from './run-outcome.ts';
 
 function requestsSection({ summary, topics }: ReportContext): HtmlContent {
   const byGroup = summary.requests?.rows.filter(({ group }) => group !== null) ?? [];
@@ -88,6 +88,7 @@ export function reportPage(analysis: Analysis): string {
       { title: 'Verdict', body: verdictSection(view) },
       { title: 'Requests', body: requestsSection(view) },
       { title: 'Thresholds', body: thresholdsSection(view) },
+      { title: 'Budgets', body: budgetsSection(view) },
       { title: 'Conversation', body: conversationSection(view) },
       { title: 'Delivery', body: deliverySection(view) },
       { title: 'Load', body: loadSection(view) },

@@ -5,7 +5,9 @@ import { formatCount, formatOffset, formatValue, plural } from '../../../stats/u
 import { injectionDetails, injectionName, injectionText, searchFindingText, unhealedFaults } from '../../impact/format.ts';
 import type { LevelShift, MissingData } from '../../schemas/analysis-types.ts';
 import { type KeyMetric, keyMetrics } from '../../summary/key-metrics.ts';
+import { leadingReasonsOf, otherNotesOf } from '../../summary/main-reason.ts';
 import { impactTable, RECOVERY_NOTE } from '../view/faults.ts';
+import { gateTable } from '../view/gate.ts';
 import { runDurationText } from '../view/outcome.ts';
 import { isMet, secondaryMetrics, thresholdTable } from '../view/run.ts';
 import {
@@ -29,6 +31,7 @@ const VERDICT_BANNERS = {
   pass: { tone: 'good', word: 'Passed' },
   fail: { tone: 'bad', word: 'Failed' },
   tainted: { tone: 'warn', word: 'Tainted: not a measurement of the target' },
+  inconclusive: { tone: 'warn', word: 'Inconclusive: the run cannot decide a budget' },
   partial: { tone: 'warn', word: 'Partial: not the verdict of the run' },
 } as const;
 const MISSING_EXPANDED_MAX = 5;
@@ -52,10 +55,11 @@ const keyTile = ({ label, value, detail, isBad }: KeyMetric): LabeledValue => [
 export function verdictSection(view: ReportContext): HtmlContent {
   const { summary, missing, sources } = view;
   const { verdict, run } = summary;
-  const { tone, word } = VERDICT_BANNERS[verdict.isPartial === true ? 'partial' : verdict.verdict];
+  const { tone, word } =
+    VERDICT_BANNERS[verdict.isPartial === true ? 'partial' : verdict.isInconclusive ? 'inconclusive' : verdict.verdict];
   // Only the reasons that decide the verdict precede the charts, which would otherwise leave the first screen.
-  const reasons = verdict.reasons.filter(({ level }) => level !== 'note').map(({ message }) => message);
-  const notes = verdict.reasons.filter(({ level }) => level === 'note').map(({ message }) => message);
+  const reasons = leadingReasonsOf(verdict).map(({ message }) => message);
+  const notes = otherNotesOf(verdict).map(({ message }) => message);
   const declarations = (verdict.declarations ?? []).map(
     ({ under, line }) => html`If the failure is intended, set under ${under}: <code>${line}</code>`,
   );
@@ -66,18 +70,22 @@ export function verdictSection(view: ReportContext): HtmlContent {
     banner(tone, word, [
       list(reasons),
       note([
-        `Exit code ${verdict.exitCode}. End of the run: ${run.endMessage || run.end}`,
+        `Exit code ${verdict.exitCode}.`,
+        // A capacity search always ends by stopping its run.
+        summary.command?.capacity === undefined && ` End of the run: ${run.endMessage || run.end}`,
         notes.length > 0 && html` · <a href="#notes">${plural(notes.length, 'note')}</a>`,
       ]),
     ]),
     unhealedFaults(summary).map(({ text, commands }) => banner('bad', 'Still broken', html`${text}<pre>${commands.join('\n')}</pre>`)),
     overviewCharts(view),
     tiles(keyMetrics(summary).map(keyTile), 'key'),
-    run.startedWallMs !== null && tiles([['Duration', runDurationText(run)], ...secondaryMetrics(summary).map(keyTile)]),
+    run.startedWallMs !== null && tiles([['Duration', runDurationText(summary)], ...secondaryMetrics(summary).map(keyTile)]),
     html`<div id="notes">${titled('Notes', list([...notes, ...declarations]))}</div>`,
     titled('Missing data', missingList([...missing, ...missingFromSources])),
   ];
 }
+
+export const budgetsSection = ({ summary }: ReportContext): HtmlContent => foldedIfFine(gateTable(summary));
 
 export function thresholdsSection({ summary: { thresholds } }: ReportContext): HtmlContent {
   return foldedIfFine(thresholdTable(thresholds.toSorted((left, right) => Number(isMet(left)) - Number(isMet(right)))));

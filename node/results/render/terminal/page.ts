@@ -9,8 +9,6 @@ export interface TerminalFormat {
   readonly columns: number;
   /** The output is not a terminal, so lines are never truncated. */
   readonly isUnlimitedWidth?: boolean;
-  /** A regression budget is evaluated afterward and can change the exit code, so the headline omits it. */
-  readonly isExitPending?: boolean;
 }
 
 export interface TerminalPage {
@@ -19,16 +17,15 @@ export interface TerminalPage {
   /** Column at which lines are truncated. It is infinite for logs and files. */
   readonly truncateAt: number;
   readonly style: Style;
-  readonly isExitPending?: boolean;
 }
 
 /** A narrower page would truncate numbers, so the terminal is left to wrap the lines instead. */
 const COLUMNS_MIN = 64;
 
 /** Limits the width to `columnsMax` on wide terminals, to keep the text readable. */
-export function createPage({ color, columns, isUnlimitedWidth, isExitPending = false }: TerminalFormat, columnsMax: number): TerminalPage {
+export function createPage({ color, columns, isUnlimitedWidth }: TerminalFormat, columnsMax: number): TerminalPage {
   const width = Math.max(COLUMNS_MIN, Math.min(columns, columnsMax));
-  return { width, truncateAt: isUnlimitedWidth ? Number.POSITIVE_INFINITY : width, style: createStyle(color), isExitPending };
+  return { width, truncateAt: isUnlimitedWidth ? Number.POSITIVE_INFINITY : width, style: createStyle(color) };
 }
 
 export const heading = (title: string, note: string, { width, style }: TerminalPage): string =>

@@ -7,17 +7,16 @@ import { outcomeOf, runDurationText } from '../view/outcome.ts';
 import type { TerminalPage } from './page.ts';
 import { displayWidth, justify, truncate, wrap } from './text.ts';
 
-const OUTCOME_TONES = { pass: 'good', fail: 'bad', tainted: 'warn', stopped: 'warn', partial: 'warn' } as const;
+const OUTCOME_TONES = { pass: 'good', fail: 'bad', tainted: 'warn', stopped: 'warn', partial: 'warn', inconclusive: 'warn' } as const;
 const NAME_WIDTH_MIN = 12;
 const NAME_WIDTH_MAX = 40;
 
-export function headline({ verdict, run }: Summary, { style, width, isExitPending }: TerminalPage): string {
+export function headline(summary: Summary, { style, width }: TerminalPage): string {
+  const { verdict, run } = summary;
   const outcome = outcomeOf(verdict);
   const badge = style.badge(outcome.toUpperCase(), OUTCOME_TONES[outcome]);
-  const durationText =
-    run.madeAloneBy === undefined ? runDurationText(run) : `measured by ${sanitizeLine(run.madeAloneBy)} only · ${runDurationText(run)}`;
-  const exit = isExitPending === true && verdict.exitCode === 0 ? 'budget below' : `exit ${verdict.exitCode}`;
-  const facts = `${style.dim(`${durationText} · run ${sanitizeLine(run.runId)} · ${exit}`)}  `;
+  const author = run.madeAloneBy === undefined ? '' : `measured by ${sanitizeLine(run.madeAloneBy)} only · `;
+  const facts = `${style.dim(`${author}${runDurationText(summary)} · run ${sanitizeLine(run.runId)} · exit ${verdict.exitCode}`)}  `;
   // A long name is shortened so that the duration and the exit code stay on the line.
   const room = width - displayWidth(badge) - displayWidth(facts) - 4;
   const name = truncate(sanitizeLine(run.scenario), room < NAME_WIDTH_MIN ? NAME_WIDTH_MAX : Math.min(room, NAME_WIDTH_MAX));
@@ -41,7 +40,7 @@ export function declarationLines({ verdict: { declarations = [] } }: Summary, { 
 
 export function mainReasonLines(summary: Summary, { style, truncateAt }: TerminalPage): string[] {
   const { text, hint } = mainReasonOf(summary);
-  const paint = { pass: style.good, fail: style.bad, tainted: style.warn }[summary.verdict.verdict];
+  const paint = style[OUTCOME_TONES[summary.verdict.isInconclusive ? 'inconclusive' : summary.verdict.verdict]];
   const advice = hint === null ? [] : wrap(sanitizeLine(hint), truncateAt - 6);
   return [...wrap(sanitizeLine(text), truncateAt - 6).map((line) => paint(line)), ...advice].map((line) => `    ${line}`);
 }

@@ -5,6 +5,7 @@
 import type { Summary } from '../../schemas/summary-types.ts';
 import { conversationTable } from '../view/conversation.ts';
 import { deliveryTable } from '../view/delivery.ts';
+import { gateTable } from '../view/gate.ts';
 import { browserTable, transportTable, worstStreamTable } from '../view/metrics.ts';
 import { pictureTable } from '../view/pictures.ts';
 import { costText, fileTable } from '../view/run.ts';
@@ -38,6 +39,7 @@ export function renderSummary(summary: Summary, format: TerminalFormat): string[
       ...declarationLines(summary, page),
     ],
     thresholdLines(summary, page),
+    sectionLines(gateTable(summary), page),
     impactLines(summary, page),
     requestLines(summary, page),
     sectionLines(deliveryTable(summary.delivery), page),

@@ -166,7 +166,7 @@ export function metricComparison(
 }
 
 /** A stopped run has no rank, because its verdict is unknown. */
-const OUTCOME_RANKS = { fail: 0, tainted: 1, pass: 2, stopped: null, partial: null } as const;
+const OUTCOME_RANKS = { fail: 0, tainted: 1, pass: 2, inconclusive: 2, stopped: null, partial: null } as const;
 
 export function runComparison(first: Summary, second: Summary): TableSection {
   const textRow = (text: string, read: (summary: Summary) => string, change: TableCell = { text: '' }): ComparedRow[] => [

@@ -10,16 +10,22 @@ export function outcomeOf<Verdict extends string>(run: {
   verdict: Verdict;
   exitCode: number | null;
   isPartial?: true | undefined;
-}): Verdict | 'stopped' | 'partial' {
+  isInconclusive?: true | undefined;
+}): Verdict | 'stopped' | 'partial' | 'inconclusive' {
   if (run.isPartial === true) return 'partial';
+  if (run.isInconclusive === true) return 'inconclusive';
   return run.exitCode === EXIT.stoppedByOperator ? 'stopped' : run.verdict;
 }
 
-/** Returns true if the run ended before its planned duration. */
-export const isCutShort = ({ end, plannedDurationMs }: Summary['run']): boolean => end !== 'completed' && plannedDurationMs !== 0;
+/** Returns true if the run ended before its planned duration. A capacity search has only a time limit. */
+export const isCutShort = ({ run, command }: Summary): boolean =>
+  run.end !== 'completed' && run.plannedDurationMs !== 0 && command?.capacity === undefined;
 
 /** Returns `12 s of 40 s`, or `40 s` if the run lasted as long as planned. */
-export function runDurationText(run: Summary['run']): string {
+export function runDurationText(summary: Summary): string {
+  const { run } = summary;
   if (run.startedWallMs === null) return 'never started';
-  return isCutShort(run) ? `${formatElapsed(run.durationMs)} of ${formatElapsed(run.plannedDurationMs)}` : formatElapsed(run.durationMs);
+  return isCutShort(summary)
+    ? `${formatElapsed(run.durationMs)} of ${formatElapsed(run.plannedDurationMs)}`
+    : formatElapsed(run.durationMs);
 }

@@ -72,7 +72,12 @@ function createHarness(overrides: Partial<Swarm> = {}, started: () => StartedPro
   };
 }
 
-const summary = { verdict: { verdict: 'pass' }, run: { runId: 'r1' }, events: [] } as unknown as RunReport['summary'];
+const summary = {
+  verdict: { verdict: 'pass' },
+  run: { runId: 'r1' },
+  integrity: { windows: 1 },
+  events: [],
+} as unknown as RunReport['summary'];
 const writtenReport = ok({ summary, text: '' });
 const statusOf = (phase: StatusView['phase'], runId = 'r1'): Result<StatusView> =>
   ok({
@@ -94,6 +99,17 @@ const timelineOf = (...atMs: number[]): TimelineResponse => ({
   notes: [],
 });
 const typesOf = (messages: readonly LiveMessage[]): string[] => messages.map(({ type }) => type);
+
+it('sends the report again when the command has amended its verdict', async () => {
+  const { watcher, swarm, turn } = createHarness({ report: async () => writtenReport });
+  const { news } = watcher();
+  await turn();
+  const amended = { ...summary, verdict: { ...summary.verdict, verdict: 'fail' }, command: { runVerdict: summary.verdict } } as const;
+  swarm.report = async () => ok({ summary: amended, text: '' });
+  await turn();
+  await turn();
+  expect(news().filter(({ type }) => type === 'report')).toMatchObject([{ summary }, { summary: amended }]);
+});
 
 it('sends the report once when the nodes are already gone, and also to late clients', async () => {
   const { watcher, swarm, turn } = createHarness();

@@ -19,6 +19,7 @@ function createHarness(responses: readonly (BatchResponse | Error | 'hang')[]) {
   const startMs = clock.nowMs();
   const attempts: { atMs: number; mark: number }[] = [];
   const notes: string[] = [];
+  const failures: string[] = [];
   const sender = createBatchSender({
     clock,
     name: 'otlp',
@@ -26,6 +27,7 @@ function createHarness(responses: readonly (BatchResponse | Error | 'hang')[]) {
     random: () => 1,
     headers: { authorization: 'Bearer secret' },
     note: (level, text) => notes.push(`${level}: ${text}`),
+    onFailure: (text) => failures.push(text),
     rejection: (text) => (text === 'in part' ? { points: 3, why: 'too old' } : null),
     post: async (_url, _headers, sent, signal) => {
       const response = responses[Math.min(attempts.length, responses.length - 1)]!;
@@ -36,7 +38,7 @@ function createHarness(responses: readonly (BatchResponse | Error | 'hang')[]) {
       return response;
     },
   });
-  return { clock, attempts, notes, sender, marks: () => attempts.map(({ mark }) => mark) };
+  return { clock, attempts, notes, failures, sender, marks: () => attempts.map(({ mark }) => mark) };
 }
 
 describe('a sender', () => {
@@ -135,6 +137,25 @@ describe('a sender', () => {
     await sender.finish([body(9)], 4_000);
     expect(marks()).toEqual([1, 9]);
     expect(notes.at(-1)).toBe('warning: --out otlp: 3 of 4 batches were not delivered; later batches contain their totals');
+  });
+
+  it.each([
+    ['only an earlier batch', [{ status: 400, retryAfter: null, text: 'no JSON' }, accepted], []],
+    [
+      'the last batch',
+      [accepted, { status: 400, retryAfter: null, text: 'no JSON' }],
+      [
+        '--out otlp: http://metrics.example/v1/metrics rejected a batch with status 400: no JSON; ' +
+          '1 of 2 batches were not delivered, including the last one, so the reported totals are too low',
+      ],
+    ],
+    ['data points', [{ ...accepted, text: 'in part' }], ['--out otlp: http://metrics.example/v1/metrics rejected 6 data points in total']],
+  ])('reports whether the output failed if the receiver rejects %s', async (_name, responses, expected) => {
+    const { clock, sender, failures } = createHarness(responses);
+    sender.push([body(1)]);
+    await clock.advance(100);
+    await sender.finish([body(2)], 4_000);
+    expect(failures).toEqual(expected);
   });
 
   it('reports partial acceptance once, and the rejected total at the end', async () => {

@@ -6,6 +6,7 @@ import { describeExit } from '../../../../base/errors.ts';
 import { conversationProblemTable, conversationTable } from '../../../../results/render/view/conversation.ts';
 import { deliveryTable } from '../../../../results/render/view/delivery.ts';
 import { foldLabel } from '../../../../results/render/view/folding.ts';
+import { gateTable } from '../../../../results/render/view/gate.ts';
 import { browserTable, metricTables, transportTable, worstStreamTable } from '../../../../results/render/view/metrics.ts';
 import { byImportance, locationTable, nodeTable } from '../../../../results/render/view/nodes.ts';
 import { isCutShort, outcomeOf } from '../../../../results/render/view/outcome.ts';
@@ -14,7 +15,7 @@ import { artifactStateText, errorTable, eventTable, fileTable, loadTable, second
 import { tlsTable } from '../../../../results/render/view/tls.ts';
 import type { CategorySummary, Summary } from '../../../../results/schemas/summary-types.ts';
 import { keyMetrics } from '../../../../results/summary/key-metrics.ts';
-import { mainReasonOf } from '../../../../results/summary/main-reason.ts';
+import { leadingReasonsOf, mainReasonOf, otherNotesOf } from '../../../../results/summary/main-reason.ts';
 import { formatElapsed } from '../../../../stats/units.ts';
 import type { RunRow } from '../../../protocol.ts';
 import { Charts } from '../charts/charts.tsx';
@@ -34,14 +35,18 @@ export const outcomeTone: Readonly<Record<ReturnType<typeof outcomeOf<RunRow['ve
   tainted: 'warn',
   stopped: 'warn',
   partial: 'warn',
+  inconclusive: 'warn',
   running: 'accent',
   unknown: 'calm',
 };
 
+const REASON_CLASSES = { fail: 'bad', taint: 'warn', note: undefined } as const;
+
 /** The remarks that do not decide the verdict. They follow the stacked charts, which they would push off the first screen. */
-function Notes({ verdict: { reasons, declarations = [] } }: Pick<Summary, 'verdict'>) {
+function Notes({ verdict }: Pick<Summary, 'verdict'>) {
+  const { declarations = [] } = verdict;
   const notes = [
-    ...reasons.filter(({ level }) => level === 'note').map(({ message }) => message),
+    ...otherNotesOf(verdict).map(({ message }) => message),
     ...declarations.map(({ under, line }) => `If the failure is intended, set under ${under}: ${line}`),
   ];
   if (notes.length === 0) return null;
@@ -62,7 +67,7 @@ export function ReportView({ summary, download, hasCharts }: { summary: Summary;
   const outcome = outcomeOf(verdict);
   // Built-in rules share the exit code of thresholds, so its name would mislead.
   const isOrdinaryExit = verdict.exit === verdict.verdict || verdict.exit === 'thresholdFailed';
-  const reasons = verdict.reasons.filter(({ level }) => level !== 'note');
+  const reasons = leadingReasonsOf(verdict);
   const mainReason = mainReasonOf(summary);
   return (
     <article class="report" aria-label={`Report of run ${displayText(run.runId)}`}>
@@ -82,7 +87,7 @@ export function ReportView({ summary, download, hasCharts }: { summary: Summary;
           </div>
           <p class="time">
             {formatElapsed(run.durationMs)}
-            {isCutShort(run) && <small> of {formatElapsed(run.plannedDurationMs)}</small>}
+            {isCutShort(summary) && <small> of {formatElapsed(run.plannedDurationMs)}</small>}
           </p>
           <p class="dim scenario">
             <UntrustedText text={run.scenario} max={60} /> · run <UntrustedText text={run.runId} max={24} />
@@ -98,7 +103,7 @@ export function ReportView({ summary, download, hasCharts }: { summary: Summary;
       {reasons.length > 0 && (
         <ul class="troubles" aria-label="Reasons">
           {reasons.map(({ code, message, level }) => (
-            <li key={code} class={level === 'fail' ? 'bad' : 'warn'}>
+            <li key={code} class={REASON_CLASSES[level]}>
               <UntrustedText text={message} max={300} />
             </li>
           ))}
@@ -114,6 +119,7 @@ export function ReportView({ summary, download, hasCharts }: { summary: Summary;
           <KeyMetrics metrics={secondaryMetrics(summary)} isSecondary />
         </div>
         <Notes verdict={verdict} />
+        <TableCard section={gateTable(summary)} id="run-budgets" foldsIfFine />
         <RunImpact summary={summary} />
         <ReportRequests requests={summary.requests} />
         <TableCard section={conversationTable(summary)} id="run-conversation" foldsIfFine />

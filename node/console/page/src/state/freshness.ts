@@ -14,5 +14,5 @@ export function useRefreshKey(): string {
     document.addEventListener('visibilitychange', listener);
     return () => document.removeEventListener('visibilitychange', listener);
   }, []);
-  return [live?.runId, live?.board.phase, report?.run.runId, report?.verdict.verdict, visits].join(' ');
+  return [live?.runId, live?.board.phase, report?.run.runId, report?.verdict.verdict, report?.verdict.isInconclusive, visits].join(' ');
 }
