@@ -1,6 +1,6 @@
 // `quilt-swarm size SCENARIO --up-to LOAD`: finds the highest load that passes the thresholds, in a single run on local
 // nodes, joined nodes or cloud instances. It overloads the target on purpose, so the upper limit has no default. Steps
-// go to standard error. The result goes to standard output, and to size.json and size.html in the run folder.
+// go to standard error. The result goes to standard output, and to size.json, size.html and the summary in the run folder.
 
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -11,6 +11,7 @@ import { driveSearch, type SearchOutcome } from '../../app/capacity/drive.ts';
 import { generatorSize, instancesInRegions, scaledPlan } from '../../app/capacity/instances.ts';
 import { type JoinedFlags, runJoined } from '../../app/capacity/joined-nodes.ts';
 import { type PreparedSearch, prepareSearch, type SearchFlags } from '../../app/capacity/prepare.ts';
+import { withSizing } from '../../app/capacity/search-verdict.ts';
 import { finishWithProblems, runCommand, wholeNumber, wholePercent } from '../../app/finish.ts';
 import type { RawLaunchFlags as LaunchFlags } from '../../app/launch/types.ts';
 import type { Extras } from '../../app/options/extras.ts';
@@ -28,6 +29,7 @@ import { addRequestFlags, givenRequestFlags } from '../../app/options/request-fl
 import { runFlags, startWith } from '../../app/options/run-flags.ts';
 import { scenarioArgument } from '../../app/options/scenario-argument.ts';
 import { coordinatorTimeoutOption } from '../../app/options/swarm-options.ts';
+import { storeCommandResult } from '../../app/report/command-result.ts';
 import type { DriveRunOptions } from '../../app/run/drive-run.ts';
 import { type ExitName, ok, type Problem } from '../../base/errors.ts';
 import { SHARDS_MAX } from '../../plan/plan.ts';
@@ -57,7 +59,7 @@ function loadArgument(text: string): number {
 async function reportResult(
   search: PreparedSearch,
   { steps, ending, split, nodeExit }: SearchOutcome,
-  folder: string,
+  { folder, seed }: DriveRunOptions,
   flags: Flags,
 ): Promise<ExitName> {
   const searchResults = searchResultsOf(steps, flags.need);
@@ -82,7 +84,11 @@ async function reportResult(
   } catch (error) {
     err(`the result could not be written: ${(error as Error).message}`);
   }
-  return hasRunFailed ? nodeExit.exit : sizingExitOf(sizing);
+  // The verdict of a run that failed is already that of the command.
+  if (hasRunFailed) return nodeExit.exit;
+  const summary = seed.node.report()?.summary;
+  if (summary !== undefined) storeCommandResult(folder, withSizing(summary, sizing));
+  return sizingExitOf(sizing);
 }
 
 async function size(file: string, flags: Flags, extras: Extras): Promise<void> {
@@ -108,7 +114,7 @@ async function size(file: string, flags: Flags, extras: Extras): Promise<void> {
     print(
       `searching from ${rules.from} up to ${formatSearchLoad(rules.upTo, unit)}, with ${rules.holdS} steady seconds per step; Ctrl-C prints the results so far`,
     );
-    return reportResult(search, await driveSearch(init, search, print), init.folder, flags);
+    return reportResult(search, await driveSearch(init, search, print), init, flags);
   };
   const planned = { file, argv, extras, prepared: search.run, drive };
   if (flags.expectNodes !== undefined) return runJoined(planned, flags.expectNodes, flags);

@@ -7,7 +7,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { EXIT } from '../../../node/base/errors.ts';
 import type { Sizing } from '../../../node/results/capacity/types.ts';
 import type { Summary } from '../../../node/results/schemas/summary-types.ts';
-import { exitCodeFor, readSummaryText } from '../../support/results/verdicts.ts';
+import { exitCodeFor, readSummaryText, withRunVerdict } from '../../support/results/verdicts.ts';
 import { createSwarmHarness, SWARM_TIMEOUT_MS } from '../../support/swarm/swarm-harness.ts';
 import { until } from '../../support/until.ts';
 
@@ -30,12 +30,14 @@ it('searches on the nodes that join, and leaves nothing behind', SLOW, async () 
   const sizing = JSON.parse(line(1)) as Sizing;
   expect(sizing.steps[0]?.load).toBe(8);
   // The search ends by stopping its run. The only other acceptable finding is an overloaded generator.
-  exitCodeFor(readSummaryText(kit.runFolder()), EXIT.stoppedByOperator, ['stopped'], size.err());
+  exitCodeFor(withRunVerdict(readSummaryText(kit.runFolder())), EXIT.stoppedByOperator, ['stopped'], size.err());
   if (sizing.limit?.outcome === 'generator') expect(code, size.err()).toBe(EXIT.generatorOverloaded);
   else expect([code, sizing.carries?.load], size.err()).toEqual([EXIT.pass, 16]);
   const readRunJson = (name: string): unknown => JSON.parse(readFileSync(join(kit.runFolder(), name), 'utf8'));
   expect(readRunJson('size.json')).toEqual(sizing);
   expect((readRunJson('summary.json') as Summary).nodes.filter(({ started }) => (started ?? 0) > 0)).toHaveLength(2);
+  const result = { verdict: { exitCode: code }, command: { capacity: { load: sizing.carries?.load ?? null } } };
+  expect(readRunJson('summary.json')).toMatchObject(result);
   for (const node of nodes) expect(await node.ended).toBe(EXIT.stoppedByOperator);
   await until('every process to exit', () => kit.processes().length === 0, SWARM_TIMEOUT_MS);
 });
