@@ -277,13 +277,17 @@ export async function runOnFleet(context: LaunchContext, options: FleetRunOption
     },
   };
   const drive = context.controlled?.drive ?? ((init: DriveRunOptions) => driveRun(init, context.openConsole));
-  const exit = await drive({ seed, prepared, folder: runFolder, flags, gate: context.gate, runId: record.runId, managed }).catch(
-    (error) => {
-      isWaiting = false;
-      return terminateAndRethrow(teardown)(error);
-    },
-  );
+  // Instances that may still be billed outrank a missed budget, so their exit code follows from that of the run itself.
+  let runExit: ExitName | undefined;
+  const onRunEnd = (ended: ExitName): void => {
+    runExit = ended;
+  };
+  const driveOptions = { seed, prepared, folder: runFolder, flags, gate: context.gate, onRunEnd, runId: record.runId, managed };
+  const exit = await drive(driveOptions).catch((error) => {
+    isWaiting = false;
+    return terminateAndRethrow(teardown)(error);
+  });
   for (const line of [...bootLogLines, ...(cannotStart ? [] : (joinWatch?.lines() ?? []))]) err(line);
-  if (teardownProblems.length > 0) return finishWithProblems(teardownProblems, exitAfterTeardown(exit, teardownProblems));
+  if (teardownProblems.length > 0) return finishWithProblems(teardownProblems, exitAfterTeardown(runExit ?? exit, teardownProblems));
   finish(exit);
 }

@@ -75,6 +75,8 @@ export interface DriveRunOptions {
   };
   /** Absent if the run is not compared with a baseline. */
   readonly gate?: RunGate | undefined;
+  /** Receives the exit of the run itself, before the gate has decided. */
+  readonly onRunEnd?: (exit: ExitName) => void;
   /** Set if instances are already tagged with the run ID. */
   readonly runId?: string;
   /** Whether the swarm already has the manifest of `runId`, as after a restart of the seed. */
@@ -89,7 +91,7 @@ export const timeLimitMs = ({ deadlineMs, hasDefaultDeadline }: PreparedRun['sce
 
 /** Resolves to the exit of the command when the run has ended and the summary is printed. */
 export async function driveRun(
-  { seed, prepared, folder, flags, gate, runId = makeRunId(), isSubmitted = false, managed }: DriveRunOptions,
+  { seed, prepared, folder, flags, gate, onRunEnd, runId = makeRunId(), isSubmitted = false, managed }: DriveRunOptions,
   openConsole: OpenConsole,
 ): Promise<ExitName> {
   const { node, swarm } = seed;
@@ -156,6 +158,7 @@ export async function driveRun(
   // A node that exits before the verdict has its own exit code, and may have no report. Its log still shows the faults.
   const unhealed = unhealedFaults(reported ?? { faults: { plays: node.status().plays ?? [] } });
   if (unhealed.length > 0) finish('faultNotReverted');
+  onRunEnd?.(unhealed.length > 0 ? 'faultNotReverted' : exit);
   const printResult = async (): Promise<ExitName> => {
     if (prepared === null || reported === undefined)
       for (const line of unhealed.flatMap(({ text, commands }) => [text, ...commands])) err(sanitizeLine(line));
