@@ -26,8 +26,9 @@ import { reopenGossip, wireGossip } from './mesh/gossip.ts';
 import { createHost, type Libp2pHost } from './mesh/host.ts';
 import { createInboundStreams, type InboundStreams } from './mesh/inbound.ts';
 import { DEFAULT_MESH_LIMITS, newCounters } from './mesh/limits.ts';
-import { listenEverywhere, listenProblem, listenSettingProblem } from './mesh/listen.ts';
+import { explicitAddressesOf, listenByDefault, listenProblem, listenSettingProblem } from './mesh/listen.ts';
 import { OwnAddresses } from './mesh/own-addresses.ts';
+import { claimPort } from './mesh/port-handover.ts';
 import { ConnectionRecovery } from './mesh/recovery.ts';
 import { Relays } from './mesh/relays.ts';
 import { requestOnStream } from './mesh/request.ts';
@@ -114,14 +115,18 @@ export async function createMesh(init: MeshInit): Promise<Result<Mesh>> {
   const delivery = createDirectChannel({ limits, counters, outage, open: (peer) => openDirect(context, peer, 'delivery') });
   await handleProtocols(context);
   listenForPeerEvents(context, [direct, delivery]);
+  const { transports } = host.services;
+  let withdrawPortOffer = (): void => {};
   try {
+    for (const address of explicitAddressesOf(init.listen)) await claimPort(address);
     await host.start();
-    if ('preferredPort' in init.listen) await listenEverywhere(host.services.transports, init.listen.preferredPort);
+    if ('preferredPort' in init.listen)
+      withdrawPortOffer = await listenByDefault(transports, init.listen, () => ownAddresses.onPortChanged());
   } catch (error) {
     await host.stop();
     return fail(listenProblem(error, init.listen));
   }
-  return ok(assemble(context, direct, delivery));
+  return ok(assemble(context, direct, delivery, withdrawPortOffer));
 }
 
 function topicName(swarmId: string, topic: GossipTopic): string {
@@ -158,9 +163,10 @@ function subscribeGossip({ init, limits, counters, host }: MeshContext): () => v
   });
 }
 
-function assemble(context: MeshContext, direct: DirectChannel, delivery: DirectChannel): Mesh {
+function assemble(context: MeshContext, direct: DirectChannel, delivery: DirectChannel, withdrawPortOffer: () => void): Mesh {
   const { init, limits, counters, host, monitor, inbound, addressBook, recovery, identified, relays, ownAddresses } = context;
   const self = host.peerId.toString();
+  const { transports } = host.services;
   const sweepGossip = subscribeGossip(context);
   const seeds = createSeedConnector({
     self,
@@ -186,7 +192,8 @@ function assemble(context: MeshContext, direct: DirectChannel, delivery: DirectC
   return {
     self,
     addresses: () => ownAddresses.list(),
-    listenAddresses: host.services.transports.listenAddresses,
+    ticketAddresses: () => ownAddresses.listForTicket(),
+    listenAddresses: () => [...transports.standby.listenAddresses(), ...transports.listenAddresses()],
     addressesSettled: () => Promise.race([ownAddresses.settled(), firstRoundFailed.promise, sleep(limits.sweepMs)]),
     dial: (peer, addresses) => dial(context, peer, addresses),
     async publish(topic, bytes) {
@@ -238,6 +245,7 @@ function assemble(context: MeshContext, direct: DirectChannel, delivery: DirectC
     },
     async stop() {
       clearInterval(sweeper);
+      withdrawPortOffer();
       context.dialer.stop();
       direct.stop();
       delivery.stop();

@@ -3,8 +3,9 @@
 import type { Problem } from '../../base/errors.ts';
 import { tcpPartsOf } from '../../base/multiaddr.ts';
 import { addressProblem } from './dial.ts';
-import type { Transports } from './transports.ts';
-import type { MeshListen } from './types.ts';
+import { offerPort } from './port-handover.ts';
+import type { Listeners, Transports } from './transports.ts';
+import type { DefaultListen, MeshListen } from './types.ts';
 
 const PORT_MAX = 65_535;
 
@@ -18,7 +19,7 @@ export function listenSettingProblem(listen: MeshListen): Problem | null {
 }
 
 /** Listens on all IPv4 and IPv6 addresses, on one port if possible. A host may lack either family, but not both. */
-export async function listenEverywhere(transports: Pick<Transports, 'listen' | 'listenAddresses'>, preferredPort: number): Promise<void> {
+export async function listenEverywhere(transports: Listeners, preferredPort: number, fallbackPort = 0): Promise<void> {
   const wildcards = ['/ip4/0.0.0.0', '/ip6/::'];
   const errors: unknown[] = [];
   for (const wildcard of wildcards) {
@@ -26,10 +27,25 @@ export async function listenEverywhere(transports: Pick<Transports, 'listen' | '
     const port = firstAddress === undefined ? preferredPort : tcpPartsOf(firstAddress).port;
     await transports
       .listen(`${wildcard}/tcp/${port}`)
+      .catch(() => transports.listen(`${wildcard}/tcp/${fallbackPort}`))
       .catch(() => transports.listen(`${wildcard}/tcp/0`))
       .catch((error) => errors.push(error));
   }
   if (errors.length === wildcards.length) throw errors[0];
+}
+
+/** Opens the default listeners. `onMoved` is called if they move to the standby port. Returns a function to call before they close. */
+export async function listenByDefault(transports: Transports, listen: DefaultListen, onMoved: () => void): Promise<() => void> {
+  const { preferredPort, fallbackPort, onHandover } = listen;
+  const currentPort = (): number => tcpPartsOf(transports.listenAddresses()[0] ?? '').port;
+  await listenEverywhere(transports, preferredPort, fallbackPort);
+  if (onHandover === undefined || currentPort() !== preferredPort) return () => {};
+  await listenEverywhere(transports.standby, 0);
+  return offerPort(preferredPort, () => {
+    transports.switchToStandby();
+    onMoved();
+    onHandover(currentPort());
+  });
 }
 
 export function listenProblem(error: unknown, listen: MeshListen): Problem {

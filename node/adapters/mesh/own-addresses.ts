@@ -61,6 +61,24 @@ export class OwnAddresses {
     return [...this.#directAddresses(), ...this.#relayRoutes()].map((address) => `${address}/p2p/${self}`);
   }
 
+  /** A machine with many addresses gives up the worst one, so that its ticket has room for the standby port. */
+  listForTicket(): string[] {
+    const { host } = this.#context;
+    const listening = host.services.transports.standby.listenAddresses();
+    if (listening.length === 0) return this.list();
+    const standby = rankAddresses(listening, readInterfaces()).map((address) => `${address}/p2p/${host.peerId}`);
+    return [...this.list().slice(0, DIRECT_ADDRESSES_MAX - 1), ...standby].slice(0, DIRECT_ADDRESSES_MAX);
+  }
+
+  /** Announces the new port at once. The next sweep repeats the dial-back, because a firewall may block that port. */
+  onPortChanged(): void {
+    this.#verifiedAddress = null;
+    this.#asked = null;
+    this.#awaited = null;
+    this.#retry = { pauseSweeps: RETRY_SWEEPS.first, elapsedSweeps: RETRY_SWEEPS.first };
+    this.#reportChange();
+  }
+
   /** Resolves when the first dial-back has an outcome, or when a node that only dials has a relay. */
   settled(): Promise<void> {
     const { seeds, relayed } = this.#context.init;

@@ -70,11 +70,20 @@ export interface MeshLimits {
   readonly silenceMsMax: number;
 }
 
-/**
- * Either multiaddrs, such as /ip4/0.0.0.0/tcp/0, or all IPv4 and IPv6 addresses with a port that is replaced by a free
- * one if it is in use. With an empty list, the node only dials.
- */
-export type MeshListen = readonly string[] | { readonly preferredPort: number };
+/** All IPv4 and IPv6 addresses, with a port that is replaced by a free one if it is in use. */
+export interface DefaultListen {
+  readonly preferredPort: number;
+  /** Tried before any free port. */
+  readonly fallbackPort?: number;
+  /**
+   * If set, the node also listens on a free standby port, and hands the preferred one to a later node that names it
+   * (port-handover.ts). Called after that has happened.
+   */
+  readonly onHandover?: (standbyPort: number) => void;
+}
+
+/** Either multiaddrs, such as /ip4/0.0.0.0/tcp/0, or the default listeners. With an empty list, the node only dials. */
+export type MeshListen = readonly string[] | DefaultListen;
 
 export interface MeshInit {
   /** The 32-byte Ed25519 seed of this node (identity.ts). */
@@ -142,7 +151,9 @@ export interface Mesh {
   readonly self: NodeId;
   /** Returns the multiaddrs, with /p2p/ID, at which peers should dial this node, best first (own-addresses.ts). */
   addresses(): string[];
-  /** Returns the multiaddrs at which this machine reaches the node. */
+  /** Returns `addresses`, followed by those of the standby port, so that a ticket remains valid after a handover of the port. */
+  ticketAddresses(): string[];
+  /** Returns the multiaddrs at which this machine reaches the node. Those of the standby port come first, because they last. */
   listenAddresses(): string[];
   /** Resolves once `addresses` reflects the first dial-back, or no seed is reachable, and within limits.sweepMs. */
   addressesSettled(): Promise<void>;

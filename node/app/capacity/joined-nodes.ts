@@ -43,7 +43,7 @@ export async function runJoined(
   if (!opened.ok) return finishWithProblems(opened.problems);
   const folder = opened.value;
   const seed = await composeSeedIn(folder, {
-    listen: listenOf(flags.listen),
+    listen: listenOf(flags),
     announce: flags.announce === undefined ? [] : [flags.announce],
     expectNodes,
     coordinatorTimeoutMs: flags.coordinatorTimeout,

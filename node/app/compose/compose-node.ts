@@ -108,6 +108,7 @@ export interface ComposeInit {
 export interface ComposedNode {
   readonly node: NodeProcess;
   readonly addresses: () => readonly string[];
+  readonly ticketAddresses: Mesh['ticketAddresses'];
   readonly listenAddresses: Mesh['listenAddresses'];
   /** Whether the mesh has any peer, and if not, why. */
   readonly seedState: Mesh['seedState'];
@@ -246,8 +247,8 @@ export async function composeNode(init: ComposeInit): Promise<Result<ComposedNod
   if (!config.voter || isUnthreaded(init)) limitYoungGeneration(clock, node.exited);
   const control = await openControl(dataFolder, node);
   const exited = node.exited.finally(() => Promise.all([control?.close(), workers.close(clock)]));
-  const { addresses, listenAddresses, seedState } = mesh.value;
-  return ok({ node, addresses, listenAddresses, seedState, exited });
+  const { addresses, ticketAddresses, listenAddresses, seedState } = mesh.value;
+  return ok({ node, addresses, ticketAddresses, listenAddresses, seedState, exited });
 }
 
 /** Whether a voter processes the statistics on its main thread. */

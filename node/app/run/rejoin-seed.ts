@@ -26,12 +26,13 @@ export interface RejoinInit extends Pick<DriveRunOptions, 'prepared' | 'folder' 
   readonly node: Pick<ComposeInit, 'listen' | 'announce' | 'labels' | 'extrasFolder' | 'artifacts'>;
 }
 
-/** Prefers the port in the first ticket, which the other nodes keep dialing. */
+/** Prefers the ports in the first ticket, which the other nodes keep dialing, and therefore never hands its port over. */
 function formerListen({ node: { listen }, remembered: { ticket } }: RejoinInit): ComposeInit['listen'] {
-  const port = /\/tcp\/(\d+)/.exec(ticket.seeds[0] ?? '')?.[1];
+  const ports = ticket.seeds.flatMap((address) => /\/tcp\/(\d+)/.exec(address)?.[1] ?? []);
+  const [port, standbyPort = 0] = new Set(ports);
   if (port === undefined) return listen;
   return 'preferredPort' in listen
-    ? { preferredPort: Number(port) }
+    ? { preferredPort: Number(port), fallbackPort: Number(standbyPort) }
     : listen.map((address) => address.replace(/\/tcp\/0$/, `/tcp/${port}`));
 }
 

@@ -97,7 +97,7 @@ async function joinSwarm(argument: string | undefined, options: JoinOptions): Pr
     ...settingsOf(ticket.value),
     dataFolder,
     runFolder: join(dataFolder, 'report'),
-    listen: options.behindNat === true ? [] : listenOf(options.listen),
+    listen: options.behindNat === true ? [] : listenOf(options),
     announce: options.announce === undefined ? [] : [options.announce],
     labels: options.label,
     price: priceOf(options),

@@ -73,7 +73,7 @@ async function serve(flags: Flags, extras: Extras): Promise<void> {
   const artifacts = await openVerifiedStore(flags);
   if (!artifacts.ok) return finishWithProblems(artifacts.problems);
   const announce = flags.announce === undefined ? [] : [flags.announce];
-  const node = { listen: listenOf(flags.listen), announce, labels: flags.label, extrasFolder: extras.folder, artifacts: artifacts.value };
+  const node = { listen: listenOf(flags), announce, labels: flags.label, extrasFolder: extras.folder, artifacts: artifacts.value };
   const start = { flags, planned, node, gate: gate.value, minNodes: minNodes.value };
   return flags.data === undefined ? createSwarm(start) : startInFolder(flags.data, start);
 }
