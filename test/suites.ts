@@ -75,7 +75,7 @@ export const FIRST = [
   'test/long/k6/k6-{failures,equivalence}.test.ts',
   'test/long/faults/{outage-demo,enrolled-runs}.test.ts',
   'test/long/web/differential.test.ts',
-  'test/long/results/size-joined.test.ts',
+  'test/long/results/{released-scenarios,size-joined}.test.ts',
 ];
 
 /** The files of `ALONE` that use the most CPU time. They come last, when `BACKGROUND` has used what the others leave. */

@@ -1,0 +1,146 @@
+// Runs unchanged scenarios and scripts of the earlier releases against healthy targets, and the tests that need an upgrade
+// step with the declaration that the changelog gives for it. Each must pass, and its target must have seen the traffic.
+// A released file is shortened only by flags and variables that its release had. Files whose thresholds a short stall
+// would break, such as those on MOS or frozen video, do not belong here, because these tests share the machine.
+
+import { join, resolve } from 'node:path';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { EXIT } from '../../../node/base/errors.ts';
+import type { Summary } from '../../../node/results/schemas/summary-types.ts';
+import type { TargetOptions } from '../../../node/target/options.ts';
+import { startTarget, type Target } from '../../../node/target/target.ts';
+import { needFor, needs, type Prerequisite } from '../../support/prerequisites.ts';
+import { expectPassed } from '../../support/results/verdicts.ts';
+import { type AudioService, startAudioService } from '../../support/sip/audio-service.ts';
+import { startRequestLog } from '../../support/swarm/k6-harness.ts';
+import { createSwarmHarness, SWARM_TIMEOUT_MS, type SwarmHarness } from '../../support/swarm/swarm-harness.ts';
+import { until } from '../../support/until.ts';
+
+const GOLDEN_FOLDER = resolve(import.meta.dirname, '../../golden');
+const k6 = needs('k6');
+const ffmpeg = needs('ffmpeg');
+
+/** Every row gets its own servers. */
+interface Servers {
+  readonly target: Target;
+  readonly web: Awaited<ReturnType<typeof startRequestLog>>;
+  readonly audio: AudioService;
+}
+
+interface Row {
+  /** Relative to test/golden. */
+  readonly file: string;
+  readonly need?: Prerequisite;
+  readonly targetOptions?: Partial<TargetOptions>;
+  readonly flags: (servers: Servers) => string[];
+  /** Returns what the servers saw, which must equal `expected`. */
+  readonly traffic: (servers: Servers) => unknown;
+  readonly expected: unknown;
+}
+
+const variables = (values: Record<string, string | number>): string[] =>
+  Object.entries(values).flatMap(([name, value]) => ['-e', `${name}=${value}`]);
+const atLeast = (minimum: number): unknown => expect.toSatisfy((count: number) => count >= minimum, `at least ${minimum}`);
+
+/** Counts the successful responses of a route. */
+function served(target: Target, route: string): number {
+  const byStatus = Object.entries(target.stats().requests.byRoute[route] ?? {});
+  return byStatus.reduce((sum, [status, count]) => sum + (status.startsWith('2') ? count : 0), 0);
+}
+
+/** Long rows come first. Each row costs at least five seconds of CPU time. */
+const ROWS: readonly Row[] = [
+  {
+    file: 'released/2615698b/run/scenario.yaml',
+    // The file names these ports.
+    targetOptions: { port: 20_180, sipPort: 20_160 },
+    flags: () => [],
+    traffic: ({ target }) => {
+      const { sip, webrtc } = target.stats();
+      return { lists: served(target, 'GET /api/meetings'), calls: sip.calls.answered, viewers: webrtc.connections.secured };
+    },
+    expected: { lists: atLeast(40), calls: atLeast(4), viewers: atLeast(2) },
+  },
+  {
+    file: 'upgrade/black-video.yaml',
+    need: ffmpeg,
+    flags: ({ target }) => variables({ target: target.url }),
+    traffic: ({ target }) => ({ connections: target.stats().webrtc.connections.secured, packets: target.stats().webrtc.rtp.out }),
+    expected: { connections: 2, packets: atLeast(60) },
+  },
+  {
+    file: 'upgrade/declined-video.yaml',
+    flags: ({ audio }) => variables({ service: audio.address }),
+    traffic: ({ audio }) => audio.calls(),
+    expected: Array(2).fill({ offered: ['audio', 'video'], audioPackets: atLeast(250), hasHungUp: true }),
+  },
+  {
+    file: 'upgrade/muted-room.yaml',
+    flags: ({ audio }) => variables({ service: audio.address }),
+    traffic: ({ audio }) => audio.calls(),
+    expected: Array(3).fill({ offered: ['audio'], audioPackets: atLeast(250), hasHungUp: true }),
+  },
+  {
+    file: 'released/d10c96f/scenarios/smoke.yaml',
+    flags: ({ target }) => variables({ target: target.url }),
+    traffic: ({ target }) => {
+      const { meetings, sockets, messages } = target.stats();
+      return { created: meetings.total, left: meetings.active, sockets: sockets.total, messages: messages.in };
+    },
+    expected: { created: 2, left: 0, sockets: 6, messages: atLeast(12) },
+  },
+  {
+    file: 'released/e9befba5/scenarios/shop.yaml',
+    flags: ({ target }) => variables({ target: target.url }),
+    traffic: ({ target }) => served(target, 'POST /api/orders'),
+    expected: 50,
+  },
+  {
+    file: 'scenarios-e850f7f9/churn.yaml',
+    flags: ({ target }) => [...variables({ target: target.url, meetings: 1 }), '--for', '10s'],
+    traffic: ({ target }) => ({ created: target.stats().meetings.total, sockets: target.stats().sockets.total }),
+    expected: { created: 1, sockets: atLeast(15) },
+  },
+  {
+    file: 'upgrade/default-account.js',
+    need: k6,
+    flags: ({ web }) => [...variables({ SERVICE: web.url }), '--target', web.url, '--include-system-env-vars=false'],
+    traffic: ({ web }) => web.paths,
+    expected: Array(6).fill('/accounts/test-account'),
+  },
+];
+
+let harness: SwarmHarness;
+beforeAll(async () => {
+  harness = await createSwarmHarness();
+  // As in a login shell, for upgrade step 5.
+  harness.environment.USER = 'operator';
+}, SWARM_TIMEOUT_MS);
+afterAll(() => harness.close());
+
+let runCount = 0;
+const startRun = (...args: string[]) => harness.start('run', ...args, '--nodes', '1', '--run-folder', `runs-${++runCount}`, '--json');
+
+describe.concurrent('a healthy test of an earlier release', { timeout: 2 * SWARM_TIMEOUT_MS }, () => {
+  for (const { file, need = needFor(''), targetOptions, flags, traffic, expected } of ROWS) {
+    it.skipIf(need.isMissing)(need.title(`passes: ${file}`), async (context) => {
+      const [target, web, audio] = await Promise.all([startTarget(targetOptions), startRequestLog(), startAudioService()]);
+      context.onTestFinished(async () => void (await Promise.all([target.stop(), web.close(), audio.close()])));
+      const servers = { target, web, audio };
+      const run = startRun(join(GOLDEN_FOLDER, file), ...flags(servers));
+      expectPassed(await run.ended, run.out(), run.err());
+      expect(traffic(servers)).toEqual(expected);
+    });
+  }
+});
+
+it('stops a run without a terminal on SIGHUP with QUILT_ON_HANGUP=stop (upgrade step 14)', { timeout: SWARM_TIMEOUT_MS }, async () => {
+  const web = await startRequestLog();
+  onTestFinished(web.close);
+  harness.environment.QUILT_ON_HANGUP = 'stop';
+  const run = startRun(`${web.url}/`, '--rate', '5', '--for', '10m');
+  await until('the load has begun', () => web.paths.length > 0, SWARM_TIMEOUT_MS);
+  run.child.kill('SIGHUP');
+  expect(await run.ended, run.err()).toBe(EXIT.stoppedByOperator);
+  expect((JSON.parse(run.out()) as Summary).run.end).toBe('stopped');
+});
