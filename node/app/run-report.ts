@@ -13,11 +13,8 @@ const FILE_COLUMNS = 110;
 const RENDERERS = { compact: renderCompactSummary, full: renderSummary } as const;
 export type SummaryMode = keyof typeof RENDERERS;
 
-export const summaryModeOption = (): Option =>
-  new Option('--summary-mode <mode>', 'how much the summary shows; summary.txt is always full')
-    .choices(Object.keys(RENDERERS))
-    .default('compact')
-    .env('QUILT_SUMMARY_MODE');
+export const summaryModeOption = (description = 'how much the summary shows; summary.txt is always full'): Option =>
+  new Option('--summary-mode <mode>', description).choices(Object.keys(RENDERERS)).default('compact').env('QUILT_SUMMARY_MODE');
 
 /** Returns the content of summary.txt, which is always the full summary. */
 export const summaryText = (summary: Summary): string =>

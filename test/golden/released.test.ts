@@ -221,7 +221,8 @@ describe('a stored run whose limits the releases read differently', () => {
 
   it('is compared across the releases by request, without a warning that the load differed', () => {
     const runs = ['d10c96f', '2615698b'].map((release) => join(release, 'run'));
-    const { stdout } = start(resolve(import.meta.dirname, 'percent-limit'), 'compare', ...runs, '--max-worse', '10%');
+    const flags = ['--max-worse', '10%', '--summary-mode', 'full'];
+    const { stdout } = start(resolve(import.meta.dirname, 'percent-limit'), 'compare', ...runs, ...flags);
     expect(stdout).toContain('home p(95)');
     expect(stdout).not.toContain('plans differ');
   });

@@ -127,6 +127,12 @@ describe('merged windows', () => {
     expect(sizesOf(mergeWindows(three, MERGE_ALL).flat(), MERGE_ALL)).toEqual([1, 1, 1]);
   });
 
+  it('keep the samples of tainted windows apart from the others', () => {
+    const late = ['d', 'e'].map((node) => framed(node, makeWindow({ number: 1, load: [{ active: 1 }], tainted: ['worker stalled'] })));
+    const groups = mergeWindows([...three, ...late], MERGE_ALL);
+    expect(groups.map((group) => group.map(({ node }) => node).join(''))).toEqual(['abc', 'de']);
+  });
+
   it('exclude a long window, an unreadable one, and one whose values could overflow a sum', () => {
     const load = [{ active: 1 }];
     const unmergeable = [

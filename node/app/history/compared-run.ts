@@ -1,5 +1,5 @@
 // Loads one side of a comparison from a run folder, a run in an artifact store, a summary.json or a baseline file. A
-// baseline is a summary with one extra field, the profile, so any reader of summaries can read it.
+// baseline is a summary with extra fields, the profile and the latencies on time, so any reader of summaries can read it.
 
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
@@ -10,6 +10,7 @@ import { fail, ok, type Result } from '../../base/errors.ts';
 import { isAfterWarmUp } from '../../results/aggregate/aggregate.ts';
 import { partAfterWarmUp } from '../../results/aggregate/warm-up.ts';
 import type { WindowWatcher } from '../../results/analysis/run-aggregation.ts';
+import { comparedSummary, onTimePartOf } from '../../results/compare/on-time.ts';
 import { createProfiler, PROFILE_BLOCKS, type Profiler } from '../../results/compare/profile.ts';
 import type { ComparedRun } from '../../results/compare/runs.ts';
 import { SUMMARY_VERSION, type Summary } from '../../results/schemas/summary-types.ts';
@@ -41,13 +42,13 @@ const profileSchema = z.record(
 
 export function parseRun(bytes: Uint8Array, label: string): Result<ComparedRun> {
   const decoded = decodeText(bytes);
-  let parsed: (Partial<Summary> & { readonly profile?: unknown }) | null = null;
+  let parsed: (Partial<Summary> & Pick<ComparedRun, 'onTime'> & { readonly profile?: unknown }) | null = null;
   try {
     parsed = JSON.parse(decoded.ok ? decoded.value.text : '');
   } catch {
     return fail({ code: 'QUILT_BAD_SUMMARY', message: `${label} is not JSON` });
   }
-  const { profile, ...summary } = parsed ?? {};
+  const { profile, onTime, ...summary } = parsed ?? {};
   const isComplete = REQUIRED_FIELDS.every((part) => typeof summary[part] === 'object' && summary[part] !== null);
   if (summary.summaryVersion !== SUMMARY_VERSION || !isComplete) {
     return fail({
@@ -57,25 +58,25 @@ export function parseRun(bytes: Uint8Array, label: string): Result<ComparedRun> 
     });
   }
   const ofRun = withoutCommandResult(summary as Summary);
-  const invalidField = findInvalidSummaryField(ofRun);
+  const invalidField = findInvalidSummaryField(ofRun) ?? findInvalidSummaryField(comparedSummary(ofRun, onTime));
   if (invalidField !== null)
     return fail({
       code: 'QUILT_BAD_SUMMARY',
       message: `${label} is corrupt at ${invalidField}`,
       hint: 'regenerate it from its run folder',
     });
-  return ok({ label, summary: ofRun, profile: profileSchema.safeParse(profile).data ?? null });
+  return ok({ label, summary: ofRun, profile: profileSchema.safeParse(profile).data ?? null, ...(onTime && { onTime }) });
 }
 
 /**
  * Serializes a baseline for version control: one line per field, without data that grows with the swarm or quotes the
  * target's responses.
  */
-export function baselineText({ summary, profile }: ComparedRun): string {
+export function baselineText({ summary, profile, onTime }: ComparedRun): string {
   const { summaryVersion, run, verdict, thresholds, load, categories, requests, delivery, warmUp, integrity, spending, tls } = summary;
   const errors = { ...summary.errors, causes: [] };
   const kept = { summaryVersion, run, verdict, thresholds, load, categories, requests, delivery, warmUp, errors, integrity, spending };
-  const parts = Object.entries({ ...kept, tls, nodes: [], places: [], events: [], files: [], profile });
+  const parts = Object.entries({ ...kept, tls, nodes: [], places: [], events: [], files: [], profile, onTime });
   return `{\n${parts.flatMap(([name, part]) => (part === undefined ? [] : `"${name}": ${JSON.stringify(part)}`)).join(',\n')}\n}\n`;
 }
 
@@ -98,7 +99,9 @@ async function rebuildFromWindows(location: string, flags: OpenFlags): Promise<R
   const summary = requests === null ? reported : { ...reported, requests };
   const profiler = createProfiler(types, watched.get(watcher.name) as Profiler['state']);
   const measured = summary.warmUp && partAfterWarmUp(aggregate, summary.warmUp.durationMs, summary.run.durationMs);
-  return ok({ label: location, summary, aggregate: measured?.aggregate ?? aggregate, profile: profiler.finish(summary, t0SwarmMs) });
+  const profile = profiler.finish(summary, t0SwarmMs);
+  const onTimePart = onTimePartOf(profiler.state.samples, summary, aggregate, opened.value.types);
+  return ok({ label: location, summary, aggregate: measured?.aggregate ?? aggregate, profile, ...onTimePart });
 }
 
 export async function readRun(location: string, flags: OpenFlags): Promise<Result<ComparedRun>> {

@@ -3,6 +3,7 @@
 
 import { InvalidArgumentError, Option } from 'commander';
 import { underHeading } from '../finish.ts';
+import type { SummaryMode } from '../run-report.ts';
 import { type BaselineStoreFlags, baselineName, baselinesOption } from './baseline-store.ts';
 
 export interface GateFlags extends BaselineStoreFlags {
@@ -15,6 +16,7 @@ export interface GateFlags extends BaselineStoreFlags {
 export interface RunGateFlags extends GateFlags {
   readonly json?: boolean;
   readonly color: boolean;
+  readonly summaryMode?: SummaryMode;
   readonly variable: Readonly<Record<string, string>>;
 }
 

@@ -71,6 +71,7 @@ export async function evaluateRuns(
       intervals: gateIntervals(base, other),
       sparseKeys: sparseKeysOf(base, other),
       aggregates: [base.aggregate, other.aggregate],
+      onTimeAggregates: [base.onTimeAggregate, other.onTimeAggregate],
     };
     const budget = isGate ? evaluateBudgets({ ...limits, budgets, first, second, pairs, types, ...windowData }) : ok(null);
     if (!budget.ok)
@@ -118,7 +119,7 @@ export async function openRunGate(scenario: string, flags: RunGateFlags, scenari
     const { comparison, budget, warning } = evaluated.value[0]!;
     const notes = warning === null ? comparison.notes : [warning, ...comparison.notes];
     const format = { color: wantsColor(flags.color), columns: columns(), isUnlimitedWidth: !isTty() };
-    const text = renderVerdicts(first.value.label, { ...comparison, notes }, budget, format).join('\n');
+    const text = renderVerdicts(first.value.label, { ...comparison, notes }, budget, format, flags.summaryMode).join('\n');
     return {
       exit: budget?.exit ?? 'pass',
       amend: (summary) => (budget === null ? summary : withBudgets(summary, baseline, budget)),

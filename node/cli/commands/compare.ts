@@ -16,6 +16,7 @@ import { outFlagPaths, outputPathProblems, runInputsOf } from '../../app/output-
 import { secretsOf } from '../../app/report/reproduction.ts';
 import { readStartRecord } from '../../app/report/start-record.ts';
 import { wantsColor } from '../../app/run/live-dashboard.ts';
+import { type SummaryMode, summaryModeOption } from '../../app/run-report.ts';
 import { EXIT, fail, ok, type Result } from '../../base/errors.ts';
 import { suggestion } from '../../base/suggest.ts';
 import type { BudgetVerdict } from '../../results/compare/evaluate.ts';
@@ -31,6 +32,7 @@ interface Flags extends GateFlags {
   readonly out: readonly string[];
   readonly json?: boolean;
   readonly color: boolean;
+  readonly summaryMode: SummaryMode;
 }
 
 interface ComparisonSet {
@@ -121,7 +123,7 @@ async function compare(cmd: Command): Promise<void> {
   else {
     const format = { color: wantsColor(flags.color), columns: columns(), isUnlimitedWidth: !isTty() };
     for (const { summary, budget, comparison } of others)
-      write(`${renderComparison(first.summary, summary, format, budget, comparison).join('\n')}\n`);
+      write(`${renderComparison(first.summary, summary, format, budget, comparison, flags.summaryMode).join('\n')}\n`);
   }
   for (const writeTo of files.value) writeTo({ first, others });
   finish(mergeBudgetVerdicts(others).exit);
@@ -141,6 +143,7 @@ export function command(): Command {
   for (const option of [...gateOptions(), ...s3Options()]) cmd.addOption(option);
   return cmd
     .option('--out <name=file>', 'also write the comparison to html=FILE, junit=FILE or md=FILE; repeatable', collect, [])
+    .addOption(summaryModeOption('compact shows what changed; full shows every budget and value, and both runs side by side'))
     .option('--json', 'print the summaries, differences and budget results as JSON')
     .option('--no-color', 'disable colored output');
 }

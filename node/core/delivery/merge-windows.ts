@@ -136,6 +136,9 @@ function isSummable({ data }: Series): boolean {
 const byNodeAndNumber = (left: NodeWindow, right: NodeWindow): number =>
   left.node === right.node ? left.frame.number - right.frame.number : left.node < right.node ? -1 : 1;
 
+/** Tainted windows are merged only with each other, because comparisons leave their samples out. */
+const groupKeyOf = ({ window }: Candidate): string => `${Math.floor(window.startMs / 1000)} ${window.health.tainted.length > 0}`;
+
 /** Puts every window into exactly one group. The windows must be distinct. Unreadable ones are returned unchanged. */
 export function mergeWindows(windows: readonly NodeWindow[], rules: MergeRules): WindowGroup[] {
   const unchanged: WindowGroup[] = [];
@@ -149,8 +152,7 @@ export function mergeWindows(windows: readonly NodeWindow[], rules: MergeRules):
       else unchanged.push([{ node, frame }]);
     }
     // Sorted, so that the same node carries the sums in each second and their time spans follow one another.
-    for (const sameSecond of Map.groupBy(candidates, ({ window }) => Math.floor(window.startMs / 1000)).values())
-      merged.push(...mergeCandidates(sameSecond.sort(byNodeAndNumber)));
+    for (const group of Map.groupBy(candidates, groupKeyOf).values()) merged.push(...mergeCandidates(group.sort(byNodeAndNumber)));
   }
   return [...unchanged, ...merged];
 }

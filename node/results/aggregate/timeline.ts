@@ -255,18 +255,20 @@ export function pointAt(timeline: Timeline, atMs: number): TimelinePoint {
   return pointAt(timeline, atMs);
 }
 
+/** Returns false, and counts the refusal, if the key is new and the timeline has no room for another time series. */
+export function admitRollup(timeline: Timeline, key: string): boolean {
+  if (timeline.rollups.has(key)) return true;
+  const hasRoom = timeline.rollups.size < timeline.rollupsMax;
+  if (hasRoom) timeline.rollups.add(key);
+  else timeline.rollupsRefused += 1;
+  return hasRoom;
+}
+
 /** Adds one window's data for a metric and group. */
 export function addToTimeline(timeline: Timeline, startMs: number, metric: string, group: string, data: SeriesData): void {
   if (data.kind === 'gauge') return;
   const key = rollupKey(metric, group);
-  if (!timeline.rollups.has(key)) {
-    if (timeline.rollups.size >= timeline.rollupsMax) {
-      timeline.rollupsRefused += 1;
-      return;
-    }
-    timeline.rollups.add(key);
-  }
-  addCell(pointAt(timeline, startMs), key, data);
+  if (admitRollup(timeline, key)) addCell(pointAt(timeline, startMs), key, data);
 }
 
 /** Adds the errors of one cause, in addition to the total that `addToTimeline` counts. */

@@ -26,6 +26,8 @@ export interface Undecided {
   readonly neededMs: number | null;
   /** Set if the releases of the two runs measure the value differently, and says how. */
   readonly changedMeaning?: string;
+  /** Set if one run has samples only from seconds in which its generator was late. */
+  readonly isAllLate?: true;
 }
 
 export interface BudgetResult {
@@ -43,11 +45,18 @@ export interface BudgetResult {
   readonly limit: number | null;
   /** `chance` means that the limit is exceeded, but not significantly: a repeated run could be within it. */
   readonly state: 'pass' | 'fail' | 'chance' | 'no-samples';
-  /** The confidence interval of the change, if windows were available. */
+  /** The `key` of the same value among the differences, if it can have one. */
+  readonly key?: string;
+  /** The confidence interval of the change for the claim that the budget is exceeded, if windows were available. */
   readonly interval?: ConfidenceInterval;
+  /**
+   * The interval of the change that decided the budget: wholly beyond it, wholly within it, or across it. Its better end
+   * has the confidence that a failure needs, and its worse end the confidence that a pass needs. Absent if no interval decided.
+   */
+  readonly decidingInterval?: ConfidenceInterval;
   /** Set if the runs show neither that the budget is exceeded nor that it is met. `state` is then `chance` or `pass`. */
   readonly undecided?: Undecided;
-  /** Set if the table of differences cannot tell, for lack of samples. The budget applies nevertheless. */
+  /** Set if there are too few samples to test the difference. The budget applies nevertheless. */
   readonly hasFewSamples?: boolean;
 }
 
@@ -79,6 +88,8 @@ export interface BudgetsInit {
   readonly sparseKeys?: ReadonlySet<string>;
   /** The aggregates of the first and the second run, if their windows are available. */
   readonly aggregates?: readonly (Aggregate | undefined)[];
+  /** Their trends without the late seconds, for a run that leaves any out. */
+  readonly onTimeAggregates?: readonly (Aggregate | undefined)[];
 }
 
 /** Smaller latency differences are attributed to the machine, however large they are relative to a fast response. */
@@ -157,6 +168,20 @@ function neededMsOf(margin: number, distance: number, { first, second }: Budgets
   return distance === 0 ? null : Math.round((second.warmUp?.durationMs ?? 0) + durationMs * Math.max(2, (margin / distance) ** 2));
 }
 
+/** Returns the interval that the margins span. No measurement is better than zero, or than 100 % of a rate. */
+function intervalOfMargins(
+  { isUpperLimit, unit }: BudgetRule,
+  first: number,
+  second: number,
+  better: number,
+  worse: number,
+): ConfidenceInterval {
+  const room = isUpperLimit ? second : unit === 'percent' ? 1 - second : better;
+  const [toBetter, toWorse] = [Math.max(0, Math.min(better, room)), Math.max(0, worse)];
+  const change = second - first;
+  return isUpperLimit ? { low: change - toBetter, high: change + toWorse } : { low: change - toWorse, high: change + toBetter };
+}
+
 function evaluate(rule: BudgetRule, first: StatisticEstimate | null, second: StatisticEstimate | null, init: BudgetsInit): BudgetResult {
   const { isUpperLimit, limitOf, key, quantity, ...described } = rule;
   const interval = key === null ? null : (init.intervals?.(key, 'exceeded') ?? null);
@@ -164,11 +189,14 @@ function evaluate(rule: BudgetRule, first: StatisticEstimate | null, second: Sta
     ...described,
     first: first?.value ?? null,
     second: second?.value ?? null,
+    ...(key === null ? {} : { key }),
     ...(interval === null ? {} : { interval }),
     ...(key !== null && init.sparseKeys?.has(key) ? { hasFewSamples: true } : {}),
   };
   if (first === null || second === null) return { ...base, limit: first === null ? null : limitOf(first.value), state: 'no-samples' };
   const limit = limitOf(first.value);
+  if (first.isAllLate || second.isAllLate)
+    return { ...base, limit, state: 'chance', undecided: { detectableChange: null, neededMs: null, isAllLate: true } };
   const direction = isUpperLimit ? 1 : -1;
   const over = direction * (second.value - limit);
   const { better, worse } = marginsOf(rule, first, second, init);
@@ -176,16 +204,18 @@ function evaluate(rule: BudgetRule, first: StatisticEstimate | null, second: Sta
   const changedMeaning = changedMeaningOf(quantity, init.first, init.second, isExceeded);
   if (changedMeaning !== null)
     return { ...base, limit, state: 'chance', undecided: { detectableChange: null, neededMs: null, changedMeaning } };
-  if (isExceeded) return { ...base, limit, state: 'fail' };
+  const decidingInterval = intervalOfMargins(rule, first.value, second.value, better, worse);
+  if (isExceeded) return { ...base, limit, decidingInterval, state: 'fail' };
+  if (over <= 0 && over + worse <= 0) return { ...base, limit, decidingInterval, state: 'pass' };
   // No number of samples proves that a failure never happens, so a run without any meets the budget.
   const isFlawless = rule.unit === 'percent' && second.value === (isUpperLimit ? 0 : 1);
-  if (over <= 0 && (isFlawless || over + worse <= 0)) return { ...base, limit, state: 'pass' };
+  if (over <= 0 && isFlawless) return { ...base, limit, state: 'pass' };
   const distance = Math.max(Math.abs(over), Math.abs(limit - first.value) / 2);
   const undecided = {
     detectableChange: limit - first.value + direction * better,
     neededMs: neededMsOf(Math.max(better, worse), distance, init),
   };
-  return { ...base, limit, state: over > 0 ? 'chance' : 'pass', undecided };
+  return { ...base, limit, decidingInterval, state: over > 0 ? 'chance' : 'pass', undecided };
 }
 
 /**
@@ -276,7 +306,11 @@ function evaluateStreams(init: BudgetsInit, worseMax: number): BudgetResult[] {
 
 function evaluateBudget(budget: Budget, init: BudgetsInit): Result<BudgetResult> {
   const { selectorText, expressionText, isUpperLimit, change, isPercent } = budget;
-  const runs = [init.first, init.second].map((summary, index) => ({ summary, aggregate: init.aggregates?.[index] }));
+  const runs = [init.first, init.second].map((summary, index) => ({
+    summary,
+    aggregate: init.aggregates?.[index],
+    onTimeAggregate: init.onTimeAggregates?.[index],
+  }));
   const estimated = budgetEstimates(budget, runs, init.types);
   if (!estimated.ok) return estimated;
   const { kind, unit, key, before, after } = estimated.value;

@@ -2,7 +2,7 @@
 // It holds each statistic of each metric and request, and the influence of each of 24 time blocks on it. For a
 // percentile, the influence is the change when the block is left out (block jackknife: Künsch, Annals of Statistics 17,
 // 1989); for means and rates it is computed directly. The statistic of a gauge is its sum over nodes, averaged over the
-// time of the load.
+// time of the load. Samples of tainted windows have cells of their own, so that they can be left out (on-time.ts).
 
 import {
   createHistogram,
@@ -18,10 +18,12 @@ import { seriesLabel } from '../../stats/series.ts';
 import type { Series, SeriesData, TypeMetrics, Window } from '../../stats/stats-types.ts';
 import { addSums, createRequestTally, type RequestTally, requestCount, requestName, requestRules } from '../aggregate/request-tally.ts';
 import {
-  addToTimeline,
+  addCell,
   addTrendCell,
+  admitRollup,
   cellAt,
   createTimeline,
+  pointAt,
   rollupKey,
   type Timeline,
   type TimelinePoint,
@@ -30,6 +32,7 @@ import type { RequestSummary, Summary } from '../schemas/summary-types.ts';
 import { measuredMsOf, withoutWarmUp } from '../summary/warm-up.ts';
 import { deliveryEstimate, streamSubject } from './delivery.ts';
 import type { BlockEstimate } from './interval.ts';
+import { addOnTimeSamples, createOnTimeSamples, leavesOutLateSeconds, type OnTimeSamples } from './on-time.ts';
 import {
   countEstimate,
   exactEstimate,
@@ -65,6 +68,19 @@ export const requestSubject = ({ type, name }: Pick<RequestSummary, 'type' | 'na
 
 type Blocks = readonly (readonly (TimelinePoint | undefined)[])[];
 type NamedEstimate = readonly [statistic: string, estimate: BlockEstimate];
+
+interface BlockTally extends RequestTally {
+  /** The number of latency samples that are left out. Their requests still count. */
+  readonly lateCount: number;
+}
+
+const lateKey = (key: string): string => rollupKey(key, 'late');
+
+/** Returns the keys of the cells that make up a time series. */
+function cellKeys(subject: string, part: string, includesLate: boolean): string[] {
+  const key = rollupKey(subject, part);
+  return includesLate ? [key, lateKey(key)] : [key];
+}
 
 const roundSignificant = (value: number): number => Number(value.toPrecision(4));
 
@@ -134,8 +150,13 @@ function proportionEstimates(tallies: readonly RequestTally[], denominators: rea
     : [['share', ratioEstimate(proportionEstimate(Math.min(sum(numerators), overall), overall), numerators, denominators)]];
 }
 
-function tallyOf(points: Blocks[number], subject: string): RequestTally {
+function tallyOf(points: Blocks[number], subject: string, includesLate: boolean): BlockTally {
   const tally = createRequestTally();
+  const late = includesLate ? tally.latency : createHistogram();
+  for (const point of points) {
+    const cell = cellAt(point, lateKey(rollupKey(subject, 'latency')));
+    if (cell !== undefined) addTrendCell(late, cell);
+  }
   for (const part of PARTS) {
     for (const point of points) {
       const cell = cellAt(point, rollupKey(subject, part));
@@ -143,7 +164,7 @@ function tallyOf(points: Blocks[number], subject: string): RequestTally {
       else if (cell !== undefined) addSums(tally, part, cell);
     }
   }
-  return tally;
+  return { ...tally, lateCount: includesLate ? 0 : late.count };
 }
 
 /**
@@ -158,17 +179,19 @@ function loadedBlocks({ points, stepS }: Timeline, t0SwarmMs: number, durationMs
   return blocks;
 }
 
-function profileOf(summary: Summary, blocks: Blocks, loaded: Blocks, stepS: number): RunProfile {
+function profileOf(summary: Summary, blocks: Blocks, loaded: Blocks, stepS: number, includesLate: boolean): RunProfile {
   const { categories, requests, delivery = [] } = summary;
   const profile: Record<string, BlockEstimate> = {};
   const seconds = loaded.map(({ length }) => length * stepS);
-  const rateEstimates = (subject: string, tallies: readonly RequestTally[], countOf: (tally: RequestTally) => number): NamedEstimate[] => {
+  const talliesOf = (subject: string, ofBlocks = blocks): BlockTally[] => ofBlocks.map((points) => tallyOf(points, subject, includesLate));
+  const rateEstimates = (subject: string, tallies: readonly BlockTally[], countOf: (tally: BlockTally) => number): NamedEstimate[] => {
     const total = sum(tallies.map(countOf));
-    const counts = total === 0 ? [] : loaded.map((points) => countOf(tallyOf(points, subject)));
+    const counts = total === 0 ? [] : talliesOf(subject, loaded).map(countOf);
     return sum(counts) > 0 ? [['per s', ratioEstimate(countEstimate(total, 1000 / measuredMsOf(summary)), counts, seconds)]] : [];
   };
   const momentEstimates = (subject: string, tallies: readonly RequestTally[]): NamedEstimate[] => {
-    const { length } = blocks.flat().filter((point) => cellAt(point, rollupKey(subject, 'latency')) !== undefined);
+    const keys = cellKeys(subject, 'latency', includesLate);
+    const { length } = blocks.flat().filter((point) => keys.some((key) => cellAt(point, key) !== undefined));
     const curve = tallies.map(({ latency }) => latency.count);
     return length > 0 && length <= MOMENT_POINTS ? [[SINGLE_MOMENT, { ...exactEstimate(sum(curve)), pulls: curve, curve }]] : [];
   };
@@ -177,7 +200,7 @@ function profileOf(summary: Summary, blocks: Blocks, loaded: Blocks, stepS: numb
   };
   for (const { metric, tags, groups, values } of categories.flatMap(({ metrics }) => metrics)) {
     for (const subject of [tags, ...groups.map(({ group }) => ({ group }))].map((lineTags) => seriesLabel(metric, lineTags))) {
-      const tallies = blocks.map((points) => tallyOf(points, subject));
+      const tallies = talliesOf(subject);
       const judged = tallies.map((tally) => tally.judged);
       store(subject, trendEstimates(tallies, 'low' in values ? [5, 50, 90, 95, 99] : [50, 90, 95, 99]));
       store(subject, [
@@ -189,8 +212,8 @@ function profileOf(summary: Summary, blocks: Blocks, loaded: Blocks, stepS: numb
   }
   for (const row of requests?.rows.filter(({ group }) => group === null) ?? []) {
     const subject = requestSubject(row);
-    const tallies = blocks.map((points) => tallyOf(points, subject));
-    const countOf = (tally: RequestTally): number => requestCount(tally.latency.count, tally);
+    const tallies = talliesOf(subject);
+    const countOf = (tally: BlockTally): number => requestCount(tally.latency.count + tally.lateCount, tally);
     const judged = row.judged === undefined ? tallies.map(countOf) : tallies.map((tally) => tally.judged);
     store(subject, [
       ...trendEstimates(tallies, [50, 95, 99]),
@@ -201,7 +224,7 @@ function profileOf(summary: Summary, blocks: Blocks, loaded: Blocks, stepS: numb
     if (sum(tallies.map(({ failed }) => failed)) === row.failed) store(subject, proportionEstimates(tallies, judged));
   }
   for (const row of delivery) {
-    const tallies = blocks.map((points) => tallyOf(points, streamSubject(row)));
+    const tallies = talliesOf(streamSubject(row));
     const [deliveredMs, expectedMs] = [tallies.map(({ failed }) => failed), tallies.map(({ judged }) => judged)];
     const estimate = deliveryEstimate([row], requests?.total?.count);
     if (estimate !== null && sum(expectedMs) > 0) store(streamSubject(row), [['share', ratioEstimate(estimate, deliveredMs, expectedMs)]]);
@@ -209,11 +232,13 @@ function profileOf(summary: Summary, blocks: Blocks, loaded: Blocks, stepS: numb
   return profile;
 }
 
-function levelsOf({ categories }: Summary, loaded: Blocks, stepS: number): RunProfile {
+function levelsOf({ categories }: Summary, loaded: Blocks, stepS: number, includesLate: boolean): RunProfile {
   const profile: Record<string, BlockEstimate> = {};
   const sumsOf = (subject: string, part: string): number[][] =>
     loaded.map((points) =>
-      points.map((point) => cellAt(point, rollupKey(subject, part))).flatMap((cell) => (cell?.kind === 'counter' ? cell.sum : [])),
+      points
+        .flatMap((point) => cellKeys(subject, part, includesLate).map((key) => cellAt(point, key)))
+        .flatMap((cell) => (cell?.kind === 'counter' ? cell.sum : [])),
     );
   const store = (key: string, subject: string, denominators: readonly number[]): void => {
     const areas = sumsOf(subject, PART_OF_KIND.gauge);
@@ -231,37 +256,49 @@ function levelsOf({ categories }: Summary, loaded: Blocks, stepS: number): RunPr
 
 export interface Profiler {
   /** The data added so far, from which another profiler can continue. */
-  readonly state: Timeline;
+  readonly state: { readonly timeline: Timeline; readonly samples: OnTimeSamples };
   /** Add each counted window after the warm-up once, in any order. */
   add(window: Pick<Window, 'startMs' | 'durationMs' | 'series' | 'health'>): void;
   /** Returns null for a run that never started. */
   finish(summary: Summary, t0SwarmMs: number): RunProfile | null;
 }
 
-export function createProfiler(types: readonly TypeMetrics[], timeline = createTimeline(LIMITS)): Profiler {
+export function createProfiler(
+  types: readonly TypeMetrics[],
+  state: Profiler['state'] = { timeline: createTimeline(LIMITS), samples: createOnTimeSamples() },
+): Profiler {
+  const { timeline, samples } = state;
   // Endpoint types can share a metric, and only the summary records which type its requests belong to.
   const rules = types.map((type) => requestRules([type]));
-  const addSeries = (startMs: number, durationMs: number, { metric, tags, data }: Series): void => {
+  const addPart = (startMs: number, subject: string, part: string, data: SeriesData, isLate: boolean): void => {
+    const key = rollupKey(subject, part);
+    if (data.kind !== 'gauge' && admitRollup(timeline, key)) addCell(pointAt(timeline, startMs), isLate ? lateKey(key) : key, data);
+  };
+  const addSeries = (startMs: number, durationMs: number, { metric, tags, data }: Series, isTainted: boolean): void => {
+    const isLate = isTainted && data.kind === 'trend';
     // A gauge value multiplied by its duration can be summed over nodes and over time.
     const added: SeriesData = data.kind === 'gauge' ? { kind: 'counter', sum: (data.last * durationMs) / 1000 } : data;
     const lines = LINE_TAGS.flatMap((tag) => (tags[tag] === undefined ? [] : seriesLabel(metric, { [tag]: tags[tag] })));
     const subjects =
       metric === METRIC.delivered ? [streamSubject({ group: tags.group ?? '', stream: tags.stream ?? '' })] : [metric, ...lines];
-    for (const subject of subjects) addToTimeline(timeline, startMs, subject, PART_OF_KIND[data.kind], added);
+    for (const subject of subjects) addPart(startMs, subject, PART_OF_KIND[data.kind], added, isLate);
     for (const rule of rules.flatMap((typeRules) => typeRules.get(metric) ?? [])) {
       const name = requestName(rule, tags);
-      if (name !== null) addToTimeline(timeline, startMs, requestSubject({ type: rule.type, name }), rule.part, data);
+      if (name !== null) addPart(startMs, requestSubject({ type: rule.type, name }), rule.part, data, isLate);
     }
   };
   return {
-    state: timeline,
-    add({ startMs, durationMs, series, health }) {
+    state,
+    add(window) {
+      const { startMs, durationMs, series, health } = window;
+      const isTainted = health.tainted.length > 0;
       // A node with nothing scheduled, such as a witness, has no lateness.
       if (health.latenessMsP99 > 0) {
-        addToTimeline(timeline, startMs, LATENESS_KEY, PART_OF_KIND.counter, { kind: 'counter', sum: 1 });
-        addToTimeline(timeline, startMs, LATENESS_KEY, PART_OF_KIND.gauge, { kind: 'counter', sum: health.latenessMsP99 });
+        addPart(startMs, LATENESS_KEY, PART_OF_KIND.counter, { kind: 'counter', sum: 1 }, isTainted);
+        addPart(startMs, LATENESS_KEY, PART_OF_KIND.gauge, { kind: 'counter', sum: health.latenessMsP99 }, isTainted);
       }
-      for (const entry of series) addSeries(startMs, durationMs, entry);
+      for (const entry of series) addSeries(startMs, durationMs, entry, isTainted);
+      addOnTimeSamples(samples, window);
     },
     finish(whole, t0SwarmMs) {
       const [summary, durationMs] = [withoutWarmUp(whole), measuredMsOf(whole)];
@@ -273,7 +310,11 @@ export function createProfiler(types: readonly TypeMetrics[], timeline = createT
         blocks[Math.min(PROFILE_BLOCKS - 1, Math.max(0, Math.floor(progress * PROFILE_BLOCKS)))]!.push(point);
       }
       const loaded = loadedBlocks(timeline, fromMs, durationMs);
-      return { ...profileOf(summary, blocks, loaded, timeline.stepS), ...levelsOf(summary, loaded, timeline.stepS) };
+      const includesLate = !leavesOutLateSeconds(samples, whole);
+      return {
+        ...profileOf(summary, blocks, loaded, timeline.stepS, includesLate),
+        ...levelsOf(summary, loaded, timeline.stepS, includesLate),
+      };
     },
   };
 }

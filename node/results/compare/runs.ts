@@ -18,6 +18,7 @@ import { comparedStreams, deliveryEstimate, deliveryTrials, requestCountOf, stre
 import { type BudgetsInit, hasAllRequests, hasVanished, IGNORED_MS, IGNORED_RATE, incompletenessOf, MET_ALPHA } from './evaluate.ts';
 import { type ConfidenceInterval, confidenceIntervalOf, confidenceOf } from './interval.ts';
 import { changedMeaningOf, type IncomparableValue, incomparableNotes, type Quantity, requestQuantity } from './meaning.ts';
+import { mayLeaveOutLateSeconds, type OnTimePart, sampleCountOf } from './on-time.ts';
 import { type RunProfile, requestSubject, statisticKey } from './profile.ts';
 import {
   countEstimate,
@@ -29,10 +30,10 @@ import {
 } from './sampling-error.ts';
 import { failureRateEstimate, latencyEstimate } from './statistics.ts';
 
-export interface ComparedRun {
+export interface ComparedRun extends OnTimePart {
   /** The run's name as the user gave it. */
   readonly label: string;
-  /** For a comparison, it must be without the warm-up (`withoutWarmUp`). The profile and the aggregate always are. */
+  /** For a comparison, it must be the result of `comparedSummary`. The profile and the aggregate never include the warm-up. */
   readonly summary: Summary;
   /** Null if the run's windows are not available. */
   readonly profile: RunProfile | null;
@@ -104,7 +105,6 @@ function measureRequest(row: RequestSummary, name: string, seconds: number): Mea
     name,
     subject,
     samples: row.count,
-    hasFewSamples: row.count < SAMPLES_MIN,
     failedShare: failedShareOf([row]),
   } as const;
   const measurement = (
@@ -113,8 +113,12 @@ function measureRequest(row: RequestSummary, name: string, seconds: number): Mea
     better: BetterDirection,
     figure: StatisticEstimate | null,
     quantity: Quantity,
-  ): Measurement[] =>
-    figure === null ? [] : [{ key: statisticKey(subject, statistic), ...all, statistic, unit, better, figure, quantity }];
+  ): Measurement[] => {
+    const hasFewSamples = (unit === 'ms' ? sampleCountOf(row) : row.count) < SAMPLES_MIN;
+    return figure === null
+      ? []
+      : [{ key: statisticKey(subject, statistic), ...all, statistic, unit, better, figure, quantity, hasFewSamples }];
+  };
   return [
     ...[50, 95, 99].flatMap((percentile) =>
       measurement(`p${percentile}`, 'ms', 'less', latencyEstimate(row, percentile), requestQuantity(row, 'latency', percentile)),
@@ -168,7 +172,7 @@ function measureMetric(
   const name = seriesLabel(metric, tags);
   const better = betterDirectionOf(metric, { kind, unit });
   const all = { of: 'metric', name, subject: name, failedShare, unit: kind === 'rate' ? 'percent' : unit, better } as const;
-  const hasFewSamples = values.kind === 'trend' && values.count < SAMPLES_MIN;
+  const hasFewSamples = values.kind === 'trend' && sampleCountOf(values) < SAMPLES_MIN;
   const measurement = (statistic: string, figure: StatisticEstimate, percentile?: number): Measurement => ({
     quantity: { metric, percentile, statistic },
     key: statisticKey(name, statistic),
@@ -186,10 +190,9 @@ function measureMetric(
   }
   if (values.kind === 'counter') return [measurement('per s', countEstimate(values.sum, 1 / seconds))];
   if (values.kind === 'rate') return [measurement('share', proportionEstimate(values.pass, values.total))];
-  const { low, count } = values;
   const points = percentilePointsOf(values);
-  return [50, low === undefined ? 95 : 5].map((percentile) =>
-    measurement(`p${percentile}`, percentileEstimate(points, count, percentile), percentile),
+  return [50, values.low === undefined ? 95 : 5].map((percentile) =>
+    measurement(`p${percentile}`, percentileEstimate(points, sampleCountOf(values), percentile), percentile),
   );
 }
 
@@ -264,6 +267,13 @@ export function scenarioNotes(first: ComparedRun, second: ComparedRun): string[]
   return before === after ? [] : [`${first.label} belongs to another scenario: ${before}, not ${after}`];
 }
 
+function lateSecondsNotes({ label, summary, onTime }: ComparedRun): string[] {
+  if (onTime !== undefined) return [`the latencies of ${label} leave out ${onTime.leftOutS} s in which the generator was late`];
+  return mayLeaveOutLateSeconds(summary) && summary.integrity?.taintedShare > 0
+    ? [`the latencies of ${label} include the seconds in which the generator was late`]
+    : [];
+}
+
 function notesOf(first: ComparedRun, second: ComparedRun): string[] {
   const notes = scenarioNotes(first, second);
   for (const { label, summary } of [first, second]) {
@@ -274,6 +284,7 @@ function notesOf(first: ComparedRun, second: ComparedRun): string[] {
   const warmUps = [first, second].map(({ summary }) => formatElapsed(summary.warmUp?.durationMs ?? 0));
   if (warmUps[0] !== warmUps[1]) notes.push(`the runs leave out different warm-ups: ${warmUps.join(' and ')}`);
   else if (first.summary.warmUp !== undefined) notes.push(`the warm-up, the first ${warmUps[0]} of each run, is left out`);
+  notes.push(...[first, second].flatMap(lateSecondsNotes));
   const withoutAccount = [first, second].filter(({ summary }) => summary.delivery === undefined);
   if (withoutAccount.length === 1) notes.push(`${withoutAccount[0]!.label} has no delivery account, so streams are not compared`);
   const withoutProfile = [first, second].find(({ profile }) => profile === null);

@@ -11,6 +11,8 @@ export interface StatisticEstimate {
   readonly value: number;
   readonly below: number;
   readonly above: number;
+  /** Every sample comes from a second in which the generator was late (on-time.ts), so the value proves nothing. */
+  readonly isAllLate?: true;
 }
 
 /** The known percentiles in ascending order, with their values. */

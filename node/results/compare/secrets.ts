@@ -7,8 +7,8 @@ import { createTagRedactor, redactTags, type TagRedactor } from '../../stats/red
 import type { Tags } from '../../stats/stats-types.ts';
 import type { Aggregate } from '../aggregate/aggregate.ts';
 import { createRunRedactor } from '../summary/secrets.ts';
-import { withoutWarmUp } from '../summary/warm-up.ts';
 import type { Budget } from './budget.ts';
+import { comparedSummary } from './on-time.ts';
 import type { ComparedRun } from './runs.ts';
 
 const SELECTOR_TAGS = /\{.*/s;
@@ -33,12 +33,15 @@ export function runWithoutSecrets(run: ComparedRun, secrets: readonly string[]):
     if (key === 'selector') return redact(value).replace(SELECTOR_TAGS, redactWord);
     return key === 'check' || key === 'cause' ? redactTag(key, value) : redact(value);
   };
-  const summary: ComparedRun['summary'] = JSON.parse(JSON.stringify(run.summary, redactField));
-  return { ...run, summary, profile, aggregate: run.aggregate && aggregateWithoutSecrets(run.aggregate, redactTag) };
+  const tables: Pick<ComparedRun, 'summary' | 'onTime'> = JSON.parse(
+    JSON.stringify({ summary: run.summary, onTime: run.onTime }, redactField),
+  );
+  const [aggregate, onTimeAggregate] = [run.aggregate, run.onTimeAggregate].map((each) => each && aggregateWithoutSecrets(each, redactTag));
+  return { ...run, ...tables, profile, aggregate, onTimeAggregate };
 }
 
 export const comparableRun = (run: ComparedRun, secrets: readonly string[]): ComparedRun =>
-  runWithoutSecrets({ ...run, summary: withoutWarmUp(run.summary) }, secrets);
+  runWithoutSecrets({ ...run, summary: comparedSummary(run.summary, run.onTime) }, secrets);
 
 /** Matches the names from which a redacted name can have been made, and captures their secrets. */
 function patternOf(redactedName: string): RegExp {

@@ -20,6 +20,7 @@ import { metricValuesOf, UNCATEGORIZED_METRICS } from '../summary/summary-metric
 import { measuredMsOf } from '../summary/warm-up.ts';
 import type { Budget } from './budget.ts';
 import { deliveryEstimate, requestCountOf, streamSubject } from './delivery.ts';
+import { sampleCountOf } from './on-time.ts';
 import { requestSubject, statisticKey } from './profile.ts';
 import {
   countEstimate,
@@ -48,9 +49,12 @@ export function failureRateEstimate({ failed, count, judged = count }: RequestSu
   return judged === 0 ? null : proportionEstimate(Math.min(failed, judged), judged);
 }
 
+const withLateness = (estimate: StatisticEstimate, onTimeCount: number): StatisticEstimate =>
+  onTimeCount === 0 ? { ...estimate, isAllLate: true } : estimate;
+
 export const latencyEstimate = (row: RequestSummary, percentile: number): StatisticEstimate | null => {
   const points = requestPointsOf(row);
-  return points === null ? null : percentileEstimate(points, row.count, percentile);
+  return points === null ? null : withLateness(percentileEstimate(points, sampleCountOf(row), percentile), sampleCountOf(row));
 };
 
 /** The summary's data for a selector: the values of a metric, the row of one request, or a delivered fraction. */
@@ -142,10 +146,12 @@ function estimateOf(found: SummaryEntry, aggregation: Aggregation, seconds: numb
   const { values } = found;
   switch (values.kind) {
     case 'trend': {
-      const points = percentilePointsOf(values);
+      const [points, samples] = [percentilePointsOf(values), sampleCountOf(values)];
       if (percentile !== null)
-        return points.some(([known]) => known === percentile) ? percentileEstimate(points, values.count, percentile) : undefined;
-      if (aggregation.name === 'avg') return meanEstimate(points, values.count, values.avg);
+        return points.some(([known]) => known === percentile)
+          ? withLateness(percentileEstimate(points, samples, percentile), samples)
+          : undefined;
+      if (aggregation.name === 'avg') return withLateness(meanEstimate(points, samples, values.avg), samples);
       return aggregation.name === 'count' ? countEstimate(values.count) : undefined;
     }
     case 'counter':
@@ -171,18 +177,33 @@ function keyOf(found: SummaryEntry | null, aggregation: Aggregation, isShare: bo
   return statisticKey(subject, aggregation.name === 'med' ? 'p50' : aggregation.name);
 }
 
+interface BudgetRun {
+  readonly summary: Summary;
+  readonly aggregate: Aggregate | undefined;
+  readonly onTimeAggregate: Aggregate | undefined;
+}
+
 function fromWindows(
-  aggregate: Aggregate,
+  { aggregate, onTimeAggregate }: BudgetRun,
   { metric, tags, aggregation }: Budget,
   names: readonly string[],
   seconds: number,
 ): StatisticEstimate | null | undefined {
+  if (aggregate === undefined) return undefined;
   const selected = selectMetric(aggregate, metric, tags, names);
   const values = metricValuesOf(selected, seconds * 1000);
   // A masked value that selects nothing is not a zero, because the windows of an older release may spell out an unknown secret.
   if (values === null) return Object.values(tags).some((value) => value.includes('...')) ? undefined : null;
-  if (selected?.kind !== 'trend' || aggregation.name !== 'p') return estimateOf({ values, subject: metric }, aggregation, seconds);
-  return percentileEstimate(histogramPoints(selected.histogram, aggregation.percentile), selected.histogram.count, aggregation.percentile);
+  if (selected?.kind !== 'trend' || aggregation.name === 'count') return estimateOf({ values, subject: metric }, aggregation, seconds);
+  const onTime = onTimeAggregate === undefined ? selected : selectMetric(onTimeAggregate, metric, tags, names);
+  // As in the tables, late samples are shown only if there are no others.
+  const [trend, onTimeCount] = onTime?.kind === 'trend' ? [onTime, onTime.histogram.count] : [selected, 0];
+  if (aggregation.name === 'p') {
+    const points = histogramPoints(trend.histogram, aggregation.percentile);
+    return withLateness(percentileEstimate(points, onTimeCount, aggregation.percentile), onTimeCount);
+  }
+  const onTimeValues = { ...metricValuesOf(trend, seconds * 1000)!, onTimeCount };
+  return estimateOf({ values: onTimeValues, subject: metric }, aggregation, seconds);
 }
 
 const budgetProblem = (message: string, hint: string): Result<never> => fail({ code: 'QUILT_BUDGET', message, hint });
@@ -212,11 +233,7 @@ interface BudgetEstimates extends Pick<MetricDeclaration, 'kind' | 'unit'> {
   readonly key: string | null;
 }
 
-export function budgetEstimates(
-  budget: Budget,
-  runs: readonly { readonly summary: Summary; readonly aggregate: Aggregate | undefined }[],
-  types: readonly TypeMetrics[],
-): Result<BudgetEstimates> {
+export function budgetEstimates(budget: Budget, runs: readonly BudgetRun[], types: readonly TypeMetrics[]): Result<BudgetEstimates> {
   const { metric, tags, aggregation, selectorText, expressionText, isUpperLimit } = budget;
   const recorded = runs
     .flatMap(({ summary }) => summary.categories.flatMap(({ metrics }) => metrics))
@@ -230,13 +247,14 @@ export function budgetEstimates(
   if (!known.ok) return known;
   const { kind, unit } = known.value;
   const names = [...new Set(recordedNames(metric, declaredBy(types)))];
-  const perRun = runs.map(({ summary, aggregate }, index) => {
+  const perRun = runs.map((run, index) => {
+    const { summary } = run;
     const seconds = measuredMsOf(summary) / 1000;
     // The summaries of two metrics, such as sip_mos and h323_mos, cannot be merged.
     const matches = names.map((name) => findInSummary(summary, { metric: name, tags }, types)).filter((entry) => entry !== null);
     const found = matches.length === 0 ? null : matches.length === 1 ? matches[0] : undefined;
     const fromSummary = found && estimateOf(found, aggregation, seconds);
-    const statistic = fromSummary === undefined && aggregate !== undefined ? fromWindows(aggregate, budget, names, seconds) : fromSummary;
+    const statistic = fromSummary === undefined ? fromWindows(run, budget, names, seconds) : fromSummary;
     // A counter that a group could have incremented but did not is zero. This does not apply to the first run under a
     // lower limit, because such a budget would always pass.
     const usedTypes = types.filter(({ type }) =>

@@ -18,8 +18,9 @@ import {
   budgetTable,
   comparisonHeadline,
   differenceTable,
-  leadingDifferences,
+  notableDifferences,
   verdictCounts,
+  withoutBudgeted,
 } from '../render/view/differences.ts';
 import { hostTable, impactTable, RECOVERY_NOTE } from '../render/view/faults.ts';
 import { gateTable } from '../render/view/gate.ts';
@@ -108,9 +109,9 @@ export interface MarkdownComparisonInput {
   readonly comparison?: RunComparisonResult | null;
 }
 
-const differenceLines = (comparison: RunComparisonResult): string[] => [
-  ...[verdictCounts(comparison), ...comparison.notes].flatMap((text) => ['', escapeMarkdown(text)]),
-  ...table(differenceTable(leadingDifferences(comparison))),
+const differenceLines = (comparison: RunComparisonResult, budget: BudgetVerdict | null): string[] => [
+  ...[verdictCounts(withoutBudgeted(comparison, budget)), ...comparison.notes].flatMap((text) => ['', escapeMarkdown(text)]),
+  ...table(differenceTable(notableDifferences(comparison, budget))),
 ];
 
 export function markdownComparison({ first, second, budget, warning, comparison = null }: MarkdownComparisonInput): string {
@@ -122,8 +123,8 @@ export function markdownComparison({ first, second, budget, warning, comparison 
     ...leading.flatMap((text) => ['', escapeMarkdown(text)]),
     ...(warning === null ? [] : ['', escapeMarkdown(warning)]),
     ...table(budgetTable(budget?.results ?? [])),
-    ...(comparison === null ? [] : differenceLines(comparison)),
-    ...table(requestComparison(first, second, comparison)),
+    ...(comparison === null ? [] : differenceLines(comparison, budget)),
+    ...table(requestComparison(first, second, comparison && withoutBudgeted(comparison, budget))),
     '',
   ].join('\n');
 }

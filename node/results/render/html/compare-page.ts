@@ -16,6 +16,7 @@ import {
   differenceTable,
   isDifferent,
   verdictCounts,
+  withoutBudgeted,
 } from '../view/differences.ts';
 import { outcomeOf } from '../view/outcome.ts';
 import { timeAxis, unitAxis } from './axis.ts';
@@ -36,6 +37,7 @@ const CHARTS_MAX = 11;
 const METHOD = [
   'The confidence intervals hold simultaneously at the 95 % level (Bonferroni correction). Each run is split into 24 time blocks, and the blocks of both runs are paired so that ramps cancel out. The error is the sampling error plus any drift that the low-frequency components of the residuals show (block jackknife: Künsch 1989; cosine estimator: Lazarus, Lewis, Stock and Watson 2018).',
   'Worse, better or changed: the interval excludes zero and the change is at least 2 %. Same: the whole interval lies within 5 %. Changes below 1 ms, or below 0.1 percentage points of a rate, are ignored.',
+  'A value that has a budget is listed only under Budgets. Its interval is that of the change, added to the first value. The budget is exceeded if the whole interval lies beyond the limit, and met if it lies within it.',
   'The results apply only to these runs. More runs are needed to determine whether the build caused a difference, or the machine or time of day.',
 ];
 
@@ -48,7 +50,12 @@ function toneOf({ budget, comparison: { differences, notes } }: EvaluatedRun): H
 function outcome(run: EvaluatedRun): HtmlContent {
   const { label, comparison, budget, warning } = run;
   const headline = budget === null ? comparisonHeadline(comparison) : `${budgetOutcome(budget).word}: ${budgetSentence(budget)}`;
-  const notes = [budget === null ? [] : budgetDetails(budget), `${label}: ${verdictCounts(comparison)}`, warning ?? [], comparison.notes];
+  const notes = [
+    budget === null ? [] : budgetDetails(budget),
+    `${label}: ${verdictCounts(withoutBudgeted(comparison, budget))}`,
+    warning ?? [],
+    comparison.notes,
+  ];
   return banner(toneOf(run), headline, list(notes.flat()));
 }
 
@@ -84,8 +91,8 @@ function overlays(runs: readonly ComparedRun[], differences: readonly Difference
   return grid([chart({ title: 'active virtual users', x, y: unitAxis('count'), lines: loads }), ...charts]);
 }
 
-const differencesOf = ({ comparison }: EvaluatedRun, subject: Difference['of']): HtmlContent =>
-  modelTable(differenceTable(comparison.differences.filter(({ of }) => of === subject)), 12);
+const differencesOf = ({ comparison, budget }: EvaluatedRun, subject: Difference['of']): HtmlContent =>
+  modelTable(differenceTable(withoutBudgeted(comparison, budget).differences.filter(({ of }) => of === subject)), 12);
 
 export function comparePage(first: ComparedRun, others: readonly EvaluatedRun[]): string {
   const runs = [first, ...others];

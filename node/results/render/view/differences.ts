@@ -1,5 +1,5 @@
 // The statistical results of a comparison as sentences and tables: each difference with its confidence interval, and each
-// budget.
+// budget. A value that has a budget gets its verdict from that budget alone.
 
 import { formatChangePercent, formatMeasured, formatPercent, formatValue } from '../../../stats/units.ts';
 import type { BudgetResult, BudgetVerdict } from '../../compare/evaluate.ts';
@@ -90,7 +90,27 @@ export function verdictCounts({ differences }: RunComparisonResult): string {
 
 export const isDifferent = ({ verdict }: Difference): boolean => verdict !== 'same' && verdict !== 'cannot tell';
 
-/** Selects the rows for a short table: all significant differences, and the median and p95 of every request. */
+/** Removes the values that have a budget. A budget asks another question with another interval, so the two verdicts can differ. */
+export function withoutBudgeted(comparison: RunComparisonResult, budget: BudgetVerdict | null): RunComparisonResult {
+  const keys = new Set(budget?.results.map(({ key }) => key));
+  return { ...comparison, differences: comparison.differences.filter(({ key }) => !keys.has(key)) };
+}
+
+/** Whether a metric restates a change of a request: it has the same values, or is a total or a phase such as `http_req_waiting`. */
+function repeatsRequest(metric: Difference, request: Difference): boolean {
+  if (metric.of !== 'metric' || request.of !== 'request' || metric.unit !== request.unit || metric.verdict !== request.verdict)
+    return false;
+  const [type] = request.key.split(':');
+  return metric.name.startsWith(`${type}_req`) || (metric.first === request.first && metric.second === request.second);
+}
+
+/** Selects the rows that are shown by default: the significant differences that neither have a budget nor repeat a request. */
+export const notableDifferences = (comparison: RunComparisonResult, budget: BudgetVerdict | null): Difference[] =>
+  withoutBudgeted(comparison, budget).differences.filter(
+    (difference) => isDifferent(difference) && !comparison.differences.some((other) => repeatsRequest(difference, other)),
+  );
+
+/** Selects all significant differences, and the median and p95 of every request. */
 export const leadingDifferences = ({ differences }: RunComparisonResult): Difference[] =>
   differences.filter((difference) => isDifferent(difference) || isPrimaryStatistic(difference));
 
@@ -136,6 +156,7 @@ export function undecidedSentence(result: BudgetResult): string {
   const { what, second, undecided } = result;
   if (second === null) return `${what}: the second run has no samples of it; if that is intended, compare with a newer run`;
   if (undecided?.changedMeaning !== undefined) return `${what} is not comparable, because ${undecided.changedMeaning}; save a new baseline`;
+  if (undecided?.isAllLate) return `${what}: one run has samples only from seconds in which the generator was late; repeat that run`;
   const neededMs = undecided?.neededMs ?? null;
   const advice = neededMs === null ? 'no run can prove a budget of zero' : `runs of about ${neededText(neededMs)} should decide it`;
   return `${what}: the smallest change that these runs could have shown to exceed the budget is ${detectableText(result)}; ${advice}`;
@@ -172,6 +193,14 @@ export function budgetSentence({ exit, isInconclusive, obstacles, results }: Bud
   return `no worse than the budget allows${caveat}`;
 }
 
+/** The interval of the change is added to the first run's value, so that it can be read against the limit of any kind of budget. */
+function decidingIntervalText({ first, limit, unit, decidingInterval }: BudgetResult): string {
+  if (first === null || limit === null || decidingInterval === undefined) return '';
+  const [low, high] = [decidingInterval.low, decidingInterval.high].map((change) => formatMeasured(first + change, limit, unit));
+  // A unit that both ends share is written once.
+  return `${low} to ${high}`.replace(/ (\S+)( to \S+ \1)$/, '$2');
+}
+
 export function budgetTable(results: readonly BudgetResult[], titles = RUN_TITLES): Table {
   const tonedCell = (result: BudgetResult, text: string): TableCell => ({ text, tone: stateOf(result).tone });
   const measured = ({ second, limit, unit }: BudgetResult): string =>
@@ -186,10 +215,11 @@ export function budgetTable(results: readonly BudgetResult[], titles = RUN_TITLE
     { title: 'result', short: '', kind: 'status', cell: stateOf },
     { title: 'statistic', short: '', kind: 'text', isFlexible: true, cell: ({ what }) => what },
     { title: 'budget', tone: 'dim', cell: ({ budget }) => budget },
-    { title: titles[0], cell: ({ first, unit }) => (first === null ? EMPTY_CELL : formatValue(first, unit)) },
+    { title: titles[0], optional: 1, cell: ({ first, unit }) => (first === null ? EMPTY_CELL : formatValue(first, unit)) },
     { title: titles[1], cell: (result) => tonedCell(result, measured(result)) },
     { title: 'change', cell: (result) => tonedCell(result, budgetChange(result)) },
-    { title: 'limit', optional: 4, tone: 'dim', cell: ({ limit, unit }) => (limit === null ? EMPTY_CELL : formatValue(limit, unit)) },
+    { title: 'interval', cell: decidingIntervalText },
+    { title: 'limit', tone: 'dim', cell: ({ limit, unit }) => (limit === null ? EMPTY_CELL : formatValue(limit, unit)) },
     ...(results.some(({ undecided }) => undecided !== undefined) ? undecidedColumns : []),
     { title: '', kind: 'text', only: 'terminal', optional: 5, cell: (result) => tonedCell(result, explanation(result)) },
   ]);

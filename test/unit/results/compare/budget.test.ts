@@ -213,8 +213,8 @@ it('lists exceeded budgets first, with the size of the change', () => {
   const lines = renderComparison(first, second, { color: false, columns: 110 }, budget).map((line) => line.trim().replace(/ +/g, ' '));
   expect(lines.slice(1, 4)).toEqual([
     'FAIL slow\ufffd[2J is 100 % slower (p50); 2 of 6 budgets failed exit 99',
-    'budget first second change limit',
-    '✗ slow\ufffd[2J p(50) <+10% 50.0 ms 100 ms +100 % 55.0 ms',
+    'budget first second change interval limit',
+    '✗ slow\ufffd[2J p(50) <+10% 50.0 ms 100 ms +100 % 90.4 to 106 ms 55.0 ms',
   ]);
   expect(lines.at(-1)).toBe(lines[1]);
 });

@@ -6,6 +6,7 @@
 import { createRng } from '../../../../node/base/rng.ts';
 import { addWindowToAggregate, createAggregate, isAfterWarmUp } from '../../../../node/results/aggregate/aggregate.ts';
 import type { SummaryFacts } from '../../../../node/results/aggregate/summary-facts.ts';
+import { onTimePartOf } from '../../../../node/results/compare/on-time.ts';
 import { createProfiler } from '../../../../node/results/compare/profile.ts';
 import type { ComparedRun } from '../../../../node/results/compare/runs.ts';
 import { summarize } from '../../../../node/results/summary/summary.ts';
@@ -41,14 +42,18 @@ export interface SyntheticRunInit {
   /** Additional series for this second. */
   readonly seriesAt?: (second: number) => readonly Series[];
   readonly latenessMs?: number;
+  /** The time by which the generator delays every request in this second. Any delay taints the window. */
+  readonly stallMsAt?: (second: number) => number;
+  readonly revision?: number;
   /** The value of the gauge `queue` in this second. */
   readonly queueAt?: (second: number) => number;
 }
 
-const summaryInputOf = ({ seed, seconds, warmUpMs }: SyntheticRunInit): SummaryFacts => ({
+const summaryInputOf = ({ seed, seconds, warmUpMs, revision }: SyntheticRunInit): SummaryFacts => ({
   runId: String(seed),
   scenario: 'shop',
   version: '',
+  ...(revision === undefined ? {} : { revision }),
   planHash: '',
   tags: {},
   startedWallMs: 0,
@@ -85,12 +90,13 @@ export function syntheticRun(init: SyntheticRunInit): ComparedRun {
   for (let second = 0; second < seconds; second++) {
     drift = AUTOCORRELATION * drift + Math.sqrt(1 - AUTOCORRELATION ** 2) * normal();
     const load = Math.min(1, (5 * (second + 1)) / seconds);
+    const stallMs = init.stallMsAt?.(second) ?? 0;
     const series = Object.entries(MEDIANS_MS).flatMap(([name, medianMs]): Series[] => {
       const nowMs = medianMs * (1 + load / 2) * Math.exp(wander * drift) * (name === 'buy' ? slowerAt(second) : 1);
       const histogram = createHistogram();
       let failed = 0;
       while (histogram.count < ratePerS * load) {
-        recordInHistogram(histogram, nowMs * Math.exp(0.3 * normal()));
+        recordInHistogram(histogram, stallMs + nowMs * Math.exp(0.3 * normal()));
         if (rng.below(500) === 0 || (name === 'buy' && init.isDownAt?.(second))) failed += 1;
       }
       return [
@@ -105,7 +111,7 @@ export function syntheticRun(init: SyntheticRunInit): ComparedRun {
     const last = init.queueAt?.(second);
     if (last !== undefined) series.push({ metric: 'queue', tags: {}, data: { kind: 'gauge', last, min: last, max: last } });
     series.push(...(init.seriesAt?.(second) ?? []));
-    const health = { ...HEALTH, latenessMsP99: init.latenessMs ?? 0 };
+    const health = { ...HEALTH, latenessMsP99: stallMs + (init.latenessMs ?? 0), tainted: stallMs > 0 ? ['worker stalled'] : [] };
     const window = {
       number: second + 1,
       startMs: second * 1000,
@@ -119,5 +125,11 @@ export function syntheticRun(init: SyntheticRunInit): ComparedRun {
     if (isAfterWarmUp(aggregate.init, window)) profiler.add(window);
   }
   const summary = summarize(aggregate, summaryInputOf(init));
-  return { label: `run ${seed}`, summary, aggregate, profile: profiler.finish(summary, 0) };
+  return {
+    label: `run ${seed}`,
+    summary,
+    aggregate,
+    profile: profiler.finish(summary, 0),
+    ...onTimePartOf(profiler.state.samples, summary, aggregate, TYPES),
+  };
 }
