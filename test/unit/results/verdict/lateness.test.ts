@@ -9,6 +9,7 @@ import { REVISION } from '../../../../node/results/schemas/revision.ts';
 import { LATENESS, TAINT_CAUSES } from '../../../../node/results/schemas/taint-causes.ts';
 import { summarize } from '../../../../node/results/summary/summary.ts';
 import { createStatistics } from '../../../../node/stats/stats.ts';
+import { lawCases } from '../../../support/law-cases.ts';
 import { recordRequests, scriptedRun, thresholdOf } from '../../../support/results/scripted-run.ts';
 import { CLEAN_HEALTH } from '../../../support/results/windows.ts';
 
@@ -100,7 +101,7 @@ describe('a late generator', () => {
       if (verdict === 'pass') expect(verdictOf(onTime).verdict).toBe('pass');
       else expect(verdict).toBe(verdictOf(seconds, { isTaintStrict: true }).verdict);
     });
-    fc.assert(property, { seed: 68, numRuns: Number(process.env.QUILT_FUZZ ?? 100) });
+    fc.assert(property, lawCases(100));
   });
 });
 
