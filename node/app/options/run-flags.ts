@@ -3,6 +3,7 @@
 // defaults, the scenario, the environment, flags. Commander handles the last two.
 
 import { type Command, InvalidArgumentError, Option } from 'commander';
+import { environmentVariable } from '../../adapters/environment.ts';
 import { fail } from '../../base/errors.ts';
 import type { NodeLossPolicy } from '../../plan/plan-types.ts';
 import { type OutputFlags, outputOptions } from '../compose/outputs.ts';
@@ -23,6 +24,8 @@ interface Flag<Value> {
   readonly value?: Value;
 }
 const flag = <Value>(option: Option): Flag<Value> => ({ option });
+
+const STRICT_TAINT_VARIABLE = 'QUILT_STRICT_TAINT';
 
 type StringRecord = Readonly<Record<string, string>>;
 
@@ -53,11 +56,7 @@ export const runFlags = () => ({
       .choices(['terminate', 'reelect'])
       .env('QUILT_ON_COORDINATOR_LOSS'),
   ),
-  strictTaint: flag<true | undefined>(
-    new Option('--strict-taint', 'exit 116 if over 5% of the seconds are tainted, even if brief lateness changed nothing').env(
-      'QUILT_STRICT_TAINT',
-    ),
-  ),
+  strictTaint: flag<true | undefined>(strictTaintOption()),
   maxRunTime: flag<number | undefined>(maxRunTimeOption()),
   with: flag<readonly string[]>(withOption()),
   quiet: flag<true | undefined>(new Option('-q, --quiet', 'hide the live view and print only the summary')),
@@ -65,6 +64,13 @@ export const runFlags = () => ({
   json: flag<true | undefined>(new Option('--json', 'print the summary as JSON')),
   color: flag<boolean>(new Option('--no-color', 'disable colored output')),
 });
+
+function strictTaintOption(): Option {
+  const option = new Option('--strict-taint', 'exit 116 if over 5% of the seconds are tainted, even if brief lateness changed nothing');
+  // Commander would set the flag for any value of the variable.
+  const isSwitchedOff = /^(0|false)$/i.test(environmentVariable(STRICT_TAINT_VARIABLE) ?? '');
+  return isSwitchedOff ? option : option.env(STRICT_TAINT_VARIABLE);
+}
 
 export const maxRunTimeOption = (): Option =>
   new Option('--max-run-time <duration>', "time limit for the whole run (default: the scenario's deadline)")

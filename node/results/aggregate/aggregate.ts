@@ -118,11 +118,10 @@ export interface TaintedWindow {
   readonly number: number;
   readonly startMs: number;
   readonly reasons: readonly string[];
-  /** This field and the following ones are absent in checkpoints of earlier releases. */
-  readonly durationMs?: number;
+  readonly durationMs: number;
   /** The longest stall or lateness in the window. */
-  readonly delayMs?: number;
-  readonly hasLoad?: boolean;
+  readonly delayMs: number;
+  readonly hasLoad: boolean;
 }
 
 export interface Aggregate {

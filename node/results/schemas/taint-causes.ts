@@ -96,6 +96,15 @@ export type TaintCause = keyof typeof TAINT_CAUSES;
 
 export const TAINT_CAUSE_NAMES = Object.keys(TAINT_CAUSES) as TaintCause[];
 
+const CAUSES_OF_LATENESS = ['throttled', 'other-programs', 'saturated', 'burst', 'paused', 'cpu-steal'] as const;
+const LATENESS_REASONS: ReadonlySet<string> = new Set([
+  ...Object.values(LATENESS),
+  ...CAUSES_OF_LATENESS.map((cause) => TAINT_CAUSES[cause].reason),
+]);
+
+/** Takes the reasons of a tainted window. Any other reason means that packets, checks or samples were lost. */
+export const isOnlyLateness = (reasons: readonly string[]): boolean => reasons.every((reason) => LATENESS_REASONS.has(reason));
+
 /** `windowsByReason` counts tainted windows. Of causes with the same count, the first in the table wins. */
 export function mostFrequentTaintCause(windowsByReason: Readonly<Record<string, number>>): TaintCause | undefined {
   const countOf = (cause: TaintCause): number => windowsByReason[TAINT_CAUSES[cause].reason] ?? 0;

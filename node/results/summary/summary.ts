@@ -34,6 +34,7 @@ import { withDeclarations } from '../verdict/declarations.ts';
 import { deliverySummary, wrongResponseTexts } from '../verdict/delivery.ts';
 import type { GroupVerdictFacts, VerdictFacts } from '../verdict/facts.ts';
 import { taintCauseOfRun, wasOnlyBrieflyLate } from '../verdict/lateness.ts';
+import { VERDICT_LIMITS } from '../verdict/limits.ts';
 import { hasDiedUnderLoad, hasGapsOnSurvivors, missingLoad, returnedNodesOf } from '../verdict/missing-load.ts';
 import { exhaustedPoolsText } from '../verdict/pool-queue.ts';
 import { guessedScaleNotes, idleStopConditionNotes } from '../verdict/threshold-notes.ts';
@@ -439,6 +440,14 @@ function verdictOf(aggregate: Aggregate, facts: SummaryFacts, found: VerdictFact
   return hasFailed ? computeVerdict({ ...declared, exhaustedPools: exhaustedPoolsText(aggregate, declared) }) : verdict;
 }
 
+/** Outages and the impact of faults disregard late seconds, so the run is judged once more as if it had none. */
+function isLatenessExcused(aggregate: Aggregate, facts: SummaryFacts, taintedShare: number): boolean {
+  if (taintedShare <= VERDICT_LIMITS.taintedFractionMax || aggregate.tainted.length === 0) return false;
+  if (!wasOnlyBrieflyLate(aggregate, facts)) return false;
+  const { reasons } = summarize({ ...aggregate, tainted: [] }, facts).verdict;
+  return reasons.every(({ level }) => level !== 'fail');
+}
+
 /** `hasClockProblems` means that some windows were found to have invalid times. */
 export function summarize(aggregate: Aggregate, facts: SummaryFacts, hasClockProblems = false): Summary {
   const durationMs = durationOf(facts);
@@ -482,7 +491,7 @@ export function summarize(aggregate: Aggregate, facts: SummaryFacts, hasClockPro
     ...departureFacts(aggregate, facts),
     windows: integrity.windows,
     taintedShare: integrity.taintedShare,
-    isBrieflyLate: wasOnlyBrieflyLate(aggregate, facts),
+    isBrieflyLate: isLatenessExcused(aggregate, facts, integrity.taintedShare),
     taintCause: taintCauseOfRun(aggregate, facts),
     ...countMissingSeconds(gaps, lost),
     hasInseparableClaims: aggregate.discarded.merged !== undefined || facts.hasMisjudgedClaims === true,

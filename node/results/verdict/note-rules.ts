@@ -141,7 +141,7 @@ export const NOTE_RULES: readonly VerdictRule[] = [
   },
   {
     code: 'briefly-late',
-    description: `Without \`--strict-taint\`, a run with all its load and data passes although the generator was late in more than ${limitText(VERDICT_LIMITS.taintedFractionMax)} of the seconds with load, but in at most ${limitText(VERDICT_LIMITS.lateFractionMax)}, for at most ${formatElapsed(VERDICT_LIMITS.latePeriodMsMax)} in a row, and in total by at most ${limitText(VERDICT_LIMITS.missingLoadFractionMax)} of the time.`,
+    description: `Without \`--strict-taint\`, a run with all its load and data passes although the generator was late in more than ${limitText(VERDICT_LIMITS.taintedFractionMax)} of the seconds with load, but each node in at most ${limitText(VERDICT_LIMITS.lateFractionMax)}, for at most ${formatElapsed(VERDICT_LIMITS.latePeriodMsMax)} in a row, and in total by at most ${limitText(VERDICT_LIMITS.missingLoadFractionMax)} of the time.`,
     when: (facts) => facts.taintedShare > VERDICT_LIMITS.taintedFractionMax && facts.isBrieflyLate === true,
     level: 'note',
     exit: 'pass',

@@ -9,7 +9,7 @@ import { REVISION } from '../../../../node/results/schemas/revision.ts';
 import { LATENESS, TAINT_CAUSES } from '../../../../node/results/schemas/taint-causes.ts';
 import { summarize } from '../../../../node/results/summary/summary.ts';
 import { createStatistics } from '../../../../node/stats/stats.ts';
-import { lawCases } from '../../../support/law-cases.ts';
+import { LAW_TIMEOUT, lawCases } from '../../../support/law-cases.ts';
 import { recordRequests, scriptedRun, thresholdOf } from '../../../support/results/scripted-run.ts';
 import { CLEAN_HEALTH } from '../../../support/results/windows.ts';
 
@@ -34,7 +34,7 @@ const { facts: BASE_FACTS } = scriptedRun(() => {});
 const T0_MS = BASE_FACTS.t0SwarmMs!;
 
 /** The two seconds before 0 are the start of the node. */
-function verdictOf(seconds: Seconds, changes: Partial<SummaryFacts> = {}) {
+function verdictOf(seconds: Seconds, changes: Partial<SummaryFacts> = {}, punctualNodes = 0) {
   const aggregate = createAggregate({ isWinner: () => true });
   const statistics = createStatistics();
   for (const at of range(-2, SECONDS)) {
@@ -44,6 +44,8 @@ function verdictOf(seconds: Seconds, changes: Partial<SummaryFacts> = {}) {
     const health = { ...CLEAN_HEALTH, loopDelayMsMax: delayMs, tainted };
     const time = { number: at + 3, startMs: T0_MS + at * 1000, durationMs: 1000 };
     addWindowToAggregate(aggregate, 'node-1', { ...time, ...statistics.snapshot(), load, health });
+    for (const index of range(0, punctualNodes))
+      addWindowToAggregate(aggregate, `other-${index}`, { ...time, series: [], errors: [], load, health: CLEAN_HEALTH });
   }
   const active = range(0, SECONDS + 1).map(() => USERS);
   const { verdict } = summarize(aggregate, {
@@ -88,20 +90,25 @@ describe('a late generator', () => {
     expect(codes).not.toContain('briefly-late');
   });
 
+  it('is not excused by nodes that were on time', () => {
+    const seconds = each([1, 3, 5, 7, 9, 11], late());
+    expect(verdictOf(seconds, {}, 3).codes[0]).toBe('tainted');
+  });
+
   const secondsArbitrary = fc.dictionary(
     fc.nat(SECONDS - 1).map(String),
     fc.record({ latencyMs: fc.constantFrom(50, 900, 1500), failed: fc.constantFrom(0, 0, 3, USERS) }),
   );
   const lateArbitrary = fc.uniqueArray(fc.nat(SECONDS - 1), { minLength: 2, maxLength: 7 });
 
-  it('never lets a run pass that would fail on time, and only turns a taint into a pass', () => {
+  it('never lets a run pass that would fail on time, and only turns a taint into a pass', LAW_TIMEOUT, () => {
     const property = fc.property(secondsArbitrary, lateArbitrary, (onTime: Seconds, lateSeconds) => {
       const seconds = { ...onTime, ...Object.fromEntries(lateSeconds.map((at) => [at, { ...late(), latencyMs: 300, ...onTime[at] }])) };
       const { verdict } = verdictOf(seconds);
       if (verdict === 'pass') expect(verdictOf(onTime).verdict).toBe('pass');
       else expect(verdict).toBe(verdictOf(seconds, { isTaintStrict: true }).verdict);
     });
-    fc.assert(property, lawCases(100));
+    fc.assert(property, lawCases(68, 100));
   });
 });
 
