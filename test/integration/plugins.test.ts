@@ -104,6 +104,7 @@ await new Promise((resolve) => setImmediate(() => { setImmediate(resolve); throw
     const { text } = await quilt('run', 'quiet.yaml', '--out', './exits.ts', '--json');
     for (const part of ['./exits.ts ended early with exit code 3; its data is incomplete', '"summaryVersion"', '"code":"output-failed"'])
       expect(text).toContain(part);
+    expect(text).toContain('"message":"--out ./exits.ts failed, so its data is incomplete"');
     expect((await quilt('report', '--sources', 'sources.yaml', '--out', 'html=a.html')).text).toContain('a here: too slow');
   });
 

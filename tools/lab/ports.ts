@@ -7,7 +7,8 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 
-const FIRST_PORT = 20_000;
+/** The sample run of release 2615698b has fixed ports just below. */
+const FIRST_PORT = 20_200;
 const LAST_PORT = 32_000;
 
 /**

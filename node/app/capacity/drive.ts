@@ -99,7 +99,7 @@ export async function driveSearch(init: DriveRunOptions, prepared: PreparedSearc
   sendCommand({ order: 'manifest', manifest: makeManifest({ runId, scenario, plan, bundleHash, ...scenario.policies, ...limits }) });
   managed?.watch?.(print, (abortReason) => {
     abortExit = abortReason;
-    node.signal('now');
+    node.signal('now', { exit: abortReason.exit, reason: abortReason.message, graceMsMax: 0 });
   });
 
   void pollUntilEnded();

@@ -171,6 +171,8 @@ function writeSummaryOutput(text: string, summary: Summary): void {
   }
 }
 
+export const hasPluginOutputs = (): boolean => pluginOutputs.length > 0;
+
 /** Writes the summary to its outputs, and waits until the plug-ins have received it and the last samples. */
 export async function finishOutputs(summary: Summary | null, { out }: OutputFlags): Promise<void> {
   if (summary !== null) for (const text of out) writeSummaryOutput(text, summary);

@@ -60,11 +60,9 @@ export async function startOutputProcess(start: OutputStart, onFailure: (text: s
   const redactor = createRedactor(credentialsIn(start.argument));
   let isOver = false;
   const report = (problems: readonly Problem[]): void => {
-    for (const { message } of problems) {
-      const text = sanitizeLine(`${message}; its data is incomplete`);
-      err(text);
-      onFailure(text);
-    }
+    for (const { message } of problems) err(sanitizeLine(`${message}; its data is incomplete`));
+    // The summary is stored and shared, and the plug-in's error may quote a secret from its environment.
+    if (problems.length > 0) onFailure(sanitizeLine(`--out ${specifier} failed, so its data is incomplete`));
   };
   let onResponse = report;
   const respond = (problems: readonly Problem[]): void => {

@@ -1,5 +1,5 @@
 // Concludes a run of `run`, `seed` or `launch`: applies the regression gate, and then stores, exports and prints one
-// summary. Nothing is written or shown before the gate has decided, so no output can contradict the exit code.
+// summary. Nothing is written or shown before the gate has decided, so no output contradicts its exit code.
 
 import type { ExitName } from '../../base/errors.ts';
 import type { Summary } from '../../results/schemas/summary-types.ts';
@@ -30,12 +30,20 @@ export interface EndedRun {
   readonly message: string;
   readonly flags: RunFlags & { readonly writesHtml?: boolean };
   readonly gate?: RunGate | undefined;
+  /** Resolves when the nodes have ended. The gate can block the process for minutes, which must not delay that. */
+  readonly nodesGone?: Promise<void> | undefined;
 }
 
 /** Returns the exit of the command. */
-export async function concludeRun({ folder, exit, summary, message, flags, gate }: EndedRun): Promise<ExitName> {
+export async function concludeRun({ folder, exit, summary, message, flags, gate, nodesGone }: EndedRun): Promise<ExitName> {
   const resultsFolder = resultsFolderOf(folder);
-  const gateResult = await gate?.(resultsFolder);
+  const applyGate = async (): Promise<GateResult | undefined> => {
+    if (gate !== undefined) await nodesGone;
+    return gate?.(resultsFolder);
+  };
+  // A CI job that was canceled is killed within seconds, and the gate cannot change its verdict.
+  const isGateLast = exit === 'stoppedByOperator';
+  const gateResult = isGateLast ? undefined : await applyGate();
   const store = (amended: Summary): Summary => storeCommandResult(resultsFolder, amended);
   // A plug-in may need many seconds to finish, so the verdict is stored first, and again if an output fails.
   const exported = summary && store(withOutputFailures(gateResult?.amend(summary) ?? summary, takeOutputFailures()));
@@ -44,6 +52,8 @@ export async function concludeRun({ folder, exit, summary, message, flags, gate 
   const shown = exported !== null && lateFailures.length > 0 ? store(withOutputFailures(exported, lateFailures)) : exported;
   const { json = false, color, summaryMode, writesHtml } = flags;
   showSummary(shown, message, { json, color: wantsColor(color), mode: summaryMode, writesHtml });
-  gateResult?.print();
+  const lastResult = isGateLast ? await applyGate() : undefined;
+  if (shown !== null && lastResult !== undefined) store(lastResult.amend(shown));
+  (gateResult ?? lastResult)?.print();
   return exit === 'pass' ? (gateResult?.exit ?? exit) : exit;
 }

@@ -17,7 +17,7 @@ import type { RuntimeClock } from '../../runtime/dependencies.ts';
 import type { NodeExit, NodeProcess } from '../../runtime/node-contract.ts';
 import { RUN_FILES, writeSummaryTo } from '../../runtime/run-folder.ts';
 import { createRuntimeClock } from '../../runtime/runtime-clock.ts';
-import { finishOutputs } from '../compose/outputs.ts';
+import { finishOutputs, hasPluginOutputs } from '../compose/outputs.ts';
 import { makeManifest, makeRunId, signOperatorCommand } from '../control/operator.ts';
 import { reportLocationLines } from '../control/report-location.ts';
 import { finish } from '../finish.ts';
@@ -159,6 +159,8 @@ export async function driveRun(
   const unhealed = unhealedFaults(reported ?? { faults: { plays: node.status().plays ?? [] } });
   if (unhealed.length > 0) finish('faultNotReverted');
   onRunEnd?.(unhealed.length > 0 ? 'faultNotReverted' : exit);
+  // Start terminating billed instances first. Only a gate waits for that.
+  const nodesGone = managed?.end({ phase: node.status().phase, interrupts: runStopper?.count() ?? 0 });
   const printResult = async (): Promise<ExitName> => {
     if (prepared === null || reported === undefined)
       for (const line of unhealed.flatMap(({ text, commands }) => [text, ...commands])) err(sanitizeLine(line));
@@ -169,15 +171,18 @@ export async function driveRun(
       return exit;
     }
     const summary = reported ?? (await rebuildSummary(folder));
+    const writeK6Summaries = (): Promise<void> | undefined =>
+      prepared.writeK6Summaries?.({ folder, setupResult: node.setupResult(), hasColor: color, isStdoutReserved: isPlain });
+    // A plug-in may upload those files when it finishes. Otherwise, the script's own text follows the summary.
+    const areK6FilesFirst = hasPluginOutputs();
+    if (areK6FilesFirst) await writeK6Summaries();
     // The console's last message is the stored summary, so it closes after the gate has decided.
-    const commandExit = await concludeRun({ folder, exit, summary, message, flags, gate }).finally(closeConsole);
+    const commandExit = await concludeRun({ folder, exit, summary, message, flags, gate, nodesGone }).finally(closeConsole);
     if (flags.writesHtml && summary !== null) await (await import('../report/report-html.ts')).writeReportHtml(folder);
     if (managed === null) for (const line of reportLocationLines(folder)) err(line);
-    await prepared.writeK6Summaries?.({ folder, setupResult: node.setupResult(), hasColor: color, isStdoutReserved: isPlain });
+    if (!areK6FilesFirst) await writeK6Summaries();
     return commandExit;
   };
-  // Start terminating billed instances first, and print the result without waiting for that.
-  const nodesGone = managed?.end({ phase: node.status().phase, interrupts: runStopper?.count() ?? 0 });
   const [commandExit] = await Promise.all([printResult(), nodesGone]);
   return unhealed.length > 0 ? 'faultNotReverted' : commandExit;
 }

@@ -121,7 +121,7 @@ afterAll(() => harness.close());
 let runCount = 0;
 const startRun = (...args: string[]) => harness.start('run', ...args, '--nodes', '1', '--run-folder', `runs-${++runCount}`, '--json');
 
-describe.concurrent('a healthy test of an earlier release', { timeout: 2 * SWARM_TIMEOUT_MS }, () => {
+describe('a healthy test of an earlier release', { timeout: 2 * SWARM_TIMEOUT_MS }, () => {
   for (const { file, need = needFor(''), targetOptions, flags, traffic, expected } of ROWS) {
     it.skipIf(need.isMissing)(need.title(`passes: ${file}`), async (context) => {
       const [target, web, audio] = await Promise.all([startTarget(targetOptions), startRequestLog(), startAudioService()]);

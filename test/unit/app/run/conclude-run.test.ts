@@ -114,6 +114,25 @@ it('fails a run that has nothing in common with the baseline', async () => {
   expect(read('run.xml')).toContain('<failure message="fail: the run cannot be compared with baseline main: these runs have no request');
 });
 
+it.each([
+  ['pass', ['nodes gone', 'gate', 'summary']],
+  ['stoppedByOperator', ['summary', 'nodes gone', 'gate']],
+] as const)('applies the gate to a run that ended with %s only after its nodes are gone', async (exit, expected) => {
+  const events: string[] = [];
+  const noteEvent = (event: string): void => {
+    if (printed !== '' && !events.includes('summary')) events.push('summary');
+    events.push(event);
+  };
+  const nodesGone = new Promise(setImmediate).then(() => noteEvent('nodes gone'));
+  const gate = async () => {
+    noteEvent('gate');
+    return { exit: 'pass', amend: (summary: Summary) => summary, print: () => {} } as const;
+  };
+  await concludeRun({ folder, exit, summary: same, message: '', flags: { color: false, out: [] } as never, gate, nodesGone });
+  noteEvent('end');
+  expect(events).toEqual([...expected, 'end']);
+});
+
 it('leaves the summary unchanged without a budget', async () => {
   expect(await conclude(slow, {})).toBe(0);
   expect(stored()).toEqual(slow);
