@@ -69,6 +69,19 @@ const scout = windowsOf('db', (second, statistics) => {
 });
 
 describe('damage', () => {
+  it.each([
+    [50, 'pass'],
+    [800, 'tainted'],
+  ])('cannot hide in seconds in which the generator was briefly late: %d ms', (latencyMs, expected) => {
+    const health = { ...CLEAN_HEALTH, loopDelayMsMax: 300, tainted: ['worker stalled'] };
+    const windows = planted({ latencyMs }, 32, 34).map(({ node, window }, second) => ({
+      node,
+      window: [5, 10, 32, 33, 60].includes(second) ? { ...window, health } : window,
+    }));
+    const facts = { injections, revision: REVISION.generatorIndependence, thresholds: [thresholdOf('fault_damage', 'max<1s')] };
+    expect(summaryOf(windows, facts).verdict.verdict).toBe(expected);
+  });
+
   it.each(Object.entries(UNAFFECTED_PROFILES))('is not detected in noise: %s', (_name, at) => {
     expect(impactOf(summaryOf(traffic('east', 1, at), { injections }))).toMatchObject({
       outcome: 'unfelt',
