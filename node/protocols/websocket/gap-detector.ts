@@ -52,8 +52,19 @@ export class MessageIdParser {
 export interface Reordering {
   /** How long a skipped message may still arrive. */
   readonly windowMs: number;
-  /** Whether any of them has received a message out of order. */
-  hasOccurred: boolean;
+  /** How long the delivery account waits for it, unless longer delays have been seen. A long window must not hide loss. */
+  readonly overdueAfterMs: number;
+  /** The longest time by which a message has arrived after a later one. Null while all have arrived in order. */
+  longestDelayMs: number | null;
+}
+
+/** The skipped messages whose wait has ended since the last count. */
+export interface MissingMessages {
+  readonly lost: number;
+  /** Those that the delivery account no longer waits for, although they may still arrive within the window. */
+  readonly overdue: number;
+  /** Those of the lost messages that were given up early, because too many gaps were open. */
+  readonly untracked: number;
 }
 
 /** `expired` is a message that is older than the reordering window, and was already counted as lost or as delivered. */
@@ -63,12 +74,17 @@ export type Arrival = 'in-order' | 'reordered' | 'duplicate' | 'expired';
 interface ReceivedRange {
   lowest: number;
   highest: number;
+  /** When the sender's first message arrived, in whole milliseconds. */
+  firstArrivalMs: number;
 }
 
 /** The detector itself holds the range of its first sender. */
 export class GapDetector implements ReceivedRange {
   lowest = -1;
   highest = -1;
+  firstArrivalMs = 0;
+  /** How many messages the last recorded one skipped. */
+  skipped = 0;
   readonly #reordering: Reordering;
   #sender = '';
   #otherSenders: Map<string, ReceivedRange> | null = null;
@@ -84,9 +100,11 @@ export class GapDetector implements ReceivedRange {
   record({ sender, number }: MessageId, sentMs: number, nowMs: number): Arrival {
     const isNewest = sentMs > this.#newestSentMs + STAMP_JITTER_MS;
     this.#newestSentMs = Math.max(this.#newestSentMs, Math.ceil(sentMs));
-    const range = number < 0 ? undefined : this.#rangeOf(sender, number);
+    this.skipped = 0;
+    const range = number < 0 ? undefined : this.#rangeOf(sender, number, nowMs);
     if (range === undefined) return 'in-order';
     if (number > range.highest) {
+      this.skipped = number - range.highest - 1;
       this.#openGap(sender, range.highest + 1, number - 1, nowMs);
       range.highest = number;
       return 'in-order';
@@ -95,6 +113,7 @@ export class GapDetector implements ReceivedRange {
       // Neither a late message nor a copy can be the newest, so the sender has restarted its numbers.
       range.lowest = number;
       range.highest = number;
+      range.firstArrivalMs = Math.floor(nowMs);
       return 'in-order';
     }
     const isOld = nowMs - sentMs > this.#reordering.windowMs;
@@ -103,36 +122,52 @@ export class GapDetector implements ReceivedRange {
       if (isOld) return 'in-order';
       this.#openGap(sender, number + 1, range.lowest - 1, nowMs);
       range.lowest = number;
-    } else if (this.#gaps?.fill(sender, number) !== true) return isOld ? 'expired' : 'duplicate';
-    this.#reordering.hasOccurred = true;
+      return this.#recordReordering(nowMs - range.firstArrivalMs);
+    }
+    const openedMs = this.#gaps?.fill(sender, number) ?? null;
+    if (openedMs !== null) return this.#recordReordering(nowMs - openedMs);
+    return isOld ? 'expired' : 'duplicate';
+  }
+
+  /** Ends the wait for the messages that are too late. Returns null if no gap is open. */
+  expire(nowMs: number): MissingMessages | null {
+    return this.#takeMissing(nowMs, this.#reordering.windowMs);
+  }
+
+  /** Like `expire`, at the end of the connection. Only a gap that an observed delay explains can be a message in flight. */
+  close(nowMs: number): MissingMessages | null {
+    const { windowMs, longestDelayMs } = this.#reordering;
+    return this.#takeMissing(nowMs, longestDelayMs === null ? 0 : Math.min(windowMs, longestDelayMs + 1));
+  }
+
+  #takeMissing(nowMs: number, lostAfterMs: number): MissingMessages | null {
+    const gaps = this.#gaps;
+    if (gaps === null) return null;
+    const { overdueAfterMs, longestDelayMs } = this.#reordering;
+    const lost = gaps.takeLost(nowMs - lostAfterMs);
+    const overdue = gaps.takeOverdue(nowMs - Math.max(overdueAfterMs, (longestDelayMs ?? 0) + 1));
+    if (gaps.isEmpty) this.#gaps = null;
+    return { lost, overdue, untracked: gaps.takeUntracked() };
+  }
+
+  #recordReordering(delayMs: number): Arrival {
+    this.#reordering.longestDelayMs = Math.max(this.#reordering.longestDelayMs ?? 0, delayMs);
     return 'reordered';
   }
 
-  /** Returns how many messages have been lost since the last call. */
-  takeLost(nowMs: number): number {
-    if (this.#gaps === null) return 0;
-    const lost = this.#gaps.takeLost(nowMs - this.#reordering.windowMs);
-    if (this.#gaps.isEmpty) this.#gaps = null;
-    return lost;
-  }
-
-  /** Like `takeLost`, at the end of the connection. If the server reorders, the latest gaps may be messages in flight. */
-  close(nowMs: number): number {
-    return this.takeLost(this.#reordering.hasOccurred ? nowMs : Number.POSITIVE_INFINITY);
-  }
-
   /** A new sender's range is empty, and ends just before `number`. Returns undefined if there are too many senders. */
-  #rangeOf(sender: string, number: number): ReceivedRange | undefined {
+  #rangeOf(sender: string, number: number, nowMs: number): ReceivedRange | undefined {
     if (this.lowest < 0) {
       this.#sender = sender;
       this.lowest = number;
       this.highest = number - 1;
+      this.firstArrivalMs = Math.floor(nowMs);
     }
     if (sender === this.#sender) return this;
     this.#otherSenders ??= new Map();
     let range = this.#otherSenders.get(sender);
     if (range === undefined && this.#otherSenders.size < SENDERS_MAX - 1) {
-      range = { lowest: number, highest: number - 1 };
+      range = { lowest: number, highest: number - 1, firstArrivalMs: Math.floor(nowMs) };
       this.#otherSenders.set(sender, range);
     }
     return range;

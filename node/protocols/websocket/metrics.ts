@@ -86,6 +86,12 @@ const declarations = [
   },
   { name: 'ws_msgs_reordered', kind: 'counter', unit: 'count', help: 'delivered messages that arrived after a later one of their sender' },
   {
+    name: 'ws_msgs_untracked',
+    kind: 'counter',
+    unit: 'count',
+    help: 'skipped messages that counted as lost early, because their connection had more than 256 open gaps',
+  },
+  {
     name: 'ws_audience',
     kind: 'rate',
     unit: 'percent',
@@ -165,6 +171,7 @@ export interface WebsocketSeries {
   readonly delivery: Trend;
   readonly deliveryRatio: Rate;
   readonly reordered: Counter;
+  readonly untracked: Counter;
   readonly audience: Rate;
   readonly silence: Trend;
   readonly ping: Trend;
@@ -228,6 +235,7 @@ export function createWebsocketSeries(recorder: SeriesRecorder): WebsocketSeries
     delivery: recorder.trend('ws_delivery'),
     deliveryRatio: recorder.rate('ws_delivery_ratio'),
     reordered: recorder.counter('ws_msgs_reordered'),
+    untracked: recorder.counter('ws_msgs_untracked'),
     audience: recorder.rate('ws_audience'),
     silence: recorder.trend('ws_silence'),
     ping: recorder.trend('ws_ping'),

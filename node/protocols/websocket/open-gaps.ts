@@ -1,7 +1,7 @@
 // The messages that one connection has skipped, and that may still arrive. They are kept as ranges of sequence numbers,
 // so a long outage costs no more memory than one message.
 
-/** Beyond this, the oldest gap counts as lost early. A full list takes about 20 kB. */
+/** Beyond this, the oldest gap counts as lost early, and in `ws_msgs_untracked`. A full list takes about 20 kB. */
 const GAPS_MAX = 256;
 
 interface Gap {
@@ -11,10 +11,16 @@ interface Gap {
   readonly openedMs: number;
 }
 
+const sizeOf = ({ from, to }: Gap): number => to - from + 1;
+
 export class OpenGaps {
   /** Oldest first. */
   readonly #gaps: Gap[] = [];
   #lost = 0;
+  #overdue = 0;
+  #untracked = 0;
+  /** The gaps that had opened by this time have been counted as overdue. */
+  #overdueByMs = Number.NEGATIVE_INFINITY;
 
   get isEmpty(): boolean {
     return this.#gaps.length === 0 && this.#lost === 0;
@@ -26,18 +32,18 @@ export class OpenGaps {
     this.#limit();
   }
 
-  /** Returns false if the message was not missing. */
-  fill(sender: string, number: number): boolean {
+  /** Returns when the message's gap opened, or null if the message was not missing. */
+  fill(sender: string, number: number): number | null {
     const index = this.#gaps.findLastIndex((gap) => gap.from <= number && number <= gap.to && gap.sender === sender);
     const gap = this.#gaps[index];
-    if (gap === undefined) return false;
+    if (gap === undefined) return null;
     const remainders = [
       { ...gap, to: number - 1 },
       { ...gap, from: number + 1 },
     ];
     this.#gaps.splice(index, 1, ...remainders.filter(({ from, to }) => from <= to));
     this.#limit();
-    return true;
+    return gap.openedMs;
   }
 
   /** Gives up the gaps that had opened by this time. Returns how many messages were lost since the last call. */
@@ -48,12 +54,31 @@ export class OpenGaps {
     return lost;
   }
 
+  /** Like `takeLost`, but the gaps stay open. A message is returned once, at the latest when it is lost. */
+  takeOverdue(openedByMs: number): number {
+    let overdue = this.#overdue;
+    for (const gap of this.#gaps) if (gap.openedMs > this.#overdueByMs && gap.openedMs <= openedByMs) overdue += sizeOf(gap);
+    this.#overdueByMs = Math.max(this.#overdueByMs, openedByMs);
+    this.#overdue = 0;
+    return overdue;
+  }
+
+  /** Returns how many messages were given up early since the last call, because too many gaps were open. */
+  takeUntracked(): number {
+    const untracked = this.#untracked;
+    this.#untracked = 0;
+    return untracked;
+  }
+
   #limit(): void {
-    if (this.#gaps.length > GAPS_MAX) this.#giveUpOldest();
+    if (this.#gaps.length <= GAPS_MAX) return;
+    this.#untracked += sizeOf(this.#gaps[0]!);
+    this.#giveUpOldest();
   }
 
   #giveUpOldest(): void {
-    const { from, to } = this.#gaps.shift()!;
-    this.#lost += to - from + 1;
+    const gap = this.#gaps.shift()!;
+    this.#lost += sizeOf(gap);
+    if (gap.openedMs > this.#overdueByMs) this.#overdue += sizeOf(gap);
   }
 }

@@ -17,7 +17,7 @@ import { ackFor } from './codec/socket-io.ts';
 import type { CompiledMessage, CompiledWebsocket } from './compile.ts';
 import { BUFFERED_BYTES_MAX, sendBlockedText, type WebSocketConnection } from './connection.ts';
 import type { DeliveryTracker } from './delivery-tracker.ts';
-import { GapDetector, type MessageIdParser, type Reordering } from './gap-detector.ts';
+import { GapDetector, type MessageIdParser, type MissingMessages, type Reordering } from './gap-detector.ts';
 import type { IncomingWebSocketMessage, MessageReader } from './incoming.ts';
 import type { WebsocketSeries } from './metrics.ts';
 import type { WebSocketSessionOptions } from './options.ts';
@@ -185,18 +185,20 @@ export class WebSocketSession {
     if (this.#nextPing !== null) clock.cancel(this.#nextPing);
     series.sessionDuration.record(nowMs - this.#openMs);
     this.#roundTrips?.close(hasLeft || isOver, nowMs);
-    this.#countLost(this.#gaps?.close(nowMs) ?? 0);
+    this.#countMissing(this.#gaps?.close(nowMs) ?? null);
     this.#gaps = null;
   }
 
   expireGaps(nowMs: number): void {
-    this.#countLost(this.#gaps?.takeLost(nowMs) ?? 0);
+    this.#countMissing(this.#gaps?.expire(nowMs) ?? null);
   }
 
-  #countLost(count: number): void {
-    if (count === 0) return;
-    this.series.deliveryRatio.add(false, count);
-    this.#init.listener.account?.countLost(count);
+  #countMissing(missing: MissingMessages | null): void {
+    if (missing === null) return;
+    const { lost, overdue, untracked } = missing;
+    if (lost > 0) this.series.deliveryRatio.add(false, lost);
+    if (untracked > 0) this.series.untracked.add(untracked);
+    this.#init.listener.account?.countOverdue(overdue);
   }
 
   takeOverdue(nowMs: number): number {
@@ -468,18 +470,20 @@ export class WebSocketSession {
     const delayMs = Math.max(0, nowMs - sentMs);
     if (idText === '') {
       series.delivery.record(delayMs);
-      return account?.received(null, nowMs);
+      return account?.received(null, 0, nowMs);
     }
     deliveries?.recordDelivery(slot, idText, sentMs, nowMs);
     const id = idParser.read(idText);
     this.#gaps ??= new GapDetector(reordering);
     const arrival = this.#gaps.record(id, sentMs, nowMs);
+    account?.received(id, this.#gaps.skipped, nowMs);
     if (arrival === 'duplicate') return;
     series.delivery.record(delayMs);
     if (arrival === 'expired') return;
-    if (arrival === 'reordered') series.reordered.add(1);
     series.deliveryRatio.add(true);
-    account?.received(id, nowMs);
+    if (arrival !== 'reordered') return;
+    series.reordered.add(1);
+    account?.receivedReordered();
   }
 
   #reportMissingTimestamp({ text }: IncomingWebSocketMessage): void {

@@ -67,13 +67,44 @@ class MessageTally {
   report(): void {
     const { arrived, missed } = this;
     if (arrived + missed === 0) return;
-    this.#carry += arrived / (arrived + missed);
-    this.isDelivered = this.#carry >= 0.5;
-    if (this.isDelivered) this.#carry -= 1;
+    this.isDelivered = this.decide();
     const attempts = arrived > 0 ? 1 : Math.min(missed, DELIVERY_LIMITS.stoppedAfterFailures);
     for (let attempt = 0; attempt < attempts; attempt++) this.expectation.attempt(this.isDelivered);
     this.arrived = 0;
     this.missed = 0;
+  }
+
+  /** Returns whether the current second counts as delivered. */
+  protected decide(): boolean {
+    this.#carry += this.arrived / (this.arrived + this.missed);
+    if (this.#carry < 0.5) return false;
+    this.#carry -= 1;
+    return true;
+  }
+}
+
+/**
+ * The tally of other endpoints' messages, in which `missed` counts the skipped ones. They decide which seconds can be
+ * undelivered, because a loss is confirmed too late to be booked then: the server may have recovered. Such a second is
+ * undelivered only if earlier messages have stayed missing, so reordering alone costs nothing.
+ */
+class ListenerTally extends MessageTally {
+  overdue = 0;
+  hasReordered = false;
+  #hasLost = false;
+  /** The loss that overdue messages have confirmed, less the undelivered time that was reported for it. */
+  #unreportedLossS = 0;
+
+  protected override decide(): boolean {
+    this.#unreportedLossS += this.overdue / (this.arrived + this.overdue);
+    this.#hasLost ||= this.overdue > 0;
+    this.overdue = 0;
+    if (super.decide()) return true;
+    // If a server that keeps the order has lost messages, its latest gaps are losses too.
+    const isConfirmed = this.hasReordered ? this.#unreportedLossS > 0.5 : this.#hasLost;
+    if (!isConfirmed) return true;
+    this.#unreportedLossS--;
+    return false;
   }
 }
 
@@ -99,7 +130,7 @@ export class SocketAccount {
   #hasGivenUp = false;
   #responses: MessageTally | null = null;
   #pongs: MessageTally | null = null;
-  #messages: MessageTally | null = null;
+  #messages: ListenerTally | null = null;
   /** The wait for a first message. It is not counted until it is known whether a sender had started. */
   #wait: Expectation | null = null;
   /** Time of the oldest ping since the last pong. */
@@ -147,8 +178,10 @@ export class SocketAccount {
     this.#session = null;
     this.#leaveRoom();
     this.#pingedMs = Number.POSITIVE_INFINITY;
-    this.#reportRemainder();
-    for (const tally of this.#tallies) tally.expectation.set(false);
+    for (const tally of this.#tallies) {
+      tally.report();
+      tally.expectation.set(false);
+    }
   }
 
   /** `isIntended` is false if the endpoint has given up, so that the rest of its stay counts as undelivered. */
@@ -158,25 +191,21 @@ export class SocketAccount {
     this.#hasGivenUp = !isIntended;
     this.#settleWait();
     if (isIntended || this.#unsent === null) this.#group.accounts.delete(this);
-    this.#reportRemainder();
-    if (isIntended) for (const tally of this.#tallies) tally.expectation.close();
-  }
-
-  #reportRemainder(): void {
-    // A later message revealed these losses, so on their own they must not look like a stream that has stopped.
-    if (this.#messages?.arrived === 0) this.#messages.missed = 0;
-    for (const tally of this.#tallies) tally.report();
+    for (const tally of this.#tallies) {
+      tally.report();
+      if (isIntended) tally.expectation.close();
+    }
   }
 
   countResponses(arrived: number, missed: number): void {
     if (arrived + missed === 0) return;
-    this.#responses ??= this.#expect('response');
+    this.#responses ??= new MessageTally(this.#context.expect('response'));
     this.#responses.arrived += arrived;
     this.#responses.missed += missed;
   }
 
   pinged(nowMs: number): void {
-    this.#pongs ??= this.#expect('response');
+    this.#pongs ??= new MessageTally(this.#context.expect('response'));
     this.#pingedMs = Math.min(this.#pingedMs, nowMs);
   }
 
@@ -189,20 +218,25 @@ export class SocketAccount {
     this.#hasOwnEcho = true;
   }
 
-  /** Counts messages of other endpoints that were skipped and did not arrive later. */
-  countLost(count: number): void {
-    if (this.#messages !== null) this.#messages.missed += count;
+  /** Counts messages of other endpoints that were skipped and have not arrived in time. */
+  countOverdue(count: number): void {
+    if (this.#messages !== null) this.#messages.overdue += count;
   }
 
-  /** Counts a message of another endpoint. */
-  received(id: MessageId | null, nowMs: number): void {
+  receivedReordered(): void {
+    if (this.#messages !== null) this.#messages.hasReordered = true;
+  }
+
+  /** Counts a message of another endpoint. `skipped` is the number of that sender's messages that it skipped. */
+  received(id: MessageId | null, skipped: number, nowMs: number): void {
     const { listening } = this.#group;
     if (listening === null) return;
     listening.firstNumber ??= id?.number ?? -1;
     this.#settleWait();
     this.#receivedMs = nowMs;
-    this.#messages ??= this.#expect('messages');
+    this.#messages ??= this.#expectMessages();
     this.#messages.arrived++;
+    this.#messages.missed += skipped;
     if (id === null) return;
     const { rooms, stopMsOf } = listening;
     const stopMs = stopMsOf(id);
@@ -243,7 +277,7 @@ export class SocketAccount {
       this.#wait ??= this.#context.expect('messages', { withinMs: Number.POSITIVE_INFINITY });
       return;
     }
-    this.#messages ??= this.#expect('messages');
+    this.#messages ??= this.#expectMessages();
     this.#messages.set(false);
   }
 
@@ -268,13 +302,13 @@ export class SocketAccount {
     if (this.#group.listening?.firstNumber === 0) return wait.suspend();
     // Unlike a state, a failed attempt ends the start-up time.
     wait.attempt(false);
-    this.#messages = new MessageTally(wait);
+    this.#messages = new ListenerTally(wait);
     this.#messages.set(false);
   }
 
-  #expect(stream: 'response' | 'messages'): MessageTally {
+  #expectMessages(): ListenerTally {
     // A listener declares its expectation when the start-up time is already over.
-    return new MessageTally(this.#context.expect(stream, stream === 'messages' ? { withinMs: LATE_MS } : undefined));
+    return new ListenerTally(this.#context.expect('messages', { withinMs: LATE_MS }));
   }
 
   get #tallies(): MessageTally[] {

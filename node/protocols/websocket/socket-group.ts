@@ -54,7 +54,7 @@ export function createSocketGroup(options: ReconnectingSocketOptions, init: Sock
     clock,
     reader: new MessageReader(compiled.jsonPrefix),
     idParser: new MessageIdParser(),
-    reordering: { windowMs: options.delivery?.reorderWindow ?? LATE_MS, hasOccurred: false },
+    reordering: { windowMs: options.delivery?.reorderWindow ?? LATE_MS, overdueAfterMs: LATE_MS, longestDelayMs: null },
     ...createConnector(options, compiled.subprotocols, series, init),
     admitTarget,
     trace,

@@ -21,6 +21,9 @@ it.each<[string, (string | number)[], object, number[]]>([
   ['a sender that restarts its numbers', ['a.0', 'a.1', 1000, 'a.0@1000', 'a.1@1000', 2000], {}, [4, 0, 0, 4]],
   ['a last gap as lost if the server keeps the order', ['a.1', 'a.3', 'end'], {}, [2, 1, 0, 2]],
   ['no last gap if the server reorders', ['a.1', 'a.3', 'a.2', 'a.5', 'end'], {}, [4, 0, 1, 4]],
+  ['a last gap as lost if it is older than any reordering', ['a.1', 'a.3', 50, 'a.2', 'a.5', 100, 'a.7', 50, 'end'], {}, [5, 1, 1, 5]],
+  ['old gaps as lost within a long window', ['a.1', 'a.3', 'a.2', 'a.5', 'a.7', 30_000, 'end'], { reorderWindow: '60s' }, [5, 2, 1, 5]],
+  ['the age of history as no reordering delay', ['a.2', 'a.1@-50000', 'a.4', 1000, 'end'], { reorderWindow: '60s' }, [3, 1, 1, 3]],
 ])('counts %s', async (_, events, options, expected) => {
   const { clock, broadcast, disconnect, flush, total, samples } = await listen(options);
   for (const event of events) {
@@ -53,9 +56,58 @@ it('does not take the last loss of a sender that has ended for an outage', async
   expect([outcomes, fixture.total('ws_delivery_ratio false')]).toEqual([['messages delivered'], 10]);
 });
 
+/** Returns the seconds, of 30, whose report is "undelivered". The sender sends ten messages per second, and null drops one. */
+async function undeliveredSeconds(delayMsOf: (number: number) => number | null, options: object = {}): Promise<number[]> {
+  const { clock, broadcast, flush, accounts } = await listen(options);
+  for (let number = 0; number < 300; number++) {
+    const sentMs = 100 * number + 50;
+    const delayMs = delayMsOf(number);
+    if (delayMs !== null) clock.at(sentMs + delayMs, () => broadcast([0], `a.p1u200.${number}`, sentMs));
+  }
+  const seconds: number[] = [];
+  let undeliveredMs = 0;
+  for (let atS = 1; atS <= 30; atS++) {
+    await clock.advance(1000);
+    const { expectedMs = 0, deliveredMs = 0 } = accounts[0]!.read().messages ?? {};
+    if (expectedMs - deliveredMs > undeliveredMs) seconds.push(atS - 1);
+    undeliveredMs = expectedMs - deliveredMs;
+    flush();
+  }
+  return seconds;
+}
+
+const isInFault = (number: number): boolean => number >= 100 && number < 150;
+
+it.each<[string, (number: number) => number | null, number[]]>([
+  ['drops every message for 5 s', (number) => (isInFault(number) ? null : 0), [13, 14, 15]],
+  ['drops most messages for 5 s', (number) => (isInFault(number) && number % 10 !== 9 ? null : 0), [13, 14]],
+  ['delayed a message before such a fault', (number) => (isInFault(number) ? null : number === 5 ? 1900 : 0), [13, 14, 15]],
+  ['delays most messages by almost the window', (number) => (number % 4 === 0 ? 0 : 1900), []],
+])('shows no undelivered time after the recovery of a server that %s', async (_, delayMsOf, seconds) => {
+  expect(await undeliveredSeconds(delayMsOf)).toEqual(seconds);
+});
+
+it.each([{}, { reorderWindow: '60s' }])('accounts for the loss of every other message despite a swap, with %j', async (options) => {
+  const seconds = await undeliveredSeconds((number) => (number === 1 ? 150 : number % 2 === 0 ? 0 : null), options);
+  expect(seconds.length).toBeGreaterThanOrEqual(13);
+  expect(seconds.length).toBeLessThanOrEqual(15);
+});
+
+it('does not let reordering magnify a single loss', async () => {
+  expect(await undeliveredSeconds((number) => (number === 50 ? null : 500 * (number % 2)))).toEqual([]);
+});
+
+it('shows how many messages were given up because too many gaps were open', async () => {
+  const { broadcast, flush, total } = await listen();
+  for (let number = 0; number <= 600; number += 2) broadcast([0], `a.${number}`);
+  for (let number = 1; number < 600; number += 2) broadcast([0], `a.${number}`);
+  flush();
+  expect(['ws_delivery_ratio false', 'ws_msgs_untracked', 'ws_msgs_reordered'].map(total)).toEqual([44, 44, 256]);
+});
+
 it('keeps a limited number of gaps, and counts the others as lost', () => {
   const gaps = new OpenGaps();
   for (let index = 0; index < 1000; index++) gaps.open('a', 3 * index, 3 * index + 1, 5);
-  expect([gaps.takeLost(0), gaps.fill('a', 0), gaps.fill('b', 2997), gaps.fill('a', 2997)]).toEqual([2 * 744, false, false, true]);
+  expect([gaps.takeLost(0), gaps.fill('a', 0), gaps.fill('b', 2997), gaps.fill('a', 2997)]).toEqual([2 * 744, null, null, 5]);
   expect([gaps.takeLost(5), gaps.isEmpty]).toEqual([2 * 256 - 1, true]);
 });
