@@ -4,6 +4,7 @@
 // no samples, or a run was stopped, tainted or received no responses.
 
 import { type ExitName, fail, ok, type Problem, type Result } from '../../base/errors.ts';
+import { betterDirectionOf } from '../../stats/direction.ts';
 import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
 import type { MetricUnit, TypeMetrics } from '../../stats/stats-types.ts';
 import type { Aggregate } from '../aggregate/aggregate.ts';
@@ -13,7 +14,9 @@ import { measuredMsOf } from '../summary/warm-up.ts';
 import type { Budget } from './budget.ts';
 import { comparedStreams, deliveryEstimate, deliveryTrials, requestCountOf, streamName, streamSubject } from './delivery.ts';
 import type { ConfidenceInterval } from './interval.ts';
+import { rangeOnTime } from './lateness.ts';
 import { changedMeaningOf, type Quantity, requestQuantity } from './meaning.ts';
+import type { OnTimeAggregate } from './on-time.ts';
 import { requestSubject, statisticKey } from './profile.ts';
 import { exactEstimate, STANDARD_ERRORS, type StatisticEstimate } from './sampling-error.ts';
 import { budgetEstimates, failureRateEstimate, latencyEstimate } from './statistics.ts';
@@ -26,7 +29,7 @@ export interface Undecided {
   readonly neededMs: number | null;
   /** Set if the releases of the two runs measure the value differently, and says how. */
   readonly changedMeaning?: string;
-  /** Set if one run has samples only from seconds in which its generator was late. */
+  /** Set if the value of one run includes late samples, and the generator's lateness could explain the result. */
   readonly isAllLate?: true;
 }
 
@@ -89,7 +92,7 @@ export interface BudgetsInit {
   /** The aggregates of the first and the second run, if their windows are available. */
   readonly aggregates?: readonly (Aggregate | undefined)[];
   /** Their trends without the late seconds, for a run that leaves any out. */
-  readonly onTimeAggregates?: readonly (Aggregate | undefined)[];
+  readonly onTimeAggregates?: readonly (OnTimeAggregate | undefined)[];
 }
 
 /** Smaller latency differences are attributed to the machine, however large they are relative to a fast response. */
@@ -182,7 +185,22 @@ function intervalOfMargins(
   return isUpperLimit ? { low: change - toBetter, high: change + toWorse } : { low: change - toWorse, high: change + toBetter };
 }
 
-function evaluate(rule: BudgetRule, first: StatisticEstimate | null, second: StatisticEstimate | null, init: BudgetsInit): BudgetResult {
+/** Returns the least and the most by which the second run would be beyond the limit if both generators had been on time. */
+function excessOnTime(
+  { isUpperLimit, limitOf, quantity, unit }: BudgetRule,
+  first: StatisticEstimate,
+  second: StatisticEstimate,
+): { least: number; most: number } {
+  const better = betterDirectionOf(quantity.metric, { kind: 'trend', unit });
+  const [before, after] = [rangeOnTime(first, better), rangeOnTime(second, better)];
+  const [low, high] = [after.low - limitOf(before.high), after.high - limitOf(before.low)];
+  return isUpperLimit ? { least: low, most: high } : { least: -high, most: -low };
+}
+
+function evaluate(rule: BudgetRule, first: StatisticEstimate | null, second: StatisticEstimate | null, given: BudgetsInit): BudgetResult {
+  // The intervals from the windows describe the samples on time, so they do not fit a value that includes late ones.
+  const includesLate = first?.latenessMax !== undefined || second?.latenessMax !== undefined;
+  const init = includesLate ? { ...given, intervals: undefined } : given;
   const { isUpperLimit, limitOf, key, quantity, ...described } = rule;
   const interval = key === null ? null : (init.intervals?.(key, 'exceeded') ?? null);
   const base = {
@@ -195,8 +213,6 @@ function evaluate(rule: BudgetRule, first: StatisticEstimate | null, second: Sta
   };
   if (first === null || second === null) return { ...base, limit: first === null ? null : limitOf(first.value), state: 'no-samples' };
   const limit = limitOf(first.value);
-  if (first.isAllLate || second.isAllLate)
-    return { ...base, limit, state: 'chance', undecided: { detectableChange: null, neededMs: null, isAllLate: true } };
   const direction = isUpperLimit ? 1 : -1;
   const over = direction * (second.value - limit);
   const { better, worse } = marginsOf(rule, first, second, init);
@@ -204,9 +220,18 @@ function evaluate(rule: BudgetRule, first: StatisticEstimate | null, second: Sta
   const changedMeaning = changedMeaningOf(quantity, init.first, init.second, isExceeded);
   if (changedMeaning !== null)
     return { ...base, limit, state: 'chance', undecided: { detectableChange: null, neededMs: null, changedMeaning } };
+  const { least, most } = excessOnTime(rule, first, second);
+  const isMet = (excess: number): boolean => excess <= 0 && excess + worse <= 0;
+  if (isExceeded ? least <= Math.max(0, better) : isMet(over) && !isMet(most))
+    return {
+      ...base,
+      limit,
+      state: isExceeded ? 'chance' : 'pass',
+      undecided: { detectableChange: null, neededMs: null, isAllLate: true },
+    };
   const decidingInterval = intervalOfMargins(rule, first.value, second.value, better, worse);
   if (isExceeded) return { ...base, limit, decidingInterval, state: 'fail' };
-  if (over <= 0 && over + worse <= 0) return { ...base, limit, decidingInterval, state: 'pass' };
+  if (isMet(over)) return { ...base, limit, decidingInterval, state: 'pass' };
   // No number of samples proves that a failure never happens, so a run without any meets the budget.
   const isFlawless = rule.unit === 'percent' && second.value === (isUpperLimit ? 0 : 1);
   if (over <= 0 && isFlawless) return { ...base, limit, state: 'pass' };

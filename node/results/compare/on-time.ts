@@ -1,6 +1,6 @@
-// Computes a run's latencies without the samples of tainted windows, in which the generator's own lateness is part of
+// Computes a run's latencies without the samples of late windows, in which the generator's own delay is part of
 // every measured time. Only distributions change. Counts, rates per second and failure rates still cover every window,
-// because a late request was still made.
+// because a late request was still made. Each row also keeps its recorded values, and lateness.ts chooses between the two.
 
 import { createHistogram, type Histogram, mergeEncoded, mergeHistograms } from '../../stats/histogram.ts';
 import { matchesTags, seriesKey } from '../../stats/series.ts';
@@ -13,15 +13,18 @@ import { REVISION, revisionOf } from '../schemas/revision.ts';
 import type { MetricSummary, MetricValues, RequestSummary, Summary } from '../schemas/summary-types.ts';
 import { metricValuesOf } from '../summary/summary-metrics.ts';
 import { withoutWarmUp } from '../summary/warm-up.ts';
+import { delayMsOf, isBrieflyLate, isLateWindow, longestDelayMsOf } from './lateness.ts';
 
 type TrendTotals = Extract<SeriesTotals, { kind: 'trend' }>;
 
 /** Plain data, because it is saved in checkpoints. */
 export interface OnTimeSamples {
-  /** The trends of the windows that are not tainted. */
+  /** The trends of the windows that are not late. */
   readonly series: Map<string, TrendTotals>;
-  /** The swarm seconds in which at least one node recorded samples in a tainted window. */
+  /** The swarm seconds in which at least one node recorded samples in a late window. */
   readonly lateSeconds: Set<number>;
+  /** The longest delay in any late window. A merged window holds the samples of other nodes too, so its own is not enough. */
+  delayMs: number;
 }
 
 /** The tables that a comparison reads in place of the summary's. They are stored in baselines. */
@@ -29,31 +32,39 @@ interface OnTimeTables extends Pick<Summary, 'categories' | 'requests'> {
   readonly leftOutS: number;
 }
 
-/** The results of a run without its late seconds. Both are absent if nothing is left out. */
+/** The results of a run without its late seconds. Both are absent if the run is compared as it was recorded. */
 export interface OnTimePart {
   readonly onTime?: OnTimeTables;
   /** Has only trends. It serves budgets on statistics that the tables lack, and a baseline does not store it. */
-  readonly onTimeAggregate?: Aggregate;
+  readonly onTimeAggregate?: OnTimeAggregate;
 }
 
-/** A row of a summary or of `OnTimeTables`. */
-interface CountedRow {
+export type OnTimeAggregate = Aggregate & Pick<OnTimeSamples, 'delayMs'>;
+
+/** A row of a summary, or of the result of `comparedSummary`. */
+export interface ComparedRow<Row> {
   readonly count: number;
-  /** If it is zero, the row keeps the values of its late samples, which decide nothing. */
+  /** If it is zero, no samples are known to be on time, and the row keeps its recorded values. */
   readonly onTimeCount?: number;
+  /** The row with its late samples, if it leaves any out. */
+  readonly recorded?: Row;
+  /** The generator's longest delay. Absent if it is unknown, or if the values are not times. */
+  readonly delayMs?: number;
 }
 
 /** Returns the number of samples that the percentiles of a row are based on. */
-export const sampleCountOf = ({ count, onTimeCount = count }: CountedRow): number => onTimeCount;
+export const sampleCountOf = ({ count, onTimeCount }: ComparedRow<unknown>): number => onTimeCount || count;
 
-export const createOnTimeSamples = (): OnTimeSamples => ({ series: new Map(), lateSeconds: new Set() });
+export const createOnTimeSamples = (): OnTimeSamples => ({ series: new Map(), lateSeconds: new Set(), delayMs: 0 });
 
 export function addOnTimeSamples(
-  { series: totals, lateSeconds }: OnTimeSamples,
+  samples: OnTimeSamples,
   { startMs, durationMs, series, health }: Pick<Window, 'startMs' | 'durationMs' | 'series' | 'health'>,
 ): void {
+  const { series: totals, lateSeconds } = samples;
   const trends = series.filter((entry) => entry.data.kind === 'trend' && !isPairSeries(entry) && !isHostSeries(entry));
-  if (health.tainted.length > 0 && trends.length > 0) {
+  if (isLateWindow(health)) samples.delayMs = Math.max(samples.delayMs, delayMsOf(health));
+  if (isLateWindow(health) && trends.length > 0) {
     // One long window covers the seconds of a pause.
     const seconds = Math.max(1, Math.round(durationMs / 1000));
     for (let offset = 0; offset < seconds; offset++) lateSeconds.add(Math.round(startMs / 1000) + offset);
@@ -82,29 +93,42 @@ function mergedHistogram(series: readonly TrendTotals[], tags: Tags): Histogram 
   return histogram;
 }
 
-function onTimeValues(values: MetricValues, series: readonly TrendTotals[], tags: Tags): MetricValues {
+/** Returns the fields of `ComparedRow`. A row without late samples needs none of the others. */
+const latenessFields = <Row extends { readonly count: number }>(row: Row, onTimeCount: number, delayMs: number | undefined) => ({
+  onTimeCount,
+  ...(onTimeCount > 0 && onTimeCount < row.count && { recorded: row }),
+  ...(onTimeCount < row.count && delayMs !== undefined && { delayMs }),
+});
+
+function onTimeValues(values: MetricValues, series: readonly TrendTotals[], tags: Tags, delayMs: number | undefined): MetricValues {
   if (values.kind !== 'trend') return values;
   const histogram = mergedHistogram(series, tags);
   const onTime = metricValuesOf({ kind: 'trend', histogram }, 0, values.low !== undefined);
-  const counts = { count: values.count, ratePerS: values.ratePerS, onTimeCount: histogram.count };
+  const counts = { count: values.count, ratePerS: values.ratePerS, ...latenessFields(values, histogram.count, delayMs) };
   return { ...(onTime?.kind === 'trend' ? onTime : values), ...counts };
 }
 
-function onTimeMetric(metric: MetricSummary, series: readonly TrendTotals[]): MetricSummary {
-  const groups = metric.groups.map(({ group, values }) => ({ group, values: onTimeValues(values, series, { group }) }));
-  return { ...metric, values: onTimeValues(metric.values, series, metric.tags), groups };
+function onTimeMetric(metric: MetricSummary, series: readonly TrendTotals[], runDelayMs: number | undefined): MetricSummary {
+  const delayMs = metric.unit === 'ms' ? runDelayMs : undefined;
+  const groups = metric.groups.map(({ group, values }) => ({ group, values: onTimeValues(values, series, { group }, delayMs) }));
+  return { ...metric, values: onTimeValues(metric.values, series, metric.tags, delayMs), groups };
 }
 
-function onTimeRequest(row: RequestSummary, series: readonly TrendTotals[]): RequestSummary & CountedRow {
+function onTimeRequest(row: RequestSummary, series: readonly TrendTotals[], delayMs: number | undefined): RequestSummary {
   // A row without a type combines the requests that the table has no room for, and is not compared.
   if (row.p50 === null || row.type === '') return row;
   const histogram = mergedHistogram(series, row.group === null ? {} : { group: row.group });
   const values = metricValuesOf({ kind: 'trend', histogram }, 0);
   const { p50, p95, p99, max } = values?.kind === 'trend' ? values : row;
-  return { ...row, p50, p95, p99, max, onTimeCount: histogram.count };
+  return { ...row, p50, p95, p99, max, ...latenessFields(row, histogram.count, delayMs) };
 }
 
-function onTimeTablesOf(samples: OnTimeSamples, summary: Summary, types: readonly TypeMetrics[]): OnTimeTables {
+function onTimeTablesOf(
+  samples: OnTimeSamples,
+  summary: Summary,
+  types: readonly TypeMetrics[],
+  delayMs: number | undefined,
+): OnTimeTables {
   const { categories, requests } = withoutWarmUp(summary);
   const byMetric = Map.groupBy(samples.series.values(), ({ metric }) => metric);
   const latencyRules = [...requestRules(types)].flatMap(([metric, rules]) =>
@@ -118,20 +142,28 @@ function onTimeTablesOf(samples: OnTimeSamples, summary: Summary, types: readonl
     leftOutS: samples.lateSeconds.size,
     categories: categories.map(({ category, metrics }) => ({
       category,
-      metrics: metrics.map((metric) => onTimeMetric(metric, byMetric.get(metric.metric) ?? [])),
+      metrics: metrics.map((metric) => onTimeMetric(metric, byMetric.get(metric.metric) ?? [], delayMs)),
     })),
-    ...(requests && { requests: { ...requests, rows: requests.rows.map((row) => onTimeRequest(row, latenciesOf(row))) } }),
+    ...(requests && { requests: { ...requests, rows: requests.rows.map((row) => onTimeRequest(row, latenciesOf(row), delayMs)) } }),
   };
 }
 
 /** `samples` must be those after the warm-up, and `types` those that the summary was built with. */
-export const onTimePartOf = (samples: OnTimeSamples, summary: Summary, aggregate: Aggregate, types: readonly TypeMetrics[]): OnTimePart =>
-  leavesOutLateSeconds(samples, summary)
-    ? { onTime: onTimeTablesOf(samples, summary, types), onTimeAggregate: { ...aggregate, series: samples.series } }
+export function onTimePartOf(samples: OnTimeSamples, summary: Summary, aggregate: Aggregate, types: readonly TypeMetrics[]): OnTimePart {
+  const { series, lateSeconds, delayMs } = samples;
+  // A run that was late only during its warm-up must not be taken for one whose late samples are unknown.
+  const isLateOnlyEarlier = lateSeconds.size === 0 && series.size < AGGREGATE_LIMITS.seriesMax && isBrieflyLate(summary);
+  return isLateOnlyEarlier || leavesOutLateSeconds(samples, summary)
+    ? { onTime: onTimeTablesOf(samples, summary, types, delayMs), onTimeAggregate: { ...aggregate, series, delayMs } }
     : {};
+}
 
-/** Returns the summary with the values that a comparison reads: those after the warm-up, and on time. */
+/**
+ * Returns the summary with the values that a comparison reads: those after the warm-up, and on time. If a run was briefly late
+ * and has no tables on time, any of its samples may be late.
+ */
 export function comparedSummary(summary: Summary, onTime: OnTimeTables | undefined): Summary {
-  const { leftOutS: _, ...tables } = onTime ?? {};
+  const { leftOutS: _, ...tables } =
+    onTime ?? (isBrieflyLate(summary) ? onTimeTablesOf(createOnTimeSamples(), summary, [], longestDelayMsOf(summary)) : {});
   return { ...withoutWarmUp(summary), ...tables };
 }

@@ -2,7 +2,7 @@
 // It holds each statistic of each metric and request, and the influence of each of 24 time blocks on it. For a
 // percentile, the influence is the change when the block is left out (block jackknife: Künsch, Annals of Statistics 17,
 // 1989); for means and rates it is computed directly. The statistic of a gauge is its sum over nodes, averaged over the
-// time of the load. Samples of tainted windows have cells of their own, so that they can be left out (on-time.ts).
+// time of the load. Samples of late windows have cells of their own, so that they can be left out (on-time.ts).
 
 import {
   createHistogram,
@@ -32,6 +32,7 @@ import type { RequestSummary, Summary } from '../schemas/summary-types.ts';
 import { measuredMsOf, withoutWarmUp } from '../summary/warm-up.ts';
 import { deliveryEstimate, streamSubject } from './delivery.ts';
 import type { BlockEstimate } from './interval.ts';
+import { isLateWindow } from './lateness.ts';
 import { addOnTimeSamples, createOnTimeSamples, leavesOutLateSeconds, type OnTimeSamples } from './on-time.ts';
 import {
   countEstimate,
@@ -274,8 +275,8 @@ export function createProfiler(
     const key = rollupKey(subject, part);
     if (data.kind !== 'gauge' && admitRollup(timeline, key)) addCell(pointAt(timeline, startMs), isLate ? lateKey(key) : key, data);
   };
-  const addSeries = (startMs: number, durationMs: number, { metric, tags, data }: Series, isTainted: boolean): void => {
-    const isLate = isTainted && data.kind === 'trend';
+  const addSeries = (startMs: number, durationMs: number, { metric, tags, data }: Series, isInLateWindow: boolean): void => {
+    const isLate = isInLateWindow && data.kind === 'trend';
     // A gauge value multiplied by its duration can be summed over nodes and over time.
     const added: SeriesData = data.kind === 'gauge' ? { kind: 'counter', sum: (data.last * durationMs) / 1000 } : data;
     const lines = LINE_TAGS.flatMap((tag) => (tags[tag] === undefined ? [] : seriesLabel(metric, { [tag]: tags[tag] })));
@@ -291,13 +292,13 @@ export function createProfiler(
     state,
     add(window) {
       const { startMs, durationMs, series, health } = window;
-      const isTainted = health.tainted.length > 0;
+      const isLate = isLateWindow(health);
       // A node with nothing scheduled, such as a witness, has no lateness.
       if (health.latenessMsP99 > 0) {
-        addPart(startMs, LATENESS_KEY, PART_OF_KIND.counter, { kind: 'counter', sum: 1 }, isTainted);
-        addPart(startMs, LATENESS_KEY, PART_OF_KIND.gauge, { kind: 'counter', sum: health.latenessMsP99 }, isTainted);
+        addPart(startMs, LATENESS_KEY, PART_OF_KIND.counter, { kind: 'counter', sum: 1 }, isLate);
+        addPart(startMs, LATENESS_KEY, PART_OF_KIND.gauge, { kind: 'counter', sum: health.latenessMsP99 }, isLate);
       }
-      for (const entry of series) addSeries(startMs, durationMs, entry, isTainted);
+      for (const entry of series) addSeries(startMs, durationMs, entry, isLate);
       addOnTimeSamples(samples, window);
     },
     finish(whole, t0SwarmMs) {

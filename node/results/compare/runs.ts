@@ -12,23 +12,18 @@ import type { MetricUnit } from '../../stats/stats-types.ts';
 import { formatElapsed } from '../../stats/units.ts';
 import type { Aggregate } from '../aggregate/aggregate.ts';
 import type { MetricSummary, RequestSummary, Summary } from '../schemas/summary-types.ts';
+import { LATENESS } from '../schemas/taint-causes.ts';
 import { measuredMsOf } from '../summary/warm-up.ts';
 import { confounderNotes, confounderOf } from './confounders.ts';
 import { comparedStreams, deliveryEstimate, deliveryTrials, requestCountOf, streamName, streamSubject } from './delivery.ts';
 import { type BudgetsInit, hasAllRequests, hasVanished, IGNORED_MS, IGNORED_RATE, incompletenessOf, MET_ALPHA } from './evaluate.ts';
 import { type ConfidenceInterval, confidenceIntervalOf, confidenceOf } from './interval.ts';
+import { isBrieflyLate, rangeOnTime } from './lateness.ts';
 import { changedMeaningOf, type IncomparableValue, incomparableNotes, type Quantity, requestQuantity } from './meaning.ts';
 import { mayLeaveOutLateSeconds, type OnTimePart, sampleCountOf } from './on-time.ts';
 import { type RunProfile, requestSubject, statisticKey } from './profile.ts';
-import {
-  countEstimate,
-  exactEstimate,
-  percentileEstimate,
-  percentilePointsOf,
-  proportionEstimate,
-  type StatisticEstimate,
-} from './sampling-error.ts';
-import { failureRateEstimate, latencyEstimate } from './statistics.ts';
+import { countEstimate, exactEstimate, proportionEstimate, type StatisticEstimate } from './sampling-error.ts';
+import { failureRateEstimate, latencyEstimate, trendEstimate } from './statistics.ts';
 
 export interface ComparedRun extends OnTimePart {
   /** The run's name as the user gave it. */
@@ -190,9 +185,8 @@ function measureMetric(
   }
   if (values.kind === 'counter') return [measurement('per s', countEstimate(values.sum, 1 / seconds))];
   if (values.kind === 'rate') return [measurement('share', proportionEstimate(values.pass, values.total))];
-  const points = percentilePointsOf(values);
   return [50, values.low === undefined ? 95 : 5].map((percentile) =>
-    measurement(`p${percentile}`, percentileEstimate(points, sampleCountOf(values), percentile), percentile),
+    measurement(`p${percentile}`, trendEstimate(values, percentile), percentile),
   );
 }
 
@@ -229,6 +223,14 @@ function verdictOf(
   if (!isSignificant) return Math.max(-low, high) <= Math.max(ignored, size * SAME_MAX) ? 'same' : 'cannot tell';
   if (better === null) return 'changed';
   return (better === 'less' ? low > 0 : high < 0) ? 'worse' : 'better';
+}
+
+/** Returns whether a verdict still holds for every pair of values that generators on time could have measured. */
+function holdsOnTime(verdict: Difference['verdict'], left: Measurement, right: Measurement, { low, high }: ConfidenceInterval): boolean {
+  const [before, after] = [rangeOnTime(left.figure, right.better), rangeOnTime(right.figure, right.better)];
+  const change = right.figure.value - left.figure.value;
+  const widened = { low: low - change + after.low - before.high, high: high - change + after.high - before.low };
+  return verdictOf(right, left.figure.value, widened) === verdict;
 }
 
 const shorterMs = (...runs: readonly ComparedRun[]): number => Math.min(...runs.map(({ summary }) => measuredMsOf(summary)));
@@ -268,8 +270,11 @@ export function scenarioNotes(first: ComparedRun, second: ComparedRun): string[]
 }
 
 function lateSecondsNotes({ label, summary, onTime }: ComparedRun): string[] {
-  if (onTime !== undefined) return [`the latencies of ${label} leave out ${onTime.leftOutS} s in which the generator was late`];
-  return mayLeaveOutLateSeconds(summary) && summary.integrity?.taintedShare > 0
+  if (onTime !== undefined)
+    return onTime.leftOutS === 0 ? [] : [`the latencies of ${label} leave out ${onTime.leftOutS} s in which the generator was late`];
+  const { taintedShare = 0, taintedReasons = {} } = summary.integrity ?? {};
+  const hasLateReason = Object.values(LATENESS).some((reason) => reason in taintedReasons);
+  return isBrieflyLate(summary) || (mayLeaveOutLateSeconds(summary) && taintedShare > 0 && hasLateReason)
     ? [`the latencies of ${label} include the seconds in which the generator was late`]
     : [];
 }
@@ -342,7 +347,9 @@ export function compareRuns(first: ComparedRun, second: ComparedRun, comparisons
     if (isAbsent && !isTainted && hasVanished(left?.samples ?? 0, first.summary, second.summary))
       return { ...base, interval: null, method: 'counts', verdict: 'worse' };
     const { byWindows, byCounts } = isPrimaryStatistic(base) ? leadingRules : otherRules;
-    const windowInterval = byWindows(key);
+    // The profiles describe the samples on time, so they do not fit a value that includes late ones.
+    const includesLate = left?.figure.latenessMax !== undefined || right?.figure.latenessMax !== undefined;
+    const windowInterval = includesLate ? null : byWindows(key);
     // Bytes arrive in bursts, so a byte count does not indicate its sampling error.
     const isUncounted = windowInterval === null && statistic === 'per s' && unit !== 'count';
     if (left === undefined || right === undefined || left.hasFewSamples || right.hasFewSamples || isUncounted)
@@ -351,7 +358,8 @@ export function compareRuns(first: ComparedRun, second: ComparedRun, comparisons
     // Only a gauge can be negative.
     const lowMin = statistic === 'avg' && Math.min(left.figure.value, right.figure.value) < 0 ? low : -left.figure.value;
     const interval = { low: Math.max(low, lowMin), high: statistic === 'share' ? Math.min(high, 1 - left.figure.value) : high };
-    const verdict = isTainted ? 'cannot tell' : verdictOf(right, left.figure.value, interval);
+    const measured = verdictOf(right, left.figure.value, interval);
+    const verdict = isTainted || (includesLate && !holdsOnTime(measured, left, right, interval)) ? 'cannot tell' : measured;
     const reason = changedMeaningOf(right.quantity, first.summary, second.summary, verdict === 'worse');
     if (reason !== null) {
       incomparable.push({ name, reason });

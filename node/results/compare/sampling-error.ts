@@ -11,8 +11,8 @@ export interface StatisticEstimate {
   readonly value: number;
   readonly below: number;
   readonly above: number;
-  /** Every sample comes from a second in which the generator was late (on-time.ts), so the value proves nothing. */
-  readonly isAllLate?: true;
+  /** Set if the value includes late samples: the most by which they can have made it worse (lateness.ts). It can be infinite. */
+  readonly latenessMax?: number;
 }
 
 /** The known percentiles in ascending order, with their values. */

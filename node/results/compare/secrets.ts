@@ -36,7 +36,8 @@ export function runWithoutSecrets(run: ComparedRun, secrets: readonly string[]):
   const tables: Pick<ComparedRun, 'summary' | 'onTime'> = JSON.parse(
     JSON.stringify({ summary: run.summary, onTime: run.onTime }, redactField),
   );
-  const [aggregate, onTimeAggregate] = [run.aggregate, run.onTimeAggregate].map((each) => each && aggregateWithoutSecrets(each, redactTag));
+  const aggregate = run.aggregate && aggregateWithoutSecrets(run.aggregate, redactTag);
+  const onTimeAggregate = run.onTimeAggregate && { ...run.onTimeAggregate, ...aggregateWithoutSecrets(run.onTimeAggregate, redactTag) };
   return { ...run, ...tables, profile, aggregate, onTimeAggregate };
 }
 

@@ -6,6 +6,7 @@
 import { fail, ok, type Result } from '../../base/errors.ts';
 import { suggestion } from '../../base/suggest.ts';
 import { metricsNamed, recordedNames } from '../../stats/call-metric-aliases.ts';
+import type { Histogram } from '../../stats/histogram.ts';
 import { BUILTIN_METRICS, DERIVED_METRICS, METRIC } from '../../stats/metrics/builtin-metrics.ts';
 import { FAULT_METRICS } from '../../stats/metrics/fault-metrics.ts';
 import { HOST_METRICS } from '../../stats/metrics/host-metrics.ts';
@@ -20,7 +21,8 @@ import { metricValuesOf, UNCATEGORIZED_METRICS } from '../summary/summary-metric
 import { measuredMsOf } from '../summary/warm-up.ts';
 import type { Budget } from './budget.ts';
 import { deliveryEstimate, requestCountOf, streamSubject } from './delivery.ts';
-import { sampleCountOf } from './on-time.ts';
+import { comparedEstimate, isBrieflyLate, longestDelayMsOf } from './lateness.ts';
+import { type ComparedRow, type OnTimeAggregate, sampleCountOf } from './on-time.ts';
 import { requestSubject, statisticKey } from './profile.ts';
 import {
   countEstimate,
@@ -49,13 +51,29 @@ export function failureRateEstimate({ failed, count, judged = count }: RequestSu
   return judged === 0 ? null : proportionEstimate(Math.min(failed, judged), judged);
 }
 
-const withLateness = (estimate: StatisticEstimate, onTimeCount: number): StatisticEstimate =>
-  onTimeCount === 0 ? { ...estimate, isAllLate: true } : estimate;
+/** Estimates a percentile or the mean of a row. One late sample moves a mean by only its share of the delay. */
+function rowEstimate<Row extends ComparedRow<Row>>(
+  row: Row,
+  estimate: (of: Row, samples: number) => StatisticEstimate,
+  isMean = false,
+): StatisticEstimate {
+  const { count, onTimeCount = count, recorded, delayMs } = row;
+  const own = estimate(row, sampleCountOf(row));
+  if (onTimeCount === 0) return comparedEstimate(null, own, delayMs);
+  if (recorded === undefined || delayMs === undefined) return own;
+  return comparedEstimate(own, estimate(recorded, count), isMean ? delayMs * (1 - onTimeCount / count) : delayMs);
+}
 
-export const latencyEstimate = (row: RequestSummary, percentile: number): StatisticEstimate | null => {
-  const points = requestPointsOf(row);
-  return points === null ? null : withLateness(percentileEstimate(points, sampleCountOf(row), percentile), sampleCountOf(row));
-};
+export const latencyEstimate = (row: RequestSummary, percentile: number): StatisticEstimate | null =>
+  requestPointsOf(row) === null
+    ? null
+    : rowEstimate(row, (of, samples) => percentileEstimate(requestPointsOf(of) ?? requestPointsOf(row)!, samples, percentile));
+
+type TrendValues = Extract<MetricValues, { kind: 'trend' }>;
+
+/** `percentile` must be one that a summary has. */
+export const trendEstimate = (values: TrendValues, percentile: number): StatisticEstimate =>
+  rowEstimate(values, (of, samples) => percentileEstimate(percentilePointsOf(of), samples, percentile));
 
 /** The summary's data for a selector: the values of a metric, the row of one request, or a delivered fraction. */
 type SummaryEntry =
@@ -146,12 +164,10 @@ function estimateOf(found: SummaryEntry, aggregation: Aggregation, seconds: numb
   const { values } = found;
   switch (values.kind) {
     case 'trend': {
-      const [points, samples] = [percentilePointsOf(values), sampleCountOf(values)];
       if (percentile !== null)
-        return points.some(([known]) => known === percentile)
-          ? withLateness(percentileEstimate(points, samples, percentile), samples)
-          : undefined;
-      if (aggregation.name === 'avg') return withLateness(meanEstimate(points, samples, values.avg), samples);
+        return percentilePointsOf(values).some(([known]) => known === percentile) ? trendEstimate(values, percentile) : undefined;
+      if (aggregation.name === 'avg')
+        return rowEstimate(values, (of, samples) => meanEstimate(percentilePointsOf(of), samples, of.avg), true);
       return aggregation.name === 'count' ? countEstimate(values.count) : undefined;
     }
     case 'counter':
@@ -180,14 +196,19 @@ function keyOf(found: SummaryEntry | null, aggregation: Aggregation, isShare: bo
 interface BudgetRun {
   readonly summary: Summary;
   readonly aggregate: Aggregate | undefined;
-  readonly onTimeAggregate: Aggregate | undefined;
+  readonly onTimeAggregate: OnTimeAggregate | undefined;
+}
+
+interface HistogramRow extends ComparedRow<HistogramRow> {
+  readonly histogram: Histogram;
 }
 
 function fromWindows(
-  { aggregate, onTimeAggregate }: BudgetRun,
+  { summary, aggregate, onTimeAggregate }: BudgetRun,
   { metric, tags, aggregation }: Budget,
   names: readonly string[],
   seconds: number,
+  isTime: boolean,
 ): StatisticEstimate | null | undefined {
   if (aggregate === undefined) return undefined;
   const selected = selectMetric(aggregate, metric, tags, names);
@@ -195,15 +216,18 @@ function fromWindows(
   // A masked value that selects nothing is not a zero, because the windows of an older release may spell out an unknown secret.
   if (values === null) return Object.values(tags).some((value) => value.includes('...')) ? undefined : null;
   if (selected?.kind !== 'trend' || aggregation.name === 'count') return estimateOf({ values, subject: metric }, aggregation, seconds);
-  const onTime = onTimeAggregate === undefined ? selected : selectMetric(onTimeAggregate, metric, tags, names);
-  // As in the tables, late samples are shown only if there are no others.
-  const [trend, onTimeCount] = onTime?.kind === 'trend' ? [onTime, onTime.histogram.count] : [selected, 0];
-  if (aggregation.name === 'p') {
-    const points = histogramPoints(trend.histogram, aggregation.percentile);
-    return withLateness(percentileEstimate(points, onTimeCount, aggregation.percentile), onTimeCount);
-  }
-  const onTimeValues = { ...metricValuesOf(trend, seconds * 1000)!, onTimeCount };
-  return estimateOf({ values: onTimeValues, subject: metric }, aggregation, seconds);
+  const onTime = onTimeAggregate ? selectMetric(onTimeAggregate, metric, tags, names) : isBrieflyLate(summary) ? null : selected;
+  const recorded = { count: selected.histogram.count, histogram: selected.histogram };
+  const row: HistogramRow = {
+    ...recorded,
+    ...(onTime?.kind === 'trend' ? { histogram: onTime.histogram, onTimeCount: onTime.histogram.count } : { onTimeCount: 0 }),
+    ...(isTime && { recorded, delayMs: onTimeAggregate?.delayMs ?? longestDelayMsOf(summary) }),
+  };
+  const estimate = ({ histogram }: HistogramRow, samples: number): StatisticEstimate =>
+    aggregation.name === 'p'
+      ? percentileEstimate(histogramPoints(histogram, aggregation.percentile), samples, aggregation.percentile)
+      : estimateOf({ values: metricValuesOf({ kind: 'trend', histogram }, seconds * 1000)!, subject: metric }, aggregation, seconds)!;
+  return rowEstimate(row, estimate, aggregation.name === 'avg');
 }
 
 const budgetProblem = (message: string, hint: string): Result<never> => fail({ code: 'QUILT_BUDGET', message, hint });
@@ -254,7 +278,7 @@ export function budgetEstimates(budget: Budget, runs: readonly BudgetRun[], type
     const matches = names.map((name) => findInSummary(summary, { metric: name, tags }, types)).filter((entry) => entry !== null);
     const found = matches.length === 0 ? null : matches.length === 1 ? matches[0] : undefined;
     const fromSummary = found && estimateOf(found, aggregation, seconds);
-    const statistic = fromSummary === undefined ? fromWindows(run, budget, names, seconds) : fromSummary;
+    const statistic = fromSummary === undefined ? fromWindows(run, budget, names, seconds, unit === 'ms') : fromSummary;
     // A counter that a group could have incremented but did not is zero. This does not apply to the first run under a
     // lower limit, because such a budget would always pass.
     const usedTypes = types.filter(({ type }) =>

@@ -9,6 +9,7 @@ import { formatElapsed } from '../../stats/units.ts';
 import { DIFFERENCE_MIN, isThroughput, throughputName, watchedMetrics } from '../analysis/change-series.ts';
 import { deliveryTrials, requestCountOf, streamName } from '../compare/delivery.ts';
 import { hasAllRequests, hasVanished } from '../compare/evaluate.ts';
+import { isBrieflyLate } from '../compare/lateness.ts';
 import { changedMeaningOf, type IncomparableValue, incomparableNotes, type Quantity, requestQuantity } from '../compare/meaning.ts';
 import type { Summary } from '../schemas/summary-types.ts';
 import { measuredMsOf, withoutWarmUp } from '../summary/warm-up.ts';
@@ -46,12 +47,16 @@ const METHOD =
 /** Minimum samples for a percentile. With fewer, it is just one slow response. */
 const SAMPLES_MIN = { p50: 5, p95: 20 } as const;
 
-function exclusionReasonOf({ run, verdict, warmUp }: Summary, keepsTainted: boolean): string | null {
+function exclusionReasonOf(summary: Summary, keepsTainted: boolean): string | null {
+  const { run, verdict, warmUp } = summary;
   if (run.startedWallMs === null) return 'it never started';
   if (run.end !== 'completed') return `ended early: ${run.end} after ${formatElapsed(run.durationMs)}`;
   if (warmUp !== undefined && warmUp.after === undefined) return 'it ended during its warm-up';
   const taint = verdict.reasons.find(({ level }) => level === 'taint');
-  return taint === undefined || keepsTainted ? null : `tainted: ${taint.message}`;
+  if (keepsTainted) return null;
+  if (taint !== undefined) return `tainted: ${taint.message}`;
+  // A summary includes the late seconds, which could look like a step or hide one.
+  return isBrieflyLate(summary) ? 'the generator was briefly late, so its latencies may be too high' : null;
 }
 
 type MetricSample = Omit<TrendMetric, 'values' | 'wholes'> & {

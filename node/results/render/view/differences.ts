@@ -156,7 +156,7 @@ export function undecidedSentence(result: BudgetResult): string {
   const { what, second, undecided } = result;
   if (second === null) return `${what}: the second run has no samples of it; if that is intended, compare with a newer run`;
   if (undecided?.changedMeaning !== undefined) return `${what} is not comparable, because ${undecided.changedMeaning}; save a new baseline`;
-  if (undecided?.isAllLate) return `${what}: one run has samples only from seconds in which the generator was late; repeat that run`;
+  if (undecided?.isAllLate) return `${what}: the generator was late in one run, which could explain the result; repeat that run`;
   const neededMs = undecided?.neededMs ?? null;
   const advice = neededMs === null ? 'no run can prove a budget of zero' : `runs of about ${neededText(neededMs)} should decide it`;
   return `${what}: the smallest change that these runs could have shown to exceed the budget is ${detectableText(result)}; ${advice}`;

@@ -8,6 +8,8 @@ import type { ComparedRun } from '../../../../node/results/compare/runs.ts';
 import { comparableRun } from '../../../../node/results/compare/secrets.ts';
 import { isDifferent } from '../../../../node/results/render/view/differences.ts';
 import { REVISION } from '../../../../node/results/schemas/revision.ts';
+import { TAINT_CAUSES } from '../../../../node/results/schemas/taint-causes.ts';
+import { gateExit, trendOf } from '../../../../node/results/trend/trend.ts';
 import { createHistogram, encodeHistogram, exactStatsOf, recordInHistogram } from '../../../../node/stats/histogram.ts';
 import type { Series } from '../../../../node/stats/stats-types.ts';
 import { type SyntheticRunInit, syntheticRun } from '../../../../tools/bench/results/regression-power/synthetic-run.ts';
@@ -71,13 +73,14 @@ it.each(['avg', 'p(90)', 'p(97)'])('leaves them out of a budget on %s, from the 
   expect(results.map(({ first, second }) => Number((second! / first!).toFixed(1)))).toEqual([1, 1]);
 });
 
-it('decides nothing about a metric whose samples were all late', async () => {
-  const joining = (fromMs: number, init: Partial<SyntheticRunInit>) => {
-    const histogram = createHistogram();
-    while (histogram.count < 100) recordInHistogram(histogram, fromMs + histogram.count);
-    const data = { kind: 'trend', histogram: encodeHistogram(histogram), ...exactStatsOf(histogram) } as const;
-    return runOf({ ...init, seriesAt: (second): Series[] => (second === 10 ? [{ metric: 'ep_join_duration', tags: {}, data }] : []) });
-  };
+const joining = (fromMs: number, init: Partial<SyntheticRunInit>) => {
+  const histogram = createHistogram();
+  while (histogram.count < 100) recordInHistogram(histogram, fromMs + histogram.count);
+  const data = { kind: 'trend', histogram: encodeHistogram(histogram), ...exactStatsOf(histogram) } as const;
+  return runOf({ ...init, seriesAt: (second): Series[] => (second === 10 ? [{ metric: 'ep_join_duration', tags: {}, data }] : []) });
+};
+
+it('decides nothing about an excess that the delay of its samples explains', async () => {
   const { results, differences } = await compare(joining(50, {}), joining(850, { stallMsAt }), {
     budget: ['ep_join_duration: p(95)<+10%'],
   });
@@ -114,5 +117,90 @@ it('rejects a baseline whose latencies on time are corrupt', () => {
   const text = baselineText(late).replace(/("onTime": .*?"p95":)[\d.]+/, '$1"fast"');
   expect(parseRun(Buffer.from(text), 'main')).toMatchObject({
     problems: [{ message: expect.stringMatching(/^main is corrupt at .*p95/) }],
+  });
+});
+
+/** With --fail-inconclusive, the exit code tells an undecided budget from one that is met. */
+const exitOf = async (first: ComparedRun, second: ComparedRun, budget: string) =>
+  (await compare(first, second, { budget: [budget], failInconclusive: true })).exit;
+
+it.each([
+  ['fails an excess over a late baseline', joining(850, { stallMsAt }), joining(10_000, {}), 'thresholdFailed'],
+  ['meets the budget with a late second run', joining(850, {}), joining(850, { stallMsAt }), 'pass'],
+  ['does not meet it against a late baseline', joining(850, { stallMsAt }), joining(850, {}), 'inconclusive'],
+  ['fails an excess beyond the delay', joining(50, {}), joining(10_000, { stallMsAt }), 'thresholdFailed'],
+  ['meets it if the delay cannot matter', joining(10_000, { stallMsAt }), joining(5000, {}), 'pass'],
+])('if all samples were late, it %s', async (_, first, second, exit) => {
+  for (const base of [first, asBaseline(first)]) expect(await exitOf(base, second, 'ep_join_duration: p(95)<+10%')).toBe(exit);
+  expect(await exitOf(first, second, 'ep_join_duration: p(80)<+10%')).toBe(exit);
+});
+
+describe('the summary alone of a run that was briefly late', () => {
+  const reasons = [{ code: 'briefly-late', level: 'note', message: 'the generator was briefly late' }] as const;
+  const bare: ComparedRun = {
+    label: 'summary.json',
+    summary: { ...late.summary, verdict: { ...late.summary.verdict, reasons } },
+    profile: null,
+  };
+  const slower = (factor: number) => runOf({ slowerAt: () => factor });
+
+  it.each(['http_req_duration{name:buy}: p(95)<+20%', 'http_req_duration: avg<+20%'])('decides %s in one direction', async (budget) => {
+    expect(await exitOf(bare, slower(1.5), budget)).toBe('inconclusive');
+    expect(await exitOf(asBaseline(bare), slower(1.5), budget)).toBe('inconclusive');
+    expect(await exitOf(bare, slower(10), budget)).toBe('thresholdFailed');
+    expect(await exitOf(clean, bare, budget)).toBe('inconclusive');
+    expect(await exitOf(slower(10), bare, budget)).toBe('pass');
+  });
+
+  it('takes the delay from its nodes', async () => {
+    const exitWith = (loopDelayMsMax: number) => {
+      const nodes = [{ loopDelayMsMax, latenessMsP99Max: 0 }] as unknown as ComparedRun['summary']['nodes'];
+      return exitOf(clean, { ...bare, summary: { ...bare.summary, nodes } }, 'http_req_duration: p(95)<+20%');
+    };
+    expect([await exitWith(260), await exitWith(800)]).toEqual(['thresholdFailed', 'inconclusive']);
+  });
+
+  it('leaves only the latencies of --max-worse undecided, and shows no improvement over them', async () => {
+    const { results, differences } = await compare(bare, slower(1.5));
+    expect(results.filter(({ undecided }) => undecided?.isAllLate).map(({ what }) => what)).toContain('buy p(95)');
+    expect(results.filter(({ unit, undecided }) => unit !== 'ms' && undecided?.isAllLate)).toEqual([]);
+    expect(differences.filter(({ verdict }) => verdict === 'better')).toEqual([]);
+  });
+
+  it('is left out of a trend like a tainted run', () => {
+    const history = { found: [{ where: 'late', summary: bare.summary }], unreadable: [] };
+    const trend = (keepsTainted: boolean) => trendOf({ ...history, isSamePlan: () => true, stepMin: 0.1, runsMax: 50, keepsTainted });
+    expect(trend(false).leftOut).toEqual([{ where: 'late', why: expect.stringContaining('briefly late') }]);
+    expect([false, true].map((keepsTainted) => gateExit(trend(keepsTainted), history, 1))).toEqual(['generatorOverloaded', 'pass']);
+  });
+});
+
+describe('a target that hangs in a tainted second', () => {
+  const hang = { slowerAt: (second: number) => (second === 11 ? 20 : 1) };
+  const stall = { stallMsAt: (second: number) => (second === 11 ? 260 : 0) };
+  const hung = runOf({ ...hang, ...stall });
+
+  it.each([
+    'http_req_duration: p(99)<+20%',
+    'http_req_duration: avg<+20%',
+    'http_req_duration{name:buy}: p(99)<+20%',
+    'http_req_duration{name:buy}: p(98)<+20%',
+    'http_req_duration{name:buy}: avg<+20%',
+  ])('fails %s, unless the first run hung too', async (budget) => {
+    expect(await exitOf(clean, hung, budget)).toBe('thresholdFailed');
+    expect(await exitOf(hung, runOf(hang), budget)).not.toBe('thresholdFailed');
+    expect(await exitOf(hung, hung, budget)).not.toBe('thresholdFailed');
+  });
+
+  it('is worse without a budget, and in a baseline', async () => {
+    const { differences } = await compare(clean, asBaseline(hung));
+    expect(differences.find(({ key }) => key === 'http:buy p99')?.verdict).toBe('worse');
+  });
+
+  it('keeps the samples if the generator was not late', async () => {
+    const dropping = runOf({ ...hang, ...stall, taintReason: TAINT_CAUSES['socket-drops'].reason });
+    expect(dropping.onTime).toBeUndefined();
+    expect(dropping.profile!['http:buy p99']!.value).toBeGreaterThan(3000);
+    expect((await compare(clean, dropping)).notes).toEqual([]);
   });
 });

@@ -44,6 +44,8 @@ export interface SyntheticRunInit {
   readonly latenessMs?: number;
   /** The time by which the generator delays every request in this second. Any delay taints the window. */
   readonly stallMsAt?: (second: number) => number;
+  /** The reason that such a window records. */
+  readonly taintReason?: string;
   readonly revision?: number;
   /** The value of the gauge `queue` in this second. */
   readonly queueAt?: (second: number) => number;
@@ -81,7 +83,7 @@ const summaryInputOf = ({ seed, seconds, warmUpMs, revision }: SyntheticRunInit)
 });
 
 export function syntheticRun(init: SyntheticRunInit): ComparedRun {
-  const { seed, seconds, slowerAt = () => 1, wander = 0.02, ratePerS = 100, warmUpMs = null } = init;
+  const { seed, seconds, slowerAt = () => 1, wander = 0.02, ratePerS = 100, warmUpMs = null, taintReason = 'worker stalled' } = init;
   const rng = createRng(seed);
   const normal = (): number => Math.sqrt(-2 * Math.log(1 - rng.float())) * Math.cos(2 * Math.PI * rng.float());
   const aggregate = createAggregate({ isWinner: () => true, warmUpEndMs: () => warmUpMs });
@@ -111,7 +113,7 @@ export function syntheticRun(init: SyntheticRunInit): ComparedRun {
     const last = init.queueAt?.(second);
     if (last !== undefined) series.push({ metric: 'queue', tags: {}, data: { kind: 'gauge', last, min: last, max: last } });
     series.push(...(init.seriesAt?.(second) ?? []));
-    const health = { ...HEALTH, latenessMsP99: stallMs + (init.latenessMs ?? 0), tainted: stallMs > 0 ? ['worker stalled'] : [] };
+    const health = { ...HEALTH, latenessMsP99: stallMs + (init.latenessMs ?? 0), tainted: stallMs > 0 ? [taintReason] : [] };
     const window = {
       number: second + 1,
       startMs: second * 1000,
