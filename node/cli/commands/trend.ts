@@ -95,7 +95,7 @@ export function command(): Command {
     .option('--tag <name=value>', 'include only runs with this tag; repeatable', nameValue, {})
     .option('--last <runs>', 'number of most recent runs to analyze', wholeNumber(1, RUNS_MAX), 200)
     .option('--min-step <percent>', 'minimum change to report', wholePercent(0, 1000), 5)
-    .option('--with-tainted', 'include tainted runs, whose measurements are unreliable')
+    .option('--with-tainted', 'include tainted and briefly late runs, whose measurements are unreliable')
     .option(
       '--fail-within <runs>',
       'exit 99 if a regression began within this many recent runs and still persists',

@@ -136,8 +136,8 @@ function isSummable({ data }: Series): boolean {
 const byNodeAndNumber = (left: NodeWindow, right: NodeWindow): number =>
   left.node === right.node ? left.frame.number - right.frame.number : left.node < right.node ? -1 : 1;
 
-/** Tainted windows are merged only with each other, because comparisons leave their samples out. */
-const groupKeyOf = ({ window }: Candidate): string => `${Math.floor(window.startMs / 1000)} ${window.health.tainted.length > 0}`;
+/** Windows are merged only if they have the same taints, because comparisons leave out the samples of some. */
+const groupKeyOf = ({ window }: Candidate): string => `${Math.floor(window.startMs / 1000)} ${window.health.tainted.toSorted().join()}`;
 
 /** Puts every window into exactly one group. The windows must be distinct. Unreadable ones are returned unchanged. */
 export function mergeWindows(windows: readonly NodeWindow[], rules: MergeRules): WindowGroup[] {

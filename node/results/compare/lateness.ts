@@ -5,11 +5,10 @@
 import type { BetterDirection } from '../../stats/direction.ts';
 import type { GeneratorHealth } from '../../stats/stats-types.ts';
 import type { Summary } from '../schemas/summary-types.ts';
-import { isOnlyLateness, LATENESS, TAINT_CAUSES } from '../schemas/taint-causes.ts';
+import { isOnlyLateness, isShortOfCpu } from '../schemas/taint-causes.ts';
 import type { StatisticEstimate } from './sampling-error.ts';
 
 /** Work queues up in a worker without spare CPU time, which no delay shows, so such a window counts as a second of delay. */
-const CPU_SHORTAGES: readonly string[] = [LATENESS.cpuLimit, TAINT_CAUSES.throttled.reason];
 const CPU_SHORTAGE_DELAY_MS = 1000;
 
 /** A window that is tainted for another reason, such as dropped packets, keeps its samples. */
@@ -22,7 +21,7 @@ export const delayMsOf = ({
   latenessMsP99,
   tainted,
 }: Pick<GeneratorHealth, 'loopDelayMsMax' | 'latenessMsP99' | 'tainted'>): number =>
-  Math.max(loopDelayMsMax, latenessMsP99, tainted.some((reason) => CPU_SHORTAGES.includes(reason)) ? CPU_SHORTAGE_DELAY_MS : 0);
+  Math.max(loopDelayMsMax, latenessMsP99, isShortOfCpu(tainted) ? CPU_SHORTAGE_DELAY_MS : 0);
 
 /** Returns the longest delay of any node, or undefined if the summary lists no nodes, as in a baseline. */
 export function longestDelayMsOf({ nodes = [], integrity }: Summary): number | undefined {

@@ -105,6 +105,11 @@ const LATENESS_REASONS: ReadonlySet<string> = new Set([
 /** Takes the reasons of a tainted window. Any other reason means that packets, checks or samples were lost. */
 export const isOnlyLateness = (reasons: readonly string[]): boolean => reasons.every((reason) => LATENESS_REASONS.has(reason));
 
+const CPU_SHORTAGES: readonly string[] = [LATENESS.cpuLimit, TAINT_CAUSES.throttled.reason];
+
+/** Takes the reasons of a window. A worker without spare CPU time queues work and sends fewer requests, which no delay shows. */
+export const isShortOfCpu = (reasons: readonly string[]): boolean => reasons.some((reason) => CPU_SHORTAGES.includes(reason));
+
 /** `windowsByReason` counts tainted windows. Of causes with the same count, the first in the table wins. */
 export function mostFrequentTaintCause(windowsByReason: Readonly<Record<string, number>>): TaintCause | undefined {
   const countOf = (cause: TaintCause): number => windowsByReason[TAINT_CAUSES[cause].reason] ?? 0;

@@ -5,13 +5,10 @@ import { sum } from '../../stats/numbers.ts';
 import type { Aggregate, TaintedWindow } from '../aggregate/aggregate.ts';
 import type { SummaryFacts } from '../aggregate/summary-facts.ts';
 import { REVISION, revisionOf } from '../schemas/revision.ts';
-import { isOnlyLateness, LATENESS, mostFrequentTaintCause, TAINT_CAUSES, type TaintCause } from '../schemas/taint-causes.ts';
+import { isOnlyLateness, isShortOfCpu, mostFrequentTaintCause, type TaintCause } from '../schemas/taint-causes.ts';
 import { VERDICT_LIMITS } from './limits.ts';
 
 const WINDOW_MS = 1000;
-
-/** A worker without spare CPU time also sends fewer requests, which no delay shows. */
-const CPU_SHORTAGES: readonly string[] = [LATENESS.cpuLimit, TAINT_CAUSES.throttled.reason];
 
 const areAllTaintsKept = ({ tainted, taintedCount }: Aggregate): boolean => tainted.length === taintedCount;
 
@@ -23,7 +20,7 @@ function taintedUnderLoad({ tainted }: Aggregate, { t0SwarmMs, endSwarmMs }: Sum
 
 /** Returns the time in which the window's node may not have generated its load. */
 function lostMsOf({ reasons, durationMs, delayMs }: TaintedWindow): number {
-  return reasons.some((reason) => CPU_SHORTAGES.includes(reason)) ? Math.max(durationMs, delayMs) : delayMs;
+  return isShortOfCpu(reasons) ? Math.max(durationMs, delayMs) : delayMs;
 }
 
 /** Returns the longest time for which a node was late without a break, in whole seconds. */
