@@ -192,6 +192,17 @@ function launchRunInstances(
   });
 }
 
+/** Returns the exit of the run itself, and that of the command, which includes the regression gate. */
+async function driveWithGate(context: LaunchContext, options: DriveRunOptions): Promise<{ runExit: ExitName; commandExit: ExitName }> {
+  const drive = context.controlled?.drive ?? ((init: DriveRunOptions) => driveRun(init, context.openConsole));
+  let runExit: ExitName | undefined;
+  const onRunEnd = (ended: ExitName): void => {
+    runExit = ended;
+  };
+  const commandExit = await drive({ ...options, gate: context.gate, onRunEnd });
+  return { runExit: runExit ?? commandExit, commandExit };
+}
+
 export async function runOnFleet(context: LaunchContext, options: FleetRunOptions): Promise<void> {
   const { seed, parts, launchInterrupts, server, earlier } = options;
   const { prepared, flags, runFolder, clouds, requests, minNodes } = context;
@@ -276,18 +287,13 @@ export async function runOnFleet(context: LaunchContext, options: FleetRunOption
       if (teardownProblems.length === 0) err(`all ${(instanceCount ?? 1) === 1 ? '' : `${instanceCount} `}instances have terminated`);
     },
   };
-  const drive = context.controlled?.drive ?? ((init: DriveRunOptions) => driveRun(init, context.openConsole));
-  // Instances that may still be billed outrank a missed budget, so their exit code follows from that of the run itself.
-  let runExit: ExitName | undefined;
-  const onRunEnd = (ended: ExitName): void => {
-    runExit = ended;
-  };
-  const driveOptions = { seed, prepared, folder: runFolder, flags, gate: context.gate, onRunEnd, runId: record.runId, managed };
-  const exit = await drive(driveOptions).catch((error) => {
+  const driveOptions = { seed, prepared, folder: runFolder, flags, runId: record.runId, managed };
+  const { runExit, commandExit } = await driveWithGate(context, driveOptions).catch((error) => {
     isWaiting = false;
     return terminateAndRethrow(teardown)(error);
   });
   for (const line of [...bootLogLines, ...(cannotStart ? [] : (joinWatch?.lines() ?? []))]) err(line);
-  if (teardownProblems.length > 0) return finishWithProblems(teardownProblems, exitAfterTeardown(runExit ?? exit, teardownProblems));
-  finish(exit);
+  // Instances that may still be billed outrank a missed budget.
+  if (teardownProblems.length > 0) return finishWithProblems(teardownProblems, exitAfterTeardown(runExit, teardownProblems));
+  finish(commandExit);
 }
