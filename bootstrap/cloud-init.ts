@@ -56,6 +56,10 @@ export interface CommonBoot {
   readonly folder: string;
 }
 
+/** The working folder of a boot script that runs on a host, and the node's report below it. */
+export const SCRIPT_FOLDER = 'machine';
+export const REPORT_PATH = `${SCRIPT_FOLDER}/data/report`;
+
 const FETCH_ROUNDS = 10;
 const FETCH_PAUSE_S = 6;
 /** Time limit per attempt. The next attempt resumes a partial download. */
@@ -167,6 +171,8 @@ const TRUST_STEPS = `if [ -f ${EXTRA_CAS_FILE} ]; then
 fi`;
 
 const POWER_OFF = 'log "exit code $code: powering off"; sync; poweroff || shutdown -P now || systemctl poweroff --force';
+/** On a host, `poweroff` is the provider's mock, which ends only the instance's processes. */
+const END_PROCESSES = 'log "exit code $code: ending the processes of this run"; poweroff';
 const LEAVE_TO_PROVIDER = 'log "exit code $code: the launcher or the provider deletes this instance"; sync';
 
 /**
@@ -191,7 +197,7 @@ exec >>"$folder/boot.log" 2>&1
 toConsole() { ${isCloudInstance ? WRITE_TO_CONSOLE : ':'}; }
 log() { line="$(date -u +%FT%TZ) $*"; echo "$line"; toConsole "$line"; }
 # Shuts the instance down however this script ends: success, failure or signal.
-leave() { code=$?; trap - EXIT; [ "$code" = 0 ] || toConsole "$(tail -n ${LOG_TAIL_LINES} "$folder/boot.log")"; ${isDeletedByProvider ? LEAVE_TO_PROVIDER : POWER_OFF}; exit "$code"; }
+leave() { code=$?; trap - EXIT; [ "$code" = 0 ] || toConsole "$(tail -n ${LOG_TAIL_LINES} "$folder/boot.log")"; ${isDeletedByProvider ? LEAVE_TO_PROVIDER : isCloudInstance ? POWER_OFF : END_PROCESSES}; exit "$code"; }
 trap leave EXIT`;
 
 /** Returns the script from after the kill timer until shutdown. */

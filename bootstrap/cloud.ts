@@ -28,6 +28,8 @@ export type CloudErrorCause =
   | 'vendor';
 export interface CloudError extends Problem {
   readonly cause: CloudErrorCause;
+  /** Set if the error concerns one existing host, and not the provider. The IDs of that host's instances begin with `HOST/`. */
+  readonly host?: string;
 }
 
 export type Market = 'on-demand' | 'spot';
@@ -46,6 +48,20 @@ export interface InstancePolicy {
   readonly networkTags?: readonly string[];
   readonly hasSecureBoot?: boolean;
   readonly arch?: 'amd64' | 'arm64';
+  /** The operator's own addresses, at least one for each instance. They are attached, but never tagged or released. */
+  readonly existingAddresses?: readonly string[];
+}
+
+/** Leads from a loopback port of a host to a loopback port of the launcher, as `ssh -R` does. */
+export interface PortForward {
+  readonly hostPort: number;
+  readonly launcherPort: number;
+}
+
+export interface Forwarding {
+  readonly ports: readonly PortForward[];
+  /** The hosts that can connect to the launcher, and therefore get no forwards. */
+  readonly directHosts: readonly string[];
 }
 
 /** One part of a launch: a number of instances of one type in one region. */
@@ -64,6 +80,8 @@ export interface CloudLaunchRequest extends InstancePolicy {
   readonly count: number;
   /** True if the run may start without some of these instances, so a foreseeable shortfall need not refuse the request. */
   readonly mayBePartial?: boolean;
+  /** True if a predicted failure only gets a warning (validation-notes.ts). */
+  readonly ignoresChecks?: boolean;
   /** The provider's image name. Null selects the default, a current Debian or Ubuntu with cloud-init. */
   readonly image: string | null;
   /** Text of cloud-init user data, before any encoding. */
@@ -72,7 +90,7 @@ export interface CloudLaunchRequest extends InstancePolicy {
   readonly markets: readonly Market[];
   /**
    * 'reserved' gives each instance a dedicated (elastic, floating or static) IP address, for targets with an allowlist.
-   * It is released at teardown.
+   * It is one of `existingAddresses`, or else is allocated and released at teardown.
    */
   readonly address: 'ephemeral' | 'reserved' | 'none';
   /** The TCP port that peers may reach from outside. */
@@ -87,6 +105,8 @@ export interface CloudLaunchRequest extends InstancePolicy {
    * Absent if it is unknown.
    */
   readonly joinsAt?: string | undefined;
+  /** Only for a provider that has `probeLauncher`. It keeps these forwards open until the instance is terminated. */
+  readonly forwarding?: Forwarding | undefined;
   /** Disk space that the run's data needs on each instance (disk-size.ts). If absent, any disk suffices. */
   readonly dataGB?: number;
   /** Maximum run duration. A provider that supports one terminates the instance after it, without the launcher. */
@@ -124,6 +144,9 @@ export interface Instance {
 }
 
 export const isAlive = ({ state }: Pick<Instance, 'state'>): boolean => state === 'pending' || state === 'running';
+
+export const isOnHost = ({ id }: Pick<Instance, 'id'>, { host }: Pick<CloudError, 'host'>): boolean =>
+  host !== undefined && id.startsWith(`${host}/`);
 
 /** The API calls that a launch would make. Planning costs nothing. */
 export interface LaunchPlan {
@@ -184,6 +207,25 @@ export interface Tunnel {
   lastError(): string | null;
 }
 
+/** `unreachable` has an error for each existing host that did not respond, whose instances are missing from the list. */
+export type Listing = Result<readonly Instance[]> & { readonly unreachable?: readonly CloudError[] };
+
+export type InstanceReference = Pick<Instance, 'id' | 'region' | 'runId'>;
+
+/** The node's report folder on the disk of an instance. It outlasts the instance, and `terminate` never deletes it (P6). */
+export interface StoredReports {
+  /** Copies the folder's files, or only `file`, into the existing folder `to`. An instance without a report yields no files. */
+  fetch(instance: InstanceReference, to: string, file?: string): Promise<Result<null>>;
+  /** Deletes the report of a terminated instance, and with it the instance's last trace. Absent if reports stay for good. */
+  readonly remove?: (instance: InstanceReference) => Promise<Result<null>>;
+}
+
+/** Asks hosts to download `urls` from the launcher, which responds with `body`. */
+export interface LauncherProbe {
+  readonly urls: readonly string[];
+  readonly body: string;
+}
+
 /** A whole boot, with the kernel's messages, has about half as many lines. */
 export const BOOT_LOG_LINES_MAX = 2000;
 
@@ -201,14 +243,17 @@ export interface Cloud {
    * the outcome or are found by `list`.
    */
   launch(request: CloudLaunchRequest, signal: AbortSignal): Promise<LaunchOutcome>;
-  list(filter: InstanceFilter): Promise<Result<readonly Instance[]>>;
+  /** A region of existing hosts fails only if none of them responds. */
+  list(filter: InstanceFilter): Promise<Listing>;
   /**
    * Returns the provider's termination reason by instance ID, omitting instances that have none. Absent if the provider
    * never reports reasons.
    */
   readonly terminationReasons?: (region: string, ids: readonly string[]) => Promise<Result<ReadonlyMap<string, string>>>;
   /** Returns the end of an instance's serial console, or of its boot script's output. The text may contain secrets. */
-  readonly bootLog?: (instance: Pick<Instance, 'id' | 'region' | 'runId'>) => Promise<Result<string>>;
+  readonly bootLog?: (instance: InstanceReference) => Promise<Result<string>>;
+  /** Present if the type has `keepsDisks`. */
+  readonly reports?: StoredReports;
   /** Lists the addresses, groups and disks of all quilt-swarm runs in the region. Absent if the provider only has instances. */
   readonly listNetworkResources?: (region: string) => Promise<Result<readonly NetworkResource[]>>;
   /**
@@ -221,6 +266,8 @@ export interface Cloud {
   readonly tunnel?: (instance: Instance, port: number) => Promise<Result<Tunnel | null>>;
   /** Returns the addresses from which the region's hosts see this computer connect. Absent if no host exists before a launch. */
   readonly launcherAddresses?: (region: string) => Promise<Result<readonly string[]>>;
+  /** Returns, for each host of the region that responds, whether it can connect to the launcher. Absent if nothing can be forwarded. */
+  readonly probeLauncher?: (region: string, probe: LauncherProbe) => Promise<ReadonlyMap<string, boolean>>;
   /** Returns the architectures of the hosts that the request may use. Absent if no host exists before a launch. */
   readonly hostArchitectures?: (request: CloudLaunchRequest) => Promise<readonly Architecture[]>;
   /** Returns the account or project that is billed, as the provider names it. Absent if nothing is billed. */
@@ -289,6 +336,8 @@ export interface CloudType {
    * do not indicate it.
    */
   readonly architectureOf?: (machineType: string) => Architecture;
+  /** Whether the disk of an instance can still be read after the instance has ended. */
+  readonly keepsDisks?: boolean;
   /** Whether spot instances get an interruption notice that `join --watch-interruption NAME` can receive. */
   readonly hasInterruptionNotice?: boolean;
   /**

@@ -45,6 +45,9 @@ export function placeCommittee({ load, size, vcpusMin, tables }: PlacementInit):
     }));
 }
 
+/** As in the compute-optimized families. */
+const MEMORY_GIB_PER_VCPU = 2;
+
 /** `c7i` of c7i.large, `e2-standard` of e2-standard-4. */
 const familyOf = (machineType: string): string => machineType.replace(/[.-][^.-]*$/, '');
 
@@ -57,8 +60,14 @@ function typeFor(
   vcpusMin: number,
   tables: PlacementInit['tables'],
 ): string {
-  const [cheapest] = (tables.get(cloud)?.machines ?? [])
-    .filter((each) => each.region === region && familyOf(each.machineType) === familyOf(loadType) && each.vcpus >= vcpusMin)
+  const family = (tables.get(cloud)?.machines ?? []).filter(
+    (each) => each.region === region && familyOf(each.machineType) === familyOf(loadType),
+  );
+  // Burstable sizes differ only in memory. A member needs no more of it than the load instances have.
+  const loadGiB = family.find(({ machineType }) => machineType === loadType)?.memoryGiB ?? Number.POSITIVE_INFINITY;
+  const memoryGiBMin = Math.min(loadGiB, vcpusMin * MEMORY_GIB_PER_VCPU);
+  const [cheapest] = family
+    .filter(({ vcpus, memoryGiB }) => vcpus >= vcpusMin && memoryGiB >= memoryGiBMin)
     .sort((one, other) => one.onDemandUsdPerHour - other.onDemandUsdPerHour);
   return cheapest?.machineType ?? loadType;
 }

@@ -2,6 +2,7 @@
 // is written to disk before the first provider call (launch-journal.ts), so that another process can terminate
 // everything. fleet.ts launches a fleet and fleet-teardown.ts terminates it.
 
+import type { Problem, Result } from '../node/base/errors.ts';
 import type { Cloud, CloudLaunchRequest } from './cloud.ts';
 
 export interface FleetPart {
@@ -48,6 +49,26 @@ export interface FleetJournal {
   remove(runId: string): void;
 }
 
+/** The disk of an instance that has ended, which may hold a report. */
+export interface ReportSource {
+  /** The provider and the instance's ID. */
+  readonly name: string;
+  /** See `StoredReports`. */
+  fetch(to: string, file?: string): Promise<Result<null>>;
+  /** Absent if the report stays for good. */
+  readonly remove?: (() => Promise<Result<null>>) | undefined;
+}
+
+/** Saves a run's results on this computer before the teardown destroys them (fleet-reports.ts). No function rejects. */
+export interface ReportCollector {
+  /** Fetches the report from nodes that are still running. Absent for the launcher, which is a member of the swarm itself. */
+  readonly fromSwarm?: () => Promise<void>;
+  /** Called when running instances have been terminated whose disks do not outlast them. */
+  readonly onDisksLost?: () => void;
+  /** Returns the sources whose results could not be saved, with the reasons. */
+  fromDisks(sources: readonly ReportSource[]): Promise<ReadonlyMap<ReportSource, readonly Problem[]>>;
+}
+
 export interface FleetComponents {
   /** Providers by the name in FleetPart. */
   readonly clouds: ReadonlyMap<string, Cloud>;
@@ -58,6 +79,8 @@ export interface FleetComponents {
   readonly onProgress?: (sentence: string) => void;
   /** Whether a teardown whose credentials are rejected waits for the user to log in again. */
   readonly awaitsLogin?: boolean;
+  /** Without a collector, the reports stay on the disks that outlast their instances. */
+  readonly collector?: ReportCollector;
 }
 
 export function fleetRecordOf(parts: readonly FleetPart[]): FleetRecord {

@@ -2,13 +2,16 @@
 //
 // Provider lists are eventually consistent, so instances are terminated by the IDs from the launch, whether listed or
 // not. If those IDs may be incomplete, the region is polled for as long as an instance could still appear. One deadline
-// limits the whole teardown. Anything left is reported and stays in the record for `reap`.
+// limits the whole teardown. Anything left is reported and stays in the record for `reap`. An existing host that
+// fails is named, and the teardown does not wait for it. Results are collected before they are deleted (fleet-reports.ts).
 
 import type { Problem } from '../node/base/errors.ts';
 import { plural } from '../node/stats/units.ts';
-import type { Cloud, CloudError, InstanceFilter } from './cloud.ts';
-import { isAlive } from './cloud.ts';
+import type { Cloud, CloudError, Instance, InstanceFilter } from './cloud.ts';
+import { isAlive, isOnHost } from './cloud.ts';
+import { pollCensus } from './fleet-census.ts';
 import { cloudOf, type FleetComponents, type FleetRecord, type FleetRegion } from './fleet-record.ts';
+import { collectFromDisks, createSwarmCollection, REPORT_LEFT, reportSourcesOf } from './fleet-reports.ts';
 
 /** Number of consecutive empty lists before a region of an eventually consistent provider counts as clean. */
 const EMPTY_POLLS = 3;
@@ -31,10 +34,32 @@ const FATAL_CAUSES: readonly CloudError['cause'][] = ['credentials', 'permission
 const FATAL_ERROR_MS = 20_000;
 /** Time for the user to notice the message and log in again. The deadline is extended by the time that this took. */
 export const LOGIN_MS_MAX = 10 * 60_000;
+/** The second attempt helps if a busy sshd has dropped a connection. Each one can take the time of a connection timeout. */
+const HOST_ATTEMPTS = 2;
+const HOST_LEFT = 'QUILT_HOST_LEFT';
+
+type TeardownProblem = Problem & Partial<CloudError>;
+
+/** Whether a problem of the teardown concerns only what remains on the user's own hosts, where nothing is billed. */
+export const isUnbilledLeftover = ({ code }: Problem): boolean => code === HOST_LEFT || code === REPORT_LEFT;
+
+interface RegionOutcome {
+  readonly problems: readonly Problem[];
+  /** The instances that the last list showed as ended. */
+  readonly ended: readonly Instance[];
+}
 
 /** Terminates all instances of the run, and deletes its record if nothing is left. Returns the problems with whatever remains. */
 export async function terminateFleet(components: FleetComponents, record: FleetRecord): Promise<readonly Problem[]> {
-  const problems = (await Promise.all(record.places.map((fleetRegion) => terminateInRegion(components, fleetRegion, record)))).flat();
+  const collectFromSwarm = createSwarmCollection(components, record);
+  const regions = record.places.map((place) => ({ ...place, outcome: terminateInRegion(components, place, record, collectFromSwarm) }));
+  // Neither waits for the other: the copying of reports, and the termination of instances that are billed.
+  const collect = async (): Promise<readonly Problem[]> => {
+    const withDisks = regions.filter(({ cloud }) => cloudOf(components, cloud).reports !== undefined);
+    const sources = withDisks.map(async ({ cloud, outcome }) => reportSourcesOf(components, cloud, (await outcome).ended));
+    return collectFromDisks(components, record.runId, (await Promise.all(sources)).flat());
+  };
+  const problems = (await Promise.all([...regions.map(async ({ outcome }) => (await outcome).problems), collect()])).flat();
   if (problems.length === 0) components.journal.remove(record.runId);
   return problems;
 }
@@ -44,21 +69,19 @@ export async function terminateFleet(components: FleetComponents, record: FleetR
  * after `pollsMax` polls. In both cases the caller then runs `terminateFleet`, which terminates the rest and releases
  * their network resources.
  */
-export async function awaitSelfTermination(
-  components: FleetComponents,
-  { runId, places }: FleetRecord,
-  pollsMax: number,
-): Promise<boolean> {
-  const startedMs = components.wallNowMs();
-  for (let poll = 0; poll < pollsMax; poll++) {
-    if (poll > 0) await components.sleep(POLL_MS);
-    // An unresponsive provider can use up the time of all polls in the first one.
-    if (components.wallNowMs() - startedMs >= pollsMax * POLL_MS) return false;
-    const listed = await Promise.all(places.map(({ cloud, region }) => cloudOf(components, cloud).list({ region, runId })));
-    if (listed.every((result) => result.ok && !result.value.some(isAlive))) return true;
+export async function awaitSelfTermination(components: FleetComponents, record: FleetRecord, pollsMax: number): Promise<boolean> {
+  // An unresponsive provider can use up the time of all polls in the first one.
+  const untilMs = components.wallNowMs() + pollsMax * POLL_MS;
+  const isOver = (): boolean => components.wallNowMs() >= untilMs;
+  let polls = 0;
+  for await (const { alive, silentRegions } of pollCensus(components, record, { pollMs: POLL_MS, isOver })) {
+    if (alive.length === 0 && silentRegions.every(({ errors }) => errors.every(isHostError))) return true;
+    if (++polls === pollsMax) break;
   }
   return false;
 }
+
+const isHostError = ({ host }: Partial<CloudError>): boolean => host !== undefined;
 
 /** Returns the time from which the providers' lists include everything that was launched. */
 function allListedWallMs({ launched, expiresWallMs }: FleetRecord, nowMs: number): number {
@@ -70,7 +93,8 @@ async function terminateInRegion(
   components: FleetComponents,
   { cloud, region }: FleetRegion,
   record: FleetRecord,
-): Promise<readonly Problem[]> {
+  collectFromSwarm: () => Promise<void>,
+): Promise<RegionOutcome> {
   const { sleep, wallNowMs, onProgress } = components;
   const { runId, launched } = record;
   const provider = cloudOf(components, cloud);
@@ -79,8 +103,11 @@ async function terminateInRegion(
   const areIdsComplete = launched !== undefined && launched.isUnclear !== true;
   const recordedInstances = (launched?.machines ?? []).filter((instance) => instance.cloud === cloud && instance.region === region);
   const emptyPollsMin = provider.hasConsistentList === true ? 1 : EMPTY_POLLS;
+  const isSpareHost = (problem: TeardownProblem): boolean =>
+    isHostError(problem) && areIdsComplete && !recordedInstances.some((instance) => isOnHost(instance, problem));
   let problems: readonly Problem[] = [];
   let emptyPolls = 0;
+  let hostAttempts = 0;
   let reportedMs = startedMs;
   let fatalSinceMs: number | null = null;
   let deadlineMs = startedMs + TEARDOWN_MS_MAX;
@@ -91,11 +118,18 @@ async function terminateInRegion(
     if (nowMs >= deadlineMs) break;
     const lateIds = nowMs < allListedMs ? recordedInstances.map(({ id }) => id) : [];
     const untilMs = Math.min(nowMs + PROGRESS_INTERVAL_MS, deadlineMs);
-    const pollResult = await listAndTerminate(provider, { region, runId }, lateIds, untilMs);
-    problems = pollResult.problems;
+    const pollResult = await listAndTerminate(provider, { region, runId }, lateIds, untilMs, collectFromSwarm);
+    const { ended } = pollResult;
+    if (pollResult.hasTerminated && provider.reports === undefined) components.collector?.onDisksLost?.();
+    problems = pollResult.problems.filter((problem) => !isSpareHost(problem));
     emptyPolls = pollResult.alive === 0 && problems.length === 0 ? emptyPolls + 1 : 0;
-    if (emptyPolls >= emptyPollsMin && (areIdsComplete || nowMs >= allListedMs)) return [];
-    const rejection = components.awaitsLogin === true ? problems.find(isRejectedLogin) : undefined;
+    if (emptyPolls >= emptyPollsMin && (areIdsComplete || nowMs >= allListedMs)) return { problems, ended };
+    // If other hosts accept the login, a new one would not help.
+    const isLoginSuspect = !(pollResult.isListed && problems.every(isHostError));
+    const rejection = components.awaitsLogin === true && isLoginSuspect ? problems.find(isRejectedLogin) : undefined;
+    if (rejection === undefined && problems.length > 0 && problems.every(isHostError)) hostAttempts += 1;
+    if (hostAttempts >= HOST_ATTEMPTS && pollResult.alive === 0 && problems.every(isHostError))
+      return { problems: hostLeftProblems(runId, problems), ended };
     if (rejection !== undefined) {
       if (rejectedSinceMs === null) onProgress?.(loginRequest(rejection, runId));
       rejectedSinceMs ??= nowMs;
@@ -107,18 +141,25 @@ async function terminateInRegion(
     if (fatalSinceMs !== null && wallNowMs() - fatalSinceMs >= FATAL_ERROR_MS) break;
     if (wallNowMs() - reportedMs < PROGRESS_INTERVAL_MS) continue;
     reportedMs = wallNowMs();
-    onProgress?.(`${cloud} ${region}: still terminating run ${runId}: ${reasonOf(pollResult, allListedMs - reportedMs)}`);
+    onProgress?.(`${cloud} ${region}: still terminating run ${runId}: ${reasonOf({ ...pollResult, problems }, allListedMs - reportedMs)}`);
   }
   const message = `${cloud} ${region}: instances, disks or addresses of run ${runId} may remain`;
-  return [
-    { code: 'QUILT_FLEET_LEFT', message, hint: `run quilt-swarm reap ${runId}, or delete them in the provider's console` },
-    ...problems,
-  ];
+  const hint = `run quilt-swarm reap ${runId}, or delete them in the provider's console`;
+  return { problems: [{ code: 'QUILT_FLEET_LEFT', message, hint }, ...problems], ended: [] };
 }
 
-interface PollResult {
+const hostLeftProblems = (runId: string, errors: readonly TeardownProblem[]): Problem[] =>
+  [...new Map(errors.map(({ host, message }) => [host, message]))].map(([host, message]) => ({
+    code: HOST_LEFT,
+    message: `the files of run ${runId} remain on ${host} (${message})`,
+    hint: `run quilt-swarm reap ${runId} when the host is back; a node that is still running there ends on its own`,
+  }));
+
+interface PollResult extends RegionOutcome {
+  readonly isListed: boolean;
   readonly alive: number;
-  readonly problems: readonly Problem[];
+  /** Whether this poll found live instances, and the provider terminated any. */
+  readonly hasTerminated: boolean;
 }
 
 /** `lateIds` holds instances that were launched but may not be listed yet. */
@@ -127,22 +168,26 @@ async function listAndTerminate(
   filter: InstanceFilter & { readonly runId: string },
   lateIds: readonly string[],
   untilWallMs: number,
+  collectFromSwarm: () => Promise<void>,
 ): Promise<PollResult> {
   const listed = await provider.list(filter);
-  if (!listed.ok) return { alive: 0, problems: listed.problems };
+  if (!listed.ok) return { isListed: false, alive: 0, hasTerminated: false, ended: [], problems: listed.problems };
   const listedIds = new Set(listed.value.map(({ id }) => id));
   const alive = listed.value.filter(isAlive).map(({ id }) => id);
-  const { errors } = await provider.terminate(filter, [...alive, ...lateIds.filter((id) => !listedIds.has(id))], untilWallMs);
-  return { alive: alive.length, problems: errors };
+  if (alive.length > 0) await collectFromSwarm();
+  const { terminated, errors } = await provider.terminate(filter, [...alive, ...lateIds.filter((id) => !listedIds.has(id))], untilWallMs);
+  const ended = listed.value.filter((instance) => !isAlive(instance));
+  const hasTerminated = alive.length > 0 && terminated.length > 0;
+  return { isListed: true, alive: alive.length, hasTerminated, ended, problems: [...(listed.unreachable ?? []), ...errors] };
 }
 
-const isRejectedLogin = ({ cause }: Problem & Partial<CloudError>): boolean => cause === 'credentials';
+const isRejectedLogin = ({ cause }: TeardownProblem): boolean => cause === 'credentials';
 
 const loginRequest = ({ message }: Problem, runId: string): string =>
   `${message}; log in again in another terminal: the teardown waits for ${LOGIN_MS_MAX / 60_000} minutes. If the credentials are in ` +
   `environment variables, press Ctrl-C three times, renew them, and run quilt-swarm reap ${runId}`;
 
-const isFatal = (problems: readonly (Problem & Partial<CloudError>)[]): boolean =>
+const isFatal = (problems: readonly TeardownProblem[]): boolean =>
   problems.length > 0 && problems.every(({ cause }) => cause !== undefined && FATAL_CAUSES.includes(cause));
 
 function reasonOf({ alive, problems: [first] }: PollResult, lateMs: number): string {

@@ -159,7 +159,9 @@ function toRecordedLaunch(
     const { cloud = '', request } = parts[index] ?? {};
     return instances.map(({ id }) => ({ cloud, region: request?.region ?? '', id }));
   });
-  const isUnclear = outcomes.some((outcome) => outcome.isAmbiguous === true || outcome.errors.some(({ cause }) => cause === 'unreachable'));
+  // A host that was already unreachable received no request. Its provider sets `isAmbiguous` if one was interrupted.
+  const isLostResponse = ({ cause, host }: CloudError): boolean => cause === 'unreachable' && host === undefined;
+  const isUnclear = outcomes.some((outcome) => outcome.isAmbiguous === true || outcome.errors.some(isLostResponse));
   return { ...earlier, wallMs, machines: [...(earlier?.machines ?? []), ...machines], ...(isUnclear ? { isUnclear } : {}) };
 }
 

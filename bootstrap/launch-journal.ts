@@ -15,6 +15,8 @@ export interface LaunchRecord extends FleetRecord {
   readonly whereabouts?: Readonly<Record<string, string>>;
   /** The providers' account variables at launch. An empty value means unset. */
   readonly account?: Readonly<Record<string, string>>;
+  /** The absolute path of the run folder, into which `reap` fetches the report. Absent in the records of earlier releases. */
+  readonly runFolder?: string;
 }
 
 export interface LaunchJournal extends FleetJournal {
@@ -96,7 +98,7 @@ function readRecord(path: string): Result<LaunchRecord> {
 }
 
 /** Drops optional fields with an unknown format, so that a record from a later release is still usable. */
-function dropUnknownFields({ launcher, whereabouts, account, launched, places, ...record }: LaunchRecord): LaunchRecord {
+function dropUnknownFields({ launcher, whereabouts, account, launched, places, runFolder, ...record }: LaunchRecord): LaunchRecord {
   return {
     ...record,
     places: places.map(normalizeRegion),
@@ -104,6 +106,7 @@ function dropUnknownFields({ launcher, whereabouts, account, launched, places, .
     ...(isLauncher(launcher) ? { launcher } : {}),
     ...(isStringMap(whereabouts) ? { whereabouts } : {}),
     ...(isStringMap(account) ? { account } : {}),
+    ...(typeof runFolder === 'string' ? { runFolder } : {}),
   };
 }
 

@@ -6,6 +6,7 @@
 // Existing machines can be listed as `ssh:HOST,HOST`. Settings may follow each form (request-settings.ts).
 
 import { fail, ok, type Problem, type Result } from '../node/base/errors.ts';
+import { plural } from '../node/stats/units.ts';
 import type { Market } from './cloud.ts';
 import { parseHostList, SSH } from './host-list.ts';
 import { CURRENT_NAMESPACE, KUBERNETES, POD_TYPE_DEFAULT, parsePodLocation, parsePodType } from './pod-request.ts';
@@ -37,6 +38,12 @@ export type InstanceRequest = LaunchRequest & {
   readonly dataGB?: number;
 };
 
+/** Returns the `count` instances of a request that begin at index `first`. Each instance keeps its existing address. */
+export function sliceRequest<Request extends LaunchRequest>(request: Request, first: number, count: number): Request {
+  const existingAddresses = request.settings?.existingAddresses?.slice(first, first + count);
+  return { ...request, count, ...(existingAddresses && { settings: { ...request.settings, existingAddresses } }) };
+}
+
 /** The most members that a swarm's ticket allows. A larger count is probably a typo. */
 export const INSTANCES_MAX = 4096;
 
@@ -56,7 +63,15 @@ export function parseLaunchRequest(text: string): Result<LaunchRequest> {
   const request = parseInstances(instancesText);
   if (!request.ok || settingsText === undefined) return request;
   const settings = parseRequestSettings(request.value.cloud, settingsText);
-  return 'reason' in settings ? invalid(text, settings.reason, settings.hint) : ok({ ...request.value, settings });
+  if ('reason' in settings) return invalid(text, settings.reason, settings.hint);
+  const { count } = request.value;
+  const addressCount = settings.existingAddresses?.length ?? count;
+  if (addressCount < count) {
+    const reason = `${plural(count, 'instance')} need ${count} different addresses, but it names only ${addressCount}`;
+    return invalid(text, reason, 'add ,address=IP for each instance, or launch fewer, larger instances');
+  }
+  // Further addresses are left alone, so that one list serves launches of any size.
+  return ok(sliceRequest({ ...request.value, settings }, 0, count));
 }
 
 function parseInstances(text: string): Result<LaunchRequest> {

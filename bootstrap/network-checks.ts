@@ -1,8 +1,9 @@
-// Decides from a provider's routes and firewall rules whether instances could join their swarm. Only a certain failure is an
-// error, because what lies behind a VPN, a peering or an appliance is unknown.
+// Decides from a provider's routes and firewall rules whether instances could join their swarm. It reports only a likely
+// failure, because what lies behind a VPN, a peering or an appliance is unknown.
 
 import { BlockList } from 'node:net';
 import { type CloudError, type CloudLaunchRequest, openPortsOf, TAG_KEYS } from './cloud.ts';
+import { type PrintNote, refuseUnlessIgnored, warnOf } from './validation-notes.ts';
 
 export const ALL_ADDRESSES = '0.0.0.0/0';
 /** RFC 6890: private, carrier-grade NAT, loopback and link-local addresses. */
@@ -37,13 +38,25 @@ export const networkError = (message: string, hint: string): CloudError => ({
 
 const isPublicCommittee = ({ bundlePort, address }: CloudLaunchRequest): boolean => bundlePort !== undefined && address !== 'none';
 
-export const needsRoute = (request: CloudLaunchRequest): boolean => isPublicCommittee(request) || request.joinsAt !== undefined;
+export const needsRoute = (request: CloudLaunchRequest): boolean =>
+  isPublicCommittee(request) || request.existingAddresses !== undefined || request.joinsAt !== undefined;
+
+/** A missing route refuses only a request whose settings depend on it. Any other may have a way that no route shows, such as a VPN. */
+export function refuseOrWarnOfRoutes(request: CloudLaunchRequest, predictions: readonly CloudError[], printNote: PrintNote): CloudError[] {
+  const dependsOnRoutes = request.address === 'none' || request.existingAddresses !== undefined;
+  return dependsOnRoutes ? refuseUnlessIgnored(request, predictions, printNote) : warnOf(predictions, printNote);
+}
 
 /** `place` names the subnet or network, with its provider. */
 export function checkRoutes(request: CloudLaunchRequest, place: string, routes: readonly NetworkRoute[]): CloudError[] {
   const { address, joinsAt } = request;
   const internetRoutes = routes.filter(({ destination }) => !isPrivateIpv4(destination));
-  if (isPublicCommittee(request) && internetRoutes.every(({ via }) => via === 'private')) {
+  const lacksGateway = internetRoutes.every(({ via }) => via === 'private');
+  if (request.existingAddresses !== undefined && lacksGateway) {
+    const message = `${place} has no route to an internet gateway, so the target would not see the addresses in --on`;
+    return [networkError(message, 'use a public subnet, or use address=none and put the address of the NAT gateway on the allowlist')];
+  }
+  if (isPublicCommittee(request) && lacksGateway) {
     const message = `${place} has no route to an internet gateway, so the committee's public addresses could not be reached`;
     return [networkError(message, 'add ,address=none to --on and launch over a VPN or from inside the network, or use a public subnet')];
   }
@@ -71,6 +84,7 @@ export function checkExistingFirewalls(
   request: CloudLaunchRequest,
   provider: string,
   firewalls: readonly ExistingFirewall[],
+  printNote: PrintNote,
 ): CloudError[] {
   const temporary = firewalls.find(({ runId }) => runId !== undefined);
   if (temporary !== undefined) {
@@ -82,5 +96,6 @@ export function checkExistingFirewalls(
   if (request.bundlePort === undefined || closedPorts.length === 0) return [];
   const names = firewalls.map(({ name }) => name).join(', ');
   const message = `${provider}: the committee needs TCP port ${closedPorts.join(' and ')}, which no rule of ${names} opens`;
-  return [networkError(message, 'admit this machine and the instances there, or choose open ports with --mesh-port and --bundle-port')];
+  const hint = 'admit this machine and the instances there, or choose open ports with --mesh-port and --bundle-port';
+  return refuseUnlessIgnored(request, [networkError(message, hint)], printNote);
 }

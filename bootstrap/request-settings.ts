@@ -39,8 +39,12 @@ const including = (values: readonly string[] | undefined, value: string): string
 const SETTINGS: Readonly<Record<string, Setting>> = {
   address: {
     clouds: VM_CLOUDS,
-    hint: () => 'use address=none, address=ephemeral or address=reserved',
-    parse: (address) => (address === 'none' || address === 'ephemeral' || address === 'reserved' ? { address } : null),
+    hint: () => 'use address=none, address=ephemeral or address=reserved, or else address=IP for each existing IPv4 address',
+    parse(value, { address, existingAddresses }) {
+      if (address !== undefined && existingAddresses === undefined) return null;
+      if (isIPv4(value)) return { address: 'reserved', existingAddresses: including(existingAddresses, value) };
+      return value === 'none' || value === 'ephemeral' || value === 'reserved' ? { address: value } : null;
+    },
   },
   firewall: {
     clouds: VM_CLOUDS,
@@ -105,11 +109,13 @@ export function parseRequestSettings(cloud: string, text: string): RequestSettin
     if (/^(\d+\.|sg-)/.test(word))
       return {
         reason: `'${word}' lacks the name of its setting`,
-        hint: 'repeat the name for each value, as in firewall=A,firewall=B or allow-from=A,allow-from=B',
+        hint: 'repeat the name for each value, as in address=A,address=B or firewall=A,firewall=B or allow-from=A,allow-from=B',
       };
     if (setting === undefined) return { reason: `${cloud} has no setting '${name}'`, hint: suggestion(name, supported) };
-    if (seen.has(name) && !setting.isRepeatable) return { reason: `${name} is set twice`, hint: 'remove one of them' };
-    const changes = setting.parse(valueParts.join('='), settings, cloud);
+    const value = valueParts.join('=');
+    const isRepeatable = setting.isRepeatable || (name === 'address' && isIPv4(value));
+    if (seen.has(name) && !isRepeatable) return { reason: `${name} is set twice`, hint: 'remove one of them' };
+    const changes = setting.parse(value, settings, cloud);
     if (changes === null) return { reason: `'${word}' is not valid`, hint: setting.hint(cloud) };
     settings = { ...settings, ...changes };
     seen.add(name);
@@ -125,7 +131,7 @@ export function parseRequestSettings(cloud: string, text: string): RequestSettin
 /** Returns the text that follows the count, in which each setting begins with a comma. */
 export function formatRequestSettings(settings: RequestSettings = {}): string {
   const valuesByName = {
-    address: settings.address,
+    address: settings.existingAddresses ?? settings.address,
     firewall: settings.firewalls,
     'allow-from': settings.allowFrom,
     image: settings.image,

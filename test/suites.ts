@@ -4,6 +4,14 @@
 /** Files that only compute, on manual clocks. They share processes, because starting one costs more than most of them. */
 export const CPU_BOUND = ['test/tidy.test.ts', 'test/{golden,property,sim,unit}/**/*.test.ts'];
 
+/** Files that replace or reload modules, or import an example that names this package. Only Vite can do that for them. */
+export const WITH_VITE = [
+  'test/compliance/plugins.test.ts',
+  'test/integration/transports/trust-store.test.ts',
+  'test/integration/web/{host-names,websocket-thin}.test.ts',
+  'test/smoke/{docs,fast-paths}.test.ts',
+];
+
 /** The files of `npm test`. They keep two cores busy, so a file adds half of its CPU time to the wait. */
 export const QUICK = {
   include: [
@@ -23,7 +31,8 @@ export const QUICK = {
   ],
   exclude: [
     'test/property/{anti-entropy,delivery,importers,load-profile,sdp,sip,verdict-laws}.test.ts',
-    'test/sim/{absence,alarms,departure,early-end,large-swarms,seed-range,seeds,setup}.test.ts',
+    'test/property/{codec,http2,media-codecs,merge-windows,plan,stats}.test.ts',
+    'test/sim/{absence,alarms,departure,early-end,large-swarms,new-address,reachability,rebalance,seed-range,seeds,setup}.test.ts',
     'test/unit/protocols/meetings/{simulation,video}.test.ts',
     'test/unit/results/incidents/findings.test.ts',
     'test/unit/bootstrap/clouds/gce/{gce,large-launch}.test.ts',
@@ -48,18 +57,21 @@ export const ALONE = [
 ];
 
 /**
- * Files that compute for long and pass however slowly they run. `npm run test:all` gives them the CPU time that the files of
- * `ALONE` do not use, so they may pause for many seconds. They must not call `lowerTestPriority`.
+ * Files that compute for long and pass however slowly they run. `npm run test:all` gives them the CPU time that other files
+ * do not use. Those of `CPU_BOUND` may pause for minutes, so they must set no timeouts. The others run beside `ALONE`, and may
+ * pause for many seconds. None may call `lowerTestPriority`.
  */
 export const BACKGROUND = [
   'test/sim/*.test.ts',
   'test/property/{anti-entropy,delivery,importers,load-profile,sdp,sip,verdict-laws}.test.ts',
+  'test/property/{codec,http2,media-codecs,merge-windows,plan,stats}.test.ts',
   'test/unit/{console/page/pure-modules,results/incidents/findings,scenario/import/har}.test.ts',
   'test/unit/protocols/meetings/{simulation,video}.test.ts',
   'test/integration/bundle-rebuild.test.ts',
   'test/smoke/package-archive.test.ts',
   'test/long/h323/h323-{tables,random-peer}.test.ts',
   'test/long/faults/impact-noise.test.ts',
+  'test/long/results/report-{command,page}.test.ts',
 ];
 
 /** Files that take minutes or mostly wait. They start first, so that no group ends with one of them on an idle machine. */
@@ -67,18 +79,19 @@ export const FIRST = [
   'test/golden/released.test.ts',
   'test/unit/runtime/node-artifacts.test.ts',
   'test/sim/*.test.ts',
-  'test/compliance/{endpoint,endpoint-programs,artifact-store,cloud-{aws,local,openstack,ssh},degradation/*}.test.ts',
-  'test/integration/swarm/{kill,control}.test.ts',
+  'test/smoke/package{,-archive}.test.ts',
+  'test/compliance/{endpoint,endpoint-programs,webrtc-sip,artifact-store,cloud-{aws,local,openstack,ssh},degradation/*}.test.ts',
+  'test/integration/swarm/{kill,control,code-watchdog}.test.ts',
   'test/integration/cloud/launch{,-ssh}.test.ts',
   'test/integration/console/*.test.ts',
   'test/integration/results/{*-run,declarations}.test.ts',
-  'test/smoke/package{,-archive}.test.ts',
   'test/long/cloud/{three-providers,kubernetes,proxy}.test.ts',
   'test/long/swarm/any-node.test.ts',
   'test/long/k6/k6-{failures,equivalence}.test.ts',
-  'test/long/faults/{outage-demo,enrolled-runs}.test.ts',
-  'test/long/web/differential.test.ts',
-  'test/long/results/{advice,released-scenarios,size-joined}.test.ts',
+  'test/long/faults/{outage-demo,enrolled-runs,fault-types}.test.ts',
+  'test/long/web/{differential,recordings}.test.ts',
+  'test/long/results/{advice,released-scenarios,size-joined,analysis-s3}.test.ts',
+  'test/long/secrets.test.ts',
 ];
 
 /** The files of `ALONE` that use the most CPU time. They come last, when `BACKGROUND` has used what the others leave. */

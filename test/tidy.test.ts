@@ -58,7 +58,8 @@ describe('the tree', () => {
   });
 
   it('has only the expected top-level entries', () => {
-    const entries = readdirSync(rootPath).filter((entry) => !ignored.has(entry) && !entry.endsWith('.log'));
+    // Git ignores logs and the archive of `npm pack` too.
+    const entries = readdirSync(rootPath).filter((entry) => !ignored.has(entry) && !/\.log$|^quilt-swarm-.*\.tgz$/.test(entry));
     expect(format(checkTopLevel(entries))).toEqual([]);
   });
 

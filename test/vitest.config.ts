@@ -2,13 +2,16 @@
 // processes on the Node that started Vitest (the pinned Node 24). tools/run-tests.ts adds the reporter that prints the
 // count line.
 //
-// The four projects run one after another. The files of `cpu` share one process per core. Those of `real` start programs
+// The projects run one after another. The files of `cpu` share one process per core. Those of `real` start programs
 // and open ports: each has its own process, with more processes than cores because they mostly wait. Those of `long` are
 // heavier, so fewer run at once. The files of `alone` run one at a time.
+//
+// Node loads the files itself, because Vite's transforms and import wrappers cost much CPU time. The few files that need Vite
+// form the project `mocked`, which runs together with `real`.
 
 import { fileURLToPath } from 'node:url';
 import { defineConfig } from 'vitest/config';
-import { ALONE, BACKGROUND, CPU_BOUND, QUICK } from './suites.ts';
+import { ALONE, BACKGROUND, CPU_BOUND, QUICK, WITH_VITE } from './suites.ts';
 import { LongestFirst } from './support/longest-first.ts';
 
 declare module 'vitest' {
@@ -20,6 +23,7 @@ declare module 'vitest' {
 }
 
 const LONG = ['test/long/**/*.test.ts'];
+const WITHOUT_VITE = { viteModuleRunner: false, nodeLoader: false };
 
 export default defineConfig({
   root: fileURLToPath(new URL('..', import.meta.url)),
@@ -34,6 +38,8 @@ export default defineConfig({
       'test/support/cpu-share-setup.ts',
       'test/support/cpu-time.ts',
       'test/support/program-gate-setup.ts',
+      'test/support/accepted-taints-setup.ts',
+      'test/support/held-output.ts',
     ],
     globalSetup: ['test/support/run-setup.ts'],
     testTimeout: 90_000,
@@ -53,19 +59,28 @@ export default defineConfig({
       reportOnFailure: true,
     },
     projects: [
-      // Node loads these files itself. Vite's transforms and import wrappers, which vi.mock needs, cost much CPU time.
       {
         name: 'cpu',
+        groupOrder: 0,
         include: CPU_BOUND,
         maxWorkers: 2,
         isolate: false,
         testTimeout: 120_000,
         execArgv: ['--import', new URL('support/resolve-own-package.ts', import.meta.url).href],
-        experimental: { viteModuleRunner: false, nodeLoader: false },
       },
-      { name: 'real', include: ['test/**/*.test.ts'], exclude: [...CPU_BOUND, ...LONG, ...ALONE], maxWorkers: 4 },
-      { name: 'long', include: LONG, exclude: ALONE, maxWorkers: 3 },
-      { name: 'alone', include: ALONE, maxWorkers: 1 },
-    ].map((project, groupOrder) => ({ extends: true, test: { ...project, sequence: { groupOrder } } })),
+      { name: 'mocked', groupOrder: 1, include: WITH_VITE, maxWorkers: 4, experimental: {} },
+      {
+        name: 'real',
+        groupOrder: 1,
+        include: ['test/**/*.test.ts'],
+        exclude: [...CPU_BOUND, ...WITH_VITE, ...LONG, ...ALONE],
+        maxWorkers: 4,
+      },
+      { name: 'long', groupOrder: 2, include: LONG, exclude: ALONE, maxWorkers: 3 },
+      { name: 'alone', groupOrder: 3, include: ALONE, maxWorkers: 1 },
+    ].map(({ groupOrder, experimental = WITHOUT_VITE, ...project }) => ({
+      extends: true,
+      test: { ...project, experimental, sequence: { groupOrder } },
+    })),
   },
 });

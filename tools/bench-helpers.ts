@@ -11,27 +11,25 @@ export interface BenchOptions {
   quick: boolean;
   /** The result replaces the stored one. */
   save?: boolean;
-  /** For benchmarks that repeat pairs of runs: the number of pairs, and how many of them run at the same time. */
-  pairs?: number;
-  concurrency?: number;
-  /** For `fault-safety` and `launch-k8s`: the number of trials, the seed of their moments, and comma-separated selections. */
-  trials?: number;
-  seed?: number;
-  fault?: string;
-  service?: string;
-  interrupt?: string;
-  /** For `soak` and `conference-20k`: the duration, and the size of the share in place of a search for it. */
-  minutes?: number;
-  meetings?: number;
   /** The comma-separated rows to measure, and the number of rounds of each. */
   rows?: string;
   rounds?: number;
-  /** For `peers`: whether to install missing peers, and a file for the chart. */
+  /** For benchmarks with random trials: their number, their seed, and how many of them run at the same time. */
+  trials?: number;
+  seed?: number;
+  concurrency?: number;
+  minutes?: number;
+  /** For `fault-safety`: comma-separated selections. */
+  fault?: string;
+  service?: string;
+  interrupt?: string;
+  /** For `conference-20k`: the size of the share, in place of a search for it. */
+  meetings?: number;
+  /** For `peers`: whether to install missing peers. */
   install?: boolean;
-  chart?: string;
-  /** For `peers`: the dist folder of an earlier build, which the HTTP rows measure as one more peer. */
+  /** For `handover`: the dist folder of an earlier build to run instead. */
   before?: string;
-  /** For `regression` and `small-run`: the commit to compare with. */
+  /** For `regression`: the commit to compare with. */
   commit?: string;
   /** For `planted-causes`: a folder in which to keep the runs, and one whose runs are scored again without load. */
   keep?: string;
@@ -94,15 +92,14 @@ export interface ResultRow {
   readonly result: string;
   readonly baseline?: string | undefined;
   readonly ratio?: string | undefined;
-  /** For a benchmark whose rows are saved separately: the name that `--rows` takes, and when and how the row was measured. */
+  /** For a benchmark whose rows are saved separately: the name that `--rows` takes, and the number of rounds. */
   readonly part?: string;
-  readonly origin?: string;
-  readonly machine?: string;
+  readonly rounds?: number;
   readonly isLowerBetter?: boolean | undefined;
 }
 
 /** Each benchmark has its own process, so these are the rows of one. */
-const publishedRows: ResultRow[] = [];
+export const publishedRows: ResultRow[] = [];
 
 /** Prints a result, and adds it to the table that `--save` stores. */
 export function publish(measurement: string, result: string, baseline?: string, ratio?: string): void {
@@ -113,12 +110,6 @@ export function publish(measurement: string, result: string, baseline?: string, 
 /** Formats a measured value with three significant digits. Whole numbers are kept, because they are usually counts. */
 export const amount = (value: number, unit = ''): string =>
   `${value.toLocaleString('en', Number.isInteger(value) ? {} : { maximumSignificantDigits: 3 })} ${unit}`.trimEnd();
-
-/** Returns the rows that the benchmark has published, or else one row with its result. */
-export function resultRows(about: string, { figure, unit, baseline }: BenchResult): readonly ResultRow[] {
-  if (publishedRows.length > 0) return publishedRows;
-  return [{ measurement: about, result: amount(figure, unit), baseline: baseline === null ? undefined : amount(baseline, unit) }];
-}
 
 /** Rounds to four significant digits, because a shared machine gives no more precision. */
 function rounded(value: number): number {

@@ -1,9 +1,9 @@
 // `npm run bench` lists the benchmarks, and `npm run bench -- NAME... [--quick]` runs them, each in a separate process
 // so that they share no heap or sockets. A benchmark is a file in tools/bench/ that exports a BenchModule
-// (bench-helpers.ts). `--save` stores the result in tools/bench/latest, and rewrites docs/benchmarks.md.
+// (bench-helpers.ts). `--save` stores the result of a published benchmark, and rewrites the pages that show it.
 //
 // Exit codes: 0 if everything was measured, whatever the results; 1 if a benchmark failed, hung or measured nothing;
-// 104 for an unknown name or flag.
+// 104 for an unknown name or flag, or for `--save` with a guard.
 
 import { spawnSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
@@ -11,9 +11,9 @@ import { fileURLToPath, pathToFileURL } from 'node:url';
 import { parseArgs } from 'node:util';
 import { err, out } from '../node/adapters/terminal.ts';
 import { EXIT } from '../node/base/errors.ts';
-import { currentCommit, findBenchmarks, saveResult } from './bench/stored-results.ts';
-import { type BenchModule, type BenchOptions, describeHardware, describeMachine, resultLine, resultRows } from './bench-helpers.ts';
-import { BENCHMARKS_PAGE, benchmarksText } from './docs/benchmarks.ts';
+import { currentCommit, findBenchmarks, PUBLISHED, saveResult } from './bench/stored-results.ts';
+import { type BenchModule, type BenchOptions, describeHardware, describeMachine, publishedRows, resultLine } from './bench-helpers.ts';
+import { benchmarkFiles } from './docs/benchmarks.ts';
 
 /**
  * Time limits after which a benchmark counts as hung, for example on an unclosed socket. Quick runs take 30 s, plus a
@@ -21,13 +21,13 @@ import { BENCHMARKS_PAGE, benchmarksText } from './docs/benchmarks.ts';
  */
 const minutesMax = { quick: 2, full: 20 } as const;
 
-const benchmarks = new Map(findBenchmarks().map((benchmark) => [benchmark.name, benchmark]));
+const benchmarks = findBenchmarks();
 
 const flagsOf = (options: BenchOptions): string[] =>
   Object.entries(options).flatMap(([flag, value]) => (value === false ? [] : [`--${flag}${value === true ? '' : `=${value}`}`]));
 
 async function load(name: string): Promise<BenchModule> {
-  const loaded: Partial<BenchModule> = await import(pathToFileURL(benchmarks.get(name)!.sourcePath).href);
+  const loaded: Partial<BenchModule> = await import(pathToFileURL(benchmarks.get(name)!).href);
   if (typeof loaded.about !== 'string' || typeof loaded.bench !== 'function') {
     throw new Error(`benchmark ${name} must export about (string) and bench (function)`);
   }
@@ -35,7 +35,7 @@ async function load(name: string): Promise<BenchModule> {
 }
 
 async function list(names: readonly string[]): Promise<number> {
-  for (const name of names) out(`${name.padEnd(20)}${(await load(name)).about}`);
+  for (const name of names) out(`${name.padEnd(20)}${PUBLISHED.includes(name) ? 'published' : 'guard    '}  ${(await load(name)).about}`);
   out(`\nnpm run bench -- NAME [--quick] [--save]`);
   return EXIT.pass;
 }
@@ -47,13 +47,13 @@ async function runInProcess(name: string, options: BenchOptions): Promise<number
   out(`machine: ${describeMachine()}`);
   // The checkout may change while a long benchmark runs.
   const commit = options.save ? currentCommit() : null;
+  if (commit?.endsWith('-dirty')) err(`${name}: the source has uncommitted changes, so the result will name the commit ${commit}`);
   const result = await bench(options);
   out(resultLine(name, result));
-  if (options.save && !savesItself) {
-    const flags = flagsOf(options).filter((flag) => !/^--(save|install|chart|keep)\b/.test(flag));
-    saveResult(benchmarks.get(name)!, { flags: flags.join(' '), machine: describeHardware(), commit, rows: resultRows(about, result) });
+  if (commit !== null && !savesItself) {
+    const flags = flagsOf({ ...options, save: false }).join(' ');
+    saveResult(name, { flags, machine: describeHardware(), commit, rows: publishedRows });
   }
-  if (options.save) writeFileSync(new URL(`../${BENCHMARKS_PAGE}`, import.meta.url), benchmarksText());
   return EXIT.pass;
 }
 
@@ -76,7 +76,6 @@ async function main(): Promise<number> {
       quick: { type: 'boolean', default: false },
       save: { type: 'boolean', default: false },
       here: { type: 'boolean', default: false },
-      pairs: { type: 'string' },
       concurrency: { type: 'string' },
       trials: { type: 'string' },
       seed: { type: 'string' },
@@ -85,7 +84,6 @@ async function main(): Promise<number> {
       rounds: { type: 'string' },
       install: { type: 'boolean' },
       rows: { type: 'string' },
-      chart: { type: 'string' },
       before: { type: 'string' },
       commit: { type: 'string' },
       fault: { type: 'string' },
@@ -102,13 +100,18 @@ async function main(): Promise<number> {
     err(`no such benchmark: ${unknown.join(', ')}; available: ${names.join(', ')}`);
     return EXIT.badConfiguration;
   }
-  const { quick, save, here, fault, service, interrupt, rows, chart, before, commit, install, keep, rescore, ...texts } = values;
+  const guards = positionals.filter((name) => !PUBLISHED.includes(name));
+  if (values.save && guards.length > 0) {
+    err(`--save is only for published benchmarks, and not for guards: ${guards.join(', ')}`);
+    return EXIT.badConfiguration;
+  }
+  const { quick, save, here, fault, service, interrupt, rows, before, commit, install, keep, rescore, ...texts } = values;
   if (Object.values(texts).some((text) => !/^[1-9]\d*$/.test(text))) {
-    err('--pairs, --concurrency, --trials, --seed, --rounds, --minutes and --meetings must be positive integers');
+    err('--concurrency, --trials, --seed, --rounds, --minutes and --meetings must be positive integers');
     return EXIT.badConfiguration;
   }
   const selections = Object.fromEntries(
-    Object.entries({ fault, service, interrupt, rows, chart, before, commit, install, keep, rescore }).filter(([, value]) => value),
+    Object.entries({ fault, service, interrupt, rows, before, commit, install, keep, rescore }).filter(([, value]) => value),
   );
   const options = { quick, save, ...selections, ...Object.fromEntries(Object.entries(texts).map(([flag, text]) => [flag, Number(text)])) };
   const [first] = positionals;
@@ -116,6 +119,7 @@ async function main(): Promise<number> {
   if (here) return runInProcess(first, options);
   const failed: string[] = [];
   for (const name of positionals) if (!(await runInChild(name, options))) failed.push(name);
+  if (save) for (const [path, text] of benchmarkFiles()) writeFileSync(new URL(`../${path}`, import.meta.url), text);
   if (failed.length > 0) err(`not measured: ${failed.join(', ')}`);
   return failed.length === 0 ? EXIT.pass : EXIT.internalFault;
 }

@@ -5,7 +5,7 @@
 // `npm ci` also runs this script. `--out` selects another output folder, whose content is replaced. `--no-page` omits
 // the console's page.
 
-import { cpSync, existsSync, globSync, mkdirSync, readdirSync, rmSync, statSync, utimesSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, globSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, utimesSync, writeFileSync } from 'node:fs';
 import { join, relative, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
@@ -13,6 +13,7 @@ import { type BuildOptions, build, type Plugin } from 'esbuild';
 import { NOTICES_FILE, SBOM_FILE } from '../bootstrap/bundle/notices.ts';
 import { chooseRuntime } from '../bootstrap/bundle/runtime.ts';
 import { cloudFiles } from '../bootstrap/cloud-registry.ts';
+import { permissionRows } from '../bootstrap/clouds/aws/permissions.ts';
 import { wallNowMs } from '../node/adapters/clock.ts';
 import { out } from '../node/adapters/terminal.ts';
 import { filesOf, type RegistryKind, registryFolder, registryKinds } from '../node/api/registry-scan.ts';
@@ -152,13 +153,28 @@ export const ProxyAgent = require('./lib/dispatcher/proxy-agent');
 export const buildConnector = require('./lib/core/connect');
 export const { setGlobalDispatcher } = require('./lib/global');`;
 
+/** The SDK has a command for each of EC2's hundreds of actions, and the provider can call only those that its IAM policy allows. */
+function ec2Module(): string {
+  const actions = permissionRows.flatMap(({ action }) => /^ec2:(\w+)$/.exec(action)?.[1] ?? []);
+  const commands = actions.map((action) => `export * from '../dist-es/commands/${action}Command.js';`);
+  return ["export { EC2Client } from '../dist-es/EC2Client.js';", ...commands].join('\n');
+}
+
 /** Removes startup work that packages do for rarely used features. */
 const cheaperPackages: Plugin = {
   name: 'cheaper-packages',
   setup({ onResolve, onLoad }) {
     // Half of zod is its messages in other languages.
     onLoad({ filter: /zod[\\/]v4[\\/]locales[\\/]index\.js$/ }, () => ({ contents: 'export {}' }));
-    // Only the generated API classes of the Kubernetes library use undici, and we use only its kubeconfig reader.
+    onLoad({ filter: /client-ec2[\\/]dist-cjs[\\/]index\.js$/ }, () => ({ contents: ec2Module() }));
+    // The schemas of the commands are plain data, but esbuild keeps unused ones because of their computed keys.
+    onLoad({ filter: /client-ec2[\\/]dist-es[\\/]schemas[\\/]/ }, ({ path }) => ({
+      contents: readFileSync(path, 'utf8').replace(/\bvar ([\w$]+) = (\[[^;]*\]);$/gm, 'var $1 = /* @__PURE__ */ (() => $2)();'),
+    }));
+    // We use only the kubeconfig reader of the Kubernetes library, without its generated API classes, which alone use undici.
+    onLoad({ filter: /client-node[\\/]dist[\\/]gen[\\/]index\.js$/ }, () => ({
+      contents: "export * from './configuration.js'; export * from './servers.js';",
+    }));
     onResolve({ filter: /^undici$/ }, ({ path, importer }) =>
       importer.includes('@kubernetes') ? { path, namespace: 'unused' } : undefined,
     );

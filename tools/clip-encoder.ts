@@ -1,4 +1,4 @@
-// Runs ffmpeg with the settings of the built-in clip, for make-clips.ts and for the benchmark that compares the clip with footage.
+// Runs ffmpeg with the settings of the built-in clip, for make-clips.ts.
 
 import { execFileSync } from 'node:child_process';
 import { type Encoding, encodingFlagsOf, REPRODUCIBLE_FLAGS } from '../node/app/media/builtin-encoding.ts';

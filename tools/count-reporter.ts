@@ -26,6 +26,8 @@ export interface CountReporter extends Reporter {
   readonly files: FileCost[];
   /** The number of skipped tests for each reason. */
   readonly skips: Map<string, number>;
+  /** The number of tainted runs that each file accepted, for the files that accepted any. */
+  readonly taints: Map<string, number>;
   /** One line per failure, with its name and the start of its error. */
   readonly failures: string[];
   fail(line: string): void;
@@ -49,6 +51,11 @@ function skipReason(test: TestCase): string {
 /** Returns one line for each reason, the most frequent first. */
 export function skipLines(skips: ReadonlyMap<string, number>): string[] {
   return [...skips].sort(([, left], [, right]) => right - left).map(([reason, count]) => `skipped ${count}: ${reason}`);
+}
+
+/** Returns one line for each file. .ci/run adds up those of all its stages. */
+export function taintLines(taints: ReadonlyMap<string, number>): string[] {
+  return [...taints].map(([path, count]) => `tainted ${count}: ${path}`);
 }
 
 const ERROR_CHARS_MAX = 600;
@@ -86,6 +93,7 @@ export function fileLine({ path, wallMs, processorMs }: FileCost): string {
 export function countReporter(listener: ProgressListener = {}): CountReporter {
   const counts: Counts = { passed: 0, failed: 0, skipped: 0 };
   const skips = new Map<string, number>();
+  const taints = new Map<string, number>();
   const files: FileCost[] = [];
   const failures: string[] = [];
   /** The IDs of the files and tests that were counted when they ended. Those of a crashed process never end. */
@@ -117,6 +125,8 @@ export function countReporter(listener: ProgressListener = {}): CountReporter {
     const [error] = [testModule, ...testModule.children.allSuites()].flatMap((suite) => suite.errors());
     if (error !== undefined) fail(failureLine(testModule.relativeModuleId, error), error);
     for (const test of testModule.children.allTests()) countTest(test);
+    const { acceptedTaints = 0 } = testModule.meta() as { acceptedTaints?: number };
+    if (acceptedTaints > 0) taints.set(testModule.relativeModuleId, acceptedTaints);
     const cost = costOf(testModule);
     files.push(cost);
     listener.onFile?.(cost);
@@ -125,6 +135,7 @@ export function countReporter(listener: ProgressListener = {}): CountReporter {
   return {
     counts,
     skips,
+    taints,
     failures,
     files,
     fail,

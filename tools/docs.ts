@@ -1,5 +1,5 @@
-// `npm run docs` writes the reference, the benchmarks page and the JSON Schema from the declarations in the source.
-// test/smoke/reference.test.ts fails when one of them is out of date.
+// `npm run docs` writes the reference and the JSON Schema from the declarations in the source, and the benchmarks page and
+// the README's table from the stored results. test/smoke/reference.test.ts fails when one of them is out of date.
 
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';

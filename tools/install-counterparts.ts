@@ -2,7 +2,7 @@
 // It installs those of `doctor --for-tests`, and the larger ones that only the long tests use. It needs Debian, root and
 // micromamba. Several of the Debian packages start a service, so it is meant for a container or a CI machine.
 
-import { spawn } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { isCi } from '../node/adapters/environment.ts';
@@ -18,9 +18,15 @@ import { canRunVictoriaMetrics, VICTORIA_METRICS_IMAGE } from './lab/victoria-me
 
 type Counterpart = Packages & {
   readonly programs: readonly string[];
+  /** A name with an exact version. Such a program is too large, or too rarely used, for package.json. */
+  readonly npmPackage?: string;
+  /** The npm package whose `postinstall` script is needed. No other install script runs. */
+  readonly postinstall?: string;
   /** For a package without an executable. */
   readonly isInstalled?: () => boolean;
 };
+
+const NPM_TIMEOUT_MS = 600_000;
 
 /** Nobody packages the worker, so it is compiled with these packages. */
 const MEDIASOUP: Counterpart = { programs: ['mediasoup-worker'], debianPackage: 'g++ libssl-dev libsrtp2-dev' };
@@ -43,6 +49,12 @@ const COUNTERPARTS: readonly Counterpart[] = [
   { programs: ['etcd'], condaPackage: 'etcd' },
   { programs: ['kube-apiserver', 'kube-controller-manager', 'kube-scheduler'], condaPackage: 'kubernetes-server=1.34' },
   { programs: ['moto_server'], condaPackage: 'moto' },
+  { programs: ['django-admin'], condaPackage: 'django=6.0.3' },
+  { programs: ['gitea'], condaPackage: 'gitea=1.25.5' },
+  { programs: ['jupyter-lab'], condaPackage: 'jupyterlab=4.6.4' },
+  { programs: ['node-red'], npmPackage: 'node-red@4.1.18' },
+  { programs: ['postman-to-k6'], npmPackage: '@apideck/postman-to-k6@1.13.0', postinstall: '@apideck/postman-to-k6' },
+  { programs: ['openapi2postmanv2'], npmPackage: 'openapi-to-postmanv2@6.4.6' },
   MEDIASOUP,
 ];
 
@@ -55,6 +67,19 @@ async function findMissing(): Promise<Counterpart[]> {
       ({ programs, isInstalled }) => !(isInstalled?.() ?? programs.every((name) => findExecutable(name) !== undefined)),
     ),
   ];
+}
+
+const npm = (...args: string[]): boolean => spawnSync('npm', args, { stdio: 'inherit', timeout: NPM_TIMEOUT_MS }).status === 0;
+
+function installFromNpm(missing: readonly Counterpart[]): void {
+  const prefix = join(INSTALL_FOLDER, 'npm');
+  for (const { npmPackage, postinstall, programs } of missing) {
+    if (npmPackage === undefined) continue;
+    out(`installing ${npmPackage}`);
+    if (!npm('install', '--global', '--prefix', prefix, '--ignore-scripts', '--no-audit', '--no-fund', npmPackage)) continue;
+    const isBuilt = postinstall === undefined || npm('run', 'postinstall', '--prefix', join(prefix, 'lib/node_modules', postinstall));
+    if (isBuilt) linkIntoPath(prefix, programs);
+  }
 }
 
 async function buildMediasoup(): Promise<void> {
@@ -75,6 +100,7 @@ async function main(): Promise<number> {
   // The compiler works while the images are downloaded.
   const compiled = missing.includes(MEDIASOUP) ? buildMediasoup() : undefined;
   try {
+    installFromNpm(missing);
     if (canRunAsterisk) cachedDebian(ASTERISK_IMAGE);
     if (canRunVictoriaMetrics) cachedDebian(VICTORIA_METRICS_IMAGE);
     if (missingForBoots() === '') baseDebian();

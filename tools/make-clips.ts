@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { out } from '../node/adapters/terminal.ts';
 import { entryPaths } from '../node/app/entry-paths.ts';
 import { FRAME_COUNT, FRAMES_PER_SECOND, RATES_BPS } from '../node/app/media/builtin-encoding.ts';
-import { BUILTIN_HEIGHTS, builtinFileName } from '../node/protocols/media/clip/builtin.ts';
+import { BUILTIN_HEIGHTS, builtinFileName, QUIET_SPEECH_FILE } from '../node/protocols/media/clip/builtin.ts';
 import { CLIP_VIDEO_CODECS } from '../node/protocols/media/clip/types.ts';
 import { encodeVideo, ffmpeg } from './clip-encoder.ts';
 
@@ -16,6 +16,8 @@ import { encodeVideo, ffmpeg } from './clip-encoder.ts';
 const RATE_FACTORS = { H264: 1, VP8: 1, VP9: 0.38, AV1: 0.38 } as const;
 
 const SPEECH = 'Good morning. Can you all hear me? Let us look at the numbers for this week, and then plan the next release.';
+/** The quiet speech has the same bitrate, so that the load is the same. It is shorter to keep the package small. */
+const QUIET_SPEECH = 'Good morning. Can you all hear me? Let us look at the numbers for this week.';
 
 /** A still image of colored noise in four octaves. */
 function texture(name: string, width: number, height: number, seed: number): string {
@@ -63,8 +65,10 @@ try {
       encodeVideo(['-i', scenePath], { codec, height, rateBps }, join(folder, builtinFileName(codec, height)));
     }
   }
-  const speech = ['-f', 'lavfi', '-i', `flite=voice=slt:text='${SPEECH}'`];
-  ffmpeg(speech, '-ar 48000 -c:a libopus -application voip -b:a 32k', join(folder, builtinFileName('opus')));
+  const spoken = (text: string): string[] => ['-f', 'lavfi', '-i', `flite=voice=slt:text='${text}'`];
+  const opus = '-ar 48000 -c:a libopus -application voip -b:a 32k';
+  ffmpeg(spoken(SPEECH), opus, join(folder, builtinFileName('opus')));
+  ffmpeg(spoken(QUIET_SPEECH), `-af volume=-11.5dB ${opus}`, join(folder, QUIET_SPEECH_FILE));
   out(`wrote the built-in clip to ${folder}`);
 } finally {
   rmSync(workFolder, { recursive: true });

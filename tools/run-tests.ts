@@ -4,13 +4,15 @@
 
 import { spawn } from 'node:child_process';
 import { existsSync, globSync, readFileSync, writeFileSync } from 'node:fs';
+import { cpus } from 'node:os';
 import { join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { parseArgs } from 'node:util';
+import { parseArgs, stripVTControlCharacters } from 'node:util';
 import { createVitest, type TestSpecification, type TestUserConfig, type Vitest } from 'vitest/node';
+import { monotonicNowMs } from '../node/adapters/clock.ts';
 import { isCi } from '../node/adapters/environment.ts';
 import { errLines, out } from '../node/adapters/terminal.ts';
-import { countLine, countReporter, type FileCost, fileLine, skipLines } from './count-reporter.ts';
+import { countLine, countReporter, type FileCost, fileLine, skipLines, taintLines } from './count-reporter.ts';
 import { hasIdleCgroups, moveToIdleCgroup, removeCpuShares } from './cpu-share.ts';
 import { missingForBoots } from './lab/boot/base.ts';
 
@@ -48,7 +50,7 @@ const openVitest = ({ env, ...overrides }: TestUserConfig = {}): Promise<Vitest>
   createVitest('test', {
     config: join(rootPath, 'test', 'vitest.config.ts'),
     watch: false,
-    env: { ...env, ...(options.bare ? { QUILT_TEST_BARE: '1' } : {}) },
+    env: { ...env, ...(options.bare ? { QUILT_TEST_BARE: '1' } : {}), ...(isFiltered ? {} : { QUILT_TEST_QUIET: '1' }) },
     reporters: isFiltered ? ['default', reporter] : [reporter],
     coverage: { enabled: options.coverage },
     ...overrides,
@@ -56,8 +58,6 @@ const openVitest = ({ env, ...overrides }: TestUserConfig = {}): Promise<Vitest>
 const vitest = await openVitest();
 
 const FAILED_OUTPUT_CHARS = 600;
-/** A test in the background makes no progress while other tests use every core. */
-const BACKGROUND_TIMEOUT_MS = 600_000;
 
 /** Runs a command as one test. Its output is printed in one piece at the end, and only on failure. */
 async function runStep(name: string, command: string, args: readonly string[], onSpawn?: (pid: number) => void): Promise<void> {
@@ -75,7 +75,11 @@ async function runStep(name: string, command: string, args: readonly string[], o
     return out(`passed: ${name}`);
   }
   errLines(output);
-  reporter.fail(`${name} (${status}): ${output.replace(/\s+/g, ' ').slice(-FAILED_OUTPUT_CHARS)}`);
+  // Vitest ends with source lines and totals, which say less than the first failure.
+  const plain = stripVTControlCharacters(output).replace(/\s+/g, ' ');
+  const firstFailure = plain.indexOf(' FAIL ');
+  const excerpt = firstFailure < 0 ? plain.slice(-FAILED_OUTPUT_CHARS) : plain.slice(firstFailure, firstFailure + FAILED_OUTPUT_CHARS);
+  reporter.fail(`${name} (${status}): ${excerpt}`);
 }
 
 async function checkSources(onSpawn?: (pid: number) => void): Promise<void> {
@@ -115,19 +119,32 @@ async function runFiles(files: TestSpecification[]): Promise<void> {
   if (files.length > 0) await vitest.runTestSpecifications(files, !isFiltered);
 }
 
-/** Uses only idle CPU time, one file at a time. This takes a second Vitest, because each runs one batch at a time. */
-async function runInBackground(files: readonly TestSpecification[]): Promise<void> {
+const idleCpuMs = (): number => cpus().reduce((sum, { times }) => sum + times.idle, 0);
+
+/** Prints how long a batch took, and how much CPU time it left for more files in the background. */
+async function timeBatch(name: string, finished: Promise<unknown>): Promise<void> {
+  const [startedMs, idleBeforeMs] = [monotonicNowMs(), idleCpuMs()];
+  await finished;
+  const wallS = Math.round((monotonicNowMs() - startedMs) / 1000);
+  const idleS = Math.round((idleCpuMs() - idleBeforeMs) / 1000);
+  out(`batch ${name}: ${wallS} s, with ${idleS} s of idle CPU time`);
+}
+
+/**
+ * Uses only idle CPU time, one file at a time. This takes a second Vitest, because each runs one batch at a time. The busy
+ * batches can leave nothing for minutes, so files that start programs, which have their own timeouts, wait for their end.
+ */
+async function runInBackground(files: readonly TestSpecification[], busyBatches: Promise<void>): Promise<void> {
   const cgroupPrefix = `quilt-steps-${process.pid}`;
   await checkSources((pid) => moveToIdleCgroup(cgroupPrefix, pid));
   removeCpuShares(cgroupPrefix);
-  const second = await openVitest({
-    env: { QUILT_TEST_BACKGROUND: '1' },
-    maxWorkers: 1,
-    testTimeout: BACKGROUND_TIMEOUT_MS,
-    hookTimeout: BACKGROUND_TIMEOUT_MS,
-  });
+  const second = await openVitest({ env: { QUILT_TEST_BACKGROUND: '1' }, maxWorkers: 1 });
   await second.standalone();
-  await second.runTestSpecifications(await second.globTestSpecifications(files.map(({ moduleId }) => moduleId)));
+  const ownFiles = await second.globTestSpecifications(files.map(({ moduleId }) => moduleId));
+  const { computing, others } = Object.groupBy(ownFiles, ({ project }) => (project.name === 'cpu' ? 'computing' : 'others'));
+  if (computing !== undefined) await timeBatch('computing in the background', second.runTestSpecifications(computing));
+  await busyBatches;
+  if (others !== undefined) await timeBatch('programs in the background', second.runTestSpecifications(others));
   await second.close();
 }
 
@@ -142,9 +159,10 @@ async function runInBatches(files: TestSpecification[]): Promise<void> {
   } = Object.groupBy(foreground, ({ project: { name } }) => (name === 'long' || name === 'alone' ? name : 'early'));
   if (background.length === 0) await checkSources();
   // The boots mostly wait, for minutes, so they run beside the files that tolerate a busy machine best.
-  await Promise.all([runFiles(early), bootMachines()]);
-  await runFiles(long);
-  await Promise.all([runFiles(alone), background.length > 0 && runInBackground(background)]);
+  const earlyBatch = Promise.all([timeBatch('real', runFiles(early)), timeBatch('boots', bootMachines())]);
+  const busyBatches = earlyBatch.then(() => timeBatch('long', runFiles(long)));
+  const aloneBatch = busyBatches.then(() => timeBatch('alone', runFiles(alone)));
+  await Promise.all([aloneBatch, background.length > 0 && runInBackground(background, busyBatches)]);
 }
 
 /** Vitest reports the coverage of one batch. */
@@ -156,7 +174,7 @@ async function runInOneBatch(files: TestSpecification[]): Promise<void> {
 
 async function runWithSteps(files: TestSpecification[]): Promise<void> {
   await (options.coverage ? runInOneBatch(files) : runInBatches(files));
-  if (isCi() && !options.bare) await checkBareMachine([...earlierFiles, ...reporter.files]);
+  if (isCi() && !options.bare) await timeBatch('bare machine', checkBareMachine([...earlierFiles, ...reporter.files]));
 }
 
 await vitest.standalone();
@@ -172,6 +190,7 @@ await (isFullRun ? runWithSteps(selected) : runFiles(selected));
 await vitest.close();
 
 if (options.report !== undefined) writeFileSync(options.report, `${JSON.stringify(reporter.files, null, 2)}\n`);
+if (isFullRun || isCi()) for (const line of taintLines(reporter.taints)) out(line);
 for (const line of skipLines(reporter.skips)) out(line);
 if (isQuickRun)
   out(`Left to npm run test:all: ${matching.length - selected.length} slower files (test/suites.ts), types, lint and the boot lab.`);

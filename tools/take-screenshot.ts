@@ -1,6 +1,8 @@
 // Regenerates scoreboard.png, the README's screenshot of the console shortly before the end of the demo scenario, which
 // kills one node. Run it on an idle machine, in a checkout that was built (`npm run build`):
 // node tools/take-screenshot.ts [FILE]
+//
+// Reduce the result to 256 colors, for example with ffmpeg's `palettegen` and `paletteuse`, because the npm archive contains it.
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';

@@ -82,7 +82,13 @@ export async function createMesh(init: MeshInit): Promise<Result<Mesh>> {
   );
   const inbound = createInboundStreams(limits, counters, init.handlers);
   const addressBook = createAddressBook(limits.addressBookPeersMax);
-  const recovery = new ConnectionRecovery(host, limits, counters);
+  const recovery: ConnectionRecovery = new ConnectionRecovery({
+    host,
+    limits,
+    counters,
+    directAddressesOf: (peer) => dialer.directAddressesOf(peer),
+    isRelay: (peer) => relays.has(peer),
+  });
   const identified = { peers: new Set<NodeId>(), problem: null };
   const relays = new Relays({ host, limits, counters, addressBook });
   for (const seed of init.seeds.flatMap((address) => peerOf(address) ?? [])) relays.add(seed);
@@ -122,7 +128,7 @@ export async function createMesh(init: MeshInit): Promise<Result<Mesh>> {
     for (const address of explicitAddressesOf(init.listen)) await claimPort(tcpPartsOf(address));
     await host.start();
     if ('preferredPort' in init.listen)
-      withdrawPortOffer = await listenByDefault(transports, init.listen, () => ownAddresses.onPortChanged());
+      withdrawPortOffer = await listenByDefault(transports, init.listen, () => ownAddresses.onListenerChanged());
   } catch (error) {
     await host.stop();
     return fail(listenProblem(error, init.listen));
@@ -173,7 +179,8 @@ function assemble(context: MeshContext, direct: DirectChannel, delivery: DirectC
     self,
     seeds: init.seeds,
     isConnected: (peer) => bestConnection(host, peer) !== undefined,
-    dial: (peer, addresses) => dial(context, peer, addresses),
+    // A seed may have announced other addresses since the ticket was printed.
+    dial: (peer, addresses) => dial(context, peer, [...new Set([...addresses, ...context.dialer.directAddressesOf(peer)])]),
   });
   const firstRoundFailed = Promise.withResolvers<void>();
   void seeds.connectFirst(async (pauseMs) => {

@@ -68,5 +68,5 @@ export async function openRoutes(environment: Environment, warn: Warn): Promise<
 }
 
 async function trustCas(environment: Environment, warn: Warn): Promise<void> {
-  (await import('../protocols/http/transport/process-cas.ts')).trustConfiguredCas(environment, warn);
+  (await import('../protocols/tls/process-cas.ts')).trustConfiguredCas(environment, warn);
 }

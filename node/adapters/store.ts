@@ -4,11 +4,11 @@
 // - LevelDB locks the folder, so a second process fails to open it.
 // - A write without `sync` survives a process crash but not a machine crash.
 // - After a failed write, LevelDB rejects all writes until it is reopened, so a full disk ends this node's part in the
-//   run, with a specific code.
+//   run. The synced writes of its handover go to a reserve (store/reserve.ts).
 // - An error's reason appears only in the message of a nested cause.
 // - LevelDB silently skips a damaged record in its write-ahead log, so entries are verified again when they are read back.
 
-import { mkdirSync } from 'node:fs';
+import { mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { Level } from 'level';
 import { assert } from '../base/assert.ts';
@@ -16,6 +16,7 @@ import { DISK_FULL, fail, ok, type Problem, type Result } from '../base/errors.t
 import type { EntryCodec } from '../core/codec/entry-codec.ts';
 import type { RestoredState } from '../core/events.ts';
 import type { Entry, NodeId, WindowFrame } from '../core/messages.ts';
+import { Reserve, readReserve, type StoredPair } from './store/reserve.ts';
 
 /**
  * A write that fails rejects with a StoreFailure: QUILT_STORE_FULL, _READONLY, _CORRUPT or _FAILED. Reads from an
@@ -30,8 +31,12 @@ export interface Store {
   putWindows(node: NodeId, windows: readonly WindowFrame[]): Promise<void>;
   /** Returns the stored windows with numbers in [from, to], in order. */
   windows(node: NodeId, from: number, to: number): Promise<WindowFrame[]>;
+  /** Deletes the windows with numbers in [from, to], and frees their disk space, except for at most one write buffer. */
+  removeWindows(node: NodeId, from: number, to: number): Promise<void>;
   /** Loads the persisted state when node `self` restarts. Skips entries that fail to decode or verify, because peers have copies. */
   restore(self: NodeId): Promise<RestoredState>;
+  /** The listener is called at the first write that the database rejects, even if the reserve takes it. */
+  onFailure(listener: (message: string) => void): void;
   close(): Promise<void>;
 }
 
@@ -49,15 +54,28 @@ export interface StoreInit {
   readonly codec: EntryCodec;
   /** Verifies the signature of an entry that was read back. Disks and unsynced writes can corrupt data. */
   readonly verifyEntry: (entry: Entry) => boolean;
+  /** Whether to set space aside for a handover. */
+  readonly hasReserve?: boolean;
 }
 
-type Database = Level<string, Uint8Array>;
-type Operation = { type: 'put'; key: string; value: Uint8Array };
+/** The types of `level` omit the methods that only its implementation for Node has. */
+interface Database extends Level<string, Uint8Array> {
+  /** Counts only table files, and not the write buffer. */
+  approximateSize(first: string, last: string): Promise<number>;
+  compactRange(first: string, last: string): Promise<void>;
+}
+
+const putAll = (database: Database, pairs: readonly StoredPair[], sync: boolean): Promise<void> =>
+  database.batch(
+    pairs.map(([key, value]) => ({ type: 'put', key, value })),
+    { sync },
+  );
 
 /** Opens or creates the database. Problems: QUILT_STORE_LOCKED, and any problem of a write. */
 export async function openStore(init: StoreInit): Promise<Result<Store>> {
   const { folder } = init;
-  const database: Database = new Level<string, Uint8Array>(join(folder, 'level'), {
+  const reservePath = join(folder, 'reserve');
+  const database = new Level<string, Uint8Array>(join(folder, 'level'), {
     keyEncoding: 'utf8',
     valueEncoding: 'view',
     // The log is read once at startup and windows soon after they are written, so the default 8 MiB would only waste
@@ -67,46 +85,60 @@ export async function openStore(init: StoreInit): Promise<Result<Store>> {
     // Each full write buffer becomes a table file, which stays mapped with its index in memory. By default, a long run
     // would collect 990 of them. This is LevelDB's minimum: 64 tables and 10 other files.
     maxOpenFiles: 74,
-  });
+  }) as Database;
   try {
     mkdirSync(folder, { recursive: true, mode: 0o700 });
     await database.open();
     // LevelDB sometimes opens a full or read-only folder without error. The first write detects this.
-    await database.put('opened', new Uint8Array(0), { sync: true });
-    return ok(assemble(database, init));
+    await putAll(database, [['opened', new Uint8Array(0)], ...readReserve(reservePath)], true);
+    rmSync(reservePath, { force: true });
+    return ok(assemble(database, init.hasReserve === true ? Reserve.create(reservePath) : null, init));
   } catch (error) {
     await database.close().catch(() => {});
     return fail(storeProblem(error, folder));
   }
 }
 
-function assemble(database: Database, { folder, codec, verifyEntry }: StoreInit): Store {
-  const write = async (operations: Operation[], sync: boolean): Promise<void> => {
-    if (operations.length === 0) return;
+function assemble(database: Database, openReserve: Reserve | null, { folder, codec, verifyEntry }: StoreInit): Store {
+  const listeners: ((message: string) => void)[] = [];
+  let reserve = openReserve;
+  let failure: Problem | null = null;
+  const write = async (pairs: readonly StoredPair[], sync: boolean): Promise<void> => {
+    if (pairs.length === 0) return;
     try {
-      await database.batch(operations, { sync });
+      if (failure === null) return await putAll(database, pairs, sync);
     } catch (error) {
-      throw new StoreFailure(storeProblem(error, folder));
+      failure ??= storeProblem(error, folder);
+      for (const listener of listeners.splice(0)) listener(failure.message);
     }
+    if (!sync || reserve?.append(pairs) !== true) throw new StoreFailure(failure);
   };
-  const entryPuts = (entries: readonly Entry[]): Operation[] =>
-    entries.map((entry) => ({ type: 'put', key: keyPrefixOf('e', entry.author) + padNumber(entry.seq), value: codec.encode(entry) }));
+  const entryPuts = (entries: readonly Entry[]): StoredPair[] =>
+    entries.map((entry) => [keyPrefixOf('e', entry.author) + padNumber(entry.seq), codec.encode(entry)]);
 
   return {
     appendOwn: (entries) => write(entryPuts(entries), true),
     appendReplicated: (entries) => write(entryPuts(entries), false),
     putWindows: (node, windows) =>
       write(
-        windows.map(({ number, payload }) => ({ type: 'put', key: keyPrefixOf('w', node) + padNumber(number), value: payload })),
+        windows.map(({ number, payload }) => [keyPrefixOf('w', node) + padNumber(number), payload]),
         true,
       ),
     async windows(node, from, to) {
       const prefix = keyPrefixOf('w', node);
-      const windows: WindowFrame[] = [];
-      for await (const [key, payload] of database.iterator({ gte: prefix + padNumber(from), lte: prefix + padNumber(to) })) {
-        windows.push({ number: Number(key.slice(prefix.length)), payload: toUint8Array(payload) });
-      }
-      return windows;
+      const range = { gte: prefix + padNumber(from), lte: prefix + padNumber(to) };
+      const payloads = new Map<string, Uint8Array>();
+      for await (const [key, payload] of database.iterator(range)) payloads.set(key, toUint8Array(payload));
+      // The reserve has only the newest windows, so the order is kept.
+      for (const [key, payload] of reserve?.values ?? []) if (key >= range.gte && key <= range.lte) payloads.set(key, payload);
+      return [...payloads].map(([key, payload]) => ({ number: Number(key.slice(prefix.length)), payload }));
+    },
+    async removeWindows(node, from, to) {
+      const prefix = keyPrefixOf('w', node);
+      const [firstKey, lastKey] = [prefix + padNumber(from), prefix + padNumber(to)];
+      await database.clear({ gte: firstKey, lte: lastKey });
+      // A deletion only adds markers. The space is freed when the tables are rewritten, and a short run has none.
+      if ((await database.approximateSize(firstKey, lastKey)) > 0) await database.compactRange(firstKey, lastKey);
     },
     async restore(self) {
       const entries: Entry[] = [];
@@ -118,7 +150,13 @@ function assemble(database: Database, { folder, codec, verifyEntry }: StoreInit)
       const [newest] = await database.keys({ ...prefixRange(spoolPrefix), reverse: true, limit: 1 }).all();
       return { entries, windowLast: Number(newest?.slice(spoolPrefix.length) ?? 0) };
     },
-    close: () => database.close(),
+    onFailure: (listener) => void listeners.push(listener),
+    close() {
+      // The database's lock also protects the reserve.
+      reserve?.close();
+      reserve = null;
+      return database.close();
+    },
   };
 }
 

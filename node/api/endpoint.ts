@@ -30,6 +30,8 @@ export interface ValidationEnvironment {
   read(path: string): Result<Uint8Array>;
   /** Like `read`, for a file that need not be in memory at once. */
   open?(path: string): Result<ByteSource>;
+  /** The group attends meetings that have `verify`. */
+  readonly isInVerifiedMeeting?: boolean;
 }
 
 /** The options that become arguments of an external program. */
@@ -214,6 +216,7 @@ export interface GroupContext<Options> {
   readonly trace?: Trace | undefined;
   /** Present if requests carry a `traceparent` header. Pass it to `loadConnectionSettings`. */
   readonly traceContext?: TraceContextOptions | undefined;
+  readonly isInVerifiedMeeting?: boolean;
 }
 
 export interface EndpointFactory {

@@ -22,6 +22,9 @@ export interface ErrorFields {
   readonly traceparent?: string;
 }
 
+/** The `code` of a handshake that failed at a path which may be meant as a Socket.IO namespace. */
+export const SOCKET_IO_PATH = 'SOCKET_IO_PATH';
+
 /** Counts an error under a short stable cause, with one example for the report. */
 export type ReportError = (cause: string, example: string, fields?: ErrorFields) => void;
 

@@ -36,8 +36,25 @@ export function getAtJsonPath(value: unknown, path: JsonPath): unknown {
   return at;
 }
 
-/** Matches integers that a JavaScript number may round: 2^53 has 16 digits and begins with 9. */
-const LONG_NUMBER = /9\d{15}|\d{17}/;
+function isDigitAt(text: string, at: number): boolean {
+  const code = text.charCodeAt(at);
+  return code >= 0x30 && code <= 0x39;
+}
+
+/** 2^53 has this many digits, and begins with 9. */
+const SAFE_DIGITS = 16;
+
+/** Whether the text has digits that a JavaScript number may round. Every such run covers one of the characters that are probed. */
+function hasLongNumber(text: string): boolean {
+  for (let at = SAFE_DIGITS - 1; at < text.length; at += SAFE_DIGITS) {
+    if (!isDigitAt(text, at)) continue;
+    let start = at;
+    while (isDigitAt(text, start - 1)) start--;
+    while (isDigitAt(text, at)) at++;
+    if (at - start > SAFE_DIGITS || (at - start === SAFE_DIGITS && text[start] === '9')) return true;
+  }
+  return false;
+}
 
 /**
  * Parses JSON, or returns undefined for invalid input. Integers that would be rounded, such as long IDs, keep their
@@ -45,7 +62,7 @@ const LONG_NUMBER = /9\d{15}|\d{17}/;
  */
 export function parseJson(text: string): unknown {
   try {
-    return LONG_NUMBER.test(text) ? JSON.parse(text, keepDigits as (key: string, value: unknown) => unknown) : JSON.parse(text);
+    return hasLongNumber(text) ? JSON.parse(text, keepDigits as (key: string, value: unknown) => unknown) : JSON.parse(text);
   } catch {
     return undefined;
   }
@@ -54,8 +71,8 @@ export function parseJson(text: string): unknown {
 /** Not yet in the compiler's library: the reviver's access to source text, and JSON.rawJSON. */
 type Reviver = (key: string, value: unknown, context: { readonly source?: string }) => unknown;
 const { rawJSON } = JSON as unknown as { readonly rawJSON: (text: string) => unknown };
-const keepDigits: Reviver = (_key, value, { source }) =>
-  typeof value === 'number' && Number.isInteger(value) && !Number.isSafeInteger(value) && source !== undefined ? rawJSON(source) : value;
+const keepDigits: Reviver = (_key, value, { source = '' }) =>
+  Number.isInteger(value) && !Number.isSafeInteger(value) && hasLongNumber(source) ? rawJSON(source) : value;
 
 /** Converts a JSON value to text for a capture or comparison: strings unchanged, other values as JSON. */
 export const jsonText = (value: unknown): string => (typeof value === 'string' ? value : JSON.stringify(value));

@@ -12,6 +12,9 @@ export interface NetworkCause {
 /** The error caused by the `cut` fault. It is attributed to the target's side, because it simulates a network failure. */
 export const CONNECTION_CUT = { side: 'target', cause: 'cut', example: 'an injected fault cut the connection' } as const;
 
+/** The error code of a connection that the `cut` fault ended. */
+export const CUT_CODE = 'QUILT_CUT';
+
 export const networkError = (code: string, message: string): Error => Object.assign(new Error(message), { code });
 
 const CAUSE_BY_CODE: Readonly<Record<string, string>> = {
@@ -29,7 +32,7 @@ const CAUSE_BY_CODE: Readonly<Record<string, string>> = {
   EHOSTUNREACH: 'unreachable',
   ENETUNREACH: 'unreachable',
   EHOSTDOWN: 'unreachable',
-  QUILT_CUT: CONNECTION_CUT.cause,
+  [CUT_CODE]: CONNECTION_CUT.cause,
   QUILT_PROXY: 'proxy-refused',
   ENOTFOUND: 'dns',
   EAI_AGAIN: 'dns',

@@ -63,26 +63,35 @@ export interface Span {
   readonly isJson?: boolean;
 }
 
+/** A parameter whose value can contain further parameters. Reading each of their values would take quadratic time. */
+interface ParameterSyntax {
+  readonly start: RegExp;
+  readonly value: RegExp;
+}
+
+type Syntax = RegExp | ParameterSyntax;
+type SecretTest = (name: string, value: string) => boolean;
+
 /** In each pattern, the group `value` is a credential, provided that the group `name` is absent or a secret name. */
-const URL_SYNTAX: readonly RegExp[] = [
-  /[?&;~](?<name>[\w.-]{1,64})=(?=(?<value>(?:\$\{[^}]*\}|[^&?;\s}"'<])+))/dg,
+const URL_SYNTAX: readonly Syntax[] = [
+  { start: /[?&;~](?<name>[\w.-]{1,64})=/g, value: /(?:\$\{[^}]*\}|[^&?;\s}"'<])+/y },
   /:\/\/(?<value>[^\s/"?]{1,512})@/dg,
   /\bsips?:[^\s:@<>]{1,256}:(?<value>[^\s:@<>;]{1,256})@/dg,
   /\/\(S\((?<value>\w+)\)\)/dg, // the session ID of ASP.NET without cookies
 ];
 
-const BODY_SYNTAX: readonly RegExp[] = [
+const BODY_SYNTAX: readonly Syntax[] = [
   /\\"(?<name>[\w.-]{1,64})\\"\s{0,8}:\s{0,8}(?:\\")?(?=(?<value>(?<=")[^\\]+|\d+))/dg, // JSON that is quoted within JSON
   /\\x22(?<name>[\w.-]{1,64})\\x22\s{0,8}:\s{0,8}\\x22(?=(?<value>(?:(?!\\x22)[^"])+))/dg, // JSON in a log of nginx
   /'(?<name>[\w.-]{1,64})'\s{0,8}:\s{0,8}['"]?(?=(?<value>(?<=')[^']+|(?<=")[^"]+|\d+))/dg,
   /[{,]\s+(?<name>\w{1,64}): (['"`])(?=(?<value>(?:(?!\2).)+))/dg, // an object as console.log prints it
   /'(?<name>[\w.-]{1,64})' => '(?=(?<value>[^']+))/dg, // the same for a Map or URLSearchParams
-  /(?<![\w.-])(?<name>[\w.-]{1,64})=["']?(?=(?<value>[^\s&;,"'<]+))/dg,
+  { start: /(?<![\w.-])(?<name>[\w.-]{1,64})=["']?/g, value: /[^\s&;,"'<]+/y },
   /<(?<name>[\w.:-]{1,64})>(?<value>[^<]+)/dg,
   /\bname="(?<name>[^"]{1,64})"\r\n\r\n(?<value>[^\r]+)/dg, // multipart form
   /\bname="(?<name>[^"]{1,64})"[^<>]{0,200}?\b(?:value|content)="(?<value>[^"]+)/dg, // HTML input or meta element
   /\b(?:Bearer|Basic) (?=[a-z]*[^a-z\s])(?<value>[\w.~+/=-]{8,})/dg,
-  /\b(?<value>eyJ[\w-]{8,}\.[\w.-]*)/dg, // JWT
+  /\b(?:(?<value>eyJ[\w-]{8,}\.[\w.-]*)|eyJ[\w-]+)/dg, // JWT; a word without a dot is skipped, so that it is read only once
   /\binline:(?<value>[\w+/=]+)/dg, // SRTP master key (RFC 4568)
   /(?:k=(?:clear|base64):|a=key-mgmt:\w+ )(?<value>[^\s\\"]+)/dg, // other keys in SDP (RFC 4566, RFC 4567)
   /a=ice-pwd:(?<value>[\w+/]+)/dg, // In JSON, the letter of an escaped newline precedes it.
@@ -93,14 +102,34 @@ const BODY_SYNTAX: readonly RegExp[] = [
 /** Single sign-on with OAuth, CAS and SAML. A short code or ticket is ordinary data. */
 const SIGN_ON_SYNTAX = [/(?:^|[?&#])(?:code|ticket|SAMLResponse|SAMLart)=(?<value>[\w%.~+/=!*-]{16,})/dg];
 
-function spansOf(text: string, patterns: readonly RegExp[], isSecret: (name: string, value: string) => boolean = isSecretName): Span[] {
+/** Reads only the values of secret names, and skips the parameters within a credential, which are masked with it. */
+function addParameterSpans(spans: Span[], text: string, { start, value }: ParameterSyntax, isSecret: SecretTest): void {
+  let maskedUntil = 0;
+  start.lastIndex = 0;
+  for (let match = start.exec(text); match !== null; match = start.exec(text)) {
+    const name = match.groups?.name ?? '';
+    if (start.lastIndex < maskedUntil || !isSecretName(name)) continue;
+    value.lastIndex = start.lastIndex;
+    const found = value.exec(text);
+    if (found === null || !isSecret(name, found[0])) continue;
+    spans.push({ start: start.lastIndex, end: value.lastIndex });
+    maskedUntil = value.lastIndex;
+  }
+}
+
+function spansOf(text: string, patterns: readonly Syntax[], isSecret: SecretTest = isSecretName): Span[] {
   const spans: Span[] = [];
   for (const pattern of patterns) {
+    if (!(pattern instanceof RegExp)) {
+      addParameterSpans(spans, text, pattern, isSecret);
+      continue;
+    }
     // `matchAll` would copy the pattern, which takes longer than searching a line of a log.
     pattern.lastIndex = 0;
     for (let match = pattern.exec(text); match !== null; match = pattern.exec(text)) {
       const { groups, indices } = match;
-      const [start, end] = indices?.groups?.value ?? [0, 0];
+      if (indices?.groups?.value === undefined) continue;
+      const [start, end] = indices.groups.value;
       if (groups?.name === undefined || isSecret(groups.name, text.slice(start, end))) spans.push({ start, end });
     }
   }

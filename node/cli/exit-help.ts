@@ -52,7 +52,7 @@ export const EXIT_HELP: Readonly<Record<ExitName, { readonly meaning: string; re
       '`launch` refused instances with less than half of the estimated cores.',
     advice:
       'Check that the nodes can reach the seed. Check cores and labels with `quilt-swarm ' +
-      'plan`. `--allow-overload` overrides the refusal of `launch`.',
+      'plan`. `--allow-overload` or `--ignore-checks` overrides the refusal of `launch`.',
   },
   faultNotReverted: {
     meaning: 'Healing a fault failed or was not confirmed. This code takes precedence over all others.',

@@ -158,8 +158,8 @@ export interface PlacementRequest {
   readonly onlyTo: ReadonlySet<NodeId> | null;
 }
 
-/** Places the movable shards. The result does not depend on the order of `nodes`. */
-export function placeShards({ plan, previous, nodes, movable, onlyTo }: PlacementRequest): Assignment {
+/** Fills the nodes with the shards that they own. `placed` has the movable ones among them. */
+function fillBins({ plan, previous, nodes, movable, onlyTo }: PlacementRequest): { bins: Bin[]; placed: Map<ShardId, Bin> } {
   const bins = nodes
     .filter(({ role }) => role === 'load')
     .map(({ node, capabilities, exclusion }): Bin => ({ node, capabilities, exclusion, filledMillicores: 0 }));
@@ -172,6 +172,27 @@ export function placeShards({ plan, previous, nodes, movable, onlyTo }: Placemen
     bin.filledMillicores += shard.costMillicores;
     if (movable.has(shard.id)) placed.set(shard.id, bin);
   }
+  return { bins, placed };
+}
+
+/** Returns the movable shards that even out the load by moving to joiners. A joiner with more than the mean load gives up shards too. */
+export function shardsForJoiners(request: Omit<PlacementRequest, 'onlyTo'>, joiners: ReadonlySet<NodeId>): ShardId[] {
+  const { plan, previous } = request;
+  const { bins, placed } = fillBins({ ...request, onlyTo: joiners });
+  const ownedShards = plan.shards.filter(({ id }) => placed.has(id));
+  for (const batch of batchesOf(ownedShards, bins)) {
+    const totalOf = (amountOf: (bin: Bin) => number): number => batch.eligible.reduce((sum, bin) => sum + amountOf(bin), 0);
+    const meanUtilization = totalOf((bin) => bin.filledMillicores) / totalOf((bin) => bin.capabilities.capacityMillicores);
+    const receivers = batch.eligible.filter((bin) => joiners.has(bin.node) && utilization(bin) < meanUtilization);
+    moveToJoiners(batch, placed, new Set(receivers.map(({ node }) => node)));
+  }
+  return ownedShards.map(({ id }) => id).filter((id) => placed.get(id)?.node !== previous.owners[id]);
+}
+
+/** Places the movable shards. The result does not depend on the order of `nodes`. */
+export function placeShards(request: PlacementRequest): Assignment {
+  const { plan, previous, movable, onlyTo } = request;
+  const { bins, placed } = fillBins(request);
   const shards = plan.shards.filter((shard) => movable.has(shard.id));
   const ownedShards = shards.filter((shard) => placed.has(shard.id));
   const ownerlessBatches = (): Batch[] =>

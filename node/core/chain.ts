@@ -1,4 +1,4 @@
-// Builds the chain of coordinator decisions across terms. Each decision (roster, down, committee, phase) references its
+// Builds the chain of coordinator decisions across terms. Each decision (roster, down, move, committee, phase) references its
 // predecessor, and a new coordinator's `lead` entry references the last decision that it builds on. The effective chain
 // is the one that ends in the highest effective term, so a deposed coordinator's decision that its successor never
 // received is void on every node, whenever it arrives. The chain determines the committee, roster and phase and, with
@@ -139,6 +139,8 @@ function buildChainView(facts: LogFacts, founder: NodeId, term: number, decision
           hookNodes.delete(removed.node);
         }
         break;
+      case 'move':
+        break;
       case 'committee':
         derived.committee = entry.body;
         derived.committeeDecision = { term: entry.body.term, length: index + 1, decision: refOf(entry) };
@@ -222,7 +224,7 @@ export interface AssignmentState {
   assignment: Assignment | null;
   /** Maps `${shard}.${epoch}` to its owner, including past epochs. */
   readonly holders: Map<string, NodeId>;
-  /** By the same key, the part of the `down` decision that ended a claim during the load. */
+  /** By the same key, how a claim ended during the load, in the terms of a `down` decision. */
   readonly departures: Map<string, EntryOf<'down'>['body']['nodes'][number]>;
 }
 
@@ -242,6 +244,20 @@ function noteRevocations({ departures, plan, roster }: AssignmentState, { owners
   }
 }
 
+/** A yielded claim has ended like that of a node that left. Its epoch grows even if it returns to the same node. */
+function afterMove({ departures }: AssignmentState, previous: Assignment, entry: EntryOf<'move'>): Assignment {
+  const owners = [...previous.owners];
+  const epochs = [...previous.epochs];
+  for (const { shard, epoch, to, releaseSeq } of entry.body.moves) {
+    const node = owners[shard] ?? null;
+    if (node === null || epochs[shard] !== epoch) continue;
+    departures.set(claimKey(shard, epoch), { node, silentMs: RELEASED_SHARDS, releaseSeq });
+    owners[shard] = to;
+    epochs[shard] = epoch + 1;
+  }
+  return { ...previous, owners, epochs };
+}
+
 function applyDecision(derived: AssignmentState, entry: DecisionEntry, policy: NodeLossPolicy): void {
   const { plan, roster, down, assignment: before } = derived;
   const reassign = policy.kind === 'reassign' || !derived.started;
@@ -257,6 +273,8 @@ function applyDecision(derived: AssignmentState, entry: DecisionEntry, policy: N
     for (const { node } of entry.body.nodes) down.add(node);
     if (derived.started) noteDepartures(derived, before, entry);
     derived.assignment = afterDown(plan, before, entry, loadNodes(roster, down), reassign);
+  } else if (entry.kind === 'move' && before !== null) {
+    derived.assignment = afterMove(derived, before, entry);
   } else if (entry.kind === 'phase' && entry.body.phase === 'running') {
     derived.started = true;
   }

@@ -20,6 +20,15 @@ const isBusy = ({ owner, hasActiveFault }: NodeState): boolean =>
 /** Time that a node stays up after its last entry, so that the entry propagates. */
 export const LINGER_MS = 400;
 
+/** There is nothing to hand over before the roster, and no node to take it after the seal. */
+export const needsHandover = ({ chain, config }: NodeState): boolean =>
+  chain.phase !== 'sealed' && (config.role === 'load' || chain.phase !== 'forming');
+
+function exitOfDeparture({ departure }: NodeState): NodeState['pendingExit'] {
+  if (departure?.exit !== undefined) return { exit: departure.exit, message: departure.reason };
+  return { exit: 'stoppedByOperator', message: departure === null ? 'asked to leave' : `asked to leave: ${departure.reason}` };
+}
+
 /** Stops all running shards, gracefully unless the operator said otherwise. */
 export function stopLoad(state: NodeState, effects: Effects, reason: string): void {
   const { owner, plan, chain } = state;
@@ -96,10 +105,7 @@ export function leaveSwarm(state: NodeState, effects: Effects): void {
     // A leaving coordinator resigns first, because only a successor can accept its last windows and reassign its shards.
     if (state.leader !== null && !state.leader.resigned) resign(state, effects, state.leader, reason);
     state.exitAtMs = state.nowMs + state.config.timing.flushMs;
-    state.pendingExit = {
-      exit: 'stoppedByOperator',
-      message: state.departure === null ? 'asked to leave' : `asked to leave: ${state.departure.reason}`,
-    };
+    state.pendingExit = exitOfDeparture(state);
   }
   if (!isHandedOver(state) || needsReplacement(state) || state.facts.byes.has(state.config.self)) return;
   append(state, effects, 'bye', { reason: 'asked to leave' });

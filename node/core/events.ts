@@ -106,6 +106,9 @@ export type NodeEvent =
   /** Coordinator only: the result of the 'evaluate' effect. */
   | { readonly type: 'evaluated'; readonly nowMs: number; readonly exit: ExitName; readonly message: string }
   | { readonly type: 'signal'; readonly nowMs: number; readonly mode: SignalMode; readonly why?: Departure }
+  /** A write has failed, but local entries and windows can still be stored for long enough to hand over. */
+  | { readonly type: 'storage-degraded'; readonly nowMs: number; readonly message: string }
+  /** Local entries or windows cannot be stored, so the node must not send anything more. */
   | { readonly type: 'storage-failed'; readonly nowMs: number; readonly message: string }
   | { readonly type: 'clock-jumped'; readonly nowMs: number; readonly byMs: number };
 
@@ -153,12 +156,12 @@ export type StartEffect =
  */
 export type SignalMode = 'leave' | 'now' | 'orphaned';
 
-/** The reason why a node leaves before its run ends: its instance is being reclaimed, or the run cannot start. */
+/** The reason why a node leaves before its run ends: its instance is being reclaimed, its disk is full, or the run cannot start. */
 export interface Departure {
   readonly reason: string;
   /** Endpoints that take longer than this to leave are stopped. */
   readonly graceMsMax: number;
-  /** Exit status of a node that leaves immediately, also used in its report. Defaults to that of a stop by signal. */
+  /** Exit status of the node, also used in its report. Defaults to that of a stop by signal. */
   readonly exit?: ExitName;
 }
 
@@ -177,6 +180,8 @@ export type StopEffect =
     readonly graceMs: number;
     readonly reason: string;
     readonly isHandover?: boolean;
+    /** The handover concerns only these claims, and the node stays. */
+    readonly isYield?: boolean;
   };
 
 /** Events for the operator, shown in the live view, the log and the report's timeline. */

@@ -13,11 +13,11 @@ import {
   type NodeId,
   type SignedCommand,
 } from './messages.ts';
-import { applyToRecords, type ClaimRecord } from './progress/records.ts';
+import { applyToRecords, type ClaimRecord, recordKey } from './progress/records.ts';
 import { applyTrouble, detectCrash, type NodeTroubles } from './trouble/trouble-facts.ts';
 
 /** Entries that record a coordinator's decisions. Only those on the effective chain count. */
-export type DecisionEntry = EntryOf<'roster'> | EntryOf<'down'> | EntryOf<'committee'> | EntryOf<'phase'>;
+export type DecisionEntry = EntryOf<'roster'> | EntryOf<'down'> | EntryOf<'move'> | EntryOf<'committee'> | EntryOf<'phase'>;
 
 export interface LogFacts {
   readonly hellos: Map<NodeId, EntryOf<'hello'>>;
@@ -42,6 +42,8 @@ export interface LogFacts {
   readonly claims: Map<string, Set<NodeId>>;
   /** Released claims, as `${shard}.${epoch}/${author}`. */
   readonly releases: Set<string>;
+  /** Yielded claims in the same form, with the sequence number of their entry. */
+  readonly yields: Map<string, number>;
   /** Completed claims, in the same form. */
   readonly completions: Set<string>;
   /** The progress of claims, by the same key. */
@@ -82,6 +84,7 @@ export const createLogFacts = (): LogFacts => ({
   returned: new Map(),
   claims: new Map(),
   releases: new Set(),
+  yields: new Map(),
   completions: new Set(),
   claimRecords: new Map(),
   meetings: [],
@@ -192,6 +195,7 @@ export function applyEntry(facts: LogFacts, entry: Entry, verifyCommand: (comman
       return applyLead(facts, entry);
     case 'roster':
     case 'down':
+    case 'move':
     case 'committee':
     case 'phase':
       return applyDecision(facts, entry);
@@ -214,6 +218,9 @@ export function applyEntry(facts: LogFacts, entry: Entry, verifyCommand: (comman
       for (const claim of entry.body.claims) facts.releases.add(`${claimKey(claim.shard, claim.epoch)}/${entry.author}`);
       facts.leaving.add(entry.author);
       facts.version += 1;
+      return;
+    case 'yield':
+      for (const claim of entry.body.claims) facts.yields.set(recordKey(claim, entry.author), entry.seq);
       return;
     case 'complete':
       for (const claim of entry.body.claims) facts.completions.add(`${claimKey(claim.shard, claim.epoch)}/${entry.author}`);

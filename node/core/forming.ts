@@ -2,14 +2,15 @@
 // has joined, those nodes can run every shard, and joins have paused. Nodes that arrive later are admitted as joiners.
 
 import { overloadWarning } from '../plan/overload.ts';
+import { nodeList } from '../stats/trouble-sentences.ts';
 import { assign, nodeLoadsOf } from './assign.ts';
 import { hasLeft, isResponsive } from './leader.ts';
-import type { RosterMember } from './messages.ts';
-import type { LeaderState, NodeState } from './state.ts';
+import type { Manifest, RosterMember } from './messages.ts';
+import { firstManifest, type LeaderState, type NodeState } from './state.ts';
 import { withExclusion } from './trouble/exclusions.ts';
 
-/** How long the load nodes wait for expected seeds. A seed that was lost must not hold up the run. */
-const SEED_WAIT_MS = 30_000;
+/** How long the load nodes wait for expected seeds and optional scouts. One that was lost must not hold up the run. */
+const OPTIONAL_WAIT_MS = 30_000;
 /** Instances boot in waves. Starting in the middle of one would leave its last nodes without load. */
 const JOIN_PAUSE_MS = 5000;
 /** Nodes that the load would probably overload wait longer for the others. */
@@ -23,6 +24,13 @@ export function applicants(state: NodeState): RosterMember[] {
     members.push(withExclusion(state, { node, voter: body.voter, role: body.role, capabilities: body.capabilities }));
   }
   return members.sort((a, b) => (a.node < b.node ? -1 : 1));
+}
+
+/** Returns the names of the invited hosts whose scouts are not among the members. */
+export function missingEnrolledHosts({ enrolledHosts }: Manifest, members: readonly RosterMember[]): string[] {
+  if (enrolledHosts === undefined) return [];
+  const joined = new Set(members.filter(({ role }) => role === 'scout').map(({ capabilities }) => capabilities.labels.host));
+  return enrolledHosts.invited.filter((host) => !joined.has(host));
 }
 
 /** Returns why the run cannot start on these members yet, or null if it can. */
@@ -46,6 +54,10 @@ export function formingBlocker(state: NodeState, leader: LeaderState, members: r
   // Only a responsive node can become a voter. Without this wait, a load node would take a seed's seat and keep it.
   const isReady = ({ node, voter }: RosterMember): boolean => !voter || state.chain.voters.has(node) || isResponsive(state, leader, node);
   const seedCount = members.filter((member) => member.role === 'witness' && isReady(member)).length;
-  const hasSeeds = seedCount >= expectWitnesses || nowMs - joined.sinceMs > SEED_WAIT_MS || isPastDeadline;
-  return hasSeeds ? null : `${seedCount} of ${expectWitnesses} expected seeds joined`;
+  const hasWaited = nowMs - joined.sinceMs > OPTIONAL_WAIT_MS || isPastDeadline;
+  if (seedCount < expectWitnesses && !hasWaited) return `${seedCount} of ${expectWitnesses} expected seeds joined`;
+  const manifest = firstManifest(state)?.manifest;
+  if (manifest === undefined || (hasWaited && manifest.enrolledHosts?.areRequired !== true)) return null;
+  const missing = missingEnrolledHosts(manifest, members);
+  return missing.length === 0 ? null : `no scout joined from ${nodeList(missing)}; enrolled hosts must be able to reach the voters`;
 }

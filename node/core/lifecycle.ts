@@ -18,6 +18,7 @@ import type { EndReason, NodeId, Phase } from './messages.ts';
 import { lastOwnershipDecision } from './owned-shards.ts';
 import { drainMsMax, isSetUp, isTeardownDue, provisionedMeetings, setupProblem, teardownWaitMs } from './provisioning.ts';
 import { assessBeforeStart } from './reachability/redundancy.ts';
+import { moveYieldedShards } from './rebalance.ts';
 import { measureStartLeadMs } from './start-lead.ts';
 import { firstManifest, type LeaderState, type NodeState, operatorCommandsOf, swarmNow } from './state.ts';
 import { confirmExclusions, strandedWorkProblem } from './trouble/exclusions.ts';
@@ -229,6 +230,7 @@ function advanceRunning(state: NodeState, effects: Effects, leader: LeaderState)
   if (swarmNow(state) >= chain.t0SwarmMs + plan.durationMs) {
     endRun(state, effects, leader, 'completed', 'the planned load is complete');
   } else if (isLoadComplete(state, plan)) endRun(state, effects, leader, 'completed', 'every endpoint has finished');
+  else moveYieldedShards(state, effects, leader);
 }
 
 const awaitsTeardown = (state: NodeState): boolean =>

@@ -8,7 +8,7 @@ import type { Checkpoint } from '../plan/checkpoint.ts';
 import type { MeetingFacts, NodeLossPolicy, ScaleCommand, ShardId } from '../plan/plan-types.ts';
 import type { Exclusion, Trouble } from './trouble/work.ts';
 
-export const WIRE_VERSION = 3;
+export const WIRE_VERSION = 4;
 
 /** A libp2p PeerId in string form, or any short string in the simulator. */
 export type NodeId = string;
@@ -32,7 +32,7 @@ export interface Capabilities {
 }
 
 /**
- * Reference to a decision: a coordinator's entry (roster, down, committee, phase) that changes which node may run what.
+ * Reference to a decision: a coordinator's entry (roster, down, move, committee, phase) that changes which node may run what.
  * Decisions form one chain across terms (see chain.ts).
  */
 export interface DecisionRef {
@@ -83,6 +83,19 @@ export interface Manifest {
   /** Meetings and data must be ready within this time after the roster is sealed, or the run exits with code 100. */
   readonly setupMsMax: number;
   readonly submittedWallMs: number;
+  /** Scaling moves no shard to a joiner. A capacity search sets it, because the pause of a move would distort a step. */
+  readonly isPlacementFixed?: boolean;
+  readonly enrolledHosts?: EnrolledHosts;
+}
+
+/** The enrolled hosts that the operator selected for a run. */
+export interface EnrolledHosts {
+  /** The `host` labels of the scouts that were invited. */
+  readonly invited: readonly string[];
+  /** The addresses of the hosts that were not available. */
+  readonly absent: readonly string[];
+  /** Whether the run must not start without all invited scouts. */
+  readonly areRequired: boolean;
 }
 
 /**
@@ -193,6 +206,12 @@ export interface EntryBodies {
     /** The log of a node that released its claims holds their progress up to `releaseSeq`. */
     readonly nodes: readonly { readonly node: NodeId; readonly silentMs: number; readonly releaseSeq?: number }[];
   };
+  /** Decision: these yielded claims get a new owner. The log of the former one holds their progress up to `releaseSeq`. */
+  readonly move: {
+    readonly term: number;
+    readonly previous: DecisionRef | null;
+    readonly moves: readonly (Claim & { readonly to: NodeId; readonly releaseSeq: number })[];
+  };
   /** Decision: the committee from this point on. */
   readonly committee: Committee & { readonly term: number; readonly previous: DecisionRef | null };
   /** A voter holds the joint committee decision at this position, and will not vote for a candidate that lacks it. */
@@ -207,7 +226,9 @@ export interface EntryBodies {
   readonly claim: { readonly decision: DecisionRef; readonly claims: readonly Claim[] };
   /** A node that leaves early has released these claims, and their load has stopped. */
   readonly release: { readonly claims: readonly Claim[]; readonly reason: string };
-  /** The checkpoints of a node that leaves, and the claims that it never started. A coordinator appends those of a lost node. */
+  /** A node that stays has stopped the load of these claims for good, so that they can move to a joiner. */
+  readonly yield: { readonly claims: readonly Claim[] };
+  /** The checkpoints of a node that leaves or yields, and the claims that it never started. A coordinator appends those of a lost node. */
   readonly progress: { readonly checkpoints: readonly ClaimCheckpoint[]; readonly unstarted: readonly Claim[] };
   /** Meetings that the author provisioned or tore down. The owner of the meeting shard is responsible for teardown. */
   readonly meeting: {
@@ -271,6 +292,8 @@ export const ENTRY_KINDS = [
   'redundancy',
   'progress',
   'trouble',
+  'yield',
+  'move',
 ] as const satisfies readonly EntryKind[];
 
 export interface EntryHeader {

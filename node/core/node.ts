@@ -15,7 +15,7 @@ import { onTimeMessage, requestTimeIfLost } from './clock-recovery.ts';
 import { committeeTick } from './committee.ts';
 import type { NodeConfig } from './config.ts';
 import { noteOwnStall, supersededTermsTick } from './coordinator-loss.ts';
-import { leaveSwarm } from './drain.ts';
+import { leaveSwarm, needsHandover } from './drain.ts';
 import { createElection, electionTick, onVoteRequest, onVoteResponse } from './election.ts';
 import { type Departure, type Effects, type NodeEvent, noEffects, type RestoredState, type SignalMode } from './events.ts';
 import { discountSuspension, exitConditionsTick } from './exit-conditions.ts';
@@ -36,6 +36,7 @@ import { onProbeResult } from './reachability/survey.ts';
 import { countRejected, firstManifest, type NodeState } from './state.ts';
 import { onHeartbeat, onStatusAck, statusReportTick } from './status-report.ts';
 import { finishPreflight, reportIncident } from './trouble/own-troubles.ts';
+import { onStorageDegraded, onStorageFailed } from './trouble/storage.ts';
 import { createWindowsState, onWindowsHeld, restoreRunAge } from './window-tracking.ts';
 
 /** Maximum sleep between steps. Limits how late a deadline without a scheduled wakeup is noticed. */
@@ -190,9 +191,7 @@ export function exitOfSignal(mode: SignalMode, departure: Departure | undefined)
 }
 
 function onSignal(state: NodeState, mode: SignalMode, departure: Departure | undefined): void {
-  // There is nothing to hand over before the roster, and no node to take it after the seal.
-  const needsHandover = state.chain.phase !== 'sealed' && (state.config.role === 'load' || state.chain.phase !== 'forming');
-  if (mode === 'leave' && needsHandover && state.leave === 'no' && state.pendingExit === null) {
+  if (mode === 'leave' && needsHandover(state) && state.leave === 'no' && state.pendingExit === null) {
     state.leave = 'requested';
     state.departure = departure ?? null;
     return;
@@ -255,10 +254,10 @@ function handle(state: NodeState, effects: Effects, event: NodeEvent): void {
       return;
     case 'signal':
       return onSignal(state, event.mode, event.why);
+    case 'storage-degraded':
+      return onStorageDegraded(state, effects, event.message);
     case 'storage-failed':
-      state.pendingExit = { exit: 'storageFailed', message: event.message };
-      state.exitAtMs = state.nowMs;
-      return;
+      return onStorageFailed(state, event.message);
     case 'clock-jumped':
       effects.report.push({ event: 'clock-jumped', byMs: event.byMs });
       return;

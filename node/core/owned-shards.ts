@@ -4,8 +4,8 @@
 
 import type { Plan } from '../plan/plan-types.ts';
 import type { Effects } from './events.ts';
-import { claimKey } from './facts.ts';
 import type { Claim, DecisionRef } from './messages.ts';
+import { recordKey } from './progress/records.ts';
 import { type NodeState, type OwnedShard, type OwnerState, swarmNow } from './state.ts';
 
 export const createOwnerState = (windowLast: number): OwnerState => ({
@@ -13,6 +13,8 @@ export const createOwnerState = (windowLast: number): OwnerState => ({
   leaving: new Set(),
   grantUntilMs: Number.NEGATIVE_INFINITY,
   isSettled: false,
+  settledTerm: 0,
+  balanced: { chain: null, key: '' },
   wasBehind: false,
   wasMember: false,
   reconciledFor: null,
@@ -31,6 +33,7 @@ export const createOwnerState = (windowLast: number): OwnerState => ({
   setup: 'idle',
   isTearingDown: false,
   sharedSetupId: null,
+  formedMs: Number.POSITIVE_INFINITY,
   isLeaseExpired: false,
 });
 
@@ -38,7 +41,8 @@ export const createOwnerState = (windowLast: number): OwnerState => ({
 export function lastOwnershipDecision(state: NodeState): DecisionRef | null {
   for (let index = state.chain.decisions.length - 1; index >= 0; index--) {
     const entry = state.chain.decisions[index];
-    if (entry !== undefined && (entry.kind === 'roster' || entry.kind === 'down')) return { author: entry.author, seq: entry.seq };
+    if (entry !== undefined && (entry.kind === 'roster' || entry.kind === 'down' || entry.kind === 'move'))
+      return { author: entry.author, seq: entry.seq };
   }
   return null;
 }
@@ -47,15 +51,18 @@ export function lastOwnershipDecision(state: NodeState): DecisionRef | null {
 export function stopShards(state: NodeState, effects: Effects, shards: readonly OwnedShard[], graceMs: number, reason: string): void {
   if (shards.length === 0) return;
   for (const shard of shards) shard.stage = 'stopping';
-  const isHandover = state.leave === 'requested' && state.chain.phase === 'running';
-  effects.stop.push({ what: 'load', claims: shards.map((shard) => shard.claim), graceMs, reason, ...(isHandover && { isHandover }) });
+  const isYield = shards.every(({ isYielding }) => isYielding);
+  const isHandover = isYield || (state.leave === 'requested' && state.chain.phase === 'running');
+  const claims = shards.map((shard) => shard.claim);
+  effects.stop.push({ what: 'load', claims, graceMs, reason, ...(isHandover && { isHandover }), ...(isYield && { isYield }) });
 }
 
-/** Returns whether the effective chain assigns exactly this claim to this node, and the node has not released it. */
+/** Returns whether the effective chain assigns exactly this claim to this node, and the node has not released or yielded it. */
 export function isAssignedToSelf(state: NodeState, claim: Claim): boolean {
   const { assignment, config, facts } = state;
   if (assignment === null || assignment.owners[claim.shard] !== config.self || assignment.epochs[claim.shard] !== claim.epoch) return false;
-  return !facts.releases.has(`${claimKey(claim.shard, claim.epoch)}/${config.self}`) && !state.chain.down.has(config.self);
+  const key = recordKey(claim, config.self);
+  return !facts.releases.has(key) && !facts.yields.has(key) && !state.chain.down.has(config.self);
 }
 
 /** Returns the meeting indexes of a claimed meeting shard, or none for an endpoint shard. */

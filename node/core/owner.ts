@@ -15,7 +15,8 @@ import type { Claim, DecisionRef } from './messages.ts';
 import { isAssignedToSelf, lastOwnershipDecision, meetingsOf, stopShards } from './owned-shards.ts';
 import { sendCheckpoints } from './progress/checkpoints.ts';
 import { takeCheckpoint } from './progress/resume.ts';
-import { isSetUp, provisionedMeetings, setupTick } from './provisioning.ts';
+import { awaitsCommittee, isSetUp, provisionedMeetings, setupTick } from './provisioning.ts';
+import { MOVED_STARTS_PER_S, wasYielded, yieldTick } from './rebalance.ts';
 import { type NodeState, type OwnedShard, operatorCommandsOf } from './state.ts';
 import { reportStatusSoon } from './status-report.ts';
 import { mayTakeWork, reportIncident } from './trouble/own-troubles.ts';
@@ -66,7 +67,7 @@ const unprovisionedMeetings = (state: NodeState, plan: Plan, claim: Claim): numb
   meetingsOf(plan, claim).filter((meeting) => !provisionedMeetings(state).facts.has(meeting));
 
 function provision(state: NodeState, effects: Effects, plan: Plan): void {
-  if (plan.meetingCount === 0 || !isSetUp(state)) return;
+  if (plan.meetingCount === 0 || !isSetUp(state) || awaitsCommittee(state)) return;
   for (const shard of state.owner.owned.values()) {
     if (shard.stage !== 'ready' || shard.provisioning || plan.shards[shard.claim.shard]?.kind !== 'meetings') continue;
     const meetings = unprovisionedMeetings(state, plan, shard.claim);
@@ -129,7 +130,8 @@ function startLoad(state: NodeState, effects: Effects, plan: Plan): void {
     shard.stage = 'running';
     shard.started = true;
     owner.startedT0SwarmMs = chain.t0SwarmMs;
-    const restartRatePerS = Math.max(1, plan.restartRatePerS / Math.max(1, loadNodeCount));
+    const rateMinPerS = wasYielded(state, shard.claim) ? MOVED_STARTS_PER_S : 1;
+    const restartRatePerS = Math.max(rateMinPerS, plan.restartRatePerS / Math.max(1, loadNodeCount));
     effects.start.push({
       what: 'load',
       claim: shard.claim,
@@ -224,6 +226,7 @@ export function ownerTick(state: NodeState, effects: Effects): void {
   const { phase } = state.chain;
   if (state.leave !== 'no') return leaveSwarm(state, effects);
   if (phase !== 'claiming' && phase !== 'running' && phase !== 'draining') return;
+  state.owner.formedMs = Math.min(state.owner.formedMs, state.nowMs);
   stopVoidStart(state, effects);
   reconcile(state, effects);
   setupTick(state, effects);
@@ -238,6 +241,7 @@ export function ownerTick(state: NodeState, effects: Effects): void {
   provision(state, effects, state.plan);
   announceReady(state, effects);
   forwardScaleCommands(state, effects);
+  yieldTick(state, effects, state.plan);
   startLoad(state, effects, state.plan);
   announceCompletion(state, effects, state.plan);
   sendCheckpoints(state, effects);

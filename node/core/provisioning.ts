@@ -7,12 +7,17 @@ import { append } from './append.ts';
 import { CORE_LIMITS } from './config.ts';
 import type { Effects, NodeEvent } from './events.ts';
 import type { NodeId } from './messages.ts';
+import { isJoint } from './quorum.ts';
 import type { Meetings, MeetingsCache, NodeState, SetupProgress } from './state.ts';
 import { mayTakeWork } from './trouble/own-troubles.ts';
 import { HOOK_WORK, isExcluded } from './trouble/work.ts';
 
 /** Longer messages would not fit into a log entry. */
 const PROBLEM_LENGTH_MAX = 1000;
+/** Fewer voters cannot elect a coordinator after losing one. */
+const REELECTING_VOTERS_MIN = 3;
+/** Firewalls can keep a committee from ever growing, so the wait for it is limited, and takes little of `setupTimeout`. */
+const COMMITTEE_WAIT_MAX = { leases: 2, setupFraction: 0.25 } as const;
 
 /** If a meeting has several entries because its provisioning moved to another node, the latest by (lamport, author) counts. */
 function collectMeetings(state: NodeState): MeetingsCache {
@@ -62,6 +67,20 @@ export function setupProgress(state: NodeState): SetupProgress {
 
 /** Returns whether this node may provision meetings and start load: the plan has no setup, or the node holds its result. */
 export const isSetUp = (state: NodeState): boolean => state.plan?.setup === undefined || setupProgress(state).result?.problem === null;
+
+/**
+ * Under `reelect`, nothing is created on the target while the seed is about to share its vote. If the seed were lost then,
+ * no coordinator could order the teardown.
+ */
+export function awaitsCommittee({ chain, config, nowMs, owner }: NodeState): boolean {
+  const { committee, manifest, phase, roster } = chain;
+  if (phase !== 'claiming' || manifest?.onCoordinatorLoss !== 'reelect' || config.isLedBySeed === true) return false;
+  if (committee.voters.length >= REELECTING_VOTERS_MIN && !isJoint(committee)) return false;
+  const waitMsMax = Math.min(COMMITTEE_WAIT_MAX.leases * config.timing.leaseMs, COMMITTEE_WAIT_MAX.setupFraction * manifest.setupMsMax);
+  if (nowMs - owner.formedMs >= waitMsMax) return false;
+  const candidates = [...roster.values()].filter(({ node, voter }) => voter && !chain.voters.has(node));
+  return chain.voters.size + candidates.length >= REELECTING_VOTERS_MIN;
+}
 
 /** Returns why the setup has failed or can no longer succeed, or null. */
 export function setupProblem(state: NodeState): string | null {
@@ -126,7 +145,7 @@ export function setupTick(state: NodeState, effects: Effects, isSelfDrained = fa
   if (owner.setup !== 'idle' || nowMs >= owner.grantUntilMs || !mayTakeWork(state)) return;
   if (chain.setupNode === config.self && result === null) {
     if (isStarted) append(state, effects, 'setup', { stage: 'finished', data: '', problem: interruptedSetup('was restarted') });
-    else if (chain.phase === 'claiming') {
+    else if (chain.phase === 'claiming' && !awaitsCommittee(state)) {
       owner.setup = 'running';
       append(state, effects, 'setup', { stage: 'started', data: '', problem: null });
       effects.start.push({ what: 'run-hook', hook: 'setup' });

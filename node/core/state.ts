@@ -198,6 +198,8 @@ export interface OwnedShard {
   started: boolean;
   /** Set once its endpoints have done all their work. */
   completion?: 'unannounced' | 'announced';
+  /** Set once its load is being stopped so that it can move to a joiner. */
+  isYielding?: true;
 }
 
 export interface OwnerState {
@@ -211,6 +213,10 @@ export interface OwnerState {
    * other node can be running this node's shards, even after a change of coordinator.
    */
   isSettled: boolean;
+  /** The last term whose coordinator is known to have outlasted all earlier leases, and can therefore move shards. */
+  settledTerm: number;
+  /** rebalance.ts: the chain that was examined last, and the numbers of its scale commands and late admissions. */
+  balanced: { readonly chain: ChainView | null; readonly key: string };
   /** The last acknowledgment named a decision that this node did not have. */
   wasBehind: boolean;
   /** This node was a live member of the roster in the last step. */
@@ -242,6 +248,8 @@ export interface OwnerState {
   isTearingDown: boolean;
   /** The ID of the setup's result that the workers have. */
   sharedSetupId: string | null;
+  /** When this node learned that the swarm had formed. */
+  formedMs: number;
   isLeaseExpired: boolean;
 }
 

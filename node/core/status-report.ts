@@ -72,6 +72,7 @@ export function onStatusAck(state: NodeState, effects: Effects, from: NodeId, ac
   if (ack.granted && upToDate) {
     extendGrant(state, effects, ack.reportSentMs + config.timing.ownerLeaseMs);
     owner.isSettled ||= ack.settled && !owner.isLeaseExpired;
+    if (ack.settled) owner.settledTerm = ack.term;
   }
   const isLarge = isLargeSwarm(config);
   // Gossip may have overtaken the acknowledgment. Requesting an entry that does not exist yet would delay the real
@@ -93,7 +94,9 @@ function grantSelf(state: NodeState, effects: Effects): void {
   if (leader === null || !isActingLeader(state)) return;
   if (!state.chain.roster.has(state.config.self) || state.chain.down.has(state.config.self)) return;
   extendGrant(state, effects, state.nowMs + state.config.timing.ownerLeaseMs);
-  if (state.nowMs >= leader.settledAtMs) state.owner.isSettled = true;
+  if (state.nowMs < leader.settledAtMs) return;
+  state.owner.isSettled = true;
+  state.owner.settledTerm = leader.term;
 }
 
 /** Sends the next status report in this step. */

@@ -126,6 +126,7 @@ export function viewDigest(state: NodeState): string {
     [...facts.changedAddresses].sort(),
     redundancyWarning(state),
     [...facts.releases].sort(),
+    [...facts.yields].sort(),
     [...meetings.facts].map(([meeting, { author, lamport }]) => `${meeting}:${author}:${lamport}`).sort(),
     [...meetings.torndown].sort(),
     state.chainComplete ? [setup.isStarted, setup.result, setup.teardown] : null,

@@ -4,7 +4,11 @@ import * as z from 'zod';
 import { jsonSchema, regexSchema } from './option-schemas.ts';
 
 export const comparisonFields = {
-  equals: jsonSchema.optional().describe("The value equals this one. A check respects JSON types, so there `'5'` does not equal 5."),
+  equals: jsonSchema
+    .optional()
+    .describe(
+      "The value equals this one. A check respects JSON types, so there `'5'` does not equal 5. A single placeholder is compared as text.",
+    ),
   not: jsonSchema.optional().describe('The value exists and does not equal this one.'),
   contains: z.string().optional().describe('The value contains this string. A message condition searches the whole message.'),
   startsWith: z.string().optional().describe('The value starts with this string. A message condition tests the whole message.'),

@@ -20,31 +20,38 @@ import {
   thinkSchema,
 } from './option-schemas.ts';
 
-const CHECK_KINDS = ['status', 'header', 'json', 'bodyContains', 'bodyMatches', 'durationBelow'] as const;
+const CHECK_KINDS = ['status', 'header', 'json', 'bodyContains', 'bodyMatches', 'durationBelow', 'urlContains', 'urlMatches'] as const;
 
 const presentKeys = (input: object, kinds: readonly string[]): string[] => kinds.filter((kind) => kind in input);
 
-/** One assertion on a response. */
-export const checkSchema = z
-  .strictObject({
-    name: z.string().max(80).optional().describe('Value of the `check` tag. The default is a description of the check.'),
-    status: statusesSchema.optional().describe('Expected statuses.'),
-    header: headerNameSchema.optional().describe('Response header to check. Without a comparison, it must exist.'),
-    json: jsonPathSchema.optional().describe('JSON path of the value to check. Without a comparison, it must exist.'),
-    bodyContains: z.string().min(1).optional().describe('Substring that the body must contain.'),
-    bodyMatches: regexSchema.optional().describe('Pattern that the body must match.'),
-    durationBelow: durationSchema.optional().describe('Upper limit for the duration of the request.'),
-    ...comparisonFields,
-  })
-  .refine((check) => presentKeys(check, CHECK_KINDS).length === 1, { message: `a check needs exactly one of: ${CHECK_KINDS.join(', ')}` })
-  .refine((check) => 'header' in check || 'json' in check || !hasComparison(check), {
-    message: 'a comparison such as equals requires header or json',
-  });
+const checkFields = {
+  name: z.string().max(80).optional().describe('Value of the `check` tag. The default is a description of the check.'),
+  status: statusesSchema.optional().describe('Expected statuses.'),
+  header: headerNameSchema.optional().describe('Response header to check. Without a comparison, it must exist.'),
+  json: jsonPathSchema.optional().describe('JSON path of the value to check. Without a comparison, it must exist.'),
+  bodyContains: z.string().min(1).optional().describe('Substring that the body must contain.'),
+  bodyMatches: regexSchema.optional().describe('Pattern that the body must match.'),
+  durationBelow: durationSchema.optional().describe('Upper limit for the duration of the request.'),
+  ...comparisonFields,
+};
 
-const CAPTURE_SOURCES = ['json', 'header', 'regex', 'text', 'status'] as const;
+function checkSchemaOf<Fields extends typeof checkFields>(fields: Fields) {
+  const kinds = CHECK_KINDS.filter((kind) => kind in fields);
+  return z
+    .strictObject(fields)
+    .refine((check) => presentKeys(check, kinds).length === 1, { message: `a check needs exactly one of: ${kinds.join(', ')}` })
+    .refine((check: object) => 'header' in check || 'json' in check || !hasComparison(check), {
+      message: 'a comparison such as equals requires header or json',
+    });
+}
 
-const isHeaderWithRegex = (capture: object): boolean =>
-  presentKeys(capture, CAPTURE_SOURCES).length === 2 && 'header' in capture && 'regex' in capture;
+/** One assertion on a message or an event. */
+export const checkSchema = checkSchemaOf(checkFields);
+
+const CAPTURE_SOURCES = ['json', 'header', 'regex', 'text', 'status', 'url'] as const;
+
+const isSearch = (capture: object): boolean =>
+  presentKeys(capture, CAPTURE_SOURCES).length === 2 && 'regex' in capture && presentKeys(capture, ['json', 'header', 'url']).length === 1;
 
 /** Selects a value in a response. */
 const responseCaptureSchema = z.union([
@@ -55,9 +62,13 @@ const responseCaptureSchema = z.union([
       header: headerNameSchema.optional().describe('Captures this response header.'),
       regex: regexSchema
         .optional()
-        .describe('Searches the body, or `header` if it is set. Captures the first group, or the whole match if there is no group.'),
+        .describe(
+          'Searches the body, or the value of `json`, `header` or `url`. Captures the first group, or the whole match if there is no group. ' +
+            'A value of the endpoint, such as `${data.name}`, matches literally.',
+        ),
       text: z.literal(true).optional().describe('Captures the whole body.'),
       status: z.literal(true).optional().describe('Captures the status code. List the statuses that the journey handles under `expect`.'),
+      url: z.literal(true).optional().describe('Captures the final URL, after any redirects.'),
       where: z
         .record(z.string().min(1), z.union([z.string(), z.number(), z.boolean(), z.null()]))
         .optional()
@@ -70,8 +81,8 @@ const responseCaptureSchema = z.union([
         .describe('A missing value is not a failure. Use it, for example, for a "next" link that the last page lacks.'),
       secret: secretSchema,
     })
-    .refine((capture) => presentKeys(capture, CAPTURE_SOURCES).length === 1 || isHeaderWithRegex(capture), {
-      message: 'a capture needs exactly one of: json, header, regex, text, status; or header together with regex',
+    .refine((capture) => presentKeys(capture, CAPTURE_SOURCES).length === 1 || isSearch(capture), {
+      message: 'a capture needs exactly one of: json, header, regex, text, status, url; or json, header or url together with regex',
     })
     .refine((capture) => 'json' in capture || presentKeys(capture, ['where', 'value']).length === 0, {
       message: 'where and value require json, because they select from the items of a list',
@@ -84,12 +95,14 @@ const responseCaptureSchema = z.union([
 const capturesSchema = z.record(nameSchema, responseCaptureSchema);
 
 /** Selects a value in a message or an event. */
-export const captureSchema = responseCaptureSchema.refine(
-  (capture) => typeof capture === 'string' || !('status' in capture),
-  'only an HTTP response has a status',
-);
+export const captureSchema = responseCaptureSchema
+  .refine((capture) => typeof capture === 'string' || !('status' in capture), 'only an HTTP response has a status')
+  .refine((capture) => typeof capture === 'string' || !('url' in capture), 'only an HTTP response has a URL');
 
-const responseCheckSchema = checkSchema.safeExtend({
+const responseCheckSchema = checkSchemaOf({
+  ...checkFields,
+  urlContains: z.string().min(1).optional().describe('Substring that the final URL, after any redirects, must contain.'),
+  urlMatches: regexSchema.optional().describe('Pattern that the final URL must match. The URL is absolute and includes its query.'),
   informational: z
     .boolean()
     .optional()
@@ -273,13 +286,34 @@ export const callFields = {
       'Statuses that count as success. By default, a request of an `http` group ' +
         'expects those of the journey and of its own status checks.',
     ),
+  redirects: z
+    .int()
+    .min(0)
+    .max(20)
+    .optional()
+    .describe(
+      "Maximum redirects to follow. The default is the journey's `redirects`, or 0 if `expect` lists only redirects. " +
+        'Outside `http` groups, `setup` and `teardown`, it is 0, or 10 for a request that has no redirect in `expect` and has ' +
+        '`form`, `endsAt`, `redirected`, or a check or capture of its URL.',
+    ),
+  redirected: z
+    .boolean()
+    .optional()
+    .describe('With `true`, the request fails unless it is redirected, as an accepted form is. With `false`, it fails if it is.'),
+  endsAt: z
+    .string()
+    .regex(/^(?:\/|https?:\/\/|\$\{)[^?#]*$/, 'must be a path such as /orders/*, or a URL, without ? or #; check a query with urlContains')
+    .optional()
+    .describe(
+      'The request fails unless it ends at this path or URL, with any query. `*` matches text within one segment. May contain ${...}.',
+    ),
   checks: z
     .array(responseCheckSchema)
     .max(50)
     .optional()
     .describe(
       'Assertions on the response. Each has exactly one of `status`, `header`, `json`, `bodyContains`, ' +
-        '`bodyMatches` and `durationBelow`. A failed check is counted but does not end a journey.',
+        '`bodyMatches`, `urlContains`, `urlMatches` and `durationBelow`. A failed check is counted but does not end a journey.',
     ),
   captures: capturesSchema
     .default({})
@@ -321,6 +355,12 @@ export const hookCallSchema = z
     expect: statusesSchema.default([[200, 299]]).describe('Statuses that count as success.'),
   })
   .superRefine(validateCall);
+
+/** Marks a journey that an earlier release imported. It is a symbol because the other keys are part of the plan hash. */
+export const EXPECTS_RECORDED_REDIRECTS = Symbol('expects recorded redirects');
+
+/** A limit for readability. The generator could handle more. */
+export const REQUESTS_MAX = 200;
 
 export type CheckOptions = z.output<typeof responseCheckSchema>;
 export type CaptureOptions = z.output<typeof captureSchema>;

@@ -46,6 +46,8 @@ export interface Plan {
   /** A version prefix and the hex SHA-256 of the canonical plan. The run does not start unless it is equal on all nodes. */
   readonly hash: string;
   readonly shards: readonly Shard[];
+  /** By group index, for the scale commands. They are not part of the hash. */
+  readonly groupNames?: readonly string[];
   readonly meetingCount: number;
   /** Total number of endpoint sessions. `activeMax` is the peak number of concurrent ones. */
   readonly endpointCount: number;
@@ -71,6 +73,8 @@ export interface PlannedSession {
   readonly meetingIndex: number;
   /** Index into the group's data rows or -1. */
   readonly dataRow: number;
+  /** The same for each of the group's `otherTables`. */
+  readonly otherRows?: readonly number[];
   readonly startMs: number;
   readonly stopMs: number;
 }

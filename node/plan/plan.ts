@@ -4,9 +4,11 @@
 // spreads over all others, and number at most SHARDS_MAX, so that the claims fit in the log.
 
 import { assert } from '../base/assert.ts';
+import { dataRowOf, withOtherRows } from './data-rows.ts';
 import { forEachSession, WHOLE_GROUP } from './endpoint-sessions.ts';
 import { hashOfPlan } from './plan-hash.ts';
 import type { Plan, PlannedSession, ScaleCommand, Shard } from './plan-types.ts';
+import type { DataTable } from './scenario-types.ts';
 import { hasTeardown, runnerTypeOf, type ValidGroup, type ValidScenario } from './scenario-types.ts';
 
 /** More shards balance better but need larger claims: 4,096 shards take about 40 KB of claim entries. */
@@ -73,7 +75,8 @@ export function makePlan(scenario: ValidScenario, costs: Readonly<Record<string,
     shards,
     ...((teardownMsMax > 0 || scenario.setup !== undefined) && { setup: { teardownMsMax } }),
   };
-  return { hash: hashOfPlan(scenario, content), ...content, shards: withExpectedCosts(shards, groups) };
+  const groupNames = scenario.groups.map(({ name }) => name);
+  return { hash: hashOfPlan(scenario, content), ...content, groupNames, shards: withExpectedCosts(shards, groups) };
 }
 
 /** Returns the expected cost of each planned endpoint at the peak. Arrivals that have done their work cost nothing. */
@@ -130,10 +133,14 @@ export const activeMaxOf = (scenario: ValidScenario, group: ValidGroup): number 
  * the full tables. A plan made from the result has a different hash.
  */
 export function withoutRows(scenario: ValidScenario): ValidScenario {
+  const emptied = (table: DataTable): DataTable => {
+    const { length } = table.rows;
+    return { ...table, rows: { length, at: () => undefined, [Symbol.iterator]: () => [].values() } };
+  };
   const groups = scenario.groups.map((group): ValidGroup => {
     if (group.data === null) return group;
-    const { length } = group.data.rows;
-    return { ...group, data: { ...group.data, rows: { length, at: () => undefined, [Symbol.iterator]: () => [].values() } } };
+    const otherTables = group.otherTables?.map((share) => ({ ...share, data: emptied(share.data) }));
+    return { ...group, data: emptied(group.data), ...(otherTables && { otherTables }) };
   });
   return { ...scenario, groups };
 }
@@ -165,7 +172,7 @@ export function* expandShard(
   const order = Uint32Array.from(starts.keys()).sort((a, b) => starts[a]! - starts[b]! || slots[a]! - slots[b]!);
   for (const at of order) {
     const endpointIndex = slots[at]!;
-    yield {
+    yield withOtherRows(group, {
       groupIndex: group.index,
       endpointIndex,
       sessionIndex: sessions[at]!,
@@ -173,7 +180,7 @@ export function* expandShard(
       dataRow: dataRowOf(group, endpointIndex),
       startMs: starts[at]!,
       stopMs: stops[at]!,
-    };
+    });
   }
 }
 
@@ -182,14 +189,6 @@ export function meetingOf(scenario: ValidScenario, group: ValidGroup, slot: numb
   const count = scenario.meetings?.count ?? 0;
   if (group.meetings === null || count === 0) return -1;
   return group.meetings === 'fill' ? Math.floor(slot / group.perMeeting) % count : slot % count;
-}
-
-/** Returns the data row of a slot, or -1 if there is no data, each iteration takes its own row, or a `scale` command has exhausted the unique rows. */
-export function dataRowOf(group: ValidGroup, slot: number): number {
-  if (group.data === null || group.data.rows.length === 0 || group.data.perIteration !== undefined) return -1;
-  if (!group.data.unique) return slot % group.data.rows.length;
-  const row = group.dataRowFirst + slot;
-  return row < group.data.rows.length ? row : -1;
 }
 
 function sessionsOf(scenario: ValidScenario, group: ValidGroup): GroupSessions {

@@ -55,8 +55,16 @@ export interface DataTable {
   readonly unique: boolean;
   /** The order of the rows if each iteration takes a new one. Omitted if each endpoint keeps its row. */
   readonly perIteration?: 'sequential' | 'random';
+  /** Makes a random order independent of that of other tables. Omitted if no group combines the table with another. */
+  readonly randomKey?: number;
   readonly columns: readonly string[];
   readonly rows: DataRows;
+}
+
+/** A table, and where the rows of one group begin in it. */
+export interface TableShare {
+  readonly data: DataTable;
+  readonly dataRowFirst: number;
 }
 
 /** Assumed uplink rate of an endpoint that declares none: an audio and video call at 230 kbit/s. */
@@ -132,11 +140,14 @@ export interface ValidGroup {
   readonly clientFaults: readonly ClientFaultKind[];
   /** As the endpoint type declares it (api/endpoint.ts). */
   readonly harmlessWaitMs?: number;
+  /** The leading table, which is the one that restricts the group's work the most. */
   readonly data: DataTable | null;
   /** The group's first row of `data`. Groups that use the same unique data get disjoint rows. */
   readonly dataRowFirst: number;
   /** The number of the group's rows, if each iteration takes a unique one. */
   readonly dataRowCount?: number;
+  /** Omitted unless the group has several tables. An iteration that has a row of `data` also has one of each of these. */
+  readonly otherTables?: readonly TableShare[];
   readonly streams?: StreamPolicies;
   readonly gracefulStopMs: number;
   /** Declared cost of one active endpoint, thousandths of a core. */

@@ -6,7 +6,7 @@
 import { nearest } from '../base/suggest.ts';
 import { GENERATED_NAMES } from './generated-values.ts';
 import type { MeetingFacts, PlannedSession } from './plan-types.ts';
-import type { ValidGroup, ValidScenario } from './scenario-types.ts';
+import type { DataTable, ValidScenario } from './scenario-types.ts';
 import { compileTemplate, EXPRESSION_PATTERN, REFERENCE, type TemplateEscape } from './template.ts';
 import { filters } from './template-filters.ts';
 
@@ -77,7 +77,10 @@ export function valuesFor(session: PlannedSession, scenario: ValidScenario, meet
   values['endpoint.life'] = String(session.sessionIndex);
   if (session.meetingIndex >= 0) values['meeting.index'] = String(session.meetingIndex);
   if (meeting !== null) for (const [name, value] of Object.entries(meeting.values)) values[`meeting.${name}`] = value;
-  addDataRow(values, group, session.dataRow);
+  addDataRow(values, group.data, session.dataRow);
+  group.otherTables?.forEach(({ data }, at) => {
+    addDataRow(values, data, session.otherRows?.[at] ?? -1);
+  });
   return values;
 }
 
@@ -96,7 +99,7 @@ function scenarioValues(scenario: ValidScenario): Record<string, string> {
   return values;
 }
 
-export function addDataRow(values: Record<string, string>, { data }: ValidGroup, rowIndex: number): void {
+export function addDataRow(values: Record<string, string>, data: DataTable | null, rowIndex: number): void {
   const row = rowIndex < 0 ? undefined : data?.rows.at(rowIndex);
   if (data === null || row === undefined) return;
   data.columns.forEach((column, at) => {

@@ -1,9 +1,12 @@
 // Template filters, as in `${name | url}`. Each one encodes or decodes a value for the context in which it is inserted.
 
+import { percentDecode } from '../base/percent-decode.ts';
+
 export type Filter = (value: string) => string;
 
 export const filters: Readonly<Record<string, Filter>> = {
   url: (value) => encodeURIComponent(value.toWellFormed()),
+  urldecode: percentDecode,
   base64: (value) => Buffer.from(value, 'utf8').toString('base64'),
   /** Decodes the HTML entities in an attribute or text, as a browser does. */
   html: (value) => value.replace(ENTITY, decodeEntity),

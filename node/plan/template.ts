@@ -12,11 +12,24 @@ import { type Filter, filters } from './template-filters.ts';
 export const VALUE_SOURCE = Symbol('value source');
 /** Holds, among the local values of one HTTP request, the named values that last for that request. */
 export const REQUEST_VALUES = Symbol('request values');
+/** Holds the user's cookies among the local values. */
+export const COOKIE_SOURCE = Symbol('cookie source');
+/** Holds, among the local values of one HTTP request, the URL that decides between cookies of the same name. */
+export const COOKIE_URL = Symbol('cookie URL');
+
+export const COOKIE_PREFIX = 'cookie.';
+export const isCookieName = (name: string): boolean => name.startsWith(COOKIE_PREFIX);
+
+export interface CookieSource {
+  cookieValue(name: string, url: TemplateValues[typeof COOKIE_URL]): string | undefined;
+}
 
 export interface TemplateValues {
   readonly [name: string]: string;
   readonly [VALUE_SOURCE]?: ValueSource;
   readonly [REQUEST_VALUES]?: Map<string, string>;
+  readonly [COOKIE_SOURCE]?: CookieSource;
+  readonly [COOKIE_URL]?: { readonly origin: string; readonly path: string } | undefined;
 }
 
 export interface Template<Rendered = string> {
@@ -88,6 +101,10 @@ type Generate = (values: TemplateValues, local: TemplateValues | undefined) => s
 
 function generatorOf(name: string): Generate | undefined {
   if (name.startsWith('values.')) return (values, local) => values[VALUE_SOURCE]?.named(name, values, local);
+  if (isCookieName(name)) {
+    const cookie = name.slice(COOKIE_PREFIX.length);
+    return (values, local) => (local?.[COOKIE_SOURCE] ?? values[COOKIE_SOURCE])?.cookieValue(cookie, local?.[COOKIE_URL]);
+  }
   const generated = compileGenerated(name);
   if (typeof generated !== 'object') return undefined;
   const { generate, listName } = generated;

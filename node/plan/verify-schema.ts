@@ -24,6 +24,7 @@ export const verifySchema = z.strictObject({
     .optional()
     .describe(
       'Whom each member should see: `all` others, the `speaker`, or a number of others. A map sets this by group. Without it, video ' +
-        'fails only if it is from another meeting or takes twice `maxDelay`. `false` verifies only audio.',
+        'fails only if it is from another meeting or takes twice `maxDelay`, and the files of `sip` and `h323` callers are unverified. ' +
+        '`false` verifies only audio.',
     ),
 });

@@ -65,6 +65,10 @@ export interface RuntimeStore {
   putWindows(node: NodeId, windows: readonly WindowFrame[]): Promise<void>;
   /** Returns the stored windows with numbers in [from, to], in order. */
   windows(node: NodeId, from: number, to: number): Promise<WindowFrame[]>;
+  /** Deletes the windows with numbers in [from, to]. */
+  removeWindows(node: NodeId, from: number, to: number): Promise<void>;
+  /** Called at the first write that fails. The node's own entries and windows may still fit into a small reserve. */
+  onFailure(listener: (message: string) => void): void;
   close(): Promise<void>;
 }
 

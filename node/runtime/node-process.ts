@@ -43,6 +43,7 @@ import { bundlesFolderOf, removeBundles } from './remove-bundles.ts';
 import { encodeFilePart, parseFileRequest, ReportServer } from './run-files.ts';
 import { NodeServerLogs } from './server-logs/node-server-logs.ts';
 import { runShutdownSteps } from './shutdown-steps.ts';
+import { hasNothingToReplay, removeSpools } from './spool-removal.ts';
 import { NodeDelivery } from './statistics/node-delivery.ts';
 import { NodeStatistics } from './statistics/statistics.ts';
 import { reportHandoverOf, reportKeepers } from './surviving-report.ts';
@@ -180,9 +181,10 @@ class RunningNode {
     this.#statistics = this.#createStatistics();
     this.#reportCopier = new ReportCopier(init, this.#state, this.#statistics);
     this.#delivery = this.#createDelivery();
+    if (hasNothingToReplay(this.#state, init.dataFolder)) this.#delivery.stop();
     this.#artifacts = createNodeArtifacts(init, note);
     this.#faultScheduler = this.#createFaultScheduler();
-    init.runFolder.onFailure((message) => this.#push({ type: 'storage-failed', message }));
+    for (const storage of [store, init.runFolder]) storage.onFailure((message) => this.#push({ type: 'storage-degraded', message }));
     init.runFolder.appendEntries(init.restored.entries);
     if (init.restored.entries.length > 0) this.#examples.restore();
     if (isObserver(config)) this.#endWithSurvivingReport().catch((error) => this.#onInternalError(error));
@@ -275,7 +277,7 @@ class RunningNode {
         if (this.#init.config.role === 'scout') return this.#beginScouting();
         this.#loadPlan(start.manifest, start.from).catch((error) =>
           this.#push({
-            type: isDiskFull(error) ? 'storage-failed' : 'plan-failed',
+            type: isDiskFull(error) ? 'storage-degraded' : 'plan-failed',
             message: `cannot store the scenario: ${error.message}`,
           }),
         );
@@ -584,6 +586,7 @@ class RunningNode {
       ...reportSteps,
       ...uploadSteps,
       () => mesh.stop(),
+      () => removeSpools(this.#init, this.#state, exit.exit, this.#statistics.isReportComplete()),
       () => store.close(),
     ]).then(this.#resolveExit);
   }

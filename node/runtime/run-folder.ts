@@ -3,7 +3,19 @@
 // and DAG-CBOR [node, number, payload], which runtime/statistics/window-file.ts reads. It is flushed every second, so a killed coordinator
 // loses at most the last second.
 
-import { closeSync, existsSync, fsyncSync, openSync, readdirSync, renameSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  closeSync,
+  existsSync,
+  fsyncSync,
+  mkdirSync,
+  openSync,
+  readdirSync,
+  renameSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { encodeCbor } from '../base/binary/fast-cbor.ts';
 import { isDiskFull } from '../base/errors.ts';
@@ -248,12 +260,23 @@ export function startOfFolder(name: string): number | null {
   return Number.isNaN(wallMs) ? null : wallMs;
 }
 
+/** Creates `basePath`, or its first free numbered variant. Only `mkdir` can tell which of two simultaneous runs owns a name. */
+function claimFolder(basePath: string): string {
+  for (let count = 1; ; count++) {
+    const path = count === 1 ? basePath : `${basePath}-${count}`;
+    try {
+      mkdirSync(path, { mode: 0o700 });
+      return path;
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error;
+    }
+  }
+}
+
 /** Creates a new run folder below `parent`, and points `parent`/latest at it. A failure, also of `populate`, leaves nothing behind. */
 export function createRunFolder(parent: string, scenarioName: string, wallMs: number, populate?: (path: string) => void): string {
   makeFolder(parent);
-  const basePath = join(parent, runFolderName(scenarioName, wallMs));
-  let path = basePath;
-  for (let count = 2; existsSync(path); count++) path = `${basePath}-${count}`;
+  const path = claimFolder(join(parent, runFolderName(scenarioName, wallMs)));
   try {
     makeFolder(join(path, RUN_FILES.nodes), 0o700);
     populate?.(path);

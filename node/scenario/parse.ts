@@ -16,6 +16,7 @@ import { stagesOfGroups } from '../plan/named-stages.ts';
 import type { ValidGroup, ValidPolicies, ValidScenario } from '../plan/scenario-types.ts';
 import { derivedFilesOf } from './derived-files.ts';
 import { type EndpointKind, NO_FILES, type ScenarioFiles } from './endpoint-kind.ts';
+import { markReleasedImports } from './released-imports.ts';
 import { groupSchema, isName, scalarSections, scenarioSchema } from './schema.ts';
 import { type FoundSecrets, findSecrets, redactProblems, withSecrets } from './secrets.ts';
 import { checkTargets, type LoadedTables, loadTables } from './sections.ts';
@@ -83,8 +84,8 @@ export function parseScenario(text: string, fileName: string, options: ParseOpti
   const targets = resolveTargets(resolved, mappingOf(root).targets);
   const loaded = loadTables(mappingOf(root), resolved, files);
   const stateOf = (variables: ResolvedVariables): ParseState => {
-    const scope = [mappingOf(root), loaded.quotable, options.endpointTypes] as const;
-    const substituted = substituteTree(root, variables, withDynamicNames(namesAt(...scope), ...scope));
+    const declaredNamesAt = namesAt(mappingOf(root), loaded, options.endpointTypes);
+    const substituted = substituteTree(root, variables, withDynamicNames(declaredNamesAt, mappingOf(root), options.endpointTypes));
     const findings = [...variables.findings, ...loaded.findings];
     return {
       tree: mappingOf(withSchemaKeys(scenarioSchema, substituted.value, [], findings)),
@@ -110,6 +111,7 @@ export function parseScenario(text: string, fileName: string, options: ParseOpti
   const notes = [...source.value.notes, ...scenario.notes, ...locateFindings(state, state.warnings, source.value, fileName)];
   return ok({
     ...scenario,
+    groups: markReleasedImports(scenario.groups, text, source.value),
     files: [...usedFiles].sort(),
     notes: redactProblems(notes, secrets.values),
   });
@@ -192,6 +194,7 @@ function assemble(state: ParseState, inputs: ParseInputs): ValidScenario | null 
   const context: GroupCheckContext = {
     kinds: inputs.kinds,
     meetingCount: hasInvalidMeetings ? null : (rawSection?.count ?? 0),
+    areMeetingsVerified: Boolean(rawSection?.verify),
     tables: inputs.loaded.tables,
     tableNames: inputs.loaded.names,
     machine: inputs.files,
@@ -283,7 +286,9 @@ function groupsOf(state: ParseState, context: GroupCheckContext): { groups: Vali
       });
     const raw = mappingOf(mappingOf(rawSection)[name]);
     const kind = kindOfGroup(raw.type, path, context, state.findings);
-    const behavior = kind === null ? null : behaviorOfGroup(state, kind, raw, path, context);
+    const hasMeetings = raw.meetings === undefined ? raw.perMeeting !== undefined : raw.meetings !== 'none';
+    const machine = { ...context.machine, isInVerifiedMeeting: hasMeetings && context.areMeetingsVerified };
+    const behavior = kind === null ? null : behaviorOfGroup(state, kind, raw, path, { ...context, machine });
     isIncomplete ||= kind === null || (behavior === null && kind.metricsOf !== undefined);
     const { behaviour: _, ...rest } = raw;
     const written = typeof raw.behaviour === 'object' ? rest : mappingOf(rawSection)[name];

@@ -304,7 +304,13 @@ export const groupSchema = z.strictObject({
     ),
   tags: labelsSchema.default({}).describe('Tags added to every sample of the group, in addition to `group`.'),
   impairment: impairmentMixSchema.optional(),
-  data: z.string().optional().describe('Name of a table under data:. Its columns are available as ${data.COLUMN}.'),
+  data: z
+    .union([z.string(), z.array(z.string()).min(1).max(16)])
+    .optional()
+    .describe(
+      'Name of a table under data:, or a list of names. The columns are available as ${data.COLUMN}. ' +
+        'A column that several of the tables have is ${data.TABLE.COLUMN}.',
+    ),
   gracefulStop: durationSchema.optional().describe("Overrides the scenario's `gracefulStop`."),
   streams: z
     .record(z.string(), z.enum(STREAM_POLICIES))

@@ -18,9 +18,11 @@ import {
 import { targetsOf } from '../plan/allowed-targets.ts';
 import type { DataTable, ScenarioSecrets, ValidScenario } from '../plan/scenario-types.ts';
 import { namesIn } from '../plan/substitute.ts';
+import { isCookieName } from '../plan/template.ts';
 import { paramsIn } from '../protocols/clients/params.ts';
 import { createTagRedactor, redactTags } from '../stats/redact-tags.ts';
 import type { Threshold } from '../stats/threshold-syntax.ts';
+import { selectedTables } from './data/group-tables.ts';
 import { forEachSteps, itemNameOf } from './validate/dynamic-names.ts';
 import { namesBelow } from './validate/named-values.ts';
 import { isMapping, type Mapping, mappingOf } from './validate/schema.ts';
@@ -174,14 +176,21 @@ export function findSecrets(
     for (const each of all) if (isCertain(prefix, each)) certain.add(referenceTo(prefix, each.name));
     return all.flatMap((each) => (isSecret(prefix, each) ? referenceTo(prefix, each.name) : []));
   };
+  const secretColumns = ({ name: table, columns }: Pick<DataTable, 'name' | 'columns'>): string[] => {
+    const marks = columnMarks(mappingOf(root.data)[table]);
+    return columns.flatMap((column) => {
+      const name = column.slice(column.indexOf('.') + 1);
+      return secretReferences(name === column ? 'data' : `data.${table}`, [{ name, mark: marks.get(name) }]);
+    });
+  };
   const referencesOf = ({ data, ...group }: Mapping): string[] => {
-    const marks = columnMarks(mappingOf(root.data)[String(data)]);
-    const columns = (tables.get(String(data))?.columns ?? []).map((name) => ({ name, mark: marks.get(name) }));
     const steps = forEachSteps(group);
     const collected = steps.flatMap(({ collect }) => Object.keys(mappingOf(collect)).map((name) => ({ name, mark: undefined })));
+    const cookies = [...new Set(namesBelow([group, root.values]))].filter(isCookieName).map((name) => ({ name, mark: true }));
     const found = [
+      ...secretReferences('', cookies),
       ...secretReferences('values', namedValuesIn(root)),
-      ...secretReferences('data', columns),
+      ...selectedTables(data, tables).flatMap(secretColumns),
       ...meeting.map((name) => `meeting.${name}`),
       ...secretReferences(
         'params',

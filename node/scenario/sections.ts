@@ -8,6 +8,7 @@ import { findingsOf, kindOf, type ScenarioFinding } from '../base/yaml/schema-pr
 import type { DataTable } from '../plan/scenario-types.ts';
 import { substituteKnown } from '../plan/substitute.ts';
 import { referencedColumns } from './data/column-spelling.ts';
+import { selectedTableNames } from './data/group-tables.ts';
 import { quotableColumns } from './data/header-evidence.ts';
 import { readTable } from './data/read-table.ts';
 import type { ScenarioFiles } from './endpoint-kind.ts';
@@ -27,8 +28,10 @@ export interface LoadedTables {
 }
 
 function isUsedAsCredential(root: Mapping, table: string, column: string): boolean {
-  const { references } = findSecrets(root, {}, new Map([[table, { columns: [column] }]]));
-  return Object.values(references).some((names) => names.includes(`data.${column}`));
+  // The other tables have not all been read, so either name may be the column's.
+  const columns = [column, `${table}.${column}`];
+  const { references } = findSecrets(root, {}, new Map([[table, { columns }]]));
+  return Object.values(references).some((names) => columns.some((each) => names.includes(`data.${each}`)));
 }
 
 export function loadTables(root: Mapping, resolved: ResolvedVariables, files: ScenarioFiles): LoadedTables {
@@ -58,8 +61,8 @@ export function loadTables(root: Mapping, resolved: ResolvedVariables, files: Sc
     const file = String(substituteKnown(parsed.data.file, resolved.known));
     const marks = columnMarks(value);
     const isSecret = (column: string): boolean => marks.get(column) ?? (isSecretName(column) || isUsedAsCredential(root, name, column));
-    const groups = Object.values(mappingOf(root.groups)).filter((group) => mappingOf(group).data === name);
-    const usedNames = [...referencedColumns([groups, root.values]), ...marks.keys()];
+    const groups = Object.values(mappingOf(root.groups)).filter((group) => selectedTableNames(mappingOf(group).data).includes(name));
+    const usedNames = [...referencedColumns([groups, root.values], name), ...marks.keys()];
     const read = readTable({ ...parsed.data, name, file, isSecret, usedNames }, files);
     if (read.ok) {
       const columns = quotableColumns(read.value.table.columns, usedNames);
@@ -69,7 +72,12 @@ export function loadTables(root: Mapping, resolved: ResolvedVariables, files: Sc
         const hint = columns.length === 0 ? 'the first line must name the columns' : suggestion(column, columns);
         findings.push({ path: [...path, 'secret'], part: 'value', code: 'QUILT_DATA', message, hint });
       }
-      const table: DataTable = { ...read.value.table, ...(per === 'iteration' && { perIteration: order ?? 'sequential' }) };
+      const isCombined = groups.some((group) => selectedTableNames(mappingOf(group).data).length > 1);
+      const table: DataTable = {
+        ...read.value.table,
+        ...(per === 'iteration' && { perIteration: order ?? 'sequential' }),
+        ...(isCombined && { randomKey: tables.size + 1 }),
+      };
       tables.set(name, table);
       quotable.set(name, { ...table, columns });
       notes.push(...read.value.notes.map((note) => ({ ...note, file })));

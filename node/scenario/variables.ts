@@ -124,8 +124,13 @@ export function resolveTargets(resolved: ResolvedVariables, section: unknown): R
   return targets;
 }
 
-/** Returns the additional names in scope at a path. A name that ends in a dot is a prefix that matches any name. */
-export type NamesAt = (path: readonly PropertyKey[]) => readonly string[];
+/** A name that ends in a dot is a prefix that matches any name. */
+export interface NameSet extends Iterable<string> {
+  has(name: string): boolean;
+}
+
+/** Returns the additional names in scope at a path. It is called for every reference, so the large sets must be shared. */
+export type NamesAt = (path: readonly PropertyKey[]) => readonly NameSet[];
 
 export interface SubstitutedTree {
   readonly value: unknown;
@@ -178,6 +183,16 @@ export function substituteTree(tree: unknown, resolved: ResolvedVariables, names
   return { value: visit(tree, []), replaced, poisoned };
 }
 
+function isInScope(name: string, scope: readonly NameSet[]): boolean {
+  const has = (word: string): boolean => scope.some((names) => names.has(word));
+  if (has(compileGenerated(name) === undefined ? name : name.replace(/[^\w.].*/s, ''))) return true;
+  if (OLDER_PLACEHOLDERS.entries().some(([current, older]) => older === name && has(current))) return true;
+  return !/[\s(+]/.test(name) && name.matchAll(/\./g).some(({ index }) => has(name.slice(0, index + 1)));
+}
+
+/** A hint compares its name with all others, so hints for thousands of findings would take minutes. */
+const HINTED_FINDINGS_MAX = 50;
+
 /** An entry of `values` may use any name, because its names are checked where the entry is used. */
 function checkReferences(
   written: string,
@@ -187,20 +202,20 @@ function checkReferences(
   namedValues: Readonly<Record<string, unknown>>,
 ): boolean {
   const findingCount = resolved.findings.length;
-  const report = (code: ScenarioFinding['code'], message: string, hint: string): void =>
-    void resolved.findings.push({ path, part: 'value', code, message, hint });
+  const report = (code: ScenarioFinding['code'], message: string, hint: string | undefined): void =>
+    void resolved.findings.push({ path, part: 'value', code, message, ...(hint !== undefined && { hint }) });
   // The arguments of a generated value may be variables.
   const text = malformedReference(written) === null ? written : String(substituteKnown(written, resolved.known));
   const malformed = malformedReference(text);
   const syntaxHint = 'write ${vars.NAME}, or ${vars.NAME | url} or | base64; a literal ${ is written $${';
   if (malformed !== null) report('QUILT_REFERENCE', `'${malformed}' is not a valid reference`, syntaxHint);
-  const local = namesAt(path);
-  const isDefined = (name: string): boolean =>
-    resolved.known.has(name) ||
-    local.includes(compileGenerated(name) === undefined ? name : name.replace(/[^\w.].*/s, '')) ||
-    local.some((word) => (word.endsWith('.') && name.startsWith(word) && !/[\s(+]/.test(name)) || OLDER_PLACEHOLDERS.get(word) === name);
-  const hintFor = (name: string): string =>
-    hintForReference(name, path, local, [...local.filter((word) => !word.endsWith('.')), ...resolved.known.keys()]);
+  const scope = namesAt(path);
+  const isDefined = (name: string): boolean => resolved.known.has(name) || isInScope(name, scope);
+  const hintFor = (name: string): string | undefined => {
+    if (resolved.findings.length >= HINTED_FINDINGS_MAX) return undefined;
+    const local = scope.flatMap((names) => [...names]);
+    return hintForReference(name, path, local, [...local.filter((word) => !word.endsWith('.')), ...resolved.known.keys()]);
+  };
   const isInHeader = path.includes('headers') || path.includes('auth');
   for (const name of namesIn(text)) {
     const generated = compileGenerated(name);
@@ -217,18 +232,29 @@ function checkReferences(
 }
 
 const REQUEST_NAMES = ['request.method', 'request.path', 'request.body'];
+const BEFORE_HINT =
+  '`before` runs before the first iteration, so it has no iteration number, and a data row only from a table with per: endpoint';
+
+/** Returns null unless the name lacks its table, or has one that it does not need. */
+function sharedColumnHint(name: string, columns: readonly string[]): string | null {
+  const ending = name.slice(name.lastIndexOf('.'));
+  const spellings = columns.filter((column) => column.endsWith(ending)).map((column) => `\${${column}}`);
+  return spellings.length === 0 ? null : `write ${spellings.join(' or ')}: only a column that several tables have takes its table's name`;
+}
 
 function hintForReference(name: string, path: readonly PropertyKey[], local: readonly string[], known: readonly string[]): string {
   const namesOf = (prefix: string): string[] => local.flatMap((word) => (word.startsWith(prefix) ? [word.slice(prefix.length)] : []));
   if (name.startsWith('request.')) return `only an entry of values that is used in a header can refer to ${REQUEST_NAMES.join(', ')}`;
-  if (
-    path[3] === 'before' &&
-    !local.includes('iteration') &&
-    (ITERATION_NAMES.includes(name) || (name.startsWith('data.') && namesOf('data.').length === 0))
-  )
-    return '`before` runs before the first iteration, so it has no iteration number, and a data row only from a table with per: endpoint';
-  if (path[0] === 'groups' && name.startsWith('data.') && namesOf('data.').length === 0)
-    return 'the group needs a table (data:) whose first line names this column';
+  const isBeforeIterations = path[3] === 'before' && !local.includes('iteration');
+  if (isBeforeIterations && ITERATION_NAMES.includes(name)) return BEFORE_HINT;
+  if (path[0] === 'groups' && name.startsWith('data.')) {
+    const columns = local.filter((word) => word.startsWith('data.'));
+    if (columns.length === 0)
+      return isBeforeIterations ? BEFORE_HINT : 'the group needs a table (data:) whose first line names this column';
+    const hint = sharedColumnHint(name, columns) ?? nameHint(name, known);
+    return isBeforeIterations ? `${BEFORE_HINT}; ${hint}` : hint;
+  }
+  if (name.startsWith('cookie.')) return 'cookies are kept only with `before` requests, or with `cookies: true` in an http group';
   if (name.startsWith('captured.')) {
     const closest = nearest(name.slice('captured.'.length), namesOf('captured.'));
     return closest === null ? 'no earlier request or message captures it' : `did you mean \${captured.${closest}}?`;

@@ -511,6 +511,20 @@ export function mergeEncoded(into: Histogram, bytes: Uint8Array, extremes: Exact
   into.maxUnits = Math.max(into.maxUnits, toUnits(extremes.max));
 }
 
+/** Reverses `mergeEncoded`. An extreme that may have been removed is then known only to the precision of its counter. */
+export function subtractEncoded(from: Histogram, bytes: Uint8Array, removed: ExactStats): void {
+  walk(bytes, (layer) => (index, count) => {
+    const page = pageOf(layer === ORDINARY ? from.pages : layerOf(from, layer), index);
+    page[index & PAGE_MASK] = Math.max(0, page[index & PAGE_MASK]! - count);
+  });
+  from.count -= removed.count;
+  from.sumUnits -= toUnits(removed.sum);
+  const remainingUnits: number[] = [];
+  forEachCount(from, (units) => remainingUnits.push(Math.max(from.minUnits, Math.min(units, from.maxUnits))));
+  if (toUnits(removed.min) <= from.minUnits) from.minUnits = remainingUnits[0] ?? Number.POSITIVE_INFINITY;
+  if (toUnits(removed.max) >= from.maxUnits) from.maxUnits = remainingUnits.at(-1) ?? 0;
+}
+
 export function exactStatsOf(histogram: Histogram): ExactStats {
   const { count, sumUnits, minUnits, maxUnits } = histogram;
   return { count, sum: sumUnits / UNITS_PER_VALUE, min: count === 0 ? 0 : minUnits / UNITS_PER_VALUE, max: maxUnits / UNITS_PER_VALUE };

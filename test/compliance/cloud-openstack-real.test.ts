@@ -5,7 +5,7 @@
 
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
-import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { CloudLaunchRequest } from '../../bootstrap/cloud.ts';
 import { cloudTypeNamed } from '../support/clouds/openstack-harness.ts';
 import {
@@ -67,6 +67,43 @@ describe.skipIf(lab.isMissing)(lab.title('real OpenStack'), { timeout: 120_000 }
     await harness.until(async () => (await harness.alive()).every(({ publicAddress }) => publicAddress !== null));
     expect((await terminateAll()).errors).toEqual([]);
     expect(await harness.rows('network', 'floatingips', 'floatingips')).toEqual([]);
+  });
+
+  // It has two launches and two teardowns, which take minutes on a busy machine.
+  it('uses and keeps existing floating IPs, and takes none that is in use', { timeout: 360_000 }, async () => {
+    const { token, urls } = await realAccess();
+    const neutron = async (method: string, path: string, floatingip?: object, headers = {}) => {
+      const init = { method, headers: { ...headers, 'x-auth-token': token, 'content-type': 'application/json' } };
+      return fetch(`${urls.network}/v2.0/floatingips${path}`, { ...init, body: floatingip && JSON.stringify({ floatingip }) });
+    };
+    const floatingIps = () => harness.rows('network', 'floatingips', 'floatingips');
+    const outside = (await harness.rows('network', 'networks', 'networks')).find(({ name }) => name === 'outside');
+    for (const description of ['one', 'two']) await neutron('POST', '', { floating_network_id: outside?.id, description });
+    const created = await floatingIps();
+    onTestFinished(async () => void (await Promise.all(created.map(({ id }) => neutron('DELETE', `/${id}`)))));
+    const existingAddresses = created.map((each) => String(each.floating_ip_address));
+    const request = launchRequest({ address: 'reserved', existingAddresses });
+    const unknown = await harness.cloud.validate({ ...request, existingAddresses: ['192.0.2.1'], count: 1 });
+    expect(unknown).toMatchObject([{ message: expect.stringContaining('has no floating IP 192.0.2.1') }]);
+    expect(await harness.cloud.validate(request)).toEqual([]);
+    const { instances, errors } = await harness.cloud.launch(request, neverAborted);
+    expect([instances.map(({ publicAddress }) => publicAddress).sort(), errors]).toEqual([existingAddresses.toSorted(), []]);
+    const attached = await floatingIps();
+    expect(attached.map((each) => each.fixed_ip_address).sort()).toEqual(instances.map(({ privateAddress }) => privateAddress).sort());
+
+    const rival = { ...request, runId: 'run2', count: 1, existingAddresses: existingAddresses.slice(0, 1) };
+    expect(await harness.cloud.validate(rival)).toMatchObject([{ message: expect.stringContaining('is in use by port') }]);
+    expect(await harness.cloud.launch(rival, neverAborted)).toMatchObject({ instances: [], errors: [{ code: 'QUILT_LAUNCH_ADDRESS' }] });
+    expect((await harness.cloud.terminate(rival, [])).errors).toEqual([]);
+    // The provider relies on this refusal if an address is taken between its check and its update.
+    const stale = { 'if-match': `revision_number=${created[0]?.revision_number}` };
+    expect((await neutron('PUT', `/${created[0]?.id}`, { port_id: null }, stale)).status).toBe(412);
+    expect((await floatingIps()).map((each) => each.port_id)).toEqual(attached.map((each) => each.port_id));
+
+    expect((await terminateAll()).errors).toEqual([]);
+    expect(await floatingIps()).toMatchObject(created.map(({ id, description }) => ({ id, description, port_id: null })));
+    expect(await harness.cloud.listNetworkResources?.(harness.region)).toEqual({ ok: true, value: [] });
+    expect(await harness.cloud.validate(request)).toEqual([]);
   });
 
   it('opens only the mesh port, and deletes the security group', async () => {

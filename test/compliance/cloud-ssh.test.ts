@@ -1,14 +1,19 @@
+import { once } from 'node:events';
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import { type AddressInfo, connect, createServer as createTcpServer, type Socket } from 'node:net';
 import { userInfo } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 
 import type { Cloud, CloudLaunchRequest, Instance } from '../../bootstrap/cloud.ts';
 import { cloudType } from '../../bootstrap/clouds/ssh/index.ts';
+import { terminateFleet } from '../../bootstrap/fleet-teardown.ts';
 import { freePort } from '../../tools/lab/ports.ts';
 import { HOSTS, type SshHarness, sshd, startSshHarness } from '../support/clouds/sshd.ts';
 import { lowerTestPriority } from '../support/test-priority.ts';
 import { until } from '../support/until.ts';
+import { unwrap } from '../support/unwrap.ts';
 import { cloudCompliance } from './cloud.ts';
 
 const neverAborted = new AbortController().signal;
@@ -29,6 +34,10 @@ async function openCloud(machines: string, config = configWith('config'), hosts 
     folder: join(machines, `host ${index}`),
     labels: { rack: `r${index % 2}` },
   }));
+  return openInventory(inventory, entries, config);
+}
+
+async function openInventory(inventory: string, entries: readonly object[], config = configWith('config')): Promise<Cloud> {
   writeFileSync(inventory, JSON.stringify({ lab: entries }));
   const opened = await cloudType.create({
     environment: (name) => ({ QUILT_SSH_HOSTS: inventory, QUILT_SSH_CONFIG: config })[name],
@@ -167,6 +176,127 @@ describe.skipIf(sshd.isMissing)(sshd.title('over sshd'), { timeout: 60_000 }, ()
       expect(errors.map(({ code, cause }) => `${code} ${cause}`)).toContain('QUILT_SSH_START capacity');
       expect(errors.at(-1)).toMatchObject({ code: 'QUILT_SSH_SHORT', cause: 'capacity' });
     }));
+
+  it('continues without a host that is down, and names it only if it is needed or has an instance', async () => {
+    const machines = mkdtempSync(join(folder, 'down-'));
+    const inventory = join(machines, 'hosts.yaml');
+    const down = { host: HOSTS[0], port: await freePort() };
+    const name = `${down.host}:${down.port}`;
+    const cloud = await openInventory(inventory, [down, { host: HOSTS[1], port, folder: join(machines, 'up') }]);
+    expect(await cloud.validate(launchRequest({ count: 2 }))).toMatchObject([{ code: 'QUILT_SSH_UNREACHABLE', host: name }]);
+    expect(await cloud.validate(launchRequest())).toEqual([]);
+    const { instances, errors } = await cloud.launch(launchRequest(), neverAborted);
+    expect([instances.length, errors]).toEqual([1, []]);
+    expect(await cloud.list({ region: 'lab', runId: 'run1' })).toMatchObject({ value: instances, unreachable: [{ host: name }] });
+    const place = { cloud: 'ssh', region: 'lab' };
+    const fleet = { clouds: new Map([['ssh', cloud]]), journal: { write() {}, remove() {} }, sleep: async () => {}, wallNowMs: () => 0 };
+    const tearDown = (ids: readonly string[]) =>
+      terminateFleet(fleet, {
+        runId: 'run1',
+        expiresWallMs: 1,
+        places: [place],
+        launched: { wallMs: 0, machines: ids.map((id) => ({ ...place, id })) },
+      });
+    const ids = instances.map(({ id }) => id);
+    expect(await tearDown([...ids, `${name}/run1.order-0`])).toMatchObject([
+      { code: 'QUILT_HOST_LEFT', message: expect.stringContaining(`remain on ${name}`) },
+    ]);
+    expect(readdirSync(join(machines, 'up'))).toEqual(['lock']);
+    expect(await tearDown(ids)).toEqual([]);
+  });
+
+  it('separates hosts that share a folder', async () => {
+    const machines = mkdtempSync(join(folder, 'shared-'));
+    const entries = HOSTS.slice(0, 2).map((host) => ({ host, port, folder: join(machines, 'nfs') }));
+    const cloud = await openInventory(join(machines, 'hosts.yaml'), entries);
+    const { instances, errors } = await cloud.launch(launchRequest({ count: 2 }), neverAborted);
+    await terminateAll(cloud, instances.slice(0, 1));
+    const remaining = unwrap(await cloud.list({ region: 'lab', runId: null }));
+    await terminateAll(cloud, remaining);
+    expect([instances.length, errors]).toEqual([2, []]);
+    expect(remaining).toEqual(instances.slice(1));
+    expect(homesBelow(machines)).toEqual([]);
+    expect(readdirSync(join(machines, 'nfs'))).toEqual(['lock']);
+  });
+
+  it.each([
+    ['an earlier release started', (path: string) => rmSync(path)],
+    ['was started under another name of its host', (path: string) => writeFileSync(path, `alias-${readFileSync(path, 'utf8')}`)],
+  ])('respects and terminates an instance that %s', async (_title, changeOwner) => {
+    const cloud = await openInventory(join(folder, 'default.yaml'), [{ host: HOSTS[0], port }]);
+    const machines = join(folder, 'home', '.quilt', 'machines');
+    await cloud.launch(launchRequest({ runId: 'former' }), neverAborted);
+    changeOwner(join(machines, 'former.order-0', 'host'));
+    const causes = await causesOf(cloud);
+    await terminateAll(cloud, unwrap(await cloud.list({ region: 'lab', runId: null })));
+    expect(causes).toContain('QUILT_SSH_START capacity');
+    expect(homesBelow(machines)).toEqual([]);
+    expect(readdirSync(machines)).toEqual(['lock']);
+  });
+
+  it('reopens a forward whose old session the host still holds, as after a change of address', async () => {
+    const links: { client: Socket; upstream: Socket }[] = [];
+    const router = createTcpServer((client) => {
+      const upstream = connect(port, HOSTS[0]).on('error', () => {});
+      client
+        .on('error', () => {})
+        .pipe(upstream)
+        .pipe(client);
+      links.push({ client, upstream });
+    });
+    const server = createServer((_request, response) => response.end());
+    await Promise.all([router, server].map((each) => once(each.listen(0, '127.0.0.1'), 'listening')));
+    const [routerPort, launcherPort = 0] = [router, server].map((each) => (each.address() as AddressInfo).port);
+    const config = configWith('config-routed');
+    writeFileSync(config, `HostKeyAlias [${HOSTS[0]}]:${port}\n`, { flag: 'a' });
+    const cloud = await openCloud(mkdtempSync(join(folder, 'reopen-')), config, HOSTS.slice(0, 1), routerPort);
+    const hostPort = await freePort();
+    const request = launchRequest({ forwarding: { ports: [{ hostPort, launcherPort }], directHosts: [] } });
+    const { instances, errors } = await cloud.launch(request, neverAborted);
+    onTestFinished(async () => {
+      await terminateAll(cloud, instances);
+      for (const { upstream } of links) upstream.destroy();
+      for (const each of [router, server]) each.close();
+    });
+    expect(errors).toEqual([]);
+    for (const { client } of links) client.unpipe().destroy();
+    const isForwarded = (): Promise<boolean> =>
+      fetch(`http://127.0.0.1:${hostPort}/`).then(
+        ({ ok }) => ok,
+        () => false,
+      );
+    await until('the forward is open again', isForwarded, 50_000);
+  });
+
+  it('probes the way back to the launcher, and forwards ports for as long as the instance runs', async () => {
+    const server = createServer((_request, response) => response.end('launcher'));
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+    onTestFinished(() => void server.close());
+    const { port: launcherPort } = server.address() as AddressInfo;
+    const hostPort = await freePort();
+    const cloud = await openCloud(mkdtempSync(join(folder, 'forward-')), configWith('config'), HOSTS.slice(0, 1));
+    const reaches = async (each: number, body = 'launcher'): Promise<boolean | undefined> =>
+      (await cloud.probeLauncher?.('lab', { urls: [`http://127.0.0.1:${each}/`], body }))?.get(`${HOSTS[0]}:${port}`);
+    expect(await Promise.all([reaches(launcherPort), reaches(launcherPort, 'another'), reaches(hostPort)])).toEqual([true, false, false]);
+    const request = launchRequest({ forwarding: { ports: [{ hostPort, launcherPort }], directHosts: [] } });
+    expect(await cloud.validate(request)).toEqual([]);
+    const { instances } = await cloud.launch(request, neverAborted);
+    const isForwarded = await reaches(hostPort);
+    await terminateAll(cloud, instances);
+    expect(isForwarded).toBe(true);
+    await until('the forward is closed', async () => (await reaches(hostPort)) === false);
+    const taken = launchRequest({ forwarding: { ports: [{ hostPort: launcherPort, launcherPort }], directHosts: [] } });
+    expect((await cloud.launch(taken, neverAborted)).errors[0]?.message).toContain(`refused to forward port ${launcherPort}`);
+  });
+
+  it('names a host that forbids the forwarding that it needs', async () => {
+    const cloud = await openCloud(mkdtempSync(join(folder, 'forbids-')), configWith('config-5', 'restricted'), HOSTS.slice(0, 1));
+    const name = `${HOSTS[0]}:${port}`;
+    expect(await cloud.validate(launchRequest({ forwarding: { ports: [], directHosts: [] } }))).toMatchObject([
+      { code: 'QUILT_SSH_FORWARDING', host: name, hint: expect.stringContaining('AllowTcpForwarding') },
+    ]);
+    expect(await cloud.validate(launchRequest({ forwarding: { ports: [], directHosts: [name] } }))).toEqual([]);
+  });
 
   it('has the boot log of an instance', () =>
     withCloud(async (cloud) => {

@@ -1,10 +1,18 @@
 // The compliance suite for cloud providers (bootstrap/cloud.ts), which each provider's test runs with its own harness.
 // Launching and terminating are idempotent, only instances with the run's tags are listed and terminated, an abort
-// leaves nothing unlisted, and an invalid request is rejected before anything is created. The harness handles waiting
-// for the provider's state changes.
+// leaves nothing unlisted, and an invalid request is rejected before anything is created. A teardown collects results
+// before it deletes them (P6). The harness handles waiting for the provider's state changes.
 
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import type { Cloud, CloudLaunchRequest, CloudType, Instance } from '../../bootstrap/cloud.ts';
+import { REPORT_PATH } from '../../bootstrap/cloud-init.ts';
+import type { ReportCollector } from '../../bootstrap/fleet-record.ts';
+import { SWARM_COLLECTION_MS_MAX } from '../../bootstrap/fleet-reports.ts';
+import { terminateFleet } from '../../bootstrap/fleet-teardown.ts';
+import type { Problem } from '../../node/base/errors.ts';
 
 export interface CloudHarness {
   readonly cloud: Cloud;
@@ -20,6 +28,15 @@ export interface CloudHarness {
 }
 
 const neverAborted = new AbortController().signal;
+
+/** Like a node, this instance writes its report only as it leaves. */
+const REPORTING_SCRIPT = `#!/bin/sh
+mkdir -p ${REPORT_PATH}/logs
+trap 'echo {} >${REPORT_PATH}/summary.json; exit 0' TERM
+printf 'one\\0two\\nquilt: three' >${REPORT_PATH}/logs/windows.bin
+sleep 100 &
+wait
+`;
 
 export function cloudCompliance(type: CloudType, openHarness: () => Promise<CloudHarness>): void {
   let harness: CloudHarness;
@@ -49,6 +66,22 @@ export function cloudCompliance(type: CloudType, openHarness: () => Promise<Clou
     const { instances, errors } = await harness.cloud.launch(launchRequest(overrides), neverAborted);
     expect(errors).toEqual([]);
     return instances;
+  };
+
+  /** Tears down as `launch` and `reap` do. `limit` takes the place of the time limit for collecting from the swarm. */
+  const tearDown = (instances: readonly Instance[], collector: ReportCollector, limit?: Promise<unknown>): Promise<readonly Problem[]> => {
+    let nowMs = 1_890_000_000_000;
+    const sleep = async (ms: number): Promise<void> => {
+      let polls = 0;
+      await (ms === SWARM_COLLECTION_MS_MAX ? limit : harness.until(async () => ++polls > 1));
+      nowMs += ms;
+    };
+    const place = { cloud: type.name, region: harness.region };
+    const launched = { wallMs: 0, machines: instances.map(({ id }) => ({ ...place, id })) };
+    return terminateFleet(
+      { clouds: new Map([[type.name, harness.cloud]]), journal: { write() {}, remove() {} }, sleep, wallNowMs: () => nowMs, collector },
+      { runId: 'run1', expiresWallMs: launchRequest().expiresWallMs, places: [place], launched },
+    );
   };
 
   describe(`the cloud ${type.name}`, { timeout: 120_000 }, () => {
@@ -137,6 +170,40 @@ export function cloudCompliance(type: CloudType, openHarness: () => Promise<Clou
       expect((await harness.cloud.terminate(filter, [first, second])).errors).toEqual([]);
       await harness.until(async () => (await harness.count()) === 1);
     });
+
+    it('keeps the instances while their report is fetched, and terminates them at the time limit if it never arrives', async () => {
+      const instances = await launch({ count: 1 });
+      const aliveWhileFetching = Promise.withResolvers<number>();
+      const fromSwarm = (): Promise<void> => new Promise(() => void listed().then(({ length }) => aliveWhileFetching.resolve(length)));
+      expect(await tearDown(instances, { fromSwarm, fromDisks: async () => new Map() }, aliveWhileFetching.promise)).toEqual([]);
+      expect(await aliveWhileFetching.promise).toBe(1);
+      await harness.until(async () => (await harness.count()) === 0);
+    });
+
+    it('offers its reports exactly if its disks outlast the instances', () => {
+      expect(harness.cloud.reports !== undefined).toBe(type.keepsDisks === true);
+    });
+
+    if (type.keepsDisks === true)
+      it('keeps the report of a terminated instance until it has been saved', async () => {
+        const folder = mkdtempSync(join(tmpdir(), 'quilt-reports-'));
+        onTestFinished(() => rmSync(folder, { recursive: true }));
+        const instances = await launch({ count: 1, userData: REPORTING_SCRIPT });
+        const fetch = async (file?: string): Promise<string> => {
+          const to = mkdtempSync(join(folder, 'copy-'));
+          expect(await harness.cloud.reports?.fetch(instances[0] as Instance, to, file)).toMatchObject({ ok: true });
+          return to;
+        };
+        await harness.until(async () => readdirSync(await fetch(), { recursive: true }).length === 2);
+        const diskFull = { code: 'QUILT_RUN_FOLDER', message: 'the disk is full' } as const;
+        const failed = await tearDown(instances, { fromDisks: async (sources) => new Map(sources.map((each) => [each, [diskFull]])) });
+        expect(failed).toMatchObject([{ code: 'QUILT_REPORT_LEFT', message: expect.stringContaining('the disk is full') }]);
+        await harness.until(async () => (await harness.count()) === 0);
+        expect(readdirSync(await fetch('summary.json'))).toEqual(['summary.json']);
+        expect(readFileSync(join(await fetch(), 'logs', 'windows.bin'), 'utf8')).toBe('one\0two\nquilt: three');
+        expect(await tearDown(instances, { fromDisks: async () => new Map() })).toEqual([]);
+        expect(readdirSync(await fetch())).toHaveLength(harness.cloud.reports?.remove === undefined ? 2 : 0);
+      });
 
     it('launches nothing if the signal is already aborted', async () => {
       const { instances } = await harness.cloud.launch(launchRequest(), AbortSignal.abort());

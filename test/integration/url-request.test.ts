@@ -8,11 +8,11 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
-import { fileURLToPath } from 'node:url';
 import { expect, it, onTestFinished } from 'vitest';
 import { selfSigned } from '../../tools/self-signed.ts';
+import { builtProgram } from '../support/shared-build.ts';
 
-const main = fileURLToPath(new URL('../../node/main.ts', import.meta.url));
+const main = await builtProgram();
 const ALL_BYTES = Buffer.from(Array.from({ length: 256 }, (_, byte) => byte));
 const LOAD = ['--rate', '20', '--for', '2s', '--workers', '1'];
 

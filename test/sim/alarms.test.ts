@@ -46,6 +46,15 @@ const seedLostIn = (layout: SingleLoss['layout']): SimSpec =>
 const stopped = faultFreeSpec({ faults: [fault('sigstop', 12_000, 3, 20_000)], healMs: 34_000 });
 const isolated = faultFreeSpec({ faults: [fault('isolate', 12_000, 3, 20_000)], healMs: 34_000 });
 
+/** The founder hands over to three dedicated voters, and sleeps until long after the end. */
+function withSleepingObserver(): SimSpec {
+  const spec = faultFreeSpec({ faults: [fault('sigstop', 20_000, 0, 60_000)], healMs: 80_000 });
+  const first = spec.nodes[0]!;
+  const witnesses = [0, 1, 2, 3].map((index) => ({ ...first, id: `w${index}`, role: 'witness' as const, voter: index > 0 }));
+  const nodes = [...witnesses, ...spec.nodes].map((node, index) => ({ ...node, index }));
+  return { ...spec, nodes, expectWitnesses: witnesses.length };
+}
+
 /** A coordinator that treats silence as acknowledgment: on every tick, some node appears to have responded to its last heartbeat. */
 function fakeAcknowledgment(event: NodeEvent, node: SimNode, world: SimWorld): NodeEvent {
   const leader = node.state?.leader ?? null;
@@ -321,6 +330,24 @@ const BUGS: readonly Bug[] = [
     spec: faultFreeSpec(),
     sabotage: { replica: (effects) => ({ ...effects, count: [...effects.count, ...effects.count] }) },
     alarm: /^P6: .* counts window \d+ of .* twice/,
+  },
+  {
+    name: 'a node deletes windows that it never delivered',
+    spec: faultFreeSpec(),
+    sabotage: {
+      event: (event) => (event.type === 'windows-confirmed' ? { ...event, upTo: Number.POSITIVE_INFINITY } : event),
+      effects: (effects, _event, node) => {
+        if (effects.exit !== null) node.state!.owner.windowLast += 10;
+        return effects;
+      },
+    },
+    alarm: /^P6: .* deletes its windows up to \d+, but a report holds them only up to/,
+  },
+  {
+    name: 'the committee takes the report with it while the operator sleeps',
+    spec: withSleepingObserver(),
+    sabotage: { config: (config) => (config.voter ? withTiming(config, { observerWaitMs: 0 }) : config) },
+    alarm: /^P6: .* exits with the report after \d+ ms, although the observer has not collected it/,
   },
   {
     name: 'the gap of a lost node is not reported',

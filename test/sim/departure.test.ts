@@ -5,6 +5,7 @@
 
 import { describe, expect, it } from 'vitest';
 import { type Manifest, RELEASED_SHARDS } from '../../node/core/messages.ts';
+import { troublesOf } from '../../node/core/trouble/trouble-facts.ts';
 import { runSeed } from '../../tools/sim/run-seed.ts';
 import type { FaultSpec, SimFaultTarget } from '../../tools/sim/spec.ts';
 import type { SimWorld } from '../../tools/sim/world.ts';
@@ -97,6 +98,34 @@ it.each([
     expect([failure, Object.keys(world.counts.endings), undelivered(world)], `seed ${seed}`).toEqual(['clean', ['completed'], []]);
     expect(gapMsMax(world), `seed ${seed}`).toBeLessThan(7000);
   }
+});
+
+describe('a full disk', () => {
+  it.each<[string, SimFaultTarget, number]>([
+    ['of an ordinary node', ORDINARY, 4_000],
+    ['of the coordinator', 'coordinator', 7_000],
+  ])('%s is reported, and is no loss under the strictest policies', (_who, target, gapBoundMs) => {
+    for (let seed = 1; seed <= 4; seed++) {
+      const { world, failure } = simulate([fault('disk-full', NOTICE_MS, target)], POLICIES[0]![1], seed);
+      const label = `seed ${seed}`;
+      expect([failure, Object.keys(world.counts.endings), undelivered(world)], label).toEqual(['clean', ['completed'], []]);
+      expect(gapMsMax(world), label).toBeLessThan(gapBoundMs);
+      const failed = world.nodes.filter(({ exit }) => exit === 'storageFailed');
+      const survivor = world.nodes.find(({ exit }) => exit === 'pass')!;
+      expect(
+        failed.map(({ id }) => troublesOf(survivor.state!.facts, id)),
+        label,
+      ).toEqual([['had to leave the run: the disk is full']]);
+    }
+  });
+
+  it('ends the node at once if the reserve fails too', () => {
+    const faults = [fault('disk-full', NOTICE_MS, ORDINARY), fault('storage-failed', NOTICE_MS + 1, ORDINARY)];
+    const { world, failure } = simulate(faults, POLICIES[2]![1], 1);
+    const { exit, exitMs } = world.nodes[ORDINARY]!;
+    expect([failure, exit, Object.keys(world.counts.endings)]).toEqual(['clean', 'storageFailed', ['completed']]);
+    expect(exitMs - NOTICE_MS).toBeLessThan(200);
+  });
 });
 
 it('an instance that ends during the handover is a lost node under its policy', () => {

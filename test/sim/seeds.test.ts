@@ -1,6 +1,7 @@
 // Runs the whole-cluster simulator on every seed that ever failed (seeds.txt), and checks that a seed always gives the same run.
 
 import { readFileSync } from 'node:fs';
+import { isDeepStrictEqual } from 'node:util';
 import { describe, expect, it } from 'vitest';
 import { drawOpenNetworkSpec, drawPlainSpec, drawSpec } from '../../tools/sim/generate/draw-spec.ts';
 import { runSeed } from '../../tools/sim/run-seed.ts';
@@ -13,9 +14,9 @@ const regressionSeeds = readFileSync(new URL('seeds.txt', import.meta.url), 'utf
   .map((line) => ({ seed: Number.parseInt(line, 10), cause: line.replace(/^\d+\s+/, '') }));
 
 function outcomeOf(seed: number): string {
-  // A seed that draws firewalls or defects may have failed without them.
+  // A seed that draws firewalls, operations or defects may have failed without them.
   const open = drawOpenNetworkSpec(seed);
-  const specs = drawSpec(seed).onlyLoss === undefined ? [open] : [open, drawSpec(seed)];
+  const specs = isDeepStrictEqual(drawSpec(seed), open) ? [open] : [open, drawSpec(seed)];
   if (open.nodes.some(({ defect }) => defect !== undefined))
     specs.push({ ...open, nodes: open.nodes.map(({ defect: _, ...node }) => node) });
   const [failure = null] = specs.flatMap((spec) => runSeed(seed, { spec }).failure ?? []);

@@ -49,6 +49,21 @@ describe('setup and teardown', () => {
     expect(undisturbed).toMatchObject({ order: ['setup', 'teardown'], end: { reason: 'completed', teardownProblem: null } });
   });
 
+  it('start only when the committee could replace the seed', () => {
+    const spec = withSetup();
+    const committees: number[][] = [];
+    runSeed(spec.seed, {
+      spec,
+      watch: () => ({
+        afterStep({ state }, _event, { start }) {
+          const { voters, outgoing } = state!.chain.committee;
+          if (start.some(({ what }) => what === 'run-hook')) committees.push([voters.length, outgoing.length]);
+        },
+      }),
+    });
+    expect(committees[0]).toEqual([5, 0]);
+  });
+
   it.each([
     ['crash-for-good', 'was lost'],
     ['crash-restart', 'was restarted'],

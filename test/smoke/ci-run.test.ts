@@ -6,6 +6,7 @@ import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, expect, it } from 'vitest';
+import { fileLine, taintLines } from '../../tools/count-reporter.ts';
 
 const script = fileURLToPath(new URL('../../.ci/run', import.meta.url));
 const folder = mkdtempSync(join(tmpdir(), 'quilt-ci-'));
@@ -33,6 +34,20 @@ it.each([
 it('repeats the failures of an earlier stage before the count', () => {
   const { lines } = runWith('true', 'echo "failed: a.test.ts > one: wrong"; echo "0 passed, 1 failed"; exit 1', PASSES);
   expect(lines.slice(-2)).toEqual(['failed: a.test.ts > one: wrong', '5 passed, 1 failed']);
+});
+
+it('lists the files of all stages by their CPU time before the count', () => {
+  const lineOf = (path: string, wallMs: number, processorMs: number): string => fileLine({ path, wallMs, processorMs, programs: [] });
+  const [light, medium, heavy] = [lineOf('a.test.ts', 300_000, 9000), lineOf('b.test.ts', 100, 20_000), lineOf('c.test.ts', 9000, 100_000)];
+  const { lines } = runWith('true', `echo "${medium}"; ${PASSES}`, `echo "${light}"; echo "${heavy}"; ${PASSES}`);
+  expect(lines.slice(-4)).toEqual([heavy, medium, light, '10 passed, 0 failed']);
+});
+
+it('adds up the tainted runs that the stages accepted, and names their files', () => {
+  const [few, many] = taintLines(new Map(Object.entries({ 'a.test.ts': 2, 'b.test.ts': 10 })));
+  const { lines } = runWith('true', `echo "${few}"; ${PASSES}`, `echo "${many}"; ${PASSES}`);
+  expect(lines.slice(-4, -1)).toEqual(['== runs that tests accepted as tainted: 12', many, few]);
+  expect(runWith('true', PASSES, PASSES).lines.at(-2)).toBe('== runs that tests accepted as tainted: 0');
 });
 
 it('fails if a counterpart cannot be installed, and still runs the tests', () => {

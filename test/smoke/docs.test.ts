@@ -47,7 +47,7 @@ describe('layout of the manual', () => {
   });
 
   it('lists every page in an index', () => {
-    const listed = pages.filter((page) => page.endsWith('/README.md')).flatMap(linkedFiles);
+    const listed = pages.filter((page) => page.endsWith('/README.md') || page === 'CHANGELOG.md').flatMap(linkedFiles);
     expect(pages.filter((page) => !page.endsWith('README.md') && !listed.includes(page))).toEqual([]);
   });
 });
@@ -109,6 +109,7 @@ const K6_DESCRIPTION = { test: { vusMax: 1, durationMs: 1000, gracefulStopMs: 0,
 /** Mock files: every program is installed, and the folder has the manual's CSV file and the exec examples. */
 const contents: readonly (readonly [ending: string, text: string])[] = [
   ['/users.csv', `SEQUENTIAL\n${csv.replace(/^.*\n/, '')}`],
+  ['terms.csv', 'term\nboots\n'],
   ['.csv', csv],
   ['.xml', '<scenario/>'],
   ['.tar.json', JSON.stringify(K6_DESCRIPTION)],

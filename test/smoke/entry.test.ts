@@ -10,7 +10,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { BUILD_MS_MAX, linkProgram, sharedBuild } from '../support/shared-build.ts';
+import { BUILD_MS_MAX, linkProgram } from '../support/shared-build.ts';
 import { findOlderNode } from '../support/swarm/older-node.ts';
 import { lowerTestPriority } from '../support/test-priority.ts';
 import { usePrograms } from '../support/use-programs.ts';
@@ -234,16 +234,6 @@ print(os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1]))`;
 describe('the bundle', () => {
   const bundlePath = join(scratchPath, 'bundle');
   beforeAll(() => linkProgram(bundlePath, { hasPage: true }), BUILD_MS_MAX);
-
-  it('builds without a warning', async () => {
-    expect(await sharedBuild()).toMatchObject({ status: 0, stderr: '' });
-  });
-
-  it('writes its entry file last, so that a checkout does not run an interrupted build', async () => {
-    const writtenFiles = (await sharedBuild()).stdout.match(/[\w-]+\.mjs/g);
-    expect(writtenFiles).toContain('worker.mjs');
-    expect(writtenFiles?.at(-1)).toBe('quilt-swarm.mjs');
-  });
 
   testCommonBehavior(process.execPath, () => join(bundlePath, 'quilt-swarm.mjs'));
 });

@@ -59,6 +59,7 @@ describe.skipIf(linux.isMissing)(linux.title('the self-tests'), () => {
     ['X509_verify_cert', 1, ['tls', 'tls-auth']],
     ['SSL_CTX_set_cert_verify_callback', 0, ['dtls', 'tls', 'tls-auth']],
     ['getnameinfo', 0, ['dns']],
+    ['inflateReset', 0, ['gzip']],
   ] as const)('notice that %s is %s', async (name, result, fallbacks) => {
     damageFunction(name, result);
     expect(await activeFallbacks()).toEqual(fallbacks);

@@ -1,7 +1,8 @@
 // Tests which files `npm pack` puts into the archive, and its installation globally, through npx and from git. No test here
 // may generate load, because this file runs in the background (test/suites.ts). package.test.ts uses an installation.
 
-import { existsSync, readdirSync } from 'node:fs';
+import { spawnSync } from 'node:child_process';
+import { cpSync, existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { linkedFiles, read } from '../support/docs/pages.ts';
@@ -40,6 +41,7 @@ describe('the archive', () => {
       /^scenarios\/((scouts\/)?[\w.-]+\.(yaml|json|csv)|(scripts|plugins|k6)\/[\w-]+\.([jt]s|py))$/,
       /^docs\/(?!develop\/)([\w/-]+\.md|scoreboard\.png|peers\.svg)$/,
       /^docs\/results\/grafana-dashboard\.json$/,
+      /^docs\/releases\/[\w.-]+\.md$/,
     ];
     const paths = packedPaths();
     expect(paths.filter((path) => !allowedPaths.some((allowed) => allowed.test(path)))).toEqual([]);
@@ -66,6 +68,13 @@ describe('the archive', () => {
       ).toEqual([]);
     }
   });
+});
+
+it('npm pack asks for npm ci in a fresh clone', () => {
+  cpSync(join(rootPath, 'package.json'), pathTo('fresh', 'package.json'));
+  const { status, stderr } = spawnSync('npm', ['pack', '--silent'], { cwd: pathTo('fresh'), encoding: 'utf8' });
+  expect(status).toBe(1);
+  expect(stderr).toMatch(/^the build tools are not installed: run npm ci/m);
 });
 
 describe('installed in other ways', { timeout: TIMEOUT_MS }, () => {

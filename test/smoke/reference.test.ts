@@ -1,7 +1,6 @@
 // Checks that the generated files are up to date, and that everything in the reference has a description.
 
 import { globSync } from 'node:fs';
-import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { COMMON_CAUSES, type ErrorCauses } from '../../node/api/error-causes.ts';
 import { completionsAt } from '../../node/console/page/src/state/completions.ts';
@@ -10,7 +9,6 @@ import { loadEndpointTypes } from '../../node/runtime/registry/endpoint-registry
 import { BUILTIN_METRICS } from '../../node/stats/metrics/builtin-metrics.ts';
 import { FAULT_METRICS } from '../../node/stats/metrics/fault-metrics.ts';
 import { HOST_METRICS } from '../../node/stats/metrics/host-metrics.ts';
-import { findBenchmarks } from '../../tools/bench/stored-results.ts';
 import { loadCommands, visibleOptions } from '../../tools/docs/cli.ts';
 import { declaredMetrics, errorCausesOf } from '../../tools/docs/endpoints.ts';
 import { generateFiles, REFERENCE_FOLDER } from '../../tools/docs/files.ts';
@@ -32,11 +30,6 @@ describe('the generated files', () => {
 
   it('are the only pages of the reference', () => {
     expect(pages.filter((page) => page.startsWith(`${REFERENCE_FOLDER}/`) && !files.has(page))).toEqual([]);
-  });
-
-  it('use every stored benchmark result', () => {
-    const used = findBenchmarks().map(({ resultPath }) => resultPath);
-    expect(globSync(join(root, 'tools/bench/latest/**/*.json')).filter((path) => !used.includes(path))).toEqual([]);
   });
 });
 

@@ -3,9 +3,10 @@
 // an error and continues. Loaded before every test file (test/vitest.config.ts).
 
 import { Worker } from 'node:worker_threads';
+import { BACKGROUND_TIMEOUT_MS } from '../../tools/cpu-share.ts';
 
 /** Exceeds the longest legitimate synchronous test, a simulated cluster on a busy machine. Background files also wait for idle cores. */
-const stillMsMax = process.env.QUILT_TEST_BACKGROUND === undefined ? 180_000 : 600_000;
+const stillMsMax = process.env.QUILT_TEST_BACKGROUND === undefined ? 180_000 : BACKGROUND_TIMEOUT_MS;
 
 const turns = new Int32Array(new SharedArrayBuffer(4));
 const watchdogSource = `

@@ -8,5 +8,5 @@ const { QUILT_FUZZ: fuzzIterations = '' } = process.env;
 export const lawCases = (seed: number, numRuns: number): { seed: number; numRuns: number } =>
   fuzzIterations === '' ? { seed, numRuns } : { seed: randomInt(1e6), numRuns: Number(fuzzIterations) };
 
-/** The time limit of such a test. */
-export const LAW_TIMEOUT = { timeout: 30_000 + 200 * Number(fuzzIterations) };
+/** The time limit of such a test. In the background, it keeps the limit of its batch, because it may pause for minutes. */
+export const LAW_TIMEOUT = process.env.QUILT_TEST_BACKGROUND === undefined ? { timeout: 30_000 + 200 * Number(fuzzIterations) } : {};

@@ -2,6 +2,7 @@
 // real: the schedule, the reports, the listeners and the delivery account.
 
 import type { EndpointType } from '../../node/api/endpoint.ts';
+import type { DerivedFiles } from '../../node/api/user-code.ts';
 import { ok } from '../../node/base/errors.ts';
 import { createRng, type Rng } from '../../node/base/rng.ts';
 import type { Culprit } from '../../node/base/trace/session-history.ts';
@@ -9,6 +10,7 @@ import { endpointType } from '../../node/endpoints/sip/index.ts';
 import { takeTurns } from '../../node/protocols/calls/call-turns.ts';
 import { MediaHistory } from '../../node/protocols/media/history/media-history.ts';
 import { MARK_MS, type Mark, type MarkCondition, SYLLABLE_CODES } from '../../node/protocols/media/marks/format.ts';
+import type { VoiceContent } from '../../node/protocols/media/marks/recording.ts';
 import { Voice } from '../../node/protocols/media/marks/voice.ts';
 import type { MeetingMember } from '../../node/protocols/meetings/member.ts';
 import { SLOT_MS } from '../../node/protocols/meetings/schedule.ts';
@@ -31,6 +33,8 @@ export class SimulatedCaller extends Voice {
   joinedMs = 0;
   isMuted = false;
   hasSound = true;
+  playing: VoiceContent = 'tone';
+  pauses = 0;
   latenessMs = 0;
   impairment: MemberSession['impairment'] = 'none';
   member!: MeetingMember;
@@ -39,6 +43,12 @@ export class SimulatedCaller extends Voice {
 
   override get canMark(): boolean {
     return !this.isMuted;
+  }
+  override get content(): VoiceContent {
+    return this.playing;
+  }
+  override yieldTo(): void {
+    this.pauses++;
   }
   override takeSentSoundMs(): number {
     return this.hasSound && !this.isMuted ? SLOT_MS : 0;
@@ -64,7 +74,10 @@ export interface MeetingOptions {
   readonly verify?: boolean | string;
   /** Gives the callers video. */
   readonly findVideoDecoder?: WorkerMeetingsInit['findVideoDecoder'];
+  readonly hasCamera?: (seat: number) => boolean;
   readonly route?: Route;
+  /** The callers send the default tone instead of speech, so a path that removes tones is silent between spoken marks. */
+  readonly hasOnlyTones?: boolean;
   readonly hasMusic?: boolean;
   /** A mix in which simultaneous marks do not jam each other up to this number. */
   readonly marksMax?: number;
@@ -81,12 +94,19 @@ export interface MeetingOptions {
   readonly act?: (caller: SimulatedCaller, simulation: MeetingSimulation) => void;
 }
 
-export function parseMeetings(meetings: string, group = 'perMeeting: 3', media = '{}', rest = ''): ReturnType<typeof parseScenario> {
+export function parseMeetings(
+  meetings: string,
+  group = 'perMeeting: 3',
+  media = '{}',
+  rest = '',
+  derived?: DerivedFiles,
+): ReturnType<typeof parseScenario> {
   const behavior = `{ server: 'sip:127.0.0.1', call: 'sip:room@127.0.0.1', media: ${media} }`;
   const load = `{ ${group.includes('perMeeting') ? '' : 'endpoints: 3, '}shape: [{ step: 100%, for: 1m }] }`;
   const text = `name: mix\nmeetings: ${meetings}\ngroups:\n  phones: { type: sip, ${group}, load: ${load}, behavior: ${behavior} }\n${rest}`;
   const files = { read: () => ok(new Uint8Array()), fileExists: () => true, commandExists: () => true };
-  return parseScenario(text, 'mix.yaml', { variables: {}, endpointTypes: [endpointType as EndpointType], files });
+  const options = { variables: {}, endpointTypes: [endpointType as EndpointType], files };
+  return parseScenario(text, 'mix.yaml', derived === undefined ? options : { ...options, derived });
 }
 
 export class MeetingSimulation {
@@ -193,10 +213,12 @@ export class MeetingSimulation {
     };
     const planned = { groupIndex: 0, endpointIndex: index, sessionIndex: 0, meetingIndex: meeting, dataRow: -1, startMs: 0, stopMs: 0 };
     const call = { dialedMs: clock.nowMs(), isPublisher: true, subscriptions: () => subscriptions, takesTurns: turnMs !== undefined };
-    const video = this.#options.findVideoDecoder && { hasCamera: true, mayDecode: true, subscriptions: () => subscriptions };
+    const seat = Math.floor(index / this.#meetings);
+    const hasCamera = this.#options.hasCamera?.(seat) ?? true;
+    const video = this.#options.findVideoDecoder && { hasCamera, mayDecode: true, subscriptions: () => subscriptions };
     const member = this.workers[index % WORKERS]?.attend(planned, session, this.#recorder, { ...call, video }) as MeetingMember;
     const caller: SimulatedCaller = member.voice as SimulatedCaller;
-    Object.assign(caller, { index, meeting, member, seat: Math.floor(index / this.#meetings), joinedMs: clock.nowMs() });
+    Object.assign(caller, { index, meeting, member, seat, joinedMs: clock.nowMs() });
     const setTalking = (isTalking: boolean): void => void Object.assign(caller, { isMuted: !isTalking });
     const endTurns =
       turnMs === undefined ? null : takeTurns({ every: turnMs, percentage: 0, clock, context: { runStartMs, rng }, member, setTalking });
@@ -216,12 +238,16 @@ export class MeetingSimulation {
   }
 
   async run(seconds: number): Promise<this> {
-    const { route = mixMinus, hasMusic, act } = this.#options;
+    const { route = mixMinus, hasMusic, hasOnlyTones, act } = this.#options;
     while (this.clock.nowMs() < seconds * 1000) {
       await this.clock.advance(SLOT_MS);
       const nowMs = this.clock.nowMs();
       for (const caller of [...this.callers]) {
-        const isAudible = (speaker: SimulatedCaller): boolean => speaker.takeSentSoundMs() > 0 && route(speaker, caller, nowMs) !== false;
+        const isAudible = (speaker: SimulatedCaller): boolean => {
+          const path = speaker.takeSentSoundMs() > 0 && route(speaker, caller, nowMs);
+          if (typeof path === 'boolean') return path;
+          return !(hasOnlyTones && path.removesTones) && nowMs - speaker.joinedMs >= (path.delayMs ?? 0);
+        };
         if (hasMusic || this.callers.values().some(isAudible)) caller.member.onSound(nowMs);
         act?.(caller, this);
       }

@@ -20,7 +20,11 @@ function withOlderKeys(value: unknown): unknown {
 
 export function releasedPlanHash(valid: ValidScenario): string {
   const { secrets, hasDefaultDeadline: _, ...redacted } = valid;
-  const { hash: _hash, ...plan } = makePlan({ ...valid, groups: valid.groups.map((group) => ({ ...group, expectedUse: undefined })) });
+  const {
+    hash: _hash,
+    groupNames: _groupNames,
+    ...plan
+  } = makePlan({ ...valid, groups: valid.groups.map((group) => ({ ...group, expectedUse: undefined })) });
   const scenario = { ...redacted, ...secrets.unredacted };
   // `files` is excluded because it depends on the machine. The files' content is already part of the data and behaviors.
   const groups = scenario.groups.map((group) => ({

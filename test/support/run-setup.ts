@@ -1,6 +1,7 @@
 // Global setup and teardown for a test run. The program and the console page are built once, on demand: a test worker
 // finds the shared folder in the environment and requests the build by creating a file (shared-build.ts). The build
-// runs here because the requesting process may exit before it finishes.
+// runs here because the requesting process may exit before it finishes. If dist/ is current, as it is after `npm ci`, a
+// copy of it replaces the build.
 
 import { spawn } from 'node:child_process';
 import { existsSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
@@ -8,29 +9,32 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { removeCpuShares } from '../../tools/cpu-share.ts';
+import { copyCurrentBuild } from '../../tools/current-build.ts';
 import { linkBasePrograms } from './program-gate.ts';
 import { BUILD_FOLDER_VARIABLE, buildPathsOf } from './shared-build.ts';
 
-const script = fileURLToPath(new URL('../../tools/build.ts', import.meta.url));
+const rootPath = fileURLToPath(new URL('../..', import.meta.url));
+const script = join(rootPath, 'tools', 'build.ts');
 const POLL_MS = 50;
 
 /** Starts the build when it is requested. Returns a function that cancels the polling and the build. */
 function buildOnDemand(folder: string): () => void {
   const { requestFile, dist, resultFile } = buildPathsOf(folder);
   let stop = (): void => {};
+  const finish = (status: number | null, stderr: string): void => {
+    if (!existsSync(folder)) return;
+    writeFileSync(`${resultFile}.part`, JSON.stringify({ status, stderr }));
+    renameSync(`${resultFile}.part`, resultFile);
+  };
   const poller = setInterval(() => {
     if (!existsSync(requestFile)) return;
     clearInterval(poller);
-    const child = spawn(process.execPath, [script, '--out', dist], { stdio: ['ignore', 'pipe', 'pipe'] });
+    if (copyCurrentBuild(rootPath, dist)) return finish(0, '');
+    const child = spawn(process.execPath, [script, '--out', dist], { stdio: ['ignore', 'ignore', 'pipe'] });
     stop = () => child.kill();
-    let [stdout, stderr] = ['', ''];
-    child.stdout.on('data', (bytes) => (stdout += bytes));
+    let stderr = '';
     child.stderr.on('data', (bytes) => (stderr += bytes));
-    child.once('close', (status) => {
-      if (!existsSync(folder)) return;
-      writeFileSync(`${resultFile}.part`, JSON.stringify({ status, stdout, stderr }));
-      renameSync(`${resultFile}.part`, resultFile);
-    });
+    child.once('close', (status) => finish(status, stderr));
   }, POLL_MS);
   return () => {
     clearInterval(poller);
@@ -53,8 +57,8 @@ export default function setup(): (() => void) | undefined {
     KUBECONFIG: join(folder, 'no-kubeconfig'),
   });
   delete process.env.KUBERNETES_SERVICE_HOST;
-  // Compilation is a fifth of the cost of a process in a short run.
-  process.env.NODE_COMPILE_CACHE = join(folder, 'compiled');
+  // Compilation is a fifth of the cost of a process in a short run. The stages of .ci/run share one cache.
+  process.env.NODE_COMPILE_CACHE ??= join(folder, 'compiled');
   // One worker per node is sufficient and saves a sixth of the cost of a short run. Tests that need more set the count
   // explicitly.
   process.env.QUILT_WORKERS ??= '1';

@@ -10,7 +10,7 @@ export const buildPathsOf = (folder: string) => ({
   /** Created to request the build. */
   requestFile: join(folder, 'wanted'),
   dist: join(folder, 'dist'),
-  /** Written when the build ends. Contains its exit code and output. */
+  /** Written when the build ends. Contains its exit code and error output. */
   resultFile: join(folder, 'said.json'),
 });
 /** Timeout for hooks that wait for the build, which takes seconds on an idle machine. */
@@ -18,7 +18,6 @@ export const BUILD_MS_MAX = 240_000;
 
 export interface SharedBuild {
   readonly status: number | null;
-  readonly stdout: string;
   readonly stderr: string;
   readonly distFolder: string;
 }

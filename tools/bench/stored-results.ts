@@ -1,60 +1,59 @@
-// Finds the benchmarks, and stores the latest result of each in tools/bench/latest. docs/benchmarks.md is generated from
-// these files.
+// Finds the benchmarks, and stores the latest result of the published ones in tools/bench/latest. Every other benchmark is a
+// guard, which docs/develop/testing.md lists and which has no stored result.
 
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { existsSync, globSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import type { ResultRow } from '../bench-helpers.ts';
 
-export interface Benchmark {
-  readonly name: string;
-  /** The name of its folder. */
-  readonly subject: string;
-  readonly sourcePath: string;
-  readonly resultPath: string;
-}
+/** The published benchmarks, by section of docs/benchmarks.md and in its order. */
+export const SECTIONS: Readonly<Record<string, readonly string[]>> = {
+  'Density against other programs': ['peers'],
+  'Large loads': ['conference-20k', 'ws-hold', 'ws-memory'],
+  'Small runs and the previous release': ['small-run', 'demo', 'regression'],
+  Swarms: ['coordinator-loss', 'losses', 'swarm-1000'],
+  Accuracy: ['differential', 'percentile-error', 'capacity-search', 'lip-sync', 'fault-time'],
+};
 
-export interface Measurement {
-  readonly flags: string;
-  readonly machine: string;
-  /** Null if it was not recorded. */
-  readonly commit: string | null;
-  readonly rows: readonly ResultRow[];
-  /** Hand-written paragraphs that apply only to this measurement. The next one discards them. */
-  readonly notes?: readonly string[];
-}
+export const PUBLISHED: readonly string[] = Object.values(SECTIONS).flat();
+
+const ROOT = join(import.meta.dirname, '../..');
+const PRODUCT_PATHS = ['node', 'scenarios', 'package.json', 'package-lock.json', 'tools/build.ts'];
 
 export interface StoredResult {
-  /** Hand-written paragraphs, which a new measurement keeps. By default, the page shows the header of the benchmark's file. */
-  readonly method?: readonly string[];
-  /** Other benchmarks whose results are among the rows. */
-  readonly includes?: readonly string[];
-  readonly latest?: Measurement;
+  readonly flags: string;
+  readonly machine: string;
+  readonly commit: string;
+  readonly rows: readonly ResultRow[];
 }
 
-export function findBenchmarks(folder = import.meta.dirname): Benchmark[] {
-  return globSync('*/*.ts', { cwd: folder, exclude: ['shared/*'] })
-    .map((file) => ({
-      name: basename(file, '.ts'),
-      subject: dirname(file),
-      sourcePath: join(folder, file),
-      resultPath: join(folder, 'latest', file.replace(/\.ts$/, '.json')),
-    }))
-    .sort((left, right) => (left.name < right.name ? -1 : 1));
+/** By the name of the benchmark. */
+export type StoredResults = ReadonlyMap<string, StoredResult>;
+
+/** Returns the source file of each benchmark, by name. */
+export function findBenchmarks(): Map<string, string> {
+  const files = globSync('*/*.ts', { cwd: import.meta.dirname, exclude: ['shared/*'] });
+  const entries = files.map((file) => [basename(file, '.ts'), join(import.meta.dirname, file)] as const);
+  return new Map(entries.sort(([left], [right]) => (left < right ? -1 : 1)));
 }
 
-export const readResult = ({ resultPath }: Benchmark): StoredResult =>
-  existsSync(resultPath) ? JSON.parse(readFileSync(resultPath, 'utf8')) : {};
+export const resultPathOf = (name: string): string => join(import.meta.dirname, 'latest', `${name}.json`);
 
-export function saveResult(benchmark: Benchmark, latest: Measurement): void {
-  mkdirSync(dirname(benchmark.resultPath), { recursive: true });
-  writeFileSync(benchmark.resultPath, `${JSON.stringify({ ...readResult(benchmark), latest }, null, 2)}\n`);
+export const readResult = (name: string): StoredResult | undefined =>
+  existsSync(resultPathOf(name)) ? JSON.parse(readFileSync(resultPathOf(name), 'utf8')) : undefined;
+
+export function saveResult(name: string, result: StoredResult): void {
+  mkdirSync(dirname(resultPathOf(name)), { recursive: true });
+  writeFileSync(resultPathOf(name), `${JSON.stringify(result, null, 2)}\n`);
 }
 
-/** Returns the checked-out commit, with the suffix `-dirty` if anything but pages and results has changed since. */
+/** Returns the checked-out commit, with the suffix `-dirty` if the product or the tools have changed since. */
 export function currentCommit(): string {
-  const git = (...args: string[]): string =>
-    execFileSync('git', args, { cwd: join(import.meta.dirname, '../..'), encoding: 'utf8' }).trim();
-  const changes = git('status', '--porcelain', '--', '.', ':!docs', ':!*.md', ':!tools/bench/latest');
+  const git = (...args: string[]): string => execFileSync('git', args, { cwd: ROOT, encoding: 'utf8' }).trim();
+  const changes = git('status', '--porcelain', '--', ...PRODUCT_PATHS, 'tools', ':!tools/bench/latest');
   return `${git('rev-parse', '--short=8', 'HEAD')}${changes === '' ? '' : '-dirty'}`;
 }
+
+/** Whether the product's source in the working tree equals that of a stored commit. */
+export const isSameProduct = (commit: string): boolean =>
+  spawnSync('git', ['diff', '--quiet', commit.replace(/-dirty$/, ''), '--', ...PRODUCT_PATHS], { cwd: ROOT }).status === 0;

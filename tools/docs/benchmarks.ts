@@ -1,73 +1,68 @@
-// Renders docs/benchmarks.md from the stored latest result of each benchmark.
+// Renders the stored results of the published benchmarks: docs/benchmarks.md, its chart, and the table in the README.
 
 import { readFileSync } from 'node:fs';
-import { type Benchmark, findBenchmarks, type Measurement, readResult, type StoredResult } from '../bench/stored-results.ts';
-import { capitalize, code, codeList, escapeText, fenced, renderPage, table } from './markdown.ts';
+import { findBenchmarks, PUBLISHED, readResult, SECTIONS, type StoredResult, type StoredResults } from '../bench/stored-results.ts';
+import { chartOf } from '../bench/swarm/peers/chart.ts';
+import { withHeadlines } from './headlines.ts';
+import { capitalize, code, escapeText, fenced, renderPage, table } from './markdown.ts';
 
-export const BENCHMARKS_PAGE = 'docs/benchmarks.md';
+const USAGE = `npm run bench                      # list the benchmarks
+npm run bench -- ws-hold --quick   # run the short form of one
+npm run bench -- ws-hold --save    # run it in full, store the result, and rewrite this page`;
+const CHART = '![The efficiency of quilt-swarm relative to each peer, as in the table](peers.svg)';
 
-/** The sections, by the folder of their benchmarks. `peers` has a section of its own. */
-const SECTIONS: Readonly<Record<string, string>> = {
-  peers: 'Density against other programs',
-  web: 'HTTP, WebSocket, HLS and scripts',
-  media: 'Calls and media',
-  swarm: 'Startup and swarms',
-  faults: 'Scouts and faults',
-  results: 'Analysis and reports',
-};
+export const readResults = (): StoredResults =>
+  new Map(PUBLISHED.map((name) => [name, readResult(name)] as const).filter((entry): entry is [string, StoredResult] => !!entry[1]));
 
-const USAGE = `npm run bench                          # list the benchmarks
-npm run bench -- hls-density --quick   # run the short form of one
-npm run bench -- hls-density --save    # run it in full, store the result, and rewrite this page`;
-
-type Published = Benchmark & StoredResult & { readonly latest: Measurement };
-
-/** Returns the paragraphs of a benchmark's opening comment, without the name with which it begins. */
-function headerOf({ name, sourcePath }: Benchmark): string[] {
+/** Returns the Markdown paragraphs of a benchmark's opening comment, without the name with which it begins. */
+function methodOf(name: string, sourcePath: string): string[] {
   const comment = /^(\/\/.*\n)*/.exec(readFileSync(sourcePath, 'utf8'))?.[0] ?? '';
-  const text = comment.replaceAll(/^\/\/ ?/gm, '').replace(new RegExp(`^(Benchmark )?\`?${name}\`?: `), '');
-  return capitalize(text).split('\n\n').map(escapeText);
+  return capitalize(comment.replaceAll(/^\/\/ ?/gm, '').replace(`${name}: `, '')).split('\n\n');
 }
 
-function resultBlocks(benchmark: Published, machines: readonly string[]): string[] {
-  const { flags, machine, commit, rows, notes = [] } = benchmark.latest;
-  const cells = rows.map(({ measurement, result, baseline = '', ratio = '', origin = '', machine: rowMachine = machine }) =>
-    [capitalize(measurement), result, baseline, ratio, origin && `${origin}, machine ${machines.indexOf(rowMachine) + 1}`].map(escapeText),
+/** A single round has no range to show. */
+const withoutEmptyRanges = (text: string): string => text.replaceAll(/ \(([\d.,]+) to \1\)/g, '');
+
+function resultBlocks({ flags, machine, commit, rows }: StoredResult, machines: readonly string[]): string[] {
+  const cells = rows.map(({ measurement, result, baseline = '', ratio = '', rounds = '', part }) =>
+    [capitalize(measurement), result, baseline, ratio, String(rounds), part === undefined ? '' : code(part)]
+      .map(withoutEmptyRanges)
+      .map(escapeText),
   );
-  const origin = [`Machine ${machines.indexOf(machine) + 1}`, `commit ${commit ?? 'not recorded'}`];
-  if (flags !== '') origin.push(`with ${code(flags)}`);
   return [
-    `### ${benchmark.name}`,
-    table(['Measurement', 'Result', 'Baseline', 'Ratio', 'Measured'], cells),
-    ...(benchmark.method ?? headerOf(benchmark)),
-    ...notes,
-    `*${rows.some((row) => row.origin) ? 'Unless a row says otherwise: ' : ''}${origin.join(', ')}.*`,
+    table(['Measurement', 'Result', 'Baseline', 'Ratio', 'Rounds', '`--rows`'], cells),
+    `*Machine ${machines.indexOf(machine) + 1}, commit ${commit}${flags === '' ? '' : `, with ${code(flags)}`}.*`,
   ];
 }
 
-export function benchmarksText(benchmarks: readonly Benchmark[] = findBenchmarks()): string {
-  const published = benchmarks
-    .map((benchmark) => ({ ...benchmark, ...readResult(benchmark) }))
-    .filter((each): each is Published => each.latest !== undefined);
-  const covered = new Set(published.flatMap(({ name, includes = [] }) => [name, ...includes]));
-  const unmeasured = benchmarks.map(({ name }) => name).filter((name) => !covered.has(name));
-  const machines = [...new Set(published.flatMap(({ latest }) => [latest, ...latest.rows].flatMap(({ machine }) => machine ?? [])))];
-  const bySection = Map.groupBy(published, ({ name, subject }) => (name in SECTIONS ? name : subject));
-  const sections = [...new Set([...Object.keys(SECTIONS), ...bySection.keys()])].flatMap((section) => {
-    const results = bySection.get(section)?.flatMap((benchmark) => resultBlocks(benchmark, machines));
-    return results === undefined ? [] : [`## ${SECTIONS[section] ?? capitalize(section)}`, ...results];
-  });
+export function benchmarksText(results: StoredResults): string {
+  const sources = findBenchmarks();
+  const machines = [...new Set([...results.values()].map(({ machine }) => machine))];
+  function benchmarkBlocks(name: string): string[] {
+    const result = results.get(name);
+    const figures = result === undefined ? ['*No result is stored.*'] : [...resultBlocks(result, machines), name === 'peers' ? CHART : ''];
+    return [`### ${name}`, ...figures, ...methodOf(name, sources.get(name)!)];
+  }
   const machineRows = machines.map((machine, index) => [String(index + 1), machine]);
   const blocks = [
-    'This page has the latest result of each benchmark, with its method. To repeat one, use a checkout of the source:',
+    'This page has the latest result of each published benchmark, with its method. To repeat one, use a checkout of the source:',
     fenced('sh', USAGE),
     `A baseline is measured in the same run as its result, and servers run on the same machine as the generator. Timings on a virtual
-    machine vary by a third between runs, so ratios say more than absolute values.`,
-    `**Results per core are extrapolated.** They are the load divided by the CPU time of the generator process. "(200 ran)" means that the
-    result was measured with 200 endpoints.`,
+    machine vary by a third between runs, so ratios say more than absolute values. **Results per core are extrapolated**: they are the
+    load that ran, divided by its CPU use. Only a load that a core "sustains" has run at that size.`,
     table(['Machine', 'Hardware and software'], machineRows),
-    ...sections,
-    ...(unmeasured.length === 0 ? [] : ['## Without a stored result', `${codeList(unmeasured)}.`]),
+    ...Object.entries(SECTIONS).flatMap(([title, names]) => [`## ${title}`, ...names.flatMap(benchmarkBlocks)]),
   ];
   return renderPage({ title: 'Benchmarks', blocks });
+}
+
+/** Returns the contents of the files that show results, by path from the root of the repository. */
+export function benchmarkFiles(results = readResults()): Map<string, string> {
+  const readme = readFileSync(new URL('../../README.md', import.meta.url), 'utf8');
+  const files = new Map([
+    ['docs/benchmarks.md', benchmarksText(results)],
+    ['README.md', withHeadlines(readme, results)],
+  ]);
+  const peers = results.get('peers');
+  return peers === undefined ? files : files.set('docs/peers.svg', chartOf(peers.rows));
 }

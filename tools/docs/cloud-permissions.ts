@@ -12,6 +12,8 @@ const INTRODUCTION = [
   `A committee needs no additional permissions, except for \`pods/portforward\` when the launcher runs outside its Kubernetes cluster. At a
   cloud, it gets a second security group or firewall rule in each of its regions, with a name that ends in \`-committee\`. Larger disks are
   requested together with their instances.`,
+  `[Existing addresses](../operate/company-networks.md#use-existing-addresses) need no additional permissions, and none to allocate or release
+  addresses. On AWS, the policy allows releasing only those that have a run's tag.`,
   'Uploads of artifacts to S3, and volumes with a customer-managed key, need [further policies](../operate/cloud.md).',
   'The permissions for some checks and for boot logs are [optional](../operate/launch-checks.md#optional-permissions).',
 ];

@@ -3,7 +3,7 @@
 import { loadEndpointTypes } from '../../node/runtime/registry/endpoint-registry.ts';
 import { loadFaultTypes } from '../../node/runtime/registry/fault-registry.ts';
 import { editorSchemaText } from '../../node/scenario/json-schema.ts';
-import { BENCHMARKS_PAGE, benchmarksText } from './benchmarks.ts';
+import { benchmarkFiles } from './benchmarks.ts';
 import { cliPage } from './cli.ts';
 import { cloudPermissionsPage } from './cloud-permissions.ts';
 import { consoleApiPage } from './console-api.ts';
@@ -59,7 +59,7 @@ export async function generateFiles(): Promise<GeneratedFiles> {
   ];
   const files = new Map([...general, ...endpoints].map((page) => [`${REFERENCE_FOLDER}/${page.path}`, renderPage(page)]));
   files.set(`${REFERENCE_FOLDER}/README.md`, indexText(general, endpoints));
-  files.set(BENCHMARKS_PAGE, benchmarksText());
+  for (const [path, text] of benchmarkFiles()) files.set(path, text);
   files.set('scenarios/scenario.schema.json', editorSchemaText(endpointTypes, faultTypes));
   return { files, undescribedKeys: tables.undescribedKeys() };
 }

@@ -1,6 +1,7 @@
 // Renders the keys of a scenario, except those that endpoint types and fault types define.
 
 import { STANDARD_KEYS } from '../../node/base/yaml/key-aliases.ts';
+import { LEVELS_MAX } from '../../node/base/yaml/nesting.ts';
 import { SCENARIO_BYTES_MAX } from '../../node/base/yaml/source-map.ts';
 import { IMPAIRMENT_PRESETS } from '../../node/plan/impairment.ts';
 import { STAGES, scenarioSchema } from '../../node/scenario/schema.ts';
@@ -30,7 +31,8 @@ export function scenarioPage(tables: KeyTables): Page {
     [endpoint type](README.md#endpoint-types), and each fault also has the key of its [fault type](faults.md). A key with a link has keys
     of its own. [Value types](#value-types) explains the second column.`,
     `An unknown key or a value beyond a limit is an error. A file may have ${SCENARIO_BYTES_MAX / 2 ** 20} MiB. With its YAML aliases
-    expanded, it may have 1,000,000 keys and values, and 100 MiB of text.`,
+    expanded, it may have 1,000,000 keys and values, 100 MiB of text, and at most ${LEVELS_MAX.toLocaleString('en-US')} levels of
+    nesting (fewer if the parser runs out of stack).`,
     '## Keys',
     ...tables.render(scenarioSchema, { page: path, heading: 'Keys' }),
     '## Stages',

@@ -16,6 +16,7 @@ import { killedWithParent } from '../../node/base/programs/setpriv.ts';
 import { sendControlRequest, socketPathOf } from '../../node/runtime/control.ts';
 import type { StatusView } from '../../node/runtime/control-handler.ts';
 import { createRuntimeClock, wait } from '../../node/runtime/runtime-clock.ts';
+import { copyCurrentBuild } from '../current-build.ts';
 
 export const rootPath = fileURLToPath(new URL('../..', import.meta.url));
 export const sourceEntry = join(rootPath, 'node/main.ts');
@@ -106,6 +107,7 @@ async function close(folder: string): Promise<void> {
 }
 
 async function buildProgram(dist: string): Promise<void> {
+  if (copyCurrentBuild(rootPath, dist)) return;
   execFileSync(process.execPath, [join(rootPath, 'tools/build.ts'), '--out', dist], { cwd: rootPath, stdio: 'pipe' });
 }
 

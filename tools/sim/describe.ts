@@ -21,10 +21,13 @@ function bodyText(entry: Entry): string {
       return ` t${entry.body.term} +${entry.body.add.map((member) => member.node).join(',')} movable from ${Math.round(entry.body.movableFromMs)}`;
     case 'down':
       return ` t${entry.body.term} ${entry.body.nodes.map(({ node }) => node).join(',')}`;
+    case 'move':
+      return ` t${entry.body.term} ${entry.body.moves.map((move) => `${claimText(move)}>${move.to}`).join(' ')}`;
     case 'committee':
       return ` t${entry.body.term} ${entry.body.voters.join(',')} outgoing [${entry.body.outgoing.join(',')}]`;
     case 'claim':
       return ` by ${entry.body.decision.author}#${entry.body.decision.seq}: ${claimsText(entry.body.claims)}`;
+    case 'yield':
     case 'complete':
       return ` ${claimsText(entry.body.claims)}`;
     case 'release':

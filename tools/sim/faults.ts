@@ -5,7 +5,8 @@
 import { unreachable } from '../../node/base/assert.ts';
 import { forgedCommandFor, intrude } from './intruder.ts';
 import { mockSignCommand } from './mock-crypto.ts';
-import { connect, disconnect, topologyChanged } from './network/network.ts';
+import { firstAddresses } from './network/firewall.ts';
+import { connect, disconnect, dropLinks, isLinked, topologyChanged } from './network/network.ts';
 import { crashNode, pauseNode, resumeNode, startNode } from './node-runner.ts';
 import type { FaultSpec } from './spec.ts';
 import { crashWorkers } from './workers.ts';
@@ -13,6 +14,8 @@ import { isUp, type SimNode, type SimWorld } from './world.ts';
 
 /** A broken connection is detected within this time (keep-alive). A paused process keeps its connections for any duration. */
 const DETECTION_MS_MAX = 9000;
+/** The time that node/adapters/mesh/recovery.ts needs to notice a dead connection that it accepted, and to dial the peer. */
+export const REPAIR_MS_MAX = 3500;
 
 function targetOf(world: SimWorld, fault: FaultSpec): SimNode {
   if (fault.target !== 'coordinator') return world.nodes[fault.target]!;
@@ -38,7 +41,7 @@ function blockLinks(world: SimWorld, fault: FaultSpec, shouldBlock: (from: SimNo
   };
   adjustBlocks(1);
   let isOver = false;
-  for (const [from, to] of fault.kind === 'outage' ? [] : pairs) {
+  for (const [from, to] of fault.kind === 'outage' || fault.kind === 'new-address' ? [] : pairs) {
     eventQueue.after(random.network.between(300, DETECTION_MS_MAX), () => {
       if (!isOver) disconnect(world, from, to, 50);
     });
@@ -69,6 +72,24 @@ function isolate(world: SimWorld, fault: FaultSpec, target: SimNode): void {
   blockLinks(world, fault, (from, to) => from === target || to === target);
 }
 
+/**
+ * The node's connections stay silent until it has noticed that and dials their peers. These cannot dial it before they
+ * have its new address from the log.
+ */
+function changeAddress(world: SimWorld, fault: FaultSpec, target: SimNode): void {
+  const { eventQueue, network, nodes, random, spec } = world;
+  world.counts.newAddresses += 1;
+  const silentMs = fault.durationMs + random.network.between(0, REPAIR_MS_MAX);
+  blockLinks(world, { ...fault, durationMs: silentMs }, (from, to) => from === target || to === target);
+  eventQueue.at(Math.min(eventQueue.nowMs + silentMs, spec.healMs), () => {
+    const peers = nodes.filter(({ index }) => isLinked(network, target.index, index));
+    dropLinks(world, target, 0);
+    target.moves += 1;
+    for (const peer of peers) connect(world, target, peer);
+    world.deliver(target, { type: 'addresses-changed', nowMs: 0, addresses: firstAddresses(target) });
+  });
+}
+
 function crash(world: SimWorld, fault: FaultSpec, target: SimNode): void {
   const isPermanent = fault.kind === 'crash-for-good';
   crashNode(world, target, isPermanent && world.random.nodes.bernoulli(0.5));
@@ -81,7 +102,7 @@ function crash(world: SimWorld, fault: FaultSpec, target: SimNode): void {
   });
 }
 
-export const isGracefulLeave = ({ kind, amount }: FaultSpec): boolean => kind === 'signal-leave' && amount < 0.7;
+export const isGracefulLeave = ({ kind, amount }: FaultSpec): boolean => kind === 'disk-full' || (kind === 'signal-leave' && amount < 0.7);
 
 /**
  * The instance is terminated when the notice expires, or at the heal at the latest (no fault occurs later), whether or
@@ -140,6 +161,8 @@ export function injectFault(world: SimWorld, fault: FaultSpec): void {
     case 'isolate':
     case 'outage':
       return isolate(world, fault, target);
+    case 'new-address':
+      return changeAddress(world, fault, target);
     case 'collect-garbage':
     case 'sigstop':
       pauseNode(world, target);
@@ -173,6 +196,10 @@ export function injectFault(world: SimWorld, fault: FaultSpec): void {
       return world.deliver(target, { type: 'signal', nowMs: 0, mode: isGracefulLeave(fault) ? 'leave' : 'now' });
     case 'spot-notice':
       return spotNotice(world, fault, target);
+    case 'disk-full':
+      world.counts.fullDisks += 1;
+      target.hadFullDisk = true;
+      return world.deliver(target, { type: 'storage-degraded', nowMs: 0, message: 'the disk is full' });
     case 'storage-failed':
       return world.deliver(target, { type: 'storage-failed', nowMs: 0, message: 'no space left on device' });
     case 'clock-jumped':

@@ -133,7 +133,7 @@ function configOf(world: SimWorld, node: SimNode): NodeConfig {
     voter: spec.voter,
     founder: founderOf(world.spec),
     capabilities: spec.capabilities,
-    addresses: firstAddresses(spec),
+    addresses: firstAddresses(node),
     version: 'sim',
     machine: spec.machine,
     expectNodes: world.spec.expectNodes,

@@ -42,4 +42,5 @@ export const RANDOM_STREAM = {
   setup: 12,
   singleLoss: 20,
   defects: 24,
+  operations: 25,
 } as const;

@@ -11,6 +11,7 @@ import { checkConvergence } from './checkers/p2-convergence.ts';
 import { checkOneOwner } from './checkers/p3-one-owner.ts';
 import { checkExactLoad } from './checkers/p4-exact-load.ts';
 import { checkNothingLeft } from './checkers/p5-nothing-left.ts';
+import { checkCollectedFirst } from './checkers/p6-collect-first.ts';
 import { checkNothingLost } from './checkers/p6-nothing-lost.ts';
 import { checkOnlyInvited } from './checkers/p7-only-invited.ts';
 import { checkReport } from './checkers/report.ts';
@@ -90,6 +91,7 @@ function createSimNode(spec: NodeSpec): SimNode {
     delivery: null,
     slowDiskUntilMs: 0,
     slowDiskSyncMs: 0,
+    moves: 0,
     hasBundle: false,
     closeWindow: () => {},
     exit: null,
@@ -140,6 +142,7 @@ function createWorld(spec: SimSpec, options: SeedOptions, linesKept: number): Si
     checkDefects,
     checkNothingLeft,
     checkNothingLost,
+    checkCollectedFirst,
     checkOnlyInvited,
     checkReport,
     checkAvailability,

@@ -68,6 +68,8 @@ export type FaultKind =
   | 'isolate'
   /** The node is unreachable, but its connections survive the outage. */
   | 'outage'
+  /** The node is unreachable, and returns with another address. Its connections do not survive that. */
+  | 'new-address'
   | 'collect-garbage'
   | 'sigstop'
   | 'crash-restart'
@@ -83,6 +85,8 @@ export type FaultKind =
   | 'signal-leave'
   /** The provider reclaims the instance. The node is notified immediately and terminated after the duration. */
   | 'spot-notice'
+  /** The disk is full, but the store's reserve still takes writes. */
+  | 'disk-full'
   | 'storage-failed'
   | 'clock-jumped';
 

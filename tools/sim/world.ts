@@ -62,6 +62,9 @@ export interface SimNode {
   workers: SimWorkers;
   slowDiskUntilMs: number;
   slowDiskSyncMs: number;
+  hadFullDisk?: boolean;
+  /** How often the node has changed its address. */
+  moves: number;
   hasBundle: boolean;
   /** Whether faults made every attempt to download the bundle fail. */
   wasCutOffFromBundle?: boolean;

@@ -1,16 +1,18 @@
-// Allocates one Elastic IP address per instance, for targets with an IP allowlist.
+// Gives each instance an Elastic IP address, for targets with an IP allowlist: one that the request names, or a new one.
 //
 // AllocateAddress has no client token, so a lost response leaks an address. The address carries the run's tags, and
 // both the next attempt and the teardown look for such addresses first. Attempts are sequential, so an unassociated
 // address is free to use. Only a running instance can be associated, so all instances are awaited first.
 
-import type { CloudComponents, CloudLaunchRequest, Instance } from '../../cloud.ts';
+import type { CloudComponents, CloudError, CloudLaunchRequest, Instance } from '../../cloud.ts';
 import { TAG_KEYS } from '../../cloud.ts';
+import { addressError, checkExistingAddresses } from '../../existing-addresses.ts';
 import { type ElasticIp, tagOf } from './api-types.ts';
 import { type CallEc2, type Ec2Result, hasEc2ErrorCode, isAmbiguousEc2Error, mapEc2Calls } from './calls.ts';
 import type { Ec2Error } from './errors.ts';
 import { ec2TagsOf, listInstances, runTagFilters } from './listing.ts';
 
+const ALREADY_ASSOCIATED = 'Resource.AlreadyAssociated';
 const ASSOCIATE_RETRY_CODES = [
   'InvalidInstanceID',
   'InvalidInstanceID.NotFound',
@@ -18,6 +20,23 @@ const ASSOCIATE_RETRY_CODES = [
   'IncorrectState',
   'InvalidAllocationID.NotFound',
 ];
+
+/** Checks that the addresses which a request names are free. `zones` holds the zones that it may use, if it restricts them. */
+export async function checkElasticIps(call: CallEc2, request: CloudLaunchRequest, zones: readonly string[]): Promise<CloudError[]> {
+  const { existingAddresses, region } = request;
+  if (existingAddresses === undefined) return [];
+  const described = await call('DescribeAddresses', {});
+  if (!described.ok) return [described.error];
+  const isInReach = ({ NetworkBorderGroup }: ElasticIp): boolean =>
+    !NetworkBorderGroup || NetworkBorderGroup === region || zones.some((zone) => zone.slice(0, -1) !== region);
+  const listed = (described.value.Addresses ?? []).filter(isInReach).map((each) => ({
+    address: each.PublicIp ?? '',
+    runId: tagOf(each.Tags, TAG_KEYS.run),
+    usedBy: each.AssociationId ? each.InstanceId || each.NetworkInterfaceId || each.AssociationId : null,
+  }));
+  const listCommand = `aws ec2 describe-addresses --region ${region} --filters Name=network-border-group,Values=${region}`;
+  return checkExistingAddresses(existingAddresses, listed, { place: `aws ${region}`, noun: 'Elastic IP address', listCommand });
+}
 
 export interface AddressOutcome {
   readonly instances: readonly Instance[];
@@ -85,7 +104,9 @@ export async function assignElasticIps(init: AddressInit, launchedInstances: rea
     withoutAddress = responses.flatMap(({ instance, result }) => (result.ok ? [] : [instance]));
     errors = responses.flatMap(({ result }) => (result.ok ? [] : [result.error]));
     const isResponseLost = errors.some((error) => isAmbiguousEc2Error(error) && ![...startErrors.values()].includes(error));
-    if (!isResponseLost || init.signal.aborted) break;
+    // The repetition of a call that has succeeded can fail in this way too.
+    const mayBeAssociated = errors.some(({ providerCode }) => providerCode === ALREADY_ASSOCIATED);
+    if (!(isResponseLost || mayBeAssociated) || init.signal.aborted) break;
     // An abort ends the wait and the loop.
     if (attempt < ATTEMPTS_MAX) await init.sleep(VISIBILITY_DELAY_MS, init.signal).catch(() => {});
     if (init.signal.aborted) break;
@@ -103,9 +124,12 @@ async function assignOnce(
   launchedInstances: readonly Instance[],
   startErrors: ReadonlyMap<string, Ec2Error>,
 ): Promise<readonly Assignment[]> {
-  const described = await call('DescribeAddresses', { Filters: runTagFilters(request.runId) }, { signal });
+  const { existingAddresses, runId, orderId } = request;
+  const described = await call('DescribeAddresses', existingAddresses === undefined ? { Filters: runTagFilters(runId) } : {}, { signal });
   if (!described.ok) return launchedInstances.map((instance) => ({ instance: instance, result: described }));
-  const requestAddresses = (described.value.Addresses ?? []).filter(({ Tags }) => tagOf(Tags, TAG_KEYS.order) === request.orderId);
+  const requestAddresses = (described.value.Addresses ?? []).filter(
+    ({ PublicIp = '', Tags }) => existingAddresses?.includes(PublicIp) ?? tagOf(Tags, TAG_KEYS.order) === orderId,
+  );
   const free = requestAddresses.filter(({ AssociationId }) => !AssociationId);
   return mapEc2Calls(launchedInstances, async (instance) => {
     const attached = requestAddresses.find(({ InstanceId }) => InstanceId === instance.id);
@@ -118,7 +142,12 @@ async function assignOnce(
 
 const toSuccess = (value: ElasticIp): Ec2Result<ElasticIp> => ({ ok: true, value });
 
-/** Associates an address with the instance. Uses one from `free` before it allocates a new one. */
+function noFreeAddressError({ region, existingAddresses = [] }: CloudLaunchRequest): Ec2Error {
+  const message = `aws ${region}: one of the Elastic IP addresses ${existingAddresses.join(', ')} was taken or released during the launch`;
+  return { ...addressError(message, 'launch again with free addresses'), providerCode: '', isTransient: false };
+}
+
+/** Associates an address from `free` with the instance. If there is none, only a request that names no addresses allocates one. */
 async function assignAddress(
   call: CallEc2,
   request: CloudLaunchRequest,
@@ -128,6 +157,7 @@ async function assignAddress(
 ): Promise<Ec2Result<ElasticIp>> {
   let address = free.pop();
   if (address === undefined) {
+    if (request.existingAddresses !== undefined) return { ok: false, error: noFreeAddressError(request) };
     const tags = [{ ResourceType: 'elastic-ip' as const, Tags: ec2TagsOf(request) }];
     const allocated = await call('AllocateAddress', { Domain: 'vpc', TagSpecifications: tags }, { signal, isNonIdempotent: true });
     if (!allocated.ok) return allocated;
@@ -135,13 +165,14 @@ async function assignAddress(
   }
   const attached = await call(
     'AssociateAddress',
-    { AllocationId: address.AllocationId ?? '', InstanceId: id },
+    // By default, EC2 takes an address away from the instance that has it.
+    { AllocationId: address.AllocationId ?? '', InstanceId: id, AllowReassociation: false },
     { signal, retryCodes: ASSOCIATE_RETRY_CODES },
   );
   return attached.ok ? toSuccess(address) : attached;
 }
 
-/** Releases all addresses of a run. Returns an error for each that cannot be released. */
+/** Releases the addresses that a run has allocated. Returns an error for each that cannot be released. */
 export async function releaseAddresses(call: CallEc2, runId: string): Promise<readonly Ec2Error[]> {
   const described = await call('DescribeAddresses', { Filters: runTagFilters(runId) });
   if (!described.ok) return [described.error];

@@ -53,6 +53,9 @@ export interface ElasticIp {
   readonly AllocationId?: string | undefined;
   readonly AssociationId?: string | undefined;
   readonly InstanceId?: string | undefined;
+  readonly NetworkInterfaceId?: string | undefined;
+  /** The region, or the group of Local Zones in which the address works. */
+  readonly NetworkBorderGroup?: string | undefined;
   readonly PublicIp?: string | undefined;
   readonly Tags?: readonly Ec2Tag[] | undefined;
 }
@@ -194,7 +197,10 @@ export interface Ec2Actions {
     input: DryRun & { readonly Domain: 'vpc'; readonly TagSpecifications: readonly TagSpecification[] };
     output: { readonly AllocationId?: string | undefined; readonly PublicIp?: string | undefined };
   };
-  AssociateAddress: { input: { readonly AllocationId: string; readonly InstanceId: string }; output: object };
+  AssociateAddress: {
+    input: { readonly AllocationId: string; readonly InstanceId: string; readonly AllowReassociation: false };
+    output: object;
+  };
   /** EC2 does not paginate this action. */
   DescribeAddresses: {
     input: { readonly Filters?: readonly Ec2Filter[] };

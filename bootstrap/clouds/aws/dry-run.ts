@@ -2,6 +2,7 @@
 // those of the organization, but neither capacity nor the vCPU quota.
 
 import type { CloudError, CloudLaunchRequest } from '../../cloud.ts';
+import { allocatesAddresses } from '../../existing-addresses.ts';
 import type { PrintNote } from '../../validation-notes.ts';
 import { type CallEc2, type Ec2Result, mapEc2Calls } from './calls.ts';
 import type { Ec2LaunchOptions } from './launch.ts';
@@ -58,15 +59,21 @@ export async function dryRunLaunch(options: DryRunOptions, printNote: PrintNote)
   const [preferred, ...fallbacks] = [...byKind.values()].flatMap((placements) => placements.slice(0, 1));
   if (preferred === undefined) return [];
   const refusal = await dryRunInstance(options, preferred);
-  if (refusal !== null) return [await withRemedy(options, preferred, refusal)];
-  await mapEc2Calls(fallbacks, async (fallback) => {
-    if ((await dryRunInstance(options, fallback))?.cause === 'permission')
+  // A type that the account's plan excludes counts as a quota, so the launch would go on to the fallbacks.
+  if (refusal !== null && refusal.cause !== 'quota') return [await withRemedy(options, preferred, refusal)];
+  const fallbackRefusals = await mapEc2Calls(fallbacks, async (fallback) => {
+    const fallbackRefusal = await dryRunInstance(options, fallback);
+    if (fallbackRefusal?.cause === 'permission')
       printNote(`aws ${request.region}: a policy forbids the fallback to ${fallback.machineType} ${fallback.market}; remove it from --on`);
+    return fallbackRefusal;
   });
+  if (refusal !== null && !fallbackRefusals.includes(null)) return [refusal];
   const createsGroup = (request.firewalls ?? []).length === 0;
   const denials = await Promise.all([
     createsGroup ? denialsOf(dryRunGroup(call, request, network.vpcId), 'add an existing group to --on, as in ,firewall=sg-...') : [],
-    request.address === 'reserved' ? denialsOf(dryRunAddress(call, request), 'launch without reserved addresses') : [],
+    allocatesAddresses(request)
+      ? denialsOf(dryRunAddress(call, request), 'name existing addresses in --on, as in ,address=IP, or launch without reserved addresses')
+      : [],
   ]);
   return denials.flat();
 }

@@ -227,6 +227,14 @@ export interface Ec2Error extends CloudError {
 const NO_PROFILE_HINT =
   'the profile in QUILT_AWS_INSTANCE_PROFILE does not exist in this account, or was only just created: check with aws iam list-instance-profiles';
 
+/** EC2 reports this as InvalidParameterCombination. Like a quota, it rules out the type in every zone, but not the other types. */
+const NOT_IN_FREE_PLAN = /instance type is not eligible for Free Tier/;
+const FREE_PLAN_ROW: ErrorCodeRow = {
+  codes: [],
+  cause: 'quota',
+  hint: 'an account on the free plan may launch only a few instance types: use c7i-flex.large or m7i-flex.large in --on, or upgrade to the paid plan',
+};
+
 /** No user policy can override an organization's explicit deny. */
 const DENIED_HINT =
   'a policy explicitly denies this: usually an organization policy that requires tags (QUILT_AWS_TAGS=NAME=VALUE,...) or an approved image (,image=ami-... in --on), or restricts regions or instance types';
@@ -271,7 +279,8 @@ export function toEc2Error(action: string, error: unknown, wallNowMs: number): E
   const { message = '', $metadata, $response } = error as ErrorLike;
   const status = $metadata?.httpStatusCode ?? $response?.statusCode ?? 0;
   const isTransient = !rowByCode.has(providerCode) && TRANSIENT_STATUSES.includes(status);
-  const row = rowByCode.get(providerCode) ?? (isTransient ? rowByCode.get('InternalError') : undefined);
+  const codeRow = rowByCode.get(providerCode) ?? (isTransient ? rowByCode.get('InternalError') : undefined);
+  const row = NOT_IN_FREE_PLAN.test(message) ? FREE_PLAN_ROW : codeRow;
   const [, patternCause = 'vendor', patternHint = null] = CODE_PATTERNS.find(([pattern]) => pattern.test(providerCode)) ?? [];
   const cause = row?.cause ?? patternCause;
   const fallbackHint = /iamInstanceProfile/.test(message) ? NO_PROFILE_HINT : 'look up the code in "Error codes for the Amazon EC2 API"';

@@ -15,6 +15,7 @@ import {
   type LaunchPlan,
   openPortsOf,
 } from '../../cloud.ts';
+import { reservedAddressesNote } from '../../existing-addresses.ts';
 import { createNotePrinter } from '../../validation-notes.ts';
 import type { OnProviderTime, SendToEc2 } from './api-types.ts';
 import { type CallEc2, createEc2Caller } from './calls.ts';
@@ -79,11 +80,11 @@ export function createAwsCloud(init: AwsCloudInit): Cloud {
       if (templateErrors.length > 0) return templateErrors;
       const network = await findEc2Network(call, request.region, subnetIds);
       if (!network.ok) return [network.error];
-      const networkErrors = await validateEc2Network(call, request, network.value, { onProgress: printNote });
+      const networkErrors = await validateEc2Network(call, request, network.value, printNote);
       if (networkErrors.length > 0) return networkErrors;
-      const errors = await validateEc2Request(call, request, network.value, earlier);
+      const errors = await validateEc2Request(call, request, network.value, earlier, printNote);
       if (errors.length > 0) return errors;
-      const volume = await rootVolumeFor(call, request, settings);
+      const volume = await rootVolumeFor(call, request, settings, printNote);
       if (!volume.ok) return [volume.error];
       const refusals = await Promise.all([
         dryRunLaunch({ call, request, network: network.value, rootVolume: volume.value }, printNote),
@@ -96,7 +97,7 @@ export function createAwsCloud(init: AwsCloudInit): Cloud {
       const call = callerFor(request.region);
       const network = await findEc2Network(call, request.region, subnetIds);
       if (!network.ok) return { instances: [], errors: [network.error] };
-      const volume = await rootVolumeFor(call, request, settings);
+      const volume = await rootVolumeFor(call, request, settings, printNote);
       if (!volume.ok) return { instances: [], errors: [volume.error] };
       const routed = await withRoutedSubnets(call, request, network.value);
       return launchEc2Instances({ call, request, network: routed, rootVolume: volume.value, signal, ...components });
@@ -135,7 +136,7 @@ function planOf(request: CloudLaunchRequest, settings: AwsLaunchSettings, subnet
       request.firewalls !== undefined
         ? `existing security groups ${request.firewalls.join(', ')}`
         : `security group ${groupNameOf(request)} in ${region}, open to TCP ${openPortsOf(request).join(' and ')} from ${allowedSourcesText(request)}`,
-      ...(address === 'reserved' ? [`${count} Elastic IP addresses, released at teardown`] : []),
+      ...(address === 'reserved' ? [reservedAddressesNote(request, 'Elastic IP addresses')] : []),
       ...launchSettingsNotes(settings),
       ...(subnetIds.length === 0 ? [] : [`subnets ${subnetIds.join(', ')}, if they are in ${region}, in this order`]),
       `tried in this order: ${placements.join('; ')}`,

@@ -4,8 +4,10 @@
 
 import type { CloudLaunchRequest } from '../../cloud.ts';
 import { bootDiskGB } from '../../disk-size.ts';
+import { type PrintNote, refuseUnlessIgnored } from '../../validation-notes.ts';
 import type { BlockDevice } from './api-types.ts';
 import type { CallEc2, Ec2Result } from './calls.ts';
+import type { Ec2Error } from './errors.ts';
 import { type AwsLaunchSettings, fetchTemplateData } from './launch-settings.ts';
 
 interface RootDevice {
@@ -16,43 +18,57 @@ interface RootDevice {
 /** The root device of Debian's images. */
 const DEFAULT_ROOT: RootDevice = { name: '/dev/xvda', sizeGB: 8 };
 
-const invalidRequest = (message: string, hint: string): Ec2Result<never> => ({
-  ok: false,
-  error: { code: 'QUILT_AWS_ORDER', message, hint, cause: 'invalid', providerCode: '', isTransient: false },
+const invalidRequest = (message: string, hint: string): Ec2Error => ({
+  code: 'QUILT_AWS_ORDER',
+  message,
+  hint,
+  cause: 'invalid',
+  providerCode: '',
+  isTransient: false,
 });
+
+/** With --ignore-checks, the volume keeps its size. */
+function refuseOrKeep(request: CloudLaunchRequest, prediction: Ec2Error, printNote: PrintNote): Ec2Result<null> {
+  const [error] = refuseUnlessIgnored(request, [prediction], printNote);
+  return error === undefined ? { ok: true, value: null } : { ok: false, error };
+}
 
 /** The mapping to send with RunInstances, or null if none is needed. */
 export async function rootVolumeFor(
   call: CallEc2,
   request: CloudLaunchRequest,
   settings: AwsLaunchSettings,
+  printNote: PrintNote,
 ): Promise<Ec2Result<BlockDevice | null>> {
   const neededGB = bootDiskGB(request.dataGB, 0);
   if (neededGB <= DEFAULT_ROOT.sizeGB) return { ok: true, value: null };
-  const root = await rootDeviceOf(call, request.image, neededGB);
+  const root = await rootDeviceOf(call, request.image);
   if (!root.ok) return root;
+  if (root.value === null) {
+    const message = `this run needs a root volume of ${neededGB} GB, but the root device of image ${request.image} is unknown`;
+    return refuseOrKeep(request, invalidRequest(message, 'specify the image by its ID: --image ami-...'), printNote);
+  }
+  const { name, sizeGB: imageGB } = root.value;
   const template = settings.LaunchTemplate === undefined ? null : await fetchTemplateData(call, settings.LaunchTemplate);
   if (template?.ok === false) return template;
-  const templateRoot = template?.value.BlockDeviceMappings?.find(({ DeviceName }) => DeviceName === root.value.name);
-  const sizeGB = templateRoot?.Ebs?.VolumeSize ?? root.value.sizeGB;
+  const templateRoot = template?.value.BlockDeviceMappings?.find(({ DeviceName }) => DeviceName === name);
+  const sizeGB = templateRoot?.Ebs?.VolumeSize ?? imageGB;
   if (sizeGB >= neededGB) return { ok: true, value: null };
   if (templateRoot !== undefined) {
-    return invalidRequest(
+    const tooSmall = invalidRequest(
       `the launch template of QUILT_AWS_LAUNCH_TEMPLATE has a root volume of ${sizeGB} GB, but this run needs ${neededGB} GB`,
       'create a template version with a larger root volume, and set QUILT_AWS_LAUNCH_TEMPLATE=NAME:VERSION',
     );
+    return refuseOrKeep(request, tooSmall, printNote);
   }
-  return { ok: true, value: { DeviceName: root.value.name, Ebs: { VolumeSize: neededGB, VolumeType: 'gp3', DeleteOnTermination: true } } };
+  return { ok: true, value: { DeviceName: name, Ebs: { VolumeSize: neededGB, VolumeType: 'gp3', DeleteOnTermination: true } } };
 }
 
-async function rootDeviceOf(call: CallEc2, image: string | null, neededGB: number): Promise<Ec2Result<RootDevice>> {
+async function rootDeviceOf(call: CallEc2, image: string | null): Promise<Ec2Result<RootDevice | null>> {
   if (image === null) return { ok: true, value: DEFAULT_ROOT };
   const found = image.startsWith('ami-') ? await call('DescribeImages', { ImageIds: [image] }) : null;
   if (found?.ok === false) return found;
   const { RootDeviceName: name, BlockDeviceMappings = [] } = found?.value.Images?.[0] ?? {};
-  if (name === undefined) {
-    const message = `this run needs a root volume of ${neededGB} GB, but the root device of image ${image} is unknown`;
-    return invalidRequest(message, 'specify the image by its ID: --image ami-...');
-  }
+  if (name === undefined) return { ok: true, value: null };
   return { ok: true, value: { name, sizeGB: BlockDeviceMappings.find(({ DeviceName }) => DeviceName === name)?.Ebs?.VolumeSize ?? 0 } };
 }

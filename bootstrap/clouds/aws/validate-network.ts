@@ -1,7 +1,7 @@
 // Checks the route tables of a request's subnets, and the existing security groups that it names ("Subnet route tables" in the
 // Amazon VPC user guide). A subnet without a table of its own uses the main table of its VPC.
 
-import { type CloudComponents, type CloudError, type CloudLaunchRequest, TAG_KEYS } from '../../cloud.ts';
+import { type CloudError, type CloudLaunchRequest, TAG_KEYS } from '../../cloud.ts';
 import {
   ALL_ADDRESSES,
   ALL_PORTS,
@@ -11,7 +11,9 @@ import {
   type NetworkRoute,
   needsRoute,
   networkError,
+  refuseOrWarnOfRoutes,
 } from '../../network-checks.ts';
+import type { PrintNote } from '../../validation-notes.ts';
 import { type RouteTable, tagOf } from './api-types.ts';
 import type { CallEc2, Ec2Result } from './calls.ts';
 import type { AwsNetwork } from './network.ts';
@@ -21,7 +23,7 @@ export async function validateEc2Network(
   call: CallEc2,
   request: CloudLaunchRequest,
   network: AwsNetwork,
-  { onProgress }: Pick<CloudComponents, 'onProgress'>,
+  printNote: PrintNote,
 ): Promise<readonly CloudError[]> {
   // Public instances of a default VPC may reach a private host through a VPN in their image, which no route shows.
   const mayUseOwnVpn = network.vpcId === null && request.address !== 'none' && isPrivateIpv4(request.joinsAt ?? 'internet');
@@ -30,17 +32,18 @@ export async function validateEc2Network(
   const attributes = network.vpcId === null ? await accountAttributes(call) : null;
   const skipRoutes = (action: string, error: CloudError): CloudError[] => {
     if (error.cause !== 'permission') return [error];
-    onProgress?.(`aws ${request.region}: the routes were not checked, because ec2:${action} is not allowed`);
+    printNote(`aws ${request.region}: the routes were not checked, because ec2:${action} is not allowed`);
     return [];
   };
   if (attributes?.ok === false)
     return request.firewalls === undefined ? skipRoutes('DescribeAccountAttributes', attributes.error) : [attributes.error];
   const vpcId = network.vpcId ?? attributes?.value.get('default-vpc') ?? NO_VPC;
-  const groupErrors = await checkGroups(call, request, vpcId);
+  const groupErrors = await checkGroups(call, request, vpcId, printNote);
   // The dry run reports a missing default VPC, with its own remedy.
   if (groupErrors.length > 0 || !checksRoutes || vpcId === NO_VPC) return groupErrors;
   const tables = await fetchRouteTables(call, vpcId);
-  return tables.ok ? checkSubnets(request, network, tables.value) : skipRoutes('DescribeRouteTables', tables.error);
+  if (!tables.ok) return skipRoutes('DescribeRouteTables', tables.error);
+  return refuseOrWarnOfRoutes(request, checkSubnets(request, network, tables.value), printNote);
 }
 
 async function fetchRouteTables(call: CallEc2, vpcId: string): Promise<Ec2Result<readonly RouteTable[]>> {
@@ -83,7 +86,7 @@ const routesOf = ({ Routes = [] }: RouteTable): NetworkRoute[] =>
     return [{ destination, via: isEndpoint || NetworkInterfaceId !== undefined ? 'appliance' : 'private' }];
   });
 
-async function checkGroups(call: CallEc2, request: CloudLaunchRequest, vpcId: string): Promise<CloudError[]> {
+async function checkGroups(call: CallEc2, request: CloudLaunchRequest, vpcId: string, printNote: PrintNote): Promise<CloudError[]> {
   const { firewalls, region } = request;
   if (firewalls === undefined) return [];
   const Filters = [
@@ -100,7 +103,7 @@ async function checkGroups(call: CallEc2, request: CloudLaunchRequest, vpcId: st
     ),
   }));
   const missing = firewalls.filter((id) => !groups.some(({ name }) => name === id));
-  if (missing.length === 0) return checkExistingFirewalls(request, `aws ${region}`, groups);
+  if (missing.length === 0) return checkExistingFirewalls(request, `aws ${region}`, groups, printNote);
   const hint = "name a group of this VPC, or set QUILT_AWS_SUBNET to subnets of the group's VPC";
   const vpc = vpcId === NO_VPC ? 'a default VPC' : vpcId;
   return [networkError(`aws ${region} has no security group ${missing.join(', ')} in ${vpc}`, hint)];

@@ -3,7 +3,10 @@
 
 import { suggestion } from '../../../node/base/suggest.ts';
 import type { CloudError, CloudLaunchRequest } from '../../cloud.ts';
+import { allocatesAddresses } from '../../existing-addresses.ts';
 import { networkError, rangeContains } from '../../network-checks.ts';
+import { type PrintNote, refuseUnlessIgnored } from '../../validation-notes.ts';
+import { checkElasticIps } from './addresses.ts';
 import type { CallEc2, Ec2Result } from './calls.ts';
 import { type AwsNetwork, zonesWithoutSubnet } from './network.ts';
 import { isRegion } from './partitions.ts';
@@ -52,6 +55,7 @@ export async function validateEc2Request(
   launchRequest: CloudLaunchRequest,
   network: AwsNetwork,
   earlier: readonly CloudLaunchRequest[],
+  printNote: PrintNote,
 ): Promise<readonly CloudError[]> {
   const zones = await call('DescribeAvailabilityZones', {});
   // If the first call fails, the others would fail too.
@@ -63,21 +67,28 @@ export async function validateEc2Request(
   if (zoneErrors.length > 0) return zoneErrors;
   const subnetErrors = zonesWithoutSubnet(launchRequest, network);
   if (subnetErrors.length > 0) return subnetErrors;
-  const checks = await Promise.all([
+  const [quotaErrors, ...checks] = await Promise.all([
+    checkAddressQuota(call, launchRequest, earlier),
     checkInstanceTypes(call, launchRequest, network),
     checkImage(call, launchRequest),
-    checkAddressQuota(call, launchRequest, earlier),
+    checkElasticIps(call, launchRequest, allowedZonesOf(launchRequest, network)),
   ]);
-  return [...checks.flat(), ...checkSubnetSpace(launchRequest, network, earlier), ...checkSources(launchRequest, network, earlier)];
+  const predictions = [
+    ...quotaErrors,
+    ...checkSubnetSpace(launchRequest, network, earlier),
+    ...checkSources(launchRequest, network, earlier),
+  ];
+  return [...checks.flat(), ...refuseUnlessIgnored(launchRequest, predictions, printNote)];
 }
 
-async function checkInstanceTypes(
-  call: CallEc2,
-  launchRequest: CloudLaunchRequest,
-  { subnets }: AwsNetwork,
-): Promise<readonly CloudError[]> {
+/** Empty if EC2 may choose any zone of the region. */
+function allowedZonesOf({ zones }: CloudLaunchRequest, { subnets }: AwsNetwork): readonly string[] {
+  return zones.length > 0 ? zones : [...new Set(subnets.map(({ zone }) => zone))];
+}
+
+async function checkInstanceTypes(call: CallEc2, launchRequest: CloudLaunchRequest, network: AwsNetwork): Promise<readonly CloudError[]> {
   const { machineTypes, region } = launchRequest;
-  const zones = launchRequest.zones.length > 0 ? launchRequest.zones : [...new Set(subnets.map(({ zone }) => zone))];
+  const zones = allowedZonesOf(launchRequest, network);
   const offers = await fetchOfferedZones(call, machineTypes);
   if (!offers.ok) return [offers.error];
   return machineTypes.flatMap((type) => {
@@ -125,9 +136,9 @@ async function checkAddressQuota(
   launchRequest: CloudLaunchRequest,
   earlier: readonly CloudLaunchRequest[],
 ): Promise<readonly CloudError[]> {
-  const { address, region } = launchRequest;
-  if (address !== 'reserved') return [];
-  const earlierInRegion = earlier.filter((other) => other.region === region && other.address === 'reserved');
+  const { region } = launchRequest;
+  if (!allocatesAddresses(launchRequest)) return [];
+  const earlierInRegion = earlier.filter((other) => other.region === region && allocatesAddresses(other));
   const count = earlierInRegion.reduce((sum, other) => sum + other.count, launchRequest.count);
   const quota = await elasticIpQuota(call);
   if (!quota.ok) return [quota.error];

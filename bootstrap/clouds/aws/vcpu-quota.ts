@@ -1,10 +1,11 @@
 // Checks a launch against the region's vCPU quotas for standard instances, which a dry run does not evaluate ("Instance type
-// quotas" in the Amazon EC2 guide). Every unknown counts in the launch's favor, so only a certain shortfall is refused.
+// quotas" in the Amazon EC2 guide). Every unknown counts in the launch's favor. Zonal Reserved Instances may run beyond the
+// On-Demand quota and are not visible here, so only a request for spot instances alone is refused.
 
 import { fail, ok, type Result } from '../../../node/base/errors.ts';
 import { plural } from '../../../node/stats/units.ts';
 import { type CloudError, type CloudLaunchRequest, type Market, TAG_KEYS } from '../../cloud.ts';
-import type { PrintNote } from '../../validation-notes.ts';
+import { type PrintNote, refuseUnlessIgnored, warnOf } from '../../validation-notes.ts';
 import { type Ec2Instance, tagOf } from './api-types.ts';
 import type { CallEc2 } from './calls.ts';
 import type { SignedCallInit } from './identity.ts';
@@ -98,7 +99,7 @@ export async function checkVcpuQuota(
   const message = `aws ${region}: the vCPU quota has room for ${room} of ${plural(count, 'instance')} (${details.join('; ')})`;
   const codes = markets.map((market) => QUOTA_CODES[market]).join(' or ');
   const hint = `raise the EC2 quota ${codes} in the Service Quotas console, launch fewer instances, or add a region`;
-  if (!mayBePartial) return [{ code: 'QUILT_AWS_QUOTA', message, hint, cause: 'quota' }];
-  printNote(message);
-  return [];
+  const shortfall: CloudError = { code: 'QUILT_AWS_QUOTA', message, hint, cause: 'quota' };
+  const mayStillFit = mayBePartial || markets.includes('on-demand');
+  return mayStillFit ? warnOf([shortfall], printNote) : refuseUnlessIgnored(request, [shortfall], printNote);
 }

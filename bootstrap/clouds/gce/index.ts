@@ -20,13 +20,15 @@ import {
   openPortsOf,
   type TerminateOutcome,
 } from '../../cloud.ts';
+import { reservedAddressesNote } from '../../existing-addresses.ts';
+import { createNotePrinter, type PrintNote } from '../../validation-notes.ts';
 import { type GceContext, type ListedGceInstance, listGceInstances, openGceContext } from './context.ts';
 import { firewallRuleName, gceArchitectureOf } from './instance.ts';
 import { watchInstances } from './instance-watch.ts';
 import { launchGceInstances } from './launch.ts';
 import { deleteGceResource, listGceNetworkResources, releaseGceNetworkResources } from './network-resources.ts';
 import { renderRole } from './permissions.ts';
-import { createGcePolicyCheck, type GcePolicyCheck } from './policies.ts';
+import { createGcePolicyCheck } from './policies.ts';
 import {
   checkGceRegion,
   GCE_USER_DATA_BYTES_MAX,
@@ -37,13 +39,14 @@ import {
 } from './validate.ts';
 import { validateGceNetwork } from './validate-network.ts';
 
-function createGceCloud(context: GceContext, checkPolicies: GcePolicyCheck): Cloud {
+function createGceCloud(context: GceContext, printNote: PrintNote): Cloud {
+  const checkPolicies = createGcePolicyCheck(context, printNote);
   return {
     async validate(request, earlier = []) {
       const offlineErrors = validateGceRequestOffline(request);
-      const errors = offlineErrors.length > 0 ? offlineErrors : await validateGceRequest(context, request, earlier);
+      const errors = offlineErrors.length > 0 ? offlineErrors : await validateGceRequest(context, request, earlier, printNote);
       if (errors.length > 0) return errors;
-      return (await Promise.all([checkPolicies(request), validateGceNetwork(context, request)])).flat();
+      return (await Promise.all([checkPolicies(request), validateGceNetwork(context, request, printNote)])).flat();
     },
     plan: (request) => planOf(context, request),
     async launch(request, signal) {
@@ -88,7 +91,7 @@ function planOf({ project, network, subnetwork, serviceAccount }: GceContext, re
       `firewall rule ${rule}: TCP port ${openPortsOf(request).join(' and ')} of these instances, open to ${allowedSourcesText(request)}`,
     );
   else notes.push('no firewall rule: without a mesh port, nodes only make outbound connections');
-  if (address === 'reserved') notes.push(`${count} static IP addresses, released at teardown`);
+  if (address === 'reserved') notes.push(reservedAddressesNote(request, 'static IP addresses'));
   if (markets.includes('spot')) notes.push('spot instances may be preempted with 30 seconds of notice');
   return { batches: Array.from({ length: count }, () => 1), notes };
 }
@@ -149,6 +152,6 @@ export const cloudType: CloudType = {
   accountVariables: ['QUILT_GCE_PROJECT', 'GOOGLE_CLOUD_PROJECT'],
   async create(components) {
     const context = await openGceContext(components);
-    return context.ok ? ok(createGceCloud(context.value, createGcePolicyCheck(context.value, components))) : context;
+    return context.ok ? ok(createGceCloud(context.value, createNotePrinter(components))) : context;
   },
 };

@@ -107,9 +107,15 @@ export function requestIdOf(...parts: readonly string[]): string {
 export const pathOfSubnetwork = (subnetwork: string, region: string): string =>
   subnetwork.includes('/') ? subnetwork : `regions/${region}/subnetworks/${subnetwork}`;
 
+export interface StaticAddress {
+  readonly natIP: string;
+  /** An access config must have the tier of its address. If absent, both have the project's default tier. */
+  readonly networkTier?: string | undefined;
+}
+
 export interface InsertOptions {
   /** A reserved address, or null for an ephemeral one. */
-  readonly address: string | null;
+  readonly address: StaticAddress | null;
   /** 0 for the default image, which fits every disk. */
   readonly imageGb: number;
   /** True if GCE rejected the default onHostMaintenance policy, so the other one is used. */
@@ -123,7 +129,7 @@ export function insertBody(
   { network, subnetwork, serviceAccount }: GceInstanceSettings,
   { address, imageGb, isMaintenanceFlipped }: InsertOptions,
 ): Readonly<Record<string, unknown>> {
-  const accessConfig = { type: 'ONE_TO_ONE_NAT', name: 'External NAT', ...(address === null ? {} : { natIP: address }) };
+  const accessConfig = { type: 'ONE_TO_ONE_NAT', name: 'External NAT', ...address };
   return {
     name: gceInstanceName(request, index),
     machineType: `zones/${zone}/machineTypes/${machineType}`,

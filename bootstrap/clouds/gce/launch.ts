@@ -8,10 +8,20 @@
 
 import type { CloudError, CloudLaunchRequest, Instance, LaunchOutcome } from '../../cloud.ts';
 import { isAlive } from '../../cloud.ts';
+import { allocatesAddresses } from '../../existing-addresses.ts';
 import type { Operation, OperationResult } from './compute-api.ts';
 import { fetchImageSizeGB, type GceContext, listGceInstances } from './context.ts';
 import { ALREADY_EXISTS, isMaintenancePolicyError } from './errors.ts';
-import { type GcePlacement, type GoogleInstance, gceInstanceName, insertBody, instanceFromGce, requestIdOf } from './instance.ts';
+import { findStaticAddresses } from './existing-addresses.ts';
+import {
+  type GcePlacement,
+  type GoogleInstance,
+  gceInstanceName,
+  insertBody,
+  instanceFromGce,
+  requestIdOf,
+  type StaticAddress,
+} from './instance.ts';
 import { type InstanceWatch, watchInstances } from './instance-watch.ts';
 import { openMeshPort, releaseAddress, reserveAddress } from './network-resources.ts';
 import { fetchExistingRules } from './validate-network.ts';
@@ -22,6 +32,8 @@ interface LaunchState {
   readonly signal: AbortSignal;
   readonly zones: readonly string[];
   readonly imageGb: number;
+  /** The operator's addresses, by the index of their instance. */
+  readonly existingAddresses: readonly StaticAddress[];
   readonly watch: InstanceWatch;
   /** Machine types for which GCE rejected the default onHostMaintenance policy. */
   readonly flippedMaintenanceTypes: Set<string>;
@@ -45,6 +57,8 @@ export async function launchGceInstances(
   if (incompleteError !== null) return { instances: [], errors: [incompleteError] };
   const image = await fetchImageSizeGB(context, request);
   if (!image.ok) return { instances: [], errors: [image.error] };
+  const existingAddresses = await findStaticAddresses(context, request);
+  if (!existingAddresses.ok) return { instances: [], errors: [existingAddresses.error] };
   if (signal.aborted) return { instances: [], errors: [] };
   const firewallError = await openMeshPort(context, request);
   if (firewallError !== null) return { instances: [], errors: [firewallError] };
@@ -60,6 +74,7 @@ export async function launchGceInstances(
     signal,
     zones,
     imageGb: image.value,
+    existingAddresses: existingAddresses.value,
     watch: watchInstances(context, { region: request.region, runId: request.runId, signal }),
     flippedMaintenanceTypes: new Set(),
     exhausted: new Set(),
@@ -80,21 +95,23 @@ export async function launchGceInstances(
 async function launchInstance(context: GceContext, state: LaunchState, index: number): Promise<Instance | null> {
   const { request, signal } = state;
   if (signal.aborted || state.hasFatalError) return null;
-  let address: string | null = null;
-  if (request.address === 'reserved') {
-    const reserved = await reserveAddress(context, request, index);
-    if (!reserved.ok) return failLaunch(state, reserved.error);
-    address = reserved.value;
-  }
-  const instance = await tryCandidates(context, state, index, address);
-  if (instance === null && address !== null) {
+  if (!allocatesAddresses(request)) return tryCandidates(context, state, index, state.existingAddresses[index] ?? null);
+  const reserved = await reserveAddress(context, request, index);
+  if (!reserved.ok) return failLaunch(state, reserved.error);
+  const instance = await tryCandidates(context, state, index, { natIP: reserved.value });
+  if (instance === null) {
     const releaseError = await releaseAddress(context, request.region, gceInstanceName(request, index));
     if (releaseError !== null) state.errors.push(releaseError);
   }
   return instance;
 }
 
-async function tryCandidates(context: GceContext, state: LaunchState, index: number, address: string | null): Promise<Instance | null> {
+async function tryCandidates(
+  context: GceContext,
+  state: LaunchState,
+  index: number,
+  address: StaticAddress | null,
+): Promise<Instance | null> {
   const { request, signal, exhausted } = state;
   for (const candidate of candidatesOf(request, state.zones, index)) {
     if (signal.aborted || state.hasFatalError) return null;
@@ -137,7 +154,7 @@ async function insertInstance(
   state: LaunchState,
   index: number,
   candidate: GcePlacement,
-  address: string | null,
+  address: StaticAddress | null,
 ): Promise<InsertOutcome> {
   const { request, signal } = state;
   const { api, projectPath } = context;

@@ -1,8 +1,8 @@
 // Checks a request against the project's organization policies and the user's permissions, because GCE has no dry run.
 // The answers come from two other APIs, which may be disabled or closed to the user. Such a check is skipped with a note.
 
-import type { CloudComponents, CloudError, CloudLaunchRequest } from '../../cloud.ts';
-import { createNotePrinter } from '../../validation-notes.ts';
+import type { CloudError, CloudLaunchRequest } from '../../cloud.ts';
+import { type PrintNote, refuseUnlessIgnored } from '../../validation-notes.ts';
 import type { GceCallOptions, GceResult } from './compute-api.ts';
 import type { GceContext } from './context.ts';
 import { CONSTRAINT_REMEDIES } from './errors.ts';
@@ -47,8 +47,7 @@ const ESSENTIAL_PERMISSIONS = ['compute.instances.create', 'compute.instances.de
 
 export type GcePolicyCheck = (request: CloudLaunchRequest) => Promise<CloudError[]>;
 
-export function createGcePolicyCheck({ api, project, projectPath }: GceContext, components: CloudComponents): GcePolicyCheck {
-  const printNote = createNotePrinter(components);
+export function createGcePolicyCheck({ api, project, projectPath }: GceContext, printNote: PrintNote): GcePolicyCheck {
   const responses = new Map<string, Promise<GceResult<unknown>>>();
   const skipped = new Set<string>();
   async function read<T>(subject: string, options: Omit<GceCallOptions, 'action'>): Promise<T | null> {
@@ -87,6 +86,6 @@ export function createGcePolicyCheck({ api, project, projectPath }: GceContext, 
       return [{ code: 'QUILT_GCE_PERMISSION', message, hint: CONSTRAINT_REMEDIES[name], cause: 'permission' }];
     });
     const [errors] = await Promise.all([Promise.all(checks), noteMissingPermissions()]);
-    return errors.flat();
+    return refuseUnlessIgnored(request, errors.flat(), printNote);
   };
 }

@@ -4,6 +4,7 @@
 // assumed to be sufficient.
 
 import type { CloudError, CloudLaunchRequest, Market } from '../../cloud.ts';
+import { allocatesAddresses } from '../../existing-addresses.ts';
 import { diskGbOf, diskTypeOf } from './instance.ts';
 
 export type Quotas = ReadonlyArray<{ readonly metric?: string; readonly limit?: number; readonly usage?: number }>;
@@ -36,7 +37,7 @@ function demandsOf({ request, vcpus, imageGb }: SizedRequest, quotas: Quotas): D
     new Map(machineTypes.map((type) => [DISK_METRICS[diskTypeOf(type)] ?? '', diskGbOf(request, imageGb)])),
     new Map([['INSTANCES', 1]]),
     new Map([['IN_USE_ADDRESSES', address === 'none' ? 0 : 1]]),
-    new Map([['STATIC_ADDRESSES', address === 'reserved' ? 1 : 0]]),
+    new Map([['STATIC_ADDRESSES', allocatesAddresses(request) ? 1 : 0]]),
   ];
 }
 

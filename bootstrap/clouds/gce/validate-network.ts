@@ -11,7 +11,9 @@ import {
   type NetworkRoute,
   needsRoute,
   networkError,
+  refuseOrWarnOfRoutes,
 } from '../../network-checks.ts';
+import type { PrintNote } from '../../validation-notes.ts';
 import type { GceResult } from './compute-api.ts';
 import { findGceNetwork, type GceContext } from './context.ts';
 
@@ -62,7 +64,11 @@ export async function fetchExistingRules(
   return { ok: true, value: rules };
 }
 
-export async function validateGceNetwork(context: GceContext, request: CloudLaunchRequest): Promise<readonly CloudError[]> {
+export async function validateGceNetwork(
+  context: GceContext,
+  request: CloudLaunchRequest,
+  printNote: PrintNote,
+): Promise<readonly CloudError[]> {
   const rules = await fetchExistingRules(context, request);
   if (!rules.ok) return [rules.error];
   if (rules.value.length === 0 && !needsRoute(request)) return [];
@@ -71,14 +77,13 @@ export async function validateGceNetwork(context: GceContext, request: CloudLaun
   const network = nameOf(context.network ?? found?.value);
   const foreignRule = rules.value.find((rule) => nameOf(rule.network) !== network);
   if (foreignRule !== undefined) return [networkError(`gce: firewall rule ${foreignRule.name} is not in network ${network}`, RULE_HINT)];
-  const ruleErrors = rules.value.length === 0 ? [] : checkExistingFirewalls(request, 'gce', rules.value.map(toExistingFirewall));
+  const ruleErrors = rules.value.length === 0 ? [] : checkExistingFirewalls(request, 'gce', rules.value.map(toExistingFirewall), printNote);
   if (ruleErrors.length > 0 || !needsRoute(request)) return ruleErrors;
   const routes = await fetchRoutes(context, network, request.region);
-  if (routes.ok) return checkRoutes(request, `gce ${request.region}: network ${network}`, routes.value);
+  if (routes.ok)
+    return refuseOrWarnOfRoutes(request, checkRoutes(request, `gce ${request.region}: network ${network}`, routes.value), printNote);
   if (routes.error.cause !== 'permission') return [routes.error];
-  context.onProgress?.(
-    `gce ${request.region}: the routes were not checked, because compute.routes.list or compute.routers.list is not allowed`,
-  );
+  printNote(`gce ${request.region}: the routes were not checked, because compute.routes.list or compute.routers.list is not allowed`);
   return [];
 }
 

@@ -3,8 +3,10 @@
 // `checkRegion` runs the corresponding checks for `doctor`.
 
 import type { CloudError, CloudFinding, CloudLaunchRequest } from '../../cloud.ts';
+import { type PrintNote, refuseUnlessIgnored } from '../../validation-notes.ts';
 import type { GceResult } from './compute-api.ts';
 import { findGceNetwork, type GceContext, type GceListing, listGceInstances } from './context.ts';
+import { checkStaticAddresses } from './existing-addresses.ts';
 import { DEFAULT_IMAGE, gceImageOf, isAiZone } from './instance.ts';
 import { checkGceQuotas, type Quotas, type SizedRequest } from './quotas.ts';
 
@@ -80,6 +82,7 @@ export async function validateGceRequest(
   context: GceContext,
   request: CloudLaunchRequest,
   earlier: readonly CloudLaunchRequest[],
+  printNote: PrintNote,
 ): Promise<readonly CloudError[]> {
   const regionInfo = await getGceRegion(context, request.region);
   if (!regionInfo.ok) return [regionInfo.error];
@@ -87,12 +90,14 @@ export async function validateGceRequest(
   const invalid = request.zones.find((zone) => !knownZones.includes(zone));
   if (invalid !== undefined) return [unknownZoneError(invalid, request.region, knownZones)];
   const earlierInRegion = earlier.filter((other) => other.region === request.region && validateGceRequestOffline(other).length === 0);
-  const [network, sized, ...others] = await Promise.all([
+  const [network, addressErrors, sized, ...others] = await Promise.all([
     findGceNetwork(context, request.region),
+    checkStaticAddresses(context, request),
     lookUpSizes(context, request, regionInfo.value),
     ...earlierInRegion.map((other) => lookUpSizes(context, other, regionInfo.value)),
   ]);
-  return [...sized.errors, ...networkErrors(context, network), ...checkGceQuotas(sized, others, regionInfo.value.quotas ?? [])];
+  const quotaErrors = refuseUnlessIgnored(request, checkGceQuotas(sized, others, regionInfo.value.quotas ?? []), printNote);
+  return [...sized.errors, ...networkErrors(context, network), ...addressErrors, ...quotaErrors];
 }
 
 interface GoogleMachineType {

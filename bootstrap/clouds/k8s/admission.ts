@@ -2,7 +2,7 @@
 // only later. A user who lacks the permission for one of these checks gets a note, and can still launch.
 
 import type { CloudError } from '../../cloud.ts';
-import type { PrintNote } from '../../validation-notes.ts';
+import { type PrintNote, refuseUnlessIgnored } from '../../validation-notes.ts';
 import { type Job, kubernetesError, type NamespaceApi } from './api.ts';
 import { type JobRequest, jobManifest } from './manifests.ts';
 import { exceededQuotas, LOCAL_STORAGE, lacksLocalStorage, type ResourceQuota } from './quotas.ts';
@@ -10,6 +10,8 @@ import { exceededQuotas, LOCAL_STORAGE, lacksLocalStorage, type ResourceQuota } 
 /** A quota may be held by a run that is ending, and a new namespace gets its service account and quota status late. */
 const PASSING_REFUSAL = /exceeded quota|status unknown for quota|serviceaccount "default" not found/;
 const STORAGE_REMEDY = 'raise the quota or limit range, or make the volume work an ephemeral volume in QUILT_K8S_POD_TEMPLATE';
+
+const withRemedy = (error: CloudError): CloudError => (error.message.includes(LOCAL_STORAGE) ? { ...error, hint: STORAGE_REMEDY } : error);
 
 const skippedNote = ({ region }: NamespaceApi, subject: string, permission: string, { cause, message }: CloudError): string =>
   `k8s ${region}: ${subject} were not checked: ${cause === 'permission' ? `that needs the permission to ${permission}` : message}`;
@@ -62,13 +64,12 @@ export async function checkAdmission(
   const isStorageRefused = refusals.some(({ message }) => message.includes(LOCAL_STORAGE)) || lacksLocalStorage(quotas, jobs);
   const avoidsStorageRequest = isStorageRefused || skipped.length > 0;
   const requiredJobs = jobs.filter(({ mayBePartial }) => !mayBePartial).map((each) => ({ ...each, avoidsStorageRequest }));
+  const quotaErrors = exceededQuotas(quotas, requiredJobs).map((message) => kubernetesError(api.region, 'quota', message));
   const errors = [
-    ...(isStorageRefused ? await dryRunJob(api, { ...job, avoidsStorageRequest }, printNote) : refusals),
-    ...exceededQuotas(quotas, requiredJobs).map((message) => kubernetesError(api.region, 'quota', message)),
+    ...(isStorageRefused ? await dryRunJob(api, { ...job, avoidsStorageRequest }, printNote) : refusals).map(withRemedy),
+    ...refuseUnlessIgnored(job, quotaErrors.map(withRemedy), printNote),
   ];
   if (isStorageRefused && errors.length === 0)
     printNote(`k8s ${api.region}: the namespace has less local storage than the run may need, so pods could be evicted; ${STORAGE_REMEDY}`);
-  const withRemedy = (error: CloudError): CloudError =>
-    error.message.includes(LOCAL_STORAGE) ? { ...error, hint: STORAGE_REMEDY } : error;
-  return { errors: errors.map(withRemedy), avoidsStorageRequest };
+  return { errors, avoidsStorageRequest };
 }

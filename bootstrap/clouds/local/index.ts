@@ -3,11 +3,13 @@
 // same ways: with its node, at its kill timer, or on request. Regions are arbitrary labels, and the type cN has N
 // cores. Each instance has a state file, so that other processes can find it.
 
-import { existsSync, readFileSync, statfsSync } from 'node:fs';
+import { cpSync, existsSync, readFileSync, statfsSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { fail, ok } from '../../../node/base/errors.ts';
 import { plural } from '../../../node/stats/units.ts';
 import type { Cloud, CloudComponents, CloudError, CloudLaunchRequest, CloudType, Instance } from '../../cloud.ts';
+import { REPORT_PATH } from '../../cloud-init.ts';
+import { createNotePrinter, refuseUnlessIgnored } from '../../validation-notes.ts';
 import { deleteProgramFiles, type LocalInstance, readLocalInstances, signalLocalInstance, startLocalInstance } from './instance.ts';
 
 const FOLDER_VARIABLE = 'QUILT_LOCAL_MACHINES';
@@ -22,12 +24,13 @@ const USER_DATA_BYTES_MAX = 1024 * 1024;
 
 const coresOf = (machineType: string): number => Number(MACHINE_TYPE.exec(machineType)?.[1] ?? 0);
 
-function createLocalCloud({ environment, sleep }: CloudComponents): Cloud {
+function createLocalCloud({ environment, sleep, onProgress }: CloudComponents): Cloud {
+  const printNote = createNotePrinter({ onProgress });
   const folder = environment(FOLDER_VARIABLE) ?? STATE_FOLDER;
   return {
     hasConsistentList: true,
     async validate(request) {
-      return [...validateRequest(request), ...checkDiskSpace(request, folder)];
+      return [...validateRequest(request), ...refuseUnlessIgnored(request, checkDiskSpace(request, folder), printNote)];
     },
     plan: ({ count }) => ({ batches: [count], notes: [`${count} process groups on this computer, listed in ${folder}`] }),
     async launch(request, signal) {
@@ -56,6 +59,17 @@ function createLocalCloud({ environment, sleep }: CloudComponents): Cloud {
     async bootLog({ id }) {
       const paths = ['output.log', 'machine/boot.log'].map((name) => resolve(folder, id, name)).filter(existsSync);
       return ok(paths.map((path) => readFileSync(path, 'utf8')).join(''));
+    },
+    reports: {
+      async fetch({ id }, to, file = '') {
+        const from = resolve(folder, id, REPORT_PATH, file);
+        try {
+          if (existsSync(from)) cpSync(from, resolve(to, file), { recursive: true });
+          return ok(null);
+        } catch (error) {
+          return fail({ code: 'QUILT_LOCAL_STATE', message: `cannot copy ${from}: ${(error as Error).message}` });
+        }
+      },
     },
     async terminate({ region, runId }, ids) {
       const instances = readLocalInstances(folder).filter(
@@ -159,6 +173,7 @@ export const cloudType: CloudType = {
   userDataBytesMax: USER_DATA_BYTES_MAX,
   markets: ['on-demand'],
   boot: 'script',
+  keepsDisks: true,
   joinFlags: (machineType) => {
     const cores = String(coresOf(machineType));
     return ['--cores', cores, '--workers', cores, '--listen', '/ip4/127.0.0.1/tcp/0'];

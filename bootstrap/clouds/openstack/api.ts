@@ -35,6 +35,7 @@ export interface OpenStackCallOptions {
   readonly path: string;
   readonly query?: Readonly<Record<string, string>>;
   readonly body?: unknown;
+  readonly headers?: Readonly<Record<string, string>>;
   /** Description of the action, for error messages. */
   readonly action: string;
   /** Marks a POST as idempotent. */
@@ -163,7 +164,7 @@ async function attemptCall(
   const base = service === 'identity' ? sessions.login.url : endpointUrlOf(endpoints, service, region, endpointInterface);
   if (base === null) return { fatalError: noEndpointError(provider, region, service, endpoints) };
   const search = new URLSearchParams(query).toString();
-  const headers = { 'x-auth-token': token, accept: 'application/json' };
+  const headers = { ...options.headers, 'x-auth-token': token, accept: 'application/json' };
   const content =
     body === undefined ? { headers } : { headers: { ...headers, 'content-type': 'application/json' }, body: JSON.stringify(body) };
   try {

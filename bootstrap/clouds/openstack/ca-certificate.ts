@@ -3,7 +3,7 @@
 // themselves (self-delete.ts).
 
 import { fail, ok, type Result } from '../../../node/base/errors.ts';
-import { trustCaFile } from '../../../node/protocols/http/transport/process-cas.ts';
+import { trustCaFile } from '../../../node/protocols/tls/process-cas.ts';
 import type { CloudComponents } from '../../cloud.ts';
 
 /** User data is limited. A longer file is the system's CA bundle, which instances already have. */

@@ -4,6 +4,7 @@
 
 import type { CloudComponents, CloudLaunchRequest, Instance } from '../../cloud.ts';
 import { TAG_KEYS } from '../../cloud.ts';
+import { allocatesAddresses } from '../../existing-addresses.ts';
 import type { OpenStackApi } from './api.ts';
 import { openStackError } from './errors.ts';
 import type { OpenStackResult } from './identity.ts';
@@ -163,7 +164,7 @@ export async function resolveLaunchResources(
   const missing = request.machineTypes.find((type) => (flavors.value.get(type) ?? null) === null);
   if (missing !== undefined) return { ok: false, error: flavorNotFoundError(context, missing) };
   const found = new Map([...flavors.value].flatMap(([type, flavor]) => (flavor === null ? [] : [[type, flavor] as const])));
-  const needsFloating = request.address === 'reserved' && !context.settings.isClassic;
+  const needsFloating = allocatesAddresses(request) && !context.settings.isClassic;
   const floating = needsFloating ? floatingNetworkOf(context, networks.value.all) : null;
   if (floating?.ok === false) return floating;
   return {

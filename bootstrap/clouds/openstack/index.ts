@@ -17,6 +17,8 @@ import {
   type LaunchPlan,
   openPortsOf,
 } from '../../cloud.ts';
+import { reservedAddressesNote } from '../../existing-addresses.ts';
+import { createNotePrinter, type PrintNote } from '../../validation-notes.ts';
 import { createOpenStackApi } from './api.ts';
 import { fetchServerConsole } from './console-output.ts';
 import { listServers, type OpenStackContext } from './context.ts';
@@ -35,14 +37,14 @@ type OpenRegion = (
   region: string,
 ) => { readonly ok: true; readonly value: OpenStackContext } | { readonly ok: false; readonly errors: readonly CloudError[] };
 
-function createCloud(provider: string, openRegion: OpenRegion): Cloud {
+function createCloud(provider: string, openRegion: OpenRegion, printNote: PrintNote): Cloud {
   return {
     async validate(request, earlier = []) {
       const context = openRegion(request.region);
       if (!context.ok) return context.errors;
       const offlineErrors = validateOpenStackRequestOffline(provider, context.value.settings.isClassic, request);
-      const errors = offlineErrors.length > 0 ? offlineErrors : await validateOpenStackRequest(context.value, request, earlier);
-      return errors.length > 0 ? errors : validateOpenStackNetwork(context.value, request);
+      const errors = offlineErrors.length > 0 ? offlineErrors : await validateOpenStackRequest(context.value, request, earlier, printNote);
+      return errors.length > 0 ? errors : validateOpenStackNetwork(context.value, request, printNote);
     },
     plan(request) {
       const context = openRegion(request.region);
@@ -105,7 +107,7 @@ function planOf(request: CloudLaunchRequest, isClassic: boolean, canDelegate: bo
     );
   else notes.push(`security group ${groupName(request)}: no inbound traffic; without a mesh port, nodes only make outbound connections`);
   if (address === 'reserved' && isClassic) notes.push('each instance has a dedicated public address for its lifetime');
-  else if (address === 'reserved') notes.push(`${count} floating IP addresses, released at teardown`);
+  else if (address === 'reserved') notes.push(reservedAddressesNote(request, 'floating IP addresses'));
   else if (!isClassic)
     notes.push(
       'addresses come from the network; if it is private, peers are reached through relays, unless --reserve-addresses adds floating IPs',
@@ -169,7 +171,8 @@ function defineCloudType(
     async create(components) {
       const readSettings = () => settingsFrom(components.environment);
       const settingsOf = readSettings();
-      return settingsOf.ok ? ok(createCloud(name, createRegionOpener(name, settingsOf.value, components, readSettings))) : settingsOf;
+      if (!settingsOf.ok) return settingsOf;
+      return ok(createCloud(name, createRegionOpener(name, settingsOf.value, components, readSettings), createNotePrinter(components)));
     },
   };
 }

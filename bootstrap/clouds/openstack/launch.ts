@@ -9,6 +9,7 @@ import type { CloudError, CloudLaunchRequest, Instance, LaunchOutcome } from '..
 import { isAlive } from '../../cloud.ts';
 import { type ListedServer, listServers, type OpenStackContext, resolveLaunchResources } from './context.ts';
 import { causeOfFault, openStackError } from './errors.ts';
+import { attachFloatingIp } from './existing-addresses.ts';
 import type { OpenStackResult } from './identity.ts';
 import { assignFloatingIp, ensureGroup, listFloatingIps } from './network-resources.ts';
 import { enableSelfDelete, userDataFor } from './self-delete.ts';
@@ -80,7 +81,7 @@ export async function launchOpenStackInstances(
   adoptExistingServers(launch, listed.value);
   await launchInRounds(launch);
   if (!signal.aborted) launch.errors.push(...(await enableSelfDelete(context, request, [...launch.instances.values()], signal)));
-  if (floatingNetwork !== null && !signal.aborted) await assignFloatingIps(launch, floatingNetwork);
+  if (!signal.aborted) await assignFloatingIps(launch, floatingNetwork);
   return { instances: [...launch.instances.values()], errors: launch.errors };
 }
 
@@ -261,28 +262,33 @@ export async function deleteServer({ api }: OpenStackContext, id: string, name: 
   return result.ok || result.error.cause === 'not-found' ? { ok: true, value: null } : result;
 }
 
+type AssignAddress = (serverId: string, index: number) => Promise<OpenStackResult<string>>;
+
+/** Returns null if the instances need no floating IPs. */
+async function addressAssignerFor(
+  { context, request, signal }: LaunchState,
+  floatingNetwork: string | null,
+): Promise<AssignAddress | null> {
+  const { existingAddresses } = request;
+  if (existingAddresses !== undefined) return (serverId, index) => attachFloatingIp(context, serverId, existingAddresses[index] ?? '');
+  if (floatingNetwork === null) return null;
+  const known = await listFloatingIps(context, request.runId);
+  return async (serverId, index) =>
+    known.ok ? assignFloatingIp(context, { request, index, serverId, floatingNetwork, known: known.value, signal }) : known;
+}
+
 /** An instance that gets no floating IP is useless for this request, and is deleted. */
-async function assignFloatingIps(launch: LaunchState, floatingNetwork: string): Promise<void> {
+async function assignFloatingIps(launch: LaunchState, floatingNetwork: string | null): Promise<void> {
   const { context, request, instances, signal, errors } = launch;
-  const listed = await listFloatingIps(context, request.runId);
-  if (!listed.ok) {
-    errors.push(listed.error);
-    return;
-  }
+  const assignAddress = await addressAssignerFor(launch, floatingNetwork);
+  if (assignAddress === null) return;
   await Promise.all(
     serverNamesOf(request).map(async (name, index) => {
       const instance = instances.get(name);
       if (instance === undefined || signal.aborted) return;
-      const address = await assignFloatingIp(context, {
-        request: request,
-        index,
-        serverId: instance.id,
-        floatingNetwork,
-        known: listed.value,
-        signal,
-      });
+      const address = await assignAddress(instance.id, index);
       if (address.ok) return void instances.set(name, { ...instance, publicAddress: address.value });
-      errors.push(address.error);
+      if (!errors.includes(address.error)) errors.push(address.error);
       if (signal.aborted) return;
       instances.delete(name);
       const deleted = await deleteServer(context, instance.id, name);

@@ -111,11 +111,23 @@ export interface FloatingIp {
   readonly id?: string;
   readonly floating_ip_address?: string;
   readonly port_id?: string | null;
+  readonly port_forwardings?: readonly unknown[];
+  readonly revision_number?: number;
   readonly description?: string;
 }
 
-export async function listFloatingIps({ api }: OpenStackContext, runId: string | null): Promise<OpenStackResult<readonly FloatingIp[]>> {
-  const rows = await api.list<FloatingIp>({ service: 'network', path: '/floatingips', action: 'list floating IPs' }, 'floatingips');
+export const listAllFloatingIps = ({ api }: OpenStackContext): Promise<OpenStackResult<readonly FloatingIp[]>> =>
+  api.list<FloatingIp>({ service: 'network', path: '/floatingips', action: 'list floating IPs' }, 'floatingips');
+
+export async function findPortId({ api }: OpenStackContext, serverId: string, action: string): Promise<OpenStackResult<string>> {
+  const query = { device_id: serverId };
+  const ports = await api.list<{ readonly id?: string }>({ service: 'network', path: '/ports', query, action }, 'ports');
+  return ports.ok ? { ok: true, value: ports.value[0]?.id ?? '' } : ports;
+}
+
+/** Lists the floating IPs that a run has allocated. */
+export async function listFloatingIps(context: OpenStackContext, runId: string | null): Promise<OpenStackResult<readonly FloatingIp[]>> {
+  const rows = await listAllFloatingIps(context);
   return rows.ok ? { ok: true, value: rows.value.filter((address) => belongsToRun(runId, address)) } : rows;
 }
 
@@ -138,10 +150,9 @@ export async function assignFloatingIp(context: OpenStackContext, options: Float
   const { request, index, serverId, floatingNetwork, known, signal } = options;
   const description = addressDescription(request, index);
   const action = `assign a floating IP to instance ${index}`;
-  const query = { device_id: serverId };
-  const ports = await api.list<{ readonly id?: string }>({ service: 'network', path: '/ports', query, action }, 'ports');
-  if (!ports.ok) return ports;
-  const portId = ports.value[0]?.id ?? '';
+  const port = await findPortId(context, serverId, action);
+  if (!port.ok) return port;
+  const portId = port.value;
   const findByDescription = (all: readonly FloatingIp[]): FloatingIp | null => all.find((each) => each.description === description) ?? null;
   const existing = findByDescription(known);
   const address = await api.findOrCreate<FloatingIp>({

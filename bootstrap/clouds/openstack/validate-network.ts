@@ -2,7 +2,15 @@
 // security groups that it names.
 
 import { type CloudError, type CloudLaunchRequest, parseTagDescription } from '../../cloud.ts';
-import { ALL_PORTS, checkExistingFirewalls, type ExistingFirewall, isPrivateIpv4, networkError } from '../../network-checks.ts';
+import {
+  ALL_PORTS,
+  checkExistingFirewalls,
+  type ExistingFirewall,
+  isPrivateIpv4,
+  networkError,
+  refuseOrWarnOfRoutes,
+} from '../../network-checks.ts';
+import type { PrintNote } from '../../validation-notes.ts';
 import { CLASSIC_PUBLIC_NETWORK, findNetworks, type OpenStackContext } from './context.ts';
 
 interface SecurityGroup {
@@ -18,13 +26,18 @@ interface SecurityGroup {
   }[];
 }
 
-export async function validateOpenStackNetwork(context: OpenStackContext, request: CloudLaunchRequest): Promise<readonly CloudError[]> {
+export async function validateOpenStackNetwork(
+  context: OpenStackContext,
+  request: CloudLaunchRequest,
+  printNote: PrintNote,
+): Promise<readonly CloudError[]> {
   if (context.settings.isClassic && (request.firewalls ?? request.allowFrom) !== undefined)
     return [networkError(`${context.provider}: the classic cloud has no security groups`, 'remove firewall and allow-from from --on')];
-  return [...(await checkNetworks(context, request)), ...(await checkGroups(context, request))];
+  return [...(await checkNetworks(context, request, printNote)), ...(await checkGroups(context, request, printNote))];
 }
 
-async function checkNetworks(context: OpenStackContext, { address, joinsAt }: CloudLaunchRequest): Promise<CloudError[]> {
+async function checkNetworks(context: OpenStackContext, request: CloudLaunchRequest, printNote: PrintNote): Promise<CloudError[]> {
+  const { address, joinsAt } = request;
   const { api, provider, region, settings } = context;
   // Other installations may route a project's network in hardware, which Neutron does not show.
   const needsRouter = address === 'reserved' || (settings.isFlex && joinsAt !== undefined && !isPrivateIpv4(joinsAt));
@@ -48,10 +61,15 @@ async function checkNetworks(context: OpenStackContext, { address, joinsAt }: Cl
     if (ports.value.some(({ device_owner = '' }) => /^network:(ha_)?router_/.test(device_owner))) return [];
   }
   const message = `${provider} ${region}: network ${attached.map(({ name, id }) => name || id).join(', ')} has no router, and so no route to the internet`;
-  return [networkError(message, 'create a router with an external gateway, and run: openstack router add subnet ROUTER SUBNET')];
+  const hint = 'create a router with an external gateway, and run: openstack router add subnet ROUTER SUBNET';
+  return refuseOrWarnOfRoutes(request, [networkError(message, hint)], printNote);
 }
 
-async function checkGroups({ api, provider, region }: OpenStackContext, request: CloudLaunchRequest): Promise<CloudError[]> {
+async function checkGroups(
+  { api, provider, region }: OpenStackContext,
+  request: CloudLaunchRequest,
+  printNote: PrintNote,
+): Promise<CloudError[]> {
   if (request.firewalls === undefined) return [];
   const all = await api.list<SecurityGroup>(
     { service: 'network', path: '/security-groups', action: 'list security groups' },
@@ -70,5 +88,5 @@ async function checkGroups({ api, provider, region }: OpenStackContext, request:
       .map((rule) => [rule.port_range_min ?? ALL_PORTS[0], rule.port_range_max ?? ALL_PORTS[1]] as const);
     firewalls.push({ name, runId: parseTagDescription(group.description)?.runId, portRanges });
   }
-  return checkExistingFirewalls(request, `${provider} ${region}`, firewalls);
+  return checkExistingFirewalls(request, `${provider} ${region}`, firewalls, printNote);
 }

@@ -4,8 +4,11 @@
 
 import type { CloudError, CloudLaunchRequest } from '../../cloud.ts';
 import { bootDiskGB } from '../../disk-size.ts';
+import { allocatesAddresses } from '../../existing-addresses.ts';
+import { type PrintNote, refuseUnlessIgnored } from '../../validation-notes.ts';
 import { type Flavor, findFlavors, flavorNotFoundError, type OpenStackContext, resolveLaunchResources } from './context.ts';
 import { openStackError, openStackErrorCode } from './errors.ts';
+import { checkFloatingIps } from './existing-addresses.ts';
 import { userDataFor } from './self-delete.ts';
 import { NOVA_USER_DATA_BYTES_MAX, SENT_BYTES_MAX } from './server.ts';
 
@@ -45,11 +48,13 @@ export async function validateOpenStackRequest(
   context: OpenStackContext,
   request: CloudLaunchRequest,
   earlier: readonly CloudLaunchRequest[],
+  printNote: PrintNote,
 ): Promise<readonly CloudError[]> {
-  const [flavors, resources, zones] = await Promise.all([
+  const [flavors, resources, zones, addressErrors] = await Promise.all([
     findFlavors(context, request.machineTypes),
     resolveLaunchResources(context, request),
     checkZones(context, request),
+    checkFloatingIps(context, request),
   ]);
   if (!flavors.ok) return [flavors.error];
   const missing = [...flavors.value].flatMap(([type, flavor]) => (flavor === null ? [flavorNotFoundError(context, type)] : []));
@@ -62,11 +67,12 @@ export async function validateOpenStackRequest(
   const diskErrors = [...flavors.value].flatMap(([type, flavor]) => (flavor === null ? [] : checkDiskSize(context, request, type, flavor)));
   return [
     ...missing,
-    ...diskErrors,
+    ...refuseUnlessIgnored(request, diskErrors, printNote),
     ...userDataErrors,
     ...(resources.ok || missing.length > 0 ? [] : [resources.error]),
     ...zones,
-    ...quotas,
+    ...addressErrors,
+    ...refuseUnlessIgnored(request, quotas, printNote),
   ];
 }
 
@@ -140,7 +146,7 @@ async function checkQuotas(context: OpenStackContext, requests: readonly CloudLa
     requests.reduce((sum, request) => sum + request.count * each(flavors.value.get(request.machineTypes[0] ?? ''), request), 0);
   const needs = [total(() => 1), total((flavor) => flavor?.vcpus ?? 0), total((flavor) => flavor?.ramMb ?? 0)];
   const quotas = quotasOf(result.value).map((quota, index) => ({ ...quota, needed: needs[index] ?? 0 }));
-  const reserved = total((_flavor, { address }) => Number(address === 'reserved'));
+  const reserved = total((_flavor, request) => Number(allocatesAddresses(request)));
   if (reserved > 0 && !settings.isClassic) {
     const addresses = await addressQuota({ api });
     if (addresses !== null) quotas.push({ ...addresses, needed: reserved });

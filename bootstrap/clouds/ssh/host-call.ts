@@ -3,7 +3,7 @@
 // (BatchMode) or shares connections, and an unresponsive host times out. Failures are classified by ssh's messages,
 // which are always in English.
 
-import { spawn } from 'node:child_process';
+import { type ChildProcessWithoutNullStreams, type SpawnOptionsWithoutStdio, spawn } from 'node:child_process';
 import { SURVIVES_HANGUP } from '../../../node/base/programs/hangup.ts';
 import type { CloudError } from '../../cloud.ts';
 import type { Host } from './inventory.ts';
@@ -14,11 +14,13 @@ export interface HostResult {
   readonly error: CloudError | null;
 }
 
+export type HostCall = (host: Host, script: string) => Promise<HostResult>;
+
 /** Prefix of the script's output lines, which separates them from the output of login scripts. */
 export const OUTPUT_PREFIX = 'quilt: ';
 
 /** The longest script, graceful termination, takes 20 s, and a slow host needs as long again to log in. */
-const CALL_MS_MAX = 60_000;
+export const CALL_MS_MAX = 60_000;
 const OUTPUT_BYTES_MAX = 1024 * 1024;
 const SSH_OPTIONS = {
   BatchMode: 'yes',
@@ -33,8 +35,39 @@ const SSH_OPTIONS = {
   ClearAllForwardings: 'yes',
 };
 
-function sshArguments({ host, user, port }: Host, configPath: string | undefined): string[] {
-  const options = Object.entries(SSH_OPTIONS).flatMap(([name, value]) => ['-o', `${name}=${value}`]);
+interface SessionOptions extends SpawnOptionsWithoutStdio {
+  /** Options of ssh_config(5), which override the defaults above. */
+  readonly sshOptions?: Readonly<Record<string, string>>;
+  readonly sshFlags?: readonly string[];
+}
+
+/** Starts a shell on the host, which runs what is written to its standard input. */
+export type OpenSession = (host: Host, options?: SessionOptions) => ChildProcessWithoutNullStreams;
+
+export const sessionsWith =
+  (configPath: string | undefined): OpenSession =>
+  (host, { sshOptions = {}, sshFlags = [], ...options } = {}) => {
+    const args = [...sshFlags, ...sshArguments(host, configPath, sshOptions)];
+    const child = spawn('ssh', args, { ...SURVIVES_HANGUP, killSignal: 'SIGKILL', ...options });
+    // The host closed the connection before reading everything. The exit code gives the reason.
+    child.stdin.on('error', () => {});
+    return child;
+  };
+
+/** Resolves when ssh has exited: to null if the script succeeded, and otherwise to the reason. */
+export function outcomeOf(host: Host, child: ChildProcessWithoutNullStreams): Promise<CloudError | null> {
+  let text = '';
+  child.stderr.setEncoding('utf8').on('data', (chunk: string) => {
+    text = (text + chunk).slice(0, OUTPUT_BYTES_MAX);
+  });
+  return new Promise((resolve) => {
+    child.on('error', (error) => resolve(sshMissingError(error)));
+    child.on('close', (code) => resolve(code === 0 ? null : toSshError(host, code, text)));
+  });
+}
+
+function sshArguments({ host, user, port }: Host, configPath: string | undefined, overrides: Readonly<Record<string, string>>): string[] {
+  const options = Object.entries({ ...SSH_OPTIONS, ...overrides }).flatMap(([name, value]) => ['-o', `${name}=${value}`]);
   const config = configPath === undefined ? [] : ['-F', configPath];
   return [
     '-T',
@@ -48,27 +81,16 @@ function sshArguments({ host, user, port }: Host, configPath: string | undefined
   ];
 }
 
-export function callHost(host: Host, script: string, configPath: string | undefined): Promise<HostResult> {
-  return new Promise((resolve) => {
-    const child = spawn('ssh', sshArguments(host, configPath), { ...SURVIVES_HANGUP, timeout: CALL_MS_MAX, killSignal: 'SIGKILL' });
-    const text = { out: '', err: '' };
-    const collectInto = (name: 'out' | 'err') => (chunk: string) => {
-      text[name] = (text[name] + chunk).slice(0, OUTPUT_BYTES_MAX);
-    };
-    child.stdout.setEncoding('utf8').on('data', collectInto('out'));
-    child.stderr.setEncoding('utf8').on('data', collectInto('err'));
-    // The host closed the connection before reading everything. The exit code gives the reason.
-    child.stdin.on('error', () => {});
-    child.stdin.end(script);
-    child.on('error', (error) => resolve({ lines: [], error: sshMissingError(error) }));
-    child.on('close', (code) => {
-      const lines = text.out.split('\n').filter((line) => line.startsWith(OUTPUT_PREFIX));
-      resolve({
-        lines: lines.map((line) => line.slice(OUTPUT_PREFIX.length)),
-        error: code === 0 ? null : toSshError(host, code, text.err),
-      });
-    });
+export async function callHost(openSession: OpenSession, host: Host, script: string): Promise<HostResult> {
+  const child = openSession(host, { timeout: CALL_MS_MAX });
+  let text = '';
+  child.stdout.setEncoding('utf8').on('data', (chunk: string) => {
+    text = (text + chunk).slice(0, OUTPUT_BYTES_MAX);
   });
+  child.stdin.end(script);
+  const error = await outcomeOf(host, child);
+  const lines = text.split('\n').filter((line) => line.startsWith(OUTPUT_PREFIX));
+  return { lines: lines.map((line) => line.slice(OUTPUT_PREFIX.length)), error };
 }
 
 const sshMissingError = (error: Error): CloudError => ({
@@ -88,6 +110,7 @@ function toSshError(host: Host, code: number | null, text: string): CloudError {
     message: `${name}: ${message}`,
     hint,
     cause,
+    ...(cause !== 'invalid' && { host: name }),
   });
   if (code === null)
     return sshError('QUILT_SSH_UNREACHABLE', 'unreachable', `no response within ${CALL_MS_MAX / 1000} s`, `try ${sshCommand}`);

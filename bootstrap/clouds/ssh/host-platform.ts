@@ -10,6 +10,8 @@ interface HostPlatform {
   readonly architecture: Architecture;
   /** Why the host cannot be used, or null. */
   readonly mismatch: CloudError | null;
+  /** Why the host did not respond, or null. */
+  readonly error: CloudError | null;
 }
 
 /** An unreachable host counts as a match: the next call to it reports that failure. */
@@ -21,17 +23,18 @@ export function createPlatformCheck(call: (host: Host, script: string) => Promis
   return async (host, wanted) => {
     const response = responses.get(host) ?? call(host, PLATFORM_SCRIPT);
     responses.set(host, response);
-    const [uname] = (await response).lines;
+    const { lines, error } = await response;
+    const [uname] = lines;
     const allowed = wanted === undefined ? ARCHITECTURES : [wanted];
     const found = allowed.find((each) => unameOf(linuxPlatform(each)) === uname);
     const architecture = found ?? wanted ?? defaultArchitecture();
-    if (uname === undefined || found !== undefined) return { architecture, mismatch: null };
+    if (uname === undefined || found !== undefined) return { architecture, mismatch: null, error };
     const mismatch: CloudError = {
       code: 'QUILT_SSH_PLATFORM',
       message: `${host.name} is ${uname.replace(/\p{Cc}/gu, '')}, but the launch needs Linux on ${allowed.join(' or ')}`,
       hint: `remove the host from QUILT_SSH_HOSTS or --on${wanted === undefined ? '' : ', or leave out arch='}`,
       cause: 'invalid',
     };
-    return { architecture, mismatch };
+    return { architecture, mismatch, error };
   };
 }

@@ -5,9 +5,11 @@
 // An instance is a process group with a folder that holds its tags. The host must never be powered off, so the shutdown
 // commands are shadowed in the PATH by mocks that only kill the group. The kill timer runs outside that group. An
 // instance is identified by its leader's PID, start time and boot ID, so an unrelated process is never signaled.
+//
+// Lab machines often share their folder over NFS. An instance therefore records its host, and each host sees only its own.
 
-import { BOOT_LOG_LINES_MAX } from '../../cloud.ts';
-import { shellQuote } from '../../cloud-init.ts';
+import { BOOT_LOG_LINES_MAX, type LauncherProbe } from '../../cloud.ts';
+import { REPORT_PATH, shellQuote } from '../../cloud-init.ts';
 import { OUTPUT_PREFIX } from './host-call.ts';
 import type { Host } from './inventory.ts';
 
@@ -51,6 +53,31 @@ const openFolder = (folder: string): string => `base=${shellQuote(folder)}
   umask 077
   mkdir -p "$base" && cd "$base" || exit 71
   exec 9>lock && flock -w 20 9 || exit 72`;
+
+type HostFolder = Pick<Host, 'folder' | 'name'>;
+
+/**
+ * Returns a script that runs `body` in the host's folder. A host recognizes its instances by its name, or else by its boot ID
+ * and the address of its sshd, because another inventory may name it differently. Those of earlier releases record no host.
+ * `findOwn NAME` sets $own to the folder of an instance, which is NAME@HOST if another host had taken NAME.
+ */
+const inFolder = ({ folder, name }: HostFolder, body: string): string => `${SHELL_PRELUDE}hostName=${shellQuote(name)}
+hostId="$boot/\${SSH_CONNECTION#* * }"
+isOwn() {
+  [ -f "$1/marks" ] && [ ! -f "$1/host" ] && return 0
+  { read -r ownerName ownerId <"$1/host"; } 2>/dev/null || return 1
+  [ "$ownerName" = "$hostName" ] || [ "$ownerId" = "$hostId" ]
+}
+findOwn() {
+  for own in "./$1" "./$1"@*; do isOwn "$own" && return 0; done
+  return 1
+}
+main() {
+  ${openFolder(folder)}
+  ${body}
+}
+main
+`;
 
 /**
  * Script of the group leader. It first records its identity and starts the kill timer, and finally kills whatever the
@@ -96,23 +123,24 @@ const writeFile = (path: string, text: string): string => `printf %s ${shellQuot
  * The script prints `started`, `running` (already started), `gone` (already exited), `busy NAME` (another instance
  * occupies the host) or `failed REASON`.
  */
-export function startInstanceScript(
-  { folder, name: hostName }: Pick<Host, 'folder' | 'name'>,
-  tags: SshInstanceTags,
-  userData: string,
-  killAfterS: number,
-): string {
+export function startInstanceScript(host: HostFolder, tags: SshInstanceTags, userData: string, killAfterS: number): string {
   const folderName = instanceFolderName(tags);
   const mockCommandLines = Object.entries(MOCK_COMMANDS).map(
     ([name, body]) => `${writeFile(`bin/${name}`, `#!/bin/sh\n${body}\n`)} || exit 73`,
   );
-  return `${SHELL_PRELUDE}main() {
-  ${openFolder(folder)}
-  if [ -d ${folderName} ]; then if isAlive ${folderName}; then reply running; else reply gone; fi; return 0; fi
-  for other in */; do if [ -d "$other" ] && isAlive "$other"; then reply busy "\${other%/}"; return 0; fi; done
+  const sharedFolderName = `${folderName}@${host.name.replaceAll(':', '_')}`;
+  return inFolder(
+    host,
+    `if findOwn ${folderName}; then if isAlive "$own"; then reply running; else reply gone; fi; return 0; fi
+  for other in *; do
+    case $other in ${tags.runId}.*) isOwn "$other" || continue ;; esac
+    if isAlive "$other"; then reply busy "\${other%%@*}"; return 0; fi
+  done
   command -v curl >/dev/null || command -v wget >/dev/null || { reply failed 'it has neither curl nor wget'; return 0; }
   case $PWD in *:*) reply failed "the folder $PWD contains a colon, so it cannot be in PATH"; return 0 ;; esac
-  mkdir ${folderName} ${folderName}/bin && cd ${folderName} || exit 73
+  own=${folderName}
+  mkdir "$own" 2>/dev/null || { own=${shellQuote(sharedFolderName)}; mkdir "$own"; } || exit 73
+  cd "./$own" && echo "$hostName $hostId" >host && mkdir bin || exit 73
   ${mockCommandLines.join('\n  ')}
   chmod 700 bin/*
   ${writeFile('timer.sh', KILL_TIMER_SCRIPT)} || exit 73
@@ -120,57 +148,109 @@ export function startInstanceScript(
   ${writeFile('boot.sh', userData)} || exit 73
   echo ${tags.expiresWallMs} ${shellQuote(tags.machineType)} >marks || exit 73
   env -i PATH="$PWD/bin:/usr/local/bin:/usr/bin:/bin" HOME="$PWD" LANG=C.UTF-8 \\
-    QUILT_NODE_NAME=${shellQuote(hostName)} QUILT_PROGRAM_CACHE="$base/.programs" setsid /bin/sh ./power.sh </dev/null >>output.log 2>&1 9>&- &
+    QUILT_NODE_NAME="$hostName" QUILT_PROGRAM_CACHE="$base/.programs" setsid /bin/sh ./power.sh </dev/null >>output.log 2>&1 9>&- &
   tries=0
   while [ ! -f process ] && [ "$tries" -lt 50 ]; do sleep 0.1; tries=$((tries + 1)); done
-  if isAlive .; then reply started; else reply failed "$(tail -n 1 output.log)"; fi
-}
-main
-`;
+  if isAlive .; then reply started; else reply failed "$(tail -n 1 output.log)"; fi`,
+  );
 }
 
 /** The script prints `RUN REQUEST EXPIRES TYPE running|gone` for each instance. */
-export const listInstancesScript = (folder: string): string => `${SHELL_PRELUDE}main() {
-  ${openFolder(folder)}
-  for each in */; do
+export const listInstancesScript = (host: HostFolder): string =>
+  inFolder(
+    host,
+    `for each in */; do
     each=\${each%/}
+    isOwn "$each" || continue
     { read -r expires type <"$each/marks"; } 2>/dev/null || continue
     if isAlive "$each"; then state=running; else state=gone; fi
+    each=\${each%%@*}
     reply "\${each%%.*}" "\${each#*.}" "$expires" "$type" "$state"
-  done
-}
-main
-`;
+  done`,
+  );
 
 /**
- * The script terminates these instances and deletes the folders of the run's dead instances, which contain the ticket.
- * It prints `left NAME` for each instance that survives.
+ * The script terminates these instances, and deletes the files of the run's dead instances, which include the ticket. An
+ * instance with results keeps its tags and its report. The script prints `left NAME` for each instance that survives.
+ * It releases the lock before it waits, because other hosts may share that lock.
  */
-export const terminateInstancesScript = (folder: string, runId: string, tags: readonly string[]): string => `${SHELL_PRELUDE}main() {
-  ${openFolder(folder)}
+export const terminateInstancesScript = (host: HostFolder, runId: string, tags: readonly string[]): string =>
+  inFolder(
+    host,
+    `exec 2>/dev/null
+  deleteAllBut() {
+    kept=$1
+    while [ "$kept" != "$each" ]; do
+      parent=\${kept%/*}
+      for path in "$parent"/* "$parent"/.[!.]*; do
+        case $path in "$kept" | "$each/marks" | "$each/host") ;; *) rm -rf "$path" ;; esac
+      done
+      kept=$parent
+    done
+  }
+  set --
+  for each in ${runId}.*; do if isOwn "$each"; then set -- "$@" "$each"; fi; done
+  exec 9>&-
   for each in ${tags.join(' ')}; do
-    isAlive "$each" || continue
+    findOwn "$each" && isAlive "$own" || continue
     if [ -n "$now" ]; then kill -TERM "$group"; else kill -TERM "-$group"; fi
   done
   tries=0
   for each in ${tags.join(' ')}; do
-    while isAlive "$each" && [ "$tries" -lt 50 ]; do sleep 0.2; tries=$((tries + 1)); done
-    if isAlive "$each"; then kill -9 "-$group"; sleep 0.2; fi
-    if isAlive "$each"; then sleep 3; fi
-    if isAlive "$each"; then reply left "$each"; fi
+    findOwn "$each" || continue
+    while isAlive "$own" && [ "$tries" -lt 50 ]; do sleep 0.2; tries=$((tries + 1)); done
+    if isAlive "$own"; then kill -9 "-$group"; sleep 0.2; fi
+    if isAlive "$own"; then sleep 3; fi
+    if isAlive "$own"; then reply left "$each"; fi
   done
-  for each in ${runId}.*; do if [ -d "$each" ] && ! isAlive "$each"; then rm -rf "$each"; fi; done
-}
-main 2>/dev/null
-`;
+  for each in "$@"; do
+    isAlive "$each" && continue
+    report=$each/${REPORT_PATH}
+    deleteAllBut "$report"
+    [ -s "$report/summary.json" ] || [ -s "$report/windows.bin" ] || rm -rf "$each/marks" "$each"
+  done`,
+  );
+
+/** The script sends the files of an instance's report, or only `file`, in the format of host-download.ts. */
+export const reportScript = (host: HostFolder, folderName: string, file?: string): string =>
+  inFolder(
+    host,
+    `exec 9>&-
+  findOwn ${shellQuote(folderName)} && cd "$own/${REPORT_PATH}" 2>/dev/null || return 0
+  for file in ${file === undefined ? '* */* */*/*' : shellQuote(file)}; do
+    [ -f "$file" ] || continue
+    size=$(($(wc -c <"$file"))) || exit 74
+    echo; reply file "$size" "$file"
+    head -c "$size" <"$file" || exit 74
+  done`,
+  );
+
+/** The script deletes what is left of a dead instance. */
+export const removeInstanceScript = (host: HostFolder, folderName: string): string =>
+  inFolder(host, `if findOwn ${shellQuote(folderName)} && ! isAlive "$own"; then rm -rf "$own"; fi`);
 
 /** The script prints the end of an instance's output. */
-export const bootLogScript = (folder: string, folderName: string): string => `main() {
-  ${openFolder(folder)}
-  cd ${shellQuote(`./${folderName}`)} || exit 73
-  cat output.log machine/boot.log 2>/dev/null | tail -n ${BOOT_LOG_LINES_MAX} | sed 's/^/${OUTPUT_PREFIX}/'
-}
-main
+export const bootLogScript = (host: HostFolder, folderName: string): string =>
+  inFolder(
+    host,
+    `findOwn ${shellQuote(folderName)} && cd "$own" || exit 73
+  cat output.log machine/boot.log 2>/dev/null | tail -n ${BOOT_LOG_LINES_MAX} | sed 's/^/${OUTPUT_PREFIX}/'`,
+  );
+
+/**
+ * Commands for the session that holds a host's port forwards. They set $session to the identity of its sshd process, and end
+ * the session `stale`, which holds the ports until TCP times out if its client has vanished. Only OpenSSH is known to have a
+ * process for each session, so $session stays empty with any other server. That process is the parent, or the grandparent
+ * if the login shell stays in between.
+ */
+export const replaceSessionCommands = (stale: string): string => `${SHELL_PRELUDE}identify() { echo "$1 $(ticks "$1") $boot"; }
+stale=${shellQuote(stale)}
+if [ -n "$stale" ] && [ "$(identify "\${stale%% *}")" = "$stale" ]; then kill "\${stale%% *}"; fi
+session=
+line=; { read -r line <"/proc/$PPID/stat"; } 2>/dev/null; set -- \${line##*) }
+for pid in "$2" "$PPID"; do
+  if grep -q '^sshd.*: .*@notty' "/proc/$pid/cmdline" 2>/dev/null; then session=$(identify "$pid"); fi
+done
 `;
 
 /** Prints the host's Unix time in seconds. */
@@ -199,3 +279,20 @@ export const PLATFORM_SCRIPT = `echo "${OUTPUT_PREFIX}$(uname -s) $(uname -m)"\n
 
 /** Prints the address from which the host sees this connection come. */
 export const CLIENT_ADDRESS_SCRIPT = `echo "${OUTPUT_PREFIX}\${SSH_CONNECTION%% *}"\n`;
+
+/** Allows for two lost SYN segments. Behind a firewall that drops packets, every launch waits this long. */
+const PROBE_S_MAX = 4;
+
+/** The script prints `reached` for each URL that returns the body. Like the boot script, it ignores the user's proxy settings. */
+export const probeScript = ({ urls, body }: LauncherProbe): string => `fetch() {
+  if command -v curl >/dev/null; then env -i PATH="$PATH" curl -q --silent --globoff --max-time ${PROBE_S_MAX} "$1"
+  else env -i PATH="$PATH" wget -q -T ${PROBE_S_MAX} -t 1 -O - "$1"; fi
+}
+main() {
+  for url in ${urls.map(shellQuote).join(' ')}; do
+    { [ "$(fetch "$url" </dev/null 2>/dev/null)" != ${shellQuote(body)} ] || echo "${OUTPUT_PREFIX}reached"; } &
+  done
+  wait
+}
+main
+`;

@@ -2,16 +2,30 @@
 // started over ssh (host-scripts.ts). A region is an inventory group, zones are label values, and a host runs one
 // instance at a time across all runs.
 //
-// Hosts are tried in file order, skipping those that are busy or unreachable. Teardown leaves nothing on a host, except
-// for the bundles of --keep-program and an unreachable instance, which its kill timer terminates.
+// Hosts are tried in file order, skipping those that are busy or unreachable. Every call continues with the hosts that
+// respond, and names the others. Teardown leaves nothing on a host, except for the bundles of --keep-program, a report
+// that has not been fetched, and an unreachable instance, which its kill timer terminates.
 
-import { fail, ok } from '../../../node/base/errors.ts';
+import { fail, ok, type Result } from '../../../node/base/errors.ts';
 import { suggestion } from '../../../node/base/suggest.ts';
 import { plural } from '../../../node/stats/units.ts';
 import { defaultArchitecture } from '../../bundle/platform.ts';
-import type { Cloud, CloudError, CloudFinding, CloudLaunchRequest, CloudType, Instance, LaunchOutcome } from '../../cloud.ts';
-import { callHost, type HostResult } from './host-call.ts';
+import type {
+  Cloud,
+  CloudError,
+  CloudFinding,
+  CloudLaunchRequest,
+  CloudType,
+  Instance,
+  InstanceReference,
+  LaunchOutcome,
+} from '../../cloud.ts';
+import { createNotePrinter, type PrintNote } from '../../validation-notes.ts';
+import { skippingDeadHosts } from './dead-hosts.ts';
+import { callHost, type HostCall, type HostResult, sessionsWith } from './host-call.ts';
 import { checkDisk } from './host-disk.ts';
+import { downloadFiles } from './host-download.ts';
+import { createHostForwards, type HostForwards } from './host-forwards.ts';
 import { createPlatformCheck, type PlatformCheck } from './host-platform.ts';
 import { createReadinessCheck } from './host-readiness.ts';
 import {
@@ -20,6 +34,9 @@ import {
   instanceFolderName,
   listInstancesScript,
   prerequisitesScript,
+  probeScript,
+  removeInstanceScript,
+  reportScript,
   startInstanceScript,
   terminateInstancesScript,
 } from './host-scripts.ts';
@@ -31,7 +48,13 @@ const USER_DATA_BYTES_MAX = 512 * 1024;
 const CORES_TYPE = /^c([1-9]\d{0,2})$/;
 const RUN_ID = /^[A-Za-z0-9-]{1,40}$/;
 
-type HostCall = (host: Host, script: string) => Promise<HostResult>;
+/** The uses of ssh that are not a script with a short output. */
+interface HostSessions {
+  readonly forwards: HostForwards;
+  readonly download: (host: Host, script: string, folder: string) => Promise<Result<null>>;
+}
+
+const needsForwards = ({ name }: Host, { forwarding }: CloudLaunchRequest): boolean => forwarding?.directHosts.includes(name) === false;
 
 interface CheckedRequest {
   readonly count: number;
@@ -41,9 +64,11 @@ interface CheckedRequest {
   readonly preferred: Map<Host, string>;
   /** An error for each matching host that is not usable. */
   readonly mismatches: CloudError[];
+  /** An error for each host of `usable` that did not respond. */
+  readonly unreachable: CloudError[];
 }
 
-function createHostCheck(inventory: Inventory, call: HostCall, checkPlatform: PlatformCheck) {
+function createHostCheck(inventory: Inventory, { call, forwards }: HostAccess, checkPlatform: PlatformCheck, printNote: PrintNote) {
   const checkReadiness = createReadinessCheck(call);
   // Each host is queried only once, because the choice must not change after the program has been packed for it.
   const listings = new Map<Host, ReturnType<typeof list>>();
@@ -53,16 +78,15 @@ function createHostCheck(inventory: Inventory, call: HostCall, checkPlatform: Pl
     const listed = await listing;
     return listed.ok && listed.value.every(({ state }) => state === 'gone');
   };
+  const checkHost = async (host: Host, request: CloudLaunchRequest): Promise<CloudError | null> => {
+    const unsuitable = (await checkReadiness(host, request)) ?? (await checkDisk(host, request, call, printNote));
+    return unsuitable ?? (needsForwards(host, request) && forwards !== undefined ? forwards.check(host, request.meshPort) : null);
+  };
   return async (request: CloudLaunchRequest): Promise<CheckedRequest> => {
     const { count, region, arch } = request;
     const checked = await mapConcurrently([...candidatesFor(request, inventory.get(region) ?? [])], async ([host, type]) => {
-      const { architecture, mismatch } = await checkPlatform(host, arch);
-      return {
-        host,
-        type,
-        architecture,
-        mismatch: mismatch ?? (await checkReadiness(host, request)) ?? (await checkDisk(host, request, call)),
-      };
+      const { architecture, mismatch, error } = await checkPlatform(host, arch);
+      return { host, type, architecture, error, mismatch: mismatch ?? (error === null ? await checkHost(host, request) : null) };
     });
     const passed = checked.filter(({ mismatch }) => mismatch === null);
     const usable = new Map(passed.map(({ host, type }) => [host, type]));
@@ -72,14 +96,17 @@ function createHostCheck(inventory: Inventory, call: HostCall, checkPlatform: Pl
       await mapConcurrently(passed, async ({ host, architecture }) => {
         if (architecture !== defaultArchitecture() || !(await isFree(host, region))) preferred.delete(host);
       });
-    return { count, usable, preferred, mismatches: checked.flatMap(({ mismatch }) => mismatch ?? []) };
+    const mismatches = checked.flatMap(({ mismatch }) => mismatch ?? []);
+    return { count, usable, preferred, mismatches, unreachable: passed.flatMap(({ error }) => error ?? []) };
   };
 }
 
-export function createSshCloud(inventory: Inventory, call: HostCall): Cloud {
+/** Without `sessions`, nothing is forwarded and no report is fetched. */
+export function createSshCloud(inventory: Inventory, call: HostCall, sessions?: HostSessions, printNote: PrintNote = () => {}): Cloud {
   const hostsOf = (region: string): readonly Host[] => inventory.get(region) ?? [];
   const checkPlatform = createPlatformCheck(call);
-  const checkHosts = createHostCheck(inventory, call, checkPlatform);
+  const access = { call, forwards: sessions?.forwards };
+  const checkHosts = createHostCheck(inventory, access, checkPlatform, printNote);
   /** The regions whose free hosts of the default architecture do not suffice for all requests together. */
   const mixedRegions = new Set<string>();
   // A second architecture costs a download, and programs in --with folders may not run on it.
@@ -87,12 +114,19 @@ export function createSshCloud(inventory: Inventory, call: HostCall): Cloud {
     const { usable, preferred } = await checkHosts(request);
     return preferred.size >= request.count && !mixedRegions.has(request.region) ? preferred : usable;
   };
+  const onHostOf = async <T>({ id, region }: InstanceReference, work: (host: Host, folderName: string) => Promise<Result<T>>) => {
+    const host = hostsOf(region).find(({ name }) => id.startsWith(`${name}/`));
+    return host === undefined ? fail(unknownGroupError(region, inventory)) : work(host, id.slice(host.name.length + 1));
+  };
   return {
+    hasConsistentList: true,
     async validate(request, earlier = []) {
       const errors = validateRequest(request, inventory);
       if (errors.length > 0) return errors;
       const own = await checkHosts(request);
       if (own.usable.size < request.count) return own.mismatches;
+      const hasEnough = request.mayBePartial === true || own.usable.size - own.unreachable.length >= request.count;
+      if (!hasEnough) return [...own.unreachable, ...own.mismatches];
       const earlierInRegion = earlier.filter((other) => other.region === request.region && validateRequest(other, inventory).length === 0);
       const checked = [...(await Promise.all(earlierInRegion.map(checkHosts))), own];
       if (checkCombinedCapacity(request.region, checked, 'preferred').length > 0) mixedRegions.add(request.region);
@@ -104,7 +138,7 @@ export function createSshCloud(inventory: Inventory, call: HostCall): Cloud {
         `one instance on each of ${count} of the ${hostsOf(region).length} hosts of ${region}, with up to ${CONCURRENT_CALLS_MAX} concurrent ssh calls`,
       ],
     }),
-    launch: async (request, signal) => launch(request, await findUsableHosts(request), call, signal),
+    launch: async (request, signal) => launch(request, await findUsableHosts(request), access, signal),
     list: (filter) => list(hostsOf(filter.region), call, filter),
     async terminate({ region, runId }, ids) {
       if (!RUN_ID.test(runId))
@@ -112,7 +146,9 @@ export function createSshCloud(inventory: Inventory, call: HostCall): Cloud {
       const runInstanceIds = ids.filter((id) => id.slice(id.indexOf('/') + 1).startsWith(`${runId}.`));
       const results = await mapConcurrently(hostsOf(region), async (host) => {
         const tags = runInstanceIds.filter((id) => id.startsWith(`${host.name}/`)).map((id) => id.slice(host.name.length + 1));
-        return { host, marks: tags, result: await call(host, terminateInstancesScript(host.folder, runId, tags.filter(isFolderName))) };
+        const result = await call(host, terminateInstancesScript(host, runId, tags.filter(isFolderName)));
+        sessions?.forwards.close(host, runId);
+        return { host, marks: tags, result };
       });
       const mayRemain = (name: string, { lines, error }: HostResult, folderName: string): boolean =>
         error !== null || lines.includes(`left ${folderName}`);
@@ -130,11 +166,23 @@ export function createSshCloud(inventory: Inventory, call: HostCall): Cloud {
       const candidates = await findUsableHosts(request);
       return Promise.all([...candidates.keys()].map(async (host) => (await checkPlatform(host, request.arch)).architecture));
     },
-    async bootLog({ id, region }) {
-      const host = hostsOf(region).find(({ name }) => id.startsWith(`${name}/`));
-      if (host === undefined) return fail(unknownGroupError(region, inventory));
-      const { lines, error } = await call(host, bootLogScript(host.folder, id.slice(host.name.length + 1)));
-      return error === null ? ok(lines.join('\n')) : fail(error);
+    bootLog: (instance) =>
+      onHostOf(instance, async (host, folderName) => {
+        const { lines, error } = await call(host, bootLogScript(host, folderName));
+        return error === null ? ok(lines.join('\n')) : fail(error);
+      }),
+    reports: sessions && {
+      fetch: (instance, to, file) => onHostOf(instance, (host, name) => sessions.download(host, reportScript(host, name, file), to)),
+      remove: (instance) =>
+        onHostOf(instance, async (host, folderName) => {
+          const { error } = await call(host, removeInstanceScript(host, folderName));
+          return error === null ? ok(null) : fail(error);
+        }),
+    },
+    async probeLauncher(region, probe) {
+      const results = await mapConcurrently(hostsOf(region), async (host) => ({ host, ...(await call(host, probeScript(probe))) }));
+      const responses = results.filter(({ error }) => error === null);
+      return new Map(responses.map(({ host, lines }) => [host.name, lines.length === probe.urls.length]));
     },
     async launcherAddresses(region) {
       if (!inventory.has(region)) return fail(unknownGroupError(region, inventory));
@@ -187,10 +235,15 @@ function fits({ cores }: Host, type: string): boolean {
   return wanted === undefined ? type === 'host' : cores !== null && cores >= Number(wanted);
 }
 
+interface HostAccess {
+  readonly call: HostCall;
+  readonly forwards: HostForwards | undefined;
+}
+
 async function launch(
   request: CloudLaunchRequest,
   candidates: Map<Host, string>,
-  call: HostCall,
+  { call, forwards }: HostAccess,
   signal: AbortSignal,
 ): Promise<LaunchOutcome> {
   if (signal.aborted) return { instances: [], errors: [] };
@@ -204,16 +257,26 @@ async function launch(
     .filter(({ host, found }) => found.ok && !taken.has(`${host.name}/${instanceFolderName(request)}`))
     .map(({ host }) => host);
   const slots = Array.from({ length: Math.max(0, request.count - instances.length) });
+  let isAmbiguous = false;
   await mapConcurrently(slots, async () => {
     for (let host = free.shift(); host !== undefined && !signal.aborted; host = free.shift()) {
+      const ports = needsForwards(host, request) ? request.forwarding?.ports : undefined;
+      const forwardError = ports && (await forwards?.open(host, request.runId, ports));
+      if (forwardError) {
+        errors.push(forwardError);
+        continue;
+      }
       const started = await start(host, candidates.get(host) as string, request, call);
       if (started.ok) return instances.push(started.value);
+      forwards?.close(host, request.runId);
+      isAmbiguous ||= started.errors.some(({ cause }) => cause === 'unreachable');
       errors.push(...started.errors);
     }
     return 0;
   });
-  if (instances.length >= request.count) return { instances, errors: [] };
-  return { instances, errors: [...errors, ...(signal.aborted ? [] : [tooFewHostsError(request, instances.length, candidates.size)])] };
+  if (instances.length >= request.count) return { instances, errors: [], isAmbiguous };
+  const shortfall = signal.aborted ? [] : [tooFewHostsError(request, instances.length, candidates.size)];
+  return { instances, errors: [...errors, ...shortfall], isAmbiguous };
 }
 
 type StartResult = { readonly ok: true; readonly value: Instance } | { readonly ok: false; readonly errors: readonly CloudError[] };
@@ -237,14 +300,14 @@ interface Filter {
 }
 
 type ListResult =
-  | { readonly ok: true; readonly value: readonly Instance[] }
+  | { readonly ok: true; readonly value: readonly Instance[]; readonly unreachable: readonly CloudError[] }
   | { readonly ok: false; readonly problems: readonly CloudError[] };
 
-/** Fails if any host is unreachable, because it may be running an instance. */
+/** Fails if no host responds. */
 async function list(hosts: readonly Host[], call: HostCall, { region, runId }: Filter): Promise<ListResult> {
-  const results = await mapConcurrently(hosts, async (host) => ({ host, ...(await call(host, listInstancesScript(host.folder))) }));
+  const results = await mapConcurrently(hosts, async (host) => ({ host, ...(await call(host, listInstancesScript(host))) }));
   const errors = results.flatMap(({ error }) => (error === null ? [] : [error]));
-  if (errors.length > 0) return { ok: false, problems: errors };
+  if (errors.length > 0 && errors.length === hosts.length) return { ok: false, problems: errors };
   const instances = results.flatMap(({ host, lines }) =>
     lines.map((line) => {
       const [run = '', orderId = '', expires = '', machineType = '', state] = line.split(' ');
@@ -252,7 +315,7 @@ async function list(hosts: readonly Host[], call: HostCall, { region, runId }: F
       return instanceOf(host, region, { ...tags, state: state === 'running' ? 'running' : 'gone' });
     }),
   );
-  return { ok: true, value: instances.filter((instance) => runId === null || instance.runId === runId) };
+  return { ok: true, value: instances.filter((instance) => runId === null || instance.runId === runId), unreachable: errors };
 }
 
 type InstanceFields = Pick<Instance, 'runId' | 'orderId' | 'expiresWallMs' | 'machineType' | 'state'>;
@@ -359,14 +422,20 @@ export const cloudType: CloudType = {
   userDataBytesMax: USER_DATA_BYTES_MAX,
   markets: ['on-demand'],
   boot: 'script',
+  keepsDisks: true,
   joinFlags: (machineType) => {
     const cores = CORES_TYPE.exec(machineType)?.[1];
     return cores === undefined ? [] : ['--cores', cores, '--workers', cores];
   },
-  async create({ environment, regions = [] }) {
+  async create({ environment, regions = [], sleep, wallNowMs, onProgress }) {
     const inventory = inventoryFor(regions, environment('QUILT_SSH_HOSTS'));
     if (!inventory.ok) return inventory;
-    const configPath = environment('QUILT_SSH_CONFIG');
-    return ok(createSshCloud(inventory.value, (host, script) => callHost(host, script, configPath)));
+    const openSession = sessionsWith(environment('QUILT_SSH_CONFIG'));
+    const call = skippingDeadHosts((host, script) => callHost(openSession, host, script), wallNowMs);
+    const sessions: HostSessions = {
+      forwards: createHostForwards(openSession, sleep),
+      download: (host, script, folder) => downloadFiles(openSession, host, script, folder),
+    };
+    return ok(createSshCloud(inventory.value, call, sessions, createNotePrinter({ onProgress })));
   },
 };

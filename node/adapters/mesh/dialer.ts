@@ -51,19 +51,22 @@ export class Dialer {
 
   /** Concurrent dials of one peer are merged, because the core repeats its requests every round. New addresses are tried at once. */
   dial(peer: NodeId, addresses = this.#init.addressBook.lookUp(peer)): Promise<Result<null>> {
-    const { host, tunnels, onUnreachable } = this.#init;
+    const { host, onUnreachable } = this.#init;
     const connection = bestConnection(host, peer);
     if (connection?.direct === true) return Promise.resolve(ok(null));
     const isOtherNode = parsePeer(peer)?.equals(host.peerId) === false;
     if (!isOtherNode || host.status !== 'started') return Promise.resolve(fail(NO_ADDRESS));
-    const tunnelTargets = parseAddresses(peer, tunnels);
-    const targets = (tunnelTargets.length > 0 ? tunnelTargets : parseAddresses(peer, addresses)).map(String);
+    const targets = this.#targetsOf(peer, addresses);
     const dial = this.#dials.get(peer) ?? this.#start(peer, targets);
     if (dial.isUnreachable && !dial.direct.isAccepted) onUnreachable(peer);
     dial.addresses = targets;
     dial.direct.add(targets.filter((address) => !isRelayedAddress(address)));
     this.#advance(dial);
     return connection === undefined ? dial.result.promise : Promise.resolve(ok(null));
+  }
+
+  directAddressesOf(peer: NodeId): string[] {
+    return this.#targetsOf(peer, this.#init.addressBook.lookUp(peer)).filter((address) => !isRelayedAddress(address));
   }
 
   /** Call when the last connection to the peer has closed, so that the next dial tries the relays again. */
@@ -74,6 +77,11 @@ export class Dialer {
 
   stop(): void {
     for (const dial of this.#dials.values()) this.#fail(dial);
+  }
+
+  #targetsOf(peer: NodeId, addresses: readonly string[]): string[] {
+    const tunnelTargets = parseAddresses(peer, this.#init.tunnels);
+    return (tunnelTargets.length > 0 ? tunnelTargets : parseAddresses(peer, addresses)).map(String);
   }
 
   #start(peer: NodeId, addresses: readonly string[]): Dial {

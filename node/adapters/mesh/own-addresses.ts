@@ -45,6 +45,8 @@ export class OwnAddresses {
   #awaited: Observation | null = null;
   #tokens: string[] = [];
   #verifiedAddress: string | null = null;
+  /** The address of the interface on which the latest dial-back was requested. */
+  #askedFromHost: string | undefined;
   #interfaceAddresses: readonly string[] = [];
   #needsRelay: boolean;
   #retry = { pauseSweeps: RETRY_SWEEPS.first, elapsedSweeps: 0 };
@@ -70,8 +72,8 @@ export class OwnAddresses {
     return [...this.list().slice(0, DIRECT_ADDRESSES_MAX - 1), ...standby].slice(0, DIRECT_ADDRESSES_MAX);
   }
 
-  /** Announces the new port at once. The next sweep repeats the dial-back, because a firewall may block that port. */
-  onPortChanged(): void {
+  /** Announces a new port or interface address at once. The next sweep repeats the dial-back, because a firewall may block it. */
+  onListenerChanged(): void {
     this.#verifiedAddress = null;
     this.#asked = null;
     this.#awaited = null;
@@ -92,7 +94,8 @@ export class OwnAddresses {
   }
 
   sweep(): void {
-    this.#reportChange();
+    if (this.#hasMoved()) this.onListenerChanged();
+    else this.#reportChange();
     const observer = this.#observer;
     if (observer === null || this.#verifiedAddress !== null) return;
     this.#retry.elapsedSweeps += 1;
@@ -100,6 +103,12 @@ export class OwnAddresses {
     this.#retry = { pauseSweeps: Math.min(2 * this.#retry.pauseSweeps, RETRY_SWEEPS.max), elapsedSweeps: 0 };
     if (observer.status === 'open') void this.#verify(observer);
     else this.#askSubstitute();
+  }
+
+  /** Returns whether this machine has lost the interface address for which its public address was verified. */
+  #hasMoved(): boolean {
+    if (this.#verifiedAddress === null || this.#askedFromHost === undefined) return false;
+    return !this.#readInterfaceAddresses().some((address) => tcpPartsOf(address).host === this.#askedFromHost);
   }
 
   #askSubstitute(): void {
@@ -155,6 +164,8 @@ export class OwnAddresses {
     const family = socketOf(connection)?.remoteFamily === 'IPv6' ? '/ip6/' : '/ip4/';
     const listenAddress = this.#readInterfaceAddresses().find((address) => address.startsWith(family));
     if (listenAddress === undefined) return this.#conclude(null);
+    const localHost = socketOf(connection)?.localAddress;
+    this.#askedFromHost = this.#interfaceAddresses.map((address) => tcpPartsOf(address).host).find((host) => host === localHost);
     const stream = await connection.newStream(dialBackProtocol, { signal: AbortSignal.timeout(limits.dialMsMax) }).catch(() => null);
     const observation = stream && (await requestDialBack(stream, tcpPartsOf(listenAddress).port, limits.dialMsMax));
     if (connection !== this.#asked) return;

@@ -38,7 +38,11 @@ export class Relays {
   }
 
   add(relay: NodeId): void {
-    if (!this.#relays.includes(relay)) this.#relays = [relay, ...this.#relays].slice(0, this.#init.limits.addressBookPeersMax);
+    if (!this.has(relay)) this.#relays = [relay, ...this.#relays].slice(0, this.#init.limits.addressBookPeersMax);
+  }
+
+  has(peer: NodeId): boolean {
+    return this.#relays.includes(peer);
   }
 
   /** Returns an address, ending in /p2p-circuit, for each relay that is connected directly. */

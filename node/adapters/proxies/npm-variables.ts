@@ -5,7 +5,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { getCACertificates } from 'node:tls';
 import { proxySettings } from '../../base/proxy-settings.ts';
-import { configuredCas } from '../../protocols/http/transport/process-cas.ts';
+import { configuredCas } from '../../protocols/tls/process-cas.ts';
 
 /** May write a file to `folder`, which must last as long as npm runs. */
 export function npmVariables(environment: (name: string) => string | undefined, folder: string): Record<string, string> {

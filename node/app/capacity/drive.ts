@@ -3,7 +3,7 @@
 // completed steps are the result.
 
 import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';
-import type { OperatorCommand } from '../../core/messages.ts';
+import type { NodeId, OperatorCommand } from '../../core/messages.ts';
 import { curvePeak } from '../../plan/load-profile.ts';
 import { formatSearchStep } from '../../results/capacity/format.ts';
 import type { CpuSplit, SearchEndReason, SearchStep } from '../../results/capacity/types.ts';
@@ -58,14 +58,17 @@ export async function driveSearch(init: DriveRunOptions, prepared: PreparedSearc
   let abortExit: NodeExit | null = null;
   let interrupts = 0;
   let hasLeft = false;
+  /** A node that joins later gets no load, so its windows and its departure do not concern the search. */
+  let startingNodes: ReadonlySet<NodeId> | undefined;
 
   const poll = async (): Promise<void> => {
     const { phase, sinceT0Ms, nowSwarmMs, nodes, scales } = node.status();
     if (phase !== 'running' || sinceT0Ms === null) return;
-    const loadNodes = nodes.filter(({ load }) => load);
+    startingNodes ??= new Set(nodes.filter(({ load }) => load).map((each) => each.node));
+    const loadNodes = nodes.filter((each) => startingNodes?.has(each.node));
     const next = await pollSearch({
       t0SwarmMs: nowSwarmMs - sinceT0Ms,
-      loadNodes: new Set(loadNodes.map((each) => each.node)),
+      loadNodes: startingNodes,
       hasLostLoadNode: loadNodes.some(({ state }) => state === 'lost' || state === 'left'),
       scaleCount: scales.length,
     });
@@ -96,7 +99,8 @@ export async function driveSearch(init: DriveRunOptions, prepared: PreparedSearc
   managed?.shareBundle?.(bundleHash);
   const { onCoordinatorLoss = scenario.policies.onCoordinatorLoss, maxCost: costUsdMax } = flags;
   const limits = { onCoordinatorLoss, wallMsMax: timeLimitMs(scenario, flags.joinWithin), costUsdMax };
-  sendCommand({ order: 'manifest', manifest: makeManifest({ runId, scenario, plan, bundleHash, ...scenario.policies, ...limits }) });
+  const manifest = makeManifest({ runId, scenario, plan, bundleHash, ...scenario.policies, ...limits });
+  sendCommand({ order: 'manifest', manifest: { ...manifest, isPlacementFixed: true } });
   managed?.watch?.(print, (abortReason) => {
     abortExit = abortReason;
     node.signal('now', { exit: abortReason.exit, reason: abortReason.message, graceMsMax: 0 });

@@ -15,11 +15,12 @@ import { readSentBytes } from '../../adapters/network-bytes.ts';
 import { openFilesMax } from '../../adapters/open-files.ts';
 import type { Connector } from '../../api/outbound.ts';
 import { fail, ok, type Result } from '../../base/errors.ts';
+import { isLoopbackAddress } from '../../base/multiaddr.ts';
 import { bootId } from '../../base/programs/boot-id.ts';
 import { isSignedCommand } from '../../core/codec/command-signing.ts';
 import { createEntryCodec } from '../../core/codec/entry-codec.ts';
 import { createMessageCodec } from '../../core/codec/message-codec.ts';
-import { COORDINATOR_TIMEOUT_MS, type NodeConfig, timingFor } from '../../core/config.ts';
+import { COORDINATOR_TIMEOUT_MS, isLargeSwarm, type NodeConfig, timingFor } from '../../core/config.ts';
 import type { Capabilities, NodeRole } from '../../core/messages.ts';
 import { createMachineMeter } from '../../faults/scout/meters/load-machine.ts';
 import { PLUGIN_TYPE } from '../../plan/scenario-types.ts';
@@ -173,7 +174,9 @@ export async function composeNode(init: ComposeInit): Promise<Result<ComposedNod
   if (!identity.ok) return identity;
   const self = identity.value;
   const entryCodec = createEntryCodec(swarm.swarmId);
-  const store = await openNodeStore(dataFolder, swarm.swarmId, entryCodec);
+  // The nodes of a local run share one disk, so they need no reserve for a handover.
+  const isLocalRun = init.isLedBySeed === true && init.seeds.every(isLoopbackAddress);
+  const store = await openNodeStore(dataFolder, swarm.swarmId, entryCodec, !isLocalRun);
   if (!store.ok) return store;
   // Write the PID only after the store is locked, because another process may own the folder.
   const pidProblem = tryInFolder(dataFolder, () => writeFileSync(join(dataFolder, 'pid'), `${process.pid}\n`));
@@ -244,7 +247,8 @@ export async function composeNode(init: ComposeInit): Promise<Result<ComposedNod
     ...init.host,
   });
   handlers.bind(node.handlers);
-  if (!config.voter || isUnthreaded(init)) limitYoungGeneration(clock, node.exited);
+  // A voter of a large swarm allocates so much that it benefits from a larger young generation.
+  if (!config.voter || !isLargeSwarm(config)) limitYoungGeneration(clock, node.exited);
   const control = await openControl(dataFolder, node);
   const exited = node.exited.finally(() => Promise.all([control?.close(), workers.close(clock)]));
   const { addresses, ticketAddresses, listenAddresses, seedState } = mesh.value;

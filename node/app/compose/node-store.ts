@@ -34,9 +34,9 @@ function moveAside(dataFolder: string): void {
   for (const part of SWARM_PARTS) if (existsSync(join(dataFolder, part))) renameSync(join(dataFolder, part), join(target, part));
 }
 
-export async function openNodeStore(dataFolder: string, swarmId: string, codec: EntryCodec): Promise<Result<Store>> {
+export async function openNodeStore(dataFolder: string, swarmId: string, codec: EntryCodec, hasReserve = false): Promise<Result<Store>> {
   const open = (): Promise<Result<Store>> =>
-    openStore({ folder: join(dataFolder, 'store'), codec, verifyEntry: (entry) => codec.isSigned(entry, verifyByNode) });
+    openStore({ folder: join(dataFolder, 'store'), codec, hasReserve, verifyEntry: (entry) => codec.isSigned(entry, verifyByNode) });
   // The store's lock shows that no other process uses the folder.
   const store = await open();
   if (!store.ok) return store;

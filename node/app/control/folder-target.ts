@@ -11,11 +11,12 @@ import { createRuntimeClock } from '../../runtime/runtime-clock.ts';
 import { hedge } from './hedge.ts';
 import { type RememberedSwarm, updateMembers } from './member-file.ts';
 import { readDetachedSwarm, reportLocationLines, resultsFolderOf } from './report-location.ts';
-import { attemptLines, openSwarmClient, type SwarmClient } from './swarm-client.ts';
+import { attemptLines, type ClientRoute, openSwarmClient, type SwarmClient } from './swarm-client.ts';
 
 export interface FolderTargetOptions {
   /** Copies the report into the folder when the run ends without its seed. */
   readonly followsReport?: boolean;
+  readonly route?: ClientRoute;
 }
 
 /** Returns the sockets of the nodes in this folder: its own, then the seed's, then the others'. */
@@ -96,7 +97,7 @@ export class FolderTarget {
     const { folder } = this;
     const swarm = readDetachedSwarm(folder);
     if (swarm === null) return fail(runOverProblem(folder));
-    this.#opening ??= openSwarmClient(swarm.ticket, swarm.list.members, (list) => updateMembers(folder, list));
+    this.#opening ??= openSwarmClient(swarm.ticket, swarm.list.members, (list) => updateMembers(folder, list), this.#options.route);
     const client = await this.#opening;
     if (!client.ok) return client;
     this.#client = client.value;

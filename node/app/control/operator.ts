@@ -68,6 +68,7 @@ export interface ManifestInit {
   readonly plan: Plan;
   readonly bundleHash: string;
   readonly unresolvedTargets?: readonly number[] | undefined;
+  readonly enrolledHosts?: Manifest['enrolledHosts'];
   readonly onNodeLoss: NodeLossPolicy;
   readonly onCoordinatorLoss: 'terminate' | 'reelect';
   readonly wallMsMax: number;
@@ -75,7 +76,7 @@ export interface ManifestInit {
 }
 
 export function makeManifest({ runId, scenario, plan, costUsdMax, unresolvedTargets = [], ...rest }: ManifestInit): Manifest {
-  const { bundleHash, onNodeLoss, onCoordinatorLoss, wallMsMax } = rest;
+  const { bundleHash, onNodeLoss, onCoordinatorLoss, wallMsMax, enrolledHosts } = rest;
   return {
     ...(costUsdMax === undefined ? {} : { costUsdMax }),
     runId: runId ?? makeRunId(),
@@ -85,6 +86,7 @@ export function makeManifest({ runId, scenario, plan, costUsdMax, unresolvedTarg
     stripes: stripeCounts(plan),
     targets: maskedTargetsOf(scenario),
     ...(unresolvedTargets.length > 0 && { unresolvedTargets }),
+    ...(enrolledHosts !== undefined && { enrolledHosts }),
     onNodeLoss,
     onCoordinatorLoss,
     wallMsMax,

@@ -5,7 +5,7 @@ import type { Ticket } from '../../../bootstrap/ticket.ts';
 import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';
 import { environmentVariable } from '../../adapters/environment.ts';
 import { makeIdentity } from '../../adapters/identity.ts';
-import type { Mesh } from '../../adapters/mesh/types.ts';
+import type { Mesh, MeshInit } from '../../adapters/mesh/types.ts';
 import { openConnector } from '../../adapters/proxies.ts';
 import { err } from '../../adapters/terminal.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
@@ -19,6 +19,9 @@ import { createRuntimeClock, within } from '../../runtime/runtime-clock.ts';
 import { firstSuccess, hedge } from './hedge.ts';
 
 export type Contact = Pick<Member, 'node' | 'name' | 'addresses'>;
+
+/** By default, a client has a new identity, listens nowhere, and dials the members' own addresses. */
+export type ClientRoute = Partial<Pick<MeshInit, 'privateKey' | 'listen' | 'tunnels'>>;
 
 export interface SwarmClientInit {
   readonly clock: RuntimeClock;
@@ -189,6 +192,7 @@ export async function openSwarmClient(
   ticket: Ticket,
   members: readonly Contact[] = [],
   onMembers: SwarmClientInit['onMembers'] = () => {},
+  route: ClientRoute = {},
 ): Promise<Result<SwarmClient>> {
   // Most commands that import this file never dial a swarm, and libp2p is slow to load.
   const { createMesh } = await import('../../adapters/mesh.ts');
@@ -200,6 +204,7 @@ export async function openSwarmClient(
     swarmId: ticket.swarmId,
     listen: [],
     seeds: [],
+    ...route,
     connector: await openConnector(environmentVariable, err),
     handlers: { gossip: ignore, message: ignore, peerUp: ignore, peerDown: ignore, request },
   });

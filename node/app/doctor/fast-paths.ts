@@ -13,6 +13,7 @@ import { gcFastPath } from '../../base/gc-trigger.ts';
 import { lookupFastPath } from '../../protocols/dns/system-lookup.ts';
 import { dtlsFastPath } from '../../protocols/media/openssl.ts';
 import { srtpFastPath } from '../../protocols/media/openssl-ciphers.ts';
+import { gunzipFastPath } from '../../protocols/native/gunzip.ts';
 import { systemCallsFastPath } from '../../protocols/native/linux-calls.ts';
 import { postHandshakeAuthFastPath, tlsFastPath } from '../../protocols/tls/fast-path.ts';
 
@@ -57,6 +58,11 @@ const ROWS: Readonly<Record<FastPathName, FastPathRow>> = {
     path: lookupFastPath,
     fast: "name lookups on glibc's own threads",
     fallback: 'names are looked up with node:dns, so a name server that hangs delays other names and the exit',
+  },
+  gzip: {
+    path: gunzipFastPath,
+    fast: "one reused stream of Node's zlib",
+    fallback: 'checked responses are decompressed with node:zlib, which needs more CPU and memory',
   },
   proxy: {
     path: handleMoveFastPath,

@@ -7,6 +7,7 @@ import { err } from '../../adapters/terminal.ts';
 import { type ExitName, fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import type { ListenAddress } from '../../base/host-port.ts';
 import { isLoopbackAddress } from '../../base/multiaddr.ts';
+import type { EnrolledHosts } from '../../core/messages.ts';
 import type { ValidScenario } from '../../plan/scenario-types.ts';
 import type { RuntimeClock } from '../../runtime/dependencies.ts';
 import { createRuntimeClock, wait } from '../../runtime/runtime-clock.ts';
@@ -30,6 +31,8 @@ export interface RemoteScoutsInit extends HostsFlag {
 }
 
 export interface RemoteScouts {
+  /** For the manifest, so that any coordinator waits for the scouts and reports the absent hosts. */
+  readonly enrolledHosts?: EnrolledHosts;
   /** The longest time that `invite` takes. */
   readonly joinMsMax: number;
   /**
@@ -92,9 +95,13 @@ export async function openRemoteScouts(hosts: readonly EnrolledHost[], init: Rem
       for (const { message, hint } of absences) log(`continuing without ${message}${hint === undefined ? '' : ` (${hint})`}`);
       const ready = clients.filter((_, index) => statuses[index]?.ok);
       for (const [index, { address }] of ready.entries()) log(`host ${address} takes part as the scout ${labels[index]?.labels.host}`);
-      return ok(
-        ready.length === 0 ? { ...NO_REMOTE_SCOUTS, close } : remoteScoutsOf({ ...opened.value, clients: ready }, joinMsMax, clock, log),
-      );
+      const enrolledHosts = {
+        invited: labels.flatMap((each) => each.labels.host ?? []),
+        absent: clients.filter((_, index) => !statuses[index]?.ok).map(({ address }) => address),
+        areRequired: init.hosts !== undefined,
+      };
+      if (ready.length === 0) return ok({ ...NO_REMOTE_SCOUTS, close, enrolledHosts });
+      return ok({ ...remoteScoutsOf({ ...opened.value, clients: ready }, joinMsMax, clock, log), enrolledHosts });
     }
     if (!absences.some(isUnreachable) || clock.nowMs() >= untilMs) {
       await close();

@@ -6,7 +6,7 @@ import { join, resolve } from 'node:path';
 import type { Cloud, CloudComponents, CloudType } from '../../../bootstrap/cloud.ts';
 import { loadCloudType } from '../../../bootstrap/cloud-registry.ts';
 import { readPodTemplate } from '../../../bootstrap/clouds/k8s/pod-template-file.ts';
-import type { FleetComponents, FleetJournal } from '../../../bootstrap/fleet-record.ts';
+import type { FleetComponents, FleetJournal, FleetRecord } from '../../../bootstrap/fleet-record.ts';
 import type { LaunchRecord } from '../../../bootstrap/launch-journal.ts';
 import { combineJournals, LAUNCHES_FOLDER, type LaunchJournals } from '../../../bootstrap/launch-journals.ts';
 import { currentLauncher } from '../../../bootstrap/launcher.ts';
@@ -19,6 +19,7 @@ import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import { createRuntimeClock } from '../../runtime/runtime-clock.ts';
 import { stateFolder } from '../state-folder.ts';
 import { createCloudWaitMessages } from './cloud-wait-messages.ts';
+import type { DiskCollector } from './report-collector.ts';
 
 /** The launcher's environment, as stored in a launch record, and the regions that will be used if they are known. */
 export type LaunchEnvironment = Pick<LaunchRecord, 'whereabouts' | 'account'> & Partial<Pick<LaunchRecord, 'places'>>;
@@ -27,6 +28,10 @@ export interface OpenClouds {
   readonly fleet: FleetComponents;
   typeOf(name: string): CloudType;
   cloudOf(name: string): Cloud;
+}
+
+export interface CollectingClouds extends OpenClouds {
+  readonly fleet: FleetComponents & { readonly collector: DiskCollector };
 }
 
 export function openJournals(): LaunchJournals {
@@ -134,4 +139,11 @@ export async function openClouds(names: readonly string[], launchEnvironment: La
     typeOf: (name) => getOpened(types, name),
     cloudOf: (name) => getOpened(clouds, name),
   });
+}
+
+/** Makes every teardown of a launch save its results, and records the run folder so that `reap` can do the same. */
+export function withCollector(clouds: OpenClouds, runFolder: string, collector: DiskCollector): CollectingClouds {
+  const { journal } = clouds.fleet;
+  const located = (record: FleetRecord): LaunchRecord => ({ ...record, runFolder: resolve(runFolder) });
+  return { ...clouds, fleet: { ...clouds.fleet, collector, journal: { ...journal, write: (record) => journal.write(located(record)) } } };
 }

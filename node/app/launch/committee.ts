@@ -9,7 +9,7 @@ import { isAlive } from '../../../bootstrap/cloud.ts';
 import { majorityOf } from '../../../bootstrap/committee-placement.ts';
 import { uploadProgram, uploadStart } from '../../../bootstrap/committee-upload.ts';
 import { cloudOf, type FleetComponents, type FleetPart } from '../../../bootstrap/fleet-record.ts';
-import type { InstanceRequest } from '../../../bootstrap/launch-request.ts';
+import { type InstanceRequest, sliceRequest } from '../../../bootstrap/launch-request.ts';
 import { isPodRequest } from '../../../bootstrap/pod-request.ts';
 import { type Identity, makeIdentity } from '../../adapters/identity.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
@@ -53,7 +53,7 @@ export async function committeeRequests(
   committee: readonly InstanceRequest[],
   { bundlePort = BUNDLE_PORT, waitMs }: { readonly bundlePort?: number | undefined; readonly waitMs: number },
 ): Promise<Result<CommitteeMember[]>> {
-  const requests = committee.flatMap((request) => Array<InstanceRequest>(request.count).fill({ ...request, count: 1 }));
+  const requests = committee.flatMap((request) => Array.from({ length: request.count }, (_, index) => sliceRequest(request, index, 1)));
   const localPorts = await freeLoopbackPorts(2 * requests.filter(({ cloud }) => cloud === 'local').length);
   const members: CommitteeMember[] = [];
   for (const [index, request] of requests.entries()) {

@@ -11,6 +11,24 @@ import { NO_HOST } from './requests.ts';
 const isOwnAddress = (text: string): boolean =>
   Object.values(networkInterfaces()).some((all) => all?.some(({ address }) => address === text));
 
+/**
+ * Returns a function that tells whether this computer has lost an address that it has now, as when a VPN reconnects. It
+ * cannot tell that of a name or of a NAT gateway's address.
+ */
+export function watchHostAddress(urlHost: string, isOwn = isOwnAddress): () => boolean {
+  const address = urlHost.replace(/^\[|\]$/g, '');
+  const isOwnOrUnknown = (): boolean | null => {
+    try {
+      return isOwn(address);
+    } catch {
+      // The interfaces cannot be listed without a free file descriptor, or in some sandboxes.
+      return null;
+    }
+  };
+  const wasOwn = isOwnOrUnknown() === true;
+  return () => wasOwn && isOwnOrUnknown() === false;
+}
+
 /** Fails with QUILT_LAUNCH_HOST, or with the reasons why no host could be asked. */
 export async function detectHost(clouds: Pick<OpenClouds, 'cloudOf'>, requests: readonly LaunchRequest[]): Promise<Result<LaunchHost>> {
   const seen = new Set<string>();

@@ -2,7 +2,7 @@
 // local run. They travel in the program bundle, because a system's store does not fit into user data.
 
 import { getCACertificates } from 'node:tls';
-import { trustSystemCas } from '../../protocols/http/transport/process-cas.ts';
+import { trustSystemCas } from '../../protocols/tls/process-cas.ts';
 
 const withoutSpaces = (pem: string): string => pem.replace(/\s/g, '');
 

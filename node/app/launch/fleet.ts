@@ -5,26 +5,36 @@ import type { BundleServer } from '../../../bootstrap/bundle/server.ts';
 import { majorityOf } from '../../../bootstrap/committee-placement.ts';
 import { type Fleet, type FleetOptions, launchFleet } from '../../../bootstrap/fleet.ts';
 import { type FleetComponents, type FleetPart, type FleetRecord, fleetRecordOf } from '../../../bootstrap/fleet-record.ts';
+import { isUnbilledLeftover } from '../../../bootstrap/fleet-teardown.ts';
 import { isHostList } from '../../../bootstrap/host-list.ts';
 import { NotRecorded } from '../../../bootstrap/launch-journals.ts';
 import { err } from '../../adapters/terminal.ts';
 import { type ExitName, fail, ok, type Problem, type Result } from '../../base/errors.ts';
+import { shellJoin } from '../../base/shell-quote.ts';
+import { COORDINATOR_TIMEOUT_MS, DEFAULT_TIMING } from '../../core/config.ts';
+import { UPLOAD_MS_MAX } from '../../runtime/node-artifacts.ts';
 import { plural } from '../../stats/units.ts';
 import { finish, finishWithProblems } from '../finish.ts';
 import type { Seed } from '../run/compose-seed.ts';
-import { type DriveRunOptions, driveRun, type ManagedNodes } from '../run/drive-run.ts';
+import { type DriveRunOptions, driveRun, type ManagedNodes, timeLimitMs } from '../run/drive-run.ts';
+import type { PreparedRun } from '../run/prepare-run.ts';
+import { watchAbsence } from './absence.ts';
 import { saveBootLogs } from './boot-logs.ts';
 import { capacityShortfall } from './capacity.ts';
 import { STRAGGLER_MS } from './committee.ts';
+import { watchHostAddress } from './detect-host.ts';
 import type { LaunchInterrupts } from './interrupts.ts';
 import { instanceCountOf, loadRequestsOf } from './layout.ts';
 import { watchInstanceJoins } from './missing-instances.ts';
 import { isConfirmedForming, observeRun } from './observer.ts';
+import { type PlannedEnd, watchPlannedEnd } from './planned-end.ts';
 import { portsLine } from './ports.ts';
-import { createTakeover } from './takeover.ts';
+import { adoptSwarmReport, holdsSwarmReport } from './report-collector.ts';
+import { FORWARDING_LINE } from './return-path.ts';
+import { createTakeover, type Takeover } from './takeover.ts';
 import { createLaunchTeardown, exitAfterTeardown, terminateAndRethrow, unconfirmedTeardown } from './teardown.ts';
 import { type TerminationWatchOptions, watchTerminations } from './terminated-instances.ts';
-import type { LaunchContext } from './types.ts';
+import type { LaunchContext, LaunchFlags } from './types.ts';
 
 /** Time for remote nodes to deliver their last windows after "stop now". Later data is lost. */
 const STOP_MS_MAX = 20_000;
@@ -132,7 +142,7 @@ function shortfallCheck(
     const byRequest = Map.groupBy(instances, ({ orderId }) => orderId);
     const present = load.map((request, index) => ({ ...request, count: byRequest.get(parts[index]?.request.orderId ?? '')?.length ?? 0 }));
     if (instanceCountOf(present) < minNodes) return `needs ${minNodes} that generate load`;
-    const shortfall = instanceCountOf(present) < instanceCountOf(load) ? capacityShortfall(prepared.plan, present, flags) : null;
+    const shortfall = instanceCountOf(present) < instanceCountOf(load) ? capacityShortfall(prepared, present, flags) : null;
     return shortfall === null ? null : `they do not suffice: ${shortfall}`;
   };
 }
@@ -179,7 +189,8 @@ function launchRunInstances(
     isHostList(region) ? `${cloud} ${region.slice(1)}` : `${cloud} ${region} ${count}`,
   );
   err(`launching ${plural(wanted, 'instance')}: ${places.join(', ')}`);
-  if (flags.host !== undefined && server !== null) err(portsLine(flags.host.urlHost, flags.meshPort, server.port, context.rawFlags));
+  if (flags.forwarding !== undefined) err(FORWARDING_LINE);
+  else if (flags.host !== undefined && server !== null) err(portsLine(flags.host.urlHost, flags.meshPort, server.port, context.rawFlags));
   return launchInstances(fleet, {
     parts,
     instancesMin: wanted - instanceCountOf(loadRequestsOf(requests)) + minNodes,
@@ -192,15 +203,81 @@ function launchRunInstances(
   });
 }
 
-const drive = ({ controlled, gate, openConsole }: LaunchContext, options: DriveRunOptions): Promise<ExitName> =>
-  controlled?.drive(options) ?? driveRun({ ...options, gate }, openConsole);
+function drive({ controlled, gate, openConsole, remoteScouts }: LaunchContext, options: DriveRunOptions): Promise<ExitName> {
+  if (controlled !== undefined) return controlled.drive(options);
+  const prepared = options.prepared && { ...options.prepared, enrolledHosts: remoteScouts.enrolledHosts };
+  return driveRun({ ...options, prepared, gate }, openConsole);
+}
+
+/** Returns the lines about results that the teardown has fetched, which the printed summary does not include. */
+function lateReportLines({ clouds, runFolder }: LaunchContext): string[] {
+  if (clouds.fleet.collector.savedIn() === null) return [];
+  const command = shellJoin('quilt-swarm', 'report', runFolder);
+  if (adoptSwarmReport(runFolder) !== null) return [`the swarm's report was fetched after the summary; show it with: ${command}`];
+  return holdsSwarmReport(runFolder) ? [] : [`the nodes' own measurements were fetched too; include them with: ${command}`];
+}
+
+const billedLeftovers = (problems: readonly Problem[]): Problem[] => problems.filter((problem) => !isUnbilledLeftover(problem));
+
+/** What remains on the user's own hosts gets a warning, and does not change the exit code. */
+function finishLaunch(context: LaunchContext, exit: ExitName, teardownProblems: readonly Problem[]): void {
+  for (const line of lateReportLines(context)) err(line);
+  for (const { message, hint } of teardownProblems.filter(isUnbilledLeftover)) err(`warning: ${message}; ${hint}`);
+  const billed = billedLeftovers(teardownProblems);
+  if (billed.length > 0) finishWithProblems(billed, exitAfterTeardown(exit, billed));
+  else finish(exit);
+}
+
+const shortfallAdvice = ({ minNodes, requests }: LaunchContext): string =>
+  minNodes < instanceCountOf(loadRequestsOf(requests)) ? 'the others do not reach --min-nodes or cannot generate the load' : MIN_NODES_HINT;
+
+const interruptedTeardownLine = (interrupts: number, runId: string): string =>
+  interrupts > 2 ? 'leaving' : `terminating the instances now; a third interrupt leaves them to quilt-swarm reap ${runId}`;
+
+export const isReelecting = (flags: LaunchFlags, prepared: PreparedRun): boolean =>
+  (flags.onCoordinatorLoss ?? prepared.scenario.policies.onCoordinatorLoss) === 'reelect';
+
+async function watchTakeover(
+  takeover: Takeover,
+  { node }: Seed,
+  isCancelled: () => boolean,
+  print?: (text: string) => void,
+): Promise<void> {
+  const hasTakenOver = await takeover.watch(() => node.status().phase, isCancelled);
+  if (hasTakenOver) print?.('the committee has taken over; this machine may sleep or go offline');
+}
+
+function plannedEndOf({ clouds, prepared, flags }: LaunchContext, { node }: Seed, hasCommittee: boolean): PlannedEnd {
+  const electionMs = flags.coordinatorTimeout ?? COORDINATOR_TIMEOUT_MS.default;
+  const uploadMs = flags.artifacts === undefined ? 0 : UPLOAD_MS_MAX;
+  return watchPlannedEnd({
+    fleet: clouds.fleet,
+    plan: prepared.plan,
+    timeLimitMs: flags.maxRunTime ?? timeLimitMs(prepared.scenario, flags.joinWithin),
+    lingerMs: electionMs + uploadMs + (hasCommittee ? DEFAULT_TIMING.observerWaitMs : 0),
+    sinceT0Ms: () => node.status().sinceT0Ms,
+  });
+}
+
+/** Prepares for a loss of contact with the run. `observer` is null without a committee. */
+function watchContact(context: LaunchContext, { seed, earlier }: FleetRunOptions, record: FleetRecord) {
+  const { clouds, flags, prepared, runFolder, outputs } = context;
+  const committee = earlier?.launched?.machines;
+  const plannedEnd = plannedEndOf(context, seed, committee !== undefined);
+  const common = { seed, fleet: clouds.fleet, record, runFolder, isOverdue: plannedEnd.isOverdue };
+  const observer = committee === undefined ? null : observeRun({ ...common, committee, flags });
+  const role = observer !== null ? 'observer' : isReelecting(flags, prepared) ? 'voter' : 'indispensable';
+  const absence = watchAbsence({ ...common, role, hasSampleOutputs: (outputs?.run.length ?? 0) > 0 });
+  return { plannedEnd, observer, absence };
+}
 
 export async function runOnFleet(context: LaunchContext, options: FleetRunOptions): Promise<void> {
-  const { seed, parts, launchInterrupts, server, earlier } = options;
-  const { prepared, flags, runFolder, clouds, requests, minNodes } = context;
-  const load = loadRequestsOf(requests);
+  const { seed, parts, launchInterrupts, server } = options;
+  const { prepared, flags, runFolder, clouds } = context;
   const { host, meshPort, keepProgram } = flags;
   const takeover = createTakeover(clouds.fleet);
+  const urlHost = host?.urlHost ?? '';
+  const hasLostHost = watchHostAddress(server === null ? '' : urlHost);
   const launched = await launchRunInstances(context, { ...clouds.fleet, journal: takeover.journal }, options);
   if (!launched.ok) return abandonLaunch(seed, launched.problems);
   launchInterrupts.release();
@@ -208,14 +285,14 @@ export async function runOnFleet(context: LaunchContext, options: FleetRunOption
   const delivered = open?.completed ?? Promise.resolve(launched.value);
   printStarting(launched.value);
   const { node } = seed;
-  const committee = earlier?.launched?.machines;
-  const observer = committee === undefined ? null : observeRun({ seed, fleet: clouds.fleet, record, committee, flags, runFolder });
+  const { plannedEnd, observer, absence } = watchContact(context, options, record);
   const teardown = createLaunchTeardown(clouds.fleet, record, open);
   let joinWatch = null as ReturnType<typeof watchInstanceJoins> | null;
   let instanceCount = record.launched?.machines.length;
-  let teardownProblems: readonly Problem[] = [];
+  let problems: readonly Problem[] = [];
   let bootLogLines: readonly string[] = [];
   let cannotStart = false;
+  let isKnownToHaveRun = false;
   /** Cleared before teardown, so that instances terminated by the launcher are not reported as lost. */
   let isWaiting = true;
   const isForming = (): boolean => isWaiting && node.status().phase === 'forming';
@@ -227,57 +304,53 @@ export async function runOnFleet(context: LaunchContext, options: FleetRunOption
     if (!isWaiting) return null;
     if (open !== undefined) reportLaunchErrors(fleet, print);
     if (server === null || host !== undefined)
-      joinWatch = watchInstanceJoins({ node, server, parts, instances, host: host?.urlHost ?? '', meshPort, keepProgram });
+      joinWatch = watchInstanceJoins({ node, server, parts, instances, host: urlHost, meshPort, keepProgram, hasLostHost });
     joinWatch?.watch(print);
     return watchShortfall(context, parts, fleet, { isForming, confirm });
-  };
-  const watchTakeover = async (print: (text: string) => void): Promise<void> => {
-    const { onCoordinatorLoss = prepared.scenario.policies.onCoordinatorLoss } = flags;
-    if (observer === null && onCoordinatorLoss !== 'reelect') return;
-    const hasTakenOver = await takeover.watch(
-      () => node.status().phase,
-      () => !isWaiting,
-    );
-    if (hasTakenOver && observer !== null) print('the committee has taken over; this machine may sleep or go offline');
   };
   const managed: ManagedNodes = {
     stopMsMax: STOP_MS_MAX,
     sigtermDrainMs: SIGTERM_DRAIN_MS,
     watch(print, giveUp) {
       observer?.watch(print, giveUp);
-      void watchTakeover(print);
+      if (context.controlled === undefined) absence.watch(giveUp);
+      if (observer !== null || isReelecting(flags, prepared))
+        void watchTakeover(takeover, seed, () => !isWaiting, observer ? print : undefined);
       void delivered.then(async (fleet) => {
         const message = await watchInstances(fleet, print);
         if (message === null) return;
         cannotStart = true;
         observer?.cancel();
-        const advice =
-          minNodes < instanceCountOf(load) ? 'the others do not reach --min-nodes or cannot generate the load' : MIN_NODES_HINT;
-        giveUp({ exit: 'capacityNeverReached', message: `${message}; ${advice}` });
+        giveUp({ exit: 'capacityNeverReached', message: `${message}; ${shortfallAdvice(context)}` });
       });
     },
-    resolveEnd: observer?.resolveEnd,
-    teardownProblems: () => teardownProblems,
+    async resolveEnd(nodeExit) {
+      isWaiting = false;
+      const ended = await absence.resolveEnd((await observer?.resolveEnd(nodeExit)) ?? nodeExit);
+      isKnownToHaveRun = (ended.summary?.run.startedWallMs ?? null) !== null;
+      return ended;
+    },
+    teardownProblems: () => billedLeftovers(problems),
     interrupted(interrupts, hasLeft) {
       isWaiting = false;
       observer?.cancel();
+      absence.cancel();
       if (interrupts > 1 || hasLeft) teardown.terminateNow();
       if (interrupts > 2) teardown.giveUp();
-      if (hasLeft)
-        err(
-          interrupts > 2 ? 'leaving' : `terminating the instances now; a third interrupt leaves them to quilt-swarm reap ${record.runId}`,
-        );
+      if (hasLeft) err(interruptedTeardownLine(interrupts, record.runId));
     },
     async end({ phase, interrupts }) {
       isWaiting = false;
-      joinWatch?.end(phase, interrupts);
+      absence.cancel();
+      plannedEnd.cancel();
+      joinWatch?.end(isKnownToHaveRun ? 'sealed' : phase, interrupts);
       // When --join-within expires, the coordinator seals a run that has not started.
-      const hasStarted = phase !== 'forming' && node.status().sinceT0Ms !== null;
+      const hasStarted = isKnownToHaveRun || (phase !== 'forming' && node.status().sinceT0Ms !== null);
       if (!hasStarted && interrupts === 0) bootLogLines = await saveBootLogs(context, record);
       // If the swarm never formed or its committee was lost, the nodes get no command to leave, so terminate them
       // immediately.
-      teardownProblems = await teardown.end(observer === null ? phase !== 'forming' : phase === 'sealed');
-      if (teardownProblems.length === 0) err(`all ${(instanceCount ?? 1) === 1 ? '' : `${instanceCount} `}instances have terminated`);
+      problems = await teardown.end(observer === null ? phase !== 'forming' : phase === 'sealed');
+      if (problems.length === 0) err(`all ${(instanceCount ?? 1) === 1 ? '' : `${instanceCount} `}instances have terminated`);
     },
   };
   const exit = await drive(context, { seed, prepared, folder: runFolder, flags, runId: record.runId, managed }).catch((error) => {
@@ -285,6 +358,5 @@ export async function runOnFleet(context: LaunchContext, options: FleetRunOption
     return terminateAndRethrow(teardown)(error);
   });
   for (const line of [...bootLogLines, ...(cannotStart ? [] : (joinWatch?.lines() ?? []))]) err(line);
-  if (teardownProblems.length > 0) return finishWithProblems(teardownProblems, exitAfterTeardown(exit, teardownProblems));
-  finish(exit);
+  finishLaunch(context, exit, problems);
 }

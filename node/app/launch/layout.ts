@@ -5,16 +5,30 @@
 import { InvalidArgumentError, Option } from 'commander';
 import { concentrationWarning, placeCommittee, voterConcentrationWarning } from '../../../bootstrap/committee-placement.ts';
 import { DATA_GB_FREE } from '../../../bootstrap/disk-size.ts';
-import { INSTANCES_MAX, type InstanceRequest, type LaunchRequest, parseLaunchRequests } from '../../../bootstrap/launch-request.ts';
+import {
+  INSTANCES_MAX,
+  type InstanceRequest,
+  type LaunchRequest,
+  parseLaunchRequests,
+  sliceRequest,
+} from '../../../bootstrap/launch-request.ts';
 import { isOneCluster, isPodRequest } from '../../../bootstrap/pod-request.ts';
 import { vcpusOf } from '../../../bootstrap/prices.ts';
+import { refuseUnlessIgnored } from '../../../bootstrap/validation-notes.ts';
 import { fail, ok, type Result } from '../../base/errors.ts';
 import { estimateDiskBytes } from '../../results/aggregate/disk-estimate.ts';
 import { plural } from '../../stats/units.ts';
 import { type MinNodes, minNodesOption, resolveMinNodes } from '../options/swarm-options.ts';
-import { type CapacityFlags, minNodesProblem } from './capacity.ts';
+import { type CapacityFlags, minNodesProblem, overloadWarning, tooSmallProblem } from './capacity.ts';
 import type { LaunchedPlan } from './cost.ts';
-import { preferPublicRequests, sourceRangeProblems, withCommitteeAddress } from './network-layout.ts';
+import {
+  preferPublicRequests,
+  sharedAddressProblems,
+  sharedFirewallProblems,
+  sourceRangeProblems,
+  withCommitteeAddress,
+  withoutExistingAddresses,
+} from './network-layout.ts';
 import { currentPrices } from './price-tables.ts';
 
 export interface LayoutFlags extends CapacityFlags {
@@ -34,6 +48,8 @@ export interface LaunchLayout {
   readonly requests: readonly InstanceRequest[];
   /** Counts load instances only. */
   readonly minNodes: number;
+  /** Predicted failures that do not refuse the launch. */
+  readonly warnings: readonly string[];
 }
 
 /** A launch with more load instances gets a committee by default, because their statistics would overload a laptop and its link. */
@@ -69,30 +85,38 @@ export const layoutOptions = (): Option[] => [
     .default([], ''),
   minNodesOption(),
   new Option('--allow-overload', 'launch even if the estimated load needs more than twice the cores of the instances'),
+  new Option('--ignore-checks', 'launch with a warning if a check of quotas, routes, policies, disks or cores predicts a failure'),
 ];
 
-/** Fails with QUILT_LAUNCH_REQUEST, QUILT_LAUNCH_NETWORK, QUILT_COMMITTEE or QUILT_MIN_NODES. */
+/** Fails with QUILT_LAUNCH_REQUEST, QUILT_LAUNCH_ADDRESS, QUILT_LAUNCH_NETWORK, QUILT_COMMITTEE or QUILT_MIN_NODES. */
 export function planLayout(planned: LaunchedPlan, load: readonly LaunchRequest[], flags: LayoutFlags): Result<LaunchLayout> {
   const { seedOn = [] } = flags;
   const seedOnRequests = seedOn.length === 0 ? ok([]) : parseLaunchRequests(seedOn);
   const seeds = seedOnRequests.ok ? seedsFor(load, seedOnRequests.value, flags) : seedOnRequests;
   const minNodes = resolveMinNodes(flags.minNodes, instanceCountOf(load));
-  const minNodesError = minNodes.ok && flags.minNodes !== undefined ? minNodesProblem(planned.plan, load, minNodes.value, flags) : null;
+  const minNodesError = minNodes.ok && flags.minNodes !== undefined ? minNodesProblem(planned, load, minNodes.value, flags) : null;
   if (!seeds.ok || !minNodes.ok || minNodesError !== null)
     return fail(
       ...[seeds, minNodes].flatMap((result) => (result.ok ? [] : result.problems)),
       ...(minNodesError === null ? [] : [minNodesError]),
     );
   const requests = [...load.map((request) => ({ ...request, isSeed: false })), ...seeds.value];
-  const rangeProblems = sourceRangeProblems(requests);
-  if (rangeProblems.length > 0) return fail(...rangeProblems);
+  const warnings: string[] = [];
+  const networkProblems = [
+    ...sharedAddressProblems(requests),
+    ...sharedFirewallProblems(requests),
+    ...refuseUnlessIgnored({ ignoresChecks: flags.ignoreChecks }, sourceRangeProblems(requests), (warning) => warnings.push(warning)),
+  ];
+  if (networkProblems.length > 0) return fail(...networkProblems);
+  const overload = tooSmallProblem(planned, load, flags) === null ? overloadWarning(planned, load, minNodes.value) : null;
+  if (overload !== null) warnings.push(overload);
   // The launcher's node is a member too.
   if (instanceCountOf(committeeOf(requests)) > 0 && instanceCountOf(requests) >= INSTANCES_MAX)
     return committeePlacementFailure(
       `a swarm has at most ${INSTANCES_MAX} nodes, including the committee and this machine`,
       'use fewer, larger instances',
     );
-  return ok({ requests: withDisks(planned, requests, flags), minNodes: minNodes.value });
+  return ok({ requests: withDisks(planned, requests, flags), minNodes: minNodes.value, warnings });
 }
 
 const committeePlacementFailure = (reason: string, hint: string): Result<never> =>
@@ -130,7 +154,7 @@ function placeAutomatically(load: readonly LaunchRequest[], size: number, isLarg
     );
   return ok(
     placeCommittee({
-      load: preferPublicRequests(eligible),
+      load: preferPublicRequests(eligible).map(withoutExistingAddresses),
       size,
       vcpusMin: VOTER_VCPUS[isLarge ? 'large' : 'small'],
       tables: currentPrices(),
@@ -190,8 +214,8 @@ function withDisks({ scenario, plan }: LaunchedPlan, requests: readonly Instance
     if (voterDisk.dataGB === undefined || committeeOf(requests).length === 0) return { ...request, ...voterDisk };
     const isResizable = currentPrices().get(request.cloud)?.diskGB !== undefined;
     const standbys = isResizable ? Math.min(STANDBYS_MAX, request.count) : 0;
-    const others = { ...request, ...spaceFor(loadNodeBytes), count: request.count - standbys, isSpare: true };
-    return [others, { ...request, ...voterDisk, count: standbys }].filter(({ count }) => count > 0);
+    const others = { ...sliceRequest(request, 0, request.count - standbys), ...spaceFor(loadNodeBytes), isSpare: true };
+    return [others, { ...sliceRequest(request, others.count, standbys), ...voterDisk }].filter(({ count }) => count > 0);
   });
 }
 
@@ -214,7 +238,7 @@ export function unsizedTypes(requests: readonly LaunchRequest[]): string[] {
 export const unsizedText = (types: readonly string[]): string => `the number of cores of ${types.join(', ')} is unknown`;
 
 /** Returns the lines that `plan` and `launch` print about the layout, above the cost. */
-export function layoutLines({ requests, minNodes }: LaunchLayout): string[] {
+export function layoutLines({ requests, minNodes, warnings }: LaunchLayout): string[] {
   const committee = committeeOf(requests);
   const loadCount = instanceCountOf(loadRequestsOf(requests));
   const members = committee.map(({ count, cloud, region, machineTypes }) => `${count} x ${cloud} ${region} ${machineTypes.join(',')}`);
@@ -233,5 +257,6 @@ export function layoutLines({ requests, minNodes }: LaunchLayout): string[] {
     ...diskLine(requests),
     ...(minNodes < loadCount ? [`start       with at least ${minNodes} of ${loadCount} load instances; the others may join late`] : []),
     ...(minNodes < loadCount && unsized.length > 0 ? [`  this minimum is checked only when nodes join: ${unsizedText(unsized)}`] : []),
+    ...warnings,
   ];
 }

@@ -13,6 +13,10 @@ import { createRuntimeClock } from '../../runtime/runtime-clock.ts';
 
 /** Instances boot and download the program within two minutes. At this point the user can still inspect one. */
 const DIAGNOSIS_DELAY_MS = 240_000;
+const ADDRESS_POLL_MS = 5000;
+
+const lostHostLine = (host: string): string =>
+  `this machine no longer has the address ${host}, so instances that still need it cannot join: restore it, or stop this launch and start another`;
 
 export interface JoinProgress {
   /** Number of instances that were launched. */
@@ -71,13 +75,17 @@ export interface JoinWatchOptions extends Pick<JoinProgress, 'keepProgram'> {
   readonly instances: readonly Instance[];
   readonly host: string;
   readonly meshPort: number;
+  /** Whether `host` has ceased to be an address of this machine. */
+  readonly hasLostHost?: () => boolean;
 }
 
-/** Prints the diagnosis once during the wait, and again if the wait fails. */
-export function watchInstanceJoins({ node, server, parts, instances, host, meshPort, keepProgram }: JoinWatchOptions) {
+/** Prints the diagnosis once during the wait, and again if the wait fails. The loss of this machine's address is reported at once. */
+export function watchInstanceJoins({ node, server, parts, instances, host, meshPort, keepProgram, hasLostHost }: JoinWatchOptions) {
   const clouds = new Map(parts.map(({ cloud, request }) => [request.orderId, cloud]));
   const cloudInstances = instances.map((instance) => ({ ...instance, cloud: clouds.get(instance.orderId) ?? '' }));
+  const clock = createRuntimeClock(monotonicNowMs, wallNowMs);
   let cancel: () => void = () => {};
+  let cancelAddressPoll: () => void = () => {};
   let isLate = false;
   let finalDiagnosis: readonly string[] = [];
   const diagnose = (): readonly string[] => {
@@ -90,11 +98,21 @@ export function watchInstanceJoins({ node, server, parts, instances, host, meshP
       server === null
         ? committeeDiagnosis
         : diagnoseMissingInstances({ wanted, joined, bundle: server.counters(), host, bundlePort: server.port, meshPort, keepProgram });
-    return diagnosis === null ? [] : [diagnosis, ...consoleCommands(cloudInstances).map((command) => `  ${command}`)];
+    if (diagnosis === null) return [];
+    return hasLostHost?.() ? [lostHostLine(host)] : [diagnosis, ...consoleCommands(cloudInstances).map((command) => `  ${command}`)];
+  };
+  const pollAddress = (print: (text: string) => void): void => {
+    cancelAddressPoll = clock.after(ADDRESS_POLL_MS, () => {
+      if (node.status().phase !== 'forming') return;
+      const [line] = hasLostHost?.() ? diagnose() : [];
+      if (line === undefined) pollAddress(print);
+      else print(line);
+    });
   };
   return {
     watch(print: (text: string) => void): void {
-      cancel = createRuntimeClock(monotonicNowMs, wallNowMs).after(DIAGNOSIS_DELAY_MS, () => {
+      pollAddress(print);
+      cancel = clock.after(DIAGNOSIS_DELAY_MS, () => {
         isLate = true;
         if (node.status().phase === 'forming') for (const line of diagnose()) print(line);
       });
@@ -102,6 +120,7 @@ export function watchInstanceJoins({ node, server, parts, instances, host, meshP
     /** Call before the teardown. Gives no diagnosis if the user interrupted early. */
     end(phase: Phase, interrupts: number): void {
       cancel();
+      cancelAddressPoll();
       if (phase === 'forming' && (isLate || interrupts === 0)) finalDiagnosis = diagnose();
     },
     /** The final diagnosis, to be printed last. */

@@ -4,15 +4,9 @@
 
 import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { isAlive } from '../../../bootstrap/cloud.ts';
 import { majorityOf } from '../../../bootstrap/committee-placement.ts';
-import {
-  cloudOf,
-  type FleetComponents,
-  type FleetRecord,
-  type FleetRegion,
-  type RecordedInstance,
-} from '../../../bootstrap/fleet-record.ts';
+import { areAllGone, type FleetCensus, hasResponded, isKnownGone, pollCensus } from '../../../bootstrap/fleet-census.ts';
+import type { FleetComponents, FleetRecord, RecordedInstance } from '../../../bootstrap/fleet-record.ts';
 import { err } from '../../adapters/terminal.ts';
 import { shellJoin } from '../../base/shell-quote.ts';
 import type { StatusView } from '../../runtime/control-handler.ts';
@@ -24,6 +18,7 @@ import { type OpenFlags, openRun } from '../report/open-run.ts';
 import type { Seed } from '../run/compose-seed.ts';
 import type { ManagedNodes } from '../run/drive-run.ts';
 import { summaryText } from '../run-report.ts';
+import { OVERDUE } from './planned-end.ts';
 
 const POLL_MS = { local: 1000, remote: 15_000 };
 /**
@@ -31,7 +26,7 @@ const POLL_MS = { local: 1000, remote: 15_000 };
  * instances is gone: 2 minutes at remote providers. Load instances may have replaced those members, and need time to be found.
  */
 const SILENT_POLLS = { warning: 2, majorityGone: 8 };
-/** A network that allows only HTTPS looks like a dead swarm, so silence alone never terminates a run. */
+/** A network that allows only HTTPS looks like a dead swarm, so silence alone never terminates a run before its planned end. */
 const UNREACHABLE = 'no node of the run is reachable, although the providers are; the run may still be active, and Ctrl-C terminates it';
 
 /** Whether the coordinator confirms at this moment that the swarm is still forming. */
@@ -49,67 +44,68 @@ interface RunEndWatch {
   readonly isConnected: () => boolean;
   /** Whether a voter that has given up has sent its report. It may merely be cut off from the others, together with this machine. */
   readonly hasSurvivingReport: () => boolean;
+  readonly isOverdue: () => boolean;
   readonly isCancelled: () => boolean;
   /** Called once each time that contact is lost while this machine is online. */
   readonly warn: (text: string) => void;
 }
 
-const ENDED_OUT_OF_CONTACT = 'the run ended while this machine was out of contact';
+export const ENDED_OUT_OF_CONTACT = 'the run ended while this machine was out of contact';
+export const WAITING_OUT_OF_CONTACT =
+  'this machine has lost contact with the run and is waiting for its instances to shut down, or for the planned end; Ctrl-C terminates them';
 
-const isInRegion = (location: FleetRegion, { cloud, region }: RecordedInstance): boolean =>
-  location.cloud === cloud && location.region === region;
-
-/** Queries the providers about the run. `isOnline` means that at least one region of the committee responded. */
-async function queryProviders({ fleet, record: { runId, places }, committee }: RunEndWatch) {
-  const lists = await Promise.all(places.map(({ cloud, region }) => cloudOf(fleet, cloud).list({ region, runId })));
-  const responded = places.flatMap((location, index) => {
-    const listed = lists[index];
-    return listed?.ok ? { place: location, alive: new Set(listed.value.filter(isAlive).map(({ id }) => id)) } : [];
-  });
+/** `isOnline` means that at least one region of the committee responded. */
+function committeeStateOf(census: FleetCensus, committee: readonly RecordedInstance[]) {
   const memberIds = new Set(committee.map(({ id }) => id));
   return {
-    isLoadGone: responded.length === places.length && responded.every(({ alive }) => [...alive].every((id) => memberIds.has(id))),
-    isOnline: responded.some(({ place: location }) => committee.some((member) => isInRegion(location, member))),
-    areAllGone: responded.length === places.length && responded.every(({ alive }) => alive.size === 0),
-    membersGone: committee.filter((member) =>
-      responded.some(({ place: location, alive }) => isInRegion(location, member) && !alive.has(member.id)),
-    ).length,
+    isLoadGone: areAllGone({ ...census, alive: census.alive.filter(({ id }) => !memberIds.has(id)) }),
+    isOnline: committee.some((member) => hasResponded(census, member)),
+    membersGone: committee.filter((member) => isKnownGone(census, member)).length,
   };
 }
 
 /** Resolves to the reason why the run counts as ended, or to null if the wait is canceled. */
 async function waitForRunEnd(watch: RunEndWatch): Promise<string | null> {
-  const { fleet, record, committee, isConnected, hasSurvivingReport, isCancelled, warn } = watch;
+  const { fleet, record, isCancelled } = watch;
   const pollMs = POLL_MS[record.places.every(({ cloud }) => cloud === 'local') ? 'local' : 'remote'];
+  let reason: string | null = null;
+  while (reason === null && !isCancelled()) {
+    await fleet.sleep(pollMs);
+    reason = await waitOutOfContact(watch, pollMs);
+  }
+  return isCancelled() ? null : reason;
+}
+
+/** Like `waitForRunEnd`, but also resolves to null as soon as there is contact. */
+async function waitOutOfContact(watch: RunEndWatch, pollMs: number): Promise<string | null> {
+  const { fleet, record, committee, isConnected, hasSurvivingReport, isOverdue, isCancelled, warn } = watch;
+  const isOver = (): boolean => isCancelled() || (isConnected() && !hasSurvivingReport());
   let silentPolls = 0;
   let pollsWithoutLoad = 0;
   // A majority that outlived the voter's report may have finished the run, and left a better report in the store.
   let wasMajorityAlive = false;
-  for (;;) {
-    await fleet.sleep(pollMs);
-    if (isCancelled()) return null;
-    if (isConnected() && !hasSurvivingReport()) {
-      silentPolls = 0;
-      continue;
-    }
+  for await (const census of pollCensus(fleet, record, { pollMs, isOver })) {
+    if (isOver()) break;
     if (fleet.wallNowMs() >= record.expiresWallMs) return ENDED_OUT_OF_CONTACT;
-    const { isOnline, isLoadGone, areAllGone, membersGone } = await queryProviders(watch);
-    if (isCancelled()) return null;
+    const { isOnline, isLoadGone, membersGone } = committeeStateOf(census, committee);
     const isMajorityGone = committee.length - membersGone < majorityOf(committee.length);
     if (isMajorityGone && hasSurvivingReport() && !wasMajorityAlive) return COMMITTEE_LOST;
     wasMajorityAlive ||= isOnline && hasSurvivingReport();
-    if (areAllGone) return 'all instances terminated before a report reached this machine';
+    if (areAllGone(census)) return 'all instances terminated before a report reached this machine';
     // Voters that hang are still listed, but the load instances have then terminated for lack of a coordinator.
     pollsWithoutLoad = isLoadGone && hasSurvivingReport() ? pollsWithoutLoad + 1 : 0;
     if (pollsWithoutLoad >= SILENT_POLLS.majorityGone) return 'all load instances have terminated, and most voters are unreachable';
     silentPolls = isOnline && !isConnected() ? silentPolls + 1 : 0;
     if (silentPolls >= SILENT_POLLS.majorityGone && isMajorityGone)
       return `${membersGone} of the ${committee.length} committee instances are gone, and no voter is reachable`;
+    // While offline, this machine could neither terminate an instance nor fetch the report.
+    if (isOverdue() && census.alive.length > 0) return OVERDUE;
     if (silentPolls === SILENT_POLLS.warning) warn(UNREACHABLE);
   }
+  return null;
 }
 
-export interface ObserveInit extends Pick<RunEndWatch, 'fleet' | 'record' | 'committee'> {
+export interface ObserveInit extends Pick<RunEndWatch, 'fleet' | 'record' | 'committee' | 'isOverdue'> {
   readonly seed: Pick<Seed, 'node' | 'seedState'>;
   readonly flags: OpenFlags & { readonly artifacts?: string };
   readonly runFolder: string;
@@ -120,7 +116,7 @@ export interface RunObserver extends Required<Pick<ManagedNodes, 'watch' | 'reso
   cancel(): void;
 }
 
-export function observeRun({ seed, fleet, record, committee, flags, runFolder }: ObserveInit): RunObserver {
+export function observeRun({ seed, fleet, record, committee, isOverdue, flags, runFolder }: ObserveInit): RunObserver {
   const { node } = seed;
   const cancelled = Promise.withResolvers<null>();
   let isCancelled = false;
@@ -139,6 +135,7 @@ export function observeRun({ seed, fleet, record, committee, flags, runFolder }:
       committee,
       isConnected,
       hasSurvivingReport,
+      isOverdue,
       isCancelled: () => isCancelled,
       warn: (text) => warn(text),
     }),
@@ -165,8 +162,7 @@ export function observeRun({ seed, fleet, record, committee, flags, runFolder }:
         cancel();
         return nodeExit;
       }
-      if (knownEnd === null)
-        err('this machine has lost contact with the run and is waiting for its instances to shut down; Ctrl-C terminates them');
+      if (knownEnd === null) err(WAITING_OUT_OF_CONTACT);
       const reason = await runEnded;
       if (reason === null) return { exit: 'stoppedByOperator', message: 'interrupted while this machine was out of contact with the run' };
       const exit = phase === 'sealed' ? nodeExit.exit : 'quorumLost';

@@ -11,6 +11,7 @@ import { stateOfLauncher } from '../../../bootstrap/launcher.ts';
 import { groupTaggedResources, type RunExpiryInfo, type TaggedRun } from '../../../bootstrap/orphaned-runs.ts';
 import { checkClockSkew } from '../../../bootstrap/provider-clock.ts';
 import type { Problem, Result } from '../../base/errors.ts';
+import { type CollectionEvent, createReapCollector } from './abandoned-report.ts';
 import type { LaunchEnvironment, OpenClouds } from './clouds.ts';
 
 export type CloudOpener = (names: readonly string[], launchEnvironment?: LaunchEnvironment) => Promise<Result<OpenClouds>>;
@@ -90,7 +91,10 @@ async function scanRegion(location: FleetRegion, open: CloudOpener): Promise<{ s
     if (clockProblem !== null) return { seen: null, problems: [clockProblem] };
     const networkResources = (await cloud.listNetworkResources?.(location.region)) ?? { ok: true, value: [] };
     const runs = groupTaggedResources(location, listed.value, networkResources.ok ? networkResources.value : []);
-    return { seen: { place: location, runs }, problems: networkResources.ok ? [] : networkResources.problems };
+    return {
+      seen: { place: location, runs },
+      problems: [...(listed.unreachable ?? []), ...(networkResources.ok ? [] : networkResources.problems)],
+    };
   } catch (error) {
     // A bug in one provider module must not hide the resources at the others.
     return {
@@ -102,13 +106,15 @@ async function scanRegion(location: FleetRegion, open: CloudOpener): Promise<{ s
 
 /**
  * Terminates a run at each provider independently, so that one failure does not block the rest. Returns the problems
- * with whatever remains, and deletes the run's record if there are none.
+ * with whatever remains, and deletes the run's record if there are none. `emit` receives what became of its results.
  */
 export async function reapRun(
   { runId, places, record, seenAt }: OrphanCandidate,
   journals: LaunchJournals,
   open: CloudOpener,
+  emit: (event: CollectionEvent) => void,
 ): Promise<readonly Problem[]> {
+  const collection = createReapCollector(runId, record);
   const problemsByCloud = await Promise.all(
     [...Map.groupBy(places, ({ cloud }) => cloud)].map(async ([cloud, cloudRegions]) => {
       const isSeen = (location: FleetRegion): boolean => seenAt.includes(formatFleetRegion(location));
@@ -123,6 +129,7 @@ export async function reapRun(
       });
       if (!opened.ok) return opened.problems;
       const { fleet } = opened.value;
+      const collector = collection.collectorFor(fleet);
       const results = await Promise.all(
         cloudRegions.map(async (location) => ({ place: location, accountProblem: await checkAccountMatches(fleet, location) })),
       );
@@ -130,7 +137,7 @@ export async function reapRun(
         .filter(({ place: location, accountProblem }) => accountProblem === null || isSeen(location))
         .map(({ place: location }) => location);
       // A single provider's result does not determine whether the record can be deleted. After a login, `reap` can be repeated.
-      const fleetKeepingRecord = { ...fleet, awaitsLogin: false, journal: { ...fleet.journal, remove() {} } };
+      const fleetKeepingRecord = { ...fleet, collector, awaitsLogin: false, journal: { ...fleet.journal, remove() {} } };
       const expiresWallMs = record?.expiresWallMs ?? 0;
       const problems = await terminateFleet(fleetKeepingRecord, {
         runId,
@@ -141,6 +148,7 @@ export async function reapRun(
       return [...results.flatMap(({ accountProblem }) => accountProblem ?? []), ...problems];
     }),
   );
+  for (const event of await collection.finish()) emit(event);
   const problems = problemsByCloud.flat();
   if (problems.length === 0 && record !== null) journals.remove(runId);
   return problems;

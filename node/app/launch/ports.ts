@@ -66,16 +66,32 @@ export async function freeLoopbackPorts(count: number): Promise<number[]> {
   return ports;
 }
 
+/** Returns the pairs of a mesh port and a bundle port that a launch tries, in order. Port 0 stands for any free one. */
+function candidatePairs({ meshPort, bundlePort, isRemote }: RequestedPorts): [number, number][] {
+  if (!isRemote || (meshPort !== undefined && bundlePort !== undefined)) return [[meshPort ?? 0, bundlePort ?? 0]];
+  const offsets = Array.from({ length: PORT_PAIRS }, (_, index) => index * PORTS_PER_PAIR);
+  const pairs = offsets.map((offset): [number, number] => [meshPort ?? MESH_PORT + offset, bundlePort ?? BUNDLE_PORT + offset]);
+  return pairs.filter(([mesh, bundle]) => mesh !== bundle);
+}
+
+/** Returns the mesh port and the bundle port that a launch on other computers would use at this moment, or null if none are free. */
+export async function likelyPorts(requested: Omit<RequestedPorts, 'isRemote'>, host: string): Promise<number[] | null> {
+  for (const [mesh, bundle] of candidatePairs({ ...requested, isRemote: true }))
+    if ((await isFree(bundle, host)) && (await canTake(mesh, host))) return [mesh, bundle];
+  return null;
+}
+
+/** Returns two adjacent ports that are unlikely to be in use on any host, and that no node takes by default. */
+export function unusualPortPair(): [number, number] {
+  const first = LOCAL_PORTS.first + randomInt(LOCAL_PORTS.count - 1);
+  return [first, first + 1];
+}
+
 /** Fails with QUILT_BUNDLE_PORT. */
 export async function serveProgram(bundle: Omit<BundleServerInit, 'port'>, requested: RequestedPorts): Promise<Result<ServedProgram>> {
   const { meshPort, bundlePort, isRemote } = requested;
-  const offsets = isRemote ? Array.from({ length: PORT_PAIRS }, (_, index) => index * PORTS_PER_PAIR) : [0];
   const isFixed = !isRemote || bundlePort !== undefined;
-  for (const offset of offsets) {
-    const mesh = meshPort ?? (isRemote ? MESH_PORT + offset : 0);
-    const port = bundlePort ?? (isRemote ? BUNDLE_PORT + offset : 0);
-    const areBothSpecified = meshPort !== undefined && bundlePort !== undefined;
-    if (mesh === port && port !== 0 && !areBothSpecified) continue;
+  for (const [mesh, port] of candidatePairs(requested)) {
     const served = await serveBundle({ ...bundle, port });
     if (!served.ok && isFixed) return served;
     if (!served.ok) continue;
@@ -99,11 +115,10 @@ export async function portsFinding(): Promise<CloudFinding> {
     all.flatMap(({ family, address }) => (family === 'IPv4' ? address : [])),
   );
   const isBehindNat = !addresses.some(isPublic);
-  for (let offset = 0; offset < PORT_PAIRS * PORTS_PER_PAIR; offset += PORTS_PER_PAIR) {
-    const ports = [MESH_PORT + offset, BUNDLE_PORT + offset];
+  for (const ports of candidatePairs({ isRemote: true })) {
     const free = await Promise.all(ports.map(async (port) => isPortOffered(port) || isFree(port, ALL_INTERFACES)));
     if (free.includes(false)) continue;
-    const inUseNote = offset === 0 ? '' : `${MESH_PORT} or ${BUNDLE_PORT} is already in use; `;
+    const inUseNote = ports[0] === MESH_PORT ? '' : `${MESH_PORT} or ${BUNDLE_PORT} is already in use; `;
     const advice = isBehindNat ? 'this computer has no public address, so a router must forward both' : 'the firewall must allow both';
     return { name, isOk: true, detail: `${inUseNote}instances reach --host on TCP ${ports.join(' and ')}, which are free: ${advice}` };
   }

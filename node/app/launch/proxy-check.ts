@@ -3,6 +3,7 @@
 // so it refuses at once, whereas a timeout or a gateway error means that it tried.
 
 import { addressModeOf, type InstanceRequest } from '../../../bootstrap/launch-request.ts';
+import { refuseUnlessIgnored } from '../../../bootstrap/validation-notes.ts';
 import { HTTPS_PORT, openTunnel, type TunnelError } from '../../adapters/proxies/tunnel.ts';
 import { activeProxies } from '../../adapters/proxies.ts';
 import { err } from '../../adapters/terminal.ts';
@@ -24,13 +25,16 @@ export function chooseProxiedPort({ meshPort = HTTPS_PORT, bundlePort }: RawLaun
 }
 
 /** Prints what does not prevent the launch. */
-export async function proxyProblems(requests: readonly InstanceRequest[], { proxiedPort }: LaunchFlags): Promise<readonly Problem[]> {
+export async function proxyProblems(
+  requests: readonly InstanceRequest[],
+  { proxiedPort, ignoreChecks }: LaunchFlags,
+): Promise<readonly Problem[]> {
   const committee = requests.filter(isCloudCommittee);
   if (proxiedPort === undefined || committee.length === 0) return [];
   // The floating addresses of a company's own OpenStack are often private.
   const hasPublicAddresses = committee.every((request) => request.cloud !== 'openstack' && addressModeOf(request, false) !== 'none');
   const checked = await checkCommitteeProxy(proxiedPort, hasPublicAddresses);
-  if (!checked.ok) return checked.problems;
+  if (!checked.ok) return refuseUnlessIgnored({ ignoresChecks: ignoreChecks }, checked.problems, err);
   for (const line of checked.value) err(line);
   return [];
 }

@@ -3,6 +3,8 @@
 import { CLOCK_SKEW_ALLOWANCE_MS, type TaggedRun } from '../../../bootstrap/orphaned-runs.ts';
 import { formatDuration } from '../../base/duration.ts';
 import type { Problem } from '../../base/errors.ts';
+import { shellJoin } from '../../base/shell-quote.ts';
+import type { CollectionEvent } from './abandoned-report.ts';
 import { formatFleetRegion, type OrphanCandidate, type ScannedRegion } from './orphaned-runs.ts';
 
 export type ReapEvent =
@@ -27,6 +29,7 @@ export type ReapEvent =
       readonly isRecorded: boolean;
       readonly why: 'launcher-works' | 'within-its-time' | 'just-over' | 'no-end';
     }
+  | CollectionEvent
   | { readonly event: 'ended'; readonly run: string; readonly places: readonly string[] }
   | { readonly event: 'problem'; readonly code: string; readonly message: string; readonly hint?: string };
 
@@ -104,6 +107,13 @@ export function formatReapEvent(event: ReapEvent): string {
     case 'left-alone': {
       const places = event.isRecorded ? '' : event.places.map((place) => ` --on ${place.replace(' ', ':')}`).join('');
       return `run ${event.run} is skipped: ${SKIP_REASONS[event.why](event.until ?? '')} (reap ${event.run}${places} terminates it now)`;
+    }
+    case 'collected':
+      return `run ${event.run}: its results were fetched; show them with: ${shellJoin('quilt-swarm', 'report', event.folder)}`;
+    case 'not-collected': {
+      const loss = `run ${event.run}: its instances were terminated without fetching its report: ${event.reason}`;
+      if (event.artifacts === null) return loss;
+      return `${loss}; show what they had uploaded with: ${shellJoin('quilt-swarm', 'report', `${event.artifacts}#${event.run}`)}`;
     }
     case 'ended':
       return `run ${event.run}: nothing is left in ${event.places.join(', ')}`;

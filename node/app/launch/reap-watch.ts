@@ -47,7 +47,7 @@ async function scanOnce({ places, journals, open, wallNowMs, emit }: ReapWatchOp
   const terminateRun = async (run: OrphanCandidate): Promise<void> => {
     terminating.add(run.runId);
     try {
-      const teardownProblems = await reapRun(run, journals, open);
+      const teardownProblems = await reapRun(run, journals, open, emit);
       for (const problem of teardownProblems) emit(problemEvent(problem));
       if (teardownProblems.length === 0) emit(endedEvent(run));
     } catch (error) {

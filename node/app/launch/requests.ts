@@ -2,7 +2,7 @@
 // here; launch.ts and committee.ts submit the requests.
 
 import type { BundlePaths } from '../../../bootstrap/bundle/server.ts';
-import type { CloudLaunchRequest, CloudType } from '../../../bootstrap/cloud.ts';
+import type { CloudLaunchRequest, CloudType, Forwarding } from '../../../bootstrap/cloud.ts';
 import {
   type BootInit,
   bootScript,
@@ -10,6 +10,7 @@ import {
   containerScript,
   type DownloadBoot,
   renderUserData,
+  SCRIPT_FOLDER,
 } from '../../../bootstrap/cloud-init.ts';
 import type { FleetPart } from '../../../bootstrap/fleet-record.ts';
 import { isHostList, SSH } from '../../../bootstrap/host-list.ts';
@@ -28,11 +29,13 @@ export interface LaunchRequestFlags {
   readonly meshPort: number;
   /** See `LaunchFlags`. */
   readonly proxiedPort?: number | undefined;
+  readonly forwarding?: Forwarding | undefined;
   readonly joinWithin?: number;
   readonly minNodes?: unknown;
   readonly image?: string;
   readonly keepProgram?: boolean;
   readonly reserveAddresses?: boolean;
+  readonly ignoreChecks?: boolean;
 }
 
 export const NO_HOST: Problem = {
@@ -81,7 +84,9 @@ export function toCloudLaunchRequest(
     meshPort: proxiedPortOf(request, flags) ?? flags.meshPort,
     wallMsMax: lifeMs,
     joinMsMax: flags.joinWithin,
+    ...(cloud === SSH && flags.forwarding !== undefined && { forwarding: flags.forwarding }),
     ...(flags.minNodes === undefined ? {} : { mayBePartial: true }),
+    ...(flags.ignoreChecks ? { ignoresChecks: true } : {}),
     ...(dataGB === undefined ? {} : { dataGB }),
   };
 }
@@ -119,7 +124,7 @@ export function commonBoot(context: LaunchRequestContext, request: InstanceReque
       ...(isSpot && type.hasInterruptionNotice === true ? ['--watch-interruption', cloud] : []),
       ...extraJoinArgs,
     ],
-    folder: type.boot === 'cloud-init' ? BOOT_FOLDER : 'machine',
+    folder: type.boot === 'cloud-init' ? BOOT_FOLDER : SCRIPT_FOLDER,
   };
 }
 

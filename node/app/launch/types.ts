@@ -1,6 +1,7 @@
 // Types for the flags of `launch` and for its state before it creates anything.
 
 import type { Runtime } from '../../../bootstrap/bundle/platform.ts';
+import type { Forwarding } from '../../../bootstrap/cloud.ts';
 import type { ExitName } from '../../base/errors.ts';
 import type { ArtifactsOptions } from '../../runtime/node-artifacts.ts';
 import type { OutputsOptions } from '../../runtime/telemetry/node-outputs.ts';
@@ -14,7 +15,7 @@ import type { SwarmFlags } from '../options/swarm-options.ts';
 import type { RunGate } from '../run/conclude-run.ts';
 import type { DriveRunOptions } from '../run/drive-run.ts';
 import type { PreparedRun } from '../run/prepare-run.ts';
-import type { OpenClouds } from './clouds.ts';
+import type { CollectingClouds } from './clouds.ts';
 import type { LaunchCost, LaunchedPlan } from './cost.ts';
 import type { LaunchHost } from './host.ts';
 import type { InstanceFlags } from './instance-mix.ts';
@@ -22,6 +23,7 @@ import type { LaunchLayout } from './layout.ts';
 
 export interface RawLaunchFlags extends RunFlags, InstanceFlags, GateFlags, HostsFlag, SwarmFlags {
   readonly allowOverload?: boolean;
+  readonly ignoreChecks?: boolean;
   readonly host?: LaunchHost;
   readonly meshPort?: number;
   readonly bundlePort?: number;
@@ -39,6 +41,8 @@ export interface LaunchFlags extends RawLaunchFlags {
   readonly meshPort: number;
   /** Behind a proxy, the one port on which the committee's cloud instances receive the program and then run their nodes. */
   readonly proxiedPort?: number | undefined;
+  /** Set if some ssh hosts cannot connect to this machine. */
+  readonly forwarding?: Forwarding | undefined;
 }
 
 /** A run whose load this process controls, as a search does. The seed then coordinates for the whole run. */
@@ -52,7 +56,7 @@ export interface ControlledRun {
 export interface LaunchContext extends LaunchLayout, Pick<LaunchCost, 'lifeMs' | 'committeeExtraMs'> {
   readonly runId: string;
   readonly prepared: PreparedRun;
-  readonly clouds: OpenClouds;
+  readonly clouds: CollectingClouds;
   readonly flags: LaunchFlags;
   /** The flags as they were typed, before defaults for the ports were filled in. */
   readonly rawFlags: RawLaunchFlags;

@@ -27,6 +27,8 @@ export interface LogLine {
 export const MERGED_LOGS_MAX = 64;
 const OUTPUT_LINES = 1000;
 const GARBAGE_BYTES = 8 * 1024 * 1024;
+/** A block with matches waits for its turn in the merge, and so outlives the minor collections. */
+const MATCHED_GARBAGE_BYTES = 16 * 1024 * 1024;
 const STAMP = /^\d{4}-\d\d-\d\dT[\d:.]{12}Z /;
 const NODE_STAMP = /"time":"([\dT:.-]{23}Z)"/;
 
@@ -40,13 +42,13 @@ async function* matchesIn(
   source: LogSource,
   { fromStamp = '', toStamp, patterns, blockPatterns }: LogQuery,
   onGap: (reason: string) => void,
-  gcTrigger: GcTrigger,
+  gcTriggers: Readonly<Record<'minor' | 'major', GcTrigger>>,
 ): AsyncGenerator<LogLine[], void, undefined> {
   const isLate = ({ stamp }: LogLine): boolean => toStamp !== undefined && stamp >= toStamp;
   const isMatch = (line: LogLine): boolean =>
     line.text !== '' && line.stamp >= fromStamp && !isLate(line) && patterns.every((pattern) => pattern.test(line.text));
   for await (const block of lineBlocks(source.read(onGap))) {
-    gcTrigger.addGarbage(block.length);
+    gcTriggers.minor.addGarbage(block.length);
     const text = block.toString();
     // Only the times of a server log are certain to be in order.
     if (source.kind === 'server') {
@@ -59,7 +61,9 @@ async function* matchesIn(
       .split('\n')
       .map((line) => parseLine(source, line))
       .filter(isMatch);
-    if (matches.length > 0) yield matches;
+    if (matches.length === 0) continue;
+    gcTriggers.major.addGarbage(block.length);
+    yield matches;
   }
 }
 
@@ -106,9 +110,9 @@ export async function* searchLogs(
   query: LogQuery,
   onGap: (source: LogSource, reason: string) => void,
 ): AsyncGenerator<LogLine[], void, undefined> {
-  const gcTrigger = createGcTrigger('minor', GARBAGE_BYTES);
+  const gcTriggers = { minor: createGcTrigger('minor', GARBAGE_BYTES), major: createGcTrigger('major', MATCHED_GARBAGE_BYTES) };
   const cursorOf = (source: LogSource): Cursor => ({
-    blocks: matchesIn(source, query, (reason) => onGap(source, reason), gcTrigger),
+    blocks: matchesIn(source, query, (reason) => onGap(source, reason), gcTriggers),
     lines: [],
     index: 0,
   });

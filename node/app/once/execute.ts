@@ -8,7 +8,8 @@ import type { EndpointType } from '../../api/endpoint.ts';
 import { assert } from '../../base/assert.ts';
 import type { ExitName } from '../../base/errors.ts';
 import type { Redactor } from '../../base/redactor.ts';
-import { dataRowOf, meetingOf } from '../../plan/plan.ts';
+import { dataRowOf, withOtherRows } from '../../plan/data-rows.ts';
+import { meetingOf } from '../../plan/plan.ts';
 import type { Hook, PlannedSession } from '../../plan/plan-types.ts';
 import type { ValidScenario } from '../../plan/scenario-types.ts';
 import { valuesFor } from '../../plan/substitute.ts';
@@ -162,7 +163,7 @@ function runEndpoints(
 function firstSession(scenario: ValidScenario, groupIndex: number, stopMs: number): PlannedSession {
   const group = scenario.groups[groupIndex];
   assert(group !== undefined, 'the group is part of the scenario');
-  return {
+  return withOtherRows(group, {
     groupIndex,
     endpointIndex: 0,
     sessionIndex: 0,
@@ -170,5 +171,5 @@ function firstSession(scenario: ValidScenario, groupIndex: number, stopMs: numbe
     dataRow: dataRowOf(group, 0),
     startMs: 0,
     stopMs,
-  };
+  });
 }

@@ -19,7 +19,10 @@ const RUN_GROUPS: readonly Group[] = [
   ['Node options:', 'nodes workers strict-taint cores label data expect-nodes min-nodes seeds as-seed non-voter with-parent'],
   ['Joining options:', 'listen announce host behind-nat mesh-port bundle-port join-* ticket-ttl arch'],
   ['Node loss options:', 'on-node-loss on-coordinator-loss coordinator-timeout watch-interruption grace-period'],
-  ['Cloud options:', 'on mix spot-percent machines-max committee seed-on allow-overload image keep-program reserve-addresses'],
+  [
+    'Cloud options:',
+    'on mix spot-percent machines-max committee seed-on allow-overload ignore-checks image keep-program reserve-addresses',
+  ],
   ['Cost options:', 'max-cost yes usd-* paid-since'],
   ['Fault and monitoring options:', 'scout proxy hosts source sources'],
   ['Web console options:', 'console*'],

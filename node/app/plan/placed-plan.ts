@@ -73,7 +73,7 @@ export async function placeOnInstances(
   if (!layout.ok) return layout;
   const cost = costOfLaunch(planned, layout.value.requests, flags.reserveAddresses === true, limitsOf(flags));
   const placement = placeOnMembers(shardForNodes(planned, members.length).plan, members);
-  const tooSmall = placement.unplaceable.length === 0 ? tooSmallProblem(planned.plan, requests.value, flags) : null;
+  const tooSmall = placement.unplaceable.length === 0 ? tooSmallProblem(planned, requests.value, flags) : null;
   return ok({
     ...placement,
     ...(tooSmall && { unplaceable: [{ reason: `${tooSmall.message}; ${tooSmall.hint}`, shards: placement.plan.shards.length }] }),

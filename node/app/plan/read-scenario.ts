@@ -13,7 +13,7 @@ import { fail, ok, type Problem } from '../../base/errors.ts';
 import { hostOf } from '../../base/host-port.ts';
 import { createRedactor, redactStrings } from '../../base/redactor.ts';
 import { renderNote } from '../../base/yaml/problems.ts';
-import { SCENARIO_BYTES_MAX } from '../../base/yaml/source-map.ts';
+import { SCENARIO_BYTES_MAX, tooLargeProblem } from '../../base/yaml/source-map.ts';
 import { targetsOf } from '../../plan/allowed-targets.ts';
 import type { ReadScenario } from '../../runtime/load-run.ts';
 import { loadEndpointTypes, loadNamedEndpointTypes, typesMentionedIn } from '../../runtime/registry/endpoint-registry.ts';
@@ -157,6 +157,28 @@ async function otherToolProblem(name: string, text: string): Promise<Problem | n
   return foreignFileProblem({ name, text });
 }
 
+/** The signatures of other tools' files are near their start. */
+const SIGNATURE_BYTES = 65_536;
+
+async function unreadFileProblems(path: string, problems: readonly Problem[]): Promise<Problem[]> {
+  const code = 'QUILT_SCENARIO_FILE';
+  if (!existsSync(path)) return problems.map(({ message }) => ({ code, message, hint: missingScenarioHint(path) }));
+  const ownProblems = problems.map((problem): Problem => ({ ...problem, code }));
+  if (isScriptPath(path)) return ownProblems;
+  const file = openFileRanges(path, path, Number.POSITIVE_INFINITY);
+  const start = file.ok ? new TextDecoder().decode(file.value.subarray(0, SIGNATURE_BYTES)) : '';
+  const formatProblem = await otherToolProblem(path, start);
+  if (formatProblem !== null) return [formatProblem];
+  return problems.some((problem) => problem.code === 'QUILT_FILE_TOO_LARGE') ? [tooLargeProblem(path)] : ownProblems;
+}
+
+async function isK6Entry(path: string, text: string): Promise<boolean> {
+  if (isK6Script(text)) return true;
+  const { hasK6Module } = await import('./k6-modules.ts');
+  // A script of ours may share a module with k6 scripts, for example one that imports only k6's types.
+  return hasK6Module(path) && !derivedFilesOf(NO_FILES, builderIn(dirname(path), null)).compile(`./${basename(path)}`, 'script').ok;
+}
+
 /** The problems of a generated scenario quote its address. An unencoded delimiter in a password makes that address invalid. */
 function addressProblems(address: string, problems: readonly Problem[]): Problem[] {
   if (/^\w+:\/\/[^/?#@:[]*:(?!\d+[/?#])[^@]*[/?#].*@/.test(address))
@@ -219,17 +241,12 @@ export async function readScenarioFile(
   const requestProblems = requestFlagsWithoutUrl(flags);
   if (requestProblems.length > 0) return fail(...requestProblems);
   const bytes = await readFileOrPipe(path, isScriptPath(path) ? BUNDLE_BYTES_MAX : SCENARIO_FILE_BYTES_MAX);
-  if (!bytes.ok) {
-    const formatProblem = existsSync(path) ? await otherToolProblem(path, '') : null;
-    if (formatProblem !== null) return fail(formatProblem);
-    const hint = missingScenarioHint(path);
-    return fail(...bytes.problems.map(({ message }): Problem => ({ code: 'QUILT_SCENARIO_FILE', message, hint })));
-  }
+  if (!bytes.ok) return fail(...(await unreadFileProblems(path, bytes.problems)));
   const decoded = decodeText(bytes.value);
   if (!decoded.ok) return fail(...decoded.problems.map((problem): Problem => ({ ...problem, file: path })));
   const { guess } = decoded.value;
   const isScript = isScriptPath(path);
-  const isK6 = isScript && isK6Script(decoded.value.text);
+  const isK6 = isScript && (await isK6Entry(path, decoded.value.text));
   const run = { path, targets: flags.target ?? [], variables: await givenVariableNames(flags) };
   const written = isK6
     ? await (await import('./script-k6.ts')).scenarioOfK6Script(run, flags, extrasFolder, total)

@@ -28,6 +28,7 @@ import { serverLogIndexIn } from '../../runtime/server-logs/log-index.ts';
 import type { StoredExamples } from '../../stats/examples/example-file.ts';
 import { operatorFolderOf, reportLocationLines } from '../control/report-location.ts';
 import { type AggregateRunOptions, aggregateRun } from './aggregate-run.ts';
+import { type LoggedMember, loggedMembersOf } from './logged-members.ts';
 import { reproductionOf, secretsOf } from './reproduction.ts';
 import { type RunMetadata, readJson, selectRunMetadata } from './run-metadata.ts';
 import { readStartRecord } from './start-record.ts';
@@ -107,14 +108,15 @@ const RELEASED_NOT_EVALUATED_MESSAGE = 'nobody judged this run: thresholds and p
 export const isNotEvaluatedMessage = (endMessage: string): boolean =>
   endMessage === NOT_EVALUATED_MESSAGE || endMessage === RELEASED_NOT_EVALUATED_MESSAGE;
 
-/** Only nodes that took part in a fault have a known name. */
-function partialNodes({ nodes }: Aggregate, injections: readonly Injection[]): NodeFacts[] {
+function partialNodes({ nodes }: Aggregate, injections: readonly Injection[], members: ReadonlyMap<string, LoggedMember>): NodeFacts[] {
   const hosts = new Map(injections.flatMap((injection) => injection.hosts.map((host) => [host.node, host])));
   return [...nodes.keys()].sort().map((node) => ({
     node,
-    name: hosts.get(node)?.name ?? node.slice(-8),
+    name: hosts.get(node)?.name ?? members.get(node)?.name ?? node.slice(-8),
     ...(nodes.get(node)?.isScout ? { role: 'witness', isScout: true } : { role: 'load' }),
-    state: 'finished',
+    state: members.get(node)?.departure ?? 'finished',
+    // The log records no time for a loss.
+    ...(members.get(node)?.departure === 'lost' && { lostAtSwarmMs: (nodes.get(node)?.newestStartMs ?? 0) + 1000 }),
     isCoordinator: false,
     labels: hosts.get(node)?.labels ?? {},
     cores: 0,
@@ -154,7 +156,7 @@ async function partialFacts(folder: string, manifest: Manifest | null, { aggrega
     plannedCurve: { stepMs: 0, total: [] },
     types,
     thresholds: [],
-    nodes: partialNodes(aggregate, injections),
+    nodes: partialNodes(aggregate, injections, loggedMembersOf(entryLines(folder))),
     missing: [],
     events: [],
     contractBreaks: 0,

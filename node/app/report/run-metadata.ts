@@ -42,6 +42,9 @@ function readSavedFacts(factsFolder: string): SavedFacts | null {
 
 const isFromSwarm = (saved: SavedFacts | null): boolean => saved !== null && saved.facts.soleReporter === undefined;
 
+/** A node that was asked to leave reports its own end, and the run may have continued long after it. */
+const hasLeftEarly = ({ facts }: SavedFacts): boolean => facts.soleReporter !== undefined && facts.end === 'stopped';
+
 /** `runId` is the ID in the folder's manifest. */
 export function selectRunMetadata(folder: string, runId: string | undefined): RunMetadata {
   const localFacts = readSavedFacts(folder);
@@ -50,7 +53,8 @@ export function selectRunMetadata(folder: string, runId: string | undefined): Ru
   const copies = nodeFolders.map((factsFolder) => join(factsFolder, RUN_FILES.windows)).filter(existsSync);
   const others = nodeFolders
     .map((factsFolder) => ({ factsFolder, saved: readSavedFacts(factsFolder) }))
-    .filter(({ saved }) => saved && saved.facts.runId === runId);
+    .filter(({ saved }) => saved && saved.facts.runId === runId && !hasLeftEarly(saved))
+    .sort((one, other) => (other.saved?.facts.endSwarmMs ?? 0) - (one.saved?.facts.endSwarmMs ?? 0));
   const successor = others.find(({ saved }) => isFromSwarm(saved));
   if (localFacts !== null) return { known: successor?.saved ?? localFacts, factsFlaw: null, copies };
 

@@ -12,6 +12,8 @@ import { recordMembers } from '../control/member-file.ts';
 import { makeSwarm, makeTicket, type SwarmSecrets, saveOperatorKey } from '../control/operator.ts';
 import { programVersion } from '../program-version.ts';
 
+export const SEED_NAME = 'seed';
+
 type SeedLocations = Pick<ComposeInit, 'dataFolder' | 'runFolder' | 'listen' | 'announce'>;
 type SwarmSize = Pick<ComposeInit, 'expectNodes' | 'witnesses' | 'formMsMax' | 'isLedBySeed' | 'minNodes' | 'coordinatorTimeoutMs'>;
 
@@ -49,7 +51,7 @@ export async function composeSeed(init: SeedInit): Promise<Result<Seed>> {
     version,
     seeds: committee ?? [],
     connector: committee === undefined ? undefined : activeProxies()?.connector,
-    labels: { name: 'seed', ...labels },
+    labels: { name: SEED_NAME, ...labels },
     price: null,
     role: 'witness',
   });

@@ -107,6 +107,7 @@ export async function driveRun(
       scenario,
       plan,
       bundleHash,
+      enrolledHosts: prepared.enrolledHosts,
       unresolvedTargets: prepared.unresolvedTargets,
       onNodeLoss: flags.onNodeLoss ?? scenario.policies.onNodeLoss,
       onCoordinatorLoss: flags.onCoordinatorLoss ?? scenario.policies.onCoordinatorLoss,

@@ -7,6 +7,7 @@ import { assert } from '../../base/assert.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import { hostOf } from '../../base/host-port.ts';
 import { sanitizeLine } from '../../base/sanitize-text.ts';
+import type { EnrolledHosts } from '../../core/messages.ts';
 import { targetsOf } from '../../plan/allowed-targets.ts';
 import { makePlan, withoutRows } from '../../plan/plan.ts';
 import type { Plan } from '../../plan/plan-types.ts';
@@ -28,6 +29,8 @@ export interface PreparedRun {
   readonly plan: Plan;
   /** Indexes of the targets whose names this machine cannot resolve. */
   readonly unresolvedTargets?: readonly number[];
+  /** Set once the enrolled hosts have been contacted. */
+  readonly enrolledHosts?: EnrolledHosts | undefined;
   /** Names of the variables whose values were given, from any source. */
   readonly givenVariables: readonly string[];
   /**

@@ -2,7 +2,7 @@
 // called through koffi. Each one tests itself before its first use in a process. If the test fails, or the user has
 // disabled the path, its callers use a fallback on Node's public API. `doctor` shows which of the two is active.
 
-export const FAST_PATH_NAMES = ['packets', 'sockets', 'srtp', 'dtls', 'tls', 'tls-auth', 'dns', 'proxy', 'v8-flags', 'gc'] as const;
+export const FAST_PATH_NAMES = ['packets', 'sockets', 'srtp', 'dtls', 'tls', 'tls-auth', 'dns', 'gzip', 'proxy', 'v8-flags', 'gc'] as const;
 export type FastPathName = (typeof FAST_PATH_NAMES)[number];
 
 /** Names separated by commas, or `all`. It is the way around a fault that a self-test misses, and child processes inherit it. */

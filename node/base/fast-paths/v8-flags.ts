@@ -15,10 +15,11 @@ const LOW_MEMORY_FLAGS = ['--optimize-for-size', '--no-opt', '--no-maglev', '--l
  */
 const WORKER_HEAP_FLAGS = ['--initial-old-space-size=64', '--no-memory-reducer-for-small-heaps'];
 const growthFlag = (factor: number): string => `--semi-space-growth-factor=${factor}`;
+const sizeFlag = (megabytes: number): string => `--min-semi-space-size=${megabytes}`;
 
 export const v8FlagsFastPath = defineFastPath('v8-flags', () => {
   // Node checks its flags before it prints the version, and starts no JavaScript for that.
-  const args = [...LOW_MEMORY_FLAGS, ...WORKER_HEAP_FLAGS, growthFlag(1), '--version'];
+  const args = [...LOW_MEMORY_FLAGS, ...WORKER_HEAP_FLAGS, growthFlag(1), sizeFlag(1), '--version'];
   const { status, stderr, error } = spawnSync(process.execPath, args, { encoding: 'utf8' });
   if (error !== undefined) throw error;
   assert(status === 0, `this Node rejects a V8 flag (${stderr.split('\n')[0]})`);
@@ -26,5 +27,7 @@ export const v8FlagsFastPath = defineFastPath('v8-flags', () => {
     lowMemoryFlags: LOW_MEMORY_FLAGS,
     workerHeapFlags: WORKER_HEAP_FLAGS,
     setSemiSpaceGrowth: (factor: number): void => setFlagsFromString(growthFlag(factor)),
+    /** Applies to the threads that start afterward. */
+    setInitialSemiSpace: (megabytes: number): void => setFlagsFromString(sizeFlag(megabytes)),
   };
 });

@@ -1,28 +1,23 @@
 // Parses a scenario's YAML to plain data and maps each key to its position in the text. Syntax errors become problems.
-// The text size and alias expansion are limited, so that a few lines cannot expand to gigabytes. The `yaml` library's
-// parseDocument is used because it continues after an error.
+// The text size and alias expansion are limited, so that a few lines cannot expand to gigabytes. Parsing
+// continues after an error.
 
-import {
-  type Document,
-  isMap,
-  isNode,
-  isPair,
-  isScalar,
-  isSeq,
-  LineCounter,
-  type Pair,
-  parseDocument,
-  visit,
-  type YAMLError,
-  type YAMLMap,
-} from 'yaml';
+import { type Document, isMap, isNode, isPair, isScalar, isSeq, LineCounter, type Pair, visit, type YAMLError, type YAMLMap } from 'yaml';
 import { withLineFeeds } from '../decode-text.ts';
 import type { Problem, Result } from '../errors.ts';
 import { exactNumber } from '../exact-number.ts';
 import { AliasError, expandAliases } from './aliases.ts';
 import { AMBIGUOUS_THOUSANDS } from './coerce.ts';
+import { isTooDeep, LEVELS_MAX, parseShallowDocument } from './nesting.ts';
 
 export const SCENARIO_BYTES_MAX = 1024 * 1024;
+
+export const tooLargeProblem = (file: string): Problem => ({
+  code: 'QUILT_SCENARIO_TOO_LARGE',
+  file,
+  message: 'the file is larger than 1 MiB',
+  hint: 'put data into CSV files (data:)',
+});
 
 export interface YamlSource {
   /** Plain data: maps, lists, strings, numbers, booleans, null. */
@@ -46,14 +41,7 @@ const LAST_FENCE = /\n```(\s*)$/;
 
 export function parseYamlSource(rawText: string, file: string): Result<YamlSource> {
   const text = withLineFeeds(rawText).replace(SPECIAL_SPACES, ' ').replace(FIRST_FENCE, '$1').replace(LAST_FENCE, '\n$1');
-  if (text.length > SCENARIO_BYTES_MAX) {
-    return {
-      ok: false,
-      problems: [
-        { code: 'QUILT_SCENARIO_TOO_LARGE', file, message: 'the file is larger than 1 MiB', hint: 'put data into CSV files (data:)' },
-      ],
-    };
-  }
+  if (text.length > SCENARIO_BYTES_MAX) return { ok: false, problems: [tooLargeProblem(file)] };
   // U+FFFD results from decoding bytes that are not UTF-8, such as a binary file or UTF-16.
   if (text.includes('\0') || text.startsWith('\uFFFD')) {
     const hint = 'save it as UTF-8, without NUL bytes';
@@ -63,18 +51,18 @@ export function parseYamlSource(rawText: string, file: string): Result<YamlSourc
     code: 'QUILT_YAML',
     file,
     message: 'the file is nested too deeply',
-    hint: `use fewer levels: the limit is ${BRACKETS_MAX}, or less if the parser runs out of stack`,
+    hint: `use fewer levels: the limit is ${LEVELS_MAX.toLocaleString('en-US')}, or less if the parser runs out of stack`,
   };
-  if (isTooDeep(text)) return { ok: false, problems: [tooDeepProblem] };
   const lineCounter = new LineCounter();
   let document: Document.Parsed;
   let value: unknown;
   let spellings: Spellings;
   const problems: Problem[] = [];
   try {
-    document = parseDocument(text, { lineCounter, uniqueKeys: false, prettyErrors: false });
+    const parsed = parseShallowDocument(text, lineCounter);
+    if (parsed === null) return { ok: false, problems: [tooDeepProblem] };
+    document = parsed;
     const syntaxErrors = [...document.errors, ...document.warnings];
-    if (syntaxErrors.some(({ message }) => message.startsWith('Maximum call stack'))) throw new RangeError();
     problems.push(...selectErrorsToShow(syntaxErrors, lineCounter).map((error) => syntaxProblem(error, text, file, lineCounter)));
     if (syntaxErrors.length > 0) return { ok: false, problems };
     problems.push(...duplicateKeys(document).map((at) => duplicateProblem(at, file, lineCounter)));
@@ -87,6 +75,7 @@ export function parseYamlSource(rawText: string, file: string): Result<YamlSourc
     const { line, col: column } = lineCounter.linePos(error.offset);
     return { ok: false, problems: [{ code: 'QUILT_YAML', file, line, column, message: error.message, hint: error.hint }] };
   }
+  if (isTooDeep(value)) return { ok: false, problems: [tooDeepProblem] };
   const positionOf = (path: readonly PropertyKey[], part: 'key' | 'value') => {
     const { line, col } = lineCounter.linePos(offsetOf(document, path, part));
     return { line: Math.max(1, line), column: Math.max(1, col) };
@@ -98,18 +87,6 @@ export function parseYamlSource(rawText: string, file: string): Result<YamlSourc
     ok: true,
     value: { value, problems, notes, spellingOf: (path) => spellings.numbers.get(path.map(String).join('.')), positionOf },
   };
-}
-
-/** Maximum bracket depth; the deepest real scenario has ten levels. It is checked first because the parser is slow on deep input. */
-const BRACKETS_MAX = 1000;
-
-function isTooDeep(text: string): boolean {
-  let depth = 0;
-  for (const [bracket] of text.matchAll(/[[\]{}]/g)) {
-    depth = bracket === '[' || bracket === '{' ? depth + 1 : Math.max(0, depth - 1);
-    if (depth > BRACKETS_MAX) return true;
-  }
-  return false;
 }
 
 /** Returns the offsets of duplicate keys. The parser's own check takes quadratic time. */
@@ -222,7 +199,6 @@ function syntaxProblem(error: YAMLError, text: string, file: string, lineCounter
 
 /** Replacements for library messages that are too technical. */
 const SYNTAX_MESSAGES: Readonly<Record<string, string>> = {
-  MULTIPLE_DOCS: 'a second document begins here',
   // The library quotes the tag, which may be a password that begins with an exclamation mark.
   TAG_RESOLVE_FAILED: 'a value begins with !, which marks a tag',
   BLOCK_AS_IMPLICIT_KEY: 'an unquoted value contains a colon',

@@ -27,7 +27,7 @@ import { runGateOf } from '../../app/history/run-gate.ts';
 import { missingRoles } from '../../app/launch/artifact-role.ts';
 import { saveBootLogs } from '../../app/launch/boot-logs.ts';
 import { tooSmallProblem } from '../../app/launch/capacity.ts';
-import { openClouds } from '../../app/launch/clouds.ts';
+import { type OpenClouds, openClouds, withCollector } from '../../app/launch/clouds.ts';
 import {
   committeeRequests,
   joinCommittee,
@@ -37,9 +37,8 @@ import {
   uploadToCommittee,
 } from '../../app/launch/committee.ts';
 import { confirmCost, costOfLaunch, limitsOf } from '../../app/launch/cost.ts';
-import { detectHost } from '../../app/launch/detect-host.ts';
 import { extraCas } from '../../app/launch/extra-cas.ts';
-import { abandonLaunch, launchCommittee, reportEndedInstances, runOnFleet } from '../../app/launch/fleet.ts';
+import { abandonLaunch, isReelecting, launchCommittee, reportEndedInstances, runOnFleet } from '../../app/launch/fleet.ts';
 import { hostArgument, loopbackTargetWarnings, loopbackWarning } from '../../app/launch/host.ts';
 import { instanceOptions, selectInstances } from '../../app/launch/instance-mix.ts';
 import { handleLaunchInterrupts } from '../../app/launch/interrupts.ts';
@@ -57,7 +56,10 @@ import { joinAddressOf } from '../../app/launch/network-layout.ts';
 import { checkInstancePlatforms, platformsOfLaunch } from '../../app/launch/platform-check.ts';
 import { BUNDLE_PORT, serveProgram } from '../../app/launch/ports.ts';
 import { chooseProxiedPort, proxyProblems } from '../../app/launch/proxy-check.ts';
+import { createDiskCollector } from '../../app/launch/report-collector.ts';
+import { reportLossWarnings } from '../../app/launch/report-loss.ts';
 import { fleetPartsOf, type LaunchRequestContext, LOOPBACK, toCloudLaunchRequest } from '../../app/launch/requests.ts';
+import { findReturnPath, type ReturnPath, seedRoutesOf } from '../../app/launch/return-path.ts';
 import { createLaunchTeardown, terminateAndRethrow } from '../../app/launch/teardown.ts';
 import type { ControlledRun, LaunchContext, LaunchFlags, RawLaunchFlags } from '../../app/launch/types.ts';
 import { artifactArgs, openVerifiedStore, resolveArtifactFlags } from '../../app/options/artifact-store.ts';
@@ -110,13 +112,14 @@ export async function launch(
   ];
   if (!layout?.ok || !prepared.ok || !clouds.ok || platformProblems.length > 0) return finishWithProblems([...new Set(problems)]);
   const { requests } = layout.value;
-  const tooSmall = tooSmallProblem(prepared.value.plan, loadRequestsOf(requests), rawFlags);
+  const tooSmall = tooSmallProblem(prepared.value, loadRequestsOf(requests), rawFlags);
   if (tooSmall !== null) return finishWithProblems([tooSmall], 'capacityNeverReached');
   const isRemote = hasRemoteInstances(requests);
   const hasCommittee = committeeOf(requests).length > 0;
-  const host = rawFlags.host === undefined && isRemote && !hasCommittee ? await detectHost(clouds.value, requests) : ok(rawFlags.host);
-  if (!host.ok) return finishWithProblems(host.problems);
-  const flags = withNetworkDefaults(rawFlags, host.value, isRemote);
+  const lacksHost = rawFlags.host === undefined && isRemote && !hasCommittee;
+  const returnPath = lacksHost ? await findReturnPath(clouds.value, requests, rawFlags) : ok({ host: rawFlags.host });
+  if (!returnPath.ok) return finishWithProblems(returnPath.problems);
+  const flags = withNetworkDefaults(rawFlags, returnPath.value, isRemote);
   if (isRemote && hasCommittee && !hasTwoPorts(flags)) return finishWithProblems([COMMITTEE_PORTS]);
   if (isRemote && flags.artifacts?.startsWith('dir:')) return finishWithProblems([REMOTE_ARTIFACTS_FOLDER]);
   if (sharesPort(requests, flags)) return finishWithProblems([SHARED_PORT]);
@@ -139,6 +142,7 @@ export async function launch(
   if (isRemote) for (const warning of loopbackTargetWarnings(targetsOf(prepared.value.scenario))) err(warning);
   if (controlled === undefined) for (const line of layoutLines(layout.value)) err(line);
   if (hasCommittee && flags.host !== undefined) err('--host is not used: with a committee, no instance connects to this machine');
+  if (!controlled && isReelecting(flags, prepared.value)) for (const line of reportLossWarnings(clouds.value, requests, flags)) err(line);
   const costProblems = await confirmCost(cost, flags);
   if (costProblems.length > 0) return finishWithProblems(costProblems);
   const outputs = await openOutputs(flags, { keepsRun: true });
@@ -150,8 +154,7 @@ export async function launch(
   const values = {
     prepared: shardForNodes(prepared.value, instanceCountOf(loadRequestsOf(requests))),
     ...layout.value,
-    runId: makeRunId(),
-    clouds: clouds.value,
+    ...newRunIn(started.value, clouds.value),
     gate: gate.value,
     controlled,
     openConsole: openNodeConsole,
@@ -165,7 +168,6 @@ export async function launch(
       rawFlags,
       lifeMs: cost.lifeMs,
       committeeExtraMs: cost.committeeExtraMs,
-      runFolder: started.value,
       runtimes: runtimes.value,
       extras,
       remoteScouts: remoteScouts.value,
@@ -174,9 +176,16 @@ export async function launch(
   ).finally(remoteScouts.value.close);
 }
 
-const withNetworkDefaults = (rawFlags: RawLaunchFlags, host: LaunchFlags['host'], isRemote: boolean): LaunchFlags => ({
+function newRunIn(runFolder: string, clouds: OpenClouds): Pick<LaunchContext, 'runId' | 'runFolder' | 'clouds'> {
+  const runId = makeRunId();
+  const collector = createDiskCollector({ runId, runFolder });
+  return { runId, runFolder, clouds: withCollector(clouds, runFolder, collector) };
+}
+
+const withNetworkDefaults = (rawFlags: RawLaunchFlags, { host, forwarding }: ReturnPath, isRemote: boolean): LaunchFlags => ({
   ...rawFlags,
   host,
+  forwarding,
   meshPort: rawFlags.meshPort ?? (isRemote || host ? MESH_PORT : 0),
   proxiedPort: chooseProxiedPort(rawFlags),
 });
@@ -203,7 +212,7 @@ const COMMITTEE_PORTS: Problem = {
   hint: 'change --mesh-port or --bundle-port, or leave both out',
 };
 
-const hasCloudInstances = (clouds: LaunchContext['clouds'], requests: readonly InstanceRequest[]): boolean =>
+const hasCloudInstances = (clouds: OpenClouds, requests: readonly InstanceRequest[]): boolean =>
   requests.some(({ cloud }) => clouds.typeOf(cloud).boot === 'cloud-init');
 
 const hasTwoPorts = ({ meshPort, bundlePort = BUNDLE_PORT }: LaunchFlags): boolean =>
@@ -268,11 +277,13 @@ async function launchWithLocalSeed(baseContext: LaunchContext, program: Program,
   );
   if (!served.ok) return finishWithProblems(served.problems);
   const { server, meshPort } = served.value;
-  const launchContext = { ...baseContext, flags: { ...baseContext.flags, meshPort } };
+  const hasLocalInstances = requests.some(({ cloud }) => cloud === 'local');
+  const { announce, origins, forwarding } = seedRoutesOf(baseContext.flags, { meshPort, bundlePort: server.port, hasLocalInstances });
+  const launchContext = { ...baseContext, flags: { ...baseContext.flags, meshPort, forwarding } };
   try {
     const seed = await startSeed(launchContext, program, {
       listen: [`${host?.listenMultiaddrPrefix ?? `/ip4/${LOOPBACK}`}/tcp/${meshPort}`],
-      announce: host === undefined ? [] : [`${host.multiaddrPrefix}/tcp/${meshPort}`],
+      announce,
       witnesses: 1 + instanceCountOf(requests.filter(({ isSeed }) => isSeed)),
       waitsLongerForCoordinator: host !== undefined,
     });
@@ -281,13 +292,12 @@ async function launchWithLocalSeed(baseContext: LaunchContext, program: Program,
       await leaveEarly(seed.value, launchContext.flags);
       return dropRunFolder(runFolder);
     }
-    const originsOf = (): string[] => [`http://${host?.urlHost ?? LOOPBACK}:${server.port}`];
     const parts = fleetPartsOf({
       ...requestContext(launchContext, program),
       requests,
       ticket: seed.value.ticket,
       paths: server,
-      originsOf,
+      originsOf: () => origins,
     });
     if (!parts.ok) return await abandonLaunch(seed.value, parts.problems);
     await runOnFleet(launchContext, {
@@ -428,7 +438,7 @@ export function command(argv: readonly string[] = []): Command {
     .addArgument(new PathArgument('<scenario>', 'scenario file'))
     .option(
       '--host <address>',
-      'address at which cloud instances can reach this machine; not needed with a committee, and detected for ssh hosts',
+      'address at which cloud instances can reach this machine; not needed with a committee or for ssh hosts',
       hostArgument,
     )
     .option(
@@ -443,7 +453,7 @@ export function command(argv: readonly string[] = []): Command {
     )
     .option('--image <name>', 'machine image at the cloud provider, or container image of pods (default: a current Debian release)')
     .option('--keep-program', 'keep quilt-swarm and the --with folders on ssh hosts, and reuse them instead of downloading them again')
-    .option('--reserve-addresses', 'reserve an IP address for each instance, for targets with an IP allowlist')
+    .option('--reserve-addresses', 'allocate a new IP address for each instance; ,address=IP in --on uses an existing one instead')
     .addOption(joinWithinOption())
     .addOption(maxCostOption())
     .option('--yes', 'accept the estimated cost without prompting')

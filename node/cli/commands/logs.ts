@@ -7,6 +7,7 @@ import { Command } from 'commander';
 import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';
 import { isTty, out } from '../../adapters/terminal.ts';
 import { defaultNodeName } from '../../app/compose/default-name.ts';
+import { freezeYoungGeneration } from '../../app/compose/young-generation.ts';
 import { type ControlTarget, findTarget, latestRun, queryNode } from '../../app/control/control-client.ts';
 import { finishWithProblems, runCommand } from '../../app/finish.ts';
 import { hasLogFilters, logFilterOptions } from '../../app/logs/log-filters.ts';
@@ -67,6 +68,7 @@ async function printTail(target: ControlTarget, node: string, follows: boolean):
 }
 
 async function search(location: string, name: string | undefined, flags: Flags): Promise<void> {
+  freezeYoungGeneration();
   const printed = await printLogs(location, name === undefined ? flags : { ...flags, host: [name, ...(flags.host ?? [])] });
   if (!printed.ok) finishWithProblems(printed.problems);
 }

@@ -1,7 +1,7 @@
 // `quilt-swarm reap`: terminates resources that launches left behind. By default it terminates every recorded run that
 // has expired or lost its launcher; with a run ID, that run immediately. `--on CLOUD:REGION` also scans a provider for
 // tagged resources without a local record. An unexpired run may be in use, so it is terminated only by ID or with
-// `--all`. `--watch` keeps scanning (reap-watch.ts).
+// `--all`. `--watch` keeps scanning (reap-watch.ts). A run's results are fetched before they are deleted.
 
 import { Command, Option } from 'commander';
 import type { FleetRegion } from '../../../bootstrap/fleet-record.ts';
@@ -88,7 +88,7 @@ async function terminateAll(runs: readonly OrphanCandidate[], emit: EmitEvent): 
   const journals = openJournals();
   const teardownProblems = await Promise.all(
     runs.map(async (run) => {
-      const problems = await reapRun(run, journals, openClouds);
+      const problems = await reapRun(run, journals, openClouds, emit);
       if (problems.length === 0) emit(endedEvent(run));
       return problems;
     }),
@@ -125,7 +125,7 @@ function logChanges(): EmitEvent {
   const states = new Map<string, string>();
   return (event) => {
     const line = formatReapEvent(event);
-    const isState = event.event !== 'ended' && event.event !== 'problem';
+    const isState = !['collected', 'not-collected', 'ended', 'problem'].includes(event.event);
     const stateKey = isState ? [event.event, 'run' in event ? event.run : '', 'place' in event ? event.place : ''].join(' ') : '';
     if (isState && states.get(stateKey) === line) return;
     if (states.size >= STATES_MAX) states.clear();

@@ -6,7 +6,7 @@ import { Command, Option } from 'commander';
 import { err, out } from '../../adapters/terminal.ts';
 import { latestRun } from '../../app/control/control-client.ts';
 import { collectReport, hasLocalNode } from '../../app/control/folder-target.ts';
-import { operatorFolderOf, resultsFolderOf } from '../../app/control/report-location.ts';
+import { operatorFolderOf, readDetachedSwarm, resultsFolderOf } from '../../app/control/report-location.ts';
 import { finishWithProblems, runCommand } from '../../app/finish.ts';
 import { s3Options } from '../../app/options/artifact-store.ts';
 import { PathArgument } from '../../app/options/path-argument.ts';
@@ -24,6 +24,7 @@ import {
   writeReportFile,
 } from '../../app/report/report-files.ts';
 import { openSources, type Sources } from '../../app/report/sources.ts';
+import { readStartRecord } from '../../app/report/start-record.ts';
 import { isStoreAddress } from '../../app/report/stored-report.ts';
 import { wantsColor } from '../../app/run/live-dashboard.ts';
 import { type SummaryMode, showSummary, summaryModeOption } from '../../app/run-report.ts';
@@ -63,7 +64,7 @@ async function report(folder: string | undefined, flags: Flags): Promise<void> {
   const outputs = (flags.out ?? []).map(({ format, path }) => ({ label: `--out ${format}=${path}`, path }));
   const pathProblems = outputPathProblems(outputs, [...runInputsOf(location), ...sources.value.addresses]);
   if (pathProblems.length > 0) return finishWithProblems(pathProblems);
-  if (!flags.timeline) await collectReport(operatorFolderOf(location));
+  if (!flags.timeline) await fetchSwarmReport(operatorFolderOf(location));
   const needsWindows = flags.raw === true || (flags.out ?? []).some(({ format }) => format === 'hlog');
   const fetched = needsWindows || isStoreAddress(location) ? null : readFetchedReport(location);
   if (fetched !== null) return reportFetched(location, fetched, sources.value, flags);
@@ -85,6 +86,13 @@ async function report(folder: string | undefined, flags: Flags): Promise<void> {
     const readings = await sources.value.pull({ folder: runFolder, summary, t0SwarmMs, watched });
     return analyzeRun(rebuilt.value, details, readings, toAnnotationMarkers(flags.annotate ?? [], summary.run));
   });
+}
+
+/** The report of a run that outlived its seed is on nodes that still run, or on the disks of launched instances that have ended. */
+async function fetchSwarmReport(folder: string): Promise<void> {
+  const isAbandonedLaunch = readDetachedSwarm(folder) !== null && readStartRecord(folder)?.verb === 'launch';
+  if (isAbandonedLaunch) await (await import('../../app/launch/abandoned-report.ts')).fetchAbandonedReport(folder);
+  await collectReport(folder);
 }
 
 async function reportFetched(folder: string, { summary, analysis }: FetchedReport, sources: Sources, flags: Flags): Promise<void> {

@@ -127,7 +127,8 @@ export async function runPrepared(local: LocalRun, rawFlags: RawRunFlags): Promi
   });
   if (!remote.ok) return finishWithProblems(remote.problems);
   const hostsNode = rawFlags.nodes === undefined && flags.nodes === 1 && !needsNodeProcess(flags, prepared);
-  const checked = { ...local, prepared: shardForNodes(prepared, flags.nodes), flags, hosts: hosts.value, remote: remote.value, hostsNode };
+  const sharded = { ...shardForNodes(prepared, flags.nodes), enrolledHosts: remote.value.enrolledHosts };
+  const checked = { ...local, prepared: sharded, flags, hosts: hosts.value, remote: remote.value, hostsNode };
   return runSwarm(checked).finally(remote.value.close);
 }
 

@@ -161,7 +161,8 @@ async function createSwarm({ flags, planned, node, gate, minNodes }: SeedStart):
   const minNodesNote = minNodes < flags.expectNodes ? ` (at least ${minNodes})` : '';
   const awaited = `${plural(flags.expectNodes, 'node')}${minNodesNote}`;
   err(`swarm ${swarm.swarmId}: waiting for ${awaited}; operator key in ${join(folder, RUN_FILES.operatorKey)}`);
-  const exit = await driveRun({ seed: seed.value, prepared: planned, folder, flags, gate, managed: null }, openNodeConsole);
+  const prepared = planned && { ...planned, enrolledHosts: remote.value.enrolledHosts };
+  const exit = await driveRun({ seed: seed.value, prepared, folder, flags, gate, managed: null }, openNodeConsole);
   await remote.value.close();
   finish(exit);
 }

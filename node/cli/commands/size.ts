@@ -137,7 +137,7 @@ async function size(file: string, flags: Flags, extras: Extras): Promise<void> {
   return launch(file, launchFlags, extras, [...argv, ...launchArgs(flags)], { ...planned, peak: { scenario: search.highest, plan } });
 }
 
-function launchArgs({ on, host, meshPort, bundlePort, image, maxCost, reserveAddresses }: Flags): string[] {
+function launchArgs({ on, host, meshPort, bundlePort, image, maxCost, reserveAddresses, allowOverload, ignoreChecks }: Flags): string[] {
   const flagValues = {
     '--host': host?.urlHost,
     '--mesh-port': meshPort,
@@ -149,10 +149,23 @@ function launchArgs({ on, host, meshPort, bundlePort, image, maxCost, reserveAdd
     ...on.flatMap((request) => ['--on', request]),
     ...Object.entries(flagValues).flatMap(([flag, value]) => (value === undefined ? [] : [flag, String(value)])),
     ...(reserveAddresses === true ? ['--reserve-addresses'] : []),
+    ...(allowOverload === true ? ['--allow-overload'] : []),
+    ...(ignoreChecks === true ? ['--ignore-checks'] : []),
   ];
 }
 
-const LAUNCH_FLAGS = ['--on', '--host', '--mesh-port', '--bundle-port', '--image', '--reserve-addresses', '--max-cost', '--yes'];
+const LAUNCH_FLAGS = [
+  '--on',
+  '--host',
+  '--mesh-port',
+  '--bundle-port',
+  '--image',
+  '--reserve-addresses',
+  '--allow-overload',
+  '--ignore-checks',
+  '--max-cost',
+  '--yes',
+];
 const LOCAL_FLAGS = ['--nodes', '--workers', '--scout'];
 /** Flags that apply to only one kind of swarm, with the flags that select that kind. */
 const ONLY_WITH: Readonly<Record<string, readonly string[]>> = {

@@ -13,7 +13,7 @@ import { latestRun } from '../../app/control/control-client.ts';
 import { entryPaths } from '../../app/entry-paths.ts';
 import { maskArguments } from '../../app/options/secret-arguments.ts';
 import { readStartRecord, rerunArgs } from '../../app/report/start-record.ts';
-import { hasRun, isRunInProgress as isAnswering } from '../../app/report/stored-run.ts';
+import { hasProcess, hasRun, isRunInProgress } from '../../app/report/stored-run.ts';
 import { EXIT } from '../../base/errors.ts';
 import { shellJoin } from '../../base/shell-quote.ts';
 import { RUN_FILES } from '../../runtime/run-folder.ts';
@@ -23,7 +23,7 @@ import { findSecretsInText } from './run-variables.ts';
 const STDERR_BYTES_MAX = 8 * 1024;
 const STDERR_LINES_MAX = 60;
 /**
- * Maximum time from the first file in a run folder to the seed's PID file on a busy machine. A run that dies in between
+ * Maximum time from the first file in a run folder to the seed's socket on a busy machine. A run that dies without a PID file
  * counts as forming for this long.
  */
 const STARTUP_MS_MAX = 20_000;
@@ -73,11 +73,15 @@ function readTail(fd: number): string[] {
 }
 
 /** Returns whether the run's process is running or still starting. */
-function isAlive(folder: string): boolean {
-  if (isAnswering(folder)) return true;
+export function isAlive(folder: string): boolean {
+  if (isRunInProgress(folder)) return true;
+  if (existsSync(join(folder, RUN_FILES.summary))) return false;
+  // The seed writes its PID some time before it opens its socket.
+  const seedFolder = join(folder, RUN_FILES.nodes, 'seed');
+  const pidBytes = statSync(join(seedFolder, 'pid'), { throwIfNoEntry: false })?.size ?? 0;
+  if (pidBytes > 0 && !hasProcess(seedFolder)) return false;
   const startFile = statSync(join(folder, RUN_FILES.started), { throwIfNoEntry: false });
-  const hasBegun = existsSync(join(folder, RUN_FILES.nodes, 'seed', 'pid')) || existsSync(join(folder, RUN_FILES.summary));
-  return startFile !== undefined && !hasBegun && wallNowMs() - startFile.mtimeMs < STARTUP_MS_MAX;
+  return startFile !== undefined && wallNowMs() - startFile.mtimeMs < STARTUP_MS_MAX;
 }
 
 interface StartedProcess {

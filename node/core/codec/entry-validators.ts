@@ -119,6 +119,10 @@ const manifestShape = fields<Manifest>({
   costUsdMax: optionalShape(numberShape),
   setupMsMax: numberShape,
   submittedWallMs: numberShape,
+  isPlacementFixed: optionalShape(flagShape),
+  enrolledHosts: optionalShape(
+    fields({ invited: listShape(nameShape, LIST_MAX), absent: listShape(messageTextShape, LIST_MAX), areRequired: flagShape }),
+  ),
 });
 
 /** The command's type must match the kind of the entry that carries it. */
@@ -171,6 +175,11 @@ export const bodyShapes: { readonly [K in EntryKind]: Shape } = {
     previous: nullOr(decisionShape),
     nodes: listShape(fields({ node: nodeShape, silentMs: numberShape, releaseSeq: optionalShape(countShape) }), LIST_MAX),
   }),
+  move: fields<EntryBodies['move']>({
+    term: countShape,
+    previous: nullOr(decisionShape),
+    moves: listShape(fields({ shard: countShape, epoch: countShape, to: nodeShape, releaseSeq: countShape }), LIST_MAX),
+  }),
   committee: fields<EntryBodies['committee']>({
     term: countShape,
     previous: nullOr(decisionShape),
@@ -185,6 +194,7 @@ export const bodyShapes: { readonly [K in EntryKind]: Shape } = {
   fault: signedCommandOf(commandShapes.fault),
   claim: fields<EntryBodies['claim']>({ decision: decisionShape, claims: claimsShape }),
   release: fields<EntryBodies['release']>({ claims: claimsShape, reason: messageTextShape }),
+  yield: fields<EntryBodies['yield']>({ claims: claimsShape }),
   progress: fields<EntryBodies['progress']>({ checkpoints: checkpointsShape, unstarted: claimsShape }),
   meeting: fields<EntryBodies['meeting']>({
     // A value of 16 KiB, encrypted and in Base64.

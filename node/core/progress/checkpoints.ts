@@ -63,6 +63,12 @@ export function appendOwnProgress(state: NodeState, effects: Effects): void {
   if (unstarted.length > 0) append(state, effects, 'progress', { checkpoints: [], unstarted });
 }
 
+/** Call once the load of these claims has stopped, before they are yielded. */
+export function appendProgressOf(state: NodeState, effects: Effects, claims: readonly Claim[]): void {
+  const checkpoints = claims.flatMap(({ shard }) => state.progress.own.get(shard) ?? []);
+  appendCheckpoints(state, effects, checkpoints);
+}
+
 export function sendCheckpoints(state: NodeState, effects: Effects): void {
   const { progress, config, coordinator, chain, nowMs } = state;
   if (coordinator === null || nowMs < (progress.hasChanged ? progress.sendAtMs : progress.resendAtMs)) return;

@@ -2,14 +2,14 @@
 // Values captured in `before` are available as ${captured.NAME}.
 
 import * as z from 'zod';
-import { hookCallSchema } from '../../plan/http-call-schema.ts';
+import { hookCallSchema, REQUESTS_MAX } from '../../plan/http-call-schema.ts';
 import { streamFields } from '../../protocols/hls/options.ts';
 
 export const optionsSchema = z.strictObject({
   ...streamFields,
   before: z
     .array(hookCallSchema)
-    .max(10)
+    .max(REQUESTS_MAX)
     .default([])
     .describe(
       'HTTP requests to send before playback, for example to log in. A failure ends the ' +

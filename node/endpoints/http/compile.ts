@@ -2,13 +2,14 @@
 // lists. Each request inherits the group's headers, timeout and expected statuses unless it sets its own, and is bound
 // to its metric series.
 
+import type { FileReader } from '../../base/file-reader.ts';
 import { NETWORK_CAUSES } from '../../base/network-cause.ts';
 import { EMPTY_SETUP_LIST } from '../../plan/for-each.ts';
-import { BODY_KEYS } from '../../plan/http-call-schema.ts';
+import { BODY_KEYS, type HttpCallOptions } from '../../plan/http-call-schema.ts';
 import { compileCheck } from '../../protocols/http/checks.ts';
-import { absoluteUrl, compileRequest, type RequestDefaults, requestNameOf } from '../../protocols/http/compile-request.ts';
+import { absoluteUrl, type CompiledRequest, compileRequest, requestNameOf } from '../../protocols/http/compile-request.ts';
+import { DESTINATION_CAUSES } from '../../protocols/http/destination.ts';
 import { createRequestMetrics } from '../../protocols/http/metrics.ts';
-import type { FileReader } from '../../protocols/http/request-body.ts';
 import { STREAM_CAUSES } from '../../protocols/http/request-error.ts';
 import type { RequestStep } from '../../protocols/http/request-steps.ts';
 import { BODY_TRUNCATED } from '../../protocols/http/truncation-check.ts';
@@ -16,6 +17,7 @@ import { UNANSWERED } from '../../stats/metrics/builtin-metrics.ts';
 import type { Recorder } from '../../stats/stats-types.ts';
 import { DECLINES_COOKIES, type HttpOptions, type JourneyStepOptions } from './options.ts';
 import { compileJourneyProgram, type JourneyProgram, listRequestSteps } from './program.ts';
+import { createLoginTracker, impliedRedirected } from './redirect-rules.ts';
 
 export interface CompiledJourney {
   readonly before: readonly RequestStep[];
@@ -45,7 +47,8 @@ const methodOf = (request: HookRequestOptions | JourneyStepOptions): string =>
 /** The causes of a journey, besides those of the network, of statuses, and of its checks and captures. */
 const CAUSES = [
   ...[UNANSWERED, 'never-sent', 'until-unmet', 'not-a-list', 'missing-field', 'body-unreadable', BODY_TRUNCATED],
-  ...['redirect-limit', 'redirect-refused', 'target-refused', 'cannot-render', EMPTY_SETUP_LIST],
+  ...['redirect-limit', 'redirect-refused', 'target-refused', 'cannot-render', EMPTY_SETUP_LIST, 'missing-cookie'],
+  ...DESTINATION_CAUSES,
 ];
 
 /** Returns the values that each tag can have, for the validation of thresholds. */
@@ -60,7 +63,7 @@ export function tagValuesOf(options: HttpOptions): Record<string, readonly strin
   return {
     name: requests.map((request) => requestNameOf({ ...request, url: request.url ?? '' }, methodOf(request))),
     // A redirect can turn any request into a GET.
-    method: [...requests.map(methodOf), ...(options.redirects > 0 ? ['GET'] : [])],
+    method: [...requests.map(methodOf), ...([options, ...requests].some(({ redirects = 0 }) => redirects > 0) ? ['GET'] : [])],
     check,
     cause: [
       ...CAUSES,
@@ -74,32 +77,38 @@ export function tagValuesOf(options: HttpOptions): Record<string, readonly strin
 }
 
 export function compileJourney(options: HttpOptions, recorder: Recorder, readFile: FileReader): CompiledJourney {
-  const defaults: Omit<RequestDefaults, 'method' | 'keepsBodyStart'> = {
-    baseUrl: options.baseUrl,
-    headers: options.keepAlive ? options.headers : { ...options.headers, connection: 'close' },
-    auth: options.auth,
-    retries: options.retries,
-    readFile,
-    timeoutMs: options.timeout,
-    expect: options.expect,
-    redirectsMax: options.redirects,
-    metricsOf: (name, method) => ({
-      ...createRequestMetrics(recorder, name, method, options.redirects > 0),
-      ...(options[DECLINES_COOKIES] && { ignoreCookie: undefined }),
-    }),
-    recorder,
+  const trackLogin = createLoginTracker();
+  const compile = (request: HttpCallOptions, list: (typeof LISTS)[number], overdueAfterMs?: number): CompiledRequest => {
+    const isHook = list !== 'requests';
+    const method = methodOf(request);
+    const isAfterLogin = trackLogin(request, method);
+    return compileRequest(request, {
+      method,
+      baseUrl: options.baseUrl,
+      headers: options.keepAlive ? options.headers : { ...options.headers, connection: 'close' },
+      // The `before` requests obtain the bearer token, so they are sent without it.
+      auth: list === 'before' && options.auth?.bearer !== undefined ? undefined : options.auth,
+      retries: options.retries,
+      readFile,
+      timeoutMs: options.timeout,
+      overdueAfterMs,
+      expect: options.expect,
+      redirectsMax: options.redirects,
+      redirected: impliedRedirected(options, request, isHook),
+      keepsBodyStart: isHook,
+      metricsOf: (name, followsRedirects) => ({
+        ...createRequestMetrics(recorder, name, method, followsRedirects, isAfterLogin),
+        ...(options[DECLINES_COOKIES] && { ignoreCookie: undefined }),
+      }),
+      recorder,
+    });
   };
-  const compileHookStep = (stepOptions: HookRequestOptions, requestDefaults: typeof defaults): RequestStep => {
-    const compiled = compileRequest(stepOptions, { ...requestDefaults, method: methodOf(stepOptions), keepsBodyStart: true });
-    return { call: compiled, think: stepOptions.think, repeat: stepOptions.repeat ?? 1 };
-  };
-  // The `before` requests obtain the bearer token, so they are sent without it.
-  const beforeDefaults = options.auth?.bearer === undefined ? defaults : { ...defaults, auth: undefined };
-  const compileJourneyRequest = ({ url = '', ...step }: JourneyStepOptions) =>
-    compileRequest({ ...step, url }, { ...defaults, method: step.method, overdueAfterMs: step.overdueAfter, keepsBodyStart: false });
+  const compileHooks = (list: 'before' | 'after'): RequestStep[] =>
+    (options[list] ?? []).map((request) => ({ call: compile(request, list), think: request.think, repeat: request.repeat ?? 1 }));
+  const compileStep = ({ url = '', ...step }: JourneyStepOptions) => compile({ ...step, url }, 'requests', step.overdueAfter);
   return {
-    before: (options.before ?? []).map((request) => compileHookStep(request, beforeDefaults)),
-    program: compileJourneyProgram(options.requests, compileJourneyRequest, options.think),
-    after: (options.after ?? []).map((request) => compileHookStep(request, defaults)),
+    before: compileHooks('before'),
+    program: compileJourneyProgram(options.requests, compileStep, options.think),
+    after: compileHooks('after'),
   };
 }

@@ -6,7 +6,7 @@ import { isSecureUrl, TLS_CPU_MS } from '../../plan/tls-cost.ts';
 import { allRequestsOf } from './compile.ts';
 import type { HttpOptions, JourneyStepOptions } from './options.ts';
 
-/** Millicores per request per second, and for an idle endpoint. Measured with tools/bench/web/http-rate.ts. */
+/** Millicores per request per second, and for an idle endpoint. The benchmark `tls-plan` compares them with measurements. */
 const MILLICORES_PER_REQUEST = 0.02;
 const MILLICORES_IDLE = 0.02;
 /** Assumed request rate of an endpoint without think times, which sends as fast as the target responds. */

@@ -8,18 +8,17 @@ import {
   authSchema,
   BODY_KEYS,
   callFields,
+  type EXPECTS_RECORDED_REDIRECTS,
   linkFields,
   methodSchema,
   poolFields,
+  REQUESTS_MAX,
   stepFields,
   validateCall,
 } from '../../plan/http-call-schema.ts';
 import { durationSchema, headersSchema, jsonSchema, nameSchema, statusesSchema, thinkSchema } from '../../plan/option-schemas.ts';
 import { streamSchema, validateStream } from '../../plan/stream-schema.ts';
 import { conditionSchema } from './condition.ts';
-
-/** A limit for readability. The generator could handle more. */
-const REQUESTS_MAX = 200;
 
 const url = callFields.url.describe('An absolute URL, or a path relative to baseUrl. May contain ${...}.');
 
@@ -111,6 +110,9 @@ const REQUEST_ONLY_KEYS = [
   'save',
   'auth',
   'retries',
+  'redirects',
+  'redirected',
+  'endsAt',
 ] as const;
 
 function validateStep(step: JourneyStepOptions, context: z.RefinementCtx): void {
@@ -150,6 +152,10 @@ const journeySchema = z.strictObject({
     .max(20)
     .default(10)
     .describe('Maximum redirects to follow. A chain has one duration and one outcome, and http_reqs counts each of its requests.'),
+  redirected: z
+    .literal(false)
+    .optional()
+    .describe('With `false`, a redirect fails every request that does not declare one with `redirected`, `endsAt` or its own `expect`.'),
   ...linkFields,
   insecureTls: z.boolean().default(false).describe('Skips certificate verification.'),
   http2: z
@@ -221,4 +227,5 @@ export type HttpOptions = z.output<typeof optionsSchema> & {
   /** Limits the attempts at `before`. It is not a scenario key: `run --once` sets it. */
   readonly beforeAttemptsMax?: number;
   readonly [DECLINES_COOKIES]?: true;
+  readonly [EXPECTS_RECORDED_REDIRECTS]?: true;
 };

@@ -37,12 +37,12 @@ function holdSamples({ onMetric, onUnreadable, resolve }: SampleHandlers): Sampl
   return { onMetric, onUnreadable, resolve: resolveLater, release };
 }
 
-/** Resolves to the data that `setup()` returned. The gauges that the hook sets are added to `gauges`. */
+/** Resolves to the data that `setup()` returned. The series that bypass the recorder are added to `series`. */
 export async function runHook(
   hook: 'setup' | 'teardown',
   group: GroupContext<K6Options>,
   context: EndpointContext,
-  gauges: Series[],
+  series: Series[],
 ): Promise<unknown> {
   const { signal } = context;
   let refusal: string | null = null;
@@ -78,7 +78,7 @@ export async function runHook(
   group.clock.cancel(timer);
   signal.removeEventListener('abort', kill);
   samples.release();
-  gauges.push(...recorder.takeGauges(context.tags));
+  series.push(...recorder.takeSeries(context.tags));
   if (refusal !== null) throw new Error(refusal);
   if (outcome.status === 'fulfilled') return outcome.value;
   const { reason } = outcome;

@@ -53,7 +53,7 @@ async function prepare(group: GroupContext<K6Options>): Promise<EndpointFactory>
   const { targets, test } = group.options;
   for (const target of targets) if (!target.endsWith('*')) group.admitTarget(target);
   const segments = new Map<number, Segment>();
-  const hookGauges: Series[] = [];
+  const hookSeries: Series[] = [];
   const segmentOf = (partition: EndpointPartition): Segment => {
     const segment = segments.get(partition.stripe) ?? new Segment(group, partition);
     segments.set(partition.stripe, segment);
@@ -69,10 +69,10 @@ async function prepare(group: GroupContext<K6Options>): Promise<EndpointFactory>
       const segment = segmentOf(context.partition);
       return { run: () => segment.attend(context), leave: () => segment.leave(context) };
     },
-    ...(test?.hasSetup && { setup: (context) => runHook('setup', group, context, hookGauges) }),
-    ...(test?.hasTeardown && { teardown: async (context) => void (await runHook('teardown', group, context, hookGauges)) }),
+    ...(test?.hasSetup && { setup: (context) => runHook('setup', group, context, hookSeries) }),
+    ...(test?.hasTeardown && { teardown: async (context) => void (await runHook('teardown', group, context, hookSeries)) }),
     activeUsers: () => [...segments.values()].reduce((sum, { activeVus }) => sum + activeVus, 0),
-    takeSeries: () => [...hookGauges.splice(0), ...segments.values().flatMap((segment) => segment.takeSeries())],
+    takeSeries: () => [...hookSeries.splice(0), ...segments.values().flatMap((segment) => segment.takeSeries())],
     close: async () => void (await Promise.all([...segments.values()].map((segment) => segment.close()))),
   };
 }

@@ -56,6 +56,8 @@ export class SampleRecorder implements SampleHandlers {
   readonly #values = new Map<string, Set<string>>();
   /** The script's gauges that were set since the last delta. */
   readonly #gauges = new Map<string, Series>();
+  /** By metric, the sum of all of a counter's samples, and the tags of the first. */
+  readonly #counters = new Map<string, { readonly tags: Tags; sum: number; isReported: boolean }>();
   /** This segment's part of the gauges that all segments add up to. */
   readonly #levels = new Map<string, number>();
 
@@ -92,10 +94,15 @@ export class SampleRecorder implements SampleHandlers {
     };
   };
 
-  takeGauges(groupTags: Tags): Series[] {
-    const series = [...this.#gauges.values()].map((gauge) => ({ ...gauge, tags: { ...groupTags, ...gauge.tags } }));
+  /** Returns the series that bypass the recorder. It omits a sum of zero, whereas k6's summary has every counter with a sample. */
+  takeSeries(groupTags: Tags): Series[] {
+    const series = [...this.#gauges.values()];
     this.#gauges.clear();
-    return series;
+    for (const [metric, counter] of this.#counters) {
+      if (counter.sum === 0 && !counter.isReported) series.push({ metric, tags: counter.tags, data: { kind: 'counter', sum: 0 } });
+      counter.isReported = true;
+    }
+    return series.map((each) => ({ ...each, tags: { ...groupTags, ...each.tags } }));
   }
 
   /** k6 replaces the URL of a named request with its name, which cannot be checked. */
@@ -135,7 +142,12 @@ export class SampleRecorder implements SampleHandlers {
       }
       case 'counter': {
         const counter = recorder.counter(name, tags);
-        return (value) => counter.add(value);
+        const total = this.#counters.get(name) ?? { tags, sum: 0, isReported: false };
+        this.#counters.set(name, total);
+        return (value) => {
+          counter.add(value);
+          total.sum += value;
+        };
       }
       case 'rate': {
         const rate = recorder.rate(name, tags);

@@ -77,7 +77,7 @@ export class Segment {
   }
 
   takeSeries(): Series[] {
-    return this.#samples.takeGauges(this.#first?.tags ?? {});
+    return this.#samples.takeSeries(this.#first?.tags ?? {});
   }
 
   /** Resolves when the endpoint is finished. */

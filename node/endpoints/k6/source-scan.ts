@@ -20,7 +20,7 @@ const INDIRECT_READ = /(?:env|Env|ENV)\w*(?:[([]\s*['"`]|\.)([A-Z][A-Z\d_]*)\b|[
 const CONDITION = /:\s*(?:\([^()]*\)\s*=>|\w+\s*=>|function\s*\w*\([^()]*\))((?:\[[^\]]*\]|[^,}[])*)/g;
 const STATUS_ASSERTION = /\bexpect\([\w.]*\bstatus\b[^()]*\)\.(?:to\.(?:be\.)?(?:equal|eql?)|toBe|toEqual)\((\d+)/g;
 
-const codeOf = (source: string): string => source.replace(COMMENT, '');
+export const codeOf = (source: string): string => source.replace(COMMENT, '');
 const capturesOf = (text: string, pattern: RegExp): string[] =>
   [...text.matchAll(pattern)].flatMap((match) => match.slice(1).filter(Boolean));
 

@@ -58,9 +58,12 @@ export interface Response extends ResponseHead {
   /** Milliseconds from the scheduled start of the request to the end of the response. */
   readonly duration: number;
   text(): string;
-  /** Throws a `TargetError` if the body is not JSON. */
+  /**
+   * Throws a `TargetError` if the body is not JSON. With a path such as `$.items[0].id`, it returns only that value, or
+   * undefined, which takes less CPU time for a large body.
+   */
   // biome-ignore lint/suspicious/noExplicitAny: as in fetch, so that a script need not declare the shape of every response
-  json<Value = any>(): Value;
+  json<Value = any>(path?: string): Value;
   bytes(): Uint8Array;
 }
 

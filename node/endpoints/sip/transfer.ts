@@ -97,7 +97,7 @@ export abstract class Transfer {
       earlyMedia: ignore,
       answered: ignore,
       opened: ignore,
-      hangUpUnanswered: ignore,
+      hangUpFailed: ignore,
       requestRejected: (cause, detail) => this.call.listener?.requestRejected(cause, detail),
       unusable: (cause, detail, side = 'target') => fail({ cause, detail, side }),
       failed: fail,

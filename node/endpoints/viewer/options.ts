@@ -2,14 +2,14 @@
 // options of the corresponding endpoint type. Values captured in `before` are available as ${captured.NAME}.
 
 import * as z from 'zod';
-import { hookCallSchema } from '../../plan/http-call-schema.ts';
+import { hookCallSchema, REQUESTS_MAX } from '../../plan/http-call-schema.ts';
 import { streamFields } from '../../protocols/hls/options.ts';
 import { connectionFields, reconnectSchema, sessionFields } from '../../protocols/websocket/options.ts';
 
 export const optionsSchema = z.strictObject({
   before: z
     .array(hookCallSchema)
-    .max(10)
+    .max(REQUESTS_MAX)
     .default([])
     .describe(
       'HTTP requests to send first, for example to obtain a token. A failure at the start ends the session. ' +
@@ -24,7 +24,7 @@ export const optionsSchema = z.strictObject({
     })
     .optional()
     .describe('A WebSocket kept open during playback, for events, chat or polls. If it is lost, playback continues.'),
-  after: z.array(hookCallSchema).max(10).default([]).describe('HTTP requests to send after leaving.'),
+  after: z.array(hookCallSchema).max(REQUESTS_MAX).default([]).describe('HTTP requests to send after leaving.'),
 });
 
 export type ViewerOptions = z.output<typeof optionsSchema>;

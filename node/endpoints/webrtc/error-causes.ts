@@ -11,7 +11,7 @@ export const ERROR_CAUSES: ErrorCauses = {
     'send or receive, this is an error of the generator. If the server declines without such a ' +
     "list, it is the target's. The example names the remedy.",
   'sdp-no-bundle':
-    'The server does not use BUNDLE, and the participant needs it for something, such as data channels or trickle ICE. ' +
+    'The server does not bundle all m-lines, and the participant needs that for something, such as data channels or trickle ICE. ' +
     'This is an error of the generator, unless an m-line can have no candidates at all. The example names the feature.',
   'garbage, no-location, sdp-...': "The server's response was unusable.",
   'ice-..., turn-..., dtls-..., consent-...':

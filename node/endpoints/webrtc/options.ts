@@ -4,7 +4,7 @@
 import * as z from 'zod';
 import { scan } from '../../api/registry-scan.ts';
 import { assert } from '../../base/assert.ts';
-import { hookCallSchema, linkFields, serverNameSchema } from '../../plan/http-call-schema.ts';
+import { hookCallSchema, linkFields, REQUESTS_MAX, serverNameSchema } from '../../plan/http-call-schema.ts';
 import { percentageSchema } from '../../plan/option-schemas.ts';
 import { picturesSchema } from '../../protocols/media/pictures/options.ts';
 import { expectReportsSchema } from '../../protocols/media/stream-options.ts';
@@ -56,7 +56,7 @@ const iceServerSchema = z
 const commonSchema = z.strictObject({
   before: z
     .array(hookCallSchema)
-    .max(10)
+    .max(REQUESTS_MAX)
     .default([])
     .describe('HTTP requests to send first, for example to obtain a token. A failure ends the session.'),
   publish: publishSchema
@@ -133,7 +133,7 @@ const commonSchema = z.strictObject({
   reconnect: reconnectSchema
     .optional()
     .describe('Joins again after a failure or a disconnection, with exponential backoff. Without it, the session ends.'),
-  after: z.array(hookCallSchema).max(10).default([]).describe('HTTP requests to send after leaving.'),
+  after: z.array(hookCallSchema).max(REQUESTS_MAX).default([]).describe('HTTP requests to send after leaving.'),
   ...linkFields,
 });
 

@@ -2,7 +2,7 @@
 // after it, and reconnection. Values captured in `before` are available as ${captured.NAME}.
 
 import * as z from 'zod';
-import { hookCallSchema } from '../../plan/http-call-schema.ts';
+import { hookCallSchema, REQUESTS_MAX } from '../../plan/http-call-schema.ts';
 import { connectionFields, reconnectSchema, sessionFields } from '../../protocols/websocket/options.ts';
 
 export const optionsSchema = z.strictObject({
@@ -10,13 +10,13 @@ export const optionsSchema = z.strictObject({
   ...sessionFields,
   before: z
     .array(hookCallSchema)
-    .max(10)
+    .max(REQUESTS_MAX)
     .default([])
     .describe(
       'HTTP requests to send before connecting. A failure at the start ends the ' +
         'session. Their cookies are sent with the upgrade request.',
     ),
-  after: z.array(hookCallSchema).max(10).default([]).describe('HTTP requests to send after disconnecting.'),
+  after: z.array(hookCallSchema).max(REQUESTS_MAX).default([]).describe('HTTP requests to send after disconnecting.'),
   reconnect: reconnectSchema
     .optional()
     .describe(

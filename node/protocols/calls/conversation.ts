@@ -10,10 +10,10 @@ import { attendMeeting, type MeetingMember } from '../meetings/member.ts';
 import type { CallExpectations } from './call-expectations.ts';
 import { CallScript, type CallScriptHost } from './call-script.ts';
 import { takeTurns } from './call-turns.ts';
-import { describeSilence, renderOrReport, reportCallError, UNANSWERED_MS } from './error-reporting.ts';
+import { describeSilence, goodbyeLost, renderOrReport, reportCallError, UNANSWERED_MS } from './error-reporting.ts';
 import type { CallSeries } from './metrics.ts';
 import type { CallBehavior, CallStep } from './options.ts';
-import type { Call, CallFailure, CallListener } from './types.ts';
+import type { Call, CallError, CallFailure, CallListener } from './types.ts';
 
 /** State shared by the participants of a group. */
 export interface CallGroup<C extends Call> {
@@ -173,7 +173,7 @@ export class Conversation<C extends Call> implements CallListener, CallScriptHos
     // A transaction takes longer to time out than an endpoint has to leave.
     const waitedMs = this.#group.clock.nowMs() - (this.#hungUpMs ?? Number.POSITIVE_INFINITY);
     if (waitedMs > UNANSWERED_MS && !Number.isNaN(this.#answeredMs))
-      this.hangUpUnanswered(`the call had not ended ${Math.round(waitedMs)} ms after the hang-up`);
+      this.hangUpFailed(goodbyeLost(`the call had not ended ${Math.round(waitedMs)} ms after the hang-up`));
     this.leave();
     this.#finish();
   }
@@ -281,10 +281,10 @@ export class Conversation<C extends Call> implements CallListener, CallScriptHos
     this.#finish();
   }
 
-  hangUpUnanswered(detail: string): void {
+  hangUpFailed(error: CallError): void {
     if (this.#hasReportedHangUp) return;
     this.#hasReportedHangUp = true;
-    reportCallError({ cause: 'goodbye-lost', detail, side: 'target' }, this.#group.series, this.#context);
+    reportCallError(error, this.#group.series, this.#context);
   }
 
   failed(failure: CallFailure): void {

@@ -12,6 +12,8 @@ import type { CallError } from './types.ts';
  */
 export const UNANSWERED_MS = 2_000;
 
+export const goodbyeLost = (detail: string): CallError => ({ cause: 'goodbye-lost', detail, side: 'target' });
+
 export function reportCallError({ cause, detail, fields, side }: CallError, series: CallSeries, context: EndpointContext): void {
   series.failure(cause);
   if (side === 'generator') context.reportGeneratorError(cause, detail);

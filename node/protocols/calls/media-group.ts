@@ -9,6 +9,8 @@ import { preferFamily, resolverOf } from '../dns/resolver.ts';
 import type { ClipSummary } from '../media/clip/types.ts';
 import type { MediaEngine, MediaPort, MediaPortInit, MediaSeries } from '../media/engine/engine-types.ts';
 import { acquireEngine } from '../media/engine/shared-engine.ts';
+import { loadOpusDecoders } from '../media/marks/opus-decoders.ts';
+import { audibleScriptOf } from '../media/marks/payloads.ts';
 import { createMediaSeries } from '../media/metrics.ts';
 import type { PicturesOption } from '../media/pictures/options.ts';
 import { PictureSample } from '../media/pictures/picture-sample.ts';
@@ -85,6 +87,7 @@ export async function prepareMedia(context: GroupContext<unknown>, init: MediaGr
   const { engine, release } = await acquireEngine({ nowMs: clock.nowMs, random, health }, clock);
   try {
     const audio = createKindResources('audio', context, init);
+    if (audio !== null && context.isInVerifiedMeeting) await measureRecordings(audio);
     const video = createKindResources('video', context, init);
     const content = createKindResources('content', context, init);
     const open = (): Promise<MediaPorts> => openPorts(engine, { host, isMuxed, hasFallback: true }, media);
@@ -130,6 +133,15 @@ function createKindResources(
   // with no presenter.
   const seriesOverrides = kind === 'content' ? { gapMs: UNMEASURED, bitrateRatio: UNMEASURED } : {};
   return { codecs: sdpCodecsOf(configured), clip: clipOfStream(configured), scriptFor, series: { ...series, ...seriesOverrides } };
+}
+
+/** Fills the cache of recordings that are fitted to a mix. Decoding one during the first call would make its packets late. */
+async function measureRecordings({ codecs, scriptFor }: MediaKindResources): Promise<void> {
+  await loadOpusDecoders();
+  for (const { name } of codecs) {
+    const script = scriptFor(name, null);
+    if (script !== null) audibleScriptOf(script, true);
+  }
 }
 
 const UNMEASURED = { record: (): void => {} };

@@ -449,7 +449,7 @@ export class CallStreams implements CallMedia {
     const { rng, runStartMs, impairedLink } = this.#owner;
     const camera = kind === 'video' ? this.#member?.camera : undefined;
     const source = scriptFor(codec.name, ptimeMs, limits?.isSingleNalUnit, this.#owner.endpointIndex);
-    const script = source && camera ? stampableScriptOf(source, camera.stampIntervalMs) : source;
+    const script = source && camera ? stampableScriptOf(source, camera) : source;
     return this.#group.engine.openStream({
       port: this.#ports[kind] as MediaPort,
       remote,

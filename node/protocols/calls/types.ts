@@ -145,8 +145,8 @@ export interface CallListener {
   failed(failure: CallFailure): void;
   /** The caller canceled, or the call was answered elsewhere. */
   canceled(): void;
-  /** The peer never responded to the hang-up. This may follow long after `ended`. */
-  hangUpUnanswered(detail: string): void;
+  /** The hang-up could not be sent, or the peer never responded to it. This may follow long after `ended`. */
+  hangUpFailed(error: CallError): void;
   /** `by` is 'remote' if the peer hung up, 'local' if this side did, or otherwise a one-word reason. */
   ended(by: string, detail: string): void;
 }

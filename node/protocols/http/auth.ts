@@ -44,7 +44,7 @@ export class DigestAuthenticator {
   authorize(request: HttpRequest): HttpRequest {
     const client = this.#clients.get(request.origin);
     if (client === undefined) return request;
-    const credentials = client.authorize(request.method, request.path, bodyBuffer(request.body));
+    const credentials = client.authorize(request.method, request.path, bodyBuffer(request.encodedBody ?? request.body));
     const at = request.headers.indexOf('authorization');
     const otherHeaders = at < 0 ? request.headers : request.headers.toSpliced(at, 2);
     return { ...request, headers: [...otherHeaders, 'authorization', formatCredentials(credentials)] };

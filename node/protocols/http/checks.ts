@@ -3,22 +3,28 @@
 // most once per response.
 
 import { formatDuration } from '../../base/duration.ts';
+import { findAtJsonPath } from '../../base/json-index.ts';
 import { getAtJsonPath, type JsonPath, jsonText, parseJson, parseJsonPath } from '../../base/json-path.ts';
 import { type ComparisonRules, compileComparison } from '../../plan/comparison.ts';
 import type { CaptureOptions, CheckOptions } from '../../plan/http-call-schema.ts';
 import { isStatusIn } from '../../plan/option-schemas.ts';
-import { compileTemplate, type Template } from '../../plan/template.ts';
+import { compileTemplate, REFERENCE, type Template } from '../../plan/template.ts';
 import type { Recorder } from '../../stats/stats-types.ts';
+import type { SplitUrl } from './types.ts';
 
 /** The view of a response that checks and captures use. */
 export interface CheckedResponse {
   readonly status: number;
+  /** The final URL. A message or an event has none. */
+  readonly url?: SplitUrl;
   /** Parsed on first use. */
   readonly headers: () => Readonly<Record<string, string | string[] | undefined>>;
   /** Empty unless a check or capture of the request needs it. */
   readonly text: string;
   /** The body as JSON, parsed on first use. */
   readonly json: () => unknown;
+  /** Set if `json` parses exactly `text`, so that one value can be found without it. A message may have a prefix. */
+  readonly isPlainJson?: boolean;
   readonly durationMs: number;
   /** Renders a template with the endpoint's values. Returns undefined if a variable has no value. */
   readonly render: (template: Template) => string | undefined;
@@ -53,7 +59,20 @@ export interface ResponseCapture {
   readonly isOptional: boolean;
 }
 
-const CHECK_RULES: ComparisonRules<CheckedResponse> = { isTyped: () => true, render: (template, response) => response.render(template) };
+/** The value of a placeholder is text that may have been a number, so it has no JSON type unless a filter gives it one. */
+function isTyped(operand: unknown): boolean {
+  if (typeof operand !== 'string') return true;
+  const [[reference, , name, filter] = []] = operand.matchAll(REFERENCE);
+  return reference !== operand || name === undefined || filter === 'json' || filter === 'string';
+}
+
+export const URL_SOURCE = 'URL';
+const urlText = ({ url }: CheckedResponse): string | undefined => url && url.origin + url.path;
+
+const CHECK_RULES: ComparisonRules<CheckedResponse> = { isTyped, render: (template, response) => response.render(template) };
+
+const valueAt = (response: CheckedResponse, path: JsonPath): unknown =>
+  response.isPlainJson ? findAtJsonPath(response.text, path, response.json, parseJson) : getAtJsonPath(response.json(), path);
 
 type Predicate = Pick<ResponseCheck, 'passes' | 'needsBody'> & { readonly description: string };
 
@@ -65,17 +84,17 @@ export function compileCheck(options: CheckOptions, recorder: Recorder | undefin
   return { name, passes, needsBody, isTiming, isInformational, ...sourceOf(options), series: recorder?.rate('checks', { check: name }) };
 }
 
-function sourceOf({ status, header, json, durationBelow }: CheckOptions): Pick<ResponseCheck, 'source' | 'find'> {
+function sourceOf({ status, header, json, durationBelow, urlContains, urlMatches }: CheckOptions): Pick<ResponseCheck, 'source' | 'find'> {
   if (status !== undefined) return { source: 'status', find: (response) => String(response.status) };
   if (header !== undefined) return { source: `header ${header}`, find: (response) => headerText(response, header.toLowerCase()) };
-  if (json !== undefined)
-    return { source: json, find: (response) => JSON.stringify(getAtJsonPath(response.json(), parseJsonPath(json) as JsonPath)) };
+  if (json !== undefined) return { source: json, find: (response) => JSON.stringify(valueAt(response, parseJsonPath(json) as JsonPath)) };
   if (durationBelow !== undefined) return { source: 'duration', find: (response) => `${response.durationMs.toFixed(1)} ms` };
+  if ((urlContains ?? urlMatches) !== undefined) return { source: URL_SOURCE, find: urlText };
   return { source: 'body', find: (response) => response.text };
 }
 
 function predicateOf(options: CheckOptions): Predicate {
-  const { status, header, json, bodyContains, bodyMatches, durationBelow } = options;
+  const { status, header, json, bodyContains, bodyMatches, urlContains, urlMatches, durationBelow } = options;
   if (status !== undefined) {
     const description = `status is ${status.map(([from, to]) => (from === to ? from : `${from}-${to}`)).join(' or ')}`;
     return { description, needsBody: false, passes: (response) => isStatusIn(response.status, status) };
@@ -95,12 +114,20 @@ function predicateOf(options: CheckOptions): Predicate {
     return {
       description: `${json} ${compare.description}`,
       needsBody: true,
-      passes: (response) => compare.holds(getAtJsonPath(response.json(), path), response),
+      passes: (response) => compare.holds(valueAt(response, path), response),
     };
   }
   if (bodyContains !== undefined || bodyMatches !== undefined) {
     const compare = compileComparison({ contains: bodyContains, matches: bodyMatches }, CHECK_RULES);
     return { description: `body ${compare.description}`, needsBody: true, passes: (response) => compare.holds(response.text, response) };
+  }
+  if (urlContains !== undefined || urlMatches !== undefined) {
+    const compare = compileComparison({ contains: urlContains, matches: urlMatches }, CHECK_RULES);
+    return {
+      description: `URL ${compare.description}`,
+      needsBody: false,
+      passes: (response) => compare.holds(urlText(response), response),
+    };
   }
   const limitMs = durationBelow ?? 0;
   return {
@@ -124,28 +151,56 @@ type Extractor = Pick<ResponseCapture, 'description' | 'needsBody' | 'extract'>;
 
 const textOrUndefined = (value: unknown): string | undefined => (value === undefined || value === null ? undefined : jsonText(value));
 
+const BODY: Extractor = { description: 'the body', needsBody: true, extract: (response) => response.text };
+
 function extractorOf(options: Exclude<CaptureOptions, string>): Extractor {
-  const { json, header, regex, pick, where, value } = options;
+  const { json, regex, pick = 'first' } = options;
+  const source = sourceExtractorOf(options);
+  if (regex === undefined) return source;
+  // For the first match, the rest of a long page need not be scanned. With `json`, `pick` has already chosen an item.
+  const isFirst = pick === 'first' || json !== undefined;
+  const patternFor = compilePattern(regex, isFirst ? '' : 'g');
+  const extract = (response: CheckedResponse): string | undefined => {
+    const pattern = patternFor(response);
+    if (pattern === undefined) return undefined;
+    const text = source.extract(response) ?? '';
+    const match = isFirst ? pattern.exec(text) : pickItem([...text.matchAll(pattern)], pick, response);
+    return match?.[1] ?? match?.[0];
+  };
+  return { description: source === BODY ? regex : `${regex} in ${source.description}`, needsBody: source.needsBody, extract };
+}
+
+const escapePattern = (text: string): string => text.replace(/[\\^$.*+?()[\]{}|-]/g, '\\$&');
+
+/** The result is undefined if a placeholder has no value, or makes the pattern invalid. */
+function compilePattern(regex: string, flags: string): (response: CheckedResponse) => RegExp | undefined {
+  const template = compileTemplate(regex, () => escapePattern);
+  if (template.constant !== undefined) {
+    const pattern = new RegExp(regex, flags);
+    return () => pattern;
+  }
+  return (response) => {
+    const rendered = response.render(template);
+    try {
+      return rendered === undefined ? undefined : new RegExp(rendered, flags);
+    } catch {
+      return undefined;
+    }
+  };
+}
+
+function sourceExtractorOf(options: Exclude<CaptureOptions, string>): Extractor {
+  const { json, header, pick, where, value } = options;
+  if (options.url) return { description: 'the final URL', needsBody: false, extract: urlText };
   if (options.status) return { description: 'the status', needsBody: false, extract: (response) => String(response.status) };
   if (json !== undefined) {
     if (pick !== undefined || where !== undefined || value !== undefined) return itemExtractorOf(json, options);
     const path = parseJsonPath(json) as JsonPath;
-    return { description: json, needsBody: true, extract: (response) => textOrUndefined(getAtJsonPath(response.json(), path)) };
+    return { description: json, needsBody: true, extract: (response) => textOrUndefined(valueAt(response, path)) };
   }
-  const headerName = header?.toLowerCase();
-  const readText = (response: CheckedResponse): string | undefined =>
-    headerName === undefined ? response.text : headerText(response, headerName);
-  if (headerName !== undefined && regex === undefined) return { description: `header ${header}`, needsBody: false, extract: readText };
-  if (regex === undefined) return { description: 'the body', needsBody: true, extract: (response) => response.text };
-  // For the first match, the rest of a long page need not be scanned.
-  const isFirst = pick === undefined || pick === 'first';
-  const pattern = new RegExp(regex, isFirst ? '' : 'g');
-  const extract = (response: CheckedResponse): string | undefined => {
-    const text = readText(response) ?? '';
-    const match = isFirst ? pattern.exec(text) : pickItem([...text.matchAll(pattern)], pick, response);
-    return match?.[1] ?? match?.[0];
-  };
-  return { description: headerName === undefined ? regex : `${regex} in header ${header}`, needsBody: headerName === undefined, extract };
+  if (header === undefined) return BODY;
+  const headerName = header.toLowerCase();
+  return { description: `header ${header}`, needsBody: false, extract: (response) => headerText(response, headerName) };
 }
 
 /** Captures a value from one item of a JSON array, or from one value of an object. */

@@ -1,17 +1,21 @@
 // Compiles a request of a scenario, once for all endpoints of a group: its templates, header fields, JSON paths,
 // patterns and metric series. At run time, a request without variables needs no string processing.
 
+import type { FileReader } from '../../base/file-reader.ts';
 import type { AuthOptions, HttpCallOptions } from '../../plan/http-call-schema.ts';
 import type { StatusRange } from '../../plan/option-schemas.ts';
 import type { StreamOptions } from '../../plan/stream-schema.ts';
-import { compileTemplate, joinTemplates, type Template } from '../../plan/template.ts';
+import { compileTemplate, isCookieName, joinTemplates, type Template } from '../../plan/template.ts';
 import { urlEscape } from '../../plan/template-filters.ts';
 import type { FailedCheck } from '../../stats/metrics/excused-requests.ts';
 import type { Recorder } from '../../stats/stats-types.ts';
 import { authorizationOf, type DigestLogin, digestLoginOf } from './auth.ts';
+import { type BodyEncoder, bodyEncoderOf } from './body-charset.ts';
 import { compileCapture, compileCheck, type ResponseCapture, type ResponseCheck } from './checks.ts';
+import { compileDestination, type Destination, defaultRedirectsMax } from './destination.ts';
+import { type HeaderSpellings, spellingsOf } from './header-spellings.ts';
 import { RecentMaxLatency } from './recent-max-latency.ts';
-import { compileBody, compileForm, type FileReader } from './request-body.ts';
+import { compileBody, compileForm } from './request-body.ts';
 import { ResponseDescriptions } from './request-error.ts';
 import { type CompiledStream, compileStream } from './stream/checked-stream.ts';
 import type { HttpRequest, HttpResponse, HttpSendOptions, RequestBody, SplitUrl } from './types.ts';
@@ -52,14 +56,12 @@ export interface RequestDefaults {
   /** The wait for a response that is normal, however fast the other responses were. */
   readonly overdueAfterMs?: number | undefined;
   readonly expect: readonly StatusRange[];
-  /**
-   * Maximum redirects to follow. The status of the last response is checked against `expect`. The default is 0,
-   * because an API that redirects to a login page has not served the request.
-   */
+  /** The group's limit of redirects. The status of the last response is checked against `expect`. */
   readonly redirectsMax?: number;
+  readonly redirected?: boolean | undefined;
   /** Keeps the beginning of expected responses too, for the examples of failed checks and captures. Meant for infrequent requests. */
   readonly keepsBodyStart: boolean;
-  readonly metricsOf?: (name: string, method: string) => RequestMetrics;
+  readonly metricsOf?: (name: string, followsRedirects: boolean) => RequestMetrics;
   /** Receives the check results. Without it, a failed check is only reported as an error. */
   readonly recorder?: Recorder;
 }
@@ -72,6 +74,8 @@ export interface CompiledRequest {
   readonly baseUrl: Template | undefined;
   readonly headers: readonly (readonly [string, Template])[];
   readonly body: Template<RequestBody> | undefined;
+  readonly spellings: HeaderSpellings | undefined;
+  readonly encodeBody: BodyEncoder | undefined;
   /** The parsed URL, if it has no variables. */
   readonly parsedUrl: SplitUrl | undefined;
   /** Header names and values, alternating, if they have no variables. */
@@ -80,6 +84,8 @@ export interface CompiledRequest {
   readonly constant: HttpRequest | undefined;
   /** Whether it uses entries of the scenario's `values` section. */
   readonly hasNamedValues: boolean;
+  readonly usesCookies: boolean;
+  readonly destination: Destination | null;
   readonly sendOptions: HttpSendOptions;
   readonly expect: readonly StatusRange[];
   /** Maximum retries after a 429 or 503 response. */
@@ -132,6 +138,10 @@ export function compileRequest(
   const parsedUrl = url.constant === undefined ? undefined : splitUrl(url.constant);
   const fields = withUrlCredentials(constantFields(headers), url.constant);
   const isConstant = parsedUrl !== undefined && fields !== undefined && (body === undefined || body.constant !== undefined);
+  const spellings = spellingsOf(Object.keys({ ...defaults.headers, ...source.headers }));
+  const encodeBody = compileEncoder(source, headers);
+  const usedNames = [url, body, ...headers.map(([, value]) => value)].flatMap((part) => part?.names ?? []);
+  const redirectsMax = source.redirects ?? defaultRedirectsMax(source, expect, defaults.redirectsMax);
   return {
     name,
     method,
@@ -141,13 +151,16 @@ export function compileRequest(
     body,
     parsedUrl,
     fields,
-    constant: isConstant ? { ...parsedUrl, method, headers: fields, body: body?.constant } : undefined,
-    hasNamedValues: [url, body, ...headers.map(([, value]) => value)].some((part) =>
-      part?.names.some((used) => used.startsWith('values.')),
-    ),
+    spellings,
+    encodeBody,
+    constant:
+      isConstant && encodeBody === undefined ? { ...parsedUrl, method, headers: fields, spellings, body: body?.constant } : undefined,
+    hasNamedValues: usedNames.some((used) => used.startsWith('values.')),
+    usesCookies: usedNames.some(isCookieName),
+    destination: compileDestination(source, defaults.redirected),
     sendOptions: {
       timeoutMs,
-      redirectsMax: defaults.redirectsMax ?? 0,
+      redirectsMax,
       body: needsBody ? 'text' : defaults.keepsBodyStart ? 'beginning' : 'count',
       expect,
       isIndependent: isRead && captures.length === 0 && stream === undefined && digest === null,
@@ -158,7 +171,7 @@ export function compileRequest(
     checks,
     captures,
     stream: stream && recorder && compileStream(stream, { name, timeoutMs, overdueAfterMs }, recorder),
-    metrics: defaults.metricsOf?.(name, method),
+    metrics: defaults.metricsOf?.(name, redirectsMax > 0),
     recentMaxLatency: new RecentMaxLatency(defaults.overdueAfterMs),
     descriptions: new ResponseDescriptions(),
   };
@@ -193,6 +206,12 @@ function compileHeaders(
   for (const [name, value] of [...Object.entries(defaults), ...Object.entries(source.headers)])
     fields.set(name.toLowerCase(), compileTemplate(value));
   return [...fields];
+}
+
+function compileEncoder(source: HttpCallOptions, headers: CompiledRequest['headers']): BodyEncoder | undefined {
+  const kind = (['json', 'form', 'text'] as const).find((key) => source[key] !== undefined);
+  const contentType = headers.find(([name]) => name === 'content-type')?.[1];
+  return kind && contentType && bodyEncoderOf(contentType.source, kind);
 }
 
 function constantFields(headers: CompiledRequest['headers']): string[] | undefined {

@@ -15,6 +15,8 @@ export interface CookieJar {
   readonly store: (from: SplitUrl, fields: CookieFields, nowMs: number) => void;
   /** Value of the Cookie header, or undefined when there is none to send. */
   readonly headerFor: (to: SplitUrl, nowMs: number) => string | undefined;
+  /** The value of the first cookie of this name that `to` would receive, or else of the newest one with the shortest path. */
+  readonly get: (name: string, to: SplitUrl | undefined, nowMs: number) => string | undefined;
   readonly clear: () => void;
 }
 
@@ -52,8 +54,22 @@ class EndpointCookieJar implements CookieJar {
     }
   }
 
-  headerFor({ origin, path }: SplitUrl, nowMs: number): string | undefined {
+  headerFor(to: SplitUrl, nowMs: number): string | undefined {
     if (this.#cookies.length === 0) return undefined;
+    const matching = this.#sentTo(to, nowMs);
+    if (matching.length === 0) return undefined;
+    return matching.map(({ name, value }) => (name === '' ? value : `${name}=${value}`)).join('; ');
+  }
+
+  get(name: string, to: SplitUrl | undefined, nowMs: number): string | undefined {
+    const isWanted = (cookie: Cookie): boolean => cookie.name === name && cookie.expiresMs > nowMs;
+    const sent = to && this.#sentTo(to, nowMs).find(isWanted);
+    if (sent !== undefined) return sent.value;
+    const widestLast = this.#cookies.filter(isWanted).sort((one, other) => other.path.length - one.path.length);
+    return widestLast.at(-1)?.value;
+  }
+
+  #sentTo({ origin, path }: SplitUrl, nowMs: number): Cookie[] {
     const host = hostOf(origin);
     const isSecureContext = isTrustworthy(origin, host);
     const matching = this.#cookies.filter(
@@ -63,10 +79,9 @@ class EndpointCookieJar implements CookieJar {
         pathMatches(path, cookie.path) &&
         (isSecureContext || !cookie.isSecure),
     );
-    if (matching.length === 0) return undefined;
     // Longer paths first, otherwise in creation order.
     if (matching.length > 1) matching.sort((one, other) => other.path.length - one.path.length);
-    return matching.map(({ name, value }) => (name === '' ? value : `${name}=${value}`)).join('; ');
+    return matching;
   }
 
   clear(): void {

@@ -155,7 +155,8 @@ export class HttpExchange implements HttpResponse {
     this.sentHeaders = headers;
     this.#isDispatching = true;
     try {
-      dispatcher.dispatch(headers === request.headers ? request : { ...request, headers }, this);
+      const isUnchanged = headers === request.headers && request.encodedBody === undefined;
+      dispatcher.dispatch(isUnchanged ? request : { ...request, headers, body: request.encodedBody ?? request.body }, this);
     } catch (error) {
       this.error = error as Error;
       this.#end('failed', options.nowMs);

@@ -9,24 +9,25 @@ import type { SecretKeeper } from '../../base/redactor.ts';
 import type { Rng } from '../../base/rng.ts';
 import type { SessionHistory } from '../../base/trace/session-history.ts';
 import { isStatusIn } from '../../plan/option-schemas.ts';
-import type { TemplateValues } from '../../plan/template.ts';
+import { COOKIE_PREFIX, COOKIE_SOURCE, type CookieSource, type TemplateValues } from '../../plan/template.ts';
 import type { AttemptReporter } from '../../stats/attempt-rows.ts';
 import type { Expectation } from '../../stats/delivery-account.ts';
 import { isClientError } from '../../stats/metrics/journey-metrics.ts';
 import { DigestAuthenticator } from './auth.ts';
-import { type CheckedResponse, lazyJson, type ResponseCheck } from './checks.ts';
+import { type CheckedResponse, lazyJson, type ResponseCheck, URL_SOURCE } from './checks.ts';
 import { HttpClient } from './client.ts';
 import type { CompiledRequest } from './compile-request.ts';
 import { type CookieJar, createCookieJar } from './cookies.ts';
+import { departureOf } from './destination.ts';
 import { cookieSecrets, EXCERPT_SOURCE_BYTES, excerpt, secretsSent } from './excerpt.ts';
 import { IN_FLIGHT_MS, OVERDUE_MS_MIN } from './recent-max-latency.ts';
-import { emptyListOf, missingItemFieldOf, renderRequest } from './render.ts';
+import { emptyListOf, missingCookieText, missingItemFieldOf, missingNamesOf, renderRequest } from './render.ts';
 import { describeResponse, requestErrorOf, traceFields } from './request-error.ts';
 import { BODY_TOO_LARGE } from './response-body.ts';
 import { retryAfterMs } from './retry-after.ts';
 import { CheckedStream } from './stream/checked-stream.ts';
 import type { HttpTransport } from './transport/transport.ts';
-import type { HttpRequest, HttpResponse, Redirection, RequestObserver } from './types.ts';
+import type { HttpRequest, HttpResponse, Redirection, RequestObserver, SplitUrl } from './types.ts';
 
 /** The part of an endpoint's context that is needed to make requests. */
 export interface HttpSessionContext extends UserNetwork, SecretKeeper, AttemptReporter, SessionHistory {
@@ -65,7 +66,7 @@ const COOKIE_CHECKS_MAX = 12;
 const RETRYABLE_STATUSES: ReadonlySet<number> = new Set([429, 503]);
 const BEFORE_HINT_LENGTH_MAX = 150;
 
-export class HttpSession implements RequestObserver {
+export class HttpSession implements RequestObserver, CookieSource {
   /** Time at which the last request ended, whatever its outcome. */
   lastEndMs = 0;
   /** If set, it receives the key of each value that is captured from a response with an expected status. */
@@ -99,7 +100,9 @@ export class HttpSession implements RequestObserver {
   #digestAuthenticator: DigestAuthenticator | null = null;
   /** Retry-After of the last 429 or 503 response to this request, or 0 if there was none. */
   retryAfterMs = 0;
-  #captured: Record<string, string> = {};
+  /** Whether this request has followed a redirect, in any of its attempts. */
+  hasFollowedRedirect = false;
+  #captured: Record<string, string>;
   /** The captures that resetIteration() keeps, or null if it keeps nothing. */
   #persistentCaptures: TemplateValues | null = null;
   #forks: HttpSession[] | null = null;
@@ -115,10 +118,22 @@ export class HttpSession implements RequestObserver {
     this.#transport = transport;
     this.#context = context;
     this.#cookies = cookies;
+    this.#captured = this.#initialValues();
     this.#client = new HttpClient(
       { transport, cookies, observer: this, network: context, user: context, session: context.historyOwner ?? context },
       sibling,
     );
+  }
+
+  /** The cookies travel with the captures, so every template that can use a capture can use a cookie. */
+  #initialValues(): TemplateValues {
+    return this.#cookies === null ? {} : { [COOKIE_SOURCE]: this };
+  }
+
+  cookieValue(name: string, url: SplitUrl | undefined): string | undefined {
+    const value = this.#cookies?.get(name, url, this.#transport.clock.nowMs());
+    if (value !== undefined) this.#context.noteValue?.(COOKIE_PREFIX + name, value);
+    return value;
   }
 
   /** The captured values, keyed by their template names (captured.NAME). */
@@ -161,7 +176,7 @@ export class HttpSession implements RequestObserver {
   resetIteration(): void {
     const persistent = this.#persistentCaptures;
     const latest = this.#captured;
-    this.#captured = {};
+    this.#captured = this.#initialValues();
     this.#droppedCookies = null;
     if (persistent === null) return this.#cookies?.clear();
     for (const name of Object.keys(persistent)) this.#captured[name] = latest[name] ?? (persistent[name] as string);
@@ -226,6 +241,7 @@ export class HttpSession implements RequestObserver {
     this.#current = compiled;
     this.retryAfterMs = 0;
     this.#retries = 0;
+    this.hasFollowedRedirect = false;
     this.#isChallenged = false;
     this.#hasFailedCheck = false;
     let response = await this.#send(request, dueMs, compiled);
@@ -261,7 +277,11 @@ export class HttpSession implements RequestObserver {
     const list = emptyListOf(compiled, this.#context.values, this.#captured);
     if (list !== undefined) return this.failUnsent(compiled, 'not-a-list', `${compiled.name}: random.pick found no item in ${list}`);
     const field = missingItemFieldOf(compiled, this.#context.values, this.#captured);
-    if (field === undefined) return this.#reportGeneratorError('cannot-render', problem);
+    if (field === undefined) {
+      const noCookie = missingCookieText(missingNamesOf(compiled, this.#context.values, this.#captured));
+      if (noCookie === undefined) return this.#reportGeneratorError('cannot-render', problem);
+      return this.failUnsent(compiled, 'missing-cookie', `${compiled.name}: ${noCookie}`);
+    }
     const hint = `if it is optional, put the request under the loop's \`requests\` with \`if: '\${${field}}'\``;
     this.failUnsent(compiled, 'missing-field', `${compiled.name}: the target sent no ${field}; ${hint}`);
   }
@@ -289,7 +309,7 @@ export class HttpSession implements RequestObserver {
             captured: this.#captured,
             random: rng.float,
             trace: this.#transport.trace,
-            excerpt: (data) => this.#excerptEvent(data, this.#client.progress),
+            excerpt: (data) => this.#excerpt(data, this.#client.progress),
           });
     const authorized = digest === null ? request : (this.#digestAuthenticator?.authorize(request) ?? request);
     return this.#client.send(authorized, dueMs, sendOptions, this.#stream?.reader);
@@ -339,6 +359,7 @@ export class HttpSession implements RequestObserver {
     const waitedMs = this.#redirectsMs + endMs - response.dispatchedMs;
     if (redirection === 'followed') {
       this.#redirectsMs = waitedMs;
+      this.hasFollowedRedirect = true;
       return metrics?.addRedirect?.(response);
     }
     const isFinal = ended === 'answered' && redirection === 'none';
@@ -348,6 +369,7 @@ export class HttpSession implements RequestObserver {
       ended === 'interrupted'
         ? this.#wasOnTime(compiled, response, waitedMs)
         : this.#retryAtMs !== null || (isFinal && isStatusIn(status, compiled.expect));
+    const hasDeparted = isFinal && this.#checkDestination(compiled, response);
     metrics?.add(
       response,
       this.#retryAtMs === null ? this.#isExpected : null,
@@ -359,7 +381,17 @@ export class HttpSession implements RequestObserver {
     if (redirection === 'too-many') {
       const example = `${compiled.name}: still redirected after ${response.redirects} redirects, at ${response.request.path}`;
       this.#context.fail('redirect-limit', example, { request: compiled.name, ...traceFields(response) });
-    } else if (!this.#isExpected && redirection !== 'refused') this.#reportFailure(compiled, response);
+    } else if (!this.#isExpected && !hasDeparted && redirection !== 'refused') this.#reportFailure(compiled, response);
+  }
+
+  /** Fails a request that has an expected status at the wrong place, and then returns true. */
+  #checkDestination({ name, destination }: CompiledRequest, response: HttpResponse): boolean {
+    if (destination === null || !this.#isExpected || this.#retryAtMs !== null) return false;
+    const departure = departureOf(destination, response, this.hasFollowedRedirect, this.#context.values, this.#captured);
+    if (departure === null) return false;
+    this.#isExpected = false;
+    this.#context.fail(departure.cause, `${name} ${departure.text}`, { request: name, ...traceFields(response) });
+    return true;
   }
 
   /** Whether an interrupted request was not yet overdue. */
@@ -466,9 +498,11 @@ export class HttpSession implements RequestObserver {
     const problem = hasBodyText ? response.bodyProblem : null;
     const checked: CheckedResponse = {
       status,
+      url: response.request,
       headers: () => response.headers,
       text,
       json: lazyJson(text),
+      isPlainJson: true,
       durationMs: endMs - chainDueMs,
       random: this.#context.rng.float,
       render: (template) => template.constant ?? template.render(this.#context.values, this.#captured),
@@ -478,8 +512,9 @@ export class HttpSession implements RequestObserver {
       const passed = check.passes(checked);
       isRight &&= passed || check.isInformational;
       this.#recordCheck(check, passed, checked, status);
-      if (!passed && !(check.needsBody && problem !== null))
-        this.#failResponse(compiled, response, `check-failed:${check.name}`, (description) => `${name} ${description}`);
+      if (passed || (check.needsBody && problem !== null)) continue;
+      const subject = check.source === URL_SOURCE ? `${name} ended at ${this.#excerpt(check.find(checked) ?? '', response)} and` : name;
+      this.#failResponse(compiled, response, `check-failed:${check.name}`, (description) => `${subject} ${description}`);
     }
     if (!this.#reportEventChecks(compiled, response)) isRight = false;
     // The body could not be decoded, so failed body checks would be misleading.
@@ -516,7 +551,7 @@ export class HttpSession implements RequestObserver {
       isRight &&= passed;
       this.#recordCheck(check, passed, event, response.status);
       if (passed) continue;
-      const example = `${name} sent the event: ${this.#excerptEvent(event.text, response)}`;
+      const example = `${name} sent the event: ${this.#excerpt(event.text, response)}`;
       this.#context.fail(`check-failed:${check.name}`, example, { request: name, ...traceFields(response) });
     }
     return isRight;
@@ -530,7 +565,7 @@ export class HttpSession implements RequestObserver {
     this.#account(false);
   }
 
-  #excerptEvent(data: string, response: HttpResponse): string {
+  #excerpt(data: string, response: HttpResponse): string {
     const secrets = [...secretsSent(response.request), ...cookieSecrets(this.#cookies, response)];
     return excerpt(data.slice(0, EXCERPT_SOURCE_BYTES), secrets, this.#context.redactor);
   }

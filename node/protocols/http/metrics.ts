@@ -7,6 +7,7 @@
 import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
 import { CLIENT_ERRORS, FAILED_CHECKS, failedCheckTags, HTTP_FAILURE_ROLE } from '../../stats/metrics/excused-requests.ts';
 import {
+  AFTER_LOGIN,
   CONTENT_FAILED,
   EMPTY_LISTS,
   FAILURE_STREAK,
@@ -132,8 +133,8 @@ export const httpMetrics: readonly MetricDeclaration[] = [
     name: REDIRECTED,
     kind: 'counter',
     unit: 'count',
-    help: 'requests that were redirected to another page, by destination',
-    tags: ['name', 'to'],
+    help: 'requests that were redirected to another page, by destination; `after:login` marks a return to a login page after the login',
+    tags: ['name', 'to', 'after'],
   },
   {
     name: COOKIES_IGNORED,
@@ -219,7 +220,13 @@ function redirectDestination(response: HttpResponse, followsRedirects: boolean):
 const formatDestination = ({ origin, path }: SplitUrl): string => `${origin}${path.replace(/\?.*$/s, '')}`.slice(0, DESTINATION_LENGTH_MAX);
 
 /** Creates the metric recorders for one request of the scenario. Each series is resolved once. */
-export function createRequestMetrics(recorder: Recorder, name: string, method: string, followsRedirects: boolean): RequestMetrics {
+export function createRequestMetrics(
+  recorder: Recorder,
+  name: string,
+  method: string,
+  followsRedirects: boolean,
+  isAfterLogin = false,
+): RequestMetrics {
   const service = recorder.trend('http_req_service', { name });
   const waiting = recorder.trend('http_req_waiting', { name });
   const blocked = recorder.trend('http_req_blocked', { name });
@@ -245,7 +252,7 @@ export function createRequestMetrics(recorder: Recorder, name: string, method: s
   const countDestination = (to: string): void => {
     let found = destinations.get(to);
     if (found === undefined && destinations.size < DESTINATIONS_MAX) {
-      found = recorder.counter(REDIRECTED, { name, to });
+      found = recorder.counter(REDIRECTED, { name, to, ...(isAfterLogin && isLoginPage(to) && AFTER_LOGIN) });
       destinations.set(to, found);
     }
     if (found === undefined) otherDestinations ??= recorder.counter(REDIRECTED, { name, ...UNSORTED_TAGS });

@@ -27,5 +27,8 @@ export function redirectedRequest(request: HttpRequest, response: HttpResponse):
     const isDropped = (isCrossOrigin && SENSITIVE_HEADERS.has(name)) || (becomesGet && name.startsWith('content-'));
     if (!isDropped) headers.push(name, request.headers[index + 1] as string);
   }
-  return { ...url, method: becomesGet ? 'GET' : request.method, headers, body: becomesGet ? undefined : request.body };
+  const { method, spellings, body, encodedBody } = request;
+  return becomesGet
+    ? { ...url, method: 'GET', headers, spellings, body: undefined }
+    : { ...url, method, headers, spellings, body, encodedBody };
 }

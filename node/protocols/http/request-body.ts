@@ -3,12 +3,10 @@
 
 import { randomBytes } from 'node:crypto';
 import { basename, extname } from 'node:path';
+import type { FileReader } from '../../base/file-reader.ts';
 import type { FormOptions, HttpCallOptions, PartOptions } from '../../plan/http-call-schema.ts';
 import { compileJsonTemplate, compileTemplate, joinTemplates, type Template } from '../../plan/template.ts';
 import type { RequestBody } from './types.ts';
-
-/** Returns the contents of a scenario file, given a path such as ./like/this. */
-export type FileReader = (path: string) => Buffer;
 
 export interface CompiledBody {
   readonly body: Template<RequestBody>;

@@ -4,6 +4,7 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import { TextDecoder } from 'node:util';
 import { brotliDecompressSync, constants, gunzipSync, inflateRawSync, inflateSync, zstdDecompressSync } from 'node:zlib';
+import { gunzipFastPath } from '../native/gunzip.ts';
 
 export interface BodyText {
   readonly text: string;
@@ -31,7 +32,7 @@ const RECENT_BYTES_MAX = 256 * 1024;
 const gunzip: Decompress = (compressed, options) => {
   const cached = recentBodies.find((each) => each.compressed.equals(compressed));
   if (cached !== undefined) return cached.plain;
-  const plain = gunzipSync(compressed, options);
+  const plain = gunzipFastPath.get()?.(compressed) ?? gunzipSync(compressed, options);
   if (compressed.length + plain.length <= RECENT_BYTES_MAX) recentBodies.unshift({ compressed, plain });
   if (recentBodies.length > RECENT_MAX) recentBodies.pop();
   return plain;

@@ -1,10 +1,10 @@
 // Compiles the `before` and `after` requests of an endpoint, once per group, with one duration series per request name.
 
 import type { z } from 'zod';
+import type { FileReader } from '../../base/file-reader.ts';
 import type { hookCallSchema } from '../../plan/http-call-schema.ts';
 import type { Recorder } from '../../stats/stats-types.ts';
 import { compileRequest, type RequestMetrics } from './compile-request.ts';
-import type { FileReader } from './request-body.ts';
 import type { RequestStep } from './request-steps.ts';
 
 export type SetupRequestOptions = z.output<typeof hookCallSchema>;
@@ -20,7 +20,7 @@ export function compileSetupRequests(
     const { method, timeout: timeoutMs, expect, think, repeat = 1 } = options;
     const metricsOf = (name: string): RequestMetrics => {
       const duration = recorder.trend(metric, { name });
-      return { add: ({ ended, dueMs, endMs }) => void (ended !== 'interrupted' && duration.record(endMs - dueMs)), giveUp() {} };
+      return { add: ({ ended, chainDueMs, endMs }) => void (ended !== 'interrupted' && duration.record(endMs - chainDueMs)), giveUp() {} };
     };
     return {
       call: compileRequest(options, { method, timeoutMs, expect, keepsBodyStart: true, metricsOf, recorder, readFile }),

@@ -4,6 +4,7 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import type { StatusRange } from '../../plan/option-schemas.ts';
 import type { AttemptResponse, AttemptRoute } from '../../stats/attempt-rows.ts';
+import type { HeaderSpellings } from './header-spellings.ts';
 
 /** A URL split into the origin, by which connections are pooled, and the request target. Created by url.ts. */
 export interface SplitUrl {
@@ -20,7 +21,10 @@ export interface HttpRequest extends SplitUrl {
   readonly method: string;
   /** Alternating lowercase names and values. `host` and `content-length` are added automatically. */
   readonly headers: readonly string[];
+  readonly spellings?: HeaderSpellings | undefined;
   readonly body: RequestBody | undefined;
+  /** Sent in place of a body whose charset is not UTF-8. Examples show the text, in which they can find the secrets. */
+  readonly encodedBody?: Buffer | undefined;
   /**
    * As in browsers, the request is sent again, whatever its method, if a reused connection is reset at once. This is for
    * requests whose failure would end a session that a real user keeps.

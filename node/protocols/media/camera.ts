@@ -19,6 +19,8 @@ export interface PictureGroup {
 export interface CameraInit {
   readonly sender: number;
   readonly stampIntervalMs: number;
+  /** Whether a file that has no room for stamps gains filler. */
+  readonly addsFiller: boolean;
   readonly runStartMs: number;
   /** Returns the time from the start of the run. */
   readonly nowMs: () => number;
@@ -27,6 +29,7 @@ export interface CameraInit {
 export class Camera {
   readonly sender: number;
   readonly stampIntervalMs: number;
+  readonly addsFiller: boolean;
   readonly #init: CameraInit;
   readonly #colors: ColorSequence;
   #stampedMs = Number.NEGATIVE_INFINITY;
@@ -37,6 +40,7 @@ export class Camera {
   constructor(init: CameraInit) {
     this.sender = init.sender;
     this.stampIntervalMs = init.stampIntervalMs;
+    this.addsFiller = init.addsFiller;
     this.#init = init;
     this.#colors = new ColorSequence(init.sender);
   }

@@ -40,6 +40,8 @@ export interface PacketScript {
   readonly isMarked?: boolean | undefined;
   /** The audio is one generated packet: a tone in G.711, and otherwise bytes that decode to noise. */
   readonly isPattern?: boolean;
+  /** It is a recording that leaves room for others in a mix (marks/recording.ts). */
+  readonly isQuiet?: boolean;
 }
 
 /** With all headers, this fills a 1,500-byte Ethernet frame. */

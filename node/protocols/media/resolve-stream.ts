@@ -2,6 +2,7 @@
 // endpoint. The results are derived files of the run's bundle, so nodes need neither the originals nor ffmpeg.
 
 import { existsSync } from 'node:fs';
+import type { ValidationEnvironment } from '../../api/endpoint.ts';
 import type { DerivedFiles } from '../../api/user-code.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import { CONVERSION_FAILED, conversionNote } from './clip/conversion.ts';
@@ -11,7 +12,7 @@ import type { ClipRequest } from './clip/types.ts';
 import { type AudioOptions, clipOfStream, type FileVideoOptions, type StreamOptions } from './stream-options.ts';
 import { captureNotes, type MediaFileAccess } from './stream-scripts.ts';
 
-type Environment = Pick<DerivedFiles, 'derive'>;
+type Environment = Pick<DerivedFiles, 'derive'> & Pick<ValidationEnvironment, 'isInVerifiedMeeting'>;
 /** What a protocol can send. The first codec is that of the built-in clip and of a conversion. */
 export type VideoSupport = Pick<ClipRequest, 'codecs' | 'isBaselineOnly'>;
 
@@ -41,7 +42,7 @@ export function resolveStream<Options extends StreamOptions | undefined>(
   const conflicts = conflictsWithFile(stream, key);
   if (conflicts.length > 0) return fail(...conflicts);
   const request: ClipRequest = isAudio
-    ? { file, codecs: ['opus'] }
+    ? { file, codecs: ['opus'], isQuiet: environment.isInVerifiedMeeting }
     : { ...stream, ...support, codecs: stream.codec === undefined ? support.codecs : [stream.codec] };
   const clip = resolveClip(request, environment, `${key}.file`);
   return clip.ok ? ok({ ...stream, clip: clip.value } as unknown as Options) : clip;

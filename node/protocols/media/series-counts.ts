@@ -44,6 +44,11 @@ export class SeriesCounts {
 /** Buckets of 0.25 ms up to 100 ms. The last one holds everything later. */
 const BUCKETS_PER_MS = 4;
 const BUCKETS = 401;
+/**
+ * One second of one audio stream. A window with fewer packets, as when the first call starts just before its end, counts the
+ * rest as on time. Otherwise a single late packet would be its 95th percentile.
+ */
+const PACKETS_MIN = 50;
 
 export class LatenessMeter {
   readonly #buckets = new Uint32Array(BUCKETS);
@@ -57,8 +62,9 @@ export class LatenessMeter {
 
   /** Returns the upper edge in ms of the bucket that contains the percentile (0 to 100), or 0 without samples, and resets the histogram. */
   takePercentile(percentile: number): number {
-    const rank = (this.#count * percentile) / 100;
-    let cumulative = 0;
+    const count = Math.max(this.#count, PACKETS_MIN);
+    const rank = (count * percentile) / 100;
+    let cumulative = count - this.#count;
     let bucket = 0;
     while (this.#count > 0 && bucket < BUCKETS) {
       cumulative += this.#buckets[bucket++] as number;

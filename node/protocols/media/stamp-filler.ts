@@ -1,5 +1,6 @@
 // Makes room for stamps (send-stamp.ts) in encoded video, with filler at the end of a frame that decoders ignore.
 
+import type { Camera } from './camera.ts';
 import { type PacketScript, type ScriptPacket, VIDEO_PACKET_BYTES } from './packet-script.ts';
 import { STAMP_BYTES } from './send-stamp.ts';
 import { COLOR_MS } from './visual-marks.ts';
@@ -51,11 +52,14 @@ function addFillers(script: PacketScript, intervalMs: number): PacketScript {
 /** A script belongs to one group, whose streams all have the same interval. */
 const stampableScripts = new WeakMap<PacketScript, PacketScript>();
 
-/** Returns the script of a clip with filler in one delta frame of each interval. Synthetic video has filler already. */
-export function stampableScriptOf(script: PacketScript, intervalMs: number): PacketScript {
-  if (!script.isClip) return script;
+/**
+ * Returns the script of a clip with filler in one delta frame of each interval, if the scenario has asked for that with a view
+ * or with the marked clip. Synthetic video has filler already.
+ */
+export function stampableScriptOf(script: PacketScript, { addsFiller, stampIntervalMs }: Camera): PacketScript {
+  if (!script.isClip || !(addsFiller || script.isMarked)) return script;
   // The groups of the marked clip are played in any order, so each needs its own filler.
-  const stampable = stampableScripts.get(script) ?? addFillers(script, script.isMarked ? COLOR_MS : intervalMs);
+  const stampable = stampableScripts.get(script) ?? addFillers(script, script.isMarked ? COLOR_MS : stampIntervalMs);
   stampableScripts.set(script, stampable);
   return stampable;
 }

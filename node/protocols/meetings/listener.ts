@@ -5,6 +5,7 @@ import { allowsSilence, DELIVERY_LIMITS, type Expectation, type ExpectationOptio
 import { type ListenerOutcome, type MeetingCause, SPEAKERS_STREAM } from '../../stats/metrics/meeting-metrics.ts';
 import { type AudioJudge, mosOf, mosOfRFactor, outageMos, type QualityInput } from '../media/emodel.ts';
 import { mediaHistoryOf } from '../media/history/media-history.ts';
+import { SLOT_CODES } from '../media/marks/format.ts';
 import type { MemberId } from './activity.ts';
 import { FindingReporter } from './finding-reporter.ts';
 import { type Finding, type LedgerEvents, ListenerLedger } from './ledger.ts';
@@ -17,6 +18,9 @@ import type { Membership } from './types.ts';
 const UNUSABLE_MOS = mosOfRFactor(50);
 const UNUSABLE_AUDIO: readonly MeetingCause[] = ['speaker-missing', 'crosstalk', 'own-echo', 'audio-quiet', 'audio-noisy', 'audio-clipped'];
 const NO_SPEAKERS: readonly MeetingCause[] = ['audio-silent', 'meeting-unheard'];
+const ABSENCES: readonly MeetingCause[] = [...NO_SPEAKERS, 'speaker-missing'];
+/** The longest delay that marks can reveal. For this long, a new member that hears nobody may be hearing everybody late. */
+const DELAY_MS_MAX = SLOT_CODES * SLOT_MS;
 /** The delivery account waits this long for a suspicion to be settled, so that a fault counts from its first sign. */
 const SUSPICION_MS_MAX = 15_000;
 const EXPECTATION_OPTIONS: ExpectationOptions = { withinMs: 0, intervalMs: SUSPICION_MS_MAX, areFaultsConfirmed: true };
@@ -40,6 +44,8 @@ export class MeetingListener implements AudioJudge {
   /** When the first mark of another member arrived, even if a late generator keeps that mark from being judged. */
   firstOnsetMs: number | null = null;
   suspects: readonly MemberId[] = [];
+  /** The speakers that should send spoken marks. */
+  tonelessSpeakers: readonly MemberId[] = [];
   /** Takes the delay of each mark that is measured. */
   onDelay: ((speaker: MemberId, delayMs: number) => void) | undefined;
   readonly #membership: Membership;
@@ -50,6 +56,9 @@ export class MeetingListener implements AudioJudge {
   /** The same for marks, which a degraded link can destroy without causing silence. */
   #firstMarkSlot = 0;
   #causes: readonly MeetingCause[] = [];
+  /** The absences whose errors wait, because a long delay may yet explain them. They count as faults nevertheless. */
+  #unexplained: Map<MeetingCause, Finding> | undefined;
+  #firstListenedMs: number | undefined;
   #expectation: Expectation | null = null;
   #measuredMs = 0;
   #lastHeardMs = Number.NEGATIVE_INFINITY;
@@ -74,19 +83,22 @@ export class MeetingListener implements AudioJudge {
   /** The audio up to now proves nothing, because the call was not in its meeting or the generator has lost packets. */
   restart(): void {
     this.#firstSlot = Math.ceil(this.#membership.nowMs() / SLOT_MS);
+    this.#firstListenedMs ??= this.#membership.nowMs();
     this.ledger?.interrupt();
   }
 
   advance({ slot, isJoining, obstacle }: ListeningSlot): void {
-    const { call, session, nowMs } = this.#membership;
+    const { id, call, session, nowMs, slotAt } = this.#membership;
     const { ledger } = this;
     const { impairment } = session;
     const subscriptions = call.subscriptions(ledger !== null);
     const publishersMax = subscriptions - this.#membership.unreportedPublishers;
+    if (!this.#mayHearLate()) this.#explainAbsence();
     if (subscriptions === 0 || impairment === 'offline') {
       this.restart();
       this.#expectation?.suspend();
       this.suspects = [];
+      this.tonelessSpeakers = [];
       return;
     }
     if (slot >= this.#firstSlot) this.#watchSilence(slot, publishersMax);
@@ -95,6 +107,8 @@ export class MeetingListener implements AudioJudge {
       // The codec is known only from the first packet on.
       this.#closeExpectation();
       this.suspects = [];
+      // Even without a decoder, a spoken mark tells noise suppression from a silent mix.
+      this.tonelessSpeakers = this.#silence.isInDoubt ? slotAt(slot).speakers.filter((speaker) => speaker !== id) : [];
       return this.#report([]);
     }
     if (impairment !== 'none') {
@@ -105,6 +119,7 @@ export class MeetingListener implements AudioJudge {
     ledger.advance(slot, nowMs(), { isExpecting, isJoining, publishersMax });
     this.#report(this.#judgeActiveSpeakers(ledger, slot));
     this.suspects = ledger.suspects;
+    this.tonelessSpeakers = ledger.tonelessSpeakers;
     if (impairment === 'none') this.#account(false);
     else this.#expectation?.suspend();
   }
@@ -115,6 +130,7 @@ export class MeetingListener implements AudioJudge {
       this.#report(this.ledger.judge(true));
       this.#account(true);
     }
+    this.#explainAbsence();
     this.#closeExpectation();
     const outcome = this.#outcome ?? (call.subscriptions(true) > 0 ? 'no-speaker' : null);
     if (outcome !== null) verify?.series.countListener(outcome);
@@ -141,17 +157,19 @@ export class MeetingListener implements AudioJudge {
 
   #watchSilence(slot: number, publishersMax: number): void {
     const { id, slotAt } = this.#membership;
-    const { publishers, speakers, sounding } = slotAt(slot);
+    const { publishers, speakers, sounding, marks } = slotAt(slot);
     const isWaiting = this.firstOnsetMs === null || (slot + 1) * SLOT_MS <= this.firstOnsetMs;
     if (isWaiting && speakers.every((speaker) => speaker === id)) this.#aloneMs += SLOT_MS;
     if (this.#mayBeSilent()) return this.#silence.reset();
     const isSentBySelf = sounding.includes(id);
     const toneless = this.ledger?.countToneless(sounding) ?? 0;
     const unsubscribed = Math.max(0, publishers.length - Number(publishers.includes(id)) - publishersMax);
+    const hasSpokenMark = marks.some(({ speaker, isSpoken, isIntact }) => isSpoken && isIntact && speaker !== id);
     this.#silence.add({
       isReceived: this.lastSoundMs >= slot * SLOT_MS,
       isSentByOthers: sounding.length - Number(isSentBySelf) - toneless > unsubscribed,
       isSentBySelf,
+      mayBeOnlyTones: this.ledger !== null && !(hasSpokenMark && unsubscribed === 0),
     });
   }
 
@@ -191,10 +209,27 @@ export class MeetingListener implements AudioJudge {
     for (const finding of findings) {
       // Packets that do not arrive have causes of their own.
       const isKnown = this.#causes.includes(finding.cause) || (finding.cause === 'audio-silent' && this.#arePacketsMissing);
-      if (isKnown) this.#reporter.update(finding);
+      const isWaiting = isKnown ? this.#unexplained?.has(finding.cause) : ABSENCES.includes(finding.cause) && this.#mayHearLate();
+      if (isWaiting) this.#unexplained = (this.#unexplained ?? new Map()).set(finding.cause, finding);
+      else if (isKnown) this.#reporter.update(finding);
       else this.#reporter.begin(finding);
     }
     this.#causes = findings.map(({ cause }) => cause);
+  }
+
+  #mayHearLate(): boolean {
+    return this.ledger !== null && !this.hasHeard && this.#membership.nowMs() - (this.#firstListenedMs ?? 0) < DELAY_MS_MAX;
+  }
+
+  /** Reports the absences that have waited and still last, or else the first one, unless its audio may only have been late. */
+  #explainAbsence(): void {
+    if (this.#unexplained === undefined) return;
+    const findings = [...this.#unexplained.values()];
+    this.#unexplained = undefined;
+    const lasting = findings.filter(({ cause }) => this.#causes.includes(cause));
+    const hasUndecodedSound = this.#expectation === null && Number.isFinite(this.lastSoundMs);
+    const mayBeLate = this.hasHeard ? (this.ledger?.delayMs ?? 0) > (this.#membership.verify?.maxDelay ?? 0) : hasUndecodedSound;
+    for (const finding of lasting.length > 0 || mayBeLate ? lasting : findings.slice(0, 1)) this.#reporter.begin(finding);
   }
 
   /** Only time with evidence is counted: it ends with a fault or with a mark that was heard. */

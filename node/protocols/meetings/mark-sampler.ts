@@ -27,7 +27,8 @@ export interface MarkSample {
 }
 
 type State =
-  | { readonly name: 'idle' | 'reserved'; readonly untilMs: number }
+  | { readonly name: 'idle'; readonly untilMs: number }
+  | { readonly name: 'reserved'; readonly startMs: () => number }
   | { readonly name: 'recording'; readonly excerpt: Excerpt; requestDueMs: number }
   | { readonly name: 'decoding'; readonly period: Period; roster?: VideoRoster; frames?: MarkSample['frames'] };
 
@@ -57,8 +58,8 @@ export class MarkSampler {
   advance(knownSlot: number): MarkSample | null {
     const nowMs = this.#membership.nowMs();
     if (this.#state.name === 'idle' && nowMs >= this.#state.untilMs)
-      this.#state = { name: 'reserved', untilMs: this.#queue.reserve(nowMs) };
-    if (this.#state.name === 'reserved' && nowMs >= this.#state.untilMs) this.#record();
+      this.#state = { name: 'reserved', startMs: this.#queue.reserveInLine(nowMs) };
+    if (this.#state.name === 'reserved' && nowMs >= this.#state.startMs()) this.#record();
     const state = this.#state;
     if (state.name === 'recording') this.#continueRecording(state, nowMs);
     if (state.name !== 'decoding' || knownSlot < lastSlotOf(state.period)) return null;
@@ -71,7 +72,8 @@ export class MarkSampler {
 
   /** Skips the pause after a sample. A confirmation does not wait for its turn either, which delays later turns instead. */
   repeat(isConfirmation: boolean): void {
-    this.#state = { name: 'reserved', untilMs: this.#queue.reserve(this.#membership.nowMs()) };
+    const startMs = this.#queue.reserve(this.#membership.nowMs());
+    this.#state = { name: 'reserved', startMs: () => startMs };
     if (isConfirmation) this.#record();
   }
 

@@ -8,9 +8,20 @@ import type { AudioListener } from '../media/marks/audio-tap.ts';
 import { DecodeBatch } from '../media/marks/decode-batch.ts';
 import { type HeardMark, isMarkCodec, MARK_MS, MEETING_CODES, SLOT_CODES, SYLLABLE_CODES } from '../media/marks/format.ts';
 import type { Voice } from '../media/marks/voice.ts';
-import { ACTIVITY, type ActivityReport, type MemberId, type SentMark } from './activity.ts';
+import { ACTIVITY, type ActivityReport, type SentMark } from './activity.ts';
 import { type ListeningSlot, MeetingListener } from './listener.ts';
-import { hasTurn, isIdleSlot, isMarkDue, isMarkSpoken, type MarkHistory, mayPlayRecording, mustYield, SLOT_MS } from './schedule.ts';
+import {
+  hasTurn,
+  isDoubtedMarkDue,
+  isIdleSlot,
+  isMarkDue,
+  isMarkSpoken,
+  type MarkHistory,
+  type MeetingSlot,
+  mayPlayRecording,
+  mustYield,
+  SLOT_MS,
+} from './schedule.ts';
 import { SILENT_MS } from './silence-watch.ts';
 import type { MeetingCall, Membership } from './types.ts';
 import { MeetingViewer } from './viewer.ts';
@@ -51,6 +62,11 @@ export interface SlotStart {
   readonly isDisturbed: boolean;
 }
 
+function append(list: number[] | undefined, items: readonly number[]): number[] {
+  list?.push(...items);
+  return list ?? [...items];
+}
+
 /** All members share it, as they share the Opus library. */
 const decodeBatch = new DecodeBatch();
 
@@ -82,7 +98,8 @@ export class MeetingMember implements AudioListener {
     this.#onClose = onClose;
     const { id, video, session, nowMs } = membership;
     if (video === undefined) return;
-    this.camera = new Camera({ sender: id, stampIntervalMs: video.stampIntervalMs, runStartMs: session.runStartMs, nowMs });
+    const { stampIntervalMs, addsFiller } = video;
+    this.camera = new Camera({ sender: id, stampIntervalMs, addsFiller, runStartMs: session.runStartMs, nowMs });
     this.viewer = new MeetingViewer(membership, video);
     this.#listener.onDelay = (speaker, delayMs) => this.viewer?.account.noteAudioDelay(speaker, delayMs);
   }
@@ -113,10 +130,6 @@ export class MeetingMember implements AudioListener {
     this.#onClose(this.#mark);
   }
 
-  get tonelessSpeakers(): readonly MemberId[] {
-    return this.#listener.ledger?.tonelessSpeakers ?? [];
-  }
-
   hasTurn(turn: number): boolean {
     return hasTurn(this.#membership.id, turn, this.#membership.slotAt(this.#knownSlot));
   }
@@ -138,8 +151,8 @@ export class MeetingMember implements AudioListener {
       if (isDisturbed) this.#listener.restart();
       if (isDisturbed && this.#mark !== null) this.#mark.isIntact = false;
       this.#listener.advance({ slot: knownSlot, isJoining: this.#isJoiningIn(knownSlot), obstacle: this.#obstacle });
-      report.suspects.push(...this.#listener.suspects);
       this.viewer?.advance({ slot: start.slot, knownSlot, isExcused: isDisturbed || this.#isJoiningIn(start.slot) });
+      if (verify !== null) this.#addDoubts(report);
       if (call.isPublisher) this.#addActivity(report);
     }
     this.#isYielding = false;
@@ -194,6 +207,14 @@ export class MeetingMember implements AudioListener {
     return slot * SLOT_MS < this.#joiningUntilMs;
   }
 
+  #addDoubts(report: ActivityReport): void {
+    const { suspects, tonelessSpeakers } = this.#listener;
+    report.suspects.push(...suspects);
+    if (tonelessSpeakers.length > 0) report.toneless = append(report.toneless, tonelessSpeakers);
+    const videoSuspects = this.viewer?.account.suspects ?? [];
+    if (videoSuspects.length > 0) report.videoSuspects = append(report.videoSuspects, videoSuspects);
+  }
+
   #addActivity(report: ActivityReport): void {
     const { id, call, session } = this.#membership;
     const { impairment } = session;
@@ -227,18 +248,27 @@ export class MeetingMember implements AudioListener {
     return mayHearPrompt && slot * SLOT_MS + SILENT_MS < this.#joiningUntilMs;
   }
 
+  #mustPause(slot: number, areReportsSlow: boolean, known: MeetingSlot): boolean {
+    const { id, meeting } = this.#membership;
+    const content = this.#state === 'entered' ? this.voice.content : 'tone';
+    if (content === 'tone') return mustYield(id, slot, known);
+    // With slow reports, any mark may be a spoken one.
+    if (content === 'loud' || areReportsSlow) return !mayPlayRecording(id, meeting, slot, known);
+    return mustYield(id, slot, known) || isDoubtedMarkDue(meeting, slot, known);
+  }
+
   #speak({ slot, knownSlot }: SlotStart, mayMark: boolean): void {
     const { id, meeting, session, slotAt } = this.#membership;
     const known = slotAt(knownSlot);
     const atMs = session.runStartMs + slot * SLOT_MS + MARK_OFFSET_MS;
+    const areReportsSlow = slot - knownSlot > PROMPT_LAG_SLOTS;
     if (!mayMark || !isMarkDue(id, meeting, slot, known)) {
-      const playsRecording = this.voice.isRecording && this.#state === 'entered';
-      this.#isYielding = playsRecording ? !mayPlayRecording(id, meeting, slot, known) : mustYield(id, slot, known);
+      this.#isYielding = this.#mustPause(slot, areReportsSlow, known);
       // Two pauses cover the whole slot, because the members' audio reaches the mixer with different delays.
       if (this.#isYielding) for (const offsetMs of [0, SLOT_MS - MARK_MS]) this.voice.yieldTo(atMs - MARK_OFFSET_MS + offsetMs);
       return;
     }
-    const isSpoken = isMarkSpoken(id, this.#sentMarks, slot - knownSlot > PROMPT_LAG_SLOTS, known);
+    const isSpoken = isMarkSpoken(id, this.#sentMarks, areReportsSlow, known);
     const mark = { speaker: id, isSpoken, isIntact: false, isJoining: this.#isJoiningIn(slot), isImpaired: session.impairment !== 'none' };
     this.#mark = mark;
     this.#markedSlots[slot % SLOT_CODES] = slot;

@@ -83,10 +83,12 @@ export function mustYield(member: MemberId, slot: number, { speakers }: MeetingS
   return !speakers.includes(member) || (rankAmong(speakers, member) + Math.floor(slot / BLOCK_SLOTS)) % speakers.length >= VOICES_MAX;
 }
 
-/**
- * Whether a member that plays a recording may talk in a slot. Its level is unknown, so it talks only where no mark is due,
- * and never together with another recording.
- */
+/** Whether the mark of a slot may be spoken, or decides about a fault. Even a quiet recording could hide or disturb it. */
+export function isDoubtedMarkDue(meeting: number, slot: number, known: MeetingSlot): boolean {
+  return [...new Set([...known.suspects, ...known.toneless])].some((speaker) => isMarkDue(speaker, meeting, slot, known));
+}
+
+/** Whether a member that plays a loud recording may talk in a slot: only where no mark is due, and never together with another. */
 export function mayPlayRecording(member: MemberId, meeting: number, slot: number, known: MeetingSlot): boolean {
   const { speakers } = known;
   if (hasSoleTurn(member, known) || speakers.every((speaker) => speaker === member)) return true;

@@ -39,6 +39,8 @@ export interface VideoVerification {
   readonly view: MeetingView | undefined;
   readonly delayMsMax: number;
   readonly stampIntervalMs: number;
+  /** Whether a file that has no room for stamps gains filler. */
+  readonly addsFiller: boolean;
   readonly series: VideoSeries;
   /** Who saw whom. Undefined unless examples are kept. */
   readonly seeing: Hearing | undefined;

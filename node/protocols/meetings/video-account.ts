@@ -13,6 +13,8 @@ import { type Judgment, type Observation, type VideoFinding, VideoLedger } from 
 const EXPECTATION_OPTIONS: ExpectationOptions = { withinMs: 0, intervalMs: Number.POSITIVE_INFINITY, areFaultsConfirmed: true };
 /** An older delay of a sender's audio says little about its lip sync now. */
 const AUDIO_AGE_MS_MAX = 10_000;
+/** A viewer of the speaker that ends with this many observations of nobody may have lost its video, and is not verified. */
+const BLANK_OBSERVATIONS = 3;
 const SENDERS_NAMED = 3;
 
 function describe({ cause, senders, value }: VideoFinding, { id, meeting, nameOf }: Membership): string {
@@ -36,6 +38,8 @@ export class VideoAccount {
   readonly #audio = new Map<MemberId, { readonly delayMs: number; readonly atMs: number }>();
   #findings: readonly VideoFinding[] = [];
   #expectation: Expectation | null = null;
+  /** Consecutive observations in which nobody was seen, but whose speaker may have had no video. */
+  #blankStreak = 0;
   /** Null as long as there was no video to see. */
   #outcome: ViewerOutcome | null = null;
 
@@ -72,6 +76,8 @@ export class VideoAccount {
     this.suspects = judgment.suspects.slice(0, CULPRITS_MAX);
     this.hasSeen ||= observation.delaysMs.size > 0;
     this.#record(observation, judgment);
+    const isBlank = state === 'unknown' && observation.expected.length > 0 && observation.delaysMs.size === 0;
+    this.#blankStreak = isBlank && this.#verification.view === 'speaker' ? this.#blankStreak + 1 : 0;
     if (state === 'unknown') this.suspend();
     if (state === 'unknown' || state === 'suspect') return state;
     this.explain('verified');
@@ -88,6 +94,7 @@ export class VideoAccount {
 
   close(): void {
     this.#closeExpectation();
+    if (this.#outcome === 'verified' && this.#findings.length === 0 && this.#blankStreak >= BLANK_OBSERVATIONS) this.#outcome = 'no-sender';
     if (this.#outcome !== null) this.#verification.series.countViewer(this.#outcome);
   }
 

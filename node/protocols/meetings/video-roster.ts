@@ -11,6 +11,7 @@ export interface Period {
 }
 
 export interface VideoRoster {
+  readonly fromMs: number;
   /** The other members whose video was identifiable all the time. */
   readonly expected: MemberId[];
   /** The other members that may have sent any video. */
@@ -33,6 +34,7 @@ export function videoRosterOf(membership: Membership, period: Period, identity: 
   const expected = cameras.filter((member) => slots.every((slot) => (slot.cameras.get(member) ?? 0) & ACTIVITY[identity]));
   const otherPublishers = Math.max(...slots.map(({ publishers }) => publishers.length - Number(publishers.includes(id))));
   return {
+    fromMs: period.fromMs,
     expected,
     cameras,
     unexpectedCameras: cameras.length - expected.length + unreportedPublishers,

@@ -8,6 +8,7 @@ import { isDecodableCodec } from '../media/codec/video/depacketize.ts';
 import { readMarks } from '../media/pictures/mark-reader.ts';
 import { WatchedVideo, type WatchVideo } from '../media/pictures/watched-video.ts';
 import { ACTIVITY, type MemberId } from './activity.ts';
+import { FloorWatch } from './floor-watch.ts';
 import { type MarkSample, MarkSampler } from './mark-sampler.ts';
 import { SLOT_MS } from './schedule.ts';
 import type { Membership, VideoVerification } from './types.ts';
@@ -39,6 +40,8 @@ export class MeetingViewer {
   readonly account: VideoAccount;
   readonly #membership: Membership;
   readonly #verification: VideoVerification;
+  /** Null unless the viewer should see the speaker. */
+  readonly #floor: FloorWatch | null;
   #videos: WatchedVideo[] = [];
   /** The current period. Null while nothing is observed. */
   #period: { readonly fromMs: number; readonly delaysMs: Map<MemberId, number>; subscriptions: number } | null = null;
@@ -50,6 +53,7 @@ export class MeetingViewer {
     this.account = new VideoAccount(membership, verification);
     this.#membership = membership;
     this.#verification = verification;
+    this.#floor = verification.view === 'speaker' ? new FloorWatch(membership.id) : null;
   }
 
   readonly watchVideo: WatchVideo = (codecName, requestKeyframe) => {
@@ -61,6 +65,7 @@ export class MeetingViewer {
   advance({ slot, knownSlot, isExcused }: ViewingSlot): void {
     const { id, session, slotAt } = this.#membership;
     const { cameras } = slotAt(knownSlot);
+    this.#floor?.add(knownSlot, slotAt(knownSlot));
     const hasVideo = this.#videos.length > 0 || cameras.size > Number(cameras.has(id));
     const subscriptions = hasVideo ? this.#verification.call.subscriptions() : 0;
     if (subscriptions === 0) return this.#pause();
@@ -161,7 +166,7 @@ export class MeetingViewer {
 
   #observationOf(
     seen: ReadonlyMap<MemberId, number>,
-    { expected, unexpectedCameras, unexpectedPublishers }: VideoRoster,
+    { fromMs, expected, unexpectedCameras, unexpectedPublishers }: VideoRoster,
     subscriptions: number,
     mayShowAnybody: boolean,
   ): Omit<Observation, 'isFrozen'> {
@@ -177,10 +182,11 @@ export class MeetingViewer {
     const tiles = typeof view === 'number' ? view : Number.POSITIVE_INFINITY;
     // A publisher without video takes no tile, but it can take a subscription or be the speaker.
     const publishers = view === 'speaker' ? 1 : subscriptions;
-    const isShownAsSpeaker = view === 'speaker' && seen.has(id);
+    const rivals = this.#floor?.hasCameraSince(fromMs) ? unexpectedCameras : unexpectedPublishers;
+    const isShownAsSpeaker = this.#floor !== null && (seen.has(id) || this.#floor.hadOwnTurnSince(fromMs));
     const isOptional = ['video-in', PARTICIPANTS_STREAM].some((name) => allowsSilence(session.streamPolicy?.(name), this.account.hasSeen));
     const mayLackAnybody = mayShowAnybody || isShownAsSpeaker || isOptional;
-    const certainPlaces = mayLackAnybody ? 0 : Math.min(tiles - unexpectedCameras, publishers - unexpectedPublishers);
+    const certainPlaces = mayLackAnybody ? 0 : Math.min(tiles - unexpectedCameras, publishers - rivals);
     return { delaysMs, strangers, expected, places: Math.min(tiles, publishers), certainPlaces };
   }
 }

@@ -45,6 +45,8 @@ const UNREPORTED_TYPES: readonly string[] = ['browser', 'sipp', 'exec'];
 /** Who heard whom, and who saw whom. */
 const GRIDS = ['hearing', 'seeing'] as const;
 type GridName = (typeof GRIDS)[number];
+/** The lists of a report in which several members can name the same one. */
+const DOUBTS = ['suspects', 'toneless', 'videoSuspects'] as const;
 
 export interface WorkerMeetingsInit {
   readonly scenario: ValidScenario;
@@ -229,7 +231,7 @@ export class WorkerMeetings {
       suspects: [],
     };
     for (const member of this.#members.values()) member.advance({ slot, knownSlot, isLate, isDisturbed }, report);
-    const doubtCount = isVerified ? this.#addDoubts(report) : 0;
+    for (const list of DOUBTS) if (list in report) report[list] = [...new Set(report[list])];
     const reportsPerBatch = Math.ceil(this.#init.batchMs / SLOT_MS);
     this.#calls.announce(report, reportsPerBatch);
     let room = 3 * Math.ceil(HEARING_PAIRS_MAX / reportsPerBatch);
@@ -238,16 +240,7 @@ export class WorkerMeetings {
       room -= triples.length;
       if (triples.length > 0) report[grid] = triples;
     }
-    if (report.members.length + report.suspects.length + doubtCount > 0 || GRIDS.some((grid) => grid in report))
-      this.#init.publish(encodeReport({ ...report, suspects: [...new Set(report.suspects)] }));
-  }
-
-  /** Adds the members whose tones or video someone misses, and returns their number. */
-  #addDoubts(report: ActivityReport): number {
-    const toneless = new Set(this.#members.values().flatMap((member) => member.tonelessSpeakers));
-    if (toneless.size > 0) report.toneless = [...toneless];
-    const videoSuspects = new Set(this.#members.values().flatMap(({ viewer }) => viewer?.account.suspects ?? []));
-    if (videoSuspects.size > 0) report.videoSuspects = [...videoSuspects];
-    return toneless.size + videoSuspects.size;
+    const hasContent = (['members', ...DOUBTS, ...GRIDS] as const).some((list) => report[list]?.length);
+    if (hasContent) this.#init.publish(encodeReport(report));
   }
 }

@@ -45,6 +45,7 @@ export class WorkerVideo {
       // Without a view, only video that is certainly wrong fails, and this is a whole limit behind any acceptable audio.
       delayMsMax: view === undefined ? 2 * maxDelay : maxDelay,
       stampIntervalMs: video === undefined ? STAMP_INTERVAL_MS : SLOT_MS,
+      addsFiller: video !== undefined,
       decoder: this.#decoder,
       meetingOf: this.#meetingOf,
       listMarkingSenders: this.#listMarkingSenders,

@@ -12,7 +12,7 @@ export interface Arena {
 }
 
 /** Allocates zeroed memory, rounded up to whole words. It stays alive while any of its views is referenced. */
-export function createArena(calls: LinuxCalls, byteLength: number): Arena {
+export function createArena(calls: Pick<LinuxCalls, 'addressOf'>, byteLength: number): Arena {
   const buffer = new ArrayBuffer((byteLength + 7) & ~7);
   const base = calls.addressOf(buffer);
   return {

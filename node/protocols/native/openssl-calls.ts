@@ -37,14 +37,13 @@ export const RECORD_SIGNATURES = {
   EVP_CipherUpdate: 'i ppppi',
 } as const;
 
-export const DTLS_SIGNATURES = {
+/** The functions that both TLS and DTLS need. */
+export const SSL_SIGNATURES = {
   BIO_ctrl: 'p pipp',
   BIO_new: 'p p',
   BIO_read: 'i ppi',
   BIO_s_mem: 'p',
   BIO_write: 'i ppi',
-  DTLS_method: 'p',
-  DTLS_set_timer_cb: 'v pp',
   i2d_X509: 'i pp',
   SSL_ctrl: 'p pipp',
   SSL_CTX_ctrl: 'p pipp',
@@ -56,21 +55,27 @@ export const DTLS_SIGNATURES = {
   SSL_CTX_use_certificate: 'i pp',
   SSL_CTX_use_PrivateKey: 'i pp',
   SSL_do_handshake: 'i p',
-  SSL_export_keying_material: 'i pppspppi',
   SSL_free: 'v p',
-  SSL_get_client_random: 'p ppp',
   SSL_get_error: 'i pi',
-  SSL_get_selected_srtp_profile: 'p p',
-  SSL_get_server_random: 'p ppp',
   SSL_get_session: 'p p',
-  SSL_get0_peer_certificate: 'p p',
   SSL_new: 'p p',
-  SSL_SESSION_get_master_key: 'p ppp',
   SSL_set_accept_state: 'v p',
   SSL_set_bio: 'v ppp',
   SSL_set_connect_state: 'v p',
-  SSL_set_tlsext_use_srtp: 'i ps',
   SSL_shutdown: 'i p',
+} as const;
+
+export const DTLS_SIGNATURES = {
+  ...SSL_SIGNATURES,
+  DTLS_method: 'p',
+  DTLS_set_timer_cb: 'v pp',
+  SSL_export_keying_material: 'i pppspppi',
+  SSL_get_client_random: 'p ppp',
+  SSL_get_selected_srtp_profile: 'p p',
+  SSL_get_server_random: 'p ppp',
+  SSL_get0_peer_certificate: 'p p',
+  SSL_SESSION_get_master_key: 'p ppp',
+  SSL_set_tlsext_use_srtp: 'i ps',
 } as const;
 
 const TYPES: Readonly<Record<string, string>> = { p: 'int64', i: 'int', s: 'str', v: 'void' };

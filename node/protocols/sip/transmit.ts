@@ -1,8 +1,9 @@
 // Sends a request: resolves the path to the next hop, builds the text with a new branch, and starts the transaction.
 // The owner is never called back synchronously.
 
-import type { AddressFailure } from '../dns/address-rotation.ts';
+import { CUT_CODE } from '../../base/network-cause.ts';
 import type { SipCore } from './core.ts';
+import { limitReached } from './failure.ts';
 import { type Alternatives, cachedPath, type NoPath, type SipHop, type SipSender, withPath } from './next-hop.ts';
 import type { SipPath } from './path.ts';
 import { requestText } from './request-text.ts';
@@ -40,11 +41,13 @@ export function transmit(
 /** Calls `resend` if the transaction's address fails before any response, and there is another. */
 function watchAttempt(core: SipCore, transaction: ClientTransaction, { failover }: Alternatives, resend: () => void): void {
   const { owner } = transaction;
-  const failOver = (failure: AddressFailure): boolean => {
+  const failOver = (error: string | null): boolean => {
     transaction.attempt = null;
+    // A limit of this machine or an injected fault says nothing about the server, and another one would not help.
+    if (error !== null && (error === CUT_CODE || limitReached('transport', error) !== undefined)) return false;
     // A call that has ended has handed its transaction over, and must not be placed again.
     const isWanted = transaction.owner === owner;
-    if (!failover.advance(failure) || !isWanted) return false;
+    if (!failover.advance(error === null ? 'silent' : 'refused') || !isWanted) return false;
     core.clients.abandon(transaction);
     resend();
     return true;
@@ -52,7 +55,7 @@ function watchAttempt(core: SipCore, transaction: ClientTransaction, { failover 
   transaction.attempt = { onResponse: () => failover.succeed(), failOver };
   if (failover.deadlineMs === Infinity) return;
   const silentAtMs = Math.max(failover.deadlineMs, core.clock.nowMs() + FAILOVER_T1S * core.timers.t1Ms);
-  core.clock.at(silentAtMs, () => core.isClosed || transaction.attempt?.failOver('silent'));
+  core.clock.at(silentAtMs, () => core.isClosed || transaction.attempt?.failOver(null));
 }
 
 function start(

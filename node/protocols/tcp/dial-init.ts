@@ -1,14 +1,10 @@
 // What a client tells `dial` about a connection.
 
-import type { SecureContext } from 'node:tls';
 import type { UserNetwork } from '../../api/endpoint.ts';
 import type { Clock } from '../../base/clock.ts';
 import type { NegotiatedTls } from '../../stats/metrics/tls-metrics.ts';
-import type { NativeContext } from '../tls/tls-client.ts';
+import type { TlsContext } from '../tls/secure-context.ts';
 import type { SocketAddress } from './stream.ts';
-
-/** The certificates and the offer of a client: for the fast path, or for node:tls where that is unavailable. */
-export type TlsContext = { readonly native: NativeContext } | { readonly portable: SecureContext };
 
 /** The names are OpenSSL's. `keyExchange` and `alpn` are empty if there was none. */
 export interface TlsHandshake extends NegotiatedTls {

@@ -1,11 +1,19 @@
-// TLS with node:tls, for when the fast path is unavailable.
+// TLS with node:tls, for when the fast path is unavailable. As on the fast path, a server without RFC 5746 is accepted, but
+// cannot renegotiate. node:tls reveals such a server only by refusing it, so the first connection to it is made twice.
 
 import { isIP } from 'node:net';
-import { connect, type EphemeralKeyInfo, type SecureContext, type TLSSocket } from 'node:tls';
+import { connect, type EphemeralKeyInfo, type TLSSocket } from 'node:tls';
+import type { PortableContext } from '../tls/secure-context.ts';
 import type { DialInit, TlsHandshake, TlsInit } from './dial-init.ts';
 import { NodeStream } from './node-stream.ts';
 import { Layer, type SocketAddress, type StreamListener, type StreamOpener } from './stream.ts';
 import { StreamDuplex } from './stream-duplex.ts';
+
+/** Bounds the table, because servers can name further hosts and ports. */
+const LEGACY_SERVERS_MAX = 4_096;
+
+/** The hosts and ports that have answered without RFC 5746. */
+const legacyServers = new Set<string>();
 
 function handshakeOf(socket: TLSSocket): TlsHandshake {
   const version = socket.getProtocol() ?? '';
@@ -22,13 +30,20 @@ function handshakeOf(socket: TLSSocket): TlsHandshake {
 }
 
 export class NodeTlsLayer extends Layer {
-  readonly #below: StreamDuplex;
+  readonly #server: string;
+  #below: StreamDuplex;
+  /** Null once the server is accepted or known to be a legacy one. */
+  #reconnect: (() => StreamDuplex) | null;
 
-  constructor(below: StreamOpener, init: DialInit, tls: TlsInit, secureContext: SecureContext, listener: StreamListener) {
+  constructor(open: StreamOpener, init: DialInit, tls: TlsInit, context: PortableContext, listener: StreamListener) {
     super(listener);
-    this.#below = new StreamDuplex(below);
-    this.#below.on('error', (error) => this.isDestroyed || this.inner !== null || this.onEnd(error));
-    this.#below.once('connect', () => this.#startHandshake(init, tls, secureContext));
+    this.#server = `${init.host} ${init.port}`;
+    this.#reconnect = () => {
+      const below = new StreamDuplex(open);
+      below.on('error', (error) => this.isDestroyed || this.inner !== null || below !== this.#below || this.onEnd(error));
+      return below.once('connect', () => this.#startHandshake(init, tls, context));
+    };
+    this.#below = this.#reconnect();
   }
 
   override get local(): SocketAddress | undefined {
@@ -40,8 +55,10 @@ export class NodeTlsLayer extends Layer {
     this.#below.destroy();
   }
 
-  #startHandshake({ host, clock, observer, readBytesMax }: DialInit, tls: TlsInit, secureContext: SecureContext): void {
+  #startHandshake({ host, clock, observer, readBytesMax }: DialInit, tls: TlsInit, context: PortableContext): void {
     const { settings, protocols, resumption } = tls;
+    const isLegacyServer = legacyServers.has(this.#server);
+    if (isLegacyServer) this.#reconnect = null;
     observer?.onTlsStart?.();
     // node:tls is faster on one of Node's sockets, but then ignores the size of a read.
     const nodeSocket = readBytesMax === undefined ? this.#below.stream.nodeSocket : undefined;
@@ -49,7 +66,7 @@ export class NodeTlsLayer extends Layer {
       socket: nodeSocket ?? this.#below,
       host,
       servername: settings.serverName ?? (isIP(host) === 0 ? host : ''),
-      secureContext,
+      secureContext: context(isLegacyServer),
       rejectUnauthorized: settings.isVerified,
       ALPNProtocols: [...protocols],
       session: resumption?.session,
@@ -58,13 +75,21 @@ export class NodeTlsLayer extends Layer {
     this.inner = new NodeStream(socket, clock, this);
     socket.once('secureConnect', () => {
       const handshake = handshakeOf(socket);
+      this.#reconnect = null;
       settings.onHandshake?.(handshake);
       this.open(handshake.alpn);
     });
   }
 
   /** node:tls reports a close during the handshake as an error, which follows the end. */
-  override onEnd(error: Error | null): void {
-    if (error !== null || this.isConnected) this.listener.onEnd(error);
+  override onEnd(error: NodeJS.ErrnoException | null): void {
+    if (error?.code === 'ERR_SSL_UNSAFE_LEGACY_RENEGOTIATION_DISABLED' && this.#reconnect !== null) {
+      if (legacyServers.size >= LEGACY_SERVERS_MAX) legacyServers.clear();
+      legacyServers.add(this.#server);
+      this.inner?.destroy();
+      this.inner = null;
+      this.#below.destroy();
+      this.#below = this.#reconnect();
+    } else if (error !== null || this.isConnected) this.listener.onEnd(error);
   }
 }

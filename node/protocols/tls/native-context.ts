@@ -7,7 +7,7 @@ import { TlsLibrary } from '../native/tls-calls.ts';
 import { ChainVerifier } from './chain-verifier.ts';
 import { type NativeContext, TlsClient } from './tls-client.ts';
 
-export type Offer = Pick<SecureContextOptions, 'minVersion' | 'maxVersion' | 'ciphers' | 'ecdhCurve' | 'sigalgs' | 'secureOptions'>;
+export type Offer = Pick<SecureContextOptions, 'minVersion' | 'maxVersion' | 'ciphers' | 'ecdhCurve' | 'sigalgs'>;
 
 export interface ContextOptions extends Offer {
   /** PEM: the client's certificate, followed by its issuers. */
@@ -34,6 +34,8 @@ const VERSIONS = { TLSv1: 0x301, 'TLSv1.1': 0x302, 'TLSv1.2': 0x303, 'TLSv1.3': 
 const SSL_MODE_RELEASE_BUFFERS = 0x10;
 /** New sessions go to our callback, and OpenSSL keeps none of them. */
 const SSL_SESS_CACHE_CLIENT_NO_INTERNAL = 0x301;
+/** Browsers still connect to servers without RFC 5746, such as appliances that refuse all renegotiation. */
+const SSL_OP_LEGACY_SERVER_CONNECT = 0x4;
 /** node:tls does not offer compressed certificates either. Older versions of OpenSSL ignore the option. */
 const SSL_OP_NO_RX_CERTIFICATE_COMPRESSION = 2 ** 33;
 const SSL_VERIFY_NONE = 0;
@@ -73,7 +75,7 @@ export class ContextFactory {
     return context;
   }
 
-  #setOffer(context: number, { minVersion, maxVersion, ciphers = '', ecdhCurve, sigalgs, secureOptions = 0 }: Offer): void {
+  #setOffer(context: number, { minVersion, maxVersion, ciphers = '', ecdhCurve, sigalgs }: Offer): void {
     const { calls } = this.library;
     const setList = (control: number, list: string): number =>
       checkResult(calls.SSL_CTX_ctrl(context, control, 0, this.library.textAt(list)));
@@ -81,7 +83,7 @@ export class ContextFactory {
       /^!?TLS_/.test(name) ? 'current' : 'older',
     );
     const lowestVersion = current.length > 0 && older.length === 0 ? 'TLSv1.3' : (minVersion ?? DEFAULT_MIN_VERSION);
-    calls.SSL_CTX_set_options(context, secureOptions + SSL_OP_NO_RX_CERTIFICATE_COMPRESSION);
+    calls.SSL_CTX_set_options(context, SSL_OP_LEGACY_SERVER_CONNECT + SSL_OP_NO_RX_CERTIFICATE_COMPRESSION);
     checkResult(calls.SSL_CTX_ctrl(context, CONTROL.minVersion, VERSIONS[lowestVersion], 0));
     checkResult(calls.SSL_CTX_ctrl(context, CONTROL.maxVersion, VERSIONS[maxVersion ?? DEFAULT_MAX_VERSION], 0));
     if (current.length > 0) checkResult(calls.SSL_CTX_set_ciphersuites(context, current.join(':')));

@@ -4,6 +4,8 @@
 // 20 seconds, so stalls of a busy generator, which delay only some packets, do not trigger it. The estimate starts at
 // the maximum, which a browser's probing reaches within seconds.
 
+import { FLOAT_ZERO } from './float-zero.ts';
+
 const INTERVAL_MS = 250;
 const BASE_DELAY_WINDOW_MS = 10_000;
 const QUEUE_DELAY_MS_MAX = 30;
@@ -22,11 +24,11 @@ export class GccEstimator {
   #baseStartMs = 0;
   #baseMs = NONE;
   #previousBaseMs = NONE;
-  #queueMs = 0;
+  #queueMs = FLOAT_ZERO;
   #throughputBps = 0;
   #arrivedCount = 0;
   #lostCount = 0;
-  #lossRatio = 0;
+  #lossRatio = FLOAT_ZERO;
 
   constructor(rateBpsMax: number) {
     this.rateBps = rateBpsMax;

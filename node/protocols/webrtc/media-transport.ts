@@ -1,8 +1,8 @@
 // One transport of a peer connection: a link, and the media session that starts on it once it is secured. A connection
-// has a single transport unless the peer declines BUNDLE, in which case each m-line gets its own (RFC 8843, 7.4).
+// has one transport for each BUNDLE group of the peer, and one for each m-line outside them (RFC 9143, 7.4).
 
 import type { SessionAddress } from '../../base/trace/session-history.ts';
-import type { RtcDescription, RtcIce, RtcSection } from '../media/sdp/sdp-webrtc.ts';
+import type { RtcBundle, RtcDescription, RtcSection } from '../media/sdp/sdp-webrtc.ts';
 import type { IceTransport } from './link/candidate.ts';
 import { localDtlsSetup } from './link/parameters.ts';
 import type { DataChannel, LinkFailure, LinkListener, LinkParameters, WebrtcLink } from './link/types.ts';
@@ -16,8 +16,8 @@ export interface TransportOwner extends Pick<LinkListener, 'candidate' | 'reject
 }
 
 export class MediaTransport implements LinkListener {
-  /** The position of its m-line, or of the first one if it carries all. */
-  index: number;
+  /** The positions of its m-lines. */
+  indexes: readonly number[];
   link: WebrtcLink | null = null;
   session: MediaSession | null = null;
   remote: LinkParameters | null = null;
@@ -25,9 +25,9 @@ export class MediaTransport implements LinkListener {
   isRestartingIce = false;
   readonly #owner: TransportOwner;
 
-  constructor(owner: TransportOwner, index: number) {
+  constructor(owner: TransportOwner, indexes: readonly number[]) {
     this.#owner = owner;
-    this.index = index;
+    this.indexes = indexes;
   }
 
   /** Returns the parameters for a local description, or null without a link. */
@@ -85,16 +85,21 @@ export class MediaTransport implements LinkListener {
   }
 }
 
-/** Returns the peer's side of each transport that an exchange needs, by the position of its m-line. */
-export function remoteTransportsOf(ours: readonly RtcSection[], theirs: RtcDescription): ReadonlyMap<number, RtcIce> {
-  const accepted = [...(theirs.unbundled ?? [])].filter(([index]) => ours[index]?.isRejected === false);
-  return new Map(accepted.length > 0 ? accepted : [[theirs.sections.findIndex(({ isRejected }) => !isRejected), theirs]]);
+/** Returns the peer's side of each transport that an exchange needs. */
+export function remoteTransportsOf(ours: readonly RtcSection[], theirs: RtcDescription): RtcBundle[] {
+  const accepted = (theirs.bundles ?? []).flatMap((bundle) => {
+    const indexes = bundle.indexes.filter((index) => ours[index]?.isRejected === false);
+    return indexes.length === 0 ? [] : { ...bundle, indexes };
+  });
+  if (accepted.length > 0) return accepted;
+  return [{ ...theirs, indexes: theirs.sections.flatMap(({ isRejected }, index) => (isRejected ? [] : index)) }];
 }
 
-/** Returns the part of the negotiated media that belongs to one m-line. */
-export function negotiatedOn({ sending: { audio, video }, receiving }: NegotiatedMedia, mid: string | undefined): NegotiatedMedia {
+/** Returns the part of the negotiated media that belongs to these m-lines. */
+export function negotiatedOn({ sending: { audio, video }, receiving }: NegotiatedMedia, sections: readonly RtcSection[]): NegotiatedMedia {
+  const isCarried = (line: { readonly mid: string } | null): boolean => sections.some(({ mid }) => mid === line?.mid);
   return {
-    sending: { audio: audio?.mid === mid ? audio : null, video: video?.mid === mid ? video : null },
-    receiving: receiving.filter((line) => line.mid === mid),
+    sending: { audio: isCarried(audio) ? audio : null, video: isCarried(video) ? video : null },
+    receiving: receiving.filter(isCarried),
   };
 }

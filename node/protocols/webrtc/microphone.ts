@@ -9,6 +9,7 @@ import { DigitQueue } from '../media/digit-queue.ts';
 import { type MarkCodec, markCodecOf } from '../media/marks/format.ts';
 import { payloadLevel } from '../media/marks/level.ts';
 import { canCarryMark } from '../media/marks/payloads.ts';
+import { quietPayloadsOf, type VoiceContent } from '../media/marks/recording.ts';
 import type { Voice, VoiceCarrier } from '../media/marks/voice.ts';
 import { STAMP_BYTES } from '../media/send-stamp.ts';
 import { patternScript } from '../media/sources.ts';
@@ -48,13 +49,27 @@ const TELEPHONY: Readonly<Record<string, Sounds>> = {
   PCMA: g711Sounds('PCMA'),
 };
 
+/** Null for a loud recording. */
+const quietLoops = new WeakMap<FrameLoop, FrameLoop | null>();
+
+function quietLoopOf(loop: FrameLoop, codec: MarkCodec): FrameLoop | null {
+  if (quietLoops.has(loop)) return quietLoops.get(loop) ?? null;
+  const original = loop.frames.map(({ data }) => data);
+  const payloads = quietPayloadsOf(codec, original);
+  const frames = payloads?.map((data, index) => ({ ...(loop.frames[index] as ClipFrame), data }));
+  const quiet = frames === undefined ? null : { ...loop, frames };
+  if (payloads !== undefined) quietLoops.set(loop, quiet);
+  return quiet;
+}
+
 export class Microphone implements VoiceCarrier {
+  content: VoiceContent;
   markCodec: MarkCodec = 'opus';
   readonly source: LocalSource;
   readonly #sender: RtpSender;
   readonly #hasDtx: boolean;
   readonly #payloadBytes: number;
-  readonly #loop: FrameLoop | undefined;
+  #loop: FrameLoop | undefined;
   #loopIndex: number;
   #parameters: SendParameters | null = null;
   #sounds = OPUS;
@@ -71,6 +86,7 @@ export class Microphone implements VoiceCarrier {
 
   constructor({ hasDtx, rateBps, loop }: AudioProfile, source: LocalSource, sender: RtpSender, startFraction: number) {
     this.#loop = loop;
+    this.content = loop === undefined ? 'tone' : 'loud';
     this.#loopIndex = Math.floor(startFraction * (loop?.frames.length ?? 0));
     this.source = source;
     this.#sender = sender;
@@ -81,10 +97,6 @@ export class Microphone implements VoiceCarrier {
   carry(voice: Voice, preferences: { readonly isTalking: boolean }): void {
     this.#voice = voice;
     this.#preferences = preferences;
-  }
-
-  get isRecording(): boolean {
-    return this.#loop !== undefined;
   }
 
   isOpen(): boolean {
@@ -109,6 +121,10 @@ export class Microphone implements VoiceCarrier {
     this.#sounds = TELEPHONY[parameters.codec.name.toUpperCase()] ?? OPUS;
     this.markCodec = markCodecOf(parameters.codec.name) ?? 'opus';
     this.source.ticksPerMs = this.#sounds === OPUS ? 48 : 8;
+    const quietLoop = this.content === 'loud' && this.#voice?.sendsMarks ? quietLoopOf(this.#loop as FrameLoop, this.markCodec) : null;
+    if (quietLoop === null) return;
+    this.#loop = quietLoop;
+    this.content = 'quiet';
   }
 
   /** Returns when the digits will have ended, or null if telephone-events have not been negotiated. */

@@ -6,7 +6,14 @@ import { networkCause } from '../../base/network-cause.ts';
 import type { SessionAddress } from '../../base/trace/session-history.ts';
 import type { Trace, TraceEvent } from '../../base/trace/trace.ts';
 import { mergeTotals, NOTHING_RECEIVED, type ReceivedTotals } from '../clients/call-stats.ts';
-import { type RtcDescription, type RtcIce, type RtcSection, readRtcDescription, writeRtcDescription } from '../media/sdp/sdp-webrtc.ts';
+import {
+  type RtcBundle,
+  type RtcDescription,
+  type RtcIce,
+  type RtcSection,
+  readRtcDescription,
+  writeRtcDescription,
+} from '../media/sdp/sdp-webrtc.ts';
 import { callAnswer, callOffer, withDtmf, withSpareVideo } from './call-sections.ts';
 import { type IceTransport, isTcpTransport, parseCandidate } from './link/candidate.ts';
 import type {
@@ -65,7 +72,7 @@ export class PeerConnection implements Peer, TransportOwner {
   /** The transport that the connection's series are tagged with: the required one, or else that of its first path. */
   #transport: IceTransport | undefined;
   /** Gathers the candidates of the connection. Any further transport is a fork of it. */
-  readonly #first = new MediaTransport(this, 0);
+  readonly #first = new MediaTransport(this, [0]);
   #transports: readonly MediaTransport[] = [this.#first];
   /** Serializes the creation of descriptions. */
   #descriptionQueue: Promise<unknown> = Promise.resolve();
@@ -171,7 +178,7 @@ export class PeerConnection implements Peer, TransportOwner {
       const offer = this.#parseDescription(sdp, 'offer');
       if (offer === null) return null;
       const accepted = answerSections(this.party, offer.sections);
-      const [first = offer, second] = remoteTransportsOf(accepted, offer).values();
+      const [first = offer, second] = remoteTransportsOf(accepted, offer);
       if ((this.#first.link ?? (await this.#open(first.transport))) === null) return null;
       // A fork borrows only the relays that exist by then.
       if (second !== undefined) await this.#gathered();
@@ -295,7 +302,12 @@ export class PeerConnection implements Peer, TransportOwner {
   }
 
   #sessionOf(mid: string | undefined): MediaSession | null {
-    return (this.#transports.find(({ index }) => this.#sections?.[index]?.mid === mid) ?? this.#first).session;
+    const carriesIt = ({ indexes }: MediaTransport): boolean => indexes.some((index) => this.#sections?.[index]?.mid === mid);
+    return (this.#transports.find((each) => each !== this.#first && carriesIt(each)) ?? this.#first).session;
+  }
+
+  #sectionsOn({ indexes }: MediaTransport): RtcSection[] {
+    return indexes.flatMap((index) => this.#sections?.[index] ?? []);
   }
 
   get #series(): PeerSeries {
@@ -363,7 +375,7 @@ export class PeerConnection implements Peer, TransportOwner {
     this.#hasReducedRtcp = theirs.hasReducedRtcp;
     this.traceState(`remote description applied, ICE candidates in it: ${theirs.candidates.length}`);
     for (const transport of this.#transports) {
-      const { transport: remote, candidates, hasAllCandidates } = remotes.get(transport.index) as RtcIce;
+      const { transport: remote, candidates, hasAllCandidates } = remotes.find(({ indexes }) => indexes === transport.indexes) as RtcIce;
       if (type === 'offer' && transport.remote !== null && transport.remote.ufrag !== remote.ufrag) this.#onIceRestart(transport);
       this.#updateSession(transport, this.#components.clock.nowMs());
       transport.setRemote(remote);
@@ -373,15 +385,20 @@ export class PeerConnection implements Peer, TransportOwner {
   }
 
   /** Opens and closes transports until there is one for each of `remotes`, or fails the connection. */
-  #arrangeTransports(remotes: ReadonlyMap<number, RtcIce>, ours: readonly RtcSection[], type: 'offer' | 'answer'): void {
+  #arrangeTransports(remotes: readonly RtcBundle[], ours: readonly RtcSection[], type: 'offer' | 'answer'): void {
     const first = this.#first;
-    if (!remotes.has(first.index)) {
-      if (this.#transports.length > 1) return this.#failUnbundled('continue after the first m-line has been removed');
-      first.index = Math.min(...remotes.keys());
+    const unassigned = new Set(remotes);
+    for (const transport of this.#transports) {
+      // A transport stays with its m-lines, and the only one can take any.
+      const continued = [...unassigned].find(({ indexes }) => indexes.some((index) => transport.indexes.includes(index)));
+      const remote = continued ?? (this.#transports.length === 1 ? remotes[0] : undefined);
+      if (remote !== undefined) {
+        unassigned.delete(remote);
+        transport.indexes = remote.indexes;
+      } else if (transport === first) return this.#failUnbundled('continue after the first m-line has been removed');
+      else this.#closeTransport(transport);
     }
-    for (const transport of this.#transports) if (!remotes.has(transport.index)) this.#closeTransport(transport);
-    for (const [index, remote] of remotes) {
-      if (this.#transports.some((each) => each.index === index)) continue;
+    for (const remote of unassigned) {
       if (this.#init.onCandidate !== undefined) return this.#failUnbundled('trickle its candidates: set `ice.trickle: false`');
       // No candidate can follow in a call, or after the end of candidates.
       if (remote.candidates.length === 0 && (this.#init.isCall || remote.hasAllCandidates))
@@ -391,9 +408,10 @@ export class PeerConnection implements Peer, TransportOwner {
           detail: `the ${type} has an m-line with neither BUNDLE nor candidates`,
         });
       if (remote.candidates.length === 0) return this.#failUnbundled('use trickled candidates, and an m-line has no others');
-      if (type === 'answer' && this.#negotiated === null && ours.findIndex(({ kind }) => kind === ours[index]?.kind) !== index)
+      const isFirstOfKind = (index: number): boolean => ours.findIndex(({ kind }) => kind === ours[index]?.kind) === index;
+      if (type === 'answer' && this.#negotiated === null && !remote.indexes.some(isFirstOfKind))
         return this.#failUnbundled('offer several m-lines of one kind: subscribe to one audio and one video stream');
-      const transport = new MediaTransport(this, index);
+      const transport = new MediaTransport(this, remote.indexes);
       transport.link = first.link?.fork({ offered: type === 'offer' ? remote.transport : null, listener: transport }) ?? null;
       if (transport.link === null) return this.#failUnbundled('use node-datachannel, as it does for data channels and without OpenSSL');
       this.#transports = [...this.#transports, transport];
@@ -415,14 +433,14 @@ export class PeerConnection implements Peer, TransportOwner {
     this.failed({
       side: 'generator',
       cause: 'sdp-no-bundle',
-      detail: `the server does not use BUNDLE, so the participant cannot ${limit}`,
+      detail: `the server does not bundle all m-lines, so the participant cannot ${limit}`,
     });
   }
 
-  #updateSession({ session, index }: MediaTransport, sinceMs: number): void {
+  #updateSession(transport: MediaTransport, sinceMs: number): void {
     const all = this.#negotiated ?? NOTHING_NEGOTIATED;
-    const negotiated = this.#transports.length === 1 ? all : negotiatedOn(all, this.#sections?.[index]?.mid);
-    session?.setNegotiated(negotiated, this.#hasReducedRtcp, sinceMs);
+    const negotiated = this.#transports.length === 1 ? all : negotiatedOn(all, this.#sectionsOn(transport));
+    transport.session?.setNegotiated(negotiated, this.#hasReducedRtcp, sinceMs);
   }
 
   /** Reports any planned media that will not flow, so that missing load is never silent. */
@@ -448,13 +466,14 @@ export class PeerConnection implements Peer, TransportOwner {
     const included = isTrickling ? this.#candidates.slice(0, Math.max(0, this.#signaledCount)) : this.#candidates;
     if (isTrickling) clock.at(clock.nowMs(), () => this.#trickle());
     const candidates = included.filter((line) => line !== null);
-    const iceOf = (transport: MediaTransport): RtcIce => ({
+    const bundleOf = (transport: MediaTransport): RtcBundle => ({
+      indexes: transport.indexes,
       transport: transport.localParameters(type) as LinkParameters,
       candidates,
       hasAllCandidates: included.includes(null),
     });
-    const unbundled = this.#transports.length === 1 ? undefined : new Map(this.#transports.map((each) => [each.index, iceOf(each)]));
-    const description = { ...iceOf(this.#first), unbundled, sections, hasReducedRtcp: this.#hasReducedRtcp };
+    const bundles = this.#transports.length === 1 ? undefined : this.#transports.map(bundleOf);
+    const description = { ...bundleOf(this.#first), bundles, sections, hasReducedRtcp: this.#hasReducedRtcp };
     const sdp = writeRtcDescription(description, this.party.ssrc, ++this.#version);
     this.#init.history?.identify('iceUsername', description.transport.ufrag);
     if (!this.#init.isCall) this.#init.history?.addDescription('sent', sdp);
@@ -514,10 +533,10 @@ export class PeerConnection implements Peer, TransportOwner {
   secured(transport: MediaTransport, atMs: number): void {
     const { clock, links, schedule, onPair } = this.#components;
     const peer = this.#init;
-    const { link, index } = transport;
+    const { link } = transport;
     if (link === null || this.#negotiated === null) return;
     this.traceState('DTLS handshake complete');
-    const isOnlyVideo = this.#transports.length > 1 && this.#sections?.[index]?.kind === 'video';
+    const isOnlyVideo = this.#transports.length > 1 && this.#sectionsOn(transport).every(({ kind }) => kind === 'video');
     transport.session = new MediaSession(
       {
         party: this.party,

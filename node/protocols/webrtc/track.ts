@@ -17,6 +17,7 @@ import type { WatchedVideo, WatchVideo } from '../media/pictures/watched-video.t
 import { RtcpSession } from '../media/rtcp-session.ts';
 import type { RtcCodec } from '../media/sdp/sdp-webrtc.ts';
 import { NO_DELAY, type SendStamps } from '../media/send-stamp.ts';
+import { FLOAT_ZERO } from './float-zero.ts';
 import { NackTracker, NOT_NEW } from './nack-tracker.ts';
 import type { ReceiveParameters } from './negotiation.ts';
 import { PlayoutPace } from './playout-pace.ts';
@@ -102,7 +103,7 @@ export class RemoteTrack implements VideoPlaybackListener {
   #jitterSumMs = 0;
   #jitterSamples = 0;
   /** How far the stream has recently lagged its timestamps, and the number of packets that were too late to play. */
-  #lagMs = 0;
+  #lagMs = FLOAT_ZERO;
   #latePackets = 0;
   #bytes = 0;
   #spanStartMs = 0;
@@ -113,18 +114,18 @@ export class RemoteTrack implements VideoPlaybackListener {
   #firstMs = 0;
   #lastPayloadBytes = 0;
   /** Totals at the last `takeUsableRatio`, which is NaN before the first. */
-  readonly #checked = { atMs: Number.NaN, expected: 0, received: 0, frozenMs: 0 };
+  readonly #checked = { atMs: Number.NaN, expected: 0, received: 0, frozenMs: FLOAT_ZERO };
   /** Audio time of this interval that had nothing to play, and the current silence, which may yet prove to be an end. */
-  #starvedMs = 0;
+  #starvedMs = FLOAT_ZERO;
   /** How far slow media fell behind the clock in this interval, which delays it by as much. */
-  #slowMs = 0;
-  #silentMs = 0;
+  #slowMs = FLOAT_ZERO;
+  #silentMs = FLOAT_ZERO;
   /** The last sender report, with the packets expected by then, and whether it showed that none was missed. */
   readonly #reported = { atMs: Number.NEGATIVE_INFINITY, packets: 0, expected: 0, isComplete: false };
-  #delaySumMs = 0;
+  #delaySumMs = FLOAT_ZERO;
   #delaySamples = 0;
   /** The mean end-to-end delay of the last interval that had one. */
-  #delayMs = 0;
+  #delayMs = FLOAT_ZERO;
 
   constructor(line: ReceiveParameters, series: PeerSeries, network: TrackNetworkState, sinceMs: number) {
     this.#network = network;

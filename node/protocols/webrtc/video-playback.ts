@@ -3,6 +3,8 @@
 // until the next keyframe. As in W3C's `freezeCount`, a freeze is a frame interval at least three times the expected
 // one, and at least 150 ms longer.
 
+import { FLOAT_ZERO } from './float-zero.ts';
+
 const TICKS_PER_MS = 90;
 const FREEZE_MS_MIN = 150;
 /** An ongoing freeze counts only after this long, because the publisher may have left and the notification may still be in flight. */
@@ -50,10 +52,10 @@ export class VideoPlayback {
   #spanStartMs = 0;
   #frames = 0;
   #heightSum = 0;
-  #frozenMs = 0;
-  #frozenUntilMs = 0;
+  #frozenMs = FLOAT_ZERO;
+  #frozenUntilMs = FLOAT_ZERO;
   /** Frozen time that `takeStats` has already returned. */
-  #earlierFrozenMs = 0;
+  #earlierFrozenMs = FLOAT_ZERO;
 
   constructor(listener: VideoPlaybackListener) {
     this.#listener = listener;

@@ -3,11 +3,11 @@
 // unexpected close is counted with its cause. The owner decides whether to reconnect.
 
 import type { TimerEntry } from '../../base/clock.ts';
-import type { ErrorFields } from '../../base/error-fields.ts';
+import { type ErrorFields, SOCKET_IO_PATH } from '../../base/error-fields.ts';
 import { CONNECTION_CUT } from '../../base/network-cause.ts';
 import { transportLabels } from '../../stats/attempt-rows.ts';
 import type { CookieFields, CookieJar } from '../http/cookies.ts';
-import { renderFields } from '../http/render.ts';
+import { missingCookieText, missingNamesOf, renderFields } from '../http/render.ts';
 import { type ConnectionSettings, settingsFor } from '../http/transport/connection-settings.ts';
 import type { Closable, CloseQueue } from './close-queue.ts';
 import {
@@ -23,6 +23,7 @@ import {
 } from './connection.ts';
 import type { WebsocketSeries } from './metrics.ts';
 import type { WebSocketConnectionOptions, WebSocketSessionOptions } from './options.ts';
+import { suggestsNamespace } from './protocols.ts';
 import { WebSocketSession, type WebSocketSessionGroup, type WebSocketSessionInit } from './session.ts';
 import { SocketHistory } from './socket-history.ts';
 import { type TransportName, type TransportSelection, transportsOf } from './transports/selection.ts';
@@ -37,6 +38,9 @@ export interface ConnectionAttemptGroup extends WebSocketSessionGroup {
   /** Throws if the manifest does not list the URL's host. */
   readonly admitTarget: (url: string) => void;
 }
+
+/** The Socket.IO groups whose path has proved right. */
+const connectedGroups = new WeakSet<ConnectionAttemptGroup>();
 
 export interface ConnectionAttemptInit extends WebSocketSessionInit {
   /** Cookies from earlier HTTP requests, which are sent with the upgrade request as in a browser. */
@@ -173,7 +177,9 @@ export class ConnectionAttempt implements WebSocketListener, Closable {
     this.isRejected = isRejection ?? (response !== undefined && response.status < 500 && response.status !== 429);
     this.retryAfterMs = retryAfterMs;
     this.#connectSeries.countRefusal(response?.status);
-    this.#fail(cause, example, fields, side);
+    const isPathUnproven = this.#group.options.protocol === 'socket.io' && !connectedGroups.has(this.#group);
+    const isPathSuspect = isPathUnproven && suggestsNamespace(this.#url, cause);
+    this.#fail(cause, example, isPathSuspect ? { ...fields, code: SOCKET_IO_PATH } : fields, side);
     this.#end('refused');
   }
 
@@ -188,6 +194,7 @@ export class ConnectionAttempt implements WebSocketListener, Closable {
     listener.account?.enterRoom(this.#url, connection.transport);
     if (response['set-cookie'] !== undefined) this.#owner.cookieJar()?.store(cookieUrlOf(this.#url), response, atMs);
     this.#url = '';
+    if (options.protocol === 'socket.io') connectedGroups.add(this.#group);
     if (options.idleTimeout !== undefined) this.#watchSilence(atMs, options.idleTimeout);
     this.#session = new WebSocketSession(this.#group, this.#init, connection, atMs, this);
     if (compiled.joinedWhen !== null) this.#setTimer(clock.nowMs() + options.joinTimeout, () => this.#checkJoinTimeout());
@@ -294,10 +301,13 @@ export class ConnectionAttempt implements WebSocketListener, Closable {
     const url = compiled.url.constant ?? compiled.url.render(context.values, captured);
     const fields = compiled.headers.length === 0 ? [] : renderFields(compiled.headers, context.values, captured);
     if (url === undefined || fields === undefined) {
-      context.reportGeneratorError(
-        'cannot-render',
-        `a variable has no value in ${url === undefined ? compiled.url.source : 'the headers'}`,
-      );
+      const noCookie = missingCookieText(missingNamesOf(compiled, context.values, captured));
+      if (noCookie !== undefined) this.#fail('missing-cookie', noCookie);
+      else
+        context.reportGeneratorError(
+          'cannot-render',
+          `a variable has no value in ${url === undefined ? compiled.url.source : 'the headers'}`,
+        );
       return null;
     }
     try {

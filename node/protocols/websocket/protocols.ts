@@ -22,6 +22,10 @@ export function socketIoUrl(url: string): string {
   return `${path}?${query === undefined ? '' : `${query}&`}EIO=4&transport=websocket`;
 }
 
+/** Whether a refusal is what a Socket.IO server does outside its path. socket.io-client reads the path of a URL as a namespace. */
+export const suggestsNamespace = (url: string, cause: string): boolean =>
+  (cause === 'reset' || cause === 'status-404') && !url.includes('/socket.io/');
+
 /** Every packet of a namespace names it after the packet type, as in the handshake `40/live,`. */
 function socketIo({ onOpen }: Options): ProtocolPreset {
   const isOpening = ({ text = '' }: MessagePayload): boolean => text.startsWith('40');

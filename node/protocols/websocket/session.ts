@@ -10,8 +10,9 @@ import type { SecretKeeper } from '../../base/redactor.ts';
 import type { SessionHistory } from '../../base/trace/session-history.ts';
 import type { Trace } from '../../base/trace/trace.ts';
 import { drawThinkMs } from '../../plan/option-schemas.ts';
-import type { TemplateValues } from '../../plan/template.ts';
+import { missingNames, type TemplateValues } from '../../plan/template.ts';
 import { EXCERPT_SOURCE_BYTES, excerpt } from '../http/excerpt.ts';
+import { missingCookieText } from '../http/render.ts';
 import type { ResponseAccount } from '../http/response-account.ts';
 import { ackFor } from './codec/socket-io.ts';
 import type { CompiledMessage, CompiledWebsocket } from './compile.ts';
@@ -246,8 +247,11 @@ export class WebSocketSession {
     if (template.constant !== undefined) return template.constant;
     const { context } = this.#init;
     const text = template.render(context.values, messageValues);
-    if (text === undefined) context.reportGeneratorError('cannot-render', `a variable has no value in ${template.source.slice(0, 100)}`);
-    return text;
+    if (text !== undefined) return text;
+    const noCookie = missingCookieText(missingNames(template, context.values, messageValues));
+    if (noCookie !== undefined) this.fail('missing-cookie', noCookie);
+    else context.reportGeneratorError('cannot-render', `a variable has no value in ${template.source.slice(0, 100)}`);
+    return undefined;
   }
 
   transmit(text: string, isBinary: boolean, sent = this.series.sent): void {

@@ -2,7 +2,7 @@
 // separate from the load timeline, because a scout can run long before any load, and is limited in the same way, by
 // doubling the step. Sums are whole thousandths, so the order of windows does not matter.
 
-import { HOST_METRICS, isHostMetric } from '../../stats/metrics/host-metrics.ts';
+import { HOST_METRICS, isHostMetric, SCOUT_WINDOWS_TRACK } from '../../stats/metrics/host-metrics.ts';
 import type { Series, Tags, Window } from '../../stats/stats-types.ts';
 import type { HostMetricInfo } from '../schemas/impact-types.ts';
 import { TIMELINE_LIMITS } from './timeline.ts';
@@ -10,9 +10,6 @@ import { TIMELINE_LIMITS } from './timeline.ts';
 /** A host has about 25 tracks. Each takes 60 kB in a run of an hour or more. */
 const TRACKS_MAX = 2000;
 const UNITS_PER_VALUE = 1000;
-
-/** The track that counts a host's windows. */
-export const SCOUT_WINDOWS_TRACK = 'scout_heard';
 
 /** These metrics are redundant or vary independently of the load. Thresholds and outputs still have them. */
 const EXCLUDED_METRICS = /^host_(cpu_core|load|memory_available|disk_read|disk_written|log_skipped)$/;

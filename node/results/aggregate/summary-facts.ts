@@ -63,7 +63,9 @@ export interface NodeFacts {
   readonly name: string;
   readonly role: 'load' | 'witness';
   readonly isScout?: true;
-  readonly state: 'finished' | 'lost' | 'left';
+  readonly state: 'finished' | 'lost' | 'left' | 'running';
+  /** The author of the report no longer heard from the node, but no coordinator had declared it down. */
+  readonly isPresumedLost?: true;
   readonly isCoordinator: boolean;
   readonly isVoter?: true;
   readonly labels: Tags;
@@ -126,6 +128,8 @@ export interface SummaryFacts {
   readonly defaultThresholds?: readonly DefaultThreshold[];
   readonly stopConditions?: readonly Threshold[];
   readonly nodes: readonly NodeFacts[];
+  /** The addresses or names of the enrolled hosts that took no part. */
+  readonly absentHosts?: readonly string[];
   readonly missing: readonly MissingWindows[];
   readonly events: readonly EventFacts[];
   readonly contractBreaks: number;

@@ -2,10 +2,10 @@
 // series is small enough to store in a baseline. Comparisons, budgets, trends and capacity searches all read this form.
 
 import { FAULT_METRIC } from '../../stats/metrics/fault-metrics.ts';
-import { HOST_METRICS } from '../../stats/metrics/host-metrics.ts';
+import { HOST_METRICS, SCOUT_WINDOWS_TRACK } from '../../stats/metrics/host-metrics.ts';
 import { mean, sum } from '../../stats/numbers.ts';
 import type { MetricUnit, Tags } from '../../stats/stats-types.ts';
-import { type HostTracks, meanOfTrack, SCOUT_WINDOWS_TRACK, SERVICE_TAGS, sortedTracks } from '../aggregate/host-tracks.ts';
+import { type HostTracks, meanOfTrack, SERVICE_TAGS, sortedTracks } from '../aggregate/host-tracks.ts';
 import type { ExternalSeries, MetricSourceData } from '../schemas/analysis-types.ts';
 import type { HostMetricInfo, Impact } from '../schemas/impact-types.ts';
 import type { Summary } from '../schemas/summary-types.ts';

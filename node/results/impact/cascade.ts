@@ -3,7 +3,8 @@
 // stops reporting.
 
 import type { Injection } from '../../core/fault-injection.ts';
-import { type HostTrack, type HostTracks, meanOfTrack, SCOUT_WINDOWS_TRACK, sortedTracks } from '../aggregate/host-tracks.ts';
+import { SCOUT_WINDOWS_TRACK } from '../../stats/metrics/host-metrics.ts';
+import { type HostTrack, type HostTracks, meanOfTrack, sortedTracks } from '../aggregate/host-tracks.ts';
 import type { CascadeStep } from '../schemas/impact-types.ts';
 import { damageFindingsOf, deviationOf, type ObservationPeriod } from './deviations.ts';
 import { TARGET_FIGURE } from './hits.ts';

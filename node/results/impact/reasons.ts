@@ -81,7 +81,7 @@ function earlyEndsOf(injection: Injection): string[] {
   });
 }
 
-function missingScoutsText({ nodes, end }: SummaryFacts): string {
+function missingScoutsText({ nodes, end, absentHosts = [] }: SummaryFacts): string {
   const scoutsThat = (were: 'lost' | 'left'): string[] =>
     nodes.filter(({ isScout, state }) => isScout && state === were).map(({ name }) => name);
   const lost = sentenceFor(
@@ -92,7 +92,8 @@ function missingScoutsText({ nodes, end }: SummaryFacts): string {
     end === 'completed' ? scoutsThat('left') : [],
     (list) => `scouts left before the end, so the metrics of their hosts are incomplete: ${list}`,
   );
-  return [lost, left].filter(Boolean).join('; ');
+  const absent = sentenceFor(absentHosts, (list) => `enrolled hosts were absent, so they have no metrics or faults in this run: ${list}`);
+  return [absent, lost, left].filter(Boolean).join('; ');
 }
 
 function missingRecoveryText(facts: SummaryFacts, injections: readonly InjectionSummary[]): string {
@@ -111,7 +112,7 @@ function missingRecoveryText(facts: SummaryFacts, injections: readonly Injection
 
 /** Returns undefined for a run without faults and scouts. */
 export function faultReasons(facts: SummaryFacts, faults: FaultsSummary | null): FaultReasons | undefined {
-  if (faults === null && !facts.nodes.some(({ isScout }) => isScout)) return undefined;
+  if (faults === null && facts.absentHosts === undefined && !facts.nodes.some(({ isScout }) => isScout)) return undefined;
   const { plays = [], searches = [] } = faults ?? {};
   const scouts = facts.nodes.filter(({ isScout }) => isScout);
   const matchingHosts = (

@@ -12,6 +12,7 @@ import type { BackendSummary, Summary } from '../schemas/summary-types.ts';
 import { backendText, periodText, recoveryText, serverChangeText, serverStateText, symptomText } from './format.ts';
 import { type IncidentContext, incidentsOf } from './incidents.ts';
 import { type AffectedRequest, harmOf } from './request-signals.ts';
+import { isOutage, type ServerChange } from './server-changes.ts';
 import { type ServerState, serverStatesOf } from './server-states.ts';
 
 const FINDINGS_MAX = 3;
@@ -75,6 +76,12 @@ function backendsBehind(incident: Incident, requests: readonly AffectedRequest[]
 const peersOf = ([first]: readonly BackendSummary[], all: readonly BackendSummary[]): BackendSummary[] =>
   all.filter(({ group }) => group === first?.group);
 
+/** A backend whose responses were normal does not explain those of its peers, unless its outage left them its load. */
+function withoutHealthyPeers({ servers }: Incident, backends: readonly BackendSummary[], all: readonly BackendSummary[]): ServerChange[] {
+  const healthyPeers = peersOf(backends, all).filter((peer) => !backends.includes(peer));
+  return servers.filter((change) => isOutage(change) || !healthyPeers.some(({ backend }) => backend === change.host));
+}
+
 const statesOn = (backends: readonly BackendSummary[], states: readonly ServerState[]): ServerState[][] =>
   leadingMetrics(states.filter(({ host }) => backends.some(({ backend }) => backend === host)));
 
@@ -97,7 +104,7 @@ interface RunEvidence {
 function incidentFinding(incident: Incident, times: number, { backends: allBackends, states, showsGroups }: RunEvidence): Finding {
   const requests = namedRequests(incident);
   const backends = backendsBehind(incident, requests, allBackends);
-  const changes = leadingMetrics(incident.servers);
+  const changes = leadingMetrics(withoutHealthyPeers(incident, backends, allBackends));
   const lasting = changes.length > 0 ? [] : statesOn(backends, states);
   const texts = [
     `${periodText(incident)}, ${symptomText(incident, requests, showsGroups)}`,

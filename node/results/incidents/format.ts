@@ -1,9 +1,9 @@
 // Words the evidence of incidents, backends and servers. Names come from users, targets and hosts, so renderers must clean or
 // escape the texts.
 
+import { SCOUT_WINDOWS_TRACK } from '../../stats/metrics/host-metrics.ts';
 import { sum } from '../../stats/numbers.ts';
 import { formatClock, formatCount, formatElapsed, formatMs, formatPercent, formatValue, truncatedList } from '../../stats/units.ts';
-import { SCOUT_WINDOWS_TRACK } from '../aggregate/host-tracks.ts';
 import type { CascadeStep } from '../schemas/impact-types.ts';
 import type { Incident } from '../schemas/incidents.ts';
 import type { BackendSummary } from '../schemas/summary-types.ts';
@@ -101,7 +101,7 @@ export function symptomText(incident: Incident, requests: readonly AffectedReque
     const worst = some[0]!;
     if (hasFailed) {
       const [failed = 0, count = 0] = (['failed', 'count'] as const).map((field) => sum(some.map((request) => request[field])));
-      return `${namesOf(some)} failed${causesText(some.flatMap(({ causes }) => causes))} (${formatCount(failed)} of ${formatCount(count)})`;
+      return `${namesOf(some)} failed${causesText(some.flatMap(({ causes }) => causes))} (${formatCount(failed)} of ${formatCount(count)} in that period)`;
     }
     const { percentile, beforeMs, duringMs } = worst.slow!;
     const subject = some.length > 1 ? `p${percentile} of "${worst.name}"` : `p${percentile}`;
@@ -123,8 +123,10 @@ export function backendText(named: readonly BackendSummary[], all: readonly Back
   const failuresOf = (rows: readonly BackendSummary[]): number => rows.reduce((sum, { failures }) => sum + failures, 0);
   if (hasMostFailures || slow === undefined) {
     const [failures, total] = [failuresOf(named), failuresOf(all)];
-    const scope = showsGroups ? `group ${group}` : 'the run';
-    return `${subject} had ${failures === total ? 'all' : `${formatCount(failures)} of the`} ${formatCount(total)} failures of ${scope}`;
+    const scope = showsGroups ? ` of group ${group}` : '';
+    const share = failures === total ? 'all' : `${formatCount(failures)} of the`;
+    // An incident in the same sentence counts only its own period and requests.
+    return `over the whole run and all requests${scope}, ${subject} had ${share} ${formatCount(total)} failures`;
   }
   const figures = `p${slow.percentile} of "${slow.request}" was ${formatMs(slow.ms)} there and ${formatMs(slow.peersMs)} elsewhere`;
   return `${subject} ${named.length > 1 ? 'were' : 'was'} slow (${figures})`;

@@ -1,6 +1,7 @@
 // Divides the trouble of a run into incidents. An incident is the damage of injected faults, or a period in which a signal left
 // its normal range (onsets.ts), or the failures that a request had all along.
 
+import type { CauseExample } from '../../stats/examples/cause-examples.ts';
 import { sum } from '../../stats/numbers.ts';
 import type { Aggregate } from '../aggregate/aggregate.ts';
 import type { HostTracks } from '../aggregate/host-tracks.ts';
@@ -23,6 +24,8 @@ const BASELINE_POINTS = 60;
 const NORMAL_MS_MIN = 3000;
 /** Failures that last all along have no normal range to stand out from, so they must be more frequent. */
 const STANDING_FRACTION_MIN = 0.02;
+/** A node's window counts in the nearest point, so an error can be this far outside the point that has it. */
+const WINDOW_SHIFT_MS = 500;
 
 export interface IncidentContext {
   readonly aggregate: Aggregate;
@@ -105,17 +108,35 @@ function unexplainedPeriods(run: IncidentContext, known: readonly Period[], spik
   ];
 }
 
-function errorsOf(
-  { aggregate, facts }: IncidentContext,
-  during: readonly LoadedPoint[],
+/** Returns the examples of the target's errors in these points. */
+function examplesDuring({ facts, t0Ms, stepMs }: IncidentContext, during: readonly LoadedPoint[]): CauseExample[] {
+  const { startedWallMs, causeExamples = [] } = facts;
+  return causeExamples.filter(({ side, atUnixMs }) => {
+    if (side !== 'target' || atUnixMs === undefined || startedWallMs === null) return false;
+    const swarmMs = t0Ms + atUnixMs - startedWallMs;
+    return during.some(({ atMs }) => swarmMs >= atMs - WINDOW_SHIFT_MS && swarmMs < atMs + stepMs + WINDOW_SHIFT_MS);
+  });
+}
+
+/** If affected requests had the cause, an example of any other request belongs to an incident that overlaps this one, or to chance. */
+function exampleOfCause(
+  examples: readonly CauseExample[],
+  { group, cause }: Pick<CauseExample, 'group' | 'cause'>,
   requests: Incident['requests'],
-): Incident['errors'] {
+): CauseExample | undefined {
+  const ofCause = examples.filter((example) => example.group === group && example.cause === cause);
+  const failing = requests.filter((request) => request.group === group && request.causes.some((each) => each.cause === cause));
+  if (failing.length === 0) return ofCause[0];
+  return failing.flatMap(({ name }) => ofCause.filter(({ request = '' }) => isRequestNamed(name, request)))[0];
+}
+
+function errorsOf(run: IncidentContext, during: readonly LoadedPoint[], requests: Incident['requests']): Incident['errors'] {
+  const { aggregate } = run;
+  const examples = examplesDuring(run, during);
   const causes = [...aggregate.groups.keys()].sort().flatMap((group) =>
     errorKeys(aggregate.timeline, group).map((key) => {
       const cause = key.split('\u001f').at(-1)!;
-      const examples = facts.causeExamples?.filter((each) => each.side === 'target' && each.group === group && each.cause === cause) ?? [];
-      const ofRequests = requests.flatMap(({ name }) => examples.filter(({ request = '' }) => isRequestNamed(name, request)));
-      const example = ofRequests[0] ?? examples[0];
+      const example = exampleOfCause(examples, { group, cause }, requests);
       const count = sum(during.map(({ point }) => countOfAll(point, [key])));
       return { group, cause, count, ...(example && { exampleId: example.exampleId, identifier: example.identifier }) };
     }),

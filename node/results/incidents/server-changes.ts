@@ -3,7 +3,8 @@
 // before the same change on many, because it explains why that host differs. A server that merely becomes idle is left out.
 
 import { exhaustionLevelOf } from '../../stats/metrics/exhaustion.ts';
-import { type HostTracks, SCOUT_WINDOWS_TRACK } from '../aggregate/host-tracks.ts';
+import { SCOUT_WINDOWS_TRACK } from '../../stats/metrics/host-metrics.ts';
+import type { HostTracks } from '../aggregate/host-tracks.ts';
 import { type HostSignal, hostSignals } from '../impact/cascade.ts';
 import { type DamageFinding, damageFindingsOf, deviationOf, isBaselinePoint, type TimeSpan, WINDOW_MS } from '../impact/deviations.ts';
 import { BASELINE_SAMPLES_MIN } from '../impact/normal-range.ts';
@@ -30,6 +31,8 @@ const TIER = { exhausted: OUTAGES.length, resource: OUTAGES.length + 1, silence:
 const TRAFFIC = /_net_(in|out)$|^host_(proxy_(accepted|upstream|downstream)|cpu_busiest|sockets)$/;
 /** They grow with the connections that wait for something else. */
 const PER_CONNECTION = /^process_(descriptors|threads)$/;
+
+export const isOutage = ({ figure }: ServerChange): boolean => [...OUTAGES, ...SILENCES].includes(figure.replace(/\/s$/, ''));
 
 /** Returns null for a change that says nothing about a cause. */
 function tierOf({ signal: { metric, rule, unit }, episodes }: HostFinding): number | null {

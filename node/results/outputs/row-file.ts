@@ -18,8 +18,6 @@ export interface RowFile {
 export interface RowWriter {
   add(text: string): void;
   flush(): void;
-  /** Whether another writer could replace the rows, which is impossible in a pipe or while a process follows the file. */
-  readonly isReplaceable: boolean;
 }
 
 /** About one write per window of a large node. Buffered text is lost if the process dies. */
@@ -41,7 +39,7 @@ export function openRowFile(name: string, path: string): Result<RowFile> {
 }
 
 /** As in k6, an existing file is overwritten. */
-export function createRowWriter({ name, path, fd, isFollowed }: RowFile, note: OutputComponents['note']): RowWriter {
+export function createRowWriter({ name, path, fd }: RowFile, note: OutputComponents['note']): RowWriter {
   let buffered: string[] = [];
   let chars = 0;
   let hasFailed = false;
@@ -81,6 +79,5 @@ export function createRowWriter({ name, path, fd, isFollowed }: RowFile, note: O
       if (chars >= BUFFER_CHARS_MAX) flush();
     },
     flush,
-    isReplaceable: position !== null && isFollowed !== true,
   };
 }

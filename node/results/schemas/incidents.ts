@@ -36,7 +36,7 @@ export const incidentSchema = named(
       group: text('Group name.'),
       cause: text('Error cause.'),
       count: count('Occurrences during the incident.'),
-      exampleId: text('ID of an example session with this cause and, if there is one, of an affected request.').optional(),
+      exampleId: text('ID of an example session that had this error during the incident, if one was kept.').optional(),
       identifier: z
         .strictObject({ kind: z.enum(IDENTIFIER_KINDS).describe('Kind of the identifier.'), value: text('The identifier.') })
         .describe("An identifier of that session to search for in the target's logs.")

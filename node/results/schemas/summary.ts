@@ -155,6 +155,13 @@ const groupSummarySchema = named(
         interruptedMax: count('Upper bound on the other work that was cut off. A session starts again, and an iteration does not.'),
         rowsDiscardedMax: count('Upper bound on the unique rows that a crash left unused, other than those of skipped work.'),
         sessionsNotResumed: count('Upper bound on the unfinished sessions of lost shards that no node took over.'),
+        moves: z
+          .strictObject({
+            count: count('Moves of single shards.'),
+            pauseMsMax: count('Longest time in which a moving shard started nothing, in milliseconds.'),
+          })
+          .optional()
+          .describe('The shards that moved to nodes that joined during the load. Omitted if none did.'),
       })
       .optional()
       .describe('The work that handovers and crashes affected. Omitted if there was none, and in the total.'),

@@ -2,14 +2,8 @@
 // the same way as the summary's host table. Counters become per-second rates. A metric that was always zero produces no
 // series.
 
-import {
-  addToHostTracks,
-  createHostTracks,
-  type HostTracks,
-  meanOfTrack,
-  SCOUT_WINDOWS_TRACK,
-  sortedTracks,
-} from '../aggregate/host-tracks.ts';
+import { SCOUT_WINDOWS_TRACK } from '../../stats/metrics/host-metrics.ts';
+import { addToHostTracks, createHostTracks, type HostTracks, meanOfTrack, sortedTracks } from '../aggregate/host-tracks.ts';
 import type { WindowSource } from './metric.ts';
 
 export const metricSource: WindowSource<HostTracks> = {

@@ -1,7 +1,7 @@
 // Turns an error into a diagnosis: what happened, at which address, and a hint on what to do. The choice depends only on
 // the error's cause and fields (base/error-fields.ts). A cause that is not listed here is shown with its example.
 
-import type { ErrorFields } from '../../base/error-fields.ts';
+import { type ErrorFields, SOCKET_IO_PATH } from '../../base/error-fields.ts';
 import { TLS_CODES } from '../../base/network-cause.ts';
 import { sum } from '../../stats/numbers.ts';
 import type { ErrorCount } from '../../stats/stats-types.ts';
@@ -102,6 +102,13 @@ const RESPONSE_DIAGNOSES: readonly (readonly [RegExp, DiagnosisText])[] = [
   ],
   [/^auth-rejected$/, { text: 'authentication rejected', hint: 'check the user and password under `auth`' }],
   [/^redirect-limit$/, { text: 'too many redirects', hint: null }],
+  [/^wrong-destination$/, { text: 'the request ended at another page than expected', hint: SEE_EXCHANGE }],
+  [/^not-redirected$/, { text: 'no redirect, so the form was probably rejected', hint: SEE_EXCHANGE }],
+  [
+    /^unexpected-redirect$/,
+    { text: 'unexpected redirect', hint: 'check the login; if the redirect is intended, add `endsAt` to the request' },
+  ],
+  [/^missing-cookie$/, { text: 'a cookie that the scenario uses was not set', hint: SEE_EXCHANGE }],
   [/^garbage$/, { text: 'malformed response', hint: 'check the port, and that the target uses this protocol on it' }],
   [/^message$/, { text: 'a message matched `failWhen`', hint: null }],
   [/^not-sockjs$/, { text: 'no SockJS service', hint: 'set `url` to the address that the page passes to `new SockJS(...)`' }],
@@ -143,7 +150,7 @@ const RESPONSE_DIAGNOSES: readonly (readonly [RegExp, DiagnosisText])[] = [
     /^speaker-missing$/,
     {
       text: 'a speaker was not heard',
-      hint: 'check whether the bridge has muted the speaker in the example, or has put it into another room',
+      hint: 'check whether the bridge has muted the speaker in the example, or has put it into another room; if it passes one speaker at a time, set `turns`',
     },
   ],
   [
@@ -270,6 +277,10 @@ const UPGRADE_REFUSED: DiagnosisText = {
   text: 'the WebSocket handshake returned 400',
   hint: 'a Socket.IO server needs `protocol: socket.io` in the behavior, which requests /socket.io/?EIO=4&transport=websocket; other servers may need `subprotocols` or `headers`',
 };
+const NO_SOCKET_IO: DiagnosisText = {
+  text: 'no Socket.IO server at this path',
+  hint: "the path of `url` is the server's `path` option; for a namespace, remove it and add `onOpen: [{ text: '40/NAME,' }]`",
+};
 const STILL_ARRIVING: DiagnosisText = {
   text: 'the response was still arriving when the endpoint stopped waiting',
   hint: 'for a large download, raise `timeout` and `gracefulStop`; for an endless stream, set `timeout` above the length of the session',
@@ -299,14 +310,15 @@ function tlsDiagnosis({ code, tlsError = code }: ErrorFields): DiagnosisText {
 
 function noResponseDiagnosis(cause: string, fields: ErrorFields): DiagnosisText | undefined {
   const { stage, code } = fields;
-  if (stage === 'body') return undefined;
+  if (stage === 'body' || code === SOCKET_IO_PATH) return undefined;
   if (cause === 'dns' && code === 'EAI_AGAIN') return NO_NAME_SERVER;
   if (cause === 'tls' || fields.tlsError !== undefined) return tlsDiagnosis(fields);
   const byStage = stage !== undefined && TIMEOUTS.has(cause) ? TIMEOUT_DIAGNOSES[stage] : undefined;
   return byStage ?? (Object.hasOwn(NO_RESPONSE_DIAGNOSES, cause) ? NO_RESPONSE_DIAGNOSES[cause] : undefined);
 }
 
-function responseDiagnosis(cause: string, { stage, request }: ErrorFields): DiagnosisText {
+function responseDiagnosis(cause: string, { stage, request, code }: ErrorFields): DiagnosisText {
+  if (code === SOCKET_IO_PATH) return NO_SOCKET_IO;
   if (stage === 'body') return STILL_ARRIVING;
   if (cause === 'status-404' && stage === 'signaling' && request === 'offer') return NO_STREAM;
   if (cause === 'status-400' && stage === 'upgrade') return UPGRADE_REFUSED;

@@ -22,7 +22,8 @@ const VIEWER_REASONS: Readonly<Partial<Record<ViewerOutcome, string>>> = {
   undecodable: 'it does not decode, or `pictures` is false',
   'no-excerpt': 'their calls ended before enough of it was decoded, which needs a keyframe and 4 s without packet loss',
   'no-ffmpeg': 'composed video needs ffmpeg on their nodes',
-  unmarked: 'it does not identify its senders, who need VP8 or H.264, and `file: builtin-marked` if the bridge composes video',
+  unmarked:
+    'it does not identify its senders, who need VP8 or H.264, `verify.video` if they send a file, and `file: builtin-marked` if the bridge composes video',
   impaired: 'the scenario impairs their links',
   'no-sender': 'too little identifiable video of other members was due while they watched',
 };

@@ -2,7 +2,7 @@
 // were not logged in, although all metrics look healthy. If a run tests a single URL, its metrics describe the
 // redirect's destination.
 
-import { isLoginPage, REDIRECTED } from '../../stats/metrics/journey-metrics.ts';
+import { AFTER_LOGIN, isLoginPage, REDIRECTED } from '../../stats/metrics/journey-metrics.ts';
 import type { Aggregate } from '../aggregate/aggregate.ts';
 import { selectMetric } from '../aggregate/aggregate-query.ts';
 
@@ -23,7 +23,7 @@ export function redirectNotes(aggregate: Aggregate, group: string): string[] {
     return found?.kind === 'counter' ? found.sum : 0;
   };
   const names = tagValuesOf(aggregate, REQUESTS, 'name', { group });
-  // A journey that logs in requests the login page on purpose.
+  // A journey that logs in may be sent to the login page until it has done so.
   const logsIn = names.some(isLoginPage);
   return names.flatMap((name) => {
     const answered = countOf(REQUESTS, { name }) - countOf(REQUESTS, { name, status: '3xx' });
@@ -31,7 +31,8 @@ export function redirectNotes(aggregate: Aggregate, group: string): string[] {
       .map((to) => ({ to, count: countOf(REDIRECTED, { name, to }) }))
       .filter(({ count }) => count > FRACTION_MIN * answered)
       .sort((left, right) => right.count - left.count);
-    const login = logsIn ? undefined : destinations.find(({ to }) => isLoginPage(to));
+    const isUnintended = (to: string): boolean => !logsIn || countOf(REDIRECTED, { name, to, ...AFTER_LOGIN }) > FRACTION_MIN * answered;
+    const login = destinations.find(({ to }) => isLoginPage(to) && isUnintended(to));
     const destination = login ?? (names.length === 1 ? destinations[0] : undefined);
     if (destination === undefined) return [];
     const redirectText =

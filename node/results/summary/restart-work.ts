@@ -1,7 +1,8 @@
 // Summarizes the work of a group that was repeated, skipped or interrupted because its shards restarted or were lost (P4).
 
+import { exactStatsOf } from '../../stats/histogram.ts';
 import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
-import { plural } from '../../stats/units.ts';
+import { formatMs, plural } from '../../stats/units.ts';
 import type { Aggregate } from '../aggregate/aggregate.ts';
 import { selectMetric } from '../aggregate/aggregate-query.ts';
 import type { GroupFacts } from '../aggregate/summary-facts.ts';
@@ -14,7 +15,9 @@ export function restartWorkOf(aggregate: Aggregate, facts: GroupFacts): Pick<Gro
     return found?.kind === 'counter' ? found.sum : 0;
   };
   const sessionsNotResumed = Math.min(facts.lostLoad?.sessionsNotResumed ?? 0, incompleteSessions(aggregate, facts, true));
-  if (sum({}) + sessionsNotResumed === 0) return {};
+  const pauseTrend = selectMetric(aggregate, METRIC.movePause, { group: facts.group });
+  const pauses = pauseTrend?.kind === 'trend' ? exactStatsOf(pauseTrend.histogram) : { count: 0, max: 0 };
+  if (sum({}) + sessionsNotResumed + pauses.count === 0) return {};
   return {
     restartWork: {
       unit: sum({ unit: 'iteration' }) > 0 ? 'iteration' : 'session',
@@ -23,6 +26,7 @@ export function restartWorkOf(aggregate: Aggregate, facts: GroupFacts): Pick<Gro
       interruptedMax: sum({ outcome: 'interrupted' }),
       rowsDiscardedMax: sum({ outcome: 'discarded' }),
       sessionsNotResumed,
+      ...(pauses.count > 0 && { moves: { count: pauses.count, pauseMsMax: Math.ceil(pauses.max) } }),
     },
   };
 }
@@ -30,7 +34,9 @@ export function restartWorkOf(aggregate: Aggregate, facts: GroupFacts): Pick<Gro
 function groupText({ group, restartWork: work }: GroupSummary): string[] {
   if (work === undefined) return [];
   const part = (count: number, unit: string, outcome: string): string[] => (count > 0 ? [`up to ${plural(count, unit)} ${outcome}`] : []);
+  const { moves } = work;
   const parts = [
+    ...(moves === undefined ? [] : [`${plural(moves.count, 'shard')} paused for up to ${formatMs(moves.pauseMsMax)} while moving`]),
     ...part(work.repeatedMax, work.unit, 'repeated'),
     ...part(work.skippedMax, work.unit, 'skipped'),
     ...part(work.interruptedMax, work.unit, 'cut off'),

@@ -1,9 +1,10 @@
 // Builds the summary and timeline data for the hosts that scouts monitored.
 
+import { SCOUT_WINDOWS_TRACK } from '../../stats/metrics/host-metrics.ts';
 import { formatCount, plural } from '../../stats/units.ts';
 import type { Aggregate } from '../aggregate/aggregate.ts';
 import { selectMetric } from '../aggregate/aggregate-query.ts';
-import { type HostTracks, meanOfTrack, SCOUT_WINDOWS_TRACK, secondsReported, sortedTracks } from '../aggregate/host-tracks.ts';
+import { type HostTracks, meanOfTrack, secondsReported, sortedTracks } from '../aggregate/host-tracks.ts';
 import type { SummaryFacts } from '../aggregate/summary-facts.ts';
 import type { HostColumn, HostSummary } from '../schemas/impact-types.ts';
 import { tagValuesOf } from './redirect-notes.ts';

@@ -26,6 +26,7 @@ export const UNCATEGORIZED_METRICS: readonly string[] = [
   METRIC.completed,
   METRIC.partial,
   METRIC.failingRows,
+  METRIC.movePause,
   METRIC.restartWork,
   METRIC.handshakes,
   METRIC.delivered,

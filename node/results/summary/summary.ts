@@ -142,7 +142,7 @@ function loadCurve(aggregate: Aggregate, facts: SummaryFacts): LoadSummary['curv
 
 function nodeSummary(aggregate: Aggregate, facts: NodeFacts, isPartial = false): NodeSummary {
   const totals = aggregate.nodes.get(facts.node);
-  const { windowLast, lostAtSwarmMs: _lostAtSwarmMs, ...publicFacts } = facts;
+  const { windowLast, lostAtSwarmMs: _lostAtSwarmMs, isPresumedLost: _isPresumedLost, ...publicFacts } = facts;
   // A node announces its last window when it finishes.
   const isRunning = isPartial && facts.state === 'finished' && windowLast === 0;
   return {

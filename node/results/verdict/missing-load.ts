@@ -80,7 +80,8 @@ export function missingLoad(
   const pointMs = 1000 * timeline.stepS;
   const lengthMs = endSwarmMs - t0SwarmMs;
   const hasDeparture =
-    nodes.some(({ role, state }) => role === 'load' && state !== 'finished') || hasLostPart([...aggregate.taintedReasons.keys()]);
+    nodes.some(({ role, state }) => role === 'load' && (state === 'lost' || state === 'left')) ||
+    hasLostPart([...aggregate.taintedReasons.keys()]);
   for (const { name, active } of groups) {
     const facts = groupFacts?.find(({ group }) => group === name);
     const missingMax = incompleteSessions(aggregate, facts, hasDeparture);

@@ -35,7 +35,7 @@ export const NOTE_RULES: readonly VerdictRule[] = [
     exit: 'pass',
     message: (facts) => `no report of the whole run was written; this one is built from ${originText(facts)}`,
   },
-  faultRow('scouts-lost', 'pass', 'A scout was lost, or left before the end.'),
+  faultRow('scouts-lost', 'pass', 'An enrolled host was absent, or a scout was lost or left before the end.'),
   faultRow('fault-search', 'pass', 'A fault search has a finding.'),
   faultRow(
     'fault-not-recovered',
@@ -139,7 +139,7 @@ export const NOTE_RULES: readonly VerdictRule[] = [
   textRow(
     'restart-work',
     'pass',
-    'A handover or crash may have repeated, skipped or cut off iterations or sessions.',
+    'A handover or crash may have delayed, repeated, skipped or cut off iterations or sessions.',
     ({ restartWork }) => restartWork ?? '',
   ),
   {

@@ -78,8 +78,10 @@ export class ReportCopier {
       hasArtifactStore: artifacts !== undefined,
       request: fileRequester(mesh, from),
     });
-    if (hasWindows) await this.#statistics.completeOutputFiles();
-    else this.#statistics.noteWindowsAbsent();
+    if (hasWindows) {
+      this.#statistics.noteWindowsPresent();
+      await this.#statistics.completeOutputFiles();
+    } else this.#statistics.noteWindowsAbsent();
     relocateFacts(runFolder.path, runFileList(runFolder.path));
   }
 }

@@ -3,6 +3,7 @@
 
 import { createLineRedactor, type LineRedactor } from '../../base/redactor.ts';
 import { isOrdinaryValue } from '../../base/secrets.ts';
+import { tableSharesOf } from '../../plan/data-rows.ts';
 import type { ValidScenario } from '../../plan/scenario-types.ts';
 import { SetupData } from '../worker/setup-data.ts';
 
@@ -10,12 +11,13 @@ import { SetupData } from '../worker/setup-data.ts';
 export const DATA_SECRETS_MAX = 100_000;
 
 function* dataSecretsOf({ groups, secrets }: ValidScenario): Generator<string> {
-  for (const { name: group, data } of groups) {
-    for (const [index, column] of data?.columns.entries() ?? []) {
+  const tables = groups.flatMap((group) => tableSharesOf(group).map(({ data }) => ({ group: group.name, data })));
+  for (const { group, data } of tables) {
+    for (const [index, column] of data.columns.entries()) {
       const name = `data.${column}`;
       if (secrets.references[group]?.includes(name) !== true) continue;
       const isAmbiguous = secrets.ambiguous.includes(name);
-      for (const { [index]: value = '' } of data?.rows ?? []) if (!isAmbiguous || !isOrdinaryValue(name, value)) yield value;
+      for (const { [index]: value = '' } of data.rows) if (!isAmbiguous || !isOrdinaryValue(name, value)) yield value;
     }
   }
 }

@@ -2,12 +2,13 @@
 // the log replays it and truncates it at the first damaged record, such as the torn tail after a crash. Other replicas
 // and the nodes' spools supply the truncated data again.
 
-import { closeSync, constants, fdatasync, fstatSync, fsyncSync, ftruncateSync, openSync, readSync, writeSync } from 'node:fs';
+import { closeSync, constants, existsSync, fdatasync, fstatSync, fsyncSync, ftruncateSync, openSync, readSync, writeSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { promisify } from 'node:util';
 import { crc32 } from 'node:zlib';
 import { assert } from '../../base/assert.ts';
 import { decodeBatch, encodeBatch } from '../../core/codec/delivery-codec.ts';
+import type { NodeWindow } from '../../core/delivery/merge-windows.ts';
 import type { BatchOrigin, WindowBatch } from '../../core/delivery/messages.ts';
 
 const HEADER_BYTES = 8;
@@ -45,6 +46,21 @@ function recordOf(batch: WindowBatch): Uint8Array {
   record.writeUInt32BE(crc32(body), 4);
   record.set(body, HEADER_BYTES);
   return record;
+}
+
+/** Yields the windows in a log that were not merged. */
+export function* readRawWindows(path: string): Generator<NodeWindow> {
+  if (!existsSync(path)) return;
+  const fd = openSync(path, 'r');
+  try {
+    let position = 0;
+    for (let body = readRecord(fd, 0); body !== null; body = readRecord(fd, position)) {
+      position += HEADER_BYTES + body.byteLength;
+      for (const group of decodeBatch(body)?.groups ?? []) if (group.length === 1) yield* group;
+    }
+  } finally {
+    closeSync(fd);
+  }
 }
 
 /** Opens or creates the log and passes its batches to `replay` in the order of the file. Throws on an I/O error. */

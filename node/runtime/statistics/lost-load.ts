@@ -2,6 +2,7 @@
 // their reassignment. Unlike the comparison of load levels, this also works in the first and last seconds of a run.
 
 import { claimKey } from '../../core/facts.ts';
+import { RELEASED_SHARDS } from '../../core/messages.ts';
 import type { NodeState } from '../../core/state.ts';
 import { forEachSession } from '../../plan/endpoint-sessions.ts';
 import type { ScaleCommand } from '../../plan/plan-types.ts';
@@ -36,7 +37,9 @@ export function lostLoadOf(
     if (shard?.groupIndex !== group.index || state.facts.completions.has(`${key}/${holder}`)) continue;
     const node = lostNodes.find((lost) => lost.node === holder);
     const lastKey = claimKey(shard.id, state.assignmentState?.assignment?.epochs[shard.id] ?? 0);
-    if (node === undefined || (key !== lastKey && !state.assignmentState?.departures.has(key))) continue;
+    // A claim that the node yielded or released earlier had ended before the loss.
+    const endedWithLoss = (state.assignmentState?.departures.get(key)?.silentMs ?? RELEASED_SHARDS) !== RELEASED_SHARDS;
+    if (node === undefined || (key !== lastKey && !endedWithLoss)) continue;
     const lastWindowMs = lastWindowStartMs(aggregate.nodes.get(holder)) - t0SwarmMs;
     const isResumed = key !== lastKey && reportedClaims.has(lastKey);
     const fromMs = Math.max(0, lastWindowMs + REPORTED_MS);

@@ -87,7 +87,7 @@ export class NodeDelivery {
     else if (message.type === 'held') emit({ type: 'windows-held', ...message.status });
     else if (message.type === 'taken') this.#queuedBytes -= message.bytes;
     else if (message.type === 'refused') count(message.reason);
-    else emit({ type: 'storage-failed', message: message.message });
+    else emit({ type: 'storage-degraded', message: message.message });
   }
 
   stop(): void {

@@ -2,7 +2,7 @@
 // at the end adds those that only the coordinator had.
 
 import { addNumber, createNumberSet, hasNumber, type NumberSet } from '../../base/number-set.ts';
-import type { NodeWindow } from '../../core/delivery/merge-windows.ts';
+import { MERGE_LIMITS, type NodeWindow } from '../../core/delivery/merge-windows.ts';
 import { completeGroups } from '../../core/delivery/window-groups.ts';
 import type { NodeId } from '../../core/messages.ts';
 import type { NodeState } from '../../core/state.ts';
@@ -12,6 +12,7 @@ import type { MetricDeclaration, Window } from '../../stats/stats-types.ts';
 import type { RuntimeClock } from '../dependencies.ts';
 import type { LoadedRun } from '../load-run.ts';
 import { declarationsOf, sourceOf, withRunTags } from '../telemetry/output-labels.ts';
+import { groupRemainder } from './group-remainder.ts';
 
 export interface OutputFilesInit {
   readonly files: readonly RowFile[];
@@ -25,8 +26,7 @@ export interface OutputFilesInit {
 /** Limited because the operator is waiting for the summary. */
 export const COMPLETE_MS_MAX = 60_000;
 
-/** A rewrite must also read and decode the windows, so it is allowed this multiple of the time that their rows took. */
-const REWRITE_TIME_FACTOR = 3;
+const keyOf = (node: NodeId, number: number): string => `${node} ${number}`;
 
 interface OpenOutput {
   readonly writer: RowWriter;
@@ -43,8 +43,7 @@ const startOutputs = ({ files, types, note }: OutputFilesInit): OpenOutput[] =>
 
 export class OutputFiles {
   readonly #init: OutputFilesInit;
-  #files: readonly OpenOutput[];
-  #writingMs = 0;
+  readonly #files: readonly OpenOutput[];
   readonly #seen = new Map<NodeId, NumberSet>();
   #declarations: ReadonlyMap<string, MetricDeclaration> | null = null;
   /** Wall clock minus swarm time. Sampled once, so that a clock step does not change the spacing of rows. */
@@ -73,43 +72,69 @@ export class OutputFiles {
       startWallMs: window.startMs + this.#wallMinusSwarmMs,
       declarations: this.#declarations ?? new Map(),
     };
-    const startMs = clock.nowMs();
     for (const { output, writer, isFollowed } of this.#files) {
       output(outputWindow);
       if (isFollowed) writer.flush();
     }
-    this.#writingMs += clock.nowMs() - startMs;
   }
 
   /**
-   * Adds the windows that the files lack. If one is merged with a window that they already have, the files are written
-   * again. Returns false if they remain incomplete, because they cannot be replaced or COMPLETE_MS_MAX is too short.
+   * Adds the windows of the report that the files lack. `ownRaw` has the unmerged windows that this node received. Returns false
+   * if the files remain incomplete, because a window is unreadable or COMPLETE_MS_MAX is too short.
    */
-  async complete(readStored: () => Iterable<NodeWindow>): Promise<boolean> {
+  async complete(readStored: () => Iterable<NodeWindow>, ownRaw: Iterable<NodeWindow> = []): Promise<boolean> {
     const { clock } = this.#init;
     const untilMs = clock.nowMs() + COMPLETE_MS_MAX;
-    if (await this.#addMissing(readStored(), untilMs)) return true;
-    // A rewrite that is cut short would leave fewer rows than there are now.
-    const hasTime = clock.nowMs() + REWRITE_TIME_FACTOR * this.#writingMs < untilMs;
-    if (!hasTime || this.#isFinished || !this.#files.every(({ writer }) => writer.isReplaceable)) return false;
-    this.#files = startOutputs(this.#init);
-    this.#seen.clear();
-    return this.#addMissing(readStored(), untilMs);
+    if (await this.#addMissing(readStored(), new Map(), untilMs)) return true;
+    // The coordinator counted a merged group, of which the files already have some windows in their raw form.
+    const written = new Map<string, NodeWindow>();
+    const neighbors = this.#neighborsOfMissing(readStored(), untilMs);
+    for (const each of ownRaw) {
+      if (clock.nowMs() > untilMs) return false;
+      const key = keyOf(each.node, each.frame.number);
+      if (neighbors.has(key)) written.set(key, each);
+    }
+    return this.#addMissing(readStored(), written, untilMs);
   }
 
-  async #addMissing(stored: Iterable<NodeWindow>, untilMs: number): Promise<boolean> {
+  #has(node: NodeId, number: number): boolean {
+    return hasNumber(this.#seen.get(node) ?? createNumberSet(), number);
+  }
+
+  /** Returns the keys of the windows that are stored close enough to a missing one to be in its group. Decoding all would be slow. */
+  #neighborsOfMissing(stored: Iterable<NodeWindow>, untilMs: number): Set<string> {
+    const neighbors = new Set<string>();
+    const recent: string[] = [];
+    let distance = Number.POSITIVE_INFINITY;
+    for (const { node, frame } of stored) {
+      if (this.#init.clock.nowMs() > untilMs) break;
+      distance = this.#has(node, frame.number) ? distance + 1 : 0;
+      if (recent.push(keyOf(node, frame.number)) > MERGE_LIMITS.windowsMax) recent.shift();
+      if (distance < MERGE_LIMITS.windowsMax) for (const key of recent.splice(0)) neighbors.add(key);
+    }
+    return neighbors;
+  }
+
+  /** A group of which the files have a part is added only if `written` has the raw windows of that part. */
+  async #addMissing(stored: Iterable<NodeWindow>, written: ReadonlyMap<string, NodeWindow>, untilMs: number): Promise<boolean> {
     const { clock } = this.#init;
     const lacking = new Set<string>();
     const isWanted = (node: NodeId, number: number): boolean => {
-      const isNew = !hasNumber(this.#seen.get(node) ?? createNumberSet(), number);
-      if (isNew) lacking.add(`${node} ${number}`);
-      return isNew;
+      const isNew = !this.#has(node, number);
+      if (isNew) lacking.add(keyOf(node, number));
+      return isNew || written.has(keyOf(node, number));
     };
     for (const group of completeGroups(stored, { isWanted })) {
       if (clock.nowMs() > untilMs) return false;
-      for (const { node, window } of group) {
+      const { missing = [], present = [] } = Object.groupBy(group, ({ node, frame }) =>
+        this.#has(node, frame.number) ? 'present' : 'missing',
+      );
+      const raw = present.flatMap(({ node, frame }) => written.get(keyOf(node, frame.number)) ?? []);
+      const removed = [...completeGroups(raw)].flat().map(({ window }) => window);
+      if (removed.length < present.length) continue;
+      for (const { node, window } of present.length === 0 ? group : groupRemainder(group[0]!.window, missing, removed)) {
         this.add(node, window);
-        lacking.delete(`${node} ${window.number}`);
+        lacking.delete(keyOf(node, window.number));
       }
       await clock.turn();
     }

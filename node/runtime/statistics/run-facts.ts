@@ -2,6 +2,7 @@
 // log, the plan and the scenario. Evaluation and rendering are in node/results.
 
 import type { MissingWindows } from '../../core/events.ts';
+import { missingEnrolledHosts } from '../../core/forming.ts';
 import { hasLeft } from '../../core/leader.ts';
 import type { EndReason, NodeId, Phase } from '../../core/messages.ts';
 import { provisionedMeetings } from '../../core/provisioning.ts';
@@ -140,7 +141,8 @@ export function nodeFacts(init: NodeFactsInit): NodeFacts[] {
   const { chain, facts, config, coordinator, clock } = state;
   return [...chain.roster.values()].map(({ node, role, capabilities }): NodeFacts => {
     // A node that is not yet declared down may have run its load until now, whether or not it was lost before.
-    const lostMs = !chain.down.has(node) && hasVanished(init, node) ? state.nowMs : lostAtMs.get(node);
+    const isSilent = !chain.down.has(node) && hasVanished(init, node);
+    const lostMs = isSilent ? state.nowMs : lostAtMs.get(node);
     const troubles = troublesOf(facts, node);
     const isAbsentObserver = isObserverNode(state, node) && chain.down.has(node);
     const hasDeparted =
@@ -151,7 +153,8 @@ export function nodeFacts(init: NodeFactsInit): NodeFacts[] {
       // Version 1 of the summary has no scout role, so every node without load is a witness.
       role: role === 'load' ? role : 'witness',
       ...(role === 'scout' ? { isScout: true } : {}),
-      state: hasDeparted ? 'left' : chain.down.has(node) || hasVanished(init, node) ? 'lost' : 'finished',
+      state: hasDeparted ? 'left' : chain.down.has(node) || isSilent ? 'lost' : 'finished',
+      ...(isSilent && !hasDeparted && { isPresumedLost: true }),
       isCoordinator: coordinator?.node === node,
       ...(chain.voters.has(node) ? { isVoter: true } : {}),
       labels: capabilities.labels,
@@ -200,6 +203,12 @@ function leavesRunBehind({ state, end, run }: RunFactsInit): boolean {
   const { chain, config } = state;
   const isCutShort = (chain.endReason ?? 'completed') !== 'completed' || operatorCommandsOf(state, run.manifest.runId).stop !== 'no';
   return end === 'stopped' && !isCutShort && config.isLedBySeed !== true && areDispensable(state, [config.self]);
+}
+
+function absentHostsOf({ chain }: NodeState, { manifest }: LoadedRun): Pick<SummaryFacts, 'absentHosts'> {
+  const neverJoined = chain.roster.size === 0 ? [] : missingEnrolledHosts(manifest, [...chain.roster.values()]);
+  const absentHosts = [...(manifest.enrolledHosts?.absent ?? []), ...neverJoined];
+  return absentHosts.length === 0 ? {} : { absentHosts };
 }
 
 export function summaryFacts(init: RunFactsInit): SummaryFacts {
@@ -264,6 +273,7 @@ export function summaryFacts(init: RunFactsInit): SummaryFacts {
     ...(scenario.faultSchedule?.stop && { stopConditions: scenario.faultSchedule.stop.thresholds }),
     ...(scenario.warmUpMs === undefined ? {} : { warmUpMs: scenario.warmUpMs }),
     nodes,
+    ...absentHostsOf(state, run),
     missing: init.missing,
     events: init.notes,
     contractBreaks: countContractViolations(aggregate),

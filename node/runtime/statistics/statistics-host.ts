@@ -3,6 +3,7 @@
 // so that it cannot delay a heartbeat. In a local run, whose seed holds no lease, it runs on the main thread with the
 // node's state.
 
+import { join } from 'node:path';
 import { unreachable } from '../../base/assert.ts';
 import { createProofs, ed25519Keys } from '../../core/codec/delivery-proofs.ts';
 import { mergeWindows } from '../../core/delivery/merge-windows.ts';
@@ -16,11 +17,12 @@ import type { Summary } from '../../results/schemas/summary-types.ts';
 import type { RuntimeClock, RuntimeLog } from '../dependencies.ts';
 import type { LoadedRun } from '../load-run.ts';
 import { type RunFolder, readWindows } from '../run-folder.ts';
+import { readRawWindows } from './batch-log.ts';
 import { CapacitySearch } from './capacity-search.ts';
 import { Collector, type CollectorInit } from './collector.ts';
 import { mergeRulesOf } from './merge-rules.ts';
 import { OutputFiles } from './output-files.ts';
-import { offenseNote, ReplicaRunner } from './replica-runner.ts';
+import { BATCH_LOG_FILE, offenseNote, ReplicaRunner } from './replica-runner.ts';
 import { monitoredRunOf } from './run-facts.ts';
 import type { FromHost, HostCalls, HostSetup, ToHost } from './statistics-messages.ts';
 
@@ -111,7 +113,8 @@ export class StatisticsHost {
       hasWindowsOf: (nodes) => this.collector.hasWindowsOf(nodes),
       evaluateRecent: (interval) => this.#recent?.evaluate(interval) ?? null,
       pollSearch: (swarm) => this.#search?.poll(swarm, this.#swarmNowMs()) ?? null,
-      completeOutputFiles: () => this.#outputFiles.complete(() => readWindows(runFolder.path)),
+      completeOutputFiles: () =>
+        this.#outputFiles.complete(() => readWindows(runFolder.path), readRawWindows(join(setup.dataFolder, BATCH_LOG_FILE))),
       evaluateRun: (request) => this.collector.evaluateRun(request),
       closeReplica: () => this.#replica.close(),
       close: async () => {

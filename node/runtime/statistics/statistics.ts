@@ -89,6 +89,9 @@ export class NodeStatistics {
   #evaluating: Promise<unknown> = Promise.resolve();
   #report: RunReport | null = null;
   #saved: SavedFacts | null = null;
+  /** Whether windows.bin has received every window that the report counts. */
+  #hasAllWindows = false;
+  #hasHostFailed = false;
   #cancelTimer: () => void = () => {};
 
   constructor(init: StatisticsInit) {
@@ -198,7 +201,10 @@ export class NodeStatistics {
       renderSummary,
       outputTypes: this.#init.outputTypes,
       threadPath,
-      onInternalError,
+      onInternalError: (error) => {
+        this.#hasHostFailed = true;
+        onInternalError(error);
+      },
       onEvent: (event) => this.#onEvent(event),
     });
     this.#sendState({ isUrgent: true });
@@ -247,6 +253,7 @@ export class NodeStatistics {
       case 'output-note':
         return this.#noteOutput(event.level, event.text);
       case 'replica':
+        this.#hasHostFailed ||= event.message.type === 'failed';
         return this.#init.onReplica(event.message);
       case 'note':
         return notes.add(event.note);
@@ -305,6 +312,7 @@ export class NodeStatistics {
     const evaluate = (causeExamples: readonly CauseExample[] = []) => link.call('evaluateRun', { ...request, causeExamples });
     const pendingReport = (this.#init.writeExamples?.().then(evaluate) ?? evaluate()).then(({ report, saved }) => {
       [this.#report, this.#saved] = [report, saved];
+      this.#hasAllWindows = input.soleReporter === undefined;
       return report;
     });
     this.#evaluating = Promise.allSettled([pendingReport]);
@@ -350,12 +358,23 @@ export class NodeStatistics {
 
   /** Stores the report that another node wrote as coordinator. */
   adopt({ summary }: RunReport): void {
+    this.#hasAllWindows = false;
     this.#storeReport({ ...summary, files: runFileList(this.#init.runFolder.path) });
   }
 
   /** Returns whether this node's windows.bin holds everything that the summary counts. */
   async hasWindowsOf({ nodes }: Summary): Promise<boolean> {
     return this.#link?.isAlive() === true && this.#link.call('hasWindowsOf', nodes);
+  }
+
+  /** Records that windows.bin holds everything that the adopted report counts. */
+  noteWindowsPresent(): void {
+    this.#hasAllWindows = true;
+  }
+
+  /** Returns whether the run folder holds a coordinator's report with all of its windows. Call this after `close`. */
+  isReportComplete(): boolean {
+    return this.#hasAllWindows && !this.#hasHostFailed && this.#init.runFolder.failure() === null;
   }
 
   /** Removes windows.bin from the adopted report's file list, and adds a note. */
@@ -388,6 +407,10 @@ export class NodeStatistics {
     this.#cancelTimer();
     this.#closing ??= this.refreshViews()
       .then(() => this.#link?.close())
+      .catch((error) => {
+        this.#hasHostFailed = true;
+        throw error;
+      })
       .finally(() => this.#closeOutputFiles());
     return this.#closing;
   }

@@ -8,6 +8,7 @@
 
 import type { StartEffect, StopEffect } from '../../core/events.ts';
 import type { Claim } from '../../core/messages.ts';
+import { MOVED_STARTS_PER_S } from '../../core/rebalance.ts';
 import { UNKNOWN_PROGRESS } from '../../plan/checkpoint.ts';
 import { WORKERS_MAX, workersToHold } from '../../plan/held-connections.ts';
 import type { Hook, MeetingFacts, ScaleCommand, Shard, ShardId } from '../../plan/plan-types.ts';
@@ -85,9 +86,6 @@ export interface WorkerPool {
 
 /** Time after a stop's grace period within which a worker must confirm, or be killed. Below Timing.stopMs, which covers both. */
 const STOP_SLACK_MS = 800;
-
-/** The endpoints of a moved shard join again about as fast as those of a step, because their load is missing meanwhile. */
-const MOVED_STARTS_PER_S = 1_000;
 
 const WATCHDOG_INTERVAL_MS = 1_000;
 /** Longer than any garbage collection or burst of starts. It is no longer, because a hung worker generates no load meanwhile. */
@@ -276,7 +274,7 @@ class Pool implements WorkerPool {
     this.#init.emit({ type: 'checkpointed', checkpoints });
   }
 
-  stop({ claims, graceMs, reason, isHandover }: StopEffect): void {
+  stop({ claims, graceMs, reason, isHandover, isYield }: StopEffect): void {
     const requested = new Set(claims.map(claimIdOf));
     for (const slot of this.#slots) {
       const ids = [...slot.loads.keys()].filter((id) => requested.delete(id));
@@ -286,7 +284,7 @@ class Pool implements WorkerPool {
         if (load !== undefined) load.isStopping = true;
       }
       if (slot.isReady()) {
-        slot.send({ type: 'stop', ids, graceMs, reason, ...(isHandover && { isHandover }) });
+        slot.send({ type: 'stop', ids, graceMs, reason, ...(isHandover && { isHandover }), ...(isYield && { isYield }) });
         this.#killWhenLate(slot, ids, graceMs);
       } else {
         // No worker has received a checkpoint that is still final.

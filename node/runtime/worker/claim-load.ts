@@ -51,6 +51,8 @@ export interface ClaimInit {
   readonly hasEnded: (session: PlannedSession) => boolean;
   /** Sessions that keep their whole stay when they restart. */
   readonly postponed: ReadonlySet<PlannedSession>;
+  /** The starts, from T0, of the postponed sessions that are spread over time instead of going through the ramp limiter. */
+  readonly catchUp: ReadonlyMap<PlannedSession, number>;
   readonly onSessionEnd: OnSessionEnd;
   /** Called for a session whose planned time ran out while it waited to restart. */
   readonly onExpired: (session: PlannedSession) => void;
@@ -250,14 +252,17 @@ class ClaimRunner implements ClaimLoad {
   }
 
   #restart(planned: PlannedSession, t0Ms: number): void {
-    const { timers, takeRestart, postponed } = this.#init;
-    const atMs = takeRestart();
+    const { timers, takeRestart, postponed, catchUp } = this.#init;
+    const catchUpMs = catchUp.get(planned);
+    const atMs = catchUpMs === undefined ? takeRestart() : t0Ms + catchUpMs;
     const session = postponed.has(planned) ? { ...planned, stopMs: atMs - t0Ms + planned.stopMs - planned.startMs } : planned;
     if (session !== planned) this.#late.add(keyOf(session));
     this.#restarting.add(keyOf(session));
     timers.at(atMs, () => {
       this.#restarting.delete(keyOf(session));
-      if (t0Ms + session.stopMs > timers.nowMs()) this.#startSession(session, atMs);
+      // An operator who pauses or reduces the load does not want the backlog of a higher one.
+      const isDropped = catchUpMs !== undefined && this.#isReduced;
+      if (!isDropped && t0Ms + session.stopMs > timers.nowMs()) this.#startSession(session, atMs);
       else if (!this.#isStopping) this.#init.onExpired(session);
       this.#endWhenDone();
     });

@@ -8,6 +8,7 @@ import type { Clock } from '../../base/clock.ts';
 import type { ReportError } from '../../base/error-fields.ts';
 import type { Redactor } from '../../base/redactor.ts';
 import { endpointRanker } from '../../plan/client-fault.ts';
+import { tableSharesOf } from '../../plan/data-rows.ts';
 import { type Impairment, type ImpairmentMixPart, NETWORK_TAG, withUnimpairedRemainder } from '../../plan/impairment.ts';
 import type { ValidGroup } from '../../plan/scenario-types.ts';
 import type { ClientFactory } from '../../protocols/clients/types.ts';
@@ -101,6 +102,7 @@ export interface GroupInit extends Pick<WorkerGroup, 'redactor' | 'secretNames' 
   readonly runId?: string | undefined;
   readonly traceContext?: GroupContext<unknown>['traceContext'];
   readonly backendHeader?: string | false | undefined;
+  readonly areMeetingsVerified?: boolean;
   readonly plan?: GroupContext<unknown>['plan'];
   readonly selectors?: GroupContext<unknown>['selectors'];
   readonly setupData?: () => unknown;
@@ -158,7 +160,7 @@ export async function prepareGroup(init: GroupInit): Promise<WorkerGroup> {
     backends: new BackendCounters(group.name, init.redactor, init.backendHeader),
     sampler: init.sampler,
     workCounters: new WorkCounters(recorder, work.iterates),
-    failingRows: group.data && !iterations.takesRows ? new FailingRows(recorder) : null,
+    failingRows: tableSharesOf(group).some(({ data }) => data.perIteration === undefined) ? new FailingRows(recorder) : null,
     mayEndItself: type.mayEndItself === true || group.dataRowCount !== undefined,
     // Only errors of earlier releases lack fields, and only their examples are parsed.
     reportTargetError: (cause, example, fields = {}) => statistics.error('target', group.name, cause, example, fields),
@@ -196,6 +198,7 @@ async function preparePart(init: GroupInit, part: ImpairmentMixPart | null): Pro
     log: init.log,
     runId: init.runId,
     traceContext: init.traceContext,
+    isInVerifiedMeeting: init.areMeetingsVerified === true && group.meetings !== null,
     plan: init.plan,
     selectors: init.selectors,
     ...(init.setupData && { setupData: init.setupData }),

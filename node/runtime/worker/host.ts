@@ -131,6 +131,9 @@ class WorkerHostImpl implements WorkerHost {
         this.#load(message);
         break;
       case 'stop':
+        if (message.isHandover) this.#checkpoints.handOver(message.isYield ? message.ids : 'all');
+        // After a yield, the worker's other shards continue, and so does the planned stay of their endpoints that gave up.
+        if (!message.isYield) this.#cancelAbandoned();
         this.#stop(message.ids, message.graceMs > 0 ? 'drain' : 'now', message.graceMs, message.isHandover);
         break;
       case 'move':
@@ -341,9 +344,11 @@ class WorkerHostImpl implements WorkerHost {
     };
   }
 
+  #cancelAbandoned(): void {
+    for (const { parts } of this.#ready?.groups ?? []) for (const { account } of parts) account.cancelAbandoned();
+  }
+
   #stop(ids: readonly ClaimId[], reason: LeaveReason, graceMs: number, isHandover = false): void {
-    this.#checkpoints.isHandingOver ||= isHandover;
-    if (reason !== 'leave') for (const { parts } of this.#ready?.groups ?? []) for (const { account } of parts) account.cancelAbandoned();
     for (const id of ids) {
       const claim = this.#claims.get(id);
       this.#checkpoints.moving.delete(id);
@@ -410,6 +415,7 @@ class WorkerHostImpl implements WorkerHost {
   #onGrantExpired(): void {
     if (this.#claims.size === 0) return;
     this.#init.send({ type: 'note', level: 'warn', message: `the grant expired: stopping ${this.#claims.size} claims` });
+    this.#cancelAbandoned();
     this.#stop([...this.#claims.keys()], 'now', 0);
   }
 

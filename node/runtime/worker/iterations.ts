@@ -7,9 +7,10 @@
 import type { IterationPlan, SessionIterations } from '../../api/endpoint.ts';
 import { BaseValueSource, type RunValues, type ValueOwner } from '../../api/value-source.ts';
 import { keyedRng } from '../../base/rng.ts';
+import { tableSharesOf } from '../../plan/data-rows.ts';
 import type { Stripe } from '../../plan/endpoint-sessions.ts';
 import type { PlannedSession } from '../../plan/plan-types.ts';
-import type { ValidGroup } from '../../plan/scenario-types.ts';
+import type { DataTable, TableShare, ValidGroup } from '../../plan/scenario-types.ts';
 import { addDataRow } from '../../plan/substitute.ts';
 import { type SessionKey, ShardProgress, type WorkDeviation } from './progress/shard-progress.ts';
 
@@ -137,6 +138,8 @@ export class GroupIterations {
   readonly run: RunValues;
   /** Whether each iteration takes a new data row. */
   readonly takesRows: boolean;
+  /** The tables from which it does. */
+  readonly tables: readonly TableShare[];
   readonly work: GroupWork;
   /** Whether it matters which iterations ran, and not just that the endpoints were busy. */
   readonly isCounted: boolean;
@@ -150,13 +153,14 @@ export class GroupIterations {
   readonly #leftovers = new Map<number, number>();
   #unstarted = 0;
   #endpointCount = 0;
-  #shuffled: Uint32Array | null = null;
+  readonly #shuffled = new Map<DataTable, Uint32Array>();
 
   constructor({ options, work, run, countEndpoints, unstartedGauge }: GroupIterationsInit) {
     this.options = options;
     this.work = work;
     this.run = run;
-    this.takesRows = options.data?.perIteration !== undefined;
+    this.tables = tableSharesOf(options).filter(({ data }) => data.perIteration !== undefined);
+    this.takesRows = this.tables.length > 0;
     this.isCounted = this.takesRows || (work.total ?? work.perSession) !== undefined;
     this.#countEndpoints = countEndpoints;
     this.#unstartedGauge = unstartedGauge;
@@ -215,32 +219,34 @@ export class GroupIterations {
   }
 
   /** Returns the index of an iteration's row. */
-  rowOf(number: number): number {
-    const { data, dataRowFirst, index } = this.options;
-    const rowCount = data?.rows.length ?? 1;
-    const isRandom = data?.perIteration === 'random';
-    if (data?.unique) return isRandom ? (this.#shuffledRows(rowCount)[dataRowFirst + number] as number) : dataRowFirst + number;
-    if (isRandom) return keyedRng(this.run.seed, index, ROW_KEY, number / 2 ** 32, number).below(rowCount);
+  rowOf({ data, dataRowFirst }: TableShare, number: number): number {
+    const rowCount = data.rows.length;
+    const isRandom = data.perIteration === 'random';
+    if (data.unique) return isRandom ? (this.#shuffledRows(data)[dataRowFirst + number] as number) : dataRowFirst + number;
+    if (isRandom) return keyedRng(this.run.seed, this.options.index, rowKeyOf(data), number / 2 ** 32, number).below(rowCount);
     // After each period, every endpoint would get its earlier rows again, and with as many rows as endpoints always the same one.
     const period = (rowCount / greatestCommonDivisor(rowCount, this.endpointCount)) * this.endpointCount;
     return (number + Math.floor(number / period)) % rowCount;
   }
 
   /** A Fisher-Yates shuffle that is the same for all groups and nodes. */
-  #shuffledRows(rowCount: number): Uint32Array {
-    if (this.#shuffled !== null) return this.#shuffled;
-    const rng = keyedRng(this.run.seed, ROW_KEY);
-    this.#shuffled = new Uint32Array(rowCount);
-    for (let row = 0; row < rowCount; row++) {
+  #shuffledRows(table: DataTable): Uint32Array {
+    const known = this.#shuffled.get(table);
+    if (known !== undefined) return known;
+    const rng = keyedRng(this.run.seed, rowKeyOf(table));
+    const shuffled = new Uint32Array(table.rows.length);
+    for (let row = 0; row < shuffled.length; row++) {
       const other = rng.below(row + 1);
-      this.#shuffled[row] = this.#shuffled[other] as number;
-      this.#shuffled[other] = row;
+      shuffled[row] = shuffled[other] as number;
+      shuffled[other] = row;
     }
-    return this.#shuffled;
+    this.#shuffled.set(table, shuffled);
+    return shuffled;
   }
 }
 
 const ROW_KEY = 0x726f7773;
+const rowKeyOf = ({ randomKey = 0 }: DataTable): number => ROW_KEY + randomKey;
 
 type SessionOwner = ValueOwner & {
   readonly planned: PlannedSession;
@@ -252,7 +258,7 @@ type SessionOwner = ValueOwner & {
 /** The iterations of one session. A number is taken only when it is needed, so a scenario that uses none pays nothing. */
 export class SessionValueSource extends BaseValueSource implements SessionIterations {
   isInFlight = false;
-  /** Undefined unless each iteration takes its own row. */
+  /** The row of the leading table. Undefined unless each iteration takes its own row. */
   dataRow: number | undefined;
   readonly #shard: ShardIterations;
   readonly #owner: SessionOwner;
@@ -298,12 +304,17 @@ export class SessionValueSource extends BaseValueSource implements SessionIterat
       this.isInFlight = true;
       progress.inFlight++;
     }
-    if (!group.takesRows) return true;
-    const { values } = this.#owner;
-    this.dataRow = group.rowOf(this.number);
-    addDataRow(values, group.options, this.dataRow);
-    for (const column of group.options.data?.columns ?? []) this.#owner.noteValue?.(`data.${column}`, values[`data.${column}`] as string);
+    if (group.takesRows) for (const share of group.tables) this.#takeRow(share);
     return true;
+  }
+
+  #takeRow(share: TableShare): void {
+    const { group } = this.#shard;
+    const { values } = this.#owner;
+    const row = group.rowOf(share, this.number);
+    if (share.data === group.options.data) this.dataRow = row;
+    addDataRow(values, share.data, row);
+    for (const column of share.data.columns) this.#owner.noteValue?.(`data.${column}`, values[`data.${column}`] as string);
   }
 
   end(): void {

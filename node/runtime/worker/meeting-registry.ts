@@ -3,12 +3,12 @@
 
 import type { RunValues } from '../../api/value-source.ts';
 import type { Clock } from '../../base/clock.ts';
+import type { FileReader } from '../../base/file-reader.ts';
 import type { Redactor } from '../../base/redactor.ts';
 import type { Trace } from '../../base/trace/trace.ts';
 import type { MeetingFacts } from '../../plan/plan-types.ts';
 import { type MeetingCall, meetingCalls, type ValidScenario } from '../../plan/scenario-types.ts';
 import { meetingValues } from '../../plan/substitute.ts';
-import type { FileReader } from '../../protocols/http/request-body.ts';
 import type { ClaimId, FromWorker } from './protocol.ts';
 import { createProvisioner, type Provisioner } from './provision.ts';
 import type { SetupData } from './setup-data.ts';

@@ -8,7 +8,10 @@ export async function prepareMeetings(init: WorkerMeetingsInit): Promise<WorkerM
   // Loading the decoder at the first packet would stall all calls.
   if (decodesAudio) await (await import('../../protocols/media/marks/opus-decoders.ts')).loadOpusDecoders();
   if (meetings === null) return undefined;
-  if (meetings.verify !== undefined) (await import('../../protocols/media/marks/detector.ts')).loadCodebook();
+  if (meetings.verify !== undefined) {
+    (await import('../../protocols/media/marks/detector.ts')).loadCodebook();
+    (await import('../../protocols/media/marks/spoken-detector.ts')).loadTemplates();
+  }
   const { WorkerMeetings } = await import('../../protocols/meetings/worker-meetings.ts');
   return new WorkerMeetings(init);
 }

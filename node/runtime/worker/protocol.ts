@@ -72,6 +72,8 @@ export type ToWorker =
       readonly graceMs: number;
       readonly reason: string;
       readonly isHandover?: boolean;
+      /** The handover concerns only these claims. */
+      readonly isYield?: boolean;
     }
   /** What the members of meetings have sent, according to any workers of the swarm. */
   | { readonly type: 'activity'; readonly reports: readonly Uint8Array[] }

@@ -6,16 +6,17 @@ import { type RunValues, withValueSource } from '../../api/value-source.ts';
 import { exponentialBackoffMs } from '../../base/backoff.ts';
 import type { Clock } from '../../base/clock.ts';
 import type { ErrorFields } from '../../base/error-fields.ts';
+import type { FileReader } from '../../base/file-reader.ts';
 import type { Redactor } from '../../base/redactor.ts';
 import { createRng } from '../../base/rng.ts';
 import type { Trace } from '../../base/trace/trace.ts';
 import type { MeetingFacts } from '../../plan/plan-types.ts';
 import type { MeetingCall, TraceContextOptions } from '../../plan/scenario-types.ts';
-import type { TemplateValues } from '../../plan/template.ts';
+import { isCookieName, type TemplateValues } from '../../plan/template.ts';
 import { type CompiledRequest, compileRequest } from '../../protocols/http/compile-request.ts';
 import { type CookieJar, createCookieJar } from '../../protocols/http/cookies.ts';
+import { DESTINATION_CAUSES } from '../../protocols/http/destination.ts';
 import { HttpSession } from '../../protocols/http/http-session.ts';
-import type { FileReader } from '../../protocols/http/request-body.ts';
 import { ResponseDescriptions } from '../../protocols/http/request-error.ts';
 import { loadConnectionSettings } from '../../protocols/http/transport/connection-settings.ts';
 import { createHttpTransport, type HttpTransport } from '../../protocols/http/transport/transport.ts';
@@ -86,6 +87,7 @@ interface Caller {
 /** As the first problem of a call, these mean that its status was as expected. Another attempt would create another meeting. */
 const CONTENT_CAUSES = /^(check-failed:|capture-failed:|body-unreadable$)/;
 
+const FINAL_CAUSES = ['cannot-render', 'missing-cookie', 'target-refused', 'redirect-refused', 'redirect-limit', ...DESTINATION_CAUSES];
 const UNANSWERED_CAUSES: readonly string[] = ['timeout', 'reset', 'status-502', 'status-504'];
 /** These methods create nothing (RFC 9110, section 9.2.1). */
 const SAFE_METHODS: readonly string[] = ['GET', 'HEAD'];
@@ -181,7 +183,7 @@ async function callOnce(
   for (const [name, value] of Object.entries(earlier)) known[`captured.${name}`] = value;
   const secrets = new SessionSecrets(redactor);
   const noteValue = (key: string, value: string): void => {
-    if (init.secretCaptures.includes(key.replace(/^(?:captured|meeting)\./, ''))) secrets.set(key, value);
+    if (isCookieName(key) || init.secretCaptures.includes(key.replace(/^(?:captured|meeting)\./, ''))) secrets.set(key, value);
   };
   const problems: { readonly cause: string; readonly example: string }[] = [];
   const recordProblem = (cause: string, example: string, fields?: ErrorFields): void => {
@@ -205,7 +207,9 @@ async function callOnce(
   signal.removeEventListener('abort', abortCall);
   secrets.release();
   const [problem] = problems;
-  if (problem !== undefined && CONTENT_CAUSES.test(problem.cause)) {
+  // A call that was redirected may have created its meeting, even if the page after it fails.
+  const mayHaveCreated = session.hasFollowedRedirect && !SAFE_METHODS.includes(call.method);
+  if (problem !== undefined && (mayHaveCreated || CONTENT_CAUSES.test(problem.cause))) {
     const found = call.captures
       .filter(({ key }) => session.captured[key])
       .map(({ name: captureName, key }) => [captureName, session.captured[key]]);
@@ -222,5 +226,5 @@ function isFinal(cause: string): boolean {
   const status = /^status-(\d+)$/.exec(cause)?.[1];
   // Client errors are not retried, except 429 (too many requests) and 408 (request timeout).
   if (status !== undefined) return Number(status) < 500 && status !== '429' && status !== '408';
-  return /^(cannot-render$|target-refused$|redirect-refused$)/.test(cause);
+  return FINAL_CAUSES.includes(cause);
 }

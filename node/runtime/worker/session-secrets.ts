@@ -3,6 +3,7 @@
 // It also remembers a few earlier values, because an example shows earlier messages.
 
 import type { Clock } from '../../base/clock.ts';
+import { percentDecode } from '../../base/percent-decode.ts';
 import type { Redactor, SecretHolder } from '../../base/redactor.ts';
 
 /** For each name. It matches the number of requests that a session remembers. */
@@ -26,6 +27,12 @@ export class SessionSecrets {
 
   /** Replaces the earlier value of this name. */
   set(name: string, value: string): void {
+    this.#replace(name, value);
+    // The filter `urldecode` sends this form.
+    if (value.includes('%')) this.#replace(`${name} decoded`, percentDecode(value));
+  }
+
+  #replace(name: string, value: string): void {
     const previous = this.#held.get(name);
     if (previous === value) return;
     this.#redactor.hold(value);

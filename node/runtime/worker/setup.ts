@@ -101,6 +101,7 @@ export async function setUpWorker(
     runId,
     traceContext: scenario.traceContext,
     backendHeader: scenario.backendHeader,
+    areMeetingsVerified: scenario.meetings?.verify !== undefined,
     sampler: samplerOf(group, scenario, redactTag, dependencies),
     selectors: selectorsOf({ ...scenario, ...secrets.unredacted }),
     setupData: () => setupData.result.groups[group.name]?.data,

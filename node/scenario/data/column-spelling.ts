@@ -2,12 +2,13 @@
 // system that exports a file decides between EMAIL, Email and email, and may change its mind.
 
 const PLACEHOLDER = /\$\{[^}]*\}/g;
-const COLUMN_REFERENCE = /(?<![\p{L}\p{N}_.])data\.([\p{L}\p{M}\p{N}_-]+)/gu;
+const COLUMN_REFERENCE = /(?<![\p{L}\p{N}_.])data\.(?:([\w-]+)\.)?([\p{L}\p{M}\p{N}_-]+)/gu;
 
-/** Returns the column of every `${data.COLUMN}` in a part of a scenario. */
-export function referencedColumns(tree: unknown): string[] {
+/** Returns the column of every `${data.COLUMN}`, and of every `${data.TABLE.COLUMN}` of this table, in a part of a scenario. */
+export function referencedColumns(tree: unknown, table?: string): string[] {
   const placeholders = JSON.stringify(tree).match(PLACEHOLDER) ?? [];
-  return [...placeholders.join('').matchAll(COLUMN_REFERENCE)].map(([, column = '']) => column);
+  const references = [...placeholders.join('').matchAll(COLUMN_REFERENCE)];
+  return references.flatMap(([, owner = table, column = '']) => (owner === table ? column : []));
 }
 
 /** Renames a column only if the table has one spelling of its name, and so has the scenario. */

@@ -2,8 +2,13 @@
 // `text` otherwise.
 
 import { parseJson } from '../../base/json-path.ts';
+import { isNestedDeeper } from './json-list.ts';
 import type { RecordedBody, RecordedPart } from './recording.ts';
 import { JSON_FILTER, type ValueCorrelator } from './value-correlator.ts';
+import type { ValueLocation } from './value-shapes.ts';
+
+/** Deeper JSON is sent as text, because its indentation would fill the scenario. */
+const YAML_DEPTH_MAX = 32;
 
 export const isJsonType = (contentType: string): boolean => /^[\w.-]+\/([\w.-]+\+)?json\s*(;|$)/i.test(contentType);
 const isFormType = (contentType: string): boolean => /^application\/x-www-form-urlencoded/i.test(contentType);
@@ -13,9 +18,12 @@ export function bodyKeys(body: RecordedBody, contentType: string, values: ValueC
   if ('path' in body) return { file: body.path };
   if ('parts' in body) return { multipart: multipartOf(body.parts, values) };
   const { text } = body;
-  if (isJsonType(contentType)) {
+  // `fetch` labels JSON as plain text unless the page sets a type.
+  const isUnlabeledJson = /^text\/plain/i.test(contentType) && /^\[?\{"/.test(text);
+  if ((isJsonType(contentType) || isUnlabeledJson) && !isNestedDeeper(text, YAML_DEPTH_MAX)) {
     const json = parseJson(text);
-    if (json !== undefined && roundTrips(text, json)) return { json: jsonOf(json, '', values) };
+    const keepsSpacing = !isUnlabeledJson || JSON.stringify(json) === text;
+    if (json !== undefined && keepsSpacing && roundTrips(text, json)) return { json: jsonOf(json, { in: 'json', name: '' }, values) };
   }
   const form = isFormType(contentType) ? formOf(text, values) : undefined;
   return form === undefined ? { text: values.writeText(text) } : { form };
@@ -34,17 +42,24 @@ function roundTrips(text: string, json: unknown): boolean {
 
 const { isRawJSON } = JSON as unknown as { readonly isRawJSON: (value: unknown) => boolean };
 
-function jsonOf(json: unknown, name: string, values: ValueCorrelator): unknown {
-  if (typeof json === 'string') return values.write(json, { in: 'json', name });
-  if (Array.isArray(json)) return json.map((item) => jsonOf(item, name, values));
+function jsonOf(json: unknown, location: ValueLocation, values: ValueCorrelator): unknown {
+  if (typeof json === 'string') return values.write(json, location);
+  if (Array.isArray(json)) return json.map((item) => jsonOf(item, location, values));
   if (typeof json === 'number' || isRawJSON(json)) {
     const text = JSON.stringify(json);
-    const converted = values.write(text, { in: 'json', name }, JSON_FILTER);
+    const converted = values.write(text, location, JSON_FILTER);
     if (converted !== text) return converted;
     return /^-?\d+$/.test(text) ? BigInt(text) : Number(text);
   }
   if (typeof json !== 'object' || json === null) return json;
-  return Object.fromEntries(Object.entries(json).map(([key, inner]) => [values.literal(key), jsonOf(inner, key, values)]));
+  const parents = [...(location.parents ?? []), location.name];
+  const members = Object.entries(json).map(([key, inner]) => {
+    // The ID of a JSON-RPC call numbers the call itself.
+    const isCallId = key === 'id' && 'jsonrpc' in json;
+    const innerLocation: ValueLocation = isCallId ? { in: 'text', name: '' } : { in: 'json', name: key, parents };
+    return [values.writeKey(key), jsonOf(inner, innerLocation, values)];
+  });
+  return Object.fromEntries(members);
 }
 
 /** Matches form data as pages and people write it, but not JSON that was sent with a form content type. */

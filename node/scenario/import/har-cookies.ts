@@ -1,25 +1,41 @@
-// Finds the cookies that the browser had before the recording began. Cookies that responses set are obtained again
-// during the run, but without the earlier ones, a journey recorded while logged in would reach a login page.
+// Finds the cookies that no response of a recording has set, and that a user's jar would therefore lack. Those in the
+// first request to a host are from before the recording. The others were set by a script of the page.
 
-import type { HarEntry } from './har-entry.ts';
+import type { RecordedHeader, RecordedRequest } from './recording.ts';
 
 /** Analytics and consent cookies, which no application needs. */
-export const TRACKING_COOKIES = /^(_ga|_gid|_gat|_gcl|_fbp|_hj|_pk_|_uet|__utm|ajs_|amplitude|optanon|cookieconsent|intercom)/i;
+const TRACKING_COOKIES = /^(_ga|_gid|_gat|_gcl|_fbp|_hj|_pk_|_uet|__utm|ajs_|amplitude|optanon|cookieconsent|intercom)/i;
 
-/** Returns them as the value of a Cookie header, or '' if there were none. */
-export function preexistingCookies(entries: readonly HarEntry[]): string {
+export function splitCookie(cookie: string): [name: string, value: string] {
+  const [name = ''] = cookie.split('=', 1);
+  return [name.trim(), cookie.slice(name.length + 1)];
+}
+
+/** Returns the cookies of a request, each as NAME=VALUE. */
+export const cookiesOf = ({ headers }: { readonly headers: readonly RecordedHeader[] }): string[] =>
+  headers
+    .flatMap(([name, value]) => (name.toLowerCase() === 'cookie' ? value.split(/;\s*/) : []))
+    .filter((cookie) => cookie !== '' && !TRACKING_COOKIES.test(cookie));
+
+type CookieExchange = Required<Pick<RecordedRequest, 'url' | 'headers' | 'setCookies'>>;
+
+/** Adds `pageCookies` to the entries. `preexisting` is the value of a Cookie header, or '' if there were no cookies. */
+export function classifyCookies<Entry extends CookieExchange>(entries: readonly Entry[]): { entries: Entry[]; preexisting: string } {
   const setByResponses = new Set<string>();
   const preexisting = new Map<string, string>();
-  for (const { headers, setCookies } of entries) {
-    for (const [name, value] of headers) {
-      if (name.toLowerCase() !== 'cookie') continue;
-      for (const cookie of value.split(/;\s*/)) {
-        const cookieName = cookie.split('=', 1)[0] ?? '';
-        if (cookieName !== '' && !setByResponses.has(cookieName) && !preexisting.has(cookieName) && !TRACKING_COOKIES.test(cookieName))
-          preexisting.set(cookieName, cookie);
-      }
+  const hosts = new Set<string | undefined>();
+  const classified = entries.map((entry) => {
+    const host = URL.parse(entry.url)?.hostname;
+    const pageCookies: string[] = [];
+    for (const cookie of cookiesOf(entry)) {
+      const [name] = splitCookie(cookie);
+      if (setByResponses.has(name) || preexisting.has(name)) continue;
+      if (hosts.has(host)) pageCookies.push(cookie);
+      else preexisting.set(name, cookie);
     }
-    for (const cookie of setCookies) setByResponses.add(cookie.split('=', 1)[0]?.trim() ?? '');
-  }
-  return [...preexisting.values()].join('; ');
+    hosts.add(host);
+    for (const cookie of entry.setCookies) setByResponses.add(splitCookie(cookie)[0]);
+    return { ...entry, pageCookies };
+  });
+  return { entries: classified, preexisting: [...preexisting.values()].join('; ') };
 }

@@ -5,11 +5,9 @@ import * as z from 'zod';
 import { headerValueOf } from './headers.ts';
 import type { RecordedBody, RecordedHeader, RecordedPart, RecordedResponse, RecordedSocket } from './recording.ts';
 
-/** WebSocket messages sent later than this after opening are assumed to be user actions. */
-const OPENING_S = 1;
 /** Chromium writes epoch seconds, and Playwright milliseconds. */
 const EPOCH_S_MAX = 1e11;
-export const OPENING_MESSAGES_MAX = 20;
+const OPCODE = { text: 1, binary: 2 } as const;
 
 const text = z.string().catch('');
 const fields = z.array(z.object({ name: text, value: text })).catch([]);
@@ -47,7 +45,7 @@ const entrySchema = z.object({
   }),
   response: z
     .object({
-      status: z.number().catch(0),
+      status: z.union([z.number(), z.string().regex(/^\d+$/).transform(Number)]).catch(0),
       headers: fields,
       redirectURL: text,
       _fetchedViaServiceWorker: z.boolean().catch(false),
@@ -99,11 +97,8 @@ export interface HarEntry extends RecordedSocket {
   readonly content: { readonly text: string; readonly encoding: string };
   /** The redirect target, as written in the response. */
   readonly location: string;
-  /** For a WebSocket: the first message of the server. */
-  readonly greeting: string | undefined;
-  /** True if the response is that of the redirect's final target. */
-  readonly isFollowed?: boolean;
-  readonly startMs: number;
+  /** Set if the response is that of a redirect's final target. */
+  readonly finalUrl?: string;
   readonly endMs: number;
 }
 
@@ -123,8 +118,6 @@ export function parseHarEntry(rawText: string): HarEntry | null {
   const headers = request.headers.map(({ name, value }): RecordedHeader => [name, value]);
   const responseHeaders = (response?.headers ?? []).map(({ name, value }): RecordedHeader => [name, value]);
   const startMs = Date.parse(startedDateTime);
-  const openedAt = messages[0]?.time ?? 0;
-  const openingWindow = OPENING_S * (openedAt > EPOCH_S_MAX ? 1000 : 1);
   const content = response?.content;
   const kind = _resourceType.toLowerCase();
   const contentType = (headerValueOf(responseHeaders, 'content-type') || content?.mimeType || '').toLowerCase();
@@ -150,21 +143,40 @@ export function parseHarEntry(rawText: string): HarEntry | null {
     responseHeaders,
     content: { text: content?.text ?? '', encoding: content?.encoding ?? '' },
     location: headerValueOf(responseHeaders, 'location') || (response?.redirectURL ?? ''),
-    greeting: messages.find(({ type }) => type === 'receive')?.data,
-    openingMessages: messages
-      .filter(({ type, opcode, time: at }) => type === 'send' && opcode === 1 && at - openedAt <= openingWindow)
-      .map(({ data }) => data)
-      .slice(0, OPENING_MESSAGES_MAX),
+    messages: messages
+      .filter(({ opcode }) => opcode === OPCODE.text || opcode === OPCODE.binary)
+      .map(({ type, opcode, data, time: at }) => ({
+        isSent: type === 'send',
+        text: data,
+        isBinary: opcode === OPCODE.binary,
+        atMs: at > EPOCH_S_MAX ? at : at * 1000,
+      })),
     startMs,
     endMs: startMs + Math.max(0, time),
   };
 }
 
-export const responseOf = ({ status, responseHeaders, content }: HarEntry): RecordedResponse => ({
-  status,
-  headers: responseHeaders,
-  text: plainText(content.text, content.encoding),
+/** Returns the absolute target of a redirect, or undefined for any other response. */
+export function redirectTargetOf({ status, location, url, finalUrl = url }: HarEntry): string | undefined {
+  const isRedirect = status >= 300 && status < 400 && status !== 304 && location !== '';
+  return isRedirect ? URL.parse(location, finalUrl)?.href : undefined;
+}
+
+export function isResponseLost({ status, responseHeaders, content }: HarEntry): boolean {
+  const hasJson = /json/i.test(headerValueOf(responseHeaders, 'content-type')) && headerValueOf(responseHeaders, 'content-length') !== '0';
+  return hasJson && content.text === '' && (status === 200 || status === 201);
+}
+
+export const responseOf = (entry: HarEntry): RecordedResponse => ({
+  url: entry.finalUrl,
+  location: redirectTargetOf(entry),
+  status: entry.status,
+  isBodyLost: isResponseLost(entry),
+  headers: entry.responseHeaders,
+  text: plainText(entry.content.text, entry.content.encoding),
 });
+
+export const bodyTextOf = ({ body }: HarEntry): string => (body !== null && 'text' in body ? body.text : '');
 
 const plainText = (rawText: string, encoding: string): string =>
   encoding.toLowerCase() === 'base64' ? Buffer.from(rawText, 'base64').toString('utf8') : rawText;

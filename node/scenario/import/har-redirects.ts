@@ -1,52 +1,63 @@
 // Collapses redirect chains. A recording has each hop as a separate request, but a scenario's client follows redirects
-// automatically, so a chain is merged into its first request. If a redirect leads to a third-party host or carries a
-// value that a later request needs, the scenario instead makes each hop explicitly and follows none.
+// automatically, so a chain is merged into its first request. Its hops stay separate if it leaves the imported requests,
+// or if a later request needs a value that only one of its intermediate addresses contains.
 
-import type { HarEntry } from './har-entry.ts';
+import { bodyTextOf, type HarEntry, redirectTargetOf } from './har-entry.ts';
+import { urlValuesOf } from './url-values.ts';
+import { decodeOrKeep, isToken } from './value-shapes.ts';
 
-const isRedirect = ({ status, location }: HarEntry): boolean => status >= 300 && status < 400 && status !== 304 && location !== '';
-const targetOf = (entry: HarEntry): string => (URL.parse(entry.location, entry.url)?.href ?? '').replace(/#.*$/s, '');
+/** The number of redirects that a client follows by default. */
+const REDIRECTS_MAX = 10;
 
-export interface CollapsedRedirects {
-  readonly entries: readonly HarEntry[];
-  /** Whether the client follows redirects. */
-  readonly follows: boolean;
-  /** Origins that the followed redirects lead to. */
-  readonly redirectOrigins: readonly string[];
+type Chain = [HarEntry, ...HarEntry[]];
+
+export function collapseRedirects(entries: readonly HarEntry[]): HarEntry[] {
+  const chains = chainsOf(entries);
+  const passedValues = chains.map(passedValuesOf);
+  const wanted = new Set(passedValues.flat());
+  const firstSenders = new Map<string, number>();
+  for (const [index, [first]] of chains.entries())
+    for (const value of wanted.size === 0 ? [] : sentValuesOf(first))
+      if (wanted.has(value) && !firstSenders.has(value)) firstSenders.set(value, index);
+  return chains.flatMap((chain, index) => {
+    const [first] = chain;
+    const last = chain.at(-1) ?? first;
+    const passesValue = passedValues[index]?.some((value) => (firstSenders.get(value) ?? index) > index);
+    if (last === first || passesValue || redirectTargetOf(last) !== undefined || chain.length > REDIRECTS_MAX + 1) return chain;
+    const { url: finalUrl, status, responseHeaders, content } = last;
+    const setCookies = chain.flatMap((hop) => hop.setCookies);
+    return { ...first, finalUrl, status, responseHeaders, content, setCookies, endMs: Math.max(first.endMs, last.endMs) };
+  });
 }
 
-export function collapseRedirects(entries: readonly HarEntry[], isUnderTest: (url: string) => boolean): CollapsedRedirects {
-  const collapsed: HarEntry[] = [];
-  /** Maps each pending redirect target to the request that started its chain. */
-  const pendingTargets = new Map<string, number>();
-  const passedValues = new Set<string>();
-  const redirectOrigins = new Set<string>();
-  const uncollapsed = { entries, follows: false, redirectOrigins: [] };
+function chainsOf(entries: readonly HarEntry[]): Chain[] {
+  const chains: Chain[] = [];
+  const byTarget = new Map<string, Chain>();
   for (const entry of entries) {
     const url = URL.parse(entry.url)?.href ?? entry.url;
-    const chainIndex = pendingTargets.get(url);
-    if (chainIndex === undefined) collapsed.push(entry);
-    else {
-      pendingTargets.delete(url);
-      const first = collapsed[chainIndex] as HarEntry;
-      const { status, responseHeaders, content } = entry;
-      collapsed[chainIndex] = { ...first, isFollowed: true, status, responseHeaders, content, endMs: Math.max(first.endMs, entry.endMs) };
-    }
-    if (chainIndex === undefined && [...passedValues].some((value) => isSentBy(entry, value))) return uncollapsed;
-    if (!isRedirect(entry)) continue;
-    const target = targetOf(entry);
-    if (!isUnderTest(target)) return uncollapsed;
-    pendingTargets.set(target, chainIndex ?? collapsed.length - 1);
-    redirectOrigins.add(URL.parse(target)?.origin ?? '');
-    for (const value of new URLSearchParams(URL.parse(target)?.search).values())
-      if (value.length >= 8 && /\d/.test(value)) passedValues.add(value);
+    const pending = byTarget.get(url);
+    byTarget.delete(url);
+    const chain = pending ?? [entry];
+    if (pending === undefined) chains.push(chain);
+    else pending.push(entry);
+    const target = redirectTargetOf(entry);
+    if (target !== undefined) byTarget.set(target.replace(/#.*$/s, ''), chain);
   }
-  return { entries: collapsed, follows: true, redirectOrigins: [...redirectOrigins] };
+  return chains;
 }
 
-function isSentBy({ url, headers, body }: HarEntry, value: string): boolean {
-  const text = body !== null && 'text' in body ? body.text : '';
-  return [url, text, ...headers.filter(([name]) => !/^(referer|cookie)$/i.test(name)).map(([, headerValue]) => headerValue)].some((part) =>
-    part.includes(value),
-  );
+/** Returns the tokens in a URL, and its numbers together with their subjects. */
+const idsOf = (url: string): string[] =>
+  [...urlValuesOf(url)].flatMap(({ value, subject }) => (isToken(value) ? value : /^\d+$/.test(value) ? `${subject} ${value}` : []));
+
+function passedValuesOf(chain: Chain): string[] {
+  if (chain.length === 1) return [];
+  const final = new Set(idsOf(chain.at(-1)?.url ?? ''));
+  return chain.flatMap((hop) => idsOf(redirectTargetOf(hop) ?? '')).filter((value) => !final.has(value));
+}
+
+function sentValuesOf(entry: HarEntry): string[] {
+  const fields = entry.headers.filter(([name]) => !/^(referer|cookie)$/i.test(name)).map(([, value]) => value);
+  const words = [bodyTextOf(entry), ...fields].flatMap((text) => text.match(/[\w.~+/%-]{8,}(=+(?![\w%]))?/g) ?? []);
+  return [...idsOf(entry.url), ...words.map(decodeOrKeep)];
 }

@@ -2,12 +2,11 @@
 // Each kind of omitted request produces a note, with the flag that includes it.
 
 import { type HarEntry, isBrowserInternal, isSocket, isStaticAsset, isStream } from './har-entry.ts';
+import { formatShortList } from './short-list.ts';
 import { mainSite, siteOf } from './sites.ts';
 
 export interface HarSelection {
   readonly entries: readonly HarEntry[];
-  /** Returns whether the URL belongs to the site under test. */
-  readonly isUnderTest: (url: string) => boolean;
   /** WebSocket connections, one per URL. */
   readonly sockets: readonly HarEntry[];
   readonly notes: readonly string[];
@@ -27,7 +26,7 @@ export function selectHarEntries(items: readonly HarEntry[], keep: readonly stri
   const siteEntries = requested.filter(({ url }) => isUnderTest(url));
   const thirdPartyHosts = requested.filter(({ url }) => !isUnderTest(url)).map(({ url }) => hostOf(url));
   const streams = siteEntries.filter((entry) => isStream(entry) && !isSocket(entry)).map(({ url }) => url.replace(/\?.*/s, ''));
-  const sockets = new Map(siteEntries.filter(isSocket).map((entry) => [entry.url.replace(/\?.*/s, ''), entry]));
+  const sockets = Map.groupBy(siteEntries.filter(isSocket), ({ url }) => url.replace(/\?.*/s, ''));
   const nonStreams = siteEntries.filter((entry) => !isStream(entry));
   const included = keep.includes('static') ? nonStreams : nonStreams.filter((entry) => !isStaticAsset(entry));
   // Some tools save only the requests, without responses.
@@ -42,19 +41,15 @@ export function selectHarEntries(items: readonly HarEntry[], keep: readonly stri
   ];
   return {
     entries,
-    isUnderTest,
-    sockets: [...sockets.values()],
+    sockets: [...sockets.values()].map(busiestOf),
     notes: notes.filter((note) => note !== '').map((note) => `not imported: ${note}`),
   };
 }
 
-const formatCounted = (count: number, noun: string): string => `${count} ${noun}${count === 1 ? '' : 's'}`;
-
-const SHOWN_MAX = 3;
-
-export function formatShortList(items: readonly string[]): string {
-  const distinct = [...new Set(items)];
-  return distinct.length <= SHOWN_MAX
-    ? distinct.join(', ')
-    : `${distinct.slice(0, SHOWN_MAX).join(', ')} and ${distinct.length - SHOWN_MAX} more`;
+/** Of several connections to one URL, the last of those that sent most stands for the user's work. */
+function busiestOf(sockets: readonly HarEntry[]): HarEntry {
+  const counted = sockets.map((socket) => ({ socket, count: socket.messages.filter(({ isSent }) => isSent).length }));
+  return counted.reduce((best, each) => (each.count >= best.count ? each : best)).socket;
 }
+
+const formatCounted = (count: number, noun: string): string => `${count} ${noun}${count === 1 ? '' : 's'}`;

@@ -2,13 +2,10 @@
 // because a session's address works only once. All requests to one service become one socket with that service's URL.
 
 import { parseJson } from '../../base/json-path.ts';
-import { type HarEntry, isSocket, OPENING_MESSAGES_MAX } from './har-entry.ts';
+import { bodyTextOf, type HarEntry, isSocket, responseOf } from './har-entry.ts';
 import { headerValueOf } from './headers.ts';
-import type { RecordedHeader, RecordedSocket } from './recording.ts';
+import type { RecordedHeader, RecordedMessage, RecordedSocket } from './recording.ts';
 import { withoutParameters } from './urls.ts';
-
-/** A message in a later request is assumed to be a user's action. The handshake alone takes several round trips. */
-const OPENING_MS = 2000;
 
 const SOCKJS_SERVICE = /^(.+)\/(info|iframe[\w.-]*\.html)$/;
 const SOCKJS_SESSION = /^(.+)\/([^/.]+\/[^/.]+)\/(websocket|xhr|xhr_streaming|xhr_send|eventsource|htmlfile|jsonp|jsonp_send)$/;
@@ -32,13 +29,22 @@ interface SessionRequest {
   /** Null for a request that precedes a session. */
   readonly session: string | null;
   readonly transport: string | undefined;
-  readonly messages: readonly string[];
+  readonly messages: readonly RecordedMessage[];
   /** False if an ordinary application could also have made this request. */
   readonly isDistinctive: boolean;
 }
 
 const pathUrlOf = ({ url }: HarEntry): string => url.replace(/\?.*/s, '').replace(/^ws/i, 'http');
-const bodyTextOf = ({ body }: HarEntry): string => (body !== null && 'text' in body ? body.text : '');
+
+/** Returns what a request carried in either direction. The recording of a stream does not say when each part arrived. */
+function payloadsOf(entry: HarEntry, body: string, isPoll: boolean): readonly RecordedMessage[] {
+  if (isSocket(entry)) return entry.messages;
+  if (body !== '') return [{ isSent: true, text: body, atMs: entry.startMs }];
+  return isPoll ? [{ isSent: false, text: responseOf(entry).text, atMs: entry.endMs }] : [];
+}
+
+const unpack = (payloads: readonly RecordedMessage[], split: (text: string) => unknown): RecordedMessage[] =>
+  payloads.flatMap((payload) => [split(payload.text)].flat().flatMap((text) => (typeof text === 'string' ? { ...payload, text } : [])));
 
 function sockJsRequestOf(entry: HarEntry): SessionRequest | null {
   const [, service, session = '', route = ''] = SOCKJS_SESSION.exec(pathUrlOf(entry)) ?? [];
@@ -49,9 +55,10 @@ function sockJsRequestOf(entry: HarEntry): SessionRequest | null {
     return { entry, protocol: 'sockjs', service: base, session: null, transport: undefined, messages: [], isDistinctive };
   }
   const body = route === 'jsonp_send' ? (new URLSearchParams(bodyTextOf(entry)).get('d') ?? '') : bodyTextOf(entry);
-  const payloads = isSocket(entry) ? entry.openingMessages : [body];
-  const messages = payloads.flatMap((payload) => parseJson(payload)).filter((message) => typeof message === 'string');
-  const isDistinctive = isSocket(entry) ? entry.greeting === 'o' : /^\d{3}\/.{8}/.test(session) && route.startsWith('xhr');
+  const messages = unpack(payloadsOf(entry, body, route === 'xhr'), (text) => parseJson(text.replace(/^a/, '')));
+  const isDistinctive = isSocket(entry)
+    ? entry.messages.find(({ isSent }) => !isSent)?.text === 'o'
+    : /^\d{3}\/.{8}/.test(session) && route.startsWith('xhr');
   return { entry, protocol: 'sockjs', service, session, transport: SOCKJS_TRANSPORTS[route], messages, isDistinctive };
 }
 
@@ -64,7 +71,7 @@ function engineIoRequestOf(entry: HarEntry): SessionRequest | null {
     service: pathUrlOf(entry),
     session: query.get('sid'),
     transport: isSocket(entry) ? 'websocket' : 'polling',
-    messages: isSocket(entry) ? entry.openingMessages : bodyTextOf(entry).split('\x1e').filter(Boolean),
+    messages: unpack(payloadsOf(entry, bodyTextOf(entry), true), (text) => text.split('\x1e').filter(Boolean)),
     isDistinctive: query.get('transport') === 'polling',
   };
 }
@@ -105,13 +112,12 @@ function replacementNotes(requests: readonly SessionRequest[]): string[] {
 /** The last session that sent anything stands for the service, because earlier ones failed or preceded a login. */
 function socketOf(requests: readonly SessionRequest[]): HarEntry {
   const ofSessions = requests.filter(({ session, transport }) => session !== null || transport !== undefined);
-  const last = ofSessions.findLast(({ messages }) => messages.length > 0) ?? ofSessions.at(-1)!;
+  const last = ofSessions.findLast(({ messages }) => messages.some(({ isSent }) => isSent)) ?? ofSessions.at(-1)!;
   const own = ofSessions.filter(({ session }) => session === last.session);
   const { entry, protocol, service } = own.find((request) => !isSocket(request.entry)) ?? last;
   // Messages use the WebSocket only after the upgrade, although it opens earlier.
-  const opening = own
-    .filter((request) => request.entry.startMs - own[0]!.entry.startMs <= OPENING_MS)
-    .sort((left, right) => Number(isSocket(left.entry)) - Number(isSocket(right.entry)));
+  const messagesOf = (isUpgraded: boolean) => own.flatMap((request) => (isSocket(request.entry) === isUpgraded ? request.messages : []));
+  const messages = [...messagesOf(false).sort((left, right) => left.atMs - right.atMs), ...messagesOf(true)];
   const transports = [...new Set(requests.flatMap(({ transport }) => transport ?? []))];
   // A browser omits Origin from a GET to the page's own origin.
   const origin = own.map((request) => headerValueOf(request.entry.headers, 'origin')).find(Boolean);
@@ -127,6 +133,6 @@ function socketOf(requests: readonly SessionRequest[]): HarEntry {
     // By default, SockJS begins with WebSocket and falls back by itself.
     transports: protocol === 'sockjs' && transports[0] === 'websocket' ? undefined : transports,
     notes: protocol === 'sockjs' ? replacementNotes(own) : [],
-    openingMessages: opening.flatMap(({ messages }) => messages).slice(0, OPENING_MESSAGES_MAX),
+    messages,
   };
 }

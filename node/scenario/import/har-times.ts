@@ -13,6 +13,9 @@ const THINK_MS_MAX = 60_000;
 
 const roundThinkTime = (ms: number): number => (ms < 10_000 ? Math.max(500, Math.round(ms / 500) * 500) : Math.round(ms / 1000) * 1000);
 
+/** Returns the think time for a pause. Without timestamps, `idleMs` is NaN and yields none. */
+export const thinkTimeOf = (idleMs: number): number => (idleMs >= THINK_MS_MIN ? Math.min(THINK_MS_MAX, roundThinkTime(idleMs)) : 0);
+
 /**
  * Returns the think time after each of `entries`. `allEntries` must be sorted by start time. The last think time is the
  * mean of the others.
@@ -27,9 +30,7 @@ export function thinkTimes(entries: readonly HarEntry[], allEntries: readonly Ha
       const isWaitedFor = !isStream(other) && other.endMs - other.startMs <= REQUEST_MS_MAX;
       busyUntilMs = Math.max(busyUntilMs, isWaitedFor ? other.endMs : other.startMs);
     }
-    const idleMs = startMs - busyUntilMs;
-    // If the recording has no timestamps, this is NaN and yields no pause.
-    if (index > 0) thinks.push(idleMs >= THINK_MS_MIN ? Math.min(THINK_MS_MAX, roundThinkTime(idleMs)) : 0);
+    if (index > 0) thinks.push(thinkTimeOf(startMs - busyUntilMs));
   }
   const pauses = thinks.filter((ms) => ms > 0);
   const meanMs = sum(pauses) / pauses.length;

@@ -4,17 +4,22 @@
 
 import { fail, ok, type Result } from '../../base/errors.ts';
 import { stemOf } from '../../base/slug.ts';
-import { preexistingCookies } from './har-cookies.ts';
-import { type HarEntry, isStaticAsset, parseHarEntry, responseOf } from './har-entry.ts';
+import { classifyCookies, cookiesOf, splitCookie } from './har-cookies.ts';
+import { bodyTextOf, type HarEntry, isResponseLost, isStaticAsset, parseHarEntry, responseOf } from './har-entry.ts';
 import { collapseRedirects } from './har-redirects.ts';
-import { formatShortList, selectHarEntries } from './har-selection.ts';
+import { selectHarEntries } from './har-selection.ts';
 import { collapseSessions } from './har-sessions.ts';
 import { thinkTimes } from './har-times.ts';
 import type { ImportedScenario, Importer, ImportOptions, ImportSource } from './importer.ts';
 import { journeyScenario } from './journey.ts';
-import { itemsAt } from './json-list.ts';
+import { isNestedDeeper, itemsAt } from './json-list.ts';
 import type { RecordedRequest } from './recording.ts';
+import { formatShortList } from './short-list.ts';
 import { isSelfContained } from './sockets.ts';
+import { splitRecordedUrl } from './urls.ts';
+
+/** Walking deeper JSON would overflow the stack. The manual states this limit. */
+const DEPTH_MAX = 256;
 
 export const har: Importer = {
   about: 'a HAR file',
@@ -32,6 +37,14 @@ interface HarRecording {
   readonly notes: readonly string[];
 }
 
+function tooDeep(request: string, file?: string): ReturnType<typeof fail> {
+  const message = `${request} has JSON that is nested more than ${DEPTH_MAX} levels deep`;
+  return fail({ code: 'QUILT_IMPORT', file, message, hint: 'remove that request from the recording' });
+}
+
+const isTooDeep = (entry: HarEntry): boolean =>
+  [bodyTextOf(entry), responseOf(entry).text, ...entry.messages.map(({ text }) => text)].some((text) => isNestedDeeper(text, DEPTH_MAX));
+
 function parseHar(text: string): Result<HarRecording> {
   const importError = (message: string, hint: string): ReturnType<typeof fail> => fail({ code: 'QUILT_IMPORT', message, hint });
   const saveAgainHint = "save it again from the browser's network panel";
@@ -44,6 +57,7 @@ function parseHar(text: string): Result<HarRecording> {
       isTruncated = true;
       break;
     }
+    if (isNestedDeeper(item.text, DEPTH_MAX)) return tooDeep(`request number ${entries.length + 1}`);
     const entry = parseHarEntry(item.text);
     if (entry === null) return importError(`request number ${entries.length + 1} cannot be parsed`, saveAgainHint);
     // Drop the bodies of static assets, which make up most of a large file and are only counted.
@@ -62,9 +76,17 @@ function scenarioOf({ name, text }: ImportSource, recording: HarRecording, { kee
     const hint = selection.notes.length === 0 ? 'record a visit to your own service' : selection.notes.join('; ');
     return fail({ code: 'QUILT_IMPORT', file: name, message: 'has no requests that a load test would make', hint });
   }
-  const { entries, follows, redirectOrigins } = collapseRedirects(selection.entries, selection.isUnderTest);
+  const deep = [...selection.entries, ...selection.sockets].find(isTooDeep);
+  if (deep !== undefined) return tooDeep(labelOf(deep), name);
+  const { entries: hops, preexisting: cookie } = classifyCookies(selection.entries);
+  const entries = collapseRedirects(hops);
+  const pageCookieNames = new Set(hops.flatMap(({ pageCookies = [] }) => pageCookies.map((each) => splitCookie(each)[0])));
+  for (const each of hops.flatMap(({ setCookies }) => setCookies)) pageCookieNames.delete(splitCookie(each)[0]);
+  const sockets = selection.sockets.map((socket) => ({
+    ...socket,
+    pageCookies: cookiesOf(socket).filter((each) => pageCookieNames.has(splitCookie(each)[0])),
+  }));
   const thinkTimesMs = thinkTimes(entries, recording.entries);
-  const cookie = preexistingCookies(selection.entries);
   const requests = entries.map((entry, index): RecordedRequest => {
     const headers = entry.headers.filter(([field]) => field.toLowerCase() !== 'cookie');
     return {
@@ -74,24 +96,23 @@ function scenarioOf({ name, text }: ImportSource, recording: HarRecording, { kee
       body: entry.body,
       response: responseOf(entry),
       thinkMs: thinkTimesMs[index] ?? 0,
-      isFollowed: entry.isFollowed,
+      startMs: entry.startMs,
+      cookies: cookiesOf(entry),
+      pageCookies: entry.pageCookies,
       setCookies: entry.setCookies,
     };
   });
   const hasCookies = selection.entries.some((entry) => entry.hasCookies);
   // By default, Chromium removes cookies and credentials from an export.
   const isSanitized = !hasCookies && /"name"\s*:\s*"WebInspector"/.test(text.slice(0, 1000)) && !requests.some(hasLogin);
-  const options = {
-    ...(entries.some(({ isHttp2, url }) => isHttp2 && url.startsWith('https:')) ? { http2: true } : {}),
-    ...(follows ? {} : { redirects: 0 }),
-  };
+  const options = entries.some(({ isHttp2, url }) => isHttp2 && url.startsWith('https:')) ? { http2: true } : {};
   const notes = [...recording.notes, ...missingDataNotes(entries, { cookie, isSanitized: isSanitized }), ...selection.notes];
   return journeyScenario({
     name: stemOf(name),
     sourceFile: name,
     requests,
-    sockets: selection.sockets,
-    redirectOrigins,
+    sockets,
+    redirectOrigins: hops.map(({ url }) => splitRecordedUrl(url).origin),
     options,
     notes,
   });
@@ -103,7 +124,13 @@ function missingDataNotes(entries: readonly HarEntry[], { cookie, isSanitized }:
   const uploads = new Map(parts.flatMap(({ name, file, text }) => (file !== undefined && isContentLost(text) ? [[file, name]] : [])));
   const [files, fields] = [[...uploads.keys()], [...uploads].map(([file, name]) => `${name}: { file: './${file}' }`)];
   const bodiless = entries.filter((entry) => entry.body === null && entry.hasBody);
+  const unanswered = entries.filter((entry) => entry.method === 'POST' && isResponseLost(entry));
   return [
+    ...(unanswered.length === 0
+      ? []
+      : [
+          `the recording lacks the response to ${formatShortList(unanswered.map(labelOf))}: check with run --once that later requests use its IDs`,
+        ]),
     ...(cookie === '' ? [] : ['the recording starts logged in, and its cookies will expire: record again, starting with the login']),
     ...(isSanitized
       ? ['the recording has no Authorization headers: if your service needs them, export the HAR from Chromium with sensitive data']
@@ -115,11 +142,11 @@ function missingDataNotes(entries: readonly HarEntry[], { cookie, isSanitized }:
         ]),
     ...(bodiless.length === 0
       ? []
-      : [
-          `the recording lacks the body of ${formatShortList(bodiless.map(({ method, url }) => `${method} ${URL.parse(url)?.pathname}`))}: add it under multipart, form or json`,
-        ]),
+      : [`the recording lacks the body of ${formatShortList(bodiless.map(labelOf))}: add it under multipart, form or json`]),
   ];
 }
+
+const labelOf = ({ method, url }: HarEntry): string => `${method} ${URL.parse(url)?.pathname}`;
 
 const hasLogin = ({ headers }: RecordedRequest): boolean => headers.some(([name]) => name.toLowerCase() === 'authorization');
 

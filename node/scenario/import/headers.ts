@@ -1,8 +1,12 @@
 // Selects the headers of a recording that belong in a scenario. Browsers add about thirty headers to a page's requests,
 // of which a load test needs only those that an application reads. The headers of a program or a curl command are kept.
 
+import { isSecretName, occursByChance } from '../../base/secrets.ts';
 import { isJsonType } from './body.ts';
+import { splitCookie } from './har-cookies.ts';
 import type { RecordedHeader, RecordedRequest } from './recording.ts';
+import { URL_FILTER, type ValueCorrelator } from './value-correlator.ts';
+import { decodeOrKeep } from './value-shapes.ts';
 
 /** Hop-by-hop and framing headers, which the client generates for each request. */
 const CONNECTION_HEADERS = /^(:.*|content-length|connection|proxy-connection|keep-alive|transfer-encoding|te|trailer|expect|upgrade)$/;
@@ -24,9 +28,18 @@ export const contentTypeOf = ({ headers }: Pick<RecordedRequest, 'headers'>): st
 const isFromBrowser = (headers: readonly RecordedHeader[]): boolean =>
   headerValueOf(headers, 'user-agent').startsWith('Mozilla/') || headers.some(([name]) => /^sec-fetch-/i.test(name));
 
+type HeaderSource = Pick<RecordedRequest, 'method' | 'url' | 'headers'> & Partial<RecordedRequest>;
+
+/** Whether the server leads the user back to the previous page, through a field of its form or by a redirect. */
+function returnsTo(referer: string, url: string, response: HeaderSource['response']): boolean {
+  if (!response || referer === url) return false;
+  const isInField = [referer, referer.replaceAll('&', '&amp;')].some((text) => response.text.includes(`value="${text}"`));
+  return isInField || response.url === referer;
+}
+
 /** `bodyKey` is the scenario key of the body, which implies a content type. */
 export function meaningfulHeaders(
-  { method, url, headers, keepsBrowserHeaders }: Pick<RecordedRequest, 'method' | 'url' | 'headers' | 'keepsBrowserHeaders'>,
+  { method, url, headers, keepsBrowserHeaders, response }: HeaderSource,
   bodyKey: string | undefined,
 ): RecordedHeader[] {
   const isBrowserRequest = isFromBrowser(headers);
@@ -39,6 +52,7 @@ export function meaningfulHeaders(
     if (isBrowserRequest && !changesState && CACHE_VALIDATORS.test(name)) return [];
     if (!isBrowserRequest || keepsBrowserHeaders) return [[name, value]];
     if (BROWSER_HEADERS.test(name)) return [];
+    if (name === 'referer' && returnsTo(value, url, response)) return [[name, value]];
     // CSRF protection checks Origin or Referer on requests that change state.
     if (name === 'origin') return changesState ? [[name, value]] : [];
     if (name === 'referer') return changesState && headerValueOf(headers, 'origin') === '' ? [[name, value]] : [];
@@ -54,6 +68,17 @@ export function omittedHeaderNotes(requests: readonly RecordedRequest[]): string
   });
   const notable = [...new Set(omitted)].filter((name) => CACHE_VALIDATORS.test(name) || /^(user-agent|referer|origin)$/.test(name));
   return notable.length === 0 ? [] : [`not imported: the browser's ${notable.join(', ')}; if the server needs one, add it under headers`];
+}
+
+/** Returns the value of a Cookie header with the cookies that the page has set, often to a token from a response. */
+export function pageCookieText(cookies: readonly string[], values: ValueCorrelator): string {
+  const pairs = cookies.map(splitCookie).map(([name, written]) => {
+    const text = decodeOrKeep(written);
+    const captured = values.captured(text, { in: 'header', name }, text === written ? '' : URL_FILTER);
+    const isSetting = written === '' || (occursByChance(written) && !isSecretName(name));
+    return `${values.literal(name)}=${captured ?? (isSetting ? values.literal(written) : values.secret(written, `cookie_${name}`))}`;
+  });
+  return pairs.join('; ');
 }
 
 function isImplied(contentType: string, bodyKey: string | undefined): boolean {

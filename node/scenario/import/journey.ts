@@ -3,37 +3,46 @@
 
 import { formatDuration } from '../../base/duration.ts';
 import { fail, ok, type Result } from '../../base/errors.ts';
-import { parseJson } from '../../base/json-path.ts';
 import { slugify } from '../../base/slug.ts';
 import { SCENARIO_BYTES_MAX } from '../../base/yaml/source-map.ts';
 import { QUICK_MS, QUICK_USERS, quickStages } from '../quick.ts';
+import { sendersOf } from './actions.ts';
 import { bodyKeys } from './body.ts';
-import { contentTypeOf, IDEMPOTENCY_HEADER, meaningfulHeaders, omittedHeaderNotes } from './headers.ts';
+import { checksOf, outcomeKeys } from './expectations.ts';
+import { contentTypeOf, IDEMPOTENCY_HEADER, meaningfulHeaders, omittedHeaderNotes, pageCookieText } from './headers.ts';
 import type { ImportedScenario } from './importer.ts';
+import { chosenIdsOf, STORED_NAME, storedNamesOf } from './literal-values.ts';
 import { rpcOperationOf } from './operations.ts';
-import type { RecordedRequest, RecordedResponse, RecordedSocket, RequestRecording } from './recording.ts';
-import { socketBehavior } from './sockets.ts';
-import { compactSteps, type ImportedStep, takeCommonHeaders } from './steps.ts';
+import type { RecordedRequest, RecordedResponse, RequestRecording } from './recording.ts';
+import { createSocketSetup } from './socket-setup.ts';
+import { importSocket, socketNotes } from './sockets.ts';
+import { compactSteps, type ImportedStep, takeCommonHeaders, waitsForServer } from './steps.ts';
 import { importedRequestName, splitRecordedUrl, targetNames, urlText } from './urls.ts';
 import { ValueCorrelator } from './value-correlator.ts';
+import type { Captures } from './value-origins.ts';
 import { flowNode, withComment, yamlText } from './yaml-text.ts';
 
 /** Default think time for a journey that has no recorded pauses. */
 const THINK_MS = 1000;
 const STEP_MS = 200;
 /** Default expectation if the recording has statuses. Without it, a redirect to a login page would pass as a 200. */
-const EXPECTED = withComment('2xx', 'a redirect that was not in the recording counts as a failure');
+const EXPECTED = { expect: '2xx', redirected: withComment(false, 'a request without endsAt fails if it is redirected') };
+/** A failure ends its iteration, so in a long journey, a limit of 1 % of the requests would let every iteration fail. */
+const FAILED_ITERATIONS_PERCENT_MAX = 25;
+
+const failedPercentMax = (count: number): number => Math.min(1, Number((FAILED_ITERATIONS_PERCENT_MAX / count).toPrecision(1)));
 
 export function journeyScenario(recording: RequestRecording): Result<ImportedScenario> {
   const { requests } = recording;
   let count = requests.length;
   do {
     const text = journeyText({ ...recording, requests: requests.slice(0, count) });
-    if (text.text.length <= SCENARIO_BYTES_MAX) {
+    const bytes = Buffer.byteLength(text.text);
+    if (bytes <= SCENARIO_BYTES_MAX) {
       const truncationNote = `only the first ${count} of ${requests.length} requests were imported: a scenario is limited to 1 MiB`;
       return ok({ ...text, notes: [...(count < requests.length ? [truncationNote] : []), ...text.notes], needsSource: false });
     }
-    count = Math.floor((count * 0.9 * SCENARIO_BYTES_MAX) / text.text.length);
+    count = Math.floor((count * 0.9 * SCENARIO_BYTES_MAX) / bytes);
   } while (count > 0);
   return fail({
     code: 'QUILT_IMPORT',
@@ -58,23 +67,36 @@ function journeyText({
   const targets = targetNames([...origins, ...redirectOrigins]);
   const mainOrigin = mostFrequent(origins);
   const baseUrl = `\${targets.${targets.get(mainOrigin)}}`;
+  const senders = sendersOf(requests);
   const buildSteps = (values: ValueCorrelator) => {
-    const steps = requests.map((request, index) => {
+    const written = requests.map((request, index) => {
+      const sender = senders[index] ?? { route: '', action: 'read' };
+      values.begin(sender);
       const step = stepOf(request, { values, targets, mainOrigin });
-      if (request.response !== null) values.learn(index, request.url, request.response);
-      return step;
+      const captures: Captures = request.response === null ? new Map() : values.learn(request.response);
+      values.learnCookies(request.setCookies ?? []);
+      return { request, sender, action: sender.action, step, captures };
     });
-    return { values, steps, behaviors: sockets.map((socket) => socketBehavior(socket, { values, requests, steps, targets, baseUrl })) };
+    return { values, written, connections: sockets.map((socket) => importSocket(socket, values, targets)) };
   };
-  // Two passes: the first collects all sent values, and the second correlates them with the responses.
-  const { sent } = buildSteps(new ValueCorrelator(variables)).values;
-  const { values, steps, behaviors } = buildSteps(new ValueCorrelator(variables, sent));
-  steps.forEach((step, index) => {
-    const captures = requests[index]?.captures ?? values.capturesOf(index);
-    if (captures !== undefined) step.captures = captures;
+  // The first pass collects all sent values, and the second correlates them with the responses.
+  const hasResponses = !hasRequests || requests.some(({ response }) => response !== null);
+  const firstPass = buildSteps(new ValueCorrelator(variables));
+  const { typedNames } = firstPass.values.sent;
+  for (const stored of storedNamesOf(requests)) if (!typedNames.has(stored)) typedNames.set(stored, STORED_NAME);
+  for (const [id, field] of chosenIdsOf(requests, senders)) if (!typedNames.has(id)) typedNames.set(id, field);
+  const { values, written, connections } = hasResponses ? buildSteps(new ValueCorrelator(variables, firstPass.values.sent)) : firstPass;
+  for (const { request, sender, step } of written) {
+    const checks = checksOf(request, sender, step);
+    Object.assign(step, outcomeKeys(request, values), request.requestOptions, checks.length === 0 ? {} : { checks });
+  }
+  const withSetup = createSocketSetup(written, baseUrl);
+  const socketGroups = connections.map(withSetup);
+  const steps = written.map(({ request, step, captures }) => {
+    if (request.captures !== undefined || captures.size > 0) step.captures = request.captures ?? Object.fromEntries(captures);
     // `think` is the last key of a request, matching the order of events.
-    const { thinkMs } = requests[index] as RecordedRequest;
-    if (thinkMs > 0) step.think = formatDuration(thinkMs);
+    if (request.thinkMs > 0) step.think = formatDuration(request.thinkMs);
+    return step;
   });
   const hasPauses = requests.some(({ thinkMs }) => thinkMs > 0);
   const lengthMs = requests.reduce((sum, { thinkMs }) => sum + STEP_MS + (hasPauses ? thinkMs : THINK_MS), 0);
@@ -85,34 +107,39 @@ function journeyText({
     cookies: true,
     ...options,
     ...(typeof options.proxy === 'string' ? { proxy: values.withoutCredentials(options.proxy) } : {}),
-    ...(requests.some(({ response }) => hasStatus(response)) ? { expect: EXPECTED } : {}),
+    ...(requests.some(({ response }) => hasStatus(response)) ? EXPECTED : {}),
     ...(headers === undefined ? {} : { headers }),
     ...(hasPauses ? {} : { think: formatDuration(THINK_MS) }),
     requests: compactSteps(steps),
   };
   const shape = [{ ramp: '100%', over: ramp }, { hold }].map(flowNode);
   const load = { endpoints: QUICK_USERS, shape };
-  const groups = behaviors
+  const groups = socketGroups
+    .map((group) => group.behavior)
     .filter((entry) => entry !== null)
     .map((entry, index) => [`sockets${index === 0 ? '' : index + 1}`, { type: 'websocket', load, behavior: entry }] as const);
   const secrets = [...values.secrets];
   const declared = { ...variables, ...Object.fromEntries(secrets.map(([name, value]) => [name, secretDeclaration(value)])) };
+  const named = values.literals.section(values.literal);
+  const checkCount = steps.flatMap(({ checks }) => checks ?? []).length;
   const tree = {
     name: slugify(name).slice(0, 60) || 'journey',
     ...(Object.keys(declared).length === 0 ? {} : { variables: declared }),
+    ...(Object.keys(named).length === 0 ? {} : { values: named }),
     targets: Object.fromEntries([...targets].map(([origin, target]) => [target, values.literal(origin)])),
     groups: { ...(hasRequests ? { people: { type: 'http', load, behavior } } : {}), ...Object.fromEntries(groups) },
     thresholds: {
-      ...(hasRequests ? { http_req_failed: 'rate<1%', http_req_duration: 'p(95)<2000' } : {}),
-      ...(steps.some(({ checks }) => checks !== undefined) ? { checks: 'rate>99%' } : {}),
+      ...(hasRequests ? { http_req_failed: `rate<${failedPercentMax(steps.length)}%`, http_req_duration: 'p(95)<2000' } : {}),
+      ...(checkCount > 0 ? { checks: `rate>${100 - failedPercentMax(checkCount)}%` } : {}),
       ...(groups.length === 0 ? {} : { ws_connect_failed: 'rate<1%' }),
+      ...(groups.some(([, group]) => waitsForServer(group.behavior)) ? { ws_step_failed: 'rate<1%' } : {}),
     },
   };
   const headerComment = [
     `Imported from ${sourceFile.replace(/^.*\//s, '')}: one user's journey, repeated by ${QUICK_USERS} concurrent virtual users.`,
     'For more users and a longer run: quilt-swarm run FILE --users 200 --for 10m',
   ];
-  const ownNotes = [...idempotencyNotes(requests), ...socketNotes(sockets, behaviors)];
+  const ownNotes = [...values.notes(), ...idempotencyNotes(requests), ...socketNotes(socketGroups)];
   const secretValues = Object.fromEntries(secrets.map(([name, value]) => [name, String(value)]));
   return { text: yamlText(tree, headerComment), notes: [...ownNotes, ...notes, ...omittedHeaderNotes(requests)], secrets: secretValues };
 }
@@ -129,20 +156,20 @@ interface StepContext {
 }
 
 function stepOf(request: RecordedRequest, { values, targets, mainOrigin }: StepContext): ImportedStep {
-  const { method, url, body, response, login, requestOptions } = request;
+  const { method, url, body, login, pageCookies = [] } = request;
   const address = urlText(url, values, ({ origin }) => (origin === mainOrigin ? '' : `\${targets.${targets.get(origin)}}`));
   const bodyFields = body === null ? {} : bodyKeys(body, contentTypeOf(request), values);
   const headers = meaningfulHeaders(request, Object.keys(bodyFields)[0]).map(([name, value]) => {
     const { origin, rest } = splitRecordedUrl(value);
     const target = name === 'origin' || name === 'referer' ? targets.get(origin) : undefined;
-    return [
-      name,
-      target === undefined ? values.writeHeader(name, value) : `\${targets.${target}}${values.withoutCredentials(rest)}`,
-    ] as const;
+    return [name, target === undefined ? values.writeHeader(name, value) : `\${targets.${target}}${values.writeText(rest)}`] as const;
   });
+  if (pageCookies.length > 0) {
+    const preexisting = headers.flatMap(([name, value]) => (name === 'cookie' ? value : []));
+    headers.push(['cookie', [...preexisting, pageCookieText(pageCookies, values)].join('; ')]);
+  }
   const operation = rpcOperationOf(bodyFields.json);
   const name = importedRequestName(method, address, url, operation?.name);
-  const expected = response === null ? undefined : expectedOf(response.status, request.isFollowed === true);
   // With an empty password, the user name is an API key.
   const user = login?.password === '' ? values.write(login.user, { in: 'form', name: 'api_key' }) : values.literal(login?.user ?? '');
   const password = login === undefined ? '' : values.write(login.password, { in: 'form', name: 'password' });
@@ -154,40 +181,10 @@ function stepOf(request: RecordedRequest, { values, targets, mainOrigin }: StepC
     ...(login === undefined ? {} : { auth: { [login.kind]: { user, password } } }),
     ...(headers.length === 0 ? {} : { headers: Object.fromEntries(headers) }),
     ...bodyFields,
-    ...(expected === undefined ? {} : { expect: expected }),
-    ...requestOptions,
-    ...(operation === undefined || hasErrors(response, operation.errors)
-      ? {}
-      : { checks: [flowNode({ name: 'no errors', json: `$.${operation.errors}`, exists: false })] }),
   };
 }
 
 const hasStatus = (response: RecordedResponse | null): boolean => response !== null && response.status > 0;
-
-/** Returns the expected statuses, which include the recorded one. Returns undefined for a plain success. */
-function expectedOf(status: number, isFollowed: boolean): string | undefined {
-  if (status >= 300 && status < 400) return status === 304 ? '2xx, 304' : '3xx';
-  const extraStatuses = [...(isFollowed ? ['3xx'] : []), ...(status >= 400 ? [status] : [])];
-  return extraStatuses.length === 0 ? undefined : ['2xx', ...extraStatuses].join(', ');
-}
-
-function hasErrors(response: RecordedResponse | null, member: string): boolean {
-  const json = response === null ? undefined : parseJson(response.text);
-  return typeof json === 'object' && json !== null && Object.hasOwn(json, member);
-}
-
-function socketNotes(sockets: readonly RecordedSocket[], behaviors: readonly (ImportedStep | null)[]): string[] {
-  const skippedUrls = sockets.filter((_, index) => behaviors[index] === null).map(({ url }) => url.replace(/\?.*/s, ''));
-  return [
-    ...(skippedUrls.length < sockets.length
-      ? ['each WebSocket is a separate group: add what it does after its opening messages (send, replies)']
-      : []),
-    ...new Set(sockets.flatMap(({ notes = [] }, index) => (behaviors[index] === null ? [] : notes))),
-    ...(skippedUrls.length > 0
-      ? [`not imported: WebSocket ${skippedUrls.join(', ')}; create a scenario for it with quilt-swarm new URL`]
-      : []),
-  ];
-}
 
 function idempotencyNotes(requests: readonly RecordedRequest[]): string[] {
   const name = requests.flatMap(({ headers }) => headers).find(([name]) => IDEMPOTENCY_HEADER.test(name))?.[0];

@@ -42,6 +42,19 @@ function endOfValue(text: string, at: number): number {
   return -1;
 }
 
+/** Whether the text is a JSON object or array, possibly after a packet type, with more levels than `depthMax`. */
+export function isNestedDeeper(text: string, depthMax: number): boolean {
+  if (!/^(\s*|\d+(\/[^,]*,\d*)?)[[{]/.test(text)) return false;
+  let depth = 0;
+  for (let index = 0; index >= 0 && index < text.length; ) {
+    const code = text.charCodeAt(index);
+    if (isOpening(code) && ++depth > depthMax) return true;
+    if (isClosing(code)) depth--;
+    index = code === QUOTE ? endOfString(text, index) : index + 1;
+  }
+  return false;
+}
+
 const SEPARATORS = /[\s,:]*/y;
 
 function skipSeparators(text: string, at: number): number {

@@ -23,12 +23,12 @@ const OTHER_TOOLS: readonly (readonly [about: string, signature: RegExp, hint: s
   [
     'an OpenAPI description',
     /^[ \t{]*["']?(openapi|swagger)["']?\s*:\s*["']?[23]\./m,
-    'Swagger UI shows each request that you try as a curl command; copy those into a file, then run quilt-swarm new --from requests.sh',
+    `convert it with openapi-to-postmanv2 and @apideck/postman-to-k6, as "OpenAPI" in docs/start/migrating.md shows; ${FROM_RECORDING}`,
   ],
   [
     'a Postman collection',
     /"_postman_id"|schema\.getpostman\.com/,
-    'copy its requests as cURL into a file, then convert that with quilt-swarm new --from requests.sh',
+    `convert it to a k6 script with @apideck/postman-to-k6, as "Postman" in docs/start/migrating.md shows; ${FROM_RECORDING}`,
   ],
 ];
 /** The signatures appear near the start of a file. */

@@ -19,8 +19,14 @@ export type RecordedBody =
   { readonly text: string } | { readonly parts: readonly RecordedPart[] } | { readonly path: string };
 
 export interface RecordedResponse {
+  /** The final URL, if redirects were followed. */
+  readonly url?: string | undefined;
+  /** The absolute target of a redirect that is not followed. */
+  readonly location?: string | undefined;
   readonly status: number;
   readonly headers: readonly RecordedHeader[];
+  /** True if the response had JSON that the recording lacks. */
+  readonly isBodyLost?: boolean;
   /** Empty if the recording has no body. */
   readonly text: string;
 }
@@ -32,9 +38,12 @@ export interface RecordedRequest {
   readonly headers: readonly RecordedHeader[];
   readonly body: RecordedBody | null;
   readonly response: RecordedResponse | null;
-  /** True if the response is that of a redirect's final target. */
-  readonly isFollowed?: boolean | undefined;
-  /** The cookies that the response set before any redirect, each as NAME=VALUE. */
+  readonly startMs?: number;
+  /** The cookies that the request carried, each as NAME=VALUE. */
+  readonly cookies?: readonly string[];
+  /** Those of them that a script of the page has set. */
+  readonly pageCookies?: readonly string[] | undefined;
+  /** The cookies that the response and its redirects set. */
   readonly setCookies?: readonly string[];
   /** Think time before the next request, or 0. */
   readonly thinkMs: number;
@@ -47,6 +56,14 @@ export interface RecordedRequest {
   readonly login?: { readonly kind: 'basic' | 'digest'; readonly user: string; readonly password: string } | undefined;
 }
 
+export interface RecordedMessage {
+  readonly isSent: boolean;
+  /** Base64 for a binary message. */
+  readonly text: string;
+  readonly isBinary?: boolean;
+  readonly atMs: number;
+}
+
 /** A recorded WebSocket connection, or a session that also used HTTP. */
 export interface RecordedSocket {
   readonly url: string;
@@ -56,8 +73,10 @@ export interface RecordedSocket {
   readonly transports?: readonly string[] | undefined;
   /** Says where the imported session differs from the recorded one. */
   readonly notes?: readonly string[];
-  /** Text messages sent right after the connection opened. */
-  readonly openingMessages: readonly string[];
+  readonly startMs: number;
+  readonly pageCookies?: readonly string[] | undefined;
+  /** The messages in both directions. */
+  readonly messages: readonly RecordedMessage[];
 }
 
 export interface RequestRecording {

@@ -34,10 +34,15 @@ function mergeRepeats(steps: readonly ImportedStep[]): ImportedStep[] {
   return counted.map(({ step, count }) => (count === 1 ? step : { ...step, repeat: count }));
 }
 
-export function compactSteps(steps: readonly ImportedStep[]): readonly ImportedStep[] {
-  const all = mergeRepeats(steps);
-  if (all.length <= STEPS_MAX) return all;
-  return Array.from({ length: Math.ceil(all.length / STEPS_MAX) }, (_, index) => ({
-    requests: all.slice(index * STEPS_MAX, (index + 1) * STEPS_MAX),
+export const waitsForServer = (step: ImportedStep): boolean =>
+  'until' in step || 'ack' in step || (Array.isArray(step.steps) && step.steps.some(waitsForServer));
+
+/** `key` is the scenario key of a nested list. */
+export function splitSteps(steps: readonly ImportedStep[], key: 'requests' | 'steps'): readonly ImportedStep[] {
+  if (steps.length <= STEPS_MAX) return steps;
+  return Array.from({ length: Math.ceil(steps.length / STEPS_MAX) }, (_, index) => ({
+    [key]: steps.slice(index * STEPS_MAX, (index + 1) * STEPS_MAX),
   }));
 }
+
+export const compactSteps = (steps: readonly ImportedStep[]): readonly ImportedStep[] => splitSteps(mergeRepeats(steps), 'requests');

@@ -1,7 +1,8 @@
 // Converts the URLs of a recording to scenario syntax: hosts become targets, paths become relative, and values from
 // earlier responses become references. URLs are split by hand, because the URL parser would normalize some of them.
 
-import type { ValueCorrelator, ValueLocation } from './value-correlator.ts';
+import { URL_FILTER, type ValueCorrelator } from './value-correlator.ts';
+import { decodeOrKeep, type ValueLocation } from './value-shapes.ts';
 
 export interface RecordedUrl {
   /** https://host:port, or ''. */
@@ -52,14 +53,6 @@ export function targetNames(origins: readonly string[]): ReadonlyMap<string, str
   return names;
 }
 
-function decodeOrKeep(text: string): string {
-  try {
-    return decodeURIComponent(text);
-  } catch {
-    return text;
-  }
-}
-
 /** `prefixOf` returns the text that precedes the path. */
 export function urlText(url: string, values: ValueCorrelator, prefixOf: (address: RecordedUrl) => string): string {
   const address = splitRecordedUrl(url);
@@ -71,7 +64,7 @@ export function urlText(url: string, values: ValueCorrelator, prefixOf: (address
   /** A part keeps its original encoding unless it becomes a reference. */
   const part = (raw: string, location: ValueLocation): string => {
     const plain = location.in === 'query' ? decodeOrKeep(raw.replaceAll('+', ' ')) : decodeOrKeep(raw);
-    const rendered = values.write(plain, location, location.in === 'path' && encodeURIComponent(plain) !== plain ? ' | url' : '');
+    const rendered = values.write(plain, location, location.in === 'path' && encodeURIComponent(plain) !== plain ? URL_FILTER : '');
     return rendered === values.literal(plain) ? values.literal(raw) : rendered;
   };
   const [path = '', ...queries] = rest.split('?');
@@ -108,7 +101,7 @@ export function importedRequestName(method: string, url: string, sent: string, o
   const path = (url.startsWith('${captured.') ? splitRecordedUrl(sent).rest : url)
     .replace(/\?.*$/s, '')
     .replace(/^\$\{targets\.[\w-]+\}/, '')
-    .replace(/\$\{(?:captured|vars)\.([\w-]+)[^}]*\}/g, '{$1}');
+    .replace(/\$\{(?:captured|vars|values|cookie)\.([\w-]+)[^}]*\}/g, '{$1}');
   const fullName = `${method} ${path}${operation === undefined ? '' : ` ${operation}`}`.replace(/\$+\{/g, '{');
   return fullName.length <= NAME_LENGTH_MAX ? fullName : `${fullName.slice(0, NAME_LENGTH_MAX - 3)}...`;
 }

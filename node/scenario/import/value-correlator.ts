@@ -1,127 +1,173 @@
-// Correlates the values of a recording while writing them into a scenario. A value that a response returned and a later
-// request sends back becomes a capture, and a secret (base/secrets.ts) becomes a variable. All other text is written
-// literally, with `${` escaped. A value that the user sent before any response contained it is treated as user input.
+// Writes the values of a recording into a scenario. A value that came from a cookie or a response (value-origins.ts)
+// becomes a placeholder, a secret (base/secrets.ts) becomes a variable, and a name that may have to be unique goes under
+// `values` (literal-values.ts). All other text is written literally, with `${` escaped.
 
-import { credentialSpans, credentialsIn, isSecretName } from '../../base/secrets.ts';
+import { credentialSpans, credentialsIn, isAmbiguousName, isOrdinaryValue, isSecretName } from '../../base/secrets.ts';
+import { splitCookie } from './har-cookies.ts';
+import { isTypedName, LiteralValues } from './literal-values.ts';
 import type { RecordedResponse } from './recording.ts';
-import { type ResponseValue, responseValuesOf } from './response-values.ts';
+import { formatShortList } from './short-list.ts';
+import { type Captures, type Origin, type Sender, ValueOrigins } from './value-origins.ts';
+import {
+  type CaptureContext,
+  createNamer,
+  decodeOrKeep,
+  isCredentialField,
+  isNameField,
+  isPlainWord,
+  isShortId,
+  isToken,
+  type ValueLocation,
+} from './value-shapes.ts';
 
-/** Where a value occurs in a request. The surrounding names distinguish short IDs from other numbers. */
-export interface ValueLocation {
-  readonly in: 'path' | 'query' | 'header' | 'json' | 'form' | 'text';
-  /** The field name, or the preceding segment in a path. */
-  readonly name: string;
-}
-
-interface Origin extends ResponseValue {
-  readonly request: number;
-}
-
-/** Field names that denote IDs. */
-const ID_NAME =
-  /(^|[_-])(id|uuid|guid|key|code|token|nonce|slug|number|no|hash|cursor)$|[a-z](Id|ID|Uuid|Key|Code|Token|Nonce|Hash|Cursor)$/;
-const ID_LENGTH_MAX = 64;
-/** Shorter values are usually page numbers or counts. */
-const SAME_LENGTH_MIN = 4;
-/** Maximum origins kept per value, because the same short number can mean many things. */
-const ORIGINS_MAX = 16;
 /** Filter for numbers in JSON. A variable that is the whole value keeps its own type there. */
 export const JSON_FILTER = ' | json';
-const NAME_LENGTH_MAX = 40;
+export const URL_FILTER = ' | url';
 
-/** Returns true for a machine-generated value, as opposed to a word or something that a person would type. */
-const isToken = (text: string): boolean =>
-  text.length >= 8 && !/[\s,;"'<>{}]/.test(text) && /\d/.test(text) && (/[A-Za-z]/.test(text) || /^\d{8,}$/.test(text));
-const isId = (text: string): boolean => text.length <= ID_LENGTH_MAX && /^[\w-]*\d[\w-]*$/.test(text);
+/** The parts of a text that can be values: first with the characters of Base64 and of URLs, and then without them. */
+const WORD_PATTERNS = [/[\w.~+/=%-]+/g, /[\w.~+/%-]+(?:=+(?![\w.~+/%=-]))?/g, /[\w.~%-]+/g, /[\w-]+/g];
+/** The name before a word, as in `rooms/`, `id=` or `"id": "`. */
+const PRECEDING_NAME = /(?<![\w-])([\w-]*)(?:(\/)|\\?["']? ?[:=] ?\\?["']?)$/;
+const PRECEDING_LENGTH_MAX = 48;
+/** A longer text cannot be part of a scenario anyway. */
+const SEARCHED_LENGTH_MAX = 1024 * 1024;
 
-function isSecret(text: string, { in: place, name }: ValueLocation): boolean {
+/** What a first pass over the recording has found out. */
+export interface SentValues {
+  readonly texts: Set<string>;
+  /** The field of each name that the user typed. */
+  readonly typedNames: Map<string, string>;
+}
+
+interface Replacement {
+  readonly start: number;
+  readonly end: number;
+  readonly placeholder: string;
+}
+
+function hasSecretName(text: string, { in: place, name }: ValueLocation): boolean {
   // `?key=title` sorts a list, and `"remember_password": "true"` is a setting.
   if ((place === 'query' && /^((sort_?)?key|token)=[a-z_]{1,16}$/.test(`${name}=${text}`)) || /^(true|false|null)$/.test(text))
     return false;
-  return (place !== 'path' && isSecretName(name)) || credentialsIn(text).length > 0;
+  if (place === 'path' || !isSecretName(name)) return false;
+  const isOrdinary = isOrdinaryValue(name, text) || /^[a-z]{1,12}(_[a-z]{1,12})+$/.test(text);
+  return place === 'header' || !(isAmbiguousName(name) && isOrdinary);
 }
 
-/** Returns a valid scenario identifier that is not taken yet. */
-function unusedName(text: string, isTaken: (name: string) => boolean): string {
-  const base = text
-    .replace(/\W+/g, '_')
-    .replace(/^(?=\d)|^$/, '_')
-    .slice(0, NAME_LENGTH_MAX);
-  let name = base;
-  for (let count = 2; isTaken(name); count++) name = `${base}${count}`;
-  return name;
+/** Returns the filter that converts a value from the encoding of its source to that of its use. */
+function filterFor(encoding: Origin['encoding'], text: string, location: ValueLocation, filter: string): string {
+  if (encoding === 'html') return ' | html';
+  if (encoding === undefined || filter === JSON_FILTER) return filter;
+  const staysEncoded = filter === URL_FILTER || location.in === 'path' || location.in === 'query';
+  return staysEncoded || /^\d+$/.test(text) ? '' : ' | urldecode';
 }
 
-const singular = (word: string): string => word.toLowerCase().replace(/ies$/, 'y').replace(/s$/, '');
+function isOfSharedList({ name, isResult, isAfterChange, isContent }: Origin, capture: unknown): boolean {
+  const isItem = isContent === true || (typeof capture === 'string' && /\[\d+\]/.test(capture));
+  return isItem && isAfterChange && !isResult && !isCredentialField(name);
+}
 
 export class ValueCorrelator {
   /** Escapes recorded text for use in a scenario. */
   readonly literal: (text: string) => string;
   /** The recorded values of the secret variables, by name. */
   readonly secrets = new Map<string, string | number>();
+  readonly sent: SentValues = { texts: new Set(), typedNames: new Map() };
+  readonly literals: LiteralValues;
   readonly #hasTemplates: boolean;
-  readonly #declared: Readonly<Record<string, string>>;
-  readonly #origins = new Map<string, Origin[]>();
-  readonly #sent = new Set<string>();
-  readonly #captures: Map<string, unknown>[] = [];
-  readonly #names = new Map<string, string>();
+  readonly #origins: ValueOrigins | undefined;
+  readonly #cookies = new Map<string, string>();
+  readonly #cookieNames = new Map<string, string>();
+  readonly #followed = new Set<string>();
+  readonly #captureNames = new Map<Origin, string>();
+  readonly #variableNames = new Map<string, string>();
+  /** The captures that select a row of a shared list by its name, and those that rely on its position. */
+  readonly #rowCaptures = { byName: [] as string[], byPosition: [] as string[] };
+  readonly #nameCapture = createNamer();
+  readonly #nameVariable: (text: string) => string;
+  #sender: Sender = { route: '', action: 'read' };
 
-  readonly #wanted: ReadonlySet<string> | undefined;
-
-  /**
-   * `variables` is given if the texts already refer to variables. `wanted` holds every text that will be written, so
-   * that only those are kept from long responses; without it, nothing is learned from responses.
-   */
-  constructor(variables?: Readonly<Record<string, string>>, wanted?: ReadonlySet<string>) {
-    this.#wanted = wanted;
+  /** `variables` is given if the texts already refer to variables. Without `firstPass`, only secrets are replaced. */
+  constructor(variables?: Readonly<Record<string, string>>, firstPass?: SentValues) {
+    this.#origins = firstPass && new ValueOrigins(firstPass.texts);
+    this.literals = new LiteralValues(firstPass?.typedNames ?? new Map());
     this.#hasTemplates = variables !== undefined;
     this.literal = variables === undefined ? (text) => text.replaceAll('${', () => '$${') : (text) => text;
-    this.#declared = variables ?? {};
+    this.#nameVariable = createNamer(Object.keys(variables ?? {}));
   }
 
-  /** Records the values of a response. `url` provides context: IDs in the response to /rooms are room IDs. */
-  learn(request: number, url: string, response: RecordedResponse): void {
-    const wanted = this.#wanted;
-    if (wanted === undefined) return;
-    for (const found of responseValuesOf(response)) {
-      const { value } = found;
-      if (!wanted.has(value) || this.#sent.has(value) || !(isToken(value) || isId(value))) continue;
-      const origins = this.#origins.get(value) ?? [];
-      if (origins.length < ORIGINS_MAX) origins.push({ ...found, request, context: `${url} ${found.context}`.toLowerCase() });
-      this.#origins.set(value, origins);
+  /** Names the sender of the values that are written next. */
+  begin(sender: Sender): void {
+    this.#sender = sender;
+  }
+
+  /** Notes the values of a response to the current sender. The returned map fills as later requests use them. */
+  learn(response: RecordedResponse): Captures {
+    const captures: Captures = new Map();
+    this.#origins?.learn(response, this.#sender, captures, (value) => this.literals.isSlug(value));
+    return captures;
+  }
+
+  /** Notes the cookies that a response has set, each as NAME=VALUE. */
+  learnCookies(cookies: readonly string[]): void {
+    for (const [name, value] of cookies.map(splitCookie)) {
+      if (!/^[\w.-]+$/.test(name)) continue;
+      this.#cookies.set(name, value);
+      for (const text of [value, decodeOrKeep(value)]) if (!this.sent.texts.has(text)) this.#cookieNames.set(text, name);
     }
   }
 
-  /** Every text that has been written. */
-  get sent(): ReadonlySet<string> {
-    return this.#sent;
+  /** Says where all users may end up with the same value or object. */
+  notes(): string[] {
+    const { byName, byPosition } = this.#rowCaptures;
+    const notes = this.literals.notes();
+    if (byName.length > 0)
+      notes.push(
+        `the capture of ${formatShortList(byName)} finds an item by its name: make that name unique under values, or all users get the same item`,
+      );
+    if (byPosition.length > 0)
+      notes.push(`the capture of ${formatShortList(byPosition)} finds an item by its position: check that it cannot be another user's`);
+    return notes;
   }
 
-  /** Returns the captures that this request needs. */
-  capturesOf(request: number): Readonly<Record<string, unknown>> | undefined {
-    const captures = this.#captures[request];
-    return captures === undefined ? undefined : Object.fromEntries(captures);
-  }
+  /** Whether a segment of a URL can differ in a replay. */
+  readonly isVariable = (segment: string): boolean =>
+    /\d/.test(segment) || isToken(segment) || this.#followed.has(segment) || this.literals.isSlug(segment);
 
-  /** Converts a sent value to a capture reference, a variable or a literal. `filter` is the template filter that its position needs. */
+  /** Converts a sent value to a placeholder, a variable or a literal. `filter` is the template filter that its position needs. */
   write(text: string, location: ValueLocation, filter = ''): string {
     if (text === '') return '';
+    const isPassword = (location.in === 'form' || location.in === 'json') && this.#sender.passwordFields?.includes(location.name);
+    if (isPassword && !hasSecretName(text, location)) return this.secret(text, 'password', filter);
+    const isTyped = isTypedName(text, location, this.#sender);
+    if (isTyped && !this.sent.typedNames.has(text)) this.sent.typedNames.set(text, location.name);
     const captured = this.captured(text, location, filter);
     if (captured !== undefined) return captured;
-    const value = this.#constantOf(text);
-    if (!isSecret(text, location) || value === null) return this.literal(text);
-    return this.#variable(
-      location.in === 'path' ? 'token' : location.name,
-      filter === JSON_FILTER ? Number(text) : value,
-      filter === JSON_FILTER ? '' : filter,
-    );
+    this.#origins?.noteSent(text, location, this.#sender);
+    const isSecret = hasSecretName(text, location);
+    const isAtomic = isSecret || (isTyped && !text.includes('/')) || filter === JSON_FILTER || this.literals.nameOf(text) !== undefined;
+    const replacements = isAtomic ? [] : this.#replacementsIn(text, location);
+    if (replacements.length > 0) return this.#replace(text, replacements, filter === URL_FILTER || location.in === 'query');
+    if (isSecret || credentialsIn(text).length > 0) return this.secret(text, location.in === 'path' ? 'token' : location.name, filter);
+    return this.#listed(text, location, filter) ?? this.literal(text);
   }
 
-  /** Returns the reference to a capture if an earlier response provided the value. */
+  /** Converts a value to a secret variable. */
+  secret(text: string, name: string, filter = ''): string {
+    const value = this.#constantOf(text);
+    if (value === null) return this.literal(text);
+    return filter === JSON_FILTER ? this.#variable(name, Number(text)) : this.#variable(name, value, filter);
+  }
+
+  /** Returns a placeholder if a cookie or an earlier response provided the value. */
   captured(text: string, location: ValueLocation, filter = ''): string | undefined {
-    const origin = this.#originOf(text, location);
-    this.#sent.add(text);
-    return origin && this.#reference(text, origin, filter);
+    this.sent.texts.add(text);
+    const isInputAgain = location.in !== 'path' && isNameField(location.name) && this.literals.nameOf(text) !== undefined;
+    if (this.#origins === undefined || isInputAgain) return undefined;
+    const placeholder =
+      this.#fromCookie(text, location, filter) ?? this.#fromResponse(this.#origins.find(text, location, this.#sender), location, filter);
+    if (placeholder !== undefined) this.#followed.add(text);
+    return placeholder;
   }
 
   /** Replaces the credentials within a text by variables, and keeps all other text as it is. */
@@ -136,6 +182,7 @@ export class ValueCorrelator {
       const value = this.#constantOf(text.slice(first, last));
       if (first < from || !value || /^\{(captured|vars)\./.test(value) || text[first - 1] === '$') continue;
       const name = text[end] === '@' ? 'password' : /([\w.-]+)\W*$/.exec(text.slice(Math.max(0, first - 80), first))?.[1];
+      if (name !== undefined && isAmbiguousName(name) && isOrdinaryValue(name, value) && !/\d/.test(value)) continue;
       output += this.literal(text.slice(from, first)) + this.#variable(name !== undefined && isSecretName(name) ? name : 'token', value);
       from = last;
     }
@@ -149,19 +196,105 @@ export class ValueCorrelator {
     return this.literal(scheme) + this.write(token, { in: 'header', name });
   }
 
-  /** Replaces the tokens in a text of unknown format. */
+  /** Replaces the values within a text of unknown format. */
   writeText(text: string): string {
-    let output = '';
-    let from = 0;
-    for (const match of text.matchAll(/[\w.~+/=-]{16,}/g)) {
-      const origin = this.#originOf(match[0], { in: 'text', name: '' });
-      this.#sent.add(match[0]);
-      // A reference after `$` would form the escape `$${`.
-      if (origin === undefined || text[match.index - 1] === '$') continue;
-      output += this.withoutCredentials(text.slice(from, match.index)) + this.#reference(match[0], origin, '');
-      from = match.index + match[0].length;
-    }
-    return output + this.withoutCredentials(text.slice(from));
+    return this.#replace(text, this.#replacementsIn(text, { in: 'text', name: '' }), false);
+  }
+
+  /** Replaces the values within the name of a JSON member, which can be an ID too. */
+  writeKey(key: string): string {
+    const replacements = this.#replacementsIn(key, { in: 'text', name: '' });
+    return replacements.length === 0 ? this.literal(key) : this.#replace(key, replacements, false);
+  }
+
+  /** Finds the values within a text, the longest first. The text before each one gives its location. */
+  #replacementsIn(text: string, outer: ValueLocation): Replacement[] {
+    const replacements: Replacement[] = [];
+    if (this.#hasTemplates || text.length > SEARCHED_LENGTH_MAX || isPlainWord(text)) return replacements;
+    const credentialMask = new Uint8Array(text.length);
+    for (const { start, end } of credentialSpans(text)) credentialMask.fill(1, start, end);
+    const search = (part: string, offset: number, level: number): void => {
+      const pattern = WORD_PATTERNS[level];
+      if (pattern === undefined) return;
+      for (const { 0: word, index } of part.matchAll(pattern)) {
+        const start = offset + index;
+        const isTried = word === part && (level > 0 || outer.in !== 'text');
+        const mayBeSecret = outer.in === 'header' || credentialMask.subarray(start, start + word.length).includes(1);
+        // A placeholder after `$` would form the escape `$${`.
+        const placeholder =
+          isTried || text[start - 1] === '$' ? undefined : this.#writeWord(word, locationAt(text, start, outer), mayBeSecret);
+        if (placeholder !== undefined) replacements.push({ start, end: start + word.length, placeholder });
+        else if (!/^([\w-]+|[\d.]+)$/.test(word)) search(word, start, level + 1);
+      }
+    };
+    search(text, 0, 0);
+    return replacements;
+  }
+
+  #writeWord(word: string, location: ValueLocation, mayBeSecret: boolean): string | undefined {
+    if (location.in === 'text' && isPlainWord(word)) return undefined;
+    const text = decodeOrKeep(word);
+    const filter = text === word ? '' : URL_FILTER;
+    const captured = this.captured(text, location, filter);
+    if (captured !== undefined) return captured;
+    if (isToken(text) || location.in === 'path') this.#origins?.noteSent(text, location, this.#sender);
+    return mayBeSecret ? undefined : this.#listed(text, location, filter);
+  }
+
+  #replace(text: string, replacements: readonly Replacement[], isInUrl: boolean): string {
+    const between = (from: number, to?: number): string => {
+      const written = this.withoutCredentials(text.slice(from, to));
+      if (!isInUrl) return written;
+      const parts = written.split(/((?<!\$)\$\{vars\.\w+\})/);
+      const encode = (part: string): string => encodeURIComponent(part.replaceAll('$${', () => '${').toWellFormed());
+      return parts.map((part, index) => (index % 2 === 0 ? encode(part) : part)).join('');
+    };
+    const parts = replacements.map(({ start, placeholder }, index) => between(replacements[index - 1]?.end ?? 0, start) + placeholder);
+    return parts.join('') + between(replacements.at(-1)?.end ?? 0);
+  }
+
+  #listed(text: string, location: ValueLocation, filter: string): string | undefined {
+    const isCredential = this.#sender.action === 'login' && this.literals.nameOf(text) === undefined;
+    if (this.#origins === undefined || isCredential) return undefined;
+    const name = this.literals.add(text, location, this.#origins.wasReceived(text, location.name));
+    return name && `\${${name}${location.in === 'path' ? URL_FILTER : filter}}`;
+  }
+
+  #fromCookie(text: string, location: ValueLocation, filter: string): string | undefined {
+    const name = this.#cookieNames.get(text);
+    if (name === undefined) return undefined;
+    const current = this.#cookies.get(name) ?? '';
+    const isCopy = isToken(text) || (isCredentialField(name) && isCredentialField(location.name));
+    if (!isCopy || (current !== text && decodeOrKeep(current) !== text)) return undefined;
+    // Whether a token needs escapes is a matter of chance, so it is decoded unless the page sent it with them.
+    return `\${cookie.${name}${filterFor(text.includes('%') && current === text ? undefined : 'url', text, location, filter)}}`;
+  }
+
+  #fromResponse(origins: readonly Origin[], location: ValueLocation, filter: string): string | undefined {
+    const [best] = origins;
+    if (best === undefined) return undefined;
+    const context: CaptureContext = {
+      isVariable: this.isVariable,
+      placeholderOf: (text) => this.literals.nameOf(text)?.replace(/.+/, (name) => `\${${name}}`),
+    };
+    const register = (origin: Origin, captureOf: Origin['ownCapture']): boolean => {
+      if (this.#captureNames.has(origin)) return true;
+      const capture = captureOf?.(context);
+      if (capture === undefined) return false;
+      const name = this.#nameCapture(origin.name);
+      this.#captureNames.set(origin, name);
+      origin.captures.set(name, capture);
+      if (captureOf === origin.ownCapture) this.#rowCaptures.byName.push(name);
+      else if (isOfSharedList(origin, capture)) this.#rowCaptures.byPosition.push(name);
+      return true;
+    };
+    // Among the words that a page or a list shows, the position says nothing about which one is the user's.
+    const isFoundByPosition = ({ value, name, isContent, isInList }: Origin): boolean =>
+      !(isContent || isInList) || isShortId(value) || isToken(value) || isCredentialField(name) || this.literals.isSlug(value);
+    const origin =
+      origins.find((each) => (each === best || (!best.isResult && each.subject === best.subject)) && register(each, each.ownCapture)) ??
+      origins.find((each) => isFoundByPosition(each) && register(each, each.capture));
+    return origin && `\${captured.${this.#captureNames.get(origin)}${filterFor(origin.encoding, origin.value, location, filter)}}`;
   }
 
   /** Returns the value that a text stands for, or null if it has a reference, which a variable cannot contain. */
@@ -171,37 +304,20 @@ export class ValueCorrelator {
   }
 
   #variable(name: string, value: string | number, filter = ''): string {
-    const { secrets } = this;
     const baseName = name.toLowerCase() === 'authorization' ? 'token' : name;
-    const uniqueName = unusedName(baseName, (taken) => Object.hasOwn(this.#declared, taken) || (secrets.get(taken) ?? value) !== value);
-    secrets.set(uniqueName, value);
+    const key = JSON.stringify([baseName, value]);
+    const uniqueName = this.#variableNames.get(key) ?? this.#nameVariable(baseName);
+    this.#variableNames.set(key, uniqueName);
+    this.secrets.set(uniqueName, value);
     return `\${vars.${uniqueName}${filter}}`;
   }
+}
 
-  #originOf(text: string, location: ValueLocation): Origin | undefined {
-    const origins = this.#origins.get(text);
-    if (origins === undefined || isToken(text)) return origins?.[0];
-    // Matches a value that is sent back under the same name, such as passcode.
-    const sameName = text.length < SAME_LENGTH_MIN ? undefined : origins.find(({ name }) => name === location.name);
-    if (sameName !== undefined || (location.in !== 'path' && !ID_NAME.test(location.name))) return sameName;
-    const ids = origins.filter(({ name }) => ID_NAME.test(name));
-    // room_id and /rooms/7 refer to IDs that came from rooms.
-    const subject = singular(location.in === 'path' ? location.name : location.name.replace(/[_-]?(id|uuid|key|code|number|no)$/i, ''));
-    if (subject === '') return ids.length === 1 ? ids[0] : undefined;
-    return ids.find(({ context }) => context.includes(subject));
-  }
-
-  #reference(text: string, { request, name, capture, isHtml }: Origin, filter: string): string {
-    const captures = this.#captures[request] ?? new Map<string, unknown>();
-    this.#captures[request] = captures;
-    const key = `${request} ${text}`;
-    let uniqueName = this.#names.get(key);
-    if (uniqueName === undefined) {
-      const taken = new Set(this.#names.values());
-      uniqueName = unusedName(name, (each) => taken.has(each));
-      this.#names.set(key, uniqueName);
-      captures.set(uniqueName, capture);
-    }
-    return `\${captured.${uniqueName}${isHtml ? ' | html' : filter}}`;
-  }
+/** A word takes the name that precedes it. In /rooms/7.json and ids=7,8, it has the location of the whole text. */
+function locationAt(text: string, start: number, outer: ValueLocation): ValueLocation {
+  const before = text.slice(Math.max(0, start - PRECEDING_LENGTH_MAX), start);
+  const [, name, slash] = PRECEDING_NAME.exec(before) ?? [];
+  if (name) return { in: slash === undefined ? 'json' : 'path', name };
+  const isItem = outer.in === 'path' ? start === 0 : /^[\d,]+$/.test(before + text.slice(start, start + PRECEDING_LENGTH_MAX));
+  return isItem ? outer : { in: 'text', name: '' };
 }

@@ -17,7 +17,7 @@ const unicodeEscape = (character: string): string => `\\u${character.charCodeAt(
 export const flowNode = (value: object): Node => new Document().createNode(value, { flow: true });
 
 /** A value with a trailing comment. */
-export function withComment(value: string | number, comment: string): Node {
+export function withComment(value: string | number | boolean, comment: string): Node {
   const node = new Scalar(value);
   node.comment = ` ${comment}`;
   return node;

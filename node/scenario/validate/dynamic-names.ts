@@ -3,9 +3,9 @@
 
 import { ITEM_NAME_DEFAULT } from '../../plan/for-each.ts';
 import { GENERATED_NAMES, ITERATION_NAMES } from '../../plan/generated-values.ts';
-import type { DataTable } from '../../plan/scenario-types.ts';
+import { COOKIE_PREFIX } from '../../plan/template.ts';
 import type { EndpointKind } from '../endpoint-kind.ts';
-import type { NamesAt } from '../variables.ts';
+import type { NameSet, NamesAt } from '../variables.ts';
 import { isMapping, type Mapping, mappingOf } from './schema.ts';
 
 /** Returns every `forEach` step below a part of the file. */
@@ -29,30 +29,40 @@ function itemNamesAt(root: Mapping, path: readonly PropertyKey[]): string[] {
   return names;
 }
 
-export function withDynamicNames(
-  namesAt: NamesAt,
-  root: Mapping,
-  tables: ReadonlyMap<string, DataTable>,
-  kinds: readonly EndpointKind[],
-): NamesAt {
-  const generated = GENERATED_NAMES.filter((name) => !ITERATION_NAMES.includes(name));
-  const named = Object.keys(mappingOf(root.values)).map((name) => `values.${name}`);
+/** Whether the requests around a position have a cookie jar. Those outside the groups always have one. */
+function keepsCookiesAt(root: Mapping, [section, groupName, behaviorKey, key, clientName]: readonly PropertyKey[]): boolean {
+  if (section !== 'groups') return true;
+  const group = mappingOf(mappingOf(root.groups)[String(groupName)]);
+  const behavior = mappingOf(group[String(behaviorKey)]);
+  const { cookies, before, after } = key === 'clients' ? mappingOf(mappingOf(behavior.clients)[String(clientName)]) : behavior;
+  return Boolean(group.type === 'http' ? (cookies ?? before) : (before ?? after));
+}
+
+function collectedNames(owner: unknown): NameSet {
+  const names = forEachSteps(owner).flatMap(({ collect }) => Object.keys(mappingOf(collect)));
+  return new Set(names.map((name) => `captured.${name}`));
+}
+
+export function withDynamicNames(namesAt: NamesAt, root: Mapping, kinds: readonly EndpointKind[]): NamesAt {
+  const generated = new Set(GENERATED_NAMES.filter((name) => !ITERATION_NAMES.includes(name)));
+  const named = new Set(Object.keys(mappingOf(root.values)).map((name) => `values.${name}`));
+  const owners = [root.setup, root.teardown, root.meetings, ...Object.values(mappingOf(root.groups))];
+  const collectedByOwner = new Map(owners.map((owner) => [owner, collectedNames(owner)]));
   return (path) => {
     const [section, groupName, , list] = path;
     const names = namesAt(path);
-    if (names.length === 0 && section !== 'setup' && section !== 'teardown') return names;
+    if (names.length === 0) return names;
     const group = section === 'groups' ? mappingOf(mappingOf(root.groups)[String(groupName)]) : null;
     const isBeforeIterations = list === 'before' && kinds.find(({ type }) => type === group?.type)?.iterates === true;
-    const lacksRow = isBeforeIterations && tables.get(String(group?.data))?.perIteration !== undefined;
-    const collected =
-      list === 'before' ? [] : forEachSteps(group ?? root[String(section)]).flatMap(({ collect }) => Object.keys(mappingOf(collect)));
+    const collected = list === 'before' ? undefined : collectedByOwner.get(group ?? root[String(section)]);
     return [
-      ...names.filter((name) => !(lacksRow && name.startsWith('data.'))),
-      ...named,
-      ...itemNamesAt(root, path),
-      ...collected.map((name) => `captured.${name}`),
-      ...(group === null || isBeforeIterations ? [] : ITERATION_NAMES),
-      ...generated,
+      ...names,
+      named,
+      new Set(keepsCookiesAt(root, path) ? [COOKIE_PREFIX] : []),
+      new Set(itemNamesAt(root, path)),
+      collected ?? new Set(),
+      new Set(group === null || isBeforeIterations ? [] : ITERATION_NAMES),
+      generated,
     ];
   };
 }

@@ -21,6 +21,7 @@ import { requestFilesOf } from '../../protocols/http/request-body.ts';
 import { connectionSettingsProblems, missingFiles } from '../../protocols/http/transport/connection-settings.ts';
 import { BUILTIN_METRICS, METRIC } from '../../stats/metrics/builtin-metrics.ts';
 import type { MetricDeclaration } from '../../stats/stats-types.ts';
+import { selectedTables } from '../data/group-tables.ts';
 import type { EndpointKind } from '../endpoint-kind.ts';
 import type { groupSchema } from '../schema.ts';
 import { demandOf } from './demand.ts';
@@ -36,6 +37,7 @@ export interface GroupCheckContext {
   readonly kinds: readonly EndpointKind[];
   /** meetings.count: 0 without meetings, or null if the section is invalid. */
   readonly meetingCount: number | null;
+  readonly areMeetingsVerified: boolean;
   readonly tables: ReadonlyMap<string, DataTable>;
   /** The names under `data:`, including tables that could not be read. */
   readonly tableNames: readonly string[];
@@ -160,7 +162,7 @@ export const clientFaultsOf = ({ kind, options, clients = [] }: ParsedBehavior):
   return [...kinds];
 };
 
-/** Returns the group, or null after adding findings. The caller sets `dataRowFirst`, which depends on the other groups. */
+/** Returns the group, or null after adding findings. The caller allocates the data rows, which depend on the other groups. */
 export function checkGroup(
   name: string,
   index: number,
@@ -172,7 +174,7 @@ export function checkGroup(
   const findingCount = findings.length;
   const path = ['groups', name];
   const meetings = meetingsOf(raw, path, context, findings);
-  const data = dataOf(raw, path, context, findings);
+  const tables = tablesOf(raw, path, context, findings);
   const endpointsFromMeetings = raw.perMeeting === undefined ? null : raw.perMeeting * Math.max(1, context.meetingCount ?? 1);
   const stay = raw.stay ?? null;
   const pause = raw.pause ?? null;
@@ -181,7 +183,7 @@ export function checkGroup(
   if (behavior !== null) checkImpairment(raw, clientFaultsOf(behavior), path, context, findings);
   if (behavior !== null) checkStreams(raw, behavior, path, findings);
   if (behavior !== null && !behavior.kind.isPlugin)
-    addProblems(userCertificateProblems(raw.type, behavior.options, data, context.machine), [...path, 'behavior'], findings);
+    addProblems(userCertificateProblems(raw.type, behavior.options, tables, context.machine), [...path, 'behavior'], findings);
   if (load === null || behavior === null || findings.length > findingCount) return null;
   return {
     name,
@@ -202,8 +204,9 @@ export function checkGroup(
     ...(raw.impairment && { impairment: raw.impairment }),
     clientFaults: clientFaultsOf(behavior),
     ...(behavior.kind.harmlessWaitMs && { harmlessWaitMs: behavior.kind.harmlessWaitMs(behavior.options) }),
-    data,
+    data: tables[0] ?? null,
     dataRowFirst: 0,
+    ...(tables.length > 1 && { otherTables: tables.slice(1).map((data) => ({ data, dataRowFirst: 0 })) }),
     ...(raw.streams && { streams: raw.streams }),
     gracefulStopMs,
     ...demandOf(behavior, load.unit === 'rate'),
@@ -280,16 +283,19 @@ function checkImpairment(
     reportError(`sets the tag ${NETWORK_TAG}, which the group already has`, 'rename your own tag');
 }
 
-function dataOf(raw: RawGroup, path: readonly PropertyKey[], context: GroupCheckContext, findings: ScenarioFinding[]): DataTable | null {
-  if (raw.data === undefined) return null;
-  if (!context.tableNames.includes(raw.data)) {
-    findings.push({
-      path: [...path, 'data'],
-      part: 'value',
-      code: 'QUILT_DATA',
-      message: `there is no data named ${raw.data}`,
-      hint: suggestion(raw.data, context.tableNames),
-    });
+function tablesOf(
+  { data = [] }: RawGroup,
+  path: readonly PropertyKey[],
+  context: GroupCheckContext,
+  findings: ScenarioFinding[],
+): DataTable[] {
+  const names = [data].flat();
+  for (const [index, name] of names.entries()) {
+    const place = { path: [...path, 'data', ...(Array.isArray(data) ? [index] : [])], part: 'value', code: 'QUILT_DATA' } as const;
+    if (!context.tableNames.includes(name))
+      findings.push({ ...place, message: `there is no data named ${name}`, hint: suggestion(name, context.tableNames) });
+    else if (names.indexOf(name) < index)
+      findings.push({ ...place, message: `${name} is listed twice`, hint: 'to take two rows of a file, declare it under two names' });
   }
-  return context.tables.get(raw.data) ?? null;
+  return selectedTables(names, context.tables);
 }

@@ -4,87 +4,93 @@
 
 import type { DataTable } from '../../plan/scenario-types.ts';
 import { PARAMS_PREFIX } from '../../protocols/clients/params.ts';
+import { selectedTableNames, selectedTables } from '../data/group-tables.ts';
 import type { EndpointKind } from '../endpoint-kind.ts';
-import type { NamesAt } from '../variables.ts';
+import type { LoadedTables } from '../sections.ts';
+import type { NameSet, NamesAt } from '../variables.ts';
 import { forEachSteps } from './dynamic-names.ts';
 import { type Mapping, mappingOf } from './schema.ts';
 
-export function namesAt(root: Mapping, tables: ReadonlyMap<string, DataTable>, kinds: readonly EndpointKind[]): NamesAt {
+type Tables = Pick<LoadedTables, 'tables' | 'quotable'>;
+
+export function namesAt(root: Mapping, { tables, quotable }: Tables, kinds: readonly EndpointKind[]): NamesAt {
   const meetings = mappingOf(root.meetings);
-  const meetingNames = captureNames(meetings.provision, 'meeting.');
-  const setupNames = setupCaptures(root.setup).map((name) => `setup.${name}`);
-  const namesByGroup = new Map<string, GroupNames>();
+  const meetingNames = new Set(['meeting.index', ...captureNames(meetings.provision, 'meeting.')]);
+  const setupNames = new Set(setupCaptures(root.setup).map((name) => `setup.${name}`));
+  const hookNames = { setup: [new Set(captureNames(root.setup))], teardown: [setupNames, new Set(captureNames(root.teardown))] };
+  const meetingCaptures = { provision: earlierCaptures(meetings.provision), teardown: earlierCaptures(meetings.teardown) };
+  const namesByGroup = new Map<string, NamesAt>();
   for (const [name, group] of Object.entries(mappingOf(root.groups)))
-    namesByGroup.set(name, namesOfGroup(mappingOf(group), meetingNames, tables, kinds));
+    namesByGroup.set(name, groupNamesAt(mappingOf(group), { meetingNames, setupNames, tables, quotable, kinds }));
   return ([first, second, third, ...subpath]) => {
-    if (first === 'setup' || first === 'teardown') return [...(first === 'teardown' ? setupNames : []), ...captureNames(root[first])];
-    if (first === 'meetings' && (second === 'provision' || second === 'teardown')) {
-      const calls = meetings[second];
-      const earlier = Array.isArray(calls) ? captureNames(calls.slice(0, Number(third))) : [];
-      return ['meeting.index', ...(second === 'teardown' ? meetingNames : []), ...earlier, ...setupNames];
-    }
-    const group = first === 'groups' && (third === 'behavior' || third === 'behaviour') ? namesByGroup.get(String(second)) : undefined;
-    if (group === undefined) return [];
-    if (subpath[0] !== 'clients') return [...group.general, ...setupNames, ...behaviorNames(group.behavior, subpath, group.typeNames)];
-    const client = mappingOf(mappingOf(group.behavior.clients)[String(subpath[1])]);
-    const typeNames = kinds.find(({ type }) => type === client.type)?.names ?? [];
-    return [...group.general, ...setupNames, PARAMS_PREFIX, ...behaviorNames(client, subpath.slice(2), typeNames)];
+    if (first === 'setup' || first === 'teardown') return hookNames[first];
+    if (first === 'meetings' && (second === 'provision' || second === 'teardown'))
+      return [second === 'teardown' ? meetingNames : PROVISION_NAMES, meetingCaptures[second](Number(third)), setupNames];
+    const isBehavior = first === 'groups' && (third === 'behavior' || third === 'behaviour');
+    return isBehavior ? (namesByGroup.get(String(second))?.(subpath) ?? []) : [];
   };
 }
 
-const behaviorNames = (behavior: Mapping, path: readonly PropertyKey[], typeNames: readonly string[]): string[] =>
-  capturedBefore(behavior, path) ?? [...captureNames(behavior), ...typeNames];
+const PROVISION_NAMES = new Set(['meeting.index']);
+const ENDPOINT_NAMES = new Set(['endpoint.index', 'endpoint.id', 'endpoint.session', 'group.name']);
+const CLIENT_NAMES = new Set([PARAMS_PREFIX]);
 
-interface GroupNames {
-  readonly behavior: Mapping;
-  /** Names available everywhere in the behavior. */
-  readonly general: readonly string[];
-  /** Names that the endpoint type defines. */
-  readonly typeNames: readonly string[];
+interface GroupSurroundings extends Tables {
+  readonly meetingNames: NameSet;
+  readonly setupNames: NameSet;
+  readonly kinds: readonly EndpointKind[];
 }
 
-function namesOfGroup(
-  group: Mapping,
-  meetingNames: readonly string[],
-  tables: ReadonlyMap<string, DataTable>,
-  kinds: readonly EndpointKind[],
-): GroupNames {
-  const kind = kinds.find(({ type }) => type === group.type);
+/** The paths are relative to the group's behavior. */
+function groupNamesAt(group: Mapping, { meetingNames, setupNames, tables, quotable, kinds }: GroupSurroundings): NamesAt {
+  const kindOf = (owner: Mapping): EndpointKind | undefined => kinds.find(({ type }) => type === owner.type);
+  const kind = kindOf(group);
   const hasMeetings = group.perMeeting !== undefined || (group.meetings !== undefined && group.meetings !== 'none');
-  const table = tables.get(String(group.data));
   // The columns of an unreadable table are unknown, so any name is accepted.
-  const columns = table === undefined && group.data !== undefined ? ['data.'] : (table?.columns ?? []).map((column) => `data.${column}`);
-  return {
-    behavior: mappingOf(group.behavior ?? group.behaviour),
-    general: [
-      ...(hasMeetings ? ['meeting.index', ...meetingNames] : []),
-      ...columns,
-      'endpoint.index',
-      'endpoint.id',
-      'endpoint.session',
-      'group.name',
-    ],
-    // If the type is unknown or does not list its names, any message.* name is accepted.
-    typeNames: kind?.names ?? ['message.'],
+  const hasUnreadableTable = selectedTableNames(group.data).some((name) => !tables.has(name));
+  const namesWith = (available: readonly DataTable[]): NameSet[] => {
+    const columns = available.flatMap((table) => table.columns.map((column) => `data.${column}`));
+    return [...(hasMeetings ? [meetingNames] : []), new Set(hasUnreadableTable ? ['data.'] : columns), ENDPOINT_NAMES, setupNames];
+  };
+  const selected = selectedTables(group.data, quotable, tables);
+  const general = namesWith(selected);
+  const beforeIterations = kind?.iterates ? namesWith(selected.filter(({ perIteration }) => perIteration === undefined)) : general;
+  const behavior = mappingOf(group.behavior ?? group.behaviour);
+  // If the type is unknown or does not list its names, any message.* name is accepted.
+  const ownNamesAt = behaviorNamesAt(behavior, kind?.names ?? ['message.']);
+  const namesByClient = new Map<string, NamesAt>();
+  for (const [name, client] of Object.entries(mappingOf(behavior.clients)))
+    namesByClient.set(name, behaviorNamesAt(mappingOf(client), kindOf(mappingOf(client))?.names ?? []));
+  return (path) => {
+    if (path[0] === 'clients') return [...general, CLIENT_NAMES, ...(namesByClient.get(String(path[1]))?.(path.slice(2)) ?? [])];
+    return [...(path[0] === 'before' ? beforeIterations : general), ...ownNamesAt(path)];
   };
 }
 
-/**
- * Returns the names in scope in a `before` or `after` request: the captures of earlier requests, but no message names.
- * Returns null for any other position.
- */
-function capturedBefore(behavior: Mapping, [list, index, key]: readonly PropertyKey[]): string[] | null {
-  const calls = list === 'before' || list === 'after' ? behavior[list] : null;
-  if (!Array.isArray(calls) || typeof index !== 'number') return null;
-  const request: unknown = calls[index];
-  // A request's own captures are in scope for its later captures, and when it is repeated.
-  const hasOwnCaptures = key === 'captures' || key === 'save' || mappingOf(request).repeat !== undefined;
-  const { after: _, ...earlier } = behavior;
-  return [
-    ...(list === 'after' ? captureNames(earlier) : []),
-    ...captureNames(calls.slice(0, index)),
-    ...(hasOwnCaptures ? captureNames(request) : []),
-  ];
+/** A `before` or `after` request has the captures of earlier requests, but no names of the type, such as those of messages. */
+function behaviorNamesAt(behavior: Mapping, typeNames: readonly string[]): NamesAt {
+  const { after, ...untilAfter } = behavior;
+  const all = new Set([...captureNames(behavior), ...typeNames]);
+  const capturedUntilAfter = new Set(captureNames(untilAfter));
+  const earlier = { before: earlierCaptures(behavior.before), after: earlierCaptures(after) };
+  return ([list, index, key]) => {
+    if ((list !== 'before' && list !== 'after') || typeof index !== 'number') return [all];
+    const request = mappingOf((behavior[list] as readonly unknown[])[index]);
+    // A request's own captures are in scope for its later captures, and when it is repeated.
+    const hasOwnCaptures = key === 'captures' || key === 'save' || request.repeat !== undefined;
+    return [...(list === 'after' ? [capturedUntilAfter] : []), earlier[list](hasOwnCaptures ? index + 1 : index)];
+  };
+}
+
+/** Returns a function that gives the captures of the first `count` requests of a list. */
+function earlierCaptures(requests: unknown): (count: number) => NameSet {
+  const firstIndexes = new Map<string, number>();
+  for (const [index, request] of (Array.isArray(requests) ? requests : []).entries())
+    for (const name of captureNames(request)) if (!firstIndexes.has(name)) firstIndexes.set(name, index);
+  return (count) => {
+    const has = (name: string): boolean => (firstIndexes.get(name) ?? count) < count;
+    return { has, [Symbol.iterator]: () => firstIndexes.keys().filter(has) };
+  };
 }
 
 /** Returns the names of the values that a `setup:` section captures or collects. */

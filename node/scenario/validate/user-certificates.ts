@@ -4,8 +4,9 @@
 import type { Problem } from '../../base/errors.ts';
 import type { DataTable } from '../../plan/scenario-types.ts';
 import { type ScenarioFileAccess, tlsFileProblems } from '../../protocols/http/transport/connection-settings.ts';
-import { compileUserCertificate, hasUserCertificates, isPemText } from '../../protocols/http/transport/secure-context.ts';
-import type { TlsOptions } from '../../protocols/http/transport/tls-offer.ts';
+import { compileUserCertificate, hasUserCertificates, isPemText } from '../../protocols/tls/secure-context.ts';
+import type { TlsOptions } from '../../protocols/tls/tls-offer.ts';
+import { namesBelow } from './named-values.ts';
 import { mappingOf } from './schema.ts';
 
 /** Every worker validates the scenario again, and parsing a key takes about a millisecond. Later rows are parsed on first use. */
@@ -20,14 +21,21 @@ function userTlsOf(options: unknown): TlsOptions | null {
 }
 
 /** The keys of the problems are relative to the behavior. */
-export function userCertificateProblems(type: string, behavior: unknown, data: DataTable | null, files: ScenarioFileAccess): Problem[] {
+export function userCertificateProblems(
+  type: string,
+  behavior: unknown,
+  tables: readonly DataTable[],
+  files: ScenarioFileAccess,
+): Problem[] {
   const { connections, stream, socket, clients } = mappingOf(behavior);
   const tls = userTlsOf(behavior);
   const isNested = [stream, socket, ...Object.values(mappingOf(clients))].some(userTlsOf);
   if (isNested || (tls !== null && !SUPPORTED_TYPES.includes(type)))
     return problem('', `a certificate for each user works only in behavior.tls of ${SUPPORTED_TYPES.join(', ')}`, 'name one file instead');
+  const usedNames = namesBelow(tls);
+  const data = tables.find(({ columns }) => columns.some((column) => usedNames.includes(`data.${column}`))) ?? tables[0];
   // Without a table, the placeholders are reported as unknown.
-  if (tls === null || data === null) return [];
+  if (tls === null || data === undefined) return [];
   if (connections === 'shared') return problem('connections', 'users with their own certificates cannot share connections', 'remove it');
   if (data.perIteration !== undefined)
     return problem('tls', `a user keeps its certificate, but each iteration takes a new row of ${data.name}`, 'give each user one row');

@@ -15,6 +15,7 @@ export const METRIC = {
   completed: 'ep_completed',
   partial: 'ep_partial',
   failingRows: 'ep_failing_rows',
+  movePause: 'ep_move_pause',
   restartWork: 'ep_restart_work',
   checks: 'checks',
   dataSent: 'data_sent',
@@ -120,6 +121,12 @@ export const BUILTIN_METRICS: readonly MetricDeclaration[] = [
     unit: 'count',
     help: `endpoints that keep one data row and have had an error, up to ${FAILING_ROWS_MAX} for each worker and cause`,
     tags: ['cause'],
+  },
+  {
+    name: METRIC.movePause,
+    kind: 'trend',
+    unit: 'ms',
+    help: 'time in which a shard started nothing, because it was moving to a node that had joined',
   },
   {
     name: METRIC.restartWork,

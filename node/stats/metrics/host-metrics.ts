@@ -72,3 +72,6 @@ export const HOST_METRICS: readonly MetricDeclaration[] = DECLARED;
 const NAMES: ReadonlySet<string> = new Set(HOST_METRICS.map(({ name }) => name));
 
 export const isHostMetric = (metric: string): boolean => NAMES.has(metric);
+
+/** The track that counts a host's windows. */
+export const SCOUT_WINDOWS_TRACK = 'scout_heard';

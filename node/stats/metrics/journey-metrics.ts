@@ -19,6 +19,9 @@ const LOGIN =
   /(?<![a-z])(log|sign)[-_]?(in|on)(?![a-z])|(?<![a-z])(sso|oauth2?|authorize|authenticate)(?![a-z])|\/auth(?![a-z])|session\/new/i;
 export const isLoginPage = (url: string): boolean => LOGIN.test(url.replace(/[?#].*$/s, ''));
 
+/** Tags a redirect to a login page at a point where the journey has already logged in. */
+export const AFTER_LOGIN = { after: 'login' } as const;
+
 export const SCRIPT_METRIC = {
   exceptions: 'script_exceptions',
   logLines: 'script_log_lines',

@@ -27,8 +27,8 @@ import { OutboundStream, type RtpOutput } from './outbound.ts';
 /** The target has one transport for each connection. */
 export function readBundledDescription(text: string): RtcDescription | RtcSdpRejection {
   const description = readRtcDescription(text);
-  if ('cause' in description || description.unbundled === undefined) return description;
-  return { cause: 'sdp-refused', detail: 'no a=group:BUNDLE: all media must share one transport' };
+  if ('cause' in description || description.bundles === undefined) return description;
+  return { cause: 'sdp-refused', detail: 'an m-line is outside a=group:BUNDLE: all media must share one transport' };
 }
 
 /** Timeout for an SDP answer, for ICE and for DTLS. */

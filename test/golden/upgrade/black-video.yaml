@@ -1,4 +1,4 @@
-# Upgrade step 9: a camera sends black video on purpose, under a threshold on the video score.
+# A camera sends black video on purpose, under a threshold on the video score.
 name: black-video
 variables:
   target: { description: Base URL for WHIP and WHEP }

@@ -1,4 +1,4 @@
-# Upgrade step 7: the callers offer video to a service that accepts only audio.
+# The callers offer video to a service that accepts only audio.
 name: declined-video
 variables:
   service: { description: 'SIP address of the service, as host:port' }

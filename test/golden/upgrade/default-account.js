@@ -1,4 +1,4 @@
-// Upgrade step 5: the script falls back on a test account, because it never got the shell's own USER.
+// The script falls back on a test account, because it never got the shell's own USER.
 
 import http from 'k6/http';
 

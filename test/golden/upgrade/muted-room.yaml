@@ -1,4 +1,4 @@
-# Upgrade step 8: the room mutes all its members, so each of them talks and hears silence.
+# The room mutes all its members, so each of them talks and hears silence.
 name: muted-room
 variables:
   service: { description: 'SIP address of the service, as host:port' }

@@ -1,12 +1,20 @@
 // Tests the network and policy settings of `--on` against the mock of each provider: what is refused before anything is
 // created, what the instances get, and that the operator's own firewalls outlive the run unchanged.
 
-import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import { beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import type { Cloud, CloudLaunchRequest } from '../../../bootstrap/cloud.ts';
+import { cloudType as aws } from '../../../bootstrap/clouds/aws/index.ts';
 import { hasSecureBoot } from '../../../bootstrap/clouds/gce/instance.ts';
 import { wallNowMs } from '../../../node/adapters/clock.ts';
 import { KEY_ID } from '../../support/clouds/ec2.ts';
-import { type Ec2Harness, LAB_REGION, LAB_TYPE, openCloud, openEc2Harness } from '../../support/clouds/ec2-harness.ts';
+import {
+  type Ec2Harness,
+  componentsOf as ec2ComponentsOf,
+  LAB_REGION,
+  LAB_TYPE,
+  openCloud,
+  openEc2Harness,
+} from '../../support/clouds/ec2-harness.ts';
 import { type FakeGoogle, startFakeGoogle } from '../../support/clouds/gce.ts';
 import { gceLaunchRequest, neverAborted, openGce } from '../../support/clouds/gce-harness.ts';
 import { HOST_PROJECT, NETWORKS, SUBNETWORKS } from '../../support/clouds/gce-project.ts';
@@ -19,7 +27,10 @@ import {
   typeOfKind,
 } from '../../support/clouds/openstack-harness.ts';
 import { neutronError } from '../../support/clouds/openstack-project.ts';
+import { BUILD_MS_MAX, builtProgram } from '../../support/shared-build.ts';
 import { createSwarmHarness } from '../../support/swarm/swarm-harness.ts';
+
+beforeAll(async () => void (await builtProgram()), BUILD_MS_MAX);
 
 type Changes = Partial<CloudLaunchRequest>;
 const COMMITTEE = { bundlePort: 4002 };
@@ -58,9 +69,10 @@ describe('AWS', () => {
   it.each<[Record<string, string> | null, Changes, RegExp]>([
     [null, COMMITTEE, ACCEPTED],
     [null, PRIVATE, /no route to the committee.*NAT gateway/],
-    [null, { joinsAt: '192.168.1.5' }, /no route to --host 192.168.1.5/],
+    [null, { address: 'none', joinsAt: '192.168.1.5' }, /no route to --host 192.168.1.5/],
     [null, { address: 'none', joinsAt: '10.0.3.4' }, ACCEPTED],
     [nat, PRIVATE, ACCEPTED],
+    [nat, { address: 'reserved', existingAddresses: ['192.0.2.7'] }, /the target would not see the addresses.*--ignore-checks/],
     [nat, { joinsAt: '192.0.2.1' }, ACCEPTED],
     [nat, { ...COMMITTEE, address: 'none' }, ACCEPTED],
     [{ ...nat, state: 'blackhole' }, PRIVATE, /no route/],
@@ -68,20 +80,41 @@ describe('AWS', () => {
     [{ destinationCidrBlock: '0.0.0.0/0', gatewayId: 'vpce-1' }, COMMITTEE, ACCEPTED],
   ])('checks a subnet whose own route is %j for %j', async (route, changes, expected) => {
     if (route !== null) ec2.account.routeTables.set(SUBNET, [route]);
-    expect(await refusalOf(cloud, requestWith(changes))).toMatch(expected);
+    if (expected === ACCEPTED) expect(await warningsOf(changes, { QUILT_AWS_SUBNET: SUBNET })).toBe('');
+    else expect(await refusalOf(cloud, requestWith(changes))).toMatch(expected);
   });
 
-  it('refuses to launch a public committee in a private subnet, before it creates anything', async () => {
+  /** Returns the warnings of a request that must be accepted. */
+  async function warningsOf(changes: Changes, variables = {}): Promise<string> {
+    const notes: string[] = [];
+    const opened = await aws.create({ ...ec2ComponentsOf(ec2.fake, variables), onProgress: (note) => notes.push(note) });
+    expect(opened.ok && (await refusalOf(opened.value, requestWith(changes)))).toBe('');
+    return notes.filter((note) => note.startsWith('warning: ')).join('\n');
+  }
+
+  it('only warns of a route that a VPN in the image may provide', async () => {
+    expect(await warningsOf({ joinsAt: '192.168.1.5' }, { QUILT_AWS_SUBNET: SUBNET })).toContain('no route to --host 192.168.1.5');
+  });
+
+  it('refuses a missing route before it creates anything, and goes on to the cost with --ignore-checks', async () => {
     const harness = await createSwarmHarness();
     onTestFinished(() => harness.close());
-    ec2.account.routeTables.set(SUBNET, [nat]);
     ec2.fake.dateBy(wallNowMs);
     const login = { AWS_ACCESS_KEY_ID: KEY_ID, AWS_SECRET_ACCESS_KEY: 'not-a-secret', AWS_EC2_METADATA_DISABLED: 'true' };
     Object.assign(harness.environment, login, { AWS_ENDPOINT_URL: ec2.fake.url, QUILT_AWS_SUBNET: SUBNET });
     const file = harness.scenario('private', { holdS: 1 });
-    const { code, err } = await harness.run('launch', file, '--on', `aws:${LAB_REGION}:${LAB_TYPE}=1`, '--committee', '1', '--yes');
-    expect(err()).toMatch(/subnet-0000000a has no route to an internet gateway.*address=none/s);
+    const launch = ['launch', file, '--on', `aws:${LAB_REGION}:${LAB_TYPE}=1,address=none`, '--host', '192.0.2.1'];
+    const { code, err } = await harness.run(...launch, '--yes');
+    expect(err()).toMatch(/subnet-0000000a has no route to --host 192.0.2.1.*--ignore-checks/s);
     expect([code, ec2.account.instances.size, ec2.account.groups.size]).toEqual([104, 0, 0]);
+    const overridden = await harness.run(...launch, '--ignore-checks');
+    expect(overridden.err()).toMatch(/warning: aws .* has no route to --host.*no terminal to confirm/s);
+  });
+
+  it('warns of a public committee in a private subnet', async () => {
+    ec2.account.routeTables.set(SUBNET, [nat]);
+    const warnings = await warningsOf(COMMITTEE, { QUILT_AWS_SUBNET: SUBNET });
+    expect(warnings).toMatch(/subnet-0000000a has no route to an internet gateway.*address=none/);
   });
 
   it.each<[Changes, string]>([
@@ -95,14 +128,14 @@ describe('AWS', () => {
   });
 
   it.each(['ec2:DescribeRouteTables', 'ec2:DescribeAccountAttributes'])(
-    'refuses a default VPC without a gateway, given %s',
+    'warns of a default VPC without a gateway, given %s',
     async (action) => {
-      expect(await refusalOf(ec2.cloud, requestWith(COMMITTEE))).toBe('');
-      expect(await refusalOf(ec2.cloud, requestWith({ joinsAt: '100.64.0.1' }))).toBe('');
+      expect(await warningsOf(COMMITTEE)).toBe('');
+      expect(await warningsOf({ joinsAt: '100.64.0.1' })).toBe('');
       ec2.account.routeTables.set('main', []);
-      expect(await refusalOf(ec2.cloud, requestWith(COMMITTEE))).toContain('the default VPC has no route to an internet gateway');
+      expect(await warningsOf(COMMITTEE)).toContain('the default VPC has no route to an internet gateway');
       ec2.fake.denied.add(action);
-      expect(await refusalOf(ec2.cloud, requestWith(COMMITTEE))).toBe('');
+      expect(await warningsOf(COMMITTEE)).toBe('');
     },
   );
 
@@ -232,9 +265,12 @@ describe('Rackspace Flex', () => {
     [{ address: 'reserved' }, /network inner has no router/],
     [{ joinsAt: 'internet' }, /network inner has no router/],
     [{ joinsAt: '10.77.0.9' }, ACCEPTED],
-  ])('checks a network without a router for %j', async (changes, expected) => {
+  ])('accepts a network without a router for %j, with the warning %s', async (changes, expected) => {
     flex.fake.project.routerPorts = [];
-    expect(await refusalOf(flex.cloud, requestWith(changes))).toMatch(expected);
+    const notes: string[] = [];
+    const opened = await typeOfKind('flex').create({ ...componentsOf(flex.fake), onProgress: (note) => notes.push(note) });
+    expect(opened.ok && (await refusalOf(opened.value, requestWith(changes)))).toBe('');
+    expect(notes.join('\n')).toMatch(expected);
   });
 
   it('creates no server if the quota of rules is exceeded', async () => {

@@ -56,6 +56,33 @@ describe('on AWS', () => {
   });
 });
 
+describe("AWS's free plan", () => {
+  async function open() {
+    const fake = await startFakeEc2();
+    onTestFinished(fake.close);
+    const client = minimalEc2Client({ url: fake.url, region: LAB_REGION, keyId: KEY_ID });
+    // The message is that of RunInstances, as public bug reports quote it.
+    const message =
+      "The specified instance type is not eligible for Free Tier. For a list of Free Tier instance types, run 'describe-instance-types'";
+    const refusal = Object.assign(new Error(message), { name: 'InvalidParameterCombination' });
+    const isPaidType = (input: Partial<RunInstancesInput>) => input.InstanceType === LAB_TYPE;
+    const send: SendToEc2 = (action, input) => (isPaidType(input as object) ? Promise.reject(refusal) : client(action, input));
+    return createAwsCloud({ ...componentsOf(fake), sendTo: () => send });
+  }
+
+  it('names a type that it allows, in the dry run and in the launch', async () => {
+    const [cloud, request] = [await open(), gceLaunchRequest({ region: LAB_REGION, machineTypes: [LAB_TYPE] })];
+    expect(await cloud.validate(request)).toMatchObject(refusalWith('c7i-flex.large'));
+    expect((await cloud.launch(request, neverAborted)).errors).toMatchObject(refusalWith('c7i-flex.large'));
+  });
+
+  it('falls back to a type that it allows', async () => {
+    const [cloud, request] = [await open(), gceLaunchRequest({ region: LAB_REGION, machineTypes: [LAB_TYPE, 't3.micro'], count: 1 })];
+    expect(await cloud.validate(request)).toEqual([]);
+    expect(await cloud.launch(request, neverAborted)).toMatchObject({ instances: [{ machineType: 't3.micro' }], errors: [] });
+  });
+});
+
 describe('the vCPU quota of AWS', () => {
   const requestWith = (changes: Changes) => gceLaunchRequest({ region: LAB_REGION, machineTypes: [LAB_TYPE], ...changes });
   async function open(unsetVariable?: string) {
@@ -76,30 +103,35 @@ describe('the vCPU quota of AWS', () => {
     [{ machineTypes: ['c7i.xlarge', LAB_TYPE] }, [], 2],
     [{ markets: ['spot'] }, [{ count: 1 }], 4],
     [{ markets: ['spot', 'on-demand'] }, [{ count: 1 }, { region: 'us-east-1' }], 5],
-  ])('admits %j after %j up to %i instances', async (changes, earlier, room) => {
-    const { cloud } = await open();
+  ])('admits %j after %j up to %i instances, and refuses more only if all are spot', async (changes, earlier, room) => {
+    const { cloud, notes } = await open();
     const validate = (count: number) => cloud.validate(requestWith({ ...changes, count }), earlier.map(requestWith));
-    expect(await validate(room)).toEqual([]);
-    expect(await validate(room + 1)).toMatchObject(refusalWith('raise the EC2 quota L-'));
+    const warnings = () => notes.filter((note) => note.startsWith('warning: '));
+    expect([await validate(room), warnings()]).toEqual([[], []]);
+    const isAllSpot = changes.markets?.join() === 'spot';
+    const expected = isAllSpot ? [refusalWith('raise the EC2 quota L-'), []] : [[], [expect.stringContaining('raise the EC2 quota L-')]];
+    expect([await validate(room + 1), warnings()]).toMatchObject(expected);
   });
 
   it("counts other running instances, and the run's own committee only once", async () => {
-    const { cloud, fake } = await open();
+    const { cloud, fake, notes } = await open();
     const committee = requestWith({ count: 1 });
     await cloud.launch(committee, neverAborted);
     fake.advance(120_000);
     expect(await cloud.validate(requestWith({ count: 1 }), [committee])).toEqual([]);
-    const [error] = await cloud.validate(requestWith({ runId: 'other', count: 2 }));
-    expect(error?.message).toContain('room for 1 of 2 instances (on-demand: 5 allowed, 2 in use, 4 needed by the launch)');
+    await cloud.validate(requestWith({ runId: 'other', count: 2 }));
+    expect(notes.filter((note) => note.includes('quota'))).toEqual([
+      expect.stringContaining('room for 1 of 2 instances (on-demand: 5 allowed, 2 in use, 4 needed by the launch)'),
+    ]);
   });
 
   it('only gets a note with --min-nodes or without the permission', async () => {
     const { cloud, fake, notes } = await open();
-    expect(await cloud.validate(requestWith({ count: 9, mayBePartial: true }))).toEqual([]);
+    expect(await cloud.validate(requestWith({ count: 9, markets: ['spot'], mayBePartial: true }))).toEqual([]);
     fake.denied.add('servicequotas:GetServiceQuota');
     expect(await cloud.validate(requestWith({ count: 9 }))).toEqual([]);
     expect(notes.filter((note) => note.includes('quota'))).toEqual([
-      expect.stringContaining('room for 2 of 9'),
+      expect.stringContaining('room for 4 of 9'),
       expect.stringContaining('GetServiceQuota is not allowed'),
     ]);
   });

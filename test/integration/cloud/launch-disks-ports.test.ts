@@ -129,7 +129,7 @@ const curl = needs('curl');
 
 it.skipIf(curl.isMissing)(curl.title('ssh rejects a host with too little free space'), async () => {
   const host = { name: 'one', host: 'one', user: null, port: 22, cores: null, labels: {}, folder: temporaryFolder() };
-  const cloud = createSshCloud(new Map([['lab', [host]]]), async (_host, program) => {
+  const call = async (_host: unknown, program: string) => {
     const { stdout } = spawnSync('sh', { input: program, encoding: 'utf8' });
     return {
       lines: stdout
@@ -138,12 +138,16 @@ it.skipIf(curl.isMissing)(curl.title('ssh rejects a host with too little free sp
         .map((line) => line.replace(OUTPUT_PREFIX, '')),
       error: null,
     };
-  });
+  };
+  const notes: string[] = [];
+  const cloud = createSshCloud(new Map([['lab', [host]]]), call, undefined, (note) => notes.push(note));
   const launchRequest = gceLaunchRequest({ region: 'lab', machineTypes: ['host'], count: 1, userData: '' });
   expect(await cloud.validate({ ...launchRequest, dataGB: 0 })).toEqual([]);
   expect(await cloud.validate({ ...launchRequest, dataGB: HUGE_GB })).toMatchObject([
-    { message: expect.stringMatching(/^one has \d+ GB free in /) },
+    { message: expect.stringMatching(/^one has \d+ GB free in /), hint: expect.stringContaining('--ignore-checks') },
   ]);
+  expect(await cloud.validate({ ...launchRequest, dataGB: HUGE_GB, ignoresChecks: true })).toEqual([]);
+  expect(notes).toEqual([expect.stringMatching(/^warning: one has \d+ GB free in /)]);
 });
 
 it('local rejects instances that need more space than is free', async () => {

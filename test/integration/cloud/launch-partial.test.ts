@@ -13,6 +13,7 @@ import { createSshCloud } from '../../../bootstrap/clouds/ssh/index.ts';
 import { validateParts } from '../../../bootstrap/fleet.ts';
 import type { FleetComponents, FleetRecord } from '../../../bootstrap/fleet-record.ts';
 import { type FleetRunOptions, launchCommittee, runOnFleet } from '../../../node/app/launch/fleet.ts';
+import { createDiskCollector } from '../../../node/app/launch/report-collector.ts';
 import type { LaunchContext } from '../../../node/app/launch/types.ts';
 import type { DriveRunOptions } from '../../../node/app/run/drive-run.ts';
 import type { NodeExit } from '../../../node/runtime/node-contract.ts';
@@ -179,7 +180,7 @@ async function launchOn(mock: Mock, during: (run: Run) => Promise<void>): Promis
     prepared: { plan: { shards: [] }, scenario: { policies: {}, secrets: { values: [] } } },
     runFolder,
     flags: { joinWithin: 3_600_000, onCoordinatorLoss: 'reelect' },
-    clouds: { fleet, typeOf: () => ({}) },
+    clouds: { fleet: { ...fleet, collector: createDiskCollector({ runId: 'run1', runFolder }) }, typeOf: () => ({}) },
     requests: [{ ...mock.request, cloud: 'mock' }],
     minNodes: 2,
     controlled: { drive },

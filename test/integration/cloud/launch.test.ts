@@ -9,9 +9,11 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import type { Cloud } from '../../../bootstrap/cloud.ts';
-import { bootScript } from '../../../bootstrap/cloud-init.ts';
+import { bootScript, REPORT_PATH } from '../../../bootstrap/cloud-init.ts';
 import { cloudType } from '../../../bootstrap/clouds/local/index.ts';
 import { readLocalInstances, signalLocalInstance } from '../../../bootstrap/clouds/local/instance.ts';
+import { readSwarmSummary } from '../../../node/app/control/report-location.ts';
+import { holdsSwarmReport } from '../../../node/app/launch/report-collector.ts';
 import { isProcessAlive } from '../../../node/base/programs/process-status.ts';
 import type { Summary } from '../../../node/results/schemas/summary-types.ts';
 import { thinRuntimeEnvironment } from '../../support/clouds/thin-runtime.ts';
@@ -178,7 +180,7 @@ describe.skipIf(need.isMissing)(need.title('launch'), { timeout: START_MS_MAX + 
     // The instances powered off because their nodes exited, without a terminate request.
     const names = readdirSync(join(folder, 'machines'));
     const logs = names.map((name) => readFileSync(join(folder, 'machines', name, 'machine', 'boot.log'), 'utf8'));
-    for (const log of logs) expect(log).toContain(`exit code ${code}: powering off`);
+    for (const log of logs) expect(log).toContain(`exit code ${code}: ending the processes of this run`);
     // The bundle was distributed in blocks, and some blocks came from a peer instead of the seed.
     const spread = logs.map((log) =>
       (/spread: all (\d+) blocks in .* s, (\d+) of them from the seed/.exec(log) ?? []).slice(1).map(Number),
@@ -218,7 +220,9 @@ describe.skipIf(need.isMissing)(need.title('launch'), { timeout: START_MS_MAX + 
     // The provider lists the instances until their parent process, the launcher, has collected their exit status.
     const poweredOff = (): number =>
       readdirSync(join(folder, 'machines')).filter((name) =>
-        readFileSync(join(folder, 'machines', name, 'machine', 'boot.log'), 'utf8').match(/exit code (0|116): powering off/),
+        readFileSync(join(folder, 'machines', name, 'machine', 'boot.log'), 'utf8').match(
+          /exit code (0|116): ending the processes of this run/,
+        ),
       ).length;
     await until('all but the coordinator have powered off', () => poweredOff() >= 4, 60_000);
     expect(poweredOff()).toBe(4);
@@ -304,7 +308,7 @@ describe.skipIf(need.isMissing)(need.title('launch'), { timeout: START_MS_MAX + 
       const output = readFileSync(join(folder, 'machines', instanceName, 'machine', 'boot.log'), 'utf8');
       expect(output).toContain('artifacts remain on this machine');
       expect(output).toContain('AWS_ACCESS_KEY_ID');
-      expect(output).toContain(`exit code ${code}: powering off`);
+      expect(output).toContain(`exit code ${code}: ending the processes of this run`);
     }
     // The instances receive the bucket URL but not the secret.
     const filesContaining = (text: string): string => spawnSync('grep', ['-rlF', text, join(folder, 'machines')]).stdout.toString();
@@ -323,6 +327,9 @@ describe.skipIf(need.isMissing)(need.title('launch'), { timeout: START_MS_MAX + 
     const runId = record?.replace('.json', '') ?? '';
     const message = `run ${runId}: nothing is left in local eu`;
     expect(await startIn(programFolder, ['reap']).ended).toMatchObject({ code: 0, stdout: expect.stringContaining(message) });
+    // On a busy machine, the instances may fail to elect a successor, which would write the report.
+    const reports = readLocalInstances(join(folder, 'machines')).map((instance) => join(instance.folder, REPORT_PATH));
+    expect(holdsSwarmReport(join(folder, 'runs', 'latest'))).toBe(reports.some(holdsSwarmReport));
     expect(readdirSync(join(folder, '.quilt', 'launches'))).toEqual([]);
   });
 
@@ -336,6 +343,7 @@ describe.skipIf(need.isMissing)(need.title('launch'), { timeout: START_MS_MAX + 
     await ended;
     const instances = readLocalInstances(join(folder, 'machines'));
     expect(await start('reap', instances[0]?.runId ?? '').ended).toMatchObject({ code: 0 });
+    expect(readSwarmSummary(join(folder, 'runs', 'latest'))).toMatchObject({ verdict: { exit: 'stoppedByOperator' } });
     await until('the instances have exited', () => !instances.some(({ pid }) => isProcessAlive(pid)));
   });
 

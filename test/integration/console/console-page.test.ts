@@ -261,6 +261,21 @@ describe.skipIf(chromium.isMissing)(chromium.title("the console's page in Chromi
     await expect.poll(() => harness.takeErrors().join()).toMatch(/script/);
   });
 
+  it("shows a report's incidents with their examples, and keeps untrusted names as text", async () => {
+    const { page } = await open({}, '#/runs');
+    const errors = [{ group: 'people', cause: 'status-500', count: 9, identifier: { kind: 'requestId', value: 'request-77' } }];
+    const incidents = [
+      { atMs: 17_000, untilMs: null, faults: [HOSTILE], recoveryMs: null, requests: [], errors, damages: [], servers: [] },
+    ];
+    await page.route('**/runs/*/summary', async (route) => route.fulfill({ json: { ...(await (await route.fetch()).json()), incidents } }));
+    await page.evaluate("location.hash = '#/runs/2026-11-27T08-00-00-rush-hour'");
+    const card = page.getByRole('region', { name: 'Incidents', exact: true });
+    await card.getByText('Incident from 00:17 until the end').click();
+    await card.getByRole('cell', { name: 'request-77' }).waitFor();
+    expect(await card.textContent()).toContain('<img src=x');
+    expect(await card.locator('img').count()).toBe(0);
+  });
+
   it('shows why a framed report is missing', async () => {
     const { page, demo } = await open({}, '#/trend/rush-hour');
     await page.getByRole('alert').getByText('the demo has no folder').waitFor();

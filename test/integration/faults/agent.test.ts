@@ -155,7 +155,9 @@ it('names an absent host, and continues without it only if it is not needed', as
       log: (line) => lines.push(line),
       lacking: ({ length }): Problem[] => (length < needed ? [{ code: 'QUILT_FAULT_NOBODY', message: '' }] : []),
     });
-  await unwrap(await open(1)).close();
+  const remote = unwrap(await open(1));
+  await remote.close();
+  expect(remote.enrolledHosts).toEqual({ invited: [expect.any(String)], absent: ['127.0.0.1:1'], areRequired: false });
   expect(lines[0]).toMatch(/^continuing without host 127.0.0.1:1: cannot be reached \(ECONNREFUSED\)/);
   expect(codesOf(await open(2))).toEqual(['QUILT_HOST_UNREACHABLE', 'QUILT_FAULT_NOBODY']);
   expect(lines.at(-1)).toMatch(/^waiting up to 30 s for host 127.0.0.1:1/);

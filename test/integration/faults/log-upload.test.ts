@@ -3,16 +3,17 @@
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { encodeCbor } from '../../../node/base/binary/fast-cbor.ts';
 import { createLineRedactor } from '../../../node/base/redactor.ts';
 import { LogOutbox } from '../../../node/faults/scout/logs/log-outbox.ts';
-import { LINE_LENGTH_MAX } from '../../../node/faults/scout/logs/released-log.ts';
+import { LINE_LENGTH_MAX, ReleasedLog } from '../../../node/faults/scout/logs/released-log.ts';
 import { READ_BYTES_MAX } from '../../../node/faults/scout/meters/log-tail.ts';
 import { parseScoutFile } from '../../../node/faults/scout/scout-file.ts';
 import { textAfterStamp } from '../../../node/results/logs/log-format.ts';
 import { decodeLogResponse } from '../../../node/results/logs/log-messages.ts';
 import { ScoutLogCopy } from '../../../node/runtime/server-logs/scout-log-copy.ts';
+import { createManualRuntimeClock } from '../../../tools/sim/runtime/manual-runtime-clock.ts';
 import { unwrap } from '../../support/unwrap.ts';
 
 const OLD_LINE = 'from before the run\n';
@@ -194,4 +195,36 @@ it.each(['file', 'folder'])('does not follow a symbolic link that replaces the %
   fs.rmSync(join(folder, 'logs', suffix), { recursive: true });
   fs.symlinkSync(join(folder, 'private', suffix), join(folder, 'logs', suffix));
   expect(await finish()).toEqual({ lines: [], problems: [expect.stringContaining('symbolic link')] });
+});
+
+// A fault is healed by a timer of the same process, and often with file operations in the same thread pool.
+
+it('reads a flood in small parts, between which other work can run', async () => {
+  const { file } = await startUpload(withSettings({}));
+  const { logs } = unwrap(parseScoutFile(JSON.stringify({ watch: { logs: { app: { file, upload: true } } } }), 'scout.yaml')).watch;
+  // The reader awaits the disk after each part, and only then does a microtask run.
+  const linesPerPart = [0];
+  const log = new ReleasedLog(logs.app!, () => {
+    if (linesPerPart[0]!++ === 0) queueMicrotask(() => linesPerPart.unshift(0));
+  });
+  await log.read();
+  fs.appendFileSync(file, `${'x'.padEnd(1023)}\n`.repeat(2048));
+  await log.read();
+  await log.close();
+  expect(linesPerPart.reduce((sum, count) => sum + count)).toBe(2048);
+  expect(Math.max(...linesPerPart)).toBeLessThanOrEqual(64);
+});
+
+it('occupies only one thread of the pool if the disk of its logs hangs', async () => {
+  const read = vi.spyOn(ReleasedLog.prototype, 'read').mockImplementation(() => new Promise(() => {}));
+  onTestFinished(() => read.mockRestore());
+  const logs = Object.fromEntries(['a', 'b', 'c', 'd'].map((name) => [name, { file: `/var/log/${name}.log`, upload: true }]));
+  const outbox = new LogOutbox(unwrap(parseScoutFile(JSON.stringify({ watch: { logs } }), 'scout.yaml')).watch.logs, () => {});
+  const clock = createManualRuntimeClock();
+  outbox.start({ clock, session: 1, swarmNowMs: () => 0 });
+  await clock.advance(10_000);
+  const last = outbox.respond({ session: 1, receivedCount: 0, isLast: true });
+  await clock.advance(10_000);
+  expect((await last).logs[0]?.problems).toEqual([expect.stringContaining('disk did not respond')]);
+  expect(read).toHaveBeenCalledOnce();
 });

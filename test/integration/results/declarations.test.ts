@@ -10,7 +10,7 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vites
 import { WebSocketServer } from 'ws';
 import type { Summary } from '../../../node/results/schemas/summary-types.ts';
 import { startTarget } from '../../../node/target/target.ts';
-import { expectPassed } from '../../support/results/verdicts.ts';
+import { expectPassed, reasonsBesidesTaint } from '../../support/results/verdicts.ts';
 import { createSwarmHarness, SWARM_TIMEOUT_MS, type SwarmHarness } from '../../support/swarm/swarm-harness.ts';
 
 const STATUSES: Readonly<Record<string, number>> = { '/private': 401, '/go': 302, '/gone': 500 };
@@ -43,8 +43,14 @@ async function run(file: string, text: string, ...flags: string[]) {
   writeFileSync(join(harness.folder, file), text);
   const { code, out, err } = await harness.run('run', file, '--workers', '1', '--json', ...flags);
   expect(out(), err()).toContain('"verdict"');
-  const { verdict } = JSON.parse(out()) as Summary;
-  return { ...verdict, text: verdict.reasons.map(({ message }) => message).join('\n'), expectPassed: () => expectPassed(code, out()) };
+  const summary = JSON.parse(out()) as Summary;
+  const { verdict } = summary;
+  return {
+    ...verdict,
+    summary,
+    text: verdict.reasons.map(({ message }) => message).join('\n'),
+    expectPassed: () => expectPassed(code, out()),
+  };
 }
 
 const users = (endpoints: number, seconds: number) => ({ endpoints, shape: [{ step: '100%', for: `${seconds}s` }] });
@@ -137,14 +143,27 @@ describe('a run', { timeout: SWARM_TIMEOUT_MS }, () => {
     else expect(verdict.exitCode).toBe(99);
   });
 
-  it.each([
-    ['/slow', 'p(95)<500', true],
-    ['/slow', 'p(95)<60000', false],
-    ['/often-fails', 'p(95)<60000', false],
-  ])('with one connection to %s and %s is tainted by its pool: %s', async (url, limit, isTainted) => {
-    const group = http(users(12, 2), [{ url }], { connections: 'shared', connectionsMax: 1 });
-    const { reasons } = await run('pool.yaml', yamlOf({ pooled: group }, [`http_req_duration: ${limit}`]));
-    expect(reasons[0]?.code === 'pool-exhausted').toBe(isTainted);
+  describe('with one shared connection', () => {
+    function runPooled(url: string, limit: string) {
+      const group = http(users(12, 2), [{ url }], { connections: 'shared', connectionsMax: 1 });
+      return run('pool.yaml', yamlOf({ pooled: group }, [`http_req_duration: ${limit}`]));
+    }
+
+    it('is tainted by its pool if the wait fails a threshold', async () => {
+      const { exitCode, reasons } = await runPooled('/slow', 'p(95)<500');
+      expect([exitCode, reasons[0]?.code]).toEqual([116, 'pool-exhausted']);
+    });
+
+    it('passes if the wait fails no threshold', async () => {
+      (await runPooled('/slow', 'p(95)<60000')).expectPassed();
+    });
+
+    it('blames only the target for error responses', async () => {
+      const { summary, text } = await runPooled('/often-fails', 'p(95)<60000');
+      // Which rule fails depends on whether every third request comes from the same users.
+      const decisive = reasonsBesidesTaint(summary, text);
+      expect(new Set(decisive.map(({ level }) => level)), text).toEqual(new Set(['fail']));
+    });
   });
 
   it('prints the line for a script as JavaScript', async () => {

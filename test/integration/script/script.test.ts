@@ -49,6 +49,20 @@ const cases = {
   async notJson(user) {
     (await user.fetch('/gzip')).json();
   },
+  async notJsonAtPath(user) {
+    const cut = await user.fetch('/catalog/cut');
+    try {
+      cut.json('$.items[0].id');
+    } finally {
+      cut.json('$.items[1].id');
+    }
+  },
+  async selects(user) {
+    const catalog = await user.fetch('/catalog');
+    const hint = await (async () => catalog.json('items.1.id'))().catch(({ message }) => message);
+    await report(user, [catalog.json('$.items[-1]'), catalog.json('items').length, typeof catalog.json('$.items[100].id'), hint]);
+    throw new Error('saw ' + catalog.json('$.session.token') + ' ' + catalog.json('$.tokens[0]'));
+  },
   async caught(user) {
     const error = await user.fetch('/reset').catch((error) => error);
     await report(user, [error instanceof TargetError, error.code]);
@@ -168,6 +182,12 @@ export default (user) => cases[user.vars.case](user);
 const start = scriptRunner({ 'cases.ts': SOURCE, 'rows.csv': `id\n${[...Array(12).keys()].map((id) => `row${id}\n`).join('')}` });
 const locationOf = (mark: string): string => `cases.ts:${SOURCE.split('\n').findIndex((line) => line.endsWith(mark)) + 1}`;
 
+const CATALOG = JSON.stringify({
+  tokens: ['Hn4vBc72Qs9pYd05'],
+  session: { token: 'Zq8wXk31Lm5nRt77' },
+  items: Array.from({ length: 100 }, (_, id) => ({ id })),
+});
+
 async function startServer() {
   const waiting: (() => void)[] = [];
   const server = await startRecordingServer(({ url }, response) => {
@@ -178,6 +198,7 @@ async function startServer() {
     if (url === '/redirect') return response.writeHead(302, { location: '/login' }).end();
     if (url === '/login') response.setHeader('set-cookie', 'sid=crumb');
     if (url === '/gzip') return response.writeHead(200, { 'content-encoding': 'gzip' }).end(gzipSync('hi'));
+    if (url.startsWith('/catalog')) return response.end(url.endsWith('/cut') ? CATALOG.slice(0, -1) : CATALOG);
     if (url === '/status/500') return response.writeHead(500).end('<h1>Oops</h1>');
     if (url.startsWith('/status/')) response.statusCode = Number(url.slice(-3));
     if (!/events|endless|broken/.test(url)) return response.end('{"ok":true}');
@@ -274,10 +295,23 @@ test.each([
   ['errorPage', 'target status-500', 0],
   ['errorJson', 'target status-503', 1],
   ['notJson', 'target body-unreadable', 0],
+  ['notJsonAtPath', 'target body-unreadable', 0],
 ])("reports only the target's failure if the script stumbles over it: %s", async (name, cause, exceptions) => {
   const { causes, metric } = await runCase(name);
   const tags = { after: 'target-failure', location: locationOf('CONSEQUENCE') };
   expect([causes(), counterOf(metric('script_exceptions', tags))]).toEqual([[cause], exceptions]);
+});
+
+test('counts an unreadable body once, however often the script reads it', async () => {
+  const { errors } = await runCase('notJsonAtPath');
+  expect(errors()).toMatchObject([{ cause: 'body-unreadable', count: 1 }]);
+});
+
+test('reads one value of a JSON body, and masks it if it is a token', async () => {
+  const { server, errors } = await runCase('selects');
+  const hint = '"items.1.id" is not a JSON path: write one like $.items[0].id';
+  expect(server.reports()).toEqual([[{ id: 99 }, 100, 'undefined', hint]]);
+  expect(errors()[0]?.example).toMatch(/Error: saw \.\.\. \.\.\.$/);
 });
 
 test('counts a failure that the script catches', async () => {

@@ -1,6 +1,7 @@
 // A SIP request that the generator cannot send must not count against the target.
 
-import { afterEach, expect, it, vi } from 'vitest';
+import { afterEach, describe, expect, it, vi } from 'vitest';
+import { CONNECTION_CUT, CUT_CODE } from '../../../node/base/network-cause.ts';
 import { resolverOf } from '../../../node/protocols/dns/resolver.ts';
 import { LookupError } from '../../../node/protocols/dns/system-lookup.ts';
 import { ClientTransactions } from '../../../node/protocols/sip/transaction/client-transactions.ts';
@@ -48,12 +49,47 @@ it('ends the visit of a WebRTC participant whose INFO cannot be sent with an err
   expect([caller.causes(), caller.broken]).toEqual([[], [expect.stringContaining('overload')]]);
 });
 
-it.each(CAUSES)('does not blame the target for a BYE that cannot be sent: %s', async (cause) => {
-  const hasFailed = limitRequests('BYE', cause);
-  const { caller } = await dialUdpMock({ do: [{ leave: true }] });
-  await caller.ended();
-  await until('the BYE has failed', hasFailed);
-  expect([caller.causes(), caller.recorded.get('sip_request_failed') ?? []]).toEqual([[], []]);
+describe.each([
+  ['sip', dialUdpMock],
+  ['webrtc', dialMock],
+] as const)('a %s caller', (_type, dial) => {
+  it.each(CAUSES)('reports a BYE that cannot be sent as an error of the generator: %s', async (cause) => {
+    const hasFailed = limitRequests('BYE', cause);
+    const { caller } = await dial({ do: [{ leave: true }] });
+    await caller.ended();
+    await until('the BYE has failed', hasFailed);
+    expect([caller.causes(), caller.recorded.get('sip_request_failed') ?? []]).toEqual([[], []]);
+    expect(caller.broken).toEqual([expect.stringMatching(`${cause}.*the BYE could not be sent`)]);
+  });
+});
+
+it.each([
+  ['EMFILE', 1],
+  ['EADDRNOTAVAIL', 1],
+  [CUT_CODE, 1],
+  ['ECONNREFUSED', 2],
+])('after the error "%s", an INVITE has tried %i of two servers', async (error, serverCount) => {
+  const harness = createSipHarness();
+  const resolver = resolverOf(harness.clock, async () => ['10.0.0.2', '10.0.0.3']);
+  const recordFailure = vi.spyOn(resolver, 'recordFailure');
+  const { start } = ClientTransactions.prototype;
+  const servers: string[] = [];
+  vi.spyOn(ClientTransactions.prototype, 'start').mockImplementation(function (this: ClientTransactions, branch, text, path, ...rest) {
+    servers.push(path.remote.host);
+    const connection = Object.create(path, { isReliable: { value: true }, send: { value: () => true } });
+    harness.clock.at(harness.clock.nowMs() + 1, () => this.pathLost(connection, error));
+    return start.call(this, branch, text, connection, ...rest);
+  });
+  const agent = await (await harness.host('10.0.0.1')).stack.createAgent(agentInit('a', '10.0.0.1'));
+  const onEvent = vi.fn();
+  agent.invite({ target: 'sip:b@pbx.test', sdp: '', onEvent });
+  await until('the INVITE is sent', () => servers.length > 0);
+  harness.clock.runTo(60_000);
+  expect(onEvent.mock.calls.map(([event]) => event)).toMatchObject([
+    { kind: 'failed', reason: error === CUT_CODE ? CONNECTION_CUT.example : error },
+  ]);
+  const markedAsFailed = recordFailure.mock.calls.map(([, , address]) => address);
+  expect([servers.length, markedAsFailed]).toEqual([serverCount, serverCount === 1 ? [] : servers]);
 });
 
 it('reports its limit of connections as overload', async () => {

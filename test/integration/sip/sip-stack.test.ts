@@ -5,8 +5,8 @@
 import { createHash } from 'node:crypto';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { afterEach, describe, expect, it } from 'vitest';
-import { secureContextOf } from '../../../node/protocols/http/transport/secure-context.ts';
 import type { SipRegistrationEvent, SipRequestResult, SipTransportName } from '../../../node/protocols/sip/types.ts';
+import { secureContextOf } from '../../../node/protocols/tls/secure-context.ts';
 import { selfSigned } from '../../../tools/self-signed.ts';
 import { closeAll, type Endpoint, HOST, startEndpoint, tcpPeer, udpPeer } from '../../support/sip/sipstack-loopback.ts';
 import { peerRequest, readHeader, readTag, replyText, SDP } from '../../support/sip/sipstack-wire.ts';

@@ -7,6 +7,7 @@ import { multiaddr } from '@multiformats/multiaddr';
 import { afterEach, describe, expect, it } from 'vitest';
 import { createHost } from '../../../node/adapters/mesh/host.ts';
 import { DEFAULT_MESH_LIMITS } from '../../../node/adapters/mesh/limits.ts';
+import { tcpPartsOf } from '../../../node/base/multiaddr.ts';
 import { fromText, SWARM_ID, SWARM_KEY, startMesh, text } from '../../support/swarm/mesh-helpers.ts';
 import { until } from '../../support/until.ts';
 
@@ -16,7 +17,8 @@ afterEach(async () => {
 });
 
 /** Forwards bytes to 127.0.0.1:port unless frozen. The sockets stay open in either case. */
-async function startProxy(port: number) {
+async function startProxy(firstPort: number) {
+  let port = firstPort;
   let frozen = false;
   const dead = new Set<Socket>();
   const sockets = new Set<Socket>();
@@ -38,6 +40,7 @@ async function startProxy(port: number) {
   return {
     port: ownPort,
     freeze: (value: boolean) => (frozen = value),
+    redirect: (newPort: number) => (port = newPort),
     /** Blocks new connections until `restore`. Existing connections never recover. */
     cut(): void {
       for (const socket of sockets) dead.add(socket);
@@ -111,6 +114,67 @@ describe('a connection', () => {
       const address = `${seed.mesh.addresses()[0]}/p2p-circuit`;
       return (await other.mesh.dial(node.mesh.self, [address])).ok;
     });
+  });
+
+  /** The node knows the seed only at the proxy, whose end stands for an address that the seed has lost. */
+  async function startAndLoseAddress() {
+    const limits = { responseMsMax: 200 };
+    const [seed, node] = await Promise.all([startMesh({ limits }), startMesh({ limits })]);
+    const proxy = await startProxy(Number(seed.mesh.addresses()[0]?.split('/')[4]));
+    node.mesh.learn(seed.mesh.self, [`/ip4/127.0.0.1/tcp/${proxy.port}`]);
+    await node.mesh.send(seed.mesh.self, text('before'));
+    await until('the stream is open', () => seed.messages.length === 1);
+    proxy.cut();
+    return { seed, node };
+  }
+
+  it.each([
+    ['its first address', []],
+    ['a later address', ['/ip4/127.0.0.1/tcp/1']],
+  ])('is replaced by the side that accepted it, if the peer listens at %s', async (_, deadAddresses) => {
+    const { seed, node } = await startAndLoseAddress();
+    seed.mesh.learn(node.mesh.self, [...deadAddresses, ...node.mesh.addresses()]);
+    await until('a message arrives', () => {
+      void seed.mesh.send(node.mesh.self, text('after'));
+      return node.messages.length > 0;
+    });
+    expect([seed.downs, node.downs, node.mesh.counters().redials]).toEqual([[], [], 0]);
+  });
+
+  it('is redialed by the side that accepted it, if the address of the peer cannot be probed', async () => {
+    const { seed, node } = await startAndLoseAddress();
+    seed.mesh.learn(node.mesh.self, ['/ip6zone/lo/ip6/::1/tcp/1']);
+    await until('it redials', () => {
+      void seed.mesh.send(node.mesh.self, text('lost'));
+      return seed.mesh.counters().redials > 0;
+    });
+    expect(seed.downs).toEqual([]);
+  });
+
+  it('is replaced at an address that the peer has announced since', async () => {
+    const { seed, node } = await startAndLoseAddress();
+    await until('it redials the old address', () => {
+      void node.mesh.send(seed.mesh.self, text('lost'));
+      return node.mesh.counters().redials > 0;
+    });
+    node.mesh.learn(seed.mesh.self, seed.mesh.addresses());
+    void node.mesh.send(seed.mesh.self, text('held back'));
+    await until('the held message arrives', () => seed.messages.some(({ bytes }) => fromText(bytes) === 'held back'));
+    expect([seed.downs, node.downs]).toEqual([[], []]);
+  });
+
+  it('is replaced at an announced address whose first handshake failed', async () => {
+    const [{ seed, node }, stranger] = await Promise.all([startAndLoseAddress(), startMesh()]);
+    const proxy = await startProxy(tcpPartsOf(stranger.mesh.addresses()[0]!).port);
+    node.mesh.learn(seed.mesh.self, [`/ip4/127.0.0.1/tcp/${proxy.port}`]);
+    await until('it dials the announced address', () => {
+      void node.mesh.send(seed.mesh.self, text('lost'));
+      return proxy.accepted() > 0;
+    });
+    proxy.redirect(tcpPartsOf(seed.mesh.addresses()[0]!).port);
+    void node.mesh.send(seed.mesh.self, text('held back'));
+    await until('the held message arrives', () => seed.messages.some(({ bytes }) => fromText(bytes) === 'held back'));
+    expect([seed.downs, node.downs]).toEqual([[], []]);
   });
 
   it('is not redialed when the peer is paused but reachable', async () => {

@@ -127,6 +127,20 @@ it('arrivals that were due during a handover start late', async () => {
   expect(lab.paths.sort()).toEqual(['0', '1', '2', '3']);
 });
 
+it('a shard that moved to a joiner reports its pause, and does not start its late arrivals together', async () => {
+  const group = { load: { rate: 0.01, shape: [{ step: '100%', for: '2h' }] }, stay: '20s' };
+  const lab = await setUp(journey({ repeat: 1, requests: [{ url: '/a' }] }), group);
+  const first = await lab.start();
+  first.host.handle({ type: 'stop', ids: [ID], graceMs: 30_000, reason: 'test', isHandover: true, isYield: true });
+  const { checkpoints } = await first.waitForMessage('checkpoints', (message) => message.checkpoints[0]!.isFinal);
+  const second = await lab.start(checkpoints[0]!, 1_001_000);
+  await second.waitUntil(({ metric }) => counterOf(metric('iterations')) > 0);
+  await stop(second, 30_000);
+  // The first of ten late arrivals, and perhaps one that the first worker had begun.
+  expect(lab.paths.length).toBeLessThanOrEqual(2);
+  expect(second.metric('ep_move_pause')).toMatchObject({ count: 1, max: expect.closeTo(1_001_000, -5) });
+});
+
 it('a scale command does not end an arrival that started late', async () => {
   const group = { load: { rate: 1, shape: [{ step: '100%', for: '1s' }] }, stay: '20s' };
   const lab = await setUp(journey({ repeat: 2, requests: [{ url: '/${endpoint.iteration}' }] }), group, '0');
@@ -147,6 +161,28 @@ it('endless iterations continue after a crash with the unique rows of another sh
   await until('the crashed shard runs', () => lab.paths.length === 2);
   worker.host.handle({ type: 'flush' });
   expect([lab.paths, reportOf(worker), worker.errors()]).toEqual([['0', '2'], { interrupted: 1, discarded: 2 }, []]);
+});
+
+it('a worker that yields one shard still reports the iterations that its other shards have left', async () => {
+  const lab = await setUp(journey({ iterations: 10, think: '5m', requests: [{ url: '/a' }] }), { load: steady(2) }, '', 1);
+  const worker = await lab.start();
+  const shard = worker.shards[1]!;
+  worker.host.handle({
+    type: 'load',
+    id: '1.1',
+    shard,
+    t0Ms: worker.nowMs(),
+    fromMs: 0,
+    checkpoint: NOT_STARTED,
+    restartRatePerS: 1,
+    scales: [],
+  });
+  await until('both shards run', () => lab.paths.length === 2);
+  worker.host.handle({ type: 'stop', ids: [ID], graceMs: 100, reason: 'test', isHandover: true, isYield: true });
+  await worker.waitForMessage('stopped');
+  worker.host.handle({ type: 'stop', ids: ['1.1'], graceMs: 100, reason: 'test' });
+  await worker.waitForMessage('stopped', ({ ids }) => ids.includes('1.1'));
+  expect(worker.metric('iterations_left')).toMatchObject({ last: 4 });
 });
 
 it('a think time limits the iterations that a crash may have repeated', async () => {

@@ -1,8 +1,9 @@
 // Runs one table of TLS cases on the fast path and on node:tls, against nginx, `openssl s_server` and Node's own server.
 
+import { execFileSync } from 'node:child_process';
 import { constants, hash, randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer as createHttpsServer } from 'node:https';
 import { type AddressInfo, connect, createServer, type Server, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -14,7 +15,7 @@ import { monotonicNowMs } from '../../../node/adapters/clock.ts';
 import { networkFields } from '../../../node/base/network-cause.ts';
 import { HttpClient } from '../../../node/protocols/http/client.ts';
 import type { ConnectionRoute } from '../../../node/protocols/http/transport/connection-route.ts';
-import { loadConnectionSettings } from '../../../node/protocols/http/transport/connection-settings.ts';
+import { connectionSettingsProblems, loadConnectionSettings } from '../../../node/protocols/http/transport/connection-settings.ts';
 import { HttpSocket, type SocketMetrics } from '../../../node/protocols/http/transport/sockets.ts';
 import { createHttpTransport } from '../../../node/protocols/http/transport/transport.ts';
 import { systemCallsFastPath } from '../../../node/protocols/native/linux-calls.ts';
@@ -25,6 +26,7 @@ import { createTimers } from '../../../node/runtime/worker/timers.ts';
 import { type Daemon, startDaemon, whenReady } from '../../../tools/lab/daemon.ts';
 import { freePort } from '../../../tools/lab/ports.ts';
 import { issueCertificate, type KeyPair, selfSigned } from '../../../tools/self-signed.ts';
+import { createLegacyTlsServer } from '../../support/peers/legacy-tls-server.ts';
 import { needs } from '../../support/prerequisites.ts';
 
 const HOST = '127.0.0.1';
@@ -58,6 +60,7 @@ type Site = keyof typeof SITES;
 
 const folder = mkdtempSync(join(tmpdir(), 'quilt-tls-paths-'));
 for (const [name, { cert, key }] of Object.entries({ ...SITES, root })) writeFileSync(join(folder, `${name}.pem`), cert + key);
+const readFile = (name: string): Buffer => readFileSync(join(folder, name));
 const ports = {} as Record<Site, number>;
 let nginxDaemon: Daemon | undefined;
 
@@ -94,7 +97,7 @@ function openGroup({ keepAlive = true, ...options }: Parameters<typeof loadConne
   const counts = { sent: 0, received: 0, resent: 0, connections: 0 };
   const counter = (name: keyof typeof counts) => ({ add: (value: number) => (counts[name] += value) });
   const connecting = { record: () => counts.connections++ };
-  const link = loadConnectionSettings({ ...options, tls: { ca: root.cert, ...options.tls } }, () => expect.unreachable());
+  const link = loadConnectionSettings({ ...options, tls: { ca: root.cert, ...options.tls } }, readFile);
   const timeoutMs = 20_000;
   const transport = createHttpTransport({
     clock: createTimers({ nowMs: monotonicNowMs, onFired: () => {}, onError: () => {} }),
@@ -153,6 +156,37 @@ const relayTo = (port: number, forward: (bytes: Buffer, client: Socket) => unkno
       server.forEach(async (bytes: Buffer) => void (await forward(bytes, client))).catch(() => {});
     }),
   );
+
+/** Writes a PKCS #12 file with a client certificate and its issuing CA, and returns its name. */
+function exportPfx(name: string, passphrase: string, ...options: string[]): string {
+  const { key, cert } = issueCertificate(['phone'], { issuer: intermediate });
+  writeFileSync(join(folder, 'phone.pem'), key + cert + intermediate.cert);
+  const args = ['pkcs12', '-export', '-in', 'phone.pem', '-out', name, '-passout', `pass:${passphrase}`, ...options];
+  execFileSync('openssl', args, { cwd: folder });
+  return name;
+}
+
+describe.skipIf(openssl.isMissing)(openssl.title('an unusable pfx file'), () => {
+  const files = { fileExists: () => true, read: (name: string) => ({ ok: true as const, value: readFile(name) }) };
+  const problemsOf = (pfx: string, passphrase = 'secret') => connectionSettingsProblems({ tls: { pfx, passphrase } }, files);
+
+  it('is refused before the run', () => {
+    const pfx = exportPfx('locked.pfx', 'secret');
+    const problem = { code: 'QUILT_TLS_FILES', key: 'tls', hint: expect.stringMatching(/PKCS #12.*passphrase/) };
+    expect([problemsOf(pfx), problemsOf(pfx, 'wrong'), problemsOf('root.pem')]).toMatchObject([[], [problem], [problem]]);
+  });
+
+  it('can be converted from RC2 with the command in its message', async () => {
+    const [problem] = problemsOf(exportPfx('rc2.pfx', 'secret', '-legacy'));
+    const [, args = ''] = /RC2.*`openssl (.*?)`/.exec(problem?.message ?? '') ?? [];
+    execFileSync('openssl', [...args.replace('FILE', 'rc2.pfx').split(' '), '-passin', 'pass:secret'], { cwd: folder });
+    expect(await openGroup({ tls: { cert: 'client.pem', key: 'client.pem' } }).send(await serveClientName())).toBe('phone');
+  });
+});
+
+/** The server demands a certificate under the root, and responds with its name. */
+const serveClientName = (): Promise<number> =>
+  serve((socket) => socket.end(`HTTP/1.0 200 OK\r\n\r\n${socket.getPeerCertificate().subject.CN}`), { requestCert: true, ca: root.cert });
 
 const PATHS = ['node:tls on node:net', 'node:tls on system calls', 'the fast path'];
 
@@ -221,6 +255,29 @@ describe.each(tlsFastPath.get() === null ? PATHS.slice(0, 1) : PATHS)('%s', (tls
         })),
       );
     });
+  });
+
+  it.skipIf(openssl.isMissing).each(['sécret', ''])(
+    openssl.title("presents the chain of a pfx file with the password '%s'"),
+    async (text) => {
+      const tls = { pfx: exportPfx('phone.pfx', text), ...(text !== '' && { passphrase: text }) };
+      const { send, handshakes } = openGroup({ tls });
+      expect([await send(await serveClientName()), handshakes[0]?.isFallback]).toEqual(['phone', isFast ? undefined : true]);
+    },
+  );
+
+  it('accepts a server without RFC 5746, but refuses to renegotiate with it', async () => {
+    let accepted = 0;
+    const port = await listen(createLegacyTlsServer(SITES.incomplete).on('connection', () => accepted++));
+    const { send, addUser, counts } = openGroup({ tls: { ca: intermediate.cert } });
+    expect([await send(port), await send(port), await addUser()(port)]).toEqual(['refused', 'refused', 'refused']);
+    // node:tls needs one further connection to recognize the server, unless it knows the port from an earlier case.
+    expect(counts.connections).toBe(2);
+    expect(accepted).toBeLessThanOrEqual(isFast ? 2 : 3);
+  });
+
+  it('refuses the expired certificate of a server without RFC 5746', async () => {
+    expect(await openGroup().send(await listen(createLegacyTlsServer(SITES.expired)))).toBe('CERT_HAS_EXPIRED');
   });
 
   it('reads on after a ServerHello without RFC 5746', async () => {

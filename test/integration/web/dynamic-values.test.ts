@@ -98,6 +98,51 @@ describe('iterations', () => {
     expect(sorted(paths)).toEqual(range(23));
   });
 
+  describe('with several tables', () => {
+    writeFileSync(
+      join(folder, 'accounts.csv'),
+      `user,ROW\n${range(5)
+        .map((row) => `user${row},${row}`)
+        .join('\n')}\n`,
+    );
+    const accounts = { file: 'accounts.csv', unique: true };
+    const rows = { file: 'rows.csv', per: 'iteration', unique: true };
+    const partsOf = (paths: readonly string[], at: number): string[] => paths.flatMap((path) => path.split('/')[at] ?? []);
+
+    it.each([
+      ['accounts', 'rows'],
+      ['rows', 'accounts'],
+    ])('keep the account and take a new row (%s, %s)', async (...names) => {
+      const before = [{ url: '/${endpoint.index}-${data.user}' }];
+      const requests = [{ url: '/${endpoint.index}-user${data.accounts.row}/${data.rows.row}' }];
+      const sections = { endpoints: 5, data: { accounts, rows }, group: { data: names }, shards: { endpoints: 2 } };
+      const paths = await pathsOf({ iterations: 23, before, requests }, sections);
+      expect([...new Set(partsOf(paths, 0))]).toEqual(range(5).map((index) => `${index}-user${index}`));
+      expect(sorted(partsOf(paths, 1))).toEqual(range(23));
+    });
+
+    it.each([true, false])('draw from random tables independently (unique: %s)', async (unique) => {
+      const table = { ...rows, order: 'random', unique };
+      const behavior = { iterations: 23, requests: [{ url: '/${data.a.row}/${data.b.row}' }] };
+      const paths = await pathsOf(behavior, { data: { a: table, b: table }, group: { data: ['a', 'b'] } });
+      expect(paths).toHaveLength(23);
+      expect(partsOf(paths, 0)).not.toEqual(partsOf(paths, 1));
+    });
+
+    it('end with the shortest unique table, reuse no row after a move, and mask the secrets of each table', async () => {
+      const { target, paths } = await serve((request, response) => response.writeHead(500).end(`no ${request.body}`));
+      const sections = { data: { rows, accounts: { ...accounts, per: 'iteration' } }, group: { data: ['rows', 'accounts'] } };
+      const behavior = { requests: [{ name: 'row', url: '/${data.user}/${data.rows.row}', method: 'POST', text: '${data.password}' }] };
+      for (const fromMs of [0, 1000]) {
+        const harness = await start(target, behavior, sections);
+        await harness.runAll({ fromMs });
+        expect(JSON.stringify(harness.errors())).toContain('accounts.csv has no unique row left');
+        expect(JSON.stringify(harness.errors())).not.toContain('password-of');
+      }
+      expect(paths()).toEqual(range(5).map((row) => `user${row}/${row}`));
+    });
+  });
+
   it('repeat no number, random value or UUID after a shard has moved', async () => {
     const { target, paths } = await serve();
     const behavior = { repeat: 3, requests: [{ url: '/${iteration}/${random.string(12)}/${uuid}/${endpoint.iteration}' }] };

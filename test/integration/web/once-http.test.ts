@@ -108,6 +108,21 @@ test('gives each group its own result', async () => {
   expect(run.code).toBe(99);
 });
 
+test('follows redirects and copies cookies in setup and provisioning, and names the first departure of a journey', async () => {
+  const { url, requests, journey } = await startServer();
+  const calls = [
+    { method: 'POST', url: `${url}/redirect?to=/login`, endsAt: '/login' },
+    { method: 'POST', url: `${url}/use/\${cookie.sid}`, redirected: false },
+  ];
+  const steps = [{ url: '/' }, { name: 'cart', url: '/redirect?to=/login', endsAt: '/cart' }, { url: '/invalid' }];
+  const groups = { users: journey({ onFailure: 'continue', requests: steps }, IN_MEETING) };
+  const run = await runOnce(harness, { setup: calls, meetings: { count: 1, provision: calls }, groups });
+  expect(requests.filter((request) => request === 'POST /use/crumb')).toHaveLength(2);
+  expect(run.text).not.toContain('crumb');
+  expect(run.results.users).toBe(`wrong-destination: cart ended at ${url}/login instead of /cart`);
+  expect(run.code).toBe(99);
+});
+
 test('prints HTTP/2 responses', async () => {
   const url = await listen(createHttp2Server((_, response) => response.end('over h2')));
   const run = await runOnce(harness, { groups: { users: groupOf('http', { http2: 'prior-knowledge', requests: [{ url }] }) } });

@@ -10,6 +10,7 @@ import { afterEach, expect, it } from 'vitest';
 import { type WebSocket, WebSocketServer } from 'ws';
 import { optionsSchema } from '../../../node/endpoints/websocket/options.ts';
 import { retryAfterMs } from '../../../node/protocols/http/retry-after.ts';
+import { diagnoseError } from '../../../node/results/summary/diagnosis.ts';
 import {
   counterOf,
   hasErrors,
@@ -79,6 +80,14 @@ it('stays connected to Socket.IO, and measures its events', async () => {
   const answered = rateOf(harness.metric('ws_rtt_answered'));
   expect(answered.total).toBeGreaterThan(10);
   expect(answered.total - answered.pass).toBeLessThanOrEqual(2);
+});
+
+it('explains a Socket.IO namespace in the URL', async () => {
+  const server = createServer();
+  new SocketIo(server, { destroyUpgradeTimeout: 1 }).of('/admin');
+  const host = await listen(server);
+  const harness = await run(host, { url: `ws://${host}/admin`, protocol: 'socket.io' }, hasErrors(1));
+  expect(harness.errors().map((error) => diagnoseError(error).hint)).toEqual([expect.stringContaining('for a namespace')]);
 });
 
 it('measures Socket.IO acknowledgments, without a message id', async () => {

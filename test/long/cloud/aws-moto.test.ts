@@ -36,10 +36,11 @@ const requestWith = (changes: Partial<CloudLaunchRequest>): CloudLaunchRequest =
   gceLaunchRequest({ runId: 'iam', region: MOTO_REGION, machineTypes: ['t3.micro'], count: 1, bundlePort: 4002, ...changes });
 
 /** Validates, launches, reads a boot log and tears down. */
-async function launchAndTerminate(cloud: Cloud, request: CloudLaunchRequest) {
+async function launchAndTerminate(cloud: Cloud, request: CloudLaunchRequest, inspect?: () => Promise<void>) {
   expect(await cloud.validate(request)).toEqual([]);
   const { instances, errors } = await cloud.launch(request, neverAborted);
   expect([instances.length, errors]).toEqual([request.count, []]);
+  await inspect?.();
   const log = await cloud.bootLog?.(instances[0]!);
   const ids = instances.map(({ id }) => id);
   expect((await cloud.terminate(request, ids)).errors).toEqual([]);
@@ -120,14 +121,40 @@ describe.skipIf(!hasAwsSdk || server.isMissing)(server.title(`against ${serverNa
       expect(notes).toContainEqual(expect.stringContaining('DescribeRouteTables'));
     });
 
+    it('existing Elastic IP addresses are used and kept, by a user who may release addresses and by one who may not', async () => {
+      const allocate = async () => (await moto!.call('ec2', 'AllocateAddress', { Domain: 'vpc' }))('publicIp');
+      const existingAddresses = [await allocate(), await allocate()].sort();
+      const ours = { address: 'reserved', existingAddresses, count: 2 } as const;
+      const withoutAllocation = renderPolicy().replaceAll(/ec2:(Allocate|Disassociate|Release)Address/g, 'ec2:DescribeAddresses');
+      for (const [runId, policy] of Object.entries({ first: renderPolicy(), second: withoutAllocation })) {
+        const cloud = await openWith(await moto!.enforce(policy));
+        const request = requestWith({ ...ours, runId });
+        const { instances } = await launchAndTerminate(cloud, request, async () => {
+          const listed = await cloud.list(request);
+          expect(listed.ok && listed.value.map(({ publicAddress }) => publicAddress).sort()).toEqual(existingAddresses);
+          const inUse = { message: expect.stringContaining('is in use by i-') };
+          expect(await cloud.validate({ ...request, runId: 'rival' })).toMatchObject([inUse, inUse]);
+          const missing = { message: expect.stringContaining('aws eu-west-1 has no Elastic IP address') };
+          expect(await cloud.validate({ ...request, region: 'eu-west-1' })).toMatchObject([missing, missing]);
+        });
+        await moto!.stopEnforcing();
+        // Unlike EC2, moto leaves an address associated with a terminated instance.
+        for (const { publicAddress } of instances) await moto!.call('ec2', 'DisassociateAddress', { PublicIp: publicAddress! });
+      }
+    });
+
     it('a user who may create no group is led to a launch in a private subnet with an existing one', async () => {
       const { SubnetId, GroupId } = await createPrivateNetwork(moto!);
       const user = await moto!.enforce(renderPolicy().replace('"ec2:CreateSecurityGroup",', ''));
-      const cloud = await openWith({ ...user, QUILT_AWS_SUBNET: SubnetId });
+      const notes: string[] = [];
+      const cloud = await openWith({ ...user, QUILT_AWS_SUBNET: SubnetId }, (note) => notes.push(note));
       const hintsFor = async (changes: Partial<CloudLaunchRequest>) => (await cloud.validate(requestWith(changes))).map(({ hint }) => hint);
-      expect(await hintsFor({})).toEqual([expect.stringContaining('address=none')]);
+      await hintsFor({});
+      expect(notes).toContainEqual(expect.stringMatching(/^warning: .*address=none/));
       expect(await hintsFor({ address: 'none' })).toEqual([expect.stringContaining(',firewall=')]);
-      expect(await hintsFor({ address: 'none', count: 3, allowFrom: ['192.168.7.7/32'] })).toEqual(['add ,allow-from=10.1.0.0/28']);
+      expect(await hintsFor({ address: 'none', count: 3, allowFrom: ['192.168.7.7/32'] })).toEqual([
+        expect.stringContaining('add ,allow-from=10.1.0.0/28;'),
+      ]);
       expect(await hintsFor({ address: 'none', count: 3, allowFrom: ['10.0.0.0/8'] })).toEqual([expect.stringContaining(',firewall=')]);
       const allowed = { address: 'none', firewalls: [GroupId] } as const;
       expect(await hintsFor({ ...allowed, count: 12 })).toEqual([expect.stringContaining('add subnets')]);

@@ -132,11 +132,12 @@ describe.skipIf(lab.isMissing)(lab.title('a launch on Kubernetes'), { timeout: T
     await untilEmpty(namespace);
   });
 
-  it('is removed by reap after the launcher was killed', async () => {
+  it('gives its report to reap, which then removes it, after the launcher was killed', async () => {
     const namespace = await abandonLaunch('reaped');
     const runId = (await namespace.list('jobs'))[0]?.metadata.labels['quilt-run'] ?? '';
     const reaper = start(namespace, 'reap', runId);
     expect(await reaper.ended, reaper.out() + reaper.err()).toBe(EXIT.pass);
+    expect(reaper.out()).toContain('its results were fetched');
     await expectNothingLeft(namespace);
   });
 

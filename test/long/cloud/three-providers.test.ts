@@ -43,7 +43,7 @@ describe.skipIf(need.isMissing)(need.title('three providers'), () => {
   }, SWARM_TIMEOUT_MS);
 
   function startCommand(machine: Namespace, args: readonly string[], variables = {}) {
-    const env = { PATH: process.env.PATH, HOME: harness.folder, ...variables };
+    const env = { PATH: process.env.PATH, HOME: harness.folder, NODE_COMPILE_CACHE: process.env.NODE_COMPILE_CACHE, ...variables };
     return startInNamespace(machine, [process.execPath, join(harness.dist, 'quilt-swarm.mjs'), ...args], { cwd: harness.folder, env });
   }
 

@@ -1,15 +1,7 @@
 // Tests one enrolled host through several runs, in which it is partitioned, killed and revoked.
 
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import {
-  ENROLL,
-  type EnrollmentLab,
-  type LabCommand,
-  openEnrollmentLab,
-  PASSED_OR_TAINTED,
-  REVOKE,
-  RUN,
-} from '../../support/faults/enrollment-lab.ts';
+import { ENROLL, type EnrollmentLab, type LabCommand, openEnrollmentLab, REVOKE, RUN } from '../../support/faults/enrollment-lab.ts';
 import { needsNetworkHarness } from '../../support/faults/network-harness.ts';
 import { SWARM_TIMEOUT_MS } from '../../support/swarm/swarm-harness.ts';
 import { until } from '../../support/until.ts';
@@ -34,7 +26,7 @@ describe.skipIf(need.isMissing)(need.title('an enrolled host'), { timeout: SWARM
   it('serves one run after another, and its proxies forward in between', async () => {
     lab.writeScenario(14);
     for (const count of [1, 2]) {
-      await lab.start(RUN).expectExit(PASSED_OR_TAINTED, /redis-paused +\S+ +\d+ s +1 process/);
+      await lab.start(RUN).expectVerdict(/redis-paused +\S+ +\d+ s +1 process/);
       await agent.printed('redis-paused: healed', count);
       const throughProxy = "fetch('http://127.0.0.1:18080').then(({ status }) => console.log(status))";
       expect(lab.host.run([process.execPath, '-e', throughProxy])).toMatch(/200/);
@@ -71,7 +63,7 @@ describe.skipIf(need.isMissing)(need.title('an enrolled host'), { timeout: SWARM
     await untilStoreIs(true);
     await lab.start(REVOKE).expectExit(0, /has revoked your key/);
     expect(lab.isStorePaused()).toBe(false);
-    await running.expectExit([99, 116], /scheduled fault not applied: redis-paused \(it was gone after/);
+    await running.expectVerdict(/scheduled fault not applied: redis-paused \(it was gone after/, 'fault-not-applied');
     expect(running.output()).toMatch(/scouts left before the end/);
     expect(running.output()).not.toMatch(/NOT HEALED|unconfirmed/);
     await lab.start(RUN).expectExit(104, /but this run has none/);

@@ -3,7 +3,7 @@
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { ENROLL, FIRST_FAULT, openEnrollmentLab, PASSED_OR_TAINTED, REVOKE, RUN } from '../../support/faults/enrollment-lab.ts';
+import { ENROLL, FIRST_FAULT, openEnrollmentLab, REVOKE, RUN } from '../../support/faults/enrollment-lab.ts';
 import { needsNetworkHarness } from '../../support/faults/network-harness.ts';
 import { SWARM_TIMEOUT_MS } from '../../support/swarm/swarm-harness.ts';
 
@@ -19,7 +19,7 @@ it.skipIf(need.isMissing)(
     lab.writeScenario(14);
     await lab.add();
     const agent = lab.start(ENROLL);
-    await lab.start(RUN).expectExit(PASSED_OR_TAINTED, /redis-paused +\S+ +\d+ s +1 process/);
+    await lab.start(RUN).expectVerdict(/redis-paused +\S+ +\d+ s +1 process/);
     await agent.printed('redis-paused: healed');
     expect(lab.isStorePaused()).toBe(false);
 

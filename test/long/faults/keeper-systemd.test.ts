@@ -46,19 +46,22 @@ it.skipIf(need.isMissing)(need.title("keepers heal a host after a kill of the sc
   server.listen(8080, lab.address);
   const machine = lab.boot({ userData: userDataOf(`http://${lab.address}:8080`) });
   const sh = (script: string): string => machine.run('sh', '-c', script).trim();
-  const keepers = (): string => sh("systemctl list-units --plain --no-legend 'fault-keeper-*' | wc -l");
-  const state = (): string =>
-    sh(`grep -ohE '[(](sleep|tail)[)] [ST]' /proc/[0-9]*/stat | sort; ls -A /srv/disk | wc -l`).replaceAll('\n', ' ');
+  // A failure of systemctl must not look like an empty list.
+  const keepers = (): string =>
+    sh(`units=$(systemctl list-units --plain --no-legend 'fault-keeper-*') && printf %s "$units" | grep -c fault-keeper`);
+  // `tail` wakes every second, and then waits for a core in state R.
+  const processes = `grep -ohE '[(](sleep|tail)[)] [RDST]' /proc/[0-9]*/stat | sed 's/[RDS]$/runs/; s/T$/stopped/' | sort`;
+  const state = (): string => sh(`${processes}; ls -A /srv/disk | wc -l`).replaceAll('\n', ' ');
 
   const waitFor = (description: string, condition: () => boolean): Promise<void> =>
     until(description, condition, WAIT_MS).catch((error) => {
       throw new Error(`${error.message}: ${state()}\n${sh("systemctl status load 'fault-keeper-*'")}`);
     });
 
-  await waitFor('the faults are applied', () => state() === '(sleep) T 1');
+  await waitFor('the faults are applied', () => state() === '(sleep) stopped 1');
   expect(keepers()).toBe('3');
   // Frozen first, so that no process of the unit can react to the death of another.
   sh('systemctl kill --signal=STOP load; systemctl kill --signal=KILL load');
   await waitFor('the keepers have left', () => keepers() === '0');
-  expect([state(), sh('ls -A /var/lib/quilt-swarm/faults')]).toEqual(['(sleep) S (tail) S 0', '']);
+  expect([state(), sh('ls -A /var/lib/quilt-swarm/faults')]).toEqual(['(sleep) runs (tail) runs 0', '']);
 });

@@ -10,9 +10,10 @@ import { SWARM_TIMEOUT_MS } from '../../support/swarm/swarm-harness.ts';
 
 const k6 = needs('k6');
 
-const WHOLE_LIFECYCLE = `import { Gauge, Rate, Trend } from 'k6/metrics';
+const WHOLE_LIFECYCLE = `import { Counter, Gauge, Rate, Trend } from 'k6/metrics';
 import { user, word } from './user.js';
 const [level, errors, steps] = [new Gauge('level'), new Rate('errors'), new Trend('steps')];
+const [zero, balance] = [new Counter('zero'), new Counter('balance'), new Counter('unused')];
 export const options = {
   thresholds: { 'steps{in:load}': [], steps: ['max<50'], 'http_reqs{group:::teardown}': ['count==1'], 'iterations{build:7}': ['count==4'] },
 };
@@ -22,6 +23,8 @@ export default function () {
   group('outer', () => group('inner', () => check(get(['', user, word, __ENV.API_TOKEN, __ENV.GIVEN].join('/')), { odd: () => __VU % 2 })));
   steps.add(__VU, { in: 'load' });
   errors.add(false);
+  zero.add(0);
+  for (const change of [1, -1]) balance.add(change);
   sleep(1.5);
 }
 export const handleSummary = (data) => ({ 'handled.json': JSON.stringify(data), stdout: 'requests: ' + data.metrics.http_reqs.values.count });`;

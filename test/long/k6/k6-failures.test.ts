@@ -8,6 +8,7 @@ import { statFieldsOf } from '../../../node/base/programs/process-status.ts';
 import { readTextOrEmpty } from '../../../node/faults/scout/processes.ts';
 import type { Summary } from '../../../node/results/schemas/summary-types.ts';
 import { needs } from '../../support/prerequisites.ts';
+import { reasonsBesidesTaint } from '../../support/results/verdicts.ts';
 import { createK6Harness, errorsOf, type K6Harness, reasonsOf, startRequestLog } from '../../support/swarm/k6-harness.ts';
 import { nodeFolder, SWARM_TIMEOUT_MS } from '../../support/swarm/swarm-harness.ts';
 
@@ -172,8 +173,7 @@ describe.skipIf(k6.isMissing)(k6.title('the k6 type'), { timeout: SWARM_TIMEOUT_
     const { summary } = await run(`export const options = { iterations: 5, thresholds: { checks: ['${threshold}'] } };
       export function setup() { ${FAILED_CHECK}; return {}; }
       export default (session) => (get('/'), session.user.id);`);
-    const reasons = summary.verdict.reasons.filter(({ level, code }) => level !== 'note' && code !== 'tainted');
-    expect(reasons.map(({ code }) => code)).toEqual(expected);
+    expect(reasonsBesidesTaint(summary).map(({ code }) => code)).toEqual(expected);
   });
 
   it('reports a missing k6, and launches with one from --with', async () => {

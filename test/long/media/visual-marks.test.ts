@@ -47,14 +47,15 @@ function markedClip(codec: Codec, height: number): Clip {
   return clipOf(bytes.value);
 }
 
-const cameraOf = (nowMs: () => number): Camera => new Camera({ sender: SENDER, stampIntervalMs: 750, runStartMs: 0, nowMs });
+const cameraOf = (nowMs: () => number): Camera =>
+  new Camera({ sender: SENDER, stampIntervalMs: 750, addsFiller: true, runStartMs: 0, nowMs });
 
 /** The phone is put on hold before the excerpt, and gets keyframe requests all the time. */
 function sendByPhone(codec: Codec, height: number): TimedFrame[] {
   let nowMs = 0;
   const camera = cameraOf(() => nowMs);
   const stamps = new SendStamps('run', 0);
-  const script = stampableScriptOf(clipScript(markedClip(codec, height)) as PacketScript, camera.stampIntervalMs);
+  const script = stampableScriptOf(clipScript(markedClip(codec, height)) as PacketScript, camera);
   const excerpt = new Excerpt(codec, MARK_EXCERPT_LIMITS);
   const pacer = new Pacer<null>(0, {
     packet(_stream, _compiled, index, sequence, timestamp) {

@@ -1,5 +1,5 @@
 // Runs unchanged scenarios and scripts of the earlier releases against healthy targets, and the tests that need an upgrade
-// step with the declaration that the changelog gives for it. Each must pass, and its target must have seen the traffic.
+// step with the declaration that docs/releases gives for it. Each must pass, and its target must have seen the traffic.
 // A released file is shortened only by flags and variables that its release had. Files whose thresholds a short stall
 // would break, such as those on MOS or frozen video, do not belong here, because these tests share the machine.
 
@@ -159,7 +159,7 @@ const ROWS: readonly Row[] = [
 let harness: SwarmHarness;
 beforeAll(async () => {
   harness = await createSwarmHarness();
-  // As in a login shell, for upgrade step 5.
+  // As in a login shell, for upgrade/default-account.js.
   harness.environment.USER = 'operator';
 }, SWARM_TIMEOUT_MS);
 afterAll(() => harness.close());
@@ -186,7 +186,7 @@ describe('a healthy test of an earlier release', { timeout: 2 * SWARM_TIMEOUT_MS
   }
 });
 
-it('stops a run without a terminal on SIGHUP with QUILT_ON_HANGUP=stop (upgrade step 14)', { timeout: SWARM_TIMEOUT_MS }, async () => {
+it('stops a run without a terminal on SIGHUP with QUILT_ON_HANGUP=stop', { timeout: SWARM_TIMEOUT_MS }, async () => {
   const web = await startRequestLog();
   onTestFinished(web.close);
   harness.environment.QUILT_ON_HANGUP = 'stop';

@@ -8,6 +8,7 @@ import { describeSeed, runSeed } from '../../../tools/lab/differential/suite.ts'
 import { missingForWebLab, openWebLab, type WebLab } from '../../../tools/lab/web/lab.ts';
 import { PORTS, UNANSWERED_NAME } from '../../../tools/lab/web/layout.ts';
 import { needsCapability } from '../../support/prerequisites.ts';
+import { reasonsBesidesTaint } from '../../support/results/verdicts.ts';
 import { BUILD_MS_MAX, builtProgram } from '../../support/shared-build.ts';
 
 const webLab = needsCapability(missingForWebLab, 'nginx', 'k6', 'ip', 'unshare', 'nsenter');
@@ -46,9 +47,11 @@ describe.skipIf(webLab.isMissing).concurrent(webLab.title("counts and verdicts a
   });
 
   it.each(SEEDS.map((seed) => [describeSeed(seed), seed] as const))('%s', async (_, seed) => {
-    const { mismatches, k6Mismatches, requests, evidence } = await runSeed(lab, seed);
+    const { mismatches, k6Mismatches, requests, evidence, summary } = await runSeed(lab, seed);
     expect(mismatches, evidence).toEqual([]);
     expect(k6Mismatches ?? []).toEqual([]);
     expect(requests).toBeGreaterThan(0);
+    // The oracle has judged the other reasons.
+    reasonsBesidesTaint(summary!, evidence);
   });
 });

@@ -13,6 +13,7 @@ import protobuf from 'protobufjs';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import type { Summary } from '../../../node/results/schemas/summary-types.ts';
 import { startTarget } from '../../../node/target/target.ts';
+import { reasonsBesidesTaint } from '../../support/results/verdicts.ts';
 import { createSwarmHarness, SWARM_TIMEOUT_MS, type SwarmHarness } from '../../support/swarm/swarm-harness.ts';
 import { startRecordingServer } from '../../support/web/script-harness.ts';
 
@@ -35,13 +36,18 @@ async function run(file: string, target: string, ...flags: string[]) {
   expect(code, err()).not.toBe(104);
   const summary: Summary = JSON.parse(readFileSync(join(harness.runFolder(), 'summary.json'), 'utf8'));
   const { verdict, requests, errors, thresholds } = summary;
-  // A busy machine may taint a run.
-  const reasons = verdict.reasons.filter(({ code }) => !/tainted|load-short|load-missing/.test(code));
+  // A busy machine may delay part of the load of these short runs.
+  const isRelevant = ({ code }: { code: string }): boolean => !/tainted|load-short|load-missing/.test(code);
   return {
     code,
     text: out() + err(),
-    failures: reasons.filter(({ level }) => level !== 'note').map(({ code }) => code),
-    messages: reasons.map(({ message }) => message).join('\n'),
+    failures: reasonsBesidesTaint(summary, err())
+      .filter(isRelevant)
+      .map(({ code }) => code),
+    messages: verdict.reasons
+      .filter(isRelevant)
+      .map(({ message }) => message)
+      .join('\n'),
     rows: Object.fromEntries((requests?.rows ?? []).map(({ name, count, failed }) => [name, { count, failed }])),
     causes: errors.causes.map(({ side, cause }) => `${side} ${cause}`).sort(),
     thresholds: Object.fromEntries(thresholds.map(({ selector, observed }) => [selector, observed])),

@@ -209,6 +209,8 @@ export class GoogleProject {
       const address = access?.natIP === undefined ? undefined : [...this.addresses.values()].find((each) => each.address === access.natIP);
       if (access?.natIP !== undefined && (address === undefined || address.status !== 'RESERVED'))
         throw invalid(`natIP ${access.natIP} is not reserved`);
+      if (address !== undefined && (address.networkTier ?? 'PREMIUM') !== (access?.networkTier ?? 'PREMIUM'))
+        throw invalid('the network tier of the access config differs from that of its address');
       this.machines.set(key, machine);
       this.provisioningPeak = Math.max(
         this.provisioningPeak,

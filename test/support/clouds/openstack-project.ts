@@ -52,7 +52,8 @@ interface FakeCredential {
   readonly expiresMs: number;
   readonly access_rules: ReadonlyArray<{ readonly id: string; readonly service: string; readonly method: string; readonly path: string }>;
 }
-interface FakeFloating {
+export interface FakeFloating {
+  revision: number;
   readonly id: string;
   readonly description: string;
   readonly address: string;
@@ -268,7 +269,13 @@ export class FakeProject {
       throw neutronError(404, 'NetworkNotFound', `Network ${floating_network_id} could not be found.`);
     if (this.floating.size >= this.quota.floatingip) throw neutronError(409, 'OverQuota', "Quota exceeded for resources: ['floatingip'].");
     const id = this.newId();
-    const created = { id, description: String(description), address: `203.0.113.${this.#idCount}`, portId: null as string | null };
+    const created = {
+      id,
+      description: String(description),
+      address: `203.0.113.${this.#idCount}`,
+      portId: null as string | null,
+      revision: 0,
+    };
     this.floating.set(id, created);
     this.moveFloating(id, port_id === null ? null : String(port_id));
     return created;
@@ -284,6 +291,7 @@ export class FakeProject {
         throw neutronError(409, 'FloatingIPPortAlreadyAssociated', 'Cannot associate floating IP with port: it already has one.');
     }
     address.portId = portId;
+    address.revision += 1;
     return address;
   }
 

@@ -7,6 +7,7 @@
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import {
+  type FakeFloating,
   FakeProject,
   type FakeServer,
   FLAVORS,
@@ -123,7 +124,8 @@ export class FakeOpenStack {
     const [, service, path] = /^\/(compute\/v2\.1|compute\/v2\/123456|network\/v2\.0|image\/v2)(\/.*)$/.exec(url.pathname) ?? [];
     const route = `${request.method} ${path}`;
     if (service === 'image/v2') return this.images(route, url.searchParams);
-    if (service === 'network/v2.0' && this.kind !== 'classic') return this.network(route, url.searchParams, body);
+    if (service === 'network/v2.0' && this.kind !== 'classic')
+      return this.network(route, url.searchParams, body, request.headers['if-match']);
     if (service === (this.kind === 'classic' ? 'compute/v2/123456' : 'compute/v2.1')) return this.compute(route, url, body);
     throw new OpenStackError(404, 'no such service');
   }
@@ -248,24 +250,15 @@ export class FakeOpenStack {
     };
   }
 
-  network(route: string, query: URLSearchParams, body: Json): Json | null {
+  network(route: string, query: URLSearchParams, body: Json, condition?: string): Json | null {
     const { project } = this;
     const id = /\/(?:security-groups|floatingips)\/([^/]+)$/.exec(route)?.[1] ?? '';
-    const floatingJson = ({
-      id: floatingId,
-      description,
-      address,
-      portId,
-    }: {
-      id: string;
-      description: string;
-      address: string;
-      portId: string | null;
-    }) => ({
+    const floatingJson = ({ id: floatingId, description, address, portId, revision }: FakeFloating) => ({
       id: floatingId,
       description,
       floating_ip_address: address,
       port_id: portId,
+      revision_number: revision,
     });
     switch (id === '' ? route : route.replace(id, 'ID')) {
       case 'GET /networks':
@@ -294,6 +287,8 @@ export class FakeOpenStack {
       case 'POST /floatingips':
         return { floatingip: floatingJson(project.addFloating(body.floatingip as Json)) };
       case 'PUT /floatingips/ID':
+        if (condition !== undefined && condition !== `revision_number=${project.floating.get(id)?.revision}`)
+          throw neutronError(412, 'RevisionNumberConstraintFailed', 'Constrained to another revision');
         return { floatingip: floatingJson(project.moveFloating(id, (body.floatingip as { port_id: string }).port_id)) };
       case 'DELETE /floatingips/ID':
         project.deleteFloating(id);

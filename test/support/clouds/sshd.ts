@@ -26,8 +26,9 @@ export async function startSshHarness(): Promise<SshHarness> {
   const folder = mkdtempSync(join(tmpdir(), 'quilt-ssh-'));
   const port = await freePort();
   const key = (name: string): unknown => execFileSync('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', join(folder, name)]);
-  for (const name of ['host', 'user', 'stranger']) key(name);
-  writeFileSync(join(folder, 'authorized'), readFileSync(join(folder, 'user.pub')));
+  for (const name of ['host', 'user', 'stranger', 'restricted']) key(name);
+  const publicKey = (name: string): string => readFileSync(join(folder, `${name}.pub`), 'utf8');
+  writeFileSync(join(folder, 'authorized'), `${publicKey('user')}no-port-forwarding ${publicKey('restricted')}`);
   const hostKey = readFileSync(join(folder, 'host.pub'), 'utf8').split(' ').slice(0, 2).join(' ');
   writeFileSync(join(folder, 'known'), HOSTS.map((host) => `[${host}]:${port} ${hostKey}\n`).join(''));
   const lines = [

@@ -8,6 +8,7 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
 import { type LabHost, openNetwork } from '../../../tools/lab/network.ts';
+import { expectFailed, expectPassed, readSummaryText } from '../results/verdicts.ts';
 import { createSwarmHarness, SWARM_TIMEOUT_MS, type SwarmHarness } from '../swarm/swarm-harness.ts';
 import { until } from '../until.ts';
 
@@ -33,19 +34,23 @@ function startOn(machine: LabHost, command: string, harness: SwarmHarness) {
     until(`${command} prints ${text}`, () => output.split(text).length > times, SWARM_TIMEOUT_MS).catch((error) =>
       expect.fail(`${error}\n${output}`),
     );
-  async function expectExit(codes: number | readonly number[], expected: RegExp): Promise<void> {
-    const code = await ended;
-    expect([codes].flat(), output).toContain(code);
+  async function expectExit(code: number, expected: RegExp): Promise<void> {
+    expect(await ended, output).toBe(code);
     expect(output).toMatch(expected);
   }
-  return { child, printed, output: () => output, ended, expectExit };
+  /** For a run, which a busy machine may taint. It must pass, unless `failure` is the code of a reason that it must have. */
+  async function expectVerdict(expected: RegExp, failure?: string): Promise<void> {
+    const code = await ended;
+    const json = readSummaryText(join(cwd, 'runs', 'latest'));
+    if (failure === undefined) expectPassed(code, json, output);
+    else expectFailed(code, json, failure, output);
+    expect(output).toMatch(expected);
+  }
+  return { child, printed, output: () => output, ended, expectExit, expectVerdict };
 }
 
 export type LabCommand = ReturnType<typeof startOn>;
 export type EnrollmentLab = Awaited<ReturnType<typeof openEnrollmentLab>>;
-
-/** A busy machine may taint a run that has passed otherwise. */
-export const PASSED_OR_TAINTED = [0, 116];
 
 export async function openEnrollmentLab(editScoutFile = (text: string): string => text) {
   const [harness, network] = await Promise.all([createSwarmHarness(), openNetwork()]);

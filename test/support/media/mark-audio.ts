@@ -23,13 +23,17 @@ export const concatSamples = (parts: readonly Int16Array[]): Int16Array =>
 export const framesOf = (samples: Int16Array): Int16Array[] =>
   Array.from({ length: samples.length / 160 }, (_, index) => samples.slice(160 * index, 160 * (index + 1)));
 
-export async function builtinSpeech(): Promise<Int16Array> {
-  const source = new BufferSource(readFileSync(new URL('../../../node/app/media/clips/speech.ogg', import.meta.url)));
+export async function speechPackets(file = 'speech.ogg'): Promise<Uint8Array[]> {
+  const source = new BufferSource(readFileSync(new URL(`../../../node/app/media/clips/${file}`, import.meta.url)));
   const track = await new Input({ source, formats: [OGG] }).getPrimaryAudioTrack();
+  const packets: Uint8Array[] = [];
+  for await (const { data } of new EncodedPacketSink(track!).packets()) packets.push(data);
+  return packets;
+}
+
+export async function builtinSpeech(file?: string): Promise<Int16Array> {
   const decoder = await createDecoder({ sampleRate: 8000, channels: 1 });
-  const frames: Int16Array[] = [];
-  for await (const { data } of new EncodedPacketSink(track!).packets()) frames.push(decoder.decode(data));
-  return concatSamples(frames);
+  return concatSamples((await speechPackets(file)).map((packet) => decoder.decode(packet)));
 }
 
 /** Adds the sources, each from its own sample position on, and clips the sum. */

@@ -1,12 +1,14 @@
 // Assertions about how a real run ended. On a busy test machine a correct run can be tainted (exit 116). That exit code
 // also stands for generator errors, missing windows and missing load, and it outranks a failed threshold, so a test
-// accepts it only after it has read the reasons of the verdict.
+// accepts it only after it has read the reasons of the verdict, and never from a generator that overloaded itself.
 
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
 import { EXIT } from '../../../node/base/errors.ts';
 import type { Summary, Verdict } from '../../../node/results/schemas/summary-types.ts';
+import { noteAcceptedTaint } from '../accepted-taints.ts';
+import { selfOverloadOf } from './self-overload.ts';
 
 /** The reason code for an overloaded generator. */
 const BUSY = 'tainted';
@@ -24,21 +26,33 @@ function summaryOf(json: string, output: string): Summary {
   return JSON.parse(json.slice(start)) as Summary;
 }
 
-const decisiveCodes = ({ reasons }: Verdict): string[] => reasons.filter(({ level }) => level !== 'note').map(({ code }) => code);
+/**
+ * Returns the reasons of a run apart from notes and a busy machine. A taint is counted, and fails the test if the generator
+ * overloaded itself on an idle machine.
+ */
+export function reasonsBesidesTaint(summary: Summary, output = ''): Verdict['reasons'] {
+  const reasons = summary.verdict.reasons.filter(({ level }) => level !== 'note');
+  if (reasons.some(({ code }) => code === BUSY)) {
+    const overload = selfOverloadOf(summary);
+    if (overload !== null) expect.fail(`${overload}\n${output}`);
+    noteAcceptedTaint(summary.run.runId);
+  }
+  return reasons.filter(({ code }) => code !== BUSY);
+}
 
 /**
  * Asserts that a run has exactly these reasons apart from notes and a busy machine, and returns the exit code that it must
  * have: `exitCode`, or 116 when the machine was busy. `output` is shown when the assertion fails.
  */
 export function exitCodeFor(json: string, exitCode: number, reasons: readonly string[], output = ''): number {
-  const { verdict } = summaryOf(json, output);
-  const codes = decisiveCodes(verdict);
+  const summary = summaryOf(json, output);
+  const { verdict } = summary;
   const explanation = [...verdict.reasons.map(({ code, message }) => `${code}: ${message}`), output].join('\n');
   expect(
-    codes.filter((code) => code !== BUSY),
+    reasonsBesidesTaint(summary, explanation).map(({ code }) => code),
     explanation,
   ).toEqual(reasons);
-  const expected = codes[0] === BUSY ? EXIT.generatorOverloaded : exitCode;
+  const expected = verdict.reasons.find(({ level }) => level !== 'note')?.code === BUSY ? EXIT.generatorOverloaded : exitCode;
   expect(verdict.exitCode, explanation).toBe(expected);
   return expected;
 }
@@ -48,10 +62,17 @@ export function expectPassed(code: unknown, json: string, output = ''): void {
   expect(code, output).toBe(exitCodeFor(json, EXIT.pass, [], output));
 }
 
+/** Asserts that the target failed a run, with `reason` among others, and that only a busy machine may have tainted it. */
+export function expectFailed(code: unknown, json: string, reason: string, output = ''): void {
+  const failures = reasonsBesidesTaint(summaryOf(json, output), output).flatMap((each) => (each.level === 'fail' ? each.code : []));
+  expect(failures, output).toContain(reason);
+  expect(code, output).toBe(exitCodeFor(json, EXIT.thresholdFailed, failures, output));
+}
+
 /** Returns a summary that has the verdict of the run alone, without what its command added. */
 export function withRunVerdict(json: string, output = ''): string {
-  const { verdict, command } = summaryOf(json, output);
-  return JSON.stringify({ verdict: command?.runVerdict ?? verdict });
+  const { command, ...summary } = summaryOf(json, output);
+  return JSON.stringify({ ...summary, verdict: command?.runVerdict ?? summary.verdict });
 }
 
 /**

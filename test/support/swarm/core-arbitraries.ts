@@ -112,6 +112,13 @@ const content: fc.Arbitrary<EntryContent> = fc.oneof(
       }),
     })
     .map((body): EntryContent => ({ kind: 'trouble', body })),
+  fc.record({ claims }).map((body): EntryContent => ({ kind: 'yield', body })),
+  fc.record({ term, previous: maybeReference, moved: claims, to: author }).map(
+    ({ moved, to, ...body }): EntryContent => ({
+      kind: 'move',
+      body: { ...body, moves: moved.map((claim) => ({ ...claim, to, releaseSeq: 1 })) },
+    }),
+  ),
   fc.record({ claims }).map((body): EntryContent => ({ kind: 'complete', body })),
   fc
     .record({ term, previous: maybeReference, nodes: fc.array(fc.record({ node: author, silentMs: fc.nat(9) }), { maxLength: 2 }) })

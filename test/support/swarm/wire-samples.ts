@@ -106,6 +106,8 @@ export const sampleBodies: { readonly [K in EntryKind]: EntryBodies[K] } = {
   },
   bye: { reason: 'sealed' },
   trouble: { isPreflight: true, troubles: [{ work: [0, -2], message: 'cannot run group calls: no sipp' }] },
+  yield: { claims: [{ shard: 6, epoch: 1 }] },
+  move: { term: 3, previous: decision, moves: [{ shard: 6, epoch: 1, to: author.nodeId, releaseSeq: 12 }] },
   complete: { claims: [{ shard: 7, epoch: 2 }] },
   setup: { stage: 'part', data: 'c2VjcmV0', problem: null },
 };

@@ -19,6 +19,8 @@ export interface HarExchange {
   readonly overlaps?: boolean;
   /** WebSocket messages that the client sent, one second apart. */
   readonly sentMessages?: readonly string[];
+  /** JSON messages in both directions, without pauses. */
+  readonly conversation?: readonly (readonly ['send' | 'receive', object])[];
 }
 
 const toNameValuePairs = (fields: readonly (readonly [string, string])[]): object[] => fields.map(([name, value]) => ({ name, value }));
@@ -39,6 +41,9 @@ export function harOf(exchanges: readonly HarExchange[], creator = 'Firefox'): s
       ...(kind === undefined ? {} : { _resourceType: kind }),
       ...(exchange.sentMessages && {
         _webSocketMessages: exchange.sentMessages.map((data, time) => ({ type: 'send', time, opcode: 1, data })),
+      }),
+      ...(exchange.conversation && {
+        _webSocketMessages: exchange.conversation.map(([type, json]) => ({ type, time: 0, opcode: 1, data: JSON.stringify(json) })),
       }),
       request: {
         method: exchange.method ?? (post === undefined ? 'GET' : 'POST'),

@@ -41,7 +41,7 @@ export function createSimulatedLink(
   expectsReports?: boolean,
   seed = 0,
   policies: StreamPolicies = {},
-  audio: Pick<PeerInit, 'voice' | 'listener'> = {},
+  overrides: Partial<Pick<PeerInit, 'voice' | 'listener' | 'receives'>> = {},
 ) {
   let nowMs = 1_000_000;
   const clock = { ...new ManualClock(0), nowMs: () => nowMs };
@@ -54,7 +54,7 @@ export function createSimulatedLink(
   let inFlight: { readonly atMs: number; readonly arrive: () => void }[] = [];
   let freeMs = 0;
   /** Applies to RTP from the publisher. An `extraMs` of Infinity drops the packet. */
-  const shape = { rateBps: Number.POSITIVE_INFINITY, extraMs: (_packet: Buffer): number => 0, drops: 0 };
+  const shape = { rateBps: Number.POSITIVE_INFINITY, extraMs: (_packet: Buffer): number => 0, drops: 0, canFork: false };
   /** Decides which RTCP packets of either side are dropped. */
   const control = { isDropped: (_packet: Buffer): boolean => false };
   const sent = { rtp: [] as Buffer[], rtcp: [] as Buffer[] };
@@ -73,7 +73,7 @@ export function createSimulatedLink(
     if (Number.isFinite(atMs)) inFlight.push({ atMs, arrive: () => to?.[kind](packet, 0, length, atMs) });
   }
 
-  function createSide(name: string, profile: PublishProfile, other: () => LinkListener) {
+  function createSide(name: string, profile: PublishProfile, other: () => readonly LinkListener[]) {
     const metricLog = createMetricLog();
     const series = createPeerSeries(metricLog.recorder);
     const account = createSessionAccount(clock.nowMs, policies);
@@ -85,28 +85,38 @@ export function createSimulatedLink(
       pairs: [] as PairQuality[],
       candidates: [] as (string | null)[],
     };
-    let linkListener: LinkListener | undefined;
+    /** Those of the first link and of its forks, each of which leads to the other side's link at the same position. */
+    const listeners: LinkListener[] = [];
+    const payloadTypesByLink: Set<number>[] = [];
+    function createLink({ offered, listener }: Parameters<WebrtcLink['fork']>[0]): WebrtcLink {
+      const position = listeners.push(listener) - 1;
+      const payloadTypes = new Set<number>();
+      payloadTypesByLink.push(payloadTypes);
+      const fingerprints = [{ algorithm: 'sha-256', value: 'AA:BB' }];
+      return {
+        local: { ufrag: name, password: name, fingerprints, setup: offered === null ? 'actpass' : 'active', isLite: false },
+        pendingFailure: null,
+        roundTripMs: 2 * DELAY_MS,
+        setRemote() {},
+        addCandidate: (line) => void reported.candidates.push(line),
+        restart() {},
+        fork: (init) => (shape.canFork ? createLink(init) : null),
+        sendRtp(length) {
+          payloadTypes.add((out[1] as number) & 0x7f);
+          transmit('rtp', length, other()[position]);
+        },
+        sendRtcp: (length) => transmit('rtcp', length, other()[position]),
+        drops: () => shape.drops,
+        close() {},
+      };
+    }
     const links: WebrtcLinks = {
       out,
       fallback: null,
       close() {},
-      async open({ offered, listener }): Promise<WebrtcLink> {
-        linkListener = listener;
-        queueMicrotask(() => listener.candidate(null));
-        const fingerprints = [{ algorithm: 'sha-256', value: 'AA:BB' }];
-        return {
-          local: { ufrag: name, password: name, fingerprints, setup: offered === null ? 'actpass' : 'active', isLite: false },
-          pendingFailure: null,
-          roundTripMs: 2 * DELAY_MS,
-          setRemote() {},
-          addCandidate: (line) => void reported.candidates.push(line),
-          restart() {},
-          fork: () => null,
-          sendRtp: (length) => transmit('rtp', length, other()),
-          sendRtcp: (length) => transmit('rtcp', length, other()),
-          drops: () => shape.drops,
-          close() {},
-        };
+      async open(init): Promise<WebrtcLink> {
+        queueMicrotask(() => init.listener.candidate(null));
+        return createLink(init);
       },
     };
     const count = profile === PUBLISH_PROFILES.viewer ? 1 : 0;
@@ -126,7 +136,7 @@ export function createSimulatedLink(
         expectations: new TrackExpectations({ ...account, streamPolicy: (stream) => policies[stream] }),
         expectsReports,
         stamps: new SendStamps('run', 0),
-        ...audio,
+        ...overrides,
         onConnected() {},
         onProblem: (cause, detail, side = 'target') => {
           reported.troubles.push(cause);
@@ -140,12 +150,12 @@ export function createSimulatedLink(
       { clock, links, schedule, seriesOf: () => series, admitTarget() {}, onPair: (pair) => reported.pairs.push(pair), onClosed() {} },
     );
     /** Receives the events of the link, once a description has opened it. */
-    const events = (): LinkListener => linkListener as LinkListener;
-    return { peer, events, series, account, ...metricLog, ...reported };
+    const events = (): LinkListener => listeners[0] as LinkListener;
+    return { peer, events, listeners, payloadTypesByLink, series, account, ...metricLog, ...reported };
   }
 
-  const publisher = createSide('publisher', sends, (): LinkListener => viewer.events());
-  const viewer = createSide('viewer', PUBLISH_PROFILES.viewer, (): LinkListener => publisher.events());
+  const publisher = createSide('publisher', sends, (): LinkListener[] => viewer.listeners);
+  const viewer = createSide('viewer', PUBLISH_PROFILES.viewer, (): LinkListener[] => publisher.listeners);
   return {
     publisher,
     viewer,
@@ -161,7 +171,7 @@ export function createSimulatedLink(
       if (transport !== undefined)
         publisher.events().reached(nowMs, 'host', transport, { role: 'media', transport, local: '', remote: '' });
       // A side that has rejected a description has no link.
-      for (const { events } of [viewer, publisher]) events()?.secured(nowMs);
+      for (const listener of [...viewer.listeners, ...publisher.listeners]) listener.secured(nowMs);
     },
     /** Advances time. A long step simulates a stalled generator. */
     play(forMs: number, stepMs = STEP_MS): void {

@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
@@ -22,11 +22,11 @@ afterEach(async () => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-const openAt = (path: string) =>
-  openStore({ folder: path, codec: entryCodec, verifyEntry: (entry) => entryCodec.isSigned(entry, verifyByNode) });
+const openAt = (path: string, hasReserve = false) =>
+  openStore({ folder: path, hasReserve, codec: entryCodec, verifyEntry: (entry) => entryCodec.isSigned(entry, verifyByNode) });
 
-async function openOrThrow(path = folder): Promise<Store> {
-  const result = await openAt(path);
+async function openOrThrow(path = folder, hasReserve = false): Promise<Store> {
+  const result = await openAt(path, hasReserve);
   if (!result.ok) throw new Error(result.problems[0]?.message);
   openStores.add(result.value);
   return result.value;
@@ -99,6 +99,19 @@ describe('windows', () => {
     expect(await store.windows('ant', 1, 1)).toHaveLength(1);
   });
 
+  it('are removed from the disk, while later windows and the entries stay', async () => {
+    const store = await openOrThrow();
+    await store.appendOwn(sampleEntries());
+    for (let number = 1; number <= 8; number++) await store.putWindows('ant', [{ number, payload: randomBytes(500_000) }]);
+    await store.putWindows('ant', frames(9));
+    await store.removeWindows('ant', 1, 8);
+    expect(await store.windows('ant', 1, 9)).toEqual(frames(9));
+    expect(await store.restore('ant')).toEqual({ entries: sampleEntries(), windowLast: 9 });
+    await closeAll();
+    const sizes = readdirSync(join(folder, 'level')).map((name) => statSync(join(folder, 'level', name)).size);
+    expect(Math.max(...sizes)).toBeLessThan(100_000);
+  });
+
   it('are deduplicated', async () => {
     const store = await openOrThrow();
     await store.putWindows('ant', frames(1, 2));
@@ -147,6 +160,60 @@ describe('an unusable folder', () => {
     const full = mountTmpfs('size=64k', context);
     writeFileSync(join(full, 'filler'), new Uint8Array(64 * 1024));
     expect(codeOf(await openAt(full))).toBe('QUILT_STORE_FULL');
+  });
+});
+
+describe('the reserve', () => {
+  const largeFrame = (number: number) => ({ number, payload: new Uint8Array(randomBytes(64 * 1024)) });
+
+  async function openOnFullDisk(context: Parameters<typeof mountTmpfs>[1]) {
+    const path = mountTmpfs('size=3m', context);
+    const store = await openOrThrow(path, true);
+    const failures: string[] = [];
+    store.onFailure((message) => failures.push(message));
+    await store.putWindows('ant', frames(1));
+    expect(() => writeFileSync(join(path, 'filler'), new Uint8Array(3 * 1024 * 1024))).toThrow('ENOSPC');
+    return { path, store, failures };
+  }
+
+  it("takes the node's own entries and windows on a full disk, and they are restored once it has room", async (context) => {
+    const { path, store, failures } = await openOnFullDisk(context);
+    const windows = [...frames(1), largeFrame(2), ...frames(3)];
+    for (const window of windows.slice(1)) await store.putWindows('ant', [window]);
+    await store.appendOwn(sampleEntries());
+    await expect(store.appendReplicated([otherNodeEntry(1)])).rejects.toThrow(/QUILT_STORE_FULL/);
+    expect(failures).toEqual([`the disk of the data folder ${path} is full`]);
+    expect(await store.windows('ant', 1, 9)).toEqual(windows);
+    expect(await store.windows('ant', 3, 3)).toEqual(frames(3));
+    await closeAll();
+    expect(codeOf(await openAt(path, true))).toBe('QUILT_STORE_FULL');
+    rmSync(join(path, 'filler'));
+    const reopened = await openOrThrow(path, true);
+    expect(await reopened.restore('ant')).toEqual({ entries: sampleEntries(), windowLast: 3 });
+    expect(await reopened.windows('ant', 1, 9)).toEqual(windows);
+  });
+
+  it('rejects writes once it is used up', async (context) => {
+    const { store } = await openOnFullDisk(context);
+    const fill = async (): Promise<void> => {
+      for (let number = 2; number <= 40; number++) await store.putWindows('ant', [largeFrame(number)]);
+    };
+    await expect(fill()).rejects.toThrow(/QUILT_STORE_FULL/);
+    // A smaller record would still fit, but leave a gap before it.
+    await expect(store.putWindows('ant', frames(41))).rejects.toThrow(/QUILT_STORE_FULL/);
+  });
+
+  it('is done without if the disk is too small for it', async (context) => {
+    const path = mountTmpfs('size=1m', context);
+    await (await openOrThrow(path, true)).putWindows('ant', [largeFrame(1)]);
+    expect(readdirSync(path)).toEqual(['level']);
+  });
+
+  it('is deleted if it was not needed', async () => {
+    await openOrThrow(folder, true);
+    expect(readdirSync(folder)).toEqual(['level', 'reserve']);
+    await closeAll();
+    expect(readdirSync(folder)).toEqual(['level']);
   });
 });
 

@@ -1,7 +1,7 @@
 // Tests which names are secret, and that the redactor finds values in every encoding without destroying other text.
 
 import { describe, expect, it } from 'vitest';
-import { createRedactor } from '../../../node/base/redactor.ts';
+import { createRedactor, redactLogCredentials } from '../../../node/base/redactor.ts';
 import { isSecretName } from '../../../node/base/secrets.ts';
 
 it('tells secret names from ordinary ones', () => {
@@ -77,4 +77,15 @@ it('keeps a value while it is held, and forgets it some time after its release',
     release(`value-${index}-x`);
   }
   expect(text('still-active value-0-x value-4999-x')).toBe('... value-0-x ...');
+});
+
+// Quadratic time would exceed the test's time limit by far.
+it.each([
+  ['a=', 'a='],
+  ['~a=', '~a='],
+  ['eyJaaaaaaaaa-', 'eyJ'],
+  ['key=', 'key=***'],
+])('reads a megabyte that repeats %s only once', (part, start) => {
+  const masked = redactLogCredentials(`${part.repeat(1e6 / part.length)} token=abc`);
+  expect(masked.startsWith(start) && masked.endsWith(' token=***')).toBe(true);
 });

@@ -58,6 +58,31 @@ describe('the bundled tables', () => {
       for (const { region } of machines) expect(regions.map((each) => each.region)).toContain(region);
   });
 
+  // A price that includes the discount for sustained use is 20 % lower, and only some families have that discount.
+  it('have the same regional surcharge for all machine types of GCE', () => {
+    const machines = bundledPriceTables().get('gce')?.machines ?? [];
+    const iowaPriceOf = (type: string) =>
+      machines.find((each) => each.region === 'us-central1' && each.machineType === type)?.onDemandUsdPerHour;
+    for (const [region, members] of Map.groupBy(machines, (each) => each.region)) {
+      const surcharges = members.map(
+        ({ machineType, onDemandUsdPerHour }) => onDemandUsdPerHour / (iowaPriceOf(machineType) ?? Number.NaN),
+      );
+      expect(Math.max(...surcharges) / Math.min(...surcharges), region).toBeLessThan(1.1);
+    }
+  });
+
+  it.each([
+    ...['c7i-flex.large', 'm7i-flex.large', 't3.micro', 't3.small', 't4g.micro', 't4g.small', 'c7g.large'].flatMap((type) => [
+      ['aws', 'us-east-1', type],
+      ['aws', 'eu-central-1', type],
+    ]),
+    ['gce', 'us-central1', 't2a-standard-4'],
+    ['gce', 'europe-west3', 'c4a-standard-4'],
+  ])('let --max-cost accept %s %s %s', (cloud, region, type) => {
+    const input = costInput({ region, machineTypes: [type] }, { cloud });
+    expect(checkCostLimit(estimateCost(bundledPriceTables(), [input]), 100)).toEqual([]);
+  });
+
   it('have the same hourly price per core within an instance family', () => {
     for (const { provider, machines } of bundledPriceTables().values()) {
       const families = Map.groupBy(

@@ -103,7 +103,7 @@ describe('the committee', () => {
       lostAtMs: new Map(),
     });
     expect(state.chain.down.size).toBe(0);
-    expect(listed.filter((each) => each.state === 'lost').map(({ node }) => node)).toEqual(['seed']);
+    expect(listed.filter((each) => each.state === 'lost')).toMatchObject([{ node: 'seed', isPresumedLost: true }]);
   });
 
   it('takes over from an observer before the roster is fixed, so the observer may be away past the end of the run', () => {

@@ -6,6 +6,7 @@ import { nextHeader } from '../../../node/core/log.ts';
 import type { EndReason, EntryOf, Manifest, NodeId } from '../../../node/core/messages.ts';
 import type { Plan } from '../../../node/plan/plan-types.ts';
 import {
+  configOf,
   createStory,
   manifestOf,
   planOf,
@@ -246,6 +247,36 @@ it('a scout joins the run without a shard or a vote', () => {
   expect(chain?.roster.get('scout')).toMatchObject({ role: 'scout', voter: false });
   expect(new Set(assignment?.owners)).toEqual(new Set(['n0', 'n1', 'n2']));
   expect(endOf(story)).toMatchObject({ reason: 'completed', exits: ['pass'] });
+});
+
+describe('the scout of an enrolled host', () => {
+  const phaseAt = (story: Story, atMs: number) => {
+    story.until(atMs);
+    return story.nodes.get('seed')?.chain.phase;
+  };
+  const invite = (areRequired: boolean): Story => {
+    const story = createStory(2);
+    submit(story, { enrolledHosts: { invited: ['db'], absent: [], areRequired } });
+    return story;
+  };
+
+  it.each([true, false])('is awaited (required: %s)', (areRequired) => {
+    const story = invite(areRequired);
+    story.join('scout-of-another-host');
+    expect(phaseAt(story, 10_000)).toBe('forming');
+    story.join('scout', { capabilities: { ...configOf('scout', 2).capabilities, labels: { host: 'db' } } });
+    expect(phaseAt(story, 15_000)).toBe('running');
+  });
+
+  it('is given up if it is optional', () => {
+    expect(phaseAt(invite(false), 35_000)).toBe('running');
+  });
+
+  it('fails the run by its name if it is required and never joins', () => {
+    const story = invite(true);
+    expect(phaseAt(story, DEFAULT_TIMING.formMsMax + 5000)).toBe('sealed');
+    expect(story.nodes.get('seed')?.chain).toMatchObject({ exit: 'capacityNeverReached', endMessage: expect.stringContaining('from db;') });
+  });
 });
 
 describe('a node whose instance is reclaimed', () => {

@@ -30,7 +30,8 @@ it.each<[object, unknown, Partial<Record<keyof typeof USES, boolean>>]>([
   [{ equals: '5' }, 5, { check: false, if: true, message: true }],
   [{ equals: 5 }, '5', { check: false, if: true, message: false }],
   [{ equals: true }, 'true', { check: false, if: true, message: false }],
-  [{ equals: '${five}' }, 5, { check: false, if: true, message: true }],
+  [{ equals: '${five | string}' }, 5, { check: false, if: true, message: true }],
+  [{ equals: '${five | json}' }, '5', { check: false }],
   [{ equals: '${unset}' }, '', { check: false, if: false, message: false }],
   [{ equals: '${unset}' }, undefined, { check: true, if: false, message: false }],
   [{ contains: '${five}' }, 456, { check: true, if: true, message: true }],
@@ -58,6 +59,8 @@ it('keeps the released name of a check', () => {
 
 it.each<[object, unknown, unknown[]]>([
   [{ equals: { id: '${five}' } }, { id: '5' }, [{ id: 5 }, undefined]],
+  [{ equals: '${five}' }, 5, [6, '05', [5], undefined]],
+  [{ not: '${five}' }, 6, [5, '5', undefined]],
   [{ equals: null }, null, [0, undefined]],
   [{ not: 'a' }, 'b', ['a', undefined]],
   [{ startsWith: '{"field":{' }, { field: {} }, ['a{"field":{', undefined]],

@@ -3,7 +3,8 @@
 
 import { describe, expect, it } from 'vitest';
 import { hostOf, hostPortOf } from '../../../node/base/host-port.ts';
-import { dataRowOf, expandShard, makePlan, meetingOf, SHARDS_MAX } from '../../../node/plan/plan.ts';
+import { dataRowOf } from '../../../node/plan/data-rows.ts';
+import { expandShard, makePlan, meetingOf, SHARDS_MAX } from '../../../node/plan/plan.ts';
 import { plannedActive, plannedCurve } from '../../../node/plan/planned-load.ts';
 import type { ValidGroup, ValidLoad, ValidScenario } from '../../../node/plan/scenario-types.ts';
 import { scenarioOf } from '../../support/scenarios.ts';

@@ -1,8 +1,10 @@
 // Tests the creation of run folders.
 
+import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, readdirSync, readlinkSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
+import { Worker } from 'node:worker_threads';
 import { expect, it, onTestFinished } from 'vitest';
 import { createRunFolder, dropRunFolder, isIncompleteRunFolder, openRunFolder } from '../../../node/runtime/run-folder.ts';
 
@@ -45,6 +47,24 @@ it('points latest at each new run, and back when a run is dropped', () => {
   dropRunFolder(first);
   expect(readdirSync(parent)).toEqual([]);
 });
+
+it('gives each of several runs that start in the same second a folder of its own', async () => {
+  const parent = join(makeParent(), 'team', 'runs');
+  const [threads, runs] = [3, 100];
+  const source = `
+    const { parentPort, workerData: { url, parent, arrivals } } = require('node:worker_threads');
+    import(url).then(({ createRunFolder }) => {
+      Atomics.add(arrivals, 0, 1);
+      while (Atomics.load(arrivals, 0) < ${threads});
+      parentPort.postMessage(Array.from({ length: ${runs} }, () => createRunFolder(parent, 'smoke', 0)));
+    });`;
+  const url = new URL('../../../node/runtime/run-folder.ts', import.meta.url).href;
+  const workerData = { url, parent, arrivals: new Int32Array(new SharedArrayBuffer(4)) };
+  const workers = Array.from({ length: threads }, () => new Worker(source, { eval: true, workerData }));
+  onTestFinished(() => Promise.all(workers.map((worker) => worker.terminate())).then(() => undefined));
+  const folders = await Promise.all(workers.map((worker) => once(worker, 'message')));
+  expect(new Set(folders.flat(2)).size).toBe(threads * runs);
+}, 60_000);
 
 it('keeps the previous link if the new one cannot be created', () => {
   const parent = makeParent();

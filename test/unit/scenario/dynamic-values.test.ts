@@ -10,6 +10,9 @@ import { compileItemList } from '../../../node/plan/for-each.ts';
 import { compileJsonTemplate } from '../../../node/plan/template.ts';
 import { maskScenario } from '../../../node/scenario/mask-scenario.ts';
 import { parseScenario } from '../../../node/scenario/parse.ts';
+import { withDynamicNames } from '../../../node/scenario/validate/dynamic-names.ts';
+import { namesAt } from '../../../node/scenario/validate/names-at.ts';
+import { resolveVariables, substituteTree } from '../../../node/scenario/variables.ts';
 
 const NOW_MS = Date.UTC(2026, 2, 1, 12);
 const pairs = {
@@ -182,4 +185,48 @@ it.each([
   const causes: string[] = [];
   const owner = { values: { [name]: '[]' }, reportGeneratorError: (cause: string) => void causes.push(cause) };
   expect([compileItemList(`\${${name}}`).render(owner, {}), causes]).toEqual([[], expected]);
+});
+
+describe('a group with several tables', () => {
+  const data = { a: { file: 'rows.csv', unique: true }, b: { file: 'rows.csv', per: 'iteration', secret: ['row'] } };
+
+  it.each([
+    [['a', 'b'], url('/${data.row}'), 'write ${data.a.row} or ${data.b.row}'],
+    [['a'], url('/${data.a.row}'), 'write ${data.row}'],
+    [['a', 'b'], { before: [{ url: '/${data.b.row}' }] }, 'only from a table with per: endpoint'],
+    [['a', 'c'], {}, 'there is no data named c'],
+    [['a', 'a'], {}, 'a is listed twice'],
+  ])('explains a mistake with %j and %j', (names, behavior, expected) => {
+    expect(JSON.stringify(parse({ data, groups: { users: groupOf(behavior, 1, { data: names }) } }))).toContain(expected);
+  });
+
+  it('shares unique rows with other groups, and has the secret columns of each table', () => {
+    const groups = (endpoints: number) => ({ one: groupOf({}, 60, { data: 'a' }), two: groupOf({}, endpoints, { data: ['b', 'a'] }) });
+    const scenario = valid({ data, groups: groups(40) });
+    expect(scenario.groups[1]?.otherTables).toMatchObject([{ data: { name: 'a' }, dataRowFirst: 60 }]);
+    expect(scenario.secrets.references).toEqual({ one: [], two: ['data.b.row'] });
+    expect(JSON.stringify(parse({ data, groups: groups(41) }))).toContain('needs 41 unique rows, but rows.csv has 40 left');
+  });
+});
+
+it.each(['requests', 'before', 'after'])('the names in scope in %s take work in proportion to the requests', (list) => {
+  const visitsFor = (count: number): number => {
+    let visits = 0;
+    const ownKeys = (request: object): string[] => {
+      visits++;
+      return Object.keys(request);
+    };
+    const requestAt = (index: number) =>
+      new Proxy({ url: `/\${captured.id${index}}`, captures: { [`id${index + 1}`]: '$.id' } }, { ownKeys });
+    const root = { groups: { users: groupOf({ [list]: [...Array(count).keys()].map(requestAt) }) } };
+    const resolved = resolveVariables({}, {});
+    substituteTree(
+      root,
+      resolved,
+      withDynamicNames(namesAt(root, { tables: new Map(), quotable: new Map() }, [endpointType]), root, [endpointType]),
+    );
+    expect(resolved.findings).toMatchObject([{ message: '${captured.id0} is not defined here' }]);
+    return visits;
+  };
+  expect(visitsFor(100)).toBe(10 * visitsFor(10));
 });

@@ -1,6 +1,8 @@
 // Validation of `meetings.verify`.
 
 import { expect, it } from 'vitest';
+import type { DeriveContext, DerivedFiles } from '../../../node/api/user-code.ts';
+import { fail } from '../../../node/base/errors.ts';
 import { parseMeetings } from '../../support/meeting-simulation.ts';
 
 const VERIFIED = '{ count: 2, verify: true }';
@@ -19,6 +21,20 @@ it('leaves no trace in a scenario when it is off', () => {
 it('names a codec that cannot be verified', () => {
   expect(messagesOf(VERIFIED)).toBe('');
   expect(messagesOf(VERIFIED, undefined, '{ audio: { accept: [G729] } }')).toMatch(/warning: .*G729 .* unverified/);
+});
+
+it.each([
+  [VERIFIED, 'speech-quiet.ogg'],
+  ['{ count: 2 }', 'speech.ogg'],
+])('takes the built-in Opus speech of the meetings %s from %s', (meetings, file) => {
+  const files: string[] = [];
+  const importClip: DeriveContext['importClip'] = (source) => {
+    files.push(source.file);
+    return fail({ code: 'QUILT_MEDIA_DAMAGED', message: 'not needed' });
+  };
+  const derived = { derive: (_name, build) => build({ importClip } as DeriveContext) } as DerivedFiles;
+  parseMeetings(meetings, undefined, '{ audio: { codec: opus, file: builtin } }', '', derived);
+  expect(files).toEqual([file]);
 });
 
 it('refuses what could never be measured', () => {

@@ -1,16 +1,8 @@
-// Tests how the generator of the reference renders schemas, text and stored benchmark results.
+// Tests how the generator of the reference renders schemas and text.
 
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import { durationSchema, percentageSchema, statusesSchema, thinkSchema } from '../../../node/plan/option-schemas.ts';
-import { findBenchmarks, readResult, saveResult } from '../../../tools/bench/stored-results.ts';
-import { chartOf } from '../../../tools/bench/swarm/peers/chart.ts';
-import { mergeRows, resultRowOf } from '../../../tools/bench/swarm/peers/table.ts';
-import { resultRows } from '../../../tools/bench-helpers.ts';
-import { benchmarksText } from '../../../tools/docs/benchmarks.ts';
 import { KeyTables } from '../../../tools/docs/key-tables.ts';
 import { escapeText, table } from '../../../tools/docs/markdown.ts';
 
@@ -50,37 +42,4 @@ describe('a table of keys', () => {
 
 it('descriptions stay text in a Markdown table', () => {
   expect(table(['A'], [[escapeText('<b> [x] `a<b` ${vars.x} udp|tcp')]])).toBe('| A |\n|---|\n| \\<b> \\[x] `a<b` `${vars.x}` udp\\|tcp |');
-});
-
-it('a saved benchmark result replaces the previous one and its notes, and keeps the method', () => {
-  const folder = mkdtempSync(join(tmpdir(), 'quilt-bench-'));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
-  mkdirSync(join(folder, 'web'));
-  writeFileSync(join(folder, 'web/rate.ts'), '// Benchmark `rate`: counts\n// requests.\n\nexport {};\n');
-  const benchmark = findBenchmarks(folder)[0]!;
-  expect(benchmarksText([benchmark])).toContain('## Without a stored result\n\n`rate`.');
-
-  const rows = resultRows('request rate', { figure: 12_345.6, unit: 'rps', baseline: 1000, reach: 777, better: 'higher' });
-  const latest = { flags: '--quick', machine: '2 cores', commit: 'abcd1234', rows };
-  saveResult(benchmark, latest);
-  expect(benchmarksText([benchmark])).toContain(
-    '| Request rate | 12,300 rps | 1,000 rps |\n\nCounts requests.\n\n*Machine 1, commit abcd1234, with `--quick`.*\n',
-  );
-
-  writeFileSync(benchmark.resultPath, JSON.stringify({ method: ['A method.'], latest: { ...latest, notes: ['A note.'] } }));
-  saveResult(benchmark, latest);
-  expect(readResult(benchmark)).toEqual({ method: ['A method.'], latest });
-});
-
-it('replaces only the measured rows of `peers`, and draws the stored ones too', () => {
-  const rowOf = (part: string, ours: number, isLowerBetter = false) => ({
-    part,
-    ...resultRowOf({ work: part, ours: [ours], peer: { name: 'k6', values: [10] }, goal: null, isLowerBetter }),
-  });
-  const rows = mergeRows([rowOf('b', 10), rowOf('b', 20), rowOf('c', 5, true)], [rowOf('b', 30), rowOf('a', 40)], ['a', 'b', 'c']);
-  expect(
-    chartOf(rows)
-      .match(/\w, against k6|\d\.\d\d×/g)
-      ?.join(' '),
-  ).toBe('a, against k6 4.00× b, against k6 3.00× c, against k6 2.00×');
 });

@@ -1,11 +1,83 @@
-// The page of benchmarks prints stored results without validating them.
+// Tests which benchmarks have stored results, and how the benchmarks page and the README show them.
 
-import { globSync, readFileSync } from 'node:fs';
-import { expect, it } from 'vitest';
+import { spawnSync } from 'node:child_process';
+import { readdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, it } from 'vitest';
+import { EXIT } from '../../../node/base/errors.ts';
+import { findBenchmarks, PUBLISHED, type StoredResults } from '../../../tools/bench/stored-results.ts';
+import { chartOf } from '../../../tools/bench/swarm/peers/chart.ts';
+import { mergeRows, resultRowOf } from '../../../tools/bench/swarm/peers/table.ts';
+import type { ResultRow } from '../../../tools/bench-helpers.ts';
+import { benchmarksText, readResults } from '../../../tools/docs/benchmarks.ts';
+import { HEADLINES, rowsOf, withHeadlines } from '../../../tools/docs/headlines.ts';
+import { read, root } from '../../support/docs/pages.ts';
 
-it('stores the flags and the machine of every result', () => {
-  const paths = globSync('tools/bench/latest/*/*.json');
-  expect(paths).not.toEqual([]);
-  for (const path of paths)
-    expect(JSON.parse(readFileSync(path, 'utf8')).latest, path).toMatchObject({ flags: expect.any(String), machine: expect.any(String) });
+it('every benchmark is either published or listed as a guard', () => {
+  const section = /^### Guards$[^#]*(?:#\S[^#]*)*/m.exec(read('docs/develop/testing.md'))?.[0] ?? '';
+  const guards = [...section.matchAll(/^\| `([\w-]+)` \|/gm)].map(([, name]) => name);
+  expect([...PUBLISHED, ...guards].sort()).toEqual([...findBenchmarks().keys()]);
+});
+
+it('--save refuses a guard before it runs anything', () => {
+  const { status, stdout, stderr } = spawnSync(process.execPath, ['tools/bench.ts', 'seeds', '--save'], { cwd: root, encoding: 'utf8' });
+  expect({ status, stdout }).toEqual({ status: EXIT.badConfiguration, stdout: '' });
+  expect(stderr).toContain('not for guards: seeds');
+});
+
+describe('the stored results', () => {
+  const results = readResults();
+
+  it('are those of the published benchmarks', () => {
+    expect(readdirSync(join(root, 'tools/bench/latest')).sort()).toEqual(PUBLISHED.map((name) => `${name}.json`).sort());
+  });
+
+  it.each([...results])('of %s have a commit, a machine, flags and rows', (_, result) => {
+    expect(result).toEqual({
+      commit: expect.stringMatching(/^[0-9a-f]{8,}(-dirty)?$/),
+      machine: expect.any(String),
+      flags: expect.any(String),
+      rows: expect.arrayContaining([expect.anything()]),
+    });
+  });
+
+  it('have the rows that the README selects', () => {
+    expect(HEADLINES.filter((headline) => rowsOf(headline, results).length === 0)).toEqual([]);
+  });
+});
+
+describe('the pages', () => {
+  const resultsOf = (name: string, rows: ResultRow[], flags = ''): StoredResults =>
+    new Map([[name, { flags, machine: '2 cores', commit: 'abcd1234', rows }]]);
+
+  it('show a result with its origin and its method', () => {
+    const text = benchmarksText(resultsOf('ws-hold', [{ measurement: 'viewers', result: '7' }], '--quick'));
+    expect(text).toContain('| Viewers | 7 |\n\n*Machine 1, commit abcd1234, with `--quick`.*\n\nRuns a webcast');
+    expect(text).toContain('### peers\n\n*No result is stored.*');
+  });
+
+  it('show only the stored rows in the README, with the ranges of only their ratios', () => {
+    const rowOf = (name: string, value: number): ResultRow => ({
+      part: 'https',
+      ...resultRowOf({ work: 'Requests', ours: [2000, 3000, 4000], peer: { name, values: [value, value, value] }, goal: null }),
+    });
+    const readme = withHeadlines(read('README.md'), resultsOf('peers', [rowOf('k6', 1000), rowOf('wrk', 5000)]));
+    const title = 'Tight loop, HTTP/1.1 over TLS: requests per CPU-second';
+    const cells = '3,000 | k6: 1,000; wrk: 5,000 | 3.00 (2.00 to 4.00); 0.60 (0.40 to 0.80)';
+    expect(readme).toContain(`---|\n| ${title} | ${cells} |\n\nMeasured on 2 cores.\n`);
+    expect(withHeadlines(readme, new Map())).not.toContain('| Measurement |');
+  });
+});
+
+it('replaces only the measured rows of `peers`, and draws the stored ones too', () => {
+  const rowOf = (part: string, ours: number, isLowerBetter = false) => ({
+    part,
+    ...resultRowOf({ work: part, ours: [ours], peer: { name: 'k6', values: [10] }, goal: null, isLowerBetter }),
+  });
+  const rows = mergeRows([rowOf('b', 10), rowOf('b', 20), rowOf('c', 5, true)], [rowOf('b', 30), rowOf('a', 40)], ['a', 'b', 'c']);
+  expect(
+    chartOf(rows)
+      .match(/\w, against k6|\d\.\d\d×/g)
+      ?.join(' '),
+  ).toBe('a, against k6 4.00× b, against k6 3.00× c, against k6 2.00×');
 });

@@ -1,6 +1,4 @@
-// Helpers for the three C baselines: arguments, sockets and CPU time. They need only Linux and libc. The baselines
-// measure the raw speed of the system calls, so they use batches of 64 with sendmmsg and recvmmsg, allocate memory
-// once, and keep no statistics.
+// Helpers for echo.c: arguments, sockets and CPU time. They need only Linux and libc.
 
 #define _GNU_SOURCE
 #include <arpa/inet.h>
@@ -52,12 +50,6 @@ static int udp_socket(const char *host, int port) {
   if (setsockopt(fd, SOL_SOCKET, SO_RCVBUFFORCE, &bytes, sizeof bytes) != 0) setsockopt(fd, SOL_SOCKET, SO_RCVBUF, &bytes, sizeof bytes);
   if (setsockopt(fd, SOL_SOCKET, SO_SNDBUFFORCE, &bytes, sizeof bytes) != 0) setsockopt(fd, SOL_SOCKET, SO_SNDBUF, &bytes, sizeof bytes);
   return fd;
-}
-
-static double seconds(clockid_t clock) {
-  struct timespec now;
-  clock_gettime(clock, &now);
-  return now.tv_sec + now.tv_nsec / 1e9;
 }
 
 static double cpu_seconds(void) {

@@ -1,7 +1,6 @@
-// Benchmark `fault-time`: how far from its planned swarm time a fault takes effect. Six real scouts, each in a network
-// namespace on this machine, inject a series of blips simultaneously. A fault counts as applied when its scout reports
-// so, which is after nft has exited. The baseline is the time of six plain nft commands started concurrently on the
-// same hosts.
+// fault-time: measures how far from its planned time a fault takes effect. Six real scouts, each in a network namespace on one
+// machine, inject a series of network faults simultaneously. A fault counts as applied when its scout reports so, which is after
+// `nft` has exited. The baseline is the time of six plain `nft` commands that start together on the same hosts.
 
 import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
@@ -10,7 +9,7 @@ import { promisify } from 'node:util';
 import { out } from '../../../node/adapters/terminal.ts';
 import type { Injection } from '../../../node/core/fault-injection.ts';
 import { RUN_FILES } from '../../../node/runtime/run-folder.ts';
-import { type BenchOptions, type BenchResult, quantile } from '../../bench-helpers.ts';
+import { amount, type BenchOptions, type BenchResult, publish, quantile } from '../../bench-helpers.ts';
 import { type LabHost, openNetwork } from '../../lab/network.ts';
 import { startScoutedSwarm } from '../../lab/scouted-swarm.ts';
 import { type SwarmHarness, until, withSwarmHarness } from '../../lab/swarm-harness.ts';
@@ -64,21 +63,20 @@ async function measureBareNft(hosts: readonly LabHost[], rounds: number): Promis
   return times;
 }
 
-export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
-  const rounds = quick ? 4 : 34;
+export async function bench({ quick, rounds = quick ? 4 : 34 }: BenchOptions): Promise<BenchResult> {
   const network = await openNetwork();
   try {
     const hosts: LabHost[] = [];
     while (hosts.length < HOSTS) hosts.push(await network.addHost());
     const applied = await withSwarmHarness((harness) => measureOffsets(harness, network.hub, hosts, rounds));
     out(`${rounds} faults on ${HOSTS} hosts: p50 ${quantile(applied, 0.5).toFixed(0)} ms, worst ${Math.max(...applied).toFixed(0)} ms`);
-    return {
-      figure: quantile(applied, 0.99),
-      unit: 'ms',
-      baseline: quantile(await measureBareNft(hosts, rounds), 0.99),
-      reach: 100,
-      better: 'lower',
-    };
+    const [figure, baseline] = [quantile(applied, 0.99), quantile(await measureBareNft(hosts, rounds), 0.99)];
+    publish(
+      `Offset of a fault from its planned time, p99 of ${applied.length}`,
+      amount(figure, 'ms'),
+      `\`nft\`: ${amount(baseline, 'ms')}`,
+    );
+    return { figure, unit: 'ms', baseline, reach: 100, better: 'lower' };
   } finally {
     network.close();
   }

@@ -2,43 +2,18 @@
 // sustains: p99 send lateness within 5 ms, no drops at its sockets, and no tainted window. The peer is echo.c on the
 // other core, and there is no signaling.
 //
-// The result is the largest count that was actually sustained, not an extrapolation. The baseline is the original
-// stack's 7.5 per core (30 endpoints on a four-core machine).
+// The result is the largest count that was actually sustained, not an extrapolation.
 
 import { out } from '../../../node/adapters/terminal.ts';
 import type { BenchOptions, BenchResult } from '../../bench-helpers.ts';
-import { type BenchHarness, describeCores, withBenchHarness } from './harness/harness.ts';
+import { describeCores, withBenchHarness } from './harness/harness.ts';
 import { isSaturated, isSustained, type LadderStep, ladderRow, ladderTitle, runStep } from './harness/ladder.ts';
-import type { Contender } from './harness/rounds.ts';
 
-export const about = "endpoints at 230 kbit/s each way that one core sustains with statistics, against the old stack's 7.5";
+export const about = 'endpoints at 230 kbit/s each way that one core sustains with statistics';
 
-const BASELINE_ENDPOINTS_PER_CORE = 7.5;
-export const GOAL = 2_500;
-const STEP = 250;
+const GOAL = 2_500;
 const STEPS = [500, 1_000, 1_500, 1_750, 2_000, 2_250, 2_500, 3_000];
 const STEPS_QUICK = [750, 1_500];
-
-/** Each round starts at the result of the previous one, and goes up or down to the largest count that is sustained. */
-export function contenderOf(harness: BenchHarness, seconds: number, isRealTime: boolean): Contender {
-  let endpoints = GOAL;
-  return {
-    name: isRealTime ? 'quilt engine, real-time priority' : 'quilt engine',
-    async run() {
-      let best: LadderStep | null = null;
-      for (let hasFailed = false; endpoints > 0 && !(hasFailed && best !== null); ) {
-        const step = await runStep(harness, endpoints, seconds, { isRealTime });
-        out(ladderRow(step));
-        if (isSustained(step)) best = step;
-        else hasFailed = true;
-        endpoints += isSustained(step) ? STEP : -STEP;
-      }
-      endpoints = best?.endpoints ?? STEP;
-      if (best === null) return { figure: 0, words: 'no size was sustained' };
-      return { figure: best.endpoints, words: `${best.cores.toFixed(2)} core, lateness p99 ${best.latenessMsP99.toFixed(1)} ms` };
-    },
-  };
-}
 
 export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   const seconds = quick ? 4 : 8;
@@ -47,7 +22,7 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
     const results: LadderStep[] = [];
     out(ladderTitle());
     for (const endpoints of quick ? STEPS_QUICK : STEPS) {
-      const step = await runStep(harness, endpoints, seconds, { quick });
+      const step = await runStep(harness, endpoints, seconds, quick);
       results.push(step);
       out(ladderRow(step));
       if (isSaturated(step)) break;
@@ -63,7 +38,7 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   return {
     figure: sustained?.endpoints ?? 0,
     unit: 'endpoints/core',
-    baseline: BASELINE_ENDPOINTS_PER_CORE,
+    baseline: null,
     reach: GOAL,
     better: 'higher',
   };

@@ -3,7 +3,6 @@
 // video, which would hide the cost. The sample has about ten listeners at least, so a larger run pays less for each participant.
 // The rows `stamps` and `marks` compare SIP calls with 180p video in meetings of two, with video verified at the default sample and
 // with only audio verified. They include the CPU time of ffmpeg, whose budget is per worker, so a full worker pays less for each call.
-// The result is the case whose ratio is the lowest relative to its goal.
 
 import { out } from '../../../node/adapters/terminal.ts';
 import { MEETING_METRIC } from '../../../node/stats/metrics/meeting-metrics.ts';
@@ -15,7 +14,7 @@ import { alternate, type Measurement } from './harness/rounds.ts';
 import { measureVideoDensity } from './video/density.ts';
 
 export const about = 'calls per core in verified meetings, against the same calls unverified';
-export const minutesMax = 30;
+export const minutesMax = 35;
 
 const PER_MEETING = 5;
 const PACKETS_PER_S = 50;

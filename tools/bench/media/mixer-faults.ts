@@ -22,6 +22,8 @@ export const minutesMax = 50;
 
 /** On two cores, swarms that run side by side taint each other. */
 const CONCURRENT_RUNS = 1;
+/** On slow cores, a node is late in the second in which it compiles the code of its first call. That would taint a run under 20 s. */
+const TALK_SECONDS = 22;
 
 interface Trial {
   readonly state: MixerState;
@@ -51,7 +53,7 @@ async function runTrials(states: readonly MixerState[], concurrency: number): Pr
   return withSwarmHarness(async (harness) => {
     const run = async (state: MixerState): Promise<Trial> => ({
       state,
-      summary: await runOnTwoNodes(harness, await lab.scenario([state], harness.folder)),
+      summary: await runOnTwoNodes(harness, await lab.scenario([state], harness.folder, TALK_SECONDS)),
     });
     const trials: Trial[] = [];
     // The runs of a batch start together, because the CPU time of a start would disturb a run that is under way.
@@ -64,12 +66,15 @@ async function runTrials(states: readonly MixerState[], concurrency: number): Pr
   }).finally(lab.stop);
 }
 
-async function runAudioTrials({ quick, concurrency = CONCURRENT_RUNS }: BenchOptions): Promise<boolean[]> {
+/** `rows` selects the states of a mixer by its name, such as `lab bridge`, or all of them with `audio`. */
+async function runAudioTrials({ quick, concurrency = CONCURRENT_RUNS }: BenchOptions, rows: readonly string[]): Promise<boolean[]> {
   const { healthy: moreHealthy = [], broken: moreBroken = [] } = Object.groupBy(SEPARATE_STATES, ({ cause }) =>
     cause ? 'broken' : 'healthy',
   );
-  const healthyStates = quick ? HEALTHY_STATES.slice(0, 1) : [...HEALTHY_STATES, ...moreHealthy];
-  const brokenStates = quick ? BROKEN_STATES.slice(-1) : [...BROKEN_STATES, ...moreBroken];
+  const isSelected = ({ mixer }: MixerState): boolean => rows.includes('audio') || rows.includes(mixer);
+  const healthyStates = (quick ? HEALTHY_STATES.slice(0, 1) : [...HEALTHY_STATES, ...moreHealthy]).filter(isSelected);
+  const brokenStates = (quick ? BROKEN_STATES.slice(-1) : [...BROKEN_STATES, ...moreBroken]).filter(isSelected);
+  if (healthyStates.length + brokenStates.length === 0) return [];
   const trials = await runTrials([...brokenStates, ...healthyStates], concurrency);
   const broken = trials.slice(0, brokenStates.length);
   const healthy = trials.slice(brokenStates.length);
@@ -82,7 +87,7 @@ async function runAudioTrials({ quick, concurrency = CONCURRENT_RUNS }: BenchOpt
 
 export async function bench(options: BenchOptions): Promise<BenchResult> {
   const rows = options.rows?.split(',') ?? (options.quick ? ['audio'] : ['audio', 'video']);
-  const audioVerdicts = rows.includes('audio') ? await runAudioTrials(options) : [];
+  const audioVerdicts = await runAudioTrials(options, rows);
   const verdicts = [...audioVerdicts, ...(await runVideoTrials(rows))];
   if (verdicts.length === 0) throw new Error(`there is no row ${options.rows}`);
   return { figure: verdicts.filter(Boolean).length, unit: 'correct verdicts', baseline: null, reach: verdicts.length, better: 'higher' };

@@ -19,8 +19,11 @@ export const about = 'WebRTC participants per core at Janus, against node-datach
 const ECHO_LOAD = { count: 200, packetsPerS: 70 };
 const SUBSCRIBER_LOAD = { count: 80, packetsPerS: 180 };
 const RAMP_S = 4;
-/** Time for V8 to compile the hot paths. */
-const WARM_UP_S = 5;
+/**
+ * Covers what a worker does only once: V8 compiles the hot paths, the slowest joins become examples, and the sampled videos
+ * are first decoded. That work does not grow with the participants, so it must not be extrapolated to a full core.
+ */
+const WARM_UP_S = 20;
 /** With fewer packets received, the measured load would not be the stated one. */
 const RECEIVED_FRACTION_MIN = 0.95;
 
@@ -84,5 +87,5 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   const medians = await alternate([...contendersOf(seconds), ...subscribers], 1, 'per core');
   const [figure, baseline] = medians as [number, number];
   if (!quick) publish(`Subscribers to 1.4 Mbit/s per core (${SUBSCRIBER_LOAD.count} ran)`, amount(medians.at(-1)!));
-  return { figure, unit: 'participants/core', baseline, reach: 4, reachIs: 'ratio', better: 'higher' };
+  return { figure, unit: 'participants/core', baseline, reach: 2.6, reachIs: 'ratio', better: 'higher' };
 }

@@ -1,4 +1,4 @@
-// capacity-search: measures how far the result of `size` is from a known capacity. The embedded target limits its
+// capacity-search: measures how far the result of `size` is from a known capacity. The test target limits its
 // request rate by waiting instead of computing, so the result does not depend on this machine. Each arrival makes one
 // request. The capacity is chosen so that neither doubling nor bisection hits it exactly.
 
@@ -8,7 +8,7 @@ import { out } from '../../../node/adapters/terminal.ts';
 import type { Sizing } from '../../../node/results/capacity/types.ts';
 import { quickScenario } from '../../../node/scenario/quick.ts';
 import { startTarget } from '../../../node/target/target.ts';
-import type { BenchOptions, BenchResult } from '../../bench-helpers.ts';
+import { amount, type BenchOptions, type BenchResult, publish } from '../../bench-helpers.ts';
 import { withSwarmHarness } from '../../lab/swarm-harness.ts';
 
 export const about = 'error of the capacity that `size` finds, against the known capacity of the embedded target';
@@ -28,8 +28,12 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
       return JSON.parse(readFileSync(join(runs, 'latest/size.json'), 'utf8'));
     });
     if (carries === null || limit?.outcome !== 'broke') throw new Error("the search did not find the target's limit");
-    out(`found ${carries.load} per second; the actual capacity is ${CAPACITY_RPS}`);
-    return { figure: 100 * Math.abs(carries.load / CAPACITY_RPS - 1), unit: '%', baseline: null, reach: 10, better: 'lower' };
+    const figure = 100 * Math.abs(carries.load / CAPACITY_RPS - 1);
+    publish(
+      `Capacity found for a target that serves ${CAPACITY_RPS} requests per second`,
+      `${amount(carries.load)}, an error of ${figure.toFixed(1)} %`,
+    );
+    return { figure, unit: '%', baseline: null, reach: 10, better: 'lower' };
   } finally {
     await target.stop();
   }

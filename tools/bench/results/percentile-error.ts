@@ -1,4 +1,4 @@
-// Benchmark `percentile-error`: compares the percentiles of merged windows with the exact nearest-rank percentiles of
+// percentile-error: compares the percentiles of merged windows with the exact nearest-rank percentiles of
 // the samples, for ten distributions. The samples take the full path: they are recorded on 20 nodes of different
 // speeds, encoded, decoded and aggregated. The result is the worst error as a fraction of the documented bound, which
 // is 1/2048 of the value plus half a microsecond.
@@ -9,7 +9,7 @@ import { selectMetric } from '../../../node/results/aggregate/aggregate-query.ts
 import { valueAtPercentile } from '../../../node/stats/histogram.ts';
 import { createStatistics } from '../../../node/stats/stats.ts';
 import { decodeWindow, encodeWindow } from '../../../node/stats/window-codec.ts';
-import type { BenchOptions, BenchResult } from '../../bench-helpers.ts';
+import { type BenchOptions, type BenchResult, publish } from '../../bench-helpers.ts';
 
 export const about = 'error of merged percentiles compared with the exact ones, for ten distributions';
 
@@ -66,5 +66,7 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
     process.stdout.write(`${name}: ${ratio.toFixed(2)} of the bound\n`);
     return ratio;
   });
-  return { figure: Math.max(...ratios), unit: 'of the bound', baseline: null, reach: 1, better: 'lower' };
+  const figure = Math.max(...ratios);
+  publish(`Error of merged percentiles, worst of ${ratios.length} distributions`, `${(100 * figure).toFixed(0)} % of the bound`);
+  return { figure, unit: 'of the bound', baseline: null, reach: 1, better: 'lower' };
 }

@@ -1,96 +1,99 @@
-// Benchmark `conference-20k`: the cores that 20,000 endpoints of scenarios/conference.yaml need, and the cost of an hour.
-// One node and its worker share one core, and the test target has the others. Short runs of increasing size find the
-// largest share of the load whose verdict is a pass, and thus not tainted; `--meetings` skips that search. The share
-// then runs for ten minutes (`--minutes`), and is reduced if it does not pass. Its CPU time is extrapolated to 20,000
-// endpoints, and compared with the prediction of `plan`.
+// conference-20k: runs a share of the reference load, and extrapolates its CPU use to 20,000 endpoints. The load is
+// `scenarios/conference.yaml`: meetings of five SIP, two H.323 and three WebRTC endpoints, each with 80 kbit/s of audio and 150
+// kbit/s of video in both directions. The whole program is pinned to one core, and the test target mixes the audio on the others.
+//
+// The run verifies who hears whom, with the default sample of Opus listeners. Each WebRTC participant must also see another member.
+// The target echoes the video of SIP and H.323 callers, so they are not required to see anyone.
+//
+// The extrapolation is linear and has no headroom. It also multiplies the fixed costs of a node and its minimum sample of
+// listeners, which a fuller node shares among more endpoints. The prices are those of the instances that `plan --mix` chooses. They
+// exclude internet egress, which costs far more, and which `plan` adds for a target that is not on loopback.
 
-import { monotonicNowMs } from '../../../node/adapters/clock.ts';
+// Short runs of increasing size find the largest share that passes. It then runs for ten minutes (`--minutes`), and is reduced if
+// it does not pass. `--meetings` runs one share of that size instead. The result is the error of the CPU use that `plan` predicts.
+
 import { out } from '../../../node/adapters/terminal.ts';
+import type { Summary } from '../../../node/results/schemas/summary-types.ts';
+import { sum } from '../../../node/stats/numbers.ts';
 import { amount, type BenchOptions, type BenchResult, publish } from '../../bench-helpers.ts';
-import { type SwarmHarness, sleep, withSwarmHarness } from '../../lab/swarm-harness.ts';
+import { type SwarmHarness, withSwarmHarness } from '../../lab/swarm-harness.ts';
 import { describeCores } from '../media/harness/harness.ts';
-import { describeOutcome, ENDPOINTS_PER_MEETING, SCENARIO, startConference, variableFlags } from './conference/conference-run.ts';
+import { describeOutcome, ENDPOINTS_PER_MEETING, runShare, type Share, scenarioArguments } from './conference/conference-run.ts';
 
-export const about = 'cores and hourly cost of 20,000 SIP, H.323 and WebRTC endpoints, from the largest share that fits, against the plan';
+export const about = 'cores and hourly cost of 20,000 verified SIP, H.323 and WebRTC endpoints, from the largest share that fits';
 export const minutesMax = 60;
 
 const MEETINGS_ALL = 2_000;
-const MEETINGS_STEP = 10;
+const MEETINGS_STEP = 5;
 const TRIAL_S = 15;
-const JOINS_PER_S = 25;
 const REGIONS = ['aws:us-east-1', 'gce:us-central1'];
 
-interface Share {
-  readonly cores: number;
-  readonly isSustained: boolean;
+const hasPassed = ({ summary }: Share): boolean => summary.verdict.verdict === 'pass';
+
+async function runAndPrint(harness: SwarmHarness, meetings: number, seconds: number): Promise<Share> {
+  const share = await runShare(harness, meetings, seconds);
+  const usage = `generator ${share.cores.toFixed(3)} cores, target ${share.targetCores.toFixed(2)}`;
+  out(`${meetings * ENDPOINTS_PER_MEETING} endpoints for ${seconds} s: ${usage}; ${describeOutcome(share.summary)}`);
+  for (const { message } of share.summary.verdict.reasons) out(`  ${message}`);
+  return share;
 }
 
-async function runShare(harness: SwarmHarness, meetings: number, seconds: number): Promise<Share> {
-  const conference = await startConference(harness, {
-    variables: { meetings, hold: `${seconds + 6}s` },
-    rampS: (meetings * ENDPOINTS_PER_MEETING) / JOINS_PER_S,
-    nodes: 1,
-    isPinned: true,
-  });
-  const read = () => ({
-    generator: conference.sample().reduce((sum, { cpuSeconds }) => sum + cpuSeconds, 0),
-    target: conference.targetCpuSeconds(),
-    atS: monotonicNowMs() / 1000,
-  });
-  const before = read();
-  await sleep(seconds * 1000);
-  const after = read();
-  const [cores = 0, targetCores = 0] = (['generator', 'target'] as const).map(
-    (side) => (after[side] - before[side]) / (after.atS - before.atS),
-  );
-  const summary = await conference.finish();
-  const usage = `generator ${cores.toFixed(3)} cores, target ${targetCores.toFixed(2)}`;
-  out(`${meetings * ENDPOINTS_PER_MEETING} endpoints for ${seconds} s: ${usage}; ${describeOutcome(summary)}`);
-  return { cores, isSustained: summary.verdict.verdict === 'pass' };
+async function runLargestShare(harness: SwarmHarness, seconds: number): Promise<Share> {
+  let meetings = MEETINGS_STEP;
+  while (hasPassed(await runAndPrint(harness, meetings + MEETINGS_STEP, TRIAL_S))) meetings += MEETINGS_STEP;
+  for (; meetings > 0; meetings -= MEETINGS_STEP) {
+    const share = await runAndPrint(harness, meetings, seconds);
+    if (hasPassed(share)) return share;
+  }
+  throw new Error('this machine sustains no share of the load');
+}
+
+function publishVerification({ verdict, integrity, conversation }: Summary): void {
+  const { groups = [], video = [] } = conversation ?? {};
+  if (sum(groups.map(({ verified }) => verified)) === 0) throw new Error('the run verified no listener');
+  const percent = (ratio: number | null, verb: string): string => (ratio === null ? '' : `, who ${verb} ${amount(100 * ratio, '%')}`);
+  const listeners = groups.map((row) => `${row.group}: ${row.verified} of ${row.listeners}${percent(row.heardRatio, 'heard')}`);
+  const viewers = video.map((row) => `${row.group}: ${row.verified} of ${row.viewers}${percent(row.seenRatio, 'saw')}`);
+  publish('Verdict', `${verdict.verdict}, with ${integrity.windowsTainted} of ${integrity.windows} windows tainted`);
+  publish('Verified listeners', listeners.join('; '));
+  publish('Verified viewers', viewers.join('; '));
 }
 
 interface PlanOutput {
   readonly nodes: readonly { readonly millicores: number }[];
-  readonly cost?: { readonly totalUsd: number; readonly lines: readonly { count: number; machineType: string; egressUsd: number }[] };
+  readonly cost?: { readonly totalUsd: number; readonly lines: readonly { count: number; machineType: string }[] };
 }
 
 async function planOf(harness: SwarmHarness, meetings: number, flags: readonly string[]): Promise<PlanOutput> {
-  const command = harness.start(['plan', SCENARIO, '--json', ...variableFlags({ meetings, hold: '1h' }), ...flags]);
+  const command = harness.start(['plan', ...scenarioArguments(harness, { meetings, hold: '1h' }), '--json', ...flags]);
   await command.ended;
-  if (command.exitCode() !== 0) throw new Error(`plan failed: ${command.text().slice(-1000)}`);
-  return JSON.parse(command.text()) as PlanOutput;
+  // The output also has the warnings of standard error.
+  const json = /^\{.*/m.exec(command.text())?.[0];
+  if (command.exitCode() !== 0 || json === undefined) throw new Error(`plan failed: ${command.text().slice(-1000)}`);
+  return JSON.parse(json) as PlanOutput;
 }
 
 async function printCosts(harness: SwarmHarness): Promise<void> {
   for (const region of REGIONS) {
     const { totalUsd = 0, lines = [] } = (await planOf(harness, MEETINGS_ALL, ['--mix', region])).cost ?? {};
-    const instances = lines.map(({ count, machineType }) => `${count} x ${machineType}`).join(' and ');
-    const egressUsd = lines.reduce((sum, line) => sum + line.egressUsd, 0);
-    publish(
-      `Cost of one hour in ${region}`,
-      `${amount(totalUsd - egressUsd, 'USD')} for ${instances}; ${amount(egressUsd, 'USD')} for internet egress`,
-    );
+    const instances = lines.map(({ count, machineType }) => `${count} x ${machineType}`).join(', ');
+    publish(`Planned price of the instances for one hour at full size, in ${region}`, `${amount(totalUsd, 'USD')} for ${instances}`);
   }
 }
 
-export const bench = ({ quick, minutes = 10, meetings: firstSize }: BenchOptions): Promise<BenchResult> =>
+export const bench = ({ quick, minutes = 10, meetings: size = quick ? MEETINGS_STEP : undefined }: BenchOptions): Promise<BenchResult> =>
   withSwarmHarness(async (harness) => {
     out(describeCores());
-    let meetings = firstSize ?? MEETINGS_STEP;
-    if (!quick && firstSize === undefined)
-      while ((await runShare(harness, meetings + MEETINGS_STEP, TRIAL_S)).isSustained) meetings += MEETINGS_STEP;
-    for (; meetings > 0; meetings -= MEETINGS_STEP) {
-      const { cores, isSustained } = await runShare(harness, meetings, quick ? 5 : minutes * 60);
-      if (!isSustained) continue;
-      const planned = (await planOf(harness, meetings, ['--nodes', '1'])).nodes.reduce((sum, node) => sum + node.millicores, 0) / 1000;
-      publish(
-        `Cores for the ${meetings * ENDPOINTS_PER_MEETING} endpoints that ran`,
-        amount(cores),
-        `Predicted by plan: ${amount(planned)}`,
-      );
-      publish(`Cores for ${amount(MEETINGS_ALL * ENDPOINTS_PER_MEETING)} endpoints`, amount((cores * MEETINGS_ALL) / meetings));
-      await printCosts(harness);
-      return { figure: 100 * Math.abs(planned / cores - 1), unit: '% error of the plan', baseline: null, reach: 20, better: 'lower' };
-    }
-    throw new Error('this machine sustains no share of the load');
+    const seconds = quick ? TRIAL_S : minutes * 60;
+    const share = await (size === undefined ? runLargestShare(harness, seconds) : runAndPrint(harness, size, seconds));
+    const { meetings, cores, targetCores, summary } = share;
+    const planned = sum((await planOf(harness, meetings, ['--nodes', '1'])).nodes.map(({ millicores }) => millicores)) / 1000;
+    const load = `${amount(meetings * ENDPOINTS_PER_MEETING)} endpoints for ${seconds} s, on ${amount(cores, 'cores')}`;
+    publish('Load that ran', load, `plan: ${amount(planned, 'cores')}`);
+    publishVerification(summary);
+    publish('CPU use of the test target', amount(targetCores, 'cores'));
+    const extrapolated = hasPassed(share) ? amount((cores * MEETINGS_ALL) / meetings, 'cores') : 'None, because the run did not pass';
+    publish('CPU use of 20,000 endpoints, extrapolated', extrapolated);
+    await printCosts(harness);
+    return { figure: 100 * Math.abs(planned / cores - 1), unit: '% error of the plan', baseline: null, reach: 20, better: 'lower' };
   });

@@ -1,9 +1,10 @@
-// Benchmark `coordinator-loss`: kill -9 of the coordinator while the load runs. With `terminate`, it measures the time
-// until every process of the swarm has exited, both for `run`, whose nodes are its children, and for `seed` and `join`,
-// which learn of the loss only through the protocol. With `reelect`, it measures the time until a survivor receives a
-// successor's heartbeat; the successor is then killed too, and the remaining minority must exit within the lease plus
-// the grace period. The result is for the policy that came closer to its limit, and the baseline is the lease that
-// voters must wait out before an election.
+// coordinator-loss: kills the coordinator of a seed and three nodes with `kill -9` while the load runs. With `terminate`, it
+// measures the time until every process has exited. The nodes of `run` are its children, and exit at once. Joined nodes learn of
+// the loss only through the protocol: they elect a successor, which waits for the coordinator to return, and then holds the verdict
+// for the seed.
+//
+// With `reelect`, it measures the time until a survivor receives a successor's heartbeat. The successor is then killed too, and the
+// remaining minority exits after its lease and the grace period.
 
 import { join } from 'node:path';
 import { monotonicNowMs } from '../../../node/adapters/clock.ts';
@@ -100,11 +101,16 @@ async function startJoined(harness: SwarmHarness, scenarioPath: string, policy: 
 
 const coordinatorName = ({ nodes, node }: StatusView): string => nodes.find((each) => each.node === node)?.name ?? node;
 
-interface Measurement {
-  readonly terminate?: number;
-  readonly reelect?: number;
-  readonly noMajority?: number;
-}
+const OUTCOMES = {
+  terminateRun: 'Until all processes exit: `terminate`, with `run`',
+  terminate: 'Until all processes exit: `terminate`, with `seed` and `join`',
+  reelect: 'Until a successor leads: `reelect`',
+  noMajority: 'Until all processes exit: `reelect`, without a majority',
+} as const;
+
+type Outcome = keyof typeof OUTCOMES;
+/** Times in milliseconds. */
+type Measurement = Partial<Record<Outcome, number>>;
 
 /** Returns the time from the kill until the last process has exited. */
 async function measureAllExited(harness: SwarmHarness, { coordinator, coordinatorPid, started }: Swarm): Promise<number> {
@@ -173,6 +179,10 @@ const measureTerminated = async (harness: SwarmHarness, swarm: Swarm): Promise<M
   terminate: await measureAllExited(harness, swarm),
 });
 
+const measureRunTerminated = async (harness: SwarmHarness, swarm: Swarm): Promise<Measurement> => ({
+  terminateRun: await measureAllExited(harness, swarm),
+});
+
 async function measureReelected(harness: SwarmHarness, swarm: Swarm): Promise<Measurement> {
   const { reelect } = await untilReelected(swarm);
   for (const pid of harness.pids()) kill(pid);
@@ -191,17 +201,17 @@ const QUICK_CASES: readonly Case[] = [
 ];
 
 const CASES: readonly Case[] = [
-  { title: 'terminate, seed inside run', policy: 'terminate', start: startRun, measure: measureTerminated },
+  { title: 'terminate, seed inside run', policy: 'terminate', start: startRun, measure: measureRunTerminated },
   { title: 'terminate, seed and join', policy: 'terminate', start: startJoined, measure: measureTerminated },
   { title: 'reelect, seed and join; then no majority', policy: 'reelect', start: startJoined, measure: measureReelectedTwice },
 ];
 
-async function measureAll(harness: SwarmHarness, target: RecordingTarget, quick: boolean): Promise<Measurement[]> {
+async function measureAll(harness: SwarmHarness, target: RecordingTarget, quick: boolean, rounds: number): Promise<Measurement[]> {
   const measurements: Measurement[] = [];
   const scenarioPath = harness.writeScenario(scenario(target.url));
   for (const [index, { title, policy, start, measure }] of (quick ? QUICK_CASES : CASES).entries()) {
     out(`${title}:`);
-    for (let round = 0; round < (quick ? 1 : 3); round++) {
+    for (let round = 0; round < rounds; round++) {
       const swarm = await start(harness, scenarioPath, policy, `case-${index}-${round}`);
       measurements.push(await measure(harness, swarm));
     }
@@ -209,31 +219,31 @@ async function measureAll(harness: SwarmHarness, target: RecordingTarget, quick:
   return measurements;
 }
 
-/** Prints the worst and the median time next to the limit, and returns the worst in seconds. */
-function worstOf(label: string, each: readonly (number | undefined)[], limitS: number): number {
-  const values = each.filter((value) => value !== undefined);
-  const worstS = Math.max(...values) / 1000;
-  publish(`Time after the kill, ${label}`, `${amount(quantile(values, 0.5) / 1000, 's')} (worst ${amount(worstS, 's')})`);
-  out(`  the limit is ${limitS} s`);
+/** Publishes the times of an outcome, and returns the worst in seconds, or 0 if there are none. */
+function publishTimes(outcome: Outcome, measurements: readonly Measurement[]): number {
+  const valuesS = measurements.flatMap((each) => each[outcome] ?? []).map((ms) => ms / 1000);
+  const worstS = Math.max(0, ...valuesS);
+  const spread = valuesS.length > 1 ? ` (worst of ${valuesS.length}: ${amount(worstS, 's')})` : '';
+  if (valuesS.length > 0) publish(OUTCOMES[outcome], `${amount(quantile(valuesS, 0.5), 's')}${spread}`);
   return worstS;
 }
 
-export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
+export async function bench({ quick, rounds = quick ? 1 : 3 }: BenchOptions): Promise<BenchResult> {
   const target = await startRecordingTarget();
   try {
-    const measurements = await withSwarmHarness((harness) => measureAll(harness, target, quick));
-    const { leaseMs, graceMs } = DEFAULT_TIMING;
-    const limits: Policy[] = ['terminate', 'reelect'];
-    const worst = limits.map((policy) => {
-      const each = measurements.map((one) => one[policy]);
-      return { policy, figure: worstOf(policy, each, GOAL_S[policy]), reach: GOAL_S[policy] };
-    });
-    const noMajorityMs = measurements.map(({ noMajority }) => noMajority);
-    if (noMajorityMs.some((value) => value !== undefined))
-      worstOf('no majority, all processes gone', noMajorityMs, (leaseMs + graceMs) / 1000);
+    const measurements = await withSwarmHarness((harness) => measureAll(harness, target, quick, rounds));
+    const worst = [
+      {
+        policy: 'terminate',
+        figure: Math.max(publishTimes('terminateRun', measurements), publishTimes('terminate', measurements)),
+        reach: GOAL_S.terminate,
+      },
+      { policy: 'reelect', figure: publishTimes('reelect', measurements), reach: GOAL_S.reelect },
+    ];
+    publishTimes('noMajority', measurements);
     const closest = worst.reduce((one, other) => (other.figure / other.reach > one.figure / one.reach ? other : one));
     out(`the result is for ${closest.policy}; its baseline is the lease`);
-    return { figure: closest.figure, unit: 's', baseline: leaseMs / 1000, reach: closest.reach, better: 'lower' };
+    return { figure: closest.figure, unit: 's', baseline: DEFAULT_TIMING.leaseMs / 1000, reach: closest.reach, better: 'lower' };
   } finally {
     await target.stop();
   }

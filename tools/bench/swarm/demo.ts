@@ -1,7 +1,6 @@
-// demo: repeats `quilt-swarm demo` from a fresh build on the pinned Node, without root and in an empty home folder. On an
-// idle machine, with and without ffmpeg on the PATH, every run must pass with an HTTP p95 below 50 ms in its first 4 s.
-// Beside one busy loop, and on one core, nine runs in ten must pass. On up to three cores, the demo has about 40 users, of
-// which 6 make SIP calls and 2 watch over WebRTC. Its protocols start one after another, so the ramp lasts 7 s.
+// demo: repeats `quilt-swarm demo` from a fresh build on the pinned Node, without root and in an empty home folder. On up to three
+// cores, the demo has about 40 users, of which 6 make SIP calls and 2 watch over WebRTC. Its protocols start one after another
+// during a ramp of 7 s, so the early HTTP latency shows whether their startup disturbs a measurement.
 
 import { chmodSync, existsSync, mkdtempSync, readdirSync, symlinkSync } from 'node:fs';
 import { delimiter, join, resolve } from 'node:path';

@@ -1,6 +1,7 @@
 // Benchmark `internals`: what each use of a private member, a V8 flag or a native structure gains. Each is measured with
 // and without it, in CPU time or memory. The variants of a round run at the same time, so that a busy machine affects them
-// alike. Results are medians, with the range of the rounds. `--rows` selects from libp2p, scout, worker, srtp, dns and proxy.
+// alike. Results are medians, with the range of the rounds. `--rows` selects from libp2p, scout, worker, light-worker,
+// srtp, dns and proxy.
 
 import { amount, type BenchOptions, type BenchResult, publish, quantile } from '../../bench-helpers.ts';
 import { type Comparison, LIBP2P, NAME_LOOKUP, PROXY_READS, SRTP } from './internals/programs.ts';

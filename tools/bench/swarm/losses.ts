@@ -1,10 +1,7 @@
-// losses: checks that the final report accounts for every request that the target served, in runs that lose a node, a
-// worker, the coordinator, a coordinator that carries load, or a link. The seed and the load nodes run in separate
-// network namespaces, and the target logs the source and time of each request.
-//
-// A node's windows must match what the target served it during those windows, and all its other requests must fall into
-// seconds that the report lists as missing. The result is the number of unexplained requests, and the baseline is the
-// total that the reports do not count.
+// losses: checks that the final report accounts for every request that the target served, in runs of 30 s that lose a part of the
+// swarm. The seed and four load nodes run in separate network namespaces, and the target logs the source and time of each request.
+// A node's windows must match what the target served it during those windows. All its other requests must fall into seconds that
+// the report lists as missing, or they are unexplained.
 
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -13,7 +10,7 @@ import type { SavedFacts } from '../../../node/results/aggregate/summary-facts.t
 import type { Summary } from '../../../node/results/schemas/summary-types.ts';
 import { RUN_FILES, readWindows } from '../../../node/runtime/run-folder.ts';
 import { decodeWindow } from '../../../node/stats/window-codec.ts';
-import type { BenchOptions, BenchResult } from '../../bench-helpers.ts';
+import { amount, type BenchOptions, type BenchResult, publish } from '../../bench-helpers.ts';
 import {
   type HarnessProcess,
   kill,
@@ -27,6 +24,7 @@ import {
   withSwarmHarness,
 } from '../../lab/swarm-harness.ts';
 import { type BridgeNetwork, openBridgeNetwork } from '../shared/bridge-network.ts';
+import { selectRows } from '../shared/select-rows.ts';
 
 export const about = 'requests served by the target that the report neither counts nor explains, after each kind of loss';
 
@@ -75,11 +73,11 @@ async function awaitLoadCoordinator({ folderOf }: LossContext): Promise<number> 
   }, []);
 }
 
-const LOSSES: readonly Loss[] = [
-  { title: 'nothing', inject: async () => {} },
-  { title: 'a node, by kill -9', inject: async ({ folderOf }) => kill(pidOf(folderOf(2))) },
-  { title: 'a worker, by kill -9', inject: async ({ folderOf }) => kill(childrenOf(pidOf(folderOf(2)))[0] ?? 0) },
-  {
+const LOSSES: Readonly<Record<string, Loss>> = {
+  nothing: { title: 'nothing', inject: async () => {} },
+  node: { title: 'a node, by kill -9', inject: async ({ folderOf }) => kill(pidOf(folderOf(2))) },
+  worker: { title: 'a worker, by kill -9', inject: async ({ folderOf }) => kill(childrenOf(pidOf(folderOf(2)))[0] ?? 0) },
+  restart: {
     title: 'a node, by kill -9, which is then restarted',
     async inject({ folderOf, restart }) {
       kill(pidOf(folderOf(2)));
@@ -87,8 +85,8 @@ const LOSSES: readonly Loss[] = [
       restart(2);
     },
   },
-  { title: 'the coordinator, by kill -9', inject: async ({ folderOf }) => kill(pidOf(folderOf(SEED))) },
-  {
+  coordinator: { title: 'the coordinator, by kill -9', inject: async ({ folderOf }) => kill(pidOf(folderOf(SEED))) },
+  successor: {
     title: 'the coordinator, and then its successor, which has load',
     async inject(context) {
       kill(pidOf(context.folderOf(SEED)));
@@ -97,7 +95,7 @@ const LOSSES: readonly Loss[] = [
       kill(pidOf(context.folderOf(successor)));
     },
   },
-  {
+  'brief-link': {
     title: 'the link of a node, for 6 s',
     async inject({ network }) {
       network.cut(2, TARGET_PORT);
@@ -105,8 +103,8 @@ const LOSSES: readonly Loss[] = [
       network.heal(2);
     },
   },
-  { title: 'the link of a node, permanently', inject: async ({ network }) => network.cut(2, TARGET_PORT) },
-];
+  link: { title: 'the link of a node, permanently', inject: async ({ network }) => network.cut(2, TARGET_PORT) },
+};
 
 interface Span {
   readonly fromMs: number;
@@ -255,17 +253,17 @@ async function runLoss(harness: SwarmHarness, network: BridgeNetwork, { title, i
   await target.ended;
   const account = accountFor(await reportFolder(context), context, readFileSync(servedFile, 'utf8'));
   const { served, reported, unexplained } = account;
-  out(`  served ${served}, reported ${reported}, unexplained ${unexplained}`);
+  publish(`Loss of ${title}`, `${amount(unexplained)} unexplained; the report counts ${amount(reported)} of ${amount(served)} requests`);
   return account;
 }
 
-export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
+export async function bench({ quick, rows = quick ? 'node' : undefined }: BenchOptions): Promise<BenchResult> {
+  const losses = selectRows(LOSSES, rows);
   const network = openBridgeNetwork(SEED);
   try {
     const accounts: Account[] = [];
     await withSwarmHarness(async (harness) => {
-      for (const [index, loss] of (quick ? LOSSES.slice(1, 2) : LOSSES).entries())
-        accounts.push(await runLoss(harness, network, loss, index));
+      for (const [index, [, loss]] of losses.entries()) accounts.push(await runLoss(harness, network, loss, index));
     });
     const unexplainedTotal = accounts.reduce((sum, { unexplained }) => sum + unexplained, 0);
     const baseline = accounts.reduce((sum, { served, reported }) => sum + Math.abs(served - reported), 0);

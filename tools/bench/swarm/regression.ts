@@ -1,24 +1,24 @@
 // regression: alternates the current build with that of an earlier commit, through their command lines and against the
 // same servers. Each starts directly on its pinned Node. CPU time and peak memory (PSS) cover every process from start to
-// exit; steady CPU time covers only the full load, after a warm-up of 2 s.
+// exit; steady CPU time covers only the full load, after a warm-up of 2 s, or 5 s in a tight loop.
 //
 // Against nginx over TLS, the rows run 1 user for 1 s, 50 users for 10 s, and 1,000 users who log in and check compressed
 // JSON for 15 s. Tight loops use HTTPS, plain HTTP, HTTP/2, and a full handshake for each request. The others run 200 SIP
 // calls with audio against the test target, and 100 WebRTC participants against Janus. Loops and calls run on one core.
+// In the tight loops, both builds run at the same time and share that core, so that changes of its speed cancel.
 //
-// A ratio is the geometric mean over the rounds, with its 90 % confidence interval. It is worse if it exceeds 1.08 and
-// its interval excludes 1. Otherwise, it is inconclusive if the interval reaches 1.18, which also fails above 1.08.
-// Node's compile cache is off, so that it cannot hide a slower first start.
+// A result is the ratio of the costs, so less is better. It is the geometric mean over the rounds, with its 90 % confidence
+// interval. It is worse if it exceeds 1.08 and its interval excludes 1. Otherwise, it is inconclusive if the interval reaches
+// 1.18. Node's compile cache is off, so that it cannot hide a slower first start.
 
 import { monotonicNowMs } from '../../../node/adapters/clock.ts';
 import { out } from '../../../node/adapters/terminal.ts';
-import { median } from '../../../node/stats/numbers.ts';
-import { amount, type BenchOptions, type BenchResult, publish } from '../../bench-helpers.ts';
+import { type BenchOptions, type BenchResult, publish } from '../../bench-helpers.ts';
 import { type SwarmHarness, withSwarmHarness } from '../../lab/swarm-harness.ts';
 import { type Installation, installCommit, installCurrent, LAST_RELEASE } from '../shared/installation.ts';
 import { selectRows } from '../shared/select-rows.ts';
 import { type CostChange, compareCosts, isRejected } from './regression/decision.ts';
-import { COSTS, type Cost, describeRun, type MeasuredRun, measureRun } from './regression/measure-run.ts';
+import { COSTS, type Cost, describeRun, type MeasuredRun, measureRun, measureSideBySide } from './regression/measure-run.ts';
 import {
   HANDSHAKE_LOOP,
   HTTP_LOOP,
@@ -44,6 +44,7 @@ interface Row {
   readonly workload: Workload;
   readonly rounds: number;
   readonly costs: readonly Cost[];
+  readonly isSideBySide?: boolean;
 }
 
 const LOAD_COSTS: readonly Cost[] = ['cpuS', 'steadyCpuUs', 'memoryMb'];
@@ -51,10 +52,10 @@ const ROWS: Readonly<Record<string, Row>> = {
   'start-up': { workload: START_UP, rounds: 10, costs: ['firstRequestMs', 'cpuS'] },
   small: { workload: { ...SMALL_RUN, holdS: 5 }, rounds: 3, costs: ['cpuS', 'memoryMb'] },
   journey: { workload: JOURNEY, rounds: 3, costs: LOAD_COSTS },
-  https: { workload: HTTPS_LOOP, rounds: 3, costs: ['steadyCpuUs', 'memoryMb'] },
-  http: { workload: HTTP_LOOP, rounds: 2, costs: ['steadyCpuUs'] },
-  http2: { workload: HTTP2_LOOP, rounds: 2, costs: ['steadyCpuUs'] },
-  handshakes: { workload: HANDSHAKE_LOOP, rounds: 2, costs: ['steadyCpuUs'] },
+  https: { workload: HTTPS_LOOP, rounds: 3, costs: ['steadyCpuUs', 'memoryMb'], isSideBySide: true },
+  http: { workload: HTTP_LOOP, rounds: 3, costs: ['steadyCpuUs'], isSideBySide: true },
+  http2: { workload: HTTP2_LOOP, rounds: 3, costs: ['steadyCpuUs'], isSideBySide: true },
+  handshakes: { workload: HANDSHAKE_LOOP, rounds: 3, costs: ['steadyCpuUs'], isSideBySide: true },
   sip: { workload: SIP_CALLS, rounds: 3, costs: LOAD_COSTS },
   webrtc: { workload: WEBRTC_ECHO, rounds: 5, costs: LOAD_COSTS },
 };
@@ -75,14 +76,36 @@ const changeOf = ({ current, earlier }: Comparison, cost: Cost): CostChange =>
 const hasVerdict = (row: Comparison, verdict: CostChange['verdict']): boolean =>
   row.failure === undefined && row.costs.some((cost) => changeOf(row, cost).verdict === verdict);
 
-/** The builds take turns to begin. Each run gets a new server, so that neither finds it warmer. */
+const VARIABLES = ['NODE_DISABLE_COMPILE_CACHE=1'];
+
+/** Returns one run for each build. Each gets a new server, so that neither finds it warmer. */
+async function measureBuilds(harness: SwarmHarness, builds: readonly Installation[], row: Row): Promise<MeasuredRun[]> {
+  const { workload } = row;
+  if (row.isSideBySide) {
+    const sides = [];
+    try {
+      for (const build of builds) sides.push({ build, target: await workload.startTarget(harness) });
+      return await measureSideBySide(harness, sides, workload, VARIABLES);
+    } finally {
+      await Promise.all(sides.map(({ target }) => target.stop()));
+    }
+  }
+  const runs = [];
+  for (const build of builds) {
+    const target = await workload.startTarget(harness);
+    runs.push(await measureRun(harness, build, workload, target, VARIABLES).finally(() => target.stop()));
+  }
+  return runs;
+}
+
+/** The builds take turns to begin. */
 async function runRound(harness: SwarmHarness, builds: Builds, row: Comparison): Promise<void> {
+  const order = row.current.length % 2 === 0 ? SIDES : SIDES.toReversed();
   try {
-    for (const side of row.current.length % 2 === 0 ? SIDES : SIDES.toReversed()) {
-      const target = await row.workload.startTarget(harness);
-      const run = await measureRun(harness, builds[side], row.workload, target, ['NODE_DISABLE_COMPILE_CACHE=1']).finally(() =>
-        target.stop(),
-      );
+    const orderedBuilds = order.map((side) => builds[side]);
+    const runs = await measureBuilds(harness, orderedBuilds, row);
+    for (const [index, side] of order.entries()) {
+      const run = runs[index]!;
       const missing = row.costs.find((cost) => !Number.isFinite(run[cost]));
       if (missing !== undefined) throw new Error(`build ${builds[side].name} has no ${COSTS[missing].title}`);
       row[side].push(run);
@@ -96,16 +119,9 @@ async function runRound(harness: SwarmHarness, builds: Builds, row: Comparison):
 
 function publishRatios(row: Comparison, earlierName: string): void {
   for (const cost of row.costs) {
-    const { title, unit } = COSTS[cost];
     const { ratio, low, high, verdict } = changeOf(row, cost);
-    const medianOf = (runs: readonly MeasuredRun[]): string => amount(median(valuesOf(runs, cost)), unit);
     const spread = row.current.length < 2 ? 'no interval' : `${low.toFixed(2)} to ${high.toFixed(2)}, ${row.current.length} rounds`;
-    publish(
-      `\`${row.name}\`, ${title}`,
-      medianOf(row.current),
-      `${earlierName}: ${medianOf(row.earlier)}`,
-      `${ratio.toFixed(2)} (${spread}): ${verdict}`,
-    );
+    publish(`\`${row.name}\`, ${COSTS[cost].title}, relative to ${earlierName}`, `${ratio.toFixed(2)} (${spread}): ${verdict}`);
   }
 }
 

@@ -1,14 +1,11 @@
-// swarm-1000: simulates 1,000 load nodes in six regions, with the simulator's cost model (tools/sim/costs.ts) and all
-// checkers. An observer founds the swarm and hands over to five dedicated voters in different regions. The swarm gets
-// three hours of history, then loses a region with one of its voters, and 20 s later its coordinator. The result is the
-// number of random seeds that miss a goal. The first seed runs until every node has exited, and the others until the
-// verdict.
-//
-// SWARM_NODES, SWARM_SEEDS and SWARM_VOTERS change the size. With SWARM_VOTERS=0, there is a single seed node that
-// picks voters among the joined nodes. `npm run sim:swarm -- --seed S` prints the events of one random seed.
+// swarm-1000: simulates 1,000 load nodes in six regions with the real protocol code, so all times and utilizations come from the
+// simulator's cost model. An observer founds the swarm and hands over to five dedicated voters in different regions. The swarm gets
+// three hours of history, then loses a region with one of its voters, and 20 s later its coordinator. The first swarm runs until
+// every node has exited, and the others until the verdict.
+
+// `--trials` sets the number of swarms. `npm run sim:swarm -- --seed S` prints the events of one, and can change its size.
 
 import { availableParallelism } from 'node:os';
-import { environmentVariable } from '../../../node/adapters/environment.ts';
 import { out } from '../../../node/adapters/terminal.ts';
 import { amount, type BenchOptions, type BenchResult, publish } from '../../bench-helpers.ts';
 import { describeSwarm, missedGoals, SWARM_1000, type SwarmResult } from '../../sim/swarm-run.ts';
@@ -22,16 +19,11 @@ const FULL = { nodes: SWARM_1000.loadNodes, seeds: 20 };
 /** Each swarm takes a few gigabytes of memory. */
 const THREADS_MAX = 2;
 
-function integerFromEnv(name: string, fallback: number, min: number): number {
-  const text = environmentVariable(name) ?? String(fallback);
-  if (!/^\d+$/.test(text) || Number(text) < min) throw new Error(`${name} must be a whole number of at least ${min}, not '${text}'`);
-  return Number(text);
-}
-
 function publishRanges(results: readonly SwarmResult[]): void {
   const range = (pick: (result: SwarmResult) => number | null, scale: number, unit: string): string => {
     const values = results.map((result) => (pick(result) ?? Number.POSITIVE_INFINITY) * scale);
-    return `${Number(Math.min(...values).toFixed(1))} to ${Number(Math.max(...values).toFixed(1))}${unit}`;
+    const ends = [Math.min(...values), Math.max(...values)].map((value) => Number(value.toFixed(1)));
+    return `${[...new Set(ends)].join(' to ')}${unit}`;
   };
   publish(
     'The load runs after the last join',
@@ -67,22 +59,20 @@ function publishRanges(results: readonly SwarmResult[]): void {
   );
 }
 
-export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
-  const size = quick ? QUICK : FULL;
-  const loadNodes = integerFromEnv('SWARM_NODES', size.nodes, 12);
-  const dedicatedVoters = integerFromEnv('SWARM_VOTERS', SWARM_1000.dedicatedVoters, 0);
-  const seeds = Array.from({ length: integerFromEnv('SWARM_SEEDS', size.seeds, 1) }, (_, index) => index + 1);
+export async function bench({ quick, trials }: BenchOptions): Promise<BenchResult> {
+  const { nodes: loadNodes, seeds: defaultTrials } = quick ? QUICK : FULL;
+  const seeds = Array.from({ length: trials ?? defaultTrials }, (_, index) => index + 1);
   const results: SwarmResult[] = [];
   const runSeeds = async (): Promise<void> => {
     for (let seed = seeds.shift(); seed !== undefined; seed = seeds.shift()) {
-      const result = await runSwarmInThread({ ...SWARM_1000, seed, loadNodes, dedicatedVoters, stopsAtVerdict: seed > 1 });
+      const result = await runSwarmInThread({ ...SWARM_1000, seed, loadNodes, stopsAtVerdict: seed > 1 });
       results.push(result);
       out(`seed ${seed}: ${describeSwarm(result)}`);
       for (const goal of missedGoals(result)) out(`seed ${seed} misses a goal: ${goal}`);
     }
   };
   await Promise.all(Array.from({ length: Math.min(THREADS_MAX, availableParallelism()) }, runSeeds));
-  out(`${results.length} seeds of ${loadNodes} load nodes and ${dedicatedVoters} dedicated voters`);
+  out(`${results.length} seeds of ${loadNodes} load nodes and ${SWARM_1000.dedicatedVoters} dedicated voters`);
   publishRanges(results);
   const failedSeeds = results.filter((result) => missedGoals(result).length > 0).length;
   publish(`Simulated swarms of ${amount(loadNodes)} nodes that fail a check or exceed a time limit`, `${failedSeeds} of ${results.length}`);

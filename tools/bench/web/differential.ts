@@ -1,10 +1,12 @@
-// differential: runs seeded combinations of load model, client, path and target behavior in the web lab, and counts those whose
-// counts or verdict disagree with nginx's access log. Half of them, from seed 10001, add an incident: an outage, scattered
-// failures or a rate limiter, with thresholds, client faults and impairments. Their verdict must be the one that an independent
-// oracle derives from the scenario and the log, by the documented default thresholds. A k6 script with thresholds must get the
-// exit code of plain k6. Counts are not compared after a fault that keeps requests from nginx, nor a verdict whose log is near
-// a limit. A tainted run must still have the right counts and reasons. `--seed N --trials 1` repeats one combination.
-// None starts after 38 minutes, or after `--minutes`.
+// differential: runs seeded combinations of load model, client, path and target behavior, and counts those whose counts or verdict
+// disagree with nginx's access log. Half of them add an incident: an outage, scattered failures or a rate limiter, with thresholds,
+// client faults and impairments. Their verdict must be the one that an independent oracle derives from the scenario and the log, by
+// the documented default thresholds.
+//
+// A k6 script with thresholds must get the exit code of plain k6. Counts are not compared after a fault that keeps requests from
+// nginx, nor a verdict whose log is near a limit. A tainted run must still have the right counts and reasons.
+
+// `--seed N --trials 1` repeats one combination. None starts after 38 minutes, or after `--minutes`.
 
 import { monotonicNowMs } from '../../../node/adapters/clock.ts';
 import { out } from '../../../node/adapters/terminal.ts';

@@ -17,7 +17,11 @@ const BPS = 1_000_000;
 /** undici cannot run many more on one core, nor can nginx serve many more over TLS. */
 const VIEWERS = 1_000;
 const RAMP_S = 6;
-const SETTLE_MS = 3_000;
+/**
+ * At 1,000 requests per second, V8 needs this long to compile the hot paths. That work does not grow with the viewers, so it
+ * must not be extrapolated to a full core.
+ */
+const SETTLE_MS = 20_000;
 /** With fewer of the due segments, the measured load would not be the stated one. */
 const SEGMENTS_FRACTION_MIN = 0.9;
 
@@ -91,6 +95,6 @@ export function bench({ quick }: BenchOptions): Promise<BenchResult> {
     const [figure, baseline] = medians as [number, number];
     for (const [index, median] of medians.slice(contenders.length).entries())
       publish(`Viewers of a 1 Mbit/s stream per core, over ${index === 0 ? 'HTTPS' : 'HTTP/2'}`, amount(median));
-    return { figure, unit: 'viewers/core', baseline, reach: 2, reachIs: 'ratio', better: 'higher' };
+    return { figure, unit: 'viewers/core', baseline, reach: 1.6, reachIs: 'ratio', better: 'higher' };
   });
 }

@@ -1,7 +1,6 @@
-// Runs a webcast with 100,000 viewers from one machine, with `quilt-swarm run` as a user would. Each viewer keeps its
-// own connection open and responds to pings, and a speaker broadcasts a message every ten seconds. The server is a C
-// program on the same machine, and its counts are compared with the generator's. The result is the number of viewers
-// that stayed connected to the end.
+// ws-hold: runs a webcast with 100,000 viewers from one machine, with `quilt-swarm run`. They join within a minute and stay for
+// another. Each viewer keeps its own connection open and responds to pings, and a speaker broadcasts a message every ten seconds.
+// The server is a C program on the same machine, and the counts are its own.
 
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';

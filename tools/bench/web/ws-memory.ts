@@ -1,17 +1,19 @@
-// Measures the memory per idle webcast viewer: the growth of a worker's resident set from few to many viewers, each in
-// a fresh worker and after garbage collection. It includes the endpoint, its session and its connection, but not the
-// kernel's socket memory. A bare `ws` client and Tsung are measured the same way, with fewer viewers.
+// ws-memory: measures the memory per idle webcast viewer, which is the growth of a worker's resident set from 1,000 viewers to
+// many, each in a fresh worker and after garbage collection. It includes the endpoint, its session and its connection, but not the
+// kernel's socket memory. A bare client on the `ws` package is measured the same way, with fewer viewers. Over `wss://`, the
+// viewers verify a chain with an intermediate certificate.
+
+// `--rows` adds to the plain viewers only some of tls13, senders and tls12.
 
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { out } from '../../../node/adapters/terminal.ts';
-import { findExecutable } from '../../../node/app/doctor/checks.ts';
 import { LISTENER_KB } from '../../../node/plan/tls-cost.ts';
 import { amount, type BenchOptions, type BenchResult, publish } from '../../bench-helpers.ts';
 import { issueCertificate, selfSigned } from '../../self-signed.ts';
 import { type BenchHarness, describeCores, HOST, root, withBenchHarness } from '../media/harness/harness.ts';
+import { selectRows } from '../shared/select-rows.ts';
 import { type AudienceService, growthKb, holdByWorker, holdByWs, PORT } from './websocket/audience.ts';
-import { holdByTsung } from './websocket/tsung.ts';
 
 export const about = 'resident memory per connected WebSocket viewer in a worker, against a bare client on the ws package';
 
@@ -41,7 +43,7 @@ function secureService(harness: BenchHarness, maxVersion: string): AudienceServi
   };
 }
 
-async function measureSecure(harness: BenchHarness, version: '1.2' | '1.3', few: number, many: number): Promise<number> {
+async function measureSecure(harness: BenchHarness, version: '1.2' | '1.3', few: number, many: number): Promise<void> {
   const init = { everyMs: EVERY_MS, joinPerS: SECURE_JOIN_PER_S, service: secureService(harness, `TLSv${version}`) };
   const hold = (viewers: number) => holdByWorker(harness, { ...init, viewers }, 1);
   const kb = growthKb(await hold(few), await hold(many), many - few);
@@ -52,26 +54,27 @@ async function measureSecure(harness: BenchHarness, version: '1.2' | '1.3', few:
     `plan: ${amount(plannedKb, 'kB')}`,
     (kb / plannedKb).toFixed(2),
   );
-  return kb;
+  if (version === '1.3' && kb > SECURE_GOAL_KB) throw new Error(`a wss:// viewer takes more than ${SECURE_GOAL_KB} kB`);
 }
 
 /** Each user sends a message every ten seconds, which the server ignores. */
-async function measureSenders(harness: BenchHarness, few: number, many: number, listenerKb: number): Promise<void> {
+async function measureSenders(harness: BenchHarness, few: number, many: number): Promise<void> {
   const service = secureService(harness, 'TLSv1.3');
   const options = { ...service.options, send: { rate: 0.1, text: 'hello' } };
   const hold = (viewers: number) =>
     holdByWorker(harness, { everyMs: EVERY_MS, joinPerS: SECURE_JOIN_PER_S, service: { ...service, options }, viewers }, 1);
   const kb = growthKb(await hold(few), await hold(many), many - few);
-  publish(
-    'Memory per `wss://` user that also sends',
-    amount(kb, 'kB'),
-    `viewer: ${amount(listenerKb, 'kB')}`,
-    (kb / listenerKb).toFixed(2),
-  );
+  publish('Memory per `wss://` user that also sends', amount(kb, 'kB'));
 }
 
-export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
+export async function bench({ quick, rows = quick ? 'tls13' : undefined }: BenchOptions): Promise<BenchResult> {
   const [few, many, manyWs] = quick ? [1_000, 8_000, 4_000] : [1_000, 16_000, 5_000];
+  const secureRows: Record<string, (harness: BenchHarness) => Promise<void>> = {
+    tls13: (harness) => measureSecure(harness, '1.3', few, quick ? manyWs : many),
+    senders: (harness) => measureSenders(harness, few, many),
+    tls12: (harness) => measureSecure(harness, '1.2', few, manyWs),
+  };
+  const selected = selectRows(secureRows, rows);
   out(describeCores());
   return withBenchHarness(async (harness) => {
     const audienceOf = (viewers: number): { viewers: number; everyMs: number; joinPerS: number } => ({
@@ -80,18 +83,14 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
       joinPerS: JOIN_PER_S,
     });
     const figure = growthKb(await holdByWorker(harness, audienceOf(few), 1), await holdByWorker(harness, audienceOf(many), 1), many - few);
-    publish(`Memory per viewer, from ${amount(few)} to ${amount(many)}`, amount(figure, 'kB'));
     const baseline = growthKb(await holdByWs(harness, audienceOf(few), 1), await holdByWs(harness, audienceOf(manyWs), 1), manyWs - few);
-    publish(`The same for a bare \`ws\` client, up to ${amount(manyWs)}`, amount(baseline, 'kB'));
-    if (quick || findExecutable('tsung') === undefined) out('  tsung: measured only in a full run, if it is installed');
-    else {
-      const tsung = growthKb(await holdByTsung(harness, audienceOf(few)), await holdByTsung(harness, audienceOf(manyWs)), manyWs - few);
-      publish(`The same for Tsung, up to ${amount(manyWs)}`, amount(tsung, 'kB'));
-    }
-    const secureKb = await measureSecure(harness, '1.3', few, quick ? manyWs : many);
-    if (secureKb > SECURE_GOAL_KB) throw new Error(`a wss:// viewer takes more than ${SECURE_GOAL_KB} kB`);
-    if (!quick) await measureSenders(harness, few, many, secureKb);
-    if (!quick) await measureSecure(harness, '1.2', few, manyWs);
+    publish(
+      `Memory per viewer, up to ${amount(many)}`,
+      amount(figure, 'kB'),
+      `\`ws\`: ${amount(baseline, 'kB')}`,
+      (figure / baseline).toFixed(2),
+    );
+    for (const [, measure] of selected) await measure(harness);
     return { figure, unit: 'kB/viewer', baseline, reach: GOAL_KB, better: 'lower' };
   });
 }

@@ -98,6 +98,7 @@ export async function runIncidentTrial(lab: WebLab, combination: IncidentCombina
     k6Mismatches: plainK6?.mismatches ?? null,
     requests: logged.length,
     isOverloaded: isOverloaded(summary),
+    summary,
     expected,
     evidence: describeOutcomes(outcomes, logged),
   };

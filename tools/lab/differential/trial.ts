@@ -5,6 +5,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { EXIT } from '../../../node/base/errors.ts';
 import { DISABLE_VARIABLE } from '../../../node/base/fast-paths/fast-path.ts';
+import type { Summary } from '../../../node/results/schemas/summary-types.ts';
 import type { LabClient, WebLab } from '../web/lab.ts';
 import { counterOf, summaryOf } from '../web/summary.ts';
 import { type Combination, forK6, isBroken, isWebSocket, type Path } from './combination.ts';
@@ -27,6 +28,8 @@ export interface Trial {
   readonly k6Mismatches: readonly string[] | null;
   readonly requests: number;
   readonly isOverloaded: boolean;
+  /** Absent if the trial ended with an error. */
+  readonly summary?: Summary;
   /** The right verdict. If it is unclear, only the counts were compared. */
   readonly expected: Outcome;
   /** Says why that verdict is right. */
@@ -96,6 +99,7 @@ export async function runTrial(lab: WebLab, combination: Combination): Promise<T
     k6Mismatches,
     requests: logged.length,
     isOverloaded: isOverloaded(summary),
+    summary,
     expected: isBroken(combination) ? 'fail' : 'pass',
     evidence: [describeLog(logged), ...summary.errors.causes.map(({ count, cause, example }) => `${count} ${cause}: ${example}`)].join(
       '; ',

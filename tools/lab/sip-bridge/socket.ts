@@ -9,8 +9,11 @@ export interface LabSocket extends Socket {
 }
 
 export async function openSocket(address = '127.0.0.1'): Promise<LabSocket> {
-  const socket = createSocket('udp4').bind(0, address);
-  await once(socket, 'listening');
+  // All hosts are addresses, and the default lookup would cost each packet a further callback.
+  const socket = createSocket({ type: 'udp4', lookup: (host, _options, onAddress) => onAddress(null, host, 4) });
+  const listening = once(socket, 'listening');
+  socket.bind(0, address);
+  await listening;
   let isOpen = true;
   socket.on('error', () => {}).on('close', () => (isOpen = false));
   const sendAfter: LabSocket['sendAfter'] = (delayMs, packet, port, host = address) => {

@@ -27,8 +27,9 @@ type Groups = Record<string, object>;
 
 const CALL_SECONDS = 30;
 
-function sipGroups(port: number, { codec, size, mosaic, erasesStamps }: VideoState, behavior: object = {}): Groups {
-  const video = { file: mosaic || erasesStamps ? MARKED_CLIP : 'builtin', codec, height: 180 };
+function sipGroups(port: number, { codec, size, mosaic, erasesStamps, view }: VideoState, behavior: object = {}): Groups {
+  const file = mosaic || erasesStamps ? MARKED_CLIP : 'builtin';
+  const video = view === undefined ? { codec } : { file, codec, height: 180 };
   const call = { server: `sip:127.0.0.1:${port}`, call: 'sip:${data.room}@127.0.0.1', media: { video } };
   return { phones: { type: 'sip', perMeeting: size, behavior: { ...call, ...behavior } } };
 }

@@ -12,7 +12,7 @@ export interface VideoState extends RoomBehavior, VideoRoomBehavior {
   readonly bridge: 'VideoRoom' | 'ConfBridge' | 'SIP bridge' | 'test target';
   /** Null for a healthy state. */
   readonly cause: VideoCause | null;
-  /** Without it, the scenario does not say whom a member should see. */
+  /** Without it, the scenario does not say whom a member should see, and SIP callers send synthetic video, which has stamps. */
   readonly view?: MeetingView;
   /** The members of a VideoRoom send both codecs. */
   readonly codec: LabCodec;
@@ -31,7 +31,7 @@ const CHANGING_LAYOUT = "hflip=enable='gt(mod(t,18),9)'";
 
 const videoRoom = { bridge: 'VideoRoom', view: 'all', codec: 'VP8', size: 3 } as const;
 const confBridge = { bridge: 'ConfBridge', view: 'speaker', codec: 'VP8', size: 3 } as const;
-const switched = { bridge: 'SIP bridge', codec: 'VP8', size: 2 } as const;
+const switched = { bridge: 'SIP bridge', view: 'all', codec: 'VP8', size: 2 } as const;
 const composed = { bridge: 'SIP bridge', view: 'all', codec: 'VP8', size: 9, mosaic: {} } as const;
 
 export const HEALTHY_VIDEO_STATES: readonly VideoState[] = [
@@ -50,6 +50,7 @@ export const BROKEN_VIDEO_STATES: readonly VideoState[] = [
   { name: 'videoroom-paused', cause: 'participant-frozen', ...videoRoom, firstVideo: 'paused' },
   { name: 'talker-shared-room', cause: 'video-foreign', ...confBridge, size: 2, isLeaking: true },
   { name: 'switched-foreign', cause: 'video-foreign', ...switched, isLeaking: true },
+  { name: 'switched-foreign-no-view', cause: 'video-foreign', bridge: 'SIP bridge', codec: 'VP8', size: 2, isLeaking: true },
   { name: 'switched-late', cause: 'video-late', ...switched, videoDelayMs: 3_000 },
   { name: 'mosaic-frozen-tile', cause: 'participant-frozen', ...composed, mosaic: { firstTile: FROZEN } },
   { name: 'mosaic-black-tile', cause: 'participant-missing', ...composed, codec: 'H264', mosaic: { firstTile: BLACK } },

@@ -25,8 +25,3 @@ export function outcomesOf(summary: Summary, name: string): { readonly failed: n
   const values = valuesOf(summary, name);
   return values?.kind === 'rate' ? { failed: values.pass, total: values.total } : { failed: 0, total: 0 };
 }
-
-export function p95Of(summary: Summary, name: string): number {
-  const values = valuesOf(summary, name);
-  return values?.kind === 'trend' ? values.p95 : Number.NaN;
-}

@@ -67,6 +67,7 @@ function countEffects(world: SimWorld, node: SimNode, nowMs: number, effects: Ef
     else if (report.event === 'moved') world.counts.moves += 1;
   }
   for (const entry of effects.persist) {
+    if (entry.kind === 'yield') world.counts.yields += 1;
     if (entry.kind === 'down') world.counts.downs += 1;
     if (entry.kind === 'committee' && entry.body.outgoing.length === 0) world.counts.committees += 1;
   }

@@ -20,7 +20,7 @@ interface TermActivity {
   readonly ackedMs: Float64Array;
 }
 
-const DECISIONS: ReadonlySet<string> = new Set(['roster', 'down', 'committee', 'phase']);
+const DECISIONS: ReadonlySet<string> = new Set(['roster', 'down', 'move', 'committee', 'phase']);
 
 function newTerm(size: number, term: number): TermActivity {
   return {

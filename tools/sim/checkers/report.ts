@@ -163,8 +163,8 @@ function check(world: SimWorld, evaluator: SimNode, evaluation: EvaluateEffect):
   if (!isAllDelivered(world, span.t0Ms) || truth.groups.some(({ startsKnown, everRan }) => startsKnown < everRan)) return;
   const { loadPlanFails, prepareFails } = world.spec.failureRates;
   const troubled = world.nodes.filter(({ id }) => evaluator.state!.facts.troubles.has(id));
-  const hasCause = ({ spec, incarnation, wasCutOffFromBundle = false }: SimNode): boolean =>
-    loadPlanFails + prepareFails > 0 || spec.defect !== undefined || incarnation > 1 || wasCutOffFromBundle;
+  const hasCause = ({ spec, incarnation, wasCutOffFromBundle = false, hadFullDisk = false }: SimNode): boolean =>
+    loadPlanFails + prepareFails > 0 || spec.defect !== undefined || incarnation > 1 || wasCutOffFromBundle || hadFullDisk;
   const mayHaveTroubles = troubled.length > 0 && troubled.every(hasCause);
   const unexpected = summary.verdict.reasons.filter(({ code }) => !BENIGN_CODES.has(code) && !(code === 'node-trouble' && mayHaveTroubles));
   if (unexpected.length > 0 || reportedMissing(summary.verdict).length > 0)

@@ -9,6 +9,7 @@ import { DRIFT_MAX } from '../clock.ts';
 import { createSimRandom, RANDOM_STREAM, type SimRandom } from '../random.ts';
 import type { NetworkSpec, NodeSpec, SimSpec } from '../spec.ts';
 import { ALL_FAULTS, drawFaults, HARMLESS_FAULTS } from './draw-faults.ts';
+import { withOperations } from './draw-operations.ts';
 import { drawPlan } from './draw-plan.ts';
 import { drawSingleLoss } from './draw-single-loss.ts';
 import { withVariants } from './draw-variants.ts';
@@ -113,7 +114,7 @@ function drawManifest(random: SimRandom, seed: number, plan: Plan, isFaultFree: 
 
 export function drawSpec(seed: number): SimSpec {
   const spec = drawOpenNetworkSpec(seed);
-  return drawSingleLoss(spec) ?? spec;
+  return drawSingleLoss(spec) ?? withOperations(spec);
 }
 
 /** Draws a spec in which every node can dial every other, except during a fault. */

@@ -23,7 +23,7 @@ function prepare(
 ): PreparedRequest {
   const { context } = session;
   const defaults = session.group.context.options;
-  const request = requestOf(service.urlFor(context, String(url)), options, encoded, service.fieldsFor(context));
+  const request = requestOf(service.urlFor(context, String(url)), options, encoded, service.fieldsFor(context), service.spellings);
   if (!service.transport.isAdmitted(request.origin)) session.admit(request.origin);
   const { name, tags, timeout, overdueAfter, expect } = options;
   return {

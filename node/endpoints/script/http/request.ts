@@ -1,6 +1,7 @@
 // Converts the arguments of `user.fetch` into a request of the HTTP client. An invalid argument throws, as an error of the script.
 
 import { type StatusRange, statusesSchema } from '../../../plan/option-schemas.ts';
+import { type HeaderSpellings, spellingsOf } from '../../../protocols/http/header-spellings.ts';
 import type { HttpRequest, RequestBody } from '../../../protocols/http/types.ts';
 import { splitUrl, withUrlCredentials } from '../../../protocols/http/url.ts';
 import { cached } from '../metrics.ts';
@@ -81,6 +82,7 @@ export function requestOf(
   options: RequestOptions,
   encoded: EncodedBody | undefined,
   defaults: readonly string[],
+  spellings: HeaderSpellings | undefined,
 ): HttpRequest {
   const split = splitUrl(url);
   if (split === undefined)
@@ -91,6 +93,7 @@ export function requestOf(
     path: options.query === undefined ? split.path : withQuery(split.path, options.query),
     method: options.method?.toUpperCase() ?? (encoded === undefined ? 'GET' : 'POST'),
     headers: (url.includes('@') && withUrlCredentials(fields, url)) || fields,
+    spellings: options.headers ? spellingsOf(Object.keys(options.headers), spellings) : spellings,
     body: encoded?.body,
   };
 }

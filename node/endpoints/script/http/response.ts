@@ -3,16 +3,27 @@
 
 import type { IncomingHttpHeaders } from 'node:http';
 import type { ErrorFields } from '../../../base/error-fields.ts';
+import { findAtJsonPath } from '../../../base/json-index.ts';
+import { type JsonPath, parseJsonPath } from '../../../base/json-path.ts';
 import { bodySuffix, cookieSecrets, secretsSent } from '../../../protocols/http/excerpt.ts';
 import { RequestHistory } from '../../../protocols/http/history/request-history.ts';
 import { ReceivedCookies } from '../../../protocols/http/received-cookies.ts';
 import { BODY_TOO_LARGE, bodyText, decompressedBody } from '../../../protocols/http/response-body.ts';
 import type { HttpRequest, HttpResponse } from '../../../protocols/http/types.ts';
 import { INTENDED_REQUESTS } from '../../../stats/metrics/excused-requests.ts';
+import { cached } from '../metrics.ts';
 import type { Response, ResponseHead, ResponseHeaders } from '../public.ts';
 import type { ScriptSession } from '../session.ts';
 import type { HttpRoute } from './service.ts';
 import { findTokens } from './tokens.ts';
+
+const jsonPaths = new Map<string, JsonPath>();
+
+function compileJsonPath(text: string): JsonPath {
+  const path = parseJsonPath(text);
+  if (path === undefined) throw new TypeError(`${JSON.stringify(text)} is not a JSON path: write one like $.items[0].id`);
+  return path;
+}
 
 class HeaderFields implements ResponseHeaders {
   readonly #fields: IncomingHttpHeaders;
@@ -66,6 +77,8 @@ export class ScriptResponse extends ScriptResponseHead implements Response {
   #text: string | null = null;
   #isIntended = false;
   #hasFailedCheck = false;
+  /** The error of an unreadable body, which counts once however often the script reads it. */
+  #readError: Error | null = null;
 
   constructor(session: ScriptSession, route: HttpRoute, response: HttpResponse, isExpected: boolean) {
     super(response, isExpected);
@@ -132,16 +145,22 @@ export class ScriptResponse extends ScriptResponseHead implements Response {
     return text;
   }
 
-  json<Value>(): Value {
+  json<Value>(pathText?: string): Value {
+    const path = typeof pathText === 'string' ? cached(jsonPaths, pathText, () => compileJsonPath(pathText)) : [];
+    const value = path.length === 0 ? this.#parseJson() : findAtJsonPath(this.text(), path, () => this.#parseJson(), JSON.parse);
+    // A selected token is recognized by the name of its field or list.
+    const name = path.findLast((step) => typeof step === 'string');
+    findTokens(name === undefined ? value : { [name]: value }, (token) => this.#session.holdSecret(token, 'found'));
+    return value as Value;
+  }
+
+  #parseJson(): unknown {
     const text = this.text();
-    let value: Value;
     try {
-      value = JSON.parse(text);
+      return JSON.parse(text);
     } catch {
       throw this.#unreadable('it is not JSON');
     }
-    findTokens(value, (token) => this.#session.holdSecret(token, 'found'));
-    return value;
   }
 
   #wholeContent(): Buffer {
@@ -149,8 +168,13 @@ export class ScriptResponse extends ScriptResponseHead implements Response {
     return this.#content;
   }
 
-  /** After an unexpected status, an unreadable body is not a separate error. */
   #unreadable(reason: string): Error {
+    this.#readError ??= this.#reportUnreadable(reason);
+    return this.#readError;
+  }
+
+  /** After an unexpected status, an unreadable body is not a separate error. */
+  #reportUnreadable(reason: string): Error {
     const example = `the body cannot be read, because ${reason}: ${ScriptResponse.describe(this)}`;
     if (!this.ok) return this.#session.failed(`status-${this.status}`, example);
     this.#route.metrics.addContent?.(false);

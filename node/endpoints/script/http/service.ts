@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import type { EndpointContext } from '../../../api/endpoint.ts';
 import { compileTemplate, missingNames, type Template } from '../../../plan/template.ts';
 import { absoluteUrl, type RequestMetrics } from '../../../protocols/http/compile-request.ts';
+import { type HeaderSpellings, spellingsOf } from '../../../protocols/http/header-spellings.ts';
 import { createRequestMetrics, createSocketMetrics } from '../../../protocols/http/metrics.ts';
 import { RecentMaxLatency } from '../../../protocols/http/recent-max-latency.ts';
 import { ResponseDescriptions } from '../../../protocols/http/request-error.ts';
@@ -34,6 +35,7 @@ function render(template: Template, context: EndpointContext): string {
 export class HttpService {
   readonly transport: HttpTransport;
   readonly routes: Routes<HttpRoute>;
+  readonly spellings: HeaderSpellings | undefined;
   readonly #baseUrl: Template | undefined;
   /** The default of `baseUrl`. */
   #firstTarget: string | undefined;
@@ -57,6 +59,7 @@ export class HttpService {
       descriptions: new ResponseDescriptions(),
     }));
     const headers = { 'user-agent': 'quilt-swarm', ...options.headers, ...(!keepAlive && { connection: 'close' }) };
+    this.spellings = spellingsOf(Object.keys(headers));
     this.#baseUrl = options.baseUrl === undefined ? undefined : compileTemplate(options.baseUrl);
     this.#headers = [...new Map(Object.entries(headers).map(([name, value]) => [name.toLowerCase(), compileTemplate(value)]))];
     const fields = this.#headers.flatMap(([name, { constant }]) => [name, constant]);

@@ -1,6 +1,7 @@
 // Coordinates faults that overlap on a host. A service cannot be judged while another fault may be keeping it down, so its check
 // passes to a fault that ends later. Each fault has an inbox in the journal, with one line of JSON for each message.
 
+import { rmSync } from 'node:fs';
 import type { TargetService } from '../../fault.ts';
 import type { FaultJournal } from '../journal.ts';
 import { readTextOrEmpty } from '../processes.ts';
@@ -71,9 +72,13 @@ export class Overlaps {
 
   /** A full or read-only disk must not prevent healing. */
   #trySend(tag: string, message: Partial<Message>): boolean {
+    const inboxPath = this.#journal.inboxPathOf(tag);
     try {
-      writeJournalFile(this.#journal.inboxPathOf(tag), `\n${JSON.stringify(message)}`, { flag: 'a' });
-      return true;
+      writeJournalFile(inboxPath, `\n${JSON.stringify(message)}`, { flag: 'a' });
+      // A fault removes its record before its inbox. If the record is gone, nobody else would remove this file.
+      const hasEnded = tag !== this.#tag && !this.#journal.records().some((record) => record.tag === tag);
+      if (hasEnded) rmSync(inboxPath, { force: true });
+      return !hasEnded;
     } catch {
       return false;
     }

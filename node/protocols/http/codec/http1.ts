@@ -395,6 +395,8 @@ export interface RequestHead {
   readonly host: string;
   /** Alternating names and values. */
   readonly fields: readonly string[];
+  /** The names that are not sent in lowercase. */
+  readonly spellings?: ReadonlyMap<string, string> | undefined;
   /** Size of the body, or null if there is none. */
   readonly bodyBytes: number | null;
   /** Asks for keep-alive, as browsers do, unless a field says otherwise. Apache httpd announces its timeout only if asked. */
@@ -421,7 +423,7 @@ export function chunkedBody(body: string | Buffer | readonly Buffer[]): Buffer[]
 }
 
 /** Serializes a request head, one character per byte. Returns null if a value cannot be sent. */
-export function requestHead({ method, path, host, fields, bodyBytes, keepAlive = false }: RequestHead): string | null {
+export function requestHead({ method, path, host, fields, spellings, bodyBytes, keepAlive = false }: RequestHead): string | null {
   let head = `${method} ${path} HTTP/1.1\r\n`;
   let isHostGiven = false;
   let isConnectionGiven = false;
@@ -433,7 +435,7 @@ export function requestHead({ method, path, host, fields, bodyBytes, keepAlive =
     isConnectionGiven ||= name === 'connection';
     if (name === 'transfer-encoding' && bodyBytes === null) continue;
     // Content-Length is always computed from the actual body.
-    if (name !== 'content-length') head += `${name}: ${encodeFieldValue(value)}\r\n`;
+    if (name !== 'content-length') head += `${spellings?.get(name) ?? name}: ${encodeFieldValue(value)}\r\n`;
   }
   if (!isHostGiven) head += `host: ${host}\r\n`;
   if (keepAlive && !isConnectionGiven) head += 'connection: keep-alive\r\n';

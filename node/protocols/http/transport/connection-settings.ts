@@ -3,16 +3,23 @@
 
 import { getCiphers } from 'node:tls';
 import type { Problem, Result } from '../../../base/errors.ts';
+import type { FileReader } from '../../../base/file-reader.ts';
 import type { Trace } from '../../../base/trace/trace.ts';
 import type { LinkOptions } from '../../../plan/http-call-schema.ts';
 import type { TraceContextOptions } from '../../../plan/scenario-types.ts';
 import type { TemplateValues } from '../../../plan/template.ts';
 import type { Recorder } from '../../../stats/stats-types.ts';
-import type { ProxyInit, TlsContext, TlsSettings } from '../../tcp/dial-init.ts';
-import type { FileReader } from '../request-body.ts';
-import { checkTlsOptions, compileUserCertificate, hasUserCertificates, secureContextOf, sharedTlsOptions } from './secure-context.ts';
+import type { ProxyInit, TlsSettings } from '../../tcp/dial-init.ts';
+import {
+  checkTlsOptions,
+  compileUserCertificate,
+  hasUserCertificates,
+  secureContextOf,
+  sharedTlsOptions,
+  type TlsContext,
+} from '../../tls/secure-context.ts';
+import { HAS_OPENSSL_3_5, isHybridGroup, isTls13Cipher, isTls13Group, type TlsOptions } from '../../tls/tls-offer.ts';
 import { handshakeCounter } from './tls-handshakes.ts';
-import { HAS_OPENSSL_3_5, isHybridGroup, isTls13Cipher, isTls13Group, type TlsOptions } from './tls-offer.ts';
 
 export interface ConnectionSettings extends TlsSettings {
   /** Whether a connection may resume the TLS session of the same user's previous one. */
@@ -115,7 +122,7 @@ export function connectionSettingsProblems(
   if (tls.resumption === true && connections === 'shared')
     optionProblems.push(...problem('resumption', 'shared connections would resume the sessions of other users', 'remove one of them'));
   const problems = [...missingFiles(files, fileAccess), ...optionProblems.map((each) => ({ ...each, key: `${keyPrefix}${each.key}` }))];
-  return problems.length > 0 || shared.pfx !== undefined ? problems : tlsFileProblems(shared, fileAccess, keyPrefix);
+  return problems.length > 0 ? problems : tlsFileProblems(shared, fileAccess, keyPrefix);
 }
 
 const problem = (key: string, message: string, hint: string): Problem[] => [
@@ -150,7 +157,10 @@ export function tlsFileProblems(tls: TlsOptions, fileAccess: ScenarioFileAccess,
     checkTlsOptions(tls, (path) => readOrEmpty(fileAccess, path));
     return [];
   } catch (error) {
-    const hint = 'certificates and keys must be PEM files; an encrypted key needs its passphrase';
+    const hint =
+      tls.pfx === undefined
+        ? 'certificates and keys must be PEM files; an encrypted key needs its passphrase'
+        : 'pfx must be a PKCS #12 file, with its password in passphrase; ca, cert and key must be PEM files';
     return [{ code: 'QUILT_TLS_FILES', message: `cannot be used: ${(error as Error).message}`, hint, key: `${keyPrefix}tls` }];
   }
 }

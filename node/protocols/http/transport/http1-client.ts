@@ -1,5 +1,5 @@
 // One HTTP/1.1 connection to an origin, opened on demand and reopened after it closes. A general client library would
-// roughly double the CPU cost of a request (measured by tools/bench/web/http-rate.ts). Like a browser, this client retries
+// roughly double the CPU cost of a request. Like a browser, this client retries
 // a request that raced with the server closing an idle connection. It does not retry a request that the server may have
 // received, because that would execute it twice and hide the failure.
 
@@ -113,7 +113,7 @@ export class Http1Client implements RequestDispatcher, AbortableTransfer, Respon
   }
 
   /** A constant request passes the same header list each time, so its head is serialized only once. */
-  #headOf({ method, path, headers: fields, body }: HttpRequest): string | null {
+  #headOf({ method, path, headers: fields, spellings, body }: HttpRequest): string | null {
     const cached = this.#cachedHead;
     if (body === undefined && cached !== null && cached.fields === fields && cached.path === path && cached.method === method)
       return cached.head;
@@ -122,6 +122,7 @@ export class Http1Client implements RequestDispatcher, AbortableTransfer, Respon
       method,
       path: this.#prefix + path,
       host: this.#host,
+      spellings,
       fields: authorization === undefined ? fields : [...fields, 'proxy-authorization', authorization],
       bodyBytes: body === undefined ? null : bodyBytes(body),
       keepAlive: this.#path.keepAlive,

@@ -10,6 +10,9 @@ export const BUILTIN_HEIGHTS = [180, 360, 720] as const;
 export const builtinHeightOf = (heightMax = 360): (typeof BUILTIN_HEIGHTS)[number] =>
   BUILTIN_HEIGHTS.findLast((each) => each <= heightMax) ?? BUILTIN_HEIGHTS[0];
 
+/** The speech at -26 dBov, which members of verified meetings send in Opus so that their sum does not clip. */
+export const QUIET_SPEECH_FILE = 'speech-quiet.ogg';
+
 export function builtinFileName(codec: ClipCodec, heightMax?: number): string {
   if (codec === 'opus') return 'speech.ogg';
   return `${codec.toLowerCase()}-${builtinHeightOf(heightMax)}p.${codec === 'H264' ? 'h264' : 'ivf'}`;

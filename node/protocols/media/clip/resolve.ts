@@ -5,7 +5,7 @@ import { createHash } from 'node:crypto';
 import type { DerivedFiles, MediaSource } from '../../../api/user-code.ts';
 import { fail, ok, type Problem, type Result } from '../../../base/errors.ts';
 import { BASELINE_PROFILE_IDC, parseProfileLevelId } from '../codec/video/h264-levels.ts';
-import { builtinFileName, MARKED_CODECS, markedSourceOf } from './builtin.ts';
+import { builtinFileName, MARKED_CODECS, markedSourceOf, QUIET_SPEECH_FILE } from './builtin.ts';
 import { conversionCommand, conversionNote, missingFfmpegHint } from './conversion.ts';
 import { decodeClipInfo } from './frame-table.ts';
 import { BUILTIN_CLIP, MARKED_CLIP } from './options.ts';
@@ -32,9 +32,9 @@ function hintFor({ code, hint }: Problem, { file, codecs: [codec] }: ClipRequest
   return code === 'QUILT_MEDIA_MISSING' ? `specify a complete file with ${kindOfCodec(codec)}, or use file: ${BUILTIN_CLIP}` : hint;
 }
 
-function sourceOf({ file, codecs: [codec], height, framesPerSecond }: ClipRequest): MediaSource {
+function sourceOf({ file, codecs: [codec], height, framesPerSecond, isQuiet }: ClipRequest): MediaSource {
   const kind = kindOfCodec(codec);
-  if (file === BUILTIN_CLIP) return { file: builtinFileName(codec, height), isBuiltin: true, kind };
+  if (file === BUILTIN_CLIP) return { file: isQuiet ? QUIET_SPEECH_FILE : builtinFileName(codec, height), isBuiltin: true, kind };
   if (file === MARKED_CLIP) return markedSourceOf(codec, height);
   return { file, isBuiltin: false, kind, framesPerSecond };
 }

@@ -68,6 +68,8 @@ export interface ClipRequest {
   readonly file: string;
   /** The codecs that the caller can send: video codecs, or only `opus`. The built-in clip and a conversion use the first. */
   readonly codecs: readonly [ClipCodec, ...ClipCodec[]];
+  /** Selects the built-in speech at the level of verified meetings. */
+  readonly isQuiet?: boolean | undefined;
   /** The caller signals only the Baseline profile of H.264. */
   readonly isBaselineOnly?: boolean;
   /** Selects the largest size of the built-in clip that is not higher, or else its smallest. Default: 360. */

@@ -3,7 +3,8 @@
 
 import { type MarkCodec, markCodecOf } from '../marks/format.ts';
 import { payloadLevel } from '../marks/level.ts';
-import { canCarryMark, isRecording } from '../marks/payloads.ts';
+import { canCarryMark, contentOf } from '../marks/payloads.ts';
+import type { VoiceContent } from '../marks/recording.ts';
 import type { Voice, VoiceCarrier } from '../marks/voice.ts';
 import type { PacketScript, ScriptPacket } from '../packet-script.ts';
 import type { EngineShared } from './engine-context.ts';
@@ -49,8 +50,8 @@ export class EngineVoice implements VoiceCarrier {
     voice.attach(this);
   }
 
-  get isRecording(): boolean {
-    return isRecording(this.#script);
+  get content(): VoiceContent {
+    return contentOf(this.#script);
   }
 
   isOpen(): boolean {

@@ -13,6 +13,7 @@ import {
   MARK_AMPLITUDE,
   type Mark,
   type MarkCodec,
+  markCodecOf,
   SAMPLES_PER_MS,
   SPOKEN_LEAD_MS,
   SYLLABLE_MS,
@@ -20,6 +21,7 @@ import {
   TONES_HZ,
 } from './format.ts';
 import { OPUS_TONES } from './opus-tones.ts';
+import { quietPayloadsOf, type VoiceContent } from './recording.ts';
 import { SYLLABLES, type Syllable } from './syllables.ts';
 
 const FRAME_MS = 10;
@@ -183,8 +185,26 @@ function withoutNoise(script: PacketScript): PacketScript {
   return toneScript;
 }
 
-/** Whether a member of a verified meeting plays a file. Its generated audio is one repeated packet. */
-export const isRecording = ({ packets }: PacketScript): boolean => packets.length > 1;
+/** Classifies the script of a member of a verified meeting, whose generated audio is one repeated packet. */
+export function contentOf({ packets, isQuiet }: PacketScript): VoiceContent {
+  if (packets.length === 1) return 'tone';
+  return isQuiet ? 'quiet' : 'loud';
+}
+
+const fittedScripts = new WeakMap<PacketScript, PacketScript>();
+
+/** Returns the quiet form of a recording, if it has one. */
+function fittedToMix(script: PacketScript): PacketScript {
+  const codec = markCodecOf(script.codec);
+  const known = fittedScripts.get(script);
+  if (known !== undefined || codec === undefined) return known ?? script;
+  const original = script.packets.map(({ payload }) => payload);
+  const payloads = quietPayloadsOf(codec, original);
+  const packets = payloads?.map((payload, index) => ({ ...(script.packets[index] as ScriptPacket), payload }));
+  const fitted = packets === undefined ? script : { ...script, packets, isQuiet: true };
+  if (payloads !== undefined) fittedScripts.set(script, fitted);
+  return fitted;
+}
 
 /** The tone has no room for a send stamp, so one of this many packets keeps the pattern. */
 const STAMPED_CYCLE_PACKETS = 10;
@@ -213,6 +233,6 @@ function withStampedTone(script: PacketScript): PacketScript {
 
 /** Returns what a member of a meeting sends. The Opus pattern decodes to almost nothing, which would hide a silent mixer. */
 export function audibleScriptOf(script: PacketScript, sendsMarks: boolean): PacketScript {
-  if (sendsMarks) return withoutNoise(script);
+  if (sendsMarks) return contentOf(script) === 'tone' ? withoutNoise(script) : fittedToMix(script);
   return script.codec === 'opus' ? withStampedTone(script) : script;
 }

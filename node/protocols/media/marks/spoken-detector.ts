@@ -75,6 +75,12 @@ function templateOf(samples: Int16Array): Template {
 
 let sharedTemplates: readonly Template[] | undefined;
 
+/** The first call blocks the thread for about as long as a packet lasts, so it should precede the media. */
+export function loadTemplates(): readonly Template[] {
+  sharedTemplates ??= SYLLABLES.map(({ PCMU }) => templateOf(decodeG711('PCMU', Buffer.from(PCMU, 'base64'))));
+  return sharedTemplates;
+}
+
 export class SpokenMarkDetector {
   readonly #onMark: (mark: HeardMark) => void;
   readonly #templates: readonly Template[];
@@ -89,8 +95,7 @@ export class SpokenMarkDetector {
   #best: { readonly mark: HeardMark; readonly block: number; readonly correlation: number } | null = null;
 
   constructor(onMark: (mark: HeardMark) => void) {
-    sharedTemplates ??= SYLLABLES.map(({ PCMU }) => templateOf(decodeG711('PCMU', Buffer.from(PCMU, 'base64'))));
-    this.#templates = sharedTemplates;
+    this.#templates = loadTemplates();
     this.#onMark = onMark;
   }
 

@@ -3,13 +3,13 @@
 
 import { GUARD_MS, MARK_MS, type Mark, type MarkCodec, SPOKEN_LEAD_MS } from './format.ts';
 import { canCarryMark, MarkPayloads, silentPayload } from './payloads.ts';
+import type { VoiceContent } from './recording.ts';
 
 /** The outgoing audio stream of a voice. */
 export interface VoiceCarrier {
   /** Undefined if the codec or the packet time cannot carry marks. */
   readonly markCodec: MarkCodec | undefined;
-  /** Its audio comes from a file, which can have any level and content. */
-  readonly isRecording: boolean;
+  readonly content: VoiceContent;
   /** The stream is being sent and is not muted. */
   isOpen(): boolean;
   takeSoundMs(): number;
@@ -52,8 +52,8 @@ export class Voice {
     return this.isOpen && this.#carrier?.markCodec !== undefined;
   }
 
-  get isRecording(): boolean {
-    return this.#carrier?.isRecording === true;
+  get content(): VoiceContent {
+    return this.#carrier?.content ?? 'tone';
   }
 
   /** Returns how much of the audio since the last call was certainly audible, not counting marks. */

@@ -17,6 +17,8 @@ export class DecoderQueue {
   readonly #coreShare: number;
   /** The time at which the share will have covered all CPU time so far. */
   #coveredAtMs = Number.NEGATIVE_INFINITY;
+  /** How far all decodings together have moved that time beyond their reservations. */
+  #overrunMs = 0;
   #nextStartMs = Number.NEGATIVE_INFINITY;
   #isSpaced = true;
   #last: Promise<unknown> = Promise.resolve();
@@ -30,6 +32,15 @@ export class DecoderQueue {
   reserve(nowMs: number): number {
     this.#coveredAtMs = Math.max(this.#coveredAtMs, nowMs) + START_CPU_MS / this.#coreShare;
     return Math.max(nowMs, this.#coveredAtMs - BURST_CPU_MS / this.#coreShare);
+  }
+
+  /**
+   * Like `reserve`, but the time moves as the decodings before it turn out to cost more than their start. A long line of
+   * streams would otherwise take several times the share.
+   */
+  reserveInLine(nowMs: number): () => number {
+    const startMs = this.reserve(nowMs) - this.#overrunMs;
+    return () => startMs + this.#overrunMs;
   }
 
   /** Returns whether a decoding that can wait may start now. If so, the next one has to wait. */
@@ -53,7 +64,9 @@ export class DecoderQueue {
     return this.enqueue(async () => {
       if (signal.aborted) return null;
       const { result, cpuMs } = await this.#decode(codec, frames, signal);
-      this.#coveredAtMs += (cpuMs ?? 0) / this.#coreShare;
+      const overrunMs = (cpuMs ?? 0) / this.#coreShare;
+      this.#coveredAtMs += overrunMs;
+      this.#overrunMs += overrunMs;
       return result;
     });
   }

@@ -64,9 +64,15 @@ export interface RtcIce {
   readonly hasAllCandidates: boolean;
 }
 
+/** The transport of a BUNDLE group, or of an m-line that is in none. */
+export interface RtcBundle extends RtcIce {
+  /** The positions of its m-lines, in ascending order. */
+  readonly indexes: readonly number[];
+}
+
 export interface RtcDescription extends RtcIce {
-  /** Present if several m-lines are accepted without BUNDLE: the transport of each, by its position. */
-  readonly unbundled?: ReadonlyMap<number, RtcIce> | undefined;
+  /** Present if the accepted m-lines do not all share one transport. */
+  readonly bundles?: readonly RtcBundle[] | undefined;
   /** Whether reduced-size RTCP is allowed (RFC 5506). */
   readonly hasReducedRtcp: boolean;
   readonly sections: readonly RtcSection[];
@@ -101,31 +107,22 @@ export function readRtcDescription(text: string): RtcDescription | RtcSdpRejecti
   if (media.length === 0 || media.some(({ type }) => typeof type !== 'string'))
     return { cause: 'sdp-garbage', detail: 'no m-line, or one that is not "media port protocol formats"' };
   const activeMedia = media.filter((each) => !isRejected(each));
-  const first = activeMedia.find(({ iceUfrag }) => iceUfrag !== undefined) ?? activeMedia[0];
-  if (first === undefined) return { cause: 'sdp-refused', detail: 'every m-line is rejected: does the server support these codecs?' };
-  const ice = readIce(first, activeMedia, lines, session);
+  if (activeMedia.length === 0) return { cause: 'sdp-refused', detail: 'every m-line is rejected: does the server support these codecs?' };
+  const ice = readIce(activeMedia, lines, session);
   if ('cause' in ice) return ice;
-  const groupSizes = lines.filter((line) => line.startsWith('a=group:BUNDLE')).map((line) => line.trim().split(/\s+/).length - 1);
-  // A group of one bundles nothing (RFC 8843, 7.3.2), unless the m-lines have one transport anyway.
-  const hasOneUfrag = activeMedia.every(({ iceUfrag = first.iceUfrag }) => iceUfrag === first.iceUfrag);
-  const isBundled = activeMedia.length === 1 || groupSizes.some((size) => size > 1 || hasOneUfrag);
-  const unbundled = isBundled ? undefined : readUnbundled(lines, session);
-  if (unbundled !== undefined && 'cause' in unbundled) return unbundled;
+  const bundles = readBundles(lines, session);
+  if ('cause' in bundles) return bundles;
   return {
     ...ice,
-    unbundled,
+    bundles: bundles.length > 1 ? bundles : undefined,
     hasReducedRtcp: activeMedia.some(({ rtcpRsize }) => rtcpRsize !== undefined),
     sections: media.map((each, index) => readSection(each, index, session)),
   };
 }
 
-/** Reads the transport that carries the m-lines `carried`. `first` has its parameters, and `lines` its candidates and fingerprints. */
-function readIce(
-  first: SplitMedia,
-  carried: readonly SplitMedia[],
-  lines: readonly string[],
-  session: SplitSession,
-): RtcIce | RtcSdpRejection {
+/** Reads the transport that carries at least one m-line. `lines` has its candidates and fingerprints. */
+function readIce(carried: readonly SplitMedia[], lines: readonly string[], session: SplitSession): RtcIce | RtcSdpRejection {
+  const first = carried.find(({ iceUfrag }) => iceUfrag !== undefined) ?? (carried[0] as SplitMedia);
   const ufrag = String(first.iceUfrag ?? session.iceUfrag ?? '');
   const password = String(first.icePwd ?? session.icePwd ?? '');
   if (ufrag === '' || password === '') return { cause: 'sdp-no-ice', detail: 'no a=ice-ufrag and a=ice-pwd: this is not WebRTC' };
@@ -151,17 +148,39 @@ function readIce(
   };
 }
 
-function readUnbundled(lines: readonly string[], session: SplitSession): Map<number, RtcIce> | RtcSdpRejection {
+/**
+ * Each BUNDLE group has one transport, and so has each m-line outside them (RFC 9143, 7.3). Returns fewer than two if all
+ * m-lines share one.
+ */
+function readBundles(lines: readonly string[], session: SplitSession): RtcBundle[] | RtcSdpRejection {
+  const { media } = session;
+  const groups = lines.filter((line) => line.startsWith('a=group:BUNDLE')).map((line) => new Set(line.split(/\s+/)));
+  const active = media.flatMap((each, index) => (isRejected(each) ? [] : index));
+  const groupOf = (index: number): unknown => groups.find((mids) => mids.has(String(media[index]?.mid ?? index))) ?? index;
+  const parts = [...Map.groupBy(active, groupOf).values()];
+  if (parts.length === 1) return [];
   const starts = lines.flatMap((line, at) => (line.startsWith('m=') ? at : []));
   const sessionLines = lines.slice(0, starts[0]);
-  const transports = new Map<number, RtcIce>();
-  for (const [index, media] of session.media.entries()) {
-    if (isRejected(media)) continue;
-    const ice = readIce(media, [media], [...lines.slice(starts[index], starts[index + 1]), ...sessionLines], session);
-    if ('cause' in ice) return { ...ice, detail: `the ${media.type} m-line is not bundled, and has ${ice.detail}` };
-    transports.set(index, ice);
+  const bundles: RtcBundle[] = [];
+  for (const indexes of parts) {
+    const carried = indexes.map((index) => media[index] as SplitMedia);
+    const ownLines = indexes.flatMap((index) => lines.slice(starts[index], starts[index + 1]));
+    const ice = readIce(carried, [...ownLines, ...sessionLines], session);
+    const [first] = bundles;
+    // A server that bundles may leave an m-line out of its group without giving it another transport.
+    if (groups.length > 0 && first !== undefined && ('cause' in ice || isSameTransport(first, ice)))
+      bundles[0] = { ...first, indexes: [...first.indexes, ...indexes].sort((one, other) => one - other) };
+    else if (!('cause' in ice)) bundles.push({ ...ice, indexes });
+    else if (groups.length > 0) return [];
+    else return { ...ice, detail: `the ${carried[0]?.type} m-line is not bundled, and has ${ice.detail}` };
   }
-  return transports;
+  return bundles;
+}
+
+function isSameTransport(one: RtcIce, other: RtcIce): boolean {
+  const areCandidatesKnown = one.candidates.length > 0 && other.candidates.length > 0;
+  const sharesCandidate = one.candidates.some((line) => other.candidates.includes(line));
+  return one.transport.ufrag === other.transport.ufrag && (sharesCandidate || !areCandidatesKnown);
 }
 
 const isRejected = ({ port, bundleOnly }: SplitMedia): boolean => port === 0 && bundleOnly === undefined;
@@ -245,16 +264,17 @@ function writeTransport({ ufrag, password, fingerprints, setup }: RtcTransport):
  * does the first of each kind, for a peer that declines BUNDLE (the policy `balanced` of RFC 8829, 4.1.1).
  */
 export function writeRtcDescription(description: RtcDescription, sessionId: number, version: number): string {
-  const { transport, sections, unbundled } = description;
+  const { transport, sections, bundles } = description;
   const activeMedia = sections.filter((section) => !section.isRejected);
   const { port, address } = defaultCandidateOf(description.candidates);
   const bundledLines = writeTransport(transport);
   const isOffer = transport.setup === 'actpass';
   let text = `v=0\r\no=- ${sessionId} ${version} IN IP4 127.0.0.1\r\ns=-\r\nt=0 0\r\n${transport.isLite ? 'a=ice-lite\r\n' : ''}`;
-  if (unbundled === undefined) text += `a=group:BUNDLE ${activeMedia.map(({ mid }) => mid).join(' ')}\r\n`;
+  const groups = bundles?.flatMap(({ indexes }) => (indexes.length > 1 ? [sections.filter((_, index) => indexes.includes(index))] : []));
+  for (const group of groups ?? [activeMedia]) text += `a=group:BUNDLE ${group.map(({ mid }) => mid).join(' ')}\r\n`;
   text += 'a=extmap-allow-mixed\r\na=msid-semantic: WMS *\r\n';
   for (const [index, section] of sections.entries()) {
-    const own = unbundled?.get(index);
+    const own = bundles?.find(({ indexes }) => indexes.includes(index));
     const { kind, mid, protocol, formats, codecs, dtmf = [] } = section;
     const types = codecs.flatMap(({ payloadType, repairType }) => (repairType === null ? [payloadType] : [payloadType, repairType]));
     types.push(...dtmf.map(({ payloadType }) => payloadType));
@@ -264,7 +284,9 @@ export function writeRtcDescription(description: RtcDescription, sessionId: numb
     if (section.isRejected) text += 'a=inactive\r\n';
     else if (kind === 'application') text += 'a=sctp-port:5000\r\na=max-message-size:262144\r\n';
     else text += `a=rtcp-mux\r\n${description.hasReducedRtcp ? 'a=rtcp-rsize\r\n' : ''}${writeMedia(section)}`;
-    if (own === undefined && section !== activeMedia.find((each) => !isOffer || each.kind === kind)) continue;
+    const withCandidates =
+      own === undefined ? activeMedia.find((each) => !isOffer || each.kind === kind) : sections[own.indexes[0] as number];
+    if (section !== withCandidates) continue;
     const { candidates, hasAllCandidates } = own ?? description;
     for (const line of candidates) text += `a=${line}\r\n`;
     if (hasAllCandidates) text += 'a=end-of-candidates\r\n';

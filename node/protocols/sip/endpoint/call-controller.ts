@@ -3,7 +3,7 @@
 // the media, and applies the descriptions of the first exchange.
 
 import type { Clock } from '../../../base/clock.ts';
-import { UNANSWERED_MS } from '../../calls/error-reporting.ts';
+import { goodbyeLost, UNANSWERED_MS } from '../../calls/error-reporting.ts';
 import type { CallError, CallListener } from '../../calls/types.ts';
 import { DTMF_RELAY, isPictureFastUpdate } from '../body.ts';
 import type { SipCall, SipCallEvent, SipEventListener, SipLimitReached } from '../types.ts';
@@ -118,7 +118,7 @@ export class SipCallController<Listener extends SipCallListener = SipCallListene
 
   failOverdueBye(): void {
     const detail = this.call.state() === 'ending' ? this.#failIfOverdue('BYE', this.#byeSentMs) : null;
-    if (detail !== null) this.listener?.hangUpUnanswered(detail);
+    if (detail !== null) this.listener?.hangUpFailed(goodbyeLost(detail));
   }
 
   #failIfOverdue(name: string, sentMs: number | null): string | null {
@@ -198,9 +198,11 @@ export class SipCallController<Listener extends SipCallListener = SipCallListene
   #onEnded({ by, reason, responseMs, rejectedWith, limit }: Extract<SipCallEvent, { kind: 'ended' }>, listener: Listener): void {
     const { series } = this.#group;
     if (responseMs !== null) series.requestDuration('BYE').record(responseMs);
-    if (by === 'local' && limit === undefined && (responseMs !== null || !this.#isPeerGone)) {
+    if (limit !== undefined)
+      listener.hangUpFailed({ cause: limit.cause, detail: `the BYE could not be sent: ${limit.detail}`, side: 'generator' });
+    else if (by === 'local' && (responseMs !== null || !this.#isPeerGone)) {
       series.requestFailed('BYE').add(responseMs === null || rejectedWith !== undefined);
-      if (responseMs === null) listener.hangUpUnanswered('no response to BYE');
+      if (responseMs === null) listener.hangUpFailed(goodbyeLost('no response to BYE'));
       if (rejectedWith !== undefined) listener.requestRejected(`bye-status-${rejectedWith}`, `BYE was rejected with ${rejectedWith}`);
     }
     listener.ended(by, reason);

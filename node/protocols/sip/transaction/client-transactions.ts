@@ -3,8 +3,8 @@
 // owner interprets the responses.
 
 import type { Clock } from '../../../base/clock.ts';
+import { CONNECTION_CUT, CUT_CODE } from '../../../base/network-cause.ts';
 import { TimerWheel, type TimerWheelItem, type TimerWheelSlot } from '../../../base/timer-wheel.ts';
-import type { AddressFailure } from '../../dns/address-rotation.ts';
 import type { SipResponse } from '../codec/message.ts';
 import { derivedRequest } from '../derived-request.ts';
 import type { SipRecorder } from '../history.ts';
@@ -59,9 +59,12 @@ export interface SipOutgoingRequest {
 /** The use of one of a host name's addresses. */
 interface AddressAttempt {
   readonly onResponse: () => void;
-  /** Returns true if a transaction to another address has replaced this one. */
-  readonly failOver: (failure: AddressFailure) => boolean;
+  /** Takes the transport error, or null for silence. Returns true if a transaction to another address has replaced this one. */
+  readonly failOver: (error: string | null) => boolean;
 }
+
+/** Users know the system's error codes, but not ours. */
+const reasonOf = (error: string): string => (error === CUT_CODE ? CONNECTION_CUT.example : error);
 
 export class ClientTransaction implements TransactionMachine, TimerWheelItem {
   readonly machine: 'invite-client' | 'other-client';
@@ -238,7 +241,7 @@ export class ClientTransactions {
     const step = transaction.machine === 'invite-client' ? stepInviteClient : stepNonInviteClient;
     const wasFinal = isLingering(transaction);
     const effects = step(transaction, event, atMs, timers);
-    if ((effects & (TIMEOUT | TRANSPORT)) !== 0 && transaction.attempt?.failOver(event === 'timer' ? 'silent' : 'refused')) return;
+    if ((effects & (TIMEOUT | TRANSPORT)) !== 0 && transaction.attempt?.failOver(event === 'timer' ? null : detail)) return;
     const isMoved =
       transaction.machine === 'other-client' && transaction.state === 'completed' && this.#moveToLingering(transaction, transaction.method);
     if (!isMoved) this.#wheel.schedule(transaction, wakeAtMs(transaction));
@@ -257,7 +260,7 @@ export class ClientTransactions {
     if (owner === null || request === null) return;
     if ((effects & PASS_TO_USER) !== 0 && response !== null) owner.onResponse(request, response, atMs);
     if ((effects & TIMEOUT) !== 0) owner.onNoResponse(request, 'timeout', 'no response', atMs);
-    if ((effects & TRANSPORT) !== 0) owner.onNoResponse(request, 'transport', detail, atMs);
+    if ((effects & TRANSPORT) !== 0) owner.onNoResponse(request, 'transport', reasonOf(detail), atMs);
   }
 
   #acknowledge(transaction: ClientTransaction, response: SipResponse, isRetransmission: boolean, atMs: number): void {

@@ -3,13 +3,14 @@
 // half-open connections and keeps idle ones alive. Connection failures are counted.
 
 import { createServer, type Server, type Socket } from 'node:net';
-import { createSecureContext, createServer as createTlsServer } from 'node:tls';
+import { createServer as createTlsServer } from 'node:tls';
 import type { Clock, TimerEntry } from '../../../base/clock.ts';
-import { CONNECTION_CUT } from '../../../base/network-cause.ts';
+import { CUT_CODE } from '../../../base/network-cause.ts';
 import { dial } from '../../tcp/dial.ts';
 import type { TlsInit } from '../../tcp/dial-init.ts';
 import { NodeStream } from '../../tcp/node-stream.ts';
 import type { StreamOpener } from '../../tcp/stream.ts';
+import { defaultSecureContext } from '../../tls/secure-context.ts';
 import type { SipPath, SipPort, SipPortEvents } from '../path.ts';
 import type { SipCountKind, SipLimits, SipTls, SipTransportName } from '../types.ts';
 import { SipConnection } from './connection.ts';
@@ -182,7 +183,7 @@ export class SipConnectionPool {
   }
 
   cut(): void {
-    for (const connection of [...this.#connections.keys()]) connection.end(CONNECTION_CUT.example);
+    for (const connection of [...this.#connections.keys()]) connection.end(CUT_CODE);
   }
 
   async close(): Promise<void> {
@@ -196,12 +197,7 @@ export class SipConnectionPool {
   }
 }
 
-function tlsInitOf({
-  secureContext = { portable: createSecureContext() },
-  isVerified = true,
-  serverName = '',
-  onHandshake,
-}: SipTls = {}): TlsInit {
+function tlsInitOf({ secureContext = defaultSecureContext(), isVerified = true, serverName = '', onHandshake }: SipTls = {}): TlsInit {
   return { settings: { secureContext, isVerified, serverName, onHandshake }, protocols: [] };
 }
 

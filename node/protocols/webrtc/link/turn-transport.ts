@@ -3,9 +3,9 @@
 
 import { isIP } from 'node:net';
 import { read16 } from '../../../base/binary/big-endian.ts';
-import { defaultSecureContext } from '../../http/transport/secure-context.ts';
 import type { NetAddress } from '../../media/udp/udp.ts';
 import type { TlsSettings } from '../../tcp/dial-init.ts';
+import { defaultSecureContext } from '../../tls/secure-context.ts';
 import type { AdmittedServer } from './address-gate.ts';
 import { FramedStream, type FramedStreamListener, type Framing, type StreamContext } from './framed-stream.ts';
 import type { IceBase } from './ports.ts';

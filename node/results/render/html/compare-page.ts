@@ -3,7 +3,7 @@
 
 import { seriesLabel } from '../../../stats/series.ts';
 import { parseSelector } from '../../../stats/threshold-syntax.ts';
-import { formatElapsed } from '../../../stats/units.ts';
+import { formatElapsed, plural } from '../../../stats/units.ts';
 import type { BudgetVerdict } from '../../compare/evaluate.ts';
 import { type ComparedRun, type Difference, isPrimaryStatistic, type RunComparisonResult } from '../../compare/runs.ts';
 import { selectInRuns } from '../../compare/server-selection.ts';
@@ -18,14 +18,14 @@ import {
   comparisonHeadline,
   differenceName,
   differenceTable,
-  isDifferent,
+  notableDifferences,
   verdictCounts,
   withoutBudgeted,
 } from '../view/differences.ts';
 import { outcomeOf } from '../view/outcome.ts';
 import { timeAxis, unitAxis } from './axis.ts';
 import { chart } from './chart.ts';
-import { banner, grid, type HtmlTone, list, modelTable, note, table, titled } from './components.ts';
+import { banner, collapsible, grid, type HtmlTone, list, modelTable, note, table, titled } from './components.ts';
 import { htmlDocument } from './document.ts';
 import type { HtmlContent } from './html.ts';
 
@@ -74,7 +74,8 @@ function curvesOf(runs: readonly ComparedRun[], { key, name, isServer }: Differe
   return selected.map((series) => (series?.kind === 'level' && series.costFactor === undefined ? series.curve : undefined));
 }
 
-function overlays(runs: readonly ComparedRun[], differences: readonly Difference[]): HtmlContent {
+function overlays(runs: readonly ComparedRun[], comparisons: readonly RunComparisonResult[]): HtmlContent {
+  const differences = comparisons.flatMap((comparison) => comparison.differences);
   const x = timeAxis(Math.max(1000, ...runs.map(({ summary }) => summary.run.durationMs)));
   const line = (index: number, stepMs: number, values: readonly (number | null)[], fromMs = 0) => {
     // Blocks shorter than a window are periodically empty, which is not a gap in the data.
@@ -89,7 +90,7 @@ function overlays(runs: readonly ComparedRun[], differences: readonly Difference
   };
   const requestDifferences = differences.filter(({ of }) => of === 'request');
   const others = requestDifferences.length > 0 ? requestDifferences : differences;
-  const changed = differences.filter(isDifferent);
+  const changed = comparisons.flatMap((comparison) => notableDifferences(comparison, null));
   const crowding = changed.filter(({ isServer }) => isServer).slice(SERVER_CHARTS_MAX);
   const relevant = [
     ...changed.filter((each) => !crowding.includes(each)),
@@ -111,11 +112,15 @@ function overlays(runs: readonly ComparedRun[], differences: readonly Difference
   return grid([chart({ title: 'active virtual users', x, y: unitAxis('count'), lines: loads }), ...charts]);
 }
 
-const differencesOf = ({ comparison, budget }: EvaluatedRun, subject: Difference['of'] | 'server'): HtmlContent =>
-  modelTable(
-    differenceTable(withoutBudgeted(comparison, budget).differences.filter((each) => (each.isServer ? 'server' : each.of) === subject)),
-    12,
-  );
+/** Shows the notable differences and each request's main latencies, and folds the other values. */
+function differencesOf({ comparison, budget }: EvaluatedRun, subject: Difference['of'] | 'server'): HtmlContent {
+  const ofSubject = withoutBudgeted(comparison, budget).differences.filter((each) => (each.isServer ? 'server' : each.of) === subject);
+  const notable = notableDifferences(comparison, budget);
+  const isShown = (each: Difference): boolean => notable.includes(each) || (subject === 'request' && isPrimaryStatistic(each));
+  const { shown = [], folded = [] } = Object.groupBy(ofSubject, (each) => (isShown(each) ? 'shown' : 'folded'));
+  const label = `${plural(folded.length, shown.length > 0 ? 'other value' : 'value')}: ${verdictCounts({ ...comparison, differences: folded })}`;
+  return [modelTable(differenceTable(shown), 12), collapsible(label, modelTable(differenceTable(folded)))];
+}
 
 /** By the label of a run, the verdict with which its command exited. A compared run has only the verdict without the gate. */
 export type FinalVerdicts = ReadonlyMap<string, Verdict>;
@@ -143,7 +148,7 @@ export function comparePage(first: ComparedRun, others: readonly EvaluatedRun[],
   const runs = [first, ...others];
   const each = (body: (run: EvaluatedRun) => HtmlContent): HtmlContent =>
     others.map((run) => (others.length === 1 ? body(run) : titled(run.label, body(run))));
-  const differences = others.flatMap(({ comparison }) => comparison.differences);
+  const comparisons = others.map(({ comparison }) => comparison);
   return htmlDocument({
     title: `${runs.at(-1)!.summary.run.scenario} compared`,
     subtitle: `against ${first.label}`,
@@ -153,7 +158,7 @@ export function comparePage(first: ComparedRun, others: readonly EvaluatedRun[],
       { title: 'Requests', body: each((run) => differencesOf(run, 'request')) },
       { title: 'Delivery', body: each((run) => differencesOf(run, 'stream')) },
       { title: 'Servers', body: each((run) => differencesOf(run, 'server')) },
-      { title: 'Over time', body: overlays(runs, differences) },
+      { title: 'Over time', body: overlays(runs, comparisons) },
       { title: 'Metrics', body: each((run) => differencesOf(run, 'metric')) },
       { title: 'Method', body: METHOD.map(note) },
     ],

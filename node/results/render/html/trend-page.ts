@@ -72,6 +72,8 @@ export function trendPage(trend: Trend): string {
   const { servers = { figures: [], steps: [], drifts: [] } } = trend;
   const tone =
     hasRegressed(trend) || trend.unmeasured !== undefined ? 'bad' : runs.length < RUNS_MIN || trend.isNewestLeftOut ? 'warn' : 'good';
+  // With too few runs, no metric was tested for a change.
+  const otherMetrics = runs.length < RUNS_MIN ? 'Metrics' : 'Unchanged metrics';
   const stepRows = steps.map((step) => [runs[step.run]!.label, ...changeCells(step), runs[step.runBefore]!.label]);
   const driftRows = drifts.map((drift) => [formatDriftRange(trend, drift), ...changeCells(drift)]);
   const timeOf = (wallMs: number): string => new Date(wallMs).toISOString().slice(0, 16).replace('T', ' ');
@@ -96,11 +98,11 @@ export function trendPage(trend: Trend): string {
         body: [
           list(serverChangeLines(trend)),
           charts(changedOf(servers), servers),
-          collapsible('Unchanged metrics of the servers', charts(unchangedOf(servers), servers)),
+          collapsible(`${otherMetrics} of the servers`, charts(unchangedOf(servers), servers)),
         ],
       },
       { title: 'Excluded runs', body: longTable(['Run', 'Reason'], excludedRows) },
-      { title: 'Unchanged metrics', body: charts(unchangedOf(trend)) },
+      { title: otherMetrics, body: charts(unchangedOf(trend)) },
       { title: 'Runs', body: longTable(['>Run', 'Build', 'Started (UTC)', 'Location'], runRows) },
     ],
   });

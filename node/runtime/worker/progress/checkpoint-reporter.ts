@@ -21,13 +21,12 @@ const INTERVAL_MS = 500;
 const PAUSE_MS = { perShard: 10, perEndpoint: 0.05 } as const;
 
 export class CheckpointReporter {
-  /** Set once the node is leaving, so that other nodes run what its claims have left. */
-  isHandingOver = false;
   /** Claims that continue on another worker of this node. */
   readonly moving = new Set<ClaimId>();
   readonly #clock: Clock;
   readonly #send: (message: FromWorker) => void;
   readonly #running = new Map<ClaimId, TrackedClaim>();
+  #isLeaving = false;
   #finished: TrackedClaim[] = [];
   #final: WorkerCheckpoint[] = [];
   #timer: TimerEntry | null = null;
@@ -40,6 +39,17 @@ export class CheckpointReporter {
   track(claim: TrackedClaim): void {
     this.#running.set(claim.id, claim);
     if (this.#timer === null) this.#schedule(INTERVAL_MS);
+  }
+
+  /** Other nodes will run what these claims have left. A node that leaves hands over all, including the finished ones. */
+  handOver(ids: readonly ClaimId[] | 'all'): void {
+    if (ids === 'all') this.#isLeaving = true;
+    else for (const id of ids) this.#markYielded(id);
+  }
+
+  #markYielded(id: ClaimId): void {
+    const claim = this.#running.get(id);
+    if (claim !== undefined) claim.shard.progress.yieldedAtMs ??= this.#clock.nowMs() - claim.t0Ms;
   }
 
   end(id: ClaimId, isFinished: boolean): void {
@@ -62,7 +72,7 @@ export class CheckpointReporter {
   #close(claim: TrackedClaim): void {
     const { group, progress } = claim.shard;
     group.closeShard(claim.shard);
-    if (this.moving.delete(claim.id) || this.isHandingOver) group.forgetLeftover(progress.stripe);
+    if (this.moving.delete(claim.id) || progress.yieldedAtMs !== null || this.#isLeaving) group.forgetLeftover(progress.stripe);
     this.#final.push(this.#checkpointOf(claim, true));
   }
 

@@ -19,8 +19,8 @@ export interface WorkDeviation {
 
 export const noDeviation = (): WorkDeviation => ({ repeated: 0, skipped: 0, interrupted: 0, discarded: 0 });
 
-/** The deviation and `isRenumbered`, as 64-bit floats. */
-const HEADER_BYTES = 40;
+/** The deviation, `isRenumbered` and `yieldedAtMs`, as 64-bit floats. */
+const HEADER_BYTES = 48;
 const BYTES_PER_ENDPOINT = 12;
 /** Limits what another node's checkpoint can make a worker allocate. */
 const ENDPOINTS_MAX = 8_000_000;
@@ -35,6 +35,8 @@ export class ShardProgress {
   readonly stripe: Stripe;
   /** Set after a crash, since when the planned iteration numbers may have been used already. */
   isRenumbered = false;
+  /** While the shard moves to a joiner: when it stopped starting work, from T0. */
+  yieldedAtMs: number | null = null;
   /** Whether counted work was done since the last checkpoint. */
   hasChanged = false;
   /** Iterations that have begun and not ended. */
@@ -106,7 +108,8 @@ export class ShardProgress {
 
   /** `deviation` is what the next owner must report in addition to its own findings. */
   encode({ repeated, skipped, interrupted, discarded }: WorkDeviation): Uint8Array {
-    const header = Float64Array.of(repeated, skipped, interrupted + this.inFlight, discarded, Number(this.isRenumbered));
+    const counts = [repeated, skipped, interrupted + this.inFlight, discarded];
+    const header = Float64Array.of(...counts, Number(this.isRenumbered), this.yieldedAtMs ?? -1);
     const parts = [header, ...[this.#stages, this.#iterations, this.#numbers].map((column) => column.subarray(0, this.#length))];
     const bytes = Buffer.concat(parts.map(({ buffer, byteLength }) => new Uint8Array(buffer, 0, byteLength)));
     return new Uint8Array(deflateRawSync(bytes, { level: constants.Z_BEST_SPEED }));
@@ -118,7 +121,8 @@ export class ShardProgress {
     const buffer = inflated(data);
     const length = (buffer.byteLength - HEADER_BYTES) / BYTES_PER_ENDPOINT;
     if (length < 0 || !Number.isInteger(length)) return null;
-    const [repeated = 0, skipped = 0, interrupted = 0, discarded = 0, isRenumbered] = new Float64Array(buffer.slice(0, HEADER_BYTES));
+    const header = new Float64Array(buffer.slice(0, HEADER_BYTES));
+    const [repeated = 0, skipped = 0, interrupted = 0, discarded = 0, isRenumbered, yieldedAtMs = -1] = header;
     if (![repeated, skipped, interrupted, discarded].every((count) => Number.isSafeInteger(count) && count >= 0)) return null;
     const columns = new Uint32Array(buffer, HEADER_BYTES);
     this.#stages = columns.slice(0, length);
@@ -126,6 +130,7 @@ export class ShardProgress {
     this.#numbers = columns.slice(2 * length);
     this.#length = length;
     this.isRenumbered = isRenumbered === 1;
+    this.yieldedAtMs = yieldedAtMs >= 0 ? yieldedAtMs : null;
     return { repeated, skipped, interrupted, discarded };
   }
 

@@ -28,6 +28,10 @@ export class WorkCounters {
     this.#recorder.counter(METRIC.partial).add(1);
   }
 
+  recordMovePause(pauseMs: number): void {
+    this.#recorder.trend(METRIC.movePause).record(pauseMs);
+  }
+
   countDeviation(deviation: WorkDeviation): void {
     for (const [outcome, count] of Object.entries(deviation))
       if (count > 0) this.#recorder.counter(METRIC.restartWork, { outcome, unit: outcome === 'discarded' ? 'row' : this.#unit }).add(count);

@@ -32,3 +32,23 @@ it('keeps the young generation from growing until the limit is lifted', () => {
   expect(limited).toBeLessThanOrEqual(32);
   expect(lifted).toBeGreaterThan(32);
 });
+
+const threadScript = `
+import { setFlagsFromString } from 'node:v8';
+import { Worker } from 'node:worker_threads';
+import { limitYoungGeneration } from ${JSON.stringify(moduleUrl)};
+limitYoungGeneration({ after: () => () => {} }, new Promise(() => {}));
+// This is the state in which the main thread has reached its limit.
+setFlagsFromString('--semi-space-growth-factor=1');
+const source = \`
+import { getHeapSpaceStatistics } from 'node:v8';
+const { space_used_size, space_available_size } = getHeapSpaceStatistics().find(({ space_name }) => space_name === 'new_space');
+console.log(Math.round((space_used_size + space_available_size) / 2 ** 20));
+\`;
+new Worker(source, { eval: true, resourceLimits: { maxYoungGenerationSizeMb: 48 } });
+`;
+
+it('gives a later thread a semi-space of the full size, because it cannot grow', () => {
+  const megabytes = execFileSync(process.execPath, ['--input-type=module', '--eval', threadScript], { encoding: 'utf8' });
+  expect(Number(megabytes)).toBe(8);
+});

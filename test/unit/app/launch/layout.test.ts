@@ -2,8 +2,10 @@
 // minimum number of instances.
 
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { cloudType as aws } from '../../../../bootstrap/clouds/aws/index.ts';
 import { parseLaunchRequests } from '../../../../bootstrap/launch-request.ts';
 import { capacityShortfall, tooSmallProblem } from '../../../../node/app/launch/capacity.ts';
+import { committeeRequests } from '../../../../node/app/launch/committee.ts';
 import { costLines, costOfLaunch, type LaunchedPlan } from '../../../../node/app/launch/cost.ts';
 import { plannedMembersOf } from '../../../../node/app/launch/instance-mix.ts';
 import { committeeOf, type LayoutFlags, layoutLines, planLayout } from '../../../../node/app/launch/layout.ts';
@@ -18,7 +20,7 @@ function unwrap<Value>(result: Result<Value>): Value {
   return result.value;
 }
 
-/** The plan's shards are replaced by one for each entry of `needs`. */
+/** The plan's shards are replaced by one for each entry of `needs`, and its group declares no lower cost. */
 async function planFor(hold: string, needs: readonly { cores: number; region?: string }[] = [{ cores: 1 }]): Promise<LaunchedPlan> {
   const text = `name: layout
 targets: { api: 'http://127.0.0.1:1' }
@@ -34,7 +36,8 @@ groups:
     const constraints: Record<string, string> = region === undefined ? {} : { region };
     return { ...plan.shards[0]!, id, costMillicores: cores * 1000, constraints };
   });
-  return { scenario, plan: { ...plan, shards } };
+  const groups = scenario.groups.map((group) => ({ ...group, costMillicores: Number.POSITIVE_INFINITY }));
+  return { scenario: { ...scenario, groups }, plan: { ...plan, shards } };
 }
 
 const short = await planFor('1m');
@@ -51,6 +54,14 @@ describe('the committee', () => {
     expect(committeeFor('aws:us-east-1:c7i.large=51', { committee: 0 })).toEqual([]);
     expect(committeeFor('aws:us-east-1:c7i.large=51', { host: 'h' })).toEqual([]);
     expect(committeeFor('aws:us-east-1:c7i.4xlarge=2', { committee: 3 })).toEqual(['3 us-east-1 c7i.large on-demand']);
+  });
+
+  it.each([
+    ['t3.large', 't3.medium'],
+    ['t3.small', 't3.small'],
+    ['c7g.4xlarge', 'c7g.large'],
+  ])('of %s instances runs on %s', (loadType, memberType) => {
+    expect(committeeFor(`aws:us-east-1:${loadType}=1`, { committee: 1 })).toEqual([`1 us-east-1 ${memberType} on-demand`]);
   });
 
   it.each([
@@ -191,13 +202,19 @@ describe('--min-nodes', () => {
     expect(layoutOf(on, { minNodes: { count: 21 } }, planned)).toMatchObject(rejection('QUILT_MIN_NODES', 'expects only 20'));
   });
 
+  it('can be overridden even if the instances lack a label', async () => {
+    const planned = await planFor('1m', [{ cores: 1, region: 'elsewhere' }]);
+    expect(layoutOf(on, { minNodes: { count: 1 } }, planned)).toMatchObject(rejection('QUILT_MIN_NODES', 'not even all'));
+    expect(layoutOf(on, { minNodes: { count: 1 }, allowOverload: true }, planned).ok).toBe(true);
+  });
+
   it('checks region-constrained load against the instances in that region', async () => {
     const planned = await planFor('1m', [{ cores: 8 }, { cores: 32, region: 'us-west-2' }]);
     expect(layoutOf(on, { minNodes: { count: 9 } }, planned).ok).toBe(true);
     expect(layoutOf(on, { minNodes: { count: 8 } }, planned)).toMatchObject(
       rejection('QUILT_MIN_NODES', '32.00 cores on instances with region=us-west-2'),
     );
-    expect(capacityShortfall(planned.plan, requestsOf('aws:us-east-1:c7i.xlarge=10 aws:us-west-2:c7i.large=7'), {})).toContain(
+    expect(capacityShortfall(planned, requestsOf('aws:us-east-1:c7i.xlarge=10 aws:us-west-2:c7i.large=7'), {})).toContain(
       'region=us-west-2',
     );
   });
@@ -231,12 +248,33 @@ describe('an estimate of 9 cores', () => {
   it.each([
     ['aws:us-east-1:c7i.large=2', {}, 'QUILT_TOO_SMALL'],
     ['aws:us-east-1:c7i.large=2', { allowOverload: true }, undefined],
+    ['aws:us-east-1:c7i.large=2', { ignoreChecks: true }, undefined],
+    ['aws:us-east-1:c7g.large=2', {}, undefined],
     ['aws:us-east-1:c7i.large=3', {}, undefined],
     ['local:eu:c1=1', {}, undefined],
     ['openstack:one:m1=1', {}, undefined],
   ])('on %s with %o has the problem %s', async (on, flags, code) => {
-    const { plan } = await planFor('1m', [{ cores: 9 }]);
-    expect(tooSmallProblem(plan, requestsOf(on), flags)?.code).toBe(code);
+    expect(tooSmallProblem(await planFor('1m', [{ cores: 9 }]), requestsOf(on), flags)?.code).toBe(code);
+  });
+});
+
+describe('a load that only its TLS handshakes make too large', () => {
+  const text = `name: handshakes
+groups:
+  visitors:
+    type: http
+    load: { endpoints: 2000, shape: [{ ramp: 100%, over: 1s }, { hold: 1m }] }
+    behavior: { baseUrl: 'https://127.0.0.1:1', think: 100ms, keepAlive: false, requests: [{ url: / }] }
+`;
+
+  it.each([
+    ['aws:us-east-1:c7i.large=1', {}, 'the instances are too small'],
+    ['aws:us-east-1:c7i.large=20', { minNodes: { count: 1 } }, '--min-nodes allows a start with 1 instance'],
+  ])('gets a warning on %s with %o', async (on, flags, warning) => {
+    const { scenario } = unwrap(await readScenario({ text, file: 'handshakes.yaml', folder: '.', variables: {} }));
+    const planned = { scenario, plan: makePlan(scenario) };
+    expect(tooSmallProblem(planned, requestsOf(on), {})).toBeNull();
+    expect(layoutLines(unwrap(layoutOf(on, flags, planned))).at(-1)).toContain(`warning: ${warning}`);
   });
 });
 
@@ -293,5 +331,51 @@ describe('addresses and source ranges', () => {
     expect(layoutOf(`${restricted} aws:r:u=1`)).toMatchObject(rejection('QUILT_LAUNCH_NETWORK', 'share a firewall'));
     expect(layoutOf(restricted, { committee: 1 })).toMatchObject(rejection('QUILT_LAUNCH_NETWORK', 'not known in advance'));
     expect(layoutOf(`${restricted},address=none`, { committee: 3 }).ok).toBe(true);
+    expect(unwrap(layoutOf(restricted, { committee: 1, ignoreChecks: true })).warnings).toEqual([expect.stringContaining('allow-from')]);
+  });
+});
+
+describe('existing addresses', () => {
+  const addresses = [1, 2, 3, 4, 5].map((octet) => `192.0.2.${octet}`);
+  const settingsOf = (list: readonly string[]): string => list.map((address) => `,address=${address}`).join('');
+
+  it('stay with the load instances, one each, also if they are split by their disks', async () => {
+    const on = `aws:us-east-1:c7i.large=5${settingsOf(addresses)}`;
+    const { requests } = unwrap(layoutOf(on, { committee: 1 }, await planFor('100h')));
+    expect(requests.map(({ count, settings }) => [count, settings?.address, settings?.existingAddresses])).toEqual([
+      [2, 'reserved', addresses.slice(0, 2)],
+      [3, 'reserved', addresses.slice(2)],
+      [1, undefined, undefined],
+    ]);
+  });
+
+  it('lead to a new floating IP for a committee on OpenStack', () => {
+    const { requests } = unwrap(layoutOf('openstack:one:m1=1,address=192.0.2.1', { committee: 1 }));
+    expect(committeeOf(requests).map(({ settings }) => settings)).toEqual([{ address: 'reserved' }]);
+  });
+
+  it('are distributed over the members of --seed-on', async () => {
+    const { requests } = unwrap(layoutOf('aws:r:t=1', { seedOn: [`aws:r:t=3${settingsOf(addresses)}`] }));
+    const context = {
+      clouds: { typeOf: () => aws },
+      runId: 'r1',
+      flags: { meshPort: 4001 },
+      lifeMs: 1000,
+      sha256: '0'.repeat(64),
+      extraJoinArgs: [],
+    };
+    const members = unwrap(await committeeRequests(context, committeeOf(requests), { waitMs: 1000 }));
+    expect(members.map(({ request }) => request.existingAddresses)).toEqual(addresses.slice(0, 3).map((address) => [address]));
+  });
+
+  it('cannot be named twice', () => {
+    const on = 'aws:r:t=1,address=192.0.2.1';
+    expect(layoutOf(on, { seedOn: [on] })).toMatchObject(rejection('QUILT_LAUNCH_ADDRESS', '192.0.2.1 of aws r'));
+  });
+
+  it('let a public committee admit only the swarm', () => {
+    const layoutFor = (range: string) => layoutOf('aws:r:t=1,address=192.0.2.1', { seedOn: [`aws:r:t=1,allow-from=${range}`] });
+    expect(layoutFor('192.0.2.0/24').ok).toBe(true);
+    expect(layoutFor('198.51.100.0/24')).toMatchObject(rejection('QUILT_LAUNCH_NETWORK', 'outside it'));
   });
 });

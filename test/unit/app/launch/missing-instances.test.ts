@@ -4,6 +4,7 @@ import { afterEach, expect, it, vi } from 'vitest';
 import type { BundleServer } from '../../../../bootstrap/bundle/server.ts';
 import type { Instance } from '../../../../bootstrap/cloud.ts';
 import type { FleetPart } from '../../../../bootstrap/fleet-record.ts';
+import { watchHostAddress } from '../../../../node/app/launch/detect-host.ts';
 import {
   consoleCommands,
   diagnoseMissingInstances,
@@ -86,4 +87,36 @@ it('reports while the instances still exist and again at the end, but not after 
   aborted.end('forming', 1);
   vi.advanceTimersByTime(600_000);
   expect([aborted.lines(), printed.length]).toEqual([[], 2]);
+});
+
+it.each([
+  { title: 'says at once that this machine has lost the address', host: '10.8.0.2', phase: 'forming', warnings: 1 },
+  { title: 'does so for an IPv6 address too', host: '[fd00::2]', phase: 'forming', warnings: 1 },
+  { title: 'ignores an address that was never its own, as behind NAT', host: '203.0.113.9', phase: 'forming', warnings: 0 },
+  { title: 'ignores a new address once the run has formed', host: '10.8.0.2', phase: 'running', warnings: 0 },
+])('$title', ({ host, phase, warnings }) => {
+  vi.useFakeTimers();
+  let addresses = ['10.8.0.2', 'fd00::2'];
+  const hasLostHost = watchHostAddress(host, (address) => addresses.includes(address));
+  const watcher = watchInstanceJoins({
+    node: { status: () => ({ phase, node: 'seed', nodes: [] }) } as unknown as NodeProcess,
+    server: { port: 4002, counters: () => bundle } as unknown as BundleServer,
+    parts: [],
+    instances: [{ id: '7f' }] as unknown as readonly Instance[],
+    host,
+    meshPort: 4001,
+    hasLostHost,
+  });
+  const printed: string[] = [];
+  watcher.watch((text) => printed.push(text));
+  vi.advanceTimersByTime(20_000);
+  expect(printed).toEqual([]);
+  addresses = ['10.8.0.3'];
+  const expected = Array(warnings).fill(expect.stringContaining(`this machine no longer has the address ${host}`));
+  vi.advanceTimersByTime(5000);
+  expect(printed).toEqual(expected);
+  vi.advanceTimersByTime(60_000);
+  expect(printed).toEqual(expected);
+  watcher.end('forming', 0);
+  if (warnings > 0) expect(watcher.lines()).toEqual(expected);
 });

@@ -40,6 +40,7 @@ function createObserver(overrides: Partial<ObserveInit> = {}) {
     },
     record: { runId: 'r1', expiresWallMs: clock.wallMs() + 2 * HOUR_MS, places: [{ cloud: 'aws', region: 'us-east-1' }] },
     committee: MEMBERS.map((id) => ({ cloud: 'aws', region: 'us-east-1', id })),
+    isOverdue: () => false,
     flags: {},
     runFolder: 'no-such-folder',
     ...overrides,
@@ -133,6 +134,23 @@ describe('a disconnected observer', () => {
     expect(givenUp).toEqual([]);
     await clock.advance(15_000);
     expect(givenUp).toEqual([{ exit: 'quorumLost', message: expect.stringContaining('all load instances have terminated') }]);
+  });
+
+  it('gives up on hung instances once the run is overdue', async () => {
+    let isOverdue = false;
+    const { clock, givenUp } = createObserver({ isOverdue: () => isOverdue });
+    await clock.advance(10 * 60_000);
+    expect(givenUp).toEqual([]);
+    isOverdue = true;
+    await clock.advance(15_000);
+    expect(givenUp).toEqual([{ exit: 'quorumLost', message: expect.stringContaining('past its planned end') }]);
+  });
+
+  it('does not give up on an overdue run while this machine is offline', async () => {
+    const { clock, world, givenUp } = createObserver({ isOverdue: () => true });
+    world.isOnline = false;
+    await clock.advance(10 * 60_000);
+    expect(givenUp).toEqual([]);
   });
 
   it('stops waiting at Ctrl-C', async () => {

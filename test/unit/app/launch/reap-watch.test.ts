@@ -94,6 +94,9 @@ it('terminates expired runs on each scan, and no others', async () => {
   const messages = await runScans(clouds, 3, () => seen.push([...runIdsOf(clouds.one), ...runIdsOf(clouds.two)]));
   expect(seen).toEqual([['rold', 'rsoon', 'rlong'], ['rsoon', 'rlong'], ['rlong']]);
   expect(messages[0]).toContain('run rold: nothing is left in one here');
+  expect(messages[0]).toContain(
+    'run rold: its instances were terminated without fetching its report: this computer does not have its run folder',
+  );
   expect(messages[1]).toContain('run rsoon: nothing is left in one here');
   expect(messages.flat().filter((line) => line.startsWith('run rlong is skipped'))).toHaveLength(3);
 });

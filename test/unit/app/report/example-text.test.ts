@@ -35,5 +35,8 @@ it('shows the senders, who heard whom, and the delay around the error', () => {
 
 it("offers the speaker's call in the list and the summary", () => {
   expect(exampleListLines([example], false).join()).toContain('Call-ID call-1 of phones-1');
-  expect(causeExamplesOf([{ ...example, culprits: [] }, example])).toMatchObject([{ identifier: { value: 'call-0' }, culprit: SPEAKER }]);
+  expect(causeExamplesOf([{ ...example, culprits: [] }, example])).toMatchObject([
+    { identifier: { value: 'call-0' }, culprit: SPEAKER },
+    { identifier: { value: 'call-0' } },
+  ]);
 });

@@ -14,6 +14,7 @@ import { openRunFolder, RUN_FILES } from '../../../../node/runtime/run-folder.ts
 import { encodeWindow } from '../../../../node/stats/window-codec.ts';
 import { sampleFacts } from '../../../support/results/sample-run.ts';
 import { makeWindow } from '../../../support/results/windows.ts';
+import { unwrap } from '../../../support/unwrap.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'quilt-report-'));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
@@ -81,6 +82,38 @@ describe('report', () => {
     const running = { kind: 'phase', body: { phase: 'running', atSwarmMs: 16_400 } };
     writeFileSync(join(path, RUN_FILES.entries), `${JSON.stringify(running)}\n{"kind":"pha`);
     expect(await durationOf()).toBe(6600);
+  });
+
+  it('names the nodes that a coordinator had declared lost in a run without a verdict', async () => {
+    const path = join(folder, 'lost');
+    const nodes = ['lost', 'left', 'returned', 'wrongly-accused', 'healthy'];
+    const run = openRunFolder(path);
+    for (const node of nodes)
+      for (let number = 1; number <= (node === 'lost' ? 2 : 20); number++)
+        run.appendWindows(node, [{ number, payload: encodeWindow(makeWindow({ number, load: load([`${nodes.indexOf(node)}.0`]) })) }]);
+    run.close();
+    const member = (node: string) => ({ node, capabilities: { labels: { name: `${node}-host` } } });
+    const first = (seq: number) => ({ author: 'first', seq });
+    const down = (...silent: [string, number][]) => silent.map(([node, silentMs]) => ({ node, silentMs }));
+    const entries = [
+      ...nodes.map((author) => ({ author, seq: 1, kind: 'hello', body: {} })),
+      { ...first(1), kind: 'roster', body: { term: 1, previous: null, add: nodes.map(member) } },
+      { ...first(2), kind: 'down', body: { term: 1, previous: first(1), nodes: down(['lost', 9000], ['left', -1], ['returned', 9000]) } },
+      { author: 'second', seq: 1, kind: 'roster', body: { term: 2, previous: first(2), add: [member('returned')] } },
+      // The successor never received this decision, so it is void.
+      { ...first(3), kind: 'down', body: { term: 1, previous: first(2), nodes: down(['wrongly-accused', 9000]) } },
+    ];
+    writeFileSync(join(path, RUN_FILES.entries), `${entries.map((entry) => JSON.stringify(entry)).join('\n')}\n{"kind":"down","bo`);
+    const { summary } = unwrap(await rebuildReport(path));
+    expect(Object.fromEntries(summary.nodes.map(({ name, state }) => [name, state]))).toEqual({
+      'lost-host': 'lost',
+      'left-host': 'left',
+      'returned-host': 'finished',
+      'wrongly-accused-host': 'finished',
+      'healthy-host': 'finished',
+    });
+    expect(summary.verdict.reasons.find(({ code }) => code === 'nodes-lost')?.message).toMatch(/^1 of 5 nodes was lost/);
+    expect(summary.verdict.reasons.filter(({ level }) => level !== 'note').map(({ code }) => code)).toEqual(['coordinator-lost']);
   });
 
   it('limits the planned peak to the part of the plan before an early end', () => {

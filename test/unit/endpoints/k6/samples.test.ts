@@ -39,7 +39,7 @@ function convert(text: string, { given = {} as K6Thresholds, segment = 0, chunkB
   for (let at = 0; at < bytes.length; at += chunkBytes) push(bytes.toString('latin1', at, at + chunkBytes));
   for (const [scenario, totals] of recorder.iterations)
     reportDrops(scenario, totals, false, ({ side, cause }) => errors.push(`${side} ${cause}`));
-  const series = [...statistics.snapshot().series, ...recorder.takeGauges({})];
+  const series = [...statistics.snapshot().series, ...recorder.takeSeries({})];
   const byLabel = Object.fromEntries(series.map(({ metric, tags, data }) => [seriesLabel(metric, tags), data]));
   return { series, byLabel, errors, responses, thresholds, metrics: metricsOf(options) };
 }

@@ -116,7 +116,7 @@ describe('in a call', () => {
     const harness = await inCall({ behavior: { do: [{ talk: '1s' }, { rejoin: '2s' }] } });
     const [first] = harness.calls;
     await harness.advance(4500);
-    first?.callListener.hangUpUnanswered('no answer to BYE');
+    first?.callListener.hangUpFailed({ cause: 'goodbye-lost', detail: 'no answer to BYE', side: 'target' });
     first?.callListener.ended('local', '');
     expect(harness.transcript.slice(-3)).toEqual([
       '2200 call 1: media close',

@@ -1,7 +1,9 @@
 // Healthy bridges must never be accused, and broken ones must fail with the right cause, for every seed.
 
 import { describe, expect, it } from 'vitest';
-import { type MeetingOptions, MeetingSimulation, mixMinus, type Route } from '../../../support/meeting-simulation.ts';
+import type { VoiceContent } from '../../../../node/protocols/media/marks/recording.ts';
+import { SLOT_MS } from '../../../../node/protocols/meetings/schedule.ts';
+import { type MeetingOptions, MeetingSimulation, mixMinus, type Route, type SimulatedCaller } from '../../../support/meeting-simulation.ts';
 
 const SEEDS = [1, 2, 3];
 const FIFTY = { meetings: 1, size: 50 };
@@ -18,6 +20,16 @@ const echo: Route = (speaker, listener) => speaker === listener;
 const withoutFirst = within(({ seat }) => seat !== 0);
 const afterPrompts = within((speaker, listener, nowMs) => nowMs - Math.max(speaker.joinedMs, listener.joinedMs) > 4500);
 const nextTwoOfEight = within((speaker, listener) => (speaker.seat - listener.seat + 8) % 8 <= 2);
+
+/** A bridge that passes one speaker, and switches to another only after that one has talked alone for 1.5 s. */
+function slowSwitch(route: Route = mixMinus): MeetingOptions {
+  const mutedMs = new Map<SimulatedCaller, number>();
+  return {
+    turnMs: 8000,
+    act: (caller, { clock }) => void (caller.isMuted && mutedMs.set(caller, clock.nowMs())),
+    route: (speaker, listener, nowMs) => nowMs - (mutedMs.get(speaker) ?? 0) > 1500 + SLOT_MS && route(speaker, listener, nowMs),
+  };
+}
 
 type Act = NonNullable<MeetingOptions['act']>;
 const churn: Act = (caller, simulation) => {
@@ -94,6 +106,21 @@ describe('a healthy bridge', () => {
       }
   });
 
+  it.each([2, 3, 6])('may switch slowly between %i speakers who take turns', async (size) => {
+    for (const run of await simulate(60, { size, ...slowSwitch() })) {
+      expect([run.errors, run.lostStreams]).toEqual([[], 0]);
+      expect(run.total('meeting_listeners', 'verified')).toBe(run.scores.length);
+    }
+  });
+
+  it.each([2, 3, 8])('is not silent to meetings of %i if it removes the default tone, even outside the sample', async (size) => {
+    const route = within(() => ({ removesTones: true }));
+    for (const run of await simulate(45, { meetings: 48 / size, size, codec: 'opus', route, hasOnlyTones: true })) {
+      expect(run.errors).toEqual([]);
+      expect(run.total('meeting_listeners', 'not-sampled')).toBeGreaterThan(10);
+    }
+  });
+
   it('has no echo counted when members leave right after their marks', async () => {
     const act: Act = (caller, simulation) => {
       const { rng, clock } = simulation;
@@ -158,6 +185,10 @@ describe('a broken bridge', () => {
     ['a shared room', 'crosstalk', 15, { route: (speaker, listener) => speaker !== listener, marksMax: 2 }],
     ['an echo', 'own-echo', 15, { route: (speaker, listener) => speaker.meeting === listener.meeting }],
     ['2.2 s of delay', 'audio-late', 15, { route: within(() => ({ delayMs: 2200 })) }],
+    ['5 s of delay', 'audio-late', 25, { route: within(() => ({ delayMs: 5000 })) }],
+    ['5 s of delay for two', 'audio-late', 25, { size: 2, route: within(() => ({ delayMs: 5000 })) }],
+    ['5 s of delay for 50', 'audio-late', 25, { ...FIFTY, route: within(() => ({ delayMs: 5000 })) }],
+    ['7 s of delay after a greeting', 'audio-late', 25, { route: within(() => ({ delayMs: 7000 })), hasMusic: true }],
     ['one late speaker', 'audio-late', 20, { route: within(({ seat }) => ({ delayMs: seat === 0 ? 1500 : 40 })) }],
     ['a quiet speaker', 'audio-quiet', 20, { route: within(({ seat }) => seat !== 0 || { gain: 0.01, noiseRatio: 0.5 }) }],
     [
@@ -194,6 +225,23 @@ describe('a broken bridge', () => {
     for (const run of await simulate(seconds, { meetings: 1, size: 12, route })) {
       expect(run.causes).toEqual(['audio-choppy']);
       expect(run.lostStreams).toBe(run.errors.length);
+    }
+  });
+
+  it('is silent to every listener, in the sample or not', async () => {
+    for (const run of await simulate(15, { meetings: 16, codec: 'opus', route: nothing }))
+      expect(run.errors.map(({ cause }) => cause)).toEqual(Array(48).fill('audio-silent'));
+  });
+
+  it('is reported as silent at first if its audio then arrives on time', async () => {
+    for (const run of await simulate(20, { route: within((_from, _to, nowMs) => nowMs > 10_000) }))
+      expect(run.causes).toContain('audio-silent');
+  });
+
+  it('fails if it switches slowly and leaves a speaker out', async () => {
+    for (const run of await simulate(70, { ...slowSwitch(withoutFirst), hasMusic: true })) {
+      expect(run.causes).toContain('speaker-missing');
+      expect(run.lostStreams).toBeGreaterThanOrEqual(run.scores.length / 3);
     }
   });
 
@@ -251,6 +299,17 @@ it.each<[string, MeetingOptions]>([
     expect(run.total('meeting_listeners', outcome)).toBe(run.scores.length);
     expect([run.errors, run.lostStreams, run.total('ep_delivered', 'true'), run.total('ep_streams', 'waiting')]).toEqual([[], 0, 0, 0]);
   }
+});
+
+it.each<[VoiceContent, string, Route, boolean]>([
+  ['quiet', 'works', mixMinus, false],
+  ['quiet', 'removes tones', within(() => ({ removesTones: true })), true],
+  ['loud', 'works', mixMinus, true],
+])('decides whether a %s recording pauses on a bridge that %s', async (playing, _name, route, isPaused) => {
+  const callers = new Set<SimulatedCaller>();
+  const act: Act = (caller) => void callers.add(Object.assign(caller, { playing }));
+  for (const run of await simulate(20, { size: 5, route, act })) expect(run.errors).toEqual([]);
+  expect(new Set(callers.values().map(({ pauses }) => pauses > 0))).toEqual(new Set([isPaused]));
 });
 
 it('decodes a sample of the Opus listeners', async () => {

@@ -2,6 +2,7 @@
 // the bridge forwards the videos or composes them.
 
 import { describe, expect, it } from 'vitest';
+import { DecoderQueue } from '../../../../node/protocols/media/pictures/decoder-queue.ts';
 import { VideoLedger } from '../../../../node/protocols/meetings/video-ledger.ts';
 import type { VideoCause, ViewerOutcome } from '../../../../node/stats/metrics/meeting-video-metrics.ts';
 import { parseMeetings } from '../../../support/meeting-simulation.ts';
@@ -105,6 +106,43 @@ describe.each(['forwarded', 'composed'])('%s video', (mode) => {
   it('does not blame the bridge for lost reports', async () => {
     expect((await run({ reportLoss: 0.05 })).errors).toEqual([]);
   });
+});
+
+describe('a bridge that follows the speaker, with a member that has no camera', () => {
+  const hasCamera = (seat: number): boolean => seat !== 0;
+  const run = (options: VideoOptions) =>
+    simulateVideo(SEED, { view: 'speaker', hasCamera, isCameraOn: ({ seat }) => hasCamera(seat), ...options }).run(60);
+  const showingTalker: Layout = (others) => others.filter(({ sender }) => !sender.isMuted);
+  const stopping: Layout = (others, { nowMs }) => (nowMs < 15_000 ? others.slice(-1) : []);
+
+  it.each<[string, VideoOptions]>([
+    ['that member is muted', { act: (caller) => (caller.isMuted = caller.seat === 0) }],
+    ['the members take turns', { turnMs: 10_000 }],
+  ])('fails if its video stops and %s', async (_, options) => {
+    const simulation = await run({ ...options, layout: stopping });
+    expect(simulation.errors.length).toBeGreaterThanOrEqual(4);
+  });
+
+  it('passes if it shows nobody during the turn of that member', async () => {
+    const layout: Layout = (others, scene) => (scene.viewer.isMuted ? showingTalker(others, scene) : [{ sender: scene.viewer }]);
+    expect((await run({ turnMs: 10_000, layout })).errors).toEqual([]);
+  });
+
+  it('is unverified if its video stops while that member keeps talking', async () => {
+    const simulation = await run({ layout: stopping });
+    expect(simulation.total('meeting_viewers', 'no-sender')).toBe(4);
+  });
+});
+
+it('keeps a long line of viewers within the share of their decoder', async () => {
+  const queue = new DecoderQueue(async () => ({ result: null, cpuMs: 250 }), 0.05);
+  let startMs = 0;
+  for (const turn of Array.from({ length: 50 }, () => queue.reserveInLine(0))) {
+    startMs = turn();
+    await queue.decode('VP8', [], new AbortController().signal);
+  }
+  // Each decoding also costs 150 ms to start.
+  expect((50 * 400) / startMs).toBeCloseTo(0.05, 2);
 });
 
 it('expects no more forwarded videos than a viewer subscribes to', async () => {

@@ -76,6 +76,19 @@ it('rebuilds a run whose coordinator was killed from the data of its nodes', asy
   expect((await read(reportFolder)).words).toMatch(/unknown whether 50.*only the data that a had/s);
 });
 
+it.each([
+  ['stopped', null, 'never evaluated'],
+  ['storage-failed', 'coordinator-lost', 'the copy in nodes/b/report'],
+] as const)('does not end a killed run at the time of a node that ended early: %s', async (earlyEnd, lateEnd, text) => {
+  const folder = write([...recordsOfA.slice(0, 4), ...recordsOfB], null);
+  const early = { ...facts, end: earlyEnd, soleReporter: 'a', endSwarmMs: facts.t0SwarmMs! + 4000 };
+  write(recordsOfA.slice(0, 4), early, join(folder, 'nodes/a/report'));
+  write(recordsOfB, lateEnd && { ...facts, end: lateEnd, soleReporter: 'b' }, join(folder, 'nodes/b/report'));
+  const { summary, words } = await read(folder);
+  expect([summary.run.durationMs, summary.verdict.exit]).toEqual([1000 * SECONDS, 'quorumLost']);
+  expect(words).toContain(text);
+});
+
 it('keeps the verdict of a run whose facts are damaged', async () => {
   const folder = write([...recordsOfA, ...recordsOfB]);
   const { summary } = await read(folder);

@@ -5,6 +5,7 @@ import { expect, it } from 'vitest';
 import { evaluateBudgets } from '../../../../node/results/compare/evaluate.ts';
 import { changedMeaningOf, type Quantity } from '../../../../node/results/compare/meaning.ts';
 import { compareRuns } from '../../../../node/results/compare/runs.ts';
+import { trendPage } from '../../../../node/results/render/html/trend-page.ts';
 import { requestPairs } from '../../../../node/results/render/view/run-pairs.ts';
 import { revisionOf } from '../../../../node/results/schemas/revision.ts';
 import type { Summary } from '../../../../node/results/schemas/summary-types.ts';
@@ -134,4 +135,13 @@ it.each([
 ])('a run of release %s has the revision %d', (release, revision) => {
   const stored = readFileSync(new URL(`../../../golden/released/${release}/run/summary.json`, import.meta.url), 'utf8');
   expect(revisionOf((JSON.parse(stored) as Summary).run)).toBe(revision);
+});
+
+it.each([
+  [3, false],
+  [5, true],
+])('calls the metrics of %i runs unchanged only if the trend could test them', (length, isTested) => {
+  const found = Array.from({ length }, () => run(3, {})).map((summary) => ({ where: summary.run.runId, summary }));
+  const page = trendPage(trendOf({ found, unreadable: [], isSamePlan: () => true, stepMin: 0.1, runsMax: 50, keepsTainted: false }));
+  expect([page.includes('home p95'), page.includes('Unchanged metrics')]).toEqual([true, isTested]);
 });

@@ -42,6 +42,14 @@ it('lists a value whose budget failed nowhere else, although the generator could
   expect(texts.map((text) => text.match(/buy p\(?95\)?/g))).toEqual(texts.map(() => ['buy p(95)']));
 });
 
+it('folds the values of the page that show no difference or repeat a latency', async () => {
+  const page = comparePage(base, [await compare(base, runOf(2, { slowerAt: () => 3 }), {})]);
+  const openTables = [...page.replace(/<details.*?<\/details>/gs, '').matchAll(/<table.*?<\/table>/gs)].join('\n');
+  expect(openTables).toContain('buy p95');
+  expect(page).toMatch(/<details.*http_req_duration p95/s);
+  expect(openTables).not.toMatch(/http_req_duration|buy failed/);
+});
+
 it('shows on the page that a run fails by its budget, although it passed by itself', async () => {
   const run = await compare(base, runOf(2, { slowerAt: () => 3 }), { maxWorse: 0.1 });
   const [head, , second] = /<table.*?<\/table>/s.exec(comparePage(base, [run]))![0].split('</tr>');

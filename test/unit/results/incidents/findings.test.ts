@@ -9,6 +9,8 @@ import { sourceTracksOf } from '../../../../node/results/incidents/source-tracks
 import { markdownText } from '../../../../node/results/outputs/markdown.ts';
 import { summarySchema } from '../../../../node/results/schemas/summary.ts';
 import { summarize } from '../../../../node/results/summary/summary.ts';
+import { causeExamplesOf } from '../../../../node/stats/examples/cause-examples.ts';
+import type { Example } from '../../../../node/stats/examples/example-types.ts';
 import { factsOf, injectionOf, loadOf, SECONDS, T0_MS, windowsOf } from '../../../support/faults/fault-run.ts';
 import { CLEAN_HEALTH } from '../../../support/results/windows.ts';
 
@@ -76,7 +78,7 @@ describe('a finding', () => {
     expect(summarySchema.safeParse(summary).error).toBeUndefined();
     expect(summary.findings).toMatchObject([{ kind: 'incident', requests: ['list'], hosts: ['app2'] }]);
     expect(summary.findings?.[0]?.text).toMatch(
-      /^From 00:3\d until the end, "list" failed with status 500 \(\d+ of [\d,]+\); pool_waiting on app2 rose from 0 to 13/,
+      /^From 00:3\d until the end, "list" failed with status 500 \(\d+ of [\d,]+ in that period\); pool_waiting on app2 rose from 0 to 13/,
     );
     expect(markdownText(summary)).toContain('1. From 00:3');
   });
@@ -92,9 +94,22 @@ describe('a finding', () => {
     const { aggregate, facts, summary } = runOf(FULL_POOL);
     const backends = [{ group: 'people', backend: 'app2', requests: 900, failures: 90, hasMostFailures: true }] as never;
     const textOf = () => analyzeIncidents(aggregate, facts, { ...summary, backends }).findings?.[0]?.text;
-    expect(textOf()).toContain('backend app2 had all 90 failures of the run');
+    expect(textOf()).toContain('in that period); over the whole run and all requests, backend app2 had all 90 failures');
     aggregate.groups.set('admins', aggregate.groups.get('people')!);
-    expect(textOf()).toContain('backend app2 had all 90 failures of group people');
+    expect(textOf()).toContain('over the whole run and all requests of group people, backend app2 had all 90 failures');
+  });
+
+  it.each([
+    { peer: { waiting: 5 }, hosts: ['app3'] },
+    { peer: { count: 0 }, hosts: ['app3', 'app1'] },
+  ])('names a peer of the failing backend only for an outage: $peer', ({ peer, hosts }) => {
+    const { aggregate, facts, summary } = runOf({ ...FULL_POOL, host: (second, host) => (second >= 30 && host === 'app1' ? peer : {}) });
+    const backends = [
+      { group: 'people', backend: 'app1', requests: 900, failures: 0 },
+      { group: 'people', backend: 'app3', requests: 900, failures: 90, hasMostFailures: true },
+    ] as never;
+    expect(summary.findings?.[0]?.hosts).toEqual(['app1']);
+    expect(analyzeIncidents(aggregate, facts, { ...summary, backends }).findings?.[0]?.hosts).toEqual(hosts);
   });
 
   it('cites no rise of a rate that was never measured before', () => {
@@ -127,7 +142,7 @@ describe('a finding', () => {
       host: (second, host) => (during(second, 30, 38) ? (host === 'db' ? { count: 0 } : { waiting: 30, errors: 3 }) : {}),
     });
     expect(first?.text).toMatch(
-      /with the fault kill-db, "join" failed with status 500 \((\d+) of \1\); postgres on db was not running; recovery took 4 s/,
+      /with the fault kill-db, "join" failed with status 500 \((\d+) of \1 in that period\); postgres on db was not running; recovery took 4 s/,
     );
   });
 
@@ -232,4 +247,31 @@ const HEALTHY: Record<string, Behavior> = {
 it.each(Object.entries(HEALTHY))('stays silent about %s', (_, behavior) => {
   const texts = Array.from({ length: 6 }, (_, seed) => findingsOf(behavior, seed + 1).map(({ text }) => text));
   expect(texts.flat()).toEqual([]);
+});
+
+describe("an incident's example", () => {
+  const STARTED_MS = Date.parse('2027-01-31T14:00:00Z');
+  const exampleOf = (id: string): Example => {
+    const [request = '', second] = id.split('@');
+    const reason = { kind: 'error', side: 'target', cause: 'status-500', text: '', request } as const;
+    const session = { group: 'people', type: 'http', endpointIndex: 0, node: 'east', addresses: [], events: [], omittedEvents: 0 };
+    return { ...session, id, reason, startedAtUnixMs: STARTED_MS + 1000, atMs: (Number(second) - 1) * 1000, identifiers: [] };
+  };
+  const twice: Behavior = {
+    failureRate: (second, request) => Number(request === 'list' && (during(second, 15, 20) || during(second, 40, 48))),
+  };
+  const overlapping: Behavior = {
+    failureRate: (second, request) => Number(request === 'list' ? during(second, 20, 60) : request === 'search' && during(second, 40, 48)),
+  };
+
+  it.each<[string, Behavior, string[], (string | undefined)[]]>([
+    ['is from its own time', twice, ['list@15.2', 'list@41'], ['list@15.2', 'list@41']],
+    ['is missing rather than from an earlier incident', twice, ['list@15.2', 'list@30'], ['list@15.2', undefined]],
+    ['is of its own request', overlapping, ['search@41', 'list@42'], ['list@42', 'search@41']],
+    ['is missing rather than from an overlapping incident', overlapping, ['list@42'], ['list@42', undefined]],
+  ])('%s', (_name, behavior, ids, expected) => {
+    const { aggregate, facts } = runOf(behavior);
+    const { incidents } = summarize(aggregate, { ...facts, startedWallMs: STARTED_MS, causeExamples: causeExamplesOf(ids.map(exampleOf)) });
+    expect(incidents?.map(({ errors }) => errors[0]?.exampleId)).toEqual(expected);
+  });
 });

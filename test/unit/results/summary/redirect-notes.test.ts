@@ -8,14 +8,14 @@ import { createStatistics } from '../../../../node/stats/stats.ts';
 import { makeWindow } from '../../../support/results/windows.ts';
 
 /** Records each request 100 times, `count` of them redirected to `to`, and returns the warnings. */
-function warningsFor(requests: Readonly<Record<string, readonly [to: string, count: number] | null>>): string[] {
+function warningsFor(requests: Readonly<Record<string, readonly [to: string, count: number, tags?: object] | null>>): string[] {
   const statistics = createStatistics();
   const recorder = statistics.tagged({ group: 'people' });
   for (const [name, redirect] of Object.entries(requests)) {
     recorder.counter('http_reqs', { name, status: '200' }).add(100);
     if (redirect === null) continue;
     recorder.counter('http_reqs', { name, status: '302' }).add(redirect[1]);
-    recorder.counter('http_reqs_redirected', { name, to: redirect[0] }).add(redirect[1]);
+    recorder.counter('http_reqs_redirected', { name, to: redirect[0], ...redirect[2] }).add(redirect[1]);
   }
   const aggregate = createAggregate({ isWinner: () => true });
   addWindowToAggregate(aggregate, 'node-1', {
@@ -46,6 +46,11 @@ it.each<[string, Parameters<typeof warningsFor>[0], string[]]>([
   ],
   ['a journey follows an expected redirect', { 'GET /': null, 'POST /order': ['http://h/thanks', 100] }, []],
   ['a journey performs its own login', { 'GET /': ['http://h/login', 100], 'POST /login': ['http://h/home', 100] }, []],
+  [
+    'the login of a journey has failed',
+    { 'POST /login': null, 'GET /me': ['http://h/login', 100, { after: 'login' }] },
+    ['GET /me redirects to http://h/login, which looks like a login page: the endpoints were probably not logged in (people)'],
+  ],
   ['a redirect is rare', { 'GET /': ['http://h/home', 1] }, []],
 ])('%s', (_, requests, expected) => {
   expect(warningsFor(requests)).toEqual(expected);

@@ -135,3 +135,17 @@ it.each([
     expect(reasons.map(({ code }) => code).filter((code) => /load-missing|restart-work/.test(code))).toEqual(codes);
   }
 });
+
+it('reports the pause of shards that moved to a joiner', () => {
+  const facts = sampleFacts();
+  const { group } = facts.groups[0]!;
+  const window = makeWindow({ number: 1, durations: { [group]: [300, 21_000] } });
+  const series = window.series.filter(({ data }) => data.kind === 'trend').map((each) => ({ ...each, metric: 'ep_move_pause' }));
+  const aggregate = createAggregate({ isWinner: () => true });
+  addWindowToAggregate(aggregate, 'joiner', { ...window, series });
+  const { load, verdict } = summarize(aggregate, facts);
+  expect(load.groups[0]?.restartWork?.moves).toEqual({ count: 2, pauseMsMax: 21_000 });
+  expect(verdict.reasons.find(({ code }) => code === 'restart-work')?.message).toMatch(
+    /had 2 shards paused for up to 21(\.0)? s while moving$/,
+  );
+});

@@ -3,7 +3,7 @@
 import { closeSync, copyFileSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { assert, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { monotonicNowMs, wallNowMs } from '../../../../node/adapters/clock.ts';
 import { RUN_OUTPUTS } from '../../../../node/app/compose/run-outputs.ts';
 import { entryPaths } from '../../../../node/app/entry-paths.ts';
@@ -17,24 +17,33 @@ import type { NodeState } from '../../../../node/core/state.ts';
 import { nodeName } from '../../../../node/core/view.ts';
 import type { RecentEvaluations } from '../../../../node/faults/scheduler/recent-thresholds.ts';
 import { withoutRows } from '../../../../node/plan/plan.ts';
+import { createAggregate } from '../../../../node/results/aggregate/aggregate.ts';
+import type { MergedWindow } from '../../../../node/results/outputs/output.ts';
 import { openRowFile, type RowFile } from '../../../../node/results/outputs/row-file.ts';
+import { type OutputRow, rowsOf } from '../../../../node/results/outputs/rows.ts';
+import { summarize } from '../../../../node/results/summary/summary.ts';
 import type { RuntimeClock } from '../../../../node/runtime/dependencies.ts';
 import type { LoadedRun } from '../../../../node/runtime/load-run.ts';
 import type { EventDraft } from '../../../../node/runtime/node-loop.ts';
 import { createNoteList } from '../../../../node/runtime/note-list.ts';
 import { openRunFolder, RUN_FILES, type RunFolder, readWindows } from '../../../../node/runtime/run-folder.ts';
 import { createRuntimeClock } from '../../../../node/runtime/runtime-clock.ts';
+import { openBatchLog, readRawWindows } from '../../../../node/runtime/statistics/batch-log.ts';
 import { Collector, type CollectorInit } from '../../../../node/runtime/statistics/collector.ts';
 import { mergeRulesOf } from '../../../../node/runtime/statistics/merge-rules.ts';
 import { OutputFiles, type OutputFilesInit } from '../../../../node/runtime/statistics/output-files.ts';
+import { summaryFacts } from '../../../../node/runtime/statistics/run-facts.ts';
 import { NodeStatistics } from '../../../../node/runtime/statistics/statistics.ts';
 import { substituteReportInput } from '../../../../node/runtime/surviving-report.ts';
+import { sum } from '../../../../node/stats/numbers.ts';
+import type { Window } from '../../../../node/stats/stats-types.ts';
 import { parseExpression, parseSelector, type Threshold } from '../../../../node/stats/threshold-syntax.ts';
 import { simulate } from '../../../../tools/bench/results/report-long/simulated.ts';
 import { scenarioOf } from '../../../../tools/sim/final-report.ts';
 import { createManualRuntimeClock } from '../../../../tools/sim/runtime/manual-runtime-clock.ts';
 import { makeWindow } from '../../../support/results/windows.ts';
 import { framed, MERGE_ALL } from '../../../support/swarm/swarm-windows.ts';
+import { unwrap } from '../../../support/unwrap.ts';
 
 const simulated = simulate(1, 25);
 const { plan, manifest, lostAtMs, end } = simulated;
@@ -222,39 +231,58 @@ describe('the statistics thread', { timeout: 60_000 }, () => {
     for (const counted of [raw.length, 3, 0]) expect(await csvRows(entryPaths().statistics, counted)).toEqual(rows);
   });
 
-  it.each([
-    [0, true, true],
-    [1, true, false],
-    [1, false, true],
-  ])(
-    'knows whether a merged group completes --out files that have %d of its windows (followed: %s)',
-    async (written, isFollowed, isComplete) => {
-      const group = mergeWindows(raw, MERGE_ALL).find(({ length }) => length > 2) ?? [];
-      const file = openRowFile('csv', join(createFolder().path, 'out.csv'));
-      assert(file.ok);
-      onTestFinished(() => closeSync(file.value.fd));
-      // The header is longer than the writer's buffer, so it reaches the file before a rewrite.
-      const header = '#'.repeat(100_000);
-      const start = (write: (text: string) => void) => {
-        write(header);
-        return () => write('row');
-      };
-      const types = { csv: { start } } as unknown as OutputFilesInit['types'];
-      const clock = { ...createManualRuntimeClock(), turn: async () => {} };
-      const files = new OutputFiles({
-        files: [{ ...file.value, isFollowed }],
-        types,
-        clock,
-        state: simulated.state,
-        run: () => run,
-        note() {},
-      });
-      for (const { node, frame } of group.slice(0, written)) files.add(node, makeWindow({ number: frame.number }));
-      expect(await files.complete(() => group)).toBe(isComplete);
-      files.finish();
-      expect(readFileSync(file.value.path, 'utf8').replace(header, '')).toBe('row'.repeat(isComplete ? group.length : written));
-    },
-  );
+  it.each<{ written: number[]; hasLog: boolean }>([
+    { written: [], hasLog: true },
+    { written: [0], hasLog: true },
+    { written: [1, 2], hasLog: true },
+    { written: [1], hasLog: false },
+  ])('completes an output that has the windows $written of a merged group (log: $hasLog)', async ({ written, hasLog }) => {
+    const durations = [[10, 900], [5, 20], [30], [40, 50]];
+    const loaded = simulated.windows.filter(({ window }) => window.load.length > 0)[5]!.window;
+    const windows = durations.map((g0, index): Window => {
+      const trends = makeWindow({ number: 1, durations: { g0 } }).series.filter(({ data }) => data.kind === 'trend');
+      const counter = { metric: 'bytes', tags: {}, data: { kind: 'counter', sum: 10 ** index } } as const;
+      const rate = { metric: 'checks', tags: {}, data: { kind: 'rate', pass: index, total: 5 } } as const;
+      return { ...loaded, series: [...trends, counter, rate] };
+    });
+    const frames = windows.map((window, index) => framed(`n${index}`, window));
+    const [group = []] = mergeWindows(frames, MERGE_ALL);
+    expect(group).toHaveLength(frames.length);
+
+    const { path } = createFolder();
+    const batchLog = openBatchLog(join(path, 'log'), () => {});
+    const signature = new Uint8Array(64);
+    const groups = [group, ...written.map((index) => [frames[index]!])].map((each) =>
+      each.map(({ node, frame }) => ({ node, frame: { ...frame, proof: signature } })),
+    );
+    if (hasLog) await batchLog.append([{ origin: 'voter/1', seq: 1, groups, signature }]);
+    batchLog.close();
+
+    const file = unwrap(openRowFile('csv', join(path, 'out.csv')));
+    onTestFinished(() => closeSync(file.fd));
+    const rows: OutputRow[] = [];
+    const types = { csv: { start: () => (window: MergedWindow) => rows.push(...rowsOf(window)) } } as unknown as OutputFilesInit['types'];
+    const clock = { ...createManualRuntimeClock(), turn: async () => {} };
+    const files = new OutputFiles({
+      files: [{ ...file, isFollowed: true }],
+      types,
+      clock,
+      state: simulated.state,
+      run: () => run,
+      note() {},
+    });
+    for (const index of written) files.add(`n${index}`, windows[index]!);
+
+    expect(await files.complete(() => group, readRawWindows(join(path, 'log')))).toBe(hasLog);
+    const figuresOf = (metric: string) => rows.filter((row) => row.metric === metric).map(({ figures }) => figures);
+    expect(sum(figuresOf('bytes').map(({ value = 0 }) => value))).toBe(hasLog ? 1111 : 10);
+    if (!hasLog) return;
+    expect(figuresOf('ep_active')).toHaveLength(frames.length * loaded.load.length);
+    expect(figuresOf('checks').at(-1)).toMatchObject({ pass: 6 - sum(written), total: 20 - 5 * written.length });
+    const rest = durations.filter((_, index) => !written.includes(index)).flat();
+    const [min, max] = [Math.min(...rest), Math.max(...rest)].map((value) => expect.closeTo(value, 1));
+    expect(figuresOf('http_req_duration').at(-1)).toMatchObject({ count: rest.length, sum: sum(rest), min, max });
+  });
 
   it('accepts a scenario with a data table', () => {
     const { statistics } = startStatistics(entryPaths().statistics);
@@ -348,4 +376,13 @@ describe('the statistics thread', { timeout: 60_000 }, () => {
     expect(await statistics.timeline()).toBeNull();
     expect(existsSync(join(runFolder.path, RUN_FILES.summary))).toBe(false);
   });
+});
+
+it('the summary names the enrolled hosts that were absent or never joined', () => {
+  const enrolledHosts = { invited: ['db'], absent: ['cache.example:4100'], areRequired: false };
+  const aggregate = createAggregate({ isWinner: () => true });
+  const ending = { ...request, end: end.reason, endMessage: '', version: '', wallMs: 0, files: [] };
+  const facts = summaryFacts({ ...ending, state: simulated.state, run: { ...run, manifest: { ...manifest, enrolledHosts } }, aggregate });
+  const reason = summarize(aggregate, facts).verdict.reasons.find(({ code }) => code === 'scouts-lost');
+  expect(reason).toMatchObject({ level: 'note', message: expect.stringMatching(/were absent.*cache\.example:4100.*db$/) });
 });

@@ -1,7 +1,7 @@
 import { queryObjects } from 'node:v8';
 import { afterEach, expect, it, vi } from 'vitest';
 import type { PlannedSession, Shard } from '../../../../node/plan/plan-types.ts';
-import { createClaimLoad } from '../../../../node/runtime/worker/claim-load.ts';
+import { type ClaimInit, createClaimLoad } from '../../../../node/runtime/worker/claim-load.ts';
 import type { RunningSession } from '../../../../node/runtime/worker/endpoint-session.ts';
 import { createTimers } from '../../../../node/runtime/worker/timers.ts';
 
@@ -26,9 +26,9 @@ class Session implements PlannedSession {
 
 afterEach(() => vi.useRealTimers());
 
-it('a claim releases its past sessions, and still starts and counts each one once', () => {
+function beginClaim(changes: Partial<ClaimInit> = {}) {
   vi.useFakeTimers();
-  let nowMs = 0;
+  let nowMs = changes.fromMs ?? 0;
   const advance = (ms: number): void => {
     nowMs += ms;
     vi.advanceTimersByTime(ms);
@@ -44,6 +44,7 @@ it('a claim releases its past sessions, and still starts and counts each one onc
     fromMs: 0,
     hasEnded: () => false,
     postponed: new Set(),
+    catchUp: new Map(),
     onSessionEnd: () => {},
     onExpired: () => {},
     timers,
@@ -56,14 +57,34 @@ it('a claim releases its past sessions, and still starts and counts each one onc
     },
     gracefulStopMs: 0,
     onEnd: () => {},
+    ...changes,
   });
   load.begin();
+  return { load, started, advance };
+}
+
+it('a claim releases its past sessions, and still starts and counts each one once', () => {
+  const { load, started, advance } = beginClaim();
   for (let second = 0; second < 900; second++) {
-    expect(load.owned(nowMs)).toBe(1);
+    expect(load.owned(second * 1000)).toBe(1);
     advance(1000);
   }
   expect(queryObjects(Session, { format: 'count' })).toBeLessThan(110);
   for (let second = 900; second < SESSIONS; second++) advance(1000);
-  expect(load.owned(nowMs)).toBe(0);
+  expect(load.owned(SESSIONS * 1000)).toBe(0);
   expect(started).toEqual(Array.from({ length: SESSIONS }, (_, index) => index));
+});
+
+it('a claim catches up at the given times, until the operator reduces the load', () => {
+  const sessions = [0, 1, 2].map((index) => new Session(index));
+  const catchUp = new Map(sessions.map((session) => [session, 10_000 + 4 * session.startMs]));
+  const onExpired = vi.fn();
+  const { load, started, advance } = beginClaim({ sessions, fromMs: 10_000, postponed: new Set(sessions), catchUp, onExpired });
+  advance(100);
+  expect(started).toEqual([0]);
+  advance(4000);
+  expect(started).toEqual([0, 1]);
+  load.replan(sessions, true);
+  advance(4000);
+  expect([started, onExpired.mock.calls.length]).toEqual([[0, 1], 1]);
 });

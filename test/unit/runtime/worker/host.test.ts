@@ -3,7 +3,7 @@
 
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import type { Clock } from '../../../../node/base/clock.ts';
-import { isLoadLevel } from '../../../../node/stats/metrics/builtin-metrics.ts';
+import { isLoadLevel, METRIC } from '../../../../node/stats/metrics/builtin-metrics.ts';
 import { type EndpointBehavior, type FakeWorker, leaveOnAbort, startFakeWorker } from '../../../support/swarm/fake-worker.ts';
 
 beforeEach(() => {
@@ -187,6 +187,22 @@ describe('commands', () => {
     expect(errorsOf(worker)).toEqual(['generator overstayed 1']);
     await worker.advance(30_000);
     expect(worker.sessions).toHaveLength(4);
+  });
+
+  it.each([
+    ['keeps counting', { isHandover: true, isYield: true }, 10_000],
+    ['stops counting', { isHandover: true }, 1000],
+  ])('%s the stay of an endpoint that gave up, after a stop with %o', async (_, flags, undeliveredMs) => {
+    const firstGivesUp: EndpointBehavior = async (context, session) => {
+      if (context.endpointIndex > 0) return leaveOnAbort(context, session);
+      context.expect('audio-in');
+    };
+    const worker = await startLoadedWorker({ ...scenarioOf(step), shards: { endpoints: 2 } }, firstGivesUp);
+    await worker.advance(1000);
+    worker.send({ type: 'stop', ids: ['1.1'], graceMs: 1000, reason: 'test', ...flags });
+    await worker.advance(9000);
+    const rates = worker.of('delta').flatMap(({ series }) => series.filter(({ metric }) => metric === METRIC.delivered));
+    expect(rates.reduce((sum, { data }) => sum + (data.kind === 'rate' ? data.total : 0), 0)).toBe(undeliveredMs);
   });
 
   it('does not abandon sessions whose grace period passes while the worker is stalled', async () => {

@@ -23,5 +23,7 @@ it.each([
 });
 
 it('two columns that both match are an error', () => {
-  expect(problemLines(scenario, {}, withHeader('EMAIL,badge,Email')).join('\n')).toContain('data.email');
+  expect(problemLines(scenario, {}, withHeader('EMAIL,badge,Email'))).toEqual([
+    `scenario.yaml:9:22  groups.users.behavior.url  \${data.email} is not defined here  (did you mean \${data.EMAIL}?)`,
+  ]);
 });

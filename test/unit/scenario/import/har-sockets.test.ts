@@ -42,7 +42,7 @@ describe('a WebSocket', () => {
       url: '${captured.roomUrl}',
       subprotocols: ['a', 'b'],
       headers: { origin: SITE },
-      onOpen: [{ json: { type: 'hello', key: '${captured.key}' } }, { text: 'hi' }],
+      onOpen: [{ json: { type: 'hello', key: '${captured.key}' } }, { text: 'hi' }, { text: 'later' }],
     });
   });
   it('uses a recognized protocol', () => {
@@ -101,7 +101,7 @@ describe('a WebSocket', () => {
     const { scenario, notes } = importHar([...join, open(room.replace(/\?.*/, ''), [], { cookie: 'sid=1' })]);
     expect(scenario.groups.length).toBe(1);
     expect(notes.join()).toContain(
-      'not imported: WebSocket wss://shop.example.com/rooms/r1; create a scenario for it with quilt-swarm new URL',
+      'not imported: WebSocket wss://shop.example.com/rooms/r1, because no recorded response sets its cookies; record again, starting with the login',
     );
   });
 });

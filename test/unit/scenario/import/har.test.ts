@@ -134,22 +134,24 @@ describe('redirects', () => {
     const code = 'c0de-4711-abcd';
     const exchanges = [
       { url: `${SITE}/authorize`, ...redirectTo(`/callback?code=${code}`) },
-      { url: `${SITE}/callback?code=${code}` },
+      { url: `${SITE}/callback?code=${code}`, ...redirectTo('/home') },
+      { url: `${SITE}/home` },
       { url: `${SITE}/token`, post: { code } },
     ];
     const { options } = importHar(exchanges);
-    expect(options.redirects).toBe(0);
+    expect(options.requests.map(({ redirects }) => redirects)).toEqual([0, 0, undefined, undefined]);
     expect(options.requests.map(({ url, json }) => json ?? url)).toEqual([
       '/authorize',
       '${captured.location}',
-      { code: '${captured.code}' },
+      '/home',
+      { code: '${captured.code | urldecode}' },
     ]);
     const thirdParty = importHar([
       { url: `${SITE}/out`, ...redirectTo('https://other.example.org/') },
       { url: 'https://other.example.org/' },
       { url: `${SITE}/` },
     ]);
-    expect([thirdParty.options.redirects, thirdParty.options.requests.length]).toEqual([0, 2]);
+    expect(thirdParty.options.requests.map(({ redirects }) => redirects)).toEqual([0, undefined]);
   });
 });
 
@@ -167,7 +169,8 @@ describe('the expected status', () => {
 
   it('treats a redirect to a login page as a failure, although that page returns 200', () => {
     const login = [{ url: `${SITE}/login`, post: 'user=ann', ...redirectTo('/home') }, { url: `${SITE}/home` }, { url: `${SITE}/api/me` }];
-    expect(expectations(login)).toEqual([[OK], [OK, REDIRECT], undefined]);
+    expect(expectations(login)).toEqual([[OK], undefined, undefined]);
+    expect(importHar(login).options).toMatchObject({ redirected: false, requests: [{ redirected: true, endsAt: '/home' }, {}] });
   });
   it('allows a redirect if the recording has only that, and allows a 304', () => {
     const thirdParty = [
@@ -217,11 +220,6 @@ describe('values from a response', () => {
       { authorization: { header: 'authorization', regex: 'Bearer (\\S+)' } },
     ],
     [
-      'a cookie',
-      { url: `${SITE}/login`, responseHeaders: [['set-cookie', `t=${TOKEN}; Path=/`]] },
-      { t: { header: 'set-cookie', regex: '(?:^|, )t=([^;]+)' } },
-    ],
-    [
       'a script',
       { url: `${SITE}/login`, response: `<script>let csrfToken = "${TOKEN}"` },
       { csrfToken: { regex: 'csrfToken = "([^"]+)' } },
@@ -240,6 +238,11 @@ describe('values from a response', () => {
     expect(capturesOf([login, use()])).toEqual([captures, {}]);
   });
 
+  it('a cookie', () => {
+    const { options } = importHar([{ url: `${SITE}/login`, responseHeaders: [['set-cookie', `t=${TOKEN}; Path=/`]] }, use()]);
+    expect(options.requests[1]?.headers).toEqual({ authorization: 'Bearer ${cookie.t | urldecode}' });
+  });
+
   it('are reused in paths, queries, forms, JSON and text', () => {
     const item = { id: 8, key: 'k-1234-xyz' };
     const exchanges: HarExchange[] = [
@@ -254,7 +257,7 @@ describe('values from a response', () => {
       'GET /api/items/9?key=new&page=8',
       'POST /api/orders {"item_id":9,"page":8,"note":"new"}',
       'POST /old item_id=9&key=new&n=8',
-      'POST /log seen k-1234-xyz, and k-1234-xyz-4711',
+      'POST /log seen new, and k-1234-xyz-4711',
     ]);
   });
 
@@ -485,13 +488,16 @@ describe('Playwright', () => {
     const startMs = 1_798_002_599_771.9;
     const messages = ['hello', 'here I am', 'and now I type'].map((data, at) => ({
       type: 'send',
-      time: startMs + at * 700,
+      time: startMs + at * at * 700,
       opcode: 1,
       data,
     }));
     const socket = entry({ method: 'GET', url: 'wss://shop.example.com/' }, { _resourceType: 'websocket', _webSocketMessages: messages });
     const { scenario } = read(entry({ method: 'GET' }), socket);
-    expect(scenario.groups[1]?.behavior).toMatchObject({ onOpen: [{ text: 'hello' }, { text: 'here I am' }] });
+    expect(scenario.groups[1]?.behavior).toMatchObject({
+      onOpen: [{ text: 'hello' }, { text: 'here I am' }],
+      steps: [{ think: { ms: 2000 } }, { text: 'and now I type' }],
+    });
   });
 });
 
@@ -515,6 +521,19 @@ describe('files', () => {
   it('are read despite extremely long words, tags and quotes', () => {
     const pages = ['a'.repeat(1e6), '<input'.repeat(1e5), 'token="'.repeat(1e5), '<input name=a value=1>'.repeat(1e5)];
     expect(importHar(pages.map((response) => ({ url: `${SITE}/`, response }))).options.requests).toMatchObject([{ repeat: 4 }]);
+  });
+  it('are rejected beyond 256 levels of JSON', () => {
+    const nestedIn = (depth: number): HarExchange[] => {
+      const json = '['.repeat(depth) + ']'.repeat(depth);
+      return [
+        { url: `${SITE}/a`, response: json },
+        { url: `${SITE}/a`, post: json, headers: { 'content-type': 'application/json' } },
+        { url: 'wss://shop.example.com/a', sentMessages: [json] },
+      ];
+    };
+    expect(importHar(nestedIn(256)).scenario.groups).toHaveLength(2);
+    for (const exchange of [257, 20_000].flatMap(nestedIn))
+      expect(problemOf(harOf([exchange]))).toEqual([expect.stringContaining('/a has JSON that is nested more than 256 levels deep')]);
   });
   it('are rejected if they are not HAR or are empty', () => {
     expect(problemOf('<html>')).toEqual(['is not a HAR file: it has no log.entries']);

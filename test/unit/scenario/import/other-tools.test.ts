@@ -36,6 +36,13 @@ it('a k6 script is pointed to the command that runs it', () => {
   );
 });
 
+it.each([
+  ['Postman', '{"info": {"_postman_id": "1"}}'],
+  ['OpenAPI', 'openapi: 3.1.0'],
+])('the refusal of %s names its recipe', (heading, text) => {
+  expect(foreignFileProblem({ name: 'a', text })?.hint).toContain(`@apideck/postman-to-k6, as "${heading}" in docs/start/migrating.md`);
+});
+
 it('an invalid scenario is not mistaken for another format that it mentions', () => {
   expect(foreignFileProblem({ name: 'a.yaml', text: '# like curl http://h/\nname: a\ngruops: {}\n# from k6' })).toBeNull();
 });

@@ -1,11 +1,8 @@
-// The process that sip-calls.ts and h323-calls.ts measure: one signaling stack without media, in a separate process
-// like a worker. It either answers calls, or places them at a fixed rate and reports the result.
+// The process that the row `sip-calls` of `peers` measures: a SIP caller without media, in a separate process like a worker. It
+// places calls at a fixed rate and reports the result.
 
-import { monotonicNowMs, wallNowMs } from '../../../../node/adapters/clock.ts';
+import { monotonicNowMs } from '../../../../node/adapters/clock.ts';
 import { createRng } from '../../../../node/base/rng.ts';
-import type { H323LocalMedia } from '../../../../node/protocols/h323/control/types.ts';
-import { createH323Stack } from '../../../../node/protocols/h323/stack.ts';
-import type { H323Procedures } from '../../../../node/protocols/h323/types.ts';
 import { createUdpNetwork } from '../../../../node/protocols/media/udp/network.ts';
 import { createSipStack } from '../../../../node/protocols/sip/stack.ts';
 import type { SipEventListener } from '../../../../node/protocols/sip/types.ts';
@@ -15,15 +12,12 @@ import { openCannedCalls } from './canned-calls.ts';
 
 const HOST = '127.0.0.1';
 
-export type Signalling = { readonly sip: 'udp' | 'tcp' } | { readonly h323: H323Procedures };
-
 export interface PartyConfig {
   /** 'canned' is a caller without a stack (canned-calls.ts). */
-  readonly signalling: Signalling | 'canned';
+  readonly signalling: 'stack' | 'canned';
   /** The callee's port. */
   readonly port: number;
-  /** Null makes this process the callee. */
-  readonly rate: CallRate | null;
+  readonly rate: CallRate;
 }
 
 export interface PartyResult extends CallResult {
@@ -40,7 +34,6 @@ const clock = createTimers({
 let retransmissions = 0;
 const components = {
   clock,
-  // Seed by PID, because two ends with the same random numbers never resolve master/slave determination.
   random: createRng(process.pid).float,
   network: createUdpNetwork({ nowMs: monotonicNowMs }),
   onCount(kind: string, count: number): void {
@@ -60,22 +53,15 @@ const sdp = [
   '',
 ].join('\r\n');
 
-async function openSip(transport: 'udp' | 'tcp', { port, rate }: PartyConfig): Promise<Dial> {
-  const local = { host: HOST, port: rate === null ? port : 0, transport };
-  const stack = await createSipStack({ ...components, local });
-  const user = rate === null ? 'service' : 'bench';
+async function openSip(port: number): Promise<Dial> {
+  const stack = await createSipStack({ ...components, local: { host: HOST, port: 0, transport: 'udp' } });
   const agent = await stack.createAgent({
-    aor: `sip:${user}@${HOST}`,
-    contactUser: user,
+    aor: `sip:bench@${HOST}`,
+    contactUser: 'bench',
     auth: null,
     outboundProxy: null,
     localSocket: 'shared',
     userAgentName: 'quilt-swarm',
-    onInvite(call) {
-      call.listen(() => {});
-      call.ring();
-      call.answer(sdp);
-    },
   });
   return (dueMs, onUp, onEnd) => {
     const onEvent: SipEventListener = (event, call) => {
@@ -87,55 +73,9 @@ async function openSip(transport: 'udp' | 'tcp', { port, rate }: PartyConfig): P
   };
 }
 
-const media: H323LocalMedia = {
-  audio: { codecs: ['PCMU'], bitsPerSecond: 64_000, ptimeMs: 20, rtp: { host: HOST, port: 6000 }, rtcp: { host: HOST, port: 6001 } },
-  video: null,
-  content: null,
-  hasTelephoneEvents: true,
-};
-
-async function openH323(procedures: H323Procedures, { port, rate }: PartyConfig): Promise<Dial> {
-  const stack = createH323Stack({ ...components, wallMs: wallNowMs, host: HOST, product: 'quilt-swarm' });
-  const terminal = await stack.createTerminal({
-    role: 'terminal',
-    aliases: [{ kind: 'name', text: 'bench' }],
-    displayName: 'bench',
-    procedures,
-    listenPort: rate === null ? port : 0,
-    onCall(call) {
-      call.listen(() => {});
-      call.accept(media);
-      call.ring();
-      call.answer();
-    },
-  });
-  return (_dueMs, onUp, onEnd) => {
-    const call = terminal.call({
-      to: [{ kind: 'name', text: 'service' }],
-      address: { host: HOST, port },
-      media,
-      bitsPerSecond: 64_000,
-      onEvent(event) {
-        if (event.kind === 'opened') onUp(call);
-        else if (event.kind === 'failed') onEnd(event.cause);
-        else if (event.kind === 'ended') onEnd(event.by === 'local' ? null : `ended-${event.by}`);
-      },
-    });
-  };
-}
-
-function open(config: PartyConfig): Promise<Dial> {
-  const { signalling, port } = config;
-  if (signalling === 'canned') return openCannedCalls(components.network, HOST, port, sdp);
-  return 'sip' in signalling ? openSip(signalling.sip, config) : openH323(signalling.h323, config);
-}
-
-async function runParty(config: PartyConfig): Promise<void> {
-  const { rate } = config;
-  const dial = await open(config);
-  const reportReady = (): void => void process.send?.('ready');
-  if (rate === null) return reportReady();
-  const result = await callAtRate(clock, rate, dial, reportReady);
+async function runParty({ signalling, port, rate }: PartyConfig): Promise<void> {
+  const dial = await (signalling === 'canned' ? openCannedCalls(components.network, HOST, port, sdp) : openSip(port));
+  const result = await callAtRate(clock, rate, dial, () => void process.send?.('ready'));
   process.send?.({ ...result, retransmissions } satisfies PartyResult);
 }
 

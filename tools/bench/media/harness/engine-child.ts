@@ -7,21 +7,19 @@ import { createRng } from '../../../../node/base/rng.ts';
 import { createMediaEngine } from '../../../../node/protocols/media/engine/engine.ts';
 import type { MediaEngine, MediaPort, MediaSeries } from '../../../../node/protocols/media/engine/engine-types.ts';
 import { createMediaSeries } from '../../../../node/protocols/media/metrics.ts';
-import { type PacketScript, randomStart, scriptBitsPerSecond } from '../../../../node/protocols/media/packet-script.ts';
+import { type PacketScript, scriptBitsPerSecond } from '../../../../node/protocols/media/packet-script.ts';
+import { profileScript } from '../../../../node/protocols/media/sources.ts';
 import { createUdpNetwork } from '../../../../node/protocols/media/udp/network.ts';
 import { createHealthMeter } from '../../../../node/runtime/worker/health.ts';
 import type { FromWorker } from '../../../../node/runtime/worker/protocol.ts';
 import { createTimers } from '../../../../node/runtime/worker/timers.ts';
 import { createStatistics } from '../../../../node/stats/stats.ts';
 import { type EngineLoadInit, type FromChild, PREFIX } from './engine-load.ts';
-import { scriptOfProfile } from './profile-scripts.ts';
 
 const HOST = '127.0.0.1';
 const PERIOD_MS = 1000;
 /** Delay before the streams start, so that all are open by then. */
 const LEAD_MS = 1000;
-/** The cycle of video-150k. A file's is too long to wait for. */
-const PHASE_MS_MAX = 2000;
 
 const rng = createRng(1);
 const statistics = createStatistics();
@@ -51,28 +49,16 @@ function deliver(): void {
   timer = setTimeout(deliver, Math.ceil(nextDeltaMs - nowMs));
 }
 
-async function openPorts(load: EngineLoadInit): Promise<MediaPort[]> {
-  const count = load.localPorts === 'own' ? load.endpoints : load.localPorts;
-  const ports: MediaPort[] = [];
-  for (let index = 0; index < count; index++) {
-    const port = load.localPort === null ? 0 : load.localPort + index;
-    ports.push(await engine.openPort({ host: HOST, isMuxed: true, port }));
-  }
-  return ports;
-}
-
 async function open(load: EngineLoadInit): Promise<void> {
-  const ports = await openPorts(load);
+  const port = await engine.openPort({ host: HOST, isMuxed: true, port: 0 });
   const kinds = load.profiles.map((profile) => {
-    const script = scriptOfProfile(profile);
+    const script = profileScript(profile);
     const series: MediaSeries = createMediaSeries(statistics.tagged({ group: 'bench' }), PREFIX, script.kind);
     return { script, series };
   });
   const startMs = monotonicNowMs() + LEAD_MS;
   for (let endpoint = 0; endpoint < load.endpoints; endpoint++) {
-    const port = ports[endpoint % ports.length] as MediaPort;
     const mile = new ImpairedLink(timers, endpoint);
-    if (load.impairment !== undefined) mile.set([load.impairment]);
     for (const kind of kinds) openStream(load, endpoint, { ...kind, port, mile }, startMs);
   }
   send({ type: 'opened', network: network.kind });
@@ -86,7 +72,7 @@ function openStream(
 ): void {
   const payloadType = script.kind === 'audio' ? 0 : 96;
   // Random phases, as with real users.
-  const startAtMs = startMs + rng.float() * Math.min(script.cycleMs, PHASE_MS_MAX);
+  const startAtMs = startMs + rng.float() * script.cycleMs;
   engine.openStream({
     impairedLink,
     port,
@@ -94,25 +80,23 @@ function openStream(
       host: HOST,
       port: load.remotePort + (endpoint % load.remotePorts),
       rtcpPort: null,
-      ssrc: load.remoteSsrc === null ? null : load.remoteSsrc + endpoint,
+      ssrc: null,
     },
     ssrc: rng.uint32(),
     firstSequence: rng.below(0x10000),
     // Use the machine's clock, so that a local peer can compute when each packet was due.
     firstTimestamp: Math.round((startAtMs * script.clockRateHz) / 1000) >>> 0,
     cname: `bench-${endpoint}`,
-    script: load.isSending ? script : null,
+    script,
     sendPayloadType: payloadType,
     startAtMs,
-    firstPacket: script.isClip ? randomStart(script, startMs, rng).firstPacket : 0,
-    receive: load.isReceiving
-      ? {
-          payloadTypes: [payloadType],
-          clockRateHz: script.clockRateHz,
-          codec: script.kind === 'audio' ? script.codec : null,
-          expectedBitsPerSecond: scriptBitsPerSecond(script),
-        }
-      : null,
+    firstPacket: 0,
+    receive: {
+      payloadTypes: [payloadType],
+      clockRateHz: script.clockRateHz,
+      codec: script.kind === 'audio' ? script.codec : null,
+      expectedBitsPerSecond: scriptBitsPerSecond(script),
+    },
     dtmfPayloadType: null,
     srtp: null,
     series,

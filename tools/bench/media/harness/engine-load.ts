@@ -2,30 +2,18 @@
 // engine, real statistics in a delta every second, the worker's health meter), so its CPU time is the cost of media in
 // a worker without signaling.
 
-import type { Impairment } from '../../../../node/plan/impairment.ts';
 import { workerFlags } from '../../../../node/runtime/worker-pool/worker-process.ts';
 import { type BenchHarness, type BenchProcess, nextMessage } from './harness.ts';
 
-/** `like-file` is synthetic video with the rates of `file`. */
-export type Profile = 'audio-80k' | 'video-150k' | 'file' | 'like-file';
+export type Profile = 'audio-80k' | 'video-150k';
 
 export interface EngineLoadInit {
   readonly endpoints: number;
   /** Every endpoint has one stream per profile. */
   readonly profiles: readonly Profile[];
-  readonly isSending: boolean;
-  readonly isReceiving: boolean;
   /** The peer's ports: endpoint i uses remotePort + i % remotePorts. */
   readonly remotePort: number;
   readonly remotePorts: number;
-  /** Number of local ports that all endpoints share, or 'own' for one per endpoint. */
-  readonly localPorts: number | 'own';
-  /** First of the consecutive local ports, or null for any. */
-  readonly localPort: number | null;
-  /** SSRC of endpoint 0's peer, incremented per endpoint. Null if the peer echoes. */
-  readonly remoteSsrc: number | null;
-  /** Applied to every endpoint. */
-  readonly impairment?: Impairment | undefined;
 }
 
 export type FromChild = { readonly type: 'started' } | { readonly type: 'opened'; readonly network: 'mmsg' | 'dgram' };

@@ -3,7 +3,7 @@
 // the peer's work is not counted. CPU and memory come from /proc. All processes are killed at the end, or by the kernel
 // if the benchmark itself is killed.
 
-import { type ChildProcess, execFileSync, spawn, spawnSync } from 'node:child_process';
+import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { availableParallelism, tmpdir } from 'node:os';
@@ -21,7 +21,7 @@ const STOP_MS_MAX = 5_000;
 /** Limit on buffered lines, because SIPp prints a screen every second that is never read. */
 const LINES_MAX = 1_000;
 
-export type CBaseline = 'send' | 'receive' | 'echo' | 'webcast';
+export type CBaseline = 'echo' | 'webcast';
 type Side = 'generator' | 'peer';
 
 export interface BenchProcess {
@@ -69,14 +69,6 @@ export const pinnedTo = (side: Side): string[] => (cpuSets === null ? [] : [task
 /** Pins all threads of a process that was started elsewhere. */
 export function pinProcess(side: Side, pid: number): void {
   if (cpuSets !== null) execFileSync(tasksetPath, ['--all-tasks', '--pid', '--cpu-list', cpuSets[side], String(pid)]);
-}
-
-/** Real-time priority needs chrt, and root or a limit from `ulimit -r`. */
-export const canMakeRealTime = (): boolean => spawnSync('chrt', ['--fifo', '1', 'true']).status === 0;
-
-/** Gives the main thread of a process the lowest real-time priority, so that no ordinary thread can delay it. */
-export function makeRealTime(pid: number): void {
-  execFileSync('chrt', ['--fifo', '--pid', '1', String(pid)]);
 }
 
 function build(name: CBaseline, folder: string): string {

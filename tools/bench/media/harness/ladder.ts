@@ -7,7 +7,7 @@ import { scriptPacketsPerSecond } from '../../../../node/protocols/media/packet-
 import { profileScript } from '../../../../node/protocols/media/sources.ts';
 import { type MeasuredSpan, measureDeltas } from './deltas.ts';
 import { METRICS, startEngineLoad } from './engine-load.ts';
-import { type BenchHarness, HOST, makeRealTime, sleep } from './harness.ts';
+import { type BenchHarness, HOST, sleep } from './harness.ts';
 import { parseNumbers } from './parse.ts';
 
 export const PROFILES = ['audio-80k', 'video-150k'] as const;
@@ -42,13 +42,7 @@ export interface LadderStep {
 /** The steal column of /proc/stat counts ticks of 10 ms. */
 const stolenMs = (): number => Number(readFileSync('/proc/stat', 'latin1').split(/\s+/, 9)[8]) * 10;
 
-export interface StepOptions {
-  readonly quick?: boolean | undefined;
-  /** Whether the generator's main thread takes precedence over all other threads on its core. */
-  readonly isRealTime?: boolean;
-}
-
-export async function runStep(harness: BenchHarness, endpoints: number, seconds: number, options: StepOptions): Promise<LadderStep> {
+export async function runStep(harness: BenchHarness, endpoints: number, seconds: number, quick: boolean): Promise<LadderStep> {
   const echo = harness.baseline('echo', 'peer', [HOST, PORT, PORTS, 'gso']);
   await echo.line();
   const readEchoCounters = async (): Promise<Record<'dropsEver' | 'cpuSecondsEver', number>> => {
@@ -58,16 +52,10 @@ export async function runStep(harness: BenchHarness, endpoints: number, seconds:
   const { program, network } = await startEngineLoad(harness, {
     endpoints,
     profiles: PROFILES,
-    isSending: true,
-    isReceiving: true,
     remotePort: PORT,
     remotePorts: PORTS,
-    localPorts: 1,
-    localPort: null,
-    remoteSsrc: null,
   });
-  await sleep(options.quick === true ? WARM_UP_MS_QUICK : WARM_UP_MS);
-  if (options.isRealTime === true) makeRealTime(program.pid);
+  await sleep(quick ? WARM_UP_MS_QUICK : WARM_UP_MS);
   const before = await readEchoCounters();
   const [startMs, stolenBeforeMs] = [performance.now(), stolenMs()];
   const span = await measureDeltas(program, seconds);

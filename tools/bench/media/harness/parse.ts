@@ -1,5 +1,5 @@
-// Parsers and arithmetic for benchmark output: the JSON lines of the C baselines, the kernel's CPU lists, and linear
-// fits. They are pure, so they can be tested separately from the measurements.
+// Parsers for benchmark output: the JSON lines of the C baselines, and the kernel's CPU lists. They are pure, so they can be
+// tested separately from the measurements.
 
 /** Parses a kernel CPU list such as `0-2,5`. */
 export function cpuListOf(text: string): number[] {
@@ -25,25 +25,4 @@ export function shellTimesOf(line: string): number {
   const times = [...line.matchAll(/(\d+)m([\d.]+)s/g)];
   if (times.length !== 2) throw new Error(`expected two times in ${line}`);
   return times.reduce((sum, [, minutes, seconds]) => sum + Number(minutes) * 60 + Number(seconds), 0);
-}
-
-export interface LinearFit {
-  readonly slope: number;
-  readonly intercept: number;
-  /** Coefficient of determination, from 0 to 1. */
-  readonly rSquared: number;
-}
-
-/** Least-squares fit through at least two points with different x. */
-export function fitLine(points: readonly (readonly [x: number, y: number])[]): LinearFit {
-  const mean = (values: readonly number[]): number => values.reduce((sum, value) => sum + value, 0) / values.length;
-  const meanX = mean(points.map(([x]) => x));
-  const meanY = mean(points.map(([, y]) => y));
-  const sum = (term: (x: number, y: number) => number): number => points.reduce((total, [x, y]) => total + term(x - meanX, y - meanY), 0);
-  const xx = sum((x) => x * x);
-  const xy = sum((x, y) => x * y);
-  const yy = sum((_, y) => y * y);
-  if (points.length < 2 || xx === 0) throw new Error('a line needs two points with different x');
-  const slope = xy / xx;
-  return { slope, intercept: meanY - slope * meanX, rSquared: yy === 0 ? 1 : xy ** 2 / (xx * yy) };
 }

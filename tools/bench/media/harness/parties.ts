@@ -1,4 +1,4 @@
-// Starts call-party.ts as a caller on the generator's core or as a callee on the others, and receives the caller's result.
+// Starts call-party.ts on the generator's core, and receives its result.
 
 import { workerFlags } from '../../../../node/runtime/worker-pool/worker-process.ts';
 import type { PartyConfig, PartyResult } from './call-party.ts';
@@ -6,9 +6,9 @@ import { type BenchHarness, type BenchProcess, nextMessage } from './harness.ts'
 
 const CALLS_MS_MAX = 60_000;
 
-/** Resolves when a callee is listening, or when a caller has warmed up. */
-export async function startParty(harness: BenchHarness, config: PartyConfig): Promise<BenchProcess> {
-  const party = harness.fork(config.rate === null ? 'peer' : 'generator', 'tools/bench/media/harness/call-party.ts', workerFlags());
+/** Resolves when the caller has warmed up. */
+export async function startCaller(harness: BenchHarness, config: PartyConfig): Promise<BenchProcess> {
+  const party = harness.fork('generator', 'tools/bench/media/harness/call-party.ts', workerFlags());
   await nextMessage(party, (received) => received === 'started' || null);
   party.child.send(config);
   await nextMessage(party, (received) => received === 'ready' || null);

@@ -1,7 +1,6 @@
 // Makes calls with the `sip` endpoint type in a real worker process, as a node would run it.
 
 import type { DeltaTotals } from './deltas.ts';
-import type { Profile } from './engine-load.ts';
 import { type BenchHarness, type BenchProcess, HOST } from './harness.ts';
 import { startLoadedWorker } from './loaded-worker.ts';
 
@@ -12,17 +11,13 @@ export interface SipWorkerInit {
   /** Ports to which the server's answers direct the media, if they differ from `uasPort`. */
   readonly mediaPorts: readonly number[];
   readonly rampS: number;
-  readonly audio: Extract<Profile, 'audio-80k'> | false;
-  readonly localPorts: 'shared' | 'own';
-  readonly srtp?: 'off' | 'sdes';
-  readonly nodeFlags?: readonly string[];
 }
 
-function scenarioOf({ calls, uasPort, rampS, audio, localPorts, srtp }: SipWorkerInit): string {
+function scenarioOf({ calls, uasPort, rampS }: SipWorkerInit): string {
   const behavior = {
     server: `sip:${HOST}:${uasPort}`,
     call: `sip:service@${HOST}:${uasPort}`,
-    media: { audio, ports: localPorts, srtp },
+    media: { audio: 'audio-80k', ports: 'shared' },
     do: [{ talk: '1h' }],
   };
   const load = { endpoints: calls, shape: [{ ramp: '100%', over: `${rampS}s` }, { hold: '1h' }] };
@@ -30,8 +25,8 @@ function scenarioOf({ calls, uasPort, rampS, audio, localPorts, srtp }: SipWorke
 }
 
 /** Throws unless nearly all calls are established, because the measurements would otherwise be meaningless. */
-export function requireCallsEstablished(totals: DeltaTotals, calls: number, type: 'sip' | 'h323' = 'sip'): void {
-  const established = totals.level(`${type}_calls_active`);
+export function requireCallsEstablished(totals: DeltaTotals, calls: number): void {
+  const established = totals.level('sip_calls_active');
   if (established < calls * 0.99)
     throw new Error(`only ${established} of ${calls} calls are established: ${JSON.stringify(totals.errors.slice(0, 3))}`);
 }
@@ -41,5 +36,4 @@ export const startSipWorker = (harness: BenchHarness, init: SipWorkerInit): Prom
   startLoadedWorker(harness, {
     scenarioText: scenarioOf(init),
     targets: [init.uasPort, ...init.mediaPorts].map((port) => `${HOST}:${port}`),
-    ...(init.nodeFlags === undefined ? {} : { nodeFlags: init.nodeFlags }),
   });

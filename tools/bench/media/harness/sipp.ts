@@ -4,7 +4,7 @@
 // sending.
 
 import { spawnSync } from 'node:child_process';
-import { existsSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type BenchHarness, type BenchProcess, HOST, sleep } from './harness.ts';
 
@@ -13,11 +13,6 @@ const sippPath = '/usr/bin/sipp';
 const BUFFER_BYTES = 4_000_000;
 const START_MS = 500;
 const COMMON = ['-nostdin', '-i', HOST, '-buff_size', BUFFER_BYTES];
-
-/** Throws with installation instructions if SIPp is missing. */
-export function requireSipp(): void {
-  if (!existsSync(sippPath)) throw new Error('SIPp is not installed (apt-get install sip-tester)');
-}
 
 /** SIPp prints the scenario and exits with code 99. */
 const builtinScenario = (name: 'uac' | 'uas'): string => spawnSync(sippPath, ['-sd', name], { encoding: 'utf8' }).stdout;

@@ -14,8 +14,8 @@ type Method = 'stamps' | 'marks';
 const CALLS = 300;
 const PER_MEETING = 2;
 const RAMP_S = 4;
-/** The decoders have used up their advance by then. */
-const WARM_UP_S = 16;
+/** The decoders have used their advance and paid it back by then, so that they work at their lasting rate. */
+const WARM_UP_S: Record<Method, number> = { stamps: 16, marks: 45 };
 /** Covers a whole cycle of the picture checks, which both contenders run. */
 const MEASURED_S = 35;
 const SEEN_FRACTION_MIN = 0.95;
@@ -30,13 +30,16 @@ async function measure(harness: BenchHarness, method: Method, video: 'all' | fal
   const members = { type: 'sip', perMeeting: PER_MEETING, load, behavior };
   const scenario = { name: 'bench', meetings: { count, verify: { video } }, groups: { members } };
   const worker = await startLoadedWorker(harness, { scenarioText: JSON.stringify(scenario), targets: [`${HOST}:*`] });
-  await sleep((RAMP_S + WARM_UP_S) * 1000);
+  await sleep((RAMP_S + WARM_UP_S[method]) * 1000);
   const earlierDecoderSeconds = childCpuSecondsOf(worker.pid);
+  const earlierBridgeSeconds = bridge.cpuSeconds();
   const { cpuSeconds, elapsedMs, tally } = await measureDeltas(worker, MEASURED_S);
   const workerCores = (1000 * cpuSeconds) / elapsedMs;
   const decoderCores = (1000 * (childCpuSecondsOf(worker.pid) - earlierDecoderSeconds)) / elapsedMs;
+  const bridgeCores = (1000 * (bridge.cpuSeconds() - earlierBridgeSeconds)) / elapsedMs;
   const { pass, total } = tally.rate(VIDEO_METRIC.seen);
-  const words = `${CALLS} use ${workerCores.toFixed(3)} cores and ${decoderCores.toFixed(3)} for ffmpeg, and saw ${pass} of ${total} members`;
+  const use = `${CALLS} use ${workerCores.toFixed(3)} cores, ${decoderCores.toFixed(3)} for ffmpeg and ${bridgeCores.toFixed(2)} for the bridge`;
+  const words = `${use}, and saw ${pass} of ${total} members`;
   if (video && pass <= SEEN_FRACTION_MIN * total) throw new Error(`this machine cannot run both the bridge and the calls: ${words}`);
   return { figure: CALLS / (workerCores + decoderCores), words };
 }

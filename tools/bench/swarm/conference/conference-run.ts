@@ -1,83 +1,65 @@
-// Runs scenarios/conference.yaml with the built program against the test target, and samples the processes of the
-// generator from /proc.
+// Runs a share of scenarios/conference.yaml with the built program on one core, against the test target on the others, and
+// measures the CPU use of both.
 
-import { readdirSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { parse, stringify } from 'yaml';
+import { monotonicNowMs } from '../../../../node/adapters/clock.ts';
 import type { Summary } from '../../../../node/results/schemas/summary-types.ts';
-import { cpuSecondsOf } from '../../../bench-helpers.ts';
+import { sum } from '../../../../node/stats/numbers.ts';
+import { childCpuSecondsOf, cpuSecondsOf } from '../../../bench-helpers.ts';
 import { type HarnessProcess, kill, rootPath, type SwarmHarness, sleep, until } from '../../../lab/swarm-harness.ts';
-import { HOST, pinnedTo, residentBytesOf } from '../../media/harness/harness.ts';
+import { HOST, pinnedTo } from '../../media/harness/harness.ts';
 
-export const SCENARIO = join(rootPath, 'scenarios/conference.yaml');
 export const ENDPOINTS_PER_MEETING = 10;
+const JOINS_PER_S = 10;
 /** Time for the program to start, and for the calls to settle. */
-const SETTLE_S = 5;
+const SETTLE_S = 10;
 
-export interface ProcessSample {
-  readonly pid: number;
-  readonly role: 'node' | 'worker';
-  readonly cpuSeconds: number;
-  readonly residentBytes: number;
-  readonly descriptors: number;
+export interface Share {
+  readonly meetings: number;
+  /** The mean CPU use during the hold. */
+  readonly cores: number;
+  readonly targetCores: number;
+  readonly summary: Summary;
 }
 
-export interface ConferenceInit {
-  readonly variables: Readonly<Record<string, string | number>>;
-  readonly rampS: number;
-  readonly nodes: number;
-  /** Gives the generator one core and the target the others. */
-  readonly isPinned: boolean;
+/** Returns the arguments that name the scenario. The target forwards video only between WebRTC participants, and echoes that of callers. */
+export function scenarioArguments(harness: SwarmHarness, variables: Readonly<Record<string, string | number>>): string[] {
+  const scenario = parse(readFileSync(join(rootPath, 'scenarios/conference.yaml'), 'utf8'));
+  scenario.meetings.verify = { video: { browsers: 1 } };
+  return [harness.writeScenario(stringify(scenario)), ...Object.entries(variables).flatMap(([name, value]) => ['-e', `${name}=${value}`])];
 }
 
-export interface Conference {
-  /** Returns the processes of the generator. Throws if the run has ended. */
-  readonly sample: () => ProcessSample[];
-  readonly targetCpuSeconds: () => number;
-  /** Waits for the end of the run, and stops the target. */
-  readonly finish: () => Promise<Summary>;
-}
-
-/** Meetings are not verified, because a mixing target would take the cores that the generator is measured on. */
-export const variableFlags = (variables: ConferenceInit['variables']): string[] =>
-  Object.entries({ verify: false, ...variables }).flatMap(([name, value]) => ['-e', `${name}=${value}`]);
-
-const sampleOf = (pid: number): ProcessSample => ({
-  pid,
-  role: readFileSync(`/proc/${pid}/cmdline`, 'utf8').includes('worker.mjs') ? 'worker' : 'node',
-  cpuSeconds: cpuSecondsOf(pid),
-  residentBytes: residentBytesOf(pid),
-  descriptors: readdirSync(`/proc/${pid}/fd`).length,
-});
-
-async function addressesOf(target: HarnessProcess): Promise<Record<string, string>> {
+export async function addressesOf(target: HarnessProcess): Promise<Record<string, string>> {
   const line = await until('the target listens', () => /^\{"ready".*\n/m.exec(target.text())?.[0] ?? null, [target]);
   const { url, sipPort, h323Port } = JSON.parse(line) as { url: string; sipPort: number; h323Port: number };
   return { api: new URL(url).host, sip: `${HOST}:${sipPort}`, h323: `${HOST}:${h323Port}` };
 }
 
-/** Resolves at the end of the ramp. */
-export async function startConference(harness: SwarmHarness, { variables, rampS, nodes, isPinned }: ConferenceInit): Promise<Conference> {
-  const target = harness.start(['target', '--port', '0', '--sip-port', '0', '--h323-port', '0'], {
-    inside: isPinned ? pinnedTo('peer') : [],
+export async function runShare(harness: SwarmHarness, meetings: number, seconds: number): Promise<Share> {
+  const target = harness.start(['target', '--port', '0', '--sip-port', '0', '--h323-port', '0'], { inside: pinnedTo('peer') });
+  const rampS = (meetings * ENDPOINTS_PER_MEETING) / JOINS_PER_S;
+  const variables = { ...(await addressesOf(target)), meetings, ramp: `${rampS}s`, hold: `${seconds + SETTLE_S}s` };
+  const run = harness.start(['run', ...scenarioArguments(harness, variables), '--quiet', '--nodes', '1', '--workers', '1'], {
+    inside: pinnedTo('generator'),
   });
-  const flags = variableFlags({ ...(await addressesOf(target)), ...variables, ramp: `${rampS}s` });
-  const run = harness.start(['run', SCENARIO, '--quiet', '--nodes', String(nodes), '--workers', '1', ...flags], {
-    inside: isPinned ? pinnedTo('generator') : [],
-  });
-  await Promise.race([sleep((rampS + SETTLE_S) * 1000), run.ended]);
-  return {
-    sample() {
-      if (!run.isRunning()) throw new Error(`the run ended early:\n${run.text().slice(-4000)}`);
-      return harness.pids().flatMap((pid) => (pid === target.pid ? [] : [sampleOf(pid)]));
-    },
-    targetCpuSeconds: () => cpuSecondsOf(target.pid),
-    async finish() {
-      await run.ended;
-      kill(target.pid);
-      await target.ended;
-      return JSON.parse(readFileSync(join(harness.folder, 'runs/latest/summary.json'), 'utf8')) as Summary;
-    },
-  };
+  async function readAfter(waitS: number) {
+    await sleep(waitS * 1000);
+    if (!run.isRunning()) throw new Error(`the run ended early:\n${run.text().slice(-4000)}`);
+    const pids = harness.pids().filter((pid) => pid !== target.pid);
+    // The children that have ended are the runs of ffmpeg.
+    const generator = sum(pids.map((pid) => cpuSecondsOf(pid) + childCpuSecondsOf(pid)));
+    return { generator, target: cpuSecondsOf(target.pid), atS: monotonicNowMs() / 1000 };
+  }
+  const before = await readAfter(rampS + SETTLE_S);
+  const after = await readAfter(seconds);
+  await run.ended;
+  kill(target.pid);
+  await target.ended;
+  const coresOf = (side: 'generator' | 'target'): number => (after[side] - before[side]) / (after.atS - before.atS);
+  const summary: Summary = JSON.parse(readFileSync(join(harness.folder, 'runs/latest/summary.json'), 'utf8'));
+  return { meetings, cores: coresOf('generator'), targetCores: coresOf('target'), summary };
 }
 
 export function describeOutcome(summary: Summary): string {

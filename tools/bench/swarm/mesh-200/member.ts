@@ -139,6 +139,7 @@ function memoryStore(): RuntimeStore {
   return {
     appendOwn: async () => {},
     appendReplicated: async () => {},
+    onFailure: () => {},
     async putWindows(node, windows) {
       const frames = spool.get(node) ?? new Map<number, WindowFrame>();
       spool.set(node, frames);
@@ -146,6 +147,9 @@ function memoryStore(): RuntimeStore {
     },
     windows: async (node, from, to) =>
       [...(spool.get(node)?.values() ?? [])].filter(({ number }) => number >= from && number <= to).sort((a, b) => a.number - b.number),
+    async removeWindows(node, from, to) {
+      for (let number = from; number <= to; number++) spool.get(node)?.delete(number);
+    },
     close: async () => {},
   };
 }

@@ -4,30 +4,22 @@
 //
 // k6 discards the response bodies, as its guide for large tests advises. wrk has one thread and records only latency.
 
-import { copyFileSync, cpSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { copyFileSync, existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { monotonicNowMs } from '../../../../node/adapters/clock.ts';
 import { cpuSecondsOf } from '../../../bench-helpers.ts';
 import { kill, type SwarmHarness, sleep, until, withSwarmHarness } from '../../../lab/swarm-harness.ts';
 import { type BenchHarness, HOST, pinnedTo, root, withBenchHarness } from '../../media/harness/harness.ts';
-import { type Contender, interleave, UPPER_BOUND } from '../../media/harness/rounds.ts';
+import { type Contender, UPPER_BOUND } from '../../media/harness/rounds.ts';
 import { startLiveStream } from '../../web/hls-density/stream.ts';
-import type { Row } from './table.ts';
-
-const EARLIER_BUILD = 'earlier build';
 
 export const CONNECTIONS = 50;
 const WARM_UP_MS = 3_000;
-const MEMORY_LOAD = { users: 2_000, thinkS: 1 };
-/** Long enough for the heaps to reach their size. */
-const MEMORY_WARM_UP_MS = 15_000;
 
 export interface HttpLab {
   readonly swarm: SwarmHarness;
   readonly harness: BenchHarness;
   readonly url: string;
-  /** The dist folder of an earlier build to compare with. */
-  readonly before: string | undefined;
   /** Returns the number of requests that nginx has received. */
   readonly requests: () => Promise<number>;
 }
@@ -48,14 +40,12 @@ export interface Generator {
 export const requestCountOf = async (origin: string): Promise<number> =>
   Number(/^ \d+ \d+ (\d+)/m.exec(await (await fetch(`${origin}/status`)).text())?.[1]);
 
-export async function withHttpLab<T>(before: string | undefined, work: (lab: HttpLab) => Promise<T>): Promise<T> {
+export async function withHttpLab<T>(work: (lab: HttpLab) => Promise<T>): Promise<T> {
   const nginx = await startLiveStream(8);
   const origin = `http://${HOST}:${nginx.httpPort}`;
   const requests = (): Promise<number> => requestCountOf(origin);
   try {
-    return await withSwarmHarness((swarm) =>
-      withBenchHarness((harness) => work({ swarm, harness, before, url: `${origin}/hello`, requests })),
-    );
+    return await withSwarmHarness((swarm) => withBenchHarness((harness) => work({ swarm, harness, url: `${origin}/hello`, requests })));
   } finally {
     await nginx.close();
   }
@@ -70,14 +60,13 @@ export const httpGroupOf = (url: string, { users, thinkS, behavior }: Load) => (
 export const writeScenario = ({ swarm, url }: HttpLab, group: object): string =>
   swarm.writeScenario(JSON.stringify({ name: 'peers', targets: { web: new URL(url).origin }, groups: { users: group } }));
 
-export const startQuilt = (lab: HttpLab, load: Load, dist?: string): Generator =>
-  startScenario(lab, writeScenario(lab, httpGroupOf(lab.url, load)), dist);
+export const startQuilt = (lab: HttpLab, load: Load): Generator => startScenario(lab, writeScenario(lab, httpGroupOf(lab.url, load)));
 
-export function startScenario({ swarm }: HttpLab, file: string, dist = 'dist'): Generator {
+export function startScenario({ swarm }: HttpLab, file: string): Generator {
   // Pages that this process shared with the run would be missing from the run's proportional set.
   const runtime = join(swarm.folder, 'node');
   if (!existsSync(runtime)) copyFileSync(process.execPath, runtime);
-  const entry = join(swarm.folder, dist, 'quilt-swarm.mjs');
+  const entry = join(swarm.folder, 'dist', 'quilt-swarm.mjs');
   const run = swarm.start(['run', file, '--quiet'], { entry, runtime, inside: pinnedTo('generator') });
   return {
     pids: swarm.pids,
@@ -87,12 +76,6 @@ export function startScenario({ swarm }: HttpLab, file: string, dist = 'dist'): 
       await run.ended;
     },
   };
-}
-
-/** The build is copied, because the harness finds its processes by its folder. */
-function startEarlierBuild(lab: HttpLab, load: Load): Generator {
-  cpSync(lab.before as string, join(lab.swarm.folder, 'before'), { recursive: true, force: false });
-  return startQuilt(lab, load, 'before');
 }
 
 export function startProgram({ harness }: HttpLab, command: string, args: readonly string[]): Generator {
@@ -138,7 +121,7 @@ export function rateContenders(lab: HttpLab, seconds: number): Contender[] {
     'quilt-swarm': () => startQuilt(lab, load),
     k6: () => startK6(lab, load),
     wrk: () => startProgram(lab, 'wrk', ['-t1', `-c${CONNECTIONS}`, '-d5m', lab.url]),
-    [UPPER_BOUND]: () => startProgram(lab, process.execPath, [`${root}tools/bench/web/http-rate/io-only.ts`, `${CONNECTIONS}`, lab.url]),
+    [UPPER_BOUND]: () => startProgram(lab, process.execPath, [`${root}tools/bench/swarm/peers/http-io-only.ts`, `${CONNECTIONS}`, lab.url]),
   };
   return Object.entries(starters).map(([name, start]) => ({
     name,
@@ -148,60 +131,4 @@ export function rateContenders(lab: HttpLab, seconds: number): Contender[] {
       return { figure: requestsPerS, words: `${cores.toFixed(2)} core` };
     },
   }));
-}
-
-/**
- * Two builds differ by less than a machine's speed drifts between rounds, so they share the core at the same time. Each
- * has an nginx of its own, which counts its requests.
- */
-export function earlierBuildRow(before: string, seconds: number, rounds: number): Promise<Row> {
-  const load = { users: CONNECTIONS, thinkS: 0 };
-  const measureRounds = async (ourLab: HttpLab, earlierLab: HttpLab): Promise<Row> => {
-    const ours: number[] = [];
-    const values: number[] = [];
-    for (let round = 0; round < rounds; round++) {
-      const [current, earlier] = await Promise.all([
-        measureRate(ourLab, () => startQuilt(ourLab, load), 2 * WARM_UP_MS, 2 * seconds),
-        measureRate(earlierLab, () => startEarlierBuild(earlierLab, load), 2 * WARM_UP_MS, 2 * seconds),
-      ]);
-      await Promise.all([current.generator.stop(), earlier.generator.stop()]);
-      ours.push(current.requestsPerS / current.cores);
-      values.push(earlier.requestsPerS / earlier.cores);
-    }
-    return { work: 'HTTP requests per CPU-second on a shared core', ours, peer: { name: EARLIER_BUILD, values }, goal: 1 };
-  };
-  return withHttpLab(before, (ourLab) => withHttpLab(before, (earlierLab) => measureRounds(ourLab, earlierLab)));
-}
-
-const megabytesOf = (pids: readonly number[], field: 'Pss' | 'Rss'): number =>
-  pids.reduce(
-    (sum, pid) => sum + Number(new RegExp(`^${field}: +(\\d+)`, 'm').exec(readFileSync(`/proc/${pid}/smaps_rollup`, 'utf8'))?.[1]),
-    0,
-  ) *
-  (1024 / 1e6);
-
-/** Returns the sum of the processes' resident sets, and of their proportional sets, which count a shared page once. */
-export async function memoryRows(lab: HttpLab, goal: number, rounds: number): Promise<Row[]> {
-  const contenderOf = (name: string, start: typeof startEarlierBuild): Contender & { readonly proportional: number[] } => ({
-    name,
-    proportional: [],
-    async run() {
-      const { generator, requestsPerS } = await measureRate(lab, () => start(lab, MEMORY_LOAD), MEMORY_WARM_UP_MS - 4_000, 4);
-      const pids = generator.pids();
-      const [resident, proportional] = [megabytesOf(pids, 'Rss'), megabytesOf(pids, 'Pss')];
-      await generator.stop();
-      if (requestsPerS < (0.9 * MEMORY_LOAD.users) / MEMORY_LOAD.thinkS)
-        throw new Error(`${name} sent only ${requestsPerS} requests per second`);
-      this.proportional.push(proportional);
-      return { figure: resident, words: `${pids.length} processes, proportional set ${proportional.toFixed(0)} MB` };
-    },
-  });
-  const [quilt, k6] = [contenderOf('quilt-swarm', startQuilt), contenderOf('k6', startK6)];
-  const earlier = lab.before === undefined ? [] : [contenderOf(EARLIER_BUILD, startEarlierBuild)];
-  const [ours = [], values = []] = await interleave([quilt, k6, ...earlier], rounds, 'MB');
-  const work = 'Memory in MB with 2,000 HTTP users';
-  return [
-    { work: `${work} (RSS)`, ours, peer: { name: 'k6', values }, goal, isLowerBetter: true },
-    { work: `${work} (PSS)`, ours: quilt.proportional, peer: { name: 'k6', values: k6.proportional }, goal, isLowerBetter: true },
-  ];
 }

@@ -15,15 +15,12 @@ export const WARM_UP_MS = { ours: 6_000, peers: 1_500 } as const;
 export interface HttpsWork {
   readonly protocol: 'HTTP/1.1' | 'HTTP/2.0';
   readonly keepAlive: boolean;
-  /** Replaces the groups that quilt-swarm offers by default. */
-  readonly groups?: readonly string[];
 }
 
 export const HTTPS_WORK = {
   http1: { protocol: 'HTTP/1.1', keepAlive: true },
   http2: { protocol: 'HTTP/2.0', keepAlive: true },
   handshake: { protocol: 'HTTP/1.1', keepAlive: false },
-  classicalHandshake: { protocol: 'HTTP/1.1', keepAlive: false, groups: ['X25519'] },
 } as const satisfies Record<string, HttpsWork>;
 
 export type HttpsLab = HttpLab & HttpsServer;
@@ -33,14 +30,14 @@ export const withHttpsLab = <T>(work: (lab: HttpsLab) => Promise<T>): Promise<T>
     withBenchHarness(async (harness) => {
       const server = await startHttpsServer(harness);
       copyFileSync(server.caFile, join(swarm.folder, 'ca.pem'));
-      return work({ ...server, swarm, harness, before: undefined, url: server.urls.plain });
+      return work({ ...server, swarm, harness, url: server.urls.plain });
     }),
   );
 
-export const httpsLoadOf = ({ protocol, keepAlive, groups }: HttpsWork): Load => ({
+export const httpsLoadOf = ({ protocol, keepAlive }: HttpsWork): Load => ({
   users: CONNECTIONS,
   thinkS: 0,
-  behavior: { keepAlive, http2: protocol === 'HTTP/2.0', tls: { ca: './ca.pem', resumption: false, groups } },
+  behavior: { keepAlive, http2: protocol === 'HTTP/2.0', tls: { ca: './ca.pem', resumption: false } },
   k6Options: { noConnectionReuse: !keepAlive },
 });
 

@@ -4,18 +4,19 @@ import { existsSync, mkdtempSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { wallNowMs } from '../../../../node/adapters/clock.ts';
 import type { Summary, TimelineReport } from '../../../../node/results/schemas/summary-types.ts';
-import { mean, sum } from '../../../../node/stats/numbers.ts';
+import { sum } from '../../../../node/stats/numbers.ts';
 import { amount } from '../../../bench-helpers.ts';
 import type { SwarmHarness } from '../../../lab/swarm-harness.ts';
 import { pinnedTo } from '../../media/harness/harness.ts';
 import type { Installation } from '../../shared/installation.ts';
-import { measureProcesses, type ProcessCost, workerCoresBetween } from './process-cost.ts';
+import { measureProcesses, workerCoresBetween } from './process-cost.ts';
 import { findRunProblem } from './run-validity.ts';
 import type { Target } from './targets.ts';
 import { plannedCountOf, scenarioOf, type Workload } from './workloads.ts';
 
-/** The time after the ramp that V8 gets to compile the hot paths. */
+/** The time after the ramp that V8 gets to compile the hot paths, unless the workload sets its own. */
 const WARM_UP_S = 2;
+const SHARED_PERIOD_MS_MIN = 3000;
 
 export const COSTS = {
   cpuS: { title: 'CPU time', unit: 's' },
@@ -28,33 +29,42 @@ export const COSTS = {
 
 export type Cost = keyof typeof COSTS;
 /** A cost that does not apply to the workload is NaN. */
-export type MeasuredRun = Readonly<Record<Cost, number>> & { readonly exitCode: number | null };
+export type MeasuredRun = Readonly<Record<Cost, number>> & { readonly exitCode: number | null; readonly delivered: number };
 
 export const describeRun = (run: MeasuredRun, costs: readonly Cost[]): string =>
   [`exit ${run.exitCode}`, ...costs.map((cost) => `${COSTS[cost].title} ${amount(run[cost], COSTS[cost].unit)}`)].join(', ');
 
-/**
- * Fixed costs dominate a short run, and would hide a change in the cost of the load itself. Only the workers count here,
- * because a run of ffmpeg or a compaction of the node's heap adds a tenth if it happens to fall into these few seconds.
- * The total CPU time includes those.
- */
-function steadyCpuUsOf({ rampS, holdS, counter }: Workload, cost: ProcessCost, t0WallMs: number, timeline: TimelineReport): number {
-  const [fromMs, untilMs] = [(rampS + WARM_UP_S) * 1000, (rampS + holdS) * 1000];
+/** A period in wall time. */
+interface Period {
+  readonly fromMs: number;
+  readonly untilMs: number;
+}
+
+interface CompletedRun {
+  readonly costs: Omit<MeasuredRun, 'steadyCpuUs'>;
+  readonly steadyPeriod: Period;
+  readonly steadyCpuUsIn: (period: Period) => number;
+}
+
+/** Returns the mean rate of a counter in a period. A step of the timeline counts by its part in that period. */
+function meanRateIn({ fromMs, untilMs }: Period, counter: string, t0WallMs: number, timeline: TimelineReport): number {
   const rates = timeline.metrics.find(({ metric }) => metric === counter)?.perS ?? [];
-  const steadyRates = timeline.atMs.flatMap((atMs, index) =>
-    atMs >= fromMs && atMs + timeline.stepMs < untilMs ? [rates[index] ?? 0] : [],
-  );
-  return (1e6 * workerCoresBetween(cost, t0WallMs + fromMs, t0WallMs + untilMs)) / mean(steadyRates);
+  const weightedRates = timeline.atMs.map((atMs, index) => {
+    const stepFromMs = t0WallMs + atMs;
+    const overlapMs = Math.min(untilMs, stepFromMs + timeline.stepMs) - Math.max(fromMs, stepFromMs);
+    return (rates[index] ?? 0) * Math.max(0, overlapMs);
+  });
+  return sum(weightedRates) / (untilMs - fromMs);
 }
 
 /** Throws if the run fails or does not deliver its work. */
-export async function measureRun(
+async function completeRun(
   harness: SwarmHarness,
   build: Installation,
   workload: Workload,
   target: Target,
-  variables: readonly string[] = [],
-): Promise<MeasuredRun> {
+  variables: readonly string[],
+): Promise<CompletedRun> {
   const runs = mkdtempSync(join(harness.folder, 'runs-'));
   const scenario = harness.writeScenario(scenarioOf(workload, target.url));
   const inside = ['env', 'OPENSSL_CONF=/dev/null', ...variables, ...(workload.isPinned ? pinnedTo('generator') : [])];
@@ -68,20 +78,63 @@ export async function measureRun(
   const requests = summary.requests?.rows ?? [];
   const work = summary.categories.flatMap(({ metrics }) => metrics).find(({ metric }) => metric === workload.counter)?.values;
   const failedThresholds = summary.thresholds.filter(({ state }) => state === 'fail');
+  const delivered = work?.kind === 'counter' ? work.sum : 0;
   const problem = findRunProblem({
     exitCode: run.exitCode(),
     failures: summary.load.total.failed + sum(requests.map(({ failed }) => failed)) + failedThresholds.length,
-    delivered: work?.kind === 'counter' ? work.sum : 0,
+    delivered,
     planned: plannedCountOf(workload),
   });
   if (problem !== null) throw new Error(`build ${build.name} ${problem}\n${run.text()}`);
 
   const timeline: TimelineReport = JSON.parse(readFileSync(join(runs, 'latest/timeline.json'), 'utf8'));
+  const t0WallMs = summary.run.startedWallMs ?? Number.NaN;
+  const { rampS, holdS, warmUpS = WARM_UP_S, counter } = workload;
   return {
-    ...cost,
-    exitCode: run.exitCode(),
-    steadyCpuUs: steadyCpuUsOf(workload, cost, summary.run.startedWallMs ?? Number.NaN, timeline),
-    firstRequestMs: firstRequestWallMs - startedWallMs,
-    medianMs: requests[0]?.p50 ?? Number.NaN,
+    costs: {
+      ...cost,
+      exitCode: run.exitCode(),
+      delivered,
+      firstRequestMs: firstRequestWallMs - startedWallMs,
+      medianMs: requests[0]?.p50 ?? Number.NaN,
+    },
+    // The load may already end within the last step of the timeline.
+    steadyPeriod: { fromMs: t0WallMs + (rampS + warmUpS) * 1000, untilMs: t0WallMs + (rampS + holdS) * 1000 - timeline.stepMs },
+    // Fixed costs dominate a short run, and would hide a change in the cost of the load itself. Only the workers count
+    // here, because a run of ffmpeg or a compaction of the node's heap adds a tenth if it falls into these few seconds.
+    steadyCpuUsIn: (period) =>
+      (1e6 * workerCoresBetween(cost, period.fromMs, period.untilMs)) / meanRateIn(period, counter, t0WallMs, timeline),
   };
+}
+
+/** Throws if the run fails or does not deliver its work. */
+export async function measureRun(
+  harness: SwarmHarness,
+  build: Installation,
+  workload: Workload,
+  target: Target,
+  variables: readonly string[] = [],
+): Promise<MeasuredRun> {
+  const { costs, steadyPeriod, steadyCpuUsIn } = await completeRun(harness, build, workload, target, variables);
+  return { ...costs, steadyCpuUs: steadyCpuUsIn(steadyPeriod) };
+}
+
+/**
+ * Runs the builds at the same time, and measures the period in which all of them are steady. The speed of a virtual core
+ * can change by half from one second to the next, and builds that share the core see the same changes. The total CPU
+ * time is unknown, because the kernel adds up all children that have ended.
+ */
+export async function measureSideBySide(
+  harness: SwarmHarness,
+  sides: readonly { readonly build: Installation; readonly target: Target }[],
+  workload: Workload,
+  variables: readonly string[],
+): Promise<MeasuredRun[]> {
+  const pending = sides.map(({ build, target }) => completeRun(harness, build, workload, target, variables));
+  await Promise.allSettled(pending);
+  const runs = await Promise.all(pending);
+  const fromMs = Math.max(...runs.map(({ steadyPeriod }) => steadyPeriod.fromMs));
+  const untilMs = Math.min(...runs.map(({ steadyPeriod }) => steadyPeriod.untilMs));
+  if (untilMs - fromMs < SHARED_PERIOD_MS_MIN) throw new Error('the builds started too far apart to share a steady period');
+  return runs.map(({ costs, steadyCpuUsIn }) => ({ ...costs, cpuS: Number.NaN, steadyCpuUs: steadyCpuUsIn({ fromMs, untilMs }) }));
 }

@@ -20,17 +20,21 @@ export interface Target {
   readonly stop: () => Promise<unknown>;
 }
 
+/** Two hexadecimal digits of the random request ID select a list of items, so that no cache of responses helps a generator. */
+const ITEM_LISTS = 256;
+
 const nginxConfiguration = (port: number, listenOptions: string): string => `
 daemon off; master_process off; pid pid; events { worker_connections 8192; }
 http {
   log_format time '$msec'; access_log off; keepalive_requests 100000000;
   client_body_temp_path t; proxy_temp_path t; fastcgi_temp_path t; uwsgi_temp_path t; scgi_temp_path t;
   ssl_protocols TLSv1.3; ssl_certificate server.pem; ssl_certificate_key server.pem;
+  map $request_id $list { ~^(..) $1; }
   server {
     listen 127.0.0.1:${port} ${listenOptions} backlog=4096; default_type application/json; root .;
     location = /hello { return 200 'hello'; }
-    location = /items.json { gzip_static on; }
-    location = /login { add_header Set-Cookie 'sid=$request_id'; return 200 '{"token":"abc"}'; }
+    location = /items.json { rewrite ^ /items-$list.json break; gzip_static on; }
+    location = /login { add_header Set-Cookie 'sid=$request_id'; return 200 '{"token":"$request_id"}'; }
     location = / { access_log access.log time; add_header Set-Cookie 'sid=$request_id'; return 200 '{"token":"abc"}'; }
   }
 }`;
@@ -40,8 +44,11 @@ export async function startWebTarget(harness: SwarmHarness, listenOptions: '' | 
   const folder = mkdtempSync(join(harness.folder, 'nginx-'));
   const port = await freePort();
   const { key, cert } = selfSigned();
-  const items = Array.from({ length: 200 }, (_, id) => ({ id, name: randomUUID(), price: id * 1.5, tags: ['a', 'b'] }));
-  writeFileSync(join(folder, 'items.json.gz'), gzipSync(JSON.stringify({ token: 'abc', items })));
+  for (let list = 0; list < ITEM_LISTS; list++) {
+    const items = Array.from({ length: 200 }, (_, id) => ({ id, name: randomUUID(), price: id * 1.5, tags: ['a', 'b'] }));
+    const name = `items-${list.toString(16).padStart(2, '0')}.json.gz`;
+    writeFileSync(join(folder, name), gzipSync(JSON.stringify({ token: 'abc', items })));
+  }
   writeFileSync(join(folder, 'server.pem'), `${cert}\n${key}`);
   writeFileSync(join(folder, 'nginx.conf'), nginxConfiguration(port, listenOptions));
   const command = killedWithParent(['nginx', '-p', folder, '-c', 'nginx.conf', '-e', 'stderr']);

@@ -5,13 +5,14 @@ import { STEADY } from '../../media/webrtc/janus-participants.ts';
 import { startSipTarget, startWebrtcTarget, startWebTarget, type Target } from './targets.ts';
 
 export interface Workload {
-  readonly type: 'http' | 'sip' | 'webrtc';
+  readonly type: 'http' | 'script' | 'sip' | 'webrtc';
   readonly startTarget: (harness: SwarmHarness) => Promise<Target>;
   readonly behavior: (url: string) => object;
   readonly thresholds?: object;
   readonly endpoints: number;
   readonly rampS: number;
   readonly holdS: number;
+  readonly warmUpS?: number;
   /** The counter of delivered work, and its expected rate for each endpoint. */
   readonly counter: string;
   readonly countPerS: number;
@@ -39,6 +40,7 @@ export const JOURNEY: Workload = {
   thresholds: { checks: 'rate>0.999' },
   behavior: (url) => ({
     insecureTls: true,
+    cookies: true,
     think: '1s',
     requests: [
       { method: 'POST', url: `${url}/login`, json: { user: `\${endpoint.id}` }, captures: { token: { json: '$.token' } } },
@@ -56,7 +58,9 @@ export const HTTPS_LOOP: Workload = {
   ...HTTP,
   endpoints: 50,
   rampS: 0,
-  holdS: 7,
+  holdS: 18,
+  // On half a core, V8 still compiles in the fourth second.
+  warmUpS: 5,
   countPerS: 20,
   isPinned: true,
   behavior: (url) => ({ insecureTls: true, requests: [{ url: `${url}/hello` }] }),

@@ -1,12 +1,11 @@
-// A minimal client with the arguments URL VIEWERS JOIN_PER_S, on the `ws` package or, for an http:// URL, on
-// sockjs-client. It keeps its connections open and counts received messages. It prints `up` when all are open, and then
-// the count once per second.
+// A minimal client on the `ws` package, with the arguments URL VIEWERS JOIN_PER_S. It keeps its connections open and counts
+// received messages. It prints `up` when all are open, and then the count once per second.
 
 import { WebSocket } from 'ws';
 import { out } from '../../../../node/adapters/terminal.ts';
 
 const [url = '', viewers = '0', joinPerS = '1000'] = process.argv.slice(2);
-const sockets: unknown[] = [];
+const sockets: WebSocket[] = [];
 let received = 0;
 let open = 0;
 const STEP_MS = 20;
@@ -19,16 +18,7 @@ function onOpen(): void {
   setInterval(() => out(String(received)), 1000);
 }
 
-async function loadConnector(): Promise<() => unknown> {
-  if (url.startsWith('ws')) return () => new WebSocket(url, { perMessageDeflate: false }).on('message', onMessage).once('open', onOpen);
-  // biome-ignore lint/style/noProcessEnv: without it, sockjs-client calls its logger for every message
-  process.env.NODE_ENV = 'production';
-  const { default: SockJS } = await import('sockjs-client');
-  return () =>
-    Object.assign(new SockJS(url, null, { transports: ['websocket'], timeout: 10_000 }), { onopen: onOpen, onmessage: onMessage });
-}
-
-const connect = await loadConnector();
+const connect = (): WebSocket => new WebSocket(url, { perMessageDeflate: false }).on('message', onMessage).once('open', onOpen);
 const joining = setInterval(() => {
   for (let count = 0; count < (Number(joinPerS) * STEP_MS) / 1000 && sockets.length < Number(viewers); count++) sockets.push(connect());
   if (sockets.length === Number(viewers)) clearInterval(joining);

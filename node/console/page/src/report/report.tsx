@@ -1,5 +1,5 @@
-// The report of a run, built from summary.json: the verdict, its reasons and the findings, followed by charts, requests, load,
-// thresholds, metrics, errors, nodes and events.
+// The report of a run, built from summary.json: the verdict, its reasons and the findings, followed by charts, incidents, requests,
+// errors, load, thresholds, metrics, nodes and events.
 
 import type { ComponentChildren } from 'preact';
 import { describeExit } from '../../../../base/errors.ts';
@@ -37,6 +37,7 @@ import { SmallCurve } from '../components/load-curve.tsx';
 import { tagTexts } from '../state/run-rows.ts';
 import { displayText } from '../state/text.ts';
 import { RunImpact, UnhealedFaults } from './impact.tsx';
+import { Incidents } from './incidents.tsx';
 import { KeyMetrics, TargetAddressList } from './key-metrics.tsx';
 import { ReportRequests } from './requests.tsx';
 import { Thresholds } from './thresholds.tsx';
@@ -154,8 +155,11 @@ export function ReportView({ summary, download, hasCharts }: { summary: Summary;
         </div>
         <Notes verdict={verdict} />
         <TableCard section={gateTable(summary)} id="run-budgets" foldsIfFine />
+        <Incidents summary={summary} />
         <RunImpact summary={summary} />
         <ReportRequests requests={summary.requests} />
+        <TableCard section={errorTable(errors)} id="errors" />
+        <TableCard section={backendTable(summary.backends)} id="run-backends" />
         <TableCard section={stageTable(summary, distinctStages(summary))} id="run-stages" />
         <TableCard section={conversationTable(summary)} id="run-conversation" foldsIfFine />
         <TableCard section={conversationVideoTable(summary)} id="run-conversation-video" foldsIfFine />
@@ -185,12 +189,10 @@ export function ReportView({ summary, download, hasCharts }: { summary: Summary;
       {summary.categories.map(({ category, metrics }) => (
         <Category key={category} category={category} metrics={metrics} />
       ))}
-      <TableCard section={backendTable(summary.backends)} id="run-backends" />
       <TableCard section={transportTable(summary)} id="run-transports" />
       <TableCard section={tlsTable(summary)} id="run-tls" />
       <TableCard section={browserTable(summary)} id="run-browsers" foldsIfFine />
       <TableCard section={worstStreamTable(summary)} id="run-pairs" />
-      <TableCard section={errorTable(errors)} id="errors" />
       <ExamplesCard summary={summary} />
       {/* After a run, the live cards with the plain titles are on the same page, and titles must be unique. */}
       <Generator summary={summary} />

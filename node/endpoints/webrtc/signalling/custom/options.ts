@@ -9,7 +9,8 @@ import { compileTemplate } from '../../../../plan/template.ts';
 import { connectionFields } from '../../../../protocols/websocket/options.ts';
 import { httpUrlSchema, periodSchema, socketUrlSchema } from '../../schemas.ts';
 
-const { name, json, text, captures, method, query, form, auth, retries, expect, checks, headers } = callFields;
+const { name, json, text, captures, method, query, form, auth, retries, expect, redirects, redirected, endsAt, checks, headers } =
+  callFields;
 const httpCallFields = {
   method: method.describe('HTTP method of a step with `url`. The default is POST.'),
   query,
@@ -17,6 +18,9 @@ const httpCallFields = {
   auth,
   retries,
   expect,
+  redirects,
+  redirected,
+  endsAt,
   checks,
   headers: headers.unwrap().optional().describe('Headers of a step with `url`.'),
 };

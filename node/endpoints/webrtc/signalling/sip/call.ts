@@ -167,8 +167,8 @@ export class WebrtcSipCall implements OfferAnswer, SipCallListener, CallScriptHo
     reportCallError({ cause, detail, side: 'target' }, this.#group.series, this.#host.context);
   }
 
-  hangUpUnanswered(detail: string): void {
-    this.requestRejected('goodbye-lost', detail);
+  hangUpFailed(error: CallError): void {
+    reportCallError(error, this.#group.series, this.#host.context);
   }
 
   failed(failure: CallFailure): void {

@@ -65,7 +65,10 @@ describe('a host of the second architecture', () => {
       if (name === 'unreachable') return { lines: [], error: { code: 'QUILT_SSH_START', message: 'timed out', cause: 'vendor' } };
       if (script === PLATFORM_SCRIPT) return { lines: [`Linux ${name === 'second' ? second : usual}`], error: null };
       if (script.includes('reply started')) return { lines: [name === 'busy' ? 'busy other.order-0' : 'started'], error: null };
-      return { lines: name === 'busy' && script === listInstancesScript('x') ? ['other order-0 1 host running'] : [], error: null };
+      return {
+        lines: name === 'busy' && script === listInstancesScript({ name, folder: 'x' }) ? ['other order-0 1 host running'] : [],
+        error: null,
+      };
     });
 
   it.each(['unreachable', 'busy'])('replaces a host that is %s', async (state) => {

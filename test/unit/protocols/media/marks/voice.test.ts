@@ -217,7 +217,8 @@ it.each(MARK_CODECS)('tells a recording in %s from generated audio', async (code
   const [packet] = generated.packets;
   const packets = [packet!, { ...packet!, dueMs: 20, timestamp: generated.cycleTicks }];
   const recording = { ...generated, isPattern: false, packets, cycleMs: 40, cycleTicks: 2 * generated.cycleTicks };
-  expect([(await echoedStream(generated)).voice.isRecording, (await echoedStream(recording)).voice.isRecording]).toEqual([false, true]);
+  expect((await echoedStream(generated)).voice.content).toBe('tone');
+  expect((await echoedStream(recording)).voice.content).not.toBe('tone');
 });
 
 it.each(MARK_CODECS)('sends every spoken mark in %s', async (codec) => {

@@ -1,0 +1,35 @@
+// The fast ways to read a response body keep long numbers and agree with node:zlib, also on damaged input.
+
+import { gunzipSync, gzipSync } from 'node:zlib';
+import fc from 'fast-check';
+import { expect, it } from 'vitest';
+import { jsonText, parseJson } from '../../node/base/json-path.ts';
+import { decompressedBody } from '../../node/protocols/http/response-body.ts';
+import { LAW_TIMEOUT, lawCases } from '../support/law-cases.ts';
+
+it.each(['9007199254740993', '12345678901234567'])('keeps the digits of %s at every position', (digits) => {
+  for (let offset = 0; offset < 40; offset++)
+    expect(jsonText(parseJson(`${' '.repeat(offset)}[12345,${digits}]`))).toBe(`[12345,${digits}]`);
+});
+
+function referenceOf(compressed: Buffer): string {
+  try {
+    return gunzipSync(compressed).toString('latin1');
+  } catch (error) {
+    return `gzip decompression failed: ${(error as Error).message}`;
+  }
+}
+
+it('decompresses what node:zlib does, and fails with its message', LAW_TIMEOUT, () => {
+  const size = fc.oneof(fc.nat(100), fc.nat(20_000), fc.constantFrom(256 * 1024, 256 * 1024 + 1));
+  const member = fc.tuple(size, fc.string()).map(([bytes, fill]) => gzipSync(Buffer.alloc(bytes, fill)));
+  const damage = fc.constantFrom('none', 'cut', 'flip');
+  const law = fc.property(fc.array(member, { minLength: 1, maxLength: 2 }), damage, fc.nat(), (members, kind, place) => {
+    const whole = Buffer.concat(members);
+    const at = place % whole.length;
+    if (kind === 'flip') whole.writeUInt8(whole.readUInt8(at) ^ 1, at);
+    const compressed = kind === 'cut' ? whole.subarray(0, at) : whole;
+    expect(decompressedBody(compressed, { 'content-encoding': 'gzip' }).toString('latin1')).toBe(referenceOf(compressed));
+  });
+  fc.assert(law, lawCases(1, 150));
+});
