@@ -1,5 +1,5 @@
 // Chooses both addresses of a connection. It resolves the host name, starts with the server that the user already has, and
-// tries the others if that fails. If a source address has no free port, it takes another one.
+// tries the others if that fails. If a source address has no free port, or the preferred port is in use, it takes another one.
 
 import { isIP, type Socket } from 'node:net';
 import type { TimerEntry } from '../../base/clock.ts';
@@ -25,7 +25,7 @@ interface FailedAttempt {
 /** State that is kept until a server accepts. */
 interface Search {
   readonly connect: BackEnd;
-  readonly init: DialInit;
+  init: DialInit;
   /** That of the current attempt. */
   address: string;
   firstAddress: string;
@@ -106,7 +106,9 @@ export class AddressLayer extends Layer {
     const source = this.#source;
     this.#closeAttempt();
     const hasNoPort = error.code === 'EADDRNOTAVAIL' || error.code === 'EADDRINUSE';
+    const { from } = search.init;
     if (hasNoPort && source !== null) void this.#changeSource(search, source, error);
+    else if (hasNoPort && from !== undefined && from.port !== 0) this.#changePort(search, from.host);
     else this.#changeServer(search, error, networkCause(error).side === 'target' ? 'refused' : null);
   }
 
@@ -153,6 +155,11 @@ export class AddressLayer extends Layer {
     };
     // A busy process may not have seen the connection open yet, so it polls its sockets once more.
     search.timer = clock.at(failover.deadlineMs, () => void setImmediate(() => setImmediate(giveUp)));
+  }
+
+  #changePort(search: Search, localHost: string): void {
+    search.init = { ...search.init, from: { host: localHost, port: 0 } };
+    this.#attempt(search);
   }
 
   async #changeSource(search: Search, source: Source, error: Error): Promise<void> {

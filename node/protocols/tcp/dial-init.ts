@@ -57,7 +57,7 @@ export interface DialInit extends SocketAddress {
   readonly user?: UserNetwork | undefined;
   /** Behind a proxy, it learns no server. */
   readonly observer?: DialObserver | undefined;
-  /** A fixed local address. With port 0, the kernel chooses the port. */
+  /** A fixed local address and a preferred port. The kernel chooses the port if that is 0, in use or in TIME_WAIT. */
   readonly from?: SocketAddress | undefined;
   /**
    * Uses further source addresses before the default one runs out of ports, which makes a large audience connect faster.

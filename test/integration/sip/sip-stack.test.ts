@@ -4,7 +4,7 @@
 
 import { createHash } from 'node:crypto';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
-import { afterEach, describe, expect, it } from 'vitest';
+import { afterEach, describe, expect, it, onTestFinished } from 'vitest';
 import type { SipRegistrationEvent, SipRequestResult, SipTransportName } from '../../../node/protocols/sip/types.ts';
 import { secureContextOf } from '../../../node/protocols/tls/secure-context.ts';
 import { selfSigned } from '../../../tools/self-signed.ts';
@@ -63,6 +63,19 @@ describe('a call', () => {
     caller.invite(uriOf(callee, 'tls'));
     await caller.waitForEvent('answered 200');
     expect(callee.stack.gauges().connections).toBe(1);
+  });
+
+  it.each(['udp', 'tls'] as const)('succeeds over TLS when another socket has the TCP port of a phone on %s', async (transport) => {
+    const callee = await startEndpoint({ transport: 'tls', stack: { tls: { ...selfSigned(), isVerified: true } } });
+    const caller = await startEndpoint({ transport, stack: { tls: { isVerified: false } } });
+    const occupant = createServer();
+    onTestFinished(() => void occupant.close());
+    // An error means that the port is taken already.
+    await new Promise((resolve) => occupant.once('listening', resolve).once('error', resolve).listen(caller.port, HOST));
+    caller.invite(uriOf(callee, 'tls'));
+    await until('the call is answered or has failed', () => caller.events.some((event) => /^(answered|failed)/.test(event)));
+    expect(caller.events).toContain('answered 200');
+    expect(caller.counts.get('connect-failed')).toBeUndefined();
   });
 
   it.each(['supported', 'required'] as const)(

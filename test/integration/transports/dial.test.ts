@@ -101,6 +101,20 @@ describe.each(systemCalls.isMissing ? ['portable'] : ['portable', 'Linux'])('the
     if (backEnd === 'portable') for (const path of [systemCallsFastPath, tlsFastPath]) vi.spyOn(path, 'get').mockReturnValue(null);
   });
 
+  it('connects from the preferred port, and from another one while a connection or a listener has it', async () => {
+    const port = await listen(createServer());
+    async function localPortFor(preferredPort: number) {
+      const { stream, ends } = open({ host: HOST, port, from: { host: HOST, port: preferredPort } });
+      await until('the stream opens or ends', () => stream.isConnected || ends.length > 0);
+      expect(ends).toEqual([]);
+      return stream.local?.port;
+    }
+    const preferredPort = await freePort();
+    expect(await localPortFor(preferredPort)).toBe(preferredPort);
+    expect(await localPortFor(preferredPort)).not.toBe(preferredPort);
+    expect(await localPortFor(port)).not.toBe(port);
+  });
+
   describe.each(STACKS)('%s', (stack) => {
     const has = (layer: string): boolean => stack.includes(layer);
 

@@ -38,8 +38,6 @@ export class SipConnectionPool {
   #server: Server | null = null;
   #sweepTimer: TimerEntry | null = null;
   #isClosed = false;
-  /** The advertised port cannot be reused yet, as for a minute after a locally closed connection (TIME_WAIT). */
-  #isPortBusy = false;
 
   constructor(init: SipConnectionPoolInit) {
     this.#init = init;
@@ -86,7 +84,7 @@ export class SipConnectionPool {
     if (existing !== undefined) return existing;
     if (this.#isClosed || this.#isFull()) throw new RangeError('too many connections');
     const { tls, limits, clock } = this.#init;
-    const usesAdvertisedPort = transport === 'tls' && tls?.cert === undefined && !this.#isPortBusy;
+    const usesAdvertisedPort = transport === 'tls' && tls?.cert === undefined;
     const from = { host: this.#init.host, port: usesAdvertisedPort ? owner.local.port : 0 };
     const init = { host, port, clock, from, tls: transport === 'tls' ? tlsInitOf(tls) : undefined };
     const connection = this.#add((listener) => dial(init, listener), transport, { host, port }, owner, key);
@@ -154,7 +152,6 @@ export class SipConnectionPool {
     if (this.#byAddress.get(entry.key) === connection) this.#byAddress.delete(entry.key);
     if (entry.deadline !== null) this.#init.clock.cancel(entry.deadline);
     if (this.#isClosed) return;
-    if (detail !== null && /^E[A-Z_]+$/.test(detail)) this.#isPortBusy = detail === 'EADDRINUSE' || detail === 'EADDRNOTAVAIL';
     if (!connection.isEstablished) this.#init.count('connect-failed', 1);
     else if (detail !== null) this.#init.count('connection-lost', 1);
     this.#init.events.onLost(connection, detail ?? 'closed by the peer');

@@ -1,6 +1,6 @@
 // The port of a TCP or TLS stack: a listener, if possible, and the connection pool. An agent with a dedicated port has
 // separate connections but shares the stack's listener. TLS without a certificate cannot listen; its connections then
-// originate from the advertised port, so that a caller reuses the open connection (RFC 5923).
+// originate from the advertised port if it is free, so that a caller reuses the open connection (RFC 5923).
 
 import { createServer } from 'node:net';
 import type { SipPath, SipPort } from '../path.ts';
