@@ -6,7 +6,7 @@ import { sentPartOf } from '../../aggregate/request-tally.ts';
 import type { RequestSummary, Summary } from '../../schemas/summary-types.ts';
 import { messageRow } from '../../summary/key-metrics.ts';
 import { failureRate } from '../view/requests.ts';
-import { artifactStateText, costText } from '../view/run.ts';
+import { artifactStateText, costText, hasFinishedEarly } from '../view/run.ts';
 import { serverLogsText } from '../view/server-logs.ts';
 import type { TerminalPage } from './page.ts';
 import { artifactWarnings } from './summary-artifacts.ts';
@@ -65,10 +65,11 @@ function loadItems({ run, load: { total }, nodes }: Summary): string[] {
   if (run.startedWallMs === null) return [];
   const loadNodes = nodes.filter(({ role }) => role === 'load');
   const lost = loadNodes.filter(({ state }) => state === 'lost').length;
+  const isBelowPlan = total.activePeak < total.activePeakPlanned && !hasFinishedEarly(total);
   return [
     `${formatCount(total.started)} started`,
     ...(total.failed === 0 ? [] : [`${formatCount(total.failed)} failed`]),
-    `peak ${formatCount(total.activePeak)}${total.activePeak < total.activePeakPlanned ? ` of ${formatCount(total.activePeakPlanned)} planned` : ''}`,
+    `peak ${formatCount(total.activePeak)}${isBelowPlan ? ` of ${formatCount(total.activePeakPlanned)} planned` : ''}`,
     ...(loadNodes.length === 0 ? [] : [`on ${plural(loadNodes.length, 'node')}${lost === 0 ? '' : ` (${formatCount(lost)} lost)`}`]),
   ];
 }

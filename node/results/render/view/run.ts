@@ -53,8 +53,18 @@ export function thresholdTable(thresholds: readonly ThresholdResult[], shown = t
 }
 
 const hasMissedStarts = ({ livesDue, started }: GroupSummary): boolean => livesDue - started > livesDue * 0.02;
-const hasLowPeak = ({ activePeakPlanned: planned, activePeak }: GroupSummary): boolean =>
-  planned - activePeak > Math.max(1, planned * 0.05);
+const isFarBelow = (peak: number, planned: number): boolean => planned - peak > Math.max(1, planned * 0.05);
+
+/**
+ * The planned peak assumes that every user stays for as long as it may. If all sessions were assigned, started once and
+ * finished, a lower peak only means that they were done sooner, as is usual with an arrival rate.
+ */
+export function hasFinishedEarly({ livesDue, started, finished, activePeakPlanned, ownedPeak, activePeak }: GroupSummary): boolean {
+  const isComplete = started === livesDue && finished === livesDue && !isFarBelow(ownedPeak, activePeakPlanned);
+  return isComplete && isFarBelow(activePeak, activePeakPlanned);
+}
+
+const hasLowPeak = (group: GroupSummary): boolean => isFarBelow(group.activePeak, group.activePeakPlanned) && !hasFinishedEarly(group);
 const countCell = (count: number, isWarning: boolean): TableCell => ({ text: formatCount(count), tone: isWarning ? 'warn' : undefined });
 
 const startedRatio = (group: GroupSummary): TableCell => ({
@@ -193,8 +203,9 @@ export function costText({ spending }: Summary): string | null {
 /** The smaller tiles below the key metrics, in the HTML report and the console. */
 export function secondaryMetrics({ load: { total }, thresholds, errors, spending }: Summary): KeyMetric[] {
   const met = thresholds.length === 0 ? 'none set' : `${thresholds.filter(isMet).length} of ${thresholds.length}`;
+  const peakDetail = hasFinishedEarly(total) ? 'all users finished' : `of ${formatCount(total.activePeakPlanned)} planned`;
   return [
-    { label: 'Peak virtual users', value: formatCount(total.activePeak), detail: `of ${formatCount(total.activePeakPlanned)} planned` },
+    { label: 'Peak virtual users', value: formatCount(total.activePeak), detail: peakDetail },
     { label: 'Users started', value: formatCount(total.started), detail: `${formatCount(total.failed)} failed` },
     { label: 'Thresholds met', value: met, detail: '' },
     { label: 'Target errors', value: formatCount(errors.targetTotal), detail: `${formatCount(errors.generatorTotal)} generator errors` },
