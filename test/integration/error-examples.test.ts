@@ -15,6 +15,7 @@ import { loadEndpointTypes } from '../../node/runtime/registry/endpoint-registry
 import { createStatistics } from '../../node/stats/stats.ts';
 import type { ErrorCount } from '../../node/stats/stats-types.ts';
 import { decodeWindow, encodeWindow } from '../../node/stats/window-codec.ts';
+import { freePort } from '../../tools/lab/ports.ts';
 import { createEndpointHarness } from '../compliance/endpoint-harness.ts';
 import { makeWindow } from '../support/results/windows.ts';
 
@@ -30,13 +31,6 @@ async function listen(server: Server): Promise<string> {
 const serve = (listener: RequestListener): Promise<string> => listen(createServer(listener));
 const respondWith = (status: number, body: string | Buffer, headers = {}): Promise<string> =>
   serve((_request, response) => response.writeHead(status, headers).end(body));
-
-async function closedPort(): Promise<string> {
-  const server = createServer();
-  const address = await listen(server);
-  await once(server.close(), 'close');
-  return address;
-}
 
 /** The first error of one endpoint, as a coordinator reads it from a window. */
 async function firstError(type: string, behavior: object): Promise<ErrorCount> {
@@ -68,7 +62,7 @@ describe('the diagnosis', () => {
     ['webrtc', whep],
     ['h323', (address) => firstError('h323', { server: `h323:${address}`, call: 'echo' })],
   ])('of a closed port names the address: %s', async (_type, run) => {
-    const address = await closedPort();
+    const address = `127.0.0.1:${await freePort()}`;
     const error = await run(address);
     expect(error.fields).toMatchObject({ code: 'ECONNREFUSED' });
     expect(diagnosisOf(error)).toMatchObject({ text: 'connection refused', address, isNoResponse: true });

@@ -4,6 +4,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import type { Browser, BrowserContext, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { freePort } from '../../../tools/lab/ports.ts';
 import { needs } from '../../support/prerequisites.ts';
 import {
   createSwarmHarness,
@@ -141,8 +142,8 @@ describe.skipIf(need.isMissing)(need.title('the console in Chromium, with a swar
     harness.scenario('mine', { holdS: 90 });
     const evil = harness.scenario('evil', { holdS: 1 });
     writeFileSync(evil, readFileSync(evil, 'utf8').replace('name: evil', 'name: "<img src=x onerror=document.title=1>"'));
-    const first = await startConsole();
-    const port = new URL(first.links[0] ?? '').port;
+    const port = String(await freePort());
+    const first = await startConsole(port);
     const { page } = await openVisitor(first.links[0]);
     const { page: other } = await openVisitor(first.links[1]);
     await page.getByRole('tab', { name: 'New test' }).click();

@@ -3,7 +3,7 @@
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
-import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
+import { connect, createServer, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
@@ -24,10 +24,10 @@ import { until } from '../../support/until.ts';
 const HOST = '127.0.0.1';
 
 async function startUpstream(serve: (socket: Socket) => void = (socket) => socket.pipe(socket)) {
-  const server = createServer({ allowHalfOpen: true }, (socket) => serve(socket.on('error', () => undefined))).listen(0, HOST);
+  const upstream = { host: HOST, port: await freePort() };
+  const server = createServer({ allowHalfOpen: true }, (socket) => serve(socket.on('error', () => undefined))).listen(upstream);
   await once(server, 'listening');
   onTestFinished(() => void server.close());
-  const upstream = { host: HOST, port: (server.address() as AddressInfo).port };
   return { server, upstream, listen: { host: HOST, port: await freePort() } };
 }
 

@@ -2,12 +2,13 @@
 // partition, in which writes keep succeeding for minutes.
 
 import { randomBytes } from 'node:crypto';
-import { type AddressInfo, connect, createServer, type Server, type Socket } from 'node:net';
+import { connect, createServer, type Server, type Socket } from 'node:net';
 import { multiaddr } from '@multiformats/multiaddr';
 import { afterEach, describe, expect, it } from 'vitest';
 import { createHost } from '../../../node/adapters/mesh/host.ts';
 import { DEFAULT_MESH_LIMITS } from '../../../node/adapters/mesh/limits.ts';
 import { tcpPartsOf } from '../../../node/base/multiaddr.ts';
+import { freePort } from '../../../tools/lab/ports.ts';
 import { fromText, SWARM_ID, SWARM_KEY, startMesh, text } from '../../support/swarm/mesh-helpers.ts';
 import { until } from '../../support/until.ts';
 
@@ -31,12 +32,12 @@ async function startProxy(firstPort: number) {
     forward(downstream, upstream);
     forward(upstream, downstream);
   });
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
+  const ownPort = await freePort();
+  await new Promise<void>((resolve) => server.listen(ownPort, '127.0.0.1', resolve));
   cleanups.push(() => {
     for (const socket of sockets) socket.destroy();
     server.close();
   });
-  const ownPort = (server.address() as AddressInfo).port;
   return {
     port: ownPort,
     freeze: (value: boolean) => (frozen = value),

@@ -6,6 +6,7 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { createHost } from '../../../node/adapters/mesh/host.ts';
 import { DEFAULT_MESH_LIMITS } from '../../../node/adapters/mesh/limits.ts';
 import { createMesh } from '../../../node/adapters/mesh.ts';
+import { freePort } from '../../../tools/lab/ports.ts';
 import { fromText, SWARM_ID, SWARM_KEY, startMesh, stopMesh, text } from '../../support/swarm/mesh-helpers.ts';
 import { until } from '../../support/until.ts';
 
@@ -37,7 +38,7 @@ describe('direct messages', () => {
   it('are dropped and counted while the peer is down, and delivered once it is back', async () => {
     const a = await startMesh();
     const key = new Uint8Array(32).fill(3);
-    const b = await startMesh({ privateKey: key });
+    const b = await startMesh({ privateKey: key, listen: [`/ip4/127.0.0.1/tcp/${await freePort()}`] });
     const address = b.mesh.addresses()[0] ?? '';
     a.mesh.learn(b.mesh.self, [address]);
     expect(await a.mesh.send(b.mesh.self, text('one'))).toBe(true);
@@ -124,7 +125,7 @@ describe('connecting', () => {
   });
 
   it('distinguishes connection refused, wrong peer and no usable address', async () => {
-    const [a, b, c] = await Promise.all([startMesh(), startMesh(), startMesh()]);
+    const [a, b, c] = await Promise.all([startMesh(), startMesh({ listen: [`/ip4/127.0.0.1/tcp/${await freePort()}`] }), startMesh()]);
     const addressOfB = (b.mesh.addresses()[0] ?? '').replace(/\/p2p\/.*/, '');
     expect(codeOf(await a.mesh.dial(c.mesh.self, [addressOfB]))).toBe('QUILT_DIAL_WRONG_PEER');
     await stopMesh(b);

@@ -35,13 +35,12 @@ async function prepare(group: { readonly type: string }, target = 'pool.test:*')
 /** `served` gets the local address of each request and WebSocket. */
 async function listen(hosts: readonly string[], isSecure = false): Promise<{ port: number; served: unknown[] }> {
   const served: unknown[] = [];
-  let port = 0;
+  const port = await freePort();
   for (const host of hosts) {
     const respond: RequestListener = (_, response) => response.end(String(served.push(host)));
     const server = isSecure ? createTlsServer(selfSigned(), respond) : createServer(respond);
     new WebSocketServer({ server }).on('connection', () => served.push(host));
     await once(server.listen(port, host), 'listening');
-    port = (server.address() as AddressInfo).port;
     onTestFinished(() => void server.close());
   }
   return { port, served };
@@ -153,7 +152,7 @@ it.each<[string, (host: string) => { type: string }]>([
 ])('%s counts its failures by server address', async (name, groupFor) => {
   const reject: RequestListener = (_, response) => void response.writeHead(500).end();
   const server = name.endsWith('TLS') ? createTlsServer(selfSigned('pool.test'), reject) : createServer(reject);
-  await once(server.listen(0, '127.0.0.2'), 'listening');
+  await once(server.listen(await freePort(), '127.0.0.2'), 'listening');
   onTestFinished(() => void server.close());
   const harness = await prepare(groupFor(`pool.test:${(server.address() as AddressInfo).port}`));
   await harness.runUntil(hasErrors(ENDPOINTS));
