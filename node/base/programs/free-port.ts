@@ -1,5 +1,5 @@
-// Finds a free port for an external program. Its default may be taken, or be one that the supervisor could not know. If
-// another process takes the port before the program opens it, the program fails with an error message.
+// Finds a free port whose number must be known before it is opened, as for an external program, whose default may be taken.
+// If another process takes the port before such a program opens it, the program fails with an error message.
 
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';

@@ -58,6 +58,7 @@ export type SipCountKind =
   | 'keep-alive'
   | 'half-open'
   | 'connect-failed'
+  | 'local-port-taken'
   | 'connection-lost'
   | 'connection-stuck'
   | 'oversized'

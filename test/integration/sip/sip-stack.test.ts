@@ -63,6 +63,7 @@ describe('a call', () => {
     caller.invite(uriOf(callee, 'tls'));
     await caller.waitForEvent('answered 200');
     expect(callee.stack.gauges().connections).toBe(1);
+    expect(caller.counts.get('local-port-taken')).toBeUndefined();
   });
 
   it.each(['udp', 'tls'] as const)('succeeds over TLS when another socket has the TCP port of a phone on %s', async (transport) => {
@@ -76,6 +77,7 @@ describe('a call', () => {
     await until('the call is answered or has failed', () => caller.events.some((event) => /^(answered|failed)/.test(event)));
     expect(caller.events).toContain('answered 200');
     expect(caller.counts.get('connect-failed')).toBeUndefined();
+    expect(caller.counts.get('local-port-taken')).toBe(1);
   });
 
   it.each(['supported', 'required'] as const)(

@@ -84,14 +84,17 @@ export class SipConnectionPool {
     if (existing !== undefined) return existing;
     if (this.#isClosed || this.#isFull()) throw new RangeError('too many connections');
     const { tls, limits, clock } = this.#init;
-    const usesAdvertisedPort = transport === 'tls' && tls?.cert === undefined;
-    const from = { host: this.#init.host, port: usesAdvertisedPort ? owner.local.port : 0 };
+    const from = { host: this.#init.host, port: this.#prefersAdvertisedPort(transport) ? owner.local.port : 0 };
     const init = { host, port, clock, from, tls: transport === 'tls' ? tlsInitOf(tls) : undefined };
     const connection = this.#add((listener) => dial(init, listener), transport, { host, port }, owner, key);
     const entry = this.#connections.get(connection);
     const giveUp = (): void => (connection.isEstablished ? undefined : connection.end('connect timeout'));
     if (entry !== undefined) entry.deadline = clock.at(clock.nowMs() + limits.connectTimeoutMs, giveUp);
     return connection;
+  }
+
+  #prefersAdvertisedPort(transport: SipTransportName): boolean {
+    return transport === 'tls' && this.#init.tls?.cert === undefined;
   }
 
   /** Connections still in their handshake are also limited, and closed with the pool. */
@@ -135,6 +138,7 @@ export class SipConnectionPool {
       queueBytes: limits.connectionQueueBytes,
       count,
       trace: events.trace,
+      onOpen: (opened) => this.#onOpen(opened),
       onMessage: (message, path) => events.onMessage(message, path, path.activeAtMs),
       onMalformed: events.onMalformed,
       onEnd: (ended, detail) => this.#onEnd(ended, detail),
@@ -143,6 +147,11 @@ export class SipConnectionPool {
     this.#connections.set(connection, { key, deadline: null });
     this.#armSweep();
     return connection;
+  }
+
+  /** From another port, only a server that reuses the connection regardless of Contact can send requests to the phone. */
+  #onOpen({ transport, local, port }: SipConnection): void {
+    if (this.#prefersAdvertisedPort(transport) && local?.port !== port.local.port) this.#init.count('local-port-taken', 1);
   }
 
   #onEnd(connection: SipConnection, detail: string | null): void {

@@ -23,6 +23,7 @@ export interface SipConnectionInit {
   readonly queueBytes: number;
   readonly trace?: Trace | undefined;
   readonly count: (kind: SipCountKind, count: number) => void;
+  readonly onOpen: (connection: SipConnection) => void;
   readonly onMessage: (message: SipMessage, connection: SipConnection) => void;
   readonly onMalformed: (failure: SipParseFailure, connection: SipConnection) => void;
   /** `detail` is null if the peer closed the connection normally. */
@@ -76,6 +77,7 @@ export class SipConnection implements SipPath, StreamListener {
 
   onOpen(): void {
     this.local = this.#stream.local;
+    this.#init.onOpen(this);
   }
 
   onEnd(error: NodeJS.ErrnoException | null): void {

@@ -1,22 +1,11 @@
 // The port of a TCP or TLS stack: a listener, if possible, and the connection pool. An agent with a dedicated port has
 // separate connections but shares the stack's listener. TLS without a certificate cannot listen; its connections then
-// originate from the advertised port if it is free, so that a caller reuses the open connection (RFC 5923).
+// originate from the advertised port if it is free, so that a caller reuses the open connection (RFC 3261, 18).
 
-import { createServer } from 'node:net';
+import { findFreePort } from '../../../base/programs/free-port.ts';
 import type { SipPath, SipPort } from '../path.ts';
 import type { SipTransportName } from '../types.ts';
 import type { SipConnectionPool } from './connection-pool.ts';
-
-/** Finds a source port that is free now and that the kernel will not reassign soon. */
-function findFreePort(host: string): Promise<number> {
-  return new Promise((resolve, reject) => {
-    const server = createServer().once('error', reject);
-    server.listen(0, host, () => {
-      const address = server.address();
-      server.close(() => resolve(typeof address === 'object' && address !== null ? address.port : 0));
-    });
-  });
-}
 
 export class StreamPort implements SipPort {
   readonly local: { readonly host: string; readonly port: number };
@@ -36,7 +25,7 @@ export class StreamPort implements SipPort {
   ): Promise<StreamPort> {
     let streamPort: StreamPort | null = null;
     const localPort =
-      port === null ? await findFreePort(streams.host) : await streams.listen(transport, port, () => streamPort as StreamPort);
+      port === null ? await findFreePort('tcp', streams.host) : await streams.listen(transport, port, () => streamPort as StreamPort);
     streamPort = new StreamPort(advertisedHost, localPort, streams);
     return streamPort;
   }
