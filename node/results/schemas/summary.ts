@@ -146,7 +146,7 @@ const groupSummarySchema = named(
     failed: count('Sessions that failed.'),
     activePeakPlanned: count('Planned peak of concurrent endpoints.'),
     ownedPeak: count('Peak of endpoints claimed by nodes.'),
-    activePeak: count('Actual peak of concurrent endpoints.'),
+    activePeak: count('Actual peak of concurrent endpoints. In the second in which a shard moves, it can count on both nodes.'),
     restartWork: z
       .strictObject({
         unit: z.enum(['iteration', 'session']).describe('What the three bounds count. A type without iterations has sessions.'),
