@@ -8,6 +8,7 @@ import { fail, type Problem, type Result } from '../../base/errors.ts';
 import { type ControlRequest, type ControlResponse, sendControlRequest, socketPathOf } from '../../runtime/control.ts';
 import { RUN_FILES } from '../../runtime/run-folder.ts';
 import { createRuntimeClock } from '../../runtime/runtime-clock.ts';
+import { isAwaited } from './awaited-seed.ts';
 import { hedge } from './hedge.ts';
 import { type RememberedSwarm, updateMembers } from './member-file.ts';
 import { readDetachedSwarm, reportLocationLines, resultsFolderOf } from './report-location.ts';
@@ -45,7 +46,13 @@ export const hasLocalNode = async (folder: string): Promise<boolean> => (await r
 /** Failures which prove that the member's process has ended. Silence proves nothing. */
 const ENDED_CODES: ReadonlySet<string> = new Set(['QUILT_DIAL_REFUSED', 'QUILT_DIAL_WRONG_PEER']);
 
-function unreachableProblem(folder: string, { list }: RememberedSwarm, attempts: readonly Problem[]): Problem {
+function unreachableProblem(folder: string, swarm: RememberedSwarm, attempts: readonly Problem[]): Problem {
+  const { list } = swarm;
+  const isSeedFolder = resultsFolderOf(folder) !== folder;
+  if (isSeedFolder && list.phase === 'forming' && isAwaited(swarm)) {
+    const message = `the seed of ${folder} stopped before the load started`;
+    return { code: 'QUILT_RUN_OVER', message, hint: 'repeat its seed command to resume the swarm', details: attemptLines(attempts) };
+  }
   const isOver = list.phase === 'sealed' || attempts.every(({ code }) => ENDED_CODES.has(code));
   const message = isOver
     ? `the run of ${folder} is over: none of its known members is running`

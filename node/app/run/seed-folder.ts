@@ -3,34 +3,21 @@
 
 import { existsSync, mkdtempSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
-import { founderOf } from '../../../bootstrap/ticket.ts';
-import { wallNowMs } from '../../adapters/clock.ts';
 import { fail, ok, type Result } from '../../base/errors.ts';
 import { shellJoin } from '../../base/shell-quote.ts';
-import { timingFor } from '../../core/config.ts';
 import type { Manifest } from '../../core/messages.ts';
 import { makeFolder } from '../../runtime/make-folder.ts';
 import { RUN_FILES } from '../../runtime/run-folder.ts';
 import { tryInFolder } from '../compose/node-store.ts';
+import { hasOtherVoters, isAwaited } from '../control/awaited-seed.ts';
 import { FolderTarget, hasLocalNode } from '../control/folder-target.ts';
-import { REWRITE_MS, type RememberedSwarm, readRememberedSwarm } from '../control/member-file.ts';
+import { type RememberedSwarm, readRememberedSwarm } from '../control/member-file.ts';
 import { readSwarmSummary, resultsFolderOf } from '../control/report-location.ts';
 import { readJson } from '../report/run-metadata.ts';
 import { hasProcess } from '../report/stored-run.ts';
 
 const NEW_FOLDER_HINT = 'for a new run, give seed a new folder with --data';
 const refuse = (message: string): Result<never> => fail({ code: 'QUILT_DATA_FOLDER', message, hint: NEW_FOLDER_HINT });
-
-const hasOtherVoters = ({ list, ticket }: RememberedSwarm): boolean =>
-  list.members.some(({ node, isVoter }) => isVoter && node !== founderOf(ticket));
-
-/** Whether the seed was killed as the only voter, so recently that its nodes still dial it. It may be unable to dial them. */
-function isAwaited(swarm: RememberedSwarm): boolean {
-  const { list, ticket, seenWallMs } = swarm;
-  const patienceMs = list.phase === 'forming' ? ticket.joinWithinMs : timingFor(ticket).graceMs;
-  const wasKilled = list.hasCoordinator && list.phase !== 'sealed';
-  return wasKilled && !hasOtherVoters(swarm) && wallNowMs() < seenWallMs + REWRITE_MS + patienceMs;
-}
 
 /** Whether the folder's seed ended before a run could start, and no other node can start it. */
 function isUnused(folder: string, swarm: RememberedSwarm | null): boolean {
@@ -73,6 +60,8 @@ export async function inspectSeedFolder(folder: string, planHash: string | undef
   if (swarm === null || resultsFolder === folder) return refuse(`${folder} already belongs to another swarm: it contains an operator key`);
   const manifest = readJson<Manifest>(join(resultsFolder, RUN_FILES.manifest));
   if (manifest !== null && manifest.planHash !== planHash)
-    return refuse(`${folder} belongs to a run of ${manifest.scenarioName}, which only the same scenario and variables can rejoin`);
+    return refuse(
+      `${folder} belongs to a run of ${manifest.scenarioName}, which only the same scenario, variables and load flags can rejoin`,
+    );
   return findRunningSwarm(folder, swarm);
 }

@@ -4,6 +4,7 @@ import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
+import { FolderTarget } from '../../../../node/app/control/folder-target.ts';
 import { readRememberedSwarm, updateMembers, writeMembers } from '../../../../node/app/control/member-file.ts';
 import { makeSwarm, makeTicket } from '../../../../node/app/control/operator.ts';
 import { reportLocationLines } from '../../../../node/app/control/report-location.ts';
@@ -65,4 +66,15 @@ it("names the other voters' folders and their artifact store", () => {
     '  lab1:/data/report  (n1 at 127.0.0.1:1)',
     "  quilt-swarm report 's3://results#r1'  (their artifact store)",
   ]);
+});
+
+it.each([
+  ['was killed', true, 'stopped before the load started'],
+  ['was interrupted', false, 'is over'],
+])('tells `status` whether a seed that %s while it waited for nodes can resume', async (_case, hasCoordinator, message) => {
+  const target = new FolderTarget(
+    seedFolder({ phase: 'forming', hasRoster: false, hasCoordinator, members: [{ ...SEED, addresses: [] }] }),
+  );
+  onTestFinished(() => target.close());
+  expect(await target.request({ ask: 'members' })).toMatchObject({ problems: [{ message: expect.stringContaining(message) }] });
 });
