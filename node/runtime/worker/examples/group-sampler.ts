@@ -43,6 +43,11 @@ class Ranking {
     return true;
   }
 
+  /** Counts the places that are empty or have a lower weight. */
+  placesBelow(weight: number): number {
+    return this.#size - this.places.filter((place) => place.weight >= weight).length;
+  }
+
   /** Returns the place that was lost. */
   insert(place: Place): Place | undefined {
     const own = this.places.findIndex(({ planned }) => planned === place.planned);
@@ -63,21 +68,24 @@ function rankingOf(rankings: Map<string, Ranking>, subject: string, size: number
   return known !== undefined || rankings.size === SUBJECTS_MAX ? known : rankings.set(subject, new Ranking(size)).get(subject);
 }
 
-/** The errors with one cause and request. A later period opens one more place, if the run's sample would keep its example. */
+/**
+ * The errors with one cause and request. A later period opens one more place, if the run's sample would keep its example. It
+ * also inherits the places that are empty or lack a sampled trace, because an error can begin just before a period ends.
+ */
 class ErrorSubject {
   #ranking = new Ranking(EXAMPLES_PER_SUBJECT.error);
   #periods: readonly number[] = [];
   #periodEndMs = Number.NEGATIVE_INFINITY;
 
-  /** `nowMs` is in clock time. */
-  rankingAt(nowMs: number, { toUnixMs }: ExampleContext): Ranking {
+  /** `nowMs` is in clock time. `bestWeight` is the highest weight that such an error can have. */
+  rankingAt(nowMs: number, { toUnixMs }: ExampleContext, bestWeight: number): Ranking {
     if (nowMs < this.#periodEndMs) return this.#ranking;
     const unixMs = toUnixMs(nowMs);
     const period = errorPeriodOf(unixMs);
     this.#periodEndMs = nowMs + (period + 1) * ERROR_PERIOD_MS - unixMs;
     if (this.#periods.includes(period)) return this.#ranking;
     this.#periods = spreadOverTime([...this.#periods, period], (each) => each).sort((left, right) => left - right);
-    if (this.#periods.indexOf(period) > 0) this.#ranking = new Ranking(1);
+    if (this.#periods.indexOf(period) > 0) this.#ranking = new Ranking(Math.max(1, this.#ranking.placesBelow(bestWeight)));
     return this.#ranking;
   }
 }
@@ -120,7 +128,8 @@ export class GroupSampler {
     fields?: ErrorFields,
     culprits?: Draft['culprits'],
   ): void {
-    const ranking = this.#errors[side].get(cause, fields?.request)?.rankingAt(this.#queue.nowMs, this.context);
+    const canBeTraced = fields?.traceparent !== undefined;
+    const ranking = this.#errors[side].get(cause, fields?.request)?.rankingAt(this.#queue.nowMs, this.context, Number(canBeTraced));
     const isTraced = hasSampledTrace(fields);
     if (!ranking?.accepts(session.planned, Number(isTraced))) return;
     try {

@@ -9,6 +9,7 @@ import { AudioTap } from '../../../../node/protocols/media/marks/audio-tap.ts';
 import type { MemberSession } from '../../../../node/protocols/meetings/types.ts';
 import { Draft } from '../../../../node/runtime/worker/examples/draft.ts';
 import { SessionSecrets } from '../../../../node/runtime/worker/session-secrets.ts';
+import { ERROR_PERIOD_MS } from '../../../../node/stats/examples/error-periods.ts';
 import { ExampleSet } from '../../../../node/stats/examples/example-set.ts';
 import { type FakeWorker, leaveOnAbort, startFakeWorker } from '../../../support/swarm/fake-worker.ts';
 
@@ -120,6 +121,22 @@ it.each([
 it('prefers a late failure whose trace was sampled', async () => {
   const { chosen } = await run(({ fail, endpointIndex }) => fail('common', 'no', { traceparent: endpointIndex === 9 ? '-01' : '-00' }));
   expect(chosen).toEqual(['error 9', expect.any(String), expect.any(String)]);
+});
+
+it.each([
+  ['one sampled request', ['-00', '-01', '-00'], [true, true, true]],
+  ['no sampled request', ['-00', '-00', '-00'], [true, true, false]],
+  ['only one failure', ['-01'], [true, true, true]],
+])('completes the examples of an error whose first period has %s', async (_, traceparents, expected) => {
+  const contexts: EndpointContext[] = [];
+  const worker = await start((context) => contexts.push(context));
+  await worker.advance(1500);
+  for (const [index, traceparent] of traceparents.entries()) contexts[index]!.fail('common', 'no', { traceparent });
+  await worker.advance(ERROR_PERIOD_MS);
+  for (const traceparent of ['-00', '-01']) for (const context of contexts) context.fail('common', 'no', { traceparent });
+  await worker.advance(2000);
+  const { examples } = new ExampleSet(worker.of('examples').flatMap((message) => message.examples));
+  expect(examples.map(({ reason }) => 'isTraced' in reason)).toEqual(expected);
 });
 
 it('keeps a later incident of another request, and few examples of an error that never ends', async () => {
