@@ -103,6 +103,7 @@ const violating: ReadonlyArray<readonly [string, string, string]> = [
   ['node/cli/run.ts', 'const x = new Date();', 'restricted'],
   ['node/runtime/loop.ts', 'const x = performance\n  .now();', 'restricted'],
   ['node/runtime/loop.ts', 'const x = process.hrtime.bigint();', 'restricted'],
+  ['test/unit/x.test.ts', "import fc from 'fast-check';", 'packages'],
   ['test/unit/x.test.ts', 'const x = Math.random();', 'restricted'],
   ['node/cli/run.ts', 'const { env } = process;', 'restricted'],
   ['node/cli/run.ts', 'process.exit(1);', 'restricted'],

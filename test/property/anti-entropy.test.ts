@@ -1,7 +1,6 @@
 // Tests P2 over the network. Nodes that hold different parts of the log converge on the same log with a limited number
 // of messages, even if messages are lost, and then send only idle digests.
 
-import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { createRng } from '../../node/base/rng.ts';
 import { onSyncMessage, requestMore } from '../../node/core/anti-entropy.ts';
@@ -11,6 +10,7 @@ import { noEffects } from '../../node/core/events.ts';
 import type { Entry, NodeId } from '../../node/core/messages.ts';
 import { createNode } from '../../node/core/node.ts';
 import { entrySetDigest, viewDigest } from '../../node/core/view.ts';
+import { cases, fc } from '../support/fast-check.ts';
 import { createLogBuilder } from '../support/log-builder.ts';
 import { chains, SEED } from '../support/swarm/core-arbitraries.ts';
 import { configOf, sealForTests } from '../support/swarm/story.ts';
@@ -20,7 +20,7 @@ const NAMES = ['ann', 'bob', 'cid', 'dan', 'eve'];
 const IDLE_MS = DEFAULT_TIMING.syncIdleMs;
 /** The neighbors that a node chose, including nonexistent ones, plus the nodes that chose it. */
 const NEIGHBORS = CORE_LIMITS.neighborsMax + NAMES.length;
-const runOptions = { seed: SEED, numRuns: 100 };
+const runOptions = cases(100, SEED);
 
 const digestsOf = (net: SyncNet): string[] => [
   ...new Set([...net.states.values()].map((state) => `${entrySetDigest(state)} ${viewDigest(state)}`)),

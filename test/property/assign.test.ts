@@ -1,15 +1,15 @@
 // Property tests for assign.ts (P3, P4). Every shard that fits has exactly one eligible owner, no node exceeds its
 // capacity, and a roster change moves as few shards as possible.
 
-import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { type Assignment, assign, canRun, emptyAssignment, placeShards } from '../../node/core/assign.ts';
 import type { NodeId, RosterMember } from '../../node/core/messages.ts';
 import type { Plan, ShardId } from '../../node/plan/plan-types.ts';
+import { cases, fc } from '../support/fast-check.ts';
 import { memberOf, plan, roster, SEED } from '../support/swarm/core-arbitraries.ts';
 import { planOf, shardOf } from '../support/swarm/story.ts';
 
-const RUN_OPTIONS = { seed: SEED, numRuns: 300 };
+const RUN_OPTIONS = cases(300, SEED);
 
 function loadByNode(shardPlan: Plan, { owners }: Assignment): Map<NodeId, number> {
   const load = new Map<NodeId, number>();

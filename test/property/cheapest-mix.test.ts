@@ -1,7 +1,6 @@
 // Compares the cheapest instance mix with an exhaustive search on small cases. The cost and feasibility must agree, and
 // an invalid solver result must be detected.
 
-import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   buildMixOffers,
@@ -14,6 +13,7 @@ import {
 } from '../../bootstrap/cheapest-mix.ts';
 import { bundledPriceTables } from '../../bootstrap/prices/table.ts';
 import { solveIntegerProgram } from '../../node/adapters/integer-program.ts';
+import { cases, fc } from '../support/fast-check.ts';
 import { SEED } from '../support/swarm/core-arbitraries.ts';
 
 const MACHINES_MAX = 3;
@@ -71,7 +71,7 @@ function exhaustiveMinCost(offers: readonly MixOffer[], requirements: MixRequire
   return best;
 }
 
-describe('the cheapest mix', { timeout: 120_000 }, () => {
+describe('the cheapest mix', () => {
   it('has the same cost as the best mix of an exhaustive search', async () => {
     await fc.assert(
       fc.asyncProperty(fc.array(offer, { minLength: 1, maxLength: 4 }), requirementsArbitrary, async (offers, requirements) => {
@@ -85,7 +85,7 @@ describe('the cheapest mix', { timeout: 120_000 }, () => {
         expect(mix.value.totalUsd).toBeCloseTo(best, 6);
         expect(unmetRequirements(mix.value.parts, requirements)).toEqual([]);
       }),
-      { seed: SEED, numRuns: 200 },
+      cases(200, SEED),
     );
   });
 

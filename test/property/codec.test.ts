@@ -2,12 +2,12 @@
 // canonical, so a modified entry cannot pass as the original.
 
 import { encode as encodeCbor } from '@ipld/dag-cbor';
-import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { verifyByNode } from '../../node/adapters/identity.ts';
 import { createFrameDecoder, encodeFrame } from '../../node/adapters/mesh/frames.ts';
 import { createMessageCodec } from '../../node/core/codec/message-codec.ts';
 import type { EntryDraft } from '../../node/core/messages.ts';
+import { cases, fc } from '../support/fast-check.ts';
 import { author, entryCodec, sampleEntries, sampleGossip, sampleMessages } from '../support/swarm/wire-samples.ts';
 
 const messageCodec = createMessageCodec(entryCodec);
@@ -42,7 +42,7 @@ describe('corrupted entries', () => {
         expect(Buffer.compare(entryCodec.encode({ ...decoded.value }), bytes), 'the encoding is canonical').toBe(0);
         expect(entryCodec.isSigned(decoded.value, verifyByNode)).toBe(false);
       }),
-      { numRuns: 3000 },
+      cases(3000),
     );
   });
 
@@ -70,7 +70,7 @@ describe('corrupted messages', () => {
         messageCodec.decodeGossip(bytes);
         messageCodec.decodeMessage(bytes);
       }),
-      { numRuns: 3000 },
+      cases(3000),
     );
   });
 });
@@ -92,7 +92,7 @@ describe('arbitrary bytes and data', () => {
         messageCodec.decodeGossip(bytes);
         messageCodec.decodeMessage(bytes);
       }),
-      { numRuns: 2000 },
+      cases(2000),
     );
   });
 });

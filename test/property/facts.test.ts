@@ -1,6 +1,5 @@
 // Tests P2 at the level of derived state: equal sets of entries produce equal views, regardless of arrival order.
 
-import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { refreshDerived } from '../../node/core/append.ts';
 import { applyEntry } from '../../node/core/facts.ts';
@@ -9,6 +8,7 @@ import type { Entry } from '../../node/core/messages.ts';
 import { createNode } from '../../node/core/node.ts';
 import type { NodeState } from '../../node/core/state.ts';
 import { entrySetDigest, viewDigest } from '../../node/core/view.ts';
+import { cases, fc } from '../support/fast-check.ts';
 import { chains, interleave, SEED } from '../support/swarm/core-arbitraries.ts';
 import { configOf, STORY_PLAN } from '../support/swarm/story.ts';
 
@@ -40,7 +40,7 @@ describe('facts', () => {
       fc.property(chains, draws, draws, fc.integer({ min: 1, max: 9 }), (logs, one, other, every) => {
         expect(snapshotOf(ingestAll(interleave(logs, one), every))).toEqual(snapshotOf(ingestAll(interleave(logs, other), 1)));
       }),
-      { seed: SEED, numRuns: 400 },
+      cases(400, SEED),
     );
   });
 });

@@ -3,7 +3,6 @@
 // against the ITU definitions.
 
 import { deepStrictEqual } from 'node:assert';
-import { randomInt } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import { createRng, type Rng } from '../../node/base/rng.ts';
 import { H323UserInformation } from '../../node/protocols/h323/codec/h225.ts';
@@ -15,12 +14,10 @@ import { RasMessage } from '../../node/protocols/h323/codec/ras.ts';
 import { encodeTpkt, TpktFramer } from '../../node/protocols/h323/codec/tpkt.ts';
 import { oneOf, pathsOf, randomBytes, randomValue } from '../support/h323/per-values.ts';
 import { hex } from '../support/media/captures.ts';
+import { scaledCases, seedOr } from '../support/seeds.ts';
 
-/** Under `npm run fuzz`, each decoder runs a tenth of the requested iterations with a random seed. */
-const { QUILT_FUZZ: fuzzIterations = '' } = process.env;
-const seed = fuzzIterations === '' ? 323 : randomInt(1e6);
-const iterations = Number(fuzzIterations || 3000) / 10;
-const testOptions = { timeout: 30_000 + iterations * 5 };
+const seed = seedOr(323);
+const iterations = scaledCases(300);
 
 function corrupt(rng: Rng, bytes: Uint8Array): Uint8Array {
   const at = rng.below(bytes.length);
@@ -72,7 +69,7 @@ describe.each(Object.entries<AsnType>({ H323UserInformation, RasMessage, Multime
       }
     });
 
-    it(`handles ${iterations} corrupted messages`, testOptions, () => {
+    it(`handles ${iterations} corrupted messages`, () => {
       fuzz(corpus, (bytes) => {
         const result = decodePer(type, bytes);
         if (!result.ok) return false;
@@ -89,7 +86,7 @@ const q931Messages = [
   hex('08028001 7d 08028291 14010a 1c00 1e028088 2c0123 9e010100 96020100'),
 ];
 
-it(`Q.931 handles ${iterations} corrupted messages`, testOptions, () => {
+it(`Q.931 handles ${iterations} corrupted messages`, () => {
   fuzz(q931Messages, (bytes) => {
     const result = decodeQ931(bytes);
     if (!result.ok) return false;
@@ -101,7 +98,7 @@ it(`Q.931 handles ${iterations} corrupted messages`, testOptions, () => {
   });
 });
 
-it(`TPKT frames ${iterations} corrupted streams identically for any chunking`, testOptions, () => {
+it(`TPKT frames ${iterations} corrupted streams identically for any chunking`, () => {
   function framed(bytes: Uint8Array, chunkBytes: number) {
     const packets: string[] = [];
     const framer = new TpktFramer({ onPacket: (payload) => packets.push(Buffer.from(payload).toString('hex')) });

@@ -4,9 +4,9 @@
 import { once } from 'node:events';
 import { request, type Server } from 'node:http';
 import { type AddressInfo, createServer } from 'node:net';
-import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { fieldsOf, HEAD_BYTES_MAX, ResponseParser, requestHead } from '../../node/protocols/http/codec/http1.ts';
+import { cases, fc } from '../support/fast-check.ts';
 
 interface ParsedResponse {
   readonly status: number;
@@ -188,7 +188,7 @@ describe('properties', () => {
       .map((parts) => Buffer.from(parts.join(''), 'latin1'));
     fc.assert(
       fc.property(bytes, sizes, (all, cuts) => void parseChunks(all, cuts)),
-      { numRuns: 500 },
+      cases(500),
     );
   });
 });
@@ -217,7 +217,7 @@ describe("compared with Node's client", () => {
         const { parsedResponses } = parseChunks(Buffer.from(text, 'latin1'), cuts);
         expect(parsedResponses[0]).toMatchObject({ status: response.statusCode, body, fields: { 'x-field': response.headers['x-field'] } });
       }),
-      { numRuns: 40 },
+      cases(40),
     );
   });
 });

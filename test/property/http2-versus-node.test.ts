@@ -4,13 +4,13 @@
 import { once } from 'node:events';
 import { connect, createServer, type IncomingHttpHeaders, type OutgoingHttpHeaders, type ServerHttp2Session } from 'node:http2';
 import type { AddressInfo } from 'node:net';
-import fc from 'fast-check';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { monotonicNowMs } from '../../node/adapters/clock.ts';
 import { HttpClient } from '../../node/protocols/http/client.ts';
 import { loadConnectionSettings } from '../../node/protocols/http/transport/connection-settings.ts';
 import { createHttpTransport } from '../../node/protocols/http/transport/transport.ts';
 import { createTimers } from '../../node/runtime/worker/timers.ts';
+import { cases, fc } from '../support/fast-check.ts';
 import { SEED } from '../support/swarm/core-arbitraries.ts';
 
 interface Plan {
@@ -166,7 +166,7 @@ it('sends and receives the same as the client of Node', async () => {
       expect(withoutSymbols(outcomes[0])).toEqual(withoutSymbols(outcomes[1]));
       expect(withoutSymbols(serverRequests[0])).toEqual(withoutSymbols(serverRequests[1]));
     }),
-    { seed: SEED, numRuns: 60 },
+    cases(60, SEED),
   );
 });
 

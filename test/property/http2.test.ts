@@ -1,14 +1,14 @@
 // Property tests for the HTTP/2 client. Header fields survive HPACK compression, any chunking of the same bytes yields
 // the same responses, and malformed input yields an error message instead of an exception.
 
-import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { Http2Client } from '../../node/protocols/http/codec/http2/client.ts';
 import { FLAG, FRAME, frame, SETTING, settingsPayload, uint32 } from '../../node/protocols/http/codec/http2/frames.ts';
 import { type HeaderField, HpackDecoder, HpackEncoder, type IndexingMode } from '../../node/protocols/http/codec/http2/hpack.ts';
+import { cases, fc } from '../support/fast-check.ts';
 import { SEED } from '../support/swarm/core-arbitraries.ts';
 
-const RUN_OPTIONS = { seed: SEED, numRuns: 100 };
+const RUN_OPTIONS = cases(100, SEED);
 const name = fc.constantFrom('x-one', 'x-two', 'etag', 'accept', 'server', 'x-a-name-that-is-longer');
 const value = fc.oneof(fc.constantFrom('', 'a', 'b', 'gzip, deflate'), fc.stringMatching(/^([!-~]([ -~]{0,60}[!-~])?)?$/));
 const sizes = fc.array(fc.integer({ min: 1, max: 60 }), { minLength: 1, maxLength: 10 });

@@ -2,8 +2,8 @@
 // same request after passing through YAML, variables and templates. The generated URLs and bodies consist of sequences
 // that are special to one of those layers.
 
-import fc from 'fast-check';
 import { expect, it } from 'vitest';
+import { cases, fc } from '../support/fast-check.ts';
 import { harOf } from '../support/web/har.ts';
 import { imported, requestsOf } from '../support/web/imported-scenario.ts';
 
@@ -87,7 +87,7 @@ const anyJson = fc.dictionary(
 );
 
 const SEED = 4711;
-const options = { seed: SEED, numRuns: 60 };
+const options = cases(60, SEED);
 
 it('preserves text from a HAR file', () => {
   fc.assert(

@@ -1,10 +1,9 @@
 // The index of a JSON text finds the same values as parsing the whole text does, also in damaged input.
 
-import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { findAtJsonPath } from '../../node/base/json-index.ts';
 import { getAtJsonPath, jsonText, parseJson } from '../../node/base/json-path.ts';
-import { LAW_TIMEOUT, lawCases } from '../support/law-cases.ts';
+import { cases, fc } from '../support/fast-check.ts';
 
 /** Returns the value, and whether the index found it without parsing the whole text. Padding makes the text long enough for the index. */
 function lookUp(json: string, path: (string | number)[]) {
@@ -39,7 +38,7 @@ it('keeps the digits of a long number that the index finds', () => {
   expect(jsonText(lookUp('{"id":9007199254740993}', ['id']).value)).toBe('9007199254740993');
 });
 
-it('finds what JSON.parse does, and accepts exactly the same texts', LAW_TIMEOUT, () => {
+it('finds what JSON.parse does, and accepts exactly the same texts', () => {
   const name = fc.constantFrom('a', 'b', 'ab', '', 'é', '"', '0', 'length');
   const scalar = fc.oneof(fc.integer(), fc.double(), fc.boolean(), fc.constant(null), fc.string({ unit: 'binary', maxLength: 4 }));
   const { value } = fc.letrec((tie) => ({
@@ -56,5 +55,5 @@ it('finds what JSON.parse does, and accepts exactly the same texts', LAW_TIMEOUT
     expect(lookUp(json, steps).value).toEqual(getAtJsonPath(parsed, steps));
     expect(lookUp(json, []).isIndexed).toBe(parsed !== undefined);
   });
-  fc.assert(law, lawCases(1, 3000));
+  fc.assert(law, cases(3000));
 });

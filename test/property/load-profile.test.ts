@@ -1,11 +1,11 @@
 // Property tests for load shapes. For any curve, the number of active endpoints follows the curve exactly, and scaling
 // multiplies it.
 
-import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { cumulativeTotal, evenPoints, forEachArrival } from '../../node/plan/arrivals.ts';
 import { forEachSession } from '../../node/plan/endpoint-sessions.ts';
 import { curveEndMs, levelAt, scaledSegments, wantedSlots } from '../../node/plan/load-profile.ts';
+import { cases, fc } from '../support/fast-check.ts';
 import { anySegments, hundredths, scenarioOf } from '../support/scenarios.ts';
 
 /** Counts the sessions that are active at `atMs`. The start is inclusive and the stop is exclusive. */
@@ -33,7 +33,7 @@ describe('concurrent endpoints', () => {
         const slots = sessions.filter(({ startMs, stopMs }) => startMs <= atMs && atMs < stopMs).map(({ slot }) => slot);
         expect(slots.sort((a, b) => a - b)).toEqual(slots.map((_, index) => index));
       }),
-      { numRuns: 300 },
+      cases(300),
     );
   });
 
@@ -55,7 +55,7 @@ describe('concurrent endpoints', () => {
           last.set(slot, { life: sessionIndex, stopMs });
         });
       }),
-      { numRuns: 60 },
+      cases(60),
     );
   });
 });

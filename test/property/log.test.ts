@@ -1,14 +1,14 @@
 // Property P2 at the level of the log: the resulting log is the same regardless of how the network reorders, duplicates
 // or batches entries.
 
-import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { createLog, ingest, type LogState } from '../../node/core/log.ts';
 import type { Entry } from '../../node/core/messages.ts';
+import { cases, fc } from '../support/fast-check.ts';
 import { chains, interleave, SEED } from '../support/swarm/core-arbitraries.ts';
 import { sealForTests } from '../support/swarm/story.ts';
 
-const RUN_OPTIONS = { seed: SEED, numRuns: 300 };
+const RUN_OPTIONS = cases(300, SEED);
 
 function ingestAll(entries: readonly Entry[]): { log: LogState; accepted: Entry[]; refusals: string[] } {
   const log = createLog();

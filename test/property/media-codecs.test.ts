@@ -2,7 +2,6 @@
 // input, and accepted input must satisfy the parser's invariants. The SRTP round trip is tested here; those of the
 // other codecs are in their unit tests.
 
-import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { createRng, type Rng } from '../../node/base/rng.ts';
 import { createDtmfDetector, dtmfPackets, parseDtmf } from '../../node/protocols/media/codec/dtmf.ts';
@@ -12,6 +11,7 @@ import { SRTP_MALFORMED } from '../../node/protocols/media/codec/srtp.ts';
 import { readWav } from '../../node/protocols/media/codec/wav.ts';
 import { pcapScript } from '../../node/protocols/media/sources-captures.ts';
 import { wavScript } from '../../node/protocols/media/sources-files.ts';
+import { cases, fc } from '../support/fast-check.ts';
 import { mutated } from '../support/sip/sip-mutations.ts';
 import { createSrtpReceiver, createSrtpSender } from '../support/webrtc/srtp-helpers.ts';
 
@@ -76,7 +76,7 @@ describe('SRTP', () => {
           expect(Buffer.compare(receiver.unprotect(sealed) ?? Buffer.alloc(0), packet), `packet ${index}`).toBe(0);
         }
       }),
-      { numRuns: 50 },
+      cases(50),
     );
   });
 

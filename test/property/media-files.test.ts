@@ -1,6 +1,5 @@
 // Damaged media files are refused or become valid clips, and never make the readers throw.
 
-import { randomInt } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
@@ -14,11 +13,10 @@ import { missing, type Track } from '../../node/protocols/media/clip/read/track.
 import { CLIP_VIDEO_CODECS, type Clip, type ClipVideoCodec, kindOfCodec } from '../../node/protocols/media/clip/types.ts';
 import { keySlice, PICTURE_PARAMETERS, repeatSlice, sequenceParameters } from '../../node/protocols/media/codec/video/h264-units.ts';
 import { videoFileOf } from '../../tools/bench/shared/video-file.ts';
+import { scaledCases, seedOr } from '../support/seeds.ts';
 
-/** `npm run fuzz` runs many more iterations, with a new seed each time. */
-const { QUILT_FUZZ: fuzzIterations = '' } = process.env;
-const seed = fuzzIterations === '' ? 6386 : randomInt(1e6);
-const iterations = fuzzIterations === '' ? 500 : Number(fuzzIterations) / 20;
+const seed = seedOr(6386);
+const iterations = scaledCases(500);
 
 const noDemuxer = (): Result<Track> => missing('is not read here');
 const builtinBytes = (name: string): Buffer => readFileSync(join(entryPaths().clips, name));
@@ -58,7 +56,7 @@ function fuzz(read: (rng: Rng) => Result<Clip>): void {
   expect([...outcomes].sort()).toEqual(['accepted', 'refused']);
 }
 
-describe(`seed ${seed}`, { timeout: 600_000 }, () => {
+describe(`seed ${seed}`, () => {
   it.each(CLIP_VIDEO_CODECS)('reads a damaged %s stream', (codec) => {
     const frames = firstFrames(codec);
     fuzz((rng) => {

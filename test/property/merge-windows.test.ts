@@ -1,6 +1,5 @@
 // Merged windows must give the same statistics as the raw windows that they were made from.
 
-import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { MERGE_LIMITS, type MergeRules, mergeWindows, type NodeWindow } from '../../node/core/delivery/merge-windows.ts';
 import { completeGroups } from '../../node/core/delivery/window-groups.ts';
@@ -16,6 +15,7 @@ import {
 } from '../../node/results/analysis/run-aggregation.ts';
 import { rowsOf } from '../../node/results/outputs/rows.ts';
 import { metricSource } from '../../node/results/sources/nodes.ts';
+import { cases, fc } from '../support/fast-check.ts';
 import { makeWindow } from '../support/results/windows.ts';
 import { busyWindow, framed, fullWindow, MERGE_ALL } from '../support/swarm/swarm-windows.ts';
 
@@ -113,7 +113,7 @@ describe('merged windows', () => {
         for (const group of groups) if (group.length === 1) expect(raw).toContainEqual(group[0]);
         expect(stateOf(aggregationOf(groups.flat()))).toEqual(stateOf(aggregationOf(raw)));
       }),
-      { numRuns: 40 },
+      cases(40),
     );
     expect(merged).toBeGreaterThan(40);
   });

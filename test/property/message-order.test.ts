@@ -1,8 +1,7 @@
 // The order in which messages arrive does not change how many were delivered.
 
-import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { LAW_TIMEOUT, lawCases } from '../support/law-cases.ts';
+import { cases, fc } from '../support/fast-check.ts';
 import { createListenerFixture } from '../support/listener-fixture.ts';
 
 const INTERVAL_MS = 100;
@@ -23,7 +22,7 @@ function copiesOf(delaysMs: number[][][]) {
   return copies.sort((left, right) => left.atMs - right.atMs);
 }
 
-it('counts each message once, and only real loss, in any order of arrival', LAW_TIMEOUT, async () => {
+it('counts each message once, and only real loss, in any order of arrival', async () => {
   const property = fc.asyncProperty(senders, fc.boolean(), async (delaysMs, broadcast) => {
     const fixture = createListenerFixture({ delivery: { when: { json: '$.id' }, id: '$.id', sentAt: '$.at', broadcast } });
     await fixture.connectListeners();
@@ -52,5 +51,5 @@ it('counts each message once, and only real loss, in any order of arrival', LAW_
     expect(fixture.samples.ws_delivery ?? []).toHaveLength(expected.delivered);
     expect(audience).toEqual(broadcast ? [expected.delivered, expected.lost] : [0, 0]);
   });
-  await fc.assert(property, lawCases(68, 200));
+  await fc.assert(property, cases(200, 68));
 });

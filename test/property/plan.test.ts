@@ -1,13 +1,13 @@
 // Property P4: for any number of stripes, nodes or scale commands, the shards together equal the plan, and running
 // sessions keep their identity.
 
-import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { curveEndMs } from '../../node/plan/load-profile.ts';
 import { expandShard, makePlan } from '../../node/plan/plan.ts';
 import type { PlannedSession, ScaleCommand } from '../../node/plan/plan-types.ts';
 import { plannedActive } from '../../node/plan/planned-load.ts';
 import type { ValidGroup, ValidScenario } from '../../node/plan/scenario-types.ts';
+import { cases, fc } from '../support/fast-check.ts';
 import { anySegments, hundredths, scenarioOf } from '../support/scenarios.ts';
 
 const churn: Pick<ValidGroup, 'stay' | 'pause'> = {
@@ -61,7 +61,7 @@ describe('the union of all shards', () => {
         expect(sorted(sessionsOfScenario(scenario, scales))).toEqual(unsharded);
         expect(new Set(unsharded.map(keyOf)).size).toBe(unsharded.length);
       }),
-      { numRuns: 80 },
+      cases(80),
     );
   });
 
@@ -89,7 +89,7 @@ describe('the union of all shards', () => {
             ]);
         }
       }),
-      { numRuns: 50 },
+      cases(50),
     );
   });
 
@@ -104,7 +104,7 @@ describe('the union of all shards', () => {
         const active = sessions.filter(({ startMs, stopMs }) => startMs <= atMs && atMs < stopMs).length;
         expect(plannedActive(scenario, 'viewers', atMs, scales)).toBe(active);
       }),
-      { numRuns: 200 },
+      cases(200),
     );
   });
 });
@@ -128,7 +128,7 @@ describe('a scale command', () => {
           }
         },
       ),
-      { numRuns: 200 },
+      cases(200),
     );
   });
 
@@ -150,7 +150,7 @@ describe('expanding a shard from a given time', () => {
           expect([...expandShard(scenario, shard, [], fromMs)]).toEqual(rest);
         }
       }),
-      { numRuns: 50 },
+      cases(50),
     );
   });
 });

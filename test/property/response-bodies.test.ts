@@ -1,11 +1,10 @@
 // The fast ways to read a response body keep long numbers and agree with node:zlib, also on damaged input.
 
 import { gunzipSync, gzipSync } from 'node:zlib';
-import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { jsonText, parseJson } from '../../node/base/json-path.ts';
 import { decompressedBody } from '../../node/protocols/http/response-body.ts';
-import { LAW_TIMEOUT, lawCases } from '../support/law-cases.ts';
+import { cases, fc } from '../support/fast-check.ts';
 
 it.each(['9007199254740993', '12345678901234567'])('keeps the digits of %s at every position', (digits) => {
   for (let offset = 0; offset < 40; offset++)
@@ -20,7 +19,7 @@ function referenceOf(compressed: Buffer): string {
   }
 }
 
-it('decompresses what node:zlib does, and fails with its message', LAW_TIMEOUT, () => {
+it('decompresses what node:zlib does, and fails with its message', () => {
   const size = fc.oneof(fc.nat(100), fc.nat(20_000), fc.constantFrom(256 * 1024, 256 * 1024 + 1));
   const member = fc.tuple(size, fc.string()).map(([bytes, fill]) => gzipSync(Buffer.alloc(bytes, fill)));
   const damage = fc.constantFrom('none', 'cut', 'flip');
@@ -31,5 +30,5 @@ it('decompresses what node:zlib does, and fails with its message', LAW_TIMEOUT, 
     const compressed = kind === 'cut' ? whole.subarray(0, at) : whole;
     expect(decompressedBody(compressed, { 'content-encoding': 'gzip' }).toString('latin1')).toBe(referenceOf(compressed));
   });
-  fc.assert(law, lawCases(1, 150));
+  fc.assert(law, cases(150));
 });

@@ -2,7 +2,6 @@
 // corrupted descriptions are parsed or rejected without an exception. An answer to a corrupted offer must itself be
 // valid.
 
-import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { createRng } from '../../node/base/rng.ts';
 import {
@@ -17,6 +16,7 @@ import {
 } from '../../node/protocols/media/sdp/sdp.ts';
 import { answerOffer, applyAnswer } from '../../node/protocols/media/sdp/sdp-negotiate.ts';
 import { formatsOf, type LocalMedia, type LocalSession, makeOffer, withHold } from '../../node/protocols/media/sdp/sdp-offer.ts';
+import { cases, fc } from '../support/fast-check.ts';
 import { mutated } from '../support/sip/sip-mutations.ts';
 
 const host = fc.constantFrom('127.0.0.1', '192.0.2.255', '2001:db8::1', 'media.example.com', '0.0.0.0');
@@ -115,7 +115,7 @@ it('round-trips a description', () => {
     fc.property(description, (sdp) => {
       expect(read(sdp)).toEqual(sdp);
     }),
-    { numRuns: 1000 },
+    cases(1000),
   );
 });
 
@@ -147,7 +147,7 @@ it('gives both sides the same result for an offer/answer exchange and a followin
       expect(hold.agreed.map(({ isRejected }) => isRejected)).toEqual(applied.agreed.map(({ isRejected }) => isRejected));
       for (const line of hold.agreed) if (!line.isRejected) expect(['sendrecv', 'sendonly']).not.toContain(line.direction);
     }),
-    { numRuns: 1000 },
+    cases(1000),
   );
 });
 

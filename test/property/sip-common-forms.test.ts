@@ -1,13 +1,13 @@
 // The SIP parser has shortcuts for the usual forms of Via, From and To, and of a whole response. Optional whitespace sends a value through the
 // general parser instead, and both must give the same result.
 
-import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { parseCommonResponse } from '../../node/protocols/sip/codec/common-response.ts';
 import { headerValues } from '../../node/protocols/sip/codec/headers.ts';
 import { headerOf } from '../../node/protocols/sip/codec/message.ts';
 import { parseSip } from '../../node/protocols/sip/codec/parse.ts';
 import { isMisrouted, parseVia } from '../../node/protocols/sip/codec/via.ts';
+import { cases, fc } from '../support/fast-check.ts';
 
 const oneOf = (...texts: string[]) => fc.constantFrom(...texts);
 const joined = (...parts: fc.Arbitrary<string>[]) => fc.tuple(...parts).map((texts) => texts.join(''));
@@ -52,7 +52,7 @@ describe('common forms', () => {
       const edited = edits.reduce((text, [at, removed, added]) => text.slice(0, at) + added + text.slice(at + removed), head);
       expect(readResponse(`SIP/2.0 ${edited}\r\n\r\nv=0\r\n`)).toEqual(readResponse(`sip/2.0 ${edited}\r\n\r\nv=0\r\n`));
     });
-    fc.assert(property, { numRuns: 2_000 });
+    fc.assert(property, cases(2_000));
   });
 
   it.each([
@@ -81,7 +81,7 @@ describe('common forms', () => {
     const property = fc.property(joined(sentBy, received, oneOf(';branch=z9hG4bK-1', ';branch='), rport, received), (rest) => {
       expect(fieldsOf(`SIP/2.0/${rest}`)).toEqual(fieldsOf(`SIP /2.0/${rest}`));
     });
-    fc.assert(property, { numRuns: 1_000 });
+    fc.assert(property, cases(1_000));
   });
 
   it('of To are parsed as by the general parser', () => {
@@ -94,6 +94,6 @@ describe('common forms', () => {
     const property = fc.property(joined(oneOf('', '"'), noise, oneOf('', '" '), oneOf('<sip:b'), noise), (address) => {
       expect(tagOf(`${address}>;tag=1`)).toBe(tagOf(`${address}>;tag =1`));
     });
-    fc.assert(property, { numRuns: 1_000 });
+    fc.assert(property, cases(1_000));
   });
 });

@@ -1,9 +1,3 @@
-// Property tests for SIP. Messages survive a round trip, and a stream gives the same messages however it is chunked.
-// For thousands of mutated messages, nothing throws, results are limited in size, a response can be built whenever the
-// parser allows one, and stream and datagram parsing agree.
-
-import { randomInt } from 'node:crypto';
-import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { createRng } from '../../node/base/rng.ts';
 import { formatAddress, parseAddress } from '../../node/protocols/sip/codec/address.ts';
@@ -33,6 +27,8 @@ import { isSameUri } from '../../node/protocols/sip/codec/uri-compare.ts';
 import { isMisrouted, parseVia, responseTarget, viaParametersOf } from '../../node/protocols/sip/codec/via.ts';
 import { viaText, writeRequest, writeResponse } from '../../node/protocols/sip/codec/write.ts';
 import { destinationOf } from '../../node/protocols/sip/transport/destinations.ts';
+import { fc } from '../support/fast-check.ts';
+import { scaledCases, seedOr } from '../support/seeds.ts';
 import { formatChallenge, isAuthorized, parseCredentials } from '../support/sip/digest-server.ts';
 import { mutated } from '../support/sip/sip-mutations.ts';
 import { sipBytes, sipSamples, sipText } from '../support/sip/sip-samples.ts';
@@ -261,13 +257,9 @@ function disagreement(bytes: Buffer, result: SipParseResult): string | null {
   return unchunked.received[0] === `${callId} ${cseqMethod} ${body.length}` ? null : `stream ${unchunked.received[0]}`;
 }
 
-/** `npm run fuzz` runs many more iterations, with a new seed each time. */
-const { QUILT_FUZZ: fuzzTurns = '' } = process.env;
-
-// The timeout only catches a parser that hangs.
-it('handles mutated messages', { timeout: 3_600_000 }, () => {
-  const seed = fuzzTurns === '' ? 4475 : randomInt(1e6);
-  const turns = Number(fuzzTurns || 20_000);
+it('handles mutated messages', () => {
+  const seed = seedOr(4475);
+  const turns = scaledCases(20_000);
   const rng = createRng(seed);
   const kinds = new Map<string, number>();
   const problems: string[] = [];

@@ -1,4 +1,3 @@
-import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { addNumber, createNumberSet, hasNumber, holesUpTo } from '../../node/base/number-set.ts';
 import { type Aggregate, addWindowToAggregate, createAggregate, hasStaleClaims } from '../../node/results/aggregate/aggregate.ts';
@@ -15,6 +14,7 @@ import {
   valueAtPercentile,
 } from '../../node/stats/histogram.ts';
 import { decodeWindow, encodeWindow } from '../../node/stats/window-codec.ts';
+import { cases, fc } from '../support/fast-check.ts';
 import { makeWindow, type WindowSpec } from '../support/results/windows.ts';
 
 const values = fc.array(fc.double({ min: 0, max: 3_600_000, noNaN: true }), { maxLength: 60 });
@@ -158,7 +158,7 @@ describe('the aggregate', () => {
       fc.property(deliveries, fc.constantFrom(4, 16, 3600), ({ tidy: ordered, untidy: disordered }, pointsMax) => {
         expect(snapshotOf(aggregateOf(disordered, pointsMax))).toEqual(snapshotOf(aggregateOf(ordered, pointsMax)));
       }),
-      { numRuns: 150 },
+      cases(150),
     );
   });
 
@@ -182,7 +182,7 @@ describe('the aggregate', () => {
         expect(selectMetric(aggregate, 'ep_started', {}) ?? { sum: 0 }).toMatchObject({ sum: started });
         expect(aggregate.discarded.started).toBe(discarded);
       }),
-      { numRuns: 80 },
+      cases(80),
     );
   });
 
@@ -196,7 +196,7 @@ describe('the aggregate', () => {
         expect(aggregate.timeline.points.size).toBeLessThanOrEqual(4);
         expect(inTimeline).toBeCloseTo(whole?.kind === 'counter' ? whole.sum : 0, 6);
       }),
-      { numRuns: 60 },
+      cases(60),
     );
   });
 
@@ -254,7 +254,7 @@ describe('windows', () => {
         // Any window that is still accepted must be safe to aggregate.
         if (decoded.ok) addWindowToAggregate(createAggregate({ isWinner: () => true }), 'node-a', decoded.value);
       }),
-      { numRuns: 400 },
+      cases(400),
     );
   });
 });

@@ -1,7 +1,6 @@
 // The number of nodes and workers changes neither the extremes of a swarm-wide gauge nor whether they meet a threshold,
 // and a threshold that held for each node and group in earlier releases still holds.
 
-import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { type Aggregate, addWindowToAggregate, createAggregate } from '../../node/results/aggregate/aggregate.ts';
 import { selectMetric } from '../../node/results/aggregate/aggregate-query.ts';
@@ -9,7 +8,7 @@ import { evaluateThresholds } from '../../node/results/summary/threshold-eval.ts
 import { loadNamedEndpointTypes } from '../../node/runtime/registry/endpoint-registry.ts';
 import { createStatistics } from '../../node/stats/stats.ts';
 import { mergeWorkerDeltas } from '../../node/stats/worker-deltas.ts';
-import { LAW_TIMEOUT, lawCases } from '../support/law-cases.ts';
+import { cases, fc } from '../support/fast-check.ts';
 import { thresholdOf } from '../support/results/scripted-run.ts';
 import { CLEAN_HEALTH } from '../support/results/windows.ts';
 
@@ -76,7 +75,7 @@ function levelsAt(calls: readonly Call[], timesMs: readonly number[]): number[] 
   return timesMs.map((atMs) => calls.filter(({ fromMs, toMs }) => fromMs <= atMs && atMs < toMs).length);
 }
 
-it('reports the extremes of the swarm for any number of nodes and workers', LAW_TIMEOUT, () => {
+it('reports the extremes of the swarm for any number of nodes and workers', () => {
   const property = fc.property(runs, ({ metric, calls, nodes, isReversed }) => {
     const windows = windowsOf(metric, calls, nodes);
     const whole = aggregateOf(isReversed ? windows.toReversed() : windows);
@@ -94,10 +93,10 @@ it('reports the extremes of the swarm for any number of nodes and workers', LAW_
     const [before = 0, trough = 0, after = 0] = levelsAt(calls, [2 * PHASE_MS, 2.5 * PHASE_MS, 3 * PHASE_MS]);
     if (before > 0) expect(selectMetric(interval, metric, {})).toMatchObject({ min: trough, max: Math.max(before, after) });
   });
-  fc.assert(property, lawCases(68, 150));
+  fc.assert(property, cases(150, 68));
 });
 
-it('keeps every threshold that held for each node and group', LAW_TIMEOUT, () => {
+it('keeps every threshold that held for each node and group', () => {
   const expressions = fc.tuple(fc.constantFrom('min', 'max', 'value'), fc.constantFrom('<', '<=', '==', '!=', '>=', '>'), fc.nat(6));
   const property = fc.property(runs, fc.array(expressions, { minLength: 5 }), ({ metric, calls, nodes }, parts) => {
     const windows = windowsOf(metric, calls, nodes).filter(({ window }) => window.startMs < 3 * PHASE_MS);
@@ -105,5 +104,5 @@ it('keeps every threshold that held for each node and group', LAW_TIMEOUT, () =>
     const lines = parts.map((part) => `${metric}: ${part.join('')}`);
     expect(lines.filter((line) => holds(released, line) && !holds(current, line))).toEqual([]);
   });
-  fc.assert(property, lawCases(68, 100));
+  fc.assert(property, cases(100, 68));
 });

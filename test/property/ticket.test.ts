@@ -1,7 +1,7 @@
-import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { decodeTicket, encodeTicket, type Ticket } from '../../bootstrap/ticket.ts';
 import { identityFromSeed } from '../../node/adapters/identity.ts';
+import { cases, fc } from '../support/fast-check.ts';
 
 const operator = identityFromSeed(new Uint8Array(32).fill(4));
 const tickets: fc.Arbitrary<Ticket> = fc.record({
@@ -39,7 +39,7 @@ describe('tickets', () => {
         fc.pre(text[index] !== character);
         expect(decodeTicket(text.slice(0, index) + character + text.slice(index + 1), 0).ok).toBe(false);
       }),
-      { numRuns: 1000 },
+      cases(1000),
     );
   });
 

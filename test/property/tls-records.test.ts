@@ -1,7 +1,6 @@
 // Fuzzes the TLS 1.3 record layer. Its result does not depend on how the bytes are split, it delivers nothing from a damaged
 // record on, and no authentic content makes it throw.
 
-import { randomInt } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import { createRng } from '../../node/base/rng.ts';
 import { TlsLibrary } from '../../node/protocols/native/tls-calls.ts';
@@ -9,11 +8,10 @@ import { tlsFastPath } from '../../node/protocols/tls/fast-path.ts';
 import { RecordLayer } from '../../node/protocols/tls/record-layer.ts';
 import { type CipherSuite, CONTENT_BYTES_MAX, CONTENT_TYPE, cipherSuiteOf, TrafficKey } from '../../node/protocols/tls/traffic-key.ts';
 import { needFor } from '../support/prerequisites.ts';
+import { scaledCases, seedOr } from '../support/seeds.ts';
 
-/** `npm run fuzz` runs many more iterations, with a new seed each time. */
-const { QUILT_FUZZ: fuzzIterations = '' } = process.env;
-const seed = fuzzIterations === '' ? 8446 : randomInt(1e6);
-const CONNECTIONS = Number(fuzzIterations) / 100 || 100;
+const seed = seedOr(8446);
+const CONNECTIONS = scaledCases(100);
 const SUITES = ['TLS_AES_128_GCM_SHA256', 'TLS_AES_256_GCM_SHA384', 'TLS_CHACHA20_POLY1305_SHA256'];
 const fastPath = needFor(tlsFastPath.get() === null ? 'needs Linux and the addon of koffi' : '');
 
@@ -72,7 +70,7 @@ function read(suite: string, pieces: Buffer[]) {
   return outcome;
 }
 
-describe.skipIf(fastPath.isMissing).each(SUITES)(fastPath.title(`%s, seed ${seed}`), { timeout: 300_000 }, (suite) => {
+describe.skipIf(fastPath.isMissing).each(SUITES)(fastPath.title(`%s, seed ${seed}`), (suite) => {
   it('reads valid records in any pieces', () => {
     for (let count = 0; count < CONNECTIONS; count++) {
       const { records, stream } = validRecords(suite);

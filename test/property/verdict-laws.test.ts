@@ -1,10 +1,9 @@
 // The laws of the verdict on the target. Each compares two simulated runs that differ in one respect.
 
 import { setImmediate } from 'node:timers/promises';
-import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { keyedRng } from '../../node/base/rng.ts';
-import { LAW_TIMEOUT, lawCases } from '../support/law-cases.ts';
+import { cases, fc } from '../support/fast-check.ts';
 import {
   failureCodesOf,
   type SimulatedGroup,
@@ -89,12 +88,12 @@ const runOf = ({ group, ...rest }: RunShape): SimulatedRun => ({ ...rest, second
 const letEventLoopRun = () => setImmediate();
 const passes = (run: SimulatedRun): boolean => failureCodesOf(simulateUsers(run)).length === 0;
 
-it('never passes a failed run because more requests failed', LAW_TIMEOUT, async () => {
+it('never passes a failed run because more requests failed', async () => {
   const law = fc.asyncProperty(runShape, failureShape, async (shape, more) => {
     const worse = { ...shape, group: { ...shape.group, failures: [...shape.group.failures, more] } };
     expect(!passes(runOf(worse)) || passes(runOf(shape))).toBe(true);
   });
-  await fc.assert(law.afterEach(letEventLoopRun), lawCases(68_001, CASES));
+  await fc.assert(law.afterEach(letEventLoopRun), cases(CASES, 68_001));
 });
 
 /** Each request of each user keeps its number of failures, which now follow each other from the given part of the run on. */
@@ -116,7 +115,7 @@ function movedTogether(group: SimulatedGroup, startFraction: number): SimulatedG
 }
 
 // Moving failures into a fault would excuse them, and moving them away from the end of the run would add a recovery.
-it('never passes a failed run because its failures happened together', LAW_TIMEOUT, async () => {
+it('never passes a failed run because its failures happened together', async () => {
   const scattered = failureShape.map((failure) => ({ ...failure, seconds: [0, SECONDS] as const }));
   const law = fc.asyncProperty(
     runShape,
@@ -130,10 +129,10 @@ it('never passes a failed run because its failures happened together', LAW_TIMEO
       expect(!passes(together) || apart.length === 0).toBe(true);
     },
   );
-  await fc.assert(law.afterEach(letEventLoopRun), lawCases(68_002, CASES));
+  await fc.assert(law.afterEach(letEventLoopRun), cases(CASES, 68_002));
 });
 
-it('gives the same reasons beside an unrelated group, fault or impairment', LAW_TIMEOUT, async () => {
+it('gives the same reasons beside an unrelated group, fault or impairment', async () => {
   const harmless = fc.record({ type: fc.constant('impairment'), options: fc.constant({ groups: 'shop', delay: '1ms' }), ...period });
   const unrelatedFaults = fc.array(fc.oneof(faultOn('other'), harmless), { maxLength: 2 });
   const law = fc.asyncProperty(runShape, groupShape, unrelatedFaults, fc.boolean(), async (shape, other, faults, isDelayed) => {
@@ -143,14 +142,14 @@ it('gives the same reasons beside an unrelated group, fault or impairment', LAW_
     const widened = { ...run, groups, faults: [...shape.faults, ...faults] };
     expect(failureCodesOf(simulateUsers(widened))).toEqual(failureCodesOf(simulateUsers(run)));
   });
-  await fc.assert(law.afterEach(letEventLoopRun), lawCases(68_003, CASES));
+  await fc.assert(law.afterEach(letEventLoopRun), cases(CASES, 68_003));
 });
 
-it('gives the same reasons on any number of nodes and workers', LAW_TIMEOUT, async () => {
+it('gives the same reasons on any number of nodes and workers', async () => {
   const count = fc.integer({ min: 1, max: 3 });
   const law = fc.asyncProperty(runShape, count, count, async (shape, nodes, workers) => {
     const run = runOf(shape);
     expect(failureCodesOf(simulateUsers({ ...run, nodes, workers }))).toEqual(failureCodesOf(simulateUsers(run)));
   });
-  await fc.assert(law.afterEach(letEventLoopRun), lawCases(68_004, CASES));
+  await fc.assert(law.afterEach(letEventLoopRun), cases(CASES, 68_004));
 });

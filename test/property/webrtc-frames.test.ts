@@ -1,15 +1,13 @@
 // Frames of any size are packetized as specified, and any untrusted payload is parsed without reading outside it.
 
-import { randomInt } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import { createRng } from '../../node/base/rng.ts';
 import { VIDEO_PAYLOAD_FORMATS } from '../../node/protocols/media/codec/video/formats.ts';
 import { VIDEO_PAYLOAD_BYTES } from '../../node/protocols/media/codec/video/types.ts';
+import { scaledCases, seedOr } from '../support/seeds.ts';
 import { CODECS, frameOf, HEIGHTS, keyHeightOf, payloadsOf } from '../support/webrtc/video-frames.ts';
 
-/** `npm run fuzz` runs many more iterations, with a new seed each time. */
-const { QUILT_FUZZ: fuzzIterations = '' } = process.env;
-const seed = fuzzIterations === '' ? 7741 : randomInt(1e6);
+const seed = seedOr(7741);
 
 describe.each(CODECS)(`%s, seed ${seed}`, (codec) => {
   it('has the requested size, in packets of equal size, and recognizes its own key frames', () => {
@@ -37,12 +35,11 @@ describe.each(CODECS)(`%s, seed ${seed}`, (codec) => {
     }
   });
 
-  // The timeout only catches a parser that hangs.
-  it('returns a plausible height or none for garbage, regardless of the surrounding bytes', { timeout: 3_600_000 }, () => {
+  it('returns a plausible height or none for garbage, regardless of the surrounding bytes', () => {
     const rng = createRng(seed);
     const validPayload = payloadsOf(codec, frameOf({ bytes: 200, isLayered: true }))[0]!;
     const signs = new Set<number>();
-    for (let iteration = Number(fuzzIterations || 5_000); iteration > 0; iteration--) {
+    for (let iteration = scaledCases(5_000); iteration > 0; iteration--) {
       const payload = Buffer.alloc(rng.below(80), validPayload);
       for (let remaining = rng.below(iteration % 4 === 0 ? 200 : 5); remaining > 0; remaining--)
         payload[rng.below(80)] = rng.below(4) === 0 ? 0 : rng.below(256);

@@ -1,8 +1,7 @@
 // Tests a WebRTC link with valid and mutated STUN, candidates, mDNS, DTLS and SRTP. Nothing may throw, write outside a
 // packet, or accept a forgery. `npm run fuzz` runs many more iterations, with a new seed each time.
 
-import { createHmac, createPublicKey, generateKeyPairSync, randomInt } from 'node:crypto';
-import fc from 'fast-check';
+import { createHmac, createPublicKey, generateKeyPairSync } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import { createRng, type Rng } from '../../node/base/rng.ts';
 import { type MasterKey, SrtpReceiver } from '../../node/protocols/media/codec/srtp.ts';
@@ -21,13 +20,14 @@ import {
   stunNumberOf,
   usernameOf,
 } from '../../node/protocols/webrtc/link/stun.ts';
+import { fc } from '../support/fast-check.ts';
 import { ManualClock } from '../support/manual-clock.ts';
+import { scaledCases, seedOr } from '../support/seeds.ts';
 import { openSslNeed, rtpOf } from '../support/webrtc/link-harness.ts';
 import { ciphers, createSrtpSender } from '../support/webrtc/srtp-helpers.ts';
 
-const { QUILT_FUZZ: fuzzIterations } = process.env;
-const iterations = Number(fuzzIterations ?? 2_000);
-const seed = fuzzIterations === undefined ? 1 : randomInt(2 ** 31);
+const iterations = scaledCases(2_000);
+const seed = seedOr(1);
 const runOptions = { seed, numRuns: Math.ceil(iterations / 40) };
 
 /** Changes a few bytes, often to values that break length fields, and sometimes truncates or extends the packet. */
@@ -52,7 +52,7 @@ const RESPONSE = Buffer.from(
 );
 const PASSWORD = 'VOkJxbRl1RmTxUk/WvJxBt';
 
-describe(`with seed ${seed}`, { timeout: 3_600_000 }, () => {
+describe(`with seed ${seed}`, () => {
   it('STUN survives a round trip', () => {
     const check = fc.property(addresses, fc.string({ unit: 'grapheme' }), fc.nat(), (address, text, number) => {
       const attributes = [

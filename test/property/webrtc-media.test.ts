@@ -1,18 +1,16 @@
 // RTCP feedback survives a round trip. No untrusted SDP or packet can make a peer connection throw, send more than fits
 // in a packet, or record an invalid value.
 
-import { randomInt } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import { createRng } from '../../node/base/rng.ts';
 import { parseRtcp } from '../../node/protocols/media/codec/rtcp.ts';
 import { readFeedback, writeNacks, writeTransportFeedback } from '../../node/protocols/media/codec/rtcp-feedback.ts';
 import { PUBLISH_PROFILES } from '../../node/protocols/webrtc/profiles.ts';
+import { scaledCases, seedOr } from '../support/seeds.ts';
 import { createSimulatedLink } from '../support/webrtc/webrtc-simulated-link.ts';
 
-/** `npm run fuzz` runs many more iterations, with a new seed each time. */
-const { QUILT_FUZZ: fuzzIterations = '' } = process.env;
-const seed = fuzzIterations === '' ? 4585 : randomInt(1e6);
-const iterations = Number(fuzzIterations || 10_000);
+const seed = seedOr(4585);
+const iterations = scaledCases(10_000);
 const ssrcs = { from: 1, about: 2 };
 
 function parsedFeedback(bytes: Uint8Array): number[][] {
@@ -24,7 +22,7 @@ function parsedFeedback(bytes: Uint8Array): number[][] {
   return reported;
 }
 
-describe(`seed ${seed}`, { timeout: 30_000 + iterations }, () => {
+describe(`seed ${seed}`, () => {
   const rng = createRng(seed);
 
   it('feedback survives a round trip', () => {

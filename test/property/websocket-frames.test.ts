@@ -1,7 +1,6 @@
 // WebSocket frames are parsed the same way however they are chunked, and no server can make a client exceed its memory
 // limits. An invalid frame is reported with its close code, and the memory of incomplete frames is released.
 
-import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import {
   clientFrame,
@@ -11,6 +10,7 @@ import {
   type ReassemblyBudget,
   readFrames,
 } from '../../node/protocols/websocket/codec/websocket.ts';
+import { cases, fc } from '../support/fast-check.ts';
 
 function serverFrame(opcode: number, payload: Buffer, isFinal = true): Buffer {
   const { length } = payload;
@@ -75,7 +75,7 @@ it('parses the same way in any chunks', () => {
       expect(received).toEqual(expected);
       expect([room.bytes, unfinished]).toEqual([0, null]);
     }),
-    { numRuns: 100 },
+    cases(100),
   );
   expect(parseChunks([...stream].slice(0, 260).map((byte) => Buffer.from([byte]))).received).toEqual(expected.slice(0, 3));
 });
@@ -131,7 +131,7 @@ it('survives garbage', () => {
       unfinished?.release();
       expect(room.bytes).toBe(0);
     }),
-    { numRuns: 300 },
+    cases(300),
   );
 });
 

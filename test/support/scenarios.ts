@@ -1,7 +1,6 @@
 // Helpers for scenario and plan tests: endpoint types that only declare their options and metrics, shortcuts for valid
 // scenarios, and random load shapes.
 
-import fc from 'fast-check';
 import { z } from 'zod';
 import { ok } from '../../node/base/errors.ts';
 import { renderProblems } from '../../node/base/yaml/problems.ts';
@@ -10,6 +9,7 @@ import type { ValidGroup, ValidScenario } from '../../node/plan/scenario-types.t
 import type { EndpointKind } from '../../node/scenario/endpoint-kind.ts';
 import { NO_FILES, type ScenarioFiles } from '../../node/scenario/endpoint-kind.ts';
 import { parseScenario } from '../../node/scenario/parse.ts';
+import { fc } from './fast-check.ts';
 
 /** Mock `http` and `exec` types with the minimum that validation needs. */
 export const mockEndpointKinds: readonly EndpointKind[] = [

@@ -20,7 +20,6 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { type BundleServer, serveBundle } from '../../../bootstrap/bundle/server.ts';
@@ -28,6 +27,7 @@ import { bootScript, type DownloadBoot, type PeerDownloadConfig, renderUserData,
 import { BOOT_FOLDER } from '../../../bootstrap/kill-timer.ts';
 import { findExecutable } from '../../../node/app/doctor/checks.ts';
 import { type LabServedProgram, labLaunchRequests } from '../../../tools/lab/boot/launch-requests.ts';
+import { cases, fc } from '../../support/fast-check.ts';
 import { needs } from '../../support/prerequisites.ts';
 import { unwrap } from '../../support/unwrap.ts';
 
@@ -249,7 +249,7 @@ describe('rendered user data', () => {
         const script = `for word in ${values.map(shellQuote).join(' ')}; do printf '%s\\0' "$word"; done`;
         expect(spawnSync('sh', ['-c', script], { encoding: 'utf8' }).stdout).toBe(values.map((value) => `${value}\0`).join(''));
       }),
-      { numRuns: 50 },
+      cases(50),
     );
   });
 

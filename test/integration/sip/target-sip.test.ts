@@ -4,10 +4,10 @@
 import { createSocket } from 'node:dgram';
 import { type EventEmitter, once } from 'node:events';
 import { createServer } from 'node:net';
-import fc from 'fast-check';
 import { afterEach, describe, expect, test } from 'vitest';
 import type { TargetOptions } from '../../../node/target/options.ts';
 import { startTarget, type Target } from '../../../node/target/target.ts';
+import { fc } from '../../support/fast-check.ts';
 import { establishSipCall, mediaSocket, type SipClient, tcpClient, udpClient } from '../../support/sip/target-sip-client.ts';
 import { header, requestText, rtp, sdpText, tagOf, withSdp } from '../../support/sip/target-sip-messages.ts';
 import { until } from '../../support/until.ts';

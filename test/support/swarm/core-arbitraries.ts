@@ -2,7 +2,6 @@
 // kind of entry for log.ts, facts.ts and anti-entropy.ts. All values derive from fast-check's random choices, so a failing seed
 // can be replayed. Sizes are small enough that thousands of cases stay cheap.
 
-import fc from 'fast-check';
 import {
   type Entry,
   type EntryBodies,
@@ -13,6 +12,7 @@ import {
   SETUP_STAGES,
 } from '../../../node/core/messages.ts';
 import type { Plan, Shard } from '../../../node/plan/plan-types.ts';
+import { fc } from '../fast-check.ts';
 import { manifestOf, planOf, sealForTests, shardOf, signedForTests } from './story.ts';
 
 export const SEED = 20261123;

@@ -21,6 +21,7 @@ export interface Violation {
 
 /** Where the page's sources are. */
 const PAGE = 'node/console/page/src/';
+const SEEDED_FAST_CHECK = 'test/support/fast-check.ts';
 
 interface Ban {
   pattern: RegExp;
@@ -110,6 +111,8 @@ function checkImports(findings: Findings, imports: readonly Import[]): void {
     if (!specifier.startsWith('.')) {
       const violation = packageViolation(path, specifier, names);
       if (violation !== undefined) findings.add('packages', violation, line);
+      if (specifier === 'fast-check' && path !== SEEDED_FAST_CHECK)
+        findings.add('packages', `import fc from ${SEEDED_FAST_CHECK}, which fixes its seed`, line);
       continue;
     }
     const target = posix.normalize(posix.join(posix.dirname(path), specifier));

@@ -1,6 +1,5 @@
 // Tests the decision chain: who coordinates, which decisions count, and the state derived from them.
 
-import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { type AssignmentState, assignmentOf, chainOf } from '../../../node/core/chain.ts';
 import type { LogFacts } from '../../../node/core/facts.ts';
@@ -8,6 +7,7 @@ import { electedCoordinators } from '../../../node/core/leadership.ts';
 import type { Entry } from '../../../node/core/messages.ts';
 import { majority } from '../../../node/core/quorum.ts';
 import type { NodeLossPolicy } from '../../../node/plan/plan-types.ts';
+import { cases, fc } from '../../support/fast-check.ts';
 import { createLogBuilder, factsOf, type LogBuilder } from '../../support/log-builder.ts';
 import { SEED } from '../../support/swarm/core-arbitraries.ts';
 import { planOf, shardOf } from '../../support/swarm/story.ts';
@@ -193,7 +193,7 @@ describe('the assignment', () => {
         const shorter = { ...complete, decisions: complete.decisions.slice(0, Math.max(1, Math.min(kept, complete.length))) };
         expect(assignmentOf(plan, shorter, policy, incremental).assignment).toEqual(assignmentOf(plan, shorter, policy, null).assignment);
       }),
-      { seed: SEED, numRuns: 200 },
+      cases(200, SEED),
     );
   });
 

@@ -1,7 +1,6 @@
 // Table and property tests for the pure helpers of the endpoint types: templates, JSON paths, think times, statuses,
 // checks, URLs, line splitting and sequence gaps.
 
-import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { getAtJsonPath, parseJsonPath } from '../../../node/base/json-path.ts';
 import { networkCause } from '../../../node/base/network-cause.ts';
@@ -17,6 +16,7 @@ import { resolveLocation, splitUrl } from '../../../node/protocols/http/url.ts';
 import { endpointTypesOf } from '../../../node/runtime/registry/endpoint-registry.ts';
 import { createAdmission } from '../../../node/runtime/worker/target-allowlist.ts';
 import { createStatistics } from '../../../node/stats/stats.ts';
+import { fc } from '../../support/fast-check.ts';
 
 describe('templates', () => {
   it.each([

@@ -3,10 +3,10 @@
 // ranges cover the bundle exactly and that the list's hash matches its bytes.
 
 import { createHash } from 'node:crypto';
-import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { BLOCKS_MAX, blockBytesFor, blockRange, encodeBlockList } from '../../../../bootstrap/bundle/blocks.ts';
 import { createTracker, type PeerReport, parseReport, type Tracker, type TrackerResponse } from '../../../../bootstrap/bundle/tracker.ts';
+import { cases, fc } from '../../../support/fast-check.ts';
 
 const BLOCKS = 16;
 const idOf = (instance: number): string => instance.toString(16).padStart(32, '0');
@@ -186,7 +186,7 @@ describe('blocks', () => {
         expect(nextByte).toBe(sizeBytes);
         expect(count).toBeLessThanOrEqual(BLOCKS_MAX);
       }),
-      { numRuns: 50 },
+      cases(50),
     );
     for (const index of [-1, 0.5, Number.NaN, 2 ** 60]) expect(blockRange({ sizeBytes: 10, blockBytes: 4 }, index)).toBeNull();
   });

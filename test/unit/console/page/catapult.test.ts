@@ -4,7 +4,6 @@
 import { mkdtempSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   argsBeyondForm,
@@ -34,6 +33,7 @@ import type { CostView, GroupFactor } from '../../../../node/console/protocol.ts
 import { factorsOf } from '../../../../node/console/server/factors.ts';
 import { checkAcceptedCost } from '../../../../node/console/server/launches.ts';
 import { wantedSlots } from '../../../../node/plan/load-profile.ts';
+import { fc } from '../../../support/fast-check.ts';
 
 const record = (verb: StartRecord['verb'], args: readonly string[], nodes = 3): StartRecord => {
   const folder = mkdtempSync(join(tmpdir(), 'quilt-started-'));

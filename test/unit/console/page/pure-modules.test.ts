@@ -1,7 +1,6 @@
 // Tests the pure modules of the console page: the columnar history, downsampling, the heat map, formatting,
 // annotations, the node table, schema completion, reconnect backoff, and the comparison of two runs.
 
-import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { chartedLatencyMetrics, commonCauses, latencyChart, mediaCharts } from '../../../../node/console/page/src/charts/chart-list.ts';
 import { downsampleColumns, isolatedIndexes, sumHistoryColumns } from '../../../../node/console/page/src/charts/downsample-columns.ts';
@@ -31,6 +30,7 @@ import { metricComparison, requestComparison } from '../../../../node/results/re
 import { olderFirst } from '../../../../node/results/render/view/run-pairs.ts';
 import type { Summary } from '../../../../node/results/schemas/summary-types.ts';
 import { createDemoFeed } from '../../../support/console-demo/feed.ts';
+import { cases, fc } from '../../../support/fast-check.ts';
 
 const message = (isWhole: boolean, seconds: readonly number[], value = (second: number): number => second): TimelineMessage => ({
   type: 'timeline',
@@ -71,7 +71,7 @@ describe('the history', () => {
         expect([...history.times]).toEqual(sorted.map((second) => second * 1000));
         expect(active(history)).toEqual(sorted);
       }),
-      { numRuns: 50 },
+      cases(50),
     );
   });
 

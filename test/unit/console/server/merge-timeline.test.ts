@@ -1,9 +1,9 @@
 // Tests that merging overlapping timeline parts yields the full timeline, however it is split.
 
-import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { mergeTimeline } from '../../../../node/console/server/merge-timeline.ts';
 import type { LiveTimeline } from '../../../../node/runtime/statistics/collector.ts';
+import { fc } from '../../../support/fast-check.ts';
 
 /** Returns the points of a run of `length` seconds from `from` on. Its series and heat map start at `seriesFrom`. */
 function partOf(length: number, from: number, seriesFrom: number): LiveTimeline {

@@ -1,10 +1,10 @@
 // Tests timestamp extraction from segments and the inspector's checks, with valid, invalid and arbitrary bytes.
 
-import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { mediaTimes, parseTimescales } from '../../../../node/protocols/hls/codec/media-times.ts';
 import { SegmentVerifier } from '../../../../node/protocols/hls/segment-verifier.ts';
 import type { HlsFragment } from '../../../../node/protocols/hls/timeline.ts';
+import { cases, fc } from '../../../support/fast-check.ts';
 
 /** Returns a 188-byte TS packet that starts a video frame with the given timestamp. */
 function frame(seconds: number): Buffer {
@@ -65,7 +65,7 @@ describe('the times of a segment', () => {
         mediaTimes(bytes, parseTimescales(bytes));
         mediaTimes(bytes, parseTimescales(initSection));
       }),
-      { seed: 17, numRuns: 2000 },
+      cases(2000, 17),
     );
   });
 });

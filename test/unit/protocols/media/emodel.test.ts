@@ -1,7 +1,6 @@
 // Tests the E-model against the values that ITU-T publishes, and for monotonicity: more loss, delay or jitter never
 // improves the score.
 
-import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   delayImpairment,
@@ -12,6 +11,7 @@ import {
   type QualityInput,
   rFactorOf,
 } from '../../../../node/protocols/media/emodel.ts';
+import { cases, fc } from '../../../support/fast-check.ts';
 
 const undisturbed: QualityInput = { codec: 'PCMU', lossRatio: 0, oneWayDelayMs: 0, jitterMs: 0 };
 
@@ -102,6 +102,6 @@ it('never improves with more loss, burstiness, delay or jitter, and stays within
       expect(b).toBeGreaterThanOrEqual(1);
       expect(a).toBeLessThanOrEqual(4.5);
     }),
-    { numRuns: 2000 },
+    cases(2000),
   );
 });

@@ -1,7 +1,6 @@
 // Table and property tests for the artifact logic: store addresses and keys, when a segment is due, which parts a
 // resumed upload may skip, recovery from a crashed node's ledger, upload pacing, and gap detection in the manifest.
 
-import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { parseStoreAddress, pathToKey, validateKey } from '../../../../node/results/artifacts/address.ts';
 import { formatLedgerLine, isSegment, type LedgerLine, readLedger, type SealedSegment } from '../../../../node/results/artifacts/ledger.ts';
@@ -23,6 +22,7 @@ import {
 } from '../../../../node/results/artifacts/resume.ts';
 import { bytesDue, isArtifactFile, isRotatedFile, segmentKey, uploadBackoffMs } from '../../../../node/results/artifacts/rotation.ts';
 import { consumeBytes, createBitRateBucket } from '../../../../node/results/artifacts/token-bucket.ts';
+import { fc } from '../../../support/fast-check.ts';
 
 describe('addresses and keys', () => {
   it.each([

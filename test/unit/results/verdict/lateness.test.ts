@@ -1,6 +1,5 @@
 // Tests which tainted seconds void a run of 20 s, and which cause the verdict names for missing load.
 
-import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { addWindowToAggregate, createAggregate } from '../../../../node/results/aggregate/aggregate.ts';
 import type { NodeFacts, SummaryFacts } from '../../../../node/results/aggregate/summary-facts.ts';
@@ -9,7 +8,7 @@ import { REVISION } from '../../../../node/results/schemas/revision.ts';
 import { LATENESS, TAINT_CAUSES } from '../../../../node/results/schemas/taint-causes.ts';
 import { summarize } from '../../../../node/results/summary/summary.ts';
 import { createStatistics } from '../../../../node/stats/stats.ts';
-import { LAW_TIMEOUT, lawCases } from '../../../support/law-cases.ts';
+import { cases, fc } from '../../../support/fast-check.ts';
 import { recordRequests, scriptedRun, thresholdOf } from '../../../support/results/scripted-run.ts';
 import { CLEAN_HEALTH } from '../../../support/results/windows.ts';
 
@@ -116,14 +115,14 @@ describe('a late generator', () => {
   );
   const lateArbitrary = fc.uniqueArray(fc.nat(SECONDS - 1), { minLength: 2, maxLength: 7 });
 
-  it('never lets a run pass that would fail on time, and only turns a taint into a pass', LAW_TIMEOUT, () => {
+  it('never lets a run pass that would fail on time, and only turns a taint into a pass', () => {
     const property = fc.property(secondsArbitrary, lateArbitrary, (onTime: Seconds, lateSeconds) => {
       const seconds = { ...onTime, ...Object.fromEntries(lateSeconds.map((at) => [at, { ...late(), latencyMs: 300, ...onTime[at] }])) };
       const { verdict } = verdictOf(seconds);
       if (verdict === 'pass') expect(verdictOf(onTime).verdict).toBe('pass');
       else expect(verdict).toBe(verdictOf(seconds, { isTaintStrict: true }).verdict);
     });
-    fc.assert(property, lawCases(68, 100));
+    fc.assert(property, cases(100, 68));
   });
 });
 

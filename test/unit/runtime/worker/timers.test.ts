@@ -1,9 +1,9 @@
 // Tests the worker's timers against a simple model. For any sequence of set and cancel calls, entries fire in due order
 // and never early, and canceled entries never fire.
 
-import fc from 'fast-check';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { createTimers, type Timers } from '../../../../node/runtime/worker/timers.ts';
+import { cases, fc } from '../../../support/fast-check.ts';
 
 const fakeNowMs = (): number => Number(vi.getMockedSystemTime());
 let latenessMs: number[] = [];
@@ -38,7 +38,7 @@ it('fires in due order, and in insertion order for equal times', async () => {
         timers.close();
       },
     ),
-    { numRuns: 50 },
+    cases(50),
   );
   expect(Math.min(...latenessMs)).toBeGreaterThanOrEqual(0);
 });

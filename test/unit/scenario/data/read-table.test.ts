@@ -1,9 +1,9 @@
 // Tests reading data tables in the variants that users and programs save.
 
-import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { canonicalJson } from '../../../../node/base/canonical-json.ts';
 import { readTable, type TableFile } from '../../../../node/scenario/data/read-table.ts';
+import { cases, fc } from '../../../support/fast-check.ts';
 import { filesOf } from '../../../support/scenarios.ts';
 
 const read = (content: string | Uint8Array, overrides: Partial<TableFile> = {}) =>
@@ -222,7 +222,7 @@ it('has the same canonical JSON as its rows of strings, whatever the cells conta
       const { rows } = result.value.table;
       expect(canonicalJson(rows)).toBe(JSON.stringify([...rows]));
     }),
-    { numRuns: 300 },
+    cases(300),
   );
 });
 

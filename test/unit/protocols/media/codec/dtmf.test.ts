@@ -1,7 +1,6 @@
 // Tests RFC 4733 telephone events: the packets generated for a digit, and detection of exactly one digit per event
 // under loss, duplication and reordering.
 
-import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { createRng } from '../../../../../node/base/rng.ts';
 import {
@@ -11,6 +10,7 @@ import {
   isDtmfDigits,
   parseDtmf,
 } from '../../../../../node/protocols/media/codec/dtmf.ts';
+import { cases, fc } from '../../../../support/fast-check.ts';
 
 const timing = { clockRateHz: 8000, durationMs: 100, gapMs: 60, ptimeMs: 20 };
 const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex');
@@ -91,7 +91,7 @@ describe('detection', () => {
         const expected = [...digits].filter((_, index) => startedOffsets.has(index * 1280));
         expect(detect(arrived).map(([digit]) => digit)).toEqual(expected);
       }),
-      { seed: 1, numRuns: 500 },
+      cases(500),
     );
   });
 

@@ -1,9 +1,9 @@
 // Tests H.264 packetization (RFC 6184) with an independent depacketizer: every NAL unit survives the round trip, and no
 // packet exceeds the size limit.
 
-import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { annexBUnits, h264Payloads } from '../../../../../node/protocols/media/codec/video/packetize-h264.ts';
+import { cases, fc } from '../../../../support/fast-check.ts';
 
 const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex');
 
@@ -70,7 +70,7 @@ describe('packets', () => {
         expect(Math.max(...payloads.map(({ length }) => length))).toBeLessThanOrEqual(bytesMax);
         expect(depacketize(payloads).map(hex)).toEqual(nals.map(hex));
       }),
-      { numRuns: 200 },
+      cases(200),
     );
   });
 });

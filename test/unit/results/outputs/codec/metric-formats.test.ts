@@ -1,7 +1,6 @@
 // Tests the export of a node's metrics: names and units, accumulation over windows, and the bytes of each format,
 // parsed by independent readers.
 
-import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { otlpMetrics, otlpRejection } from '../../../../../node/results/outputs/codec/otlp-metrics.ts';
 import { prometheusText } from '../../../../../node/results/outputs/codec/prometheus-text.ts';
@@ -13,6 +12,7 @@ import { addWindowToFamilies, createFamilies, FAMILY_LIMITS } from '../../../../
 import { exportedNameOf, labelsOf } from '../../../../../node/stats/metrics/metric-names.ts';
 import type { MetricSnapshot } from '../../../../../node/stats/metrics/metric-snapshot.ts';
 import type { MetricDeclaration, Series, Window } from '../../../../../node/stats/stats-types.ts';
+import { cases, fc } from '../../../../support/fast-check.ts';
 import { readExposition } from '../../../../support/results/exposition.ts';
 import { readSnappy, readWriteRequest } from '../../../../support/results/remote-write-reader.ts';
 import { makeWindow } from '../../../../support/results/windows.ts';
@@ -185,7 +185,7 @@ describe('remote write', () => {
         const bytes = Buffer.concat(parts);
         expect(Buffer.compare(readSnappy(snappyBlock(bytes)), bytes)).toBe(0);
       }),
-      { numRuns: 60 },
+      cases(60),
     );
   });
 

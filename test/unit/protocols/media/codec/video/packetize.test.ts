@@ -1,9 +1,9 @@
 // Tests the VP8, VP9 and AV1 packetizers with independent depacketizers (RFC 7741, RFC 9628, the AV1 payload format).
 
-import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { packetizeFrame, writePictureNumber } from '../../../../../../node/protocols/media/codec/video/packetize.ts';
 import { stillFrame } from '../../../../../../node/protocols/media/codec/video/still-frames.ts';
+import { fc } from '../../../../../support/fast-check.ts';
 import { depacketizeFrame } from '../../../../../support/media/depacketize.ts';
 
 const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex');
