@@ -1,6 +1,24 @@
 // Says which test files `npm test` runs, and how the files share the machine. Patterns are relative to the repository.
 // `npm run test:all` runs every file, and prints the wall time and CPU time of each.
 
+import { matchesGlob, relative, resolve } from 'node:path';
+
+const rootPath = resolve(import.meta.dirname, '..');
+
+/** `path` is absolute, or relative to the repository. */
+export function isListed(patterns: readonly string[], path: string): boolean {
+  const relativePath = relative(rootPath, resolve(rootPath, path));
+  return patterns.some((pattern) => matchesGlob(relativePath, pattern));
+}
+
+/** Files that get no network namespace of their own, because they download packages or the boot lab has given them one. */
+export const ON_HOST_NETWORK = [
+  'test/smoke/package{,-archive}.test.ts',
+  'test/long/{cloud/architectures,swarm/demo}.test.ts',
+  'test/integration/cloud/boot{,-kills}.test.ts',
+  'test/long/faults/keeper-systemd.test.ts',
+];
+
 /** Files that only compute, on manual clocks. They share processes, because starting one costs more than most of them. */
 export const CPU_BOUND = ['test/tidy.test.ts', 'test/{golden,property,sim,unit}/**/*.test.ts'];
 

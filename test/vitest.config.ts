@@ -34,6 +34,7 @@ export default defineConfig({
     // Swarms of different test files must not follow each other on one port.
     env: { QUILT_DEFAULT_PORT: '0' },
     setupFiles: [
+      'test/support/private-network-setup.ts',
       'test/support/hang-guard.ts',
       'test/support/cpu-share-setup.ts',
       'test/support/cpu-time.ts',

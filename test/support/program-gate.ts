@@ -34,7 +34,7 @@ function isProgram(path: string): boolean {
   }
 }
 
-function findOnMachine(name: string): string | undefined {
+export function findOnMachine(name: string): string | undefined {
   const path = [...machineFolders(), ...ADMIN_FOLDERS].map((folder) => join(folder, name)).find(isProgram);
   // The shim of a version manager (pyenv, asdf, mise) needs programs of its own, and triples the time that Python takes to start.
   if (name !== 'python3' || !path?.includes('/shims/')) return path;
