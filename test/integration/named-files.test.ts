@@ -130,7 +130,7 @@ it.skipIf(sipp.isMissing)(sipp.title('files referenced from other files reach ev
     thresholds: { read: 'count==168', sipp_calls_succeeded: 'count>3', 'errors{side:generator}': 'count==0' },
   };
   write('named.yaml', JSON.stringify(scenario));
-  const result = await harness.run('run', 'named.yaml', '-n', '2', '--workers', '1', '--json');
+  const result = await harness.run('run', 'named.yaml', '-n', '2', '--json');
   expectPassed(result.code, result.out(), result.err());
   const summary = JSON.parse(result.out()) as Summary;
   expect(summary.load.total).toMatchObject({ started: 8, failed: 0 });

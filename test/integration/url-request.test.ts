@@ -14,7 +14,7 @@ import { builtProgram } from '../support/shared-build.ts';
 
 const main = await builtProgram();
 const ALL_BYTES = Buffer.from(Array.from({ length: 256 }, (_, byte) => byte));
-const LOAD = ['--rate', '20', '--for', '2s', '--workers', '1'];
+const LOAD = ['--rate', '20', '--for', '2s'];
 
 async function setUp(reply = { status: 200, text: 'ok' }) {
   const folder = mkdtempSync(join(tmpdir(), 'quilt-url-'));

@@ -344,7 +344,7 @@ async function runUnderObservation(): Promise<void> {
   const files = ['json', 'csv', 'junit', 'md'].flatMap((format) => ['--out', `${format}=out.${format}`]);
   const exports = ['otlp', 'prometheus-rw'].flatMap((format) => ['--out', `${format}=http://${address}/export/${format}`]);
   const serving = ['--console', '--console-token', '--artifacts', 'dir:store'];
-  const run = harness.start('run', ...ARGUMENTS, '--nodes', '1', '--workers', '1', ...files, ...exports, ...serving);
+  const run = harness.start('run', ...ARGUMENTS, '--nodes', '1', ...files, ...exports, ...serving);
   const hasLog = (): boolean =>
     existsSync(join(harness.folder, 'runs')) && filesBelow(harness.runFolder()).some((path) => /exec-program.*\.log$/.test(path));
   const awaited = ['/end/first', '/end/second', '/end/others', '/end/script', plain('socketCapture')];

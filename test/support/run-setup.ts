@@ -59,11 +59,6 @@ export default function setup(): (() => void) | undefined {
   delete process.env.KUBERNETES_SERVICE_HOST;
   // Compilation is a fifth of the cost of a process in a short run. The stages of .ci/run share one cache.
   process.env.NODE_COMPILE_CACHE ??= join(folder, 'compiled');
-  // One worker per node is sufficient and saves a sixth of the cost of a short run. Tests that need more set the count
-  // explicitly.
-  process.env.QUILT_WORKERS ??= '1';
-  // Tests that share the machine recognize a late generator by the reason `tainted`, and then skip their timing checks.
-  process.env.QUILT_STRICT_TAINT ??= '1';
   // Keeps test launches separate from the developer's own launch records.
   process.env.XDG_STATE_HOME = join(folder, 'state');
   linkBasePrograms(folder);

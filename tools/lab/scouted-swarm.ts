@@ -43,7 +43,7 @@ export async function startScoutedSwarm(
     hub,
   );
   const ticket = await ticketOf(seed);
-  const others = [harness.start(['join', '--workers', '1', '--data', pathOf('load')], { ticket, inside: hub.inside })];
+  const others = [harness.start(['join', '--data', pathOf('load')], { ticket, inside: hub.inside })];
   for (const { on, labels, file } of scouts) {
     const data = pathOf(labels.host);
     writeFileSync(`${data}.yaml`, stringify({ labels, allow: ALLOW, ...file }));

@@ -41,7 +41,7 @@ afterAll(() => {
 
 async function run(file: string, text: string, ...flags: string[]) {
   writeFileSync(join(harness.folder, file), text);
-  const { code, out, err } = await harness.run('run', file, '--workers', '1', '--json', ...flags);
+  const { code, out, err } = await harness.run('run', file, '--json', ...flags);
   expect(out(), err()).toContain('"verdict"');
   const summary = JSON.parse(out()) as Summary;
   const { verdict } = summary;

@@ -30,7 +30,7 @@ it('leaves no spools, and a voter that restarts keeps its report', { timeout: 3 
   const joinBoth = () =>
     Promise.all([
       harness.run('join', ticket, '--as-seed', '--data', 'second', ...LISTEN),
-      harness.run('join', ticket, '--workers', '1', '--data', 'node', ...LISTEN),
+      harness.run('join', ticket, '--data', 'node', ...LISTEN),
     ]);
   const [ends] = await Promise.all([joinBoth(), seed.ended]);
 

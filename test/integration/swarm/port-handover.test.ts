@@ -128,7 +128,7 @@ describe.skipIf(lab.isMissing)(lab.title('after a seed that took port 4001'), { 
     const first = await startSeed('--data', join(harness.folder, 'first'));
     await startSeed('--data', join(harness.folder, 'second'), '--listen', '/ip4/0.0.0.0/tcp/4001');
     await expect.poll(() => first.err).toMatch(/asked for port 4001, so this node now listens on port \d+/);
-    start('join', first.out.trim(), '--workers', '1', '--data', join(harness.folder, 'load'));
+    start('join', first.out.trim(), '--data', join(harness.folder, 'load'));
     await harness.untilStatus(join(harness.folder, 'first'), 'the node has joined the first seed', ({ nodes }) => nodes.length === 2);
   });
 

@@ -40,7 +40,7 @@ async function startSwarm({ onTestFinished }: TestContext) {
   await until('the ticket is printed', () => first.out().includes('\n'), SWARM_TIMEOUT_MS);
   const ticket = first.out().split('\n')[0]!;
   const second = harness.start('join', ticket, '--as-seed', '--data', 'second', ...LISTEN);
-  const node = harness.start('join', ticket, '--workers', '1', '--data', 'node', ...LISTEN);
+  const node = harness.start('join', ticket, '--data', 'node', ...LISTEN);
   await until('the load runs', () => requests.includes('GET /load'), SWARM_TIMEOUT_MS);
   return { first, second, node, deletions: () => requests.filter((request) => request.startsWith('DELETE')) };
 }

@@ -11,8 +11,6 @@ const USERS = 4;
 let harness: SwarmHarness;
 beforeAll(async () => {
   harness = await createSwarmHarness();
-  // The test setup fixes the number of workers for all other files.
-  harness.environment.QUILT_WORKERS = '';
 }, SWARM_TIMEOUT_MS);
 afterEach(() => harness.killAll());
 afterAll(() => harness.close());

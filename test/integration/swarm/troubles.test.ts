@@ -21,7 +21,7 @@ it('ends a run whose only node lacks a program, and names both', { timeout: 2 * 
   const seed = harness.start('seed', '--scenario', 's.yaml', '--expect-nodes', '1', '--data', 'seed', ...LISTEN);
   delete harness.environment.PATH;
   await until('the ticket is printed', () => seed.out().includes('\n'), SWARM_TIMEOUT_MS);
-  const node = await harness.run('join', seed.out().split('\n')[0]!, '--workers', '1', '--label', 'name=lab-1', ...LISTEN);
+  const node = await harness.run('join', seed.out().split('\n')[0]!, '--label', 'name=lab-1', ...LISTEN);
 
   const trouble = 'cannot run group probes: program own-probe was not found';
   expect([await seed.ended, node.code]).toEqual([100, 100]);

@@ -127,19 +127,7 @@ describe('a run', () => {
     await until('the ticket is printed', () => seed.out().includes('\n'), SWARM_TIMEOUT_MS);
     const ticket = seed.out().split('\n')[0] ?? '';
     const runNode = (name: string, ...flags: string[]): Promise<number> => {
-      const args = [
-        'join',
-        ticket,
-        '--data',
-        join(harness.folder, name),
-        '--label',
-        `name=${name}`,
-        '--cores',
-        '0.5',
-        '--workers',
-        '1',
-        ...flags,
-      ];
+      const args = ['join', ticket, '--data', join(harness.folder, name), '--label', `name=${name}`, '--cores', '0.5', ...flags];
       // The harness's `start` does not accept environment variables.
       const child = spawn(process.execPath, [join(harness.dist, 'quilt-swarm.mjs'), ...args], {
         cwd: harness.folder,

@@ -58,7 +58,7 @@ describe.skipIf(need.isMissing)(need.title('three providers'), () => {
   }
 
   const joinAt = (name: string, vendor: TestProvider, ticket: string, ...flags: string[]) =>
-    start(name, vendor, 'join', ticket, '--cores', '1', '--workers', '1', ...flags);
+    start(name, vendor, 'join', ticket, '--cores', '1', ...flags);
 
   it('the run continues after losing one provider and its seed', { timeout: 180_000 + SWARM_TIMEOUT_MS * 2 }, async () => {
     // A slow election lets the leases expire and stops all load for up to 15 s, which must stay below a tenth of the run.

@@ -73,17 +73,7 @@ describe.skipIf(need.isMissing)(need.title('verified meetings'), { timeout: SWAR
   async function run(scenario: object) {
     const folder = mkdtempSync(join(harness.folder, 'run-'));
     writeFileSync(`${folder}.yaml`, JSON.stringify({ ...scenario, examples: { audio: true } }));
-    const { code, out, err } = await harness.run(
-      'run',
-      `${folder}.yaml`,
-      '--nodes',
-      '2',
-      '--workers',
-      '1',
-      '--run-folder',
-      folder,
-      '--json',
-    );
+    const { code, out, err } = await harness.run('run', `${folder}.yaml`, '--nodes', '2', '--run-folder', folder, '--json');
     expect(out(), err()).toContain('"verdict"');
     const { examples } = readExampleFiles(exampleFilesIn(join(folder, 'latest')));
     return { code, examples, json: out(), summary: JSON.parse(out()) as Summary };

@@ -49,7 +49,7 @@ describe.skipIf(need.isMissing)(need.title('meetings with verified video'), { ti
   async function run(states: readonly VideoState[], seconds: number, nodes: number) {
     const folder = mkdtempSync(join(harness.folder, 'run-'));
     writeFileSync(`${folder}.yaml`, JSON.stringify(await lab.scenario(states, harness.folder, { seconds, verify: VERIFY })));
-    const flags = ['--nodes', `${nodes}`, '--workers', '1', '--run-folder', folder, '--json'];
+    const flags = ['--nodes', `${nodes}`, '--run-folder', folder, '--json'];
     const { code, out, err } = await harness.run('run', `${folder}.yaml`, ...flags);
     expect(out(), err()).toContain('"verdict"');
     const summary = JSON.parse(out()) as Summary;

@@ -72,7 +72,7 @@ async function applyAdvice(name: string, fileOf: FileOf) {
     writeFileSync(join(harness.folder, file), fileOf(stage, pasted));
     expect([...unused]).toEqual([]);
     const flags = name.endsWith('.js') ? ['--target', origin] : [];
-    const { code, out, err } = await harness.run('run', file, '--workers', '1', '--json', ...flags);
+    const { code, out, err } = await harness.run('run', file, '--json', ...flags);
     expect(out(), err()).toContain('"verdict"');
     const summary = JSON.parse(out()) as Summary;
     return { code, json: out(), summary };

@@ -61,7 +61,6 @@ describe.skipIf(curl.isMissing).each(['seed', 'launch'])(
         ...thinRuntimeEnvironment({ AWS_ACCESS_KEY_ID: accessKeyId, AWS_SECRET_ACCESS_KEY: secretAccessKey }),
         PATH: process.env.PATH,
         QUILT_SYSTEM_PATH: process.env.QUILT_SYSTEM_PATH,
-        QUILT_WORKERS: process.env.QUILT_WORKERS,
         NODE_COMPILE_CACHE: process.env.NODE_COMPILE_CACHE,
         HOME: s3.folder,
         AWS_ENDPOINT_URL_S3: s3.url,

@@ -25,7 +25,7 @@ async function startSearch(...flags: string[]) {
 
 it('searches on the nodes that join, and leaves nothing behind', SLOW, async () => {
   const { kit, size, line } = await startSearch();
-  const nodes = ['a', 'b'].map((name) => kit.start('join', line(0), '--data', name, '--workers', '1', ...LOOPBACK));
+  const nodes = ['a', 'b'].map((name) => kit.start('join', line(0), '--data', name, ...LOOPBACK));
   const code = await size.ended;
   const sizing = JSON.parse(line(1)) as Sizing;
   expect(sizing.steps[0]?.load).toBe(8);

@@ -32,7 +32,7 @@ function written(name: string, source: string): string {
 }
 
 async function run(file: string, target: string, ...flags: string[]) {
-  const { code, out, err } = await harness.run('run', file, '--target', target, '--workers', '1', ...flags);
+  const { code, out, err } = await harness.run('run', file, '--target', target, ...flags);
   expect(code, err()).not.toBe(104);
   const summary: Summary = JSON.parse(readFileSync(join(harness.runFolder(), 'summary.json'), 'utf8'));
   const { verdict, requests, errors, thresholds } = summary;

@@ -28,7 +28,7 @@ export async function startHybridMeetingLab(): Promise<HybridMeetingLab> {
   };
   const variableFlags = Object.entries(variables).flatMap(([name, value]) => ['-e', `${name}=${value}`]);
   return {
-    args: ['run', SCENARIO, ...variableFlags, '--nodes', '2', '--workers', '1'],
+    args: ['run', SCENARIO, ...variableFlags, '--nodes', '2'],
     rosters,
     stop: () => {
       rosters.stop();
