@@ -11,7 +11,8 @@ import type { NodeExit } from '../../runtime/node-contract.ts';
 import { createRuntimeClock, wait } from '../../runtime/runtime-clock.ts';
 import { hasSeveralTypes, type SearchPlan, type SearchProgress } from '../../runtime/statistics/capacity-search.ts';
 import { makeManifest, makeRunId, signOperatorCommand } from '../control/operator.ts';
-import { type DriveRunOptions, timeLimitMs } from '../run/drive-run.ts';
+import type { DriveRunOptions } from '../run/drive-run.ts';
+import { timeLimitMs } from '../run/submit-run.ts';
 import { onSignals } from '../signals.ts';
 import { type PreparedSearch, RAMP_MS } from './prepare.ts';
 

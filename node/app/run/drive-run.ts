@@ -9,7 +9,6 @@ import { err } from '../../adapters/terminal.ts';
 import { describeExit, type ExitName, type Problem } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/sanitize-text.ts';
 import type { OperatorCommand, Phase } from '../../core/messages.ts';
-import { permitCommandOf } from '../../faults/scheduler/fault-state.ts';
 import { unhealedFaults } from '../../results/impact/format.ts';
 import type { Summary } from '../../results/schemas/summary-types.ts';
 import type { StatusView } from '../../runtime/control-handler.ts';
@@ -18,7 +17,7 @@ import type { NodeExit, NodeProcess } from '../../runtime/node-contract.ts';
 import { RUN_FILES, writeSummaryTo } from '../../runtime/run-folder.ts';
 import { createRuntimeClock } from '../../runtime/runtime-clock.ts';
 import { adoptOutputFailures, finishOutputs, hasPluginOutputs, sendsFromNodes } from '../compose/outputs.ts';
-import { makeManifest, makeRunId, signOperatorCommand } from '../control/operator.ts';
+import { makeRunId } from '../control/operator.ts';
 import { reportLocationLines } from '../control/report-location.ts';
 import { finish } from '../finish.ts';
 import type { OpenConsole } from '../options/console-flags.ts';
@@ -31,6 +30,7 @@ import { concludeRun, type RunGate } from './conclude-run.ts';
 import { startLiveDashboard, wantsColor } from './live-dashboard.ts';
 import type { PreparedRun } from './prepare-run.ts';
 import { listenToRunKeys } from './run-keys.ts';
+import { type ManifestFlags, submitCommand, submitRun } from './submit-run.ts';
 
 export const STILL_UPLOADING = 'the run is over and its artifacts are being uploaded; press Ctrl-C again to skip the rest';
 
@@ -71,12 +71,11 @@ export interface DriveRunOptions {
   readonly prepared: PreparedRun | null;
   /** Folder that holds the operator's key. */
   readonly folder: string;
-  readonly flags: RunFlags & {
-    readonly joinWithin?: number;
-    readonly maxCost?: number;
-    /** The HTML report is written after the summary. */
-    readonly writesHtml?: boolean;
-  };
+  readonly flags: RunFlags &
+    ManifestFlags & {
+      /** The HTML report is written after the summary. */
+      readonly writesHtml?: boolean;
+    };
   /** Absent if the run is not compared with a baseline. */
   readonly gate?: RunGate | undefined;
   /** Set if instances are already tagged with the run ID. */
@@ -87,37 +86,14 @@ export interface DriveRunOptions {
   readonly managed: ManagedNodes | null;
 }
 
-/** Nodes count the limit from the manifest, which precedes the boot of the machines, so the default must allow for that wait. */
-export const timeLimitMs = ({ deadlineMs, hasDefaultDeadline }: PreparedRun['scenario'], joinWithinMs = 0): number =>
-  deadlineMs + (hasDefaultDeadline ? joinWithinMs : 0);
-
 /** Resolves to the exit of the command when the run has ended and the summary is printed. */
 export async function driveRun(
   { seed, prepared, folder, flags, gate, runId = makeRunId(), isSubmitted = false, managed }: DriveRunOptions,
   openConsole: OpenConsole,
 ): Promise<ExitName> {
-  const { node, swarm } = seed;
-  const sendCommand = (command: OperatorCommand): void => node.submitCommand(signOperatorCommand(swarm.swarmId, swarm.operator, command));
-  if (prepared !== null && !isSubmitted) {
-    const { scenario, plan, takeBundle } = prepared;
-    const bundleHash = node.putBundle(takeBundle());
-    managed?.shareBundle?.(bundleHash);
-    const manifest = makeManifest({
-      runId,
-      scenario,
-      plan,
-      bundleHash,
-      enrolledHosts: prepared.enrolledHosts,
-      unresolvedTargets: prepared.unresolvedTargets,
-      onNodeLoss: flags.onNodeLoss ?? scenario.policies.onNodeLoss,
-      onCoordinatorLoss: flags.onCoordinatorLoss ?? scenario.policies.onCoordinatorLoss,
-      wallMsMax: flags.maxRunTime ?? timeLimitMs(scenario, flags.joinWithin),
-      costUsdMax: flags.maxCost,
-    });
-    // Send the faults before the manifest, so that any node with the manifest has all of them.
-    for (const fault of scenario.faultSchedule?.faults ?? []) sendCommand({ order: 'fault', runId, fault: permitCommandOf(fault) });
-    sendCommand({ order: 'manifest', manifest });
-  }
+  const { node } = seed;
+  const sendCommand = (command: OperatorCommand): void => submitCommand(seed, command);
+  if (prepared !== null && !isSubmitted) submitRun(seed, { runId, prepared, flags, shareBundle: managed?.shareBundle });
   const color = wantsColor(flags.color);
   const clock = createRuntimeClock(monotonicNowMs, wallNowMs);
   const isPlain = flags.json === true || managed === null;

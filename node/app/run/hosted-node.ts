@@ -4,7 +4,7 @@
 import { join } from 'node:path';
 import { unsetVariable } from '../../adapters/environment.ts';
 import { describeExit, EXIT, exitForProblems, isDiskFull, type Problem } from '../../base/errors.ts';
-import type { RuntimeClock } from '../../runtime/dependencies.ts';
+import type { RuntimeClock, SpawnWorker } from '../../runtime/dependencies.ts';
 import { makeFolder } from '../../runtime/make-folder.ts';
 import type { NodeExit, NodeProcess } from '../../runtime/node-contract.ts';
 import { removeBundles } from '../../runtime/remove-bundles.ts';
@@ -23,6 +23,8 @@ export interface HostedNodeInit extends WorkerCounts, Pick<ComposeInit, 'listen'
   readonly name: string;
   /** The endpoint types of the scenario. */
   readonly types: readonly string[];
+  /** Default: each worker is a child process. */
+  readonly spawnWorker?: SpawnWorker;
 }
 
 const nodeExitOf = (problems: readonly Problem[]): NodeExit => ({
@@ -31,13 +33,13 @@ const nodeExitOf = (problems: readonly Problem[]): NodeExit => ({
 });
 
 /** Starts the workers at once, so that they load their code while the seed starts. */
-export function startHostedNode({ clock, folder, name, types, ...settings }: HostedNodeInit): ChildNodes {
+export function startHostedNode({ clock, folder, name, types, spawnWorker, ...settings }: HostedNodeInit): ChildNodes {
   const dataFolder = join(folder, name);
   makeFolder(dataFolder, 0o700);
   // Workers inherit this environment, and must see neither the ticket of another swarm nor the credentials of outputs.
   unsetVariable('QUILT_TICKET');
   unsetHeaderVariables();
-  const earlyWorkers = startWorkersEarly(workerSpawnerFor(dataFolder, settings.cores), settings.workers, types);
+  const earlyWorkers = startWorkersEarly(spawnWorker ?? workerSpawnerFor(dataFolder, settings.cores), settings.workers, types);
   const ticketText = Promise.withResolvers<string | null>();
   const started = Promise.withResolvers<NodeProcess>();
 

@@ -2,16 +2,13 @@
 // release still pass, and the lines that a failed run prints make it pass when they are pasted.
 
 import { once } from 'node:events';
-import { writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { WebSocketServer } from 'ws';
-import type { Summary } from '../../../node/results/schemas/summary-types.ts';
-import { startTarget } from '../../../node/target/target.ts';
+import { startTarget, type Target } from '../../../node/target/target.ts';
 import { expectPassed, reasonsBesidesTaint } from '../../support/results/verdicts.ts';
-import { createSwarmHarness, SWARM_TIMEOUT_MS, type SwarmHarness } from '../../support/swarm/swarm-harness.ts';
+import { runScenario } from '../../support/swarm/run-scenario.ts';
 
 const STATUSES: Readonly<Record<string, number>> = { '/private': 401, '/go': 302, '/gone': 500 };
 const requestCounts = new Map<string, number>();
@@ -27,29 +24,26 @@ new WebSocketServer({ server }).on('connection', (socket) =>
   socket.on('message', (data) => socket.send(String(data))).on('error', () => {}),
 );
 
-let harness: SwarmHarness;
+let target: Target;
 let address: string;
 beforeAll(async () => {
-  harness = await createSwarmHarness();
+  target = await startTarget();
   await once(server.listen(0, '127.0.0.1'), 'listening');
   address = `127.0.0.1:${(server.address() as AddressInfo).port}`;
-}, SWARM_TIMEOUT_MS);
+});
 afterAll(() => {
   server.close().closeAllConnections();
-  return harness.close();
+  return target.stop();
 });
 
 async function run(file: string, text: string, ...flags: string[]) {
-  writeFileSync(join(harness.folder, file), text);
-  const { code, out, err } = await harness.run('run', file, '--json', ...flags);
-  expect(out(), err()).toContain('"verdict"');
-  const summary = JSON.parse(out()) as Summary;
+  const { code, json, summary } = await runScenario(file, { files: { [file]: text }, flags });
   const { verdict } = summary;
   return {
     ...verdict,
     summary,
     text: verdict.reasons.map(({ message }) => message).join('\n'),
-    expectPassed: () => expectPassed(code, out()),
+    expectPassed: () => expectPassed(code, json),
   };
 }
 
@@ -72,7 +66,7 @@ function yamlOf(groups: Record<string, object>, thresholds: readonly string[]): 
   return ['name: declared', 'groups:', ...groupLines, 'thresholds:', ...thresholds.map((line) => `  ${line}`), ''].join('\n');
 }
 
-describe('a run', { timeout: SWARM_TIMEOUT_MS }, () => {
+describe('a run', () => {
   it('passes the healthy scenarios that release 2615698b passed', async () => {
     // A WebSocket listener waits 15 s for its first message.
     const load = users(2, 17);
@@ -83,7 +77,7 @@ describe('a run', { timeout: SWARM_TIMEOUT_MS }, () => {
       cache: http(load, [{ name: 'cached', url: '/ok', checks: [{ header: 'x-cache', equals: 'HIT' }] }]),
       alone: { type: 'websocket', load, behavior: { url: `ws://${address}/room/\${endpoint.id}`, send, delivery } },
       redirected: http(load, [{ name: 'go', url: '/go' }]),
-      muted: sip(load, harness.target.sipPort, { media: { firstPacketTimeout: '1m' }, do: [{ mute: '1m' }] }),
+      muted: sip(load, target.sipPort, { media: { firstPacketTimeout: '1m' }, do: [{ mute: '1m' }] }),
       leaving: http(users(20, 3), [{ url: '/rarely-fails' }], { onFailure: 'leave' }),
     };
     const thresholds = [
@@ -109,7 +103,7 @@ describe('a run', { timeout: SWARM_TIMEOUT_MS }, () => {
       wrong: http(load, [{ name: 'cart', url: '/ok', checks: [{ json: '$.ok', equals: true }] }]),
       flaky: http(load, [{ url: '/often-fails' }]),
       hanging: { ...http(arrivals, [{ url: '/some-hang' }], { timeout: '2s', repeat: 1 }), stay: '2s' },
-      muted: sip(load, harness.target.sipPort, { media: { firstPacketTimeout: '2s' }, do: [{ mute: '1m' }] }),
+      muted: sip(load, target.sipPort, { media: { firstPacketTimeout: '2s' }, do: [{ mute: '1m' }] }),
       busy: sip(load, rejecting.sipPort, { expectRejections: [503] }),
       dropped: sip(users(4, 9), dropping.sipPort, {}),
     };
