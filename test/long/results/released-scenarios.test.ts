@@ -129,10 +129,16 @@ const ROWS: readonly Row[] = [
     expected: 50,
   },
   {
-    file: 'scenarios-e850f7f9/churn.yaml',
+    file: 'released/e850f7f9/scenarios/churn.yaml',
     flags: ({ target }) => [...variables({ target: target.url, meetings: 1 }), '--for', '10s'],
     traffic: ({ target }) => ({ created: target.stats().meetings.total, sockets: target.stats().sockets.total }),
     expected: { created: 1, sockets: atLeast(15) },
+  },
+  {
+    file: 'released/411175e4/scenarios/spike.yaml',
+    flags: ({ target }) => [...variables({ target: target.url, calm: 4, burst: 4 }), '--for', '10s'],
+    traffic: ({ target }) => ({ lists: served(target, 'GET /api/meetings'), logins: served(target, 'POST /api/login') }),
+    expected: { lists: atLeast(4), logins: atLeast(4) },
   },
   {
     file: 'upgrade/shedding.yaml',

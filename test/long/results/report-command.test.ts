@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process';
-import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
@@ -12,7 +12,7 @@ const entry = await builtProgram();
 let cwd = '';
 beforeEach(() => {
   cwd = mkdtempSync(join(tmpdir(), 'quilt-report-verb-'));
-  cpSync(join(released, readdirSync(released)[0]!), cwd, { recursive: true });
+  cpSync(join(released, '2615698b'), cwd, { recursive: true });
 });
 afterEach(() => rmSync(cwd, { recursive: true, force: true }));
 

@@ -132,6 +132,8 @@ it.each([
   ['d10c96f', 1],
   ['2615698b', 1],
   ['e9befba5', 2],
+  ['e850f7f9', 3],
+  ['411175e4', 6],
 ])('a run of release %s has the revision %d', (release, revision) => {
   const stored = readFileSync(new URL(`../../../golden/released/${release}/run/summary.json`, import.meta.url), 'utf8');
   expect(revisionOf((JSON.parse(stored) as Summary).run)).toBe(revision);
