@@ -1,5 +1,6 @@
 // Users tell by the version number whether two machines can form a swarm, so a new wire version needs a new number.
 
+import { readdirSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { WIRE_VERSION } from '../../node/core/messages.ts';
 import manifest from '../../package.json' with { type: 'json' };
@@ -12,6 +13,7 @@ const RELEASES = [
   { commit: '2615698b', version: '0.1.0', wireVersion: 1 },
   { commit: 'e9befba5', version: '0.3.0', wireVersion: 2 },
   { commit: 'e850f7f9', version: '0.3.0', wireVersion: 3 },
+  { commit: '411175e4', version: '0.4.0', wireVersion: 4 },
 ];
 
 it('shares its version number with no release that has another wire version', () => {
@@ -21,6 +23,11 @@ it('shares its version number with no release that has another wire version', ()
 
 it('knows the last release', () => {
   expect(RELEASES.at(-1)?.commit).toBe(LAST_RELEASE);
+});
+
+it('has the samples of every release', () => {
+  const folders = readdirSync(new URL('released', import.meta.url));
+  expect(folders.sort(), 'see "Make a release" in docs/develop/contributing.md').toEqual(RELEASES.map(({ commit }) => commit).sort());
 });
 
 it('has the same version in the lock file and at the top of the changelog', () => {
