@@ -7,7 +7,7 @@ import { isStatusIn, type StatusRange } from '../../plan/option-schemas.ts';
 import { compileTemplate, type Template, type TemplateValues } from '../../plan/template.ts';
 import { REDIRECT_STATUSES, redirectedRequest } from './redirect.ts';
 import type { HttpResponse, SplitUrl } from './types.ts';
-import { splitUrl } from './url.ts';
+import { isSameOrigin, splitUrl } from './url.ts';
 
 export const DESTINATION_CAUSES = ['wrong-destination', 'not-redirected', 'unexpected-redirect'] as const;
 
@@ -82,8 +82,6 @@ export function departureOf(
 const barePath = (path: string): string => path.replace(/(?:[?#]|;jsessionid=).*/is, '');
 
 const placeOf = ({ origin, path }: SplitUrl): string => origin + barePath(path);
-
-const isSameOrigin = (one: string, other: string): boolean => one === other || URL.parse(one)?.origin === URL.parse(other)?.origin;
 
 export function matchesPlace(pattern: string, { origin, path }: SplitUrl): boolean {
   const expected = pattern.startsWith('/') ? { origin, path: pattern } : splitUrl(pattern);

@@ -1,7 +1,7 @@
 // Computes the request that follows a redirect response, as a pure function.
 
 import type { HttpRequest, HttpResponse } from './types.ts';
-import { resolveLocation } from './url.ts';
+import { isSameOrigin, resolveLocation } from './url.ts';
 
 export const REDIRECT_STATUSES: ReadonlySet<number> = new Set([301, 302, 303, 307, 308]);
 /** As in browsers and curl, these headers are never forwarded to another origin. */
@@ -20,7 +20,7 @@ export function redirectedRequest(request: HttpRequest, response: HttpResponse):
   const url = location === undefined || location === '' ? undefined : resolveLocation(request, location);
   if (url === undefined) return undefined;
   const becomesGet = status === 303 ? request.method !== 'GET' && request.method !== 'HEAD' : status < 303 && request.method === 'POST';
-  const isCrossOrigin = url.origin !== request.origin;
+  const isCrossOrigin = !isSameOrigin(url.origin, request.origin);
   const headers: string[] = [];
   for (let index = 0; index < request.headers.length; index += 2) {
     const name = request.headers[index] as string;

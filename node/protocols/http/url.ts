@@ -19,6 +19,9 @@ function splitWithUrlParser(url: string): SplitUrl | undefined {
   return { origin: parsed.origin, path: parsed.pathname + parsed.search };
 }
 
+/** An origin from `splitUrl` may still name its default port. */
+export const isSameOrigin = (one: string, other: string): boolean => one === other || URL.parse(one)?.origin === URL.parse(other)?.origin;
+
 /** Adds Basic authentication from the userinfo of a URL (`http://ann:secret@host/`), unless an Authorization header is present. */
 export function withUrlCredentials(fields: readonly string[] | undefined, url: string | undefined): readonly string[] | undefined {
   const authorization = url === undefined || fields === undefined || fields.includes('authorization') ? undefined : basicAuthOf(url);
