@@ -1,7 +1,7 @@
-// Tests the patterns of `endsAt`.
+// Tests the patterns of `endsAt`, and the default limit of redirects.
 
 import { expect, it } from 'vitest';
-import { matchesPlace } from '../../../../node/protocols/http/destination.ts';
+import { defaultRedirectsMax, matchesPlace } from '../../../../node/protocols/http/destination.ts';
 
 it.each([
   ['/orders/*', ['/orders/7', '/orders/7?a=/b', '/orders/a%2Fb'], ['/orders/', '/orders/7/edit', '/login?next=/orders/7']],
@@ -12,4 +12,15 @@ it.each([
   ['http://other/home', [], ['/home']],
 ])('%s', (pattern, accepted, rejected) => {
   expect([...accepted, ...rejected].filter((path) => matchesPlace(pattern, { origin: 'http://site', path }))).toEqual(accepted);
+});
+
+it.each([
+  [{}, 299, 0],
+  [{ form: {} }, 299, 10],
+  [{ form: {} }, 399, 0],
+  [{ endsAt: '/home' }, 299, 10],
+  [{ checks: [{ urlContains: 'home' }] }, 299, 10],
+  [{ captures: { page: { url: true } } }, 299, 10],
+])('outside a journey, the request %j that expects 200 to %i follows %i redirects', (request, statusMax, count) => {
+  expect(defaultRedirectsMax(request as never, [[200, statusMax]], undefined)).toBe(count);
 });
