@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { addWindowToAggregate, createAggregate } from '../../../../node/results/aggregate/aggregate.ts';
 import { abortingThreshold, evaluateSettled, evaluateThresholds } from '../../../../node/results/summary/threshold-eval.ts';
 import { BUILTIN_METRICS } from '../../../../node/stats/metrics/builtin-metrics.ts';
+import { MEETING_METRIC } from '../../../../node/stats/metrics/meeting-metrics.ts';
 import type { MetricDeclaration, Series } from '../../../../node/stats/stats-types.ts';
 import { parseExpression, parseSelector, type Threshold } from '../../../../node/stats/threshold-syntax.ts';
 import { makeWindow } from '../../../support/results/windows.ts';
@@ -164,4 +165,22 @@ describe('abortOnFail', () => {
     const withoutSamples = threshold('http_req_duration{group:unknown}', 'p(95)<1', { abortOnFail: true });
     expect(abortingThreshold(aggregateOfTwo(), [nonAborting, withoutSamples], { elapsedMs: 60_000, metrics: METRICS })).toBeNull();
   });
+});
+
+it.each([
+  ['http_req_duration{group:viewers}', 'med>50.4', 'fail', 'pass'],
+  ['http_req_duration{group:nobody}', 'p(95)<200', 'no-samples', 'pass'],
+  ['http_req_duration{group:nobody}', 'avg>0', 'no-samples', 'no-samples'],
+  ['checks{group:nobody}', 'rate>0.9', 'no-samples', 'pass'],
+  ['checks', 'rate>70', 'pass', 'fail'],
+])('%s %s has the state %s, and in a k6 script %s', (selector, expression, own, ofK6) => {
+  const thresholds = [threshold(selector, expression), threshold(selector, expression, { isK6: true })];
+  const results = evaluateThresholds(aggregateOfTwo(), thresholds, { elapsedMs: 2000, metrics: METRICS });
+  expect(results.map(({ state }) => state)).toEqual([own, ofK6]);
+});
+
+it('does not take crosstalk as 0 if no listener was verified', () => {
+  const metrics = [{ name: MEETING_METRIC.crosstalk, kind: 'counter', unit: 'count', help: '' } as const];
+  const results = evaluateThresholds(aggregateOfTwo(), [threshold(MEETING_METRIC.crosstalk, 'count==0')], { elapsedMs: 2000, metrics });
+  expect(results).toMatchObject([{ state: 'no-samples', why: 'no listener was verified' }]);
 });
