@@ -6,7 +6,8 @@ export const ERROR_PERIOD_MS = 4000;
 /** The number of periods with an example, for one cause and request. */
 export const ERROR_PERIODS_MAX = 12;
 
-export const errorPeriodOf = (unixMs: number): number => Math.floor(unixMs / ERROR_PERIOD_MS);
+/** Periods count from the start of the load, so that the examples of a run do not depend on the time of day. */
+export const errorPeriodOf = (sinceT0Ms: number): number => Math.floor(sinceT0Ms / ERROR_PERIOD_MS);
 
 /** Returns how often the span of one period must double until it holds both. */
 const separationOf = (left: number, right: number): number => 32 - Math.clz32(left ^ right);

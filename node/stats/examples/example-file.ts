@@ -82,7 +82,7 @@ const event = eitherOf(
 );
 
 const headFields = { id: matching(/^[a-z0-9]{1,64}$/), reason, group: text, startedAtUnixMs: time, atMs: time };
-const head = objectOf(headFields);
+const head = objectOf(headFields, { sinceT0Ms: time });
 
 const serverLog = objectOf({ lines: listOf(objectOf({ unixMs: time, source: text, text })), omittedLines: count });
 
@@ -100,6 +100,7 @@ const example = objectOf(
     omittedEvents: count,
   },
   {
+    sinceT0Ms: time,
     region: text,
     culprits: listOf(objectOf({ name: text }, { identifier })),
     meeting: objectOf({ index: count, name: text }),

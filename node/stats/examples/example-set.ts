@@ -16,17 +16,18 @@ export const EXAMPLES_PER_SUBJECT = { error: 3, quality: 3, healthy: 1, slow: 2 
 const KINDS = Object.keys(EXAMPLES_PER_SUBJECT);
 
 /** What decides whether an example is kept. Of its media, only their presence matters. */
-export interface ExampleHead extends Pick<Example, 'id' | 'reason' | 'group' | 'startedAtUnixMs' | 'atMs'> {
+export interface ExampleHead extends Pick<Example, 'id' | 'reason' | 'group' | 'startedAtUnixMs' | 'atMs' | 'sinceT0Ms'> {
   readonly audio?: unknown;
   readonly picture?: unknown;
 }
 
-export const headOf = ({ id, reason, group, startedAtUnixMs, atMs, audio, picture }: Example): ExampleHead => ({
+export const headOf = ({ id, reason, group, startedAtUnixMs, atMs, sinceT0Ms, audio, picture }: Example): ExampleHead => ({
   id,
   reason: reason.kind === 'error' ? { ...reason, text: '' } : reason,
   group,
   startedAtUnixMs,
   atMs,
+  sinceT0Ms,
   audio: audio && true,
   picture: picture && true,
 });
@@ -66,10 +67,13 @@ const interleave = <T>(lists: Iterable<readonly T[]>): T[] =>
     .sort((left, right) => left.turn - right.turn)
     .map(({ item }) => item);
 
+/** The periods of an example without `sinceT0Ms` were counted in Unix time. */
+const periodOf = ({ sinceT0Ms, startedAtUnixMs, atMs }: ExampleHead): number => errorPeriodOf(sinceT0Ms ?? startedAtUnixMs + atMs);
+
 /** Takes the examples of one subject, the best first, and returns those that are worth keeping. */
 function keptOf<T extends ExampleHead>(same: readonly T[]): T[] {
   const { kind } = same[0]!.reason;
-  const spread = kind === 'error' ? spreadOverTime(same, ({ startedAtUnixMs, atMs }) => errorPeriodOf(startedAtUnixMs + atMs)) : [];
+  const spread = kind === 'error' ? spreadOverTime(same, periodOf) : [];
   const sizeMax = Math.max(spread.length, EXAMPLES_PER_SUBJECT[kind]);
   return [...new Set([...spread, ...same])].slice(0, sizeMax);
 }

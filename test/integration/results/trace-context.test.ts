@@ -10,7 +10,6 @@ import { join } from 'node:path';
 import { pipeline } from 'node:stream';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import type { Summary } from '../../../node/results/schemas/summary-types.ts';
-import { errorPeriodOf } from '../../../node/stats/examples/error-periods.ts';
 import type { Example } from '../../../node/stats/examples/example-types.ts';
 import type { Observations } from '../../support/peers/opentelemetry-server.ts';
 import { readSummaryText } from '../../support/results/verdicts.ts';
@@ -135,15 +134,11 @@ test('the server records exactly the sampled requests, and the report names one 
   const { examples } = JSON.parse(readFileSync(join(harness.runFolder(), 'examples.json'), 'utf8')) as { examples: Example[] };
   const failed = examples.filter(({ reason }) => reason.kind === 'error' && reason.cause === 'status-500');
   expect(failed).toHaveLength(3);
-  expect(failed[0]?.reason).toHaveProperty('isTraced');
-  const periodOf = ({ startedAtUnixMs, atMs }: Example): number => errorPeriodOf(startedAtUnixMs + atMs);
   for (const example of failed) {
     const request = example.events.filter((event) => event.kind === 'message').findLast(({ direction }) => direction === 'sent');
     const traceparent = new Map(request?.headers).get('traceparent');
-    // Each period keeps an example, even one that overlaps the run so briefly that none of its requests was sampled.
-    const isAloneInPeriod = failed.every((other) => other === example || periodOf(other) !== periodOf(example));
-    expect(isAloneInPeriod ? sent : recorded).toContain(traceparent);
-    expect('isTraced' in example.reason).toBe(recorded.includes(traceparent!));
+    expect(recorded).toContain(traceparent);
+    expect(example.reason).toHaveProperty('isTraced');
     expect(example.identifiers).toEqual([{ kind: 'traceId', value: traceIdIn(traceparent) }]);
     expect(example.links).toEqual([{ name: 'Trace', url: `https://jaeger.example.com/trace/${traceIdIn(traceparent)}` }]);
   }

@@ -135,7 +135,7 @@ export function* buildExample(
   context: ExampleContext,
 ): Generator<void, Example> {
   const { group, type, options } = context;
-  const { planned, dueMs, meetingName = String(planned.meetingIndex) } = draft.session;
+  const { planned, dueMs, runStartMs, meetingName = String(planned.meetingIndex) } = draft.session;
   const learning = yield* redactorFor(draft, context.redactor);
   const redactor = { ...learning, text: memoized(learning.text), field: memoized(learning.field) };
   const maskName = (name: string): string => sanitizeLine(shorten(redactor.name(name), NAME_LENGTH_MAX));
@@ -161,6 +161,7 @@ export function* buildExample(
     ...(planned.meetingIndex >= 0 && { meeting: { index: planned.meetingIndex, name: maskName(redactor.text(meetingName)) } }),
     startedAtUnixMs,
     atMs,
+    sinceT0Ms: Math.floor(reasonAtMs - runStartMs),
     addresses: distinct(draft.addresses).map((address) => ({ ...address, remote: maskName(address.remote) })),
     // No log contains an identifier that was masked or shortened.
     identifiers: distinct(draft.identifiers).filter(({ value }) => value !== '' && maskName(value) === value),

@@ -12,6 +12,8 @@ import type { SessionSecrets } from '../session-secrets.ts';
 export interface SampledSession {
   readonly planned: PlannedSession;
   readonly dueMs: number;
+  /** T0, in clock time. */
+  readonly runStartMs: number;
   /** The most recently active source is first. */
   readonly historySources: readonly HistorySource[];
   /** Its own, and those of the user that started it. */

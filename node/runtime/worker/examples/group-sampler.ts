@@ -3,7 +3,7 @@
 
 import { type ErrorFields, exampleText, hasSampledTrace } from '../../../base/error-fields.ts';
 import type { PlannedSession } from '../../../plan/plan-types.ts';
-import { ERROR_PERIOD_MS, errorPeriodOf, spreadOverTime } from '../../../stats/examples/error-periods.ts';
+import { errorPeriodOf, spreadOverTime } from '../../../stats/examples/error-periods.ts';
 import { EXAMPLES_PER_SUBJECT } from '../../../stats/examples/example-set.ts';
 import type { ExampleReason } from '../../../stats/examples/example-types.ts';
 import type { ScoredMedia } from '../../../stats/session-rows.ts';
@@ -75,15 +75,13 @@ function rankingOf(rankings: Map<string, Ranking>, subject: string, size: number
 class ErrorSubject {
   #ranking = new Ranking(EXAMPLES_PER_SUBJECT.error);
   #periods: readonly number[] = [];
-  #periodEndMs = Number.NEGATIVE_INFINITY;
+  #latestPeriod = Number.NEGATIVE_INFINITY;
 
-  /** `nowMs` is in clock time. `bestWeight` is the highest weight that such an error can have. */
-  rankingAt(nowMs: number, { toUnixMs }: ExampleContext, bestWeight: number): Ranking {
-    if (nowMs < this.#periodEndMs) return this.#ranking;
-    const unixMs = toUnixMs(nowMs);
-    const period = errorPeriodOf(unixMs);
-    this.#periodEndMs = nowMs + (period + 1) * ERROR_PERIOD_MS - unixMs;
-    if (this.#periods.includes(period)) return this.#ranking;
+  /** `bestWeight` is the highest weight that such an error can have. */
+  rankingAt(sinceT0Ms: number, bestWeight: number): Ranking {
+    const period = errorPeriodOf(sinceT0Ms);
+    if (period <= this.#latestPeriod) return this.#ranking;
+    this.#latestPeriod = period;
     this.#periods = spreadOverTime([...this.#periods, period], (each) => each).sort((left, right) => left - right);
     if (this.#periods.indexOf(period) > 0) this.#ranking = new Ranking(Math.max(1, this.#ranking.placesBelow(bestWeight)));
     return this.#ranking;
@@ -129,7 +127,8 @@ export class GroupSampler {
     culprits?: Draft['culprits'],
   ): void {
     const canBeTraced = fields?.traceparent !== undefined;
-    const ranking = this.#errors[side].get(cause, fields?.request)?.rankingAt(this.#queue.nowMs, this.context, Number(canBeTraced));
+    const sinceT0Ms = this.#queue.nowMs - session.runStartMs;
+    const ranking = this.#errors[side].get(cause, fields?.request)?.rankingAt(sinceT0Ms, Number(canBeTraced));
     const isTraced = hasSampledTrace(fields);
     if (!ranking?.accepts(session.planned, Number(isTraced))) return;
     try {

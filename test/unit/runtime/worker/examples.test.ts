@@ -139,6 +139,19 @@ it.each([
   expect(examples.map(({ reason }) => 'isTraced' in reason)).toEqual(expected);
 });
 
+it('counts the periods of an error from T0, wherever the clock stands', async () => {
+  const contexts: EndpointContext[] = [];
+  // T0 is at 1 s on this worker's clock, so the two errors are on either side of its 4 s.
+  const worker = await start((context) => contexts.push(context));
+  await worker.advance(2900);
+  contexts[0]!.fail('common', 'no', { traceparent: '-00' });
+  await worker.advance(200);
+  for (const context of contexts) context.fail('common', 'no', { traceparent: '-01' });
+  await worker.advance(2000);
+  const { examples } = new ExampleSet(worker.of('examples').flatMap((message) => message.examples));
+  expect(examples).toMatchObject(Array(3).fill({ sinceT0Ms: 3100, reason: { isTraced: true } }));
+});
+
 it('keeps a later incident of another request, and few examples of an error that never ends', async () => {
   const contexts: EndpointContext[] = [];
   const worker = await start((context) => contexts.push(context));
