@@ -162,7 +162,8 @@ describe('the coordinator', () => {
     const story = createStory(3);
     story.until(100);
     story.dispatch('seed', { type: 'order', order: signedForTests({ order: 'manifest', manifest: manifestOf() }) });
-    for (let ms = 200; story.nodes.get('n0')?.chain.phase !== 'draining'; ms++) story.until(ms);
+    for (let ms = 200; ms < 60_000 && story.nodes.get('n0')?.chain.phase !== 'draining'; ms++) story.until(ms);
+    expect(story.nodes.get('n0')?.chain.phase).toBe('draining');
     story.cut('n0', 'seed', true);
     story.until(60_000);
     const exitLines = story.lines.filter((line) => / exits /.test(line)).map((line) => line.trim().split(/ +/));

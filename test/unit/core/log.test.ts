@@ -38,6 +38,19 @@ describe('the log', () => {
     expect(heldSeq(log, 'ann')).toBe(1);
   });
 
+  it('buffers an early entry once, up to the last that an author may write, and rejects a fork of it', () => {
+    const log = createLog();
+    const entries = [bye(), bye({ seq: 20_000 }), bye({ seq: 20_000 }), bye({ seq: 20_000, lamport: 2 }), bye({ seq: 20_001 })];
+    expect(entries.map((entry) => ingest(log, entry, []))).toEqual([null, null, null, 'fork', 'too-many-entries']);
+    expect(log.pendingCount).toBe(1);
+  });
+
+  it('keeps exactly the authors with a valid entry', () => {
+    const log = createLog();
+    for (const entry of [bye(), bye({ seq: 2, prev: 'x' }), bye({ author: 'bob', prev: 'x' })]) ingest(log, entry, []);
+    expect([...log.authors.keys()]).toEqual(['ann']);
+  });
+
   it('limits the number of authors', () => {
     const log = createLog();
     for (let index = 0; index < CORE_LIMITS.authorsMax; index++) expect(ingest(log, bye({ author: `author-${index}` }), [])).toBeNull();
