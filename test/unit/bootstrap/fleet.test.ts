@@ -143,6 +143,50 @@ describe('a fleet', () => {
     expect([one.machines.size, two.machines.size, records.size]).toEqual([0, 0, 0]);
   });
 
+  it('is recorded as unclear if a provider throws, and is then rolled back', async () => {
+    const { one, two, records, ...components } = createHarness({ listingDelay: 12 });
+    const launch = (request: CloudLaunchRequest) => one.launch(request, neverAborted).then(() => Promise.reject(new Error('bug')));
+    await launchFleet({ ...components, clouds: new Map([...components.clouds, ['one', { ...one, launch }]]) }, parts, 5, neverAborted);
+    expect([one.machines.size, two.machines.size, records.size]).toEqual([0, 0, 0]);
+  });
+
+  it.each<[string, Partial<MemoryCloud>, AbortSignal]>([
+    ['is interrupted', {}, AbortSignal.abort()],
+    ['throws', { validate: () => Promise.reject(new Error('bug')) }, neverAborted],
+    ['finds a wrong clock', { clockAheadMs: () => 3_600_000 }, neverAborted],
+  ])('terminates the first stage if the validation of the second %s', async (_name, overrides, signal) => {
+    const { one, two, records, ...components } = createHarness();
+    await launchFleet(components, parts.slice(0, 1), 3, neverAborted);
+    Object.assign(two, overrides);
+    await Promise.allSettled([launchFleet(components, parts.slice(1), 1, signal, { earlier: records.get('r1') })]);
+    expect([one.machines.size, two.machines.size, records.size]).toEqual([0, 0, 0]);
+  });
+
+  it('is rolled back after an interruption even if it is large enough', async () => {
+    const { one, two, records, ...components } = createHarness();
+    const interruption = new AbortController();
+    const { launch } = two;
+    two.launch = (request, signal) => launch(request, signal).finally(() => interruption.abort());
+    await launchFleet(components, parts, 1, interruption.signal);
+    expect([one.machines.size, two.machines.size, records.size]).toEqual([0, 0, 0]);
+  });
+
+  it('is not launched if its run ID cannot be checked', async () => {
+    const { one, two, ...components } = createHarness();
+    two.list = async () => ({ ok: false, problems: [{ code: 'QUILT_CLOUD_DOWN', message: 'no answer' }] });
+    expect([(await launchFleet(components, parts, 5, neverAborted)).ok, one.machines.size]).toEqual([false, 0]);
+  });
+
+  it.each([
+    [3, 1, 2],
+    [1, 2, 3],
+  ])('expires with the last of its stages and parts: %i, %i and %i', async (earlierMs, ...partsMs) => {
+    const { records, ...components } = createHarness();
+    const expiring = parts.map((part, index) => ({ ...part, request: { ...part.request, expiresWallMs: partsMs[index]! } }));
+    await launchFleet(components, expiring, 5, neverAborted, { earlier: { runId: 'r1', expiresWallMs: earlierMs, places: [] } });
+    expect(records.get('r1')?.expiresWallMs).toBe(3);
+  });
+
   it('is not launched if the journal cannot be written', async () => {
     const { one, two, records: _records, ...components } = createHarness();
     const journal = {

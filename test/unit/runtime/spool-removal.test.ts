@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import type { ExitName } from '../../../node/base/errors.ts';
 import type { NodeState } from '../../../node/core/state.ts';
-import { removeSpools } from '../../../node/runtime/spool-removal.ts';
+import { hasNothingToReplay, removeSpools } from '../../../node/runtime/spool-removal.ts';
 import { BATCH_LOG_FILE } from '../../../node/runtime/statistics/replica-runner.ts';
 
 const COMPLETE_END = {
@@ -34,7 +34,7 @@ it.each<[string, Partial<typeof COMPLETE_END>, boolean, number]>([
   const removals: unknown[] = [];
   const store = { removeWindows: async (...range: unknown[]) => void removals.push(range) };
   const state = {
-    chain: { phase, exit: sealedExit, decisions: [{ kind: 'phase', author: 'seed' }] },
+    chain: { phase, exit: sealedExit, decisions: ['other', 'seed'].map((author) => ({ kind: 'phase', author })) },
     config: { self: 'self' },
     coordinator: { node: confirmed?.by },
     owner: { windowLast: 10 },
@@ -45,4 +45,15 @@ it.each<[string, Partial<typeof COMPLETE_END>, boolean, number]>([
 
   expect(existsSync(join(dataFolder, BATCH_LOG_FILE))).toBe(keepsBatchLog);
   expect(removals).toEqual(removedUpTo === 0 ? [] : [['self', 1, removedUpTo]]);
+});
+
+it.each([
+  ['sealed', false, true],
+  ['sealed', true, false],
+  ['running', false, false],
+])('knows whether a restart in the phase %s has nothing to replay, with a batch log: %s', (phase, hasBatchLog, expected) => {
+  const dataFolder = mkdtempSync(join(tmpdir(), 'quilt-spools-'));
+  onTestFinished(() => rmSync(dataFolder, { recursive: true, force: true }));
+  if (hasBatchLog) writeFileSync(join(dataFolder, BATCH_LOG_FILE), 'batches');
+  expect(hasNothingToReplay({ chain: { phase } } as NodeState, dataFolder)).toBe(expected);
 });

@@ -1,10 +1,17 @@
 // Tests how the launcher waits for its instances to terminate: they shut down automatically unless the user forces a
 // stop, an unresponsive provider does not delay the others, and a user who stops waiting is told what may remain.
 
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import type { Cloud } from '../../../../bootstrap/cloud.ts';
+import type { Fleet, PendingLaunch } from '../../../../bootstrap/fleet.ts';
 import type { FleetComponents, FleetRecord } from '../../../../bootstrap/fleet-record.ts';
-import { createLaunchTeardown, exitAfterTeardown, type LaunchTeardown, unconfirmedTeardown } from '../../../../node/app/launch/teardown.ts';
+import {
+  createLaunchTeardown,
+  exitAfterTeardown,
+  type LaunchTeardown,
+  terminateAndRethrow,
+  unconfirmedTeardown,
+} from '../../../../node/app/launch/teardown.ts';
 import { wait } from '../../../../node/runtime/runtime-clock.ts';
 import { createManualRuntimeClock, type ManualRuntimeClock } from '../../../../tools/sim/runtime/manual-runtime-clock.ts';
 import { type MemoryCloud, memoryCloud } from '../../../support/clouds/memory.ts';
@@ -95,4 +102,45 @@ it('turns a pass into a failure if instances may remain, and keeps any other fai
     'teardownFailed',
     'thresholdFailed',
   ]);
+});
+
+/** Returns a teardown at one provider whose lists are empty, and a spy on its termination requests. */
+function spiedTeardown(open?: PendingLaunch) {
+  const clock = createManualRuntimeClock();
+  const terminate = vi.fn<Cloud['terminate']>(async () => ({ terminated: [], errors: [] }));
+  const clouds = new Map([['one', { ...memoryCloud({ capacity: 0 }), terminate }]]);
+  const fleet: FleetComponents = { clouds, journal: { write() {}, remove() {} }, sleep: (ms) => wait(clock, ms), wallNowMs: () => 0 };
+  return { clock, terminate, teardown: createLaunchTeardown(fleet, { ...record, places: record.places.slice(0, 1) }, open) };
+}
+
+it.each([
+  [true, ['late']],
+  [false, []],
+])('cancels a pending launch, and waits 15 s for its instances (it responds: %s)', async (responds, ids) => {
+  const [completion, cancel] = [Promise.withResolvers<Fleet>(), vi.fn()];
+  const { clock, terminate, teardown } = spiedTeardown({ completed: completion.promise, cancel });
+  teardown.terminateNow();
+  teardown.terminateNow();
+  await clock.advance(14_999);
+  expect([cancel.mock.calls.length, terminate.mock.calls.length]).toEqual([1, 0]);
+  const place = { cloud: 'one', region: 'here' };
+  const launched = { wallMs: 0, machines: [{ ...place, id: 'late' }] };
+  if (responds) completion.resolve({ record: { ...record, places: [place], launched }, instances: [], errors: [] });
+  await clock.advance(1);
+  expect(terminate.mock.calls.map(([, terminated]) => terminated)).toEqual([ids]);
+});
+
+it('reports what may remain if a provider throws', async () => {
+  const { terminate, teardown } = spiedTeardown();
+  terminate.mockRejectedValue(new Error('bug'));
+  expect(await teardown.end(false)).toMatchObject([{ code: 'QUILT_FLEET_LEFT' }, { code: 'QUILT_CLOUD_BROKE' }]);
+});
+
+it('terminates the instances at once after an unexpected error, and rethrows it', async () => {
+  const { clock, one, machines: teardown } = await setUp();
+  const outcome = terminateAndRethrow(teardown)('bug').catch((error) => error);
+  await clock.advance(0);
+  expect(one.machines.size).toBe(0);
+  await clock.advance(10_000);
+  expect(await outcome).toBe('bug');
 });
