@@ -176,6 +176,11 @@ describe('a coordinator', () => {
     expect(writtenEntries(reviewAt(20_000, change), 'phase')).toEqual([]);
   });
 
+  it('ends a run whose plan it cannot load', () => {
+    const effects = reviewAt(0, { chain: { phase: 'claiming' }, planFailed: 'broken' });
+    expect(writtenEntries(effects, 'phase')).toMatchObject([{ body: { reason: 'setup-failed', message: 'broken' } }]);
+  });
+
   it('sets T0 again, after earlier leases, if it never learned the clock that defined it', () => {
     const startsOf = (clockTerm: number) =>
       writtenEntries(reviewAt(0, { coordinator: { term: 2 }, leader: { term: 2, clockTerm, settledAtMs: 5000 } }), 'phase');

@@ -139,6 +139,7 @@ describe('a coordinator', () => {
   it.each<Row<boolean | undefined>>([
     ['at the end of the lease', { nowMs: 2500 }, true],
     ['after the lease', { nowMs: 2501 }, false],
+    ['from an unknown node', { facts: { hellos: new Map() } }, undefined],
     ['from a node that is down', down('c'), false],
     ['from a node that has exited', exited, false],
     ['from a node that has restarted', [exited, hello('c', { incarnation: 2 })], true],
@@ -307,6 +308,8 @@ describe('an owner', () => {
     ['during its preflight', { owner: { isChecked: false } }, []],
     ['without all decisions', [shardIn('claimed'), { chainComplete: false, assignment: { epochs: [1, 3, 1] } }], []],
     ['with a prepared shard', shardIn('ready'), ['ready']],
+    ['in a large swarm', [shardIn('ready'), { config: { expectNodes: 51 } }], []],
+    ['with a problem in a large swarm', [shardIn('ready'), { config: { expectNodes: 51 }, owner: { problem: 'broken' } }], ['ready']],
     ['without a lease', [shardIn('ready'), { owner: { isLeaseExpired: true } }], []],
     ['without the result of the setup', [shardIn('ready'), WITH_HOOKS], []],
   ])('announces its progress before the start %s', (_, change, kinds) => {

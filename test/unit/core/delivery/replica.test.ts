@@ -160,6 +160,13 @@ describe('the intake', () => {
     expect(offer([frameOf(number)]).write).toHaveLength(count);
   });
 
+  it('acknowledges without a write if the only window has arrived by another path', () => {
+    const { state, offer, tick } = replicaOf({ isMerging: true });
+    offer([frameOf(1)]);
+    applyBatch(state, batchOf(1, frameOf(1)));
+    expect(acksOf(tick(1000))).toMatchObject([{ upTo: 1 }]);
+  });
+
   it('has one write in progress at a time', () => {
     const { offer, written } = replicaOf();
     offer([frameOf(1)]);
@@ -261,6 +268,13 @@ describe('replication', () => {
     expect([copy(batches).write.length, copy([batchOf(2, frameOf(2))]).refused]).toEqual([128, []]);
   });
 
+  it('refuses copies while more than 64 MiB wait for the disk', () => {
+    const { progress, copy, written } = replicaOf();
+    const batches = upTo(66).map((seq) => batchOf(seq, frameOf(seq, 'signed', MIB)));
+    progress();
+    expect([copy(batches).refused, written().count.length, copy(batches).write.length]).toEqual([['batches-over-limit'], 65, 1]);
+  });
+
   it('refuses nodes that pose as a voter', () => {
     const { progress, copy } = replicaOf();
     const reasons = [progress({}, 'author'), progress({}, 'witness'), copy([valid], 'witness')].flatMap(({ refused }) => refused);
@@ -280,7 +294,7 @@ describe('replication', () => {
 
   it.each([0, 1])('renews its request if %i batches were lost', (count) => {
     const { state, progress } = replicaOf();
-    progress();
+    progress({ have: { 'peer/1': 1, 'peer/2': 0 } });
     const { request } = state.peers.get('peer')!;
     progress({ serving: request, sent: { 'peer/1': count } });
     expect(state.peers.get('peer')?.request).toBe(request + count);
