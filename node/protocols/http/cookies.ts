@@ -50,8 +50,14 @@ class EndpointCookieJar implements CookieJar {
       if (cookie.expiresMs <= nowMs) {
         if (at >= 0) this.#cookies = this.#cookies.toSpliced(at, 1);
       } else if (at >= 0) this.#cookies[at] = cookie;
-      else if (this.#cookies.length < COOKIES_MAX) this.#cookies.push(cookie);
+      else this.#add(cookie, nowMs);
     }
+  }
+
+  /** Expired cookies make room for a new one (RFC 6265, 5.3). */
+  #add(cookie: Cookie, nowMs: number): void {
+    if (this.#cookies.length === COOKIES_MAX) this.#cookies = this.#cookies.filter(({ expiresMs }) => expiresMs > nowMs);
+    if (this.#cookies.length < COOKIES_MAX) this.#cookies.push(cookie);
   }
 
   headerFor(to: SplitUrl, nowMs: number): string | undefined {

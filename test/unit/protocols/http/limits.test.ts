@@ -39,6 +39,8 @@ it('keeps 180 cookies, and gives templates the unexpired one that their URL woul
   expect([jar.get('s', url, 999), jar.get('s', undefined, 999), jar.get('s', url, 1000)]).toEqual(['narrow', 'wide', undefined]);
   jar.store(url, { 'set-cookie': Array.from({ length: 180 }, (_, index) => `n${index}=1`) }, 0);
   expect(jar.headerFor(url, 0)?.split('; ')).toHaveLength(180);
+  jar.store(url, { 'set-cookie': 'late=1' }, 1000);
+  expect(jar.get('late', url, 1000)).toBe('1');
 });
 
 it.each([
