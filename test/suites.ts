@@ -20,14 +20,18 @@ export const ON_HOST_NETWORK = [
 ];
 
 /** Files that only compute, on manual clocks. They share processes, because starting one costs more than most of them. */
-export const CPU_BOUND = ['test/tidy.test.ts', 'test/{golden,property,sim,unit}/**/*.test.ts'];
+export const CPU_BOUND = [
+  'test/tidy.test.ts',
+  'test/{golden,property,sim,unit}/**/*.test.ts',
+  'test/smoke/{docs,notices,reference}.test.ts',
+];
 
 /** Files that replace or reload modules, or import an example that names this package. Only Vite can do that for them. */
 export const WITH_VITE = [
   'test/compliance/plugins.test.ts',
   'test/integration/transports/trust-store.test.ts',
   'test/integration/web/{host-names,websocket-thin}.test.ts',
-  'test/smoke/{docs,fast-paths}.test.ts',
+  'test/smoke/fast-paths.test.ts',
 ];
 
 /** The files of `npm test`. They keep two cores busy, so a file adds half of its CPU time to the wait. */
@@ -45,7 +49,6 @@ export const QUICK = {
     'test/integration/web/{http-features,http-framing,http-outcomes,warm-up,websocket-steps}.test.ts',
     'test/integration/webrtc/webrtc-target.test.ts',
     'test/long/{k6/k6,web/browser}.test.ts',
-    'test/smoke/{docs,notices,reference}.test.ts',
   ],
   exclude: [
     'test/property/{anti-entropy,delivery,importers,load-profile,sdp,sip,verdict-laws}.test.ts',

@@ -10,9 +10,6 @@ import { basename, join } from 'node:path';
 /** The kernel's default for `cpu.shares`. */
 const FULL_SHARE = 1024;
 
-/** A test in an idle cgroup makes no progress while other tests use every core, so this exceeds the length of their batches. */
-export const BACKGROUND_TIMEOUT_MS = 3_600_000;
-
 /** The scout has a parser for this, but a test cannot mock the modules that a setup file has loaded. */
 function writableCgroup(): string | null {
   try {

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, expect, it } from 'vitest';
-import { fileLine, taintLines } from '../../tools/count-reporter.ts';
+import { fileLine, taintLines } from '../../tools/tests/count-reporter.ts';
 
 const script = fileURLToPath(new URL('../../.ci/run', import.meta.url));
 const folder = mkdtempSync(join(tmpdir(), 'quilt-ci-'));
@@ -32,8 +32,12 @@ it.each([
 });
 
 it('repeats the failures of an earlier stage before the count', () => {
-  const { lines } = runWith('true', 'echo "failed: a.test.ts > one: wrong"; echo "0 passed, 1 failed"; exit 1', PASSES);
-  expect(lines.slice(-2)).toEqual(['failed: a.test.ts > one: wrong', '5 passed, 1 failed']);
+  const { lines } = runWith(
+    'true',
+    'echo "failed: a.test.ts > one: wrong"; echo "repeat: npm test -- a"; echo "0 passed, 1 failed"; exit 1',
+    PASSES,
+  );
+  expect(lines.slice(-3)).toEqual(['failed: a.test.ts > one: wrong', 'repeat: npm test -- a', '5 passed, 1 failed']);
 });
 
 it('lists the files of all stages by their CPU time before the count', () => {
@@ -52,5 +56,10 @@ it('adds up the tainted runs that the stages accepted, and names their files', (
 
 it('fails if a counterpart cannot be installed, and still runs the tests', () => {
   const { lines, status } = runWith('true', PASSES, PASSES, 'exit 1');
-  expect([...lines.slice(-2), status]).toEqual(['failed: npm run test:setup exited with code 1', '10 passed, 1 failed', 1]);
+  expect([...lines.slice(-3), status]).toEqual([
+    'failed: npm run test:setup exited with code 1',
+    'repeat: npm run test:setup',
+    '10 passed, 1 failed',
+    1,
+  ]);
 });

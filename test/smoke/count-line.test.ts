@@ -2,26 +2,28 @@
 // skipped with or without a reason, fail to load, or leave an unhandled error. The line must never report success for a
 // failed run.
 
+import { execFileSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, describe, expect, it } from 'vitest';
 import { startVitest } from 'vitest/node';
-import { countLine, countReporter, skipLines } from '../../tools/count-reporter.ts';
+import { countLine, countReporter, skipLines } from '../../tools/tests/count-reporter.ts';
+import { parseTestOptions, repeatCommand } from '../../tools/tests/options.ts';
 
 const rootPath = fileURLToPath(new URL('../..', import.meta.url));
 const scratchPath = mkdtempSync(join(tmpdir(), 'quilt-count-'));
 afterAll(() => rmSync(scratchPath, { recursive: true, force: true }));
 
-async function countOf(sources: Record<string, string>) {
+async function countOf(sources: Record<string, string>, { namePattern, isolate = true }: { namePattern?: string; isolate?: boolean } = {}) {
   const root = mkdtempSync(join(scratchPath, 'run-'));
   mkdirSync(join(root, 'test'));
   symlinkSync(join(rootPath, 'node_modules'), join(root, 'node_modules'));
   for (const [name, source] of Object.entries(sources)) {
     writeFileSync(join(root, 'test', name), `import { describe, expect, it } from 'vitest';\n${source}`);
   }
-  const reporter = countReporter();
+  const reporter = countReporter({ namePattern, repeatCommand: (path, name) => repeatCommand({ filters: [] }, path, name) });
   const exitCode = process.exitCode;
   const vitest = await startVitest([], {
     root,
@@ -31,11 +33,18 @@ async function countOf(sources: Record<string, string>) {
     reporters: [reporter],
     pool: 'threads',
     maxWorkers: 1,
+    isolate,
+    testNamePattern: namePattern,
   });
   await vitest.close();
   // The inner run sets a failing exit code on this process, which is expected here.
   process.exitCode = exitCode;
-  return { line: countLine(reporter.counts), skips: skipLines(reporter.skips), failures: reporter.failures };
+  return {
+    line: countLine(reporter.counts),
+    skips: skipLines(reporter.skips),
+    failures: reporter.failures,
+    repeats: [...reporter.repeatCommands],
+  };
 }
 
 describe('the count line', () => {
@@ -64,10 +73,11 @@ describe('the count line', () => {
   });
 
   it('counts an unhandled error outside any test', async () => {
-    const { line } = await countOf({
+    const { line, repeats } = await countOf({
       'a.test.ts': `it('one', async () => { Promise.reject(new Error('lost')); await new Promise(setImmediate); });`,
     });
     expect(line).toBe('1 passed, 1 failed');
+    expect(repeats).toEqual(['npm test -- test/a.test.ts']);
   });
 
   it('counts a suite hook that throws', async () => {
@@ -76,6 +86,20 @@ describe('the count line', () => {
         describe('suite', () => { it('one', () => {}); afterAll(() => { throw new Error('left behind'); }); });`,
     });
     expect(line).toBe('1 passed, 1 failed');
+  });
+
+  it('comes with a command that runs only the failed test again, whatever its name is', async () => {
+    const name = JSON.stringify("a user's p(95) costs $HOME [1]\n`or` more?");
+    const sources = { 'a.test.ts': `describe('-s', () => { it(${name}, () => expect.fail()); it(${name} + '!', () => {}); });` };
+    const { repeats } = await countOf(sources, { isolate: false });
+    const printed = execFileSync('sh', ['-c', `npm() { shift 2; printf '%s\\n' "$@"; }; ${repeats[0]}`], { encoding: 'utf8' });
+    const options = parseTestOptions(printed.trimEnd().split('\n'));
+    expect(options.filters).toEqual(['test/a.test.ts']);
+    expect((await countOf(sources, { namePattern: options.name })).line).toBe('0 passed, 1 failed');
+  });
+
+  it('is a failure when no test has the requested name', async () => {
+    expect((await countOf({ 'a.test.ts': `it('one', () => {});` }, { namePattern: 'two' })).line).toBe('0 passed, 1 failed');
   });
 
   it('is a failure when there is nothing to count', async () => {

@@ -1,6 +1,6 @@
 // Reports the CPU time of a test file, including the child processes that it waited for. On a shared machine, this is
 // the only metric that is comparable between runs. Loaded before every test file (test/vitest.config.ts);
-// tools/count-reporter.ts prints the result.
+// tools/tests/count-reporter.ts prints the result.
 
 import { readFileSync } from 'node:fs';
 import { afterAll } from 'vitest';

@@ -3,10 +3,15 @@
 // an error and continues. Loaded before every test file (test/vitest.config.ts).
 
 import { Worker } from 'node:worker_threads';
-import { BACKGROUND_TIMEOUT_MS } from '../../tools/cpu-share.ts';
+import { vi } from 'vitest';
 
-/** Exceeds the longest legitimate synchronous test, a simulated cluster on a busy machine. Background files also wait for idle cores. */
-const stillMsMax = process.env.QUILT_TEST_BACKGROUND === undefined ? 180_000 : BACKGROUND_TIMEOUT_MS;
+/** A background file makes no progress while others use every core, and `npm run fuzz` multiplies the work of a test. */
+const mayTakeLong = Boolean(process.env.QUILT_TEST_BACKGROUND || process.env.QUILT_FUZZ_FACTOR);
+const LONG_TIMEOUT_MS = 3_600_000;
+if (mayTakeLong) vi.setConfig({ testTimeout: LONG_TIMEOUT_MS, hookTimeout: LONG_TIMEOUT_MS });
+
+/** Exceeds the longest legitimate synchronous test, a simulated cluster on a busy machine. */
+const stillMsMax = mayTakeLong ? LONG_TIMEOUT_MS : 180_000;
 
 const turns = new Int32Array(new SharedArrayBuffer(4));
 const watchdogSource = `

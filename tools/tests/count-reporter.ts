@@ -30,12 +30,17 @@ export interface CountReporter extends Reporter {
   readonly taints: Map<string, number>;
   /** One line per failure, with its name and the start of its error. */
   readonly failures: string[];
-  fail(line: string): void;
+  /** The commands that repeat those failures. */
+  readonly repeatCommands: Set<string>;
+  fail(line: string, repeatCommand?: string): void;
   skip(reason: string): void;
 }
 
-/** These are called while the tests run. */
-export interface ProgressListener {
+export interface ReporterOptions {
+  /** The tests whose full name does not match this regular expression are not counted. */
+  readonly namePattern?: string | undefined;
+  /** Returns the command that runs a file, or one of its tests, again. */
+  repeatCommand?(path: string, testName?: string): string;
   onFile?(file: FileCost): void;
   onFailure?(line: string, error?: TestError): void;
 }
@@ -63,6 +68,8 @@ const ERROR_CHARS_MAX = 600;
 interface TestError {
   readonly message?: string;
   readonly diff?: string;
+  /** The file that was running when an error outside any test occurred. */
+  readonly VITEST_TEST_PATH?: string;
   readonly stacks?: readonly { readonly file: string; readonly line: number }[];
 }
 
@@ -90,19 +97,22 @@ export function fileLine({ path, wallMs, processorMs }: FileCost): string {
   return `${seconds(wallMs)} s wall ${seconds(processorMs)} s CPU  ${path}`;
 }
 
-export function countReporter(listener: ProgressListener = {}): CountReporter {
+export function countReporter({ namePattern, repeatCommand, onFile, onFailure }: ReporterOptions = {}): CountReporter {
   const counts: Counts = { passed: 0, failed: 0, skipped: 0 };
   const skips = new Map<string, number>();
   const taints = new Map<string, number>();
   const files: FileCost[] = [];
   const failures: string[] = [];
+  const repeatCommands = new Set<string>();
+  let hasMatchingTest = false;
   /** The IDs of the files and tests that were counted when they ended. Those of a crashed process never end. */
   const counted = new Set<string>();
 
-  function fail(line: string, error?: TestError): void {
+  function fail(line: string, command?: string, error?: TestError): void {
+    if (command !== undefined) repeatCommands.add(command);
     counts.failed++;
     failures.push(line);
-    listener.onFailure?.(line, error);
+    onFailure?.(line, error);
   }
 
   function skip(reason: string): void {
@@ -110,26 +120,34 @@ export function countReporter(listener: ProgressListener = {}): CountReporter {
     skips.set(reason, (skips.get(reason) ?? 0) + 1);
   }
 
+  function failTest({ module, project, fullName }: TestCase, error?: TestError): void {
+    // In a file that has its own process, a test often continues with the servers and runs of earlier ones.
+    const command = repeatCommand?.(module.relativeModuleId, project.config.isolate ? undefined : fullName);
+    fail(failureLine(`${module.relativeModuleId} > ${fullName}`, error), command, error);
+  }
+
   function countTest(test: TestCase): void {
     if (counted.has(test.id)) return;
     counted.add(test.id);
+    if (namePattern !== undefined && test.fullName.match(namePattern) === null) return;
+    hasMatchingTest = true;
     const { state, errors: [error] = [] } = test.result();
     if (state === 'passed') counts.passed++;
     else if (state === 'skipped' || isInSkippedSuite(test)) skip(skipReason(test));
-    else fail(failureLine(`${test.module.relativeModuleId} > ${test.fullName}`, error), error);
+    else failTest(test, error);
   }
 
   function countModule(testModule: TestModule): void {
     if (counted.has(testModule.id)) return;
     counted.add(testModule.id);
     const [error] = [testModule, ...testModule.children.allSuites()].flatMap((suite) => suite.errors());
-    if (error !== undefined) fail(failureLine(testModule.relativeModuleId, error), error);
+    if (error !== undefined) fail(failureLine(testModule.relativeModuleId, error), repeatCommand?.(testModule.relativeModuleId), error);
     for (const test of testModule.children.allTests()) countTest(test);
     const { acceptedTaints = 0 } = testModule.meta() as { acceptedTaints?: number };
     if (acceptedTaints > 0) taints.set(testModule.relativeModuleId, acceptedTaints);
     const cost = costOf(testModule);
     files.push(cost);
-    listener.onFile?.(cost);
+    onFile?.(cost);
   }
 
   return {
@@ -137,6 +155,7 @@ export function countReporter(listener: ProgressListener = {}): CountReporter {
     skips,
     taints,
     failures,
+    repeatCommands,
     files,
     fail,
     skip,
@@ -146,10 +165,14 @@ export function countReporter(listener: ProgressListener = {}): CountReporter {
     onTestModuleEnd: countModule,
     onTestRunEnd(testModules: readonly TestModule[], unhandledErrors: readonly TestError[], reason: TestRunEndReason) {
       for (const testModule of testModules) countModule(testModule);
-      for (const error of unhandledErrors) fail(failureLine('an error outside any test', error), error);
+      for (const error of unhandledErrors) {
+        const source = testModules.find(({ moduleId }) => moduleId === error.VITEST_TEST_PATH);
+        fail(failureLine('an error outside any test', error), source && repeatCommand?.(source.relativeModuleId), error);
+      }
       if (counts.failed > 0) return;
       // An interrupted run, or any failure that Vitest attributes to no test, must count as a failure.
       if (testModules.length === 0) fail('no test file ran');
+      else if (namePattern !== undefined && !hasMatchingTest) fail(`no test has a name that matches ${namePattern}`);
       else if (reason !== 'passed') fail(`Vitest reported the run as ${reason}`);
     },
   };

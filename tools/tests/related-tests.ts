@@ -1,0 +1,55 @@
+// Finds the tests of a file or folder. Those of a source folder are in its mirror under test/unit, or import from it,
+// directly or through test helpers. Following every import instead would select nearly all tests for any change.
+
+import { globSync, readFileSync, statSync } from 'node:fs';
+import { dirname, join } from 'node:path/posix';
+
+const RELATIVE_IMPORT = /\b(?:from|import)\s*\(?\s*'(\.\.?\/[^']+)'/g;
+const MANUAL_TESTS = ['test/smoke/docs.test.ts', 'test/smoke/reference.test.ts'];
+
+const isTest = (path: string): boolean => path.endsWith('.test.ts');
+const isWithin = (path: string, folder: string): boolean => path === folder || path.startsWith(`${folder}/`);
+
+/** All paths are relative to the repository. */
+export class TestIndex {
+  readonly #rootPath: string;
+  /** What each test and test helper imports. */
+  readonly #imports = new Map<string, readonly string[]>();
+
+  constructor(rootPath: string) {
+    this.#rootPath = rootPath;
+    for (const path of globSync('test/**/*.ts', { cwd: rootPath })) {
+      const matches = [...readFileSync(join(rootPath, path), 'utf8').matchAll(RELATIVE_IMPORT)];
+      const importedPaths = matches.map(([, specifier = '']) => join(dirname(path), specifier));
+      this.#imports.set(path, importedPaths);
+    }
+  }
+
+  /** Returns the tests that are in one of these files or folders, or import from them. */
+  #testsUsing(...places: string[]): string[] {
+    const reached = new Set(places);
+    for (const place of reached) {
+      for (const [path, imported] of this.#imports) {
+        if (isWithin(path, place) || (!isTest(place) && imported.some((each) => isWithin(each, place)))) reached.add(path);
+      }
+    }
+    return [...reached].filter((path) => isTest(path) && this.#imports.has(path));
+  }
+
+  /** A folder without tests of its own gets those of its parent, and the root gets all. */
+  #testsOfFolder(folder: string): string[] {
+    if (folder === '.') return this.#testsUsing('test');
+    const mirror = join('test/unit', folder.replace(/^node(\/|$)/, ''));
+    const tests = this.#testsUsing(folder, mirror);
+    return tests.length > 0 ? tests : this.#testsOfFolder(dirname(folder));
+  }
+
+  /** `path` may have been deleted. A source file gets the tests of its folder, which often reach it only through its neighbors. */
+  testsOf(path: string): string[] {
+    if (isWithin(path, 'docs') || /^[^/]+\.md$/.test(path)) return MANUAL_TESTS;
+    const ownTests = isWithin(path, 'test') ? this.#testsUsing(path) : [];
+    if (ownTests.length > 0 || isTest(path)) return ownTests;
+    const isFolder = statSync(join(this.#rootPath, path), { throwIfNoEntry: false })?.isDirectory() === true;
+    return this.#testsOfFolder(isFolder ? path : dirname(path));
+  }
+}
