@@ -1,5 +1,5 @@
 // Finds the benchmarks, and stores the latest result of the published ones in tools/bench/latest. Every other benchmark is a
-// guard, which docs/develop/testing.md lists and which has no stored result.
+// guard, which docs/develop/benchmarking.md lists and which has no stored result.
 
 import { execFileSync, spawnSync } from 'node:child_process';
 import { existsSync, globSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';

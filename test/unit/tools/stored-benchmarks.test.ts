@@ -14,7 +14,7 @@ import { HEADLINES, rowsOf, withHeadlines } from '../../../tools/docs/headlines.
 import { read, root } from '../../support/docs/pages.ts';
 
 it('every benchmark is either published or listed as a guard', () => {
-  const section = /^### Guards$[^#]*(?:#\S[^#]*)*/m.exec(read('docs/develop/testing.md'))?.[0] ?? '';
+  const section = /^## Guards$[^#]*(?:#\S[^#]*)*/m.exec(read('docs/develop/benchmarking.md'))?.[0] ?? '';
   const guards = [...section.matchAll(/^\| `([\w-]+)` \|/gm)].map(([, name]) => name);
   expect([...PUBLISHED, ...guards].sort()).toEqual([...findBenchmarks().keys()]);
 });

@@ -1,6 +1,6 @@
 // A mock of the kubelets of a cluster, because a real one needs a container runtime and a registry, and changes the
 // kernel's settings. It registers Nodes, runs the pods that the scheduler binds to them, each with its own address on an
-// isolated network, and serves their logs and port forwarding to the API server. docs/develop/testing.md says what it leaves out.
+// isolated network, and serves their logs and port forwarding to the API server. docs/develop/labs.md says what it leaves out.
 
 import { once } from 'node:events';
 import type { IncomingMessage } from 'node:http';

@@ -1,5 +1,5 @@
 // `npm run test:vm [GROUP | GROUP/CASE]...`: tests faults and launches against a virtual machine with its own kernel,
-// systemd, Docker and kubelet. docs/develop/testing.md describes the options. A case that did not run counts as failed.
+// systemd, Docker and kubelet. docs/develop/labs.md describes the options. A case that did not run counts as failed.
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -24,7 +24,7 @@ function findProblem(names: readonly string[]): string | undefined {
   if (unknown !== undefined) return `there is no group or case ${unknown}: --list shows them`;
   if (process.platform !== 'linux' || process.arch !== 'x64' || process.getuid?.() !== 0) return 'the lab needs root on x64 Linux';
   const missing = [...PROGRAMS, ...CONTROL_PLANE_PROGRAMS].filter((program) => findExecutable(program) === undefined);
-  return missing.length === 0 ? undefined : `${missing.join(', ')} not found: docs/develop/testing.md lists the packages of the lab`;
+  return missing.length === 0 ? undefined : `${missing.join(', ')} not found: docs/develop/labs.md lists the packages of the lab`;
 }
 
 /** Returns the number of cases that passed. */
