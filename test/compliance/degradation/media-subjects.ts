@@ -10,7 +10,7 @@ import { WebSocket, WebSocketServer } from 'ws';
 import { startTarget } from '../../../node/target/target.ts';
 import { answerH323 } from '../misbehaving-h323.ts';
 import { sipResponses } from '../misbehaving-sip.ts';
-import { type Degradation, type DegradationSubject, type Failure, halfSpeed } from './subject.ts';
+import { type Degradation, type DegradationSubject, type Failure, halfSpeed, NO_IDLE_TIMEOUT } from './subject.ts';
 
 const HOST = '127.0.0.1';
 const AUDIO_PAYLOAD_TYPES = [0, 111];
@@ -84,22 +84,22 @@ async function startEcho(degradation: Degradation): Promise<number> {
     if (failure === 'half speed') slowly(() => send(packet));
     else if (!isDropped(failure, packet)) send(stream.lastPacket);
   });
-  const timer = setInterval(() => {
+  const stopReports = degradation.clock.every(REPORT_MS, () => {
     for (const [ssrc, { endpoint, reportTo, highestSequence }] of streams)
       if (degradation.of(endpoint) !== 'outage to the end') socket.send(receiverReport(ssrc, highestSequence), reportTo.port, HOST);
-  }, REPORT_MS);
-  degradation.onEnd(() => clearInterval(timer));
+  });
+  degradation.onEnd(stopReports);
   return socket.address().port;
 }
 
 /** Runs `action` once when a call is to end early. */
 function onEarlyEnd(degradation: Degradation, action: () => unknown): void {
-  const timer = setInterval(() => {
+  const stopPolling = degradation.clock.every(100, () => {
     if (degradation.of(0) !== 'ends early') return;
-    clearInterval(timer);
+    stopPolling();
     action();
-  }, 100);
-  degradation.onEnd(() => clearInterval(timer));
+  });
+  degradation.onEnd(stopPolling);
 }
 
 /** Returns the BYE with which the callee ends the call that `response` accepted. */
@@ -159,10 +159,10 @@ async function startRelay(degradation: Degradation, serverPort: number, failureN
 
 /** Returns the URL of a WHIP and WHEP proxy that routes the media through relays. */
 async function startWebrtc(degradation: Degradation): Promise<string> {
-  const target = await startTarget({ sip: 'off' });
+  const target = await startTarget({ sip: 'off' }, degradation.clock);
   degradation.onEnd(() => target.stop());
   let viewers = 0;
-  const proxy = createHttpServer(async (request, response) => {
+  const proxy = createHttpServer(NO_IDLE_TIMEOUT, async (request, response) => {
     const { method = 'GET', url = '' } = request;
     const body = await readText(request);
     const reply = await fetch(`${target.url}${url}`, {
@@ -187,7 +187,7 @@ async function startWebrtc(degradation: Degradation): Promise<string> {
 
 /** Returns the URL of a proxy for SIP over WebSocket that routes the media through relays. */
 async function startWebrtcSip(degradation: Degradation): Promise<string> {
-  const target = await startTarget();
+  const target = await startTarget({}, degradation.clock);
   degradation.onEnd(() => target.stop());
   onEarlyEnd(degradation, () => fetch(`${target.url}/api/meetings/echo`, { method: 'DELETE' }));
   let callers = 0;

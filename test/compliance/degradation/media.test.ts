@@ -1,12 +1,12 @@
 // Runs the degradation suite for the types in media-subjects.ts. The files are separate so that they run concurrently.
 
 import { describe } from 'vitest';
-import { loadEndpointTypes } from '../../../node/runtime/registry/endpoint-registry.ts';
+import { loadNamedEndpointTypes } from '../../../node/runtime/registry/endpoint-registry.ts';
 import { mediaSubjects, webrtcSipSubject } from './media-subjects.ts';
 import { degradationSuite } from './suite.ts';
 
-const types = await loadEndpointTypes();
+const types = await loadNamedEndpointTypes(Object.keys(mediaSubjects));
 
-for (const [name, subject] of Object.entries(mediaSubjects)) degradationSuite(types.get(name)!, subject);
+describe.concurrent.each(Object.entries(mediaSubjects))('%s', (name, subject) => degradationSuite(types.get(name)!, subject));
 
-describe('with SIP over WebSocket', () => degradationSuite(types.get('webrtc')!, webrtcSipSubject));
+describe.concurrent('with SIP over WebSocket', () => degradationSuite(types.get('webrtc')!, webrtcSipSubject));

@@ -1,5 +1,6 @@
 // The ways in which a target can partly fail, and what an endpoint type must supply to be tested against them.
 
+import type { TargetClock } from '../../../node/target/clock.ts';
 import type { SystemProgram } from '../../support/prerequisites.ts';
 
 export const FAILURES = [
@@ -17,6 +18,8 @@ export const FAILURES = [
 export type Failure = (typeof FAILURES)[number];
 
 export interface Degradation {
+  /** The target must take its time and its timers from this clock. */
+  readonly clock: TargetClock;
   /** Returns the failure that is in effect now for an endpoint, or null. The server numbers the endpoints from 0. */
   readonly of: (endpoint: number) => Failure | null;
   /** Returns the time since the onset, or 0 before it. */
@@ -46,14 +49,18 @@ export interface DegradationSubject {
   readonly isExpensive?: true;
   /** A cell that is too large to run beside the others. */
   readonly runsLast?: Failure;
+  /** The programs that the endpoints run. They cannot use the turn clock, so such a subject runs in real time. */
   readonly needs?: readonly SystemProgram[];
 }
 
+/** Options for an HTTP server, which would otherwise close idle connections in real time. */
+export const NO_IDLE_TIMEOUT = { keepAliveTimeout: 0 };
+
 /** Returns a function that runs each action at twice its distance from the onset, which halves the speed of a stream. */
-export function halfSpeed({ sinceOnsetMs, onEnd }: Degradation): (action: () => void) => void {
+export function halfSpeed({ clock, sinceOnsetMs, onEnd }: Degradation): (action: () => void) => void {
   let isOver = false;
   onEnd(() => {
     isOver = true;
   });
-  return (action) => void setTimeout(() => isOver || action(), sinceOnsetMs()).unref();
+  return (action) => void clock.after(sinceOnsetMs(), () => isOver || action());
 }

@@ -3,9 +3,7 @@
 // metric, and a total loss of anything expected is never a pass.
 
 import { monitorEventLoopDelay } from 'node:perf_hooks';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { monotonicNowMs } from '../../../node/adapters/clock.ts';
 import type { EndpointType } from '../../../node/api/endpoint.ts';
 import { addWindowToAggregate, createAggregate } from '../../../node/results/aggregate/aggregate.ts';
 import { CURRENT_REVISION } from '../../../node/results/schemas/revision.ts';
@@ -15,6 +13,7 @@ import { summarize } from '../../../node/results/summary/summary.ts';
 import { metricsOfBehavior } from '../../../node/scenario/validate/groups.ts';
 import { betterDirectionOf } from '../../../node/stats/direction.ts';
 import type { MetricUnit } from '../../../node/stats/stats-types.ts';
+import { systemClock } from '../../../node/target/clock.ts';
 import { needs } from '../../support/prerequisites.ts';
 import { sampleFacts } from '../../support/results/sample-run.ts';
 import { CLEAN_HEALTH } from '../../support/results/windows.ts';
@@ -22,6 +21,7 @@ import { startWorkerHarness, trendOf, type WorkerHarness } from '../../support/s
 import { until } from '../../support/until.ts';
 import { scenarioFolder } from '../endpoint-samples.ts';
 import { type DegradationSubject, FAILURES, type Failure } from './subject.ts';
+import { turnClock, wallNowMsOf } from './turn-clock.ts';
 
 const ENDPOINTS = 5;
 /** The target is healthy for this long after the last endpoint has joined, however slow the machine is. */
@@ -31,7 +31,7 @@ const DEGRADED_MS = 13_000;
 /** The suite stops the load long before its planned end. */
 const PLANNED_MS = 120_000;
 const GRACE_MS = 3000;
-/** The target runs in this process, so a stall of this length can freeze its video. */
+/** The target runs in this process, so a stall of this length can freeze the video that a program receives. */
 const STALL_MS = 100;
 const CONTROL_REPEATS_MAX = 3;
 const DELIVERED_RATIO_MIN = 0.9;
@@ -47,6 +47,7 @@ interface CellResult {
   readonly withThreshold: Summary;
   /** Leaves out the joins, whose times depend on the machine and not on the failure. */
   readonly afterOnset: Summary;
+  /** A cell on the turn clock never stalls. */
   readonly hasStalled: boolean;
 }
 
@@ -92,33 +93,37 @@ function summariesOf(
 /** Prepares one cell, and returns the function that runs its load. */
 async function prepareCell(type: EndpointType<unknown>, subject: DegradationSubject, failure: Failure | null) {
   const { readyMetric = 'ep_join_duration' } = subject;
+  const isRealTime = subject.needs !== undefined;
+  const clock = isRealTime ? systemClock : turnClock;
+  const sleep = (delayMs: number) => new Promise<void>((resolve) => clock.after(delayMs, resolve));
   const closers: (() => unknown)[] = [];
   let onsetMs = Number.POSITIVE_INFINITY;
-  const sinceOnsetMs = () => Math.max(0, monotonicNowMs() - onsetMs);
+  const sinceOnsetMs = () => Math.max(0, clock.nowMs() - onsetMs);
   const of = (endpoint: number) => (sinceOnsetMs() === 0 || (failure === 'one endpoint in five' && endpoint !== 0) ? null : failure);
-  const started = await subject.start({ of, sinceOnsetMs, onEnd: (close) => closers.push(close) }, failure);
+  const started = await subject.start({ clock, of, sinceOnsetMs, onEnd: (close) => closers.push(close) }, failure);
   const groups = Object.entries(started).map(([name, { behavior, endpoints = ENDPOINTS }]) => [
     name,
     { type: type.type, gracefulStop: `${GRACE_MS}ms`, load: { endpoints, shape: [{ step: '100%', for: `${PLANNED_MS}ms` }] }, behavior },
   ]);
   const scenario = JSON.stringify({ name: 'degraded', groups: Object.fromEntries(groups), thresholds: { ep_started: 'count>0' } });
-  const worker = await startWorkerHarness({ scenario, targets: ['127.0.0.1:*'], scenarioFolder });
+  const workerClocks = isRealTime ? {} : { nowMs: clock.nowMs, wallMs: () => wallNowMsOf(clock) };
+  const worker = await startWorkerHarness({ scenario, targets: ['127.0.0.1:*'], scenarioFolder, ...workerClocks });
   return async (): Promise<CellResult> => {
-    const startMs = monotonicNowMs();
+    const startMs = clock.nowMs();
     const shards = worker.shards.filter(({ kind }) => kind === 'endpoints');
     const ids = shards.map(({ id }) => `${id}.1`);
     const endpoints = shards.reduce((sum, { activeMax }) => sum + activeMax, 0);
     const loopDelay = monitorEventLoopDelay();
-    loopDelay.enable();
+    if (isRealTime) loopDelay.enable();
     try {
       worker.grant(PLANNED_MS);
       for (const shard of shards) worker.load(shard);
       await until('every endpoint has joined', () => trendOf(worker.metric(readyMetric)).count >= endpoints, 60_000);
-      onsetMs = monotonicNowMs() + HEALTHY_MS;
+      onsetMs = clock.nowMs() + HEALTHY_MS;
       await sleep(HEALTHY_MS);
       const healthyDeltas = worker.sent.filter((message) => message.type === 'delta').length;
       await sleep(DEGRADED_MS);
-      const elapsedMs = monotonicNowMs() - startMs;
+      const elapsedMs = clock.nowMs() - startMs;
       worker.host.handle({ type: 'stop', ids, graceMs: GRACE_MS, reason: 'drain' });
       await Promise.all(ids.map((id) => worker.waitForMessage('stopped', (stopped) => stopped.ids.includes(id))));
       worker.host.handle({ type: 'flush' });
@@ -189,7 +194,7 @@ export function degradationSuite(type: EndpointType<unknown>, subject: Degradati
         const run = await prepareCell(type, subject, null);
         results.set(null, await run());
       }
-    }, 240_000);
+    }, 480_000);
 
     it('passes against a healthy target, with everything delivered', () => {
       const { summary } = results.get(null)!;

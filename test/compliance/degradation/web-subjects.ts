@@ -5,8 +5,8 @@ import { once } from 'node:events';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { type WebSocket, WebSocketServer } from 'ws';
-import { wallNowMs } from '../../../node/adapters/clock.ts';
-import { type Degradation, type DegradationSubject, type Failure, halfSpeed } from './subject.ts';
+import { type Degradation, type DegradationSubject, type Failure, halfSpeed, NO_IDLE_TIMEOUT } from './subject.ts';
+import { wallNowMsOf } from './turn-clock.ts';
 
 const USER = '?user=${endpoint.index}';
 const SERVICE_MS = 50;
@@ -14,7 +14,7 @@ const SEGMENTS_LISTED = 6;
 /** MPEG-TS null packets. */
 const SEGMENT = Buffer.concat(Array(50).fill(Buffer.concat([Buffer.from([0x47, 0x1f, 0xff, 0x10]), Buffer.alloc(184, 0xff)])));
 
-function serveApi(path: string, failure: Failure | null, response: ServerResponse): unknown {
+function serveApi({ clock }: Degradation, path: string, failure: Failure | null, response: ServerResponse): unknown {
   const body = '{"ok":true}';
   response.setHeader('content-type', 'application/json');
   switch (failure) {
@@ -30,16 +30,16 @@ function serveApi(path: string, failure: Failure | null, response: ServerRespons
     case 'one stream of several':
       return path.endsWith('/second') ? response.writeHead(500).end() : response.end(body);
     default:
-      return setTimeout(() => response.end(body), failure === 'half speed' ? 2 * SERVICE_MS : SERVICE_MS);
+      return clock.after(failure === 'half speed' ? 2 * SERVICE_MS : SERVICE_MS, () => response.end(body));
   }
 }
 
 /** A live stream of one-second segments with a separate audio rendition. */
-function createLiveStream({ sinceOnsetMs }: Degradation) {
+function createLiveStream({ clock, sinceOnsetMs }: Degradation) {
   let originMs: number | undefined;
   return (path: string, query: string, failure: Failure | null, response: ServerResponse): unknown => {
     // The latency depends on where in a segment the viewers join, so that must not differ between the compared runs.
-    originMs ??= wallNowMs() - 60_000;
+    originMs ??= wallNowMsOf(clock) - 60_000;
     if (failure === 'one endpoint in five') return response.writeHead(403).end();
     if (path.endsWith('.ts')) {
       if (failure === 'one stream of several' && path.includes('audio')) return response.writeHead(404).end();
@@ -51,7 +51,7 @@ function createLiveStream({ sinceOnsetMs }: Degradation) {
           `#EXT-X-STREAM-INF:BANDWIDTH=150000,AUDIO="a"\nvideo.m3u8${query}\n`,
       );
     const lagRatio = failure === 'frozen' || failure === 'ends early' ? 1 : failure === 'half speed' ? 0.5 : 0;
-    const first = Math.floor((wallNowMs() - sinceOnsetMs() * lagRatio - originMs) / 1000) - SEGMENTS_LISTED;
+    const first = Math.floor((wallNowMsOf(clock) - sinceOnsetMs() * lagRatio - originMs) / 1000) - SEGMENTS_LISTED;
     const segments = Array.from(
       { length: SEGMENTS_LISTED },
       (_, at) => `#EXTINF:1,\n${path.replace('.m3u8', '')}-${first + at}.ts${query}`,
@@ -81,12 +81,12 @@ async function startWebServer(degradation: Degradation, socketFailures?: readonl
   const urlOf = (request: IncomingMessage) => new URL(request.url ?? '', 'http://server');
   const failureOf = (request: IncomingMessage) => degradation.of(Number(urlOf(request).searchParams.get('user')));
   const serveStream = createLiveStream(degradation);
-  const server = createServer((request, response) => {
+  const server = createServer(NO_IDLE_TIMEOUT, (request, response) => {
     const { pathname, search } = urlOf(request);
     const failure = failureOf(request);
     if (failure === 'outage to the end') request.socket.resetAndDestroy();
     else if (pathname.startsWith('/live/')) serveStream(pathname, search, failure, response);
-    else serveApi(pathname, failure, response);
+    else serveApi(degradation, pathname, failure, response);
   });
   const sockets = new WebSocketServer({ server, autoPong: false });
   const slowly = halfSpeed(degradation);

@@ -67,6 +67,7 @@ export interface WorkerHarnessInit {
   readonly scenarioFolder?: string;
   readonly variables?: Record<string, string>;
   readonly nowMs?: () => number;
+  readonly wallMs?: () => number;
   readonly needsWarmUp?: boolean;
 }
 
@@ -76,6 +77,7 @@ export async function startWorkerHarness({
   scenarioFolder = tmpdir(),
   variables = {},
   nowMs = monotonicNowMs,
+  wallMs = wallNowMs,
   needsWarmUp = false,
 }: WorkerHarnessInit): Promise<WorkerHarness> {
   const files = {
@@ -100,7 +102,7 @@ export async function startWorkerHarness({
   const listeners = new Set<() => void>();
   const workFolder = mkdtempSync(join(tmpdir(), 'quilt-lab-'));
   const host = createWorkerHost({
-    wallNowMs,
+    wallNowMs: wallMs,
     nowMs,
     send(message) {
       sent.push(structuredClone(message));
