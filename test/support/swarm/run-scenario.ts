@@ -3,6 +3,7 @@
 //
 // Use swarm-harness.ts for what belongs to the command or to a process: printed text, outputs, signals, scouts, lost nodes
 // and uncaught exceptions. The load shares its thread with the test's servers and with concurrent runs, so keep it light.
+// Preparing a script or a k6 script blocks that thread, so such a run must not overlap another.
 
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -34,6 +35,8 @@ export interface ScenarioOptions {
   readonly files?: Readonly<Record<string, string>>;
   /** Flags of `run` that change the scenario or its verdict, such as `--for`, `--target` and `-e`. */
   readonly flags?: readonly string[];
+  /** The number of load nodes, each with one worker. */
+  readonly nodes?: number | undefined;
 }
 
 export interface ScenarioResult {
@@ -46,7 +49,7 @@ export interface ScenarioResult {
 
 const LISTEN = ['/ip4/127.0.0.1/tcp/0'];
 const TICKET_MS = 3_600_000;
-/** The load node exits by itself after the run, and is stopped if it takes longer than this. */
+/** A load node exits by itself after the run, and is stopped if it takes longer than this. */
 const END_MS_MAX = 5_000;
 
 /** Like an IPC channel, this copies each message and delivers it in a later turn of the event loop. */
@@ -77,25 +80,29 @@ const spawnWorker: SpawnWorker = (_index, handlers) => {
   };
 };
 
-async function runSwarm(folder: string, prepared: PreparedRun, flags: RunFlags): Promise<ScenarioResult> {
-  const swarmSettings = { expectNodes: 1, isLedBySeed: true, formMsMax: DEFAULT_TIMING.formMsMax, ticketMs: TICKET_MS };
+async function runSwarm(folder: string, prepared: PreparedRun, flags: RunFlags, nodes: number): Promise<ScenarioResult> {
+  const swarmSettings = { expectNodes: nodes, isLedBySeed: true, formMsMax: DEFAULT_TIMING.formMsMax, ticketMs: TICKET_MS };
   const seed = unwrap(await composeSeedIn(folder, { ...swarmSettings, listen: LISTEN, announce: [] }));
-  const loadNode = startHostedNode({
-    clock: createRuntimeClock(monotonicNowMs, wallNowMs),
-    folder: join(folder, RUN_FILES.nodes),
-    name: 'node-1',
-    types: usedTypeNames(prepared.scenario),
-    listen: LISTEN,
-    cores: machineCores(),
-    workers: 1,
-    spareWorkers: 0,
-    spawnWorker,
-  });
-  loadNode.onExit(seed.node.nodeExited);
-  loadNode.sendTicket(seed.ticket);
+  const loadNodes = Array.from({ length: nodes }, (_, index) =>
+    startHostedNode({
+      clock: createRuntimeClock(monotonicNowMs, wallNowMs),
+      folder: join(folder, RUN_FILES.nodes),
+      name: `node-${index + 1}`,
+      types: usedTypeNames(prepared.scenario),
+      listen: LISTEN,
+      cores: machineCores() / nodes,
+      workers: 1,
+      spareWorkers: 0,
+      spawnWorker,
+    }),
+  );
+  for (const node of loadNodes) {
+    node.onExit(seed.node.nodeExited);
+    node.sendTicket(seed.ticket);
+  }
   submitRun(seed, { runId: makeRunId(), prepared, flags });
   const { exit, message } = await seed.exited;
-  await loadNode.end(END_MS_MAX);
+  await Promise.all(loadNodes.map((node) => node.end(END_MS_MAX)));
   const report = seed.node.report();
   if (!report) throw new Error(`The run produced no summary: ${message}`);
   const json = JSON.stringify(report.summary);
@@ -103,13 +110,13 @@ async function runSwarm(folder: string, prepared: PreparedRun, flags: RunFlags):
 }
 
 /** `scenario` is a URL, or the path of a scenario file or script. Rejects if it is invalid. */
-export async function runScenario(scenario: string, { files = {}, flags = [] }: ScenarioOptions = {}): Promise<ScenarioResult> {
+export async function runScenario(scenario: string, { files = {}, flags = [], nodes = 1 }: ScenarioOptions = {}): Promise<ScenarioResult> {
   const runFlags = addRunFlags(new Command().exitOverride()).parse(flags, { from: 'user' }).opts<RunFlags>();
   const folder = mkdtempSync(join(tmpdir(), 'quilt-scenario-'));
   try {
     for (const [name, content] of Object.entries(files)) writeFileSync(join(folder, name), content);
     const prepared = unwrap(await prepareRun(isAddress(scenario) ? scenario : resolve(folder, scenario), runFlags));
-    return await runSwarm(mkdtempSync(join(folder, 'run-')), shardForNodes(prepared, 1), runFlags);
+    return await runSwarm(mkdtempSync(join(folder, 'run-')), shardForNodes(prepared, nodes), runFlags, nodes);
   } finally {
     rmSync(folder, { recursive: true, force: true });
   }
