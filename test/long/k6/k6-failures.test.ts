@@ -7,9 +7,11 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { statFieldsOf } from '../../../node/base/programs/process-status.ts';
 import { readTextOrEmpty } from '../../../node/faults/scout/processes.ts';
 import type { Summary } from '../../../node/results/schemas/summary-types.ts';
+import { thinRuntimeEnvironment } from '../../support/clouds/thin-runtime.ts';
 import { needs } from '../../support/prerequisites.ts';
 import { reasonsBesidesTaint } from '../../support/results/verdicts.ts';
 import { createK6Harness, errorsOf, type K6Harness, reasonsOf, startRequestLog } from '../../support/swarm/k6-harness.ts';
+import { runScenario } from '../../support/swarm/run-scenario.ts';
 import { nodeFolder, SWARM_TIMEOUT_MS } from '../../support/swarm/swarm-harness.ts';
 
 const k6 = needs('k6', 'curl', 'python3');
@@ -30,8 +32,7 @@ describe.skipIf(k6.isMissing)(k6.title('the k6 type'), { timeout: SWARM_TIMEOUT_
   }, SWARM_TIMEOUT_MS);
   afterAll(() => harness.close());
 
-  const run = (source: string, ...flags: string[]) =>
-    harness.run('run', harness.script('test.js', source), '--target', harness.server.url, ...flags);
+  const run = (source: string, { nodes = 1 } = {}) => harness.runScenario(harness.script('test.js', source), { nodes });
 
   async function runAndInterfere(interfere: (pid: number) => void): Promise<{ code: number; summary: Summary }> {
     const command = harness.swarm.start('run', harness.script('test.js', STEADY), '--nodes', '2', '--target', harness.server.url, '--json');
@@ -79,7 +80,7 @@ describe.skipIf(k6.isMissing)(k6.title('the k6 type'), { timeout: SWARM_TIMEOUT_
   it('counts timeouts during the graceful stop, and charges the iterations that they drop to the target', async () => {
     const scenario = "{ executor: 'constant-arrival-rate', rate: 10, duration: '1s', preAllocatedVUs: 2 }";
     const source = `export const options = { scenarios: { a: ${scenario} } }; export default () => get('/hang', { timeout: '3s' });`;
-    const { summary } = await run(source, '--nodes', '2');
+    const { summary } = await run(source, { nodes: 2 });
     expect(summary.requests?.rows).toMatchObject([{ count: 2, failed: 2 }]);
     expect(summary.errors.generatorTotal).toBe(0);
     expect(errorsOf(summary)).toContain('dropped-iterations');
@@ -89,7 +90,7 @@ describe.skipIf(k6.isMissing)(k6.title('the k6 type'), { timeout: SWARM_TIMEOUT_
     const thresholds = "{ http_req_failed: [{ threshold: 'rate<0.1', abortOnFail: true }] }";
     const source = `export const options = { vus: 2, duration: '10m', thresholds: ${thresholds} };
       export default () => (get('/'), get('/unavailable'), sleep(0.1));`;
-    const { code, summary } = await run(source, '--nodes', '2');
+    const { code, summary } = await run(source, { nodes: 2 });
     expect([code, summary.run.end, summary.errors.generatorTotal]).toEqual([99, 'aborted-by-threshold', 0]);
   });
 
@@ -130,8 +131,7 @@ describe.skipIf(k6.isMissing)(k6.title('the k6 type'), { timeout: SWARM_TIMEOUT_
     const scenario = "{ executor: 'per-vu-iterations', vus: 1 }";
     const { summary } = await run(
       `export const options = { scenarios: { a: ${scenario}, b: ${scenario} } }; export default () => get('/');`,
-      '--nodes',
-      '2',
+      { nodes: 2 },
     );
     expect([harness.server.paths.length, summary.errors.generatorTotal, summary.errors.targetTotal]).toEqual([2, 0, 0]);
   });
@@ -139,7 +139,7 @@ describe.skipIf(k6.isMissing)(k6.title('the k6 type'), { timeout: SWARM_TIMEOUT_
   it('refuses another address before it connects, and stops at another port', async () => {
     const other = await startRequestLog();
     const script = harness.script('test.js', `export default () => http.get('${other.url}', { tags: { name: 'named' } });`);
-    const elsewhere = await harness.run('run', script, '--target', other.url.replace('127.0.0.1', '127.0.0.2'));
+    const elsewhere = await runScenario(script, { flags: ['--target', other.url.replace('127.0.0.1', '127.0.0.2')] });
     expect(errorsOf(elsewhere.summary)).toContain('target-refused');
     expect(other.paths).toEqual([]);
     const { summary } = await run(
@@ -183,7 +183,7 @@ describe.skipIf(k6.isMissing)(k6.title('the k6 type'), { timeout: SWARM_TIMEOUT_
     const installed = execFileSync('which', ['k6'], { encoding: 'utf8' }).trim();
     copyFileSync(realpathSync(installed), join(folder, 'k6'));
     const path = (process.env.PATH ?? '').replace(installed.replace(/\/k6$/, ':'), '');
-    swarm.environment.PATH = path;
+    Object.assign(swarm.environment, thinRuntimeEnvironment(), { PATH: path });
     const script = harness.script('test.js', "export const options = { vus: 2, iterations: 6 }; export default () => get('/');");
     const launch = ['launch', script, '--target', server.url, '--on', 'local:eu:c1=2'];
     const refused = await swarm.run(...launch);

@@ -1,4 +1,4 @@
-// Runs k6 scripts through the built program, against a server that records each request.
+// Runs k6 scripts through the built program or in the test process, against a server that records each request.
 
 import { once } from 'node:events';
 import { mkdirSync, writeFileSync } from 'node:fs';
@@ -6,6 +6,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { dirname, join } from 'node:path';
 import type { Summary } from '../../../node/results/schemas/summary-types.ts';
+import { runScenario, type ScenarioOptions } from './run-scenario.ts';
 import { createSwarmHarness } from './swarm-harness.ts';
 
 export async function startRequestLog() {
@@ -45,6 +46,9 @@ export async function createK6Harness() {
       if (out() === '') throw new Error(`no summary:\n${err()}`);
       return { code, summary: JSON.parse(out()) };
     },
+    /** Runs a script against the server with the real k6, but with the swarm in the test process. */
+    runScenario: (script: string, { flags = [], nodes }: Omit<ScenarioOptions, 'files'> = {}) =>
+      runScenario(script, { flags: ['--target', server.url, ...flags], nodes }),
     close() {
       server.close();
       return swarm.close();
