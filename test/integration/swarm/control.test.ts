@@ -25,11 +25,11 @@ beforeAll(async () => {
 }, SWARM_TIMEOUT_MS);
 afterAll(() => harness.close());
 
-const LONG = { holdS: 110 };
+const LONG = { holdS: 110, thinkMs: 2000 };
 
 async function startRunningSwarm(name: string, ...flags: string[]): Promise<{ ran: StartedCommand; folder: string }> {
-  const command = harness.start('run', harness.scenario(name, LONG), '--nodes', '2', ...flags);
-  await until('the run folder exists', () => command.err().includes('forming'), SWARM_TIMEOUT_MS);
+  const command = harness.start('run', harness.scenario(name, LONG), ...flags);
+  await until('the run folder exists', () => /forming|claiming|running/.test(command.err()), SWARM_TIMEOUT_MS);
   const folder = harness.runFolder();
   await harness.untilStatus(seedFolder(folder), 'the load is running', ({ board }) => board.endpointsActive === 12, true);
   return { ran: command, folder };
@@ -45,7 +45,7 @@ describe('an operator', () => {
     expect(JSON.parse(statusResult.out())).toMatchObject({ phase: 'running' });
     // The run has no verdict yet.
     expect((await harness.run('report', folder)).err()).toContain('is still active');
-    const stopped = await harness.run('stop', ticket);
+    const stopped = await harness.runInProcess('stop', ticket);
     expect(stopped.err()).toContain('operator key');
     expect(stopped.code).toBe(104);
     expect((await harness.run('stop', ticket, '--now', '--key', join(folder, 'operator.key'))).code).toBe(0);
@@ -58,7 +58,7 @@ describe('an operator', () => {
   });
 
   it('interrupts once: the swarm drains and prints the summary', { timeout: SWARM_TIMEOUT_MS }, async () => {
-    const { ran: command } = await startRunningSwarm('interrupt', '--json');
+    const { ran: command } = await startRunningSwarm('interrupt', '--nodes', '1', '--json');
     command.child.kill('SIGINT');
     expect(await command.ended).toBe(105);
     const summary = JSON.parse(command.out()) as Summary;
@@ -67,7 +67,7 @@ describe('an operator', () => {
   });
 
   it('interrupts three times: all processes exit', { timeout: SWARM_TIMEOUT_MS }, async () => {
-    const { ran: command } = await startRunningSwarm('impatient');
+    const { ran: command } = await startRunningSwarm('impatient', '--nodes', '2');
     for (const acknowledgment of ['draining', 'stopping now']) {
       // A signal that closely follows another counts as its duplicate, so it is repeated.
       await until('the signal is acknowledged', () => command.err().includes(acknowledgment) || !command.child.kill('SIGINT'));
@@ -86,7 +86,7 @@ describe('a run in progress', () => {
   afterAll(() => harness.killAll());
 
   it('accepts a node under load, which keeps its identity after a kill and restart', { timeout: SWARM_TIMEOUT_MS * 2 }, async () => {
-    shared = await startRunningSwarm('long');
+    shared = await startRunningSwarm('long', '--nodes', '2');
     const { folder } = shared;
     const ticket = readFileSync(join(folder, 'ticket'), 'utf8').trim();
     const data = join(harness.folder, 'third');
@@ -136,18 +136,18 @@ describe('a run in progress', () => {
     const statusResult = await harness.run('status', '--json');
     const status = JSON.parse(statusResult.out()) as StatusView;
     expect(status).toMatchObject({ phase: 'running', shardsOwned: status.shards, board: { endpointsActive: 12, nodesLive: 2 } });
-    expect((await harness.run('status', folder)).out()).toContain('callers');
+    expect((await harness.runInProcess('status', folder)).out()).toContain('callers');
 
-    expect((await harness.run('scale', 'caller', '2')).err()).toContain('callers');
+    expect((await harness.runInProcess('scale', 'caller', '2')).err()).toContain('callers');
     expect((await harness.run('scale', 'callers', '-50%')).code).toBe(0);
     await harness.untilStatus(seedFolder(folder), 'half of the endpoints remain', ({ board }) => board.endpointsActive === 6, true);
-    expect((await harness.run('scale', '*', '1.5', '--in', '1')).code).toBe(0);
+    expect((await harness.runInProcess('scale', '*', '1.5', '--in', '1')).code).toBe(0);
     await harness.untilStatus(seedFolder(folder), 'more endpoints run than planned', ({ board }) => board.endpointsActive === 18, true);
 
     expect((await harness.run('stop')).code).toBe(0);
     expect(await command.ended).toBe(105);
     expect(command.out()).toContain('STOPPED');
     expect(harness.processes()).toEqual([]);
-    expect((await harness.run('status')).out()).toContain('STOPPED');
+    expect((await harness.runInProcess('status')).out()).toContain('STOPPED');
   });
 });

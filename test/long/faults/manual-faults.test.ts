@@ -15,11 +15,13 @@ beforeAll(async () => {
 }, SWARM_TIMEOUT_MS);
 afterAll(() => harness.close());
 
-async function expectCommand(line: string, code: number, expected: RegExp): Promise<void> {
-  const command = await harness.run(...line.split(' '));
+async function expectCommand(line: string, code: number, expected: RegExp, run = harness.run): Promise<void> {
+  const command = await run(...line.split(' '));
   expect(command.out() + command.err(), line).toMatch(expected);
   expect(command.code, line).toBe(code);
 }
+
+const expectInProcess = (line: string, code: number, expected: RegExp) => expectCommand(line, code, expected, harness.runInProcess);
 
 it('injects, rejects and heals faults, and reports a stuck fault until the host itself is healed', {
   timeout: SWARM_TIMEOUT_MS * 4,
@@ -27,7 +29,7 @@ it('injects, rejects and heals faults, and reports a stuck fault until the host 
   const markerPath = join(harness.folder, 'mark');
   const commands = { mark: { run: ['mkdir', markerPath], undo: ['rmdir', markerPath], healed: ['test', '!', '-e', markerPath] } };
   writeFileSync(join(harness.folder, 'scout.yaml'), stringify({ labels: { host: 'one' }, allow: { faults: ['command'], commands } }));
-  const scenario = harness.scenario('by-hand', { holdS: 110 });
+  const scenario = harness.scenario('by-hand', { holdS: 110, thinkMs: 1000 });
   writeFileSync(scenario, 'faults: { marked: { after: { http_reqs: rate>1000000 }, for: 1m, command: mark } }', { flag: 'a' });
   await expectCommand('heal', 0, /no faults remain on this host/);
 
@@ -40,21 +42,21 @@ it('injects, rejects and heals faults, and reports a stuck fault until the host 
   const ticket = readFileSync(join(harness.runFolder(), 'ticket'), 'utf8').trim();
   await harness.untilStatus(seedFolder(harness.runFolder()), 'the load is running', ({ board }) => board.endpointsActive > 0, true);
 
-  await expectCommand('break', 0, /marked +waiting/);
-  await expectCommand(`break marked --run ${ticket}`, 104, /operator key/);
-  await expectCommand('break command other --for 5s', 104, /on one: refused: .*other/);
-  await expectCommand('break cut 50%', 0, /cut on node-1: done/);
+  await expectInProcess('break', 0, /marked +waiting/);
+  await expectInProcess(`break marked --run ${ticket}`, 104, /operator key/);
+  await expectInProcess('break command other --for 5s', 104, /on one: refused: .*other/);
+  await expectInProcess('break cut 50%', 0, /cut on node-1: done/);
   await expectCommand('break command mark --for 1s --wait', 0, /command on one: healed/);
-  await expectCommand('break marked', 0, /marked on one: applied/);
+  await expectInProcess('break marked', 0, /marked on one: applied/);
   expect(existsSync(markerPath)).toBe(true);
-  await expectCommand('heal marked', 0, /marked on one: healed/);
+  await expectInProcess('heal marked', 0, /marked on one: healed/);
   expect(existsSync(markerPath)).toBe(false);
-  await expectCommand('heal', 0, /no fault is active/);
+  await expectInProcess('heal', 0, /no fault is active/);
 
-  await expectCommand('break marked', 0, /applied/);
+  await expectInProcess('break marked', 0, /applied/);
   writeFileSync(join(markerPath, 'in-the-way'), '');
   await expectCommand('heal', 114, /NOT HEALED.*as root.*rmdir/s);
-  await expectCommand('stop', 0, /requested to/);
+  await expectInProcess('stop', 0, /requested to/);
   expect(await command.ended).toBe(114);
   await expectCommand('heal --here', 114, /NOT HEALED.*rmdir/s);
   rmSync(join(markerPath, 'in-the-way'));

@@ -10,6 +10,7 @@ import { processOf, readTextOrEmpty, trySignal } from '../../../node/faults/scou
 import { sendControlRequest, socketPathOf } from '../../../node/runtime/control.ts';
 import type { StatusView } from '../../../node/runtime/control-handler.ts';
 import { startTarget, type Target } from '../../../node/target/target.ts';
+import { runInProcess } from '../run-command.ts';
 import { builtProgram, linkProgram } from '../shared-build.ts';
 import { until } from '../until.ts';
 
@@ -24,6 +25,10 @@ export interface StartedCommand {
   readonly ended: Promise<number>;
 }
 
+export interface EndedCommand extends Pick<StartedCommand, 'out' | 'err'> {
+  readonly code: number;
+}
+
 export interface SwarmHarness {
   readonly folder: string;
   /** Folder of the built program. It is shared between tests unless `hasOwnProgram` is set. */
@@ -35,6 +40,8 @@ export interface SwarmHarness {
   start(...args: string[]): StartedCommand;
   /** Starts a command and waits for it to exit. */
   run(...args: string[]): Promise<StartedCommand & { readonly code: number }>;
+  /** Like `run`, but without the cost of a process. See run-command.ts for the commands that this suits. */
+  runInProcess(...args: string[]): Promise<EndedCommand>;
   /** Writes a scenario that ramps up for `rampS` and holds for `holdS`, and returns its path. */
   scenario(name: string, options: ScenarioOptions): string;
   /** Returns the newest run folder. */
@@ -57,6 +64,8 @@ export interface ScenarioOptions {
   readonly endpoints?: number;
   readonly rampS?: number;
   readonly holdS: number;
+  /** A long run whose requests are not its subject costs less with a longer think time. */
+  readonly thinkMs?: number;
   readonly threshold?: string;
   /** Target URL to use instead of the embedded target. */
   readonly url?: string;
@@ -65,7 +74,8 @@ export interface ScenarioOptions {
 export const seedFolder = (runFolder: string): string => join(runFolder, 'nodes', 'seed');
 export const nodeFolder = (runFolder: string, index: number): string => join(runFolder, 'nodes', `node-${index}`);
 
-function scenarioText(name: string, url: string, { endpoints = 12, rampS = 1, holdS, threshold = 'rate<0.01' }: ScenarioOptions): string {
+function scenarioText(name: string, url: string, options: ScenarioOptions): string {
+  const { endpoints = 12, rampS = 1, holdS, thinkMs = 200, threshold = 'rate<0.01' } = options;
   return `name: ${name}
 targets:
   api: ${url}
@@ -79,7 +89,7 @@ groups:
         - { hold: ${holdS}s }
     behavior:
       baseUrl: \${targets.api}
-      think: 200ms
+      think: ${thinkMs}ms
       requests:
         - { name: list, url: /api/meetings }
 thresholds:
@@ -170,6 +180,10 @@ export async function createSwarmHarness({ hasOwnProgram = false } = {}): Promis
     async run(...args) {
       const command = harness.start(...args);
       return { ...command, code: await command.ended };
+    },
+    async runInProcess(...args) {
+      const { status, stdout, stderr } = await runInProcess(args, { cwd: folder, env: harness.environment });
+      return { code: status, out: () => stdout, err: () => stderr };
     },
     scenario(name, options) {
       const path = join(folder, `${name}.yaml`);
