@@ -109,9 +109,10 @@ test('every client sends the header, and --once samples and shows it', LIMIT, as
 });
 
 test('the server records exactly the sampled requests, and the report names one of them', LIMIT, async () => {
-  const load = { endpoints: 20, shape: [{ step: '100%', for: '2s' }] };
+  // The run ends when every user has sent its requests and every socket has been refused.
+  const load = { endpoints: 20, shape: [{ step: '100%', for: '1m' }] };
   const groups = {
-    users: groupOf('http', { think: '10ms', requests: [{ url: `${url}/fail` }] }, { load }),
+    users: groupOf('http', { repeat: 5, requests: [{ url: `${url}/fail` }] }, { load }),
     sockets: groupOf('websocket', { url: `${wsUrl}/fail/socket` }, { load }),
   };
   const links = { Trace: 'https://jaeger.example.com/trace/{traceId}' };
