@@ -33,15 +33,7 @@ export default defineConfig({
     pool: 'forks',
     // Swarms of different test files must not follow each other on one port.
     env: { QUILT_DEFAULT_PORT: '0' },
-    setupFiles: [
-      'test/support/private-network-setup.ts',
-      'test/support/hang-guard.ts',
-      'test/support/cpu-share-setup.ts',
-      'test/support/cpu-time.ts',
-      'test/support/program-gate-setup.ts',
-      'test/support/accepted-taints-setup.ts',
-      'test/support/held-output.ts',
-    ],
+    setupFiles: ['test/support/file-setup.ts', 'test/support/accepted-taints-setup.ts'],
     globalSetup: ['test/support/run-setup.ts'],
     testTimeout: 90_000,
     hookTimeout: 120_000,
@@ -67,7 +59,6 @@ export default defineConfig({
         maxWorkers: 2,
         isolate: false,
         testTimeout: 120_000,
-        execArgv: ['--import', new URL('support/resolve-own-package.ts', import.meta.url).href],
       },
       { name: 'mocked', groupOrder: 1, include: WITH_VITE, maxWorkers: 4, experimental: {} },
       {

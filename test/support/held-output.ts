@@ -1,6 +1,6 @@
 // Holds back what the code under test writes to standard output and standard error, and prints it only if a test fails.
-// Many tests provoke warnings and errors, which would otherwise look like problems of the test run. Loaded before every test
-// file (test/vitest.config.ts), and active in the runs of tools/run-tests.ts that have no filter.
+// Many tests provoke warnings and errors, which would otherwise look like problems of the test run. It is active in
+// the runs of tools/run-tests.ts that have no filter.
 
 import { afterEach } from 'vitest';
 
@@ -24,11 +24,10 @@ function holdOutput() {
   return held;
 }
 
-if (process.env.QUILT_TEST_QUIET !== undefined) {
-  // A process may run several files.
-  const shared = globalThis as { heldOutput?: ReturnType<typeof holdOutput> };
-  shared.heldOutput ??= holdOutput();
-  const held = shared.heldOutput;
+const held = process.env.QUILT_TEST_QUIET === undefined ? null : holdOutput();
+
+export function printHeldOutputOnFailure(): void {
+  if (held === null) return;
   afterEach(({ task }) => {
     if (task.result?.state === 'fail') held.print(held.text);
     held.text = '';

@@ -1,0 +1,14 @@
+// Runs before every test file (test/vitest.config.ts). Vitest compiles a setup file again each time, so this one is short.
+// The modules that it imports run once in each process.
+
+import './private-network-setup.ts';
+import './hang-guard.ts';
+import './cpu-share-setup.ts';
+import './resolve-sources.ts';
+import { reportCpuTime } from './cpu-time-hook.ts';
+import { printHeldOutputOnFailure } from './held-output.ts';
+import { gatePrograms } from './program-gate-hook.ts';
+
+reportCpuTime();
+gatePrograms();
+printHeldOutputOnFailure();
