@@ -2,16 +2,16 @@
 // same statistics for its video as we do. Chromium runs as the `browser` endpoint type, so that type's metrics are also
 // checked against the raw statistics.
 
-import { describe, expect, it } from 'vitest';
-import { NAMESPACE_ADDRESS, needsChromiumInNamespace, runInNetworkNamespace } from '../../support/faults/network-namespace.ts';
+import type { ChildProcess } from 'node:child_process';
+import { once } from 'node:events';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { forkInNetworkNamespace, NAMESPACE_ADDRESS, needsChromiumInNamespace } from '../../support/faults/network-namespace.ts';
 import type { CallInit, CallResult } from '../../support/peers/chromium-call.ts';
 import { needs } from '../../support/prerequisites.ts';
 import { CODECS } from '../../support/webrtc/video-frames.ts';
 
 const need = needsChromiumInNamespace();
 const nft = needs('nft');
-const call = (init: CallInit): Promise<CallResult> =>
-  runInNetworkNamespace(new URL('../../support/peers/chromium-call.ts', import.meta.url), JSON.stringify(init));
 const between = (min: number, max = Number.POSITIVE_INFINITY): unknown =>
   expect.toSatisfy((value) => value >= min && value <= max, `${min} to ${max}`);
 
@@ -19,6 +19,23 @@ const between = (min: number, max = Number.POSITIVE_INFINITY): unknown =>
 const START_BPS = 300_000;
 
 describe.skipIf(need.isMissing)(need.title('a call with Chromium'), { timeout: 120_000 }, () => {
+  let caller: ChildProcess;
+  let exited: Promise<unknown[]>;
+  beforeAll(() => {
+    caller = forkInNetworkNamespace(new URL('../../support/peers/chromium-call.ts', import.meta.url));
+    exited = once(caller, 'exit');
+  });
+  afterAll(async () => {
+    if (caller.connected) caller.disconnect();
+    expect(await exited).toEqual([0, null]);
+  });
+
+  async function call(init: CallInit): Promise<CallResult> {
+    caller.send(init);
+    const [result] = await Promise.race([once(caller, 'message'), exited.then(() => expect.fail('The calling script has exited.'))]);
+    return result;
+  }
+
   const calls = CODECS.flatMap((codec): CallInit[] => [
     { codec, offerer: 'we', isLayered: true },
     { codec, offerer: 'chromium', isLayered: false },

@@ -1,7 +1,7 @@
 // Runs a script in a temporary network namespace. Chromium gathers no ICE candidates on loopback, so the namespace has
 // a veth pair. Both ends are inside the namespace, so no traffic can leave it.
 
-import { execFile, spawnSync } from 'node:child_process';
+import { type ChildProcess, execFile, spawn, spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { missingForVethLink } from '../../../tools/lab/janus/veth-link.ts';
@@ -42,6 +42,10 @@ export async function runInNetworkNamespace<Result>(script: URL, ...args: string
   });
   return JSON.parse(stdout);
 }
+
+/** Starts the script with an IPC channel. */
+export const forkInNetworkNamespace = (script: URL): ChildProcess =>
+  spawn('unshare', [...UNSHARE, process.execPath, fileURLToPath(script)], { stdio: ['ignore', 'ignore', 'inherit', 'ipc'] });
 
 /** For tests that boot machines in containers (tools/lab/boot). */
 export const needsBootLab = (): Prerequisite => needsVethPair('systemd-nspawn');

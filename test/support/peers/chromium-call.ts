@@ -1,16 +1,17 @@
-// A script for network-namespace.ts: makes one call between our peer connection and a page of the `browser` endpoint
-// type. It prints the metrics of both sides and Chromium's final statistics. Its argument is a CallInit as JSON.
+// A script for network-namespace.ts that makes calls between our peer connection and a page of the `browser` endpoint type.
+// It responds to each CallInit on its IPC channel with the metrics of both sides and Chromium's final statistics. The calls
+// share this process, because loading the sources and Playwright takes seconds. Each has its own Chromium.
 
 import { execFileSync } from 'node:child_process';
 import { createSocket } from 'node:dgram';
-import { once } from 'node:events';
+import { on, once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
-import { createServer } from 'node:http';
+import { createServer, type Server } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { monotonicNowMs, wallNowMs } from '../../../node/adapters/clock.ts';
-import type { EndpointContext } from '../../../node/api/endpoint.ts';
+import type { EndpointContext, EndpointFactory } from '../../../node/api/endpoint.ts';
 import { assert } from '../../../node/base/assert.ts';
 import { createRng } from '../../../node/base/rng.ts';
 import { endpointType } from '../../../node/endpoints/browser/index.ts';
@@ -56,9 +57,8 @@ export interface CallResult {
 }
 
 const CALL_MS = 7_000;
-const call: CallInit = JSON.parse(process.argv[2] ?? '');
 
-const PAGE = `<video autoplay></video><script type="module">
+const pageOf = (call: CallInit): string => `<video autoplay></video><script type="module">
   const post = async (path, body) => (await fetch(path, { method: 'POST', body })).text();
   const pc = new RTCPeerConnection({ bundlePolicy: 'max-bundle', iceServers: [{ urls: 'stun:127.0.0.1:3478' }] });
   pc.ontrack = ({ streams }) => { document.querySelector('video').srcObject = streams[0]; };
@@ -92,8 +92,8 @@ function metricValuesOf(statistics: Statistics): MetricValues {
   return values;
 }
 
-if (call.dropsEvery !== undefined) {
-  const rule = `udp length > 300 @th,64,2 2 numgen inc mod ${call.dropsEvery} == ${call.dropsEvery - 1} drop`;
+function setPacketLoss(dropsEvery: number): void {
+  const rule = `udp length > 300 @th,64,2 2 numgen inc mod ${dropsEvery} == ${dropsEvery - 1} drop`;
   execFileSync('nft', [`table inet call { chain in { type filter hook input priority 0; ${rule}; }; }`]);
 }
 
@@ -102,98 +102,122 @@ const reportProblem = (cause: string, detail: string): void => void troubles.pus
 const noop = (): void => {};
 const clock = createTimers({ nowMs: monotonicNowMs, onFired: noop, onError: (error) => reportProblem('fault', String(error)) });
 const health = { taint: noop, socketDrops: noop };
-const ourStatistics = createStatistics();
-const browserStatistics = createStatistics();
-const peers = openPeers({ clock, health, recorder: ourStatistics, admitTarget: createAdmission([`${NAMESPACE_ADDRESS}:*`]) });
-const { audio, video } = PUBLISH_PROFILES['camera-360p'];
-function builtinProfile(): PublishProfile {
-  const folder = mkdtempSync(join(tmpdir(), 'quilt-call-'));
-  const publish = { audio: { file: 'builtin' }, video: { file: 'builtin', codec: call.codec } };
+const folder = mkdtempSync(join(tmpdir(), 'quilt-call-'));
+
+function profileOf({ codec, isLayered, hasFiles }: CallInit): PublishProfile {
+  const { audio, video } = PUBLISH_PROFILES['camera-360p'];
+  if (!hasFiles) return { audio, video: { ...video, codecs: [codec], isLayered } };
+  const publish = { audio: { file: 'builtin' }, video: { file: 'builtin', codec } };
   const options = resolvePublishedFiles(optionsSchema.parse({ whip: { url: 'http://127.0.0.1/' }, publish }), derivedFilesIn(folder));
   assert(options.ok, 'the built-in clip resolves');
-  const profile = loadPublishProfile(options.value, folder);
-  rmSync(folder, { recursive: true });
-  return profile;
+  return loadPublishProfile(options.value, folder);
 }
 
-const peer = peers.open({
-  name: 'light',
-  rng: createRng(1),
-  dueMs: clock.nowMs(),
-  sends: call.hasFiles ? builtinProfile() : { audio, video: { ...video, codecs: [call.codec], isLayered: call.isLayered } },
-  receives: { audio: 1, video: 1 },
-  toward: NAMESPACE_ADDRESS,
-  iceServers: [],
-  isRelayOnly: false,
-  ports: 'own',
-  channels: null,
-  timeoutMs: 60_000,
-  onConnected: noop,
-  onProblem: reportProblem,
-  onFailed: ({ cause, detail }) => reportProblem(cause, detail),
-});
+const openPeer = (peers: ReturnType<typeof openPeers>, call: CallInit) =>
+  peers.open({
+    name: 'light',
+    rng: createRng(1),
+    dueMs: clock.nowMs(),
+    sends: profileOf(call),
+    receives: { audio: 1, video: 1 },
+    toward: NAMESPACE_ADDRESS,
+    iceServers: [],
+    isRelayOnly: false,
+    ports: 'own',
+    channels: null,
+    timeoutMs: 60_000,
+    onConnected: noop,
+    onProblem: reportProblem,
+    onFailed: ({ cause, detail }) => reportProblem(cause, detail),
+  });
 
 /** A description has the candidates that Chromium happened to gather before the page read it. */
 const withoutCandidates = (sdp: string): string => sdp.replace(/^a=(candidate:|end-of-candidates).*\r?\n/gm, '');
 
-let stats: CallResult['stats'] | undefined;
-const routes: Record<string, (body: string) => unknown> = {
-  '/': () => PAGE,
-  '/offer': () => peer.offer(),
-  '/description': (sdp) => (call.offerer === 'we' ? peer.applyAnswer(sdp) : peer.answer(call.isUnlisted ? withoutCandidates(sdp) : sdp)),
-  '/candidate': (line) => (call.isUnlisted ? '' : peer.addCandidate(line)),
-  '/stats': (body) => {
-    stats = JSON.parse(body);
-  },
-};
-const server = createServer(async (request, response) => {
-  response.setHeader('content-type', 'text/html').end(await routes[request.url ?? '']?.(await text(request)));
-});
-await once(server.listen(8080, '127.0.0.1'), 'listening');
-let strayCount = 0;
-const stun = createSocket('udp4', () => strayCount++).bind(3478, '127.0.0.1');
+async function servePage(
+  call: CallInit,
+  peer: ReturnType<typeof openPeer>,
+  onStats: (stats: CallResult['stats']) => void,
+): Promise<Server> {
+  const routes: Record<string, (body: string) => unknown> = {
+    '/': () => pageOf(call),
+    '/offer': () => peer.offer(),
+    '/description': (sdp) => (call.offerer === 'we' ? peer.applyAnswer(sdp) : peer.answer(call.isUnlisted ? withoutCandidates(sdp) : sdp)),
+    '/candidate': (line) => (call.isUnlisted ? '' : peer.addCandidate(line)),
+    '/stats': (body) => onStats(JSON.parse(body)),
+  };
+  const server = createServer(async (request, response) => {
+    response.setHeader('content-type', 'text/html').end(await routes[request.url ?? '']?.(await text(request)));
+  });
+  await once(server.listen(8080, '127.0.0.1'), 'listening');
+  return server;
+}
 
-const folder = mkdtempSync(join(tmpdir(), 'quilt-call-'));
-const factory = await endpointType.prepare({
-  group: 'real',
-  options: endpointType.options.parse({ url: 'http://127.0.0.1:8080/', timeout: call.isUnlisted ? '5s' : '30s' }),
-  recorder: browserStatistics,
-  wallNowMs,
-  clock,
-  health,
-  admitTarget: createAdmission(['127.0.0.1:8080', ...(call.isUnlisted ? [] : [`${NAMESPACE_ADDRESS}:*`])]),
-  workFolder: folder,
-  scenarioFolder: folder,
-});
-const context: Partial<EndpointContext> = {
-  values: {},
-  dueMs: clock.nowMs(),
-  graceMs: 6_000,
-  leaving: null,
-  fail: reportProblem,
-  reportGeneratorError: reportProblem,
-  joined: noop,
-  disconnected: noop,
-  expect: createSessionAccount(clock.nowMs).expect,
-};
-const endpoint = factory.create(context as EndpointContext);
-const endpointDone = endpoint.run();
-await until('the call is over', () => stats !== undefined || troubles.length > 0, 80_000);
-const callProblems = [...troubles];
-endpoint.leave?.();
-await endpointDone;
-peers.close();
-await factory.close();
-for (const resource of [server, stun, clock]) resource.close();
+const prepareBrowser = ({ isUnlisted }: CallInit, recorder: Statistics) =>
+  endpointType.prepare({
+    group: 'real',
+    options: endpointType.options.parse({ url: 'http://127.0.0.1:8080/', timeout: isUnlisted ? '5s' : '30s' }),
+    recorder,
+    wallNowMs,
+    clock,
+    health,
+    admitTarget: createAdmission(['127.0.0.1:8080', ...(isUnlisted ? [] : [`${NAMESPACE_ADDRESS}:*`])]),
+    workFolder: folder,
+    scenarioFolder: folder,
+  });
+
+function createEndpoint(factory: EndpointFactory) {
+  const context: Partial<EndpointContext> = {
+    values: {},
+    dueMs: clock.nowMs(),
+    graceMs: 6_000,
+    leaving: null,
+    fail: reportProblem,
+    reportGeneratorError: reportProblem,
+    joined: noop,
+    disconnected: noop,
+    expect: createSessionAccount(clock.nowMs).expect,
+  };
+  return factory.create(context as EndpointContext);
+}
+
+async function makeCall(call: CallInit): Promise<CallResult> {
+  troubles.length = 0;
+  if (call.dropsEvery !== undefined) setPacketLoss(call.dropsEvery);
+  const ourStatistics = createStatistics();
+  const peers = openPeers({ clock, health, recorder: ourStatistics, admitTarget: createAdmission([`${NAMESPACE_ADDRESS}:*`]) });
+  let stats: CallResult['stats'] | undefined;
+  const server = await servePage(call, openPeer(peers, call), (posted) => {
+    stats = posted;
+  });
+  let strayCount = 0;
+  const stun = createSocket('udp4', () => strayCount++).bind(3478, '127.0.0.1');
+
+  const browserStatistics = createStatistics();
+  const factory = await prepareBrowser(call, browserStatistics);
+  const endpoint = createEndpoint(factory);
+  const endpointDone = endpoint.run();
+  await until('the call is over', () => stats !== undefined || troubles.length > 0, 80_000);
+  const callProblems = [...troubles];
+  endpoint.leave?.();
+  await endpointDone;
+  peers.close();
+  await factory.close();
+  stun.close();
+  server.close().closeAllConnections();
+  if (call.dropsEvery !== undefined) execFileSync('nft', ['delete table inet call']);
+
+  const publishers = (factory.takeSeries?.() ?? []).map(({ tags }) => `${tags.publisher} ${tags.media}`).sort();
+  return {
+    ours: metricValuesOf(ourStatistics),
+    browser: metricValuesOf(browserStatistics),
+    stats: stats ?? {},
+    troubles: callProblems,
+    publishers,
+    strayCount,
+  };
+}
+
+for await (const [call] of on(process, 'message', { close: ['disconnect'] })) process.send?.(await makeCall(call));
+clock.close();
 rmSync(folder, { recursive: true });
-
-const publishers = (factory.takeSeries?.() ?? []).map(({ tags }) => `${tags.publisher} ${tags.media}`).sort();
-const result: CallResult = {
-  ours: metricValuesOf(ourStatistics),
-  browser: metricValuesOf(browserStatistics),
-  stats: stats ?? {},
-  troubles: callProblems,
-  publishers,
-  strayCount,
-};
-process.stdout.write(JSON.stringify(result));
