@@ -38,7 +38,7 @@ describe.concurrent('members of meetings', { timeout: SWARM_TIMEOUT_MS }, () => 
   async function run(name: string, scenario: object): Promise<Summary> {
     const folder = join(harness.folder, name);
     writeFileSync(`${folder}.yaml`, JSON.stringify({ name, ...scenario }));
-    const { out, err } = await harness.run('run', `${folder}.yaml`, '--nodes', '1', '--run-folder', folder, '--json');
+    const { out, err } = await harness.run('run', `${folder}.yaml`, '--run-folder', folder, '--json');
     expect(out(), err()).toContain('"verdict"');
     return JSON.parse(out()) as Summary;
   }

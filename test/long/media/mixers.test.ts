@@ -22,6 +22,9 @@ import { createSwarmHarness, SWARM_TIMEOUT_MS, type SwarmHarness } from '../../s
 
 const need = needsAll(needsAsterisk(), needsVethPair('janus', 'nft'));
 
+/** A node takes seconds of CPU time to start, so only one healthy run and one broken run have two. */
+const TWO_NODES = ['--nodes', '2'];
+
 function targetScenario({ url, wsUrl, sipPort, h323Port }: Target): object {
   const membership = { perMeeting: 1, load: { shape: [{ step: '100%', for: '18s' }] } };
   const answer = {
@@ -70,17 +73,17 @@ describe.skipIf(need.isMissing)(need.title('verified meetings'), { timeout: SWAR
   }, SWARM_TIMEOUT_MS);
   afterAll(() => Promise.all([harness.close(), lab.stop(), target.stop()]));
 
-  async function run(scenario: object) {
+  async function run(scenario: object, flags: readonly string[]) {
     const folder = mkdtempSync(join(harness.folder, 'run-'));
     writeFileSync(`${folder}.yaml`, JSON.stringify({ ...scenario, examples: { audio: true } }));
-    const { code, out, err } = await harness.run('run', `${folder}.yaml`, '--nodes', '2', '--run-folder', folder, '--json');
+    const { code, out, err } = await harness.run('run', `${folder}.yaml`, ...flags, '--run-folder', folder, '--json');
     expect(out(), err()).toContain('"verdict"');
     const { examples } = readExampleFiles(exampleFilesIn(join(folder, 'latest')));
     return { code, examples, json: out(), summary: JSON.parse(out()) as Summary };
   }
 
-  async function expectAllHeard(scenario: object): Promise<void> {
-    const { code, json, summary, examples } = await run(scenario);
+  async function expectAllHeard(scenario: object, flags: readonly string[] = []): Promise<void> {
+    const { code, json, summary, examples } = await run(scenario, flags);
     expect(summary.errors.causes).toEqual([]);
     expectPassed(code, json);
     expect(speakersRowsOf(summary).map(({ delivered }) => delivered)).toEqual(summary.load.groups.map(({ livesDue }) => livesDue));
@@ -88,45 +91,54 @@ describe.skipIf(need.isMissing)(need.title('verified meetings'), { timeout: SWAR
     expect(new Set(audible.map(({ group }) => group)).size).toBe(summary.load.groups.length);
   }
 
-  describe('pass', () => {
-    test.concurrent.each(['ConfBridge', 'AudioBridge'])('on a healthy %s', async (name) => {
-      const states = HEALTHY_STATES.filter(({ mixer }) => mixer === name);
-      await expectAllHeard(await lab.scenario(states, harness.folder));
-    });
+  async function expectCauses(name: string, flags: readonly string[] = []): Promise<void> {
+    const states = BROKEN_STATES.filter(({ mixer }) => mixer === name);
+    // Marks that leave late prove nothing, and random loss spares some, so these runs need spare marks on a slow machine.
+    const talkSeconds = name === 'AudioBridge' ? undefined : 32;
+    const { code, json, summary, examples } = await run(await lab.scenario(states, harness.folder, talkSeconds), flags);
+    // Every meeting has one phone, and every state affects what that phone hears.
+    const errors = summary.errors.causes.filter(({ group }) => group === 'phones');
+    const explanation = JSON.stringify([summary.errors.causes, speakersRowsOf(summary)], null, 1);
+    for (const [cause, meetings] of Map.groupBy(statesByMeeting(states), (state) => state.cause)) {
+      const count = errors.find((error) => error.cause === cause)?.count ?? 0;
+      expect(count, `${cause} in ${explanation}`).toBeGreaterThanOrEqual(meetings.length);
+    }
+    expect(speakersRowsOf(summary).find(({ group }) => group === 'phones')?.delivered, explanation).toBe(0);
+    expect(code).toBe(exitCodeFor(json, EXIT.thresholdFailed, ['stream-lost']));
+    for (const { meeting } of examples) expect(meeting?.name).toMatch(/2\d{3}(@127.0.0.1)?$/);
+    if (name === 'ConfBridge')
+      expectMutedRoomSystem(
+        examples,
+        statesByMeeting(states).findIndex(({ h323Mode }) => h323Mode === 'muted'),
+      );
+    if (name === 'AudioBridge')
+      expect(hasSound(examples.find(({ reason, audio }) => reason.kind === 'error' && reason.cause === 'audio-silent' && audio))).toBe(
+        false,
+      );
+  }
 
-    test.concurrent('on the test target, across SIP, H.323 and WebRTC', () => expectAllHeard(targetScenario(target)));
+  const healthyScenarioOf = (name: string) =>
+    lab.scenario(
+      HEALTHY_STATES.filter(({ mixer }) => mixer === name),
+      harness.folder,
+    );
+
+  // Each pair of runs has a similar length. A third run would overload two slow cores, and marks that leave late prove nothing.
+  describe('pass', () => {
+    test.concurrent('on a healthy ConfBridge', async () => expectAllHeard(await healthyScenarioOf('ConfBridge')));
+
+    test.concurrent('on the test target, across SIP, H.323 and WebRTC', () => expectAllHeard(targetScenario(target), TWO_NODES));
+  });
+
+  describe('on AudioBridge', () => {
+    test.concurrent('pass if it is healthy', async () => expectAllHeard(await healthyScenarioOf('AudioBridge')));
+
+    test.concurrent('fail with the cause of each broken state', () => expectCauses('AudioBridge'));
   });
 
   describe('fail with the cause of each broken state', () => {
-    async function expectCauses(name: string): Promise<void> {
-      const states = BROKEN_STATES.filter(({ mixer }) => mixer === name);
-      // Marks that leave late prove nothing, and random loss spares some, so these runs need spare marks on a slow machine.
-      const talkSeconds = name === 'AudioBridge' ? undefined : 32;
-      const { code, json, summary, examples } = await run(await lab.scenario(states, harness.folder, talkSeconds));
-      // Every meeting has one phone, and every state affects what that phone hears.
-      const errors = summary.errors.causes.filter(({ group }) => group === 'phones');
-      const explanation = JSON.stringify([summary.errors.causes, speakersRowsOf(summary)], null, 1);
-      for (const [cause, meetings] of Map.groupBy(statesByMeeting(states), (state) => state.cause)) {
-        const count = errors.find((error) => error.cause === cause)?.count ?? 0;
-        expect(count, `${cause} in ${explanation}`).toBeGreaterThanOrEqual(meetings.length);
-      }
-      expect(speakersRowsOf(summary).find(({ group }) => group === 'phones')?.delivered, explanation).toBe(0);
-      expect(code).toBe(exitCodeFor(json, EXIT.thresholdFailed, ['stream-lost']));
-      for (const { meeting } of examples) expect(meeting?.name).toMatch(/2\d{3}(@127.0.0.1)?$/);
-      if (name === 'ConfBridge')
-        expectMutedRoomSystem(
-          examples,
-          statesByMeeting(states).findIndex(({ h323Mode }) => h323Mode === 'muted'),
-        );
-      if (name === 'AudioBridge')
-        expect(hasSound(examples.find(({ reason, audio }) => reason.kind === 'error' && reason.cause === 'audio-silent' && audio))).toBe(
-          false,
-        );
-    }
+    test.concurrent('on ConfBridge', () => expectCauses('ConfBridge', TWO_NODES));
 
-    // This run has 27 callers. Beside the others, it would overload two slow cores, and marks that leave late prove nothing.
-    test('on ConfBridge', () => expectCauses('ConfBridge'));
-
-    test.concurrent.each(['lossy ConfBridge', 'AudioBridge'])('on %s', (name) => expectCauses(name));
+    test.concurrent('on a lossy ConfBridge', () => expectCauses('lossy ConfBridge'));
   });
 });
