@@ -2,34 +2,34 @@
 // may generate load, because this file runs in the background (test/suites.ts). package.test.ts uses an installation.
 
 import { spawnSync } from 'node:child_process';
-import { cpSync, existsSync, readdirSync } from 'node:fs';
+import { createHash } from 'node:crypto';
+import { cpSync, existsSync, mkdirSync, readdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { linkedFiles, read } from '../support/docs/pages.ts';
 import {
   copyTree,
+  createLockedProject,
   install,
   isRequested,
   LEGAL_FILES,
   olderNodePath,
   onRequest,
   type Packed,
-  pack,
   pathTo,
   rootPath,
   run,
+  sharedArchive,
   TIMEOUT_MS,
   version,
 } from '../support/npm-package.ts';
 import { usePrograms } from '../support/use-programs.ts';
 
 let packed: Packed;
-let archive: string;
 const packedPaths = (): string[] => packed.files.map(({ path }) => path);
 
 beforeAll(async () => {
-  packed = await pack({ isBuilding: isRequested });
-  archive = pathTo('tree', packed.filename);
+  packed = await sharedArchive();
 }, TIMEOUT_MS);
 
 describe('the archive', () => {
@@ -77,9 +77,40 @@ it('npm pack asks for npm ci in a fresh clone', () => {
   expect(stderr).toMatch(/^the build tools are not installed: run npm ci/m);
 });
 
+// The installation from git runs the real build.
+it('npm pack builds the program first', { timeout: TIMEOUT_MS }, async () => {
+  const folder = pathTo('unbuilt');
+  for (const name of ['node_modules/vite', 'tools', 'dist']) mkdirSync(join(folder, name), { recursive: true });
+  cpSync(join(rootPath, 'package.json'), join(folder, 'package.json'));
+  writeFileSync(join(folder, 'tools', 'build.ts'), "process.getBuiltinModule('fs').writeFileSync('dist/built.mjs', '');");
+  const { stdout } = await run(process.execPath, folder, 'npm', 'pack', '--json', '--silent');
+  expect(stdout).toContain('"dist/built.mjs"');
+});
+
+/** Returns an npm cache in which npx has installed nothing yet, but finds the packages that `npm ci` has downloaded. */
+async function createNpxCache(): Promise<string> {
+  const cache = pathTo('cache');
+  const { stdout } = await run(process.execPath, cache, 'npm', 'config', 'get', 'cache');
+  const downloads = join(stdout.trim(), '_cacache');
+  if (existsSync(downloads)) symlinkSync(downloads, join(cache, '_cacache'));
+  // npx installs into a folder with this name. Without a lockfile there, it resolves every version again, which is slower.
+  createLockedProject(join(cache, '_npx', createHash('sha512').update(packed.path).digest('hex').slice(0, 16)));
+  return cache;
+}
+
 describe('installed in other ways', { timeout: TIMEOUT_MS }, () => {
   it.runIf(isRequested)(onRequest.title('a global installation provides the command'), async () => {
-    await run(process.execPath, pathTo('global'), 'npm', 'install', '--global', '--prefix', pathTo('global'), '--omit=optional', archive);
+    await run(
+      process.execPath,
+      pathTo('global'),
+      'npm',
+      'install',
+      '--global',
+      '--prefix',
+      pathTo('global'),
+      '--omit=optional',
+      packed.path,
+    );
     const quilt = (...args: string[]) => run(process.execPath, pathTo('global'), pathTo('global', 'bin', 'quilt-swarm'), ...args);
     expect((await quilt('--version')).stdout).toBe(`${version}\n`);
     await quilt('new', 'mine.yaml');
@@ -87,19 +118,8 @@ describe('installed in other ways', { timeout: TIMEOUT_MS }, () => {
   });
 
   it.runIf(isRequested)(onRequest.title('npx runs it without an installation'), async () => {
-    const { stdout } = await run(
-      process.execPath,
-      pathTo('npx'),
-      'npx',
-      '--yes',
-      '--omit=optional',
-      '--cache',
-      pathTo('cache'),
-      '--package',
-      archive,
-      'quilt-swarm',
-      '--version',
-    );
+    const flags = ['--yes', '--omit=optional', '--cache', await createNpxCache(), '--package', packed.path];
+    const { stdout } = await run(process.execPath, pathTo('npx'), 'npx', ...flags, 'quilt-swarm', '--version');
     expect(stdout).toBe(`${version}\n`);
   });
 

@@ -1,20 +1,19 @@
 // Tests quilt-swarm as users receive it: packed from this tree, installed by npm into an empty folder, and run on the
 // system's Node. Only these tests and package-archive.test.ts show which dependencies npm installs and what it prints.
 
-import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { beforeAll, describe, expect, it } from 'vitest';
+import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { parse, stringify } from 'yaml';
 import type { RunResult } from '../../node/library/index.ts';
 import type { Summary } from '../../node/results/schemas/summary-types.ts';
+import { startTarget } from '../../node/target/target.ts';
 import {
-  dependencies,
-  install,
+  copyInstallation,
   isRequested,
   LEGAL_FILES,
   olderNodePath,
   onRequest,
-  optionalDependencies,
-  pack,
   pathTo,
   rootPath,
   run,
@@ -25,12 +24,8 @@ import {
 import { createPluginProject } from '../support/plugin-project.ts';
 import { needs } from '../support/prerequisites.ts';
 import { expectPassed } from '../support/results/verdicts.ts';
-import { lowerTestPriority } from '../support/test-priority.ts';
 
-/** Declared for the whole file, so that CI repeats it with `--bare`, which tests an installation on Node 24. */
 const launches = isRequested ? needs('curl') : onRequest;
-
-lowerTestPriority(2);
 
 /** Shortens the starter scenario to a few seconds and relaxes its thresholds for a busy machine. */
 function shorten(path: string): void {
@@ -40,24 +35,21 @@ function shorten(path: string): void {
   writeFileSync(path, scenario.replace('p(95)<500', 'p(95)<5000').replace('uniform: [500ms, 2s]', 'uniform: [100ms, 300ms]'));
 }
 
+async function expectPageServed(node: string, folder: string, command: string): Promise<void> {
+  const link = await serve(node, folder, command, 'console', '--listen', '0');
+  const response = await fetch(new URL('/', link));
+  expect(await response.text()).toContain('<script');
+}
+
 describe("installed into an empty folder, on the system's Node", { timeout: TIMEOUT_MS }, () => {
   const node = olderNodePath ?? process.execPath;
   const folder = pathTo('folder');
-  const command = join(folder, 'node_modules', '.bin', 'quilt-swarm');
+  let command: string;
   const quilt = (...args: string[]) => run(node, folder, command, ...args);
   let target: string;
 
   beforeAll(async () => {
-    // With Node 24 installed, the optional runtime is not needed, but the compiler is.
-    const compiler = `@esbuild/${process.platform}-${process.arch}`;
-    const flags = node === olderNodePath ? [] : ['--omit=optional', `${compiler}@${optionalDependencies[compiler]}`];
-    const { filename } = await pack({ isBuilding: false });
-    await install(node, folder, ...flags, pathTo('tree', filename));
-    const installed = readdirSync(join(folder, 'node_modules'));
-    expect(installed).toEqual(expect.arrayContaining(['libp2p', 'fastify', 'ws', 'tar']));
-    expect(installed).not.toContain('vitest');
-    // The program and its type declarations must work without these, as they do in the program bundle.
-    for (const name of Object.keys(dependencies)) rmSync(join(folder, 'node_modules', name), { recursive: true, force: true });
+    command = await copyInstallation(folder);
   }, TIMEOUT_MS);
 
   it('creates, validates and runs a scenario', async () => {
@@ -92,11 +84,7 @@ describe("installed into an empty folder, on the system's Node", { timeout: TIME
     expect(readFileSync(join(project, 'report.html'), 'utf8')).toContain('graphite-web-1');
   });
 
-  it('serves the page', async () => {
-    const link = await serve(node, folder, command, 'console', '--listen', '0');
-    const response = await fetch(new URL('/', link));
-    expect(await response.text()).toContain('<script');
-  });
+  it('serves the page', () => expectPageServed(node, folder, command));
 
   it.skipIf(launches.isMissing)(launches.title('launches local instances and bundles itself for other hosts'), async () => {
     await quilt('launch', 'mine.yaml', '--on', 'local:eu:c1=1', '--yes', '-e', target, '--json');
@@ -107,4 +95,43 @@ describe("installed into an empty folder, on the system's Node", { timeout: TIME
     expect(findings).toMatchObject({ ready: true });
     if (process.platform === 'linux') expect(JSON.stringify(findings)).toContain('sendmmsg');
   });
+});
+
+describe('installed on Node 24, without the optional runtime and addons', { timeout: TIMEOUT_MS }, () => {
+  const node = process.execPath;
+  const folder = pathTo('without-runtime');
+  let command: string;
+  const quilt = (...args: string[]) => run(node, folder, command, ...args);
+
+  beforeAll(async () => {
+    // Plug-ins need the compiler.
+    command = await copyInstallation(folder, ['@esbuild']);
+  }, TIMEOUT_MS);
+
+  it('creates and validates a scenario, and runs it with a plug-in through the library', async () => {
+    expect((await quilt('--version')).stdout).toBe(`${version}\n`);
+    await quilt('new', 'mine.yaml');
+    const path = join(folder, 'mine.yaml');
+    shorten(path);
+    await quilt('validate', 'mine.yaml');
+
+    const target = await startTarget({});
+    onTestFinished(() => target.stop());
+    cpSync(join(rootPath, 'scenarios', 'plugins', 'tcp-connect.ts'), join(folder, 'tcp-connect.ts'));
+    const scenario = parse(readFileSync(path, 'utf8'));
+    const load = { endpoints: 1, shape: [{ step: '100%', for: '5s' }] };
+    scenario.groups.probes = { type: './tcp-connect.ts', load, behavior: { target: new URL(target.url).host } };
+    scenario.thresholds.tcp_connect_duration = 'count>0';
+    writeFileSync(path, stringify(scenario));
+    writeFileSync(
+      join(folder, 'run.mjs'),
+      `import { run } from 'quilt-swarm';
+      console.log(JSON.stringify(await run('mine.yaml', { variables: { target: '${target.url}' } })));`,
+    );
+    const { exitCode, summary, stderr } = JSON.parse((await run(node, folder, node, 'run.mjs')).stdout) as RunResult;
+    expectPassed(exitCode, JSON.stringify(summary), stderr);
+    expect(summary?.thresholds.map(({ state }) => state)).toEqual(Array(5).fill('pass'));
+  });
+
+  it('serves the page', () => expectPageServed(node, folder, command));
 });

@@ -1,8 +1,8 @@
 // Packs this tree, installs it with npm and runs its command, in a scratch folder that is removed after the importing test
-// file. The PATH has no compiler (program-gate.ts).
+// file. The files of a test run share one archive and one installation. The PATH has no compiler (program-gate.ts).
 
 import { type ChildProcess, spawn } from 'node:child_process';
-import { cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, renameSync, symlinkSync, writeFileSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { basename, delimiter, join } from 'node:path';
 import { createInterface } from 'node:readline';
@@ -13,17 +13,17 @@ import { EXIT } from '../../node/base/errors.ts';
 import { createMemoryFolder } from './memory-folder.ts';
 import { needFor } from './prerequisites.ts';
 import { expectPassed, readSummaryText } from './results/verdicts.ts';
-import { linkProgram } from './shared-build.ts';
+import { buildFolder, linkProgram } from './shared-build.ts';
 import { findOlderNode } from './swarm/older-node.ts';
 
 export const rootPath = fileURLToPath(new URL('../..', import.meta.url));
 const scratchPath = createMemoryFolder('quilt-package-');
 export const pathTo = (...names: string[]): string => join(scratchPath, ...names);
-export const { version, dependencies, optionalDependencies } = JSON.parse(readFileSync(join(rootPath, 'package.json'), 'utf8')) as {
+const manifest = JSON.parse(readFileSync(join(rootPath, 'package.json'), 'utf8')) as {
   version: string;
-  dependencies: Record<string, string>;
   optionalDependencies: Record<string, string>;
 };
+export const { version } = manifest;
 export const olderNodePath = findOlderNode();
 /** The timeout is long because npm unpacks a runtime while other tests are running. */
 export const TIMEOUT_MS = 600_000;
@@ -76,7 +76,7 @@ export async function serve(node: string, folder: string, command: string, ...ar
 }
 
 export interface Packed {
-  readonly filename: string;
+  readonly path: string;
   readonly size: number;
   readonly unpackedSize: number;
   readonly files: readonly { readonly path: string }[];
@@ -89,23 +89,71 @@ export function copyTree(to: string): void {
   cpSync(rootPath, to, { recursive: true, filter: (path) => !excluded.has(basename(path)) });
 }
 
-/** Installs with this tree's lockfile, so that npm finds the packages in its cache and new releases cannot affect the test. */
-export async function install(node: string, folder: string, ...args: string[]): Promise<void> {
+/** Creates a project with this tree's lockfile, so that npm finds the packages in its cache and new releases cannot affect the test. */
+export function createLockedProject(folder: string): void {
   cpSync(join(rootPath, 'package-lock.json'), join(folder, 'package-lock.json'));
   writeFileSync(join(folder, 'package.json'), '{}');
+}
+
+/** Installs into a new project, and fails if npm prints an unexpected warning. */
+export async function install(node: string, folder: string, ...args: string[]): Promise<void> {
+  createLockedProject(folder);
   const { stderr } = await run(node, folder, 'npm', 'install', ...args);
   // Some libraries ask for a newer Node than the one that only starts the pinned runtime, and some have install scripts.
   const expectedLine = /^(npm warn (EBADENGINE|deprecated|(allow|install)-scripts|skipping integrity check)|$)/i;
   expect(stderr.split('\n').filter((line) => !expectedLine.test(line))).toEqual([]);
 }
 
-/** Packs a copy of the tree, because packing rebuilds dist/. Without `isBuilding`, it packs the test run's shared build. */
-export async function pack({ isBuilding }: { isBuilding: boolean }): Promise<Packed> {
-  copyTree(pathTo('tree'));
-  symlinkSync(join(rootPath, 'node_modules'), pathTo('tree', 'node_modules'));
-  if (!isBuilding) await linkProgram(pathTo('tree', 'dist'), { hasPage: true });
-  const flags = isBuilding ? [] : ['--ignore-scripts'];
-  const { stdout } = await run(process.execPath, pathTo('tree'), 'npm', 'pack', '--json', '--silent', ...flags);
-  const [packed] = JSON.parse(stdout.slice(stdout.lastIndexOf('\n[') + 1)) as [Packed];
-  return packed;
+/** Returns a folder that lasts for the test run. If several files fill it at once, the first to finish wins. */
+async function sharedFolder(name: string, fill: (folder: string) => Promise<void>): Promise<string> {
+  const folder = join(buildFolder(), name);
+  if (existsSync(folder)) return folder;
+  const draft = mkdtempSync(`${folder}-`);
+  await fill(draft);
+  try {
+    renameSync(draft, folder);
+  } catch (error) {
+    if (!existsSync(folder)) throw error;
+  }
+  return folder;
+}
+
+/** Returns what `npm pack` makes of this tree with the test run's shared build. */
+export async function sharedArchive(): Promise<Packed> {
+  const folder = await sharedFolder('archive', async (draft) => {
+    copyTree(pathTo('tree'));
+    await linkProgram(pathTo('tree', 'dist'), { hasPage: true });
+    const flags = ['--json', '--silent', '--ignore-scripts', '--pack-destination', draft];
+    const { stdout } = await run(process.execPath, pathTo('tree'), 'npm', 'pack', ...flags);
+    writeFileSync(join(draft, 'packed.json'), stdout);
+  });
+  const [{ filename, ...packed }] = JSON.parse(readFileSync(join(folder, 'packed.json'), 'utf8'));
+  return { ...packed, path: join(folder, filename) };
+}
+
+/** The scope holds the addons of node-datachannel. */
+const OPTIONAL_PACKAGES = [...Object.keys(manifest.optionalDependencies), '@node-datachannel'];
+
+function copyPackages(from: string, to: string, optionalPackages: readonly string[]): void {
+  for (const name of ['quilt-swarm', '.bin/quilt-swarm', ...optionalPackages]) {
+    const path = join('node_modules', name);
+    if (existsSync(join(from, path))) cpSync(join(from, path), join(to, path), { recursive: true, verbatimSymlinks: true });
+  }
+}
+
+/**
+ * Gives `folder` a copy of what npm has installed from the archive on the system's Node, and returns the command. The copy has
+ * no dependencies but `optionalPackages`: the program and its types must work without the others, as in the program bundle.
+ */
+export async function copyInstallation(folder: string, optionalPackages = OPTIONAL_PACKAGES): Promise<string> {
+  const installation = await sharedFolder('installation', async (draft) => {
+    const project = pathTo('installation');
+    await install(olderNodePath ?? process.execPath, project, (await sharedArchive()).path);
+    const installed = readdirSync(join(project, 'node_modules'));
+    expect(installed).toEqual(expect.arrayContaining(['libp2p', 'fastify', 'ws', 'tar']));
+    expect(installed).not.toContain('vitest');
+    copyPackages(project, draft, OPTIONAL_PACKAGES);
+  });
+  copyPackages(installation, folder, optionalPackages);
+  return join(folder, 'node_modules', '.bin', 'quilt-swarm');
 }

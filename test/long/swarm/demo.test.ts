@@ -11,18 +11,11 @@ import { entryPaths } from '../../../node/app/entry-paths.ts';
 import { EXIT } from '../../../node/base/errors.ts';
 import { hasProcfs } from '../../../node/base/programs/process-status.ts';
 import { haveAllExited } from '../../support/leftover-processes.ts';
-import { install, pack, pathTo, TIMEOUT_MS } from '../../support/npm-package.ts';
+import { copyInstallation, pathTo, TIMEOUT_MS } from '../../support/npm-package.ts';
 import { until } from '../../support/until.ts';
 import { usePrograms } from '../../support/use-programs.ts';
 
 const WAIT_MS_MAX = 60_000;
-
-/** Returns the entry script of the installed package. */
-async function installPackage(): Promise<string> {
-  const { filename } = await pack({ isBuilding: false });
-  await install(process.execPath, pathTo('project'), pathTo('tree', filename));
-  return pathTo('project', 'node_modules', '.bin', 'quilt-swarm');
-}
 
 function startDemo(flags: readonly string[] = [], entry = entryPaths().node) {
   const folder = mkdtempSync(join(tmpdir(), 'quilt-demo-'));
@@ -48,7 +41,7 @@ describe('the demo', { timeout: TIMEOUT_MS }, () => {
     async (variant, context) => {
       const isInstalled = variant === 'the installed package';
       if (!isInstalled) usePrograms(context, 'ffmpeg');
-      const demo = isInstalled ? startDemo([], await installPackage()) : startDemo();
+      const demo = isInstalled ? startDemo([], await copyInstallation(pathTo('project'))) : startDemo();
       const [exitCode] = await demo.ended;
       const output = demo.stderr + demo.stdout;
       expect(exitCode, output).toBe(EXIT.pass);
