@@ -5,7 +5,7 @@ import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { needs } from '../../support/prerequisites.ts';
-import { createK6Harness, type K6Harness } from '../../support/swarm/k6-harness.ts';
+import { createK6Harness, type K6Harness, reasonsOf } from '../../support/swarm/k6-harness.ts';
 import { SWARM_TIMEOUT_MS } from '../../support/swarm/swarm-harness.ts';
 
 const k6 = needs('k6');
@@ -28,6 +28,8 @@ export default function () {
   sleep(1.5);
 }
 export const handleSummary = (data) => ({ 'handled.json': JSON.stringify(data), stdout: 'requests: ' + data.metrics.http_reqs.values.count });`;
+
+const RUN = ['run', '--no-usage-report', '-q'];
 
 const TIMED = /^(http_req_(?!failed)|\w+_duration|vus$|state$|noColor$)/;
 
@@ -54,15 +56,24 @@ describe.skipIf(k6.isMissing)(k6.title('a k6 script in a swarm'), { timeout: SWA
     return { summaries, requests: harness.server.paths.splice(0).sort() };
   }
 
-  async function expectSameResults(args: readonly string[], files: readonly string[], ...swarmArgs: string[]) {
+  async function resultsOfPlainK6(args: readonly string[], files: readonly string[]): Promise<unknown> {
     const { swarm, server } = harness;
     const env = { PATH: process.env.PATH, K6_AUTO_EXTENSION_RESOLUTION: 'false', ...environment };
-    const common = ['run', '--no-usage-report', '-q', ...args];
     server.paths.length = 0;
-    await new Promise((resolve) => execFile('k6', [...common, '--address=127.0.0.1:0'], { env, cwd: swarm.folder }, resolve));
+    await new Promise((resolve) => execFile('k6', [...RUN, ...args, '--address=127.0.0.1:0'], { env, cwd: swarm.folder }, resolve));
     expect(server.paths).not.toEqual([]);
-    const plain = takeResults(files);
-    const command = await swarm.run(...common, '--target', server.url, ...swarmArgs);
+    return takeResults(files);
+  }
+
+  async function expectSameRequestsOnTwoNodes(script: string): Promise<void> {
+    const plain = await resultsOfPlainK6([script], []);
+    const { summary } = await harness.runScenario(script, { nodes: 2 });
+    expect(takeResults([]), reasonsOf(summary)).toEqual(plain);
+  }
+
+  async function expectSameResults(args: readonly string[], files: readonly string[], ...swarmArgs: string[]) {
+    const plain = await resultsOfPlainK6(args, files);
+    const command = await harness.swarm.run(...RUN, ...args, '--target', harness.server.url, ...swarmArgs);
     expect(takeResults(files), command.err()).toEqual(plain);
     return command;
   }
@@ -102,18 +113,18 @@ describe.skipIf(k6.isMissing)(k6.title('a k6 script in a swarm'), { timeout: SWA
       exports.options = { scenarios: { a: users(1), b: users(3), c: { ...users(1), exec: 'default' } } };
       exports.default = exports.visit = () => (http.get('${harness.server.url}/' + __VU), sleep(1));`,
     );
-    await expectSameResults([script], [], '--nodes', '2');
+    await expectSameRequestsOnTwoNodes(script);
   });
 
   it('sends all arrivals of a scenario with fewer users than nodes', async () => {
     const scenario = "{ executor: 'constant-arrival-rate', rate: 2, duration: '1900ms', preAllocatedVUs: 1 }";
     const source = `export const options = { scenarios: { a: ${scenario}, b: ${scenario} } }; export default () => get('/');`;
-    await expectSameResults([harness.script('few.js', source)], [], '--nodes', '2');
+    await expectSameRequestsOnTwoNodes(harness.script('few.js', source));
   });
 
   it('does not fail for a status that a check expects', async () => {
     const script = harness.script('intended.js', "export default () => check(get('/unavailable'), { closed: (r) => r.status === 503 });");
-    const { summary } = await harness.run('run', script, '-i', '10', '--target', harness.server.url);
+    const { summary } = await harness.runScenario(script, { flags: ['-i', '10'] });
     expect(summary.verdict.reasons.filter(({ level }) => level === 'fail')).toEqual([]);
   });
 });

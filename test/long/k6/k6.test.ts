@@ -67,7 +67,7 @@ describe.skipIf(k6.isMissing)(k6.title('the k6 type'), { timeout: SWARM_TIMEOUT_
       ([selector, { thresholds = {} }]) => Object.entries(thresholds).map(([text, hasFailed]) => `${selector} ${text} ${!hasFailed}`),
     );
 
-    const { summary } = await harness.run('run', script, '--nodes', '3', '--target', server.url);
+    const { summary } = await harness.runScenario(script, { nodes: 3 });
     expect(plainPaths).toContain('/shared/travels/10');
     expect(server.paths.toSorted()).toEqual(plainPaths);
     const merged = summary.thresholds.map(({ selector, expression, state }) => `${selector} ${expression} ${state === 'pass'}`);
@@ -98,7 +98,7 @@ describe.skipIf(k6.isMissing)(k6.title('the k6 type'), { timeout: SWARM_TIMEOUT_
         exec.test.abort('enough');
       }`,
     );
-    const { code, summary } = await harness.run('run', script, '--nodes', '2', '--target', harness.server.url);
+    const { code, summary } = await harness.runScenario(script, { nodes: 2 });
     expect(code).toBe(108);
     expect(reasonsOf(summary)).toContain('test aborted: enough');
     expect(summary.errors.targetTotal).toBe(0);

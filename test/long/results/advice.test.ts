@@ -2,19 +2,17 @@
 // and a target that is broken in another way must fail in every group.
 
 import { once } from 'node:events';
-import { writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { parse, stringify } from 'yaml';
-import type { Summary } from '../../../node/results/schemas/summary-types.ts';
+import { limitConcurrency } from '../../../node/base/concurrency-limit.ts';
 import type { Declaration } from '../../../node/results/verdict/facts.ts';
 import { startTarget, type Target } from '../../../node/target/target.ts';
 import { needs } from '../../support/prerequisites.ts';
 import { expectPassed } from '../../support/results/verdicts.ts';
-import { BUILD_MS_MAX } from '../../support/shared-build.ts';
-import { createSwarmHarness, SWARM_TIMEOUT_MS, type SwarmHarness } from '../../support/swarm/swarm-harness.ts';
+import { runScenario } from '../../support/swarm/run-scenario.ts';
+import { SWARM_TIMEOUT_MS } from '../../support/swarm/swarm-harness.ts';
 
 const k6 = needs('k6');
 type Stage = 'first' | 'same' | 'broken';
@@ -44,19 +42,22 @@ const server = createServer(({ url = '' }, response) => {
     }, POLL_MS).unref();
 });
 
-let harness: SwarmHarness;
 let origin: string;
+let answering: Target;
 let hangingUp: Target;
 let rejecting: Target;
 beforeAll(async () => {
-  harness = await createSwarmHarness();
-  [hangingUp, rejecting] = await Promise.all([startTarget({ sipDropAfterMs: 4000 }), startTarget({ sipRejectRate: 1 })]);
+  [answering, hangingUp, rejecting] = await Promise.all([
+    startTarget(),
+    startTarget({ sipDropAfterMs: 4000 }),
+    startTarget({ sipRejectRate: 1 }),
+  ]);
   await once(server.listen(0, '127.0.0.1'), 'listening');
   origin = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-}, BUILD_MS_MAX);
+});
 afterAll(async () => {
   server.close().closeAllConnections();
-  await Promise.all([harness.close(), hangingUp.stop(), rejecting.stop()]);
+  await Promise.all([answering.stop(), hangingUp.stop(), rejecting.stop()]);
 });
 
 /** Returns the file of a stage. `pasted` gives the printed lines for one place. */
@@ -64,18 +65,16 @@ type FileOf = (stage: Stage, pasted: (under: string) => string) => string;
 
 /** Returns the advice of the first run, and the summary of the broken target with that advice. */
 async function applyAdvice(name: string, fileOf: FileOf) {
-  const run = async (stage: Stage, advice: readonly Declaration[]) => {
+  const isScript = name.endsWith('.js');
+  // Preparing a script would block the other run.
+  const limit = limitConcurrency(isScript ? 1 : 2);
+  const run = (stage: Stage, advice: readonly Declaration[]) => {
     const unused = new Set(advice);
     const pasted = (under: string): string =>
       advice.flatMap((each) => (each.under === under && unused.delete(each) ? each.line : [])).join('\n');
-    const file = `${stage}-${name}`;
-    writeFileSync(join(harness.folder, file), fileOf(stage, pasted));
+    const files = { [name]: fileOf(stage, pasted) };
     expect([...unused]).toEqual([]);
-    const flags = name.endsWith('.js') ? ['--target', origin] : [];
-    const { code, out, err } = await harness.run('run', file, '--json', ...flags);
-    expect(out(), err()).toContain('"verdict"');
-    const summary = JSON.parse(out()) as Summary;
-    return { code, json: out(), summary };
+    return limit(() => runScenario(name, { files, flags: isScript ? ['--target', origin] : [] }));
   };
   const advice = (await run('first', [])).summary.verdict.declarations ?? [];
   const [same, broken] = await Promise.all([run('same', advice), run('broken', advice)]);
@@ -103,7 +102,7 @@ const k6ScriptOf = (requests: readonly string[], thresholds = ''): string => `
 const k6RequestOf = (stage: Stage, name: string, params = ''): string =>
   `http.get('${origin}/${stage}/${name}/k6', { tags: { name: '${name}' }, ${params} });`;
 
-describe.concurrent('the printed advice', { timeout: 2 * SWARM_TIMEOUT_MS }, () => {
+describe('the printed advice', { timeout: 2 * SWARM_TIMEOUT_MS }, () => {
   it('fits the requests and calls of a scenario', async () => {
     const { lines, failures } = await applyAdvice('scenario.yaml', (stage, pasted) => {
       const http = (group: string, load: object, names: string[]) => {
@@ -126,7 +125,7 @@ describe.concurrent('the printed advice', { timeout: 2 * SWARM_TIMEOUT_MS }, () 
         polling: http('polling', users(2, stage === 'broken' ? 20 : 13), ['poll']),
         leaving: http('leaving', users(2, 7), ['idle']),
         dropped: sip(stage === 'broken' ? rejecting : hangingUp, users(2, 10)),
-        muted: sip(stage === 'broken' ? rejecting : harness.target, users(2, 7), {
+        muted: sip(stage === 'broken' ? rejecting : answering, users(2, 7), {
           media: { firstPacketTimeout: '2s' },
           do: [{ mute: '1m' }],
         }),
@@ -156,7 +155,6 @@ describe.concurrent('the printed advice', { timeout: 2 * SWARM_TIMEOUT_MS }, () 
   });
 });
 
-// These runs are short, and starting all of them at once can starve their nodes on two cores.
 describe.skipIf(k6.isMissing)(k6.title('the printed advice for k6'), { timeout: 2 * SWARM_TIMEOUT_MS }, () => {
   it('expects a status in a script', async () => {
     const { lines, failures } = await applyAdvice('status.js', (stage, pasted) =>

@@ -14,6 +14,7 @@ import { thinRuntimeEnvironment } from '../../support/clouds/thin-runtime.ts';
 import { needs } from '../../support/prerequisites.ts';
 import { openFauxqsHarness, type S3Harness } from '../../support/results/store-harnesses.ts';
 import { exitCodeOverBudget } from '../../support/results/verdicts.ts';
+import { runInProcess } from '../../support/run-command.ts';
 import { builtProgram } from '../../support/shared-build.ts';
 
 const curl = needs('curl');
@@ -29,12 +30,13 @@ describe.skipIf(curl.isMissing).each(['seed', 'launch'])(
     let delayMs = 10;
     const target = createServer((_request, response) => setTimeout(() => response.end(), delayMs));
     let s3: S3Harness;
+    let storeVariables: Record<string, string>;
     let env: NodeJS.ProcessEnv;
     let store: string;
     let first: Summary;
     let second: Summary;
 
-    function quilt(commandLine: string) {
+    function runProgram(commandLine: string) {
       const { promise, resolve } = Promise.withResolvers<{ code: unknown; out: string; text: string }>();
       const { stdout } = execFile(
         process.execPath,
@@ -45,11 +47,16 @@ describe.skipIf(curl.isMissing).each(['seed', 'launch'])(
       return Object.assign(promise, { stdout: stdout! });
     }
 
+    async function quilt(commandLine: string) {
+      const { status, stdout, stderr } = await runInProcess(commandLine.split(' '), { cwd: s3.folder, env: storeVariables });
+      return { code: status, out: stdout, text: stdout + stderr };
+    }
+
     async function runWithSeed(flags: string) {
       const common = `--listen /ip4/127.0.0.1/tcp/0 --artifacts ${store}`;
-      const seed = quilt(`seed --scenario s.yaml ${common} ${flags}`);
+      const seed = runProgram(`seed --scenario s.yaml ${common} ${flags}`);
       const [ticket] = await once(seed.stdout, 'data');
-      await quilt(`join ${String(ticket).trim()} --workers 1 ${common}`);
+      await runProgram(`join ${String(ticket).trim()} ${common}`);
       return seed;
     }
 
@@ -57,11 +64,7 @@ describe.skipIf(curl.isMissing).each(['seed', 'launch'])(
       s3 = await openFauxqsHarness();
       store = `s3://${s3.bucket}/team/shop`;
       const { accessKeyId, secretAccessKey } = await s3.client.config.credentials();
-      env = {
-        ...thinRuntimeEnvironment({ AWS_ACCESS_KEY_ID: accessKeyId, AWS_SECRET_ACCESS_KEY: secretAccessKey }),
-        PATH: process.env.PATH,
-        QUILT_SYSTEM_PATH: process.env.QUILT_SYSTEM_PATH,
-        NODE_COMPILE_CACHE: process.env.NODE_COMPILE_CACHE,
+      storeVariables = {
         HOME: s3.folder,
         AWS_ENDPOINT_URL_S3: s3.url,
         AWS_ACCESS_KEY_ID: accessKeyId,
@@ -70,9 +73,16 @@ describe.skipIf(curl.isMissing).each(['seed', 'launch'])(
         AWS_EC2_METADATA_DISABLED: 'true',
         QUILT_BASELINES: store,
       };
+      env = {
+        ...thinRuntimeEnvironment({ AWS_ACCESS_KEY_ID: accessKeyId, AWS_SECRET_ACCESS_KEY: secretAccessKey }),
+        PATH: process.env.PATH,
+        QUILT_SYSTEM_PATH: process.env.QUILT_SYSTEM_PATH,
+        NODE_COMPILE_CACHE: process.env.NODE_COMPILE_CACHE,
+        ...storeVariables,
+      };
       await once(target.listen(0, '127.0.0.1'), 'listening');
       const { port } = target.address() as AddressInfo;
-      first = JSON.parse((await quilt(`run http://127.0.0.1:${port}/ --rate 20 --for 4s --json --artifacts ${store}`)).out);
+      first = JSON.parse((await runProgram(`run http://127.0.0.1:${port}/ --rate 20 --for 4s --json --artifacts ${store}`)).out);
       writeFileSync(join(s3.folder, 's.yaml'), readFileSync(join(s3.folder, 'runs/latest/scenario.yaml')));
     }, SLOW_MS);
 
@@ -94,7 +104,7 @@ describe.skipIf(curl.isMissing).each(['seed', 'launch'])(
       const flags = '--baseline main --max-worse 10% --json';
       const { code, out, text } = await (command === 'seed'
         ? runWithSeed(flags)
-        : quilt(`launch s.yaml --on local:eu:c1=1 --artifacts ${store} ${flags}`));
+        : runProgram(`launch s.yaml --on local:eu:c1=1 --artifacts ${store} ${flags}`));
       expect(text).toContain('compared with baseline main');
       expect(text).not.toContain('no per-window data');
       expect(code).toBe(exitCodeOverBudget([JSON.stringify(first), out], text));
@@ -105,7 +115,7 @@ describe.skipIf(curl.isMissing).each(['seed', 'launch'])(
       const address = `${store}#${second.run.runId}`;
       const examples = JSON.parse((await quilt(`examples ${address} --json`)).out);
       expect(examples).toContainEqual(expect.objectContaining({ reason: expect.objectContaining({ kind: 'slow' }) }));
-      await quilt(`report ${address} --out html=second.html`);
+      await runProgram(`report ${address} --out html=second.html`);
       expect(readFileSync(join(s3.folder, 'second.html'), 'utf8')).toContain(examples[0].id);
     });
 
@@ -113,7 +123,7 @@ describe.skipIf(curl.isMissing).each(['seed', 'launch'])(
       expect(await quilt(`compare --baseline main ${store}#${second.run.runId}`)).toMatchObject(outcome(0, `run ${first.run.runId}`));
       expect(await quilt('baseline remove main')).toMatchObject(outcome(0, 'removed'));
       const commandLine = command === 'seed' ? 'seed --scenario s.yaml' : 'launch s.yaml --on local:eu:c1=1';
-      expect(await quilt(`${commandLine} --baseline main`)).toMatchObject({ ...outcome(104, 'no baseline main'), out: '' });
+      expect(await runProgram(`${commandLine} --baseline main`)).toMatchObject({ ...outcome(104, 'no baseline main'), out: '' });
     });
 
     it("has both runs in its trend, whose gate fails without the newest run's summary", async () => {

@@ -11,6 +11,7 @@ import { afterAll, expect, it, onTestFinished } from 'vitest';
 import { baselineText } from '../../../node/app/history/compared-run.ts';
 import { syntheticRun } from '../../../tools/bench/results/regression-power/synthetic-run.ts';
 import { exitCodeOverBudget, readSummaryText } from '../../support/results/verdicts.ts';
+import { runInProcess } from '../../support/run-command.ts';
 import { builtProgram } from '../../support/shared-build.ts';
 
 const program = await builtProgram();
@@ -18,12 +19,18 @@ const SLOW = { timeout: 180_000 };
 const cwd = mkdtempSync(join(tmpdir(), 'quilt-baselines-'));
 afterAll(() => rmSync(cwd, { recursive: true }));
 
-const quilt = (commandLine: string): Promise<{ code: unknown; text: string }> =>
+const runProgram = (commandLine: string): Promise<{ code: unknown; text: string }> =>
   new Promise((resolve) => {
     execFile(process.execPath, [program, ...commandLine.split(' ')], { cwd }, (error, out, err) =>
       resolve({ code: error?.code ?? 0, text: out + err }),
     );
   });
+
+async function quilt(commandLine: string): Promise<{ code: number; text: string }> {
+  const { status, stdout, stderr } = await runInProcess(commandLine.split(' '), { cwd });
+  return { code: status, text: stdout + stderr };
+}
+
 const outcome = (code: number, text: string) => ({ code, text: expect.stringContaining(text) });
 
 const good = syntheticRun({ seed: 1, seconds: 60 });
@@ -59,17 +66,17 @@ it('compares a run with the baseline next to its scenario', SLOW, async () => {
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   onTestFinished(() => void server.close());
   mkdirSync(join(cwd, 'load'));
-  await quilt(`run http://127.0.0.1:${(server.address() as AddressInfo).port}/ --rate 20 --for 11s --quiet`);
+  await runProgram(`run http://127.0.0.1:${(server.address() as AddressInfo).port}/ --rate 20 --for 11s --quiet`);
   writeFileSync(join(cwd, 'load/s.yaml'), readFileSync(join(cwd, 'runs/latest/scenario.yaml')));
-  expect(await quilt('run load/s.yaml --baseline quick')).toEqual(outcome(104, 'no baseline quick in load/baselines'));
-  await quilt('baseline save quick --force --baselines load/baselines');
+  expect(await runProgram('run load/s.yaml --baseline quick')).toEqual(outcome(104, 'no baseline quick in load/baselines'));
+  await runProgram('baseline save quick --force --baselines load/baselines');
   const baseline = readSummaryText(join(cwd, 'runs/latest'));
   delayMs = 300;
-  const { code, text } = await quilt('run load/s.yaml --quiet --baseline quick --max-worse 10%');
+  const { code, text } = await runProgram('run load/s.yaml --quiet --baseline quick --max-worse 10%');
   expect(text).toContain('compared with baseline quick');
   expect(text).not.toContain('based on counts only');
   expect(code).toBe(exitCodeOverBudget([baseline, readSummaryText(join(cwd, 'runs/latest'))], text));
-  expect(await quilt('report')).toEqual(outcome(0, `exit ${code}`));
+  expect(await runProgram('report')).toEqual(outcome(0, `exit ${code}`));
   expect(readFileSync(join(cwd, 'runs/latest/report.html'), 'utf8')).toContain(`Exit code ${code}.`);
   await quilt('baseline save slow --force');
   expect(existsSync(join(cwd, 'load/baselines/slow.json'))).toBe(true);

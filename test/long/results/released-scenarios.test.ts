@@ -16,6 +16,7 @@ import { needFor, needs, type Prerequisite } from '../../support/prerequisites.t
 import { expectPassed } from '../../support/results/verdicts.ts';
 import { type AudioService, startAudioService } from '../../support/sip/audio-service.ts';
 import { startRequestLog } from '../../support/swarm/k6-harness.ts';
+import { runScenario } from '../../support/swarm/run-scenario.ts';
 import { createSwarmHarness, SWARM_TIMEOUT_MS, type SwarmHarness } from '../../support/swarm/swarm-harness.ts';
 import { until } from '../../support/until.ts';
 
@@ -50,7 +51,8 @@ interface Row {
   /** Relative to test/golden. */
   readonly file: string;
   readonly need?: Prerequisite;
-  readonly nodes?: number;
+  /** Runs the file with this many nodes in the test process, instead of with the built program. */
+  readonly nodesInProcess?: number;
   readonly targetOptions?: Partial<TargetOptions>;
   readonly flags: (servers: Servers) => string[];
   /** Returns what the servers saw, which must equal `expected`. */
@@ -68,7 +70,7 @@ function served(target: Target, route: string): number {
   return byStatus.reduce((sum, [status, count]) => sum + (status.startsWith('2') ? count : 0), 0);
 }
 
-/** Long rows come first. Each row costs at least five seconds of CPU time. */
+/** Long rows come first. The files of a release always use the built program. */
 const ROWS: readonly Row[] = [
   {
     file: 'released/2615698b/run/scenario.yaml',
@@ -90,25 +92,28 @@ const ROWS: readonly Row[] = [
   },
   {
     file: 'upgrade/declined-video.yaml',
+    nodesInProcess: 1,
     flags: ({ audio }) => variables({ service: audio.address }),
     traffic: ({ audio }) => audio.calls(),
     expected: Array(2).fill({ offered: ['audio', 'video'], audioPackets: atLeast(250), hasHungUp: true }),
   },
   {
     file: 'upgrade/muted-room.yaml',
+    nodesInProcess: 1,
     flags: ({ audio }) => variables({ service: audio.address }),
     traffic: ({ audio }) => audio.calls(),
     expected: Array(3).fill({ offered: ['audio'], audioPackets: atLeast(250), hasHungUp: true }),
   },
   {
     file: 'upgrade/rare-404.yaml',
+    nodesInProcess: 1,
     flags: ({ shop }) => variables({ service: shop.url }),
     traffic: ({ shop }) => shop.responses,
     expected: { 200: atLeast(200), 404: atLeast(1) },
   },
   {
     file: 'upgrade/calls-active.yaml',
-    nodes: 2,
+    nodesInProcess: 2,
     flags: ({ audio }) => variables({ service: audio.address }),
     traffic: ({ audio }) => audio.calls(),
     expected: Array(8).fill({ offered: ['audio'], audioPackets: atLeast(125), hasHungUp: true }),
@@ -142,12 +147,14 @@ const ROWS: readonly Row[] = [
   },
   {
     file: 'upgrade/shedding.yaml',
+    nodesInProcess: 1,
     flags: ({ shop }) => variables({ service: shop.url }),
     traffic: ({ shop }) => shop.responses,
     expected: { 200: atLeast(30), 503: atLeast(10) },
   },
   {
     file: 'upgrade/shedding.js',
+    nodesInProcess: 1,
     need: k6,
     flags: ({ shop }) => [...variables({ SERVICE: shop.url }), '--target', shop.url],
     traffic: ({ shop }) => shop.responses,
@@ -170,12 +177,18 @@ beforeAll(async () => {
 }, SWARM_TIMEOUT_MS);
 afterAll(() => harness.close());
 
-let runCount = 0;
-const startRun = (args: readonly string[], nodes = 1) =>
-  harness.start('run', ...args, '--nodes', String(nodes), '--run-folder', `runs-${++runCount}`, '--json');
+async function expectFilePasses(path: string, flags: readonly string[], nodesInProcess: number | undefined): Promise<void> {
+  if (nodesInProcess === undefined) {
+    const { code, out, err } = await harness.run('run', path, ...flags, '--json');
+    expectPassed(code, out(), err());
+  } else {
+    const { code, json } = await runScenario(path, { flags, nodes: nodesInProcess });
+    expectPassed(code, json);
+  }
+}
 
 describe('a healthy test of an earlier release', { timeout: 2 * SWARM_TIMEOUT_MS }, () => {
-  for (const { file, need = needFor(''), nodes, targetOptions, flags, traffic, expected } of ROWS) {
+  for (const { file, need = needFor(''), nodesInProcess, targetOptions, flags, traffic, expected } of ROWS) {
     it.skipIf(need.isMissing)(need.title(`passes: ${file}`), async (context) => {
       const [target, web, shop, audio] = await Promise.all([
         startTarget(targetOptions),
@@ -185,8 +198,7 @@ describe('a healthy test of an earlier release', { timeout: 2 * SWARM_TIMEOUT_MS
       ]);
       context.onTestFinished(async () => void (await Promise.all([target.stop(), web.close(), shop.close(), audio.close()])));
       const servers = { target, web, shop, audio };
-      const run = startRun([join(GOLDEN_FOLDER, file), ...flags(servers)], nodes);
-      expectPassed(await run.ended, run.out(), run.err());
+      await expectFilePasses(join(GOLDEN_FOLDER, file), flags(servers), nodesInProcess);
       expect(traffic(servers)).toEqual(expected);
     });
   }
@@ -196,7 +208,7 @@ it('stops a run without a terminal on SIGHUP with QUILT_ON_HANGUP=stop', { timeo
   const web = await startRequestLog();
   onTestFinished(web.close);
   harness.environment.QUILT_ON_HANGUP = 'stop';
-  const run = startRun([`${web.url}/`, '--rate', '5', '--for', '10m']);
+  const run = harness.start('run', `${web.url}/`, '--rate', '5', '--for', '10m', '--json');
   await until('the load has begun', () => web.paths.length > 0, SWARM_TIMEOUT_MS);
   run.child.kill('SIGHUP');
   expect(await run.ended, run.err()).toBe(EXIT.stoppedByOperator);
