@@ -1,5 +1,5 @@
-// Runs scripts with the built program and without a scenario file: the starter, a swarm with setup, failing scripts, and the
-// shipped examples against a token stream, a gRPC server and an MQTT broker.
+// Runs scripts without a scenario file: the starter, a swarm with setup, failing scripts, and the shipped examples against a
+// token stream, a gRPC server and an MQTT broker.
 
 import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
@@ -13,7 +13,8 @@ import protobuf from 'protobufjs';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import type { Summary } from '../../../node/results/schemas/summary-types.ts';
 import { startTarget } from '../../../node/target/target.ts';
-import { reasonsBesidesTaint } from '../../support/results/verdicts.ts';
+import { exitCodeFor, readSummaryText, reasonsBesidesTaint } from '../../support/results/verdicts.ts';
+import { runScenario } from '../../support/swarm/run-scenario.ts';
 import { createSwarmHarness, SWARM_TIMEOUT_MS, type SwarmHarness } from '../../support/swarm/swarm-harness.ts';
 import { startRecordingServer } from '../../support/web/script-harness.ts';
 
@@ -24,39 +25,54 @@ beforeAll(async () => {
 afterAll(() => harness.close());
 
 const exampleOf = (name: string): string => fileURLToPath(new URL(`../../../scenarios/scripts/${name}`, import.meta.url));
-const SHORT = ['--users', '2', '--for', '1s'];
+/** The duration shortens a script's ramp. The run ends sooner, when both users have done their iterations. */
+const TWO_USERS = ['--users', '2', '--for', '15s'];
 
 function written(name: string, source: string): string {
   writeFileSync(join(harness.folder, name), source);
   return name;
 }
 
-async function run(file: string, target: string, ...flags: string[]) {
-  const { code, out, err } = await harness.run('run', file, '--target', target, ...flags);
-  expect(code, err()).not.toBe(104);
-  const summary: Summary = JSON.parse(readFileSync(join(harness.runFolder(), 'summary.json'), 'utf8'));
+/** Writes a script that runs another one with a fixed number of iterations for each user. */
+function repeated(path: string, repeat: number): string {
+  const source = `import iterate, { options as original } from ${JSON.stringify(path)};
+    export const options = { ...original, repeat: ${repeat} };
+    export default iterate;`;
+  return written('repeated.ts', source);
+}
+
+/** Asserts that the whole load ran, and returns the parts of the summary that the tests compare. */
+function resultOf(code: number, json: string, output = '') {
+  const summary: Summary = JSON.parse(json);
   const { verdict, requests, errors, thresholds } = summary;
-  // A busy machine may delay part of the load of these short runs.
-  const isRelevant = ({ code }: { code: string }): boolean => !/tainted|load-short|load-missing/.test(code);
+  const messages = verdict.reasons.map(({ message }) => message).join('\n');
+  const failures = reasonsBesidesTaint(summary, output).map(({ code }) => code);
+  expect(verdict.reasons.filter(({ code }) => /load-(short|missing)/.test(code))).toEqual([]);
   return {
-    code,
-    text: out() + err(),
-    failures: reasonsBesidesTaint(summary, err())
-      .filter(isRelevant)
-      .map(({ code }) => code),
-    messages: verdict.reasons
-      .filter(isRelevant)
-      .map(({ message }) => message)
-      .join('\n'),
+    expectExit: (expected: number) => expect(code, messages).toBe(exitCodeFor(json, expected, failures, output)),
+    text: output,
+    failures,
+    messages,
     rows: Object.fromEntries((requests?.rows ?? []).map(({ name, count, failed }) => [name, { count, failed }])),
     causes: errors.causes.map(({ side, cause }) => `${side} ${cause}`).sort(),
     thresholds: Object.fromEntries(thresholds.map(({ selector, observed }) => [selector, observed])),
   };
 }
 
+async function runProgram(file: string, target: string, ...flags: string[]) {
+  const { code, out, err } = await harness.run('run', file, '--target', target, ...flags);
+  expect(code, err()).not.toBe(104);
+  return resultOf(code, readSummaryText(harness.runFolder()), out() + err());
+}
+
+async function run(file: string, target: string, ...flags: string[]) {
+  const { code, json } = await runScenario(join(harness.folder, file), { flags: ['--target', target, ...flags] });
+  return resultOf(code, json);
+}
+
 test('the starter runs against the test target', async () => {
   expect((await harness.run('new', '--type', 'script')).out()).toContain('wrote test.ts');
-  const { causes, thresholds } = await run('test.ts', harness.target.url, ...SHORT);
+  const { causes, thresholds } = await runProgram(repeated('./test.ts', 2), harness.target.url, ...TWO_USERS);
   expect([causes, thresholds.logins, thresholds.checks]).toEqual([[], 2, 1]);
 });
 
@@ -70,7 +86,7 @@ test('two nodes share the iterations and one setup, whose secret is masked', asy
       console.log('using', ticket);
       await user.fetch(\`/work/\${user.iteration}\`, { query: { ticket, build: user.vars.build } });
     }`;
-  const { failures, messages, rows, text } = await run(written('shared.js', source), server.url, '--nodes', '2', '-e', 'build=7');
+  const { failures, messages, rows, text } = await runProgram(written('shared.js', source), server.url, '--nodes', '2', '-e', 'build=7');
   const work = [...Array(40).keys()].map((iteration) => `/work/${iteration}?ticket=opaque-4711&build=7`);
   expect([server.urls()[0], server.urls().slice(1, -1).sort(), server.urls().at(-1)]).toEqual([
     '/setup',
@@ -89,8 +105,9 @@ test('exceptions that nothing catches fail the run at their lines', async () => 
       void Promise.reject(new Error('not awaited'));
       await user.fetch('/');
     }`;
-  const { code, failures, messages, causes } = await run(written('uncaught.ts', source), harness.target.url);
-  expect([code, failures, causes]).toEqual([107, ['script-error'], [3, 4].map((line) => `generator script-error:uncaught.ts:${line}`)]);
+  const { expectExit, failures, messages, causes } = await runProgram(written('uncaught.ts', source), harness.target.url);
+  expectExit(107);
+  expect([failures, causes]).toEqual([['script-error'], [3, 4].map((line) => `generator script-error:uncaught.ts:${line}`)]);
   expect(messages).toMatch(/2 errors in the script, not in the target: uncaught\.ts:3:\d+: Error: in a timer; uncaught\.ts:4/);
   const single = await harness.run('run', 'uncaught.ts', '--target', harness.target.url, '--once');
   expect([single.code, single.out()]).toEqual([99, expect.stringContaining('generator error script-error:uncaught.ts:3')]);
@@ -100,8 +117,9 @@ test("an exception after an error page leaves the verdict to the target's failur
   const server = await startRecordingServer((_, response) => response.writeHead(500).end('{}'));
   const source = `export const options = { repeat: 3, retryDelay: '1ms', load: { endpoints: 2 } };
     export default async (user) => (await user.fetch('/items')).json().items.length;`;
-  const { code, messages, causes } = await run(written('page.js', source), server.url);
-  expect([code, causes]).toEqual([99, ['target status-500']]);
+  const { expectExit, messages, causes } = await run(written('page.js', source), server.url);
+  expectExit(99);
+  expect(causes).toEqual(['target status-500']);
   expect(messages).toContain('6 exceptions at page.js:2 followed a failure of the target');
 });
 
@@ -110,16 +128,18 @@ test('a CommonJS script has its options and its setup', async () => {
   const source = `module.exports = (user) => user.fetch('/work');
     module.exports.options = { repeat: 1, load: { endpoints: 1 }, thresholds: { http_reqs: 'count>5' } };
     module.exports.setup = async (user) => void (await user.fetch('/setup'));`;
-  const { code, thresholds } = await run(written('common.cjs', source), server.url);
-  expect([code, thresholds, server.urls()]).toEqual([99, { http_reqs: 1 }, ['/setup', '/work']]);
+  const { expectExit, thresholds } = await run(written('common.cjs', source), server.url);
+  expectExit(99);
+  expect([thresholds, server.urls()]).toEqual([{ http_reqs: 1 }, ['/setup', '/work']]);
 });
 
 test('a script that measures nothing does not pass', async () => {
   const server = await startRecordingServer((_, response) => response.writeHead(503).end());
   const source = `export const options = { repeat: 2, load: { endpoints: 1 } };
     export default async (user) => (await fetch(user.targets.service)).text();`;
-  const { code, messages } = await run(written('global.js', source), server.url);
-  expect([code, messages]).toEqual([107, expect.stringContaining('the script of group users recorded no request, check or metric')]);
+  const { expectExit, messages } = await run(written('global.js', source), server.url);
+  expectExit(107);
+  expect(messages).toContain('the script of group users recorded no request, check or metric');
   expect(messages).toContain('2 requests used the global fetch');
 });
 
@@ -129,7 +149,7 @@ test('the LLM example times the first token, not the first event', async () => {
     response.writeHead(200, { 'content-type': 'text/event-stream' }).write(eventOf({ role: 'assistant' }));
     setTimeout(() => response.end(`${eventOf({ content: 'a' })}${eventOf({ content: 'b' })}data: [DONE]\n\n`), 100);
   });
-  const { causes, thresholds } = await run(exampleOf('llm-stream.ts'), server.url, ...SHORT, '-e', 'pause=10ms');
+  const { causes, thresholds } = await run(repeated(exampleOf('llm-stream.ts'), 3), server.url, ...TWO_USERS, '-e', 'pause=10ms');
   expect([causes, thresholds.answer_complete]).toEqual([[], 1]);
   expect(thresholds['time_to_first_token{prompt:short}']).toBeGreaterThan(95);
   expect(new Set(server.requests.map(({ body }) => JSON.parse(String(body)).messages[0].content)).size).toBe(server.requests.length);
@@ -150,8 +170,9 @@ test('the gRPC recipe counts what the server served and refused', async () => {
     server.bindAsync('127.0.0.1:0', ServerCredentials.createInsecure(), (_, bound) => resolve(bound)),
   );
   onTestFinished(() => server.forceShutdown());
-  const { code, rows, causes } = await run(exampleOf('grpc.ts'), `127.0.0.1:${port}`, ...SHORT);
-  expect([code, rows.SayHello, causes]).toEqual([99, served, ['target code-8']]);
+  const { expectExit, rows, causes } = await runProgram(repeated(exampleOf('grpc.ts'), 1), `127.0.0.1:${port}`, ...TWO_USERS);
+  expectExit(99);
+  expect([rows.SayHello, causes]).toEqual([served, ['target code-8']]);
   expect(served.count).toBeGreaterThan(served.failed);
 });
 
@@ -162,7 +183,7 @@ test('the MQTT recipe times round trips through a broker, and reports a missing 
   const server = createServer(broker.handle);
   await once(server.listen(0, '127.0.0.1'), 'listening');
   const url = `mqtt://127.0.0.1:${(server.address() as AddressInfo).port}`;
-  const { rows, causes } = await run(exampleOf('mqtt.ts'), url, ...SHORT);
+  const { rows, causes } = await run(repeated(exampleOf('mqtt.ts'), 2), url, ...TWO_USERS);
   expect([rows.connect, rows['round trip'], causes]).toEqual([{ count: 2, failed: 0 }, { count: published, failed: 0 }, []]);
   broker.close();
   await once(server.close(), 'close');
