@@ -4,7 +4,7 @@
 // is in openstack-project.ts, and test/compliance/cloud-openstack-real.test.ts documents where a real OpenStack
 // differs.
 
-import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
+import { createServer, type IncomingMessage, type RequestListener, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import {
   type FakeFloating,
@@ -46,6 +46,7 @@ export class FakeOpenStack {
   readonly bodies: Json[] = [];
   callsLeft = Number.POSITIVE_INFINITY;
   url = '';
+  readonly listener: RequestListener = (request, response) => void serve(this, request, response);
   logins = 0;
   close: () => Promise<void> = async () => {};
   readonly #tokens = new Map<string, number>();
@@ -375,7 +376,7 @@ async function serve(fake: FakeOpenStack, request: IncomingMessage, response: Se
 
 export async function startFakeOpenStack(kind: OpenStackVariant): Promise<FakeOpenStack> {
   const fake = new FakeOpenStack(kind);
-  const server = createServer((request, response) => void serve(fake, request, response));
+  const server = createServer(fake.listener);
   await new Promise<void>((listening) => server.listen(0, '127.0.0.1', listening));
   fake.url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
   fake.close = () =>
