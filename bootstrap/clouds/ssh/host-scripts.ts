@@ -25,18 +25,13 @@ export const instanceFolderName = ({ runId, orderId }: Pick<SshInstanceTags, 'ru
 
 /**
  * Shared shell functions. They read fields 3, 5 and 22 of stat (proc(5)), counted after the parenthesized name, which
- * may contain any character. A zombie counts as dead.
+ * may contain any character. A zombie counts as dead. `inGroup` searches with grep, because the shell's `read` makes a
+ * system call for every byte.
  */
 const SHELL_PRELUDE = `reply() { echo "${OUTPUT_PREFIX}$*"; }
 read -r boot </proc/sys/kernel/random/boot_id
 ticks() { line=; { read -r line <"/proc/$1/stat"; } 2>/dev/null; set -- \${line##*) }; [ "\${1:-Z}" = Z ] || echo "\${20}"; }
-inGroup() {
-  for stat in /proc/[0-9]*/stat; do
-    line=; { read -r line <"$stat"; } 2>/dev/null; set -- "$group" \${line##*) }
-    [ "\${2:-Z}" != Z ] && [ "$4" = "$1" ] && return 0
-  done
-  return 1
-}
+inGroup() { LC_ALL=C grep -qs ") [^Z] [0-9]* $group [^)]*\\$" /proc/[0-9]*/stat; }
 isAlive() {
   group=; start=; then=
   { read -r group start then <"$1/process"; } 2>/dev/null
@@ -258,7 +253,7 @@ export const CLOCK_SCRIPT = `echo "${OUTPUT_PREFIX}$(date +%s)"\n`;
 
 /** The script prints `missing NAME` for each prerequisite that the host lacks. */
 export const prerequisitesScript = (folder: string): string => `main() {
-  for name in flock setsid sha256sum tar env id; do command -v "$name" >/dev/null || echo "${OUTPUT_PREFIX}missing $name"; done
+  for name in flock setsid sha256sum tar env id grep; do command -v "$name" >/dev/null || echo "${OUTPUT_PREFIX}missing $name"; done
   command -v curl >/dev/null || command -v wget >/dev/null || echo "${OUTPUT_PREFIX}missing curl"
   [ -r /proc/sys/kernel/random/boot_id ] || echo "${OUTPUT_PREFIX}missing /proc"
   ${openFolder(folder)}
