@@ -2,11 +2,13 @@
 // given ports as SIP. Malformed packets and expert info at warning or error level count as findings.
 
 import { execFile, spawnSync } from 'node:child_process';
-import { mkdtempSync } from 'node:fs';
+import { createSocket } from 'node:dgram';
+import { existsSync, mkdtempSync, readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { startDaemon, whenReady } from '../../../tools/lab/daemon.ts';
+import { until } from '../until.ts';
 
 export interface Capture {
   readonly stop: () => Promise<void>;
@@ -23,13 +25,38 @@ export interface CapturedQuality {
   readonly jitterMs: readonly [number, number];
 }
 
+const MARKER_HOST = '127.0.78.1';
+const DISCARD_PORT = 9;
+
+/** Sends a marker until the file contains it. The capture is then running, and has written all earlier packets. */
+async function waitForMarker(file: string, event: string): Promise<void> {
+  const marker = `${event} of ${file}`;
+  const socket = createSocket('udp4');
+  await until(`tshark has captured the ${marker}`, () => {
+    if (existsSync(file) && readFileSync(file).includes(marker)) return true;
+    socket.send(marker, DISCARD_PORT, MARKER_HOST);
+    return false;
+  }).finally(() => socket.close());
+}
+
 /** `filter` uses libpcap syntax, such as 'udp and portrange 20000-20010'. */
 export async function startCapture(filter: string): Promise<Capture> {
   const file = join(mkdtempSync(join(tmpdir(), 'quilt-tshark-')), 'capture.pcap');
-  const daemon = startDaemon('tshark', ['-i', 'lo', '-f', filter, '-w', file, '-F', 'pcap', '-q']);
+  const daemon = startDaemon('tshark', [
+    '-i',
+    'lo',
+    '-f',
+    `(${filter}) or (udp and dst host ${MARKER_HOST})`,
+    '-w',
+    file,
+    '-F',
+    'pcap',
+    '-q',
+  ]);
   await whenReady(daemon, () => daemon.output().includes('Capturing on'));
   // tshark prints this message shortly before its socket is open.
-  await new Promise((resolve) => setTimeout(resolve, 700));
+  await waitForMarker(file, 'start').catch((error) => daemon.stop().then(() => Promise.reject(error)));
+  let stopped: Promise<void> | undefined;
   const readFlags = ['-r', file, '-o', 'rtp.heuristic_rtp:TRUE'];
   const read = (...flags: string[]): string[] => {
     const result = spawnSync('tshark', [...readFlags, ...flags], { encoding: 'utf8' });
@@ -37,12 +64,18 @@ export async function startCapture(filter: string): Promise<Capture> {
     return result.stdout.split('\n').filter((line) => line !== '');
   };
   return {
-    async stop() {
-      await new Promise((resolve) => setTimeout(resolve, 500));
-      await daemon.stop();
+    stop() {
+      stopped ??= waitForMarker(file, 'end').finally(daemon.stop);
+      return stopped;
     },
     decode(displayFilter, fields, decodeAs) {
-      const queryFlags = ['-Y', displayFilter, '-T', 'fields', ...fields.flatMap((field) => ['-e', field])];
+      const queryFlags = [
+        '-Y',
+        `(${displayFilter}) and not ip.dst == ${MARKER_HOST}`,
+        '-T',
+        'fields',
+        ...fields.flatMap((field) => ['-e', field]),
+      ];
       return read(...queryFlags, ...decodeAs.flatMap((rule) => ['-d', rule]));
     },
     async streamFrom(isPort) {
