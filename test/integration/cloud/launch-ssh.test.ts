@@ -13,6 +13,7 @@ import type { Summary } from '../../../node/results/schemas/summary-types.ts';
 import { freePort } from '../../../tools/lab/ports.ts';
 import { issueCertificate, selfSigned } from '../../../tools/self-signed.ts';
 import { HOSTS, type SshHarness, sshd, startSshHarness } from '../../support/clouds/sshd.ts';
+import { thinRuntimeEnvironment } from '../../support/clouds/thin-runtime.ts';
 import { needsCapability } from '../../support/prerequisites.ts';
 import { expectPassed } from '../../support/results/verdicts.ts';
 import { builtProgram } from '../../support/shared-build.ts';
@@ -91,7 +92,10 @@ groups:
 shards: { endpoints: 1 }
 `,
     );
-    const { code, stdout, stderr } = await launch(['both.yaml', '--on', 'ssh:lab:c1=2', '--on', 'local:here:c1=1']);
+    const { code, stdout, stderr } = await launch(
+      ['both.yaml', '--on', 'ssh:lab:c1=2', '--on', 'local:here:c1=1'],
+      thinRuntimeEnvironment(),
+    );
     expectPassed(code, stdout, stderr);
     expect(stderr).toContain(`the target ${new URL(url).host} is a loopback address`);
     expect(stderr).toContain('all 3 instances have terminated');
@@ -107,6 +111,7 @@ shards: { endpoints: 1 }
   });
 
   it.skipIf(ownStore.isMissing)(ownStore.title("a host trusts the launcher's certificate authorities, and no others"), async () => {
+    // This host receives the real runtime.
     writeHosts(1);
     const served = new Set<string>();
     const groups: Record<string, object> = {};

@@ -7,7 +7,7 @@ import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { Cloud } from '../../../bootstrap/cloud.ts';
 import { bootScript, REPORT_PATH } from '../../../bootstrap/cloud-init.ts';
 import { cloudType } from '../../../bootstrap/clouds/local/index.ts';
@@ -20,17 +20,13 @@ import { thinRuntimeEnvironment } from '../../support/clouds/thin-runtime.ts';
 import { needs, needsCapability } from '../../support/prerequisites.ts';
 import { openFauxqsHarness } from '../../support/results/store-harnesses.ts';
 import { expectPassed } from '../../support/results/verdicts.ts';
-import { BUILD_MS_MAX, linkProgram } from '../../support/shared-build.ts';
+import { builtProgram } from '../../support/shared-build.ts';
 import { until } from '../../support/until.ts';
 
 const need = needs('curl', 'python3');
 /** Each instance unpacks the program, so a launch needs over a minute when other files share the cores. */
 const START_MS_MAX = 180_000;
-/** Use the prebuilt program, because each launch from source would rebuild it. launch-ssh.test.ts covers that path. */
-const programFolder = mkdtempSync(join(tmpdir(), 'quilt-launch-program-'));
-const entry = join(programFolder, 'quilt-swarm.mjs');
-beforeAll(() => linkProgram(programFolder), BUILD_MS_MAX);
-afterAll(() => rmSync(programFolder, { recursive: true, force: true }));
+const entry = await builtProgram();
 let folder: string;
 let started: ChildProcess[];
 /** A command under which the program runs. */
@@ -152,7 +148,7 @@ afterEach(async () => {
 
 // Several processes start, form a swarm and exit in sequence, so the timeout is long.
 describe.skipIf(need.isMissing)(need.title('launch'), { timeout: START_MS_MAX + 120_000 }, () => {
-  it('forms one swarm across two regions, runs, and cleans up', async () => {
+  it('forms one swarm across two regions, runs, collects the artifacts in a local folder, and cleans up', async () => {
     // These instances receive the real runtime.
     environment = {};
     writeFileSync(join(folder, 'short.yaml'), scenario(3));
@@ -167,6 +163,8 @@ describe.skipIf(need.isMissing)(need.title('launch'), { timeout: START_MS_MAX + 
       'local:us:c1=1',
       '--json',
       '--console',
+      '--artifacts',
+      'dir:store',
     ).ended;
     expectPassed(code, stdout, stderr);
     expect(stderr).toContain('all 3 instances have terminated');
@@ -196,6 +194,8 @@ describe.skipIf(need.isMissing)(need.title('launch'), { timeout: START_MS_MAX + 
     const entries = readFileSync(join(folder, 'runs', 'latest', 'entries.jsonl'), 'utf8');
     expect(entries).toContain('"region":"eu"');
     expect(entries).toContain('"region":"us"');
+    expect(summary.artifacts).toMatchObject({ store: `dir:${join(folder, 'store')}`, gaps: [], problem: null });
+    await expectExamples('dir:store');
   });
 
   it('with a committee, listens on no port and gets the full report after being paused past the end of the run', async () => {
@@ -281,15 +281,6 @@ describe.skipIf(need.isMissing)(need.title('launch'), { timeout: START_MS_MAX + 
     expect((await loseMembers(3)).stderr).toContain('use --artifacts to keep the measurements after the instances terminate');
   });
 
-  it('collects the artifacts of its instances in a local folder', async () => {
-    writeFileSync(join(folder, 'short.yaml'), scenario(2));
-    const { code, stderr, stdout } = await start('launch', 'short.yaml', '--on', 'local:eu:c1=2', '--json', '--artifacts', 'dir:store')
-      .ended;
-    expectPassed(code, stdout, stderr);
-    expect(JSON.parse(stdout)).toMatchObject({ artifacts: { store: `dir:${join(folder, 'store')}`, gaps: [], problem: null } });
-    await expectExamples('dir:store');
-  });
-
   it('continues when its instances have no bucket credentials, and reports the missing artifacts', async () => {
     const harness = await openFauxqsHarness();
     const secret = 's3cr3t-of-the-operator';
@@ -326,7 +317,8 @@ describe.skipIf(need.isMissing)(need.title('launch'), { timeout: START_MS_MAX + 
     const [record] = readdirSync(join(folder, '.quilt', 'launches'));
     const runId = record?.replace('.json', '') ?? '';
     const message = `run ${runId}: nothing is left in local eu`;
-    expect(await startIn(programFolder, ['reap']).ended).toMatchObject({ code: 0, stdout: expect.stringContaining(message) });
+    const elsewhere = mkdtempSync(join(folder, 'elsewhere-'));
+    expect(await startIn(elsewhere, ['reap']).ended).toMatchObject({ code: 0, stdout: expect.stringContaining(message) });
     // On a busy machine, the instances may fail to elect a successor, which would write the report.
     const reports = readLocalInstances(join(folder, 'machines')).map((instance) => join(instance.folder, REPORT_PATH));
     expect(holdsSwarmReport(join(folder, 'runs', 'latest'))).toBe(reports.some(holdsSwarmReport));

@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { Summary } from '../../../node/results/schemas/summary-types.ts';
+import { thinRuntimeEnvironment } from '../../support/clouds/thin-runtime.ts';
 import { needs } from '../../support/prerequisites.ts';
 import { expectPassed } from '../../support/results/verdicts.ts';
 import { createSwarmHarness, SWARM_TIMEOUT_MS, type SwarmHarness } from '../../support/swarm/swarm-harness.ts';
@@ -22,6 +23,7 @@ const git = (...args: string[]): void =>
 
 beforeAll(async () => {
   harness = await createSwarmHarness();
+  Object.assign(harness.environment, thinRuntimeEnvironment());
   build = pathOf('build');
   mkdirSync(join(build, 'bin'), { recursive: true });
   copyFileSync(probe, join(build, 'bin', 'probe.sh'));

@@ -88,6 +88,7 @@ const laptopVariables = (home: string, caPath: string): Record<string, string> =
   ...thinRuntimeEnvironment(),
   PATH: process.env.PATH ?? '',
   HOME: home,
+  NODE_COMPILE_CACHE: process.env.NODE_COMPILE_CACHE ?? '',
   HTTPS_PROXY: `me:${PASSWORD}@${PROXY}`,
   HTTP_PROXY: `http://me:${PASSWORD}@${PROXY}`,
   AWS_CA_BUNDLE: caPath,

@@ -25,7 +25,7 @@ export interface SshHarness {
 export async function startSshHarness(): Promise<SshHarness> {
   const folder = mkdtempSync(join(tmpdir(), 'quilt-ssh-'));
   const port = await freePort();
-  const key = (name: string): unknown => execFileSync('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', join(folder, name)]);
+  const key = (name: string): unknown => execFileSync('ssh-keygen', ['-q', '-t', 'ecdsa', '-N', '', '-f', join(folder, name)]);
   for (const name of ['host', 'user', 'stranger', 'restricted']) key(name);
   const publicKey = (name: string): string => readFileSync(join(folder, `${name}.pub`), 'utf8');
   writeFileSync(join(folder, 'authorized'), `${publicKey('user')}no-port-forwarding ${publicKey('restricted')}`);
@@ -38,9 +38,9 @@ export async function startSshHarness(): Promise<SshHarness> {
     ...['StrictModes no', 'PasswordAuthentication no', 'KbdInteractiveAuthentication no', 'UsePAM no', 'PermitRootLogin prohibit-password'],
     'MaxStartups 100',
     // A test logs in hundreds of times. The user's shell startup files and post-quantum key exchange would take most of
-    // its time.
+    // its time, and OpenSSH computes P-256 faster than Curve25519.
     `SetEnv HOME=${folder}/home`,
-    'KexAlgorithms curve25519-sha256',
+    'KexAlgorithms ecdh-sha2-nistp256',
   ];
   mkdirSync(join(folder, 'home'));
   writeFileSync(join(folder, 'sshd_config'), `${lines.join('\n')}\n`);

@@ -1,22 +1,36 @@
 // Makes `launch` pack a script that starts this machine's Node, instead of a copy of Node. Compressing and extracting that copy
-// is much of the cost of a launch on the `local` cloud. The first test of launch.test.ts, the package, SSH and Kubernetes
-// tests and the boot lab send the real runtime.
+// is much of the cost of a launch. One test each of the local, SSH and Kubernetes providers sends the real runtime, and so do
+// the package tests and the boot lab.
 
 import { mkdirSync, mkdtempSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { shellJoin } from '../../../node/base/shell-quote.ts';
 import { buildFolder } from '../shared-build.ts';
 
+/** Returns the folder in which all instances with this runtime keep their compiled code. */
+export const instanceCompileCache = (): string => join(buildFolder(), 'instances-compiled');
+
+/**
+ * Each instance extracts the program to a path of its own. A portable compile cache identifies a module by its path relative to
+ * the cache, so the instances can share one through a link at the same place in their folders.
+ */
+const runtimeScript = (variables: readonly string[]): string => `#!/bin/sh
+export ${shellJoin(...variables)}
+if [ "$0" = ./runtime/node ]; then
+  export NODE_COMPILE_CACHE="$PWD/runtime/compiled" NODE_COMPILE_CACHE_PORTABLE=1
+  [ -L "$NODE_COMPILE_CACHE" ] || ln -s ${shellJoin(instanceCompileCache())} "$NODE_COMPILE_CACHE"
+fi
+exec ${shellJoin(process.execPath)} "$@"
+`;
+
 /** Returns the environment in which the shared build finds the script as its pinned runtime (bootstrap/bundle/runtime.ts). */
 export function thinRuntimeEnvironment(instanceVariables: Readonly<Record<string, string>> = {}): { NODE_PATH: string } {
   const packages = mkdtempSync(join(buildFolder(), 'runtime-'));
   const folder = join(packages, `node-linux-${process.arch}`);
-  mkdirSync(join(folder, 'bin'), { recursive: true });
+  for (const path of [join(folder, 'bin'), instanceCompileCache()]) mkdirSync(path, { recursive: true });
   writeFileSync(join(folder, 'package.json'), JSON.stringify({ version: process.versions.node }));
   // An instance has a clean environment, in which the AWS SDK would ask the test machine's metadata service for credentials.
   const variables = Object.entries({ AWS_EC2_METADATA_DISABLED: 'true', ...instanceVariables }).map((pair) => pair.join('='));
-  writeFileSync(join(folder, 'bin', 'node'), `#!/bin/sh\nexport ${shellJoin(...variables)}\nexec ${shellJoin(process.execPath)} "$@"\n`, {
-    mode: 0o755,
-  });
+  writeFileSync(join(folder, 'bin', 'node'), runtimeScript(variables), { mode: 0o755 });
   return { NODE_PATH: packages };
 }
