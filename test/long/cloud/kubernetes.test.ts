@@ -1,15 +1,17 @@
 // Tests `launch --on k8s` and `reap` end to end, against a real control plane and as a user with exactly the documented
 // Role. The pods run the built program on mock kubelets (tools/lab/kubernetes).
 
-import { writeFileSync } from 'node:fs';
+import { chmodSync, mkdtempSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { EXIT } from '../../../node/base/errors.ts';
 import type { Summary } from '../../../node/results/schemas/summary-types.ts';
 import { pollFor } from '../../../tools/lab/kubernetes/api.ts';
 import { type Cluster, documentedRules, LAUNCHER, type Namespace, startCluster } from '../../../tools/lab/kubernetes/cluster.ts';
+import type { Mount } from '../../../tools/lab/kubernetes/pod-spec.ts';
 import { rootPath } from '../../../tools/lab/swarm-harness.ts';
 import { needsCluster } from '../../support/clouds/kubernetes-lab.ts';
+import { instanceCompileCache, thinRuntimeEnvironment } from '../../support/clouds/thin-runtime.ts';
 import { expectPassed } from '../../support/results/verdicts.ts';
 import { createSwarmHarness, type StartedCommand, type SwarmHarness } from '../../support/swarm/swarm-harness.ts';
 
@@ -19,6 +21,18 @@ const TIMEOUT_MS = 300_000;
 let cluster: Cluster;
 let harness: SwarmHarness;
 let url: string;
+const thinRuntime = thinRuntimeEnvironment();
+
+/** Returns what the thin runtime needs in a container: this machine's Node, and a compile cache that the pod's user can write. */
+function thinRuntimeMounts(): Mount[] {
+  const nodeFolder = dirname(process.execPath);
+  const cache = mkdtempSync(join(harness.folder, 'compiled-'));
+  chmodSync(cache, 0o777);
+  return [
+    { source: nodeFolder, target: nodeFolder, isReadOnly: true },
+    { source: cache, target: instanceCompileCache(), isReadOnly: false },
+  ];
+}
 
 function start({ kubeconfig }: Namespace, ...args: string[]): StartedCommand {
   harness.environment.KUBECONFIG = kubeconfig;
@@ -70,10 +84,15 @@ async function abandonLaunch(name: string): Promise<Namespace> {
 
 describe.skipIf(lab.isMissing)(lab.title('a launch on Kubernetes'), { timeout: TIMEOUT_MS }, () => {
   beforeAll(async () => {
-    [cluster, harness] = await Promise.all([startCluster(), createSwarmHarness()]);
+    harness = await createSwarmHarness();
+    cluster = await startCluster(thinRuntimeMounts());
     url = `http://${await cluster.expose(Number(new URL(harness.target.url).port))}`;
   }, TIMEOUT_MS);
-  afterAll(() => Promise.all([harness?.close(), cluster?.stop()]));
+  beforeEach(() => void Object.assign(harness.environment, thinRuntime));
+  afterAll(async () => {
+    await cluster?.stop();
+    await harness?.close();
+  });
 
   it('spreads its pods, hands over the shards of an evicted one, and passes', async () => {
     const namespace = await cluster.addNamespace('evicted');
@@ -104,13 +123,14 @@ describe.skipIf(lab.isMissing)(lab.title('a launch on Kubernetes'), { timeout: T
 
   it('passes from inside a pod, with its service account', async () => {
     const namespace = await cluster.addNamespace('inside');
-    const folders = [rootPath, dirname(process.execPath), harness.dist, harness.folder];
+    const folders = [rootPath, thinRuntime.NODE_PATH, harness.dist, harness.folder];
     const program = [process.execPath, join(harness.dist, 'quilt-swarm.mjs')];
     const container = {
       name: 'launcher',
       image: 'quilt-swarm',
       command: [...program, 'launch', harness.scenario('inside', { holdS: 3, url }), '--on', 'k8s:inside:c1m1=1', '--yes', '--json'],
       workingDir: '/work',
+      env: [{ name: 'NODE_PATH', value: thinRuntime.NODE_PATH }],
       volumeMounts: folders.map((mountPath, index) => ({ name: `folder-${index}`, mountPath })),
     };
     const volumes = folders.map((path, index) => ({ name: `folder-${index}`, hostPath: { path } }));
@@ -133,6 +153,8 @@ describe.skipIf(lab.isMissing)(lab.title('a launch on Kubernetes'), { timeout: T
   });
 
   it('gives its report to reap, which then removes it, after the launcher was killed', async () => {
+    // These pods receive the real runtime.
+    delete harness.environment.NODE_PATH;
     const namespace = await abandonLaunch('reaped');
     const runId = (await namespace.list('jobs'))[0]?.metadata.labels['quilt-run'] ?? '';
     const reaper = start(namespace, 'reap', runId);

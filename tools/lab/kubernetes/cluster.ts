@@ -6,6 +6,7 @@ import { TAG_KEYS } from '../../../bootstrap/cloud.ts';
 import { minimumRole } from '../../../bootstrap/clouds/k8s/api.ts';
 import { type ControlPlane, startControlPlane } from './control-plane.ts';
 import { type Kubelets, startKubelets } from './kubelet.ts';
+import type { Mount } from './pod-spec.ts';
 
 /** The service account of every namespace's user. */
 export const LAUNCHER = 'launcher';
@@ -52,9 +53,10 @@ function isRemovedInTime({ metadata, spec }: ClusterObject): boolean {
   return Date.parse(metadata.creationTimestamp) + lifeS * 1000 <= Number(metadata.labels[TAG_KEYS.expires]);
 }
 
-export async function startCluster(): Promise<Cluster> {
+/** Every container gets `sharedMounts` in addition to its volumes. */
+export async function startCluster(sharedMounts: readonly Mount[] = []): Promise<Cluster> {
   const plane = await startControlPlane();
-  const kubelets = await startKubelets(plane).catch(async (error) => {
+  const kubelets = await startKubelets(plane, sharedMounts).catch(async (error) => {
     await plane.stop();
     throw error;
   });

@@ -7,6 +7,7 @@ import { once } from 'node:events';
 import { mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { childEnvironment } from '../../../node/adapters/environment.ts';
 import { selfSigned } from '../../self-signed.ts';
 import { freePort } from '../ports.ts';
 import { type Api, connectApi, pollFor } from './api.ts';
@@ -110,7 +111,9 @@ export async function startControlPlane(address = '127.0.0.1', port?: number): P
   const start = (program: string, flags: Record<string, unknown>): void => {
     const log = openSync(join(folder, `${program}.log`), 'w');
     const args = Object.entries(flags).map(([name, value]) => `--${name}=${value}`);
-    children.set(program, spawn('setpriv', ['--pdeathsig', 'KILL', program, ...args], { stdio: ['ignore', log, log] }));
+    // With their small heaps, these programs would collect garbage very often.
+    const env = childEnvironment({ GOGC: '300' });
+    children.set(program, spawn('setpriv', ['--pdeathsig', 'KILL', program, ...args], { env, stdio: ['ignore', log, log] }));
   };
   const waitFor = (path: string): Promise<boolean> =>
     pollFor(path, () => {

@@ -11,7 +11,7 @@ import { selfSigned } from '../../self-signed.ts';
 import { type LabHost, openNetwork } from '../network.ts';
 import type { Api } from './api.ts';
 import type { ControlPlane } from './control-plane.ts';
-import type { Pod } from './pod-spec.ts';
+import type { Mount, Pod } from './pod-spec.ts';
 import { PodWorker, timestamp } from './pod-worker.ts';
 import { forwardPort, relayFrom } from './relay.ts';
 
@@ -75,7 +75,7 @@ function serveKubeletApi(workers: ReadonlyMap<string, PodWorker>): Server {
   return server.listen(0, '127.0.0.1');
 }
 
-export async function startKubelets(plane: ControlPlane): Promise<Kubelets> {
+export async function startKubelets(plane: ControlPlane, sharedMounts: readonly Mount[] = []): Promise<Kubelets> {
   const { api } = plane;
   const network = await openNetwork();
   const workers = new Map<string, PodWorker>();
@@ -97,7 +97,7 @@ export async function startKubelets(plane: ControlPlane): Promise<Kubelets> {
   const onChange = async (type: string, pod: Pod): Promise<void> => {
     const { uid, deletionTimestamp, deletionGracePeriodSeconds = 0 } = pod.metadata;
     if (type !== 'DELETED' && pod.status.phase === 'Pending' && !workers.has(uid))
-      workers.set(uid, new PodWorker(plane, pod, freeHosts.shift() ?? (await addHost())));
+      workers.set(uid, new PodWorker(plane, pod, freeHosts.shift() ?? (await addHost()), sharedMounts));
     const worker = workers.get(uid);
     if (worker === undefined || (type !== 'DELETED' && deletionTimestamp === undefined)) return;
     void worker.stop(type === 'DELETED' ? 0 : deletionGracePeriodSeconds * 1000).then(async () => {

@@ -9,7 +9,7 @@ import type { LabHost } from '../network.ts';
 import { sleep } from './api.ts';
 import { type Container, startContainer } from './container.ts';
 import type { ControlPlane } from './control-plane.ts';
-import { environmentOf, type Pod, prepareVolumes } from './pod-spec.ts';
+import { environmentOf, type Mount, type Pod, prepareVolumes } from './pod-spec.ts';
 import { relayFrom } from './relay.ts';
 
 const RETRY_MS = 1_000;
@@ -23,6 +23,7 @@ export class PodWorker {
   /** Resolves when the container has ended for good. */
   readonly ended: Promise<void>;
   readonly #plane: ControlPlane;
+  readonly #sharedMounts: readonly Mount[];
   readonly #folder: string;
   readonly #startTime = timestamp();
   #container: Container | undefined;
@@ -30,10 +31,11 @@ export class PodWorker {
   #restartCount = 0;
   #isStopping = false;
 
-  constructor(plane: ControlPlane, pod: Pod, host: LabHost) {
+  constructor(plane: ControlPlane, pod: Pod, host: LabHost, sharedMounts: readonly Mount[]) {
     this.pod = { ...pod, status: { ...pod.status, podIP: host.address } };
     this.host = host;
     this.#plane = plane;
+    this.#sharedMounts = sharedMounts;
     this.#folder = join(plane.folder, 'pods', pod.metadata.uid);
     mkdirSync(this.#folder, { recursive: true });
     this.ended = this.#run().finally(() => this.#apiRelay?.close());
@@ -100,7 +102,8 @@ export class PodWorker {
       return this.#reportWaiting('CreateContainerConfigError', 'container has runAsNonRoot and image will run as root');
     const prepared = await Promise.all([prepareVolumes(api, pod, join(this.#folder, 'volumes')), environmentOf(api, pod)]).catch(String);
     if (typeof prepared === 'string') return this.#reportWaiting('ContainerCreating', prepared);
-    const [mounts, variables] = prepared;
+    const [volumes, variables] = prepared;
+    const mounts = [...volumes, ...this.#sharedMounts];
     if (mounts.some(({ target }) => target.endsWith('/serviceaccount'))) {
       // The API server's certificate is valid only for the loopback address.
       this.#apiRelay ??= await relayFrom(host, '127.0.0.1', Number(new URL(server).port));
