@@ -23,6 +23,16 @@ const need = needsAll(needsAsterisk(), needsVethPair('janus', 'ffmpeg'));
 /** These bridges play no prompts, and every viewer of a mosaic decodes it. */
 const VERIFY = { joinWithin: '2s', sample: '100%' };
 
+/**
+ * A viewer of a mosaic takes two samples in this time. A run cannot be stopped once its causes have appeared, because only a
+ * completed run is judged by its streams.
+ */
+const CALL_SECONDS = 34;
+/** Each talker has two turns in this time. A viewer makes six observations of stamps, and no finding needs more than four. */
+const HEALTHY_FORWARDING_SECONDS = 24;
+/** A node takes seconds of CPU time to start, so only one run with stamps and one with marks have two. */
+const TWO_NODES = ['--nodes', '2'];
+
 const statesNamed = (names: readonly string[], changes: Partial<VideoState> = {}): VideoState[] =>
   [...HEALTHY_VIDEO_STATES, ...BROKEN_VIDEO_STATES].filter(({ name }) => names.includes(name)).map((state) => ({ ...state, ...changes }));
 
@@ -46,11 +56,10 @@ describe.skipIf(need.isMissing)(need.title('meetings with verified video'), { ti
   }, SWARM_TIMEOUT_MS);
   afterAll(() => Promise.all([harness.close(), lab.stop()]));
 
-  async function run(states: readonly VideoState[], seconds: number, nodes: number) {
+  async function run(states: readonly VideoState[], seconds: number, flags: readonly string[] = []) {
     const folder = mkdtempSync(join(harness.folder, 'run-'));
     writeFileSync(`${folder}.yaml`, JSON.stringify(await lab.scenario(states, harness.folder, { seconds, verify: VERIFY })));
-    const flags = ['--nodes', `${nodes}`, '--run-folder', folder, '--json'];
-    const { code, out, err } = await harness.run('run', `${folder}.yaml`, ...flags);
+    const { code, out, err } = await harness.run('run', `${folder}.yaml`, ...flags, '--run-folder', folder, '--json');
     expect(out(), err()).toContain('"verdict"');
     const summary = JSON.parse(out()) as Summary;
     const { examples } = readExampleFiles(exampleFilesIn(join(folder, 'latest')));
@@ -59,8 +68,8 @@ describe.skipIf(need.isMissing)(need.title('meetings with verified video'), { ti
     return { code, json: out(), summary, examples, causes, explanation };
   }
 
-  async function expectAllSeen(states: readonly VideoState[], nodes: number): Promise<void> {
-    const { code, json, summary, causes, explanation } = await run(states, 34, nodes);
+  async function expectAllSeen(states: readonly VideoState[], seconds: number, flags: readonly string[]): Promise<void> {
+    const { code, json, summary, causes, explanation } = await run(states, seconds, flags);
     expect(causes, explanation).toEqual([]);
     expectPassed(code, json, explanation);
     const rows = summary.delivery?.filter(({ stream }) => stream === PARTICIPANTS_STREAM) ?? [];
@@ -68,7 +77,7 @@ describe.skipIf(need.isMissing)(need.title('meetings with verified video'), { ti
   }
 
   async function expectCauses(states: readonly VideoState[]) {
-    const { code, json, summary, examples, causes, explanation } = await run(states, 34, 1);
+    const { code, json, summary, examples, causes, explanation } = await run(states, CALL_SECONDS);
     expect(new Set(causes), explanation).toEqual(new Set(states.map(({ cause }) => cause)));
     expect(code).toBe(exitCodeFor(json, EXIT.thresholdFailed, ['stream-lost'], explanation));
     return { summary, examples, explanation };
@@ -76,10 +85,11 @@ describe.skipIf(need.isMissing)(need.title('meetings with verified video'), { ti
 
   // The mosaics run alone. On a busy machine they stutter, and their viewers then remain unverified.
   describe('pass', () => {
-    // A node takes seconds of CPU time to start, so only one run with stamps and one with marks have two.
-    test.concurrent.each(Object.entries(HEALTHY))('on %s', (name, states) => expectAllSeen(states, name === 'VideoRoom' ? 2 : 1));
+    test.concurrent.each(Object.entries(HEALTHY))('on %s', (name, states) =>
+      expectAllSeen(states, HEALTHY_FORWARDING_SECONDS, name === 'VideoRoom' ? TWO_NODES : []),
+    );
 
-    test('on a mosaic', () => expectAllSeen(HEALTHY_MOSAIC, 2));
+    test('on a mosaic', () => expectAllSeen(HEALTHY_MOSAIC, CALL_SECONDS, TWO_NODES));
   });
 
   describe('fail with the cause of each broken state', () => {
