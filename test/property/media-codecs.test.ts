@@ -2,6 +2,7 @@
 // input, and accepted input must satisfy the parser's invariants. The SRTP round trip is tested here; those of the
 // other codecs are in their unit tests.
 
+import assert from 'node:assert/strict';
 import { describe, expect, it } from 'vitest';
 import { createRng, type Rng } from '../../node/base/rng.ts';
 import { createDtmfDetector, dtmfPackets, parseDtmf } from '../../node/protocols/media/codec/dtmf.ts';
@@ -12,6 +13,7 @@ import { readWav } from '../../node/protocols/media/codec/wav.ts';
 import { pcapScript } from '../../node/protocols/media/sources-captures.ts';
 import { wavScript } from '../../node/protocols/media/sources-files.ts';
 import { cases, fc } from '../support/fast-check.ts';
+import { scaledCases, seedOr } from '../support/seeds.ts';
 import { mutated } from '../support/sip/sip-mutations.ts';
 import { createSrtpReceiver, createSrtpSender } from '../support/webrtc/srtp-helpers.ts';
 
@@ -57,9 +59,9 @@ const pcapngFile = Buffer.concat([
 const files = [wavFile, pcapFile, pcapngFile];
 
 function fuzz(count: number, seed: number, corpus: readonly Buffer[], check: (bytes: Buffer, rng: Rng) => boolean): { accepted: number } {
-  const rng = createRng(seed);
+  const rng = createRng(seedOr(seed));
   let accepted = 0;
-  for (let turn = 0; turn < count; turn++) if (check(mutated(rng, corpus), rng)) accepted++;
+  for (let turn = 0; turn < scaledCases(count); turn++) if (check(mutated(rng, corpus), rng)) accepted++;
   return { accepted };
 }
 
@@ -90,10 +92,10 @@ describe('SRTP', () => {
       if (genuine.has(bytes.toString('latin1'))) return false;
       // The bytes around the packet in the shared buffer must not change.
       const arena = Buffer.concat([Buffer.alloc(8, 0xee), bytes, Buffer.alloc(8, 0xee)]);
-      const lastTimestamp = Buffer.from(arena);
+      const original = Buffer.from(arena);
       const length = receiver.unprotectInPlace(arena, 8, bytes.length);
-      expect(length).toBeGreaterThanOrEqual(SRTP_MALFORMED - 2);
-      if (length < 0) expect(Buffer.compare(arena, lastTimestamp)).toBe(0);
+      assert(length >= SRTP_MALFORMED - 2, 'the error code is unknown');
+      if (length < 0) assert(arena.equals(original), 'a rejected packet changed the buffer');
       return length >= 0 || (rng.below(3) === 0 && receiver.unprotectRtcp(bytes) !== null);
     });
     expect(accepted).toBe(0);
@@ -117,7 +119,7 @@ it('detects at most one digit per event start in 20,000 corrupted DTMF packets',
   fuzz(20_000, 2, corpus, (bytes, rng) => {
     const timestamp = rng.below(4) === 0 ? rng.uint32() : lastTimestamp;
     const isDigit = detector.packet(bytes, timestamp);
-    expect(isDigit).toBe(parseDtmf(bytes) !== null);
+    assert.equal(isDigit, parseDtmf(bytes) !== null);
     if (isDigit && timestamp !== lastTimestamp) started++;
     if (isDigit) lastTimestamp = timestamp;
     return isDigit;

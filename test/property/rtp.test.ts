@@ -10,10 +10,11 @@ import type { MediaStreamInit } from '../../node/protocols/media/engine/engine-t
 import { profileScript } from '../../node/protocols/media/sources.ts';
 import { createRecordingSeries } from '../support/media/media-series.ts';
 import { parseRtp, writeRtp } from '../support/media/rtp-packets.ts';
+import { scaledCases, seedOr } from '../support/seeds.ts';
 import { mutated } from '../support/sip/sip-mutations.ts';
 import { createManualNetwork } from '../support/swarm/manual-network.ts';
 
-const PACKETS = 100_000;
+const PACKETS = scaledCases(100_000);
 const SSRC = 0x0102_0304;
 const OWN_SSRC = 0x0a0b_0c0d;
 
@@ -70,7 +71,7 @@ const rtpCorpus = [
 
 describe(`${PACKETS} corrupted packets`, () => {
   it('are rejected as RTP with a reason, or round-trip unchanged', () => {
-    const rng = createRng(11);
+    const rng = createRng(seedOr(11));
     const outcomes = new Map<string, number>();
     for (let count = 0; count < PACKETS; count++) {
       const bytes = mutated(rng, rtpCorpus);
@@ -88,7 +89,7 @@ describe(`${PACKETS} corrupted packets`, () => {
   });
 
   it('are rejected as RTCP with a reason, or round-trip to an equivalent compound packet', () => {
-    const rng = createRng(12);
+    const rng = createRng(seedOr(12));
     let read = 0;
     for (let count = 0; count < PACKETS; count++) {
       const bytes = mutated(rng, rtcpCorpus);
@@ -106,7 +107,7 @@ describe(`${PACKETS} corrupted packets`, () => {
   });
 
   it('are all accounted for by the engine, which keeps measuring', async () => {
-    const rng = createRng(13);
+    const rng = createRng(seedOr(13));
     let nowMs = 1_000;
     const network = createManualNetwork();
     const health = { taint() {}, socketDrops() {} };

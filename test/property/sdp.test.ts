@@ -17,6 +17,7 @@ import {
 import { answerOffer, applyAnswer } from '../../node/protocols/media/sdp/sdp-negotiate.ts';
 import { formatsOf, type LocalMedia, type LocalSession, makeOffer, withHold } from '../../node/protocols/media/sdp/sdp-offer.ts';
 import { cases, fc } from '../support/fast-check.ts';
+import { scaledCases, seedOr } from '../support/seeds.ts';
 import { mutated } from '../support/sip/sip-mutations.ts';
 
 const host = fc.constantFrom('127.0.0.1', '192.0.2.255', '2001:db8::1', 'media.example.com', '0.0.0.0');
@@ -179,12 +180,12 @@ const browserSdp = [
 ].join('\r\n');
 
 it('parses or rejects 20,000 corrupted descriptions', () => {
-  const rng = createRng(20_260);
-  const random = fc.sample(description, { numRuns: 30, seed: 4 }).map(writeSdp);
+  const rng = createRng(seedOr(20_260));
+  const random = fc.sample(description, { numRuns: 30, seed: seedOr(4) }).map(writeSdp);
   const samples = [browserSdp, ...random].map((text) => Buffer.from(text));
-  const [local] = fc.sample(session, { numRuns: 1, seed: 5 }) as [LocalSession];
+  const [local] = fc.sample(session, { numRuns: 1, seed: seedOr(5) }) as [LocalSession];
   const kinds = new Map<string, number>();
-  for (let turn = 0; turn < 20_000; turn++) {
+  for (let turn = 0; turn < scaledCases(20_000); turn++) {
     const result = parseSdp(mutated(rng, samples).toString('utf8'));
     const kind = result.ok ? 'read' : result.failure.kind;
     kinds.set(kind, (kinds.get(kind) ?? 0) + 1);

@@ -13,6 +13,7 @@ import {
 } from '../../node/protocols/webrtc/link/framed-stream.ts';
 import { TURN_FRAMING } from '../../node/protocols/webrtc/link/turn-transport.ts';
 import { ManualClock } from '../support/manual-clock.ts';
+import { seedRange } from '../support/seeds.ts';
 
 const STALL_MS = 10_000;
 
@@ -68,7 +69,7 @@ describe.each([
   }
 
   it('delivers the same messages however the stream is cut', () => {
-    for (let seed = 0; seed < 50; seed++) {
+    for (const seed of seedRange(50)) {
       const rng = createRng(seed);
       const { messages, wire } = encode(rng);
       const { stream, seen } = createConnection(framing);
@@ -79,7 +80,7 @@ describe.each([
 
   it('reports a corrupt stream at most once, and delivers nothing oversized', () => {
     let failures = 0;
-    for (let seed = 0; seed < 200; seed++) {
+    for (const seed of seedRange(200)) {
       const rng = createRng(seed);
       const { wire } = encode(rng);
       const noise = Buffer.from(Array.from({ length: 1 + rng.below(50) }, () => rng.below(256)));

@@ -8,3 +8,6 @@ export const seedOr = (fixedSeed: number): number => (fuzzSeed ? Number(fuzzSeed
 
 /** Returns `fixedCases`, multiplied by the factor of `npm run fuzz`. */
 export const scaledCases = (fixedCases: number): number => fixedCases * Number(fuzzFactor || 1);
+
+/** Returns consecutive seeds, for a test that uses one for each case. */
+export const seedRange = (fixedCases: number): number[] => Array.from({ length: scaledCases(fixedCases) }, (_, index) => seedOr(0) + index);

@@ -1,5 +1,4 @@
 import { execFileSync } from 'node:child_process';
-import { randomBytes } from 'node:crypto';
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -8,6 +7,7 @@ import { identityFromSeed, verifyByNode } from '../../../node/adapters/identity.
 import { openStore, type Store } from '../../../node/adapters/store.ts';
 import type { Entry } from '../../../node/core/messages.ts';
 import { linux } from '../../support/prerequisites.ts';
+import { seededBytes } from '../../support/seeded-bytes.ts';
 import { author, entryCodec, sampleEntries } from '../../support/swarm/wire-samples.ts';
 
 let folder = '';
@@ -102,7 +102,7 @@ describe('windows', () => {
   it('are removed from the disk, while later windows and the entries stay', async () => {
     const store = await openOrThrow();
     await store.appendOwn(sampleEntries());
-    for (let number = 1; number <= 8; number++) await store.putWindows('ant', [{ number, payload: randomBytes(500_000) }]);
+    for (let number = 1; number <= 8; number++) await store.putWindows('ant', [{ number, payload: seededBytes(500_000, number) }]);
     await store.putWindows('ant', frames(9));
     await store.removeWindows('ant', 1, 8);
     expect(await store.windows('ant', 1, 9)).toEqual(frames(9));
@@ -153,7 +153,7 @@ describe('an unusable folder', () => {
     const store = await openOrThrow(path);
     const fill = async (): Promise<void> => {
       // Use random data, because LevelDB compresses.
-      for (let number = 1; number <= 200; number++) await store.putWindows('ant', [{ number, payload: randomBytes(64 * 1024) }]);
+      for (let number = 1; number <= 200; number++) await store.putWindows('ant', [{ number, payload: seededBytes(64 * 1024, number) }]);
     };
     await expect(fill()).rejects.toThrow(/QUILT_STORE_FULL/);
     await closeAll();
@@ -164,7 +164,7 @@ describe('an unusable folder', () => {
 });
 
 describe('the reserve', () => {
-  const largeFrame = (number: number) => ({ number, payload: new Uint8Array(randomBytes(64 * 1024)) });
+  const largeFrame = (number: number) => ({ number, payload: new Uint8Array(seededBytes(64 * 1024, number)) });
 
   async function openOnFullDisk(context: Parameters<typeof mountTmpfs>[1]) {
     const path = mountTmpfs('size=3m', context);

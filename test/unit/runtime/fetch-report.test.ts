@@ -1,6 +1,5 @@
 // A witness fetches the report's files from the coordinator.
 
-import { randomBytes } from 'node:crypto';
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -9,11 +8,12 @@ import { type FetchInit, fetchReportFiles } from '../../../node/runtime/fetch-re
 import { decodeFilePart, encodeFilePart, PART_BYTES, parseFileRequest, ReportServer } from '../../../node/runtime/run-files.ts';
 import { RUN_FILES } from '../../../node/runtime/run-folder.ts';
 import { createManualRuntimeClock } from '../../../tools/sim/runtime/manual-runtime-clock.ts';
+import { seededBytes } from '../../support/seeded-bytes.ts';
 
 let root: string;
 const coordinatorPath = (name = ''): string => join(root, 'coordinator', name);
 const witnessPath = (name = ''): string => join(root, 'witness', name);
-const WINDOWS = randomBytes(8 * PART_BYTES + 7);
+const WINDOWS = seededBytes(8 * PART_BYTES + 7);
 
 beforeEach(() => {
   root = mkdtempSync(join(tmpdir(), 'quilt-fetch-'));
@@ -96,7 +96,7 @@ describe('a witness', () => {
   });
 
   it('rejects bytes that are not a valid part', async () => {
-    expect(await decodeFilePart(randomBytes(100))).toBeNull();
+    expect(await decodeFilePart(seededBytes(100))).toBeNull();
     expect(await decodeFilePart(new Uint8Array())).toBeNull();
   });
 });
