@@ -22,7 +22,7 @@ const LIBRARY_ENTRIES = {
 } as const;
 
 /** Its types are inferred by zod, so its declaration is generated from the schema instead. */
-export const SUMMARY_TYPES = 'node/results/schemas/summary-types.ts';
+const SUMMARY_TYPES = 'node/results/schemas/summary-types.ts';
 
 type JsonSchema = z.core.JSONSchema.JSONSchema;
 
@@ -53,7 +53,7 @@ function summaryDeclaration(): string {
 }
 
 /** Returns the declarations of the entries and of everything that they import, by the path of the source. */
-export function libraryDeclarations(): Map<string, string> {
+function libraryDeclarations(): Map<string, string> {
   const outDir = mkdtempSync(join(tmpdir(), 'quilt-types-'));
   try {
     const flags = ['--ignoreConfig', '--declaration', '--emitDeclarationOnly', '--noCheck', '--strict', '--allowImportingTsExtensions'];
