@@ -15,7 +15,7 @@ import { latencyMetrics } from '../aggregate/locations.ts';
 import { overloadedPoints } from '../aggregate/outages.ts';
 import type { SummaryFacts } from '../aggregate/summary-facts.ts';
 import { cellAt, rollupKey, type Timeline, type TimelinePoint } from '../aggregate/timeline.ts';
-import { mergedRate, mergedTrend } from '../aggregate/timeline-merged.ts';
+import { mergedRate, readTrend } from '../aggregate/timeline-merged.ts';
 import { CUT_ERRORS_KEY, deliveryKey, regionScope } from '../aggregate/traces.ts';
 import type { EndpointDeviation } from '../schemas/impact-types.ts';
 import { hasFailedChecks, isMediaStream, longestWaitsOf, type ReadSample, streamsOf, undeliveredSignal } from './delivery-signals.ts';
@@ -121,10 +121,10 @@ function signalsOf(scopeName: string, sources: readonly Source[], points: readon
 
 const percentileReader =
   (key: string, rank: number, samplesMin: number): ReadSample =>
-  (point) => {
-    const found = mergedTrend(point, [key]);
-    return found === null || found.count === 0 ? null : { value: valueAtPercentile(found, rank), isSparse: found.count < samplesMin };
-  };
+  (point) =>
+    readTrend(point, [key], (found) =>
+      found.count === 0 ? null : { value: valueAtPercentile(found, rank), isSparse: found.count < samplesMin },
+    );
 
 const ratioReader =
   (key: string, divisor = 1): ReadSample =>
