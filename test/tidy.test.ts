@@ -26,6 +26,7 @@ function filesBelow(folder: string): string[] {
 
 const read = (path: string): SourceFile => ({ path, text: readFileSync(join(rootPath, path), 'utf8') });
 const paths = filesBelow('').filter((path) => textFile.test(path) && path !== 'package-lock.json');
+const sources = paths.map(read);
 
 describe('the tree', () => {
   it('includes the files that this test is meant to check', () => {
@@ -33,23 +34,23 @@ describe('the tree', () => {
   });
 
   it('follows every rule in every file', () => {
-    expect(format(paths.flatMap((path) => checkFile(read(path))))).toEqual([]);
+    expect(format(sources.flatMap(checkFile))).toEqual([]);
   });
 
   it('has few long files, and lists them', ({ annotate }) => {
-    const long = longFiles(paths.map(read));
+    const long = longFiles(sources);
     for (const line of long) annotate(line, 'warning');
     expect(long.length).toBeLessThan(paths.length / 20);
   });
 
   it('has no import cycles outside the simulator and the test target', () => {
     const isExempt = (group: readonly string[]): boolean => /^(tools\/sim|node\/target)\//.test(group[0] ?? '');
-    const product = paths.filter((path) => /\.tsx?$/.test(path) && !path.startsWith('test/'));
-    expect(importCycles(product.map(read)).filter((group) => !isExempt(group))).toEqual([]);
+    const product = sources.filter(({ path }) => /\.tsx?$/.test(path) && !path.startsWith('test/'));
+    expect(importCycles(product).filter((group) => !isExempt(group))).toEqual([]);
   });
 
   it('has no two folders that import each other', () => {
-    expect(mutualImports(paths.filter((path) => /^(node|bootstrap|tools)\/.*\.tsx?$/.test(path)).map(read))).toEqual([]);
+    expect(mutualImports(sources.filter(({ path }) => /^(node|bootstrap|tools)\/.*\.tsx?$/.test(path)))).toEqual([]);
   });
 
   it('has the layers that the architecture page lists, in the same order', () => {

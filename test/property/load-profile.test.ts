@@ -1,6 +1,7 @@
 // Property tests for load shapes. For any curve, the number of active endpoints follows the curve exactly, and scaling
 // multiplies it.
 
+import assert from 'node:assert/strict';
 import { describe, expect, it } from 'vitest';
 import { cumulativeTotal, evenPoints, forEachArrival } from '../../node/plan/arrivals.ts';
 import { forEachSession } from '../../node/plan/endpoint-sessions.ts';
@@ -48,10 +49,11 @@ describe('concurrent endpoints', () => {
         const last = new Map<number, { life: number; stopMs: number }>();
         forEachSession(scenario, scenario.groups[0]!, [], { stripe: 0, stripes: 1 }, (slot, sessionIndex, startMs, stopMs) => {
           const previous = last.get(slot);
-          expect(sessionIndex).toBe((previous?.life ?? -1) + 1);
-          expect(startMs).toBeGreaterThanOrEqual(previous?.stopMs ?? 0);
-          expect(stopMs).toBeGreaterThan(startMs);
-          expect(stopMs).toBeLessThanOrEqual(curveEndMs(segments));
+          // `expect` would cost far more than the code under test.
+          assert.equal(sessionIndex, (previous?.life ?? -1) + 1);
+          assert(startMs >= (previous?.stopMs ?? 0), 'a session overlaps the previous one');
+          assert(stopMs > startMs, 'a session has no duration');
+          assert(stopMs <= curveEndMs(segments), 'a session ends after the curve');
           last.set(slot, { life: sessionIndex, stopMs });
         });
       }),
@@ -67,8 +69,8 @@ describe('arrivals', () => {
         let count = 0;
         let last = 0;
         forEachArrival(segments, evenPoints, (index, startMs) => {
-          expect(index).toBe(count);
-          expect(startMs).toBeGreaterThanOrEqual(last - 1e-6);
+          assert.equal(index, count);
+          assert(startMs >= last - 1e-6, 'an arrival precedes the previous one');
           last = startMs;
           count += 1;
         });

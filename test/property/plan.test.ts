@@ -52,6 +52,8 @@ const sessionsOfScenario = (scenario: ValidScenario, scales: ScaleCommand[] = []
 const sorted = (sessions: PlannedSession[]): PlannedSession[] =>
   [...sessions].sort((a, b) => a.endpointIndex - b.endpointIndex || a.sessionIndex - b.sessionIndex);
 const keyOf = ({ endpointIndex, sessionIndex }: PlannedSession): string => `${endpointIndex}.${sessionIndex}`;
+/** Splitting a ramp changes the rounding in the last bit. */
+const isSameTime = (oneMs: number, otherMs: number): boolean => Math.abs(oneMs - otherMs) < 5e-7;
 
 describe('the union of all shards', () => {
   it('is the same for any shard size, scaled or not', () => {
@@ -119,13 +121,13 @@ describe('a scale command', () => {
         (scenario, factor, atMs) => {
           const before = sessionsOfScenario(scenario).filter(({ startMs }) => startMs < atMs - 1e-3);
           const after = new Map(sessionsOfScenario(scenario, [{ group: '*', factor, atMs }]).map((session) => [keyOf(session), session]));
-          for (const session of before) {
+          const changed = before.filter((session) => {
             const same = after.get(keyOf(session));
-            // Splitting a ramp changes the rounding in the last bit.
-            expect(same?.startMs).toBeCloseTo(session.startMs, 6);
-            if (session.stopMs < atMs - 1e-3) expect(same?.stopMs).toBeCloseTo(session.stopMs, 6);
-            expect(same?.meetingIndex).toBe(session.meetingIndex);
-          }
+            if (same === undefined || same.meetingIndex !== session.meetingIndex) return true;
+            const hasEnded = session.stopMs < atMs - 1e-3;
+            return !isSameTime(same.startMs, session.startMs) || (hasEnded && !isSameTime(same.stopMs, session.stopMs));
+          });
+          expect(changed).toEqual([]);
         },
       ),
       cases(200),

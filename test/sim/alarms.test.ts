@@ -1,6 +1,7 @@
 // Tests that the simulator's checkers can fail. For each guarantee, a bug that violates it is injected into an
 // otherwise correct cluster, and exactly that alarm is expected. Without the bug, the same cluster is clean.
 
+import { isDeepStrictEqual } from 'node:util';
 import { describe, expect, it } from 'vitest';
 import type { NodeConfig } from '../../node/core/config.ts';
 import type { NodeEvent } from '../../node/core/events.ts';
@@ -9,7 +10,7 @@ import { type Checkpoint, UNKNOWN_PROGRESS } from '../../node/plan/checkpoint.ts
 import type { Summary } from '../../node/results/schemas/summary-types.ts';
 import { type SingleLoss, singleLossSpec } from '../../tools/sim/generate/draw-single-loss.ts';
 import { checkpointAt, positionOf } from '../../tools/sim/progress.ts';
-import { runSeed } from '../../tools/sim/run-seed.ts';
+import { simulateOnce } from '../../tools/sim/run-seed.ts';
 import type { SimSpec } from '../../tools/sim/spec.ts';
 import type { Sabotage, SimNode, SimWorld } from '../../tools/sim/world.ts';
 import { fault, faultFreeSpec } from './fault-free-spec.ts';
@@ -423,12 +424,17 @@ const BUGS: readonly Bug[] = [
 
 describe('checkers raise the alarm', () => {
   it.each(BUGS)('$name', ({ spec, sabotage, alarm }) => {
-    expect(runSeed(spec.seed, { spec, sabotage }).failure?.message ?? 'no alarm').toMatch(alarm);
+    expect(simulateOnce(spec, { sabotage }, 0).failure?.message ?? 'no alarm').toMatch(alarm);
   });
 });
 
 describe('checkers raise no false alarm', () => {
+  /** Many bugs are injected into the same cluster, and a cluster always runs in the same way. */
+  const cleanSpecs: SimSpec[] = [];
+
   it.each(BUGS)('is clean without: $name', ({ spec }) => {
-    expect(runSeed(spec.seed, { spec }).failure?.message ?? 'clean').toBe('clean');
+    if (cleanSpecs.some((clean) => isDeepStrictEqual(clean, spec))) return;
+    expect(simulateOnce(spec, {}, 0).failure?.message ?? 'clean').toBe('clean');
+    cleanSpecs.push(spec);
   });
 });

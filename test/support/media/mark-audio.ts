@@ -5,7 +5,7 @@ import { createDecoder } from 'libopus-wasm';
 import { BufferSource, EncodedPacketSink, Input, OGG } from 'mediabunny';
 import { decodeG711 } from '../../../node/protocols/media/codec/g711.ts';
 import { MarkDetector } from '../../../node/protocols/media/marks/detector.ts';
-import { type HeardMark, MARK_MS, type Mark, type MarkCodec } from '../../../node/protocols/media/marks/format.ts';
+import { type HeardMark, MARK_MS, type Mark, type MarkCodec, SAMPLES_PER_MS } from '../../../node/protocols/media/marks/format.ts';
 import { MarkPayloads } from '../../../node/protocols/media/marks/payloads.ts';
 
 export function markPackets(mark: Mark, codec: MarkCodec): Uint8Array[] {
@@ -13,7 +13,12 @@ export function markPackets(mark: Mark, codec: MarkCodec): Uint8Array[] {
   return Array.from({ length: MARK_MS / 20 }, () => payloads.next(20, 0).slice());
 }
 
-export const markSamples = (mark: Mark): Int16Array => decodeG711('PCMU', Buffer.concat(markPackets(mark, 'PCMU')));
+export function markSamples(mark: Mark): Int16Array {
+  const payloads = new MarkPayloads(mark, 'PCMU', 0);
+  const bytes = new Uint8Array(MARK_MS * SAMPLES_PER_MS);
+  for (let atMs = 0; atMs < MARK_MS; atMs += 20) bytes.set(payloads.next(20, 0), atMs * SAMPLES_PER_MS);
+  return decodeG711('PCMU', bytes);
+}
 
 export const samplesOf = (bytes: Uint8Array): Int16Array => new Int16Array(new Uint8Array(bytes).buffer);
 
@@ -41,7 +46,8 @@ export function mix(length: number, sources: readonly (readonly [Int16Array, num
   const sum = new Float32Array(length);
   for (const [samples, start] of sources)
     for (let at = Math.max(0, start); at < Math.min(length, start + samples.length); at++) sum[at]! += samples[at - start]!;
-  return new Int16Array(sum.map((sample) => Math.max(-32_767, Math.min(32_767, gain * sample))));
+  for (let at = 0; at < length; at++) sum[at] = Math.max(-32_767, Math.min(32_767, gain * sum[at]!));
+  return new Int16Array(sum);
 }
 
 export function detectMarks(samples: Int16Array): HeardMark[] {

@@ -120,11 +120,20 @@ function sampleWindow(node: string, second: number): Window {
   };
 }
 
+/** Recording the windows costs much more than aggregating them, so all aggregates of a process share them. */
+const windows = new Map<string, Window>();
+
+function sharedWindow(node: string, second: number): Window {
+  const key = `${node} ${second}`;
+  if (!windows.has(key)) windows.set(key, sampleWindow(node, second));
+  return windows.get(key)!;
+}
+
 export function sampleAggregate(untilS = SECONDS): Aggregate {
   const aggregate = createAggregate({ isWinner: () => true });
   for (let second = 0; second < untilS; second++) {
     for (const node of NODES)
-      if (node !== LOST_NODE || second < LOST_AT_S - 1) addWindowToAggregate(aggregate, node, sampleWindow(node, second));
+      if (node !== LOST_NODE || second < LOST_AT_S - 1) addWindowToAggregate(aggregate, node, sharedWindow(node, second));
   }
   return aggregate;
 }

@@ -13,6 +13,8 @@ import type { Plan, Shard } from '../../../node/plan/plan-types.ts';
 type EventDraft<E = NodeEvent> = E extends NodeEvent ? Omit<E, 'nowMs'> : never;
 
 const DELAY_MS = { gossip: 5, direct: 2, worker: 50, stop: 100 } as const;
+/** The time within each second at which the nodes close their windows. */
+const WINDOW_CLOSE_MS = 500;
 
 export function sealForTests(draft: EntryDraft): Entry {
   const hash = createHash('sha256').update(JSON.stringify(draft)).digest('hex');
@@ -100,6 +102,18 @@ export function configOf(self: NodeId, loadNodes: number, overrides: Partial<Nod
   return { ...identity, ...swarm, seal: sealForTests, verifyCommand: (order) => order.signature[0] === 1, ...overrides };
 }
 
+/** Nodes must share no objects. For small messages, this is several times faster than `structuredClone`. */
+function copyOf<Value>(value: Value): Value {
+  if (typeof value !== 'object' || value === null) return value;
+  if (Array.isArray(value)) return value.map(copyOf) as Value;
+  if (value instanceof Uint8Array) return new Uint8Array(value) as Value;
+  if (value instanceof Map) return new Map(copyOf([...value])) as Value;
+  if (Object.getPrototypeOf(value) !== Object.prototype) return structuredClone(value);
+  const copy = { ...value };
+  for (const key in copy) copy[key] = copyOf(copy[key]);
+  return copy;
+}
+
 /** Formats a value as compact JSON without quotes. */
 const compactJson = (value: unknown): string => JSON.stringify(value).replaceAll('"', '');
 
@@ -127,7 +141,7 @@ export function createStory(loadNodes: number, plan: Plan = STORY_PLAN, unanswer
     queue.push({ atMs: nowMs + delayMs, order, to, event });
   };
   const transmit = (delayMs: number, from: NodeId, to: NodeId, event: EventDraft): void => {
-    if (!cuts.has(`${from} ${to}`)) post(delayMs, to, structuredClone(event));
+    if (!cuts.has(`${from} ${to}`)) post(delayMs, to, copyOf(event));
   };
   /** Replaces node/core/delivery: every reachable voter immediately holds all of the node's windows. */
   const deliver = (id: NodeId, number: number): void => {
@@ -202,12 +216,18 @@ export function createStory(loadNodes: number, plan: Plan = STORY_PLAN, unanswer
   };
   const tickAll = (): void => {
     for (const [id, state] of nodes) if (alive.has(id) && state.wakeAtMs <= nowMs) dispatch(id, { type: 'tick' });
-    if (nowMs % 1000 !== 500) return;
+    if (nowMs % 1000 !== WINDOW_CLOSE_MS) return;
     for (const id of [...alive]) if (id !== 'seed') dispatch(id, nextWindow(id));
+  };
+  const nextEventMs = (): number => {
+    let atMs = nowMs + 1000 - ((nowMs + 1000 - WINDOW_CLOSE_MS) % 1000);
+    for (const item of queue) atMs = Math.min(atMs, item.atMs);
+    for (const id of alive) atMs = Math.min(atMs, nodes.get(id)?.wakeAtMs ?? atMs);
+    return atMs;
   };
   const until = (ms: number): void => {
     while (nowMs < ms && alive.size > 0) {
-      nowMs += 1;
+      nowMs = Math.max(nowMs + 1, Math.ceil(Math.min(ms, nextEventMs())));
       const due = queue.filter((item) => item.atMs <= nowMs).sort((a, b) => a.atMs - b.atMs || a.order - b.order);
       for (const item of due) queue.splice(queue.indexOf(item), 1);
       for (const item of due) dispatch(item.to, item.event);

@@ -59,9 +59,18 @@ function endOfComment(text: string, start: number): number {
   return end < start + 2 ? text.length : end;
 }
 
+const plainCode = /[^/"'`{}]*/y;
+
+/** End (exclusive) of the code from `start` on that neither opens nor closes anything. */
+function endOfPlainCode(text: string, start: number): number {
+  plainCode.lastIndex = start;
+  plainCode.test(text);
+  return plainCode.lastIndex;
+}
+
 /** Blanks the contents, and keeps the delimiters and line breaks. */
 function blank(part: string, keepFirst: number, keepLast: number): string {
-  const inside = part.slice(keepFirst, part.length - keepLast).replace(/[^\n]/g, ' ');
+  const inside = part.slice(keepFirst, part.length - keepLast).replace(/[^\n]+/g, (line) => ' '.repeat(line.length));
   return part.slice(0, keepFirst) + inside + part.slice(part.length - keepLast);
 }
 
@@ -94,7 +103,7 @@ export function maskSource(text: string): string {
     } else {
       if (depth !== undefined && character === '{') templates[templates.length - 1] = depth + 1;
       if (depth !== undefined && character === '}') templates[templates.length - 1] = depth - 1;
-      masked += character;
+      masked += text.slice(start, endOfPlainCode(text, start + 1));
     }
   }
   return masked;

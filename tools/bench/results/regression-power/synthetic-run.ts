@@ -10,7 +10,7 @@ import { onTimePartOf } from '../../../../node/results/compare/on-time.ts';
 import { createProfiler } from '../../../../node/results/compare/profile.ts';
 import type { ComparedRun } from '../../../../node/results/compare/runs.ts';
 import { summarize } from '../../../../node/results/summary/summary.ts';
-import { createHistogram, encodeHistogram, exactStatsOf, recordInHistogram } from '../../../../node/stats/histogram.ts';
+import { createHistogram, encodeHistogram, exactStatsOf, recordInHistogram, resetHistogram } from '../../../../node/stats/histogram.ts';
 import type { Series, TypeMetrics } from '../../../../node/stats/stats-types.ts';
 
 export const TYPES: readonly TypeMetrics[] = [
@@ -88,6 +88,7 @@ export function syntheticRun(init: SyntheticRunInit): ComparedRun {
   const normal = (): number => Math.sqrt(-2 * Math.log(1 - rng.float())) * Math.cos(2 * Math.PI * rng.float());
   const aggregate = createAggregate({ isWinner: () => true, warmUpEndMs: () => warmUpMs });
   const profiler = createProfiler(TYPES);
+  const histogram = createHistogram();
   let drift = normal();
   for (let second = 0; second < seconds; second++) {
     drift = AUTOCORRELATION * drift + Math.sqrt(1 - AUTOCORRELATION ** 2) * normal();
@@ -95,7 +96,7 @@ export function syntheticRun(init: SyntheticRunInit): ComparedRun {
     const stallMs = init.stallMsAt?.(second) ?? 0;
     const series = Object.entries(MEDIANS_MS).flatMap(([name, medianMs]): Series[] => {
       const nowMs = medianMs * (1 + load / 2) * Math.exp(wander * drift) * (name === 'buy' ? slowerAt(second) : 1);
-      const histogram = createHistogram();
+      resetHistogram(histogram);
       let failed = 0;
       while (histogram.count < ratePerS * load) {
         recordInHistogram(histogram, stallMs + nowMs * Math.exp(0.3 * normal()));
