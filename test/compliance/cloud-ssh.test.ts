@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { type AddressInfo, connect, createServer as createTcpServer, type Socket } from 'node:net';
 import { userInfo } from 'node:os';
@@ -55,8 +55,9 @@ function homesBelow(machines: string): string[] {
   for (const pid of readdirSync('/proc').filter((name) => /^\d+$/.test(name))) {
     try {
       const home = /(?:^|\0)HOME=([^\0]*)/.exec(readFileSync(`/proc/${pid}/environ`, 'utf8'))?.[1] ?? '';
+      if (!home.startsWith(`${machines}/`)) continue;
       const isTimer = readFileSync(`/proc/${pid}/cmdline`, 'utf8').includes('timer.sh');
-      if (home.startsWith(`${machines}/`) && !isTimer && !isSleepOfTimer(pid)) homes.push(home);
+      if (!isTimer && !isSleepOfTimer(pid)) homes.push(home);
     } catch {
       // The process exited while it was being inspected.
     }
@@ -94,6 +95,13 @@ async function terminateAll(cloud: Cloud, instances: readonly Instance[]): Promi
     );
 }
 
+/** Cleans up after a test. It saves the logins to every host if no instance has a process. */
+async function terminateRemaining(cloud: Cloud, machines: string): Promise<void> {
+  if (homesBelow(machines).length === 0) return;
+  const listed = await cloud.list({ region: 'lab', runId: null });
+  await terminateAll(cloud, listed.ok ? listed.value : []);
+}
+
 const causesOf = async (cloud: Cloud): Promise<string[]> =>
   (await cloud.launch(launchRequest(), neverAborted)).errors.map(({ code, cause }) => `${code} ${cause}`);
 
@@ -118,8 +126,7 @@ describe.skipIf(sshd.isMissing)(sshd.title('over sshd'), { timeout: 60_000 }, ()
       userData: '#!/bin/sh\ntrap "exit 0" TERM\nsleep 100 &\nwait\n',
       until: (predicate) => until('the machines are as expected', predicate),
       async close() {
-        const listed = await cloud.list({ region: 'lab', runId: null });
-        await terminateAll(cloud, listed.ok ? listed.value : []);
+        await terminateRemaining(cloud, machines);
         await until('all machines are gone', async () => (await count()) === 0);
         rmSync(machines, { recursive: true, force: true });
       },
@@ -132,19 +139,26 @@ describe.skipIf(sshd.isMissing)(sshd.title('over sshd'), { timeout: 60_000 }, ()
     try {
       await run(cloud, machines);
     } finally {
-      const listed = await cloud.list({ region: 'lab', runId: null });
-      await terminateAll(cloud, listed.ok ? listed.value : []);
+      await terminateRemaining(cloud, machines);
     }
   };
 
+  /** Starts an instance whose script kills the leader of its group, and continues. */
+  async function launchWithoutLeader(cloud: Cloud, machines: string, ignoredSignals: string, wallMsMax: number): Promise<void> {
+    const userData = `#!/bin/sh\ntrap '' ${ignoredSignals}\nkill -9 "$QUILT_MACHINE" && : >orphaned\nwhile :; do sleep 1; done\n`;
+    await cloud.launch(launchRequest({ userData, wallMsMax }), neverAborted);
+    await until('its leader was killed', () => existsSync(join(machines, 'host 0', 'run1.order-0', 'orphaned')));
+  }
+
+  it('lists an instance whose leader was killed as running', () =>
+    withCloud(async (cloud, machines) => {
+      await launchWithoutLeader(cloud, machines, 'HUP', 600_000);
+      expect(unwrap(await cloud.list({ region: 'lab', runId: 'run1' })).map(({ state }) => state)).toEqual(['running']);
+    }));
+
   it('terminates an instance at its kill timer, even if its script ignores signals and its leader was killed', () =>
     withCloud(async (cloud, machines) => {
-      const userData = `#!/bin/sh\ntrap '' TERM HUP INT\nwhile :; do sleep 1; done\n`;
-      await cloud.launch(launchRequest({ userData, wallMsMax: 2_500 }), neverAborted);
-      const [leader = ''] = readFileSync(join(machines, 'host 0', 'run1.order-0', 'process'), 'utf8').split(' ');
-      process.kill(Number(leader), 'SIGKILL');
-      const listed = await cloud.list({ region: 'lab', runId: 'run1' });
-      expect(listed.ok && listed.value.map(({ state }) => state)).toEqual(['running']);
+      await launchWithoutLeader(cloud, machines, 'TERM HUP INT', 2_500);
       await until('the timer has ended it', async () => homesBelow(machines).length === 0);
     }));
 
