@@ -62,7 +62,7 @@ describe.skipIf(need.isMissing)(need.title('three providers'), () => {
 
   it('the run continues after losing one provider and its seed', { timeout: 180_000 + SWARM_TIMEOUT_MS * 2 }, async () => {
     // A slow election lets the leases expire and stops all load for up to 15 s, which must stay below a tenth of the run.
-    const file = harness.scenario('vendors', { endpoints: 24, holdS: 180, url: TARGET_URL });
+    const file = harness.scenario('vendors', { endpoints: 24, holdS: 180, thinkMs: 1000, url: TARGET_URL });
 
     const announce = ['--announce', '/ip4/198.51.100.1/tcp/4001'];
     const policies = ['--on-node-loss', 'reassign', '--on-coordinator-loss', 'reelect'];
