@@ -4,12 +4,14 @@
 
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { EXIT } from '../../../node/base/errors.ts';
+import { DISABLE_VARIABLE } from '../../../node/base/fast-paths/fast-path.ts';
 import { describeSeed, runSeed } from '../../../tools/lab/differential/suite.ts';
 import { missingForWebLab, openWebLab, type WebLab } from '../../../tools/lab/web/lab.ts';
 import { PORTS, UNANSWERED_NAME } from '../../../tools/lab/web/layout.ts';
 import { needsCapability } from '../../support/prerequisites.ts';
 import { reasonsBesidesTaint } from '../../support/results/verdicts.ts';
 import { BUILD_MS_MAX, builtProgram } from '../../support/shared-build.ts';
+import { withRunners } from '../../support/web/lab-runners.ts';
 
 const webLab = needsCapability(missingForWebLab, 'nginx', 'k6', 'ip', 'unshare', 'nsenter');
 /** 41: k6 repeats a reset HTTP/2 stream. 80: on a busy machine, workers missed their first grant. */
@@ -27,15 +29,19 @@ const INCIDENT_SEEDS = [
   10_117, // Fails, because a fault on another group does not excuse an outage.
 ];
 const SEEDS = [...INCIDENT_SEEDS, ...Array.from({ length: 25 }, (_, index) => index + 1), ...FORMER_FAILURES, ...TLS_SEEDS];
+/** These use the built program. They cover every client and transport, a proxy, two nodes and the portable path. */
+const WHOLE_PROGRAM_SEEDS = [3, 14, 22, 66, 80];
 
 vi.setConfig({ maxConcurrency: 3 });
 
 describe.skipIf(webLab.isMissing).concurrent(webLab.title("counts and verdicts agree with nginx's log"), { timeout: 120_000 }, () => {
   let lab: WebLab;
+  let labWithRunners: WebLab;
   beforeAll(async () => {
     lab = await openWebLab(await builtProgram());
+    labWithRunners = await withRunners(lab, { size: 3 }, { size: 2, variables: { [DISABLE_VARIABLE]: 'all' } });
   }, BUILD_MS_MAX);
-  afterAll(() => lab?.close());
+  afterAll(() => labWithRunners?.close());
 
   it.each([
     ['missing.test', /missing\.test.*(resolve|exist|not found)/],
@@ -47,7 +53,10 @@ describe.skipIf(webLab.isMissing).concurrent(webLab.title("counts and verdicts a
   });
 
   it.each(SEEDS.map((seed) => [describeSeed(seed), seed] as const))('%s', async (_, seed) => {
-    const { mismatches, k6Mismatches, requests, evidence, summary } = await runSeed(lab, seed);
+    const { mismatches, k6Mismatches, requests, evidence, summary } = await runSeed(
+      WHOLE_PROGRAM_SEEDS.includes(seed) ? lab : labWithRunners,
+      seed,
+    );
     expect(mismatches, evidence).toEqual([]);
     expect(k6Mismatches ?? []).toEqual([]);
     expect(requests).toBeGreaterThan(0);

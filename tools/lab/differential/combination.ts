@@ -6,7 +6,9 @@ import { BEHAVIORS, type Behavior, type HOSTS } from '../web/layout.ts';
 /** A listener uses the lightweight WebSocket client, and a sender the full one. */
 export const CLIENTS = ['yaml', 'script', 'k6', 'ws-listener', 'ws-sender'] as const;
 const LOAD_MODELS = ['users', 'arrivals', 'iterations', 'stay-near-timeout'] as const;
-export const TIMEOUT_MS = 3_000;
+const HANGING_TIMEOUT_MS = 3_000;
+/** Where no timeout is intended, a busy machine must not cause one. It stays below the default graceful stop. */
+const UNREACHED_TIMEOUT_MS = 8_000;
 
 /** How the requests of a combination reach nginx. */
 export interface Path {
@@ -24,6 +26,7 @@ export interface Combination extends Path {
   readonly client: (typeof CLIENTS)[number];
   readonly behavior: Behavior;
   readonly load: (typeof LOAD_MODELS)[number];
+  readonly timeoutMs: number;
   /** The stay of each arrival. */
   readonly stayMs: number;
 }
@@ -57,8 +60,9 @@ export function drawCombination(seed: number): Combination {
   const client = CLIENTS[seed % CLIENTS.length]!;
   const behavior = BEHAVIORS[Math.floor(seed / CLIENTS.length) % BEHAVIORS.length]!;
   const load = pick(LOAD_MODELS.filter((model) => model !== 'iterations' || client !== 'ws-listener'));
-  const stayMs = TIMEOUT_MS + (load === 'stay-near-timeout' ? pick([-200, 0, 0, 40]) : 1_000);
-  const combination = { seed, client, behavior, load, stayMs, ...drawPath(rng, client) };
+  const timeoutMs = behavior === 'hanging' ? HANGING_TIMEOUT_MS : UNREACHED_TIMEOUT_MS;
+  const stayMs = timeoutMs + (load === 'stay-near-timeout' ? pick([-200, 0, 0, 40]) : 1_000);
+  const combination = { seed, client, behavior, load, timeoutMs, stayMs, ...drawPath(rng, client) };
   return client === 'k6' ? forK6(combination) : combination;
 }
 

@@ -3,7 +3,7 @@
 
 import { stringify } from 'yaml';
 import { HOSTS, PORTS } from '../web/layout.ts';
-import { type ClientPath, type Combination, isWebSocket, type Path, TIMEOUT_MS } from './combination.ts';
+import { type ClientPath, type Combination, isWebSocket, type Path } from './combination.ts';
 
 export interface TestFile {
   readonly name: string;
@@ -18,7 +18,6 @@ const USERS = 12;
 const USERS_DURATION = '4s';
 const ARRIVALS = { perSecond: 15, seconds: 2 };
 const ITERATIONS = 24;
-const TIMEOUT = `${TIMEOUT_MS}ms`;
 const THRESHOLDS = { http_req_failed: ['rate<0.01'] };
 const PROXY_URL = `http://127.0.0.1:${PORTS.proxy}`;
 
@@ -60,7 +59,7 @@ export const pathKeys = ({ transport, hasProxy }: Path): object => ({
 
 function httpKeys(combination: Combination): object {
   const work = { users: {}, iterations: { iterations: ITERATIONS }, arrivals: { repeat: 1 }, 'stay-near-timeout': { repeat: 1 } };
-  return { timeout: TIMEOUT, ...pathKeys(combination), ...work[combination.load] };
+  return { timeout: `${combination.timeoutMs}ms`, ...pathKeys(combination), ...work[combination.load] };
 }
 
 function scenarioFile(combination: Combination, type: string, behavior: object, thresholds: object): TestFile {
@@ -81,7 +80,7 @@ function webSocketScenario(combination: Combination, url: string): TestFile {
   const sending = combination.load === 'iterations' ? { steps } : roundTrips;
   const behavior = {
     url,
-    connectTimeout: TIMEOUT,
+    connectTimeout: `${combination.timeoutMs}ms`,
     joinedWhen: { json: '$.type', equals: 'welcome' },
     ...pathKeys(combination),
     ...(combination.client === 'ws-sender' && sending),
@@ -124,14 +123,14 @@ function k6Script(combination: Combination, url: string): TestFile {
     users: { executor: 'constant-vus', vus: USERS, duration: USERS_DURATION },
     iterations: { executor: 'shared-iterations', vus: USERS, iterations: ITERATIONS },
     arrivals,
-    'stay-near-timeout': { ...arrivals, gracefulStop: `${TIMEOUT_MS + 1_000}ms` },
+    'stay-near-timeout': { ...arrivals, gracefulStop: `${combination.timeoutMs + 1_000}ms` },
   };
   const options = { scenarios: { users: executors[combination.load] }, thresholds: THRESHOLDS };
   const content = `import http from 'k6/http';
 import { sleep } from 'k6';
 export const options = ${JSON.stringify(options)};
 export default function () {
-  http.request('${combination.method}', '${url}', null, { timeout: '${TIMEOUT}' });
+  http.request('${combination.method}', '${url}', null, { timeout: '${combination.timeoutMs}ms' });
   sleep(0.2);
 }
 `;

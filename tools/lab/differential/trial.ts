@@ -55,9 +55,7 @@ export async function runQuiltSwarm(lab: WebLab, combination: Path & { readonly 
   const file = fileOf(client.name);
   const files = { [file.name]: file.content, ...file.imports, 'ca.pem': lab.certificate };
   for (const [name, content] of Object.entries(files)) client.write(name, content);
-  // By default, a light run has one node, in the process of the command.
-  const nodeFlags = combination.nodes === 1 ? [] : ['--nodes', String(combination.nodes)];
-  return { client, run: await client.quiltSwarm('run', file.name, ...file.args, ...nodeFlags, '--json') };
+  return { client, run: await client.runScenario(file.name, file.args, combination.nodes) };
 }
 
 async function plainK6Mismatches(lab: WebLab, combination: Combination): Promise<string[]> {
@@ -66,21 +64,9 @@ async function plainK6Mismatches(lab: WebLab, combination: Combination): Promise
   return [...mismatches, ...mismatch('exit code', exitCode, isBroken(combination) ? EXIT.thresholdFailed : EXIT.pass)];
 }
 
-/**
- * A machine that stalls for a whole timeout makes requests time out that the target never saw. The log is no oracle for such a
- * run, so it is repeated once, provided that it has reported its own overload.
- */
-async function runUnstalled(lab: WebLab, combination: Combination) {
-  const fileOf = (clientName: string): TestFile => testFileOf(combination, clientName);
-  const first = await runQuiltSwarm(lab, combination, fileOf);
-  const summary = summaryOf(first.run);
-  const hasStrayTimeouts = combination.behavior !== 'hanging' && summary.errors.causes.some(({ cause }) => cause.endsWith('timeout'));
-  return hasStrayTimeouts && isOverloaded(summary) ? runQuiltSwarm(lab, { ...combination, seed: -combination.seed }, fileOf) : first;
-}
-
 export async function runTrial(lab: WebLab, combination: Combination): Promise<Trial> {
   const [{ client, run }, k6Mismatches] = await Promise.all([
-    runUnstalled(lab, combination),
+    runQuiltSwarm(lab, combination, (clientName) => testFileOf(combination, clientName)),
     isWebSocket(combination) ? null : plainK6Mismatches(lab, forK6(combination)),
   ]);
   const summary = summaryOf(run);

@@ -2,7 +2,7 @@
 // and PID namespaces. Programs in it resolve names through the system's resolver, as they do on a user's machine, and
 // cannot reach anything outside. It needs root, and disappears however this process ends.
 
-import { spawn, spawnSync } from 'node:child_process';
+import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -20,6 +20,8 @@ export interface Finished {
   readonly stderr: string;
 }
 
+export type Variables = Readonly<Record<string, string>>;
+
 /** A working folder in the lab, and the part of the server's logs that has the same name. */
 export interface LabClient {
   readonly name: string;
@@ -27,6 +29,8 @@ export interface LabClient {
   write(file: string, content: string): void;
   run(...command: string[]): Promise<Finished>;
   quiltSwarm(...args: string[]): Promise<Finished>;
+  /** Runs a scenario or script of the folder. The standard output is its summary as JSON. */
+  runScenario(file: string, flags: readonly string[], nodes?: number): Promise<Finished>;
   /** Returns the requests that were logged under the client's name, or under another one. */
   requests(loggedName?: string): LoggedRequest[];
   messageCount(): number;
@@ -35,7 +39,9 @@ export interface LabClient {
 export interface WebLab {
   /** The server's certificate, which is its own CA. */
   readonly certificate: string;
-  client(name: string, variables?: Readonly<Record<string, string>>): LabClient;
+  client(name: string, variables?: Variables): LabClient;
+  /** Starts a Node module in the lab, with an IPC channel and a pipe for its standard error. */
+  fork(modulePath: string, variables?: Variables): ChildProcess;
   close(): Promise<void>;
 }
 
@@ -75,23 +81,34 @@ export async function openWebLab(program: string, otherHosts: readonly string[] 
 
   const enter = [`--target=${holder.pid}`, '--net', '--mount', `--pid=/proc/${holder.pid}/ns/pid_for_children`];
   const readLog = (file: string): string => readFileSync(join(labFolder, file), 'utf8');
+  // Linux divides the CPU between sessions (sched(7)), so runs in one session would starve each other and nginx.
+  const spawnOptions = (variables?: Variables) => ({
+    env: childEnvironment({ SSL_CERT_FILE: join(labFolder, 'ca.pem'), ...variables }),
+    detached: true,
+  });
+  const fork: WebLab['fork'] = (modulePath, variables) => {
+    const args = [...enter, 'env', `--chdir=${labFolder}`, process.execPath, modulePath];
+    return spawn('nsenter', args, { ...spawnOptions(variables), stdio: ['ignore', 'ignore', 'pipe', 'ipc'] });
+  };
   const client: WebLab['client'] = (name, variables) => {
-    const env = childEnvironment({ SSL_CERT_FILE: join(labFolder, 'ca.pem'), ...variables });
     const folder = join(labFolder, name);
     mkdirSync(folder);
     const run = async (...command: string[]): Promise<Finished> => {
       const args = [...enter, 'env', `--chdir=${folder}`, ...command];
-      // Linux divides the CPU between sessions (sched(7)), so runs in one session would starve each other and nginx.
-      const child = spawn('nsenter', args, { env, stdio: ['ignore', 'pipe', 'pipe'], detached: true });
+      const child = spawn('nsenter', args, { ...spawnOptions(variables), stdio: ['ignore', 'pipe', 'pipe'] });
       const [stdout, stderr] = await Promise.all([text(child.stdout), text(child.stderr), once(child, 'exit')]);
       return { exitCode: child.exitCode, stdout, stderr };
     };
+    const quiltSwarm: LabClient['quiltSwarm'] = (...args) => run(process.execPath, program, ...args);
     return {
       name,
       folder,
       write: (file, content) => writeFileSync(join(folder, file), content),
       run,
-      quiltSwarm: (...args) => run(process.execPath, program, ...args),
+      quiltSwarm,
+      // By default, a light run has one node, in the process of the command.
+      runScenario: (file, flags, nodes = 1) =>
+        quiltSwarm('run', file, ...flags, ...(nodes === 1 ? [] : ['--nodes', String(nodes)]), '--json'),
       requests: (loggedName = name) => requestsOf(readLog('access.log'), loggedName),
       messageCount: () =>
         readLog('messages.log')
@@ -99,7 +116,7 @@ export async function openWebLab(program: string, otherHosts: readonly string[] 
           .filter((line) => line === name).length,
     };
   };
-  return { certificate: cert, client, close };
+  return { certificate: cert, client, fork, close };
 }
 
 /** Builds the program, and runs `work` in a lab. */

@@ -10,7 +10,7 @@ import { monotonicNowMs } from '../../../node/adapters/clock.ts';
 import { failureFor, USER_HEADER } from './incident.ts';
 import { type Behavior, PORTS } from './layout.ts';
 
-/** More than half of the suite's timeout, so that a rule such as "twice the slowest response" cannot replace the timeout. */
+/** More than half of a hanging request's timeout, so that a rule such as "twice the slowest response" cannot replace the timeout. */
 const SLOW_MS = 1_600;
 const BODY = JSON.stringify({ padding: 'x'.repeat(1_000) });
 /** nginx resets the client's connection, or its HTTP/2 stream, in the location /reset. */
