@@ -4,7 +4,6 @@
 import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { baselineText, readRun } from '../../../../node/app/history/compared-run.ts';
 import type { GateFlags } from '../../../../node/app/history/gate-flags.ts';
@@ -156,10 +155,15 @@ it('shows a run that the operator stopped as stopped in every output', async () 
   expect(read('run.md')).toMatch(/^### STOPPED: shop/);
 });
 
-/** The teardown ends only after everything that does not wait for it has happened. */
+/** The teardown ends only once the command waits for it. */
 function slowTeardown(problems: readonly Problem[]) {
   const seen = { printedBefore: '', problems: [] as readonly Problem[] };
-  const nodesGone = sleep(50).then(() => void Object.assign(seen, { printedBefore: printed, problems }));
+  const end = async (): Promise<void> => {
+    await new Promise(setImmediate);
+    Object.assign(seen, { printedBefore: printed, problems });
+  };
+  // biome-ignore lint/suspicious/noThenProperty: unlike a promise, a thenable notices when it is awaited.
+  const nodesGone = { then: (onEnded) => end().then(onEnded) } as Promise<void>;
   return { seen, run: { nodesGone, teardownProblems: () => seen.problems } };
 }
 const INSTANCES_LEFT = [{ code: 'QUILT_FLEET_LEFT', message: '2 instances may remain', hint: 'run quilt-swarm reap' }] as const;
