@@ -76,7 +76,15 @@ export async function openRecipeLab(): Promise<WebLab> {
   const lab = await openWebLab(await builtProgram(), addresses);
   const target = lab.client('target');
   void target.quiltSwarm('target', '--port', String(PORTS.testTarget));
-  await target.run('curl', '--retry', '30', '--retry-delay', '1', '--retry-connrefused', `http://127.0.0.1:${PORTS.testTarget}/`);
+  // This also warms up the target's login, whose latency a recipe limits.
+  const login = [
+    '-H',
+    'content-type: application/json',
+    '-d',
+    '{"user":"ann","password":"one-1"}',
+    `http://127.0.0.1:${PORTS.testTarget}/api/login`,
+  ];
+  await target.run('curl', '--retry', '30', '--retry-delay', '1', '--retry-connrefused', ...login);
   return lab;
 }
 
