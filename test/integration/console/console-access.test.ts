@@ -8,7 +8,9 @@ import type { AxeResults } from 'axe-core';
 import type { BrowserContextOptions, Page } from 'playwright-core';
 import { describe, expect, it } from 'vitest';
 import {
+  ALL_VIEWS_MS_MAX,
   DESKTOP,
+  FROZEN_RUN,
   goToView,
   horizontalOverflow,
   openLogin,
@@ -16,6 +18,7 @@ import {
   PHONE,
   usePageHarness,
   views,
+  waitForLayout,
 } from '../../support/console/page-harness.ts';
 import { needs } from '../../support/prerequisites.ts';
 
@@ -29,33 +32,24 @@ const axe = readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.mi
 
 let harness: PageHarness;
 
-const ATTEMPTS_MAX = 5;
-/** Time limit for all views on a machine that is busy with other tests. */
-const ALL_VIEWS_MS_MAX = 400_000;
+const SCANS_MAX = 5;
 
-/** Returns the findings that persist after retries, because a page needs time to lay itself out on a busy machine. */
-async function persistentFindings(page: Page, look: (page: Page) => Promise<string[]>): Promise<string[]> {
-  for (let looks = 1; ; looks++) {
-    const found = await look(page);
-    if (found.length === 0 || looks === ATTEMPTS_MAX) return found;
-    await page.waitForTimeout(1000);
+/** Returns only the violations, because transferring the whole result is slow. */
+const SCAN = `axe.run(document, ${JSON.stringify({ runOnly: RULES, resultTypes: ['violations'] })}).then(({ violations }) => violations)`;
+
+/**
+ * Returns one line per axe violation. A scan is not atomic, and a response can change the page during it, so a violation must
+ * persist. The script is injected through the debugging protocol, which the CSP does not restrict.
+ */
+async function violations(page: Page): Promise<string[]> {
+  await page.evaluate(axe);
+  for (let scans = 1; ; scans++) {
+    await waitForLayout(page);
+    const found = await page.evaluate<AxeResults['violations']>(SCAN);
+    if (found.length === 0 || scans === SCANS_MAX)
+      return found.flatMap(({ id, help, nodes }) => nodes.map(({ target }) => `${id}: ${help}: ${target.join(' ')}`));
   }
 }
-
-const violations = (page: Page): Promise<string[]> => persistentFindings(page, runAxe);
-
-/** Returns one line per axe violation. The script is injected through the debugging protocol, which the CSP does not restrict. */
-async function runAxe(page: Page): Promise<string[]> {
-  await page.evaluate(axe);
-  const options = JSON.stringify({ runOnly: RULES, resultTypes: ['violations'] });
-  const { violations } = (await page.evaluate(`axe.run(document, ${options})`)) as AxeResults;
-  return violations.flatMap(({ id, help, nodes }) => nodes.map(({ target }) => `${id}: ${help}: ${target.join(' ')}`));
-}
-
-const findOverflow = async (page: Page): Promise<string[]> => {
-  const px = await horizontalOverflow(page);
-  return px === 0 ? [] : [`${px} px too wide`];
-};
 
 /** Returns the touch targets that are too small. */
 const findSmallTargets = (page: Page): Promise<string[]> =>
@@ -68,7 +62,7 @@ describe.skipIf(need.isMissing)(need.title('accessibility of the console page'),
   usePageHarness((created) => (harness = created));
 
   it('has no axe-core violations', { timeout: ALL_VIEWS_MS_MAX }, async () => {
-    const { demo, page } = await harness.open({}, { colorScheme: 'light', viewport: DESKTOP });
+    const { demo, page } = await harness.open(FROZEN_RUN, { colorScheme: 'light', viewport: DESKTOP });
     for (const view of views) {
       await goToView(page, demo, view);
       expect.soft(await violations(page), view.name).toEqual([]);
@@ -83,7 +77,7 @@ describe.skipIf(need.isMissing)(need.title('accessibility of the console page'),
     ['light, on a phone', { colorScheme: 'light', viewport: PHONE }],
   ];
   it.each(looks)('has no violations with other colors or widths: %s', { timeout: ALL_VIEWS_MS_MAX }, async (_name, look) => {
-    const { demo, page } = await harness.open({}, look);
+    const { demo, page } = await harness.open(FROZEN_RUN, look);
     for (const view of views.filter(({ name }) => ['Scoreboard', 'Catapult, with problems', 'Report'].includes(name))) {
       await goToView(page, demo, view);
       expect.soft(await violations(page), view.name).toEqual([]);
@@ -91,12 +85,13 @@ describe.skipIf(need.isMissing)(need.title('accessibility of the console page'),
   });
 
   it('fits and has large enough touch targets on phones and at 200 % and 400 % zoom', { timeout: ALL_VIEWS_MS_MAX }, async () => {
-    const { demo, page } = await harness.open({}, { viewport: PHONE, hasTouch: true });
+    const { demo, page } = await harness.open(FROZEN_RUN, { viewport: PHONE, hasTouch: true });
     const measure = async (name: string): Promise<void> => {
       for (const viewport of NARROW_VIEWPORTS) {
         await page.setViewportSize(viewport);
-        expect.soft(await persistentFindings(page, findOverflow), `${name} ${viewport.width}`).toEqual([]);
-        expect.soft(await persistentFindings(page, findSmallTargets), `${name} ${viewport.width}`).toEqual([]);
+        const message = `${name} ${viewport.width}`;
+        await expect.poll(() => horizontalOverflow(page), { message }).toBe(0);
+        await expect.poll(() => findSmallTargets(page), { message }).toEqual([]);
       }
     };
     for (const view of views) {
@@ -108,7 +103,7 @@ describe.skipIf(need.isMissing)(need.title('accessibility of the console page'),
   });
 
   it('has enough contrast on hover', async () => {
-    const { demo, page } = await harness.open({ groups: 1 }, { colorScheme: 'light', viewport: DESKTOP });
+    const { demo, page } = await harness.open({ ...FROZEN_RUN, groups: 1 }, { colorScheme: 'light', viewport: DESKTOP });
     await page.goto(`${demo.url}/#/catapult`);
     const start = page.getByRole('button', { name: 'Start the run' });
     await expect.poll(() => start.isEnabled()).toBe(true);
@@ -121,7 +116,7 @@ describe.skipIf(need.isMissing)(need.title('accessibility of the console page'),
   });
 
   it('makes a table a tab stop only while it scrolls', async () => {
-    const { demo, page } = await harness.open({}, { viewport: PHONE });
+    const { demo, page } = await harness.open(FROZEN_RUN, { viewport: PHONE });
     await page.goto(`${demo.url}/#/live`);
     const groups = page.getByRole('group', { name: 'Groups, scrollable' });
     await groups.focus();
@@ -133,7 +128,7 @@ describe.skipIf(need.isMissing)(need.title('accessibility of the console page'),
   });
 
   it('supports forced colors and reduced motion', async () => {
-    const { demo, page } = await harness.open({}, { forcedColors: 'active' });
+    const { demo, page } = await harness.open(FROZEN_RUN, { forcedColors: 'active' });
     await page.goto(`${demo.url}/#/live`);
     await page.locator('.bar-fill').first().waitFor();
     const style = (selector: string, name: string): Promise<string> =>
@@ -145,7 +140,7 @@ describe.skipIf(need.isMissing)(need.title('accessibility of the console page'),
   });
 
   it('prints a report in black on white, with complete tables and no buttons', async () => {
-    const { demo, page } = await harness.open({ nodes: 20 }, { colorScheme: 'dark' });
+    const { demo, page } = await harness.open({ ...FROZEN_RUN, nodes: 20 }, { colorScheme: 'dark' });
     await page.goto(`${demo.url}/#/runs/2026-11-27T08-00-00-rush-hour`);
     await page.locator('#run-files').waitFor();
     await page.emulateMedia({ media: 'print' });

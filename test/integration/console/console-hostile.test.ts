@@ -4,7 +4,18 @@
 
 import type { Page } from 'playwright-core';
 import { describe, expect, it } from 'vitest';
-import { DESKTOP, goToView, mockNodeLogs, type PageHarness, PHONE, usePageHarness, views } from '../../support/console/page-harness.ts';
+import {
+  ALL_VIEWS_MS_MAX,
+  DESKTOP,
+  FROZEN_RUN,
+  goToView,
+  mockNodeLogs,
+  type PageHarness,
+  PHONE,
+  usePageHarness,
+  views,
+  waitForLayout,
+} from '../../support/console/page-harness.ts';
 import { needs } from '../../support/prerequisites.ts';
 
 const need = needs('chromium');
@@ -63,27 +74,35 @@ describe.skipIf(need.isMissing)(need.title('untrusted text on the console page')
 
   const shownViews = views.filter(({ hash }) => hash !== '#/catapult');
   it.for([
-    ['on a phone', evil, PHONE],
-    ['on a desktop', evil, DESKTOP],
-    ['far too long, on a phone', huge, PHONE],
-  ] as const)('is escaped, limited in length, and keeps the layout intact: %s', { timeout: 480_000 }, async ([, hostile, viewport]) => {
-    // A state with very long names has megabytes, and a busy machine cannot process one each second.
-    const { demo, page } = await harness.open({ hostile, tickMs: 5000 }, { viewport });
-    await mockNodeLogs(
-      page,
-      hostile,
-      JSON.stringify({ level: 'error', msg: hostile, rest: hostile }),
-      JSON.stringify({ level: hostile, msg: 7 }),
-    );
-    for (const view of shownViews) {
-      await goToView(page, demo, view);
-      const found = await inspect(page);
-      expect.soft(found, view.name).toMatchObject({ bad: [], made: 0, overflow: 0 });
-      expect.soft(found.textLength, view.name).toBeLessThan(TEXT_MAX);
-      expect.soft(found.height, view.name).toBeLessThan(HEIGHT_PX_MAX);
-    }
-    expect(await page.locator('#app').textContent()).toContain('<img src=x');
-  });
+    ['on a phone and a desktop', evil, [PHONE, DESKTOP]],
+    ['far too long, on a phone', huge, [PHONE]],
+  ] as const)(
+    'is escaped, limited in length, and keeps the layout intact: %s',
+    { timeout: ALL_VIEWS_MS_MAX },
+    async ([, hostile, viewports]) => {
+      const { demo, page } = await harness.open({ ...FROZEN_RUN, hostile });
+      await mockNodeLogs(
+        page,
+        hostile,
+        JSON.stringify({ level: 'error', msg: hostile, rest: hostile }),
+        JSON.stringify({ level: hostile, msg: 7 }),
+      );
+      for (const view of shownViews) {
+        await page.setViewportSize(PHONE);
+        await goToView(page, demo, view);
+        for (const viewport of viewports) {
+          await page.setViewportSize(viewport);
+          await waitForLayout(page);
+          const found = await inspect(page);
+          const label = `${view.name} ${viewport.width}`;
+          expect.soft(found, label).toMatchObject({ bad: [], made: 0, overflow: 0 });
+          expect.soft(found.textLength, label).toBeLessThan(TEXT_MAX);
+          expect.soft(found.height, label).toBeLessThan(HEIGHT_PX_MAX);
+        }
+      }
+      expect(await page.locator('#app').textContent()).toContain('<img src=x');
+    },
+  );
 
   it('is escaped in scenario problems', async () => {
     const { demo, page } = await harness.open({}, { viewport: PHONE });

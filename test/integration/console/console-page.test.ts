@@ -9,7 +9,7 @@ import { describe, expect, it } from 'vitest';
 import { scenarioEtag } from '../../../node/console/server/scenario-folder.ts';
 import { reportPage } from '../../../node/results/render/html/report-page.ts';
 import { analysisOf } from '../../support/console/page-analysis.ts';
-import { DESKTOP, horizontalOverflow, type PageHarness, usePageHarness } from '../../support/console/page-harness.ts';
+import { DESKTOP, FROZEN_RUN, horizontalOverflow, type PageHarness, usePageHarness } from '../../support/console/page-harness.ts';
 import { demoScenarioText } from '../../support/console-demo/catapult.ts';
 import { createDemoFeed } from '../../support/console-demo/feed.ts';
 import type { DemoServer, DemoServerInit } from '../../support/console-demo/server.ts';
@@ -27,7 +27,7 @@ async function open(
   hash: string,
   viewport: { width: number; height: number } = DESKTOP,
 ): Promise<{ demo: DemoServer; page: Page }> {
-  const { demo, page } = await harness.open(init, { viewport });
+  const { demo, page } = await harness.open({ ...FROZEN_RUN, ...init }, { viewport });
   await page.goto(`${demo.url}/${hash}`);
   return { demo, page };
 }
@@ -323,7 +323,7 @@ describe.skipIf(chromium.isMissing)(chromium.title("the console's page in Chromi
   });
 
   it('reports a lost connection immediately, keeps its data and reconnects automatically', async () => {
-    const { page, demo } = await open({}, '#/live');
+    const { page, demo } = await open({ isFrozen: false }, '#/live');
     await page.getByRole('timer').waitFor();
     await page.evaluate('window.isSame = true');
     demo.cut();

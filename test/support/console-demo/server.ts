@@ -30,6 +30,8 @@ export interface DemoServerInit {
   readonly hostile?: string;
   /** The real time between two simulated seconds. The page reconnects after 6 s without a message. */
   readonly tickMs?: number;
+  /** If true, the run stays at its second and sends no new state, so the page shows the same data however slow a test is. */
+  readonly isFrozen?: boolean;
   readonly mode?: SessionView['mode'];
   /** If false, every visitor has a read-only session. */
   readonly canSteer?: boolean;
@@ -60,6 +62,7 @@ const DEFAULTS: Required<DemoServerInit> = {
   hours: 0.5,
   hostile: '',
   tickMs: 1000,
+  isFrozen: false,
   mode: 'catapult',
   canSteer: true,
   started: null,
@@ -87,7 +90,7 @@ const source: Omit<FeedSource, 'examples'> = {
 };
 
 /** Simulates a run that advances in real time and reacts to operator commands. */
-function simulateRun({ nodes, groups, hours, hostile, started, tickMs }: Required<DemoServerInit>) {
+function simulateRun({ nodes, groups, hours, hostile, started, tickMs, isFrozen }: Required<DemoServerInit>) {
   let second = Math.round(hours * 3600);
   const feed = createDemoFeed({ seed: 7, nodes, groups, totalS: Math.max(600, Math.round(second * 1.3)), hostile });
   const watchers = new Set<(message: LiveMessage) => void>();
@@ -100,6 +103,8 @@ function simulateRun({ nodes, groups, hours, hostile, started, tickMs }: Require
   const ticker = setInterval(() => {
     // The run waits for a page, so that one which loads slowly misses no event.
     if (watchers.size === 0) return;
+    // An empty message keeps the page connected. A state with very long names has megabytes, which would swamp a busy machine.
+    if (isFrozen) return broadcast({ type: 'events', isWhole: false, events: [] });
     second += 1;
     broadcast({ type: 'state', state: state() });
     broadcast(feed.timeline(second - LATE_S, second + 1, false));

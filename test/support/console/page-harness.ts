@@ -2,6 +2,7 @@
 // including CSP violations. Pages and servers are closed after each test. Add every new view to `views`, so that the
 // tests of all views cover it.
 
+import { randomUUID } from 'node:crypto';
 import { join } from 'node:path';
 import type { BrowserContextOptions, Page } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, expect } from 'vitest';
@@ -33,6 +34,9 @@ export interface PageView {
 
 export const DESKTOP = { width: 1280, height: 900 } as const;
 export const PHONE = { width: 360, height: 740 } as const;
+
+/** For tests that need no progress. Drawing a run that advances takes a tenth of a core for as long as its page is open. */
+export const FROZEN_RUN: DemoServerInit = { isFrozen: true, tickMs: 2000 };
 
 /** A run that another process started while the console's own run is in progress. */
 const otherRun: StartedProcessView = {
@@ -141,14 +145,17 @@ export const views: readonly PageView[] = [
   },
 ];
 
+/** The timeout of a test that visits every view. It only detects a hang, and grows with the list. */
+export const ALL_VIEWS_MS_MAX = views.length * 60_000;
+
 /** The only Catapult view without a plan. */
 const NEW_SCENARIO_HASH = '#/catapult/new';
 
 /** Navigates to a view with a full page load, so that no state of the previous view remains. */
 export async function goToView(page: Page, demo: DemoServer, { hash, readySelector, navigate }: PageView): Promise<void> {
   demo.accept();
-  await page.goto('about:blank');
-  await page.goto(`${demo.url}/${hash}`);
+  // A new query forces the load. A detour through about:blank would start another renderer process.
+  await page.goto(`${demo.url}/?${randomUUID()}${hash}`);
   // The footer, the tabs and the controls need the session, which can arrive after the run's state.
   await page.locator('footer.bottom', { hasText: 'access' }).waitFor({ state: 'attached' });
   if (hash === '#/live') await page.getByRole('timer').waitFor();
@@ -171,6 +178,10 @@ export function usePageHarness(onCreated: (harness: PageHarness) => void): void 
   });
   afterAll(() => harness?.close());
 }
+
+/** The page notices a new size in one frame, redraws its charts in the next, and marks its scrollable regions in a third. */
+export const waitForLayout = (page: Page): Promise<void> =>
+  page.evaluate('(async () => { for (let frame = 0; frame <= 3; frame++) await new Promise(requestAnimationFrame); })()');
 
 /** Returns the horizontal overflow of the page, in pixels. */
 export const horizontalOverflow = (page: Page): Promise<number> =>
