@@ -5,6 +5,7 @@ import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { thinRuntimeEnvironment } from '../../support/clouds/thin-runtime.ts';
 import { needs } from '../../support/prerequisites.ts';
 import { createSwarmHarness, SWARM_TIMEOUT_MS, type SwarmHarness } from '../../support/swarm/swarm-harness.ts';
 import { until } from '../../support/until.ts';
@@ -33,7 +34,7 @@ async function visit(link: string): Promise<Page> {
 describe.skipIf(need.isMissing)(need.title('a launch from the page'), () => {
   beforeAll(async () => {
     harness = await createSwarmHarness();
-    harness.environment.QUILT_LOCAL_MACHINES = join(harness.folder, 'machines');
+    Object.assign(harness.environment, thinRuntimeEnvironment(), { QUILT_LOCAL_MACHINES: join(harness.folder, 'machines') });
     browser = await launchChromium();
   }, SWARM_TIMEOUT_MS);
   afterAll(async () => {

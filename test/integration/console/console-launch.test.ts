@@ -169,7 +169,8 @@ describe('a launch', () => {
   const instances = instanceSpec(['local:eu:c1=1', 'local:us:c1=1']);
 
   it('reports its output, is watched, is scaled by group, and ends', { timeout: SWARM_TIMEOUT_MS * 2 }, async () => {
-    harness.scenario('mine', { holdS: 25 });
+    // The launch must last until it is stopped.
+    harness.scenario('mine', { holdS: 240 });
     const startResponse = await request('runs', { path: 'mine.yaml', variables: {}, nodes: 1, machines: instances, agreedUsd: 0 });
     const command = 'quilt-swarm launch mine.yaml --on local:eu:c1=1 --on local:us:c1=1 --yes';
     expect(startResponse).toEqual({ status: 200, value: { command } });
@@ -212,7 +213,7 @@ describe('a launch', () => {
     const [row] = await json<RunRow[]>('runs');
     const command = 'quilt-swarm launch mine.yaml --on local:eu:c1=1 --on local:us:c1=1';
     expect(row?.isKept).toBe(true);
-    harness.scenario('mine', { holdS: 26 });
+    harness.scenario('mine', { holdS: 241 });
     const view = await json<RerunView>(`runs/${row?.id}/again`);
     expect(view).toMatchObject({ command, isChanged: true, more: [], problems: [], cost: { totalUsd: 0 } });
     expect(view.request).toEqual({ path: 'mine.yaml', variables: {}, nodes: 2, machines: instances });
@@ -282,7 +283,8 @@ describe('a run started from a terminal', () => {
       SWARM_TIMEOUT_MS,
     );
     const [rerun] = await json<RunRow[]>('runs');
-    expect(rerun).toMatchObject({ exitCode: 0, isKept: true });
+    expect(rerun?.isKept).toBe(true);
+    expectPassed(rerun?.exitCode, readSummaryText(harness.runFolder()));
     expect(await json(`runs/${rerun?.id}/summary`)).toMatchObject({
       run: { tags: { team: 'blue' } },
       load: { total: { activePeakPlanned: 4 } },
