@@ -1,4 +1,4 @@
-// Tests the built program with common input mistakes. Each must produce a readable message and the right exit code,
+// Tests the commands with common input mistakes. Each must produce a readable message and the right exit code,
 // without a stack trace and without creating or starting anything.
 
 import { spawnSync } from 'node:child_process';
@@ -7,6 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { linux } from '../support/prerequisites.ts';
+import { runInProcess } from '../support/run-command.ts';
 import { builtProgram } from '../support/shared-build.ts';
 
 const entry = await builtProgram();
@@ -48,6 +49,15 @@ afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
 const quilt = (...args: string[]) => spawnSync(process.execPath, [entry, ...args], { cwd: folder, encoding: 'utf8', timeout: TIMEOUT_MS });
 
+async function expectRefused(run: () => Promise<{ status: number | null; stderr: string }>, expected: RegExp): Promise<void> {
+  const before = readdirSync(folder).sort();
+  const { status, stderr } = await run();
+  expect(stderr).toMatch(expected);
+  expect(stderr).not.toMatch(/^\s+at /m);
+  expect(status).toBe(104);
+  expect(readdirSync(folder).sort()).toEqual(before);
+}
+
 it.each<[string, string[], RegExp]>([
   ['an empty scenario', ['run', 'empty.yaml'], /a scenario must be a map of keys/],
   ['a folder as the scenario', ['run', 'folder.yaml'], /is a folder/],
@@ -55,31 +65,28 @@ it.each<[string, string[], RegExp]>([
   ['a huge scenario', ['run', 'huge.yaml'], /larger than 1 MiB/],
   ['an alias inside its own anchor', ['run', 'circle.yaml'], /aliases/],
   ['a deeply nested scenario', ['run', 'deep.yaml'], /nested too deeply/],
-  ['a pipe as a data file', ['run', 'data.yaml'], /pipe\.csv is a pipe or a device/],
   ['an output to a data table', ['run', 'table.yaml', '--out', 'md=a.md', '--out', 'csv=./people.csv'], /would overwrite people\.csv/],
-  ['an output to the scenario', ['seed', '--scenario', 'plain.yaml', '--out', 'junit=plain.yaml'], /would overwrite plain\.yaml/],
   [
     'outputs to a scout file and to a log that it watches',
     ['run', 'plain.yaml', '--scout', 'scout.yaml', '--out', 'md=scout.yaml', '--out', 'csv=people.csv'],
     /would overwrite scout\.yaml.*\n.*would overwrite .*people\.csv/,
   ],
   ['an import over its source', ['new', '--from', 'curl.txt', '--force', 'curl.txt'], /would overwrite curl\.txt/],
-  ['an archive over a packed file', ['bundle', '--with', 'all=.', '--out', 'people.csv'], /would overwrite a file in/],
   ['a duration of a month', ['run', 'plain.yaml', '--for', '30d'], /at most 7 days/],
   ['zero nodes', ['run', 'plain.yaml', '--nodes', '0'], /from 1 to 200/],
   ['a mistyped flag', ['run', 'plain.yaml', '--nodez', '3'], /Did you mean --nodes\?/],
-  ['a mistyped command', ['runn', 'plain.yaml'], /Did you mean run\?/],
   ['an undeclared variable', ['run', 'plain.yaml', '-e', 'rate=5'], /-e rate/],
+])('%s', (_title, args, expected) => expectRefused(() => runInProcess(args, { cwd: folder }), expected));
+
+// These need the entry point, or would block or take over the test's process if they were accepted.
+it.each<[string, string[], RegExp]>([
+  ['a pipe as a data file', ['run', 'data.yaml'], /pipe\.csv is a pipe or a device/],
+  ['an output to the scenario', ['seed', '--scenario', 'plain.yaml', '--out', 'junit=plain.yaml'], /would overwrite plain\.yaml/],
+  ['an archive over a packed file', ['bundle', '--with', 'all=.', '--out', 'people.csv'], /would overwrite a file in/],
+  ['a mistyped command', ['runn', 'plain.yaml'], /Did you mean run\?/],
   ['an invalid data folder and listen address', ['seed', '--data', 'plain.yaml/x', '--listen', 'garbage'], /data folder/],
   ['an invalid ticket', ['join', 'quilt9-abc'], /version 9/],
-])('%s', { timeout: TIMEOUT_MS }, (_title, args, expected) => {
-  const before = readdirSync(folder).sort();
-  const { status, stderr } = quilt(...args);
-  expect(stderr).toMatch(expected);
-  expect(stderr).not.toMatch(/^\s+at /m);
-  expect(status).toBe(104);
-  expect(readdirSync(folder).sort()).toEqual(before);
-});
+])('%s', (_title, args, expected) => expectRefused(async () => quilt(...args), expected));
 
 it.each([
   ['that is invalid', 'junk', 'junk is not a valid multiaddr'],

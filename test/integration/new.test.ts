@@ -4,16 +4,16 @@ import { execFile } from 'node:child_process';
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { expect, it } from 'vitest';
-import { run } from '../../node/cli/commands/new.ts';
+import { runInProcess } from '../support/run-command.ts';
+import { builtProgram } from '../support/shared-build.ts';
 
-const main = fileURLToPath(new URL('../../node/main.ts', import.meta.url));
+const main = await builtProgram();
 const folder = mkdtempSync(join(tmpdir(), 'quilt-new-'));
 
 const textOf = (name: string): string => readFileSync(join(folder, name), 'utf8');
 
-const quilt = (args: readonly string[], input = ''): Promise<{ code: number; output: string }> =>
+const quilt = (args: readonly string[], input: string): Promise<{ code: number; output: string }> =>
   new Promise((resolve) => {
     const child = execFile(process.execPath, [main, ...args], { cwd: folder }, (error, stdout, stderr) =>
       resolve({ code: Number(error?.code ?? 0), output: stdout + stderr }),
@@ -21,11 +21,16 @@ const quilt = (args: readonly string[], input = ''): Promise<{ code: number; out
     child.stdin?.end(input);
   });
 
+async function newInProcess(...args: string[]): ReturnType<typeof quilt> {
+  const { status, stdout, stderr } = await runInProcess(['new', ...args], { cwd: folder });
+  return { code: status, output: stdout + stderr };
+}
+
 it('creates a scenario from a file and the table next to it', async () => {
   mkdirSync(join(folder, 'calls'));
   writeFileSync(join(folder, 'calls/my call.xml'), '<scenario><send>INVITE sip:[field1]@[remote_ip]\n[field0]</send></scenario>');
   writeFileSync(join(folder, 'calls/people.csv'), 'SEQUENTIAL\nann;one\n');
-  const { code, output } = await quilt(['new', 'sub.yaml', '--from', 'calls/my call.xml']);
+  const { code, output } = await newInProcess('sub.yaml', '--from', 'calls/my call.xml');
   expect([code, output]).toEqual([
     0,
     expect.stringContaining('wrote sub.yaml\nnote: users are read from calls/people.csv\nnote: the scenario calls 127'),
@@ -50,13 +55,7 @@ it('writes the secrets of a recording to a file of their own, which it never ove
 
 it('never overwrites a file, and writes nothing if the input is missing', async () => {
   writeFileSync(join(folder, 'there.yaml'), 'mine');
-  // Runs in this process, because other tests cover the output.
-  const codeOf = async (...args: string[]): Promise<number> => {
-    process.exitCode = undefined;
-    const code = await run(args.map((word) => (word.endsWith('.yaml') ? join(folder, word) : word)));
-    process.exitCode = undefined;
-    return code;
-  };
+  const codeOf = async (...args: string[]): Promise<number> => (await newInProcess(...args)).code;
   expect(await codeOf('http://127.0.0.1:1/', 'own.yaml')).toBe(0);
   expect(await codeOf('there.yaml', '--type', 'rtp')).toBe(104);
   expect(await codeOf('none.yaml', '--from', join(folder, 'gone.har'))).toBe(104);
@@ -72,7 +71,7 @@ it('never overwrites a file, and writes nothing if the input is missing', async 
 it('a recording given as the scenario path is kept, with a hint on how to convert it', async () => {
   writeFileSync(join(folder, 'visit.har'), '{"log": {"entries": []}}');
   writeFileSync(join(folder, 'requests.sh'), 'curl http://127.0.0.1:1/');
-  const output = await Promise.all(['visit.har', 'requests.sh'].map((name) => quilt(['new', name])));
+  const output = [await newInProcess('visit.har'), await newInProcess('requests.sh')];
   expect(output).toMatchObject([
     { code: 104, output: expect.stringContaining('quilt-swarm new --from visit.har') },
     { code: 104, output: expect.stringContaining('quilt-swarm new --from requests.sh') },

@@ -9,11 +9,13 @@ import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { commandTable } from '../../node/cli/command-table.ts';
 import { renderSummary } from '../../node/results/render/terminal/summary.ts';
 import { renderCompactSummary } from '../../node/results/render/terminal/summary-compact.ts';
 import { summarize } from '../../node/results/summary/summary.ts';
 import { type ControlServer, serveControl, socketPathOf } from '../../node/runtime/control.ts';
 import { sampleAggregate, sampleFacts } from '../support/results/sample-run.ts';
+import { runInProcess } from '../support/run-command.ts';
 import { builtProgram } from '../support/shared-build.ts';
 
 /** Clears the screen, forges a line, reverses the text direction, and starts a C1 sequence. */
@@ -108,13 +110,26 @@ afterAll(async () => {
   rmSync(folder, { recursive: true, force: true });
 });
 
+/** These commands start programs or handle signals. */
+const WITH_OWN_PROCESS = new Set(['console', 'doctor', 'join', 'reap']);
+
+/** Only the entry point of the program handles an unknown command. */
 async function outputOf(...args: string[]): Promise<string> {
-  const env = { ...process.env, XDG_STATE_HOME: folder, PATH: [join(folder, 'bin'), process.env.PATH].join(delimiter) };
-  const child = spawn(process.execPath, [entry, ...args], { cwd: folder, env, stdio: ['ignore', 'pipe', 'pipe'] });
+  const env = { XDG_STATE_HOME: folder, PATH: [join(folder, 'bin'), process.env.PATH].join(delimiter) };
+  const [command = ''] = args;
+  if (command in commandTable && !WITH_OWN_PROCESS.has(command)) {
+    const { stdout, stderr } = await runInProcess(args, { cwd: folder, env });
+    return stdout + stderr;
+  }
+  const child = spawn(process.execPath, [entry, ...args], {
+    cwd: folder,
+    env: { ...process.env, ...env },
+    stdio: ['ignore', 'pipe', 'pipe'],
+  });
   return (await Promise.all([text(child.stdout), text(child.stderr)])).join('');
 }
 
-it.concurrent.each<[string, string[], string]>([
+it.each<[string, string[], string]>([
   ['plan', [`good${HOSTILE_TEXT}.yaml`], 'callers'],
   ['validate', [`good${HOSTILE_TEXT}.yaml`], 'valid'],
   ['validate', [`bad${HOSTILE_TEXT}.yaml`], 'is an unknown key'],
@@ -149,7 +164,7 @@ it('the summary of a run', () => {
 });
 
 const ticket = `quilt2-${randomBytes(240).toString('base64url')}`;
-it.concurrent.each([
+it.each([
   [ticket],
   ['run', ticket],
   ['run', 'x.yaml', ticket],

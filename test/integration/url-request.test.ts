@@ -10,7 +10,9 @@ import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { expect, it, onTestFinished } from 'vitest';
 import { selfSigned } from '../../tools/self-signed.ts';
+import { runInProcess } from '../support/run-command.ts';
 import { builtProgram } from '../support/shared-build.ts';
+import { withRestoredListeners } from '../support/web/once-helpers.ts';
 
 const main = await builtProgram();
 const ALL_BYTES = Buffer.from(Array.from({ length: 256 }, (_, byte) => byte));
@@ -23,7 +25,7 @@ async function setUp(reply = { status: 200, text: 'ok' }) {
   let pid: number | undefined;
   const server = createServer(selfSigned(), async (request, response) => {
     const { method, headers, socket, url } = request;
-    commandLines.push(readFileSync(`/proc/${pid}/cmdline`, 'utf8'));
+    if (pid !== undefined) commandLines.push(readFileSync(`/proc/${pid}/cmdline`, 'utf8'));
     received.push({ method, headers, socket, body: await buffer(request) });
     if (url !== '/hang') response.writeHead(reply.status, { 'content-type': 'text/plain' }).end(reply.text);
   });
@@ -38,11 +40,15 @@ async function setUp(reply = { status: 200, text: 'ok' }) {
         resolve({ code: Number(error?.code ?? 0), output: stdout + stderr }),
       ).pid;
     });
+  async function quiltInProcess(...args: string[]): ReturnType<typeof quilt> {
+    const { status, stdout, stderr } = await withRestoredListeners(() => runInProcess(args, { cwd: folder }));
+    return { code: status, output: stdout + stderr };
+  }
   const bodyPath = join(folder, 'bytes.bin');
   writeFileSync(bodyPath, ALL_BYTES);
   const connectionCount = (): number => new Set(received.map(({ socket }) => socket)).size;
   const url = `https://127.0.0.1:${(server.address() as AddressInfo).port}`;
-  return { folder, url, bodyPath, received, commandLines, connectionCount, quilt };
+  return { folder, url, bodyPath, received, commandLines, connectionCount, quilt, quiltInProcess };
 }
 
 it('sends text as it was written', async () => {
@@ -56,14 +62,14 @@ it('sends text as it was written', async () => {
 });
 
 it('verifies the certificate by default', async () => {
-  const { url, received, quilt } = await setUp();
-  expect(await quilt(url, '--once')).toMatchObject({ code: 99 });
+  const { url, received, quiltInProcess } = await setUp();
+  expect(await quiltInProcess('run', url, '--once')).toMatchObject({ code: 99 });
   expect(received).toEqual([]);
 });
 
 it.each(['https', 'wss'])('gives up on %s after the timeout', async (scheme) => {
-  const { url, quilt } = await setUp();
-  const result = await quilt(`${url.replace('https', scheme)}/hang`, '--once', '-k', '-m', '0.3');
+  const { url, quiltInProcess } = await setUp();
+  const result = await quiltInProcess('run', `${url.replace('https', scheme)}/hang`, '--once', '-k', '-m', '0.3');
   expect(result).toMatchObject({ code: 99, output: expect.stringMatching(/timeout.* \d{3,4} ?ms/) });
 });
 
@@ -72,8 +78,16 @@ it.each([
   ['https', '/live.m3u8'],
   ['wheps', '/live'],
 ])('sends headers to %s://host%s, and does not print their credentials', async (scheme, path) => {
-  const { url, received, quilt } = await setUp({ status: 403, text: 'MARKER-1 has expired' });
-  const { output } = await quilt(url.replace('https', scheme) + path, '--once', '-kH', 'Authorization: Token MARKER-1', '--timeout', '9s');
+  const { url, received, quiltInProcess } = await setUp({ status: 403, text: 'MARKER-1 has expired' });
+  const { output } = await quiltInProcess(
+    'run',
+    url.replace('https', scheme) + path,
+    '--once',
+    '-kH',
+    'Authorization: Token MARKER-1',
+    '--timeout',
+    '9s',
+  );
   expect(received[0]?.headers.authorization).toBe('Token MARKER-1');
   expect(output).not.toContain('MARKER');
 });
@@ -115,16 +129,16 @@ it('keeps credentials out of all results, even if the target repeats them', asyn
 });
 
 it('creates a scenario that sends the same request', async () => {
-  const { folder, url, received, quilt } = await setUp();
-  await quilt('new', url, 'api.yaml', '-k', '-H', 'Authorization: Bearer MARKER-1', '--data-binary', '@bytes.bin');
+  const { folder, url, received, quiltInProcess } = await setUp();
+  await quiltInProcess('new', url, 'api.yaml', '-k', '-H', 'Authorization: Bearer MARKER-1', '--data-binary', '@bytes.bin');
   expect(readFileSync(join(folder, 'api.yaml'), 'utf8')).not.toContain('MARKER');
-  await quilt('run', 'api.yaml', '--env-file', 'api.secrets.env', '--once');
+  await quiltInProcess('run', 'api.yaml', '--env-file', 'api.secrets.env', '--once');
   expect(received).toMatchObject([{ method: 'POST', headers: { authorization: 'Bearer MARKER-1' }, body: ALL_BYTES }]);
 });
 
 it('refuses a malformed header and a missing body file together, before anything starts', async () => {
-  const { folder, url, received, quilt } = await setUp();
-  const result = await quilt(url, ...LOAD, '-k', '-H', 'Accept', '--data-binary', '@missing.json');
+  const { folder, url, received, quiltInProcess } = await setUp();
+  const result = await quiltInProcess('run', url, ...LOAD, '-k', '-H', 'Accept', '--data-binary', '@missing.json');
   expect(result).toMatchObject({ code: 104, output: expect.stringMatching(/has no colon.*missing\.json does not exist/s) });
   expect([received, readdirSync(folder)]).toEqual([[], ['bytes.bin']]);
 });

@@ -69,7 +69,10 @@ afterAll(async () => {
 
 describe('the server logs of a run', { timeout: SWARM_TIMEOUT_MS }, () => {
   it('are the same in the folder and the store, complete and without secrets', async () => {
-    const [fromFolder, fromStore] = [await harness.run('logs', '--log', 'app'), await harness.run('logs', 'web1', store, '--log', 'app')];
+    const [fromFolder, fromStore] = [
+      await harness.runInProcess('logs', '--log', 'app'),
+      await harness.run('logs', 'web1', store, '--log', 'app'),
+    ];
     expect(fromStore.out()).toBe(fromFolder.out());
     const ids = [...fromFolder.out().matchAll(/^\S+Z \S+ web1\/app (logged-\d+) failed .* for \*\*\* \*\*\* \*\*\* \w{0,2}\*\*\*/gm)];
     expect(new Set(ids.map(([, id]) => id)).size, fromFolder.out() + fromFolder.err()).toBe(requestCount);
@@ -77,8 +80,8 @@ describe('the server logs of a run', { timeout: SWARM_TIMEOUT_MS }, () => {
   });
 
   it('name what is missing, in the summary, in a later report and in a search', async () => {
-    const search = await harness.run('logs', store, '--grep', 'no such text');
-    for (const text of [printed, (await harness.run('report', store)).out(), search.err()])
+    const search = await harness.runInProcess('logs', store, '--grep', 'no such text');
+    for (const text of [printed, (await harness.runInProcess('report', store)).out(), search.err()])
       expect(text).toContain('log gone of web1: it cannot be read');
     expect([search.code, search.out()]).toEqual([0, '']);
   });
@@ -87,14 +90,14 @@ describe('the server logs of a run', { timeout: SWARM_TIMEOUT_MS }, () => {
     const example = examplesOf(harness.runFolder()).examples.find(({ reason }) => reason.kind === 'error')!;
     const line = `${example.identifiers[0]?.value} failed ${MARKUP}`;
     expect(example.serverLog?.lines).toContainEqual(expect.objectContaining({ source: 'web1/app', text: expect.stringContaining(line) }));
-    expect((await harness.run('examples', store, example.id)).out()).toContain(`web1/app ${line}`);
-    await harness.run('report', '--out', 'html=report.html');
+    expect((await harness.runInProcess('examples', store, example.id)).out()).toContain(`web1/app ${line}`);
+    await harness.runInProcess('report', '--out', 'html=report.html');
     const html = readFileSync(join(harness.folder, 'report.html'), 'utf8');
     expect([html.includes('failed &lt;img'), html.includes(MARKUP)]).toEqual([true, false]);
   });
 
   it("include a node's log, by its name, after the run", async () => {
     for (const where of [harness.runFolder(), store])
-      expect((await harness.run('logs', 'node-1', where)).out()).toMatch(/node-1\/node .*"leaving"/);
+      expect((await harness.runInProcess('logs', 'node-1', where)).out()).toMatch(/node-1\/node .*"leaving"/);
   });
 });

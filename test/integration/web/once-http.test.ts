@@ -10,7 +10,7 @@ import { gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { createSwarmHarness, SWARM_TIMEOUT_MS, type SwarmHarness } from '../../support/swarm/swarm-harness.ts';
 import { until } from '../../support/until.ts';
-import { groupOf, runOnce, writeScenario } from '../../support/web/once-helpers.ts';
+import { groupOf, runOnce, runOnceInProcess, writeScenario } from '../../support/web/once-helpers.ts';
 
 let harness: SwarmHarness;
 beforeAll(async () => {
@@ -84,7 +84,7 @@ test('accepts a URL, and prints the decoded body of a 422 response', async () =>
 test('gives each group its own result', async () => {
   const { requests, journey } = await startServer();
   const unlisted = await startServer();
-  const run = await runOnce(harness, {
+  const run = await runOnceInProcess(harness, {
     groups: {
       good: journey({ requests: [{ url: '/good' }] }),
       silent: journey({ timeout: '2s', requests: [{ url: '/hang' }] }),
@@ -116,7 +116,7 @@ test('follows redirects and copies cookies in setup and provisioning, and names 
   ];
   const steps = [{ url: '/' }, { name: 'cart', url: '/redirect?to=/login', endsAt: '/cart' }, { url: '/invalid' }];
   const groups = { users: journey({ onFailure: 'continue', requests: steps }, IN_MEETING) };
-  const run = await runOnce(harness, { setup: calls, meetings: { count: 1, provision: calls }, groups });
+  const run = await runOnceInProcess(harness, { setup: calls, meetings: { count: 1, provision: calls }, groups });
   expect(requests.filter((request) => request === 'POST /use/crumb')).toHaveLength(2);
   expect(run.text).not.toContain('crumb');
   expect(run.results.users).toBe(`wrong-destination: cart ended at ${url}/login instead of /cart`);
@@ -136,7 +136,7 @@ test('masks credentials unless --show-secrets is given', async () => {
     requests: [{ url: '/items/${captured.token}', headers: { authorization: 'Bearer short' } }],
   });
   const scenario = { variables: { password: { default: 'hunter22' } }, groups: { users } };
-  const [masked, shown] = [await runOnce(harness, scenario), await runOnce(harness, scenario, '--show-secrets')];
+  const [masked, shown] = [await runOnceInProcess(harness, scenario), await runOnceInProcess(harness, scenario, '--show-secrets')];
   const secrets = ['hunter22', 'opaque-1', 'crumb', 'Bearer short'];
   expect(secrets.filter((secret) => masked.text.includes(secret))).toEqual([]);
   expect(secrets.filter((secret) => shown.text.includes(secret))).toEqual(secrets);
@@ -145,9 +145,9 @@ test('masks credentials unless --show-secrets is given', async () => {
 test('exits with 100 if provisioning fails, and with 101 if teardown fails', async () => {
   const { requests, meetings, journey } = await startServer();
   const groups = { users: journey({ requests: [{ url: '/page' }] }, IN_MEETING) };
-  expect((await runOnce(harness, { meetings: meetings('/invalid'), groups })).code).toBe(100);
+  expect((await runOnceInProcess(harness, { meetings: meetings('/invalid'), groups })).code).toBe(100);
   expect(requests).toEqual(['POST /invalid']);
-  expect(await runOnce(harness, { meetings: meetings('/meetings', '/invalid'), groups })).toMatchObject({
+  expect(await runOnceInProcess(harness, { meetings: meetings('/meetings', '/invalid'), groups })).toMatchObject({
     code: 101,
     results: { users: 'passed' },
   });
@@ -157,14 +157,14 @@ test('warns that a meeting may remain if the target created it but a capture fai
   const { meetings, journey } = await startServer();
   const groups = { users: journey({ requests: [{ url: '/page' }] }, IN_MEETING) };
   const { provision, ...rest } = meetings();
-  const run = await runOnce(harness, { meetings: { ...rest, provision: { ...provision, save: { id: '$.absent' } } }, groups });
+  const run = await runOnceInProcess(harness, { meetings: { ...rest, provision: { ...provision, save: { id: '$.absent' } } }, groups });
   expect(run).toMatchObject({ code: 100, text: expect.stringContaining('the meeting may exist there') });
-  expect((await runOnce(harness, { meetings: meetings('/invalid'), groups })).text).not.toContain('may exist');
+  expect((await runOnceInProcess(harness, { meetings: meetings('/invalid'), groups })).text).not.toContain('may exist');
 });
 
 test('provisions no meeting that no group joins', async () => {
   const { requests, meetings, journey } = await startServer();
-  await runOnce(harness, { meetings: meetings(), groups: { users: journey({ requests: [{ url: '/page' }] }) } });
+  await runOnceInProcess(harness, { meetings: meetings(), groups: { users: journey({ requests: [{ url: '/page' }] }) } });
   expect(requests).toEqual(['GET /page']);
 });
 
@@ -181,7 +181,7 @@ test('tears the meeting down after Ctrl-C', async () => {
 test('fails an endpoint that outlasts --max-run-time', async () => {
   const { journey } = await startServer();
   const users = journey({ requests: [{ url: '/poll', until: { value: 'a', equals: 'b' } }] });
-  const run = await runOnce(harness, { groups: { users } }, '--max-run-time', '1s');
+  const run = await runOnceInProcess(harness, { groups: { users } }, '--max-run-time', '1s');
   expect(run).toMatchObject({ code: 99, results: { users: expect.stringContaining('not finished after 1s') } });
 });
 
@@ -190,7 +190,7 @@ test.each([
   [['--show-secrets'], /--show-secrets requires --once/],
 ])('rejects %j before sending anything', async (flags, message) => {
   const { url, requests } = await startServer();
-  const result = await harness.run('run', url, ...flags);
+  const result = await harness.runInProcess('run', url, ...flags);
   expect(result.err()).toMatch(message);
   expect(result.code).toBe(104);
   expect(requests).toEqual([]);

@@ -1,9 +1,10 @@
-// Runs `run --once` of the built program on a scenario and parses its JSON events.
+// Runs `run --once` on a scenario, with the built program or in the test's process, and parses its JSON events.
 
+import type { EventEmitter } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { PrintedEvent } from '../../../node/app/once/events.ts';
-import type { SwarmHarness } from '../swarm/swarm-harness.ts';
+import type { EndedCommand, SwarmHarness } from '../swarm/swarm-harness.ts';
 
 /** Over an hour of load, which --once must not wait for. */
 const LOAD = { endpoints: 100, shape: [{ ramp: '100%', over: '10m' }, { hold: '1h' }] };
@@ -18,8 +19,7 @@ export function writeScenario(harness: SwarmHarness, scenario: object): string {
   return path;
 }
 
-export async function runOnce(harness: SwarmHarness, scenario: object, ...flags: string[]) {
-  const result = await harness.run('run', writeScenario(harness, scenario), '--once', '--json', ...flags);
+function parseEvents(result: EndedCommand) {
   if (result.out() === '') throw new Error(`exit code ${result.code}: ${result.err()}`);
   const lines = result.out().trimEnd().split('\n');
   const events = lines.map((line) => JSON.parse(line) as PrintedEvent);
@@ -35,4 +35,28 @@ export async function runOnce(harness: SwarmHarness, scenario: object, ...flags:
     /** Maps each group to the reason for its failure, or to its outcome. */
     results: Object.fromEntries(ofKind('result').map(({ group, outcome, reason }) => [group, reason ?? outcome])),
   };
+}
+
+export async function runOnce(harness: SwarmHarness, scenario: object, ...flags: string[]) {
+  return parseEvents(await harness.run('run', writeScenario(harness, scenario), '--once', '--json', ...flags));
+}
+
+const PROCESS_EVENTS = ['SIGINT', 'SIGTERM', 'SIGHUP', 'uncaughtException', 'unhandledRejection'];
+
+/** Removes the listeners that `run --once` leaves on its process, which would keep a signal from ending the test. */
+export async function withRestoredListeners<T>(run: () => Promise<T>): Promise<T> {
+  const emitter: EventEmitter = process;
+  const before = new Set(PROCESS_EVENTS.flatMap((event) => emitter.listeners(event)));
+  try {
+    return await run();
+  } finally {
+    for (const event of PROCESS_EVENTS)
+      for (const listener of emitter.listeners(event)) if (!before.has(listener)) emitter.off(event, listener as () => void);
+  }
+}
+
+/** Calls must not overlap. The scenario must have no script or plug-in, whose watchdog would stay in the test's process. */
+export async function runOnceInProcess(harness: SwarmHarness, scenario: object, ...flags: string[]) {
+  const path = writeScenario(harness, scenario);
+  return parseEvents(await withRestoredListeners(() => harness.runInProcess('run', path, '--once', '--json', ...flags)));
 }
