@@ -8,7 +8,7 @@ import { promisify } from 'node:util';
 import { expect, it, type TestContext } from 'vitest';
 import { inspectHost } from '../../../node/app/faults/host-faults.ts';
 import { loadFaultTypes } from '../../../node/runtime/registry/fault-registry.ts';
-import type { FaultSandboxResult } from '../../support/faults/fault-sandbox.ts';
+import type { FaultSandboxResult, FaultTrial } from '../../support/faults/fault-sandbox.ts';
 import { needsCapability } from '../../support/prerequisites.ts';
 
 const UNSHARE_FLAGS = ['--net', '--mount', '--pid', '--fork', '--mount-proc', '--kill-child'];
@@ -19,6 +19,9 @@ const probe = (): string =>
     ? ''
     : 'namespaces, cgroups and loop devices cannot be created here';
 const need = needsCapability(probe, 'unshare', 'nft', 'tc', 'ip', 'faketime', 'mkfs.ext4');
+
+const BUSY: FaultTrial = { mode: 'busy' };
+const IDLE: FaultTrial = { mode: 'idle' };
 
 /** Specific effects that are checked in addition to any change. */
 const EXPECTED_EFFECTS: Readonly<Record<string, object>> = {
@@ -45,18 +48,26 @@ for (const type of (await loadFaultTypes()).values()) {
   // Faults on a cluster change no host. pod-faults.test.ts applies them.
   if (type.actor !== 'scout' || type.checkCluster) continue;
   const unit = type.hitUnit;
+  const needsTraffic = unit === 'packets' || unit === 'connections' || type.type === 'slow-disk';
+  const removals = [...(REMOVALS[unit ?? ''] ?? []), ...(REMOVALS[type.type] ?? [])].map(
+    (removal): FaultTrial => ({ mode: 'removed', removal }),
+  );
+  // The trials of a type share a sandbox. The idle one is first, so that it meets no traffic of the busy one.
+  const trials = [...(needsTraffic ? [IDLE] : []), BUSY, ...removals];
+  let sandbox: Promise<{ stdout: string }> | undefined;
 
-  async function runInSandbox({ skip }: TestContext, ...mode: string[]): Promise<FaultSandboxResult> {
+  async function resultOf({ skip }: TestContext, trial: FaultTrial): Promise<FaultSandboxResult> {
     skip(need.isMissing, need.reason);
     const missingPrerequisite =
       type.actor === 'scout' ? await type.missingPrerequisite(inspectHost(), type.options.parse(type.example)) : null;
     skip(missingPrerequisite !== null, missingPrerequisite ?? '');
-    const command = [process.execPath, SANDBOX_SCRIPT, type.type, `/quilt-test-${process.pid}`, ...mode];
-    return JSON.parse((await promisify(execFile)('unshare', [...UNSHARE_FLAGS, ...command])).stdout);
+    const command = [process.execPath, SANDBOX_SCRIPT, type.type, `/quilt-test-${process.pid}`, JSON.stringify(trials)];
+    sandbox ??= promisify(execFile)('unshare', [...UNSHARE_FLAGS, ...command]);
+    return JSON.parse((await sandbox).stdout)[trials.indexOf(trial)];
   }
 
-  it(`${type.type} is applied, counts its hits, and leaves nothing behind`, async (context) => {
-    const { outcomes, before, during, after, journal } = await runInSandbox(context, 'busy');
+  it(`${type.type} is applied, counts its hits, and leaves nothing behind`, { timeout: 240_000 }, async (context) => {
+    const { outcomes, before, during, after, journal } = await resultOf(context, BUSY);
     const hits = { unit, count: unit === null ? null : expect.toSatisfy((count) => count > 0) };
     expect(outcomes, JSON.stringify(outcomes)).toMatchObject([{ is: 'applied' }, { is: 'healed', hits }]);
     expect(outcomes[1]).not.toHaveProperty('hits.isRemoved');
@@ -66,14 +77,14 @@ for (const type of (await loadFaultTypes()).values()) {
     expect(journal).toEqual([]);
   });
 
-  if (unit === 'packets' || unit === 'connections' || type.type === 'slow-disk')
+  if (needsTraffic)
     it(`${type.type} hits nothing on an idle host`, async (context) => {
-      expect((await runInSandbox(context, 'idle')).outcomes[1]).toMatchObject({ is: 'healed', hits: { unit, count: 0 } });
+      expect((await resultOf(context, IDLE)).outcomes[1]).toMatchObject({ is: 'healed', hits: { unit, count: 0 } });
     });
 
-  for (const removal of [...(REMOVALS[unit ?? ''] ?? []), ...(REMOVALS[type.type] ?? [])])
-    it(`${type.type} notices its removal by ${removal}`, async (context) => {
-      const { outcomes, before, after } = await runInSandbox(context, 'removed', removal);
+  for (const trial of removals)
+    it(`${type.type} notices its removal by ${trial.removal}`, async (context) => {
+      const { outcomes, before, after } = await resultOf(context, trial);
       expect(outcomes[1]).toMatchObject({ is: 'healed', hits: { isRemoved: true } });
       expect(after).toEqual(before);
     });

@@ -1,5 +1,5 @@
 // Injects the example of one fault type and prints the host state before, during and after. Runs as PID 1 in dedicated
-// network, mount and PID namespaces. During the fault, the host is `busy` or `idle`, or the fault is `removed` by a script.
+// network, mount and PID namespaces. The fault is injected once for each trial, with a new executor and a new mixer.
 //
 // The host provides what the examples refer to: a `mixer` process in its own cgroups under libfaketime, a disk at
 // /srv/recordings, a `switch-off` command, a `redis` proxy and a peer in zone b. It also has unrelated firewall rules.
@@ -11,10 +11,17 @@ import { connect, createServer } from 'node:net';
 import { openHostFaultExecutor } from '../../../node/app/faults/host-faults.ts';
 import { openHostProxies } from '../../../node/app/faults/host-proxies.ts';
 import type { FaultOutcome } from '../../../node/core/fault-injection.ts';
+import type { FaultExecutor } from '../../../node/faults/scheduler/fault-executor.ts';
 import { allPids, findProcesses, isProcessStopped, readTextOrEmpty, trySignal } from '../../../node/faults/scout/processes.ts';
 import { loadFaultTypes } from '../../../node/runtime/registry/fault-registry.ts';
 import { until } from '../until.ts';
 import { faultOf, inject, scoutFileOf } from './fault-harness.ts';
+
+/** During the fault, the host is `busy` or `idle`, or the fault is `removed` by a shell command. */
+export interface FaultTrial {
+  readonly mode: 'busy' | 'idle' | 'removed';
+  readonly removal?: string;
+}
 
 export interface FaultSandboxResult {
   readonly outcomes: readonly FaultOutcome[];
@@ -28,7 +35,7 @@ export interface FaultSandboxResult {
 const FAULT_MS = 30_000;
 
 if (process.pid !== 1) throw new Error('must run as PID 1 in dedicated namespaces');
-const [name = '', cgroup = '', mode = 'busy', removal = ''] = process.argv.slice(2);
+const [name = '', cgroup = '', trialsJson = ''] = process.argv.slice(2);
 const sh = (script: string): string => execSync(`set -e; ${script}`, { encoding: 'utf8' });
 
 sh(`mount -t tmpfs -o size=32m stage /srv; cd /srv; mkdir recordings; truncate -s 16M disk; mkfs.ext4 -q disk; mount -o loop disk recordings
@@ -47,7 +54,6 @@ const mixer = { cgroup, start: ['sh', '/srv/start'], clockFile: '/srv/clock' };
 const commands = { 'switch-off': { run: ['touch', '/srv/recordings/off'], undo: ['rm', '-f', '/srv/recordings/off'] } };
 const allow = { faults: 'all', processes: 'all', proxies: 'all', ports: 'all', peers: 'all', paths: ['/srv'], commands };
 const file = scoutFileOf({ processes: { mixer }, proxies: { redis: { listen: 16379, upstream: '127.0.0.1:6379' } }, allow });
-const executor = openHostFaultExecutor(file, '/srv/journal');
 const store = createServer((socket) => socket.end('+OK\r\n')).listen(6379, '127.0.0.1');
 const proxies = await openHostProxies(file, '/srv/journal', (message) => process.stderr.write(message));
 const isUp = (): boolean => findProcesses({ comm: 'sleep' }).length > 0;
@@ -78,7 +84,7 @@ function exercise(): void {
   execFileSync('bash', ['-c', script], { stdio: 'ignore' });
 }
 
-async function runFault(): Promise<FaultSandboxResult> {
+async function runFault(executor: FaultExecutor, { mode, removal }: FaultTrial): Promise<FaultSandboxResult> {
   const type = (await loadFaultTypes()).get(name);
   const startMixer = () => spawn('sh', ['/srv/start'], { stdio: 'ignore' }).unref();
   startMixer();
@@ -105,14 +111,24 @@ async function runFault(): Promise<FaultSandboxResult> {
   return { outcomes: [first, last], before, during, after: { ...state(), processes: processes() }, journal: globSync('/srv/journal/*.*') };
 }
 
-for (const folder of folders) mkdirSync(folder);
+async function runTrial(trial: FaultTrial): Promise<FaultSandboxResult> {
+  const executor = openHostFaultExecutor(file, '/srv/journal');
+  for (const folder of folders) mkdirSync(folder);
+  try {
+    return await runFault(executor, trial);
+  } finally {
+    await executor.close();
+    for (const each of findProcesses(mixer)) trySignal(each, 'SIGKILL');
+    await until('the cgroups are empty', () => inCgroups('cgroup.procs').join('') === '' && !isUp());
+    for (const folder of folders) rmdirSync(folder);
+  }
+}
+
 try {
-  process.stdout.write(JSON.stringify(await runFault()));
+  const results: FaultSandboxResult[] = [];
+  for (const trial of JSON.parse(trialsJson) as FaultTrial[]) results.push(await runTrial(trial));
+  process.stdout.write(JSON.stringify(results));
 } finally {
-  await executor.close();
   store.close();
   if (proxies.ok) proxies.value.close();
-  for (const each of findProcesses(mixer)) trySignal(each, 'SIGKILL');
-  await until('the cgroups are empty', () => inCgroups('cgroup.procs').join('') === '');
-  for (const folder of folders) rmdirSync(folder);
 }
