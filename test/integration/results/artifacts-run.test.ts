@@ -42,7 +42,7 @@ afterAll(async () => {
 });
 
 const idOf = (summary: Summary, name: string): string => summary.nodes.find((node) => node.name === name)?.node ?? '';
-const summaryOf = (command: StartedCommand): Summary => JSON.parse(command.out()) as Summary;
+const summaryOf = (command: Pick<StartedCommand, 'out'>): Summary => JSON.parse(command.out()) as Summary;
 const manifestOf = (store: string): ArtifactManifest => {
   const [run = ''] = readdirSync(store).filter((name) => !name.startsWith('.'));
   return JSON.parse(readFileSync(join(store, run, 'artifacts.json'), 'utf8')) as ArtifactManifest;
@@ -67,8 +67,16 @@ async function holdTeardown(scenario: string): Promise<() => void> {
   return released.resolve;
 }
 
+/** Removes the S3 client from the program until the test ends. */
+function removeS3Client(): void {
+  const [adapters, away] = [join(harness.dist, 'adapters'), join(harness.dist, 'away')];
+  renameSync(adapters, away);
+  onTestFinished(() => renameSync(away, adapters));
+}
+
 describe('a run with an artifact store', { timeout: SWARM_TIMEOUT_MS * 2 }, () => {
-  it('stores the artifacts of every node and reports no gaps', async () => {
+  it('stores the artifacts of every node and reports no gaps, without the S3 client', async () => {
+    removeS3Client();
     const store = join(harness.folder, 'whole-store');
     const command = await harness.run(
       'run',
@@ -111,7 +119,7 @@ describe('a run with an artifact store', { timeout: SWARM_TIMEOUT_MS * 2 }, () =
     const store = join(harness.folder, 'killed-store');
     const flags = ['--nodes', '2', '--json', '--artifacts', 'dir:killed-store', '--artifacts-every', '1s'];
     // Half of the load is missing for about three seconds, which must stay below a tenth of the planned load.
-    const command = harness.start('run', harness.scenario('killed', { holdS: 30 }), ...flags);
+    const command = harness.start('run', harness.scenario('killed', { holdS: 30, thinkMs: 2000 }), ...flags);
     await until('the run folder exists', () => command.err().includes('forming'), SWARM_TIMEOUT_MS);
     const folder = harness.runFolder();
     const status = await harness.untilStatus(seedFolder(folder), 'the load is running', ({ board }) => board.endpointsActive === 12, true);
@@ -175,7 +183,7 @@ describe('a run with an artifact store', { timeout: SWARM_TIMEOUT_MS * 2 }, () =
   }
 
   it('has no gaps when a killed node restarts with its data folder', async () => {
-    const scenario = harness.scenario('back', { holdS: 25 });
+    const scenario = harness.scenario('back', { holdS: 25, thinkMs: 2000 });
     const releaseTeardown = await holdTeardown(scenario);
     // The killed node may have been elected coordinator.
     const { seed, joined, store, data, status, joinAs } = await startSeparateNodes('back', scenario, '--on-coordinator-loss', 'reelect');
@@ -203,7 +211,7 @@ describe('a run with an artifact store', { timeout: SWARM_TIMEOUT_MS * 2 }, () =
   });
 
   it('has a manifest from the reporting node when the coordinator was killed', async () => {
-    const { seed, joined, store, status, data } = await startSeparateNodes('heir', harness.scenario('heir', { holdS: 60 }));
+    const { seed, joined, store, status, data } = await startSeparateNodes('heir', harness.scenario('heir', { holdS: 60, thinkMs: 2000 }));
     const coordinator = status.nodes.find(({ node }) => node === status.coordinator)?.name ?? '';
     const started = Object.entries({ seed, n1: joined[0], n2: joined[1] });
     started.find(([name]) => name === coordinator)?.[1]?.child.kill('SIGKILL');
@@ -216,7 +224,7 @@ describe('a run with an artifact store', { timeout: SWARM_TIMEOUT_MS * 2 }, () =
     for (const summary of reports) expect(summary).toMatchObject({ verdict: { exitCode: 112 }, run: { end: 'coordinator-lost' } });
     const { gaps } = manifestOf(store);
     expect(gaps.map(({ kind, node }) => [kind, node])).toEqual([['not-final', status.coordinator]]);
-    const fromStore = summaryOf(await harness.run('report', `dir:${store}`, '--json'));
+    const fromStore = summaryOf(await harness.runInProcess('report', `dir:${store}`, '--json'));
     expect(fromStore.integrity.windows).toBeGreaterThan(0);
     expect(fromStore.run.end).toBe('coordinator-lost');
     expect(fromStore.artifacts?.gaps.map(({ name }) => name)).toEqual([coordinator]);
@@ -226,20 +234,20 @@ describe('a run with an artifact store', { timeout: SWARM_TIMEOUT_MS * 2 }, () =
     const store = join(harness.folder, 'whole-store');
     const { runId, nodes } = manifestOf(store);
     const folder = readdirSync(join(harness.folder, 'runs')).find((name) => name.endsWith('kept')) ?? '';
-    const local = summaryOf(await harness.run('report', join('runs', folder), '--json'));
-    const fromStore = summaryOf(await harness.run('report', 'dir:whole-store', '--json'));
+    const local = summaryOf(await harness.runInProcess('report', join('runs', folder), '--json'));
+    const fromStore = summaryOf(await harness.runInProcess('report', 'dir:whole-store', '--json'));
     expect(fromStore.artifacts).toMatchObject({ gaps: [], files: local.artifacts?.files });
     const measured = ({ files, integrity, ...summary }: Summary) => ({ ...summary, windows: integrity.windows, gaps: integrity.gaps });
     expect(measured(fromStore)).toEqual(measured(local));
 
     const seed = idOf(local, 'seed');
     for (const { key, source } of nodes[seed]?.segments ?? []) if (/^(windows|facts)\./.test(source)) rmSync(join(store, runId, seed, key));
-    const withoutCoordinator = await harness.run('report', 'dir:whole-store', '--of', runId, '--json');
+    const withoutCoordinator = await harness.runInProcess('report', 'dir:whole-store', '--of', runId, '--json');
     expect(summaryOf(withoutCoordinator).integrity.windows).toBe(local.integrity.windows);
     expect(summaryOf(withoutCoordinator).load.total.started).toBe(local.load.total.started);
     expect(summaryOf(withoutCoordinator).artifacts?.gaps.map(({ kind }) => kind)).toEqual(['absent', 'absent']);
     expect(withoutCoordinator.err()).toContain('from its windows alone');
-    const other = await harness.run('report', 'dir:whole-store', '--of', 'r0');
+    const other = await harness.runInProcess('report', 'dir:whole-store', '--of', 'r0');
     expect(other).toMatchObject({ code: 104 });
     expect(other.err()).toContain(runId);
   });
@@ -309,21 +317,9 @@ describe('a run with an artifact store', { timeout: SWARM_TIMEOUT_MS * 2 }, () =
     const chunks = readdirSync(dist).filter((name) => name.endsWith('.mjs'));
     expect(chunks.filter((name) => readFileSync(join(dist, name), 'utf8').includes('ListObjectsV2Command'))).toEqual([]);
     expect(readFileSync(join(dist, 'adapters', 's3-store.mjs'), 'utf8')).toContain('ListObjectsV2Command');
-    renameSync(join(dist, 'adapters'), join(dist, 'away'));
-    const command = await harness.run(
-      'run',
-      harness.scenario('small', { holdS: 1 }),
-      '--nodes',
-      '1',
-      '--json',
-      '--artifacts',
-      'dir:small-store',
-    );
-    expectPassed(command.code, command.out(), command.err());
+    removeS3Client();
     const bucket = await harness.run('doctor', '--artifacts', `s3://${s3.bucket}`);
-    renameSync(join(dist, 'away'), join(dist, 'adapters'));
     expect(bucket).toMatchObject({ code: 1 });
     expect(bucket.err()).toContain('s3-store.mjs');
-    rmSync(join(harness.folder, 'small-store'), { recursive: true });
   });
 });

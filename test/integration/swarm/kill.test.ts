@@ -21,6 +21,8 @@ import { until } from '../../support/until.ts';
 
 /** The hold of a run that its test stops, and that must not end earlier. */
 const UNTIL_STOPPED_S = 110;
+/** These tests count endpoints, so more requests would only cost CPU time. */
+const THINK_MS = 2000;
 
 let harness: SwarmHarness;
 beforeAll(async () => {
@@ -52,7 +54,7 @@ async function startSeparateProcesses(
   name = policy as string,
   holdS = 25,
 ): Promise<{ seed: StartedCommand; joined: StartedCommand[]; folders: string[]; startSeed: (...extraFlags: string[]) => StartedCommand }> {
-  const scenario = harness.scenario(`coordinator-${policy}`, { holdS });
+  const scenario = harness.scenario(`coordinator-${policy}`, { holdS, thinkMs: THINK_MS });
   const flags = ['--listen', '/ip4/127.0.0.1/tcp/0', '--scenario', scenario, '--on-coordinator-loss', policy];
   const data = join(harness.folder, `${name}-seed`);
   const startSeed = (...extraFlags: string[]): StartedCommand =>
@@ -81,7 +83,7 @@ async function startSeparateProcesses(
 describe('kill -9', () => {
   it('of an ordinary node moves its shards, and the run passes', { timeout: SWARM_TIMEOUT_MS * 2 }, async () => {
     // A third of the load is missing for about four seconds, which must stay below a tenth of the planned load.
-    const scenario = harness.scenario('moves', { holdS: 30 });
+    const scenario = harness.scenario('moves', { holdS: 30, thinkMs: THINK_MS });
     const { ran, folder } = await startRunningSwarm(() => harness.start('run', scenario, '--nodes', '3', '--json'));
     const killedNode = await ordinaryNode(folder);
     process.kill(harness.pidOf(killedNode), 'SIGKILL');
@@ -102,8 +104,8 @@ describe('kill -9', () => {
   });
 
   it('of a worker starts a replacement, and counts its endpoints as generator errors', { timeout: SWARM_TIMEOUT_MS * 2 }, async () => {
-    const scenario = harness.scenario('worker', { holdS: UNTIL_STOPPED_S });
-    const { ran, folder } = await startRunningSwarm(() => harness.start('run', scenario, '--nodes', '1', '--workers', '1', '--json'));
+    const scenario = harness.scenario('worker', { holdS: UNTIL_STOPPED_S, thinkMs: THINK_MS });
+    const { ran, folder } = await startRunningSwarm(() => harness.start('run', scenario, '--workers', '1', '--json'));
     const node = await harness.untilStatus(nodeFolder(folder, 1), 'a worker is running', ({ workerPids }) => workerPids.length > 0);
     const worker = node.workerPids[0]!;
     process.kill(worker, 'SIGKILL');
@@ -129,7 +131,9 @@ describe('kill -9', () => {
   });
 
   it('of `run` itself terminates every node and worker', { timeout: SWARM_TIMEOUT_MS }, async () => {
-    const { ran } = await startRunningSwarm(() => harness.start('run', harness.scenario('orphans', { holdS: 60 }), '--nodes', '2'));
+    const { ran } = await startRunningSwarm(() =>
+      harness.start('run', harness.scenario('orphans', { holdS: 60, thinkMs: THINK_MS }), '--nodes', '2'),
+    );
     expect(harness.processes().length).toBeGreaterThan(4);
     process.kill(ran.pid, 'SIGKILL');
     await until('all processes are gone', () => harness.processes().length === 0, 30_000);
