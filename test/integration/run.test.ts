@@ -1,13 +1,20 @@
 // Tests `quilt-swarm run` end to end with real processes: the planned load is delivered, the exit code matches the
 // verdict, the run folder is complete, mistakes are found before anything starts, and no process is left behind.
 
-import { once } from 'node:events';
-import { existsSync, readFileSync, readlinkSync, watch } from 'node:fs';
+import { existsSync, readFileSync, readlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { Summary } from '../../node/results/schemas/summary-types.ts';
 import { readWindows } from '../../node/runtime/run-folder.ts';
 import { createSwarmHarness, nodeFolder, SWARM_TIMEOUT_MS, type SwarmHarness, seedFolder } from '../support/swarm/swarm-harness.ts';
+
+/** The program signals itself, because a signal from a stalled test would find the run forming, and it would write a report. */
+const INTERRUPT_ON_NEW_FOLDER = `import { watch } from 'node:fs';
+delete process.env.NODE_OPTIONS;
+const watcher = watch('runs').once('change', () => {
+  watcher.close();
+  process.kill(process.pid, 'SIGINT');
+});`;
 
 let harness: SwarmHarness;
 beforeAll(async () => {
@@ -59,12 +66,9 @@ describe('run', () => {
   it('stops cleanly as soon as it has a folder, and does not become the latest run', { timeout: SWARM_TIMEOUT_MS }, async () => {
     const runs = join(harness.folder, 'runs');
     const latest = readlinkSync(join(runs, 'latest'));
+    harness.environment.NODE_OPTIONS = `--import=data:text/javascript,${encodeURIComponent(INTERRUPT_ON_NEW_FOLDER)}`;
     const command = harness.start('run', harness.scenario('hasty', { holdS: 30 }), '--nodes', '1');
-    // The signal is sent immediately. A moment later the run would be forming, and would write a report.
-    const watcher = watch(runs);
-    await once(watcher, 'change');
-    command.child.kill('SIGINT');
-    watcher.close();
+    delete harness.environment.NODE_OPTIONS;
     expect(await command.ended).toBe(105);
     expect(command.err()).toContain('stopped by a signal before it started');
     expect(readlinkSync(join(runs, 'latest'))).toBe(latest);
@@ -73,7 +77,7 @@ describe('run', () => {
 
   it('fails with 99 when a threshold is not met', { timeout: SWARM_TIMEOUT_MS }, async () => {
     const scenario = harness.scenario('strict', { holdS: 1, threshold: 'rate>0.5' });
-    const { code, out } = await harness.run('run', scenario, '--nodes', '1', '--no-color', '--quiet');
+    const { code, out } = await harness.run('run', scenario, '--no-color', '--quiet');
     expect(out()).toContain('FAIL');
     expect(code).toBe(99);
     expect(harness.processes()).toEqual([]);
