@@ -345,7 +345,8 @@ describe.each(tlsFastPath.get() === null ? PATHS.slice(0, 1) : PATHS)('%s', (tls
     const port = await serve((socket) => socket.write(OK), { maxVersion: 'TLSv1.2' });
     const { send, addUser, handshakes } = openGroup({ keepAlive: false });
     await send(port);
-    await Promise.all(Array.from({ length: 260 }, () => addUser()(port)));
+    // Simultaneous handshakes would wait for each other, and could time out on a busy machine.
+    for (let count = 0; count < 260; count++) expect(await addUser()(port)).toBe('ok');
     await send(port);
     expect(handshakes.findIndex(({ isResumed }) => isResumed)).toBe(261);
   });
