@@ -11,13 +11,15 @@ import { expectPassed, reasonsBesidesTaint } from '../../support/results/verdict
 import { runScenario } from '../../support/swarm/run-scenario.ts';
 
 const STATUSES: Readonly<Record<string, number>> = { '/private': 401, '/go': 302, '/gone': 500 };
+/** The numbers of the requests to /rarely-fails that fail. A slow run reaches them all, and a fast one loses no more users. */
+const RARE_FAILURES = [30, 60, 90, 120];
 const requestCounts = new Map<string, number>();
 const server = createServer(({ url = '' }, response) => {
   const count = (requestCounts.get(url) ?? 0) + 1;
   requestCounts.set(url, count);
   if (url === '/some-hang' && count % 3 === 0) return;
   if (url === '/slow') return void setTimeout(() => response.end(), 100);
-  const isFailure = (url === '/often-fails' && count % 3 === 0) || (url === '/rarely-fails' && count % 40 === 0);
+  const isFailure = (url === '/often-fails' && count % 3 === 0) || (url === '/rarely-fails' && RARE_FAILURES.includes(count));
   response.writeHead(isFailure ? 500 : (STATUSES[url] ?? 200), { location: '/ok', 'x-cache': 'MISS' }).end('{}');
 });
 new WebSocketServer({ server }).on('connection', (socket) =>
@@ -47,7 +49,8 @@ async function run(file: string, text: string, ...flags: string[]) {
   };
 }
 
-const users = (endpoints: number, seconds: number) => ({ endpoints, shape: [{ step: '100%', for: `${seconds}s` }] });
+/** Users with `repeat` end their run when they are done, so the default duration is only a limit. */
+const users = (endpoints: number, seconds = 60) => ({ endpoints, shape: [{ step: '100%', for: `${seconds}s` }] });
 const http = (load: object, requests: object[], options: object = {}) => ({
   type: 'http',
   load,
@@ -66,7 +69,7 @@ function yamlOf(groups: Record<string, object>, thresholds: readonly string[]): 
   return ['name: declared', 'groups:', ...groupLines, 'thresholds:', ...thresholds.map((line) => `  ${line}`), ''].join('\n');
 }
 
-describe('a run', () => {
+describe('a run', { timeout: 240_000 }, () => {
   it('passes the healthy scenarios that release 2615698b passed', async () => {
     // A WebSocket listener waits 15 s for its first message.
     const load = users(2, 17);
@@ -78,7 +81,7 @@ describe('a run', () => {
       alone: { type: 'websocket', load, behavior: { url: `ws://${address}/room/\${endpoint.id}`, send, delivery } },
       redirected: http(load, [{ name: 'go', url: '/go' }]),
       muted: sip(load, target.sipPort, { media: { firstPacketTimeout: '1m' }, do: [{ mute: '1m' }] }),
-      leaving: http(users(20, 3), [{ url: '/rarely-fails' }], { onFailure: 'leave' }),
+      leaving: http(users(20, 17), [{ url: '/rarely-fails' }], { onFailure: 'leave', think: '500ms' }),
     };
     const thresholds = [
       'http_req_duration{name:go,status:302}: p(95)<2000',
@@ -99,10 +102,10 @@ describe('a run', () => {
     const load = users(4, 7);
     const arrivals = { rate: 20, start: '100%', shape: [{ hold: '3s' }] };
     const groups = {
-      missing: http(load, [{ url: '/ok' }, { name: 'old page, v1: gone', url: '/gone' }]),
-      wrong: http(load, [{ name: 'cart', url: '/ok', checks: [{ json: '$.ok', equals: true }] }]),
-      flaky: http(load, [{ url: '/often-fails' }]),
-      hanging: { ...http(arrivals, [{ url: '/some-hang' }], { timeout: '2s', repeat: 1 }), stay: '2s' },
+      missing: http(users(4, 15), [{ url: '/ok' }, { name: 'old page, v1: gone', url: '/gone' }], { repeat: 10 }),
+      wrong: http(users(4, 15), [{ name: 'cart', url: '/ok', checks: [{ json: '$.ok', equals: true }] }], { repeat: 10 }),
+      flaky: http(users(4, 15), [{ url: '/often-fails' }], { repeat: 15 }),
+      hanging: { ...http(arrivals, [{ url: '/some-hang' }], { timeout: '4s', repeat: 1 }), stay: '10s' },
       muted: sip(load, target.sipPort, { media: { firstPacketTimeout: '2s' }, do: [{ mute: '1m' }] }),
       busy: sip(load, rejecting.sipPort, { expectRejections: [503] }),
       dropped: sip(users(4, 9), dropping.sipPort, {}),
@@ -130,7 +133,7 @@ describe('a run', () => {
     ['(r) => r.duration < 40100', false],
   ])("takes a script's check %s as a declaration: %s", async (condition, isDeclared) => {
     const script = `
-      export const options = { load: ${JSON.stringify(users(3, 2))} };
+      export const options = { load: ${JSON.stringify(users(3))}, repeat: 12 };
       export default async (user) => { user.check(await user.fetch('/private'), { denied: ${condition} }); await user.sleep('50ms'); };`;
     const verdict = await run('denied.js', script, '--target', `http://${address}`);
     if (isDeclared) verdict.expectPassed();
@@ -138,8 +141,8 @@ describe('a run', () => {
   });
 
   describe('with one shared connection', () => {
-    function runPooled(url: string, limit: string) {
-      const group = http(users(12, 2), [{ url }], { connections: 'shared', connectionsMax: 1 });
+    function runPooled(url: string, limit: string, repeat = 2) {
+      const group = http(users(12), [{ url }], { connections: 'shared', connectionsMax: 1, repeat });
       return run('pool.yaml', yamlOf({ pooled: group }, [`http_req_duration: ${limit}`]));
     }
 
@@ -153,7 +156,7 @@ describe('a run', () => {
     });
 
     it('blames only the target for error responses', async () => {
-      const { summary, text } = await runPooled('/often-fails', 'p(95)<60000');
+      const { summary, text } = await runPooled('/often-fails', 'p(95)<60000', 6);
       // Which rule fails depends on whether every third request comes from the same users.
       const decisive = reasonsBesidesTaint(summary, text);
       expect(new Set(decisive.map(({ level }) => level)), text).toEqual(new Set(['fail']));
@@ -162,7 +165,7 @@ describe('a run', () => {
 
   it('prints the line for a script as JavaScript', async () => {
     const script = (line: string): string => `
-      export const options = { load: ${JSON.stringify(users(4, 2))}, streams: { response: 'may-end' }, thresholds: { ${line} } };
+      export const options = { load: ${JSON.stringify(users(4))}, repeat: 15, streams: { response: 'may-end' }, thresholds: { ${line} } };
       export default async (user) => { await user.fetch('/often-fails'); await user.sleep('50ms'); };`;
     const { declarations } = await run('flaky.js', script(''), '--target', `http://${address}`);
     expect(declarations).toMatchObject([{ under: 'options.thresholds' }]);
