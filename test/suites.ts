@@ -23,12 +23,12 @@ export const ON_HOST_NETWORK = [
 export const CPU_BOUND = [
   'test/tidy.test.ts',
   'test/{golden,property,sim,unit}/**/*.test.ts',
+  'test/compliance/saved-files.test.ts',
   'test/smoke/{docs,notices,reference}.test.ts',
 ];
 
-/** Files that replace or reload modules, or import an example that names this package. Only Vite can do that for them. */
+/** Files that replace or reload modules. Only Vite can do that for them. */
 export const WITH_VITE = [
-  'test/compliance/plugins.test.ts',
   'test/integration/transports/trust-store.test.ts',
   'test/integration/web/{host-names,websocket-thin}.test.ts',
   'test/smoke/fast-paths.test.ts',
@@ -38,7 +38,7 @@ export const WITH_VITE = [
 export const QUICK = {
   include: [
     ...CPU_BOUND,
-    'test/compliance/{endpoint,endpoint-programs,fault,metric,saved-files,cloud-gce,cloud-k8s}.test.ts',
+    'test/compliance/{endpoint,endpoint-programs,fault,metric,cloud-gce,cloud-k8s}.test.ts',
     'test/integration/{run,exec}.test.ts',
     'test/integration/cloud/committee-mirror.test.ts',
     'test/integration/faults/{agent,proxy}.test.ts',
@@ -65,15 +65,14 @@ export const QUICK = {
 
 /** Files that need an otherwise idle machine, because they require an untainted verdict or measure time or media quality. */
 export const ALONE = [
-  'test/compliance/degradation/media.test.ts',
-  'test/integration/console/console-{browser,launch}.test.ts',
+  'test/integration/console/console-browser.test.ts',
   'test/integration/run.test.ts',
   'test/integration/web/hls-oracle.test.ts',
   'test/long/cloud/locations.test.ts',
   'test/long/swarm/demo.test.ts',
   'test/long/faults/{command-labels,network-queues}.test.ts',
   'test/long/media/{hybrid-meeting,meeting-members,mixers,video-bridges}.test.ts',
-  'test/long/web/{browser-degradation,recipes,script}.test.ts',
+  'test/long/web/{browser-degradation,recipes-latency}.test.ts',
   'test/long/webrtc/webrtc-chromium.test.ts',
 ];
 
@@ -110,14 +109,10 @@ export const FIRST = [
   'test/long/swarm/any-node.test.ts',
   'test/long/k6/k6-{failures,equivalence}.test.ts',
   'test/long/faults/{outage-demo,enrolled-runs,fault-types}.test.ts',
-  'test/long/web/{differential,recordings}.test.ts',
+  'test/long/web/{differential,recordings,recipes,script}.test.ts',
   'test/long/results/{advice,released-scenarios,size-joined,analysis-s3}.test.ts',
   'test/long/secrets.test.ts',
 ];
 
 /** The files of `ALONE` that use the most CPU time. They come last, when `BACKGROUND` has used what the others leave. */
-export const LAST = [
-  'test/long/cloud/locations.test.ts',
-  'test/long/web/{recipes,script}.test.ts',
-  'test/long/media/{mixers,video-bridges}.test.ts',
-];
+export const LAST = ['test/long/cloud/locations.test.ts', 'test/long/media/{mixers,video-bridges}.test.ts'];

@@ -2,7 +2,7 @@
 // processes on the Node that started Vitest (the pinned Node 24). tools/run-tests.ts adds the reporter that prints the
 // count line.
 //
-// The projects run one after another. The files of `cpu` share one process per core. Those of `real` start programs
+// tools/tests/schedule.ts orders the projects. The files of `cpu` share one process per core. Those of `real` start programs
 // and open ports: each has its own process, with more processes than cores because they mostly wait. Those of `long` are
 // heavier, so fewer run at once. The files of `alone` run one at a time.
 //
@@ -27,8 +27,6 @@ const WITHOUT_VITE = { viteModuleRunner: false, nodeLoader: false };
 
 export default defineConfig({
   root: fileURLToPath(new URL('..', import.meta.url)),
-  // The examples import this package by its name.
-  resolve: { tsconfigPaths: true },
   test: {
     pool: 'forks',
     // Swarms of different test files must not follow each other on one port.
