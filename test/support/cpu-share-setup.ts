@@ -1,3 +1,5 @@
+// Gives the test process its share of the CPU.
+
 import { moveToIdleCgroup, setCpuShare } from '../../tools/cpu-share.ts';
 import { buildFolder } from './shared-build.ts';
 

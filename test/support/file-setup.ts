@@ -2,13 +2,14 @@
 // The modules that it imports run once in each process.
 
 import './private-network-setup.ts';
-import './hang-guard.ts';
 import './cpu-share-setup.ts';
 import './resolve-sources.ts';
 import { reportCpuTime } from './cpu-time-hook.ts';
+import { extendTimeouts } from './hang-guard.ts';
 import { printHeldOutputOnFailure } from './held-output.ts';
 import { gatePrograms } from './program-gate-hook.ts';
 
+extendTimeouts();
 reportCpuTime();
 gatePrograms();
 printHeldOutputOnFailure();

@@ -1,6 +1,6 @@
 // Kills a test process whose event loop is blocked, because vitest cannot time out an infinite loop. A watchdog thread
 // monitors a counter that the event loop increments. If the counter stops, the thread kills the process; vitest reports
-// an error and continues. Loaded before every test file (test/vitest.config.ts).
+// an error and continues.
 
 import { Worker } from 'node:worker_threads';
 import { vi } from 'vitest';
@@ -8,7 +8,11 @@ import { vi } from 'vitest';
 /** A background file makes no progress while others use every core, and `npm run fuzz` multiplies the work of a test. */
 const mayTakeLong = Boolean(process.env.QUILT_TEST_BACKGROUND || process.env.QUILT_FUZZ_FACTOR);
 const LONG_TIMEOUT_MS = 3_600_000;
-if (mayTakeLong) vi.setConfig({ testTimeout: LONG_TIMEOUT_MS, hookTimeout: LONG_TIMEOUT_MS });
+
+/** Vitest restores its timeouts after each file. */
+export function extendTimeouts(): void {
+  if (mayTakeLong) vi.setConfig({ testTimeout: LONG_TIMEOUT_MS, hookTimeout: LONG_TIMEOUT_MS });
+}
 
 /** Exceeds the longest legitimate synchronous test, a simulated cluster on a busy machine. */
 const stillMsMax = mayTakeLong ? LONG_TIMEOUT_MS : 180_000;
@@ -23,16 +27,10 @@ require('node:fs').writeSync(2, 'hang guard: killing this test process, which wa
 process.kill(process.pid, 'SIGKILL');
 `;
 
-/** Start one watchdog per process, regardless of how many test files it runs. */
-const shared = globalThis as { isGuarded?: boolean };
-
-if (shared.isGuarded !== true) {
-  shared.isGuarded = true;
-  // Use real timers, before a test can install fake ones.
-  const turn = setInterval(() => {
-    Atomics.add(turns, 0, 1);
-    Atomics.notify(turns, 0);
-  }, 1000);
-  turn.unref();
-  new Worker(watchdogSource, { eval: true, workerData: { turns, stillMsMax } }).unref();
-}
+// Use real timers, before a test can install fake ones.
+const turn = setInterval(() => {
+  Atomics.add(turns, 0, 1);
+  Atomics.notify(turns, 0);
+}, 1000);
+turn.unref();
+new Worker(watchdogSource, { eval: true, workerData: { turns, stillMsMax } }).unref();

@@ -1,6 +1,5 @@
 // Gives each test process its own network namespace (network_namespaces(7)), so that files cannot take each other's ports
 // or receive each other's packets. This needs root and `ip`. Elsewhere, tools/lab/ports.ts keeps the files apart.
-// Loaded before every test file (test/vitest.config.ts).
 
 import { execFileSync } from 'node:child_process';
 import { getServers } from 'node:dns';
@@ -40,9 +39,6 @@ function enterPrivateNetwork(): void {
   execFileSync(ipPath, ['-batch', '-'], { input: [...INTERFACE_COMMANDS, ...nameServerRoutes].join('\n') });
 }
 
-/** A process may run several files, one after another. */
-const shared = globalThis as { hasChosenNetwork?: boolean };
 const isAllowed = process.platform === 'linux' && process.getuid?.() === 0 && !isBare;
 
-if (isAllowed && shared.hasChosenNetwork !== true && !isListed(ON_HOST_NETWORK, expect.getState().testPath!)) enterPrivateNetwork();
-shared.hasChosenNetwork = true;
+if (isAllowed && !isListed(ON_HOST_NETWORK, expect.getState().testPath!)) enterPrivateNetwork();
