@@ -81,6 +81,7 @@ describe.skipIf(softphones.isMissing).concurrent(softphones.title('telephones'),
       const phone = await stopAfterTest(test, start());
       const harness = await startHarness(test, reachableAt(kamailio.port));
       const stop = await harness.startUntil(() => registrationsOf(harness) === 1);
+      const calledMs = harness.nowMs();
       phone.call(`sip:ann@127.0.0.1:${kamailio.port}`);
       await harness.waitUntil(() => packetsOf(harness, 'received') > 25);
       phone.hold();
@@ -90,11 +91,12 @@ describe.skipIf(softphones.isMissing).concurrent(softphones.title('telephones'),
       await harness.waitUntil(() => packetsOf(harness, 'received') > packetsBeforeResume + 25);
       phone.hangUp();
       await harness.waitUntil(({ metric }) => trendOf(metric('sip_call_duration')).count > 0);
+      const observedMs = harness.nowMs() - calledMs;
       await stop();
       expect(harness.errors()).toEqual([]);
       expect(rateOf(harness.metric('sip_call_failed'))).toMatchObject({ pass: 0, total: 1 });
       expect(packetsOf(harness, 'received')).toBeGreaterThan(50);
-      expect(trendOf(harness.metric('sip_call_duration')).max).toBeLessThan(5000);
+      expect(trendOf(harness.metric('sip_call_duration')).max).toBeLessThan(observedMs);
     });
   });
 
