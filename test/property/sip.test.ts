@@ -1,3 +1,7 @@
+// Property tests for SIP. Messages survive a round trip, and a stream gives the same messages however it is chunked.
+// For thousands of mutated messages, nothing throws, results are limited in size, a response can be built whenever the
+// parser allows one, and stream and datagram parsing agree.
+
 import { describe, expect, it } from 'vitest';
 import { createRng } from '../../node/base/rng.ts';
 import { formatAddress, parseAddress } from '../../node/protocols/sip/codec/address.ts';

@@ -116,7 +116,7 @@ describe('installed on Node 24, without the optional runtime and addons', { time
     await quilt('validate', 'mine.yaml');
 
     const target = await startTarget({});
-    onTestFinished(() => target.stop());
+    onTestFinished(async () => void (await target.stop()));
     cpSync(join(rootPath, 'scenarios', 'plugins', 'tcp-connect.ts'), join(folder, 'tcp-connect.ts'));
     const scenario = parse(readFileSync(path, 'utf8'));
     const load = { endpoints: 1, shape: [{ step: '100%', for: '5s' }] };

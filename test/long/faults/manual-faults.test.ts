@@ -15,7 +15,7 @@ beforeAll(async () => {
 }, SWARM_TIMEOUT_MS);
 afterAll(() => harness.close());
 
-async function expectCommand(line: string, code: number, expected: RegExp, run = harness.run): Promise<void> {
+async function expectCommand(line: string, code: number, expected: RegExp, run: SwarmHarness['runInProcess'] = harness.run): Promise<void> {
   const command = await run(...line.split(' '));
   expect(command.out() + command.err(), line).toMatch(expected);
   expect(command.code, line).toBe(code);

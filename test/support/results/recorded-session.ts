@@ -17,7 +17,10 @@ export function recordedSession(secrets: readonly string[] = []) {
     callIdentifier: () => callIdentifierOf([...sources].reverse()),
     example(): Example {
       const planned = { endpointIndex: 0, meetingIndex: -1 } as PlannedSession;
-      const draft = new Draft({ planned, dueMs: 0, historySources: [...sources].reverse(), secrets: [], isHealthy: true }, rethrow);
+      const draft = new Draft(
+        { planned, dueMs: 0, runStartMs: 0, historySources: [...sources].reverse(), secrets: [], isHealthy: true },
+        rethrow,
+      );
       const steps = buildExample(draft, { kind: 'healthy' }, 0, {
         group: 'sample',
         type: 'sample',

@@ -19,7 +19,7 @@ it.each([
   const media = { setHeld() {}, createOffer: (send: (sdp: string) => void) => send('v=0'), acceptAnswer: () => null };
   const remaining = [...responses];
   const connect = (onEvent: SipEventListener) => {
-    const respond = () => onEvent({ kind: 'response', method: 'INVITE', responseMs: 1, ...remaining.shift() } as never);
+    const respond = () => onEvent({ kind: 'response', method: 'INVITE', responseMs: 1, ...remaining.shift() } as never, {} as never);
     return { state: () => 'established', reinvite: () => clock.at(clock.nowMs() + 1, respond) } as never;
   };
   const controller = new SipCallController({ clock, series } as never, media as never, connect);
