@@ -4,6 +4,7 @@
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { afterEach, describe, expect, it } from 'vitest';
+import { setGsoEnabled } from '../../../node/protocols/media/udp/gso.ts';
 import { dropDatagrams } from '../../../tools/lab/nft-loss.ts';
 import { needsRoot } from '../../support/prerequisites.ts';
 import {
@@ -35,12 +36,17 @@ const hasSent =
   ({ metric }) =>
     counterOf(metric('rtp_packets_sent')) >= packets;
 
-async function stream(port: number, behavior: object, count: number, isDone: WorkerCondition): Promise<WorkerHarness> {
+async function prepare(port: number, behavior: object, count: number): Promise<WorkerHarness> {
   const load = { endpoints: count, shape: [{ step: count, for: '50s' }] };
   const fullBehavior = { streams: [{ to: `127.0.0.1:${port}`, audio: 'audio-80k' }], joinedWhen: 'media', ...behavior };
   const scenario = JSON.stringify({ name: 'streams', groups: { streams: { type: 'rtp', load, behavior: fullBehavior } } });
   const harness = await startWorkerHarness({ scenario, targets: [`127.0.0.1:${port}`] });
   cleanups.push(() => harness.close());
+  return harness;
+}
+
+async function stream(port: number, behavior: object, count: number, isDone: WorkerCondition): Promise<WorkerHarness> {
+  const harness = await prepare(port, behavior, count);
   await harness.runUntil(isDone);
   return harness;
 }
@@ -70,10 +76,20 @@ const nft = needsRoot('nft');
 describe.skipIf(nft.isMissing)(nft.title('packet loss from the kernel'), () => {
   it('is measured accurately', async () => {
     const port = await startEcho();
+    const harness = await prepare(port, {}, 20);
+    // With segmentation offload, the packets that are due together pass the filter as one, and it counts them as one.
+    setGsoEnabled(false);
+    cleanups.push(() => setGsoEnabled(true));
     const loss = dropDatagrams(port, 10);
-    cleanups.push(loss.stop);
-    const harness = await stream(port, {}, 20, hasSent(20 * 165));
-    const dropped = loss.dropped();
+    let dropped = 0;
+    const stop = await harness.startUntil(hasSent(20 * 165)).finally(() => {
+      dropped = loss.dropped();
+      loss.stop();
+    });
+    // The echo can be behind, and a loss shows only when a later packet has returned.
+    const sent = counterOf(harness.metric('rtp_packets_sent'));
+    await harness.waitUntil(({ metric }) => counterOf(metric('rtp_packets_received')) >= sent - dropped);
+    await stop();
     const { pass, total } = rateOf(harness.metric('rtp_lost'));
     expect(total).toBeGreaterThan(20 * 150);
     // Packets dropped before a stream's first received packet or after its last one leave no sequence gap.
