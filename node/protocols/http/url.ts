@@ -19,8 +19,10 @@ function splitWithUrlParser(url: string): SplitUrl | undefined {
   return { origin: parsed.origin, path: parsed.pathname + parsed.search };
 }
 
+const normalizeOrigin = (origin: string): string => URL.parse(origin)?.origin ?? origin;
+
 /** An origin from `splitUrl` may still name its default port. */
-export const isSameOrigin = (one: string, other: string): boolean => one === other || URL.parse(one)?.origin === URL.parse(other)?.origin;
+export const isSameOrigin = (one: string, other: string): boolean => one === other || normalizeOrigin(one) === normalizeOrigin(other);
 
 /** Adds Basic authentication from the userinfo of a URL (`http://ann:secret@host/`), unless an Authorization header is present. */
 export function withUrlCredentials(fields: readonly string[] | undefined, url: string | undefined): readonly string[] | undefined {
