@@ -10,6 +10,8 @@ import { createServer } from 'node:net';
 /** The sample run of release 2615698b has fixed ports just below. */
 const FIRST_PORT = 20_200;
 const LAST_PORT = 32_000;
+/** SIPp also binds the three ports after its media port. */
+const BLOCK_SIZE = 4;
 
 /**
  * A program may take seconds to bind its port. An abstract socket (unix(7)) keeps every other caller in the network
@@ -20,10 +22,10 @@ async function reserve(port: number): Promise<void> {
   await once(createServer().listen(`\0quilt-lab-port-${port}`).unref(), 'listening');
 }
 
-/** Returns an even port on 127.0.0.1 that was just free for both UDP and TCP. The following ports are usually free too. */
+/** Returns an even port on 127.0.0.1 that was just free for both UDP and TCP. No other caller gets the next three ports. */
 export async function freePort(): Promise<number> {
   for (;;) {
-    const port = randomInt(FIRST_PORT / 2, LAST_PORT / 2) * 2;
+    const port = randomInt(FIRST_PORT / BLOCK_SIZE, LAST_PORT / BLOCK_SIZE) * BLOCK_SIZE;
     const socket = createSocket('udp4');
     const server = createServer();
     try {

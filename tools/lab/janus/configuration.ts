@@ -23,7 +23,7 @@ export interface JanusSettings {
 export const janusConfigFiles = (folder: string, { isTrickling = false, hasTcp = false }: JanusSettings): Record<string, string> => ({
   'janus.jcfg': `
 general: { configs_folder = "${folder}"; debug_level = 4; admin_secret = "${ADMIN_SECRET}" }
-media: { ipv6 = false; rtp_port_range = "20000-59999" }
+media: { ipv6 = false; rtp_port_range = "32100-59999" }
 nat: { full_trickle = ${isTrickling}; ice_tcp = ${hasTcp}; ice_lite = ${hasTcp}; ignore_mdns = true; ice_enforce_list = "cable" }
 plugins: { disable = "${libraries('duktape,lua,nosip,recordplay,sip,textroom,videocall,voicemail')}" }
 transports: { disable = "${libraries('mqtt,nanomsg,pfunix,rabbitmq')}" }
