@@ -12,12 +12,12 @@ import { missingForBoots } from './lab/boot/base.ts';
 import { countLine, countReporter, type FileCost, fileLine, skipLines, taintLines } from './tests/count-reporter.ts';
 import { environmentOf, parseTestOptions, repeatCommand } from './tests/options.ts';
 import { type Lane, type Lanes, runFullSuite, runQuickSuite } from './tests/schedule.ts';
-import { isNarrowed, selectTests } from './tests/selection.ts';
+import { narrowsFiles, selectTests } from './tests/selection.ts';
 import { rootPath, runStep } from './tests/steps.ts';
 
 const options = parseTestOptions(process.argv.slice(2));
 const isInstalling = options.install === true && !options.bare;
-const isFiltered = isNarrowed(options);
+const isFiltered = narrowsFiles(options) || options.name !== undefined;
 const isFullRun = options.all === true && !isFiltered;
 const earlierFiles: FileCost[] = options.after === undefined ? [] : JSON.parse(readFileSync(options.after, 'utf8'));
 
@@ -82,22 +82,23 @@ async function bootMachines(): Promise<void> {
 
 /** `npm test` must pass without optional programs. Its files that declared none have shown that, and the others run again. */
 async function checkBareMachine(): Promise<void> {
-  const paths = earlierFiles.filter(({ path, programs }) => quickPaths.has(path) && programs.length > 0).map(({ path }) => path);
+  const ranFiles = [...earlierFiles, ...reporter.files];
+  const paths = ranFiles.filter(({ path, programs }) => quickPaths.has(path) && programs.length > 0).map(({ path }) => path);
   if (paths.length > 0) await runStep(reporter, 'bare machine', { script: 'test', args: ['--bare', ...paths] });
 }
 
 async function runWithSteps(files: readonly TestSpecification[]): Promise<void> {
-  const runWaitingSteps = (): Promise<void> => bootMachines().then(checkBareMachine);
   // Vitest reports the coverage of one batch.
   if (options.coverage) {
     await checkSources();
-    await runWaitingSteps();
+    await bootMachines();
     return lanes.main(files);
   }
   const backgroundPaths = hasIdleCgroups() ? globSync(backgroundFiles, { cwd: rootPath }) : [];
   const background = files.filter((file) => backgroundPaths.includes(pathOf(file)));
   const foreground = files.filter((file) => !background.includes(file));
-  await runFullSuite(lanes, { foreground, background, checkSources, runWaitingSteps });
+  await runFullSuite(lanes, { foreground, background, checkSources, bootMachines });
+  if (isCi() && !options.bare) await checkBareMachine();
 }
 
 async function runSelection(): Promise<void> {

@@ -4,7 +4,10 @@
 import { globSync, readFileSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path/posix';
 
-const RELATIVE_IMPORT = /\b(?:from|import)\s*\(?\s*'(\.\.?\/[^']+)'/g;
+/** Imports, and the files that a test reads or starts through `new URL`. */
+const RELATIVE_PATH = /'(\.\.?\/[\w./-]+\.\w+)'/g;
+/** Tests name the pages of the manual by their path in the repository. */
+const PAGE_PATH = /'(\w[\w./-]*\.md)'/g;
 const MANUAL_TESTS = ['test/smoke/docs.test.ts', 'test/smoke/reference.test.ts'];
 
 const isTest = (path: string): boolean => path.endsWith('.test.ts');
@@ -13,15 +16,16 @@ const isWithin = (path: string, folder: string): boolean => path === folder || p
 /** All paths are relative to the repository. */
 export class TestIndex {
   readonly #rootPath: string;
-  /** What each test and test helper imports. */
+  /** What each test and test helper imports or reads. */
   readonly #imports = new Map<string, readonly string[]>();
 
   constructor(rootPath: string) {
     this.#rootPath = rootPath;
     for (const path of globSync('test/**/*.ts', { cwd: rootPath })) {
-      const matches = [...readFileSync(join(rootPath, path), 'utf8').matchAll(RELATIVE_IMPORT)];
-      const importedPaths = matches.map(([, specifier = '']) => join(dirname(path), specifier));
-      this.#imports.set(path, importedPaths);
+      const text = readFileSync(join(rootPath, path), 'utf8');
+      const files = text.matchAll(RELATIVE_PATH).map(([, specifier = '']) => join(dirname(path), specifier));
+      const pages = text.matchAll(PAGE_PATH).map(([, page = '']) => page);
+      this.#imports.set(path, [...files, ...pages]);
     }
   }
 
@@ -46,7 +50,7 @@ export class TestIndex {
 
   /** `path` may have been deleted. A source file gets the tests of its folder, which often reach it only through its neighbors. */
   testsOf(path: string): string[] {
-    if (isWithin(path, 'docs') || /^[^/]+\.md$/.test(path)) return MANUAL_TESTS;
+    if (isWithin(path, 'docs') || /^[^/]+\.md$/.test(path)) return [...MANUAL_TESTS, ...this.#testsUsing(path)];
     const ownTests = isWithin(path, 'test') ? this.#testsUsing(path) : [];
     if (ownTests.length > 0 || isTest(path)) return ownTests;
     const isFolder = statSync(join(this.#rootPath, path), { throwIfNoEntry: false })?.isDirectory() === true;

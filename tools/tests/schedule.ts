@@ -21,8 +21,8 @@ export interface FullRun {
   /** Empty on a machine without idle cgroups. */
   readonly background: Files;
   readonly checkSources: (onSpawn?: (pid: number) => void) => Promise<void>;
-  /** These steps mostly wait, for minutes, so they run beside the files that tolerate a busy machine best. */
-  readonly runWaitingSteps: () => Promise<void>;
+  /** The boots mostly wait, for minutes, so they run beside the files that tolerate a busy machine best. */
+  readonly bootMachines: () => Promise<void>;
 }
 
 /** Groups the files by their project in test/vitest.config.ts. */
@@ -74,7 +74,7 @@ export async function runFullSuite(lanes: Lanes, run: FullRun): Promise<void> {
   const { computing, real, long, alone } = batchesOf(run.foreground);
   const hasBackground = run.background.length > 0;
   if (!hasBackground) await run.checkSources();
-  const earlyBatch = Promise.all([timeBatch('real', lanes.main([...computing, ...real])), timeBatch('steps', run.runWaitingSteps())]);
+  const earlyBatch = Promise.all([timeBatch('real', lanes.main([...computing, ...real])), timeBatch('boots', run.bootMachines())]);
   const busyBatches = earlyBatch.then(() => timeBatch('long', lanes.main(long)));
   const aloneBatch = busyBatches.then(() => timeBatch('alone', lanes.main(alone)));
   await Promise.all([aloneBatch, hasBackground && runInBackground(lanes, run, busyBatches)]);

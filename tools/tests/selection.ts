@@ -36,7 +36,7 @@ const changedPaths = (rootPath: string, commit: string): string[] => [
   ...listWithGit(rootPath, 'ls-files', '-z', '--others', '--exclude-standard'),
 ];
 
-export const isNarrowed = ({ filters, changed, fuzz }: TestOptions): boolean =>
+export const narrowsFiles = ({ filters, changed, fuzz }: TestOptions): boolean =>
   filters.length > 0 || changed !== undefined || fuzz !== undefined;
 
 function findMatches({ filters, changed }: TestOptions, { rootPath, paths }: Suite, index: TestIndex) {
@@ -67,7 +67,7 @@ export function selectTests(options: TestOptions, suite: Suite): Selection {
     // The code of some folders has only slower tests.
     return paths.length === 0 ? { paths: candidates, slowerCount: 0 } : { paths, slowerCount: candidates.length - paths.length };
   };
-  if (!isNarrowed(options)) return keepQuick(suite.paths);
+  if (!narrowsFiles(options)) return keepQuick(suite.paths);
   const index = new TestIndex(suite.rootPath);
   const { named, related } = findMatches(options, suite, index);
   const matches = suite.paths.filter((path) => named.includes(path) || related.includes(path));

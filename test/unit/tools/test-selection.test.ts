@@ -20,7 +20,7 @@ const IMPORTS: Record<string, string[]> = {
   'test/support/harness.ts': ['../../node/http/client.ts'],
   'test/unit/http/mirror.test.ts': [],
   'test/unit/http/sample.txt': [],
-  'test/long/slow.test.ts': ['../support/harness.ts'],
+  'test/long/slow.test.ts': ['../support/harness.ts', 'docs/page.md'],
   'test/long/frames.test.ts': ['../../node/http2/frames.ts', '../support/seeds.ts'],
   'test/smoke/docs.test.ts': [],
   'test/tidy.test.ts': [],
@@ -52,6 +52,7 @@ it.each([
   [['test/support/harness.ts'], 'slow'],
   [['test/unit/http/sample.txt'], 'mirror'],
   [['docs/page.md'], 'docs'],
+  [['docs/page.md', '--all'], 'slow docs'],
   [['package.json'], 'mirror docs tidy'],
   [['--fuzz', '2'], 'frames'],
 ])('with the arguments %j, selects %s', (argv, expected) => {
