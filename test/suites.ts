@@ -65,14 +65,14 @@ export const QUICK = {
 
 /** Files that need an otherwise idle machine, because they require an untainted verdict or measure time or media quality. */
 export const ALONE = [
-  'test/integration/console/console-browser.test.ts',
+  'test/integration/console/console-{browser,launch}.test.ts',
   'test/integration/run.test.ts',
   'test/integration/web/hls-oracle.test.ts',
   'test/long/cloud/locations.test.ts',
   'test/long/swarm/demo.test.ts',
   'test/long/faults/{command-labels,network-queues}.test.ts',
   'test/long/media/{hybrid-meeting,meeting-members,mixers,video-bridges}.test.ts',
-  'test/long/web/{browser-degradation,recipes-latency}.test.ts',
+  'test/long/web/{browser-degradation,recipes-latency,script}.test.ts',
   'test/long/webrtc/webrtc-chromium.test.ts',
 ];
 
@@ -109,7 +109,7 @@ export const FIRST = [
   'test/long/swarm/any-node.test.ts',
   'test/long/k6/k6-{failures,equivalence}.test.ts',
   'test/long/faults/{outage-demo,enrolled-runs,fault-types}.test.ts',
-  'test/long/web/{differential,recordings,recipes,script}.test.ts',
+  'test/long/web/{differential,recordings,recipes}.test.ts',
   'test/long/results/{advice,released-scenarios,size-joined,analysis-s3}.test.ts',
   'test/long/secrets.test.ts',
 ];

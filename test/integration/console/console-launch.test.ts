@@ -283,8 +283,7 @@ describe('a run started from a terminal', () => {
       SWARM_TIMEOUT_MS,
     );
     const [rerun] = await json<RunRow[]>('runs');
-    expect(rerun?.isKept).toBe(true);
-    expectPassed(rerun?.exitCode, readSummaryText(harness.runFolder()));
+    expect(rerun).toMatchObject({ exitCode: 0, isKept: true });
     expect(await json(`runs/${rerun?.id}/summary`)).toMatchObject({
       run: { tags: { team: 'blue' } },
       load: { total: { activePeakPlanned: 4 } },

@@ -137,8 +137,9 @@ describe.skipIf(need.isMissing)(need.title('verified meetings'), { timeout: SWAR
   });
 
   describe('fail with the cause of each broken state', () => {
-    test.concurrent('on ConfBridge', () => expectCauses('ConfBridge', TWO_NODES));
+    // This run has 27 callers. Beside another, it would overload two slow cores, and marks that leave late prove nothing.
+    test('on ConfBridge', () => expectCauses('ConfBridge', TWO_NODES));
 
-    test.concurrent('on a lossy ConfBridge', () => expectCauses('lossy ConfBridge'));
+    test('on a lossy ConfBridge', () => expectCauses('lossy ConfBridge'));
   });
 });

@@ -134,7 +134,7 @@ describe.skipIf(curl.isMissing).each(['seed', 'launch'])(
       );
       for (const { Key } of Contents)
         if (Key?.includes('summary.json')) await s3.client.send(new DeleteObjectCommand({ Bucket: s3.bucket, Key }));
-      expect(await quilt(commandLine)).toMatchObject(outcome(116, 'including the newest'));
+      expect(await runProgram(commandLine)).toMatchObject(outcome(116, 'including the newest'));
     });
 
     it.each(['report', 'trend', 'baseline list --baselines'])('%s names a missing bucket', async (commandLine) => {

@@ -13,7 +13,7 @@ import protobuf from 'protobufjs';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import type { Summary } from '../../../node/results/schemas/summary-types.ts';
 import { startTarget } from '../../../node/target/target.ts';
-import { exitCodeFor, readSummaryText, reasonsBesidesTaint } from '../../support/results/verdicts.ts';
+import { readSummaryText, reasonsBesidesTaint } from '../../support/results/verdicts.ts';
 import { runScenario } from '../../support/swarm/run-scenario.ts';
 import { createSwarmHarness, SWARM_TIMEOUT_MS, type SwarmHarness } from '../../support/swarm/swarm-harness.ts';
 import { startRecordingServer } from '../../support/web/script-harness.ts';
@@ -49,7 +49,7 @@ function resultOf(code: number, json: string, output = '') {
   const failures = reasonsBesidesTaint(summary, output).map(({ code }) => code);
   expect(verdict.reasons.filter(({ code }) => /load-(short|missing)/.test(code))).toEqual([]);
   return {
-    expectExit: (expected: number) => expect(code, messages).toBe(exitCodeFor(json, expected, failures, output)),
+    code,
     text: output,
     failures,
     messages,
@@ -105,8 +105,8 @@ test('exceptions that nothing catches fail the run at their lines', async () => 
       void Promise.reject(new Error('not awaited'));
       await user.fetch('/');
     }`;
-  const { expectExit, failures, messages, causes } = await runProgram(written('uncaught.ts', source), harness.target.url);
-  expectExit(107);
+  const { code, failures, messages, causes } = await runProgram(written('uncaught.ts', source), harness.target.url);
+  expect(code).toBe(107);
   expect([failures, causes]).toEqual([['script-error'], [3, 4].map((line) => `generator script-error:uncaught.ts:${line}`)]);
   expect(messages).toMatch(/2 errors in the script, not in the target: uncaught\.ts:3:\d+: Error: in a timer; uncaught\.ts:4/);
   const single = await harness.run('run', 'uncaught.ts', '--target', harness.target.url, '--once');
@@ -117,8 +117,8 @@ test("an exception after an error page leaves the verdict to the target's failur
   const server = await startRecordingServer((_, response) => response.writeHead(500).end('{}'));
   const source = `export const options = { repeat: 3, retryDelay: '1ms', load: { endpoints: 2 } };
     export default async (user) => (await user.fetch('/items')).json().items.length;`;
-  const { expectExit, messages, causes } = await run(written('page.js', source), server.url);
-  expectExit(99);
+  const { code, messages, causes } = await run(written('page.js', source), server.url);
+  expect(code).toBe(99);
   expect(causes).toEqual(['target status-500']);
   expect(messages).toContain('6 exceptions at page.js:2 followed a failure of the target');
 });
@@ -128,8 +128,8 @@ test('a CommonJS script has its options and its setup', async () => {
   const source = `module.exports = (user) => user.fetch('/work');
     module.exports.options = { repeat: 1, load: { endpoints: 1 }, thresholds: { http_reqs: 'count>5' } };
     module.exports.setup = async (user) => void (await user.fetch('/setup'));`;
-  const { expectExit, thresholds } = await run(written('common.cjs', source), server.url);
-  expectExit(99);
+  const { code, thresholds } = await run(written('common.cjs', source), server.url);
+  expect(code).toBe(99);
   expect([thresholds, server.urls()]).toEqual([{ http_reqs: 1 }, ['/setup', '/work']]);
 });
 
@@ -137,8 +137,8 @@ test('a script that measures nothing does not pass', async () => {
   const server = await startRecordingServer((_, response) => response.writeHead(503).end());
   const source = `export const options = { repeat: 2, load: { endpoints: 1 } };
     export default async (user) => (await fetch(user.targets.service)).text();`;
-  const { expectExit, messages } = await run(written('global.js', source), server.url);
-  expectExit(107);
+  const { code, messages } = await run(written('global.js', source), server.url);
+  expect(code).toBe(107);
   expect(messages).toContain('the script of group users recorded no request, check or metric');
   expect(messages).toContain('2 requests used the global fetch');
 });
@@ -170,8 +170,8 @@ test('the gRPC recipe counts what the server served and refused', async () => {
     server.bindAsync('127.0.0.1:0', ServerCredentials.createInsecure(), (_, bound) => resolve(bound)),
   );
   onTestFinished(() => server.forceShutdown());
-  const { expectExit, rows, causes } = await runProgram(repeated(exampleOf('grpc.ts'), 1), `127.0.0.1:${port}`, ...TWO_USERS);
-  expectExit(99);
+  const { code, rows, causes } = await runProgram(repeated(exampleOf('grpc.ts'), 1), `127.0.0.1:${port}`, ...TWO_USERS);
+  expect(code).toBe(99);
   expect([rows.SayHello, causes]).toEqual([served, ['target code-8']]);
   expect(served.count).toBeGreaterThan(served.failed);
 });
