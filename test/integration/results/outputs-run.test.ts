@@ -170,7 +170,7 @@ describe('a run with outputs', () => {
 
   it('prints a note if only the batches of a load node are rejected', { timeout: SWARM_TIMEOUT_MS }, async () => {
     const { url } = await receiver(200, 'quilt_http_reqs');
-    const { out } = await harness.run('run', harness.scenario('rejected', { holdS: 2 }), '--nodes', '1', '--out', `otlp=${url}`);
+    const { out } = await harness.run('run', harness.scenario('rejected', { holdS: 2 }), '--out', `otlp=${url}`);
     expect(out().replace(/\s+/g, ' ')).toMatch(/--out otlp: \S+ rejected a batch with status 413;.* too low \(on node-1\)/);
   });
 
@@ -182,7 +182,7 @@ describe('a run with outputs', () => {
     const urls = [...failingUrls, `http://127.0.0.1:${await freePort()}`];
     const outputFlags = urls.flatMap((url) => ['--out', `otlp=${url}`, '--out', `prometheus-rw=${url}/w`]);
     const scenario = harness.scenario('harmless', { holdS: 6 });
-    const { code, out } = await harness.run('run', scenario, '--nodes', '1', '--json', ...outputFlags, '--out', 'csv=/dev/full');
+    const { code, out } = await harness.run('run', scenario, '--json', ...outputFlags, '--out', 'csv=/dev/full');
     expectPassed(code, out());
     const summary = JSON.parse(out()) as Summary;
     expect(summary.load.total).toMatchObject({ started: 12, finished: 12, failed: 0 });
@@ -209,7 +209,7 @@ describe('a run with outputs', () => {
     ['a file that cannot be written', ['--out', 'csv=nowhere/rows.csv'], 'cannot be written'],
     ['a port on all interfaces without an explicit address', ['--metrics-listen', ':9464'], '0.0.0.0:PORT'],
   ])('rejects %s before anything starts', { timeout: SWARM_TIMEOUT_MS }, async (_title, flags, expected) => {
-    const { code, err } = await harness.run('run', harness.scenario('refused', { holdS: 1 }), '--nodes', '1', ...flags);
+    const { code, err } = await harness.run('run', harness.scenario('refused', { holdS: 1 }), ...flags);
     expect(err()).toContain(expected);
     expect(err()).not.toContain('hunter2');
     expect(code).toBe(104);

@@ -41,8 +41,8 @@ it.skipIf(programs.isMissing)(
 
     const options = { cwd: folder, env: { ...process.env, [HARNESS_VARIABLE]: folder } };
     const program = [process.execPath, join(harness.dist, 'quilt-swarm.mjs')];
-    const bare = openTerminal(['sh', '-c', `exec nohup ${line} ${listen} --workers=1 --data=bare`], options);
-    const plain = openTerminal([...program, 'join', ticket, listen, '--workers=1', '--label=name=plain'], options);
+    const bare = openTerminal(['sh', '-c', `exec nohup ${line} ${listen} --data=bare`], options);
+    const plain = openTerminal([...program, 'join', ticket, listen, '--label=name=plain'], options);
     await harness.untilStatus(join(folder, 'seed'), 'the load runs', ({ phase }) => phase === 'running');
     bare.close();
     await until('the terminal is closed', () => bare.screen().endsWith('[closed]'));

@@ -30,7 +30,7 @@ name: keeper
 groups: { visitors: { type: http, load: { endpoints: 1, shape: [{ step: 1, for: 5m }] }, behavior: { think: 1s, requests: [{ url: '${url}/' }] } } }
 faults: { a: { at: 0s, for: 4m, pause: mixer }, b: { at: 0s, for: 4m, restart: store }, c: { at: 0s, for: 4m, disk-full: /srv/disk } }
 END
-systemd-run --unit=load --working-directory=/opt "$(find /opt -type f -name quilt-swarm)" run scenario.yaml --scout scout.yaml --nodes 1 --workers 1
+systemd-run --unit=load --working-directory=/opt "$(find /opt -type f -name quilt-swarm)" run scenario.yaml --scout scout.yaml --nodes 1
 `;
 
 it.skipIf(need.isMissing)(need.title("keepers heal a host after a kill of the scout's whole unit"), { timeout: 3 * WAIT_MS }, async () => {

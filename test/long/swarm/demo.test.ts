@@ -20,7 +20,7 @@ const WAIT_MS_MAX = 60_000;
 function startDemo(flags: readonly string[] = [], entry = entryPaths().node) {
   const folder = mkdtempSync(join(tmpdir(), 'quilt-demo-'));
   const env = { ...process.env, TMPDIR: folder };
-  const child = spawn(process.execPath, [entry, 'demo', '--strict-taint', ...flags], { cwd: folder, env, detached: true });
+  const child = spawn(process.execPath, [entry, 'demo', ...flags], { cwd: folder, env, detached: true });
   const demo = { folder, pid: child.pid!, stdout: '', stderr: '', ended: once(child, 'close') };
   for (const name of ['stdout', 'stderr'] as const) child[name].on('data', (chunk) => (demo[name] += chunk));
   onTestFinished(async () => {
@@ -41,7 +41,7 @@ describe('the demo', { timeout: TIMEOUT_MS }, () => {
     async (variant, context) => {
       const isInstalled = variant === 'the installed package';
       if (!isInstalled) usePrograms(context, 'ffmpeg');
-      const demo = isInstalled ? startDemo([], await copyInstallation(pathTo('project'))) : startDemo();
+      const demo = isInstalled ? startDemo([], await copyInstallation(pathTo('project'))) : startDemo(['--strict-taint']);
       const [exitCode] = await demo.ended;
       const output = demo.stderr + demo.stdout;
       expect(exitCode, output).toBe(EXIT.pass);
@@ -54,7 +54,7 @@ describe('the demo', { timeout: TIMEOUT_MS }, () => {
       const [, reportPath = ''] = /^HTML report: (.+)$/m.exec(output) ?? [];
       expect(readFileSync(reportPath, 'utf8')).toContain('node-dies');
       const { facts } = JSON.parse(readFileSync(join(dirname(reportPath), 'facts.json'), 'utf8'));
-      expect(facts.isTaintStrict).toBe(true);
+      expect(facts.isTaintStrict === true).toBe(!isInstalled);
       await expectNoLeftovers(demo.folder);
     },
   );

@@ -119,7 +119,7 @@ for (const { name, application, programs, unique, socketUsers } of VISITS) {
 
     function replay(edited: Scenario, ...args: string[]): StartedCommand {
       writeFileSync(join(harness.folder, 'visit.yaml'), stringify(edited));
-      return harness.start('run', 'visit.yaml', '--env-file', 'visit.secrets.env', '--nodes', '1', '--json', ...args);
+      return harness.start('run', 'visit.yaml', '--env-file', 'visit.secrets.env', '--json', ...args);
     }
 
     // A socket's user creates the object that it connects to, but does not use it as the journey does.
