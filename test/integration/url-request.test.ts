@@ -12,7 +12,6 @@ import { expect, it, onTestFinished } from 'vitest';
 import { selfSigned } from '../../tools/self-signed.ts';
 import { runInProcess } from '../support/run-command.ts';
 import { builtProgram } from '../support/shared-build.ts';
-import { withRestoredListeners } from '../support/web/once-helpers.ts';
 
 const main = await builtProgram();
 const ALL_BYTES = Buffer.from(Array.from({ length: 256 }, (_, byte) => byte));
@@ -41,7 +40,7 @@ async function setUp(reply = { status: 200, text: 'ok' }) {
       ).pid;
     });
   async function quiltInProcess(...args: string[]): ReturnType<typeof quilt> {
-    const { status, stdout, stderr } = await withRestoredListeners(() => runInProcess(args, { cwd: folder }));
+    const { status, stdout, stderr } = await runInProcess(args, { cwd: folder });
     return { code: status, output: stdout + stderr };
   }
   const bodyPath = join(folder, 'bytes.bin');

@@ -430,11 +430,9 @@ describe('checkers raise the alarm', () => {
 
 describe('checkers raise no false alarm', () => {
   /** Many bugs are injected into the same cluster, and a cluster always runs in the same way. */
-  const cleanSpecs: SimSpec[] = [];
+  const distinctClusters = BUGS.filter((bug) => BUGS.find(({ spec }) => isDeepStrictEqual(spec, bug.spec)) === bug);
 
-  it.each(BUGS)('is clean without: $name', ({ spec }) => {
-    if (cleanSpecs.some((clean) => isDeepStrictEqual(clean, spec))) return;
+  it.each(distinctClusters)('is clean without: $name', ({ spec }) => {
     expect(simulateOnce(spec, {}, 0).failure?.message ?? 'clean').toBe('clean');
-    cleanSpecs.push(spec);
   });
 });

@@ -4,6 +4,8 @@
 import './private-network-setup.ts';
 import './cpu-share-setup.ts';
 import './resolve-sources.ts';
+import { flushCompileCache } from 'node:module';
+import { beforeAll } from 'vitest';
 import { reportCpuTime } from './cpu-time-hook.ts';
 import { extendTimeouts } from './hang-guard.ts';
 import { printHeldOutputOnFailure } from './held-output.ts';
@@ -13,3 +15,5 @@ extendTimeouts();
 reportCpuTime();
 gatePrograms();
 printHeldOutputOnFailure();
+// Node would write its cache only at the exit, so the processes beside this one would strip the same types again.
+beforeAll(() => flushCompileCache());

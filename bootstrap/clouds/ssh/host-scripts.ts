@@ -1,5 +1,5 @@
 // POSIX shell scripts that start, list and terminate instances on an ssh host, and check its prerequisites. They need
-// Linux (/proc), flock and setsid. Each script is one function that its last line calls, so a truncated script does
+// Linux (/proc), flock, setsid and grep. Each script is one function that its last line calls, so a truncated script does
 // nothing.
 //
 // An instance is a process group with a folder that holds its tags. The host must never be powered off, so the shutdown

@@ -8,6 +8,7 @@ import { afterEach, describe, expect, test } from 'vitest';
 import type { TargetOptions } from '../../../node/target/options.ts';
 import { startTarget, type Target } from '../../../node/target/target.ts';
 import { fc } from '../../support/fast-check.ts';
+import { seedOr } from '../../support/seeds.ts';
 import { establishSipCall, mediaSocket, type SipClient, tcpClient, udpClient } from '../../support/sip/target-sip-client.ts';
 import { header, requestText, rtp, sdpText, tagOf, withSdp } from '../../support/sip/target-sip-messages.ts';
 import { until } from '../../support/until.ts';
@@ -158,7 +159,7 @@ describe('hostile', () => {
       fc.array(fc.tuple(fc.nat(700), fc.nat(255)), { minLength: 1, maxLength: 8 }),
       fc.nat(60),
     );
-    const mutants = fc.sample(mutation, { numRuns: 2_000, seed: 11 }).map(([index, changes, cut]) => {
+    const mutants = fc.sample(mutation, { numRuns: 2_000, seed: seedOr(11) }).map(([index, changes, cut]) => {
       const bytes = Buffer.from(samples[index]!);
       for (const [at, value] of changes) if (at < bytes.length) bytes[at] = value;
       return bytes.subarray(0, bytes.length - (cut > 50 ? cut : 0));

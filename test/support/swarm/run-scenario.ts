@@ -30,7 +30,7 @@ import { createWorkerHost } from '../../../node/runtime/worker/host.ts';
 import { isAddress } from '../../../node/scenario/quick.ts';
 import { unwrap } from '../unwrap.ts';
 
-export interface ScenarioOptions {
+export interface RunOptions {
   /** The contents of files by name. They are written to a temporary folder, in which a relative scenario path is resolved. */
   readonly files?: Readonly<Record<string, string>>;
   /** Flags of `run` that change the scenario or its verdict, such as `--for`, `--target` and `-e`. */
@@ -110,7 +110,7 @@ async function runSwarm(folder: string, prepared: PreparedRun, flags: RunFlags, 
 }
 
 /** `scenario` is a URL, or the path of a scenario file or script. Rejects if it is invalid. */
-export async function runScenario(scenario: string, { files = {}, flags = [], nodes = 1 }: ScenarioOptions = {}): Promise<ScenarioResult> {
+export async function runScenario(scenario: string, { files = {}, flags = [], nodes = 1 }: RunOptions = {}): Promise<ScenarioResult> {
   const runFlags = addRunFlags(new Command().exitOverride()).parse(flags, { from: 'user' }).opts<RunFlags>();
   const folder = mkdtempSync(join(tmpdir(), 'quilt-scenario-'));
   try {

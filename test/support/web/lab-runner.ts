@@ -3,9 +3,9 @@
 
 import { flushCompileCache } from 'node:module';
 import type { Finished } from '../../../tools/lab/web/lab.ts';
-import { runScenario, type ScenarioOptions } from '../swarm/run-scenario.ts';
+import { type RunOptions, runScenario } from '../swarm/run-scenario.ts';
 
-export interface RunRequest extends ScenarioOptions {
+export interface RunRequest extends RunOptions {
   readonly path: string;
 }
 

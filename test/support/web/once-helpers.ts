@@ -1,6 +1,5 @@
 // Runs `run --once` on a scenario, with the built program or in the test's process, and parses its JSON events.
 
-import type { EventEmitter } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { PrintedEvent } from '../../../node/app/once/events.ts';
@@ -41,22 +40,8 @@ export async function runOnce(harness: SwarmHarness, scenario: object, ...flags:
   return parseEvents(await harness.run('run', writeScenario(harness, scenario), '--once', '--json', ...flags));
 }
 
-const PROCESS_EVENTS = ['SIGINT', 'SIGTERM', 'SIGHUP', 'uncaughtException', 'unhandledRejection'];
-
-/** Removes the listeners that `run --once` leaves on its process, which would keep a signal from ending the test. */
-export async function withRestoredListeners<T>(run: () => Promise<T>): Promise<T> {
-  const emitter: EventEmitter = process;
-  const before = new Set(PROCESS_EVENTS.flatMap((event) => emitter.listeners(event)));
-  try {
-    return await run();
-  } finally {
-    for (const event of PROCESS_EVENTS)
-      for (const listener of emitter.listeners(event)) if (!before.has(listener)) emitter.off(event, listener as () => void);
-  }
-}
-
 /** Calls must not overlap. The scenario must have no script or plug-in, whose watchdog would stay in the test's process. */
 export async function runOnceInProcess(harness: SwarmHarness, scenario: object, ...flags: string[]) {
   const path = writeScenario(harness, scenario);
-  return parseEvents(await withRestoredListeners(() => harness.runInProcess('run', path, '--once', '--json', ...flags)));
+  return parseEvents(await harness.runInProcess('run', path, '--once', '--json', ...flags));
 }
