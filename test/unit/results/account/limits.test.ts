@@ -281,6 +281,17 @@ it.each([
 });
 
 it.each([
+  ['http_req_failed{name:buy}: rate<2%', false, true],
+  ['http_req_failed{name:buy}: rate<2%', true, false],
+  ['http_req_failed{name:home}: rate<0.1%', false, false],
+  ['http_req_failed: rate<2%', false, false],
+])('a rare request with error statuses fails "%s" (the generator was late then: %s) for certain: %s', (line, wasLate, isCertain) => {
+  const { limits } = allow(line);
+  const { judge } = judgeRun(together(requests(0, 500), requests(5, 10, 'buy'), errors(5, 'status-500')), { limits });
+  expect(hasCertainFailure({ judge, breaches: [], unmet: limits, isDoubtful: () => wasLate })).toBe(isCertain);
+});
+
+it.each([
   ['rate<=25%', 'failed', 0.25],
   ['rate==0', 'failed', 0],
   ['rate>25%', 'failed', 1],

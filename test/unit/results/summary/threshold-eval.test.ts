@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { addWindowToAggregate, createAggregate } from '../../../../node/results/aggregate/aggregate.ts';
+import { createHostTracks } from '../../../../node/results/aggregate/host-tracks.ts';
 import { abortingThreshold, evaluateSettled, evaluateThresholds } from '../../../../node/results/summary/threshold-eval.ts';
 import { BUILTIN_METRICS } from '../../../../node/stats/metrics/builtin-metrics.ts';
 import { MEETING_METRIC } from '../../../../node/stats/metrics/meeting-metrics.ts';
@@ -183,4 +184,28 @@ it('does not take crosstalk as 0 if no listener was verified', () => {
   const metrics = [{ name: MEETING_METRIC.crosstalk, kind: 'counter', unit: 'count', help: '' } as const];
   const results = evaluateThresholds(aggregateOfTwo(), [threshold(MEETING_METRIC.crosstalk, 'count==0')], { elapsedMs: 2000, metrics });
   expect(results).toMatchObject([{ state: 'no-samples', why: 'no listener was verified' }]);
+});
+
+it.each([
+  [false, 'no-samples'],
+  [true, 'pass'],
+])('takes a host counter as 0 only if a scout has reported: %s', (hasScout, state) => {
+  const aggregate = aggregateOfTwo();
+  if (hasScout) aggregate.hosts = createHostTracks();
+  expect(evaluateThresholds(aggregate, [threshold('host_oom_kills', 'count==0')], { elapsedMs: 2000, metrics: METRICS })).toMatchObject([
+    { state },
+  ]);
+});
+
+it.each([
+  ['chains{group:viewers}', 'count>0', 0],
+  ['chains{status:200}', 'count>0', 101],
+])('reads the hops of redirects only for a status: %s %s', (selector, expression, observed) => {
+  const metrics: MetricDeclaration[] = [
+    { name: 'chains', kind: 'counter', unit: 'count', help: '' },
+    { name: 'http_req_duration', kind: 'trend', unit: 'ms', help: '', redirectsOf: 'chains' },
+  ];
+  expect(evaluateThresholds(aggregateOfTwo(), [threshold(selector, expression)], { elapsedMs: 2000, metrics })).toMatchObject([
+    { observed },
+  ]);
 });
