@@ -143,3 +143,18 @@ it('reports a provider error, terminates instances elsewhere, and retries on the
   expect(messages[2]).toContain('run r1: nothing is left in one here');
   expect([runIdsOf(one), runIdsOf(two)]).toEqual([[], []]);
 });
+
+it.each<[string, MemoryCloud['account']]>([
+  ['reported a problem', async () => ok('222')],
+  ['threw an error', () => Promise.reject(new Error('the cloud broke'))],
+])('repeats a teardown that %s on the next scan', async (_, account) => {
+  const three = memoryCloud({ capacity: 9, account: '111' });
+  await three.launch(launchRequest('r3', START), never);
+  journals.write({ runId: 'r3', expiresWallMs: START, places: [{ cloud: 'three', region: 'here', account: '111' }] });
+  const clouds: Record<string, MemoryCloud> = {};
+  const messages = await runScans(clouds, 2, (scan) => {
+    clouds.three = scan === 0 ? { ...three, account } : three;
+  });
+  expect(messages.map((lines) => lines.includes('run r3: nothing is left in three here'))).toEqual([false, true]);
+  expect(runIdsOf(three)).toEqual([]);
+});
