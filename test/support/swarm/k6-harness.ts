@@ -6,7 +6,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { dirname, join } from 'node:path';
 import type { Summary } from '../../../node/results/schemas/summary-types.ts';
-import { runScenario, type ScenarioOptions } from './run-scenario.ts';
+import { type RunOptions, runScenario } from './run-scenario.ts';
 import { createSwarmHarness } from './swarm-harness.ts';
 
 export async function startRequestLog() {
@@ -47,7 +47,7 @@ export async function createK6Harness() {
       return { code, summary: JSON.parse(out()) };
     },
     /** Runs a script against the server with the real k6, but with the swarm in the test process. */
-    runScenario: (script: string, { flags = [], nodes }: Omit<ScenarioOptions, 'files'> = {}) =>
+    runScenario: (script: string, { flags = [], nodes }: Omit<RunOptions, 'files'> = {}) =>
       runScenario(script, { flags: ['--target', server.url, ...flags], nodes }),
     close() {
       server.close();

@@ -30,6 +30,27 @@ it('times out every overdue exchange in one sweep, whichever others have ended b
   sweeper.close();
 });
 
+it('stops its timer during a long pause, and still times out the next exchange', () => {
+  vi.useFakeTimers({ now: 0 });
+  const clock = { nowMs: () => vi.getMockedSystemTime()?.getTime() } as Clock;
+  const sweeper = createDeadlineSweeper(clock);
+  const request = { origin: 'http://target', path: '/', method: 'GET', headers: [], body: undefined };
+  for (const nowMs of [0, 5000]) {
+    const exchange = new HttpExchange(clock, { onExchangeEnd: sweeper.remove });
+    sweeper.add(exchange);
+    exchange.start({ dispatch() {} }, request, [], {
+      nowMs,
+      dueMs: nowMs,
+      deadlineMs: nowMs + 100,
+      redirects: 0,
+      body: 'count',
+      memory: null,
+    });
+    vi.advanceTimersByTime(5000);
+    expect([exchange.ended, exchange.endMs, vi.getTimerCount()]).toEqual(['timeout', nowMs + 100, 0]);
+  }
+});
+
 it.each([
   { when: 'its timeout passes within the grace period', leaveByMs: 900, ended: 'timeout' },
   { when: 'its timeout and the grace period end together', leaveByMs: 510, ended: 'timeout' },

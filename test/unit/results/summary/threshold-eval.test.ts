@@ -149,6 +149,18 @@ describe('abortOnFail', () => {
     expect(abortingThreshold(aggregateOfTwo(), [failing], { elapsedMs: 5000, metrics: METRICS })?.selector).toBe('http_req_duration');
   });
 
+  it("counts its delay from the start of the threshold's stage", () => {
+    const inStage = threshold('http_req_duration', 'max<1000', { abortOnFail: true, delayAbortEvalMs: 5000, stage: 'sale' });
+    const sale = { name: 'sale', kind: 'hold', fromMs: 10_000, toMs: 60_000, fromLevel: 1, toLevel: 1, peakLevel: 1 } as const;
+    const groups = [{ group: 'speakers', unit: 'endpoints', stages: [sale] }] as const;
+    const selector = { ...inStage, nodeLabels: {}, metrics: [inStage.metric] };
+    const places = { labelsOf: () => ({}), isKept: () => false, selectors: () => [selector] };
+    const aggregate = createAggregate({ isWinner: () => true, stages: () => ({ t0SwarmMs: 0, groups }), types: () => [], places });
+    addWindowToAggregate(aggregate, 'a', { ...makeWindow({ number: 1, durations: { speakers: [1000] } }), startMs: 11_000 });
+    const abortsAt = (elapsedMs: number) => abortingThreshold(aggregate, [inStage], { elapsedMs, metrics: METRICS }) !== null;
+    expect([abortsAt(14_999), abortsAt(15_000)]).toEqual([false, true]);
+  });
+
   it('waits for a growing value to reach a lower limit, but aborts immediately when it exceeds an upper limit', () => {
     const abortsAndSettledCount = (expression: string) => {
       const tested = threshold('http_req_duration', expression, { abortOnFail: true });
