@@ -93,7 +93,9 @@ it.each([
 
 it('sends a file byte for byte over reused connections', async () => {
   const { url, bodyPath, received, connectionCount, quilt } = await setUp();
-  const { output } = await quilt(url, ...LOAD, '-k', '-X', 'PUT', '--data-binary', `@${bodyPath}`, '--reuse-connections');
+  // Each arrival during a stall needs its own connection, so the arrivals are far apart.
+  const sparseLoad = ['--rate', '4', '--for', '10s'];
+  const { output } = await quilt(url, ...sparseLoad, '-k', '-X', 'PUT', '--data-binary', `@${bodyPath}`, '--reuse-connections');
   for (const { method, body } of received) expect([method, body]).toEqual(['PUT', ALL_BYTES]);
   expect(connectionCount()).toBeLessThan(received.length / 2);
   expect(output).not.toContain('new connection');
