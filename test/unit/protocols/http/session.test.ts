@@ -134,7 +134,7 @@ it('sends nothing to a host that is not a target, and does not blame the target'
 });
 
 describe('retries', () => {
-  it('wait for Retry-After, or else for 1 s and then twice as long, and start anew with each request', async () => {
+  it('wait for Retry-After, or else for 1 s and then twice as long, and start again with each request', async () => {
     const user = createUser({ retries: 3 }, [
       { status: 503 },
       { status: 503 },
