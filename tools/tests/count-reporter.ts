@@ -167,7 +167,8 @@ export function countReporter({ namePattern, repeatCommand, onFile, onFailure }:
       for (const testModule of testModules) countModule(testModule);
       for (const error of unhandledErrors) {
         const source = testModules.find(({ moduleId }) => moduleId === error.VITEST_TEST_PATH);
-        fail(failureLine('an error outside any test', error), source && repeatCommand?.(source.relativeModuleId), error);
+        const name = `an error outside any test${source === undefined ? '' : ` in ${source.relativeModuleId}`}`;
+        fail(failureLine(name, error), source && repeatCommand?.(source.relativeModuleId), error);
       }
       if (counts.failed > 0) return;
       // An interrupted run, or any failure that Vitest attributes to no test, must count as a failure.

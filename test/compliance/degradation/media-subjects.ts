@@ -3,7 +3,7 @@
 
 import { createSocket, type RemoteInfo, type Socket as UdpSocket } from 'node:dgram';
 import { once } from 'node:events';
-import { createServer as createHttpServer } from 'node:http';
+import { createServer as createHttpServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import { type AddressInfo, createServer, type Server, type Socket } from 'node:net';
 import { text as readText } from 'node:stream/consumers';
 import { WebSocket, WebSocketServer } from 'ws';
@@ -157,18 +157,21 @@ async function startRelay(degradation: Degradation, serverPort: number, failureN
   return socket.address().port;
 }
 
+/** The target closes an idle connection after 72 s of real time, which a cell can take. So no connection is used twice. */
+function requestTarget(method: string, url: string, sdp = ''): Promise<Response> {
+  const headers = { connection: 'close' };
+  if (sdp === '') return fetch(url, { method, headers });
+  return fetch(url, { method, body: sdp, headers: { ...headers, 'content-type': 'application/sdp' } });
+}
+
 /** Returns the URL of a WHIP and WHEP proxy that routes the media through relays. */
 async function startWebrtc(degradation: Degradation): Promise<string> {
   const target = await startTarget({ sip: 'off' }, degradation.clock);
   degradation.onEnd(() => target.stop());
   let viewers = 0;
-  const proxy = createHttpServer(NO_IDLE_TIMEOUT, async (request, response) => {
+  async function forward(request: IncomingMessage, response: ServerResponse) {
     const { method = 'GET', url = '' } = request;
-    const body = await readText(request);
-    const reply = await fetch(`${target.url}${url}`, {
-      method,
-      ...(body !== '' && { body, headers: { 'content-type': 'application/sdp' } }),
-    });
+    const reply = await requestTarget(method, `${target.url}${url}`, await readText(request));
     const sdp = await reply.text();
     const location = reply.headers.get('location');
     if (location === null)
@@ -177,11 +180,13 @@ async function startWebrtc(degradation: Degradation): Promise<string> {
     const serverPort = /^a=candidate:(?:\S+ ){5}(\d+)/m.exec(sdp)?.[1] ?? '';
     const port = await startRelay(degradation, Number(serverPort), () => degradation.of(endpoint));
     const { pathname } = new URL(location, target.url);
-    onEarlyEnd(degradation, () => fetch(`${target.url}${pathname}`, { method: 'DELETE' }));
+    onEarlyEnd(degradation, () => requestTarget('DELETE', `${target.url}${pathname}`));
     return response
       .writeHead(201, { location: pathname, 'content-type': 'application/sdp' })
       .end(sdp.replaceAll(` ${serverPort} `, ` ${port} `));
-  });
+  }
+  // The target may stop with a request in flight. As with any proxy, the endpoint then loses its connection.
+  const proxy = createHttpServer(NO_IDLE_TIMEOUT, (request, response) => forward(request, response).catch(() => response.destroy()));
   return `http://${HOST}:${await listenTcp(proxy, degradation)}`;
 }
 
@@ -189,7 +194,7 @@ async function startWebrtc(degradation: Degradation): Promise<string> {
 async function startWebrtcSip(degradation: Degradation): Promise<string> {
   const target = await startTarget({}, degradation.clock);
   degradation.onEnd(() => target.stop());
-  onEarlyEnd(degradation, () => fetch(`${target.url}/api/meetings/echo`, { method: 'DELETE' }));
+  onEarlyEnd(degradation, () => requestTarget('DELETE', `${target.url}/api/meetings/echo`));
   let callers = 0;
   const server = createHttpServer();
   new WebSocketServer({ server }).on('connection', (client) => {
