@@ -7,9 +7,9 @@ import { createServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { buffer } from 'node:stream/consumers';
 import { expect, it, onTestFinished } from 'vitest';
 import { selfSigned } from '../../tools/self-signed.ts';
+import { requestBody } from '../support/request-body.ts';
 import { runInProcess } from '../support/run-command.ts';
 import { builtProgram } from '../support/shared-build.ts';
 
@@ -25,7 +25,7 @@ async function setUp(reply = { status: 200, text: 'ok' }) {
   const server = createServer(selfSigned(), async (request, response) => {
     const { method, headers, socket, url } = request;
     if (pid !== undefined) commandLines.push(readFileSync(`/proc/${pid}/cmdline`, 'utf8'));
-    received.push({ method, headers, socket, body: await buffer(request) });
+    received.push({ method, headers, socket, body: await requestBody(request) });
     if (url !== '/hang') response.writeHead(reply.status, { 'content-type': 'text/plain' }).end(reply.text);
   });
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));

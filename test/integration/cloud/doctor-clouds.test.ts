@@ -65,7 +65,7 @@ describe('doctor --cloud', () => {
         response.writeHead(upstreamResponse.statusCode ?? 500, upstreamResponse.headers);
         upstreamResponse.pipe(response);
       });
-      request.pipe(upstream);
+      request.pipe(upstream).on('error', () => response.destroy());
     });
     await new Promise<void>((done) => proxy.listen(0, '127.0.0.1', done));
     const { port } = proxy.address() as AddressInfo;

@@ -6,6 +6,7 @@ import type { AddressInfo } from 'node:net';
 import { Server as SocketIo } from 'socket.io';
 import { expect, it, onTestFinished } from 'vitest';
 import { type WebSocket, WebSocketServer } from 'ws';
+import { requestText } from '../../support/request-body.ts';
 import { counterOf, rateOf, trendOf } from '../../support/swarm/worker-harness.ts';
 import { until } from '../../support/until.ts';
 import { scriptRunner } from '../../support/web/script-harness.ts';
@@ -60,7 +61,7 @@ export default (user) => cases[user.vars.case](user);`,
 async function serve(attach: (server: Server) => void) {
   const reports: unknown[] = [];
   const server = createServer(async (request, response) => {
-    const body = Buffer.concat(await request.toArray()).toString();
+    const body = await requestText(request);
     if (request.url === '/report') reports.push(JSON.parse(body));
     response.writeHead(200, { 'set-cookie': 'sid=crumb' }).end();
   });

@@ -10,6 +10,7 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import type { Summary } from '../../../node/results/schemas/summary-types.ts';
+import { requestText } from '../../support/request-body.ts';
 import { builtProgram } from '../../support/shared-build.ts';
 
 const entry = await builtProgram();
@@ -58,7 +59,7 @@ async function run(flags: string[], statusOf: (request: string, child: ChildProc
   const target = createServer(async (request, response) => {
     const { method, url = '', headers } = request;
     const isAuthorized = headers.authorization === `Bearer ${TOKEN}`;
-    requests.push(`${method} ${url}${isAuthorized ? ' +token' : ''}${(await text(request)) === CATALOG ? ' +catalog' : ''}`);
+    requests.push(`${method} ${url}${isAuthorized ? ' +token' : ''}${(await requestText(request)) === CATALOG ? ' +catalog' : ''}`);
     response.statusCode = statusOf(`${method} ${url}`, child);
     const bodies: Record<string, string> = { '/login': `{"token":"${TOKEN}"}`, '/catalog': CATALOG, '/load': `who is ${TOKEN}?` };
     response.end(bodies[url] ?? JSON.stringify({ id: url === '/tenants' ? 't1' : url.startsWith('/users/') ? `u-${url.at(-1)}` : 'r1' }));

@@ -67,7 +67,7 @@ it('polls when WebSocket is blocked or not offered, and answers pings', async ()
   const blocked = await serveMessages();
   blocked.http
     .removeAllListeners('upgrade')
-    .on('upgrade', (_, socket) => socket.end('HTTP/1.1 403 Forbidden\r\ncontent-length: 0\r\n\r\n'));
+    .on('upgrade', (_, socket) => socket.on('error', () => {}).end('HTTP/1.1 403 Forbidden\r\ncontent-length: 0\r\n\r\n'));
   const plain = await serveMessages({ socketIo: { transports: ['polling'], pingInterval: 50 } });
   let pongs = 0;
   plain.io.engine.on('connection', (session) => session.on('heartbeat', () => pongs++));

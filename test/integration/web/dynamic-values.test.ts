@@ -7,12 +7,12 @@ import { createServer as createHttp2Server } from 'node:http2';
 import type { AddressInfo, Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { text } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
 import { afterEach, describe, expect, it } from 'vitest';
 import { WebSocketServer } from 'ws';
 import type { Shard } from '../../../node/plan/plan-types.ts';
 import { startTarget } from '../../../node/target/target.ts';
+import { requestText } from '../../support/request-body.ts';
 import { counterOf, rateOf, startWorkerHarness, type WorkerHarness } from '../../support/swarm/worker-harness.ts';
 
 const cleanups: (() => unknown)[] = [];
@@ -40,7 +40,7 @@ async function serve(respond: Respond = (_, response) => response.end(), isHttp2
   const received: Received[] = [];
   const sockets: Socket[] = [];
   const handle = async (incoming: IncomingMessage, response: ServerResponse): Promise<void> => {
-    const request = { url: incoming.url ?? '', headers: incoming.headers, body: await text(incoming) };
+    const request = { url: incoming.url ?? '', headers: incoming.headers, body: await requestText(incoming) };
     received.push(request);
     respond(request, response);
   };

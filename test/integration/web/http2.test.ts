@@ -154,7 +154,7 @@ it('opens a new connection after GOAWAY, and reports a canceled request', async 
   const server = createSecureServer(pair, (request, response) => {
     const { session } = request.stream;
     if (request.url === '/cancelled') return request.stream.close(8);
-    response.end('ok', () => setImmediate(() => session?.goaway(0)));
+    response.end('ok', () => setImmediate(() => session?.destroyed || session?.goaway(0)));
   });
   const port = await listen(server);
   const url = `https://127.0.0.1:${port}`;

@@ -5,7 +5,6 @@
 import { once } from 'node:events';
 import { createServer, type IncomingHttpHeaders, type OutgoingHttpHeaders } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { text } from 'node:stream/consumers';
 import { DisconnectReason } from '@livekit/protocol';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { type WebSocket, WebSocketServer } from 'ws';
@@ -13,6 +12,7 @@ import { sdpAttributeValues, sdpFragmentOf } from '../../../node/endpoints/webrt
 import { TcpBase } from '../../../node/protocols/webrtc/link/tcp-base.ts';
 import { PUBLISH_PROFILES } from '../../../node/protocols/webrtc/profiles.ts';
 import { freePort } from '../../../tools/lab/ports.ts';
+import { requestText } from '../../support/request-body.ts';
 import { until } from '../../support/until.ts';
 import { API, LivekitRoom } from '../../support/webrtc/livekit-room.ts';
 import { passiveCandidate } from '../../support/webrtc/tcp-bridge.ts';
@@ -30,7 +30,7 @@ type Reply = [status: number, headers?: OutgoingHttpHeaders, body?: string | nul
 async function serve(reply: (requests: ReceivedRequest) => Reply | Promise<Reply>, onSocket: (socket: WebSocket) => unknown = () => {}) {
   const requests: ReceivedRequest[] = [];
   const server = createServer(async (request, response) => {
-    const entry = { line: `${request.method} ${request.url}`, headers: request.headers, body: await text(request) };
+    const entry = { line: `${request.method} ${request.url}`, headers: request.headers, body: await requestText(request) };
     requests.push(entry);
     const [status, headers, body] = await reply(entry);
     response.writeHead(status, { ...headers, connection: 'close' }).end(body);

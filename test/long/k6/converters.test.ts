@@ -6,12 +6,12 @@ import { globSync, readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
-import { text } from 'node:stream/consumers';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { stringify } from 'yaml';
 import { codeOf } from '../../../node/endpoints/k6/source-scan.ts';
 import { needs } from '../../support/prerequisites.ts';
+import { requestText } from '../../support/request-body.ts';
 import { expectPassed } from '../../support/results/verdicts.ts';
 import { createSwarmHarness, SWARM_TIMEOUT_MS, type SwarmHarness } from '../../support/swarm/swarm-harness.ts';
 
@@ -63,7 +63,7 @@ describe.skipIf(programs.isMissing)(programs.title('the recipe'), { timeout: 2 *
   const orders: unknown[] = [];
   const lookups: string[] = [];
   const server = createServer(async (request, response) => {
-    if (request.method === 'POST') orders.push(JSON.parse(await text(request)));
+    if (request.method === 'POST') orders.push(JSON.parse(await requestText(request)));
     else lookups.push(request.url ?? '');
     response.end(JSON.stringify({ id: orders.length }));
   });

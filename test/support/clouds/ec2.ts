@@ -5,6 +5,7 @@
 // it executes, and the client can be cut off after the k-th call.
 
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
+import { requestText } from '../request-body.ts';
 import { ACTIONS } from './ec2-actions.ts';
 import { Region } from './ec2-region.ts';
 import { Ec2Error, errorXml, type Input, readForm, responseXml, text } from './ec2-wire.ts';
@@ -122,12 +123,8 @@ interface Context extends Pick<FakeEc2, 'faults' | 'used' | 'denied' | 'log'> {
 
 async function handleRequest(context: Context, request: IncomingMessage, response: ServerResponse): Promise<void> {
   const { account, log } = context;
-  let body = '';
-  request.setEncoding('utf8');
-  for await (const chunk of request) {
-    body += chunk as string;
-    if (body.length > BODY_BYTES_MAX) return void request.socket.destroy();
-  }
+  const body = await requestText(request);
+  if (body.length > BODY_BYTES_MAX) return void request.socket.destroy();
   if (account.callsLeft === 0) return void request.socket.destroy();
   account.callsLeft -= 1;
   const requestId = `request-${log.length}`;

@@ -7,12 +7,12 @@ import { createServer, type IncomingMessage } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { text } from 'node:stream/consumers';
 import { WebSocketServer } from 'ws';
 import type { CloudComponents } from '../../../bootstrap/cloud.ts';
 import { type Job, type Metadata, type Pod, ROLE_PERMISSIONS } from '../../../bootstrap/clouds/k8s/api.ts';
 import { readPodTemplate } from '../../../bootstrap/clouds/k8s/pod-template-file.ts';
 import { openKubernetesClient } from '../../../node/adapters/kubernetes-client.ts';
+import { requestText } from '../request-body.ts';
 
 export const CONTEXT = 'arn:aws:eks:eu-west-1:123456789012:cluster/me@load';
 
@@ -109,7 +109,7 @@ export class FakeCluster {
 export async function startFakeKubernetes(user: object = { token: 'secret-token' }) {
   const cluster = new FakeCluster();
   const server = createServer(async (request, response) => {
-    const [code, body] = cluster.respond(request, await text(request));
+    const [code, body] = cluster.respond(request, await requestText(request));
     response.writeHead(code, { 'content-type': 'application/json' }).end(JSON.stringify(body));
   });
   const sockets = new WebSocketServer({ server }).on('connection', (socket, { url = '' }) => {

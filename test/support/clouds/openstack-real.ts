@@ -111,8 +111,12 @@ export async function metadataFor(serverId: string, projectId: string): Promise<
   const signature = createHmac('sha256', 'sekret').update(serverId).digest('hex');
   const headers = { 'x-instance-id': serverId, 'x-tenant-id': projectId, 'x-instance-id-signature': signature };
   const server = createServer(async (request, response) => {
-    const reply = await fetch(`${process.env.QUILT_TEST_OPENSTACK_METADATA}${request.url}`, { headers });
-    response.writeHead(reply.status).end(Buffer.from(await reply.arrayBuffer()));
+    try {
+      const reply = await fetch(`${process.env.QUILT_TEST_OPENSTACK_METADATA}${request.url}`, { headers });
+      response.writeHead(reply.status).end(Buffer.from(await reply.arrayBuffer()));
+    } catch {
+      response.destroy();
+    }
   });
   await new Promise<void>((listening) => server.listen(0, '127.0.0.1', listening));
   return { url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`, close: () => server.close() };

@@ -71,6 +71,8 @@ export async function startLossyProxy(serverPort: number, { seed, loss = 0, repe
     port: front.address().port,
     counts,
     async close() {
+      // Sending a held packet on a closed socket would throw.
+      held.clear();
       for (const socket of [front, ...upstreamSockets.values()]) await new Promise<void>((resolve) => socket.close(() => resolve()));
     },
   };

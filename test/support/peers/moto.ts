@@ -5,9 +5,9 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { text } from 'node:stream/consumers';
 import { startDaemon, whenReady } from '../../../tools/lab/daemon.ts';
 import { freePort, isTcpPortListening } from '../../../tools/lab/ports.ts';
+import { requestText } from '../request-body.ts';
 
 export const MOTO_REGION = 'us-east-1';
 /** moto reads the service and the region from this header, and verifies no signature until `enforce` is called. */
@@ -61,8 +61,10 @@ export async function startMoto(): Promise<Moto> {
   }
 
   const proxy = createServer(async (request, response) => {
-    const { status, xml } = await replyTo(new URLSearchParams(await text(request)));
-    response.writeHead(status, { 'content-type': 'text/xml' }).end(xml);
+    await replyTo(new URLSearchParams(await requestText(request))).then(
+      ({ status, xml }) => response.writeHead(status, { 'content-type': 'text/xml' }).end(xml),
+      () => response.destroy(),
+    );
   });
   await once(proxy.listen(0, '127.0.0.1'), 'listening');
   const call: Moto['call'] = async (service, Action, parameters) => {

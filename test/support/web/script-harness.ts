@@ -7,8 +7,8 @@ import { createServer, type IncomingMessage, type ServerResponse } from 'node:ht
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { buffer } from 'node:stream/consumers';
 import { afterAll, onTestFinished } from 'vitest';
+import { requestBody } from '../request-body.ts';
 import { startWorkerHarness } from '../swarm/worker-harness.ts';
 
 export interface SeenRequest extends Pick<IncomingMessage, 'method' | 'headers'> {
@@ -20,7 +20,7 @@ export async function startRecordingServer(answer: (request: SeenRequest, respon
   const requests: SeenRequest[] = [];
   let connections = 0;
   const server = createServer(async (request, response) => {
-    const seen = { method: request.method, url: request.url ?? '', headers: request.headers, body: await buffer(request) };
+    const seen = { method: request.method, url: request.url ?? '', headers: request.headers, body: await requestBody(request) };
     requests.push(seen);
     answer(seen, response);
   }).on('connection', () => connections++);

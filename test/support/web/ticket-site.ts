@@ -5,9 +5,9 @@ import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, type OutgoingHttpHeaders } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { text } from 'node:stream/consumers';
 import { onTestFinished } from 'vitest';
 import { WebSocketServer } from 'ws';
+import { requestText } from '../request-body.ts';
 
 export const SITE_PASSWORD = 'right-one-1';
 
@@ -93,7 +93,7 @@ export async function startTicketSite() {
   }
 
   const server = createServer(async (request, response) => {
-    const [status, body = '', headers] = respond(request, await text(request));
+    const [status, body = '', headers] = respond(request, await requestText(request));
     response.writeHead(status, headers).end(typeof body === 'string' ? body : JSON.stringify(body));
   });
   new WebSocketServer({ server }).on('connection', (socket, request) => {

@@ -92,6 +92,8 @@ export class LivekitRoom {
   constructor(...hosts: string[]) {
     this.hosts = hosts;
     this.#server.on('upgrade', (request, socket, head) => {
+      // A client that leaves before it has read a refusal resets the connection.
+      socket.on('error', noop);
       const identity = this.expiredTokens.has(tokenOf(request)) ? null : identityOf(tokenOf(request));
       if (!request.url?.startsWith('/rtc?')) socket.end('HTTP/1.1 404 Not Found\r\ncontent-length: 0\r\n\r\n');
       else if (identity === null) socket.end('HTTP/1.1 401 Unauthorized\r\ncontent-length: 0\r\n\r\n');
