@@ -60,12 +60,28 @@ function groupsOf({ groups, types }: MonitoredRun, { metric, tags }: Threshold):
   return candidates.filter((group) => groupTags.every(([name, value]) => tagsOf(group)[name] === value));
 }
 
+/**
+ * Endpoints that finish early leave the delivery account, while those that gave up stay in it and can come to dominate it.
+ * That is no outage if they are a minority of the planned endpoints, the active ones are served, and nothing fails any more.
+ */
+function isPastMinorityLoss({ aggregate, lastSecond }: Evaluation, group: string, deliveredMs: number, expectedMs: number): boolean {
+  const endpointMs = (level: 'owned' | 'active'): number =>
+    lastSecond.nodes.values().reduce((sum, { load }) => sum + (load.get(group)?.[level] ?? 0) * SECOND_MS, 0);
+  return (
+    expectedMs - deliveredMs < endpointMs('owned') * (1 - SERVED_FRACTION_MIN) &&
+    deliveredMs >= endpointMs('active') * SERVED_FRACTION_MIN &&
+    !aggregate.errors.values().some((error) => error.group === group)
+  );
+}
+
 /** The delivery account counts time and not samples, so it tells a target that hangs from endpoints that are idle. */
-function unservedGroupOf({ lastSecond }: Evaluation, groups: Groups): string | undefined {
+function unservedGroupOf(evaluation: Evaluation, groups: Groups): string | undefined {
+  const { lastSecond } = evaluation;
   const accounts = [...lastSecond.series.values()].filter(({ metric }) => metric === METRIC.delivered);
   const isUnserved = (group: string, stream = ''): boolean => {
     const account = selectMetric(lastSecond, METRIC.delivered, { group, stream });
-    return account?.kind === 'rate' && account.pass < account.total * SERVED_FRACTION_MIN;
+    if (account?.kind !== 'rate' || account.pass >= account.total * SERVED_FRACTION_MIN) return false;
+    return !isPastMinorityLoss(evaluation, group, account.pass, account.total);
   };
   return groups.find(({ name }) => accounts.some(({ tags }) => tags.group === name && isUnserved(name, tags.stream)))?.name;
 }

@@ -156,6 +156,29 @@ describe('a stop condition', () => {
   });
 });
 
+describe('a stop condition without samples, after some of ten users have finished early', () => {
+  const remaining =
+    ({ gaveUp = 0, thinking = 0, hanging = 0, hasErrors = false }): Arrivals =>
+    (second) => {
+      if (second < 70) return from(0, 'serving')(second);
+      const statistics = createStatistics();
+      const delivered = statistics.tagged({ group: 'web' }).rate('ep_delivered', { stream: 'response' });
+      delivered.add(true, thinking * 1000);
+      delivered.add(false, (gaveUp + hanging) * 1000);
+      if (hasErrors) statistics.error('target', 'web', 'reset', 'reset');
+      return [{ node: 'n0', window: { ...frameOf(second), ...statistics.snapshot(), load: loadOf('web', 10, thinking + hanging) } }];
+    };
+
+  it.each([{ gaveUp: 1 }, { gaveUp: 2, thinking: 1 }])('is not breached with %o', (users) => {
+    expect(watch('http_req_failed rate<0.25', remaining(users))).toBeNull();
+    expect(watch('errors count<10', remaining(users))).toBeNull();
+  });
+
+  it.each([{ gaveUp: 6 }, { hanging: 1 }, { gaveUp: 1, hasErrors: true }])('is breached with %o', (users) => {
+    expect(watch('http_req_failed rate<0.25', remaining(users))).toMatchObject({ observed: null, atMs: 75_000 });
+  });
+});
+
 describe('the summary of a stopped run', () => {
   const stopCondition = watch('http_req_failed rate<0.25', from(30, 'failing'))!;
   const windows = traffic('east', 1, (second) => ({ errorRate: second >= 30 ? 1 : 0 })).slice(0, 33);
