@@ -10,6 +10,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { vi } from 'vitest';
 import type { CloudComponents } from '../../../bootstrap/cloud.ts';
+import { requestText } from '../request-body.ts';
 import {
   type FakeMachine,
   GoogleError,
@@ -268,16 +269,6 @@ function machineJson({ body, zone, status, lastOctet = 251 }: FakeMachine): Json
 
 const addressJson = ({ user, ...address }: Json): Json => ({ ...address, ...(user === undefined ? {} : { users: [user] }) });
 
-async function bodyOf(request: IncomingMessage): Promise<string> {
-  let text = '';
-  request.setEncoding('utf8');
-  for await (const chunk of request) {
-    text += chunk;
-    if (text.length > BODY_BYTES_MAX) throw new GoogleError(413, 'uploadTooLarge', 'too large');
-  }
-  return text;
-}
-
 export async function startFakeGoogle(): Promise<FakeGoogle> {
   const fake = new FakeComputeApi();
   const server = createServer(async (request, response) => {
@@ -285,7 +276,8 @@ export async function startFakeGoogle(): Promise<FakeGoogle> {
     fake.activeCalls += 1;
     fake.activeCallsMax = Math.max(fake.activeCallsMax, fake.activeCalls);
     try {
-      const text = await bodyOf(request);
+      const text = await requestText(request);
+      if (text.length > BODY_BYTES_MAX) throw new GoogleError(413, 'uploadTooLarge', 'too large');
       // Yields so that simultaneous calls are counted as concurrent.
       await new Promise((resolve) => setImmediate(resolve));
       response.setHeader('content-type', 'application/json');
