@@ -96,6 +96,8 @@ export const BACKGROUND = [
 
 /** Files that take minutes or mostly wait. They start first, so that no group ends with one of them on an idle machine. */
 export const FIRST = [
+  // These force major collections, which take a second each once their shared process has loaded all the code.
+  'test/unit/{app/logs/search-logs,protocols/media/udp/addresses,protocols/sip/history,scenario/data/workbook}.test.ts',
   'test/golden/released.test.ts',
   'test/unit/runtime/node-artifacts.test.ts',
   'test/sim/*.test.ts',

@@ -24,6 +24,11 @@ declare module 'vitest' {
 
 const LONG = ['test/long/**/*.test.ts'];
 const WITHOUT_VITE = { viteModuleRunner: false, nodeLoader: false };
+/**
+ * The files of `cpu` run most of their code only briefly, so V8's early collections and optimizations cost more than they save. Exposing
+ * `gc` later would invalidate the compile cache. The programs that a test starts do not inherit these flags.
+ */
+const V8_FLAGS = ['--initial-old-space-size=1024', '--min-semi-space-size=32', '--invocation-count-for-turbofan=30000', '--expose-gc'];
 
 export default defineConfig({
   root: fileURLToPath(new URL('..', import.meta.url)),
@@ -56,6 +61,7 @@ export default defineConfig({
         include: CPU_BOUND,
         maxWorkers: 2,
         isolate: false,
+        execArgv: V8_FLAGS,
         testTimeout: 120_000,
       },
       { name: 'mocked', groupOrder: 1, include: WITH_VITE, maxWorkers: 4, experimental: {} },
