@@ -6,6 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, it, type TestContext } from 'vitest';
+import { monotonicNowMs } from '../../../node/adapters/clock.ts';
 import { dropDatagrams } from '../../../tools/lab/nft-loss.ts';
 import { freePort } from '../../../tools/lab/ports.ts';
 import { selfSigned } from '../../../tools/self-signed.ts';
@@ -15,6 +16,7 @@ import { startLinphone } from '../../support/peers/linphone.ts';
 import type { Phone } from '../../support/peers/phone.ts';
 import { startCapture } from '../../support/peers/tshark.ts';
 import { needs, needsRoot } from '../../support/prerequisites.ts';
+import { stallFreeNowMs } from '../../support/stall-free-clock.ts';
 import { counterOf, rateOf, startWorkerHarness, trendOf, type WorkerHarness } from '../../support/swarm/worker-harness.ts';
 import { until } from '../../support/until.ts';
 
@@ -26,12 +28,13 @@ async function stopAfterTest<T extends { stop: () => Promise<void> }>({ onTestFi
   return peer;
 }
 
-async function startHarness({ onTestFinished }: Test, behavior: object, ms = 50_000): Promise<WorkerHarness> {
-  const load = { endpoints: 1, shape: [{ step: 1, for: `${ms}ms` }] };
+async function startHarness({ onTestFinished }: Test, behavior: object, nowMs = monotonicNowMs): Promise<WorkerHarness> {
+  const load = { endpoints: 1, shape: [{ step: 1, for: '50s' }] };
   const groups = { people: { type: 'sip', load, gracefulStop: '10s', behavior } };
   const harness = await startWorkerHarness({
     scenario: JSON.stringify({ name: 'phones', groups }),
     targets: ['127.0.0.1:*'],
+    nowMs,
   });
   onTestFinished(() => harness.close());
   return harness;
@@ -121,11 +124,17 @@ describe.skipIf(softphones.isMissing).concurrent(softphones.title('telephones'),
 
   it('receive the requested packet time in the negotiated codec', async (test) => {
     const phone = await stopAfterTest(test, startBaresip({ account: ['ptime=40', 'audio_codecs=G722/16000/1'] }));
-    const harness = await startHarness(test, callTo(phone, { media: { audio: { codec: 'PCMU', accept: ['G722'] } } }), 3000);
-    await harness.runAll();
+    // On the real clock, the packets that are due during a stall are skipped.
+    const harness = await startHarness(test, callTo(phone, { media: { audio: { codec: 'PCMU', accept: ['G722'] } } }), stallFreeNowMs);
+    const stop = await harness.startUntil(() => packetsOf(harness, 'sent') > 0);
+    const firstPacketMs = harness.nowMs();
+    await harness.waitUntil(() => packetsOf(harness, 'sent') > 50);
+    const sendingMs = harness.nowMs() - firstPacketMs;
+    await stop();
     expect(harness.errors()).toEqual([]);
-    expect(packetsOf(harness, 'sent')).toBeGreaterThan(50);
-    expect(packetsOf(harness, 'sent')).toBeLessThan(80);
+    // Three seconds of the call have more than 50 packets and fewer than 80.
+    expect(sendingMs).toBeLessThan(3000);
+    expect((3000 * packetsOf(harness, 'sent')) / trendOf(harness.metric('sip_call_duration')).max).toBeLessThan(80);
     expect(phone.output()).toContain('Set audio decoder: G722');
   });
 
@@ -136,8 +145,8 @@ describe.skipIf(softphones.isMissing).concurrent(softphones.title('telephones'),
     const capture = await stopAfterTest(test, startCapture(`udp portrange ${ports}`));
     const loss = dropDatagrams(ports, 5, 'from');
     test.onTestFinished(loss.stop);
-    const harness = await startHarness(test, callTo(phone), 8000);
-    await harness.runAll();
+    const harness = await startHarness(test, callTo(phone));
+    await harness.runUntil(({ metric }) => packetsOf(harness, 'received') > 350 && rateOf(metric('sip_rtp_lost')).pass > 5);
     await capture.stop();
     expect(harness.errors()).toEqual([]);
     const capturedStream = await capture.streamFrom((port) => port >= first && port <= first + 11);

@@ -21,6 +21,7 @@ import {
   type WorkerCondition,
   type WorkerHarness,
 } from '../../support/swarm/worker-harness.ts';
+import { until } from '../../support/until.ts';
 
 const cleanups: (() => Promise<unknown> | unknown)[] = [];
 afterEach(async () => {
@@ -35,7 +36,7 @@ async function startCallee(...scenario: string[]): Promise<number> {
   const child = spawn('sipp', [...(scenario.length > 0 ? scenario : ['-sn', 'uas']), ...addressArgs, '-nostdin'], { stdio: 'ignore' });
   cleanups.push(() => child.kill('SIGKILL'));
   const hex = `:${port.toString(16).toUpperCase().padStart(4, '0')} `;
-  await expect.poll(() => readFileSync('/proc/net/udp', 'utf8').includes(hex), { timeout: 5000 }).toBe(true);
+  await until('the callee is bound', () => readFileSync('/proc/net/udp', 'utf8').includes(hex), 5000);
   return port;
 }
 
@@ -95,6 +96,18 @@ const activeCallsOf = (harness: WorkerHarness): { last: number; max: number } =>
   return { last: levels.at(-1)?.last ?? -1, max: Math.max(0, ...levels.map(({ max }) => max)) };
 };
 
+/** Returns the call rate that each process last reported as its target, in ascending order. */
+const targetRatesOf = (harness: WorkerHarness): number[] =>
+  globSync(`${harness.workFolder}/sipp-*/statistics.csv`)
+    .map((path) => {
+      const [header = [], ...rows] = readFileSync(path, 'utf8')
+        .trim()
+        .split('\n')
+        .map((line) => line.split(';'));
+      return Number(rows.at(-1)?.[header.indexOf('TargetRate')]);
+    })
+    .sort((a, b) => a - b);
+
 /** Returns the PIDs of this test's processes, identified by the server address in their command lines. */
 function processesTo(port: number): number[] {
   return readdirSync('/proc')
@@ -146,12 +159,16 @@ const sipp = needs('sipp');
 describe.skipIf(sipp.isMissing)(sipp.title('calls'), () => {
   it('run concurrently, one per endpoint, in one process, and are all counted', async () => {
     const port = await startCallee();
-    const shape = [
-      { step: 2, for: '1500ms' },
-      { step: 6, for: '2500ms' },
-      { step: 1, for: '2s' },
-    ];
-    const harness = await run(port, {}, { endpoints: 6, shape });
+    const harness = await start(port, {}, { endpoints: 2 });
+    const startMs = harness.nowMs();
+    const scaleTo = (endpoints: number): void =>
+      harness.host.handle({ type: 'scale', scale: { group: '*', factor: endpoints / 2, atMs: harness.nowMs() - startMs } });
+    const stop = await harness.startUntil(hasJoined(2));
+    scaleTo(6);
+    await harness.waitUntil(() => hasJoined(6)(harness) && activeCallsOf(harness).max >= 6 && sumOf(harness, 'sipp_calls') > 20);
+    scaleTo(1);
+    await harness.waitUntil(({ counts }) => counts().finished >= 5);
+    await stop();
     const calls = sumOf(harness, 'sipp_calls');
     expect(calls).toBeGreaterThan(20);
     expect(sumOf(harness, 'sipp_calls_succeeded')).toBe(calls);
@@ -169,11 +186,17 @@ describe.skipIf(sipp.isMissing)(sipp.title('calls'), () => {
   it('are placed at a per-endpoint rate across several processes', async () => {
     const port = await startCallee();
     const behavior = { calls: { rate: 4, length: '50ms' }, endpointsPerProcess: 2 };
-    const harness = await run(port, behavior, { endpoints: 5, shape: [{ step: 5, for: '4s' }] });
+    const harness = await start(port, behavior, { endpoints: 5 });
+    const startMs = harness.nowMs();
+    const stop = await harness.startUntil(() => hasJoined(5)(harness) && sumOf(harness, 'sipp_calls') > 30);
+    await expect.poll(() => targetRatesOf(harness)).toEqual([4, 8, 8]);
+    await stop();
+    const elapsedS = (harness.nowMs() - startMs) / 1000;
     expect(foldersOf(harness)).toHaveLength(3);
     const calls = sumOf(harness, 'sipp_calls');
     expect(calls).toBeGreaterThan(30);
-    expect(calls).toBeLessThanOrEqual(5 * 4 * 5);
+    // Each endpoint may place its first call at once.
+    expect(calls).toBeLessThanOrEqual(5 * (1 + 4 * elapsedS));
     expect(sumOf(harness, 'sipp_calls_succeeded')).toBe(calls);
     expect(harness.counts()).toEqual({ started: 5, finished: 5, failed: 0 });
   });
@@ -310,7 +333,8 @@ describe.skipIf(sipp.isMissing)(sipp.title('a process that exits unexpectedly'),
     const pids = processesTo(port).filter((pid) => readFileSync(`/proc/${pid}/comm`, 'utf8') === 'sipp\n');
     expect(pids).toHaveLength(1);
     for (const pid of pids) process.kill(pid, 'SIGSEGV');
-    await expect.poll(() => causesOf(harness), { timeout: 5000 }).toEqual(['generator simulator-crashed']);
+    await until('the exit is reported', () => causesOf(harness).length > 0, 5000);
+    expect(causesOf(harness)).toEqual(['generator simulator-crashed']);
   });
 });
 
@@ -327,7 +351,7 @@ describe.skipIf(sipp.isMissing)(sipp.title('nothing is left behind'), () => {
     await expect.poll(() => sockets.size, { timeout: 10_000 }).toBeGreaterThan(0);
     expect(processesTo(port).length).toBeGreaterThan(0);
     await harness.close();
-    await expect.poll(() => processesTo(port), { timeout: 5000 }).toEqual([]);
+    await until('no process is left', () => processesTo(port).length === 0, 5000);
   });
 
   it('when the grant expires', async () => {
@@ -336,6 +360,6 @@ describe.skipIf(sipp.isMissing)(sipp.title('nothing is left behind'), () => {
     harness.grant(900);
     harness.load(harness.shards[0] as NonNullable<(typeof harness.shards)[0]>);
     expect(await harness.waitForMessage('stopped')).toMatchObject({ finished: false });
-    await expect.poll(() => processesTo(port), { timeout: 5000 }).toEqual([]);
+    await until('no process is left', () => processesTo(port).length === 0, 5000);
   });
 });

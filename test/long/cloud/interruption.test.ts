@@ -6,7 +6,7 @@ import { spawn } from 'node:child_process';
 import { createServer, type IncomingMessage, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
-import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { type InterruptionNotice, type NoticeProvider, watchInterruptionNotices } from '../../../node/adapters/interruption-notice.ts';
 import type { Summary } from '../../../node/results/schemas/summary-types.ts';
 import { expectPassed } from '../../support/results/verdicts.ts';
@@ -76,6 +76,9 @@ describe('a notice', () => {
     ],
     ['gce', 'TRUE', { reason: 'Google is reclaiming this spot instance', remainingMs: 30_000 }],
   ])('from %s is reported once', async (provider, text, notice) => {
+    // After a stall, the request's timeout would overtake the one response that has the notice.
+    const timeout = vi.spyOn(AbortSignal, 'timeout').mockImplementation(() => new AbortController().signal);
+    onTestFinished(() => timeout.mockRestore());
     const watcher = watch(provider, { AWS_EC2_METADATA_SERVICE_ENDPOINT: service.url, GCE_METADATA_HOST: service.host });
     await watcher.again();
     await watcher.again();

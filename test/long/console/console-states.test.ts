@@ -17,6 +17,17 @@ const chromium = needs('chromium');
 /** Texts that must not appear for a run on one machine. */
 const MULTI_MACHINE_TEXTS = ['Shards', 'term ', 'epoch', 'Cost'];
 
+/** The page records each view of a forming run itself, because a slow test would miss them. */
+const RECORD_FORMING_VIEWS = `{
+  const app = document.getElementById('app');
+  const textOf = (selector) => app.querySelector(selector)?.textContent;
+  window.formingViews = [];
+  new MutationObserver(() => {
+    if (textOf('.top [role=status]') === 'forming' && textOf('[role=tab][aria-selected=true]') === 'Watch')
+      formingViews.push({ pageText: app.innerText, charts: app.querySelectorAll('.chart').length });
+  }).observe(app, { subtree: true, childList: true, characterData: true, attributes: true });
+}`;
+
 let harness: SwarmHarness;
 let browser: Browser;
 let page: Page;
@@ -95,15 +106,15 @@ describe.skipIf(chromium.isMissing)(chromium.title('the page matches the run fol
   it(
     'forming: shows nothing of the previous run',
     async () => {
+      await page.evaluate(RECORD_FORMING_VIEWS);
       await start('mine');
-      let polls = 0;
-      for (; (await status()) === 'forming'; polls++) {
-        const pageText = await text();
+      await until('the swarm has formed', async () => (await status()) !== 'forming', SWARM_TIMEOUT_MS);
+      const views = await page.evaluate<{ pageText: string; charts: number }[]>('formingViews');
+      expect(views).not.toEqual([]);
+      for (const { pageText, charts } of views) {
         for (const staleText of ['The run is over', 'Load delivered', older.run.runId]) expect(pageText).not.toContain(staleText);
-        const charts = await page.locator('.chart').count();
-        if ((await status()) === 'forming') expect(charts).toBe(0);
+        expect(charts).toBe(0);
       }
-      expect(polls).toBeGreaterThan(3);
       expect(summary()).toBe(null);
     },
     SWARM_TIMEOUT_MS,
