@@ -88,6 +88,14 @@ it('finds volumes retained by a launch template by their tags and deletes them',
   expect([harness.account.leftovers(), records.size]).toEqual([[], 0]);
 });
 
+it('reports each Elastic IP address that it could not release', async () => {
+  const { instances } = await harness.cloud.launch({ ...request, address: 'reserved' }, neverAborted);
+  const ids = instances.map(({ id }) => id);
+  harness.fake.denied.add('ec2:ReleaseAddress');
+  const { errors } = await harness.cloud.terminate(filter, ids);
+  expect(errors.map(({ message }) => message)).toEqual(ids.map(() => expect.stringContaining('ReleaseAddress')));
+});
+
 it('cleans up a run without the DescribeVolumes permission', async () => {
   harness.fake.denied.add('ec2:DescribeVolumes');
   const launched = await launchFleet(fleetOf(harness.cloud), [{ cloud: 'aws', request }], 2, neverAborted);
