@@ -5,7 +5,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
-import { importCycles } from './support/tidy/cycles.ts';
+import { importCycles, importedPaths } from './support/tidy/cycles.ts';
 import { LAYERS } from './support/tidy/layers.ts';
 import { checkFile, checkLockfile, checkTopLevel, format, longFiles, type SourceFile } from './support/tidy/rules.ts';
 import { importsOf, maskSource } from './support/tidy/source.ts';
@@ -27,6 +27,7 @@ function filesBelow(folder: string): string[] {
 const read = (path: string): SourceFile => ({ path, text: readFileSync(join(rootPath, path), 'utf8') });
 const paths = filesBelow('').filter((path) => textFile.test(path) && path !== 'package-lock.json');
 const sources = paths.map(read);
+const product = sources.filter(({ path }) => /\.tsx?$/.test(path) && !path.startsWith('test/'));
 
 describe('the tree', () => {
   it('includes the files that this test is meant to check', () => {
@@ -43,9 +44,13 @@ describe('the tree', () => {
     expect(long.length).toBeLessThan(paths.length / 20);
   });
 
+  it('imports no source file that is missing', () => {
+    const imported = new Set(product.flatMap(importedPaths).filter((path) => /\/[\w.-]+\.tsx?$/.test(path)));
+    expect([...imported].filter((path) => !paths.includes(path))).toEqual([]);
+  });
+
   it('has no import cycles outside the simulator and the test target', () => {
     const isExempt = (group: readonly string[]): boolean => /^(tools\/sim|node\/target)\//.test(group[0] ?? '');
-    const product = sources.filter(({ path }) => /\.tsx?$/.test(path) && !path.startsWith('test/'));
     expect(importCycles(product).filter((group) => !isExempt(group))).toEqual([]);
   });
 

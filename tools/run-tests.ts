@@ -4,11 +4,10 @@
 import { globSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { createVitest, type TestSpecification, type TestUserConfig, type Vitest } from 'vitest/node';
-import { isCi } from '../node/adapters/environment.ts';
+import { environmentVariable, isCi } from '../node/adapters/environment.ts';
 import { out } from '../node/adapters/terminal.ts';
 import { plural } from '../node/stats/units.ts';
 import { hasIdleCgroups } from './cpu-share.ts';
-import { missingForBoots } from './lab/boot/base.ts';
 import { countLine, countReporter, type FileCost, fileLine, skipLines, taintLines } from './tests/count-reporter.ts';
 import { environmentOf, parseTestOptions, repeatCommand } from './tests/options.ts';
 import { type Lane, type Lanes, runFullSuite, runQuickSuite } from './tests/schedule.ts';
@@ -23,7 +22,7 @@ const earlierFiles: FileCost[] = options.after === undefined ? [] : JSON.parse(r
 
 const reporter = countReporter({
   namePattern: options.name,
-  repeatCommand: (path, testName) => repeatCommand(options, path, testName),
+  repeatCommand: (path) => repeatCommand(options, path),
   onFile(file) {
     if (isFullRun || isCi()) out(fileLine(file));
   },
@@ -74,6 +73,8 @@ async function checkSources(onSpawn?: (pid: number) => void): Promise<void> {
 
 /** The Debian image is downloaded only if installing is allowed. */
 async function bootMachines(): Promise<void> {
+  // The lab imports much of the product, and an error there must not keep other tests from starting.
+  const { missingForBoots } = await import('./lab/boot/base.ts');
   const missing = isInstalling ? missingForBoots() : 'the step `boots` needs --install; npm run test:boot runs it alone';
   if (missing !== '') return reporter.skip(missing);
   const args = ['--required', '--kills', '2', 'test/integration/cloud/boot', 'keeper-systemd'];
@@ -103,7 +104,9 @@ async function runWithSteps(files: readonly TestSpecification[]): Promise<void> 
 
 async function runSelection(): Promise<void> {
   const allFiles = await vitest.globTestSpecifications();
-  const { paths, slowerCount } = selectTests(options, { rootPath, paths: allFiles.map(pathOf), quickPaths });
+  // npm runs its scripts in the root of the repository.
+  const callerFolder = environmentVariable('INIT_CWD') ?? process.cwd();
+  const { paths, slowerCount } = selectTests(options, { rootPath, callerFolder, paths: allFiles.map(pathOf), quickPaths });
   const earlierPaths = new Set(earlierFiles.map(({ path }) => path));
   const files = allFiles.filter((file) => paths.includes(pathOf(file)) && !earlierPaths.has(pathOf(file)));
   if (isInstalling) await runStep(reporter, 'doctor', { script: 'start', args: ['doctor', '--for-tests', '--install'] });
@@ -111,6 +114,7 @@ async function runSelection(): Promise<void> {
   if (isFullRun) await runWithSteps(files);
   else if (isFiltered || options.coverage) await lanes.main(files);
   else await runQuickSuite(lanes, files);
+  if (options.coverage) out('The coverage of each file is in coverage/index.html.');
   if (slowerCount > 0) out(`Add --all to include ${plural(slowerCount, 'slower file')}${isFiltered ? '' : ', types and lint'}.`);
 }
 

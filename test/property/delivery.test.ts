@@ -5,6 +5,7 @@ import { SIGNATURE_BYTES } from '../../node/base/binary/ed25519.ts';
 import { hasNumber } from '../../node/base/number-set.ts';
 import { batchBytes, type DeliveryView, type ProvenWindow, type ProvenWindowGroup } from '../../node/core/delivery/messages.ts';
 import type { NodeId } from '../../node/core/messages.ts';
+import { seedRange } from '../support/seeds.ts';
 import { DeliveryWorld, type Member, windowKey } from '../support/swarm/delivery-world.ts';
 
 const names = (prefix: string, count: number): NodeId[] => Array.from({ length: count }, (_, index) => `${prefix}${index}`);
@@ -100,7 +101,7 @@ function injectFault(world: DeliveryWorld, committee: Committee, lost: Set<NodeI
 }
 
 describe('under faults', () => {
-  it.each(Array.from({ length: 40 }, (_, seed) => seed))('every window counts once at the final coordinator, seed %i', (seed) => {
+  it.each(seedRange(40))('every window counts once at the final coordinator, seed %i', (seed) => {
     const nodes = [...names('n', 6), 'v1'];
     const world = new DeliveryWorld(seed, [...names('v', 8), ...names('n', 6), 'hostile']);
     const { random } = world;

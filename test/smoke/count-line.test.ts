@@ -2,7 +2,6 @@
 // skipped with or without a reason, fail to load, or leave an unhandled error. The line must never report success for a
 // failed run.
 
-import { execFileSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -10,20 +9,20 @@ import { fileURLToPath } from 'node:url';
 import { afterAll, describe, expect, it } from 'vitest';
 import { startVitest } from 'vitest/node';
 import { countLine, countReporter, skipLines } from '../../tools/tests/count-reporter.ts';
-import { parseTestOptions, repeatCommand } from '../../tools/tests/options.ts';
+import { repeatCommand } from '../../tools/tests/options.ts';
 
 const rootPath = fileURLToPath(new URL('../..', import.meta.url));
 const scratchPath = mkdtempSync(join(tmpdir(), 'quilt-count-'));
 afterAll(() => rmSync(scratchPath, { recursive: true, force: true }));
 
-async function countOf(sources: Record<string, string>, { namePattern, isolate = true }: { namePattern?: string; isolate?: boolean } = {}) {
+async function countOf(sources: Record<string, string>, { namePattern, pool = 'threads' }: { namePattern?: string; pool?: string } = {}) {
   const root = mkdtempSync(join(scratchPath, 'run-'));
   mkdirSync(join(root, 'test'));
   symlinkSync(join(rootPath, 'node_modules'), join(root, 'node_modules'));
   for (const [name, source] of Object.entries(sources)) {
     writeFileSync(join(root, 'test', name), `import { describe, expect, it } from 'vitest';\n${source}`);
   }
-  const reporter = countReporter({ namePattern, repeatCommand: (path, name) => repeatCommand({ filters: [] }, path, name) });
+  const reporter = countReporter({ namePattern, repeatCommand: (path) => repeatCommand({ filters: [] }, path) });
   const exitCode = process.exitCode;
   const vitest = await startVitest([], {
     root,
@@ -31,9 +30,8 @@ async function countOf(sources: Record<string, string>, { namePattern, isolate =
     watch: false,
     include: ['test/*.test.ts'],
     reporters: [reporter],
-    pool: 'threads',
+    pool,
     maxWorkers: 1,
-    isolate,
     testNamePattern: namePattern,
   });
   await vitest.close();
@@ -88,14 +86,20 @@ describe('the count line', () => {
     expect(line).toBe('1 passed, 1 failed');
   });
 
-  it('comes with a command that runs only the failed test again, whatever its name is', async () => {
-    const name = JSON.stringify("a user's p(95) costs $HOME [1]\n`or` more?");
-    const sources = { 'a.test.ts': `describe('-s', () => { it(${name}, () => expect.fail()); it(${name} + '!', () => {}); });` };
-    const { repeats } = await countOf(sources, { isolate: false });
-    const printed = execFileSync('sh', ['-c', `npm() { shift 2; printf '%s\\n' "$@"; }; ${repeats[0]}`], { encoding: 'utf8' });
-    const options = parseTestOptions(printed.trimEnd().split('\n'));
-    expect(options.filters).toEqual(['test/a.test.ts']);
-    expect((await countOf(sources, { namePattern: options.name })).line).toBe('0 passed, 1 failed');
+  it('comes with one command that runs the whole file again, because a test may depend on earlier ones', async () => {
+    const { repeats } = await countOf({ 'a.test.ts': `it('one', () => expect.fail()); it('two', () => expect.fail());` });
+    expect(repeats).toEqual(['npm test -- test/a.test.ts']);
+  });
+
+  it('names the file and the signal of a process that crashed', async () => {
+    const { failures, repeats } = await countOf({ 'a.test.ts': `process.kill(process.pid, 'SIGKILL');` }, { pool: 'forks' });
+    expect(failures).toEqual([expect.stringMatching(/in test\/a\.test\.ts: .*SIGKILL/)]);
+    expect(repeats).toEqual(['npm test -- test/a.test.ts']);
+  });
+
+  it('counts only the tests with the requested name', async () => {
+    const sources = { 'a.test.ts': `describe('suite', () => { it('one', () => expect.fail()); it('two', () => {}); });` };
+    expect((await countOf(sources, { namePattern: '^suite > one$' })).line).toBe('0 passed, 1 failed');
   });
 
   it('is a failure when no test has the requested name', async () => {

@@ -2,8 +2,9 @@
 // failure. A file that fails to load, an error outside any test and an unfinished test each count as one failure, so the
 // count always agrees with the exit code.
 
+import { relative } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
-import type { Reporter, TestCase, TestModule, TestRunEndReason, TestSuite } from 'vitest/node';
+import type { Reporter, TestCase, TestModule, TestRunEndReason, TestSpecification, TestSuite } from 'vitest/node';
 
 export interface Counts {
   passed: number;
@@ -39,8 +40,8 @@ export interface CountReporter extends Reporter {
 export interface ReporterOptions {
   /** The tests whose full name does not match this regular expression are not counted. */
   readonly namePattern?: string | undefined;
-  /** Returns the command that runs a file, or one of its tests, again. */
-  repeatCommand?(path: string, testName?: string): string;
+  /** Returns the command that runs a whole file again. A test may continue with the servers or random numbers of earlier ones. */
+  repeatCommand?(path: string): string;
   onFile?(file: FileCost): void;
   onFailure?(line: string, error?: TestError): void;
 }
@@ -68,15 +69,17 @@ const ERROR_CHARS_MAX = 600;
 interface TestError {
   readonly message?: string;
   readonly diff?: string;
+  readonly cause?: TestError;
   /** The file that was running when an error outside any test occurred. */
   readonly VITEST_TEST_PATH?: string;
   readonly stacks?: readonly { readonly file: string; readonly line: number }[];
 }
 
-function failureLine(name: string, { message = 'did not finish', diff = '', stacks = [] }: TestError = {}): string {
+function failureLine(name: string, { message = 'did not finish', cause, diff = '', stacks = [] }: TestError = {}): string {
   const frame = stacks.find(({ file }) => file.endsWith('.test.ts'));
   const changedLines = stripVTControlCharacters(diff).match(/^[+-] {2,}.*/gm) ?? [];
-  const error = stripVTControlCharacters([message, ...changedLines].join(' ')).replace(/\s+/g, ' ');
+  const causes = cause?.message === undefined ? [] : [`(${cause.message})`];
+  const error = stripVTControlCharacters([message, ...causes, ...changedLines].join(' ')).replace(/\s+/g, ' ');
   return `${name}${frame === undefined ? '' : ` (line ${frame.line})`}: ${error.slice(0, ERROR_CHARS_MAX)}`;
 }
 
@@ -104,6 +107,7 @@ export function countReporter({ namePattern, repeatCommand, onFile, onFailure }:
   const files: FileCost[] = [];
   const failures: string[] = [];
   const repeatCommands = new Set<string>();
+  const startedFiles: TestSpecification[] = [];
   let hasMatchingTest = false;
   /** The IDs of the files and tests that were counted when they ended. Those of a crashed process never end. */
   const counted = new Set<string>();
@@ -120,9 +124,8 @@ export function countReporter({ namePattern, repeatCommand, onFile, onFailure }:
     skips.set(reason, (skips.get(reason) ?? 0) + 1);
   }
 
-  function failTest({ module, project, fullName }: TestCase, error?: TestError): void {
-    // In a file that has its own process, a test often continues with the servers and runs of earlier ones.
-    const command = repeatCommand?.(module.relativeModuleId, project.config.isolate ? undefined : fullName);
+  function failTest({ module, fullName }: TestCase, error?: TestError): void {
+    const command = repeatCommand?.(module.relativeModuleId);
     fail(failureLine(`${module.relativeModuleId} > ${fullName}`, error), command, error);
   }
 
@@ -150,6 +153,16 @@ export function countReporter({ namePattern, repeatCommand, onFile, onFailure }:
     onFile?.(cost);
   }
 
+  function countUnhandled(error: TestError): void {
+    // Vitest names the file of a crashed process only in the message.
+    const isSource = (moduleId: string): boolean =>
+      moduleId === error.VITEST_TEST_PATH || error.cause?.message?.includes(moduleId) === true;
+    const source = startedFiles.find(({ moduleId }) => isSource(moduleId));
+    if (source === undefined) return fail(failureLine('an error outside any test', error), undefined, error);
+    const path = relative(source.project.config.root, source.moduleId);
+    fail(failureLine(`an error outside any test in ${path}`, error), repeatCommand?.(path), error);
+  }
+
   return {
     counts,
     skips,
@@ -159,17 +172,14 @@ export function countReporter({ namePattern, repeatCommand, onFile, onFailure }:
     files,
     fail,
     skip,
+    onTestRunStart: (specifications) => void startedFiles.push(...specifications),
     onTestCaseResult(test: TestCase) {
       if (test.result().state === 'failed') countTest(test);
     },
     onTestModuleEnd: countModule,
     onTestRunEnd(testModules: readonly TestModule[], unhandledErrors: readonly TestError[], reason: TestRunEndReason) {
       for (const testModule of testModules) countModule(testModule);
-      for (const error of unhandledErrors) {
-        const source = testModules.find(({ moduleId }) => moduleId === error.VITEST_TEST_PATH);
-        const name = `an error outside any test${source === undefined ? '' : ` in ${source.relativeModuleId}`}`;
-        fail(failureLine(name, error), source && repeatCommand?.(source.relativeModuleId), error);
-      }
+      for (const error of unhandledErrors) countUnhandled(error);
       if (counts.failed > 0) return;
       // An interrupted run, or any failure that Vitest attributes to no test, must count as a failure.
       if (testModules.length === 0) fail('no test file ran');

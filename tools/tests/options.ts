@@ -63,14 +63,9 @@ export function environmentOf({ bare, fuzz, seed }: TestOptions): Record<string,
   return { ...(bare && { QUILT_TEST_BARE: '1' }), QUILT_FUZZ_FACTOR: String(fuzz ?? ''), QUILT_FUZZ_SEED: String(seed ?? '') };
 }
 
-/** Returns the command that runs a file again, or one of its tests, with the same seed and programs. */
-export function repeatCommand({ bare, fuzz, seed }: TestOptions, path: string, testName?: string): string {
-  const literalName = testName?.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&').replace(/\p{Cc}/gu, '[^ ]');
-  const flags = [
-    ...(literalName === undefined ? [] : ['-t', `^${literalName}$`]),
-    ...(bare ? ['--bare'] : []),
-    ...(fuzz === undefined ? [] : ['--fuzz', String(fuzz), '--seed', String(seed)]),
-  ];
+/** Returns the command that runs a file again, with the same seed and programs. */
+export function repeatCommand({ bare, fuzz, seed }: TestOptions, path: string): string {
+  const flags = [...(bare ? ['--bare'] : []), ...(fuzz === undefined ? [] : ['--fuzz', String(fuzz), '--seed', String(seed)])];
   const installsPackage = path.startsWith('test/smoke/package') && environmentVariable('QUILT_TEST_INSTALL') !== undefined;
   return `${installsPackage ? 'QUILT_TEST_INSTALL=1 ' : ''}${shellJoin('npm', 'test', '--', path, ...flags)}`;
 }

@@ -5,10 +5,12 @@ import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { relative, resolve } from 'node:path';
 import type { TestOptions } from './options.ts';
-import { TestIndex } from './related-tests.ts';
+import { TestIndex, TIDY_TEST } from './related-tests.ts';
 
 export interface Suite {
   readonly rootPath: string;
+  /** Paths on the command line are relative to this folder, or else to the repository. */
+  readonly callerFolder: string;
   /** Every test file, relative to the repository. */
   readonly paths: readonly string[];
   readonly quickPaths: ReadonlySet<string>;
@@ -20,14 +22,13 @@ export interface Selection {
   readonly slowerCount: number;
 }
 
-/** It applies to every file of the repository. */
-const TIDY_TEST = 'test/tidy.test.ts';
 /** Every property test gets its seed from here. */
 const SEEDS_MODULE = 'test/support/seeds.ts';
 
 function listWithGit(rootPath: string, ...args: string[]): string[] {
   const { status, stdout, stderr, error } = spawnSync('git', args, { cwd: rootPath, encoding: 'utf8' });
-  if (status !== 0) throw new Error(`--changed needs git and an existing commit: ${error?.message ?? stderr.split('\n')[0]}`);
+  if (status !== 0)
+    throw new Error(`--changed needs git and an existing commit, and paths go before it: ${error?.message ?? stderr.split('\n')[0]}`);
   return stdout.split('\0').filter((path) => path !== '');
 }
 
@@ -39,13 +40,14 @@ const changedPaths = (rootPath: string, commit: string): string[] => [
 export const narrowsFiles = ({ filters, changed, fuzz }: TestOptions): boolean =>
   filters.length > 0 || changed !== undefined || fuzz !== undefined;
 
-function findMatches({ filters, changed }: TestOptions, { rootPath, paths }: Suite, index: TestIndex) {
+function findMatches({ filters, changed }: TestOptions, { rootPath, callerFolder, paths }: Suite, index: TestIndex) {
   const named: string[] = [];
   const related: string[] = [];
   for (const filter of filters) {
-    const path = relative(rootPath, resolve(rootPath, filter)) || '.';
+    const baseFolder = existsSync(resolve(callerFolder, filter)) ? callerFolder : rootPath;
+    const path = relative(rootPath, resolve(baseFolder, filter)) || '.';
     const isPath = existsSync(resolve(rootPath, path));
-    const matching = paths.filter((each) => (isPath ? `${each}/`.startsWith(`${path}/`) : each.includes(path)));
+    const matching = paths.filter((each) => (isPath ? `${each}/`.startsWith(`${path}/`) : each.includes(filter)));
     if (matching.length > 0) named.push(...matching);
     else if (isPath && !path.startsWith('..')) related.push(...index.testsOf(path));
     // This is a failure, so that a renamed file does not silently drop out of a list.

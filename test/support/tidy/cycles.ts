@@ -5,14 +5,14 @@ import { posix } from 'node:path';
 import type { SourceFile } from './rules.ts';
 import { importsOf, maskSource } from './source.ts';
 
+export function importedPaths({ path, text }: SourceFile): string[] {
+  const specifiers = importsOf(text, maskSource(text)).map(({ specifier }) => specifier);
+  return specifiers.filter((each) => each.startsWith('.')).map((each) => posix.join(posix.dirname(path), each));
+}
+
 /** Returns the sorted paths of each component that has more than one file. */
 export function importCycles(files: readonly SourceFile[]): string[][] {
-  const importsByFile = new Map(
-    files.map(({ path, text }) => {
-      const specifiers = importsOf(text, maskSource(text)).map(({ specifier }) => specifier);
-      return [path, specifiers.filter((each) => each.startsWith('.')).map((each) => posix.join(posix.dirname(path), each))];
-    }),
-  );
+  const importsByFile = new Map(files.map((file) => [file.path, importedPaths(file)]));
   const indexOf = new Map<string, number>();
   const lowLinks = new Map<string, number>();
   const stack: string[] = [];

@@ -15,12 +15,15 @@ const IMPORTS: Record<string, string[]> = {
   'docs/page.md': [],
   'node/http/client.ts': [],
   'node/http/codec/parser.ts': [],
-  'node/http2/frames.ts': [],
+  'node/http/bytes.ts': [],
+  'node/http2/frames.ts': ['../http/bytes.ts'],
+  'notes.txt': [],
+  '.ci/run': [],
   'test/support/seeds.ts': [],
   'test/support/harness.ts': ['../../node/http/client.ts'],
   'test/unit/http/mirror.test.ts': [],
   'test/unit/http/sample.txt': [],
-  'test/long/slow.test.ts': ['../support/harness.ts', 'docs/page.md'],
+  'test/long/slow.test.ts': ['../support/harness.ts', 'docs/page.md', '../../.ci/run'],
   'test/long/frames.test.ts': ['../../node/http2/frames.ts', '../support/seeds.ts'],
   'test/smoke/docs.test.ts': [],
   'test/tidy.test.ts': [],
@@ -36,7 +39,7 @@ const paths = Object.keys(IMPORTS).filter((path) => path.endsWith('.test.ts'));
 const quickPaths = new Set(paths.filter((path) => !path.startsWith('test/long/')));
 
 function select(...argv: string[]): string {
-  const selection = selectTests(parseTestOptions(argv), { rootPath, paths, quickPaths });
+  const selection = selectTests(parseTestOptions(argv), { rootPath, callerFolder: join(rootPath, 'node'), paths, quickPaths });
   return selection.paths.map((path) => basename(path, '.test.ts')).join(' ');
 }
 
@@ -48,7 +51,12 @@ it.each([
   [['node/http'], 'mirror'],
   [['node/http', '--all'], 'mirror slow'],
   [['node/http/codec/parser.ts'], 'mirror'],
+  [['node/http/bytes.ts', '--all'], 'mirror slow frames'],
   [['node/http2'], 'frames'],
+  [['http2'], 'frames'],
+  [['/slow.test'], 'slow'],
+  [['notes.txt'], 'tidy'],
+  [['.ci/run', '--all'], 'slow tidy'],
   [['test/support/harness.ts'], 'slow'],
   [['test/unit/http/sample.txt'], 'mirror'],
   [['docs/page.md'], 'docs'],
