@@ -25,14 +25,17 @@ export function createKernelTimestamps(calls: LinuxCalls, nowMs: () => number): 
   let offsetMs = Number.NaN;
   let unreliableUntilMs = 0;
   const timespecMs = (words: Int32Array, at: number): number => ((words[at] as number) >>> 0) * 1000 + (words[at + 2] as number) / 1e6;
+  function begin(): void {
+    calls.clockGettime(CLOCK_REALTIME, timeAddress);
+    batchMs = nowMs();
+    const measured = batchMs - timespecMs(time.words, 0);
+    if (Math.abs(measured - offsetMs) > STEP_MS) unreliableUntilMs = batchMs + UNRELIABLE_MS;
+    offsetMs = measured;
+  }
+  // The first batch also needs an earlier offset, or a step while its packets wait would go unnoticed.
+  begin();
   return {
-    begin() {
-      calls.clockGettime(CLOCK_REALTIME, timeAddress);
-      batchMs = nowMs();
-      const measured = batchMs - timespecMs(time.words, 0);
-      if (Math.abs(measured - offsetMs) > STEP_MS) unreliableUntilMs = batchMs + UNRELIABLE_MS;
-      offsetMs = measured;
-    },
+    begin,
     receivedAtMs(words, at) {
       const isStamped = words[at + CMSG_LEVEL] === SOL_SOCKET && words[at + CMSG_TYPE] === SO_TIMESTAMPNS;
       if (!isStamped || batchMs < unreliableUntilMs) return batchMs;
