@@ -47,7 +47,7 @@ function findMatches({ filters, changed }: TestOptions, { rootPath, callerFolder
     const baseFolder = existsSync(resolve(callerFolder, filter)) ? callerFolder : rootPath;
     const path = relative(rootPath, resolve(baseFolder, filter)) || '.';
     const isPath = existsSync(resolve(rootPath, path));
-    const matching = paths.filter((each) => (isPath ? `${each}/`.startsWith(`${path}/`) : each.includes(filter)));
+    const matching = paths.filter((each) => (isPath ? `${each}/`.startsWith(`${path}/`) : `./${each}`.includes(filter)));
     if (matching.length > 0) named.push(...matching);
     else if (isPath && !path.startsWith('..')) related.push(...index.testsOf(path));
     // This is a failure, so that a renamed file does not silently drop out of a list.

@@ -48,6 +48,7 @@ it.each([
   [['--all'], 'mirror slow frames docs tidy'],
   [['./test/long/'], 'slow frames'],
   [['long/sl'], 'slow'],
+  [['./test/long/sl'], 'slow'],
   [['node/http'], 'mirror'],
   [['node/http', '--all'], 'mirror slow'],
   [['node/http/codec/parser.ts'], 'mirror'],
