@@ -27,6 +27,8 @@ export interface BenchOptions {
   meetings?: number;
   /** For `peers`: whether to install missing peers. */
   install?: boolean;
+  /** For `latency-error`: whether to leave k6 out. */
+  solo?: boolean;
   /** For `handover`: the dist folder of an earlier build to run instead. */
   before?: string;
   /** For `regression`: the commit to compare with. */

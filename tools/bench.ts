@@ -83,6 +83,7 @@ async function main(): Promise<number> {
       meetings: { type: 'string' },
       rounds: { type: 'string' },
       install: { type: 'boolean' },
+      solo: { type: 'boolean' },
       rows: { type: 'string' },
       before: { type: 'string' },
       commit: { type: 'string' },
@@ -105,13 +106,13 @@ async function main(): Promise<number> {
     err(`--save is only for published benchmarks, and not for guards: ${guards.join(', ')}`);
     return EXIT.badConfiguration;
   }
-  const { quick, save, here, fault, service, interrupt, rows, before, commit, install, keep, rescore, ...texts } = values;
+  const { quick, save, here, fault, service, interrupt, rows, before, commit, install, solo, keep, rescore, ...texts } = values;
   if (Object.values(texts).some((text) => !/^[1-9]\d*$/.test(text))) {
     err('--concurrency, --trials, --seed, --rounds, --minutes and --meetings must be positive integers');
     return EXIT.badConfiguration;
   }
   const selections = Object.fromEntries(
-    Object.entries({ fault, service, interrupt, rows, before, commit, install, keep, rescore }).filter(([, value]) => value),
+    Object.entries({ fault, service, interrupt, rows, before, commit, install, solo, keep, rescore }).filter(([, value]) => value),
   );
   const options = { quick, save, ...selections, ...Object.fromEntries(Object.entries(texts).map(([flag, text]) => [flag, Number(text)])) };
   const [first] = positionals;

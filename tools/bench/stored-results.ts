@@ -12,7 +12,7 @@ export const SECTIONS: Readonly<Record<string, readonly string[]>> = {
   'Large loads': ['conference-20k', 'ws-hold', 'ws-memory'],
   'Small runs and the previous release': ['small-run', 'demo', 'regression'],
   Swarms: ['coordinator-loss', 'losses', 'swarm-1000'],
-  Accuracy: ['differential', 'percentile-error', 'capacity-search', 'lip-sync', 'fault-time'],
+  Accuracy: ['latency-error', 'differential', 'percentile-error', 'capacity-search', 'lip-sync', 'fault-time'],
 };
 
 export const PUBLISHED: readonly string[] = Object.values(SECTIONS).flat();

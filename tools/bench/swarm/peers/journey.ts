@@ -14,7 +14,7 @@ import { startWebTarget, type Target } from '../regression/targets.ts';
 import { JOURNEY, plannedCountOf, type Workload } from '../regression/workloads.ts';
 import type { Row } from './table.ts';
 
-const ONE_MINUTE: Workload = { ...JOURNEY, holdS: 55 };
+export const ONE_MINUTE: Workload = { ...JOURNEY, holdS: 55 };
 const GOAL = 2;
 
 /** The long ramp spreads the TLS handshakes, which would otherwise decide the result. */
@@ -31,7 +31,7 @@ const SCRIPT = `export default async function (user) {
   await user.sleep('1s');
 }`;
 
-const k6ScriptOf = (url: string): string => `import http from 'k6/http';
+export const k6ScriptOf = (url: string): string => `import http from 'k6/http';
 import { check, sleep } from 'k6';
 export default function () {
   const token = http.post('${url}/login', JSON.stringify({ user: __VU })).json('token');

@@ -4,6 +4,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { wallNowMs } from '../../../../node/adapters/clock.ts';
 import type { SwarmHarness } from '../../../lab/swarm-harness.ts';
+import { pinnedTo } from '../../media/harness/harness.ts';
 import type { MeasuredRun } from './measure-run.ts';
 import { measureProcesses } from './process-cost.ts';
 import { findRunProblem } from './run-validity.ts';
@@ -21,8 +22,9 @@ export const handleSummary = ({ metrics }) => ({ 'k6.json': JSON.stringify(metri
 export async function measureK6(harness: SwarmHarness, workload: Workload, target: Required<Target>, source: string): Promise<MeasuredRun> {
   const script = join(harness.folder, 'k6.js');
   writeFileSync(script, source + exportsOf(workload));
+  const inside = workload.isPinned ? pinnedTo('generator') : [];
   const startedWallMs = wallNowMs();
-  const run = harness.start(['--no-usage-report', '--quiet', '--address=', script], { runtime: 'k6', entry: 'run' });
+  const run = harness.start(['--no-usage-report', '--quiet', '--address=', script], { runtime: 'k6', entry: 'run', inside });
   const cost = await measureProcesses(run);
   const exitCode = run.exitCode();
   if (exitCode !== 0) throw new Error(`k6 exited with ${exitCode}\n${run.text()}`);
