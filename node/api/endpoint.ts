@@ -355,6 +355,8 @@ export interface EndpointContext extends UserNetwork, AttemptReporter, SecretKee
   readonly reportGeneratorError: (cause: string, example: string) => void;
   /** Reports that the endpoint has joined or connected. Feeds ep_join_duration and the active and joined counts. */
   readonly joined: () => void;
+  /** The same, with the clock time at which the endpoint would have joined without the generator's delays. A later `joined` has no effect. */
+  readonly joinedAt?: (atMs: number) => void;
   /** Reports that the target disconnected the endpoint early. It then counts as having failed to join. */
   readonly disconnected: () => void;
   /**
@@ -375,6 +377,8 @@ export interface EndpointContext extends UserNetwork, AttemptReporter, SecretKee
 }
 
 export interface GeneratorHealthReporter {
+  /** Reports load that the generator starts late, although it has not waited for a timer. */
+  readonly lateness?: (lateMs: number) => void;
   /**
    * Reports that the generator, not the target, affected the measurements of this second. `reason` is one of a few
    * short phrases, such as 'media sent late'.

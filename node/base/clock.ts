@@ -10,15 +10,42 @@ export interface TimerEntry {
   callback: (() => void) | null;
 }
 
+/**
+ * `load`: the timer starts load. After a stall, such timers keep a distance instead of firing at once. `timeout`: the timer
+ * fires only after the sockets have been read up to its time, so that it cannot overtake a response that arrived in time.
+ */
+export type TimerKind = 'load' | 'timeout';
+
+/** What a worker knows about the times in which it did not serve its sockets. */
+export interface Stalls {
+  totalMs(nowMs: number): number;
+  /** Returns the earliest time at which bytes that are read at `nowMs` can have arrived. Without a stall, that is `nowMs`. */
+  unreadSinceMs(nowMs: number): number;
+  /** Reports that a reader leaves bytes waiting that have arrived since then, or with null that it no longer does. */
+  setUnread(reader: object, sinceMs: number | null): void;
+}
+
 export interface Clock {
   /** Monotonic time in fractional milliseconds. */
   readonly nowMs: () => number;
   /** Calls `callback` at or as soon as possible after `atMs`, never earlier and never synchronously. Costs one heap entry. */
-  readonly at: (atMs: number, callback: () => void) => TimerEntry;
+  readonly at: (atMs: number, callback: () => void, kind?: TimerKind) => TimerEntry;
   readonly cancel: (entry: TimerEntry) => void;
   /** Resolves to 'due' at `atMs` (immediately if it has passed), or to 'aborted' when the signal aborts. Never rejects. */
-  readonly until: (atMs: number, signal?: AbortSignal) => Promise<'due' | 'aborted'>;
+  readonly until: (atMs: number, signal?: AbortSignal, kind?: TimerKind) => Promise<'due' | 'aborted'>;
+  /** Only the clock of a worker has it. */
+  readonly stalls?: Stalls | undefined;
 }
+
+type StallClock = Pick<Clock, 'nowMs' | 'stalls'>;
+
+/** Returns the most by which a late read can have prolonged the time from `sentMs` to `atMs`. Call it while handling that read. */
+export function lateReadMs({ nowMs, stalls }: StallClock, sentMs: number, atMs: number): number {
+  return stalls === undefined ? 0 : Math.max(0, atMs - Math.max(sentMs, stalls.unreadSinceMs(nowMs())));
+}
+
+/** Returns the time for which the worker has been stalled so far. */
+export const stalledMs = ({ nowMs, stalls }: StallClock): number => stalls?.totalMs(nowMs()) ?? 0;
 
 /**
  * Node's timers count whole milliseconds, and both their start and their length are rounded. Even in an idle process,
@@ -27,7 +54,7 @@ export interface Clock {
 export const TIMER_GRANULARITY_MS = 2.5;
 
 /**
- * Returns the time from which to measure the latency of an action that has waited for a timer. An action that starts
- * within the timer's granularity is on time. A longer delay is a backlog, and all of it counts (P8).
+ * Returns the time from which to measure an action that has waited for a timer, if its protocol cannot separate the generator's
+ * delay from the target's. An action that starts within the timer's granularity is on time. A longer delay counts in full (P8).
  */
 export const startAfterTimerMs = (dueMs: number, nowMs: number): number => (nowMs - dueMs <= TIMER_GRANULARITY_MS ? nowMs : dueMs);

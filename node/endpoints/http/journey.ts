@@ -1,11 +1,12 @@
 // One session of an `http` endpoint: the `before` requests, the iterations of the journey, and the `after` requests.
 // Every request has a scheduled start time, which is the end of the preceding think time or the iteration's slot in the
-// schedule. Latency is measured from that time, which avoids coordinated omission. This is a class so that the
+// schedule. If the target keeps a request from starting then, that wait counts as latency (P8). This is a class so that the
 // thousands of endpoints in a worker share their methods.
 
-import type { Endpoint, EndpointContext } from '../../api/endpoint.ts';
+import type { Endpoint, EndpointContext, GeneratorHealthReporter } from '../../api/endpoint.ts';
 import { exponentialBackoffMs } from '../../base/backoff.ts';
 import type { Clock } from '../../base/clock.ts';
+import { Pace } from '../../base/pace.ts';
 import { createCookieJar } from '../../protocols/http/cookies.ts';
 import { HttpSession } from '../../protocols/http/http-session.ts';
 import type { RecentMaxLatency } from '../../protocols/http/recent-max-latency.ts';
@@ -23,6 +24,7 @@ export interface JourneyGroup {
   readonly options: HttpOptions;
   readonly journey: CompiledJourney;
   readonly transport: HttpTransport;
+  readonly health: GeneratorHealthReporter;
   readonly iterations: ReturnType<Recorder['counter']>;
   readonly iterationDuration: ReturnType<Recorder['trend']>;
   /** The duration of the longest recent iteration. */
@@ -35,7 +37,7 @@ export interface JourneyGroup {
 const LOGIN_PAUSE_MS_MAX = 60_000;
 /** Fraction of the grace period available to requests. The rest is for cleanup. */
 const GRACE_FRACTION = 0.8;
-/** An iteration counts as unsent only if it is at least this late, because the generator itself can lag slightly. */
+/** An iteration counts as unsent only if it is at least this late, because the user may still have caught up. */
 const UNSENT_MS_MIN = 500;
 /** Fraction of the grace period available to a request in flight when `after` requests must follow it. */
 const GRACE_FRACTION_WITH_AFTER = 0.4;
@@ -94,7 +96,7 @@ export class JourneyEndpoint implements Endpoint, RunnerOwner {
   /** Judges the pending request, once per second. Returns true if it is overdue. */
   review(nowMs: number): boolean {
     const state = this.#session.reviewPending(nowMs);
-    if (state === 'streaming') this.#join();
+    if (state === 'streaming') this.#join(nowMs);
     return state === 'overdue';
   }
 
@@ -150,25 +152,32 @@ export class JourneyEndpoint implements Endpoint, RunnerOwner {
     const { options, journey, iterations, iterationDuration, recentMaxIteration } = this.#group;
     const { clock } = this;
     const { signal, iterations: progress } = this.context;
-    const firstDueMs = this.#runner.dueMs;
+    const session = this.#session;
+    const pace = options.every === undefined ? null : new Pace(this.#runner.dueMs, options.every, this.#group.health.lateness);
     const iterationsMax = options.repeat === 'until leave' ? Number.POSITIVE_INFINITY : options.repeat;
     let index = 0;
     let isCutShort = false;
     for (; index < iterationsMax && progress.left !== 0 && !signal.aborted && !isCutShort; index++) {
-      if (options.every !== undefined) this.#runner.dueMs = firstDueMs + index * options.every;
+      if (pace !== null) {
+        this.#runner.dueMs = pace.dueMs;
+        this.#runner.backlogMs = pace.backlogMs;
+      }
       const startMs = this.#runner.dueMs;
       // An iteration is taken only when it is due, so that a waiting endpoint neither holds it back from the others nor leaves with it.
-      const isDue = startMs <= this.#session.lastEndMs || startMs <= clock.nowMs();
-      if (!isDue) await clock.until(startMs, signal);
+      const isDue = (pace === null || index === 0) && (startMs <= session.lastEndMs || startMs <= clock.nowMs());
+      if (!isDue) await clock.until(startMs, signal, 'load');
       if (signal.aborted) {
         isCutShort = options.iterations === undefined;
         break;
       }
       if (!progress.next(options.iterations)) break;
       this.#session.resetIteration();
+      session.generatorDelayMs = 0;
+      session.uncertaintyMs = 0;
       this.#isIdle = true;
       let end = await this.#runner.run(journey.program);
       if (this.#isIdle && end !== 'session-ended') end = await this.#pauseAfterIdle(end);
+      pace?.advance(this.#runner.endMs, session.generatorDelayMs + session.uncertaintyMs);
       isCutShort = end === 'session-ended';
       if (!isCutShort) progress.end?.();
       if (end !== 'complete') {
@@ -176,33 +185,33 @@ export class JourneyEndpoint implements Endpoint, RunnerOwner {
         continue;
       }
       iterations.add(1);
-      const hasNextIteration = options.every === undefined && index + 1 < iterationsMax && progress.left !== 0;
+      const hasNextIteration = pace === null && index + 1 < iterationsMax && progress.left !== 0;
       const isThinking = this.#runner.dueMs > this.#session.lastEndMs;
       // The think time after the last request counts only if another iteration waits for it, and only until the endpoint is asked to leave.
-      if (isThinking && hasNextIteration) await clock.until(this.#runner.dueMs, signal);
-      const { lastEndMs } = this.#session;
-      const endMs = isThinking ? Math.max(lastEndMs, Math.min(this.#runner.dueMs, clock.nowMs())) : lastEndMs;
-      iterationDuration.record(endMs - startMs);
-      recentMaxIteration.record(endMs - startMs, endMs);
+      if (isThinking && hasNextIteration) await clock.until(this.#runner.dueMs, signal, 'load');
+      const waitedUntilMs = hasNextIteration ? this.#runner.dueMs : this.#runner.endMs;
+      const endMs = isThinking ? Math.max(session.lastEndMs, Math.min(waitedUntilMs, clock.nowMs())) : session.lastEndMs;
+      const durationMs = endMs - startMs - session.generatorDelayMs;
+      iterationDuration.record(durationMs);
+      recentMaxIteration.record(durationMs, endMs);
     }
-    if (options.every !== undefined && signal.aborted)
-      this.#recordUnsent(firstDueMs + index * options.every, options.every, iterationsMax - index);
+    if (pace !== null && signal.aborted) this.#recordUnsent(pace, iterationsMax - index);
     return !isCutShort;
   }
 
   /** An unfinished iteration has no duration, but leaving out one that took longer than the complete ones would flatter the target. */
   #recordUnfinished(startMs: number): void {
     const { iterationDuration, recentMaxIteration } = this.#group;
-    const elapsedMs = this.#session.lastEndMs - startMs;
+    const elapsedMs = this.#session.lastEndMs - startMs - this.#session.generatorDelayMs;
     if (recentMaxIteration.ms > 0 && elapsedMs > recentMaxIteration.ms) iterationDuration.record(elapsedMs);
   }
 
   /**
    * Records scheduled iterations that were never sent because the target was slower than the schedule. Their waiting
-   * time counts as latency, which avoids coordinated omission. The first of them was due at `fromMs`.
+   * time counts as latency, which avoids coordinated omission.
    */
-  #recordUnsent(fromMs: number, everyMs: number, countMax: number): void {
-    const lateMs = this.#leaveMs - fromMs;
+  #recordUnsent({ dueMs, everyMs, backlogMs }: Pace, countMax: number): void {
+    const lateMs = Math.min(this.#leaveMs - dueMs, backlogMs);
     const dueCount = Math.max(0, Math.min(countMax, Math.floor((lateMs - UNSENT_MS_MIN) / everyMs) + 1));
     const count = this.context.iterations.drop?.(dueCount) ?? dueCount;
     const [call] = count < 1 ? [] : listCompiledRequests(this.#group.journey.program);
@@ -215,8 +224,11 @@ export class JourneyEndpoint implements Endpoint, RunnerOwner {
   /** Pauses after an iteration that made no request. */
   async #pauseAfterIdle(end: ProgramEnd): Promise<ProgramEnd> {
     const { clock, options } = this;
-    this.#runner.dueMs = Math.max(this.#runner.dueMs, clock.nowMs() + Math.max(RETRY_PAUSE_MS_MIN, options.retryDelay));
-    return (await clock.until(this.#runner.dueMs, this.context.signal)) === 'due' ? end : 'session-ended';
+    const { dueMs, backlogMs } = this.#runner;
+    const delayMs = clock.nowMs() - dueMs - backlogMs;
+    this.#session.generatorDelayMs += Math.max(0, delayMs);
+    const pauseMs = Math.max(0, delayMs + Math.max(RETRY_PAUSE_MS_MIN, options.retryDelay));
+    return (await this.#runner.pause(pauseMs)) === 'complete' ? end : 'session-ended';
   }
 
   /** Performs the `after` requests, within the remaining grace period if the endpoint was asked to leave. */
@@ -229,9 +241,10 @@ export class JourneyEndpoint implements Endpoint, RunnerOwner {
     await performRequestSteps(journey.after, { caller: this.#session, clock, context, dueMs: clock.nowMs(), phase: 'after' });
   }
 
-  #join(): void {
+  #join(atMs = this.#session.lastEndMs): void {
     if (this.#isJoined) return;
     this.#isJoined = true;
+    this.context.joinedAt?.(atMs - this.#session.generatorDelayMs);
     this.context.joined();
   }
 }

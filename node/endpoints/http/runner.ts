@@ -1,9 +1,9 @@
 // Executes a journey program for one endpoint. Every request has a scheduled start time, which is the end of the preceding
-// think time, and its latency is measured from that time. Parallel steps run on further runners, each with its own
+// think time. Parallel steps run on further runners, each with its own
 // connections and a copy of the captured values, which are merged when all of them have ended.
 
 import type { EndpointContext } from '../../api/endpoint.ts';
-import { type Clock, startAfterTimerMs } from '../../base/clock.ts';
+import type { Clock } from '../../base/clock.ts';
 import { itemValues } from '../../plan/for-each.ts';
 import { drawThinkMs, type ThinkTime } from '../../plan/option-schemas.ts';
 import type { TemplateValues } from '../../plan/template.ts';
@@ -41,6 +41,9 @@ interface Task {
 export class JourneyRunner {
   /** The scheduled start of the next request. */
   dueMs: number;
+  /** The part of the time since then in which the target was still serving earlier iterations. */
+  backlogMs = 0;
+  #pauseEndMs = 0;
   readonly #owner: RunnerOwner;
   readonly #session: HttpSession;
   readonly #cursor = new JourneyCursor();
@@ -55,6 +58,11 @@ export class JourneyRunner {
     this.dueMs = dueMs;
   }
 
+  /** The end of the latest request or pause. */
+  get endMs(): number {
+    return Math.max(this.#session.lastEndMs, this.#pauseEndMs);
+  }
+
   async run(program: JourneyProgram): Promise<ProgramEnd> {
     const { options, clock, context } = this.#owner;
     const { signal, values, rng } = context;
@@ -65,7 +73,7 @@ export class JourneyRunner {
         if (this.#mustYield() && (await clock.until(clock.nowMs() + 1, signal)) === 'aborted') return 'session-ended';
         let end: ProgramEnd = 'complete';
         if (instruction.op === 'think' || instruction.op === 'fan-out') {
-          end = await (instruction.op === 'think' ? this.#think(instruction.think) : this.#fanOut(instruction));
+          end = await (instruction.op === 'think' ? this.pause(this.thinkMs(instruction.think)) : this.#fanOut(instruction));
           position++;
         } else {
           position = this.#cursor.execute(instruction, position, values, session.captured, rng.float);
@@ -83,10 +91,10 @@ export class JourneyRunner {
         // Skip reading the clock if the request was already due when the previous one ended, or when the session began.
         const wasDue = this.dueMs <= session.lastEndMs || this.dueMs === context.dueMs;
         const isDue = wasDue || this.dueMs <= clock.nowMs();
-        if (!isDue && (await clock.until(this.dueMs, signal)) === 'aborted') return 'session-ended';
+        if (!isDue && (await clock.until(this.dueMs, signal, 'load')) === 'aborted') return 'session-ended';
         if (signal.aborted) return 'session-ended';
-        const startMs = wasDue ? this.dueMs : startAfterTimerMs(this.dueMs, clock.nowMs());
-        const outcome = await session.perform(call, startMs);
+        const outcome = await session.perform(call, this.dueMs, this.backlogMs);
+        this.backlogMs = 0;
         if (outcome === 'left') return 'session-ended';
         this.#owner.onRequest(outcome === 'ok');
         // Without this pause, a journey with no think times would flood an unreachable target.
@@ -112,10 +120,12 @@ export class JourneyRunner {
     return onFailure === 'continue' ? 'complete' : onFailure === 'leave' ? 'session-ended' : 'aborted';
   }
 
-  async #think(think: ThinkTime): Promise<ProgramEnd> {
+  async pause(pauseMs: number): Promise<ProgramEnd> {
     const { clock, context } = this.#owner;
-    this.dueMs = Math.max(this.dueMs, clock.nowMs()) + this.thinkMs(think);
-    return (await clock.until(this.dueMs, context.signal)) === 'aborted' ? 'session-ended' : 'complete';
+    this.dueMs += this.backlogMs + pauseMs;
+    this.backlogMs = 0;
+    this.#pauseEndMs = this.dueMs;
+    return (await clock.until(this.dueMs, context.signal, 'load')) === 'aborted' ? 'session-ended' : 'complete';
   }
 
   /** Runs the tasks of a step, up to `concurrency` at a time. After a failure that ends the iteration, no further task starts. */
@@ -187,13 +197,23 @@ export class JourneyRunner {
   #takeSpare(): JourneyRunner {
     const spare = this.#spares?.pop() ?? new JourneyRunner(this.#owner, this.#session.fork(), 0);
     spare.dueMs = this.dueMs;
+    spare.backlogMs = this.backlogMs;
+    spare.#session.generatorDelayMs = this.#session.generatorDelayMs;
+    spare.#session.uncertaintyMs = this.#session.uncertaintyMs;
     spare.#session.lastEndMs = this.#session.lastEndMs;
     return spare;
   }
 
   #join(helper: JourneyRunner): void {
+    const [session, other] = [this.#session, helper.#session];
+    // Without the generator's delays, the other branch may have been the longer one.
+    const undelayedMs = Math.max(this.dueMs - session.generatorDelayMs, helper.dueMs - other.generatorDelayMs);
     this.dueMs = Math.max(this.dueMs, helper.dueMs);
-    this.#session.lastEndMs = Math.max(this.#session.lastEndMs, helper.#session.lastEndMs);
+    this.backlogMs = Math.min(this.backlogMs, helper.backlogMs);
+    this.#pauseEndMs = Math.max(this.#pauseEndMs, helper.#pauseEndMs);
+    session.generatorDelayMs = this.dueMs - undelayedMs;
+    session.uncertaintyMs = Math.max(session.uncertaintyMs, other.uncertaintyMs);
+    session.lastEndMs = Math.max(session.lastEndMs, other.lastEndMs);
     this.#spares ??= [];
     this.#spares.push(helper);
   }

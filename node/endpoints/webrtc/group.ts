@@ -67,8 +67,8 @@ export async function prepareWebrtcGroup(
   const readFile = (path: string): Buffer => readFileSync(join(scenarioFolder, path));
   const link = loadConnectionSettings(options, readFile, { traceContext, recorder, trace });
   const metricsOf = (name: string): RequestMetrics => ({
-    add({ ended, chainDueMs, endMs }, isExpected) {
-      if (ended !== 'interrupted') series.request(name, ended === 'answered' ? endMs - chainDueMs : null, isExpected === false);
+    add({ ended, latencyMs }, isExpected) {
+      if (ended !== 'interrupted') series.request(name, ended === 'answered' ? latencyMs : null, isExpected === false);
     },
     giveUp() {},
   });

@@ -44,8 +44,9 @@ function createCheckingRecorder(
   recorded: Map<string, number[]>,
   violations: string[],
 ): Recorder {
-  // The shared TLS code records this built-in metric through the recorder of any type.
-  const shared = BUILTIN_METRICS.filter(({ name }) => name === METRIC.handshakes);
+  // The shared protocol code records these built-in metrics through the recorder of any type.
+  const sharedNames: readonly string[] = [METRIC.handshakes, METRIC.generatorDelay, METRIC.latencyUncertainty];
+  const shared = BUILTIN_METRICS.filter(({ name }) => sharedNames.includes(name));
   const declared = new Map([...shared, ...type.metrics, ...(type.metricsOf?.(options) ?? [])].map((metric) => [metric.name, metric]));
   const checkDeclared = (kind: MetricKind, name: string, tags: Tags = {}): ((value: number | boolean) => void) => {
     const metric = declared.get(name);

@@ -11,6 +11,7 @@ import { fieldsOf } from './codec/http1.ts';
 import { EXCERPT_SOURCE_BYTES } from './excerpt.ts';
 import { IN_FLIGHT_MS } from './recent-max-latency.ts';
 import { redirectedRequest } from './redirect.ts';
+import { RequestTiming, type TimingOptions } from './request-timing.ts';
 import { BODY_TOO_LARGE, type BodyText, bodyText } from './response-body.ts';
 import type { ConnectionRoute } from './transport/connection-route.ts';
 import { TruncationCheck } from './truncation-check.ts';
@@ -18,17 +19,16 @@ import type { BodyMemoryBudget, HttpRequest, HttpResponse, HttpSendOptions, Requ
 
 /** Maximum body bytes kept. The rest of a longer body is only counted. */
 const BODY_BYTES_MAX = 16 * 1024 * 1024;
+/** A larger body may fill the buffers of a new connection, so that its transfer waits for the generator. */
+const BUFFERED_BYTES_MAX = 48 * 1024;
 
 /** Sends requests: a single connection or a pool. */
 export interface RequestDispatcher {
   dispatch(request: HttpRequest, exchange: HttpExchange): unknown;
 }
 
-export interface ExchangeOptions {
-  readonly nowMs: number;
-  readonly dueMs: number;
+export interface ExchangeOptions extends TimingOptions {
   readonly deadlineMs: number;
-  readonly redirects: number;
   readonly body: HttpSendOptions['body'];
   readonly expect?: HttpSendOptions['expect'];
   readonly memory: BodyMemoryBudget | null;
@@ -79,7 +79,7 @@ const noFields = (): IncomingHttpHeaders => ({});
 const noRequest: HttpRequest = { origin: '', path: '', method: '', headers: [], body: undefined };
 
 /** A class, so that thousands of endpoints share its methods. */
-export class HttpExchange implements HttpResponse {
+export class HttpExchange extends RequestTiming implements HttpResponse {
   ended: RequestEnd = 'refused';
   request = noRequest;
   /** The headers of the request, with cookies. */
@@ -96,16 +96,9 @@ export class HttpExchange implements HttpResponse {
   httpVersion: '1.1' | '2' = '1.1';
   error: Error | null = null;
   bodyBytes = 0;
-  dueMs = Number.NaN;
-  dispatchedMs = Number.NaN;
-  dequeuedMs = Number.NaN;
-  sentMs = Number.NaN;
-  firstByteMs = Number.NaN;
-  endMs = Number.NaN;
-  chainDueMs = Number.NaN;
-  /** How long the request has waited for name lookups. */
-  lookupMs = 0;
-  /** Checked by the sweeper. When it passes, the exchange times out, even if the endpoint is leaving. */
+  /** Set if the generator writes the request in several turns. */
+  isLargeUpload = false;
+  /** Checked by the sweeper, which adds the generator's delay. When it passes, the exchange times out, even if the endpoint is leaving. */
   deadlineMs = Number.POSITIVE_INFINITY;
   /** Checked by the sweeper. The exchange times out if the response has not started by then. */
   firstByteDeadlineMs = Number.POSITIVE_INFINITY;
@@ -118,10 +111,9 @@ export class HttpExchange implements HttpResponse {
   /** Position in the sweeper's list, or -1. */
   sweeperIndex = -1;
 
-  readonly #clock: Clock;
   readonly #owner: ExchangeOwner;
-  /** True during start(). A request that is sent synchronously uses the dispatch time as its send time. */
-  #isDispatching = false;
+  /** The extension of the deadlines for a transfer that has waited for a stalled generator. It is granted once. */
+  #extensionMs = 0;
   #transfer: AbortableTransfer | null = null;
   #chunks: Buffer[] = [];
   /** The decoded body, cached on first use. */
@@ -141,7 +133,7 @@ export class HttpExchange implements HttpResponse {
   #pauseMsMax = 0;
 
   constructor(clock: Clock, owner: ExchangeOwner) {
-    this.#clock = clock;
+    super(clock);
     this.#owner = owner;
   }
 
@@ -153,7 +145,6 @@ export class HttpExchange implements HttpResponse {
     this.#reset(request, options);
     this.#isOpen = true;
     this.sentHeaders = headers;
-    this.#isDispatching = true;
     try {
       const isUnchanged = headers === request.headers && request.encodedBody === undefined;
       dispatcher.dispatch(isUnchanged ? request : { ...request, headers, body: request.encodedBody ?? request.body }, this);
@@ -161,7 +152,6 @@ export class HttpExchange implements HttpResponse {
       this.error = error as Error;
       this.#end('failed', options.nowMs);
     }
-    this.#isDispatching = false;
   }
 
   /** Ends the exchange without sending, because the target is not allowed. */
@@ -172,7 +162,7 @@ export class HttpExchange implements HttpResponse {
   }
 
   #reset(request: HttpRequest, options: ExchangeOptions): void {
-    const { nowMs, dueMs, deadlineMs, redirects, body, expect, memory } = options;
+    const { deadlineMs, redirects, body, expect, memory } = options;
     this.reader = null;
     this.#streamOptions = options.reader ? options : null;
     this.releaseBody();
@@ -187,14 +177,9 @@ export class HttpExchange implements HttpResponse {
     this.#progressBytes = 0;
     this.#progressMs = Number.NaN;
     this.#pauseMsMax = 0;
-    this.lookupMs = 0;
-    this.dueMs = dueMs;
-    if (redirects === 0) this.chainDueMs = dueMs;
-    this.dispatchedMs = nowMs;
-    this.dequeuedMs = Number.NaN;
-    this.sentMs = Number.NaN;
-    this.firstByteMs = Number.NaN;
-    this.endMs = Number.NaN;
+    this.#extensionMs = 0;
+    this.isLargeUpload = false;
+    this.restart(options);
     this.deadlineMs = deadlineMs;
     this.#body = body;
     this.#expect = expect;
@@ -251,6 +236,7 @@ export class HttpExchange implements HttpResponse {
   /** Called by the sweeper. */
   noteProgress(nowMs: number): void {
     this.reader?.review(nowMs);
+    if (this.#extensionMs === 0 && this.#needsGenerator() && this.hasTimedOut(nowMs)) this.#extensionMs = this.stalledWhileWaitingMs(nowMs);
     if (this.bodyBytes === this.#progressBytes) return;
     this.#pauseMsMax = Math.max(this.#pauseMsMax, nowMs - (this.#progressBytes === 0 ? this.firstByteMs : this.#progressMs));
     this.#progressBytes = this.bodyBytes;
@@ -275,7 +261,18 @@ export class HttpExchange implements HttpResponse {
   }
 
   hasTimedOut(nowMs: number): boolean {
-    return this.deadlineMs <= nowMs || (this.status === 0 && this.firstByteDeadlineMs <= nowMs);
+    const targetMs = nowMs - this.hopDelayMs - this.uncertaintyMs - this.#extensionMs;
+    return this.deadlineMs <= targetMs || (this.status === 0 && this.firstByteDeadlineMs <= targetMs);
+  }
+
+  /** Whether the exchange makes no progress while the generator is stalled. */
+  #needsGenerator(): boolean {
+    return !this.wasSent || this.isLargeUpload || (this.bodyBytes > BUFFERED_BYTES_MAX && this.reader === null);
+  }
+
+  #uncertaintyAt(atMs: number, isExact: boolean): number {
+    if (this.#needsGenerator()) return this.stalledWhileWaitingMs(atMs);
+    return isExact ? 0 : this.lateReadMs(atMs);
   }
 
   /**
@@ -284,7 +281,7 @@ export class HttpExchange implements HttpResponse {
    */
   abandon(): void {
     if (!this.#isOpen) return;
-    const nowMs = this.#clock.nowMs();
+    const nowMs = this.clock.nowMs();
     // An endless stream has done its work once it has outlasted the session.
     const hasOutlastedSession = this.isLeaving && this.#owner.isStreaming?.(nowMs) === true;
     const ended = this.hasTimedOut(nowMs) && !hasOutlastedSession ? 'timeout' : 'interrupted';
@@ -302,27 +299,27 @@ export class HttpExchange implements HttpResponse {
     if (this.#isOpen) this.#abort('QUILT_CUT', CONNECTION_CUT.example);
   }
 
-  /** Keeps a name lookup out of the latency. `totalMs` is all the time that the request has waited for lookups. */
-  excludeLookup(totalMs: number): void {
-    if (!this.#isOpen || totalMs <= this.lookupMs) return;
-    this.chainDueMs += totalMs - this.lookupMs;
-    this.lookupMs = totalMs;
-  }
-
-  /** Records that the request is being sent. `transfer` can abort it. */
+  /** Records that the request is being sent. `transfer` can abort it. The connection then calls `written`. */
   sent(transfer: AbortableTransfer, route?: ConnectionRoute): void {
     if (!this.#isOpen) return transfer.abort(new Error('aborted before it was sent'));
     this.#transfer = transfer;
     this.route = route;
-    this.sentMs = this.#isDispatching ? this.dispatchedMs : this.#clock.nowMs();
+    this.sentMs = this.waitingSinceMs;
+    this.#extensionMs = 0;
   }
 
-  begin(status: number, head: ResponseHead, atMs = this.#clock.nowMs(), setsCookie = 'set-cookie' in headersOfHead(head)): void {
+  /** An impaired link has passed the request on later than it should have. The response began to arrive at `atMs`. */
+  excludeLateWrite(latenessMs: number, atMs: number): void {
+    const writtenMs = this.sentMs + latenessMs;
+    if (!this.isLargeUpload && writtenMs < atMs) this.written(writtenMs);
+  }
+
+  begin(status: number, head: ResponseHead, atMs = this.clock.nowMs(), setsCookie = 'set-cookie' in headersOfHead(head)): void {
     if (this.isAbandoned) return;
     this.status = status;
     this.head = head;
     this.setsCookie = setsCookie;
-    this.firstByteMs = atMs;
+    this.firstByteMs = this.plausibleMs(atMs);
     const isExpected = this.#expect === undefined ? status < 400 : isStatusIn(status, this.#expect);
     if (this.#body !== 'text' && !isExpected) this.#body = 'beginning';
     const options = this.#streamOptions;
@@ -338,10 +335,14 @@ export class HttpExchange implements HttpResponse {
       this.#truncationCheck = TruncationCheck.of(coding, hasLength, this.firstByteMs);
   }
 
-  take(bytes: Buffer): void {
+  take(bytes: Buffer, atMs = this.clock.nowMs()): void {
     if (this.isAbandoned) return;
     this.bodyBytes += bytes.length;
-    if (this.reader !== null) return this.reader.write(bytes, this.#clock.nowMs());
+    if (this.reader !== null) {
+      // Events that waited together have the time of the last one.
+      this.uncertaintyMs = Math.max(this.uncertaintyMs, this.lateReadMs(atMs));
+      return this.reader.write(bytes, this.plausibleMs(atMs));
+    }
     this.#truncationCheck?.write(bytes);
     const remainingBytes = this.#keptBytesMax() - (this.bodyBytes - bytes.length);
     // Copy the bytes, because the connection owns the buffer.
@@ -385,7 +386,7 @@ export class HttpExchange implements HttpResponse {
   }
 
   /** Ends the exchange with this outcome, and aborts the transfer if the body is still arriving. */
-  finish(ended: 'answered' | 'failed', error: Error | null, atMs = this.#clock.nowMs()): void {
+  finish(ended: 'answered' | 'failed', error: Error | null, atMs = this.clock.nowMs()): void {
     if (!this.#isOpen) return;
     const transfer = this.#transfer;
     this.isAbandoned = true;
@@ -394,20 +395,24 @@ export class HttpExchange implements HttpResponse {
     transfer?.abort(error ?? new Error('the rest of the body is not needed'));
   }
 
-  end(atMs = this.#clock.nowMs()): void {
+  /** `isExact`: the last byte of the response arrived at this time, and not before. */
+  end(arrivedMs = this.clock.nowMs(), isExact = false): void {
     if (this.isAbandoned) return;
+    const atMs = this.plausibleMs(arrivedMs);
     if (this.reader !== null) return this.#endStream(this.reader, null, atMs);
     // A response can arrive after its timeout but before the next sweep.
-    const isLate = atMs - this.dispatchedMs > this.deadlineMs - this.dueMs;
-    if (isLate) return this.#end('timeout', atMs);
+    const uncertaintyMs = this.#uncertaintyAt(atMs, isExact);
+    const certainMs = this.blockedMs + atMs - this.waitingSinceMs - this.uncertaintyMs - uncertaintyMs;
+    if (certainMs > this.deadlineMs - this.dueMs) return this.#end('timeout', atMs, uncertaintyMs);
     if (this.#truncationCheck !== null) this.error = this.#truncationCheck.end(atMs);
-    this.#end(this.error === null ? 'answered' : 'failed', atMs);
+    this.#end(this.error === null ? 'answered' : 'failed', atMs, uncertaintyMs);
   }
+
   fail(error: Error): void {
     if (this.isAbandoned) return;
-    if (this.reader !== null) return this.#endStream(this.reader, error, this.#clock.nowMs());
+    if (this.reader !== null) return this.#endStream(this.reader, error, this.clock.nowMs());
     this.error = error;
-    this.#end('failed', this.#clock.nowMs());
+    this.#end('failed', this.clock.nowMs());
   }
 
   /** The connection is free for another request, although the reader may still be decompressing. */
@@ -416,13 +421,14 @@ export class HttpExchange implements HttpResponse {
     reader.end(error, atMs);
   }
 
-  #end(ended: RequestEnd, atMs: number): void {
+  #end(ended: RequestEnd, atMs: number, uncertaintyMs = this.#uncertaintyAt(atMs, this.reader !== null)): void {
     if (!this.#isOpen) return;
     this.#isOpen = false;
     this.#transfer = null;
     this.#truncationCheck = null;
     this.ended = ended;
     this.endMs = atMs;
+    this.uncertaintyMs += uncertaintyMs;
     this.reader?.close(this);
     this.#owner.onExchangeEnd(this);
   }

@@ -69,6 +69,9 @@ const BEFORE_HINT_LENGTH_MAX = 150;
 export class HttpSession implements RequestObserver, CookieSource {
   /** Time at which the last request ended, whatever its outcome. */
   lastEndMs = 0;
+  /** The sums of these values over the session's requests. The owner may reset them. */
+  generatorDelayMs = 0;
+  uncertaintyMs = 0;
   /** If set, it receives the key of each value that is captured from a response with an expected status. */
   newCaptures: Set<string> | null = null;
   readonly #transport: HttpTransport;
@@ -223,18 +226,16 @@ export class HttpSession implements RequestObserver, CookieSource {
     this.#client.release();
   }
 
-  /** Performs one request, including its redirects and retries. */
-  async perform(compiled: CompiledRequest, scheduledMs: number): Promise<RequestOutcome> {
+  /** Performs one request, including its redirects and retries. `backlogMs` is the part of the time since `dueMs` that counts as latency. */
+  async perform(compiled: CompiledRequest, dueMs: number, backlogMs = 0): Promise<RequestOutcome> {
     const { clock } = this.#transport;
-    const renderStartMs = compiled.hasNamedValues ? clock.nowMs() : 0;
     const request = renderRequest(compiled, this.#context.values, this.#captured);
     if (typeof request === 'string') {
       this.lastEndMs = clock.nowMs();
+      this.generatorDelayMs += this.lastEndMs - dueMs - backlogMs;
       this.#reportUnrendered(compiled, request);
       return 'no-answer';
     }
-    // Signing a token can take longer than the request, and is the client's work. Any earlier delay still counts.
-    const dueMs = compiled.hasNamedValues ? scheduledMs + (clock.nowMs() - renderStartMs) : scheduledMs;
     this.#expectation?.begin(
       isAwaitingFirst(compiled) ? compiled.sendOptions.timeoutMs : compiled.recentMaxLatency.overdueAfterMs(OVERDUE_MS_MIN),
     );
@@ -244,10 +245,10 @@ export class HttpSession implements RequestObserver, CookieSource {
     this.hasFollowedRedirect = false;
     this.#isChallenged = false;
     this.#hasFailedCheck = false;
-    let response = await this.#send(request, dueMs, compiled);
+    let response = await this.#send(request, dueMs, compiled, backlogMs);
     for (let retryAtMs = this.#retryAtMs; retryAtMs !== null; retryAtMs = this.#retryAtMs) {
       if (RETRYABLE_STATUSES.has(response.status)) this.#account(false, response.status);
-      if (retryAtMs > response.endMs && (await clock.until(retryAtMs, this.#context.signal)) === 'aborted') {
+      if (retryAtMs > response.endMs && (await clock.until(retryAtMs, this.#context.signal, 'load')) === 'aborted') {
         compiled.metrics?.giveUp();
         this.#client.selectInHistory();
         this.#reportFailure(compiled, response);
@@ -257,6 +258,7 @@ export class HttpSession implements RequestObserver, CookieSource {
     }
     // A stream ends at its final event, and the wait for the end of its body must not delay the next request's schedule.
     this.lastEndMs = this.#stream === null ? response.endMs : clock.nowMs();
+    this.generatorDelayMs += this.lastEndMs - response.endMs;
     this.#waitingSinceMs = Number.NaN;
     this.#client.selectInHistory();
     if (response.ended !== 'answered') this.#checkUnfinishedStream(compiled, response);
@@ -295,7 +297,7 @@ export class HttpSession implements RequestObserver, CookieSource {
     this.#context.fail(cause, example, { request: compiled.name });
   }
 
-  #send(request: HttpRequest, dueMs: number, { digest, sendOptions, stream }: CompiledRequest): Promise<HttpResponse> {
+  #send(request: HttpRequest, dueMs: number, { digest, sendOptions, stream }: CompiledRequest, backlogMs = 0): Promise<HttpResponse> {
     this.#retryAtMs = null;
     this.#redirectsMs = 0;
     // A request that is behind schedule is sent when the previous one ends.
@@ -312,7 +314,7 @@ export class HttpSession implements RequestObserver, CookieSource {
             excerpt: (data) => this.#excerpt(data, this.#client.progress),
           });
     const authorized = digest === null ? request : (this.#digestAuthenticator?.authorize(request) ?? request);
-    return this.#client.send(authorized, dueMs, sendOptions, this.#stream?.reader);
+    return this.#client.send(authorized, dueMs, sendOptions, this.#stream?.reader, backlogMs);
   }
 
   #evaluate(compiled: CompiledRequest, response: HttpResponse): RequestOutcome {
@@ -323,7 +325,7 @@ export class HttpSession implements RequestObserver, CookieSource {
     this.#account(this.#isExpected && content === 'right', this.#isExpected ? 0 : response.status);
     this.#context.countAttempt?.('request', this.#hasLastFailed, response.route, response, compiled.name);
     // This follows the captures, so that an example masks the secret ones.
-    if (this.#stream === null) this.#client.reportDuration(this.#context, compiled.name, response.endMs - response.chainDueMs);
+    if (this.#stream === null) this.#client.reportDuration(this.#context, compiled.name, response.latencyMs);
     if (compiled.sendOptions.body !== 'count' || !this.#isExpected) this.#client.releaseBody();
     return content !== 'incomplete' && this.#isExpected ? 'ok' : 'failed';
   }
@@ -362,6 +364,8 @@ export class HttpSession implements RequestObserver, CookieSource {
       this.hasFollowedRedirect = true;
       return metrics?.addRedirect?.(response);
     }
+    this.generatorDelayMs += response.generatorDelayMs;
+    this.uncertaintyMs += response.uncertaintyMs;
     const isFinal = ended === 'answered' && redirection === 'none';
     this.#waitingSinceMs = Number.NaN;
     this.#retryAtMs = isFinal && status >= 400 ? this.#nextRetryMs(compiled, response) : null;
@@ -492,7 +496,7 @@ export class HttpSession implements RequestObserver, CookieSource {
     const { name, checks, captures, sendOptions } = compiled;
     if (!hasChecksOrCaptures(compiled)) return 'right';
     const stream = this.#stream;
-    const { status, endMs, chainDueMs } = response;
+    const { status, latencyMs } = response;
     const hasBodyText = sendOptions.body === 'text';
     const text = hasBodyText ? response.text() : '';
     const problem = hasBodyText ? response.bodyProblem : null;
@@ -503,7 +507,7 @@ export class HttpSession implements RequestObserver, CookieSource {
       text,
       json: lazyJson(text),
       isPlainJson: true,
-      durationMs: endMs - chainDueMs,
+      durationMs: latencyMs,
       random: this.#context.rng.float,
       render: (template) => template.constant ?? template.render(this.#context.values, this.#captured),
     };

@@ -1,11 +1,12 @@
-// Metrics of `http` and `script` groups, named as in k6. One difference is deliberate (P8): to avoid coordinated
-// omission, http_req_duration is measured from the scheduled start, so it includes connection wait and generator delay.
+// Metrics of `http` and `script` groups, named as in k6. One difference is deliberate (P8): http_req_duration is all
+// the time that a request waits for the target, which includes its wait for a connection and for earlier responses.
 // http_req_service is measured from sending and corresponds to k6's http_req_duration. The duration is tagged by name,
 // method and status, and its phases only by name. A redirect chain has one duration and one outcome, as its user sees it,
 // while http_reqs and the phases count each of its requests, as the server sees them.
 
 import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
 import { CLIENT_ERRORS, FAILED_CHECKS, failedCheckTags, HTTP_FAILURE_ROLE } from '../../stats/metrics/excused-requests.ts';
+import { createDelaySeries } from '../../stats/metrics/generator-delay.ts';
 import {
   AFTER_LOGIN,
   CONTENT_FAILED,
@@ -50,8 +51,9 @@ export const httpMetrics: readonly MetricDeclaration[] = [
     name: 'http_req_duration',
     kind: 'trend',
     unit: 'ms',
-    help: 'time from the scheduled start of a request to the end of its response or its timeout, including connection setup and generator delay',
-    details: 'This avoids coordinated omission. Name lookups are not included, and a refused connection has no sample.',
+    help: 'time that a request waited for the target until the end of its response or its timeout, including connection setup',
+    details:
+      'Waiting for an earlier response or a busy connection counts, which avoids coordinated omission. Generator delay and name lookups do not. A refused connection has no sample.',
     tags: REQUEST_TAGS,
     requests: { by: 'name', count: 'http_reqs', failed: 'http_req_failed', except: 'redirect' },
     measures: 'responses',
@@ -60,7 +62,7 @@ export const httpMetrics: readonly MetricDeclaration[] = [
     name: REDIRECT_DURATION,
     kind: 'trend',
     unit: 'ms',
-    help: 'time from the scheduled start of a request to the end of a redirect response that was followed',
+    help: 'time that a request waited for the target until the end of a redirect response that was followed',
     tags: REQUEST_TAGS,
     redirectsOf: 'http_req_duration',
   },
@@ -181,7 +183,7 @@ export const httpMetrics: readonly MetricDeclaration[] = [
     name: 'iteration_duration',
     kind: 'trend',
     unit: 'ms',
-    help: 'time from the scheduled start of a journey to its end, including think times',
+    help: 'time from the scheduled start of a journey to its end, including think times but not generator delay',
   },
   { name: 'data_sent', kind: 'counter', unit: 'bytes', help: 'application bytes sent' },
   { name: 'data_received', kind: 'counter', unit: 'bytes', help: 'application bytes received' },
@@ -230,6 +232,7 @@ export function createRequestMetrics(
   const service = recorder.trend('http_req_service', { name });
   const waiting = recorder.trend('http_req_waiting', { name });
   const blocked = recorder.trend('http_req_blocked', { name });
+  const delays = createDelaySeries(recorder, name);
   const failed = recorder.rate('http_req_failed', { name });
   const interrupted = recorder.counter('http_req_interrupted', { name });
   const durationOf = byStatus((status) => recorder.trend('http_req_duration', { name, method, status }));
@@ -259,16 +262,16 @@ export function createRequestMetrics(
     (found ?? otherDestinations)?.add(1);
   };
   /** A phase that the client gave up on lasted at least until then. */
-  const addPhases = ({ ended, dispatchedMs, sentMs, firstByteMs, endMs }: HttpResponse): void => {
+  const addPhases = ({ ended, dispatchedMs, blockedMs, lookupMs, sentMs, firstByteMs, endMs }: HttpResponse): void => {
     if (Number.isNaN(sentMs)) return ended === 'failed' ? undefined : blocked.record(endMs - dispatchedMs);
-    blocked.record(sentMs - dispatchedMs);
+    blocked.record(blockedMs + lookupMs);
     service.record(endMs - sentMs);
     if (!Number.isNaN(firstByteMs)) waiting.record(firstByteMs - sentMs);
     else if (ended !== 'failed') waiting.record(endMs - sentMs);
   };
   return {
     add(response, isExpected, isSlowest) {
-      const { ended, redirects, chainDueMs, sentMs, endMs } = response;
+      const { ended, redirects, sentMs } = response;
       const to = ended === 'answered' ? redirectDestination(response, followsRedirects) : null;
       if (to !== null) countDestination(to);
       const isPending = ended === 'interrupted' && isExpected === true;
@@ -283,7 +286,10 @@ export function createRequestMetrics(
       addPhases(response);
       // A refused connection fails fast and would distort the latency. A connection that breaks after sending did cost
       // waiting time.
-      if (ended !== 'failed' || redirects > 0 || !Number.isNaN(sentMs)) durationOf(status).record(endMs - chainDueMs);
+      if (ended !== 'failed' || redirects > 0 || !Number.isNaN(sentMs)) {
+        durationOf(status).record(response.latencyMs);
+        delays.record(response.generatorDelayMs - response.lookupMs, response.uncertaintyMs);
+      }
       if (isExpected === null || !hasOutcome) return;
       failed.add(!isExpected);
       // A used-up quota or a sold-out item is rejected until the end, although the request still works.
@@ -296,7 +302,7 @@ export function createRequestMetrics(
     },
     addRedirect(response) {
       countRedirect(response, response.status);
-      redirectDurationOf(response.status).record(response.endMs - response.dueMs);
+      redirectDurationOf(response.status).record(response.endMs - response.dueMs - response.hopDelayMs);
       addPhases(response);
     },
     addContent(isRight) {

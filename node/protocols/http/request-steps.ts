@@ -3,7 +3,7 @@
 // journeys of the `http` type.
 
 import type { EndpointContext } from '../../api/endpoint.ts';
-import { type Clock, startAfterTimerMs } from '../../base/clock.ts';
+import type { Clock } from '../../base/clock.ts';
 import { drawThinkMs, type ThinkTime } from '../../plan/option-schemas.ts';
 import type { CompiledRequest } from './compile-request.ts';
 import type { HttpSession } from './http-session.ts';
@@ -40,11 +40,9 @@ export async function performRequestSteps(
   let nextMs = dueMs;
   for (const { call, think, repeat } of steps) {
     for (let round = 0; round < repeat; round++) {
-      const wasDue = nextMs <= clock.nowMs();
-      await clock.until(nextMs, signal);
+      await clock.until(nextMs, signal, 'load');
       if (isOver()) return null;
-      const startMs = wasDue ? nextMs : startAfterTimerMs(nextMs, clock.nowMs());
-      if ((await session.perform(call, startMs)) !== 'ok') return null;
+      if ((await session.perform(call, Math.min(nextMs, clock.nowMs()))) !== 'ok') return null;
       nextMs = session.lastEndMs + (think === undefined ? 0 : drawThinkMs(think, rng.float));
     }
   }

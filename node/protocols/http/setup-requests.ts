@@ -20,7 +20,7 @@ export function compileSetupRequests(
     const { method, timeout: timeoutMs, expect, think, repeat = 1 } = options;
     const metricsOf = (name: string): RequestMetrics => {
       const duration = recorder.trend(metric, { name });
-      return { add: ({ ended, chainDueMs, endMs }) => void (ended !== 'interrupted' && duration.record(endMs - chainDueMs)), giveUp() {} };
+      return { add: ({ ended, latencyMs }) => void (ended !== 'interrupted' && duration.record(latencyMs)), giveUp() {} };
     };
     return {
       call: compileRequest(options, { method, timeoutMs, expect, keepsBodyStart: true, metricsOf, recorder, readFile }),

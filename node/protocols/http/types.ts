@@ -33,9 +33,9 @@ export interface HttpRequest extends SplitUrl {
 }
 
 export interface HttpSendOptions {
-  /** Timeout for each request, from its scheduled start to the end of its response. */
+  /** Timeout for each request, up to the end of its response. As for its latency, only waiting for the target counts. */
   readonly timeoutMs: number;
-  /** Timeout from the scheduled start to the first byte of the response. */
+  /** Timeout up to the first byte of the response. */
   readonly firstByteMsMax?: number | undefined;
   /** Maximum redirects to follow. With 0, a redirect is returned like any other response. */
   readonly redirectsMax: number;
@@ -104,8 +104,20 @@ export interface HttpResponse extends AttemptResponse {
   readonly sentMs: number;
   readonly firstByteMs: number;
   readonly endMs: number;
-  /** Time at which the first request of the redirect chain was due, plus the time spent on name lookups. */
-  readonly chainDueMs: number;
+  /** The time for which the request has waited for the target, including its backlog and its redirects (P8). */
+  readonly latencyMs: number;
+  /** `endMs` less the latency. Unlike the latency, it is known while the response is arriving. */
+  readonly latencyStartMs: number;
+  /** The rest of the time since the first request of the redirect chain was due, including name lookups. */
+  readonly generatorDelayMs: number;
+  /** The part of that delay since this request of the chain was due. */
+  readonly hopDelayMs: number;
+  /** The most that the generator can have added to the latency. */
+  readonly uncertaintyMs: number;
+  /** How long the request has waited for the target to accept or free a connection. */
+  readonly blockedMs: number;
+  /** How long the request has waited for name lookups. */
+  readonly lookupMs: number;
   /** Whether body bytes were still coming in at `nowMs`. A pause of `pauseMs`, or of twice the longest earlier one, is tolerated. */
   readonly isArriving: (nowMs: number, pauseMs: number) => boolean;
 }

@@ -33,7 +33,6 @@ export interface LinuxCalls {
   shutdown(fd: number, how: number): number;
   close(fd: number): number;
   send(fd: number, bytes: number, length: number, flags: number): number;
-  recv(fd: number, bytes: number, length: number, flags: number): number;
   recvmsg(fd: number, message: number, flags: number): number;
   sendmmsg(fd: number, messages: number, count: number, flags: number): number;
   recvmmsg(fd: number, messages: number, count: number, flags: number, timeout: number): number;
@@ -92,7 +91,6 @@ function bindCalls(): LinuxCalls {
     shutdown: libc.func('shutdown', 'int', ['int', 'int']),
     close: libc.func('close', 'int', ['int']),
     send: libc.func('send', 'int64', ['int', 'int64', 'size_t', 'int']),
-    recv: libc.func('recv', 'int64', ['int', 'int64', 'size_t', 'int']),
     recvmsg: libc.func('recvmsg', 'int64', ['int', 'int64', 'int']),
     sendmmsg: libc.func('sendmmsg', 'int', ['int', 'int64', 'uint32', 'int']),
     recvmmsg: libc.func('recvmmsg', 'int', ['int', 'int64', 'uint32', 'int', 'int64']),

@@ -48,6 +48,12 @@ export const IPPROTO_IP = 0;
 export const IP_BIND_ADDRESS_NO_PORT = 24;
 export const IPPROTO_TCP = 6;
 export const TCP_NODELAY = 1;
+export const TCP_INFO = 11;
+/** struct tcp_info, up to the last field in use, which Linux has had since 5.4. */
+export const TCP_INFO_BYTES = 232;
+export const TCPI_RTT = 17;
+export const TCPI_TOTAL_RETRANS = 25;
+export const TCPI_RCV_OOOPACK = 56;
 export const IPPROTO_UDP = 17;
 export const UDP_SEGMENT = 103;
 /** cmsghdr (16) + segment size (2), without and with padding. */
@@ -79,6 +85,7 @@ export const EPOLLIN = 1;
 export const EPOLLOUT = 4;
 export const EPOLLERR = 8;
 export const EPOLLHUP = 16;
+export const EPOLLRDHUP = 0x2000;
 /** Packed on x86-64 only: events (4), data (8). */
 export const EPOLL_EVENT_BYTES = process.arch === 'x64' ? 12 : 16;
 export const EPOLL_DATA_BYTE = process.arch === 'x64' ? 4 : 8;

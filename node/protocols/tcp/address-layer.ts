@@ -35,6 +35,9 @@ interface Search {
   failover: Failover | null;
   timer: TimerEntry | null;
   readonly failed: FailedAttempt[];
+  attemptStartMs: number;
+  /** The time that the attempts on other servers have taken. */
+  failedMs: number;
 }
 
 /** IPv6 fails on many machines for lack of an address, so it counts only by itself. A limit of this machine is never the target's fault. */
@@ -53,7 +56,18 @@ export class AddressLayer extends Layer {
   constructor(connect: BackEnd, init: DialInit, listener: StreamListener) {
     super(listener);
     const { host, port, clock, user, observer } = init;
-    const search: Search = { connect, init, address: host, firstAddress: host, exhausted: [], failover: null, timer: null, failed: [] };
+    const search: Search = {
+      connect,
+      init,
+      address: host,
+      firstAddress: host,
+      exhausted: [],
+      failover: null,
+      timer: null,
+      failed: [],
+      attemptStartMs: 0,
+      failedMs: 0,
+    };
     this.#search = search;
     if (isIP(host) !== 0) {
       observer?.onServer(host);
@@ -92,6 +106,7 @@ export class AddressLayer extends Layer {
     const { init } = search;
     // An impaired link can cause silence too.
     if (init.tls !== undefined && init.user?.tcpLink === undefined) this.#unproven = search;
+    (this.inner as ByteStream).timing.waitedMs += search.failedMs;
     this.open();
   }
 
@@ -141,11 +156,14 @@ export class AddressLayer extends Layer {
 
   #attempt(search: Search): void {
     const { init, address, failover } = search;
-    const { port, clock, isTimestamped, readBytesMax } = init;
+    const { port, clock, yieldsToTimers, readBytesMax } = init;
+    search.attemptStartMs = clock.nowMs();
     this.#source =
-      init.from === undefined ? sourcesToward(address, port).take(clock.nowMs(), init.spreadsEarly === true, search.exhausted) : null;
+      init.from === undefined
+        ? sourcesToward(address, port).take(search.attemptStartMs, init.spreadsEarly === true, search.exhausted)
+        : null;
     const from = init.from ?? this.#source?.address;
-    const attempt = search.connect({ host: address, port, clock, from, isTimestamped, readBytesMax }, this);
+    const attempt = search.connect({ host: address, port, clock, from, yieldsToTimers, readBytesMax }, this);
     this.inner = attempt;
     if (failover === null || failover.deadlineMs === Infinity) return;
     const giveUp = (): void => {
@@ -153,8 +171,7 @@ export class AddressLayer extends Layer {
       this.#closeAttempt();
       this.#changeServer(search, networkError('ETIMEDOUT', `connect ETIMEDOUT ${address}:${port}`), 'silent');
     };
-    // A busy process may not have seen the connection open yet, so it polls its sockets once more.
-    search.timer = clock.at(failover.deadlineMs, () => void setImmediate(() => setImmediate(giveUp)));
+    search.timer = clock.at(failover.deadlineMs, giveUp, 'timeout');
   }
 
   #changePort(search: Search, localHost: string): void {
@@ -175,6 +192,7 @@ export class AddressLayer extends Layer {
   #changeServer(search: Search, error: Error, failure: AddressFailure | null): void {
     const { failover, failed, address, init } = search;
     failed.push({ address, error });
+    search.failedMs += init.clock.nowMs() - search.attemptStartMs;
     // A parallel connection of the user may have moved already.
     const serverAddresses = init.user?.serverAddresses;
     // Another server does not help against a limit of this machine, except that it may have no IPv6.

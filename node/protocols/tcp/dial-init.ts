@@ -50,7 +50,7 @@ export interface DialObserver {
 }
 
 export interface DialInit extends SocketAddress {
-  readonly clock: Pick<Clock, 'nowMs' | 'at' | 'cancel'>;
+  readonly clock: Pick<Clock, 'nowMs' | 'at' | 'cancel' | 'stalls'>;
   readonly tls?: TlsInit | undefined;
   /** The connection goes through this proxy's CONNECT tunnel. */
   readonly proxy?: ProxyInit | undefined;
@@ -64,10 +64,10 @@ export interface DialInit extends SocketAddress {
    * Other connections keep the default address while they can, because a firewall may admit only that one.
    */
   readonly spreadsEarly?: boolean;
-  /** Received bytes carry the kernel's time instead of that of their read, where the back end can tell. */
-  readonly isTimestamped?: boolean;
+  /** For a peer that sends without being asked: the stream is read in short turns, so that it cannot hold up the timers. */
+  readonly yieldsToTimers?: boolean;
   readonly readBytesMax?: number | undefined;
 }
 
 /** One connection attempt of a back end. `host` is an IP literal. */
-export type TcpInit = Pick<DialInit, 'host' | 'port' | 'clock' | 'from' | 'isTimestamped' | 'readBytesMax'>;
+export type TcpInit = Pick<DialInit, 'host' | 'port' | 'clock' | 'from' | 'yieldsToTimers' | 'readBytesMax'>;

@@ -1,12 +1,14 @@
 // A TCP connection over an endpoint's impaired link. The handshake, the data, the close and any error of the real socket
 // all cross the link in order, so TLS and every protocol above it pay their own round trips. Each direction holds at
-// most a window of data, and then applies back-pressure to the writer or to the target.
+// most a window of data, and then applies back-pressure to the writer or to the target. Arrival times are those of the link's
+// model, so a timer that fires late adds nothing to a latency.
 
 import type { ImpairedLink } from '../../api/impaired-link.ts';
 import { bufferOf } from '../../base/byte-source.ts';
 import type { TimerEntry } from '../../base/clock.ts';
 import { ImpairedStream } from './impaired-stream.ts';
-import { HIGH_WATER_BYTES, Layer, type StreamData, type StreamListener, type StreamOpener } from './stream.ts';
+import { type ByteStream, HIGH_WATER_BYTES, Layer, type StreamData, type StreamListener, type StreamOpener } from './stream.ts';
+import { StreamTiming } from './stream-timing.ts';
 
 /** The payload of a full Ethernet frame. Loss applies to each segment. */
 const SEGMENT_BYTES = 1460;
@@ -19,7 +21,7 @@ const LINGER_MS = 60_000;
 const NO_BYTES = new Uint8Array();
 
 interface Sink {
-  readonly write: (bytes: Buffer) => void;
+  readonly write: (bytes: Buffer, atMs: number) => void;
   readonly isFull: (isSignal: boolean) => boolean;
 }
 
@@ -31,8 +33,8 @@ class Flow {
   readonly #sink: Sink;
   readonly #stream: ImpairedStream;
   /** What the window has not admitted yet. An item without bytes is a signal, whose callback is due on arrival. */
-  #waiting: { bytes: Uint8Array; readonly callback: () => void }[] = [];
-  readonly #signalsInFlight: (() => void)[] = [];
+  #waiting: { bytes: Uint8Array; readonly sentMs: number; readonly callback: (atMs: number) => void }[] = [];
+  readonly #signalsInFlight: ((atMs: number) => void)[] = [];
   #isPumping = false;
 
   constructor(link: ImpairedLink, side: 'up' | 'down', sink: Sink) {
@@ -42,31 +44,31 @@ class Flow {
     this.#stream = new ImpairedStream({
       clock: link.clock,
       direction: () => link[side],
-      deliver: (bytes) => {
-        this.#deliver(bytes);
-        this.pump();
+      deliver: (bytes, atMs) => {
+        this.#deliver(bytes, atMs);
+        this.pump(atMs);
       },
     });
   }
 
   /** Calls back when the last byte has entered the link. */
-  send(bytes: Uint8Array, callback: () => void): void {
-    this.#waiting.push({ bytes, callback });
+  send(bytes: Uint8Array, callback: (atMs: number) => void, sentMs = this.#link.clock.nowMs()): void {
+    this.#waiting.push({ bytes, sentMs, callback });
     this.waitingBytes += bytes.length;
-    this.pump();
+    this.pump(sentMs);
   }
 
   /** Sends a segment without data, such as a SYN or a FIN. */
-  signal(onArrival: () => void): void {
+  signal(onArrival: (atMs: number) => void): void {
     this.send(NO_BYTES, onArrival);
   }
 
   /** Call this when the sink has room again. */
-  pump(): void {
+  pump(sinceMs = this.#link.clock.nowMs()): void {
     if (this.#isPumping) return;
     this.#isPumping = true;
     try {
-      while (this.#sendNext());
+      while (this.#sendNext(sinceMs));
     } finally {
       this.#isPumping = false;
     }
@@ -82,7 +84,7 @@ class Flow {
     this.#stream.close();
   }
 
-  #sendNext(): boolean {
+  #sendNext(sinceMs: number): boolean {
     const [next] = this.#waiting;
     const direction = this.#link[this.#side];
     // A larger window would only lengthen the queue, in which the endpoint's other connections wait too.
@@ -95,15 +97,16 @@ class Flow {
     const isLast = next.bytes.length === 0;
     if (isLast) this.#waiting.shift();
     if (bytes.length === 0) this.#signalsInFlight.push(next.callback);
-    if (isClear) this.#deliver(bytes);
-    else this.#stream.carry(bytes, 0, bytes.length, this.#link.clock.nowMs());
-    if (isLast && bytes.length > 0) next.callback();
+    const atMs = Math.max(sinceMs, next.sentMs);
+    if (isClear) this.#deliver(bytes, atMs);
+    else this.#stream.carry(bytes, 0, bytes.length, atMs);
+    if (isLast && bytes.length > 0) next.callback(atMs);
     return true;
   }
 
-  #deliver(bytes: Uint8Array): void {
-    if (bytes.length === 0) this.#signalsInFlight.shift()?.();
-    else this.#sink.write(bufferOf(bytes));
+  #deliver(bytes: Uint8Array, atMs: number): void {
+    if (bytes.length === 0) this.#signalsInFlight.shift()?.(atMs);
+    else this.#sink.write(bufferOf(bytes), atMs);
   }
 }
 
@@ -112,6 +115,7 @@ export class ImpairedLayer extends Layer {
   readonly #up: Flow;
   readonly #down: Flow;
   #isPaused = false;
+  #isExact = false;
   #hasPeerEnded = false;
   #hasFailed = false;
   #onDrained: (() => void) | null = null;
@@ -120,14 +124,19 @@ export class ImpairedLayer extends Layer {
   constructor(below: StreamOpener, link: ImpairedLink, listener: StreamListener) {
     super(listener);
     this.#link = link;
-    this.#up = new Flow(link, 'up', { write: (bytes) => this.#forward(bytes), isFull: () => this.#isTargetFull() });
+    this.timing = new StreamTiming(link.clock.nowMs());
+    this.#up = new Flow(link, 'up', { write: (bytes, atMs) => this.#forward(bytes, atMs), isFull: () => this.#isTargetFull() });
     this.#down = new Flow(link, 'down', {
-      write: (bytes) => listener.onBytes(bytes, link.clock.nowMs()),
+      write: (bytes, atMs) => {
+        this.timing.noteArrival(atMs, this.#isExact);
+        listener.onBytes(bytes, atMs);
+      },
       // TLS pauses the stream for good after close_notify, and must still learn that a write has failed.
       isFull: (isSignal) => this.#isPaused && !isSignal,
     });
     // The target sees nothing of an endpoint that is offline.
-    this.#up.signal(() => {
+    this.#up.signal((atMs) => {
+      this.timing.noteArrival(atMs, true);
       this.inner = below(this);
     });
   }
@@ -170,11 +179,20 @@ export class ImpairedLayer extends Layer {
   }
 
   onOpen(): void {
-    if (!this.isDestroyed) this.#down.signal(() => this.open());
+    if (this.isDestroyed) return;
+    const { timing } = this;
+    const { waitedMs, isExact } = (this.inner as ByteStream).timing;
+    timing.waitedMs += waitedMs;
+    timing.writtenMs = this.#link.clock.nowMs();
+    this.#down.signal((atMs) => {
+      timing.noteArrival(atMs, isExact);
+      this.open();
+    });
   }
 
-  override onBytes(bytes: Buffer): void {
-    if (!this.isDestroyed) this.#down.send(Buffer.from(bytes), () => this.inner?.setPaused(false));
+  override onBytes(bytes: Buffer, atMs: number): void {
+    this.#isExact = this.inner?.timing.isExact === true;
+    if (!this.isDestroyed) this.#down.send(Buffer.from(bytes), () => this.inner?.setPaused(false), atMs);
     if (this.isDestroyed || this.#down.waitingBytes > 0) this.inner?.setPaused(true);
   }
 
@@ -192,10 +210,17 @@ export class ImpairedLayer extends Layer {
 
   protected override send(data: StreamData): void {
     if (data.length === 0 || this.isDestroyed) return;
+    this.timing.writtenMs = this.#link.clock.nowMs();
+    this.timing.writeLatenessMs = 0;
     this.#up.send(typeof data === 'string' ? Buffer.from(data, 'latin1') : data, () => this.#reportDrained());
   }
 
-  #forward(bytes: Buffer): void {
+  #forward(bytes: Buffer, atMs: number): void {
+    const { timing } = this;
+    const latenessMs = this.#link.clock.nowMs() - atMs;
+    // The peer responds to the last segment of a write, so only that segment's lateness is part of the round trip.
+    timing.waitedMs -= latenessMs - timing.writeLatenessMs;
+    timing.writeLatenessMs = latenessMs;
     this.inner?.write(bytes);
     if (this.#isTargetFull()) this.inner?.whenDrained(() => this.#up.pump());
   }

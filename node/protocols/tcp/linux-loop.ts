@@ -10,10 +10,10 @@ import { EPOLL_CTL_ADD, EPOLL_CTL_DEL, EPOLL_CTL_MOD } from '../native/linux-lay
 import type { TcpInit } from './dial-init.ts';
 
 /**
- * `untimed`: the time of a read counts as the arrival time, so every ready socket is read at once. A number: bytes have the
- * kernel's time, so the loop yields to timers, and sleeps for that many milliseconds between polls while data is arriving.
+ * `eager`: every ready socket is read at once. A number: the loop yields to timers, and sleeps for that many milliseconds
+ * between polls while data is arriving.
  */
-export type Pace = 'untimed' | number;
+export type Pace = 'eager' | number;
 
 export interface PolledSocket {
   /** Returns true if it has left bytes unread. The event may be that of an earlier socket with the same descriptor. */
@@ -21,17 +21,19 @@ export interface PolledSocket {
 }
 
 /** As many as libuv handles in one call, so that reading keeps up with the timers that send. */
-const UNTIMED_EVENTS_MAX = 1024;
+const EAGER_EVENTS_MAX = 1024;
 /** These are handled without yielding. One that completes a TLS handshake takes half a millisecond. */
-const TIMED_EVENTS_MAX = 64;
-const TIMED_TURN_MS_MAX = 5;
+const YIELDING_EVENTS_MAX = 64;
+const YIELDING_TURN_MS_MAX = 5;
 
 export class LinuxLoop {
   readonly clock: TcpInit['clock'];
-  /** Null in an untimed loop. */
-  readonly timestamps: KernelTimestamps | null;
+  readonly timestamps: KernelTimestamps;
+  readonly isEager: boolean;
+  readonly sleepMs: number;
+  /** The time of the latest poll. */
+  polledMs = Number.NaN;
   readonly #calls: LinuxCalls;
-  readonly #sleepMs: number;
   readonly #epoll: Epoll;
   /** Indexed by file descriptor. */
   readonly #sockets: (PolledSocket | undefined)[] = [];
@@ -40,13 +42,16 @@ export class LinuxLoop {
   #sleepTimer: TimerEntry | null = null;
   /** Set when a turn left events or bytes unread. Sleeping then would apply backpressure to the target and count as its latency. */
   #hasMore = false;
+  /** While more sockets are ready than a turn serves: when the current round through them began, and how many it has served. */
+  #round: { readonly startMs: number; servedCount: number } | null = null;
 
   constructor(calls: LinuxCalls, clock: TcpInit['clock'], pace: Pace) {
     this.clock = clock;
-    this.timestamps = pace === 'untimed' ? null : createKernelTimestamps(calls, clock.nowMs);
+    this.isEager = pace === 'eager';
+    this.timestamps = createKernelTimestamps(calls, clock.nowMs);
     this.#calls = calls;
-    this.#sleepMs = pace === 'untimed' ? 0 : pace;
-    this.#epoll = new Epoll(calls, pace === 'untimed' ? UNTIMED_EVENTS_MAX : TIMED_EVENTS_MAX);
+    this.sleepMs = pace === 'eager' ? 0 : pace;
+    this.#epoll = new Epoll(calls, pace === 'eager' ? EAGER_EVENTS_MAX : YIELDING_EVENTS_MAX);
   }
 
   /** Returns the name of the call that failed, or null. Without events, the socket leaves the loop, which would keep reporting its errors. */
@@ -68,7 +73,7 @@ export class LinuxLoop {
     this.#sockets[fd] = undefined;
     if (--this.#socketCount > 0) return;
     // For HTTP without keep-alive, the next connection often follows at once, and would have to set up the loop again.
-    if (this.timestamps === null) setImmediate(() => this.#closeIfEmpty());
+    if (this.isEager) setImmediate(() => this.#closeIfEmpty());
     else this.#closeIfEmpty();
   }
 
@@ -80,31 +85,49 @@ export class LinuxLoop {
     this.#epoll.close();
     if (this.#sleepTimer !== null) this.clock.cancel(this.#sleepTimer);
     this.#sleepTimer = null;
+    this.#setUnread(null);
   }
 
   readonly #runTurn = (): void => {
-    if (this.timestamps === null) return void this.#poll();
+    if (this.isEager) return void this.#poll();
     const wasSleeping = this.#sleepTimer !== null;
-    const untilMs = this.clock.nowMs() + TIMED_TURN_MS_MAX;
+    const untilMs = this.clock.nowMs() + YIELDING_TURN_MS_MAX;
     this.#sleepTimer = null;
     this.#hasMore = false;
     let ready = this.#poll();
     const wasIdle = ready === 0;
-    while (ready === TIMED_EVENTS_MAX && this.clock.nowMs() < untilMs) ready = this.#poll();
+    while (ready === YIELDING_EVENTS_MAX && this.clock.nowMs() < untilMs) ready = this.#poll();
     if (this.#handle === null) return;
-    if (this.#sleepMs === 0 || wasIdle || this.#hasMore || ready === TIMED_EVENTS_MAX)
+    if (this.sleepMs === 0 || wasIdle || this.#hasMore || ready === YIELDING_EVENTS_MAX)
       return wasSleeping ? this.#handle.start() : undefined;
     this.#handle.stop();
-    this.#sleepTimer = this.clock.at(this.clock.nowMs() + this.#sleepMs, this.#runTurn);
+    this.#setUnread(this.polledMs);
+    this.#sleepTimer = this.clock.at(this.clock.nowMs() + this.sleepMs, this.#runTurn);
   };
 
   /** Handles the ready sockets and returns their number. */
   #poll(): number {
     const epoll = this.#epoll;
+    this.polledMs = this.clock.nowMs();
     const ready = epoll.findReady();
-    if (ready > 0) this.timestamps?.begin();
     for (let index = 0; index < ready; index++) if (this.#sockets[epoll.idAt(index)]?.onReady(epoll.eventsAt(index))) this.#hasMore = true;
+    const isFull = ready === (this.isEager ? EAGER_EVENTS_MAX : YIELDING_EVENTS_MAX) && this.#socketCount > 0;
+    if (isFull) this.#continueRound(ready);
+    else if (this.#round !== null) this.#setUnread(null);
     return ready;
+  }
+
+  /** epoll serves ready sockets in turn, so after as many events as there are sockets, each has been read. */
+  #continueRound(servedCount: number): void {
+    const round = this.#round;
+    if (round === null) return this.#setUnread(this.clock.stalls?.unreadSinceMs(this.polledMs) ?? null);
+    round.servedCount += servedCount;
+    if (round.servedCount >= this.#socketCount) this.#setUnread(round.startMs);
+  }
+
+  #setUnread(sinceMs: number | null): void {
+    this.#round = sinceMs === null ? null : { startMs: this.polledMs, servedCount: 0 };
+    this.clock.stalls?.setUnread(this, sinceMs);
   }
 }
 

@@ -17,7 +17,8 @@ const VALUE_AT = layout.SOCKADDR_BYTES;
 const HEADER_AT = VALUE_AT + 8;
 const IOVEC_AT = HEADER_AT + layout.MMSGHDR_BYTES;
 const CONTROL_AT = IOVEC_AT + layout.IOVEC_BYTES;
-const IN_AT = CONTROL_AT + layout.CONTROL_BYTES;
+const INFO_AT = CONTROL_AT + layout.CONTROL_BYTES;
+const IN_AT = INFO_AT + layout.TCP_INFO_BYTES;
 const OUT_AT = IN_AT + READ_BYTES_MAX;
 
 export class LinuxSockets {
@@ -25,6 +26,7 @@ export class LinuxSockets {
   readonly #arena: Arena;
   readonly #in: Buffer;
   readonly #out: Buffer;
+  readonly #info: Int32Array;
   readonly #inAddress: number;
   readonly #outAddress: number;
   /** Consecutive reads often have the same length, and consecutive writes the same text. */
@@ -37,6 +39,7 @@ export class LinuxSockets {
     const { bytes, words, addressOf } = this.#arena;
     this.#in = Buffer.from(bytes.buffer, IN_AT, READ_BYTES_MAX);
     this.#out = Buffer.from(bytes.buffer, OUT_AT, COPIED_BYTES_MAX);
+    this.#info = new Int32Array(bytes.buffer, INFO_AT, layout.TCP_INFO_BYTES / 4);
     this.#inAddress = addressOf(IN_AT);
     this.#outAddress = addressOf(OUT_AT);
     this.#lastReceived = this.#in;
@@ -44,16 +47,18 @@ export class LinuxSockets {
     words[HEADER_AT / 4 + layout.MSG_IOVLEN] = 1;
     writePointer(words, HEADER_AT / 4 + layout.MSG_CONTROL, addressOf(CONTROL_AT));
     writePointer(words, IOVEC_AT / 4, this.#inAddress);
+    // The kernel takes timestamps only while some socket asks for them, and needs milliseconds to turn them on again.
+    this.#enable(calls.socket(layout.AF_INET, layout.SOCK_DGRAM | layout.SOCK_CLOEXEC, 0), layout.SOL_SOCKET, layout.SO_TIMESTAMPNS);
   }
 
   /** Starts to connect, and returns the descriptor. */
-  connect({ host, port, from, isTimestamped }: TcpInit): number | Error {
+  connect({ host, port, from }: TcpInit): number | Error {
     const { calls } = this;
     const addressAt = this.#arena.addressOf(0);
     const fd = calls.socket(socketFamilyOf(host), layout.SOCK_STREAM | layout.SOCK_NONBLOCK | layout.SOCK_CLOEXEC, 0);
     if (fd < 0) return socketError(calls, 'connect', host, port);
     this.#enable(fd, layout.IPPROTO_TCP, layout.TCP_NODELAY);
-    if (isTimestamped) this.#enable(fd, layout.SOL_SOCKET, layout.SO_TIMESTAMPNS);
+    this.#enable(fd, layout.SOL_SOCKET, layout.SO_TIMESTAMPNS);
     if (from?.port === 0) this.#enable(fd, layout.IPPROTO_IP, layout.IP_BIND_ADDRESS_NO_PORT);
     else if (from !== undefined) this.#enable(fd, layout.SOL_SOCKET, layout.SO_REUSEADDR);
     const isBound = from === undefined || calls.bind(fd, addressAt, writeSocketAddress(this.#arena, from.host, from.port)) === 0;
@@ -66,6 +71,18 @@ export class LinuxSockets {
 
   isConnected(fd: number): boolean {
     return this.#readName('getpeername', fd);
+  }
+
+  /** Returns the round trip of a new connection's handshake, or null if the kernel cannot tell, as after a retransmission. */
+  handshakeMs(fd: number): number | null {
+    const info = this.#readInfo(fd);
+    const rttUs = info[layout.TCPI_RTT] as number;
+    return rttUs > 0 && info[layout.TCPI_TOTAL_RETRANS] === 0 ? rttUs / 1000 : null;
+  }
+
+  /** Returns how many segments have arrived out of order. */
+  reorderedCount(fd: number): number {
+    return this.#readInfo(fd)[layout.TCPI_RCV_OOOPACK] as number;
   }
 
   localAddressOf(fd: number): SocketAddress | undefined {
@@ -86,19 +103,15 @@ export class LinuxSockets {
   }
 
   receive(fd: number, bytesMax: number, flags: number): number {
-    return this.calls.recv(fd, this.#inAddress, bytesMax, layout.MSG_DONTWAIT | flags);
-  }
-
-  receiveWithTime(fd: number, bytesMax: number): number {
     const { words, addressOf } = this.#arena;
     words[IOVEC_AT / 4 + layout.IOV_LEN] = bytesMax;
     words[HEADER_AT / 4 + layout.MSG_CONTROLLEN] = layout.CONTROL_BYTES;
     // Segments that arrive before the kernel has turned timestamps on have none, and must not get that of an earlier read.
     words[CONTROL_AT / 4 + layout.TIMESTAMP_CMSG_WORD + layout.CMSG_LEVEL] = 0;
-    return this.calls.recvmsg(fd, addressOf(HEADER_AT), layout.MSG_DONTWAIT);
+    return this.calls.recvmsg(fd, addressOf(HEADER_AT), layout.MSG_DONTWAIT | flags);
   }
 
-  /** Returns the time of the last `receiveWithTime`. */
+  /** Returns the time of the last `receive`. */
   receivedAtMs(timestamps: KernelTimestamps): number {
     return timestamps.receivedAtMs(this.#arena.words, CONTROL_AT / 4 + layout.TIMESTAMP_CMSG_WORD);
   }
@@ -119,6 +132,13 @@ export class LinuxSockets {
   #enable(fd: number, level: number, option: number): void {
     this.#arena.view.setInt32(VALUE_AT, 1, true);
     this.calls.setsockopt(fd, level, option, this.#arena.addressOf(VALUE_AT), 4);
+  }
+
+  #readInfo(fd: number): Int32Array {
+    const { view, addressOf } = this.#arena;
+    view.setInt32(VALUE_AT, layout.TCP_INFO_BYTES, true);
+    const hasFailed = this.calls.getsockopt(fd, layout.IPPROTO_TCP, layout.TCP_INFO, addressOf(INFO_AT), addressOf(VALUE_AT)) !== 0;
+    return hasFailed ? this.#info.fill(0) : this.#info;
   }
 
   /** Returns true if the call has left a sockaddr in the memory. */

@@ -2,18 +2,21 @@
 // that nobody needs are discarded in the kernel (MSG_TRUNC in tcp(7)).
 
 import { type LinuxCalls, socketError } from '../native/linux-calls.ts';
-import { EPOLLIN, EPOLLOUT, MSG_PEEK, MSG_TRUNC, SHUT_WR } from '../native/linux-layout.ts';
+import { EPOLLIN, EPOLLOUT, EPOLLRDHUP, MSG_PEEK, MSG_TRUNC, SHUT_WR } from '../native/linux-layout.ts';
 import type { TcpInit } from './dial-init.ts';
 import { type LinuxLoop, loopFor, type PolledSocket } from './linux-loop.ts';
 import { COPIED_BYTES_MAX, LinuxSockets, READ_BYTES_MAX } from './linux-sockets.ts';
 import type { ByteStream, SocketAddress, StreamData, StreamListener } from './stream.ts';
+import { StreamTiming } from './stream-timing.ts';
 
-/** Per socket and turn of an untimed loop, as in libuv. With fewer, a busy loop prolongs responses; with more, other sockets starve. */
-const UNTIMED_READS_MAX = 32;
-/** A timed loop makes one read of this size for each event, so that it can yield. */
-const TIMED_READ_BYTES_MAX = 64 * 1024;
+/** Per socket and turn of an eager loop, as in libuv. With fewer, a busy loop prolongs responses; with more, other sockets starve. */
+const EAGER_READS_MAX = 32;
+/** A loop that yields to timers makes one read of this size for each event. */
+const YIELDING_READ_BYTES_MAX = 64 * 1024;
 /** For a listener that can discard bytes, the first read after a write is short, so that it can tell whether the rest is needed. */
 const FIRST_READ_BYTES_MAX = 8 * 1024;
+/** Asking the kernel about reordering costs a system call, so a timestamp that is no older than this is accepted. */
+const RECENT_MS = 1;
 
 let sockets: LinuxSockets;
 
@@ -27,6 +30,7 @@ interface Backlog {
 }
 
 export class LinuxStream implements ByteStream, PolledSocket {
+  readonly timing: StreamTiming;
   readonly #listener: StreamListener;
   readonly #readBytesMax: number;
   #loop: LinuxLoop;
@@ -37,15 +41,19 @@ export class LinuxStream implements ByteStream, PolledSocket {
   #events = 0;
   #reading: 'on' | 'paused' | 'ended' = 'on';
   #hasJustWritten = false;
+  /** Set while the waiting bytes were not available at the time of their timestamps, because of a pause or a missing segment. */
+  #wasHeldBack = false;
+  #reorderedCount = 0;
   #backlog: Backlog | null = null;
   #isDestroyed = false;
 
   constructor(calls: LinuxCalls, init: TcpInit, listener: StreamListener) {
     if (sockets?.calls !== calls) sockets = new LinuxSockets(calls);
     this.#listener = listener;
-    this.#readBytesMax = init.readBytesMax ?? (init.isTimestamped ? TIMED_READ_BYTES_MAX : READ_BYTES_MAX);
-    this.#loop = loopFor(calls, init.clock, init.isTimestamped ? 0 : 'untimed');
+    this.#readBytesMax = init.readBytesMax ?? (init.yieldsToTimers ? YIELDING_READ_BYTES_MAX : READ_BYTES_MAX);
+    this.#loop = loopFor(calls, init.clock, init.yieldsToTimers ? 0 : 'eager');
     this.#destination = init;
+    this.timing = new StreamTiming(init.clock.nowMs());
     const fd = sockets.connect(init);
     if (typeof fd !== 'number') this.#failLater(fd);
     else {
@@ -68,6 +76,7 @@ export class LinuxStream implements ByteStream, PolledSocket {
   }
 
   tryWrite(data: StreamData): number {
+    this.timing.writtenMs = this.#loop.clock.nowMs();
     // Nothing more can be sent, so the bytes are dropped.
     if (this.#fd < 0 || !this.isWritable) return data.length;
     this.#hasJustWritten = true;
@@ -96,6 +105,7 @@ export class LinuxStream implements ByteStream, PolledSocket {
   }
 
   setPaused(isPaused: boolean): void {
+    this.#wasHeldBack ||= isPaused;
     if (this.#reading !== 'ended') this.#reading = isPaused ? 'paused' : 'on';
     this.#updateEvents();
   }
@@ -122,9 +132,9 @@ export class LinuxStream implements ByteStream, PolledSocket {
       return false;
     }
     const backlog = this.#backlog;
-    const readsMax = events === EPOLLOUT ? 0 : this.#loop.timestamps === null ? UNTIMED_READS_MAX : 1;
+    const readsMax = events === EPOLLOUT ? 0 : this.#loop.isEager ? EAGER_READS_MAX : 1;
     let hasMore = readsMax > 0;
-    for (let reads = 0; reads < readsMax && hasMore; reads++) hasMore = this.#read();
+    for (let reads = 0; reads < readsMax && hasMore; reads++) hasMore = this.#read(events);
     if (backlog !== null && !this.#isDestroyed && !(hasMore && backlog.error !== null)) this.#flush(backlog);
     return hasMore;
   }
@@ -132,6 +142,9 @@ export class LinuxStream implements ByteStream, PolledSocket {
   #checkConnection({ host, port }: SocketAddress): void {
     // A server may also have accepted, sent something and reset the connection.
     if (sockets.isConnected(this.#fd) || sockets.receive(this.#fd, 1, MSG_PEEK) >= 0) {
+      const { timing } = this;
+      const handshakeMs = sockets.handshakeMs(this.#fd);
+      timing.noteArrival(Math.min(this.#loop.clock.nowMs(), timing.writtenMs + (handshakeMs ?? Infinity)), handshakeMs !== null);
       this.#destination = null;
       this.#updateEvents();
       this.#listener.onOpen?.('');
@@ -139,21 +152,18 @@ export class LinuxStream implements ByteStream, PolledSocket {
   }
 
   /** Returns true if more data is likely to be waiting. */
-  #read(): boolean {
+  #read(events: number): boolean {
     // After a failed write, this is the last chance to read.
     if (this.#reading === 'ended' || (this.#reading === 'paused' && this.isWritable) || this.#isDestroyed) return false;
-    const { timestamps, clock } = this.#loop;
     const discardable = this.#listener.discardableBytes?.();
     // A few bytes are not worth a system call of their own.
     const isDiscarded = discardable !== undefined && discardable >= FIRST_READ_BYTES_MAX;
     const isShort = discardable !== undefined && this.#hasJustWritten;
     const bytesMax = Math.min(this.#readBytesMax, isDiscarded ? discardable : isShort ? FIRST_READ_BYTES_MAX : READ_BYTES_MAX);
-    const length = timestamps
-      ? sockets.receiveWithTime(this.#fd, bytesMax)
-      : sockets.receive(this.#fd, bytesMax, isDiscarded ? MSG_TRUNC : 0);
+    const length = sockets.receive(this.#fd, bytesMax, isDiscarded ? MSG_TRUNC : 0);
     if (length > 0) {
       this.#hasJustWritten = false;
-      this.#listener.onBytes(sockets.received(length), timestamps ? sockets.receivedAtMs(timestamps) : clock.nowMs());
+      this.#listener.onBytes(sockets.received(length), this.#noteArrival(events, length === bytesMax));
       return length === bytesMax;
     }
     const error = length === 0 ? null : sockets.lastError('read');
@@ -163,6 +173,24 @@ export class LinuxStream implements ByteStream, PolledSocket {
     this.#updateEvents();
     this.#listener.onEnd(error);
     return false;
+  }
+
+  /** Returns the arrival time of the bytes that have just been read. */
+  #noteArrival(events: number, hasMore: boolean): number {
+    const { timestamps, polledMs, sleepMs } = this.#loop;
+    const readMs = timestamps.begin();
+    const stampMs = sockets.receivedAtMs(timestamps);
+    if (polledMs - stampMs > RECENT_MS + 2 * sleepMs) {
+      const reorderedCount = sockets.reorderedCount(this.#fd);
+      this.#wasHeldBack ||= reorderedCount !== this.#reorderedCount;
+      this.#reorderedCount = reorderedCount;
+    }
+    const atMs = this.#wasHeldBack ? readMs : stampMs;
+    this.#wasHeldBack &&= hasMore;
+    // The bytes take the time of a FIN that follows them, and the events say nothing about one that came after the poll.
+    const mayBeMerged = hasMore || (events & EPOLLRDHUP) !== 0 || atMs >= polledMs;
+    this.timing.noteArrival(atMs, !mayBeMerged);
+    return atMs;
   }
 
   /** Returns the number of bytes that the kernel has accepted. */
@@ -195,7 +223,7 @@ export class LinuxStream implements ByteStream, PolledSocket {
   }
 
   #updateEvents(): void {
-    this.#watch((this.#reading === 'on' ? EPOLLIN : 0) | (this.#backlog === null ? 0 : EPOLLOUT));
+    this.#watch((this.#reading === 'on' ? EPOLLIN | EPOLLRDHUP : 0) | (this.#backlog === null ? 0 : EPOLLOUT));
   }
 
   #watch(events: number): void {

@@ -5,6 +5,7 @@ import { connect, type Socket } from 'node:net';
 import { descriptorOf } from '../../base/fast-paths/socket-handle.ts';
 import type { TcpInit } from './dial-init.ts';
 import type { ByteStream, SocketAddress, StreamData, StreamListener } from './stream.ts';
+import { StreamTiming } from './stream-timing.ts';
 
 /** All sockets read into this buffer, because allocating one for each read is the main cost of reading. */
 const sharedBuffer = Buffer.allocUnsafeSlow(256 * 1024);
@@ -22,6 +23,7 @@ export function connectNodeStream({ host, port, clock, from, readBytesMax }: Tcp
 
 export class NodeStream implements ByteStream {
   readonly nodeSocket: Socket;
+  readonly timing: StreamTiming;
   isConnected = false;
   isWritable = true;
   local: SocketAddress | undefined;
@@ -33,6 +35,7 @@ export class NodeStream implements ByteStream {
 
   constructor(socket: Socket, clock: TcpInit['clock'], listener: StreamListener) {
     this.nodeSocket = socket;
+    this.timing = new StreamTiming(clock.nowMs());
     this.#clock = clock;
     this.#listener = listener;
     socket.allowHalfOpen = true;
@@ -43,6 +46,7 @@ export class NodeStream implements ByteStream {
     else
       socket.once('connect', () => {
         this.#markConnected();
+        this.timing.noteArrival(clock.nowMs(), false);
         listener.onOpen?.('');
       });
   }
@@ -52,10 +56,14 @@ export class NodeStream implements ByteStream {
   }
 
   deliver(bytes: Buffer): void {
-    if (!this.#isOver) this.#listener.onBytes(bytes, this.#clock.nowMs());
+    if (this.#isOver) return;
+    const atMs = this.#clock.nowMs();
+    this.timing.noteArrival(atMs, false);
+    this.#listener.onBytes(bytes, atMs);
   }
 
   write(data: StreamData): void {
+    this.timing.writtenMs = this.#clock.nowMs();
     if (!this.nodeSocket.writable) return;
     this.#pendingWrites++;
     this.nodeSocket.write(data, 'latin1', this.#onWritten);

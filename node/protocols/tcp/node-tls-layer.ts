@@ -62,18 +62,24 @@ export class NodeTlsLayer extends Layer {
     observer?.onTlsStart?.();
     // node:tls is faster on one of Node's sockets, but then ignores the size of a read.
     const nodeSocket = readBytesMax === undefined ? this.#below.stream.nodeSocket : undefined;
+    const secureContext = context(isLegacyServer);
+    const startMs = clock.nowMs();
     const socket = connect({
       socket: nodeSocket ?? this.#below,
       host,
       servername: settings.serverName ?? (isIP(host) === 0 ? host : ''),
-      secureContext: context(isLegacyServer),
+      secureContext,
       rejectUnauthorized: settings.isVerified,
       ALPNProtocols: [...protocols],
       session: resumption?.session,
     });
     if (resumption !== undefined) socket.on('session', (session) => Object.assign(resumption, { session }));
     this.inner = new NodeStream(socket, clock, this);
+    const { timing } = this.inner;
+    timing.waitedMs = this.#below.stream.timing.waitedMs;
+    timing.writtenMs = startMs;
     socket.once('secureConnect', () => {
+      timing.noteArrival(clock.nowMs(), false);
       const handshake = handshakeOf(socket);
       this.#reconnect = null;
       settings.onHandshake?.(handshake);

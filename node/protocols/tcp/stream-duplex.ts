@@ -7,6 +7,8 @@ type Callback = (error?: Error | null) => void;
 
 export class StreamDuplex extends Duplex implements StreamListener {
   readonly stream: ByteStream;
+  /** The arrival time of the latest bytes. */
+  arrivedMs = Number.NaN;
   #hasPeerEnded = false;
 
   constructor(open: StreamOpener) {
@@ -18,7 +20,8 @@ export class StreamDuplex extends Duplex implements StreamListener {
     this.emit('connect');
   }
 
-  onBytes(bytes: Buffer): void {
+  onBytes(bytes: Buffer, atMs: number): void {
+    this.arrivedMs = atMs;
     if (!this.push(Buffer.from(bytes))) this.stream.setPaused(true);
   }
 

@@ -1,6 +1,7 @@
 // The byte stream that `dial` returns, and the base of the layers that it is built from. An idle stream keeps no buffer.
 
 import type { Socket } from 'node:net';
+import type { StreamTiming } from './stream-timing.ts';
 
 export interface SocketAddress {
   readonly host: string;
@@ -14,7 +15,7 @@ export type StreamData = Buffer | string;
 export interface StreamListener {
   /** All layers are ready. `protocol` is the result of ALPN, or empty. */
   onOpen?(protocol: string): void;
-  /** `bytes` is valid only during the call. `atMs` is the best available estimate of their arrival time. */
+  /** `bytes` is valid only during the call. `atMs` is the time at which the kernel received them, or a later one (`timing.isExact`). */
   onBytes(bytes: Buffer, atMs: number): void;
   /**
    * After an error, the listener must destroy the stream at once. Null means that the peer has closed its side of an open
@@ -35,6 +36,8 @@ export interface ByteStream {
   readonly local: SocketAddress | undefined;
   /** Bytes written that the network has not accepted yet. */
   readonly bufferedBytes: number;
+  /** Known from `onOpen` on. */
+  readonly timing: StreamTiming;
   /** Set if the stream is one of Node's sockets and does not change its bytes, so that node:tls can take it over. */
   readonly nodeSocket?: Socket | undefined;
   /** The stream may keep the buffer, so the caller must not change it. */
@@ -46,7 +49,7 @@ export interface ByteStream {
   /** Closes this side after the buffered bytes. */
   finish(): void;
   setPaused(isPaused: boolean): void;
-  /** Lets received bytes wait for up to this long, so that one wake-up serves many streams. It needs `isTimestamped`. */
+  /** Lets received bytes wait for up to this long, so that one wake-up serves many streams. */
   batchReads(intervalMs: number): void;
   destroy(): void;
 }
@@ -59,6 +62,7 @@ export const HIGH_WATER_BYTES = 64 * 1024;
 /** A stream on top of another one. It passes everything on, and keeps what is written before it is open. */
 export abstract class Layer implements ByteStream, StreamListener {
   isConnected = false;
+  timing!: StreamTiming;
   protected isDestroyed = false;
   protected inner: ByteStream | null = null;
   protected readonly listener: StreamListener;
@@ -116,6 +120,7 @@ export abstract class Layer implements ByteStream, StreamListener {
     const writes = this.#early?.writes ?? [];
     this.#early = null;
     this.isConnected = true;
+    this.timing ??= (this.inner as ByteStream).timing;
     for (const data of writes) this.send(data);
     this.listener.onOpen?.(protocol);
   }

@@ -96,7 +96,7 @@ export class ThinConnection implements WebSocketConnection, StreamListener, Dial
     this.#timer = clock.at(clock.nowMs() + options.connectTimeout, () => this.#failConnect(timeoutFailure(group, this.pending)));
     this.#opening = { init, accept, connectFailure: null, head: Buffer.alloc(0) };
     const spreadsEarly = group.isBatched && origin.startsWith('http:') && group.link.proxy === null;
-    this.#stream = dial({ ...dialInitOf(group, init, origin), observer: this, isTimestamped: true, spreadsEarly }, this);
+    this.#stream = dial({ ...dialInitOf(group, init, origin), observer: this, yieldsToTimers: true, spreadsEarly }, this);
     this.#stream.write(head);
   }
 

@@ -7,7 +7,7 @@
 // its planned end, because a paused load may be resumed.
 
 import type { LeaveReason } from '../../api/endpoint.ts';
-import type { TimerEntry } from '../../base/clock.ts';
+import type { TimerEntry, TimerKind } from '../../base/clock.ts';
 import type { PlannedSession, Shard } from '../../plan/plan-types.ts';
 import type { OnSessionEnd, RunningSession } from './endpoint-session.ts';
 import { SLICE_SIZE } from './start-slices.ts';
@@ -222,16 +222,19 @@ class ClaimRunner implements ClaimLoad {
   /** Starts the due sessions and sleeps until the next start. After each slice, the worker serves its sockets first. */
   #startDue(): void {
     const { timers, t0Ms } = this.#init;
-    const sleepUntil = (atMs: number): void => this.#setTimer(timers.at(Math.max(atMs, this.#replannedMs), () => this.#startDue()));
+    const sleepUntil = (atMs: number, kind?: TimerKind): void =>
+      this.#setTimer(timers.at(Math.max(atMs, this.#replannedMs), () => this.#startDue(), kind));
     this.#setTimer(null);
     for (let started = 0; !this.#isStopping && this.#next < this.#sessions.length; this.#next++) {
       const session = this.#sessions[this.#next] as PlannedSession;
-      if (t0Ms + session.startMs > timers.nowMs()) return sleepUntil(t0Ms + session.startMs);
+      if (t0Ms + session.startMs > timers.nowMs()) return sleepUntil(t0Ms + session.startMs, 'load');
       if (!this.#isNew(session)) continue;
       const dueMs = this.#nextDueMs ?? this.#scheduledMs(session);
-      const mustWait = dueMs > timers.nowMs() || started++ >= SLICE_SIZE;
+      const mayStart = timers.mayStart(dueMs);
+      const mustWait = !mayStart || started++ >= SLICE_SIZE;
       this.#nextDueMs = mustWait ? dueMs : null;
-      if (mustWait) return sleepUntil(dueMs);
+      // A plain timer reports all the lateness of a worker that cannot start sessions fast enough.
+      if (mustWait) return sleepUntil(dueMs, mayStart ? undefined : 'load');
       this.#startSession(session, dueMs);
     }
     this.#endWhenDone();

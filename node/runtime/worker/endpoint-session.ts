@@ -263,10 +263,13 @@ class EndpointSession implements RunningSession, ClientHost, MeetingHost, MediaH
     };
   }
   get joined(): EndpointContext['joined'] {
-    return () => {
+    return () => this.joinedAt(this.#scope.timers.nowMs());
+  }
+  get joinedAt(): (atMs: number) => void {
+    return (atMs) => {
       if (this.#isJoined) return;
       this.#isJoined = true;
-      this.#part.joinDuration.record(this.#scope.timers.nowMs() - this.dueMs);
+      this.#part.joinDuration.record(Math.max(0, atMs - this.dueMs));
     };
   }
   get disconnected(): EndpointContext['disconnected'] {

@@ -97,7 +97,12 @@ class WorkerHostImpl implements WorkerHost {
   constructor(init: WorkerHostInit) {
     this.#init = { ...init, send: (message) => init.send(this.#redacted(message)) };
     this.#health = createHealthMeter(init.nowMs());
-    this.#timers = createTimers({ nowMs: init.nowMs, onFired: this.#health.noteLateMs, onError: (error) => this.fault(error) });
+    this.#timers = createTimers({
+      nowMs: init.nowMs,
+      onFired: this.#health.noteLateMs,
+      onError: (error) => this.fault(error),
+      monitorsStalls: true,
+    });
     this.#restarts = createRestartLimiter(init.nowMs);
     this.#checkpoints = new CheckpointReporter(this.#timers, init.send);
     this.#examples = new ExampleQueue(this.#timers, this.#init.send);
@@ -222,7 +227,7 @@ class WorkerHostImpl implements WorkerHost {
       redactor: this.#redactor,
       clock: this.#timers,
       wallNowMs: this.#init.wallNowMs,
-      health: { taint: this.#health.taint, socketDrops: (count) => this.#onSocketDrops(count) },
+      health: { taint: this.#health.taint, lateness: this.#health.noteLateMs, socketDrops: (count) => this.#onSocketDrops(count) },
       examples: this.#examples,
       scalesNow: () => this.#scales,
       log: (text) => this.#init.send({ type: 'note', level: 'info', message: text }),

@@ -2,9 +2,14 @@
 // entry. A session's start, stop and think times each cost one small object instead of a native timer. All scheduled
 // work passes through here, so this is also where the generator's lateness is measured (P8).
 
-import type { Clock, TimerEntry } from '../../base/clock.ts';
+import type { Clock, TimerEntry, TimerKind } from '../../base/clock.ts';
+import { CatchUp, ON_TIME_MS } from './catch-up.ts';
+import { HEARTBEAT_MS, StallMonitor } from './stall-monitor.ts';
+import { TimerHeap } from './timer-heap.ts';
 
 export interface Timers extends Clock {
+  /** Returns whether load that is due at this time may start, or must wait for a timer of the kind `load`. */
+  readonly mayStart: (dueMs: number) => boolean;
   readonly waiting: () => number;
   readonly close: () => void;
 }
@@ -15,6 +20,13 @@ export interface TimersInit {
   readonly onFired: (lateMs: number) => void;
   /** Receives exceptions from callbacks. The other timers continue. */
   readonly onError: (error: unknown) => void;
+  readonly monitorsStalls?: boolean;
+}
+
+interface Entry extends TimerEntry {
+  kind: TimerKind | undefined;
+  /** Set once the entry has been put back on purpose, which does not count as lateness. */
+  isPostponed: boolean;
 }
 
 /**
@@ -25,92 +37,163 @@ const BATCH_MAX = 500;
 const BATCH_MS_MAX = 3;
 /** setTimeout overflows beyond 24.8 days, and an idle wakeup once per hour is harmless. */
 const SLEEP_MS_MAX = 3_600_000;
+/** A target that sends without a pause must not hold up every timeout. */
+const TIMEOUT_WAIT_MS_MAX = 1000;
 
-export function createTimers({ nowMs, onFired, onError }: TimersInit): Timers {
-  const heap = new TimerHeap();
-  let nextSequence = 0;
-  let cancelled = 0;
-  let timeout: NodeJS.Timeout | null = null;
-  let immediate: NodeJS.Immediate | null = null;
-  let armedForMs = Number.POSITIVE_INFINITY;
+export const createTimers = (init: TimersInit): Timers => new HeapTimers(init);
 
-  const disarm = (): void => {
-    if (timeout !== null) clearTimeout(timeout);
-    if (immediate !== null) clearImmediate(immediate);
-    timeout = null;
-    immediate = null;
-    armedForMs = Number.POSITIVE_INFINITY;
+/** Its public functions are fields, because callers pass them on. */
+class HeapTimers implements Timers {
+  readonly nowMs: () => number;
+  readonly until: Clock['until'];
+  readonly stalls: StallMonitor | undefined;
+  readonly #init: TimersInit;
+  readonly #heap = new TimerHeap<Entry>();
+  readonly #catchUp = new CatchUp();
+  readonly #heartbeat: NodeJS.Timeout | undefined;
+  #nextOrder = 0;
+  /** The entries with a lower order were set before the latest stall. */
+  #orderAfterStall = 0;
+  #canceledCount = 0;
+  #timeout: NodeJS.Timeout | undefined;
+  #immediate: NodeJS.Immediate | undefined;
+  #armedForMs = Number.POSITIVE_INFINITY;
+  #isClosed = false;
+
+  constructor(init: TimersInit) {
+    const stalls = init.monitorsStalls ? new StallMonitor(init.nowMs) : undefined;
+    this.#init = init;
+    this.nowMs = init.nowMs;
+    this.until = createUntil(this);
+    this.stalls = stalls;
+    this.#heartbeat = stalls && setInterval(() => stalls.beat(), HEARTBEAT_MS).unref();
+  }
+
+  readonly at = (atMs: number, callback: () => void, kind?: TimerKind): TimerEntry => {
+    const entry: Entry = { atMs, order: this.#nextOrder++, callback, kind, isPostponed: false };
+    // A time that had already passed is no sign of a stall, because the target may have held the load back.
+    this.#heap.push(entry, kind === 'load' ? Math.max(atMs, this.nowMs()) : atMs);
+    this.#arm();
+    return entry;
   };
-  const arm = (): void => {
-    const first = heap.first();
-    if (first === undefined || first.atMs >= armedForMs) return;
-    disarm();
-    armedForMs = first.atMs;
-    const sleepMs = first.atMs - nowMs();
-    if (sleepMs <= 0) immediate = setImmediate(fire);
-    else timeout = setTimeout(fire, Math.min(SLEEP_MS_MAX, Math.ceil(sleepMs)));
-  };
-  const fire = (): void => {
-    timeout = null;
-    immediate = null;
-    // Callbacks that add entries must not arm a timer for an entry that this batch is about to fire.
-    armedForMs = Number.NEGATIVE_INFINITY;
-    try {
-      fireBatch();
-    } finally {
-      armedForMs = Number.POSITIVE_INFINITY;
-      arm();
+
+  readonly cancel = (entry: TimerEntry): void => {
+    if (entry.callback === null) return;
+    entry.callback = null;
+    this.#canceledCount++;
+    // Canceled entries stay in the heap until they reach the top. Once they are the majority, the heap is rebuilt
+    // without them.
+    if (this.#canceledCount > 1000 && this.#canceledCount > this.#heap.size / 2) {
+      this.#canceledCount = 0;
+      this.#heap.retain(({ callback }) => callback !== null);
     }
   };
-  const fireBatch = (): void => {
-    const untilMs = nowMs() + BATCH_MS_MAX;
+
+  readonly mayStart = (dueMs: number): boolean => {
+    const nowMs = this.nowMs();
+    return this.#releaseMs(dueMs, this.#nextOrder, nowMs) <= nowMs;
+  };
+
+  readonly waiting = (): number => this.#heap.size - this.#canceledCount;
+
+  readonly close = (): void => {
+    this.#isClosed = true;
+    clearInterval(this.#heartbeat);
+    this.#disarm();
+    this.#heap.retain(() => false);
+  };
+
+  #disarm(): void {
+    clearTimeout(this.#timeout);
+    clearImmediate(this.#immediate);
+    this.#armedForMs = Number.POSITIVE_INFINITY;
+  }
+
+  #arm(): void {
+    const { firstMs } = this.#heap;
+    if (firstMs >= this.#armedForMs) return;
+    this.#disarm();
+    this.#armedForMs = firstMs;
+    const sleepMs = firstMs - this.nowMs();
+    if (sleepMs <= 0) this.#immediate = setImmediate(this.#fire);
+    else this.#timeout = setTimeout(this.#fire, Math.min(SLEEP_MS_MAX, Math.ceil(sleepMs)));
+  }
+
+  readonly #fire = (): void => {
+    this.#timeout = undefined;
+    this.#immediate = undefined;
+    // Callbacks that add entries must not arm a timer for an entry that this batch is about to fire.
+    this.#armedForMs = Number.NEGATIVE_INFINITY;
+    try {
+      this.#fireBatch();
+    } finally {
+      this.#armedForMs = Number.POSITIVE_INFINITY;
+      this.#arm();
+    }
+  };
+
+  #fireBatch(): void {
+    const heap = this.#heap;
+    const untilMs = this.nowMs() + BATCH_MS_MAX;
     for (let fired = 0; fired < BATCH_MAX; fired++) {
       const first = heap.first();
       if (first === undefined) return;
-      if (first.callback !== null) {
-        const firedMs = nowMs();
-        const lateMs = firedMs - first.atMs;
-        if (lateMs < 0 || (fired > 0 && firedMs > untilMs)) break;
-        onFired(lateMs);
-      } else cancelled--;
-      heap.pop();
-      const { callback } = first;
-      first.callback = null;
-      try {
-        callback?.();
-      } catch (error) {
-        onError(error);
+      if (first.callback === null) {
+        this.#canceledCount--;
+        heap.pop();
+        continue;
       }
+      const nowMs = this.nowMs();
+      const lateMs = nowMs - heap.firstMs;
+      if (lateMs < 0 || (fired > 0 && nowMs > untilMs)) break;
+      if (!first.isPostponed) this.#init.onFired(lateMs);
+      heap.pop();
+      if (first.kind === 'load') this.#startLoad(first, lateMs, nowMs);
+      else if (first.kind === 'timeout') this.#awaitReads(first, nowMs + TIMEOUT_WAIT_MS_MAX);
+      else this.#call(first);
     }
-  };
-  const at = (atMs: number, callback: () => void): TimerEntry => {
-    const entry: TimerEntry = { atMs, order: nextSequence++, callback };
-    heap.push(entry);
-    arm();
-    return entry;
-  };
-  const cancel = (entry: TimerEntry): void => {
-    if (entry.callback === null) return;
+  }
+
+  #call(entry: Entry): void {
+    const { callback } = entry;
     entry.callback = null;
-    cancelled++;
-    // Canceled entries stay in the heap until they reach the top. Once they are the majority, the heap is rebuilt
-    // without them.
-    if (cancelled > 1000 && cancelled > heap.size / 2) {
-      cancelled = 0;
-      heap.retain(({ callback }) => callback !== null);
+    try {
+      callback?.();
+    } catch (error) {
+      this.#init.onError(error);
     }
-  };
-  return {
-    nowMs,
-    at,
-    cancel,
-    until: createUntil(nowMs, at, cancel),
-    waiting: () => heap.size - cancelled,
-    close() {
-      disarm();
-      heap.retain(() => false);
-    },
-  };
+  }
+
+  #startLoad(entry: Entry, lateMs: number, nowMs: number): void {
+    if (lateMs > ON_TIME_MS && this.#catchUp.noteStall(lateMs, nowMs)) this.#orderAfterStall = this.#nextOrder;
+    const releaseMs = this.#releaseMs(entry.atMs, entry.order, nowMs);
+    if (releaseMs > nowMs) this.#postpone(entry, releaseMs);
+    else this.#call(entry);
+  }
+
+  /** Load that was scheduled after the stall and is on time is not part of the backlog. */
+  #releaseMs(dueMs: number, order: number, nowMs: number): number {
+    return order < this.#orderAfterStall || nowMs - dueMs > ON_TIME_MS ? this.#catchUp.releaseMs(dueMs) : dueMs;
+  }
+
+  /** The event loop polls the sockets between a timer and the immediate that it sets. */
+  #awaitReads(entry: Entry, latestMs: number): void {
+    const afterPoll = (): void => {
+      if (this.#isClosed) return;
+      const nowMs = this.nowMs();
+      const mayBeUnread = this.stalls !== undefined && this.stalls.unreadSinceMs(nowMs) < entry.atMs;
+      if (mayBeUnread && entry.callback !== null && nowMs < latestMs) return this.#awaitReads(entry, latestMs);
+      entry.kind = undefined;
+      this.#postpone(entry, nowMs);
+    };
+    setTimeout(() => setImmediate(afterPoll));
+  }
+
+  #postpone(entry: Entry, untilMs: number): void {
+    entry.isPostponed = true;
+    this.#heap.push(entry, untilMs);
+    this.#arm();
+  }
 }
 
 /** A pending `until`. The waits of one signal form a ring, because a Set would allocate a new table in the old generation after every wait. */
@@ -135,7 +218,7 @@ class Wait {
 }
 
 /** Implements Clock.until on the heap, with one abort listener per signal, however often its endpoint waits. */
-function createUntil(nowMs: () => number, at: Timers['at'], cancel: Timers['cancel']): Clock['until'] {
+function createUntil({ nowMs, at, cancel, mayStart }: Pick<Timers, 'nowMs' | 'at' | 'cancel' | 'mayStart'>): Clock['until'] {
   /** Each ring starts with an empty element. */
   const rings = new WeakMap<AbortSignal, Wait>();
   const onAbort = (event: Event): void => {
@@ -154,83 +237,14 @@ function createUntil(nowMs: () => number, at: Timers['at'], cancel: Timers['canc
     }
     return ring;
   };
-  return (atMs, signal) => {
+  return (atMs, signal, kind) => {
     if (signal?.aborted) return Promise.resolve('aborted');
-    if (atMs <= nowMs()) return Promise.resolve('due');
+    if (kind === 'load' ? mayStart(atMs) : kind === undefined && atMs <= nowMs()) return Promise.resolve('due');
     const wait = new Wait();
-    wait.entry = at(atMs, wait.end.bind(wait));
+    wait.entry = at(atMs, wait.end.bind(wait), kind);
     if (signal !== undefined) wait.insertBefore(ringOf(signal));
     return new Promise((resolve) => {
       wait.resolve = resolve;
     });
   };
-}
-
-/** A binary heap of entries. It compares copies of their due times, because reading each entry's own is a cache miss. */
-class TimerHeap {
-  #entries: TimerEntry[] = [];
-  #timesMs: number[] = [];
-
-  get size(): number {
-    return this.#entries.length;
-  }
-
-  first(): TimerEntry | undefined {
-    return this.#entries[0];
-  }
-
-  push(entry: TimerEntry): void {
-    const { atMs } = entry;
-    let index = this.#entries.length;
-    this.#entries.push(entry);
-    this.#timesMs.push(atMs);
-    while (index > 0) {
-      const parent = (index - 1) >> 1;
-      if (!this.#isBefore(index, parent)) break;
-      this.#swap(index, parent);
-      index = parent;
-    }
-  }
-
-  pop(): void {
-    const entries = this.#entries;
-    const timesMs = this.#timesMs;
-    const last = entries.length - 1;
-    let index = 0;
-    for (let child = 1; child < last; child = 2 * index + 1) {
-      if (child + 1 < last && this.#isBefore(child + 1, child)) child++;
-      if (!this.#isBefore(child, last)) break;
-      this.#move(child, index);
-      index = child;
-    }
-    this.#move(last, index);
-    entries.pop();
-    timesMs.pop();
-  }
-
-  #isBefore(left: number, right: number): boolean {
-    const leftMs = this.#timesMs[left] as number;
-    const rightMs = this.#timesMs[right] as number;
-    return leftMs === rightMs ? (this.#entries[left] as TimerEntry).order < (this.#entries[right] as TimerEntry).order : leftMs < rightMs;
-  }
-
-  #move(from: number, to: number): void {
-    this.#entries[to] = this.#entries[from] as TimerEntry;
-    this.#timesMs[to] = this.#timesMs[from] as number;
-  }
-
-  #swap(one: number, other: number): void {
-    const entry = this.#entries[one] as TimerEntry;
-    const atMs = this.#timesMs[one] as number;
-    this.#move(other, one);
-    this.#entries[other] = entry;
-    this.#timesMs[other] = atMs;
-  }
-
-  retain(isKept: (entry: TimerEntry) => boolean): void {
-    const kept = this.#entries.filter(isKept);
-    this.#entries = [];
-    this.#timesMs = [];
-    for (const entry of kept) this.push(entry);
-  }
 }

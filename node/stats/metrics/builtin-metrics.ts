@@ -10,6 +10,8 @@ export const METRIC = {
   /** Recorded by the worker. */
   joinDuration: 'ep_join_duration',
   startLateness: 'ep_start_lateness',
+  generatorDelay: 'ep_generator_delay',
+  latencyUncertainty: 'ep_latency_uncertainty',
   delivered: 'ep_delivered',
   streams: 'ep_streams',
   completed: 'ep_completed',
@@ -42,7 +44,12 @@ export const METRIC = {
 } as const;
 
 /** These describe the generator, so comparisons and change detection leave them out. */
-export const GENERATOR_METRICS: readonly string[] = [METRIC.startLateness, METRIC.swarmTimeError];
+export const GENERATOR_METRICS: readonly string[] = [
+  METRIC.startLateness,
+  METRIC.generatorDelay,
+  METRIC.latencyUncertainty,
+  METRIC.swarmTimeError,
+];
 
 /** A worker stops counting `ep_failing_rows` here, because it must remember each endpoint. */
 export const FAILING_ROWS_MAX = 20;
@@ -87,6 +94,20 @@ const STREAMS = [
 export const BUILTIN_METRICS: readonly MetricDeclaration[] = [
   { name: METRIC.joinDuration, kind: 'trend', unit: 'ms', help: 'time from the scheduled start of an endpoint until it joined' },
   { name: METRIC.startLateness, kind: 'trend', unit: 'ms', help: 'delay between the scheduled and the actual start of an endpoint' },
+  {
+    name: METRIC.generatorDelay,
+    kind: 'trend',
+    unit: 'ms',
+    help: 'time by which the generator delayed a request or message, which is not part of its latency',
+  },
+  {
+    name: METRIC.latencyUncertainty,
+    kind: 'trend',
+    unit: 'ms',
+    help: 'the most that a stall of the generator can have added to a latency',
+    details: 'Only latencies without an exact arrival time have a sample. If they can explain a missed threshold, the run is tainted.',
+    tags: ['name'],
+  },
   {
     name: METRIC.delivered,
     kind: 'rate',

@@ -127,7 +127,7 @@ describe.each(systemCalls.isMissing ? ['portable'] : ['portable', 'Linux'])('the
       return {
         host,
         port,
-        isTimestamped: has('timestamped'),
+        yieldsToTimers: has('timestamped'),
         tls: has('tls') ? { settings, protocols: [] } : undefined,
         proxy: has('proxy') ? { host, port: proxyPort, authorization: undefined, tls: has('secure') ? settings : undefined } : undefined,
         user: { tcpLink },
@@ -393,10 +393,10 @@ describe.skipIf(systemCalls.isMissing)(systemCalls.title('the Linux back end'), 
     expect(close).toHaveBeenCalledWith(epollCreate.mock.results[0]?.value);
   });
 
-  it.each([false, true])('reports that it has no descriptor for its loop, and recovers (timestamped: %s)', async (isTimestamped) => {
+  it.each([false, true])('reports that it has no descriptor for its loop, and recovers (timestamped: %s)', async (yieldsToTimers) => {
     const epollCreate = vi.fn(linuxCalls()?.epollCreate).mockReturnValueOnce(-1);
     withCalls({ epollCreate });
-    const init = { host: HOST, port: await listen(createServer((peer) => peer.end('hello'))), isTimestamped };
+    const init = { host: HOST, port: await listen(createServer((peer) => peer.end('hello'))), yieldsToTimers };
     expect(await open(init).ended()).toMatchObject({ syscall: 'epoll_create1' });
     const { ended, received } = open(init);
     expect([await ended(), received().toString()]).toEqual([null, 'hello']);
@@ -410,10 +410,10 @@ it.skipIf(linux.isMissing)(
     const sockets = new LinuxSockets(calls);
     const timestamps = createKernelTimestamps(calls, monotonicNowMs);
     const port = await listen(createServer((peer) => peer.on('error', () => {}).end('hello')));
-    const read = async (isTimestamped: boolean) => {
-      const fd = sockets.connect({ host: HOST, port, isTimestamped } as TcpInit) as number;
+    const read = async (yieldsToTimers: boolean) => {
+      const fd = sockets.connect({ host: HOST, port, yieldsToTimers } as TcpInit) as number;
       onTestFinished(() => void calls.close(fd));
-      await until('the bytes have arrived', () => sockets.receiveWithTime(fd, 100) > 0);
+      await until('the bytes have arrived', () => sockets.receive(fd, 100) > 0);
       const readMs = monotonicNowMs();
       timestamps.begin();
       return sockets.receivedAtMs(timestamps) - readMs;

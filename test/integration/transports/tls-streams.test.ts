@@ -57,7 +57,7 @@ function open(path: string, port: number, options: Parameters<typeof loadConnect
   const { promise: ended, resolve } = Promise.withResolvers<string | undefined>();
   let text = '';
   const stream = dial(
-    { host, port, clock: clock ?? timers, tls: { settings: link, protocols: [], isHeld: true }, isTimestamped: true },
+    { host, port, clock: clock ?? timers, tls: { settings: link, protocols: [], isHeld: true }, yieldsToTimers: true },
     {
       onBytes: (bytes) => (text += bytes.toString('latin1')),
       onEnd(error) {

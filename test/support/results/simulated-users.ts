@@ -79,7 +79,7 @@ const CLEAN_LINK = { loss: 0, bursts: null, delayMs: 0, jitterMs: 0, reorder: 0,
 
 function responseOf(status: Outcome, atMs: number): HttpResponse {
   const sentMs = status === 0 ? Number.NaN : atMs;
-  const times = { dueMs: atMs, chainDueMs: atMs, dispatchedMs: atMs, sentMs, firstByteMs: sentMs, endMs: atMs + LATENCY_MS };
+  const times = { dueMs: atMs, latencyStartMs: atMs, dispatchedMs: atMs, sentMs, firstByteMs: sentMs, endMs: atMs + LATENCY_MS };
   return { ended: status === 0 ? 'failed' : 'answered', status, redirects: 0, request: { method: 'GET' }, ...times } as HttpResponse;
 }
 

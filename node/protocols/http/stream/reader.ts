@@ -140,7 +140,7 @@ export class StreamReader implements BodyReader, EventParserListener {
 
   close(exchange: ReadExchange): void {
     const { series } = this.#settings;
-    const { ended, error, endMs, chainDueMs } = exchange;
+    const { ended, error, endMs, latencyStartMs } = exchange;
     this.#exchange = null;
     this.#decompressor?.destroy();
     if (this.count === 0 && error === null && this.#settings.isFeed === true) series.empty.add(1);
@@ -148,7 +148,7 @@ export class StreamReader implements BodyReader, EventParserListener {
       series.eventRate.record(((this.count - 1) * 1000) / (this.#lastEventMs - this.#firstEventMs));
     // The wait that the client gave up on is only a lower bound, but the longest waits must not go missing.
     const isStalled = error instanceof StreamError ? error.code === 'stream-stalled' : ended === 'interrupted' && this.isOverdue(endMs);
-    if (isStalled && this.count === 0) series.firstEvent.record(endMs - chainDueMs);
+    if (isStalled && this.count === 0) series.firstEvent.record(endMs - latencyStartMs);
     else if (isStalled) series.gap.record(endMs - this.#lastEventMs);
   }
 
@@ -166,7 +166,7 @@ export class StreamReader implements BodyReader, EventParserListener {
     else {
       if (this.count++ === 0) {
         this.#firstEventMs = atMs;
-        series.firstEvent.record(atMs - this.#exchange.chainDueMs);
+        series.firstEvent.record(atMs - this.#exchange.latencyStartMs);
       } else series.gap.record(atMs - this.#lastEventMs);
       this.#lastEventMs = atMs;
       series.events.add(1);

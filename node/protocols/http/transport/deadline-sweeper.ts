@@ -1,6 +1,6 @@
 // Ends exchanges whose deadline has passed, with one timer per group instead of one per request. The timer runs only
 // while requests are in flight. A timeout can be noticed up to one period late, and the recorded duration is the actual
-// one.
+// one. A sweep judges only the time up to which the sockets have been read, so it cannot overtake a response.
 
 import type { Clock } from '../../../base/clock.ts';
 import type { HttpExchange } from '../exchange.ts';
@@ -26,14 +26,17 @@ export function createDeadlineSweeper(clock: Clock): DeadlineSweeper {
     if (timer !== null) clearInterval(timer);
     timer = null;
   };
-  const sweep = (): void => {
-    const nowMs = clock.nowMs();
+  const sweep = (nowMs: number): void => {
     for (const exchange of [...inFlight]) {
       // Ending one exchange may have ended others.
       if (exchange.sweeperIndex < 0) continue;
       exchange.noteProgress(nowMs);
       if (exchange.hasTimedOut(nowMs) || exchange.leaveByMs <= nowMs) exchange.abandon();
     }
+  };
+  const onPeriod = (): void => {
+    const nowMs = clock.nowMs();
+    if (inFlight.length > 0) clock.at(nowMs, () => sweep(nowMs), 'timeout');
     idlePeriods = inFlight.length === 0 ? idlePeriods + 1 : 0;
     if (idlePeriods > IDLE_PERIODS_MAX) stop();
   };
@@ -43,7 +46,7 @@ export function createDeadlineSweeper(clock: Clock): DeadlineSweeper {
       if (exchange.sweeperIndex < 0) exchange.sweeperIndex = inFlight.push(exchange) - 1;
       if (timer !== null) return;
       idlePeriods = 0;
-      timer = setInterval(sweep, PERIOD_MS);
+      timer = setInterval(onPeriod, PERIOD_MS);
     },
     remove(exchange) {
       if (exchange.sweeperIndex < 0) return;

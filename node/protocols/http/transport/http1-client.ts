@@ -42,10 +42,18 @@ interface CachedHead {
   readonly head: string;
 }
 
+/** When the response that freed a connection arrived. */
+export interface Arrival {
+  readonly atMs: number;
+  readonly isExact: boolean;
+}
+
+type OnFree = (client: Http1Client, arrival?: Arrival) => void;
+
 export class Http1Client implements RequestDispatcher, AbortableTransfer, ResponseSink, StreamListener {
   readonly #path: HttpPath;
   readonly #nowMs: () => number;
-  readonly #onFree: ((client: Http1Client) => void) | undefined;
+  readonly #onFree: OnFree | undefined;
   readonly #host: string;
   /** Prefix of the request target. A forward proxy needs the absolute form. */
   readonly #prefix: string;
@@ -67,11 +75,12 @@ export class Http1Client implements RequestDispatcher, AbortableTransfer, Respon
   #cachedHead: CachedHead | null = null;
   #idleSinceMs = 0;
   #readMs = 0;
+  #isReadExact = false;
   #idleMsMax = IDLE_MS_MAX;
   #resumption: TlsResumption = {};
 
   /** `onFree` is called when the client can take another request. */
-  constructor(path: HttpPath, onFree?: (client: Http1Client) => void) {
+  constructor(path: HttpPath, onFree?: OnFree) {
     this.#path = path;
     this.#nowMs = path.sockets.init.clock.nowMs;
     this.#onFree = onFree;
@@ -90,7 +99,7 @@ export class Http1Client implements RequestDispatcher, AbortableTransfer, Respon
     const traceparent = exchange.generatedTraceparent;
     // The field goes before the empty line that ends the head.
     this.#head = traceparent === undefined ? head : `${head.slice(0, -2)}${TRACEPARENT}: ${traceparent}\r\n\r\n`;
-    if (this.#socket?.stream.isConnected === false || this.#nowMs() - this.#idleSinceMs > this.#idleMsMax) this.#closeSocket();
+    if (this.#socket?.stream.isConnected === false || exchange.waitingSinceMs - this.#idleSinceMs > this.#idleMsMax) this.#closeSocket();
     if (this.#socket !== null) this.#send(this.#socket);
     else this.#connect();
   }
@@ -139,14 +148,19 @@ export class Http1Client implements RequestDispatcher, AbortableTransfer, Respon
     const { method, body } = request;
     this.#hasReceived = false;
     this.#mayReuse = socket.isPersistent;
-    if (!this.#hasCompletedResponse) exchange.excludeLookup(socket.lookupWaitMs(exchange.dispatchedMs));
     exchange.sent(this, socket.route);
     // The endpoint had already abandoned the request, which closed this connection.
     if (this.#exchange !== exchange) return;
     this.#parser.expect(method);
-    if (body === undefined) socket.write(head);
-    else if (bodyBytes(body) > SMALL_BODY_BYTES_MAX) this.#upload = new Upload(socket, requestChunks(head, body));
-    else socket.write(Buffer.concat(requestChunks(head, body)));
+    if (body !== undefined && bodyBytes(body) > SMALL_BODY_BYTES_MAX) {
+      const chunks = requestChunks(head, body);
+      exchange.isLargeUpload = true;
+      exchange.written(this.#nowMs());
+      this.#upload = new Upload(socket, chunks);
+      return;
+    }
+    socket.write(body === undefined ? head : Buffer.concat(requestChunks(head, body)));
+    exchange.written(socket.stream.timing.writtenMs);
   }
 
   #connect(): void {
@@ -165,7 +179,9 @@ export class Http1Client implements RequestDispatcher, AbortableTransfer, Respon
   }
 
   onOpen(): void {
-    this.#send(this.#socket as HttpSocket);
+    const socket = this.#socket as HttpSocket;
+    if (this.#exchange !== null) socket.endWaitOf(this.#exchange);
+    this.#send(socket);
   }
 
   discardableBytes(): number {
@@ -173,7 +189,10 @@ export class Http1Client implements RequestDispatcher, AbortableTransfer, Respon
   }
 
   onBytes(bytes: Buffer, atMs: number): void {
+    const { isExact, writeLatenessMs } = (this.#socket as HttpSocket).stream.timing;
+    if (writeLatenessMs > 0 && !this.#hasReceived) this.#exchange?.excludeLateWrite(writeLatenessMs, atMs);
     this.#hasReceived = true;
+    this.#isReadExact = isExact;
     this.#readMs = atMs;
     const problem = this.#parser.feed(bytes);
     if (problem !== null) this.#fail(networkError('HPE_GARBAGE', problem));
@@ -190,6 +209,9 @@ export class Http1Client implements RequestDispatcher, AbortableTransfer, Respon
     // EPIPE means that the server had closed its side before the reset, which ends a body without a length.
     if (error !== null && !(error.code === 'EPIPE' && this.#hasReceived)) return this.#fail(error);
     this.#mayReuse = false;
+    // A body that is delimited by connection close ends at the close, not at its last bytes.
+    this.#readMs = this.#nowMs();
+    this.#isReadExact = false;
     const problem = this.#parser.finish();
     if (problem === null) return;
     const closeError = networkError('ECONNRESET', problem);
@@ -219,6 +241,7 @@ export class Http1Client implements RequestDispatcher, AbortableTransfer, Respon
     this.#closeSocket();
     if (wasIdleClose) {
       this.#path.sockets.countResent();
+      exchange.endWait(Infinity, false);
       return this.#connect();
     }
     this.#exchange = null;
@@ -263,7 +286,7 @@ export class Http1Client implements RequestDispatcher, AbortableTransfer, Respon
 
   /** The bytes are in the shared read buffer, so the exchange copies what it keeps. */
   onData(bytes: Buffer): void {
-    this.#exchange?.take(bytes);
+    this.#exchange?.take(bytes, this.#readMs);
   }
 
   onComplete(isReusable: boolean): void {
@@ -274,9 +297,8 @@ export class Http1Client implements RequestDispatcher, AbortableTransfer, Respon
     this.#upload?.flush();
     this.#upload = null;
     this.#idleSinceMs = this.#readMs;
-    // A body that is delimited by connection close ends at the close, not at its last bytes.
-    exchange?.end(isReusable ? this.#readMs : this.#nowMs());
-    this.#onFree?.(this);
+    exchange?.end(this.#readMs, this.#isReadExact);
+    this.#onFree?.(this, { atMs: this.#readMs, isExact: this.#isReadExact });
   }
 
   #closeSocket(): void {

@@ -3,12 +3,33 @@
 
 import type { HttpExchange, RequestDispatcher } from '../exchange.ts';
 import type { HttpRequest } from '../types.ts';
-import { Http1Client } from './http1-client.ts';
+import { type Arrival, Http1Client } from './http1-client.ts';
 import type { HttpPath, HttpSocket } from './sockets.ts';
 
 interface QueuedRequest {
   readonly request: HttpRequest;
   readonly exchange: HttpExchange;
+}
+
+/** The periods in which one connection was free, but the generator had not yet given it a queued request. */
+class Handovers {
+  readonly #periods: { readonly fromMs: number; readonly toMs: number }[] = [];
+  #totalMs = 0;
+
+  add(fromMs: number, toMs: number): void {
+    this.#periods.push({ fromMs, toMs });
+    this.#totalMs += toMs - fromMs;
+  }
+
+  /** Returns their length from `sinceMs` on. It forgets the earlier ones, because requests leave the queue in order. */
+  totalSince(sinceMs: number): number {
+    for (let first = this.#periods[0]; first !== undefined; first = this.#periods[0]) {
+      if (first.toMs > sinceMs) return this.#totalMs - Math.max(0, sinceMs - first.fromMs);
+      this.#totalMs -= first.toMs - first.fromMs;
+      this.#periods.shift();
+    }
+    return 0;
+  }
 }
 
 export class Http1Pool implements RequestDispatcher {
@@ -54,12 +75,13 @@ export class Http1Pool implements RequestDispatcher {
 
   #createClient(): Http1Client | undefined {
     if (this.#clients.length >= this.#connectionsMax) return undefined;
-    const client = new Http1Client(this.#path, (free) => this.#dispatchNext(free));
+    const handovers = new Handovers();
+    const client = new Http1Client(this.#path, (free, arrival) => this.#dispatchNext(free, handovers, arrival));
     this.#clients.push(client);
     return client;
   }
 
-  #dispatchNext(client: Http1Client): void {
+  #dispatchNext(client: Http1Client, handovers: Handovers, arrival: Arrival | undefined): void {
     while (this.#queueHead < this.#queue.length) {
       const { request, exchange } = this.#queue[this.#queueHead++] as QueuedRequest;
       if (this.#queueHead * 2 > this.#queue.length) {
@@ -68,7 +90,11 @@ export class Http1Pool implements RequestDispatcher {
       }
       // Skip requests that timed out or were interrupted while queued.
       if (exchange.isAbandoned) continue;
-      exchange.dequeuedMs = this.#path.sockets.init.clock.nowMs();
+      const nowMs = this.#path.sockets.init.clock.nowMs();
+      const { waitingSinceMs } = exchange;
+      if (arrival !== undefined) handovers.add(arrival.atMs, nowMs);
+      exchange.dequeuedMs = nowMs;
+      exchange.endWait(nowMs - waitingSinceMs - handovers.totalSince(waitingSinceMs), arrival?.isExact === true);
       return client.dispatch(request, exchange);
     }
     this.#free.push(client);

@@ -4,6 +4,7 @@
 // 9113, 6.8).
 
 import type { IncomingHttpHeaders } from 'node:http';
+import type { Clock } from '../../../base/clock.ts';
 import { networkError } from '../../../base/network-cause.ts';
 import type { TlsResumption } from '../../tcp/dial-init.ts';
 import { HIGH_WATER_BYTES, type StreamListener } from '../../tcp/stream.ts';
@@ -11,10 +12,12 @@ import { decodeFieldValue, unsendableField } from '../codec/http1.ts';
 import { Http2Client, type Http2StreamSink } from '../codec/http2/client.ts';
 import type { HeaderField } from '../codec/http2/hpack.ts';
 import type { AbortableTransfer, HttpExchange, RequestDispatcher } from '../exchange.ts';
+import { bodyBytes } from '../request-body.ts';
 import type { HttpRequest } from '../types.ts';
 import type { ConnectionRoute } from './connection-route.ts';
 import { unsendableRequestError } from './http1-client.ts';
 import { type HttpPath, HttpSocket } from './sockets.ts';
+import { SMALL_BODY_BYTES_MAX } from './upload.ts';
 
 interface Http1Fallback extends RequestDispatcher {
   adoptSocket(socket: HttpSocket): void;
@@ -105,13 +108,17 @@ export class Http2Dispatcher implements RequestDispatcher {
   #onOpen(socket: HttpSocket, isHttp2: boolean): void {
     this.#connecting.delete(socket);
     if (this.#http1Fallback !== null) return socket.destroy();
-    for (const { exchange } of this.#queue) exchange.excludeLookup(socket.lookupWaitMs(exchange.dispatchedMs));
+    const servesOne = isHttp2 && !this.#path.keepAlive;
+    for (const { exchange } of this.#queue) {
+      socket.endWaitOf(exchange, true);
+      if (servesOne && !exchange.isAbandoned) break;
+    }
     const connection = isHttp2 ? this.#addConnection(socket) : null;
     if (connection === null) {
       this.#http1Fallback = this.#createHttp1();
       this.#http1Fallback.adoptSocket(socket);
     }
-    this.#drainQueue();
+    this.#drainQueue(0);
     if (this.#path.keepAlive && !socket.isPersistent) connection?.retire();
   }
 
@@ -120,16 +127,19 @@ export class Http2Dispatcher implements RequestDispatcher {
     const connection = new Http2ClientConnection(socket, {
       origin,
       keepAlive,
+      clock: sockets.init.clock,
       onCapacity: () => this.#drainQueue(),
       onClosed: () => this.#connections.delete(connection),
       onUnprocessed: (unprocessed) => {
         if (!unprocessed.wasResent) sockets.countResent();
+        unprocessed.exchange.endWait(Infinity, false);
         this.#assign({ ...unprocessed, wasResent: true });
       },
       onHttp1: (unprocessed) => {
         if (link.http2 === 'prior-knowledge') return unprocessed.exchange.fail(networkError('ECONNRESET', 'the target requires HTTP/1.1'));
         this.#requiresHttp1 = true;
         sockets.countResent();
+        unprocessed.exchange.endWait(Infinity, false);
         this.#assign(unprocessed);
       },
     });
@@ -137,14 +147,17 @@ export class Http2Dispatcher implements RequestDispatcher {
     return connection;
   }
 
-  #drainQueue(): void {
+  /** `targetMs` limits how much of a request's current wait was a wait for the target. */
+  #drainQueue(targetMs = Infinity): void {
     // Stop at the first request that finds no free stream: thousands may be queued, and this runs after every response.
     for (let first = this.#queue[0]; first !== undefined; first = this.#queue[0]) {
       // The request timed out or was interrupted while it was queued.
       const isAbandoned = first.exchange.isAbandoned;
       if (!isAbandoned && this.#http1Fallback === null && this.#findAvailableConnection() === undefined) return this.#maybeConnect();
       this.#queue.shift();
-      if (!isAbandoned) this.#assign(first);
+      if (isAbandoned) continue;
+      first.exchange.endWait(targetMs, false);
+      this.#assign(first);
     }
   }
 
@@ -155,6 +168,7 @@ export class Http2Dispatcher implements RequestDispatcher {
 }
 
 interface ConnectionInit extends Pick<HttpPath, 'origin' | 'keepAlive'> {
+  readonly clock: Clock;
   readonly onCapacity: () => void;
   readonly onClosed: () => void;
   readonly onUnprocessed: (unprocessed: QueuedRequest) => void;
@@ -181,11 +195,16 @@ class Http2ClientConnection implements StreamListener {
   /** What the next flush sends: first the chunks, and then the text, which has one character for each byte. */
   #outgoingChunks: Buffer[] = [];
   #outgoingText = '';
+  /** The requests that it begins. */
+  readonly #outgoingStreams: Stream[] = [];
   #isOpen = true;
   /** True once the connection takes no further request, as after the first one without keep-alive. */
   #isSpent = false;
   /** Arrival time of the bytes being parsed. */
   readMs = 0;
+  /** False if the responses of several streams may share that time. */
+  isReadExact = false;
+  writeLatenessMs = 0;
   /** The error that closed the connection. Null while it is open, or if the client closed it. */
   error: Error | null = null;
 
@@ -216,6 +235,8 @@ class Http2ClientConnection implements StreamListener {
     if (exchange.isAbandoned) return;
     const chunks = body === undefined ? [] : typeof body === 'string' ? [Buffer.from(body)] : Buffer.isBuffer(body) ? [body] : body;
     this.#isSpent = !this.#init.keepAlive;
+    exchange.isLargeUpload = body !== undefined && bodyBytes(body) > SMALL_BODY_BYTES_MAX;
+    this.#outgoingStreams.push(stream);
     const traceparent = exchange.generatedTraceparent;
     stream.id = this.#client.request(
       { method, path, scheme: this.#scheme, authority: this.#authority, fields, traceparent, body: chunks },
@@ -277,7 +298,11 @@ class Http2ClientConnection implements StreamListener {
     this.#outgoingText = '';
     if (chunks.length > 0) this.#outgoingChunks = [];
     if (!this.#isOpen) return;
+    // TLS sends a long write in several parts, and the first of them starts the wait.
+    const startMs = chunks.length > 0 || text.length > SMALL_BODY_BYTES_MAX ? this.#init.clock.nowMs() : undefined;
     socket.write(chunks.length === 0 ? text : Buffer.concat([...chunks, Buffer.from(text, 'latin1')]));
+    const writtenMs = startMs ?? socket.stream.timing.writtenMs;
+    for (let stream = this.#outgoingStreams.pop(); stream !== undefined; stream = this.#outgoingStreams.pop()) stream.onWritten(writtenMs);
   }
 
   onEnd(error: Error | null): void {
@@ -285,7 +310,11 @@ class Http2ClientConnection implements StreamListener {
   }
 
   onBytes(bytes: Buffer, atMs: number): void {
+    const { isExact, writeLatenessMs } = this.#socket.stream.timing;
+    const isOnlyStream = this.#client.activeStreams === 1;
     this.readMs = atMs;
+    this.isReadExact = isExact && isOnlyStream;
+    this.writeLatenessMs = isOnlyStream ? writeLatenessMs : 0;
     const problem = this.#client.feed(bytes);
     if (problem === null) return this.releaseCapacity();
     this.#close(networkError('HPE_HTTP2', problem));
@@ -305,6 +334,8 @@ class Stream implements Http2StreamSink, AbortableTransfer {
   readonly queued: QueuedRequest;
   readonly #connection: Http2ClientConnection;
   id = 0;
+  /** Once it is set, the exchange may belong to another connection. */
+  #wasReset = false;
 
   constructor(queued: QueuedRequest, connection: Http2ClientConnection) {
     this.queued = queued;
@@ -314,25 +345,32 @@ class Stream implements Http2StreamSink, AbortableTransfer {
   abort(): void {
     this.#connection.cancel(this.id);
   }
+  onWritten(atMs: number): void {
+    const { exchange } = this.queued;
+    if (!this.#wasReset && !exchange.isAbandoned) exchange.written(atMs);
+  }
   onHead(status: number, fields: readonly HeaderField[]): void {
+    const { writeLatenessMs, readMs } = this.#connection;
+    if (writeLatenessMs > 0) this.queued.exchange.excludeLateWrite(writeLatenessMs, readMs);
     this.queued.exchange.httpVersion = '2';
     const setsCookie = fieldValue(fields, 'set-cookie') !== undefined;
-    this.queued.exchange.begin(status, () => headersOf(fields), this.#connection.readMs, setsCookie);
+    this.queued.exchange.begin(status, () => headersOf(fields), readMs, setsCookie);
     const coding = fieldValue(fields, 'content-encoding');
     if (coding !== undefined)
       this.queued.exchange.expectCompressed(coding.toLowerCase(), fieldValue(fields, 'content-length') !== undefined);
   }
   onData(bytes: Buffer): void {
-    this.queued.exchange.take(bytes);
+    this.queued.exchange.take(bytes, this.#connection.readMs);
   }
   onEnd(): void {
-    this.queued.exchange.end(this.#connection.readMs);
+    this.queued.exchange.end(this.#connection.readMs, this.#connection.isReadExact);
     this.#connection.releaseCapacity();
   }
   onHttp1Required(): void {
     this.#connection.retryOverHttp1(this.queued);
   }
   onReset(reason: string, isUnprocessed: boolean): void {
+    this.#wasReset = true;
     this.#connection.retryOrFail(this.queued, this.#connection.error ?? networkError('ECONNRESET', reason), isUnprocessed);
   }
 }

@@ -1,13 +1,14 @@
 // The connections of a group's HTTP clients, with their connect times and byte counts. The counts include headers, but not TLS.
 
 import type { UserNetwork } from '../../../api/endpoint.ts';
-import type { Clock } from '../../../base/clock.ts';
+import { type Clock, stalledMs } from '../../../base/clock.ts';
 import { addressText } from '../../../base/host-port.ts';
 import { networkError } from '../../../base/network-cause.ts';
 import type { Recorder } from '../../../stats/stats-types.ts';
 import { dial } from '../../tcp/dial.ts';
 import type { DialObserver, TlsResumption } from '../../tcp/dial-init.ts';
 import type { ByteStream, StreamData, StreamListener } from '../../tcp/stream.ts';
+import type { RequestTiming } from '../request-timing.ts';
 import { addressOf, ConnectionRoute, lookupWaitMs, pendingLookupError } from './connection-route.ts';
 import type { ConnectionSettings } from './connection-settings.ts';
 import { IdleTimeouts } from './idle-timeouts.ts';
@@ -84,7 +85,7 @@ export class HttpSocket implements StreamListener, DialObserver {
   readonly resumption: TlsResumption;
   /** The HTTP/2 client replaces it after ALPN. */
   owner: StreamListener;
-  /** The time that the connection took, without its name lookup. */
+  /** The time that the connection took, with the generator's work but without its name lookup. */
   connectMs = 0;
   readonly #path: HttpPath;
   readonly #startedMs: number;
@@ -107,7 +108,7 @@ export class HttpSocket implements StreamListener, DialObserver {
     const readBytesMax = throttle === null ? undefined : THROTTLED_READ_BYTES;
     this.stream = dial({ host, port, clock, tls, proxy, user, observer: this, readBytesMax }, this);
     // The kernel limits the time of a mere TCP handshake.
-    if (tls || proxy || protocols.includes('h2')) this.#timer = setTimeout(() => this.#onTimeout(), connectTimeoutMs);
+    if (tls || proxy || protocols.includes('h2')) this.#limitSetup(connectTimeoutMs);
   }
 
   /** A pool keeps no connection that has failed over, so that it notices when its own server is back. */
@@ -126,8 +127,16 @@ export class HttpSocket implements StreamListener, DialObserver {
     this.stream.destroy();
   }
 
+  /** Call this in `onOpen` for each request that has waited for the connection. A queued one may have waited for others before. */
+  endWaitOf(request: RequestTiming, isQueued = false): void {
+    const { waitedMs, isExact } = this.stream.timing;
+    request.lookupMs = Math.max(request.lookupMs, this.#lookupWaitMs(request.dispatchedMs));
+    const earlierMs = isQueued ? Math.max(0, this.#startedMs - request.waitingSinceMs) : 0;
+    request.endWait(earlierMs + waitedMs, isExact && !isQueued);
+  }
+
   /** Returns how much of the time since `sinceMs` the connection has waited for its name lookup. */
-  lookupWaitMs(sinceMs: number): number {
+  #lookupWaitMs(sinceMs: number): number {
     return lookupWaitMs(this.#path.sockets.init, this.#path.origin, sinceMs);
   }
 
@@ -144,8 +153,8 @@ export class HttpSocket implements StreamListener, DialObserver {
     const { clock, metrics } = this.#path.sockets.init;
     clearTimeout(this.#timer);
     this.#timer = undefined;
-    this.connectMs = clock.nowMs() - this.#startedMs - this.lookupWaitMs(this.#startedMs);
-    metrics?.connecting.record(this.connectMs);
+    this.connectMs = clock.nowMs() - this.#startedMs - this.#lookupWaitMs(this.#startedMs);
+    metrics?.connecting.record(this.stream.timing.waitedMs);
     // Reading an address costs a system call, so a plain connection for a single request goes without its local one.
     if (this.#path.keepAlive && this.route.local === undefined) this.#noteLocalAddress();
     this.owner.onOpen?.(protocol);
@@ -169,6 +178,16 @@ export class HttpSocket implements StreamListener, DialObserver {
   #noteLocalAddress(): void {
     const { local } = this.stream;
     this.route.local = local && addressText(local);
+  }
+
+  /** A handshake makes no progress while the generator is stalled, so it gets that time once more. */
+  #limitSetup(timeoutMs: number): void {
+    const { clock } = this.#path.sockets.init;
+    const stalledBeforeMs = stalledMs(clock);
+    this.#timer = setTimeout(() => {
+      const extensionMs = Math.min(timeoutMs, stalledMs(clock) - stalledBeforeMs);
+      this.#timer = setTimeout(() => this.#onTimeout(), extensionMs);
+    }, timeoutMs);
   }
 
   #onTimeout(): void {

@@ -130,7 +130,7 @@ export class FramedStream implements StreamListener {
     const { host, port, link } = this.#init;
     if (this.#stream === null) {
       const tls = link === null ? undefined : { settings: link, protocols: [], isHeld: true };
-      this.#stream = streams.open({ host, port, clock: streams.clock, tls, isTimestamped: true }, this);
+      this.#stream = streams.open({ host, port, clock: streams.clock, tls, yieldsToTimers: true }, this);
       streams.connected.add(this);
     }
     this.#stream.write(Buffer.from(batch));

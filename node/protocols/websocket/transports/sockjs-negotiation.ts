@@ -96,7 +96,7 @@ export class SockJsNegotiation {
     const { options, http } = this.#group;
     const { address } = this.pending;
     const { websocket, base_url: baseUrl } = (parseJson(response.text()) ?? {}) as Record<string, unknown>;
-    const derivedMs = Math.round(transportTimeoutMs(response.endMs - response.chainDueMs));
+    const derivedMs = Math.round(transportTimeoutMs(response.endMs - response.latencyStartMs));
     this.timeoutMs = Math.max(options.transportTimeout ?? 0, Math.min(derivedMs, options.connectTimeout));
     if (typeof websocket !== 'boolean') this.#infoFailure = notSockJs(address, `/info ${describeResponse(response)}`);
     if (typeof baseUrl === 'string' && baseUrl !== '') {

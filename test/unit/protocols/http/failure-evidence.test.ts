@@ -28,7 +28,7 @@ it.each([
   const statistics = createStatistics();
   const metrics = createRequestMetrics(statistics.tagged({}), 'buy', 'GET', true);
   for (let atMs = 0; atMs < 20_000; atMs += 1000) {
-    const times = { chainDueMs: atMs, dispatchedMs: atMs, sentMs: atMs, firstByteMs: atMs, endMs: atMs };
+    const times = { latencyStartMs: atMs, dispatchedMs: atMs, sentMs: atMs, firstByteMs: atMs, endMs: atMs };
     const status = atMs === 0 ? 200 : lastStatus;
     metrics.add({ ...times, status, ended: 'answered', redirects: 0, request: { method: 'GET' } } as HttpResponse, status === 200, false);
   }

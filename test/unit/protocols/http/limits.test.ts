@@ -122,7 +122,7 @@ describe('an exchange', () => {
   it('leaves each name lookup out of its latency once', () => {
     const { exchange } = start();
     for (const totalMs of [30, 50, 40]) exchange.excludeLookup(totalMs);
-    expect(exchange.chainDueMs).toBe(50);
+    expect(exchange.latencyStartMs).toBe(50);
   });
 
   it('copies the bytes that it keeps', () => {

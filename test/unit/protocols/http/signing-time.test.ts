@@ -27,7 +27,7 @@ it('counts the lateness of a request and its response time, but not its signing'
     nowMs += signingMs;
     return 'token';
   };
-  const metricsOf = () => ({ add: ({ endMs, chainDueMs }: HttpResponse) => durations.push(endMs - chainDueMs) });
+  const metricsOf = () => ({ add: ({ endMs, latencyStartMs }: HttpResponse) => durations.push(endMs - latencyStartMs) });
   const compiled = compileRequest(
     { url: 'http://127.0.0.1/${values.token}', headers: {}, captures: {} } as never,
     { method: 'GET', expect: [], timeoutMs: 1000, metricsOf } as never,

@@ -1,0 +1,108 @@
+// Divides the time of a request between the target and the generator (P8). From its scheduled start, a request waits for
+// the generator, except where its connection reports a wait for the target. From its write on, it waits for the target.
+
+import { type Clock, lateReadMs } from '../../base/clock.ts';
+
+export interface TimingOptions {
+  readonly nowMs: number;
+  readonly dueMs: number;
+  /** The part of the time since `dueMs` in which the target was still serving the user's earlier requests. */
+  readonly backlogMs?: number;
+  readonly redirects: number;
+}
+
+/** `HttpResponse` describes the public fields. */
+export class RequestTiming {
+  dueMs = Number.NaN;
+  dispatchedMs = Number.NaN;
+  dequeuedMs = Number.NaN;
+  sentMs = Number.NaN;
+  firstByteMs = Number.NaN;
+  endMs = Number.NaN;
+  latencyStartMs = Number.NaN;
+  blockedMs = 0;
+  lookupMs = 0;
+  uncertaintyMs = 0;
+  hopDelayMs = 0;
+  protected readonly clock: Clock;
+  #chainDueMs = Number.NaN;
+  /** The time before this has been divided. */
+  #dividedMs = Number.NaN;
+  /** The worker's total stall time at that moment. */
+  #stalledMs = 0;
+
+  constructor(clock: Clock) {
+    this.clock = clock;
+  }
+
+  get latencyMs(): number {
+    return this.endMs - this.latencyStartMs;
+  }
+
+  get generatorDelayMs(): number {
+    return this.latencyStartMs - this.#chainDueMs;
+  }
+
+  /** When the current wait began. */
+  get waitingSinceMs(): number {
+    return this.#dividedMs;
+  }
+
+  /** Ends a wait for a connection, of which at most `targetMs` were spent waiting for the target. */
+  endWait(targetMs: number, isExact: boolean): void {
+    if (!Number.isNaN(this.endMs)) return;
+    const nowMs = this.clock.nowMs();
+    const waitedMs = Math.max(0, Math.min(targetMs, nowMs - this.#dividedMs));
+    if (!isExact) this.uncertaintyMs += Math.min(waitedMs, this.stalledWhileWaitingMs(nowMs));
+    this.blockedMs += waitedMs;
+    this.#dividedMs += waitedMs;
+    this.#excludeUntil(nowMs);
+  }
+
+  /** Records when the request was handed to the network. */
+  written(atMs: number): void {
+    this.#excludeUntil(Math.max(atMs, this.#dividedMs));
+    this.sentMs = this.#dividedMs;
+  }
+
+  protected restart({ nowMs, dueMs, backlogMs = 0, redirects }: TimingOptions): void {
+    if (redirects === 0) {
+      this.#chainDueMs = dueMs;
+      this.latencyStartMs = dueMs;
+      this.uncertaintyMs = 0;
+    }
+    this.dueMs = dueMs;
+    this.dispatchedMs = nowMs;
+    this.dequeuedMs = Number.NaN;
+    this.sentMs = Number.NaN;
+    this.firstByteMs = Number.NaN;
+    this.endMs = Number.NaN;
+    this.blockedMs = 0;
+    this.lookupMs = 0;
+    this.hopDelayMs = 0;
+    this.#dividedMs = dueMs + backlogMs;
+    this.#excludeUntil(nowMs);
+  }
+
+  /** Bytes that seem to have arrived before their request was sent have a wrong timestamp, or were not asked for. */
+  protected plausibleMs(atMs: number): number {
+    return atMs < this.#dividedMs ? this.clock.nowMs() : atMs;
+  }
+
+  protected stalledWhileWaitingMs(untilMs: number): number {
+    const totalMs = this.clock.stalls?.totalMs(this.clock.nowMs()) ?? 0;
+    return Math.min(totalMs - this.#stalledMs, untilMs - this.#dividedMs);
+  }
+
+  protected lateReadMs(atMs: number): number {
+    return lateReadMs(this.clock, this.#dividedMs, atMs);
+  }
+
+  #excludeUntil(atMs: number): void {
+    const delayMs = atMs - this.#dividedMs;
+    this.latencyStartMs += delayMs;
+    this.hopDelayMs += delayMs;
+    this.#dividedMs = atMs;
+    this.#stalledMs = this.clock.stalls?.totalMs(atMs) ?? 0;
+  }
+}
