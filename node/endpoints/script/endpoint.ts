@@ -3,6 +3,7 @@
 
 import type { Endpoint, EndpointContext } from '../../api/endpoint.ts';
 import type { TimerEntry } from '../../base/clock.ts';
+import { Pace } from '../../base/pace.ts';
 import type { RecentMaxLatency } from '../../protocols/http/recent-max-latency.ts';
 import type { Recorder } from '../../stats/stats-types.ts';
 import type { ScriptGroup } from './group.ts';
@@ -29,7 +30,7 @@ const STUCK_MS_MIN = 1000;
 const IDLE_PAUSE_MS = 1;
 /** Waits can end without I/O, as for a message that has arrived, so other users get their turn after this many iterations. */
 const ITERATIONS_PER_YIELD = 64;
-/** An iteration counts as unsent only if it is at least this late, because the generator itself can lag slightly. */
+/** An iteration counts as unsent only if it is at least this late, because the user may still have caught up. */
 const UNSENT_MS_MIN = 500;
 
 const STUCK =
@@ -144,20 +145,19 @@ export class ScriptEndpoint extends ScriptRunner implements Endpoint {
   async #iterate(): Promise<void> {
     const { session } = this;
     const { context } = session;
-    const { options, clock } = session.group.context;
+    const { options, clock, health } = session.group.context;
     const { iterate, setupData } = this.#state;
     const countMax = options.repeat === 'until leave' ? Number.POSITIVE_INFINITY : options.repeat;
+    const pace = options.every === undefined ? null : new Pace(context.dueMs, options.every, health.lateness);
     let dueMs = context.dueMs;
     let index = 0;
     for (; index < countMax && context.leaving === null && context.iterations.left !== 0; index++) {
-      if (options.every !== undefined) dueMs = context.dueMs + index * options.every;
-      const nowMs = clock.nowMs();
-      const mustYield = index % ITERATIONS_PER_YIELD === ITERATIONS_PER_YIELD - 1;
-      if (dueMs <= nowMs && !mustYield) session.resume(nowMs - dueMs);
-      else if (!(await session.waitUntil(dueMs))) break;
+      // The timer spreads the paced iterations that a stall has held up.
+      const mustYield = pace === null ? index % ITERATIONS_PER_YIELD === ITERATIONS_PER_YIELD - 1 : index > 0;
+      if ((mustYield || dueMs > clock.nowMs()) && !(await session.waitUntil(dueMs))) break;
       // An iteration is taken only when it is due, so that a waiting user does not hold one back from the others.
       if (!context.iterations.next(options.iterations)) return;
-      session.beginIteration();
+      session.beginIteration(dueMs, pace?.backlogMs);
       let isComplete = true;
       try {
         await iterate(this.user, setupData);
@@ -166,14 +166,15 @@ export class ScriptEndpoint extends ScriptRunner implements Endpoint {
         session.reportException(error);
         session.abortIteration();
       }
-      const endMs = clock.nowMs();
-      this.#record(isComplete, endMs - dueMs, endMs);
+      const end = session.path.point();
+      this.#record(isComplete, end.idealMs - dueMs, end.atMs);
+      pace?.advance(end.atMs, end.atMs - end.earliestMs);
       if (isComplete || context.leaving === null) context.iterations.end?.();
       // An exception skips the script's own sleeps, which must not multiply the load.
-      dueMs = endMs + Math.max(isComplete ? 0 : options.retryDelay, session.hasWaited ? 0 : IDLE_PAUSE_MS);
+      const pauseMs = Math.max(isComplete ? 0 : options.retryDelay, session.hasWaited ? 0 : IDLE_PAUSE_MS);
+      dueMs = pace?.dueMs ?? (pauseMs > 0 ? end.atMs + pauseMs : end.dueMs);
     }
-    if (options.every !== undefined && context.leaving !== null)
-      this.#recordUnsent(context.dueMs + index * options.every, options.every, countMax - index);
+    if (pace !== null && context.leaving !== null) this.#recordUnsent(pace, countMax - index);
   }
 
   #record(isComplete: boolean, elapsedMs: number, endMs: number): void {
@@ -189,9 +190,9 @@ export class ScriptEndpoint extends ScriptRunner implements Endpoint {
     this.session.completeIteration();
   }
 
-  /** The wait of scheduled iterations that never began counts as latency, which avoids coordinated omission. */
-  #recordUnsent(fromMs: number, everyMs: number, countMax: number): void {
-    const lateMs = this.leftAtMs - fromMs;
+  /** The wait of iterations that the target kept from beginning counts as latency, which avoids coordinated omission. */
+  #recordUnsent({ dueMs, everyMs, backlogMs }: Pace, countMax: number): void {
+    const lateMs = Math.min(this.leftAtMs - dueMs, backlogMs);
     const dueCount = Math.max(0, Math.min(countMax, Math.floor((lateMs - UNSENT_MS_MIN) / everyMs) + 1));
     const count = this.session.context.iterations.drop?.(dueCount) ?? dueCount;
     if (count < 1) return;

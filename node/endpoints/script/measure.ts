@@ -1,11 +1,14 @@
 // Implements `user.measure`, which times an operation of a client that the script brings, such as gRPC or MQTT. The target
-// allowlist, the latency from the scheduled start and the delivery account apply as they do to a request.
+// allowlist, the backlog and the delivery account apply as they do to a request. Such a client has no kernel timestamps, so
+// a stall of the worker stays in the latency and is recorded as its uncertainty.
 
 import type { TimerEntry } from '../../base/clock.ts';
 import { hostPortOf } from '../../base/host-port.ts';
 import { networkCause, networkFields } from '../../base/network-cause.ts';
+import type { PathPoint, TimedWait } from '../../protocols/clients/critical-path.ts';
 import { RecentMaxLatency } from '../../protocols/http/recent-max-latency.ts';
 import { UNANSWERED } from '../../stats/metrics/builtin-metrics.ts';
+import { createDelaySeries } from '../../stats/metrics/generator-delay.ts';
 import type { Recorder } from '../../stats/stats-types.ts';
 import type { ScriptGroup } from './group.ts';
 import { type MeasureOptions, TargetError } from './public.ts';
@@ -15,6 +18,7 @@ import { durationMs, isCounted, OVERDUE_MS_MIN, type Resource, type ScriptSessio
 const createRoute = (recorder: Recorder, name: string) => ({
   name,
   duration: recorder.trend('operation_duration', { name }),
+  delays: createDelaySeries(recorder, name),
   count: recorder.counter('operations', { name }),
   failed: recorder.rate('operation_failed', { name }),
   interrupted: recorder.counter('operations_interrupted', { name }),
@@ -36,22 +40,39 @@ class Operation<Result> implements Resource {
   readonly #session: ScriptSession;
   readonly #route: OperationRoute;
   readonly #address: string;
-  readonly #dueMs: number;
-  readonly #startMs: number;
-  readonly #timeoutAtMs: number;
+  readonly #start: PathPoint;
+  readonly #timeoutMs: number;
+  #timeoutAtMs: number;
   #controller: AbortController | null = null;
   /** Null once the operation has ended. */
   #deadline: TimerEntry | null;
 
   constructor(session: ScriptSession, route: OperationRoute, address: string, timeoutMs: number) {
-    const { clock } = session.group.context;
     this.#session = session;
     this.#route = route;
     this.#address = address;
-    this.#dueMs = session.dueMs();
-    this.#startMs = clock.nowMs();
-    this.#timeoutAtMs = this.#dueMs + timeoutMs;
-    this.#deadline = clock.at(Math.min(this.#timeoutAtMs, session.leaveByMs), () => this.#expire());
+    this.#start = session.path.point();
+    this.#timeoutMs = timeoutMs;
+    this.#timeoutAtMs = this.#start.atMs - this.#start.backlogMs + timeoutMs;
+    this.#deadline = this.#atDeadline(() => this.#extend());
+  }
+
+  #atDeadline(callback: () => void): TimerEntry {
+    const { group, leaveByMs } = this.#session;
+    const { clock } = group.context;
+    return leaveByMs < this.#timeoutAtMs ? clock.at(leaveByMs, () => this.#expire()) : clock.at(this.#timeoutAtMs, callback, 'timeout');
+  }
+
+  /** The client makes no progress while the worker is stalled, so it gets that time once more. */
+  #extend(): void {
+    const { uncertaintyMs } = this.#waitSoFar();
+    if (uncertaintyMs === 0) return this.#expire();
+    this.#timeoutAtMs += uncertaintyMs;
+    this.#deadline = this.#atDeadline(() => this.#expire());
+  }
+
+  #waitSoFar(): TimedWait {
+    return this.#session.path.waitSince(this.#start);
   }
 
   async start(operation: (signal: AbortSignal) => Result | PromiseLike<Result>): Promise<void> {
@@ -76,22 +97,25 @@ class Operation<Result> implements Resource {
     this.#deadline = null;
     this.#session.group.operationsInFlight--;
     this.#session.release(this);
-    this.#session.resume();
+    this.#session.resume(this.#start);
     return true;
   }
 
   #record(isOk: boolean, hasDuration: boolean, outcome = 'succeeded'): void {
-    const { clock, trace } = this.#session.group.context;
-    const { name, duration, count, failed, recentMaxLatency } = this.#route;
-    const nowMs = clock.nowMs();
+    const { trace } = this.#session.group.context;
+    const { name, duration, delays, count, failed, recentMaxLatency } = this.#route;
+    const { endMs, latencyMs, uncertaintyMs } = this.#waitSoFar();
     count.add(1);
     failed.add(!isOk);
-    if (hasDuration) duration.record(nowMs - this.#dueMs);
-    if (isOk) recentMaxLatency.record(nowMs - this.#startMs, nowMs);
+    if (hasDuration) {
+      duration.record(latencyMs);
+      delays.record(endMs - latencyMs - this.#start.dueMs, uncertaintyMs);
+    }
+    if (isOk) recentMaxLatency.record(endMs - this.#start.atMs, endMs);
     trace?.({
       kind: 'state',
       protocol: 'script',
-      text: `${name} at ${this.#address}: ${outcome} after ${Math.round(nowMs - this.#dueMs)} ms`,
+      text: `${name} at ${this.#address}: ${outcome} after ${Math.round(latencyMs)} ms`,
     });
     this.#session.account(isOk, this.#route);
   }
@@ -116,13 +140,11 @@ class Operation<Result> implements Resource {
 
   #expire(): void {
     if (!this.#end()) return;
-    const nowMs = this.#session.group.context.clock.nowMs();
-    const waited = `${Math.round(nowMs - this.#dueMs)} ms`;
-    const isTimeout = nowMs >= this.#timeoutAtMs;
-    if (
-      !isTimeout &&
-      this.#route.recentMaxLatency.recordInterruption(nowMs - this.#startMs, this.#session.context.leaving) === 'unanswered'
-    )
+    const { endMs, latencyMs, uncertaintyMs } = this.#waitSoFar();
+    const waited = `${Math.round(latencyMs)} ms`;
+    const certainMs = endMs - this.#start.atMs - uncertaintyMs;
+    const isTimeout = endMs >= this.#timeoutAtMs;
+    if (!isTimeout && this.#route.recentMaxLatency.recordInterruption(certainMs, this.#session.context.leaving) === 'unanswered')
       this.#fail(UNANSWERED, `no response in ${waited}, then the endpoint stopped`);
     else if (!isTimeout) this.#route.interrupted.add(1);
     const error = isTimeout ? this.#fail('timeout', `no response within ${waited}`) : userLeft();
@@ -131,11 +153,11 @@ class Operation<Result> implements Resource {
   }
 
   get firstWait(): Resource['firstWait'] {
-    return this.#route.recentMaxLatency.ms === 0 ? { route: this.#route, timeoutMs: this.#timeoutAtMs - this.#dueMs } : null;
+    return this.#route.recentMaxLatency.ms === 0 ? { route: this.#route, timeoutMs: this.#timeoutMs } : null;
   }
 
   isOverdue(nowMs: number): boolean {
-    return nowMs - this.#startMs > this.#route.recentMaxLatency.overdueAfterMs(OVERDUE_MS_MIN);
+    return nowMs - this.#start.atMs > this.#route.recentMaxLatency.overdueAfterMs(OVERDUE_MS_MIN);
   }
 
   leave(byMs: number): void {

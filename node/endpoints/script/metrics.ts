@@ -9,7 +9,9 @@ export const scriptMetrics: readonly MetricDeclaration[] = [
     name: 'operation_duration',
     kind: 'trend',
     unit: 'ms',
-    help: 'time from the scheduled start of an operation of `user.measure` to its end or its timeout',
+    help: 'time from the start of an operation of `user.measure` to its end or its timeout',
+    details:
+      'With `every`, waiting for earlier iterations counts. A stall of the generator during the operation is recorded as uncertainty.',
     tags: ['name'],
     requests: { by: 'name', count: 'operations', failed: 'operation_failed' },
   },

@@ -17,7 +17,7 @@ export const optionsSchema = z.strictObject({
         '`targets`. Other addresses must be listed under `targets`.',
     ),
   headers: headersSchema.default({}).describe('Headers sent with every request.'),
-  timeout: durationSchema.default(30_000).describe('Maximum time from the scheduled start of a request or operation to its end.'),
+  timeout: durationSchema.default(30_000).describe('Maximum time that a request or operation waits for the target.'),
   ...poolFields,
   cookies: z.boolean().default(true).describe('Stores cookies and sends them back until the user leaves.'),
   redirects: z.int().min(0).max(20).default(10).describe('The maximum number of redirects to follow.'),

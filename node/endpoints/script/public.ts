@@ -55,7 +55,7 @@ export interface ResponseHead {
 
 /** A complete response. Its body can be read any number of times. */
 export interface Response extends ResponseHead {
-  /** Milliseconds from the scheduled start of the request to the end of the response. */
+  /** Milliseconds that the request waited for the target, as in `http_req_duration`. Generator delay is not included. */
   readonly duration: number;
   text(): string;
   /**
@@ -81,7 +81,7 @@ export interface StreamEvent {
   readonly data: string;
   /** The content of a chunk. */
   readonly bytes?: Uint8Array | undefined;
-  /** Milliseconds from the scheduled start of the request to the arrival of this event. */
+  /** Milliseconds that the request had waited for the target when this event arrived. */
   readonly elapsed: number;
 }
 

@@ -1,6 +1,7 @@
 // Names the requests and operations of a script, and keeps what belongs to each name: its series and its recent latency.
 // A script can invent any number of names, so their number is limited.
 
+import { GENERATOR_METRICS } from '../../stats/metrics/builtin-metrics.ts';
 import { SCRIPT_METRIC } from '../../stats/metrics/journey-metrics.ts';
 import { UNSORTED_TAGS } from '../../stats/overflow.ts';
 import type { Recorder, Tags } from '../../stats/stats-types.ts';
@@ -23,7 +24,7 @@ export function derivedName(method: string, path: string): string {
 
 function withTags(recorder: Recorder, tagsOf: (tags: Tags | undefined) => Tags): Recorder {
   return {
-    trend: (metric, tags) => recorder.trend(metric, tagsOf(tags)),
+    trend: (metric, tags) => recorder.trend(metric, GENERATOR_METRICS.includes(metric) ? tags : tagsOf(tags)),
     counter: (metric, tags) => recorder.counter(metric, tagsOf(tags)),
     rate: (metric, tags) => recorder.rate(metric, tagsOf(tags)),
     gauge: (metric, tags) => recorder.gauge(metric, tagsOf(tags)),

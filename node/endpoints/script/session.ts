@@ -4,10 +4,11 @@
 import { inspect } from 'node:util';
 import type { EndpointContext } from '../../api/endpoint.ts';
 import { locateError } from '../../api/user-code.ts';
-import { startAfterTimerMs, type TimerEntry } from '../../base/clock.ts';
+import type { TimerEntry } from '../../base/clock.ts';
 import { durationErrorMessage, parseDuration } from '../../base/duration.ts';
 import type { ErrorFields } from '../../base/error-fields.ts';
 import { SecretShape } from '../../base/secret-shape.ts';
+import { CriticalPath, type PathPoint, type TimedWait } from '../../protocols/clients/critical-path.ts';
 import type { RequestMetrics } from '../../protocols/http/compile-request.ts';
 import { type CookieJar, createCookieJar } from '../../protocols/http/cookies.ts';
 import { ResponseAccount } from '../../protocols/http/response-account.ts';
@@ -82,16 +83,18 @@ class Wait implements Resource {
   readonly #timer: TimerEntry;
   readonly #resolve: (isDue: boolean) => void;
 
-  constructor(session: ScriptSession, atMs: number, resolve: (isDue: boolean) => void) {
+  constructor(session: ScriptSession, start: PathPoint, atMs: number, resolve: (isDue: boolean) => void) {
     const { clock } = session.group.context;
     this.#session = session;
     this.#resolve = resolve;
-    this.#timer = clock.at(atMs, () => {
+    const wake = (): void => {
       session.release(this);
-      const nowMs = clock.nowMs();
-      session.resume(nowMs - startAfterTimerMs(atMs, nowMs));
+      session.hasWaited = true;
+      if (atMs <= start.atMs) session.path.returnTo(start);
+      else session.path.advance(start, { endMs: atMs, latencyMs: start.backlogMs + atMs - start.atMs, uncertaintyMs: 0 });
       resolve(true);
-    });
+    };
+    this.#timer = clock.at(atMs, wake, 'load');
   }
 
   leave(): void {
@@ -108,6 +111,8 @@ class Wait implements Resource {
 export class ScriptSession {
   readonly group: ScriptGroup;
   readonly context: EndpointContext;
+  /** An operation takes its scheduled start and its backlog from `path.point()`, and passes that point to `resume`. */
+  readonly path: CriticalPath;
   /** False while the script unwinds and after its end. Operations must then return `refuse()`. */
   isActive = true;
   /** The time by which an operation must end. It is finite once the user is leaving. */
@@ -125,8 +130,6 @@ export class ScriptSession {
   cleanups: (() => unknown)[] | null = null;
   /** Called when the script keeps starting operations although its user has left. */
   onSpin: (() => void) | null = null;
-  /** How far the script is behind its schedule. */
-  #lateMs = 0;
   #isJoined = false;
   #hasRequested = false;
   #hasIterationFailed = false;
@@ -143,6 +146,7 @@ export class ScriptSession {
   constructor(group: ScriptGroup, context: EndpointContext) {
     this.group = group;
     this.context = context;
+    this.path = new CriticalPath(group.context.clock);
   }
 
   /** Null if the group keeps no cookies. */
@@ -162,17 +166,15 @@ export class ScriptSession {
     return this.#controller.signal;
   }
 
-  /**
-   * Returns the scheduled start of an operation that begins now, from which its latency is measured. It includes the
-   * delay of the iteration or sleep before it, but not the time that the script itself took.
-   */
+  /** Returns the start for an operation that takes no separate backlog: the current time less the backlog. */
   dueMs(): number {
-    return this.group.context.clock.nowMs() - this.#lateMs;
+    const { atMs, backlogMs } = this.path.point();
+    return atMs - backlogMs;
   }
 
-  /** Call it before a wait of the script resolves. `lateMs` is the time by which that wait exceeded its schedule. */
-  resume(lateMs = 0): void {
-    this.#lateMs = lateMs;
+  /** Call it before a wait of the script resolves. Without `wait`, all the time since `start` counts as waiting. */
+  resume(start = this.path.point(), wait: TimedWait = this.path.waitSince(start)): void {
+    this.path.advance(start, wait);
     this.hasWaited = true;
   }
 
@@ -181,11 +183,12 @@ export class ScriptSession {
     return new Promise((resolve) => this.wakeAt(atMs, resolve));
   }
 
-  wakeAt(atMs: number, wake: (isDue: boolean) => void): void {
-    this.hold(new Wait(this, atMs, wake));
+  wakeAt(atMs: number, wake: (isDue: boolean) => void, start = this.path.point()): void {
+    this.hold(new Wait(this, start, atMs, wake));
   }
 
-  beginIteration(): void {
+  beginIteration(dueMs: number, backlogMs = 0): void {
+    this.path.restart(dueMs, backlogMs);
     this.hasWaited = false;
     this.#hasRequested = false;
     this.#hasIterationFailed = false;
@@ -206,10 +209,11 @@ export class ScriptSession {
     for (const resource of [...this.#resources]) resource.abortIteration?.();
   }
 
-  /** Reports that the target has served this user. */
+  /** Reports that the target has served this user. Call it after `resume`, which leaves out the generator's delay. */
   join(): void {
     if (this.#isJoined) return;
     this.#isJoined = true;
+    this.context.joinedAt?.(this.path.point().idealMs);
     this.context.joined();
   }
 

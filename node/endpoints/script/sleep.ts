@@ -26,13 +26,16 @@ class Sleep extends Promise<undefined> {
 }
 
 export function sleep(session: ScriptSession, duration: Duration, max = duration): Promise<void> {
-  const { clock, options } = session.group.context;
+  const { options } = session.group.context;
   const [minMs, maxMs] = [durationMs(duration), durationMs(max)];
   if (!session.isActive) return session.refuse();
   if (typeof max === 'number' && max > 0 && max <= SUSPECT_MS_MAX) session.group.countMistake('short-sleep');
   const ms = minMs === maxMs ? minMs : minMs + (maxMs - minMs) * session.context.rng.float();
-  const atMs = clock.nowMs() + Math.min(ms, options.sleepMsMax ?? ms);
-  const sleeping = new Sleep((resolve, reject) => session.wakeAt(atMs, (isDue) => (isDue ? resolve(undefined) : reject(userLeft()))));
+  const start = session.path.point();
+  const atMs = start.atMs + Math.min(ms, options.sleepMsMax ?? ms);
+  const sleeping = new Sleep((resolve, reject) =>
+    session.wakeAt(atMs, (isDue) => (isDue ? resolve(undefined) : reject(userLeft())), start),
+  );
   session.lastSleep = sleeping;
   return sleeping;
 }

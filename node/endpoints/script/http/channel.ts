@@ -3,6 +3,7 @@
 
 import { withOwnText } from '../../../base/error-fields.ts';
 import { isStatusIn } from '../../../plan/option-schemas.ts';
+import type { PathPoint } from '../../../protocols/clients/critical-path.ts';
 import { HttpClient } from '../../../protocols/http/client.ts';
 import { cookieSecrets } from '../../../protocols/http/excerpt.ts';
 import { IN_FLIGHT_MS } from '../../../protocols/http/recent-max-latency.ts';
@@ -19,7 +20,7 @@ export interface PreparedRequest extends HttpSendOptions {
   readonly expect: NonNullable<HttpSendOptions['expect']>;
   /** A wait that the script declares to be normal, or 0. */
   readonly allowedMs: number;
-  readonly dueMs: number;
+  readonly start: PathPoint;
   readonly isFeed?: boolean;
 }
 
@@ -71,7 +72,7 @@ export class HttpChannel implements RequestObserver, Resource {
     session.expectResponse(this.firstWait?.timeoutMs ?? this.#overdueAfterMs(prepared));
     session.firstRequest ??= prepared.route;
     if (session.leaveByMs !== Number.POSITIVE_INFINITY) this.#client.leaveBy(session.leaveByMs);
-    return this.#client.send(prepared.request, prepared.dueMs, prepared, reader);
+    return this.#client.send(prepared.request, prepared.start.dueMs, prepared, reader, prepared.start.backlogMs);
   }
 
   /** Frees the channel. Returns the error with which the script's call must reject, or null if there is a response. */
@@ -81,10 +82,10 @@ export class HttpChannel implements RequestObserver, Resource {
     this.#reader = null;
     this.#client.releaseBody();
     this.#onFree?.();
-    this.#session.resume();
     if (ended === 'answered') return null;
     if (ended === 'interrupted') return userLeft();
     if (ended !== 'refused') return this.error();
+    this.#session.resume();
     this.#session.account(false, name);
     const example = `${name}: ${request.origin} is not among the run's targets`;
     return redirects > 0 ? this.#session.fail('redirect-refused', example, { request: name }) : new Error(example);
@@ -102,6 +103,7 @@ export class HttpChannel implements RequestObserver, Resource {
     const { ended, status, endMs } = response;
     if (Number.isNaN(this.#startedMs)) this.#startedMs = response.dispatchedMs;
     if (redirection === 'followed') return metrics.addRedirect?.(response);
+    this.#session.resume(prepared.start, response);
     const waitedMs = endMs - this.#startedMs;
     const { leaving } = this.#session.context;
     this.isExpected =

@@ -34,7 +34,7 @@ function prepare(
     redirectsMax: options.redirects ?? defaults.redirects,
     expect: expect === undefined ? defaults.expect : statusesOf(expect),
     body: 'text',
-    dueMs: session.dueMs(),
+    start: session.path.point(),
   };
 }
 
@@ -68,19 +68,18 @@ export async function openStream(
   if (!session.isActive) return session.refuse();
   const service = session.group.service(createHttpService);
   const prepared = prepare(session, service, url, options, encoded);
-  const { route, request, timeoutMs, dueMs } = prepared;
+  const { route, request, timeoutMs, start } = prepared;
   const series = streamSeries.get(route) ?? createStreamSeries(route.recorder, { name: route.name });
   streamSeries.set(route, series);
   const hasAccept = format !== 'sse' || request.headers.includes('accept');
   const headers = hasAccept ? request.headers : [...request.headers, 'accept', 'text/event-stream'];
   const channel = HttpChannel.free(session, service);
   const opened = Promise.withResolvers<StreamedResponse>();
-  const queue = new EventQueue(session, dueMs, () => reader.stop());
+  const queue = new EventQueue(session, start, () => reader.stop());
   const reader: StreamReader = new StreamReader(
     { format, series, timeoutMs, isFeed, longestWait: route.longestWait, trace: service.transport.trace },
     {
       onOpen(response) {
-        session.resume();
         queue.onOpen(response);
         opened.resolve(new ScriptStream(response, queue, reader));
       },

@@ -1,6 +1,7 @@
 // Hands the events of a streamed response to a script's `for await` loop. The reader times them when they arrive, so the
 // time that the script takes does not count against the target.
 
+import type { PathPoint, TimedWait } from '../../../protocols/clients/critical-path.ts';
 import type { StreamEvent as ParsedEvent } from '../../../protocols/http/codec/event-stream.ts';
 import type { HttpExchange } from '../../../protocols/http/exchange.ts';
 import { RequestHistory } from '../../../protocols/http/history/request-history.ts';
@@ -18,9 +19,10 @@ const sizeOf = ({ data, bytes }: StreamEvent): number => EVENT_BYTES + data.leng
 
 export class EventQueue {
   readonly #session: ScriptSession;
-  readonly #dueMs: number;
+  readonly #start: PathPoint;
   readonly #onOverflow: () => void;
   readonly #ended = Promise.withResolvers<void>();
+  #response: HttpResponse | null = null;
   #events: StreamEvent[] = [];
   #unreadBytes = 0;
   #arrival: PromiseWithResolvers<void> | null = null;
@@ -28,9 +30,9 @@ export class EventQueue {
   #selectInHistory: (() => void) | undefined;
   #error: Error | null = null;
 
-  constructor(session: ScriptSession, dueMs: number, onOverflow: () => void) {
+  constructor(session: ScriptSession, start: PathPoint, onOverflow: () => void) {
     this.#session = session;
-    this.#dueMs = dueMs;
+    this.#start = start;
     this.#onOverflow = onOverflow;
   }
 
@@ -38,6 +40,13 @@ export class EventQueue {
   onOpen(response: HttpResponse): void {
     this.#selectInHistory = RequestHistory.of(this.#session.context)?.selectorOf(response as HttpExchange);
     this.#selectInHistory?.();
+    this.#response = response;
+    this.#session.resume(this.#start, this.#waitUntil(response.firstByteMs));
+  }
+
+  #waitUntil(endMs: number): TimedWait {
+    const { latencyStartMs, uncertaintyMs } = this.#response as HttpResponse;
+    return { endMs, latencyMs: endMs - latencyStartMs, uncertaintyMs };
   }
 
   get ended(): Promise<void> {
@@ -45,8 +54,10 @@ export class EventQueue {
   }
 
   add({ type, id, data, bytes }: ParsedEvent, atMs: number): void {
+    const wait = this.#waitUntil(atMs);
+    this.#session.path.advance(this.#start, wait);
     // The connection owns the bytes.
-    const event = { type, id, data, bytes: bytes && Buffer.from(bytes), elapsed: atMs - this.#dueMs };
+    const event = { type, id, data, bytes: bytes && Buffer.from(bytes), elapsed: wait.latencyMs };
     this.#events.push(event);
     this.#unreadBytes += sizeOf(event);
     this.#session.join();

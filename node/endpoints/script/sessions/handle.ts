@@ -90,12 +90,13 @@ export class ClientHandle<Controls> implements Resource {
   wait<Result>(operation: (client: ClientSession<Controls>) => Promise<Result>): Promise<Result> {
     const client = this.client;
     if (client === null || !this.session.isActive) return this.session.refuse();
+    const start = this.session.path.point();
     return new Promise((resolve, reject) => {
       this.#waits.add(reject);
       operation(client)
         .finally(() => {
           this.#waits.delete(reject);
-          this.session.resume();
+          this.session.resume(start);
         })
         .then(resolve, reject);
     });
@@ -128,7 +129,7 @@ export class ClientHandle<Controls> implements Resource {
         if (error === null) timer = clock.at(clock.nowMs() + RECHECK_MS, check);
         else reject(this.#rejection(error));
       };
-      let timer = clock.at(clock.nowMs() + options.timeout, check);
+      let timer = clock.at(clock.nowMs() + options.timeout, check, 'timeout');
       void client.joined.then((hasJoined) => {
         clock.cancel(timer);
         resolve(hasJoined);
