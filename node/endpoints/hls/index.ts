@@ -86,7 +86,12 @@ class Viewer implements ClientEndpoint<PlayerControls> {
         context.session?.('lost');
         return void expectPlayback(context);
       }
-      this.#playback = new PlaybackSession(this.#viewerGroup, { context, login, cookies: this.#cookies });
+      this.#playback = new PlaybackSession(this.#viewerGroup, {
+        context,
+        login,
+        cookies: this.#cookies,
+        loginDelayMs: httpSession.generatorDelayMs,
+      });
       await this.#playback.run(dueMs, joined);
     } finally {
       httpSession.release();

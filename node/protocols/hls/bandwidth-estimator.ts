@@ -9,6 +9,10 @@ const WEIGHT_MIN = 0.001;
 /** Very short downloads give imprecise throughput samples. */
 const LOAD_MS_MIN = 50;
 
+/** Of the times that a measurement allows, returns the one nearest to the expected time. */
+const nearestMs = (expectedMs: number, measuredMs: number, uncertaintyMs: number): number =>
+  Math.min(measuredMs, Math.max(expectedMs, measuredMs - uncertaintyMs));
+
 class MovingAverage {
   readonly #decayPerWeight: number;
   #sum = 0;
@@ -39,12 +43,14 @@ export class BandwidthEstimator {
     this.#assumedBps = assumedBps;
   }
 
-  /** Adds a download, with its time to first byte and its total duration. */
-  add(bytes: number, firstByteMs: number, totalMs: number): void {
+  /** Adds a download, with its time to first byte and its total duration. Slowness that the generator can explain lowers no estimate. */
+  add(bytes: number, measuredFirstByteMs: number, totalMs: number, uncertaintyMs = 0): void {
+    const firstByteMs = nearestMs(this.firstByteMs, measuredFirstByteMs, uncertaintyMs);
     const seconds = firstByteMs / 1000;
     this.#firstByte.add(Math.SQRT2 * Math.exp(-(seconds ** 2) / 2), Math.max(5, firstByteMs));
     if (bytes <= 0) return;
-    const loadMs = totalMs - Math.min(firstByteMs, this.firstByteMs);
+    const measuredLoadMs = totalMs - Math.min(firstByteMs, this.firstByteMs);
+    const loadMs = nearestMs((8000 * bytes) / this.bps, measuredLoadMs, uncertaintyMs);
     const loadS = Math.max(loadMs, Math.min(LOAD_MS_MIN, bytes / 100_000)) / 1000;
     this.#fast.add(loadS, (8 * bytes) / loadS);
     this.#slow.add(loadS, (8 * bytes) / loadS);

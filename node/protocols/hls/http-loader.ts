@@ -5,6 +5,7 @@ import type { UserNetwork } from '../../api/endpoint.ts';
 import type { ReportError } from '../../base/error-fields.ts';
 import type { SessionHistory } from '../../base/trace/session-history.ts';
 import type { AttemptReporter } from '../../stats/attempt-rows.ts';
+import type { CriticalPath } from '../clients/critical-path.ts';
 import { HttpClient } from '../http/client.ts';
 import type { CookieJar } from '../http/cookies.ts';
 import { cookieSecrets } from '../http/excerpt.ts';
@@ -12,7 +13,7 @@ import { REDIRECT_STATUSES } from '../http/redirect.ts';
 import { describeResponse, requestErrorOf, traceFields } from '../http/request-error.ts';
 import type { ReadThrottle } from '../http/transport/read-throttle.ts';
 import type { HttpTransport } from '../http/transport/transport.ts';
-import type { BodyMemoryBudget, HttpResponse } from '../http/types.ts';
+import type { BodyMemoryBudget, HttpResponse, HttpSendOptions } from '../http/types.ts';
 import { contentProblem } from './codec/content-check.ts';
 import { InterruptibleSleep } from './interruptible-sleep.ts';
 import type { HlsLoader, LoadRequest, LoadResult } from './loader.ts';
@@ -29,7 +30,9 @@ export interface HttpLoaderContext {
   readonly series: HlsSeries;
   readonly throttle: ReadThrottle | null;
   readonly network?: UserNetwork;
+  /** The latency of the viewer's simulated network, which counts like a wait for the target. */
   readonly delayMs: number;
+  readonly path: CriticalPath;
   readonly memory: BodyMemoryBudget;
   readonly session?: AttemptReporter & SessionHistory;
   readonly fail: ReportError;
@@ -45,6 +48,7 @@ const ABORTED = {
   bytes: 0,
   firstByteMs: 0,
   totalMs: 0,
+  uncertaintyMs: 0,
   ageS: 0,
   text: () => '',
   content: () => EMPTY_BODY,
@@ -65,23 +69,25 @@ export class HttpLoader implements HlsLoader {
 
   async get(load: LoadRequest): Promise<LoadResult> {
     const { name, url, range, keepsBody, dueMs, timeoutMs, firstByteMsMax } = load;
-    const { series, transport, delayMs, memory } = this.#context;
-    const startedMs = transport.clock.nowMs();
+    const { series, path, delayMs, memory } = this.#context;
+    const start = path.point();
     this.#isAborted = false;
-    if (delayMs > 0) await this.#delay.until(startedMs + delayMs);
-    if (this.#isAborted) return { ...ABORTED, url, endMs: startedMs };
+    if (delayMs > 0) await this.#delay.until(start.atMs + delayMs);
+    if (this.#isAborted) return { ...ABORTED, url, endMs: start.atMs };
     const isPlaylist = name.startsWith('playlist');
     const headers = this.#headersOf(load, isPlaylist);
     const request = { origin: url.origin, path: url.path, method: 'GET', headers, body: undefined };
-    const response = await this.#client.send(request, dueMs, {
+    const options: HttpSendOptions = {
       timeoutMs,
       firstByteMsMax,
       redirectsMax: REDIRECTS_MAX,
       body: keepsBody ? 'text' : 'signature',
       isBodySecret: name === 'key',
       memory: isPlaylist ? memory : undefined,
-    });
-    const { status, bodyBytes, firstByteMs, endMs } = response;
+    };
+    const response = await this.#client.send(request, dueMs, options, null, delayMs);
+    const { status, bodyBytes, firstByteMs, endMs, latencyMs, latencyStartMs, uncertaintyMs } = response;
+    path.advance(start, response);
     this.#client.selectInHistory();
     const defect = defectOf(load, response);
     const isOk = response.ended === 'answered' && isContentStatus(status) && defect === null;
@@ -90,7 +96,7 @@ export class HttpLoader implements HlsLoader {
     const isRangeIgnored = isOk && range !== null && status === 200 && bodyBytes !== range.length;
     if (ended !== 'cut') series.request(name, response, isOk && !isRangeIgnored);
     if (isOk && !isRangeIgnored) this.#context.session?.countAttempt?.('request', false, response.route, response, name);
-    if (isOk) this.#context.session?.reportDuration?.(name, endMs - response.dueMs);
+    if (isOk) this.#context.session?.reportDuration?.(name, latencyMs);
     if (ended === 'failed') this.#reportError(name, response, defect);
     if (isRangeIgnored)
       this.#reportError(name, response, {
@@ -103,8 +109,9 @@ export class HttpLoader implements HlsLoader {
       ended,
       status,
       bytes: bodyBytes,
-      firstByteMs: firstByteMs - startedMs,
-      totalMs: endMs - startedMs,
+      firstByteMs: firstByteMs - latencyStartMs,
+      totalMs: latencyMs,
+      uncertaintyMs,
       endMs,
       url: response.request,
       ageS: isOk && isPlaylist ? ageOf(response) : 0,
@@ -131,8 +138,8 @@ export class HttpLoader implements HlsLoader {
   readonly #readContent = (): Uint8Array => this.#client.progress.content();
 
   progress(): { readonly bytes: number; readonly firstByteMs: number } {
-    const { bodyBytes, firstByteMs, dispatchedMs } = this.#client.progress;
-    return { bytes: bodyBytes, firstByteMs: firstByteMs - dispatchedMs };
+    const { bodyBytes, firstByteMs, latencyStartMs } = this.#client.progress;
+    return { bytes: bodyBytes, firstByteMs: firstByteMs - latencyStartMs };
   }
 
   abort(): void {
@@ -193,7 +200,7 @@ function defectOf({ name, range, keepsBody, expected }: LoadRequest, response: H
   if (ended === 'timeout' && status !== 0) {
     return {
       cause: 'timeout',
-      detail: `received ${bodyBytes} bytes, but the response did not finish within ${Math.round(response.endMs - response.dueMs)} ms`,
+      detail: `received ${bodyBytes} bytes, but the response did not finish within ${Math.round(response.latencyMs)} ms`,
     };
   }
   if (ended !== 'answered') return null;

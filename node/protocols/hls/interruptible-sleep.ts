@@ -1,5 +1,5 @@
 // A sleep that ends at its deadline or when `wake` is called, whichever comes first. An instance supports one sleep at
-// a time.
+// a time. A request follows each sleep, so those that a stall has held up do not end at once.
 
 import type { Clock, TimerEntry } from '../../base/clock.ts';
 
@@ -16,7 +16,7 @@ export class InterruptibleSleep {
   until(atMs: number): Promise<void> {
     return new Promise((resolve) => {
       this.#resolve = resolve;
-      if (atMs !== Number.POSITIVE_INFINITY) this.#entry = this.#clock.at(atMs, this.wake);
+      if (atMs !== Number.POSITIVE_INFINITY) this.#entry = this.#clock.at(atMs, this.wake, 'load');
     });
   }
 

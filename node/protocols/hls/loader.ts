@@ -29,9 +29,11 @@ export interface LoadResult {
   /** 0 if there was no response. */
   readonly status: number;
   readonly bytes: number;
-  /** Measured from sending the request. */
+  /** The time spent waiting for the target, until the first byte and in total. */
   readonly firstByteMs: number;
   readonly totalMs: number;
+  /** The most that the generator can have added to those times. */
+  readonly uncertaintyMs: number;
   readonly endMs: number;
   /** The final URL, after redirects. */
   readonly url: SplitUrl;

@@ -1,5 +1,6 @@
 // Metrics of HLS viewers: quality of experience, and the requests of their players. The series are resolved once per group.
 
+import { createDelaySeries, type DelaySeries } from '../../stats/metrics/generator-delay.ts';
 import type { MetricDeclaration, Recorder } from '../../stats/stats-types.ts';
 import type { SocketMetrics } from '../http/transport/sockets.ts';
 import type { HttpResponse } from '../http/types.ts';
@@ -9,7 +10,7 @@ export const hlsMetrics = [
     name: 'hls_first_frame',
     kind: 'trend',
     unit: 'ms',
-    help: "startup time: from a viewer's scheduled start to the first frame",
+    help: "startup time: from a viewer's scheduled start to the first frame, without generator delay",
     quality: 'startup',
   },
   {
@@ -52,7 +53,7 @@ export const hlsMetrics = [
     name: 'hls_req_duration',
     kind: 'trend',
     unit: 'ms',
-    help: 'time from the scheduled start of a request to the end of its response',
+    help: 'time that a request waited for the target until the end of its response, including connection setup and redirects',
     details: 'Requests named `playlist, held` are blocking reloads, to which the server responds only when there is new content.',
     tags: ['name'],
     requests: { by: 'name', failed: 'hls_req_failed' },
@@ -93,7 +94,7 @@ export const hlsMetrics = [
     name: 'hls_http_req_duration',
     kind: 'trend',
     unit: 'ms',
-    help: 'duration of the `before` and `after` requests, from the scheduled start to the end of the response',
+    help: 'time that a `before` or `after` request waited for the target until the end of its response',
     tags: ['name'],
     requests: { by: 'name' },
   },
@@ -108,6 +109,7 @@ type Rate = ReturnType<Recorder['rate']>;
 
 export interface HlsSeries {
   readonly firstFrame: Trend;
+  readonly firstFrameDelays: DelaySeries;
   readonly stalled: Rate;
   readonly stallDuration: Trend;
   readonly latency: Trend;
@@ -125,11 +127,12 @@ export interface HlsSeries {
 }
 
 export function createHlsSeries(recorder: Recorder): HlsSeries {
-  const requests = new Map<string, { readonly duration: Trend; readonly failed: Rate }>();
+  const requests = new Map<string, { readonly duration: Trend; readonly failed: Rate; readonly delays: DelaySeries }>();
   const errors = new Map<string, Counter>();
   const cacheHits = recorder.rate('hls_cache_hits');
   return {
     firstFrame: recorder.trend('hls_first_frame'),
+    firstFrameDelays: createDelaySeries(recorder),
     stalled: recorder.rate('hls_stalled'),
     stallDuration: recorder.trend('hls_stall_duration'),
     latency: recorder.trend('hls_latency'),
@@ -150,13 +153,20 @@ export function createHlsSeries(recorder: Recorder): HlsSeries {
     request(name, response, isOk) {
       let series = requests.get(name);
       if (series === undefined) {
-        series = { duration: recorder.trend('hls_req_duration', { name }), failed: recorder.rate('hls_req_failed', { name }) };
+        series = {
+          duration: recorder.trend('hls_req_duration', { name }),
+          failed: recorder.rate('hls_req_failed', { name }),
+          delays: createDelaySeries(recorder, name),
+        };
         requests.set(name, series);
       }
-      const { ended, endMs, dueMs, sentMs } = response;
+      const { ended, sentMs, latencyMs, generatorDelayMs, lookupMs, uncertaintyMs } = response;
       // A refused connection fails fast and would distort the latency. A connection that breaks after sending did cost
       // waiting time.
-      if (ended !== 'refused' && (ended !== 'failed' || !Number.isNaN(sentMs))) series.duration.record(endMs - dueMs);
+      if (ended !== 'refused' && (ended !== 'failed' || !Number.isNaN(sentMs))) {
+        series.duration.record(latencyMs);
+        series.delays.record(generatorDelayMs - lookupMs, uncertaintyMs);
+      }
       series.failed.add(!isOk);
       const isHit = isOk ? isCacheHit(response) : null;
       if (isHit !== null) cacheHits.add(isHit);

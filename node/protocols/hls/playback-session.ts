@@ -12,6 +12,7 @@ import { compileTemplate, type Template } from '../../plan/template.ts';
 import type { Expectation } from '../../stats/delivery-account.ts';
 import { UNANSWERED } from '../../stats/metrics/builtin-metrics.ts';
 import type { Recorder } from '../../stats/stats-types.ts';
+import { CriticalPath, type PathPoint } from '../clients/critical-path.ts';
 import type { PlayerStats } from '../clients/types.ts';
 import { type CookieJar, createCookieJar } from '../http/cookies.ts';
 import type { Credentials } from '../http/login.ts';
@@ -122,6 +123,8 @@ export interface PlaybackSessionInit {
   readonly login: Credentials;
   /** Cookies from the `before` requests, which may have logged the viewer in. */
   readonly cookies: CookieJar | null;
+  /** The generator's delay of those requests, which is not part of the time to join. */
+  readonly loginDelayMs?: number;
 }
 
 interface LiveFrame {
@@ -143,7 +146,9 @@ export class PlaybackSession {
   readonly #totals = { ...NOTHING_PLAYED };
   #streamKey = '';
   #wasLive = false;
+  /** The start of the startup time. Until the first frame of the session, a restart does not move it. */
   #dueMs = 0;
+  readonly #path: CriticalPath;
   #hasStarted = false;
   #hasFailed = false;
   /** The stall between a failed player and the first frame of a later one: its start, and the time up to which it has been counted. */
@@ -161,6 +166,7 @@ export class PlaybackSession {
     this.#slowLink = linkProfile?.down === undefined ? null : new ReadThrottle(clock, linkProfile.down);
     this.#delayMs = linkProfile?.delay ?? 0;
     this.#restartSleep = new InterruptibleSleep(clock);
+    this.#path = new CriticalPath(clock);
     this.#playback = expectPlayback(init.context);
     this.#verifier = group.createVerifier(init.context.fail);
   }
@@ -168,7 +174,7 @@ export class PlaybackSession {
   /** Plays until the stream ends or the viewer leaves. `onFirstFrame` is called when playback starts. */
   async run(dueMs: number, onFirstFrame: () => void): Promise<'over' | 'left'> {
     const { sessions, init } = this.#group;
-    this.#dueMs = dueMs;
+    this.#beginStartup(Math.min(dueMs, init.clock.nowMs()));
     sessions.add(this);
     const end = await this.#keepWatching(onFirstFrame);
     sessions.delete(this);
@@ -177,12 +183,24 @@ export class PlaybackSession {
     return end;
   }
 
+  #beginStartup(dueMs: number): void {
+    this.#dueMs = dueMs;
+    this.#path.restart(dueMs);
+  }
+
+  #recordStartup({ atMs, idealMs, earliestMs }: PathPoint): void {
+    const { firstFrame, firstFrameDelays } = this.#group.init.series;
+    firstFrame.record(idealMs - this.#dueMs);
+    firstFrameDelays.record(atMs - idealMs, idealMs - earliestMs);
+  }
+
   async #keepWatching(onFirstFrame: () => void): Promise<'over' | 'left'> {
     const { clock, options, series } = this.#group.init;
     const { context } = this.#init;
     let failures = 0;
     let isReload = false;
     for (let dueMs = this.#dueMs; context.leaving === null; dueMs = clock.nowMs()) {
+      if (this.#hasStarted) this.#beginStartup(dueMs);
       const end: PlayerEnd = isReload ? await this.#reload(dueMs, onFirstFrame) : await this.#watch(dueMs, onFirstFrame);
       isReload = end === 'failed';
       if (end === 'over') {
@@ -212,7 +230,7 @@ export class PlaybackSession {
     const { context, login } = this.#init;
     const isLoggedIn = (await login.perform(dueMs)) !== null;
     if (context.leaving !== null) return 'left';
-    return isLoggedIn ? this.#watch(dueMs, onFirstFrame) : 'failed';
+    return isLoggedIn ? this.#watch(this.#group.init.clock.nowMs(), onFirstFrame) : 'failed';
   }
 
   /** Records the time spent playing and stalled since the last call. */
@@ -322,6 +340,7 @@ export class PlaybackSession {
       throttle: this.#slowLink,
       network: context,
       delayMs: this.#delayMs,
+      path: this.#path,
       memory,
     };
     const openChannel = (): HttpLoader => {
@@ -342,7 +361,7 @@ export class PlaybackSession {
       audio: options.audio ?? null,
       subtitles: options.subtitles ?? null,
     };
-    const player = new HlsPlayer(config, streamUrl, this.#createSink(dueMs, onFirstFrame));
+    const player = new HlsPlayer(config, streamUrl, this.#createSink(onFirstFrame));
     this.#player = player;
     const seeking = options.seek === undefined ? null : this.#startSeeking(player);
     const end = await player.run(dueMs);
@@ -357,13 +376,14 @@ export class PlaybackSession {
     return end;
   }
 
-  #createSink(dueMs: number, onFirstFrame: () => void): PlayerSink {
+  #createSink(onFirstFrame: () => void): PlayerSink {
     const { init, liveUrls } = this.#group;
     const { series } = init;
     return {
       verifier: this.#verifier,
       firstFrame: (atMs) => {
-        series.firstFrame.record(atMs - (this.#hasStarted ? dueMs : this.#dueMs));
+        const point = this.#path.point();
+        this.#recordStartup(point);
         this.#endOutage(atMs);
         this.#hasStarted = true;
         this.#playback.set(true);
@@ -371,6 +391,7 @@ export class PlaybackSession {
         this.#wasLive ||= this.#player?.wasLive === true;
         if (this.#wasLive && liveUrls.size < LIVE_URLS_MAX) liveUrls.add(this.#streamKey);
         this.#init.context.session?.('up');
+        this.#init.context.joinedAt?.(point.idealMs - (this.#init.loginDelayMs ?? 0));
         onFirstFrame();
       },
       stalled: (forMs) => this.#recordStall(forMs),
@@ -388,10 +409,10 @@ export class PlaybackSession {
 
   /** If playback never started, the whole wait is recorded as the startup time. */
   #reportIfNeverStarted(): void {
-    const { clock, series } = this.#group.init;
-    const waitedMs = clock.nowMs() - this.#dueMs;
-    if (this.#hasStarted || waitedMs < FIRST_FRAME_GRACE_MS) return;
-    series.firstFrame.record(waitedMs);
+    const point = this.#path.point();
+    const waitedMs = point.idealMs - this.#dueMs;
+    if (this.#hasStarted || point.earliestMs - this.#dueMs < FIRST_FRAME_GRACE_MS) return;
+    this.#recordStartup(point);
     if (!this.#hasFailed) this.#reportError(UNANSWERED, `playback had not started after ${Math.round(waitedMs)} ms, when the viewer left`);
   }
 
@@ -401,7 +422,7 @@ export class PlaybackSession {
     const state = { isOver: false };
     const loop = async (): Promise<void> => {
       while (options.seek !== undefined) {
-        const outcome = await clock.until(clock.nowMs() + Math.max(100, drawThinkMs(options.seek, rng.float)), signal);
+        const outcome = await clock.until(clock.nowMs() + Math.max(100, drawThinkMs(options.seek, rng.float)), signal, 'load');
         if (outcome === 'aborted' || state.isOver) return;
         player.seek(rng.float());
       }

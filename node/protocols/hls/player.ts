@@ -244,11 +244,11 @@ export class HlsPlayer {
       choose: (_, fragmentS) => (this.#hasChoice ? chooseQuality(this.#config.quality, this.#abrInput(fragmentS)) : 0),
       ready: (track, untilS, isAll) => this.#onBuffered(track, { untilS, isAll }),
       skipped: (fragment, url) => this.#onGap(fragment, url),
-      updated: (track, update, url) => {
+      updated: (track, update, loaded) => {
         this.#onPlaylistLoaded?.();
         this.#onPlaylistLoaded = null;
         this.#liveEdge.update(track.timeline as RenditionTimeline, update);
-        this.#checkPlaylist(track, update, url);
+        this.#checkPlaylist(track, update, loaded);
       },
       initSegmentLoaded: (section) => this.#sink.verifier?.readInitSegment(section.content()),
       loaded: (fragment, index, loaded) => this.#onFragmentLoaded(fragment, index, loaded),
@@ -277,7 +277,7 @@ export class HlsPlayer {
       choose: (_, fragmentS) => uris.indexOf(uris[playingIndex(fragmentS)] ?? ''),
       ready: (track, untilS, isAll) => (isRequired ? this.#onBuffered(track, { untilS, isAll }) : undefined),
       skipped: (fragment, url) => (isRequired ? this.#onGap(fragment, url) : undefined),
-      updated: (track, update, url) => (isRequired ? this.#checkPlaylist(track, update, url) : undefined),
+      updated: (track, update, loaded) => (isRequired ? this.#checkPlaylist(track, update, loaded) : undefined),
       initSegmentLoaded: () => {},
       loaded: () => {},
       canSwitchDown: () => false,
@@ -335,9 +335,9 @@ export class HlsPlayer {
     this.#gapEndS = startS + durationS;
   }
 
-  #checkPlaylist(track: HlsTrack, update: PlaylistUpdate, url: SplitUrl): void {
+  #checkPlaylist(track: HlsTrack, update: PlaylistUpdate, { url, endMs, uncertaintyMs }: LoadResult): void {
     const { advancedMs, playlist, isOver } = track.timeline as RenditionTimeline;
-    const sinceAdvanceMs = this.#config.clock.nowMs() - advancedMs;
+    const sinceAdvanceMs = endMs - uncertaintyMs - advancedMs;
     if (update === 'stale' && !isOver && sinceAdvanceMs > 1000 * STALE_TARGET_DURATIONS * playlist.targetS) this.#sink.stale();
     const reportError = (cause: string, detail: string): void => this.#sink.onError(cause, `${redactedUrl(url)}: ${detail}`);
     const isStale = sinceAdvanceMs > 1000 * LAG_TARGETS * playlist.targetS;
@@ -378,10 +378,10 @@ export class HlsPlayer {
 
   #onFragmentLoaded(fragment: HlsFragment, index: number, loaded: LoadResult): void {
     const { durationS, isPreloadHint } = fragment;
-    const { bytes, firstByteMs, totalMs } = loaded;
+    const { bytes, firstByteMs, totalMs, uncertaintyMs } = loaded;
     // The wait for a preload hint to become available is not a measure of bandwidth.
     const heldMs = isPreloadHint ? firstByteMs : 0;
-    if (this.#hasChoice) this.#bandwidth.add(bytes, firstByteMs - heldMs, totalMs - heldMs);
+    if (this.#hasChoice) this.#bandwidth.add(bytes, firstByteMs - heldMs, totalMs - heldMs, uncertaintyMs);
     const { variants } = this.#renditions;
     // A change to a redundant variant with the same bit rate is not a quality switch.
     if (this.#lastIndex !== null && variants[this.#lastIndex]?.bps !== variants[index]?.bps) this.#sink.switched(index > this.#lastIndex);

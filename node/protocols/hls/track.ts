@@ -3,7 +3,7 @@
 // player (player.ts) selects the rendition and combines the tracks.
 
 import { exponentialBackoffMs } from '../../base/backoff.ts';
-import { type Clock, startAfterTimerMs } from '../../base/clock.ts';
+import { type Clock, stalledMs } from '../../base/clock.ts';
 import type { SplitUrl } from '../http/types.ts';
 import type { ExpectedContent } from './codec/content-check.ts';
 import { InterruptibleSleep } from './interruptible-sleep.ts';
@@ -40,7 +40,7 @@ export interface TrackOwner {
   readonly ready: (track: HlsTrack, untilS: number, isAll: boolean) => void;
   /** The fragment has no media: it is marked as a gap, or it could not be loaded. */
   readonly skipped: (fragment: HlsFragment, url: SplitUrl) => void;
-  readonly updated: (track: HlsTrack, update: PlaylistUpdate, url: SplitUrl) => void;
+  readonly updated: (track: HlsTrack, update: PlaylistUpdate, loaded: LoadResult) => void;
   /** An initialization section was loaded. */
   readonly initSegmentLoaded: (loaded: LoadResult) => void;
   readonly loaded: (fragment: HlsFragment, index: number, loaded: LoadResult) => void;
@@ -106,6 +106,8 @@ export class HlsTrack {
   #reloadMs = Number.NEGATIVE_INFINITY;
   #failedAttempts = 0;
   #retryMs = Number.NEGATIVE_INFINITY;
+  /** How late the timer before the next media request has fired. */
+  #lateMs = 0;
   /** Preload hints are used until a request for one fails. */
   #usesPreloadHints = true;
   /** The loaded key and initialization section: their URIs as written in this rendition, and as resolved. */
@@ -172,7 +174,7 @@ export class HlsTrack {
       const dueMs = isReload && !hasChanged ? this.#reloadMs : clock.nowMs();
       // Retry without delivery directives, because they may have caused the failure.
       const directives = isReload ? (this.timeline?.directives(update, this.#config.isLowLatency) ?? '') : '';
-      const loaded = await this.#loadPlaylist(index, startAfterTimerMs(dueMs, clock.nowMs()), directives);
+      const loaded = await this.#loadPlaylist(index, dueMs, directives);
       if (this.#isStopped) return;
       if (loaded.ended === 'cut') continue;
       const playlist = loaded.ended === 'ok' ? this.#read(loaded, directives) : null;
@@ -261,7 +263,7 @@ export class HlsTrack {
       : update === 'delta-gap' || isHeld
         ? loaded.endMs
         : Math.max(loaded.endMs, timeline.reloadMs(requestedMs, update));
-    this.#owner.updated(this, update, loaded.url);
+    this.#owner.updated(this, update, loaded);
     return update;
   }
 
@@ -284,7 +286,9 @@ export class HlsTrack {
       }
       const waitMs = Math.max(1000 * (owner.aheadS(this.#nextS) - owner.bufferS(this.index)), this.#retryMs - clock.nowMs());
       if (waitMs > 0) {
-        await this.#loadSleep.until(clock.nowMs() + Math.max(10, waitMs));
+        const wakeMs = clock.nowMs() + Math.max(10, waitMs);
+        await this.#loadSleep.until(wakeMs);
+        this.#lateMs = Math.max(0, clock.nowMs() - wakeMs);
         continue;
       }
       if (this.#chosenS !== this.#nextS) {
@@ -377,7 +381,8 @@ export class HlsTrack {
       if (!this.#tryFailover(index)) this.#giveUp('playlist-malformed', `${name}: not an http(s) URL: ${withoutQuery(uri)}`);
       return null;
     }
-    const dueMs = clock.nowMs();
+    const dueMs = clock.nowMs() - this.#lateMs;
+    this.#lateMs = 0;
     const pending = this.#mediaLoader.get({
       name,
       url: withQuery(url, query),
@@ -388,7 +393,7 @@ export class HlsTrack {
       timeoutMs: name === 'key' ? timeoutMs : timeoutMs * SEGMENT_TIMEOUT_FACTOR,
       firstByteMsMax: timeoutMs * FIRST_BYTE_TIMEOUT_FACTOR,
     });
-    const watch = fragment === null || !this.#owner.canSwitchDown(index) ? null : this.#watchProgress(fragment, index, dueMs);
+    const watch = fragment === null || !this.#owner.canSwitchDown(index) ? null : this.#watchProgress(fragment, index);
     const loaded = await pending;
     watch?.stop();
     if (this.#isStopped || loaded.ended === 'cut') {
@@ -416,13 +421,18 @@ export class HlsTrack {
   }
 
   /** Checks the progress of a download periodically, starting at half of the fragment's duration. */
-  #watchProgress(fragment: HlsFragment, index: number, fromMs: number): { readonly stop: () => void } {
+  #watchProgress(fragment: HlsFragment, index: number): { readonly stop: () => void } {
     const { clock } = this.#config;
+    const fromMs = clock.nowMs();
+    const stalledBeforeMs = stalledMs(clock);
+    const firstCheckMs = fromMs + fragment.durationS * 500;
     const checkProgress = (): void => {
-      if (this.#owner.isTooSlow(fragment, index, clock.nowMs() - fromMs)) this.#mediaLoader.abort();
+      // A download makes no progress while the worker is stalled.
+      const unstalledMs = clock.nowMs() - (stalledMs(clock) - stalledBeforeMs);
+      if (unstalledMs >= firstCheckMs && this.#owner.isTooSlow(fragment, index, unstalledMs - fromMs)) this.#mediaLoader.abort();
       else entry = clock.at(clock.nowMs() + PROGRESS_CHECK_MS, checkProgress);
     };
-    let entry = clock.at(fromMs + fragment.durationS * 500, checkProgress);
+    let entry = clock.at(firstCheckMs, checkProgress);
     return { stop: () => clock.cancel(entry) };
   }
 }

@@ -15,6 +15,7 @@ import type { HttpRequest } from '../../../node/protocols/http/types.ts';
 import type { StreamPolicies } from '../../../node/stats/delivery-account.ts';
 import { ManualClock } from '../manual-clock.ts';
 import { createSessionAccount } from '../session-account.ts';
+import type { StallingClock } from './stalling-clock.ts';
 
 interface OriginResponse {
   readonly status?: number;
@@ -32,8 +33,13 @@ const START_DATE_MS = 212_000;
 const optionsSchema = z.strictObject(streamFields);
 export type MockViewerOptions = Partial<z.input<typeof optionsSchema>>;
 
-export async function watch(origin: MockHlsOrigin, seconds: number, overrides: MockViewerOptions = {}, policies: StreamPolicies = {}) {
-  const clock = new ManualClock(0);
+export async function watch(
+  origin: MockHlsOrigin,
+  seconds: number,
+  overrides: MockViewerOptions = {},
+  policies: StreamPolicies = {},
+  clock: ManualClock | StallingClock = new ManualClock(0),
+) {
   const requests: (HttpRequest & { readonly atS: number })[] = [];
   const failures: string[] = [];
   /** Recorded values by metric. For a rate, the values are the matching counts. */
@@ -64,10 +70,12 @@ export async function watch(origin: MockHlsOrigin, seconds: number, overrides: M
       typeof result === 'string' ? { body: result } : typeof result === 'number' ? { status: result, body: '' } : result;
     const { status = 200, body = MEDIA, headers = {}, afterMs = 10 } = response;
     exchange.sent({ abort: () => {} });
-    clock.at(clock.nowMs() + afterMs, () => {
-      exchange.begin(status, () => headers);
+    const arrivalMs = clock.nowMs() + afterMs;
+    clock.at(arrivalMs, () => {
+      exchange.begin(status, () => headers, arrivalMs);
       exchange.take(typeof body === 'string' ? Buffer.from(body) : body);
-      exchange.end();
+      // The rest of a large body arrives only once its beginning has been read.
+      exchange.end(body === MEDIA ? clock.nowMs() : arrivalMs, true);
     });
   };
   vi.spyOn(viewerGroup.transport.connections, 'dispatcherOf').mockReturnValue({ dispatch });
@@ -87,6 +95,7 @@ export async function watch(origin: MockHlsOrigin, seconds: number, overrides: M
     values: {},
     expect: account.expect,
     streamPolicy: (stream: string) => policies[stream],
+    joinedAt: series('joined').record,
     rng: createRng(1),
     fail,
     reportGeneratorError: fail,
@@ -114,6 +123,7 @@ export async function watch(origin: MockHlsOrigin, seconds: number, overrides: M
     asked: requests,
     isDegraded: context.reportDegraded.mock.calls.length > 0,
     failures,
+    values,
     causes: [...new Set(failures.map((failure) => failure.split(':')[0]))],
     paths: (pattern: RegExp) => requests.map(({ path }) => path).filter((path) => pattern.test(path)),
     secondsOf: (metric: string) => (values[metric] ?? []).map((ms) => Math.round(ms / 1000)),

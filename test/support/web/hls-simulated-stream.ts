@@ -56,7 +56,7 @@ export class SimulatedHlsStream {
             this.#clock.cancel(entry);
             const endMs = this.#clock.nowMs();
             const received = ended === 'cut' ? bytesReceivedAt(endMs, bytes) : bytes;
-            const times = { firstByteMs: this.link.firstByteMs + heldMs, totalMs: endMs - startedMs, endMs };
+            const times = { firstByteMs: this.link.firstByteMs + heldMs, totalMs: endMs - startedMs, uncertaintyMs: 0, endMs };
             const content = (): Uint8Array => new Uint8Array();
             resolve({ ended, status, bytes: received, ...times, url: request.url, ageS: 0, text, content });
           };

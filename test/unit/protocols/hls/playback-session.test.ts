@@ -3,6 +3,7 @@
 import { gzipSync } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
 import { MEDIA, type MockHlsOrigin, playlist, watch } from '../../../support/web/hls-origin.ts';
+import { StallingClock } from '../../../support/web/stalling-clock.ts';
 
 const times = (count: number, each: (index: number) => string): string => Array.from({ length: count }, (_, index) => each(index)).join('');
 const nameOf = (path: string): string | undefined => /(\w+)\.m3u8/.exec(path)?.[1];
@@ -25,6 +26,32 @@ const variant = (name: string, bps: number, attributes = ''): string => `~STREAM
 const audioTrack = (name: string): string => `~MEDIA:TYPE=AUDIO,GROUP-ID="${name}",NAME="Director's",URI="${name}.m3u8"|`;
 const TWO_VARIANTS = variant('lo', 1e5) + variant('hi', 1e6);
 const WITH_AUDIO = audioTrack('a') + variant('v', 1e5, ',AUDIO="a"');
+
+describe('a stalled generator', () => {
+  function stallingAt(atMs: number, forMs: number): StallingClock {
+    const clock = new StallingClock();
+    clock.at(atMs, () => clock.stall(forMs));
+    return clock;
+  }
+
+  it('adds nothing to the requests or the startup time of parallel tracks, whereas a slow network does', async () => {
+    const networks = [{ percentage: '100%', delay: '20ms' }];
+    const { values } = await watch(withMultivariant(WITH_AUDIO), 1, { networks }, {}, stallingAt(55, 150));
+    expect(new Set(values.hls_req_duration)).toEqual(new Set([30]));
+    // The three playlists and the audio segment load in sequence.
+    expect(values).toMatchObject({ hls_first_frame: [120], joined: [120], ep_generator_delay: expect.arrayContaining([145]) });
+  });
+
+  it('makes a large segment uncertain, and does not lower the quality', async () => {
+    const origin = withMultivariant(variant('hi', 1e6) + variant('lo', 1e5));
+    const { values, paths } = await watch(origin, 3, {}, {}, stallingAt(35, 1800));
+    expect([Math.max(...(values.hls_req_duration ?? [])), values.ep_latency_uncertainty, paths(/lo/)]).toEqual([1805, [1800], []]);
+  });
+
+  it('does not take a playlist that it reads late for a stale one', async () => {
+    expect((await watch(live, 2, {}, {}, stallingAt(5, 9000))).causes).toEqual([]);
+  });
+});
 
 describe('an origin that fails', () => {
   it.each([
