@@ -368,7 +368,7 @@ describe.skipIf(systemCalls.isMissing)(systemCalls.title('the Linux back end'), 
   });
 
   it.each([0, Number.POSITIVE_INFINITY])('reads up to 8 MiB in one turn, as Node does: %d discardable', async (discardable) => {
-    withCalls({ recv: (_fd, _bytes, length) => length });
+    vi.spyOn(LinuxSockets.prototype, 'receive').mockImplementation((_fd, length) => length);
     const port = await listen(createServer((peer) => peer.write('x')));
     const { promise: firstTurnBytes, resolve } = Promise.withResolvers<number>();
     let bytes = 0;
@@ -393,7 +393,7 @@ describe.skipIf(systemCalls.isMissing)(systemCalls.title('the Linux back end'), 
     expect(close).toHaveBeenCalledWith(epollCreate.mock.results[0]?.value);
   });
 
-  it.each([false, true])('reports that it has no descriptor for its loop, and recovers (timestamped: %s)', async (yieldsToTimers) => {
+  it.each([false, true])('reports that it has no descriptor for its loop, and recovers (yields to timers: %s)', async (yieldsToTimers) => {
     const epollCreate = vi.fn(linuxCalls()?.epollCreate).mockReturnValueOnce(-1);
     withCalls({ epollCreate });
     const init = { host: HOST, port: await listen(createServer((peer) => peer.end('hello'))), yieldsToTimers };
@@ -410,10 +410,11 @@ it.skipIf(linux.isMissing)(
     const sockets = new LinuxSockets(calls);
     const timestamps = createKernelTimestamps(calls, monotonicNowMs);
     const port = await listen(createServer((peer) => peer.on('error', () => {}).end('hello')));
-    const read = async (yieldsToTimers: boolean) => {
-      const fd = sockets.connect({ host: HOST, port, yieldsToTimers } as TcpInit) as number;
+    const read = async (isTimestamped: boolean) => {
+      const opener = isTimestamped ? sockets : new LinuxSockets({ ...calls, setsockopt: () => 0 });
+      const fd = opener.connect({ host: HOST, port } as TcpInit) as number;
       onTestFinished(() => void calls.close(fd));
-      await until('the bytes have arrived', () => sockets.receive(fd, 100) > 0);
+      await until('the bytes have arrived', () => sockets.receive(fd, 100, 0) > 0);
       const readMs = monotonicNowMs();
       timestamps.begin();
       return sockets.receivedAtMs(timestamps) - readMs;

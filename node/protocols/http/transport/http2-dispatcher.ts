@@ -64,15 +64,15 @@ export class Http2Dispatcher implements RequestDispatcher {
     const connection = this.#findAvailableConnection();
     if (connection !== undefined) return connection.send(queued);
     this.#queue.push(queued);
-    this.#maybeConnect();
+    this.#maybeConnect(queued);
     if (this.#connecting.size > 0) queued.exchange.route = this.#latestRoute;
   }
 
   /** With keep-alive, opens one connection at a time, because the first reveals the stream limit and whether the server supports HTTP/2. */
-  #maybeConnect(): void {
+  #maybeConnect(initiator?: QueuedRequest): void {
     const neededCount = this.#path.keepAlive ? 1 : this.#queue.length;
     const hasRoom = this.#requiresHttp1 || this.#connections.size + this.#connecting.size < this.#connectionsMax;
-    if (this.#connecting.size < neededCount && hasRoom && !this.#isDestroyed) this.#connect();
+    if (this.#connecting.size < neededCount && hasRoom && !this.#isDestroyed) this.#connect(initiator);
   }
 
   destroy(): void {
@@ -83,11 +83,11 @@ export class Http2Dispatcher implements RequestDispatcher {
     for (const connection of this.#connections) connection.destroy();
   }
 
-  #connect(): void {
+  #connect(initiator: QueuedRequest | undefined): void {
     const hasPriorKnowledge = this.#path.link.http2 === 'prior-knowledge';
     const protocols = hasPriorKnowledge ? ['h2'] : this.#requiresHttp1 ? ['http/1.1'] : ['h2', 'http/1.1'];
     const socket: HttpSocket = new HttpSocket(this.#path, protocols, this.#resumption, {
-      onOpen: (protocol) => this.#onOpen(socket, hasPriorKnowledge || protocol === 'h2'),
+      onOpen: (protocol) => this.#onOpen(socket, hasPriorKnowledge || protocol === 'h2', initiator),
       onBytes() {},
       onEnd: (error) => this.#onConnectFailed(socket, error as Error),
     });
@@ -105,13 +105,13 @@ export class Http2Dispatcher implements RequestDispatcher {
     this.#drainQueue();
   }
 
-  #onOpen(socket: HttpSocket, isHttp2: boolean): void {
+  #onOpen(socket: HttpSocket, isHttp2: boolean, initiator: QueuedRequest | undefined): void {
     this.#connecting.delete(socket);
     if (this.#http1Fallback !== null) return socket.destroy();
     const servesOne = isHttp2 && !this.#path.keepAlive;
-    for (const { exchange } of this.#queue) {
-      socket.endWaitOf(exchange, true);
-      if (servesOne && !exchange.isAbandoned) break;
+    for (const queued of this.#queue) {
+      socket.endWaitOf(queued.exchange, queued === initiator);
+      if (servesOne && !queued.exchange.isAbandoned) break;
     }
     const connection = isHttp2 ? this.#addConnection(socket) : null;
     if (connection === null) {

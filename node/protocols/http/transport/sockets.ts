@@ -127,12 +127,12 @@ export class HttpSocket implements StreamListener, DialObserver {
     this.stream.destroy();
   }
 
-  /** Call this in `onOpen` for each request that has waited for the connection. A queued one may have waited for others before. */
-  endWaitOf(request: RequestTiming, isQueued = false): void {
+  /** Call this in `onOpen` for each request that has waited for the connection. `isOwn`: it was opened for this request, at once. */
+  endWaitOf(request: RequestTiming, isOwn = true): void {
     const { waitedMs, isExact } = this.stream.timing;
+    const earlierMs = isOwn ? 0 : Math.max(0, this.#startedMs - request.waitingSinceMs);
     request.lookupMs = Math.max(request.lookupMs, this.#lookupWaitMs(request.dispatchedMs));
-    const earlierMs = isQueued ? Math.max(0, this.#startedMs - request.waitingSinceMs) : 0;
-    request.endWait(earlierMs + waitedMs, isExact && !isQueued);
+    request.endWait(earlierMs + waitedMs, isExact && isOwn);
   }
 
   /** Returns how much of the time since `sinceMs` the connection has waited for its name lookup. */

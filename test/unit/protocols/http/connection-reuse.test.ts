@@ -9,6 +9,7 @@ import { Http1Pool } from '../../../../node/protocols/http/transport/http1-pool.
 import { HttpSockets, isForwarded } from '../../../../node/protocols/http/transport/sockets.ts';
 import { createHttpTransport } from '../../../../node/protocols/http/transport/transport.ts';
 import type { HttpRequest } from '../../../../node/protocols/http/types.ts';
+import { StreamTiming } from '../../../../node/protocols/tcp/stream-timing.ts';
 import { ManualClock } from '../../../support/manual-clock.ts';
 
 const ORIGIN = 'http://shop.test';
@@ -23,9 +24,9 @@ function connect({ isPool = false, isPersistent = true, origin = ORIGIN, proxy =
   const sockets = new HttpSockets({ clock, link, metrics: null, connectTimeoutMs: 1000 });
   const path = { origin, sockets, link, throttle: null, keepAlive: true };
   const written: string[] = [];
-  const stream = { isConnected: true, isWritable: true, whenDrained: (callback: () => void) => callback() };
+  const stream = { isConnected: true, isWritable: true, timing: new StreamTiming(0), whenDrained: (callback: () => void) => callback() };
   const write = (data: unknown) => written.push(String(data));
-  const socket = { owner: {} as Http1Client, stream, isPersistent, connectMs: 20, write, lookupWaitMs: () => 0, destroy() {} };
+  const socket = { owner: {} as Http1Client, stream, isPersistent, connectMs: 20, write, destroy() {} };
   const dispatcher = isPool ? new Http1Pool(path, 1) : new Http1Client(path);
   dispatcher.adoptSocket(socket as never);
   const send = (changes: Partial<HttpRequest> = {}): HttpExchange => {

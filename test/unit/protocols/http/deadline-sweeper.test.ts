@@ -7,7 +7,7 @@ afterEach(() => vi.useRealTimers());
 
 it('times out every overdue exchange in one sweep, whichever others have ended before', () => {
   vi.useFakeTimers({ now: 0 });
-  const clock = { nowMs: () => vi.getMockedSystemTime()?.getTime() } as Clock;
+  const clock = { nowMs: () => vi.getMockedSystemTime()?.getTime(), at: (_, callback) => callback() } as Clock;
   const sweeper = createDeadlineSweeper(clock);
   const request = { origin: 'http://target', path: '/', method: 'GET', headers: [], body: undefined };
   const exchanges = [10, 10, 10, 1000, 10, 10].map((deadlineMs) => {
@@ -32,7 +32,7 @@ it('times out every overdue exchange in one sweep, whichever others have ended b
 
 it('stops its timer during a long pause, and still times out the next exchange', () => {
   vi.useFakeTimers({ now: 0 });
-  const clock = { nowMs: () => vi.getMockedSystemTime()?.getTime() } as Clock;
+  const clock = { nowMs: () => vi.getMockedSystemTime()?.getTime(), at: (_, callback) => callback() } as Clock;
   const sweeper = createDeadlineSweeper(clock);
   const request = { origin: 'http://target', path: '/', method: 'GET', headers: [], body: undefined };
   for (const nowMs of [0, 5000]) {
@@ -63,7 +63,7 @@ it.each([
   'ends an exchange once, as $ended, if $when',
   ({ leaveByMs = Number.POSITIVE_INFINITY, isStreaming = false, action, ended }) => {
     vi.useFakeTimers({ now: 0 });
-    const clock = { nowMs: () => vi.getMockedSystemTime()?.getTime() } as Clock;
+    const clock = { nowMs: () => vi.getMockedSystemTime()?.getTime(), at: (_, callback) => callback() } as Clock;
     const sweeper = createDeadlineSweeper(clock);
     const outcomes: string[] = [];
     const exchange = new HttpExchange(clock, { onExchangeEnd: (each) => outcomes.push(each.ended), isStreaming: () => isStreaming });

@@ -11,7 +11,7 @@ it('frees only the clients that are connecting for an abandoned request', () => 
   const sockets = { init: { clock }, countQueued() {} } as never;
   const pool = new Http1Pool({ origin: 'http://a', sockets, link: { proxy: null } as never, keepAlive: true, throttle: null }, 2);
   onTestFinished(() => pool.destroy());
-  const exchanges = [{ isAbandoned: false }, { isAbandoned: false }, { isAbandoned: false }, { isAbandoned: false }];
+  const exchanges = Array.from({ length: 4 }, () => ({ isAbandoned: false, endWait() {} }));
   for (const exchange of exchanges) pool.dispatch({ method: 'GET', path: '/', headers: [] } as never, exchange as never);
   Object.assign(exchanges[0] ?? {}, { isAbandoned: true });
   expect(dial).toHaveBeenCalledTimes(2);

@@ -119,12 +119,6 @@ describe('an exchange', () => {
     expect([onExchangeEnd.mock.calls.length, abort.mock.calls.length]).toEqual([1, 1]);
   });
 
-  it('leaves each name lookup out of its latency once', () => {
-    const { exchange } = start();
-    for (const totalMs of [30, 50, 40]) exchange.excludeLookup(totalMs);
-    expect(exchange.latencyStartMs).toBe(50);
-  });
-
   it('copies the bytes that it keeps', () => {
     const { exchange } = start();
     const readBuffer = Buffer.alloc(1);

@@ -45,7 +45,11 @@ function createUser(source: object, replies: readonly Reply[], group: object = {
     const { status = 200, headers = {}, body = '', endMs = 100, error, isSilent } = replies[sent.length] ?? replies.at(-1)!;
     const atMs = clock.nowMs();
     sent.push({ ...request, atMs });
-    if (error !== 'ECONNREFUSED') clock.at(atMs + 10, () => exchange.sent({ abort() {} }));
+    if (error !== 'ECONNREFUSED')
+      clock.at(atMs + 10, () => {
+        exchange.endWait(10, true);
+        exchange.sent({ abort() {} });
+      });
     if (isSilent) return;
     if (error !== 'ECONNREFUSED') clock.at(atMs + 30, () => exchange.begin(status, () => headers));
     clock.at(atMs + endMs, () => {
@@ -75,7 +79,7 @@ function createUser(source: object, replies: readonly Reply[], group: object = {
   };
   const expectation = { begin() {}, set() {}, suspend() {}, awaitFirst() {}, attempt: (isOk: boolean) => deliveries.push(isOk) };
   const session = new HttpSession(transport as never, context as never, createCookieJar(), expectation);
-  const start = (dueMs = clock.nowMs()) => session.perform(compiled!, dueMs);
+  const start = (dueMs = clock.nowMs()) => session.perform(compiled!, dueMs, clock.nowMs() - dueMs);
   const perform = async (dueMs?: number) => (await Promise.all([start(dueMs), clock.advance(100_000)]))[0];
   const headerOfEach = (name: string) => sent.map(({ headers }) => headers.find((_, index) => headers[index - 1] === name));
   return { clock, session, sent, samples, errors, deliveries, leave, start, perform, headerOfEach };
@@ -156,7 +160,7 @@ describe('retries', () => {
   });
 });
 
-describe('the metrics of a request that starts 500 ms late', () => {
+describe('the metrics of a request with a backlog of 500 ms', () => {
   it.each<[string, Reply[], Record<string, unknown>]>([
     ['a response', [{}], { 'duration:200': [600], blocked: [10], waiting: [20], service: [90] }],
     ['a redirect', [redirect('/a'), {}], { duration: [700], service: [90, 90] }],
@@ -180,7 +184,7 @@ describe('a request without a response', () => {
     [2001, 'left unanswered', true, 2],
     [9499, 'left unanswered', true, 2],
     [9500, 'no-answer timeout', true, 2],
-  ])('that started 500 ms late, and whose user leaves after %i ms, ends as "%s"', async (waitedMs, expected, hasFailed, durations) => {
+  ])('that had a backlog of 500 ms, and whose user leaves after %i ms, ends as "%s"', async (waitedMs, expected, hasFailed, durations) => {
     const user = createUser({ timeout: '10s' }, [{ endMs: 1000 }, { isSilent: true }]);
     await user.perform();
     const outcome = user.start(user.clock.nowMs() - 500);

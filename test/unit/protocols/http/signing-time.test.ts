@@ -7,9 +7,9 @@ import type { HttpExchange } from '../../../../node/protocols/http/exchange.ts';
 import { HttpSession } from '../../../../node/protocols/http/http-session.ts';
 import type { HttpResponse } from '../../../../node/protocols/http/types.ts';
 
-it('counts the lateness of a request and its response time, but not its signing', async () => {
-  const [lateMs, signingMs, responseMs] = [3, 40, 5];
-  let nowMs = lateMs;
+it('counts the backlog of a request and its response time, but not its signing', async () => {
+  const [backlogMs, signingMs, responseMs] = [3, 40, 5];
+  let nowMs = backlogMs;
   const durations: number[] = [];
   const dispatch = (_: unknown, exchange: HttpExchange): void => {
     nowMs += responseMs;
@@ -33,6 +33,6 @@ it('counts the lateness of a request and its response time, but not its signing'
     { method: 'GET', expect: [], timeoutMs: 1000, metricsOf } as never,
   );
   const context = { values: { [VALUE_SOURCE]: { named } }, rng: {}, fail: () => {} };
-  await new HttpSession(transport as never, context as never, null).perform(compiled, 0);
-  expect(durations).toEqual([lateMs + responseMs]);
+  await new HttpSession(transport as never, context as never, null).perform(compiled, 0, backlogMs);
+  expect(durations).toEqual([backlogMs + responseMs]);
 });

@@ -26,7 +26,7 @@ function openStream(settings: Partial<StreamSettings> = {}) {
     onExchangeEnd: (ended) => void outcomes.push(ended.error === null ? ended.ended : requestErrorOf('chat', ended).cause),
   });
   const request = { origin: 'http://host', path: '/', method: 'GET', headers: [], body: undefined };
-  const options = { nowMs, dueMs: 0, deadlineMs: 30_000, redirects: 0, body: 'count', memory: null, reader } as const;
+  const options = { nowMs, dueMs: 0, backlogMs: nowMs, deadlineMs: 30_000, redirects: 0, body: 'count', memory: null, reader } as const;
   exchange.start({ dispatch: () => exchange.sent({ abort() {} }) }, request, [], options);
   exchange.begin(200, () => ({ 'content-type': 'text/event-stream' }), 150);
   const at = (atMs: number, text = ''): void => {
@@ -37,7 +37,7 @@ function openStream(settings: Partial<StreamSettings> = {}) {
   return { reader, exchange, samples, outcomes, at };
 }
 
-it('times the first event from the scheduled start, and then the gaps and the rate', () => {
+it('times the first event with its backlog, and then the gaps and the rate', () => {
   const { exchange, samples, outcomes, at } = openStream();
   at(200, ': hello\n\ndata: a');
   at(400, '\n\n');

@@ -11,6 +11,7 @@ import { dial } from '../../../../node/protocols/tcp/dial.ts';
 import type { DialInit, TcpInit } from '../../../../node/protocols/tcp/dial-init.ts';
 import { LinuxSockets } from '../../../../node/protocols/tcp/linux-sockets.ts';
 import type { StreamListener } from '../../../../node/protocols/tcp/stream.ts';
+import { StreamTiming } from '../../../../node/protocols/tcp/stream-timing.ts';
 import { TunnelLayer } from '../../../../node/protocols/tcp/tunnel-layer.ts';
 import { ManualClock } from '../../../support/manual-clock.ts';
 
@@ -32,12 +33,21 @@ describe('a name with two servers', () => {
     const events: unknown[] = [];
     const backEnd = (init: TcpInit) => {
       attempts.push(init);
-      return { destroy() {} } as never;
+      return { destroy() {}, timing: new StreamTiming(clock.nowMs()) } as never;
     };
     const init = { host: 'shop', port: 80, clock, user: { serverAddresses }, from: { host: '127.0.0.1', port: 5060 }, ...changes };
     const connect = () => new AddressLayer(backEnd, init, listenerOf(events));
     return { clock, connect, serverAddresses, events, hosts: () => attempts.map(({ host }) => host) };
   }
+
+  it('counts a failed attempt as a wait for the target', async () => {
+    const { clock, connect } = await createUser();
+    const stream = connect();
+    await clock.advance(40);
+    stream.onEnd(errorOf('ECONNREFUSED'));
+    stream.onOpen();
+    expect(stream.timing.waitedMs).toBe(40);
+  });
 
   it('keeps a user on its server, even if that has failed for another user', async () => {
     const { clock, connect, hosts } = await createUser();

@@ -1,0 +1,78 @@
+// Tests what the worker's timers do after a stall: they spread the backlog, hold timeouts back, and bound late reads.
+
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { lateReadMs, stalledMs } from '../../../../node/base/clock.ts';
+import { createTimers } from '../../../../node/runtime/worker/timers.ts';
+
+function createWorker() {
+  vi.useFakeTimers({ now: 0 });
+  onTestFinished(() => void vi.useRealTimers());
+  const nowMs = () => Number(vi.getMockedSystemTime());
+  const latenessMs: number[] = [];
+  const timers = createTimers({ nowMs, onFired: (ms) => latenessMs.push(ms), onError: () => expect.unreachable(), monitorsStalls: true });
+  const stall = (ms: number) => vi.setSystemTime(nowMs() + ms);
+  return { timers, nowMs, stall, latenessMs };
+}
+
+it.each([
+  ['load', 100, [110, 130, 150, 170, 190, 210, 250]],
+  ['load', 5, [15, 50, 90, 130, 170, 210, 250]],
+  [undefined, 100, [110, 110, 110, 130, 170, 210, 250]],
+] as const)('fires timers of the kind %s after a stall of %i ms at %j', (kind, stallMs, expectedMs) => {
+  const { timers, nowMs, stall, latenessMs } = createWorker();
+  const firedMs: number[] = [];
+  for (let atMs = 10; atMs <= 250; atMs += 40) timers.at(atMs, () => firedMs.push(nowMs()), kind);
+  stall(stallMs);
+  vi.advanceTimersByTime(1000);
+  expect([firedMs, latenessMs.length, latenessMs[0]]).toEqual([expectedMs, expectedMs.length, stallMs]);
+});
+
+it('spreads the backlog of a user who waits for one start after the other', async () => {
+  const { timers, nowMs, stall } = createWorker();
+  const firedMs: number[] = [];
+  void (async () => {
+    for (let atMs = 10; atMs <= 250; atMs += 40) firedMs.push(await timers.until(atMs, undefined, 'load').then(nowMs));
+  })();
+  stall(100);
+  await vi.advanceTimersByTimeAsync(1000);
+  // The user has caught up as soon as its next start is on time.
+  expect(firedMs).toEqual([110, 130, 150, 170, 170, 210, 250]);
+});
+
+it('catches up within a second after a long stall, without holding up new load', () => {
+  const { timers, nowMs, stall } = createWorker();
+  const firedMs: number[] = [];
+  const note = () => firedMs.push(nowMs());
+  timers.at(10, () => timers.at(nowMs() + 20, note, 'load'), 'load');
+  timers.at(9010, note, 'load');
+  stall(9000);
+  vi.advanceTimersByTime(2000);
+  expect(firedMs).toEqual([9030, 9910]);
+});
+
+it.each([
+  ['has caught up', null, 10],
+  ['stays behind', 5, 1000],
+])('holds a timeout back while bytes are unread, and fires it once if the reader %s', (_, sinceMs, waitMs) => {
+  const { timers } = createWorker();
+  const onTimeout = vi.fn();
+  timers.at(10, onTimeout, 'timeout');
+  timers.stalls?.setUnread(timers, 5);
+  vi.advanceTimersByTime(500);
+  expect(onTimeout).not.toHaveBeenCalled();
+  timers.stalls?.setUnread(timers, sinceMs);
+  vi.advanceTimersByTime(waitMs);
+  expect(onTimeout).toHaveBeenCalledOnce();
+});
+
+it('doubts an arrival time only by the stall that precedes its read', () => {
+  const { timers, nowMs, stall } = createWorker();
+  vi.advanceTimersByTime(500);
+  expect([lateReadMs(timers, 0, nowMs()), stalledMs(timers)]).toEqual([0, 0]);
+  stall(100);
+  expect([lateReadMs(timers, 0, 600), lateReadMs(timers, 0, 530), lateReadMs(timers, 590, 600)]).toEqual([100, 30, 10]);
+  vi.advanceTimersByTime(10);
+  expect(lateReadMs(timers, 0, nowMs())).toBe(110);
+  vi.advanceTimersByTime(10);
+  expect([lateReadMs(timers, 0, nowMs()), stalledMs(timers)]).toEqual([0, 110]);
+});
