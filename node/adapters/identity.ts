@@ -9,9 +9,7 @@
 import { createPrivateKey, generateKeyPairSync, type KeyObject, randomBytes, sign } from 'node:crypto';
 import { linkSync, mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { publicKeyFromRaw } from '@libp2p/crypto/keys';
-import { peerIdFromPublicKey, peerIdFromString } from '@libp2p/peer-id';
-import { isSignedWith, privateKeyObject, publicKeyObject, publicKeyOf } from '../base/binary/ed25519.ts';
+import { isSignedWith, nodeIdOf, privateKeyObject, publicKeyObject, publicKeyOf, publicKeyOfNode } from '../base/binary/ed25519.ts';
 import { decodeText, withLineFeeds } from '../base/decode-text.ts';
 import { DISK_FULL, fail, isDiskFull, ok, type Result } from '../base/errors.ts';
 import type { NodeId } from '../core/messages.ts';
@@ -108,17 +106,9 @@ export function saveIdentity(path: string, identity: Identity): Result<null> {
   }
 }
 
-/** Returns the node ID for a 32-byte public key. */
-export function nodeIdOf(publicKey: Uint8Array): NodeId {
-  return peerIdFromPublicKey(publicKeyFromRaw(publicKey)).toString();
-}
-
 /** Verifies a signature against the key embedded in a node ID. */
 export function verifyByNode(node: NodeId, bytes: Uint8Array, signature: Uint8Array): boolean {
-  const key = cachedKey(node, () => {
-    const raw = peerIdFromString(node).publicKey?.raw;
-    return raw === undefined ? null : publicKeyObject(raw);
-  });
+  const key = cachedKey(node, () => publicKeyObject(publicKeyOfNode(node)));
   return isSignedWith(key, bytes, signature);
 }
 
@@ -135,12 +125,7 @@ const keyCache = new Map<string, KeyObject | null>();
 function cachedKey(name: string, create: () => KeyObject | null): KeyObject | null {
   const cachedValue = keyCache.get(name);
   if (cachedValue !== undefined) return cachedValue;
-  let created: KeyObject | null = null;
-  try {
-    created = create();
-  } catch {
-    // Not a valid Ed25519 key. The negative result is cached too.
-  }
+  const created = create();
   if (keyCache.size >= CACHED_KEYS_MAX) keyCache.clear();
   keyCache.set(name, created);
   return created;

@@ -36,6 +36,14 @@ const BASE58 = '123456789ABCDEFGHJKLMNPQRSTUVWXYZabcdefghijkmnopqrstuvwxyz';
 const PEER_ID = /^1[1-9A-HJ-NP-Za-km-z]{51}$/;
 const PEER_ID_HEX = /^2408011220([0-9a-f]{64})$/;
 
+/** Returns the node ID for a 32-byte public key. */
+export function nodeIdOf(publicKey: Uint8Array): string {
+  const hex = `2408011220${Buffer.from(publicKey).toString('hex')}`;
+  let digits = '';
+  for (let rest = BigInt(`0x${hex}`); rest > 0n; rest /= 58n) digits = BASE58[Number(rest % 58n)] + digits;
+  return `1${digits}`;
+}
+
 /** Extracts the public key from a node ID. Empty if it is not an Ed25519 PeerId. */
 export function publicKeyOfNode(node: string): Uint8Array {
   const hex = PEER_ID.test(node) ? [...node].reduce((value, digit) => value * 58n + BigInt(BASE58.indexOf(digit)), 0n).toString(16) : '';

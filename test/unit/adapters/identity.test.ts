@@ -10,11 +10,11 @@ import {
   loadIdentity,
   loadOrMakeIdentity,
   makeIdentity,
-  nodeIdOf,
   saveIdentity,
   verifyByKey,
   verifyByNode,
 } from '../../../node/adapters/identity.ts';
+import { nodeIdOf } from '../../../node/base/binary/ed25519.ts';
 
 const bytes = new TextEncoder().encode('what was signed');
 const codeOf = (result: { ok: boolean; problems?: readonly { code: string }[] }): string =>
