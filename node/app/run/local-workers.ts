@@ -1,10 +1,13 @@
-// Decides how many worker processes a node of a local run starts with. Each takes about 50 MB and a third of a CPU second
-// to start, so a light load gets only as many as it can use. The node starts the others if the load turns out to be
-// heavier (runtime/worker-pool/spare-workers.ts).
+// Decides how many worker processes a node of a local run starts with. Each takes about 50 MB, compiles the same code again
+// and wakes up separately, so a worker is filled before the next one starts.
+//
+// The plan cannot know how much the target will send, and the node needs seconds to bring in the other workers if the load
+// turns out to be heavier (runtime/worker-pool/spare-workers.ts). The law is therefore: a worker gets a small load at once,
+// and more for each second that the load takes to rise, until it is full.
 
 import { unroundedMillicores } from '../../plan/plan.ts';
 import type { Plan, Shard } from '../../plan/plan-types.ts';
-import type { ValidGroup, ValidScenario } from '../../plan/scenario-types.ts';
+import type { LoadSegment, ValidGroup, ValidScenario } from '../../plan/scenario-types.ts';
 import { sum } from '../../stats/numbers.ts';
 import { workersFor } from '../options/node-options.ts';
 
@@ -14,8 +17,14 @@ export interface WorkerCounts {
   readonly spareWorkers: number;
 }
 
-/** About 60 requests per second. It is a small part of a core, because the plan cannot know how much the target will send. */
-const PLANNED_MILLICORES_PER_WORKER = 3;
+/** In planned millicores, of which a user who sends one request per second has 0.04. */
+const WORKER_CAPACITY = {
+  atOnce: 3,
+  /** The TLS handshakes of 200 users per second take about a third of a slow core. */
+  perRampSecond: 8,
+  /** About 1,100 requests per second, which take a third of a slow core if they check compressed JSON. */
+  full: 45,
+} as const;
 /** The declared cost of a user without think times. One such user can keep a core busy if the target is fast. */
 const UNPACED_MILLICORES = 2;
 
@@ -25,10 +34,28 @@ function isCostPredictable({ type, isPlugin, isSegmented, costMillicores, expect
   return !runsUserCode && (hasFixedWork || costMillicores < UNPACED_MILLICORES);
 }
 
+/** Returns the time in which the load would reach its peak at its steepest rise, which is 0 if it has a step. */
+function rampSecondsOf(segments: readonly LoadSegment[]): number {
+  let [level, peakLevel, steepestRisePerMs] = [0, 0, 0];
+  for (const { fromMs, toMs, fromLevel, toLevel } of segments) {
+    if (fromLevel > level) return 0;
+    if (toLevel > fromLevel) steepestRisePerMs = Math.max(steepestRisePerMs, (toLevel - fromLevel) / (toMs - fromMs));
+    level = toLevel;
+    peakLevel = Math.max(peakLevel, level);
+  }
+  return peakLevel === 0 ? 0 : peakLevel / steepestRisePerMs / 1000;
+}
+
+/** Only HTTP users fill a worker. Moving other endpoints to a further worker would cut their calls and streams. */
+function workerMillicoresFor({ type, load }: ValidGroup): number {
+  const { atOnce, perRampSecond, full } = WORKER_CAPACITY;
+  return type === 'http' ? Math.min(full, atOnce + perRampSecond * rampSecondsOf(load.segments)) : atOnce;
+}
+
 /** Returns the fraction of a worker that a shard gets. A shard runs in one worker, so it cannot use more. */
 function workerShareOf(shard: Shard, group: ValidGroup): number {
   if (!isCostPredictable(group)) return 1;
-  return Math.min(1, unroundedMillicores(shard, group) / PLANNED_MILLICORES_PER_WORKER);
+  return Math.min(1, unroundedMillicores(shard, group) / workerMillicoresFor(group));
 }
 
 export function localWorkersFor(

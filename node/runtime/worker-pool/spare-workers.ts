@@ -7,6 +7,7 @@ import { unroundedMillicores } from '../../plan/plan.ts';
 import type { ScaleCommand } from '../../plan/plan-types.ts';
 import type { ValidGroup } from '../../plan/scenario-types.ts';
 import { sum } from '../../stats/numbers.ts';
+import type { WorkerHealth } from '../worker/protocol.ts';
 import type { RunningLoad, WorkerSlot } from './worker-slot.ts';
 
 export interface SpareWorkersInit {
@@ -18,10 +19,12 @@ export interface SpareWorkersInit {
   readonly onSpread: () => void;
 }
 
-/** Low enough that the spare workers are ready before a rising load needs them. */
-const BUSY_CORES = 0.5;
+/** Low enough that the spare workers are ready before a rising load needs them, and above what a full worker uses in its ramp. */
+const BUSY_CORES = 0.65;
 /** A worker taints its samples at 0.95 cores. */
 const SATURATED_CORES = 0.85;
+/** Half of the lateness that taints a worker's samples. */
+const BEHIND_MS = 125;
 /** The planned cost of about 500 users, whose TLS handshakes alone take most of a second. */
 const ADDED_MILLICORES_MAX = 20;
 
@@ -52,10 +55,12 @@ export class SpareWorkers {
     if (this.#isSpreadDue) this.#relieve();
   }
 
-  /** Call it with the CPU use of each worker, once per second. */
-  onCpuUse(slot: WorkerSlot, cpuCores: number): void {
+  /** Call it with the health of each worker, once per second. */
+  onCpuUse(slot: WorkerSlot, { cpuCores, cpuWaitCores = 0, latenessMsP99 }: WorkerHealth): void {
+    // A worker that competes for its core falls behind long before it uses all of it.
+    const neededCores = latenessMsP99 > BEHIND_MS ? cpuCores + cpuWaitCores : cpuCores;
     const coresMax = this.#stage === 'unstarted' ? BUSY_CORES : SATURATED_CORES;
-    if (cpuCores >= coresMax && movableLoadsOf(slot).length > 1) this.#relieve();
+    if (neededCores >= coresMax && movableLoadsOf(slot).length > 1) this.#relieve();
   }
 
   /** Prevents a worker's last report from starting a process that nothing would stop. */

@@ -439,7 +439,7 @@ class Pool implements WorkerPool {
         return this.#onStopped(slot, message.ids, message.finished, message.isComplete);
       case 'delta':
         slot.lastLoad = message.load;
-        this.#spareWorkers.onCpuUse(slot, message.health.cpuCores);
+        this.#spareWorkers.onCpuUse(slot, message.health);
         return this.#init.onDelta(slot.index, message);
       case 'fault-ended': {
         const hits = this.#faultHits.get(message.id);

@@ -263,7 +263,7 @@ describe('spare workers', () => {
     fixture.ready();
     fixture.pool.grant(fixture.clock.nowMs() + 60_000);
     for (const shard of [0, 1, 2, 3]) fixture.load(shard);
-    const use = (cpuCores: number) => first.say({ type: 'delta', load: [], health: { cpuCores } } as never);
+    const use = (cpuCores: number, rest = {}) => first.say({ type: 'delta', load: [], health: { cpuCores, ...rest } } as never);
     const moved = () => first.sent.flatMap((message) => (message.type === 'move' ? message.ids : []));
     const confirmStop = (finished = false): void => {
       first.say({ type: 'checkpoints', checkpoints: [checkpoint] });
@@ -288,6 +288,16 @@ describe('spare workers', () => {
     ready();
     use(0.8);
     expect([workers.length, moved()]).toEqual([2, []]);
+  });
+
+  it('relieve a worker that waits for its core only if it falls behind', () => {
+    const { workers, use, ready, moved } = lightLoad();
+    use(0.45, { cpuWaitCores: 0.5, latenessMsP99: 10 });
+    expect(workers).toHaveLength(1);
+    use(0.45, { cpuWaitCores: 0.5, latenessMsP99: 200 });
+    ready();
+    use(0.45, { cpuWaitCores: 0.5, latenessMsP99: 200 });
+    expect(moved()).toEqual(['1.1', '3.1']);
   });
 
   it('do not warm up, because the load has begun', () => {
