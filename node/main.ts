@@ -80,9 +80,16 @@ async function main(argv: readonly string[]): Promise<number> {
     errLines(`quilt-swarm: ${fastPathError}`);
     return EXIT.badConfiguration;
   }
-  // With --once, this process runs the user's code, which can hold secrets.
-  if (argv[0] === 'run' && !argv.includes('--once')) (await import('./app/run/compile-cache.ts')).cacheCompiledCode();
-  return (await command.load()).run(argv.slice(1));
+  const firstWorker = argv[0] === 'run' ? await import('./app/run/first-worker.ts') : undefined;
+  firstWorker?.startFirstWorker(argv);
+  try {
+    // With --once, this process runs the user's code, which can hold secrets.
+    const cachesCode = argv[0] === 'validate' || (argv[0] === 'run' && !argv.includes('--once'));
+    if (cachesCode) (await import('./app/run/compile-cache.ts')).cacheCompiledCode();
+    return await (await command.load()).run(argv.slice(1));
+  } finally {
+    await firstWorker?.discardFirstWorker();
+  }
 }
 
 if (isHangupIgnored) process.on('SIGHUP', () => {});

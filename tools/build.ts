@@ -39,6 +39,8 @@ const lazyEntries: readonly Entry[] = [
   ['node/endpoints/webrtc/signalling/livekit/protocol.ts', 'livekit.mjs'],
   ['node/results/outputs/otlp-protobuf.ts', 'otlp-protobuf.mjs'],
 ];
+/** Only .xlsx data needs this module, whose packages take 30 ms to load. Its caller is synchronous, so it is loaded by require(). */
+const WORKBOOK_ENTRY: Entry = ['node/scenario/data/workbook.ts', 'workbook.mjs'];
 /** Each of these is one file. */
 const separateEntries: readonly Entry[] = [
   ['node/main.ts', 'scout.mjs'],
@@ -48,6 +50,7 @@ const separateEntries: readonly Entry[] = [
 /** These share no chunks, because a chunk of a dynamically imported CommonJS package loses its named exports. */
 const onDemandEntries: readonly Entry[] = [
   ...lazyEntries,
+  WORKBOOK_ENTRY,
   ...filesOf('clouds').map((file) => [`bootstrap/clouds/${file}`, cloudBundle(file)] as const),
 ];
 /** These share their code as chunks, which keeps the package small. */
@@ -65,8 +68,9 @@ const HTTP_SOURCE = 'node/endpoints/http/index.ts';
 const NODE_SOURCES = ['node/adapters/mesh.ts', 'node/runtime/node-process.ts'];
 /** Each of these loads only the code that it needs. Every further one splits the shared code into more files. */
 const workloads: readonly Workload[] = [
-  ['node/main.ts', 'node/app/run/compile-cache.ts'],
-  [commandSource('run'), HTTP_SOURCE],
+  ['node/main.ts', 'node/app/run/first-worker.ts', 'node/app/run/compile-cache.ts'],
+  [commandSource('run'), HTTP_SOURCE, 'node/runtime/node-process.ts'],
+  [commandSource('validate'), HTTP_SOURCE],
   [commandSource('join'), ...NODE_SOURCES],
   [commandSource('agent')],
   [commandSource('target'), 'node/target/target.ts', 'node/target/webrtc/server.ts'],
@@ -136,7 +140,10 @@ const generatedRegistry: Plugin = {
  */
 const lazyBundles: Plugin = {
   name: 'late-bundles',
-  setup({ onResolve }) {
+  setup({ onResolve, onLoad }) {
+    onLoad({ filter: /[\\/]scenario[\\/]data[\\/]workbook\.ts$/ }, () => ({
+      contents: `export const readWorkbook = (...args) => globalThis.require(__dirname + '/${WORKBOOK_ENTRY[1]}').readWorkbook(...args);`,
+    }));
     onResolve({ filter: /\.ts$/ }, ({ kind, path, resolveDir }) => {
       const source = kind === 'dynamic-import' ? relative(rootPath, join(resolveDir, path)) : '';
       const bundle = lazyEntries.find(([entrySource]) => entrySource === source)?.[1];
@@ -184,13 +191,6 @@ const cheaperPackages: Plugin = {
     // The portable HTTP parser is fast enough for API calls.
     onLoad({ filter: /llhttp_simd-wasm\.js$/ }, () => ({ contents: "module.exports = require('./llhttp-wasm.js');" }));
     onLoad({ filter: /./, namespace: 'unused' }, () => ({ contents: 'export let Agent, ProxyAgent, fetch;' }));
-    // numfmt builds its locale tables when it is imported (50 ms), and only .xlsx data needs it. esbuild defers a require().
-    const deferred = ['format', 'getFormatFromId', 'getFormatInfo'];
-    onResolve({ filter: /^numfmt$/ }, ({ path, kind }) => (kind === 'import-statement' ? { path, namespace: 'deferred' } : undefined));
-    onLoad({ filter: /./, namespace: 'deferred' }, ({ path }) => ({
-      contents: deferred.map((name) => `export const ${name} = (...args) => require('${path}').${name}(...args);`).join('\n'),
-      resolveDir: rootPath,
-    }));
   },
 };
 

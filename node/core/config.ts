@@ -87,6 +87,8 @@ export const DEFAULT_TIMING: Timing = timingFor({ expectNodes: 1 });
 export interface NodeConfig {
   readonly self: NodeId;
   readonly role: NodeRole;
+  /** Whether all expected nodes share this process, so that no message between them is lost. */
+  readonly isSingleProcess?: boolean;
   /** Whether this node may be chosen for the committee of voters. */
   readonly voter: boolean;
   /** From the ticket: the only voter until the first committee decision. */

@@ -8,6 +8,8 @@ import type { LeaderState, NodeState } from './state.ts';
 
 /** If gossip loses the decision, anti-entropy delivers it after one sync period and one and a half round trips. */
 const ROUND_TRIPS = 2;
+/** Within one process, the decision cannot be lost. It only has to be stored and passed to the workers. */
+const STORE_MS = 25;
 /** A worker needs about a third of this to compute the start and stop times of one endpoint session. */
 const PREPARE_MS_PER_SESSION = 0.01;
 /**
@@ -45,7 +47,8 @@ export function measureStartLeadMs(state: NodeState, effects: Effects, leader: L
     const roundTripMs = state.nowMs - probe.sentMs;
     if (!haveAllAcked(state, leader, probe.sentMs)) return roundTripMs > startLeadMs * PROBE_FRACTION_MAX ? startLeadMs : null;
     const isLast = probe.round >= (state.config.expectNodes > 1 ? PROBE_ROUNDS : 1);
-    if (isLast) return Math.min(startLeadMs, syncMs + ROUND_TRIPS * roundTripMs + prepareMs(state));
+    const deliveryMs = state.config.isSingleProcess ? Math.max(STORE_MS, roundTripMs) : syncMs + ROUND_TRIPS * roundTripMs;
+    if (isLast) return Math.min(startLeadMs, deliveryMs + prepareMs(state));
   }
   leader.probe = { sentMs: state.nowMs, round: (probe?.round ?? 0) + 1 };
   sendHeartbeat(state, effects, leader);

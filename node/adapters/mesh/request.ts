@@ -47,7 +47,7 @@ const TOO_LARGE: Problem = {
   message: 'the response exceeds the size limit of this node',
   hint: 'a scenario bundle must be smaller than 64 MiB; move large data files to a location that the endpoints can read',
 };
-const REFUSED: Problem = {
+export const REFUSED: Problem = {
   code: 'QUILT_REQUEST_REFUSED',
   message: 'the peer rejected the request or disconnected before responding',
   hint: 'it may be too busy, lack the requested data, or run another version; try another node',

@@ -9,7 +9,8 @@ import { join } from 'node:path';
 import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';
 import { loadOrMakeIdentity, verifyByKey, verifyByNode } from '../../adapters/identity.ts';
 import { createLogger } from '../../adapters/logger.ts';
-import type { Mesh, MeshListen } from '../../adapters/mesh/types.ts';
+import { InProcessMesh, type InProcessPeers } from '../../adapters/mesh/in-process.ts';
+import type { Mesh, MeshInit, MeshListen } from '../../adapters/mesh/types.ts';
 import { unresolvedHosts } from '../../adapters/name-lookup.ts';
 import { readSentBytes } from '../../adapters/network-bytes.ts';
 import { openFilesMax } from '../../adapters/open-files.ts';
@@ -38,7 +39,7 @@ import { machineMemoryBytes } from '../../runtime/telemetry/machine-limits.ts';
 import type { OutputsOptions } from '../../runtime/telemetry/node-outputs.ts';
 import { createSpendMeter } from '../../runtime/telemetry/spend-meter.ts';
 import { type EarlyWorkers, startWorkersEarly } from '../../runtime/worker-pool/early-workers.ts';
-import { createWorkerSpawner } from '../../runtime/worker-pool/worker-process.ts';
+import { createWorkerSpawner, type IdleWorker } from '../../runtime/worker-pool/worker-process.ts';
 import { entryPaths } from '../entry-paths.ts';
 import { summaryText } from '../run-report.ts';
 import { bufferedHandlers } from './buffered-handlers.ts';
@@ -72,6 +73,8 @@ export interface ComposeInit {
   readonly founder?: string | undefined;
   /** Multiaddrs of the nodes to dial first. Empty for the first seed. */
   readonly seeds: readonly string[];
+  /** Set if all expected nodes of the swarm are in this process, and share this map. */
+  readonly inProcessPeers?: InProcessPeers | undefined;
   /** See MeshInit. */
   readonly tunnels?: readonly string[];
   readonly connector?: Connector | undefined;
@@ -148,13 +151,16 @@ const machineIdIn = (swarmId: string): string =>
     .digest('hex')
     .slice(0, 16);
 
-export const workerSpawnerFor = (dataFolder: string, cores = 1): SpawnWorker =>
-  createWorkerSpawner({
-    scriptPath: entryPaths().worker,
-    logPath: join(dataFolder, 'workers.log'),
-    runtimePath: process.execPath,
-    sharesCore: cores < 1,
-  });
+export const workerSpawnerFor = (dataFolder: string, cores = 1, idleWorker?: IdleWorker): SpawnWorker =>
+  createWorkerSpawner(
+    {
+      scriptPath: entryPaths().worker,
+      logPath: join(dataFolder, 'workers.log'),
+      runtimePath: process.execPath,
+      sharesCore: cores < 1,
+    },
+    idleWorker,
+  );
 
 const meshSettingsOf = (init: ComposeInit) => ({
   listen: init.listen,
@@ -165,6 +171,11 @@ const meshSettingsOf = (init: ComposeInit) => ({
   relay: init.role === 'witness' || membershipConfigOf(init).voter,
   relayed: init.isRelayed === true,
 });
+
+async function openMesh({ inProcessPeers }: ComposeInit, self: string, init: MeshInit): Promise<Result<Omit<Mesh, 'disconnect'>>> {
+  if (inProcessPeers !== undefined) return InProcessMesh.join(inProcessPeers, self, init);
+  return (await import('../../adapters/mesh.ts')).createMesh(init);
+}
 
 export async function composeNode(init: ComposeInit): Promise<Result<ComposedNode>> {
   const { swarm, dataFolder } = init;
@@ -188,10 +199,10 @@ export async function composeNode(init: ComposeInit): Promise<Result<ComposedNod
   const clock = createRuntimeClock(monotonicNowMs, wallNowMs);
   const workers = init.earlyWorkers ?? startWorkersEarly(workerSpawnerFor(dataFolder, init.cores), workerCount);
   // Imported here, so that the workers load their code in parallel.
-  const [{ createMesh }, { startNode }] = await Promise.all([import('../../adapters/mesh.ts'), import('../../runtime/node-process.ts')]);
+  const { startNode } = await import('../../runtime/node-process.ts');
   const log = createLogger({ path: join(dataFolder, 'node.log'), fields: { node: self.nodeId.slice(-6) } });
   const handlers = bufferedHandlers();
-  const mesh = await createMesh({
+  const mesh = await openMesh(init, self.nodeId, {
     privateKey: self.seed,
     swarmKey: swarm.swarmKey,
     swarmId: swarm.swarmId,
@@ -212,6 +223,7 @@ export async function composeNode(init: ComposeInit): Promise<Result<ComposedNod
     version: init.version,
     machine: machineIdIn(swarm.swarmId),
     ...timingConfigOf(init),
+    isSingleProcess: init.inProcessPeers !== undefined,
     randomSeed: randomBytes(4).readUInt32LE(),
     incarnation: nextIncarnation(dataFolder),
     seal: (draft) => entryCodec.seal(draft, (hash) => self.sign(hash)),

@@ -20,7 +20,7 @@ type SwarmSize = Pick<ComposeInit, 'expectNodes' | 'witnesses' | 'formMsMax' | '
 export interface SeedInit
   extends SeedLocations,
     SwarmSize,
-    Pick<ComposeInit, 'extrasFolder' | 'artifacts' | 'outputs' | 'waitsLongerForCoordinator' | 'isVoter' | 'tunnels'> {
+    Pick<ComposeInit, 'extrasFolder' | 'artifacts' | 'outputs' | 'waitsLongerForCoordinator' | 'isVoter' | 'tunnels' | 'inProcessPeers'> {
   readonly swarm: SwarmSecrets;
   /** Folder for the operator's key, where `stop`, `scale` and the console look for it. */
   readonly folder: string;

@@ -1,5 +1,5 @@
 // Runs the only load node of a local swarm in the process of its seed, which saves a process with the same code. It is an
-// ordinary node with its own identity, folder and workers, and it joins over the mesh with the ticket.
+// ordinary node with its own identity, folder and workers, and it joins with the ticket.
 
 import { join } from 'node:path';
 import { unsetVariable } from '../../adapters/environment.ts';
@@ -14,9 +14,10 @@ import { settingsOf } from '../compose/joining.ts';
 import { unsetHeaderVariables } from '../compose/outputs.ts';
 import { readTicketArgument } from '../control/ticket-argument.ts';
 import { type ChildNodes, linkBlob } from './child-nodes.ts';
+import { takeFirstWorker } from './first-worker.ts';
 import type { WorkerCounts } from './local-workers.ts';
 
-export interface HostedNodeInit extends WorkerCounts, Pick<ComposeInit, 'listen' | 'cores' | 'extrasFolder'> {
+export interface HostedNodeInit extends WorkerCounts, Pick<ComposeInit, 'listen' | 'cores' | 'extrasFolder' | 'inProcessPeers'> {
   readonly clock: RuntimeClock;
   /** Parent of the node's data folder. */
   readonly folder: string;
@@ -39,7 +40,8 @@ export function startHostedNode({ clock, folder, name, types, spawnWorker, ...se
   // Workers inherit this environment, and must see neither the ticket of another swarm nor the credentials of outputs.
   unsetVariable('QUILT_TICKET');
   unsetHeaderVariables();
-  const earlyWorkers = startWorkersEarly(spawnWorker ?? workerSpawnerFor(dataFolder, settings.cores), settings.workers, types);
+  const spawn = spawnWorker ?? workerSpawnerFor(dataFolder, settings.cores, takeFirstWorker());
+  const earlyWorkers = startWorkersEarly(spawn, settings.workers, types);
   const ticketText = Promise.withResolvers<string | null>();
   const started = Promise.withResolvers<NodeProcess>();
 

@@ -32,6 +32,7 @@ import { startRunFolder } from '../../app/report/start-record.ts';
 import { type ChildNodes, startChildNodes } from '../../app/run/child-nodes.ts';
 import { composeSeedIn, type SeedInit, saveTicket } from '../../app/run/compose-seed.ts';
 import { type DriveRunOptions, driveRun, type ManagedNodes, STILL_UPLOADING } from '../../app/run/drive-run.ts';
+import { discardFirstWorker } from '../../app/run/first-worker.ts';
 import { startHostedNode } from '../../app/run/hosted-node.ts';
 import { localWorkersFor, type WorkerCounts } from '../../app/run/local-workers.ts';
 import { type PreparedRun, prepareRun } from '../../app/run/prepare-run.ts';
@@ -75,7 +76,7 @@ interface LocalRun {
   readonly drive: (init: DriveRunOptions & { readonly managed: ManagedNodes }) => Promise<ExitName>;
 }
 
-interface CheckedRun extends LocalRun {
+interface CheckedRun extends LocalRun, Pick<SeedInit, 'inProcessPeers'> {
   readonly flags: Flags;
   readonly hosts: readonly KnownHost[];
   readonly remote: RemoteScouts;
@@ -127,8 +128,11 @@ export async function runPrepared(local: LocalRun, rawFlags: RawRunFlags): Promi
   });
   if (!remote.ok) return finishWithProblems(remote.problems);
   const hostsNode = rawFlags.nodes === undefined && flags.nodes === 1 && !needsNodeProcess(flags, prepared);
+  if (!hostsNode) await discardFirstWorker();
+  const hasScouts = hosts.value.length + enrolled.value.length > 0;
+  const inProcessPeers = hostsNode && !hasScouts ? new Map() : undefined;
   const sharded = { ...shardForNodes(prepared, flags.nodes), enrolledHosts: remote.value.enrolledHosts };
-  const checked = { ...local, prepared: sharded, flags, hosts: hosts.value, remote: remote.value, hostsNode };
+  const checked = { ...local, prepared: sharded, flags, hosts: hosts.value, remote: remote.value, hostsNode, inProcessPeers };
   return runSwarm(checked).finally(remote.value.close);
 }
 
@@ -161,6 +165,7 @@ async function formAndDrive(checked: CheckedRun, { folder, children, artifacts, 
   const seed = await composeSeedIn(folder, {
     listen: [LISTEN],
     announce: [],
+    inProcessPeers: checked.inProcessPeers,
     expectNodes: flags.nodes,
     coordinatorTimeoutMs: flags.coordinatorTimeout,
     isLedBySeed: !losesCoordinator(prepared),
@@ -236,6 +241,7 @@ function startNodes(folder: string, checked: CheckedRun): ChildNodes {
       folder: join(folder, RUN_FILES.nodes),
       name: 'node-1',
       types: usedTypeNames(prepared.scenario),
+      inProcessPeers: checked.inProcessPeers,
       ...settings,
     });
   }

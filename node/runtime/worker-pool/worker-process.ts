@@ -2,8 +2,8 @@
 // channel closes. Where `setpriv` is available, the kernel also kills it with its parent, which covers a worker that is
 // stuck in a loop.
 
-import { spawn } from 'node:child_process';
-import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
+import { type ChildProcess, spawn } from 'node:child_process';
+import { appendFileSync, closeSync, fstatSync, openSync, readSync } from 'node:fs';
 import { stripVTControlCharacters } from 'node:util';
 import { v8FlagsFastPath } from '../../base/fast-paths/v8-flags.ts';
 import { exitStatusText } from '../../base/programs/exit-status.ts';
@@ -19,6 +19,12 @@ export interface WorkerProcessInit {
   readonly runtimePath: string;
   /** Set if the node has less than a core. Other workers keep all of V8's threads, which optimize a heavy load. */
   readonly sharesCore?: boolean;
+}
+
+/** A worker that was started before its node had a folder. Its output waits in pipes until there is a log file. */
+export interface IdleWorker {
+  readonly child: ChildProcess;
+  readonly exited: Promise<unknown>;
 }
 
 /**
@@ -68,13 +74,36 @@ function readLog(logPath: string, offset: number, part: 'first' | 'last'): strin
   }
 }
 
-export function createWorkerSpawner(init: WorkerProcessInit): SpawnWorker {
+function startProcess(init: Omit<WorkerProcessInit, 'logPath'>, output: number | 'pipe'): ChildProcess {
+  const flags = [...workerFlags(), ...(init.sharesCore ? [v8PoolFlag()] : [])];
+  const [command = '', ...args] = killedWithParent([init.runtimePath, ...flags, init.scriptPath]);
+  return spawn(command, args, { stdio: ['ignore', output, output, 'ipc'], serialization: 'advanced' });
+}
+
+export function startIdleWorker(init: Omit<WorkerProcessInit, 'logPath'>): IdleWorker {
+  const child = startProcess(init, 'pipe');
+  return { child, exited: new Promise((resolve) => child.on('exit', resolve).on('error', resolve)) };
+}
+
+const isRunning = ({ pid, exitCode, signalCode }: ChildProcess): boolean => pid !== undefined && exitCode === null && signalCode === null;
+
+function appendToLog(logPath: string, bytes: Buffer): void {
+  try {
+    appendFileSync(logPath, bytes, { mode: 0o600 });
+  } catch {
+    // A full disk loses the output, as it does for a worker that writes to the file itself.
+  }
+}
+
+/** The first call of the returned function adopts `idleWorker`, unless it has exited. */
+export function createWorkerSpawner(init: WorkerProcessInit, idleWorker?: IdleWorker): SpawnWorker {
+  let idleChild = idleWorker?.child;
   return (_workerIndex, handlers) => {
     const logFd = openSync(init.logPath, 'a', 0o600);
     const logOffset = fstatSync(logFd).size;
-    const flags = [...workerFlags(), ...(init.sharesCore ? [v8PoolFlag()] : [])];
-    const [command = '', ...args] = killedWithParent([init.runtimePath, ...flags, init.scriptPath]);
-    const child = spawn(command, args, { stdio: ['ignore', logFd, logFd, 'ipc'], serialization: 'advanced' });
+    const child = idleChild !== undefined && isRunning(idleChild) ? idleChild : startProcess(init, logFd);
+    idleChild = undefined;
+    for (const pipe of [child.stdout, child.stderr]) pipe?.on('data', (bytes) => appendToLog(init.logPath, bytes));
     closeSync(logFd);
     let hasExited = false;
     const reportExit = (description: string): void => {

@@ -36,7 +36,7 @@ import { createRestartLimiter } from './restart-limiter.ts';
 import { setUpWorker, type WorkerSetup } from './setup.ts';
 import { createStartSlicer } from './start-slices.ts';
 import { createTimers } from './timers.ts';
-import { warmUp } from './warm-up.ts';
+import { prepareSetup, warmUp } from './warm-up.ts';
 
 export interface WorkerHostInit {
   readonly nowMs: () => number;
@@ -122,7 +122,10 @@ class WorkerHostImpl implements WorkerHost {
     switch (message.type) {
       case 'preload':
         // The setup loads them again, and reports a failure.
-        this.#init.loadTypes(message.types).catch(() => {});
+        this.#init
+          .loadTypes(message.types)
+          .then(prepareSetup)
+          .catch(() => {});
         break;
       case 'setup':
         this.#setUp(message).catch((error) =>

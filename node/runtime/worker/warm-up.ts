@@ -8,6 +8,7 @@ import { type AddressInfo, createServer, type Server } from 'node:net';
 import { assert } from '../../base/assert.ts';
 import { makePlan } from '../../plan/plan.ts';
 import type { Shard } from '../../plan/plan-types.ts';
+import { defaultSecureContext } from '../../protocols/tls/secure-context.ts';
 import { parseScenario } from '../../scenario/parse.ts';
 import type { EndpointRegistry } from '../registry/endpoint-registry.ts';
 import type { FromWorker, ToWorker } from './protocol.ts';
@@ -45,6 +46,16 @@ function wholeGroupOf(scenarioText: string, types: EndpointRegistry): Shard {
   const parsed = parseScenario(scenarioText, SCENARIO_FILE, { variables: {}, endpointTypes: [...types.values()] });
   assert(parsed.ok, 'the scenario of the warm-up is invalid');
   return { ...makePlan(parsed.value).shards[0]!, stripe: 0, stripes: 1 };
+}
+
+let isSetupPrepared = false;
+
+/** Does the part of an HTTP run's setup that needs no scenario: it compiles the parser, and loads TLS with its root certificates. */
+export function prepareSetup(types: EndpointRegistry): void {
+  if (isSetupPrepared || !types.has('http')) return;
+  isSetupPrepared = true;
+  defaultSecureContext();
+  parseScenario(scenarioTextFor('127.0.0.1:1'), SCENARIO_FILE, { variables: {}, endpointTypes: [...types.values()] });
 }
 
 /** Returns null if the process cannot listen on loopback. */

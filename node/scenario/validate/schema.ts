@@ -28,7 +28,8 @@ export function checkInput<T>(
   path: KeyPath,
 ): { input: unknown; output: T } | null {
   const value = withSchemaKeys(schema, raw, path, validation.findings);
-  const parsed = schema.safeParse(value);
+  // Most schemas check only one value, so generating code for them would cost more than it saves.
+  const parsed = schema.safeParse(value, { jitless: true });
   if (parsed.success) return { input: value, output: parsed.data };
   let { issues } = parsed.error;
   const coerced = coerceAt(value, issues, (inner) => validation.isFromVariable([...path, ...inner]));

@@ -5,11 +5,21 @@ import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { monotonicNowMs, wallNowMs } from '../../../node/adapters/clock.ts';
+import { unsetVariable } from '../../../node/adapters/environment.ts';
+import { discardFirstWorker, startFirstWorker, takeFirstWorker } from '../../../node/app/run/first-worker.ts';
 import { startHostedNode } from '../../../node/app/run/hosted-node.ts';
 import { EXIT } from '../../../node/base/errors.ts';
 import { createRuntimeClock } from '../../../node/runtime/runtime-clock.ts';
+
+it('does not get an early worker that has inherited a secret', async () => {
+  vi.stubEnv('QUILT_TICKET', 'secret');
+  startFirstWorker(['run', 'scenario.yaml']);
+  unsetVariable('QUILT_TICKET');
+  expect(takeFirstWorker()).toBeUndefined();
+  await discardFirstWorker();
+});
 
 it.each([
   ['no ticket', null, EXIT.stoppedByOperator],

@@ -1,5 +1,7 @@
 // A small local run has one process for both nodes and one worker, and still grows, stops and dies like any swarm.
 
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
 import type { Summary } from '../../../node/results/schemas/summary-types.ts';
 import { machineCores } from '../../../node/runtime/telemetry/machine-limits.ts';
@@ -29,6 +31,24 @@ it('has two processes, and leaves none after kill -9', { timeout: SWARM_TIMEOUT_
   expect(harness.processes()).toHaveLength(2);
   process.kill(ran.pid, 'SIGKILL');
   await until('all processes are gone', () => harness.processes().length === 0, 30_000);
+});
+
+it('leaves no process if its scenario cannot be read', { timeout: SWARM_TIMEOUT_MS }, async () => {
+  expect((await harness.run('run', 'missing.yaml')).code).toBe(104);
+  expect(harness.processes()).toEqual([]);
+});
+
+it('admits a node that has its ticket, and can be stopped with the ticket', { timeout: SWARM_TIMEOUT_MS * 2 }, async () => {
+  const { ran, folder } = await startSmallRun('joined');
+  const ticket = readFileSync(join(folder, 'ticket'), 'utf8').trim();
+  const data = join(folder, 'guest');
+  const guest = harness.start('join', ticket, '--data', data, '--workers', '1', '--listen', '/ip4/127.0.0.1/tcp/0');
+  await harness.untilStatus(data, 'the guest has the plan', ({ workerPids }) => workerPids.length === 1);
+  expect((await harness.run('stop', ticket, '--key', join(folder, 'operator.key'))).code).toBe(0);
+  await Promise.all([ran.ended, guest.ended]);
+  expect((JSON.parse(ran.out()) as Summary).errors.causes).toEqual([]);
+  expect(guest.child.exitCode).toBe(ran.child.exitCode);
+  expect(harness.processes()).toEqual([]);
 });
 
 it('gets more workers for a scaled load, and loses no user', { timeout: SWARM_TIMEOUT_MS * 2 }, async () => {

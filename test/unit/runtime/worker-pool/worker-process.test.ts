@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 import { probeSetpriv } from '../../../../node/base/programs/setpriv.ts';
-import { createWorkerSpawner } from '../../../../node/runtime/worker-pool/worker-process.ts';
+import { createWorkerSpawner, startIdleWorker } from '../../../../node/runtime/worker-pool/worker-process.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'quilt-worker-startup-'));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
@@ -26,6 +26,23 @@ describe('the setpriv probe', () => {
 
   it('finds a usable setpriv behind an unusable one', () => {
     expect(probeSetpriv([busybox, utilLinux])).toBe(utilLinux);
+  });
+});
+
+describe('a worker that was started before its log existed', () => {
+  it.each([
+    ['is adopted with its output', false, 'early'],
+    ['is replaced if it has exited', true, 'replacement'],
+  ])('%s', async (_title, hasExited, output) => {
+    const printing = (text: string) => ({
+      scriptPath: writeFile(`${text}.mjs`, `console.error('${text}');`),
+      runtimePath: process.execPath,
+    });
+    const idleWorker = startIdleWorker(printing('early'));
+    if (hasExited) await idleWorker.exited;
+    const spawnWorker = createWorkerSpawner({ ...printing('replacement'), logPath: writeFile('idle.log', '') }, idleWorker);
+    const exit = await new Promise((resolve) => spawnWorker(0, { message: () => {}, exit: (...args) => resolve(args) }));
+    expect(exit).toEqual(['exit code 0', output]);
   });
 });
 
