@@ -92,6 +92,8 @@ export interface StopBreach {
   readonly observed: number | null;
   readonly why?: string;
   readonly limit: number;
+  /** The generator may have caused the breach. It still stops the run, because the target may be in danger. */
+  readonly isUncertain?: boolean;
   readonly windowMs: number;
   /** The end of the window, from T0. */
   readonly atMs: number;

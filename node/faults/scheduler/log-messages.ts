@@ -181,6 +181,7 @@ const isMessage = eitherOf(
       observed: nullOr(numberShape),
       why: optionalShape(text),
       limit: numberShape,
+      isUncertain: optionalShape(flagShape),
       windowMs: numberShape,
       atMs: numberShape,
     }),

@@ -105,11 +105,20 @@ function breachOf(evaluation: Evaluation, condition: Threshold): StopBreach | nu
   const { run, aggregate, t0Ms, fromMs, untilMs } = evaluation;
   const { metric, tags, aggregation } = condition;
   const windowMs = untilMs - fromMs;
-  const { selector, expression, unit, observed, limit, state } = evaluateThresholds(aggregate, [condition], {
+  const { selector, expression, unit, observed, limit, state, isUncertain } = evaluateThresholds(aggregate, [condition], {
     elapsedMs: windowMs,
     metrics: run.metrics,
   })[0]!;
-  const breach = { selector, expression, unit, observed, limit, windowMs, atMs: Math.round(untilMs - t0Ms) };
+  const breach = {
+    selector,
+    expression,
+    unit,
+    observed,
+    limit,
+    windowMs,
+    atMs: Math.round(untilMs - t0Ms),
+    ...(isUncertain && { isUncertain }),
+  };
   const withoutSamples = (why: string): StopBreach => ({ ...breach, observed: null, why });
   if (HOST_METRICS.some(({ name }) => name === metric)) {
     if (selectMetric(aggregate, metric, tags) === null) return withoutSamples('no scout reported this metric');
@@ -136,7 +145,7 @@ function breachOf(evaluation: Evaluation, condition: Threshold): StopBreach | nu
 }
 
 export function createStopMonitor({ thresholds, windowMs }: StopConditions, run: MonitoredRun): StopMonitor {
-  const selectors = [...thresholds, { metric: METRIC.delivered, tags: {} }];
+  const selectors = [...thresholds, { metric: METRIC.delivered, tags: {} }, { metric: METRIC.latencyUncertainty, tags: {} }];
   const windows = createRecentWindows(selectors, run.metrics, windowMs + CATCH_UP_MS + SECOND_MS);
   const roundUp = (ms: number): number => Math.ceil(ms / SECOND_MS) * SECOND_MS;
   /** The seconds in which `check` was last called. Waiting is counted in these, so a pause of this process does not count. */
@@ -155,7 +164,8 @@ export function createStopMonitor({ thresholds, windowMs }: StopConditions, run:
         const interval = { fromMs: untilMs - windowMs, untilMs };
         const lastSecond = windows.aggregate({ fromMs: untilMs - SECOND_MS, untilMs });
         const evaluation = { ...interval, run, t0Ms, aggregate: windows.aggregate(interval), lastSecond, windows };
-        for (const condition of thresholds) breach ??= breachOf(evaluation, condition);
+        const breaches = thresholds.flatMap((condition) => breachOf(evaluation, condition) ?? []);
+        breach = breaches.find(({ isUncertain }) => !isUncertain) ?? breaches[0] ?? null;
       }
       return breach;
     },

@@ -1,9 +1,16 @@
-// Decides whether a run fails whatever a late generator did. Lateness can cause slow responses, timeouts and a burst of
-// requests, so only the error statuses of the other seconds are certain to be the target's own.
+// Decides whether a run fails whatever a late generator did. Lateness can cause a burst of requests, so only the error
+// statuses of the other seconds are certain to be the target's own. So are the latencies and timeouts of the endpoint types
+// that exclude the generator's delay.
 
+import { recordedNames } from '../../stats/call-metric-aliases.ts';
 import { sum } from '../../stats/numbers.ts';
 import { matchesTags } from '../../stats/series.ts';
+import type { Threshold } from '../../stats/threshold-syntax.ts';
+import type { Aggregate } from '../aggregate/aggregate.ts';
 import { errorResponsesKey } from '../aggregate/outcome-traces.ts';
+import type { SummaryFacts } from '../aggregate/summary-facts.ts';
+import { excludesGeneratorDelay } from '../schemas/target-latencies.ts';
+import { limitsTargetLatency, seriesOf } from '../summary/uncertainty.ts';
 import { allowedRate, type LossLimit } from './allowances.ts';
 import { EVIDENCE, type GroupAccount } from './group-account.ts';
 import type { Judge, Judgment } from './judge.ts';
@@ -15,14 +22,32 @@ export interface FailedRun {
   /** The author's thresholds that were not met. */
   readonly unmet: readonly LossLimit[];
   readonly isDoubtful: (point: number) => boolean;
+  readonly certainTimeoutsOf: (group: string) => number;
+}
+
+const timesOnlyTarget = (facts: SummaryFacts, name: string | undefined): boolean =>
+  facts.groups.some(({ group, type }) => group === name && excludesGeneratorDelay(facts, type));
+
+/** Whether all samples of the threshold are latencies without the generator's delay. */
+export function isImmuneToLateness(aggregate: Aggregate, facts: SummaryFacts, threshold: Threshold): boolean {
+  const declared = facts.types.flatMap(({ metrics }) => metrics);
+  const series = seriesOf(aggregate, recordedNames(threshold.metric, declared), threshold.tags);
+  return limitsTargetLatency(threshold) && series.length > 0 && series.every(({ tags }) => timesOnlyTarget(facts, tags.group));
+}
+
+/** Counts a group's timeouts after the warm-up, unless lateness can have caused them. */
+export function certainTimeouts(aggregate: Aggregate, facts: SummaryFacts, name: string): number {
+  const errors = facts.warmUpMs === undefined ? aggregate.errors : aggregate.afterWarmUp?.state.errors;
+  const timeouts = errors?.values().find(({ group, side, cause }) => group === name && side === 'target' && cause === 'timeout');
+  return timesOnlyTarget(facts, name) ? (timeouts?.count ?? 0) : 0;
 }
 
 const requestsOf = ({ outcomes }: GroupAccount) => outcomes.filter(({ metric }) => metric.records === 'requests');
 
-function doubtfulFailures(account: GroupAccount, { isDoubtful }: FailedRun): number {
+function doubtfulFailures(account: GroupAccount, { isDoubtful, certainTimeoutsOf }: FailedRun): number {
   const statuses = cellsOf(account.aggregate.timeline, errorResponsesKey(account.name));
   const certain = sum(statuses.map(([point, cell]) => (cell.kind === 'counter' && !isDoubtful(point) ? cell.sum : 0)));
-  return Math.max(0, account.tally(requestsOf(account)).failed - certain);
+  return Math.max(0, account.tally(requestsOf(account)).failed - certain - certainTimeoutsOf(account.name));
 }
 
 function isCertainlyUnmet(limit: LossLimit, run: FailedRun): boolean {

@@ -12,12 +12,13 @@ import type { SummaryFacts } from '../aggregate/summary-facts.ts';
 import { attributeOutage } from '../impact/reasons.ts';
 import type { FaultsSummary } from '../schemas/impact-types.ts';
 import type { DefaultThresholdResult } from '../schemas/summary-types.ts';
+import { isCertainMiss } from '../summary/threshold-eval.ts';
 import { degradedStreamsText, isStreamLost, listed, lostStreamsText } from '../verdict/delivery.ts';
 import { type RunVerdictFacts, TARGET_CODES, type TargetCode, type TargetFindings } from '../verdict/facts.ts';
 import { adviceFor } from './advice.ts';
 import { lossLimitsOf } from './allowances.ts';
 import { breachText, failedRequestsText } from './breach-texts.ts';
-import { hasCertainFailure } from './certain-failures.ts';
+import { certainTimeouts, hasCertainFailure, isImmuneToLateness } from './certain-failures.ts';
 import { excusedPeriodsOf } from './excuses.ts';
 import { isLimitedByGenerator } from './generator-limits.ts';
 import { EVIDENCE } from './group-account.ts';
@@ -185,7 +186,8 @@ export function failsDespiteLateness(aggregate: Aggregate, facts: SummaryFacts, 
   const judge = createJudge(aggregate, facts, found);
   const late = overloadedPoints(aggregate);
   const warmUntilMs = facts.warmUpMs === undefined ? 0 : (facts.t0SwarmMs ?? 0) + facts.warmUpMs;
-  const isUnmet = (_: unknown, index: number): boolean => found.thresholds[index]?.state === 'fail';
+  const isUnmet = (_: unknown, index: number): boolean => isCertainMiss(found.thresholds[index]!);
+  if (facts.thresholds.filter(isUnmet).some((threshold) => isImmuneToLateness(aggregate, facts, threshold))) return true;
   return hasCertainFailure({
     judge,
     breaches: judge.groups.flatMap((group) => judge.judgeGroup(group)).filter((each) => each.isBreached && isEnforced(each, facts)),
@@ -194,6 +196,7 @@ export function failsDespiteLateness(aggregate: Aggregate, facts: SummaryFacts, 
       found.thresholds.filter(isUnmet),
       facts.types.flatMap(({ metrics }) => metrics),
     ),
+    certainTimeoutsOf: (group) => certainTimeouts(aggregate, facts, group),
     // The generator catches up in the second after a late one.
     isDoubtful: (point) => late.has(point) || late.has(point - 1) || point * aggregate.timeline.stepS * 1000 < warmUntilMs,
   });

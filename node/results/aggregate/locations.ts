@@ -55,14 +55,20 @@ export interface LabelSelector {
   readonly tags: Tags;
 }
 
+/** Names the uncertainty of the latencies in the same stage and on the same nodes as a selector. */
+export const uncertaintySelectorText = (selectorText: string): string => `uncertainty of ${selectorText}`;
+
 export function labelSelectors(thresholds: readonly Threshold[], types: readonly TypeMetrics[]): LabelSelector[] {
   const declared = types.flatMap(({ metrics }) => metrics);
   const distinct = new Map(thresholds.map((threshold) => [threshold.selectorText, threshold]));
-  return [...distinct.values()].flatMap(({ selectorText, nodeLabels, stage, metric, tags }) =>
-    (nodeLabels ?? stage) === undefined
-      ? []
-      : { selectorText, nodeLabels: nodeLabels ?? {}, stage, metrics: recordedNames(metric, declared), tags },
-  );
+  return [...distinct.values()].flatMap(({ selectorText, nodeLabels, stage, metric, tags }) => {
+    if ((nodeLabels ?? stage) === undefined) return [];
+    const scope = { nodeLabels: nodeLabels ?? {}, stage };
+    return [
+      { ...scope, selectorText, metrics: recordedNames(metric, declared), tags },
+      { ...scope, selectorText: uncertaintySelectorText(selectorText), metrics: [METRIC.latencyUncertainty], tags: {} },
+    ];
+  });
 }
 
 /** Returns the main latency metric of each endpoint type, and the join duration. */

@@ -6,6 +6,7 @@
 
 import { mean, sum } from '../../stats/numbers.ts';
 import { criticalT } from '../compare/student.ts';
+import { isCertainMiss } from '../summary/threshold-eval.ts';
 import { VERDICT_LIMITS } from '../verdict/limits.ts';
 import { driftOf } from './steady-state.ts';
 import { taintedSecondsOf } from './trial.ts';
@@ -94,7 +95,7 @@ function findProblem({ interval, load, cores }: CpuProfiling, untilS: number, po
   if (taintedSecondsOf(interval) > VERDICT_LIMITS.taintedFractionMax * interval.length) return tainted[0]!;
   if (mean(interval.map(({ absent }) => absent)) > Math.max(1, VERDICT_LIMITS.missingLoadFractionMax * load))
     return 'users had failed or finished';
-  if (ports.evaluate(untilS - interval.length, untilS).some(({ state }) => state === 'fail'))
+  if (ports.evaluate(untilS - interval.length, untilS).some(isCertainMiss))
     return cores.length === 0 ? 'the target did not recover' : 'a threshold failed';
   return driftOf(interval);
 }

@@ -4,6 +4,7 @@
 // that no step fails because of another step's backlog. The search assumes that a target that fails at one load fails
 // at every higher load.
 
+import { isCertainMiss } from '../summary/threshold-eval.ts';
 import { driftOf } from './steady-state.ts';
 import { absentUserCount, addTrialSecond, beginTrial, isTargetSilent, type Trial, tryConcludeTrial } from './trial.ts';
 import type { LoadChange, SearchConfig, SearchEndReason, SearchPorts, SearchStep, SwarmSecond } from './types.ts';
@@ -99,7 +100,7 @@ function recoveryLoad({ rules, steps, trial }: SearchState, { outcome, load, thr
 
 function advanceRecovery(search: SearchState, next: number, untilS: number, ports: SearchPorts): void {
   const { trial, rules } = search;
-  const isHealthy = !isTargetSilent(trial) && ports.evaluate(untilS - rules.holdS, untilS).every(({ state }) => state !== 'fail');
+  const isHealthy = !isTargetSilent(trial) && !ports.evaluate(untilS - rules.holdS, untilS).some(isCertainMiss);
   const hasTimedOut = untilS - trial.change.fullS >= rules.patienceS;
   // Users that the overload disconnected are not replaced, so all users leave and join again.
   if (trial.load > 0 && absentUserCount(trial) > 0) moveTo(search, 0, next, ports);

@@ -7,6 +7,8 @@ import { LOST_SESSIONS_LIMIT } from '../../stats/default-thresholds.ts';
 import { mean, sum } from '../../stats/numbers.ts';
 import { formatMeasured, formatNumber } from '../../stats/units.ts';
 import { proportionEstimate } from '../compare/sampling-error.ts';
+import { isCertainMiss } from '../summary/threshold-eval.ts';
+import { UNCERTAIN_MISS } from '../verdict/breaches.ts';
 import { VERDICT_LIMITS } from '../verdict/limits.ts';
 import { deliveryShortfall } from './delivery.ts';
 import { driftOf } from './steady-state.ts';
@@ -135,7 +137,7 @@ function isTainted({ interval, counted, sinceS, rules }: Trial): boolean {
 /** Returns the current problem with this load, whether it is transient or not. */
 function findProblem(trial: Trial, { thresholds, losses }: Evaluation, isFinal: boolean): Verdict {
   const { interval, taints, load } = trial;
-  const failed = thresholds.filter((threshold) => threshold.state === 'fail' && (isFinal || !needsMoreSamples(threshold)));
+  const failed = thresholds.filter((threshold) => isCertainMiss(threshold) && (isFinal || !needsMoreSamples(threshold)));
   const persistent = failed.find(({ isRare }) => !isRare);
   const shortfall = deliveryShortfall(interval, losses) ?? losses?.failingRequests ?? null;
   const recentTaints = interval.flatMap(({ tainted }) => tainted);
@@ -154,6 +156,8 @@ function findProblem(trial: Trial, { thresholds, losses }: Evaluation, isFinal: 
     return ['broke', failed[0] === undefined ? `${lost} of the users failed` : formatEvaluatedThreshold(failed[0])];
   }
   if (shortfall !== null) return ['broke', shortfall];
+  const uncertain = thresholds.find(({ isUncertain }) => isUncertain);
+  if (uncertain !== undefined) return ['generator', `${formatEvaluatedThreshold(uncertain)}, but ${UNCERTAIN_MISS}`];
   const empty = thresholds.find(({ state }) => state === 'no-samples');
   if (empty !== undefined) return ['unjudged', formatEvaluatedThreshold(empty)];
   return absent > Math.max(1, VERDICT_LIMITS.missingLoadFractionMax * load)

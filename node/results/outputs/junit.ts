@@ -8,7 +8,7 @@ import type { BudgetResult, BudgetVerdict } from '../compare/evaluate.ts';
 import { unhealedFaults } from '../impact/format.ts';
 import { budgetChange, undecidedSentence } from '../render/view/differences.ts';
 import type { GateBudget, Summary, ThresholdResult } from '../schemas/summary-types.ts';
-import { stopBreachText } from '../verdict/breaches.ts';
+import { stopBreachText, UNCERTAIN_MISS } from '../verdict/breaches.ts';
 import type { OutputType } from './output.ts';
 import { openSummaryFile } from './summary-file.ts';
 
@@ -49,6 +49,10 @@ function suiteText(suite: string, cases: readonly TestCase[], seconds: number): 
 const failureOf = ({ state, observed, limit, unit, why = 'no samples' }: ThresholdResult): string | null =>
   state === 'pass' ? null : observed === null ? why : `measured ${formatMeasured(observed, limit, unit)}`;
 
+/** An uncertain miss taints the run, which the test case of the run reports. */
+const outcomeOf = (failure: string | null, isUncertain = false): Omit<TestCase, 'name'> =>
+  isUncertain ? { failure: null, skipped: `inconclusive: ${failure}, but ${UNCERTAIN_MISS}` } : { failure };
+
 /** If one of these decides the verdict, the test cases of the budgets report the failure. */
 const BUDGET_REASONS: ReadonlySet<string | undefined> = new Set(['budget-failed', 'budget-inconclusive']);
 
@@ -63,13 +67,15 @@ export function junitText(summary: Summary): string {
   const seconds = run.durationMs / 1000;
   const thresholdCases = thresholds.map((result) => ({
     name: `${result.selector} ${result.expression}`,
-    ...(verdict.isPartial === true ? UNDECIDED : { failure: failureOf(result) }),
+    ...(verdict.isPartial === true ? UNDECIDED : outcomeOf(failureOf(result), result.isUncertain)),
   }));
   const reasons = verdict.reasons.filter(({ level, code }) => level !== 'note' || code === 'one-node').map(({ message }) => message);
   const unhealedCases = unhealedFaults(summary).map(({ text, commands }) => ({ name: 'healed', failure: [text, ...commands].join('\n') }));
   const stop = run.stopCondition;
   const stopCases =
-    stop === undefined ? [] : [{ name: `stop condition ${stop.selector} ${stop.expression}`, failure: stopBreachText(stop) }];
+    stop === undefined
+      ? []
+      : [{ name: `stop condition ${stop.selector} ${stop.expression}`, ...outcomeOf(stopBreachText(stop), stop.isUncertain) }];
   const gateCases = (summary.command?.gate?.budgets ?? []).map((budget) => gateCase(budget, verdict.exit === 'inconclusive'));
   // Faults can fail a run for reasons that no threshold covers.
   const isExplainedByThreshold =

@@ -38,6 +38,7 @@ export const thresholdResultSchema = named(
     observed: nullable(numeric('Measured value in `unit`; rates are fractions from 0 to 1. Null if there are no samples.')),
     limit: numeric('The limit, in `unit`.'),
     state: z.enum(['pass', 'fail', 'no-samples']).describe('Current state.'),
+    isUncertain: flag('Set if the limit was missed, but the recorded uncertainty of the latencies can explain that.').optional(),
     abortOnFail: flag('Whether the run ends when the threshold fails.'),
     nearestRank: numeric(
       'For a percentile of a k6 script, which is interpolated as in k6: the value by the method of the tables.',

@@ -13,9 +13,11 @@ export const REVISION = {
   generatorIndependence: 5,
   /** Default thresholds on one account judge the target. */
   defaultThresholds: 6,
+  /** The latencies in target-latencies.ts exclude the generator's delay, and record their uncertainty. */
+  targetLatency: 7,
 } as const;
 
-export const CURRENT_REVISION = REVISION.defaultThresholds;
+export const CURRENT_REVISION = REVISION.targetLatency;
 
 /** Runs of the first two revisions have only a version. */
 export const revisionOf = ({ revision, version }: { readonly revision?: number | undefined; readonly version: string }): number =>

@@ -143,6 +143,8 @@ export const integritySummarySchema = named(
         timeline: count('Timeline points over the limit.'),
       })
       .describe('Data that was counted but not stored separately.'),
+    generatorDelayMsP99: ms('99th percentile of `ep_generator_delay`, which latencies exclude. Absent if not measured.').optional(),
+    uncertainSamples: count('Number of latencies that may include generator delay. Absent if there are none.').optional(),
     startSkewMsP99: nullable(ms('99th percentile of the start time differences between nodes. Null if not measured.')),
   }),
 );
@@ -225,7 +227,7 @@ const requestSummarySchema = z.strictObject({
   failed: count('Number of failed requests.'),
   judged: count('Requests with a known outcome, if fewer than `count`: retries count once, and some kinds report no outcome.').optional(),
   redirects: count('HTTP redirects that these requests followed, if any.').optional(),
-  p50: nullable(ms('Median latency, measured from the scheduled start. Null if no response was received.')),
+  p50: nullable(ms('Median latency. Null if no response was received.')),
   p95: nullable(ms('95th percentile of the latency.')),
   p99: nullable(ms('99th percentile of the latency.')),
   max: nullable(ms('Maximum latency.')),

@@ -55,7 +55,7 @@ const endReasonSchema = schemaOf<EndReason>()(
 const stopConditionSchema = named(
   'StopCondition',
   'The stop condition that was breached, which healed all faults and ended the load.',
-  thresholdResultSchema.pick({ selector: true, expression: true, unit: true, observed: true, limit: true }).extend({
+  thresholdResultSchema.pick({ selector: true, expression: true, unit: true, observed: true, limit: true, isUncertain: true }).extend({
     why: text('If there were no samples, the reason why that counts as a breach.').optional(),
     windowMs: ms('Length of the window over which the value was measured.'),
     atMs: ms('The end of that window, from T0.'),

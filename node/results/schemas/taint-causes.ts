@@ -3,7 +3,7 @@
 
 import { LOST_PART } from './lost-parts.ts';
 
-/** A worker whose event loop stalled this long added the delay to every sample in progress. */
+/** A worker whose event loop stalled this long no longer generated its load as planned. */
 export const WORKER_LOOP_DELAY_MS_MAX = 250;
 
 /** The reasons of a window in which the generator was late, but lost nothing. Stored runs hold these texts. */

@@ -51,6 +51,7 @@ const HINTS: Readonly<Record<string, string>> = {
   'storage-failed': 'free some space, or choose another disk with --run-folder or --data',
   'script-error': '`quilt-swarm run --once` runs one user and prints every step',
   'pool-exhausted': 'raise `connectionsMax`, or use `connections: per-endpoint`',
+  'latency-uncertain': `run on an idle machine, or ${MORE_NODES_ADVICE}`,
   tainted: SEE_GENERATOR,
   'load-short': SEE_GENERATOR,
   'load-missing': SEE_GENERATOR,

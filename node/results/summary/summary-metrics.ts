@@ -35,6 +35,8 @@ export const UNCATEGORIZED_METRICS: readonly string[] = [
   METRIC.seriesOverflow,
   METRIC.errorOverflow,
   METRIC.outOfRange,
+  METRIC.generatorDelay,
+  METRIC.latencyUncertainty,
   METRIC.cost,
   METRIC.costPerHour,
 ];

@@ -61,7 +61,7 @@ import { picturesSummary } from './summary-pictures.ts';
 import { stagesSummary } from './summary-stages.ts';
 import { tlsNotes, tlsSummary } from './summary-tls.ts';
 import { browserNotes, webrtcSummary } from './summary-webrtc.ts';
-import { evaluateThresholds } from './threshold-eval.ts';
+import { evaluateThresholds, observedValue } from './threshold-eval.ts';
 import { warmUpNotes } from './warm-up.ts';
 
 /** Number of samples in the small load chart. */
@@ -166,6 +166,8 @@ function integritySummary(aggregate: Aggregate, facts: SummaryFacts, gaps: reado
     const selected = selectMetric(aggregate, metric, {});
     return selected?.kind === 'counter' ? selected.sum : 0;
   };
+  const generatorDelayMsP99 = observedValue(selectMetric(aggregate, METRIC.generatorDelay, {}), { name: 'p', percentile: 99 }, 0);
+  const uncertainSamples = observedValue(selectMetric(aggregate, METRIC.latencyUncertainty, {}), { name: 'count' }, 0);
   let windows = 0;
   for (const totals of aggregate.nodes.values()) if (!totals.isScout) windows += totals.windows;
   return {
@@ -184,6 +186,8 @@ function integritySummary(aggregate: Aggregate, facts: SummaryFacts, gaps: reado
       timeline: aggregate.timeline.rollupsRefused + (aggregate.hosts?.refused ?? 0),
     },
     startSkewMsP99: facts.startSkewMsP99,
+    ...(generatorDelayMsP99 !== null && { generatorDelayMsP99 }),
+    ...(uncertainSamples !== null && { uncertainSamples }),
   };
 }
 

@@ -24,6 +24,7 @@ import { partAfterWarmUp } from '../aggregate/warm-up.ts';
 import type { MeasuredInjection } from '../impact/measure.ts';
 import { faultSamples } from '../impact/samples.ts';
 import type { ThresholdResult } from '../schemas/summary-types.ts';
+import { isMissUncertain, seriesOf } from './uncertainty.ts';
 
 export interface ThresholdContext {
   /** Time for which the load has run since T0. */
@@ -138,9 +139,10 @@ function withPerNodeRule(result: ThresholdResult, { aggregation, operator }: Thr
 }
 
 /** A chain of redirects is recorded under its last status, so a selector for the status of a followed redirect reads the hops. */
-function selectRedirects(aggregate: Aggregate, { metric, tags }: Threshold, { metrics }: ThresholdContext): SelectedValues | null {
+function selectedNames(aggregate: Aggregate, { metric, tags }: Threshold, { metrics }: ThresholdContext): readonly string[] {
+  const names = recordedNames(metric, metrics);
   const hops = metrics.find(({ redirectsOf }) => redirectsOf === metric);
-  return hops === undefined || tags.status === undefined ? null : selectMetric(aggregate, hops.name, tags);
+  return hops === undefined || tags.status === undefined || seriesOf(aggregate, names, tags).length > 0 ? names : [hops.name];
 }
 
 function evaluateOne(aggregate: Aggregate, threshold: Threshold, context: ThresholdContext): ThresholdResult {
@@ -161,9 +163,10 @@ function evaluateOne(aggregate: Aggregate, threshold: Threshold, context: Thresh
   // A misspelled region must not pass as a count of 0.
   if (nodeLabels !== undefined && labeled === undefined)
     return { ...resultOf(threshold, declared, null, context), why: 'no node with these labels had load' };
+  const names = selectedNames(aggregate, threshold, context);
   const found =
     (nodeLabels ?? threshold.stage) === undefined
-      ? (selectMetric(aggregate, metric, tags, recordedNames(metric, context.metrics)) ?? selectRedirects(aggregate, threshold, context))
+      ? selectMetric(aggregate, metric, tags, names)
       : mergeSeriesTotals(aggregate, labeled ? [labeled] : []);
   const why = found === null && !threshold.isK6 ? whyUnchecked(aggregate, threshold) : null;
   if (why !== null) return { ...resultOf(threshold, declared, null, context), why };
@@ -175,6 +178,8 @@ function evaluateOne(aggregate: Aggregate, threshold: Threshold, context: Thresh
   const result = threshold.isK6
     ? withK6Rules(plain, threshold, found, declared?.kind === 'rate')
     : withPerNodeRule(plain, threshold, found);
+  if (result.state === 'fail' && found?.kind === 'trend' && isMissUncertain(aggregate, threshold, found.histogram, names))
+    return { ...result, isUncertain: true };
   if (result.state === 'fail' || !mayLackSamples(aggregate, recordedNames(metric, context.metrics), tags)) return result;
   return { ...result, observed: null, state: 'no-samples', why: 'unknown, because samples lost their tags to a cardinality limit' };
 }
@@ -232,6 +237,8 @@ export function evaluateThresholds(aggregate: Aggregate, thresholds: readonly Th
   });
 }
 
+export const isCertainMiss = ({ state, isUncertain }: ThresholdResult): boolean => state === 'fail' && isUncertain !== true;
+
 /** A value that only grows may still reach its lower limit, so it does not fail before the end. */
 function mayYetBeMet({ aggregation }: Threshold, { state, observed, limit }: ThresholdResult): boolean {
   return state === 'fail' && (aggregation.name === 'count' || aggregation.name === 'max') && observed !== null && observed < limit;
@@ -243,7 +250,7 @@ export function evaluateSettled(aggregate: Aggregate, thresholds: readonly Thres
 }
 
 /**
- * Returns the first threshold that aborts the run: it is crossed, has abortOnFail, and its delay has passed. The
+ * Returns the first threshold that aborts the run: it is certainly crossed, has abortOnFail, and its delay has passed. The
  * coordinator calls this once per second.
  */
 export function abortingThreshold(
@@ -253,5 +260,5 @@ export function abortingThreshold(
 ): ThresholdResult | null {
   const startMsOf = (threshold: Threshold): number => (threshold.stage === undefined ? 0 : timeOfStage(aggregate, threshold, 0).fromMs);
   const due = thresholds.filter((each) => each.abortOnFail && context.elapsedMs >= startMsOf(each) + each.delayAbortEvalMs);
-  return evaluateSettled(aggregate, due, context).find(({ state }) => state === 'fail') ?? null;
+  return evaluateSettled(aggregate, due, context).find(isCertainMiss) ?? null;
 }

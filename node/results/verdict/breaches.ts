@@ -4,7 +4,7 @@
 // the run is in lifecycle.ts and verdict.ts.
 
 import type { StopBreach } from '../../core/fault-injection.ts';
-import { formatElapsed, formatMeasured } from '../../stats/units.ts';
+import { formatElapsed, formatMeasured, truncatedList } from '../../stats/units.ts';
 import type { Note } from '../aggregate/notes.ts';
 import type { ThresholdResult } from '../schemas/summary-types.ts';
 
@@ -37,6 +37,15 @@ export function stopBreachText({ selector, expression, observed, why, limit, uni
   const found = observed === null ? 'no samples' : `measured ${formatMeasured(observed, limit, unit)}`;
   const detail = `${found} in the last ${formatElapsed(windowMs)}${why === undefined ? '' : `, and ${why}`}`;
   return `the stop condition ${selector} ${expression} stopped the run at ${formatElapsed(atMs)}: ${detail}`;
+}
+
+export const UNCERTAIN_MISS = 'the generator was too busy to time some responses exactly, which can explain the excess';
+
+/** Describes the stop condition and the thresholds whose miss is uncertain, or returns an empty string. */
+export function uncertainMissesText(thresholds: readonly ThresholdResult[], stopCondition: StopBreach | undefined): string {
+  const misses = thresholds.filter(({ isUncertain }) => isUncertain).map(measuredOf);
+  if (stopCondition?.isUncertain) misses.unshift(stopBreachText(stopCondition));
+  return misses.length === 0 ? '' : `${truncatedList(misses, 3, (rest) => ` and ${rest} more`)}, but ${UNCERTAIN_MISS}`;
 }
 
 /** Returns the events for the changes in this evaluation. */

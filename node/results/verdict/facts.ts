@@ -94,7 +94,7 @@ export interface RunVerdictFacts {
   readonly taintedShare: number;
   /** The tainted windows were so few and so slightly late that they cast no doubt on a pass. */
   readonly isBrieflyLate?: boolean;
-  /** The error statuses outside those windows alone fail the run. */
+  /** The run has a failure that those windows cannot explain. */
   readonly isFailureCertain?: boolean;
   /** The most frequent cause of the tainted windows, if the nodes measured one. */
   readonly taintCause?: TaintCause | undefined;

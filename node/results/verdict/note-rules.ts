@@ -155,12 +155,12 @@ export const NOTE_RULES: readonly VerdictRule[] = [
   },
   {
     code: 'briefly-late',
-    description: `The generator was late in more than ${limitText(VERDICT_LIMITS.taintedFractionMax)} of the seconds with load, but the run had all its load and data, and either passes or fails by the error statuses of its other seconds alone. No node was late in more than ${limitText(VERDICT_LIMITS.lateFractionMax)} of its seconds or for more than ${formatElapsed(VERDICT_LIMITS.latePeriodMsMax)} in a row, and none lost more than ${limitText(VERDICT_LIMITS.missingLoadFractionMax)} of its time. \`--strict-taint\` makes such a run tainted.`,
+    description: `The generator was late in more than ${limitText(VERDICT_LIMITS.taintedFractionMax)} of the seconds with load, but the run had all its load and data, and either passes or has a failure that lateness cannot explain: latencies or timeouts that exclude generator delay, or the error statuses of its other seconds. No node was late in more than ${limitText(VERDICT_LIMITS.lateFractionMax)} of its seconds or for more than ${formatElapsed(VERDICT_LIMITS.latePeriodMsMax)} in a row, and none lost more than ${limitText(VERDICT_LIMITS.missingLoadFractionMax)} of its time. \`--strict-taint\` makes such a run tainted.`,
     when: (facts) => facts.taintedShare > VERDICT_LIMITS.taintedFractionMax && facts.isBrieflyLate === true,
     level: 'note',
     exit: 'pass',
     message: (facts) =>
-      `${facts.isFailureCertain === true ? 'the failure does not depend on it, but' : 'the run passes although'} the generator was briefly late in ${formatPercent(facts.taintedShare)} of the seconds with load, whose latencies may be too high${causeSuffix(facts.taintCause)}`,
+      `${facts.isFailureCertain === true ? 'the failure does not depend on it, but' : 'the run passes although'} the generator was briefly late in ${formatPercent(facts.taintedShare)} of the seconds with load${causeSuffix(facts.taintCause)}`,
   },
   {
     code: 'some-tainted',

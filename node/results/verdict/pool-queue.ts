@@ -28,7 +28,9 @@ export function exhaustedPoolsText(
   { groups, thresholds }: VerdictFacts,
   metrics: readonly MetricDeclaration[],
 ): string {
-  const failed = thresholds.flatMap(({ selector, state }) => (state === 'fail' ? selector.split(/\W/, 1) : []));
+  const failed = thresholds.flatMap(({ selector, state, isUncertain }) =>
+    state === 'fail' && !isUncertain ? selector.split(/\W/, 1) : [],
+  );
   const waitErrors = [...aggregate.errors.values()].filter(({ cause }) => CAUSES_OF_WAITING.includes(cause));
   const queues = mergedMetrics(metrics).flatMap(({ name, queue }) => (queue === undefined ? [] : { name, ...queue }));
   const texts = groups.flatMap(({ group }) =>

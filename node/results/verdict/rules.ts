@@ -6,7 +6,7 @@ import type { ExitName } from '../../base/errors.ts';
 import type { EndReason } from '../../core/messages.ts';
 import { HOOK_ABORTED, HOOK_THREW } from '../../stats/metrics/builtin-metrics.ts';
 import { formatCount, formatPercent, plural } from '../../stats/units.ts';
-import { stopBreachText } from './breaches.ts';
+import { stopBreachText, uncertainMissesText } from './breaches.ts';
 import { limitText, VERDICT_LIMITS } from './limits.ts';
 import {
   causeSuffix,
@@ -106,7 +106,7 @@ export const VERDICT_TABLE: readonly VerdictRule[] = [
     message: (facts) => withEndMessage('the scenario aborted the run')({ ...facts, endMessage: facts.abortReason ?? facts.endMessage }),
   },
   textRow('stop-condition', 'thresholdFailed', 'A stop condition was breached.', ({ stopCondition }) =>
-    stopCondition === undefined ? '' : stopBreachText(stopCondition),
+    stopCondition === undefined || stopCondition.isUncertain ? '' : stopBreachText(stopCondition),
   ),
   {
     code: 'aborted-by-threshold',
@@ -226,6 +226,16 @@ export const VERDICT_TABLE: readonly VerdictRule[] = [
     exit: 'teardownFailed',
     message: ({ teardownFailures, teardownProblem }) =>
       [teardownFailures > 0 && `${plural(teardownFailures, 'meeting')} could not be torn down`, teardownProblem].filter(Boolean).join('; '),
+  },
+  // This row comes last, so that it hides no certain failure.
+  {
+    code: 'latency-uncertain',
+    description: 'A threshold or stop condition on a latency was missed, but could hold with `ep_latency_uncertainty` subtracted.',
+    when: ({ thresholds, stopCondition }) => uncertainMissesText(thresholds, stopCondition) !== '',
+    level: 'taint',
+    exit: 'generatorOverloaded',
+    message: ({ thresholds, stopCondition }) => uncertainMissesText(thresholds, stopCondition),
+    cause: ({ taintCause }) => taintCause,
   },
   ...NOTE_RULES,
 ];

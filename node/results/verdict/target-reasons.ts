@@ -35,7 +35,9 @@ export function interruptedText({ group, outages }: GroupVerdictFacts): string {
 
 /** A run that ended early may not have produced a threshold's samples, so their absence is then not a failure. */
 export function unmetThresholds({ thresholds, end }: VerdictFacts): ThresholdResult[] {
-  return thresholds.filter(({ state }) => state === 'fail' || (state === 'no-samples' && end === 'completed'));
+  return thresholds.filter(
+    ({ state, isUncertain }) => (state === 'fail' && !isUncertain) || (state === 'no-samples' && end === 'completed'),
+  );
 }
 
 export function failedThresholdsText(facts: VerdictFacts): string {

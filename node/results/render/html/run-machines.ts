@@ -8,6 +8,7 @@ import type { ExternalSeries, MetricSourceData } from '../../schemas/analysis-ty
 import { isExternalSource } from '../../schemas/analysis-types.ts';
 import { hostTable } from '../view/faults.ts';
 import { byImportance, nodeTable } from '../view/nodes.ts';
+import { generatorDelayText } from '../view/run.ts';
 import type { ChartLine } from './chart.ts';
 import { collapsible, foldedIfFine, grid, longTable, modelTable, note, omittedNote, tiles, titled } from './components.ts';
 import type { Html, HtmlContent } from './html.ts';
@@ -71,6 +72,7 @@ export function generatorSection(view: ReportContext): HtmlContent {
         `${plural(integrity.windowsTainted, 'window')}, ${formatPercent(integrity.taintedShare)} of those with load.` +
         (integrity.startSkewMsP99 === null ? '' : ` Start skew, p99: ${formatMs(integrity.startSkewMsP99)}.`),
     ),
+    integrity.generatorDelayMsP99 !== undefined && note(`Over the whole run: ${generatorDelayText(view.summary)}.`),
     grid(charts),
     nodeSource !== undefined && collapsible('By node', sourceCharts(view, nodeSource, NODE_CHARTS_MAX)),
     titled('Tainted periods', longTable(['when', 'nodes', 'reason', '>windows'], periods, 6)),

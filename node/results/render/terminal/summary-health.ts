@@ -6,7 +6,7 @@ import { formatCount, formatMs, formatPercent, plural, truncatedList } from '../
 import type { ErrorsSummary, EventSummary, NodeSummary, Summary } from '../../schemas/summary-types.ts';
 import { searchText } from '../view/identifiers.ts';
 import { byTrouble, locationTable, nodeTable } from '../view/nodes.ts';
-import { errorTable, eventTable, isSharedCause, requestCountsText, traceText } from '../view/run.ts';
+import { errorTable, eventTable, generatorDelayText, isSharedCause, requestCountsText, traceText } from '../view/run.ts';
 import { omittedLines, type TerminalPage } from './page.ts';
 import { sectionHeading, sectionLines, tableLines } from './sections.ts';
 import { displayWidth, truncate, wrap } from './text.ts';
@@ -188,11 +188,14 @@ export function nodeLines(summary: Summary, page: TerminalPage): string[] {
   const { nodes, integrity } = summary;
   if (nodes.length === 0) return [];
   const shown = chooseNodes(nodes).toSorted(byRoleAndName);
+  const delay = generatorDelayText(summary);
+  const delayLines = delay === '' ? [] : wrap(delay, page.truncateAt - 8);
   const skew = integrity.startSkewMsP99 === null ? '' : ` · start skew p99 ${formatMs(integrity.startSkewMsP99)}`;
   const note = `${plural(nodes.filter(({ role }) => role === 'load').length, 'load node')}${problemCountsText(nodes)}${skew}`;
   return [
     ...sectionLines({ ...nodeTable(shown), note }, page),
     ...omittedLines(nodes.length - shown.length, 'node', page),
+    ...delayLines.map((line) => `    ${page.style.dim(line)}`),
     ...integrityNotes(summary, page),
   ];
 }

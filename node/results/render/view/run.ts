@@ -22,6 +22,9 @@ export const THRESHOLD_STATES = {
   'no-samples': { text: 'no samples', short: '?' },
 } as const;
 
+export const thresholdStateOf = ({ state, isUncertain }: ThresholdResult): { text: string; short: string } =>
+  isUncertain ? { text: 'inconclusive', short: '?' } : THRESHOLD_STATES[state];
+
 export const isMet = ({ state }: ThresholdResult): boolean => state === 'pass';
 
 export const observedText = ({ observed, limit, unit, why = 'no samples' }: ThresholdResult): string =>
@@ -36,12 +39,13 @@ function methodText({ observed, nearestRank, swarmValue, unit }: ThresholdResult
 
 /** A threshold without samples fails a finished run. During a run it is only undecided, which `noSamplesTone` can show. */
 export function thresholdTable(thresholds: readonly ThresholdResult[], shown = thresholds, noSamplesTone: CellTone = 'bad'): TableSection {
-  const toneOf = ({ state }: ThresholdResult): CellTone => (({ pass: 'good', fail: 'bad', 'no-samples': noSamplesTone }) as const)[state];
+  const toneOf = ({ state, isUncertain }: ThresholdResult): CellTone =>
+    isUncertain ? 'warn' : ({ pass: 'good', fail: 'bad', 'no-samples': noSamplesTone } as const)[state];
   return {
     title: 'Thresholds',
     note: `${thresholds.filter(isMet).length} of ${thresholds.length} met`,
     ...buildTable(shown, [
-      { title: 'result', short: '', kind: 'status', cell: (result) => ({ ...THRESHOLD_STATES[result.state], tone: toneOf(result) }) },
+      { title: 'result', short: '', kind: 'status', cell: (result) => ({ ...thresholdStateOf(result), tone: toneOf(result) }) },
       { title: 'threshold', short: '', kind: 'text', isFlexible: true, cell: ({ selector }) => selector },
       { title: 'condition', short: '', kind: 'text', tone: 'dim', cell: ({ expression }) => expression },
       { title: 'measured', short: '', isBold: true, cell: (result) => ({ text: observedText(result), tone: toneOf(result) }) },
@@ -217,4 +221,14 @@ export function secondaryMetrics({ load: { total }, thresholds, errors, spending
 export const generatorMetrics = ({ integrity }: Summary): KeyMetric[] => [
   { label: 'Tainted windows', value: formatPercent(integrity.taintedShare), detail: '' },
   { label: 'Start skew', value: latencyText(integrity.startSkewMsP99), detail: 'p99' },
+  ...(integrity.generatorDelayMsP99 === undefined
+    ? []
+    : [{ label: 'Generator delay', value: latencyText(integrity.generatorDelayMsP99), detail: 'p99' }]),
 ];
+
+/** Returns an empty text if the run did not measure the generator's delay. */
+export function generatorDelayText({ integrity: { generatorDelayMsP99, uncertainSamples } }: Summary): string {
+  if (generatorDelayMsP99 === undefined) return '';
+  const uncertain = uncertainSamples === undefined ? '' : `; ${plural(uncertainSamples, 'sample')} could not be timed exactly`;
+  return `generator delay p99 ${latencyText(generatorDelayMsP99)}, not counted as latency${uncertain}`;
+}

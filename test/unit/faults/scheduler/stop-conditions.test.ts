@@ -14,6 +14,7 @@ import { HOST_METRICS } from '../../../../node/stats/metrics/host-metrics.ts';
 import { createStatistics } from '../../../../node/stats/stats.ts';
 import type { Window } from '../../../../node/stats/stats-types.ts';
 import { injectionOf, loadOf, summaryOf, T0_MS, thresholdOf, traffic } from '../../../support/faults/fault-run.ts';
+import { scriptedRun } from '../../../support/results/scripted-run.ts';
 import { CLEAN_HEALTH } from '../../../support/results/windows.ts';
 import { framed, MERGE_ALL } from '../../../support/swarm/swarm-windows.ts';
 
@@ -83,6 +84,21 @@ describe('a stop condition', () => {
     '%s is not breached by a ramp-up or an idle stage',
     (condition) => expect(watch(condition, from(0, 'serving'))).toBeNull(),
   );
+
+  it.each([
+    [140, 116],
+    [10, 99],
+  ])('on a latency that is uncertain by %i ms stops the run with exit %i', (uncertaintyMs, exitCode) => {
+    const breach = watch('http_req_duration p(95)<100', (second) => {
+      const statistics = createStatistics();
+      const recorder = statistics.tagged({ group: 'web' });
+      recorder.trend('http_req_duration').record(150);
+      recorder.trend('ep_latency_uncertainty').record(uncertaintyMs);
+      return [{ node: 'n0', window: { ...loadWindow(second, 'serving'), ...statistics.snapshot() } }];
+    });
+    const { summary } = scriptedRun(() => {}, { end: 'aborted-by-threshold', stopCondition: breach! });
+    expect(summary.verdict.exitCode).toBe(exitCode);
+  });
 
   it('is not breached while all users think', () => {
     expect(watch('http_req_failed rate<0.25', from(70, 'thinking'))).toBeNull();

@@ -277,7 +277,7 @@ it.each([
 ])('%i error statuses in %i requests, with the threshold "%s", fail despite lateness: %s', (statuses, total, line, isCertain) => {
   const limits = line === '' ? [] : allow(line).limits;
   const run = judgeRun(together(requests(15, total), errors(statuses, 'status-500')), { limits });
-  expect(hasCertainFailure({ ...run, unmet: limits, isDoubtful: () => false })).toBe(isCertain);
+  expect(hasCertainFailure({ ...run, unmet: limits, certainTimeoutsOf: () => 0, isDoubtful: () => false })).toBe(isCertain);
 });
 
 it.each([
@@ -288,7 +288,7 @@ it.each([
 ])('a rare request with error statuses fails "%s" (the generator was late then: %s) for certain: %s', (line, wasLate, isCertain) => {
   const { limits } = allow(line);
   const { judge } = judgeRun(together(requests(0, 500), requests(5, 10, 'buy'), errors(5, 'status-500')), { limits });
-  expect(hasCertainFailure({ judge, breaches: [], unmet: limits, isDoubtful: () => wasLate })).toBe(isCertain);
+  expect(hasCertainFailure({ judge, breaches: [], unmet: limits, certainTimeoutsOf: () => 0, isDoubtful: () => wasLate })).toBe(isCertain);
 });
 
 it.each([

@@ -116,6 +116,14 @@ describe('the search', () => {
     expect(limit?.load).toBeGreaterThan(capacity);
   });
 
+  it('blames the generator for a miss that the uncertainty of the latencies can explain', () => {
+    const { limit } = runSearch(333, undefined, undefined, (seconds) => {
+      const result = byLatency(seconds);
+      return { ...result, isUncertain: result.state === 'fail' };
+    });
+    expect(limit).toMatchObject({ outcome: 'generator', why: expect.stringContaining('the generator was too busy') });
+  });
+
   it('stays within its upper limit and claims no more than that', () => {
     const sizing = runSearch(5000, undefined, 9000);
     expect(sizing.steps.map(({ load }) => load)).toEqual([50, 100, 200, 400, 800, 1000, 1000]);

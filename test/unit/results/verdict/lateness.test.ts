@@ -20,6 +20,7 @@ interface Second {
   readonly tainted?: readonly string[];
   readonly delayMs?: number;
   readonly latencyMs?: number;
+  readonly uncertaintyMs?: number;
   readonly failed?: number;
   readonly cause?: string;
   readonly users?: number;
@@ -40,6 +41,9 @@ function verdictOf(seconds: Seconds, changes: Partial<SummaryFacts> = {}, punctu
   for (const at of range(-2, SECONDS)) {
     const { tainted = [], delayMs = 0, latencyMs = 50, failed = 0, cause, users = at < 0 ? 0 : USERS } = seconds[at] ?? {};
     recordRequests(statistics.tagged({ group: 'users' }), 'page', users - failed, failed, latencyMs);
+    const uncertaintyMs = seconds[at]?.uncertaintyMs;
+    if (uncertaintyMs !== undefined)
+      for (const _ of range(0, users)) statistics.tagged({ group: 'users' }).trend('ep_latency_uncertainty').record(uncertaintyMs);
     if (cause !== undefined) for (const _ of range(0, failed)) statistics.error('target', 'users', cause, '');
     const load = [{ group: 'users', owned: users, active: users, started: at === 0 ? USERS : 0, finished: 0, failed: 0, claims: [] }];
     const health = { ...CLEAN_HEALTH, loopDelayMsMax: delayMs, tainted };
@@ -79,7 +83,7 @@ describe('a late generator', () => {
     ['lateness in more than a quarter of the seconds', each([1, 3, 5, 7, 9, 11], late())],
     ['delays that add up to more than a tenth of the run', each([3, 7, 11], late(700))],
     ['three seconds at the CPU limit', each([3, 7, 11], { tainted: [LATENESS.cpuLimit] })],
-    ['a threshold that the late seconds break', each([3, 11], { ...late(), latencyMs: 1500 })],
+    ['a threshold that the late seconds break', each([3, 11], { ...late(), latencyMs: 1500, uncertaintyMs: 600 })],
     ['dropped packets', { 3: late(), 11: { tainted: [TAINT_CAUSES['socket-drops'].reason] } }],
     ['a worker that died', { 3: late(), 11: { tainted: [LOST_PART.worker] } }],
     ['a reason of a plug-in', { 3: late(), 11: { tainted: ['frames skipped'] } }],
@@ -93,7 +97,8 @@ describe('a late generator', () => {
 
   it.each<[string, number[], number]>([
     ['status-500', range(6, 10), 99],
-    ['timeout', range(6, 10), 116],
+    ['timeout', range(6, 10), 99],
+    ['reset', range(6, 10), 116],
     ['status-500', [3, 4, 11, 12], 116],
   ])('with %s in the seconds %j, exits with %i', (cause, failing, exitCode) => {
     const failures = each(failing, { failed: 8, cause });
@@ -102,6 +107,18 @@ describe('a late generator', () => {
       expect(verdictOf(seconds, { thresholds }).exitCode).toBe(exitCode);
       expect(verdictOf(seconds, { thresholds, isTaintStrict: true }).exitCode).toBe(116);
     }
+  });
+
+  it.each<[string, Second]>([
+    ['is slow', { latencyMs: 1500, uncertaintyMs: 300 }],
+    ['times out', { failed: 8, cause: 'timeout' }],
+  ])('does not excuse a target that %s, unless the measurement includes its delay or load is missing', (_, second) => {
+    const seconds = { ...each([3, 11], late()), ...each([1, 2, 5, 6, 7, 8, 9, 10], second) };
+    expect(verdictOf(seconds)).toMatchObject({ exitCode: 99, codes: expect.arrayContaining(['briefly-late']) });
+    const groups = [{ group: 'users', type: 'plug-in', sessionsDue: USERS, activePeakPlanned: USERS }];
+    for (const changes of [{ isTaintStrict: true }, { revision: REVISION.defaultThresholds }, { groups }] as const)
+      expect(verdictOf(seconds, changes).exitCode).toBe(116);
+    expect(verdictOf({ ...seconds, ...each(range(12, 18), { users: 5 }) }).exitCode).toBe(116);
   });
 
   it('is not excused by nodes that were on time', () => {
@@ -115,12 +132,14 @@ describe('a late generator', () => {
   );
   const lateArbitrary = fc.uniqueArray(fc.nat(SECONDS - 1), { minLength: 2, maxLength: 7 });
 
-  it('never lets a run pass that would fail on time, and only turns a taint into a pass', () => {
+  it('never lets a run pass that would fail on time, and only turns a taint into the verdict on time', () => {
     const property = fc.property(secondsArbitrary, lateArbitrary, (onTime: Seconds, lateSeconds) => {
       const seconds = { ...onTime, ...Object.fromEntries(lateSeconds.map((at) => [at, { ...late(), latencyMs: 300, ...onTime[at] }])) };
       const { verdict } = verdictOf(seconds);
       if (verdict === 'pass') expect(verdictOf(onTime).verdict).toBe('pass');
-      else expect(verdict).toBe(verdictOf(seconds, { isTaintStrict: true }).verdict);
+      const strict = verdictOf(seconds, { isTaintStrict: true }).verdict;
+      if (verdict !== strict) expect([strict, verdict]).toEqual(['tainted', verdictOf(onTime).verdict]);
+      expect(['pass', strict]).toContain(verdictOf(seconds, { revision: REVISION.defaultThresholds }).verdict);
     });
     fc.assert(property, cases(100, 68));
   });

@@ -1,7 +1,7 @@
 // The thresholds with their measured values and their distance from the limit. The bar fills as a value approaches its
 // limit, whether that is an upper or a lower limit.
 
-import { observedText, THRESHOLD_STATES } from '../../../../results/render/view/run.ts';
+import { observedText, thresholdStateOf } from '../../../../results/render/view/run.ts';
 import type { ThresholdResult } from '../../../../results/schemas/summary-types.ts';
 import { formatValue } from '../../../../stats/units.ts';
 import { Bar, Card, Chip, Folded, type Tone, UntrustedText } from '../components/components.tsx';
@@ -33,7 +33,7 @@ function fillOf(threshold: ThresholdResult): number {
 }
 
 function toneOf(threshold: ThresholdResult, isMet: boolean): Tone {
-  if (!isMet) return 'bad';
+  if (!isMet) return threshold.isUncertain ? 'warn' : 'bad';
   if (threshold.state === 'no-samples') return 'calm';
   return (marginOf(threshold) ?? 1) < 0.1 ? 'warn' : 'good';
 }
@@ -62,7 +62,7 @@ export function Thresholds({ thresholds, when = 'now', isForming = false, isComp
       <Folded label={isFolded ? `${thresholds.length} of ${thresholds.length} met` : null}>
         <ul class="thresholds">
           {thresholds.map((threshold) => {
-            const { selector, expression, unit, observed, limit, state, abortOnFail } = threshold;
+            const { selector, expression, unit, observed, limit, abortOnFail } = threshold;
             const margin = marginOf(threshold);
             const tone = toneOf(threshold, isMet(threshold));
             const measured = observed === null ? NONE : observedText(threshold);
@@ -72,7 +72,7 @@ export function Thresholds({ thresholds, when = 'now', isForming = false, isComp
                   <span class="threshold-name">
                     <UntrustedText text={selector} max={64} /> <code>{expression}</code>
                   </span>
-                  <Chip tone={tone}>{THRESHOLD_STATES[state].text}</Chip>
+                  <Chip tone={tone}>{thresholdStateOf(threshold).text}</Chip>
                 </div>
                 <Bar
                   share={fillOf(threshold) / 1.25}
