@@ -3,11 +3,16 @@
 // reason as a note. Budgets ignore confounders.
 
 import { formatMs } from '../../stats/units.ts';
+import type { Summary } from '../schemas/summary-types.ts';
+import { excludesGeneratorDelay, isTargetLatency } from '../schemas/target-latencies.ts';
 import type { ConfidenceInterval } from './interval.ts';
+import type { Quantity } from './meaning.ts';
 import { LATENESS_KEY, type RunProfile, SINGLE_MOMENT, statisticKey } from './profile.ts';
 import type { StatisticEstimate } from './sampling-error.ts';
 
 interface Side {
+  readonly summary: Summary;
+  readonly quantity: Quantity;
   readonly statistic: string;
   readonly figure: StatisticEstimate;
   readonly profile: RunProfile | null;
@@ -19,6 +24,12 @@ interface Side {
 const FAILURE_EXCESS_MIN = { better: 0.05, worse: 0.5 };
 const NAMES_SHOWN = 3;
 
+const isFreeOfLag = ({ quantity, summary: { run, load, integrity } }: Side): boolean =>
+  isTargetLatency(quantity.metric) &&
+  load.groups.length > 0 &&
+  load.groups.every(({ type }) => excludesGeneratorDelay(run, type)) &&
+  integrity?.uncertainSamples === undefined;
+
 /** Returns null if there is no confounder. The interval must exclude zero. */
 export function confounderOf(subject: string, first: Side, second: Side, { low, high }: ConfidenceInterval): string | null {
   const [fast, slow] = low > 0 ? [first, second] : [second, first];
@@ -26,6 +37,7 @@ export function confounderOf(subject: string, first: Side, second: Side, { low, 
     return 'more requests failed in the faster run, and failures can be fast';
   if ([first, second].every(({ profile }) => profile?.[statisticKey(subject, SINGLE_MOMENT)] !== undefined))
     return 'samples from a single moment count as one; use a ramp to spread them out';
+  if (isFreeOfLag(slow)) return null;
   const [fastMs, slowMs] = [fast, slow].map(({ profile }) => profile?.[LATENESS_KEY]?.value);
   // The lateness must explain the lower confidence bound of the change, and half of the measured change. Its p99
   // delays few samples that much, so for a median it must explain the whole change.

@@ -7,6 +7,7 @@ import { sum } from '../../stats/numbers.ts';
 import { truncatedList } from '../../stats/units.ts';
 import { REVISION, revisionOf } from '../schemas/revision.ts';
 import type { MetricValues, RequestSummary, Summary } from '../schemas/summary-types.ts';
+import { excludesGeneratorDelay } from '../schemas/target-latencies.ts';
 
 /** What a compared value measures. */
 export interface Quantity {
@@ -237,6 +238,17 @@ export function changedMeaningOf(quantity: Quantity, first: Summary, second: Sum
   const between = MEANING_CHANGES.filter(({ revision }) => revisionOf(older.run) < revision && revision <= revisionOf(newer.run));
   const relevant = between.filter(({ onlyImproves }) => !(onlyImproves && isWorse && second === newer));
   return relevant.find(({ metrics, affects }) => metrics.test(quantity.metric) && affects(quantity, older, newer))?.reason ?? null;
+}
+
+/**
+ * Returns a note if only some of the runs exclude the generator's delay. Their latencies are still compared, because a
+ * generator that kept up added little.
+ */
+export function generatorDelayNotes(summaries: readonly Summary[], olderLabel: string): string[] {
+  const hasOlder = summaries.some(({ run }) => revisionOf(run) < REVISION.targetLatency);
+  const hasNewer = summaries.some(({ run, load }) => load.groups.some(({ type }) => excludesGeneratorDelay(run, type)));
+  const note = `the latencies of ${olderLabel} include the generator's own delay, which this release leaves out, so newer runs can look faster`;
+  return hasOlder && hasNewer ? [note] : [];
 }
 
 export interface IncomparableValue {

@@ -1,5 +1,5 @@
-// Computes a run's latencies without the samples of late windows, in which the generator's own delay is part of
-// every measured time. Only distributions change. Counts, rates per second and failure rates still cover every window,
+// Computes a run's latencies without the samples of late windows, in which the generator's own delay can be part of
+// a measured time. Only distributions change. Counts, rates per second and failure rates still cover every window,
 // because a late request was still made. Each row also keeps its recorded values, and lateness.ts chooses between the two.
 
 import { createHistogram, type Histogram, mergeEncoded, mergeHistograms } from '../../stats/histogram.ts';

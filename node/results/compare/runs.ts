@@ -12,6 +12,7 @@ import { seriesLabel } from '../../stats/series.ts';
 import type { MetricUnit } from '../../stats/stats-types.ts';
 import { formatElapsed } from '../../stats/units.ts';
 import type { Aggregate } from '../aggregate/aggregate.ts';
+import { revisionOf } from '../schemas/revision.ts';
 import type { MetricSummary, RequestSummary, Summary } from '../schemas/summary-types.ts';
 import { LATENESS } from '../schemas/taint-causes.ts';
 import { measuredMsOf } from '../summary/warm-up.ts';
@@ -29,7 +30,14 @@ import {
 } from './evaluate.ts';
 import { type ConfidenceInterval, confidenceIntervalOf, confidenceOf } from './interval.ts';
 import { isBrieflyLate, rangeOnTime } from './lateness.ts';
-import { changedMeaningOf, type IncomparableValue, incomparableNotes, type Quantity, requestQuantity } from './meaning.ts';
+import {
+  changedMeaningOf,
+  generatorDelayNotes,
+  type IncomparableValue,
+  incomparableNotes,
+  type Quantity,
+  requestQuantity,
+} from './meaning.ts';
 import { mayLeaveOutLateSeconds, type OnTimePart, sampleCountOf } from './on-time.ts';
 import { type RunProfile, requestSubject, statisticKey } from './profile.ts';
 import { countEstimate, exactEstimate, proportionEstimate, type StatisticEstimate } from './sampling-error.ts';
@@ -305,6 +313,8 @@ function notesOf(first: ComparedRun, second: ComparedRun): string[] {
   if (warmUps[0] !== warmUps[1]) notes.push(`the runs leave out different warm-ups: ${warmUps.join(' and ')}`);
   else if (first.summary.warmUp !== undefined) notes.push(`the warm-up, the first ${warmUps[0]} of each run, is left out`);
   notes.push(...[first, second].flatMap(lateSecondsNotes));
+  const older = revisionOf(first.summary.run) <= revisionOf(second.summary.run) ? first : second;
+  notes.push(...generatorDelayNotes([first.summary, second.summary], older.label));
   const withoutAccount = [first, second].filter(({ summary }) => summary.delivery === undefined);
   if (withoutAccount.length === 1) notes.push(`${withoutAccount[0]!.label} has no delivery account, so streams are not compared`);
   const withoutProfile = [first, second].find(({ profile }) => profile === null);

@@ -11,7 +11,14 @@ import { DIFFERENCE_MIN, isThroughput, throughputName, watchedMetrics } from '..
 import { deliveryTrials, requestCountOf, streamName } from '../compare/delivery.ts';
 import { hasAllRequests, hasVanished } from '../compare/evaluate.ts';
 import { isBrieflyLate } from '../compare/lateness.ts';
-import { changedMeaningOf, type IncomparableValue, incomparableNotes, type Quantity, requestQuantity } from '../compare/meaning.ts';
+import {
+  changedMeaningOf,
+  generatorDelayNotes,
+  type IncomparableValue,
+  incomparableNotes,
+  type Quantity,
+  requestQuantity,
+} from '../compare/meaning.ts';
 import { serverLabel } from '../compare/server-selection.ts';
 import type { ServerSeries } from '../compare/server-series.ts';
 import type { Summary } from '../schemas/summary-types.ts';
@@ -64,7 +71,7 @@ function exclusionReasonOf(summary: Summary, keepsTainted: boolean): string | nu
   if (keepsTainted) return null;
   if (taint !== undefined) return `tainted: ${taint.message}`;
   // A summary includes the late seconds, which could look like a step or hide one.
-  return isBrieflyLate(summary) ? 'the generator was briefly late, so its latencies may be too high' : null;
+  return isBrieflyLate(summary) ? 'the generator was briefly late, which may have changed its results' : null;
 }
 
 type MetricSample = Omit<TrendMetric, 'values' | 'wholes'> & {
@@ -194,6 +201,8 @@ function metricsOf(runs: readonly FoundRun[]): { figures: TrendMetric[]; notes: 
     ...(whole === undefined ? {} : { wholes: readingsByRun.map((readings) => readings.get(statistic.what)?.whole ?? 0) }),
   }));
   const notes = incomparableNotes(incomparable, 'their earlier values are left out, so they need a new baseline of runs');
+  const summaries = runs.map(({ summary }) => summary);
+  notes.push(...generatorDelayNotes(summaries, 'the older runs'));
   return { figures: [...present, ...absencesOf(runs, readingsByRun)], notes };
 }
 

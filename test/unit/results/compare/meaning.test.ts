@@ -39,6 +39,8 @@ it.each([
   ['a redirect that the target added', run(1, {}), run(3, byChain), 'thresholdFailed', []],
   ['timer delays in a short latency', run(3, { loginMs: 2 }), run(4, { loginMs: 1 }), 'pass', LOGIN],
   ['a regression despite timer delays', run(3, { loginMs: 2 }), run(4, { loginMs: 10 }), 'thresholdFailed', []],
+  ['generator delay', run(6, {}), run(7, { loginMs: 20 }), 'pass', []],
+  ['a regression despite generator delay', run(6, {}), run(7, { loginMs: 100 }), 'thresholdFailed', []],
   ['lookups', run(2, {}), run(3, { hasLookups: true }), 'pass', ['home p(95)', 'login p(95)']],
   ['a regression despite lookups', run(2, {}), run(3, { hasLookups: true, homeMs: 100 }), 'thresholdFailed', ['login p(95)']],
   [
@@ -57,7 +59,7 @@ it.each([
     exit,
     incomparable,
   ]);
-  expect(gate.value.isInconclusive).toBe(exit === 'pass');
+  expect(gate.value.isInconclusive).toBe(exit === 'pass' && incomparable.length > 0);
 });
 
 const recorded = (revision: number, script: RunScript): Summary =>
@@ -146,4 +148,17 @@ it.each([
   const found = Array.from({ length }, () => run(3, {})).map((summary) => ({ where: summary.run.runId, summary }));
   const page = trendPage(trendOf({ found, unreadable: [], isSamePlan: () => true, stepMin: 0.1, runsMax: 50, keepsTainted: false }));
   expect([page.includes('home p95'), page.includes('Unchanged metrics')]).toEqual([true, isTested]);
+});
+
+it.each([
+  [6, 7, 1],
+  [7, 6, 1],
+  [6, 6, 0],
+  [7, 7, 0],
+])('between the revisions %d and %d, mentions generator delay %d times', (first, second, count) => {
+  const found = [first, second].map((revision) => ({ label: `r${revision}`, where: '', summary: run(revision, {}), profile: null }));
+  const { notes } = compareRuns(found[0]!, found[1]!);
+  expect(notes.filter((note) => note.includes("generator's own delay"))).toEqual(Array(count).fill(expect.stringContaining('of r6')));
+  const trend = trendOf({ found, unreadable: [], isSamePlan: () => true, stepMin: 0.1, runsMax: 10, keepsTainted: false });
+  expect(trend.notes ?? []).toHaveLength(count);
 });

@@ -11,6 +11,7 @@ import { type ComparedRun, compareRuns, gateIntervals } from '../../../../node/r
 import { criticalT } from '../../../../node/results/compare/student.ts';
 import { comparePage } from '../../../../node/results/render/html/compare-page.ts';
 import { isDifferent } from '../../../../node/results/render/view/differences.ts';
+import { REVISION } from '../../../../node/results/schemas/revision.ts';
 import { createHistogram, encodeHistogram, exactStatsOf, recordInHistogram } from '../../../../node/stats/histogram.ts';
 import type { Series } from '../../../../node/stats/stats-types.ts';
 import { coverageOf } from '../../../../tools/bench/results/regression-power/coverage.ts';
@@ -180,6 +181,10 @@ it("does not attribute the generator's lateness to the target, or excuse more th
   const [first, second] = [late(5, 1), late(80, 1.3)];
   expect([second, late(80, 3)].map((run) => differenceOf(first, run, 'http:buy p50')?.verdict)).toEqual(['cannot tell', 'worse']);
   expect(compareRuns(first, second).notes.join()).toContain('p99 lag 80.0 ms, other run 5.00 ms');
+  const exact = syntheticRun({ seed: 1, seconds: 12, latenessMs: 80, slowerAt: () => 1.3, revision: REVISION.targetLatency });
+  const { load } = exact.summary;
+  const summary = { ...exact.summary, load: { ...load, groups: [{ ...load.total, type: 'http' }] } };
+  expect(differenceOf(first, { ...exact, summary }, 'http:buy p50')?.verdict).toBe('worse');
 });
 
 it.each([
