@@ -32,18 +32,20 @@ export function createListenerFixture(behavior: object, login: Credentials | nul
     gauge: (name) => ({ set: note(name), add: note(name) }),
     rate: (name) => ({ add: (pass, count = 1) => note(`${name} ${pass}`)(count) }),
   };
+  const timing = { isExact: true, writeDelayMs: (): number | null => 0 };
   const connections: MockConnection[] = [];
   const connect: WebSocketConnector = (init, listener) => {
     const { headers } = withJarCookies(init, clock);
     const received: unknown[] = [];
     const send = (data?: unknown): void => void received.push(data);
     connections.push({ listener, headers, received });
-    clock.at(clock.nowMs(), () => listener.onOpen(clock.nowMs(), { 'set-cookie': 'server=7' }));
+    clock.at(clock.nowMs(), () => listener.onOpen(clock.nowMs(), { 'set-cookie': 'server=7' }, { delayMs: 0, isExact: true }));
     const connection = {
       pending: { stage: 'upgrade', address: '' } as const,
       isConnecting: false,
       isOpen: true,
       bufferedBytes: 0,
+      timing,
       send,
       ping: send,
       close() {},
@@ -68,6 +70,7 @@ export function createListenerFixture(behavior: object, login: Credentials | nul
     fail,
     reportGeneratorError: fail,
     joined() {},
+    joinedAt: note('joinedAt'),
     stopAtMs: 60_000,
     partition: { stripe: 0, stripes: 1, endpointsMax: 3 },
   };
@@ -77,6 +80,7 @@ export function createListenerFixture(behavior: object, login: Credentials | nul
   const total = (name: string): number => (samples[name] ?? []).reduce((sum, each) => sum + each, 0);
   return {
     clock,
+    timing,
     total,
     flush: () => flushSocketGroup(group),
     samples,

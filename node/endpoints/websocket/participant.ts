@@ -84,6 +84,7 @@ export class WebSocketEndpoint implements Endpoint {
       this.#socket = new ReconnectingSocket(this.#group.socketGroup, {
         context,
         login: this.#login,
+        httpSession: this.#httpSession,
         cookies,
         idPrefix,
         onOver,

@@ -12,9 +12,10 @@ import { type ConnectionSettings, settingsFor } from '../http/transport/connecti
 import type { Closable, CloseQueue } from './close-queue.ts';
 import {
   type ConnectFailure,
+  connectSample,
   cookieUrlOf,
-  handshakeLookupMs,
   isNormalClose,
+  type SetupTiming,
   unansweredFailure,
   type WebSocketClose,
   type WebSocketConnection,
@@ -26,6 +27,7 @@ import type { WebSocketConnectionOptions, WebSocketSessionOptions } from './opti
 import { suggestsNamespace } from './protocols.ts';
 import { WebSocketSession, type WebSocketSessionGroup, type WebSocketSessionInit } from './session.ts';
 import { SocketHistory } from './socket-history.ts';
+import { Stopwatch, TargetTimeout } from './stopwatch.ts';
 import { type TransportName, type TransportSelection, transportsOf } from './transports/selection.ts';
 
 export interface ConnectionAttemptGroup extends WebSocketSessionGroup {
@@ -53,8 +55,20 @@ export type ConnectionAttemptEnd = 'left' | 'over' | 'lost' | 'refused';
 export interface ConnectionAttemptOwner {
   /** Returns the jar for cookies that the upgrade response sets, or null if they would never be sent again. */
   readonly cookieJar: () => CookieJar | null;
+  /** The generator's delay in the endpoint's logins and earlier attempts. */
+  readonly earlierDelayMs: number;
   /** Called once, and never synchronously from begin(). */
   readonly onAttemptEnd: (end: ConnectionAttemptEnd) => void;
+}
+
+/** The wait for the message that matches `joinedWhen`. */
+interface Joining {
+  readonly openMs: number;
+  /** When the opening messages were sent, or `openMs` if there are none. */
+  readonly sentMs: number;
+  /** False if the time before the message can include an unknown delay of the generator. */
+  readonly isExact: boolean;
+  readonly timeout: TargetTimeout;
 }
 
 /** Fraction of the grace period in which a leaving endpoint awaits the outcome of what is in flight. */
@@ -69,12 +83,14 @@ export class ConnectionAttempt implements WebSocketListener, Closable {
   readonly #owner: ConnectionAttemptOwner;
   #connection: WebSocketConnection | null = null;
   #session: WebSocketSession | null = null;
-  /** Timer for the join timeout, and later for the closing handshake. */
-  #timer: TimerEntry | null = null;
+  /** Null once the endpoint has joined. */
+  #stopwatch: Stopwatch | null = null;
+  #joining: Joining | null = null;
+  #closeTimer: TimerEntry | null = null;
   /** Kept only until the connection is open. */
   #url = '';
   /** With `idleTimeout`: the time of the last received data, and the timer of the next check. */
-  #silence: { receivedMs: number; timer: TimerEntry } | null = null;
+  #silence: { receivedMs: number; timer: TargetTimeout } | null = null;
   /** Set from the request to leave until the closing handshake starts. */
   #drain: { readonly leftMs: number; readonly endMs: number; timer: TimerEntry | null; isSettled: boolean } | null = null;
   #hasFailed = false;
@@ -111,6 +127,11 @@ export class ConnectionAttempt implements WebSocketListener, Closable {
     return selection === null ? undefined : transportsOf(selection, this.#init.context.endpointIndex);
   }
 
+  /** The generator's delay in an attempt that has not joined. */
+  get delayMs(): number {
+    return this.#stopwatch?.delayMs ?? 0;
+  }
+
   get hasOpened(): boolean {
     return this.#session !== null;
   }
@@ -131,15 +152,15 @@ export class ConnectionAttempt implements WebSocketListener, Closable {
     const { clock, closeQueue } = this.#group;
     const connection = this.#connection as WebSocketConnection;
     if (drain.timer !== null) clock.cancel(drain.timer);
-    const isJoinDue = this.#timer !== null && this.#timer.atMs <= drain.endMs;
+    const isJoinDue = this.#joining !== null && this.#joining.timeout.atMs <= drain.endMs;
     const settledByMs = connection.isConnecting || isJoinDue ? drain.endMs : (this.#session?.settledByMs ?? drain.leftMs);
     const untilMs = Math.min(settledByMs, drain.endMs);
     if (untilMs > clock.nowMs()) {
-      drain.timer = clock.at(untilMs, () => this.#closeIfDrained());
+      drain.timer = clock.at(untilMs, () => this.#closeIfDrained(), 'timeout');
       return;
     }
     drain.isSettled = true;
-    this.#setTimer(null);
+    this.#joining?.timeout.cancel();
     if (connection.isConnecting) this.#abandonHandshake(connection);
     else if (this.#init.context.leaving === 'now') this.#end('left');
     else closeQueue.add(this, drain.endMs);
@@ -149,14 +170,14 @@ export class ConnectionAttempt implements WebSocketListener, Closable {
   close(): void {
     const drain = this.#drain;
     if (drain === null) return;
-    const { options } = this.#group;
+    const { options, clock } = this.#group;
     const { graceMs } = this.#init.context;
     const connection = this.#connection as WebSocketConnection;
     this.#drain = null;
     if (!connection.isOpen) return this.#end('left');
     this.#session?.sendOnClose();
     connection.close(options.closeCode);
-    this.#setTimer(drain.leftMs + graceMs * CLOSE_GRACE_FRACTION, () => this.#end('left'));
+    this.#closeTimer = clock.at(drain.leftMs + graceMs * CLOSE_GRACE_FRACTION, () => this.#end('left'));
   }
 
   cut(): void {
@@ -167,7 +188,7 @@ export class ConnectionAttempt implements WebSocketListener, Closable {
   }
 
   #abandonHandshake({ pending }: WebSocketConnection): void {
-    const failure = unansweredFailure(this.#group, pending, this.#init.dueMs);
+    const failure = unansweredFailure(this.#group, pending, this.#stopwatch as Stopwatch);
     if (failure !== null) return this.onRefused(failure);
     this.#series.interrupted('handshake').add(1);
     this.#end('refused');
@@ -183,23 +204,46 @@ export class ConnectionAttempt implements WebSocketListener, Closable {
     this.#end('refused');
   }
 
-  onOpen(atMs: number, response: CookieFields): void {
+  onOpen(atMs: number, response: CookieFields, setup: SetupTiming): void {
     const { compiled, options, clock } = this.#group;
     const series = this.#connectSeries;
-    const { dueMs, listener } = this.#init;
+    const { listener } = this.#init;
     const connection = this.#connection as WebSocketConnection;
     this.history?.onOpen(atMs);
     series.connectFailed.add(false);
-    series.connecting.record(atMs - dueMs - handshakeLookupMs(this.#group, connection.pending, dueMs));
+    series.connecting.record(connectSample(this.#group, connection.pending, this.#stopwatch as Stopwatch, atMs, setup));
     listener.account?.enterRoom(this.#url, connection.transport);
     if (response['set-cookie'] !== undefined) this.#owner.cookieJar()?.store(cookieUrlOf(this.#url), response, atMs);
     this.#url = '';
     if (options.protocol === 'socket.io') connectedGroups.add(this.#group);
     if (options.idleTimeout !== undefined) this.#watchSilence(atMs, options.idleTimeout);
     this.#session = new WebSocketSession(this.#group, this.#init, connection, atMs, this);
-    if (compiled.joinedWhen !== null) this.#setTimer(clock.nowMs() + options.joinTimeout, () => this.#checkJoinTimeout());
+    if (compiled.joinedWhen !== null) {
+      const timeout = new TargetTimeout(clock, clock.nowMs() + options.joinTimeout, () => this.#failJoin());
+      const sentMs = compiled.onOpen.length > 0 ? clock.nowMs() : atMs;
+      this.#joining = { openMs: atMs, sentMs, isExact: setup.isExact && options.replies === undefined, timeout };
+    }
     this.#session.begin();
     this.#closeIfDrained();
+  }
+
+  onJoined(atMs: number): void {
+    const { context } = this.#init;
+    const stopwatch = this.#stopwatch as Stopwatch;
+    if (this.#joining !== null) {
+      const { openMs, sentMs, isExact, timeout } = this.#joining;
+      const { timing } = this.#connection as WebSocketConnection;
+      timeout.cancel();
+      // A greeting that arrived before the opening messages were sent has not waited for them.
+      if (atMs >= sentMs) stopwatch.exclude(sentMs - openMs);
+      const isWriteExact = timing.writeDelayMs?.(sentMs) === 0;
+      const { delayMs, uncertaintyMs } = stopwatch.sample(atMs, { isExact: isExact && isWriteExact && timing.isExact });
+      this.#series.delays.record(delayMs, uncertaintyMs);
+    }
+    this.#joining = null;
+    this.#stopwatch = null;
+    context.joinedAt?.(atMs - stopwatch.delayMs - this.#owner.earlierDelayMs);
+    context.joined();
   }
 
   onMessage(data: Buffer, atMs: number): void {
@@ -211,7 +255,6 @@ export class ConnectionAttempt implements WebSocketListener, Closable {
       this.#connection?.close(this.#group.options.closeCode);
       return this.onClosed({ code: 1000, example: `the target ended the session (${disconnectMessage})` });
     }
-    if (this.#timer !== null && this.#session?.isJoined && !this.#isClosing) this.#setTimer(null);
     this.#closeIfDrained();
   }
 
@@ -225,7 +268,7 @@ export class ConnectionAttempt implements WebSocketListener, Closable {
   }
 
   #watchSilence(lastReceivedMs: number, silenceMsMax: number): void {
-    const timer = this.#group.clock.at(lastReceivedMs + silenceMsMax, () => {
+    const timer = new TargetTimeout(this.#group.clock, lastReceivedMs + silenceMsMax, () => {
       if (this.#silence === null || this.#init.context.leaving !== null) return;
       if (this.#silence.receivedMs > lastReceivedMs) return this.#watchSilence(this.#silence.receivedMs, silenceMsMax);
       this.#fail('silent', `closed by the endpoint: no message or pong for ${silenceMsMax} ms`);
@@ -257,25 +300,19 @@ export class ConnectionAttempt implements WebSocketListener, Closable {
     this.#end('lost');
   }
 
-  #checkJoinTimeout(): void {
-    if (this.#session?.isJoined) return;
+  #failJoin(): void {
     this.isRejected = true;
     const received = this.#session?.describeReceived();
     this.#fail('join-timeout', `not joined within ${this.#group.options.joinTimeout} ms; ${received}`);
     this.#end('lost');
   }
 
-  #setTimer(atMs: number | null, callback: () => void = () => {}): void {
-    const { clock } = this.#group;
-    if (this.#timer !== null) clock.cancel(this.#timer);
-    this.#timer = atMs === null ? null : clock.at(atMs, callback);
-  }
-
   #end(end: ConnectionAttemptEnd): void {
     if (this.#isOver) return;
     this.#isOver = true;
-    this.#setTimer(null);
-    if (this.#silence !== null) this.#group.clock.cancel(this.#silence.timer);
+    this.#joining?.timeout.cancel();
+    this.#silence?.timer.cancel();
+    if (this.#closeTimer !== null) this.#group.clock.cancel(this.#closeTimer);
     if (this.#drain?.timer) this.#group.clock.cancel(this.#drain.timer);
     this.#drain = null;
     const overdue = end === 'left' ? this.#connection?.overdueSend : undefined;
@@ -318,6 +355,7 @@ export class ConnectionAttempt implements WebSocketListener, Closable {
       const cookies = selection === null ? this.#init.cookies : this.#owner.cookieJar();
       const isListener = compiled.send === null && compiled.steps.length === 0;
       this.history = SocketHistory.start(context, url, clock.nowMs(), isListener ? 'listener' : 'other');
+      this.#stopwatch = new Stopwatch(clock, this.#init.dueMs);
       return connect(
         {
           url,

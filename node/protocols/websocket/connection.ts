@@ -20,6 +20,7 @@ import type { ConnectionSettings } from '../http/transport/connection-settings.t
 import type { SplitUrl } from '../http/types.ts';
 import { splitUrl, withUrlCredentials } from '../http/url.ts';
 import type { WebSocketConnectionOptions } from './options.ts';
+import type { ArrivalTiming, LatencySample, Stopwatch } from './stopwatch.ts';
 import type { TransportName, TransportProtocol } from './transports/selection.ts';
 
 /** Settings shared by all connections of a group. */
@@ -66,13 +67,18 @@ export interface WebSocketConnectionInit {
 /** Cookies are scoped by host, not by scheme, so those of http://host are sent to ws://host. */
 export const cookieUrlOf = (url: string): SplitUrl => splitUrl(url.replace(/^ws/i, 'http')) ?? { origin: url, path: '/' };
 
+export interface SetupTiming extends ArrivalTiming {
+  /** The part of the setup that was spent on name lookups and in the generator. */
+  readonly delayMs: number;
+}
+
 /**
  * Receives the events of a connection: either onOpen and later one onClosed, or only onRefused. No event is delivered
  * synchronously during construction, or after destroy(). `atMs` is the clock time at which the data reached this
  * machine.
  */
 export interface WebSocketListener {
-  readonly onOpen: (atMs: number, response: CookieFields) => void;
+  readonly onOpen: (atMs: number, response: CookieFields, setup: SetupTiming) => void;
   readonly onRefused: (failure: ConnectFailure) => void;
   /** `data` is valid only during the call. */
   readonly onMessage: (data: Buffer, atMs: number) => void;
@@ -127,6 +133,7 @@ export interface WebSocketConnection {
   readonly overdueSend?: ConnectFailure | undefined;
   /** Bytes queued for sending that the network has not accepted yet. */
   readonly bufferedBytes: number;
+  readonly timing: ArrivalTiming;
   /** Sends a string as a text message, or a buffer as a binary message. */
   readonly send: (data: string | Buffer) => void;
   readonly ping: (data: Buffer) => void;
@@ -161,9 +168,19 @@ const pendingText = ({ stage, address }: PendingHandshake): string =>
 
 type Route = Pick<WebSocketConnectionGroup, 'link' | 'clock'>;
 
-/** Returns how much of the time since `dueMs` a handshake has waited for a name lookup, which is not the target's time. */
-export const handshakeLookupMs = (route: Route, { address }: PendingHandshake, dueMs: number): number =>
-  lookupWaitMs(route, `ws://${address}`, dueMs);
+/** Returns the sample of `ws_connecting`, and leaves the generator's part of the setup out of the stopwatch's later samples. */
+export function connectSample(
+  route: Route,
+  { address }: PendingHandshake,
+  stopwatch: Stopwatch,
+  atMs: number,
+  setup: SetupTiming,
+): LatencySample {
+  // The name may have been looked up for a transport that then failed.
+  const lookupMs = lookupWaitMs(route, `ws://${address}`, stopwatch.startMs);
+  stopwatch.exclude(Math.max(setup.delayMs, lookupMs));
+  return stopwatch.sample(atMs, setup);
+}
 
 function pendingFailure(route: Route, pending: PendingHandshake, cause: string, waited: string): ConnectFailure {
   const lookupError = pendingLookupError(route, `ws://${pending.address}`);
@@ -178,8 +195,8 @@ export const timeoutFailure = (group: WebSocketConnectionGroup, pending: Pending
 const HANDSHAKE_OVERDUE_MS = 2_000;
 
 /** Judges a handshake whose endpoint has to stop before the timeout. Returns null if it is only interrupted. */
-export function unansweredFailure(route: Route, pending: PendingHandshake, dueMs: number): ConnectFailure | null {
-  const waitedMs = route.clock.nowMs() - dueMs;
+export function unansweredFailure(route: Route, pending: PendingHandshake, stopwatch: Stopwatch): ConnectFailure | null {
+  const waitedMs = stopwatch.waitedMs(route.clock.nowMs());
   if (waitedMs < HANDSHAKE_OVERDUE_MS) return null;
   return pendingFailure(route, pending, UNANSWERED, `in ${Math.round(waitedMs)} ms, then the endpoint stopped`);
 }

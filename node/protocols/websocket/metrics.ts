@@ -1,11 +1,12 @@
-// Metrics of the `websocket` endpoint type. The series are resolved once per group. To avoid coordinated omission (P8),
-// times are measured from the scheduled start: the session's start or the end of the reconnect wait for a connection,
-// and the slot in the send schedule for a message.
+// Metrics of the `websocket` endpoint type. The series are resolved once per group. A latency is the time spent
+// waiting for the target (P8), and the generator's part of each operation is recorded beside it.
 
+import { createDelaySeries, type DelaySeries } from '../../stats/metrics/generator-delay.ts';
 import { isClientError } from '../../stats/metrics/journey-metrics.ts';
 import { UNSORTED_TAGS } from '../../stats/overflow.ts';
 import type { MetricDeclaration, Recorder, Tags } from '../../stats/stats-types.ts';
 import { RecentMaxLatency } from '../http/recent-max-latency.ts';
+import type { LatencySample } from './stopwatch.ts';
 import { TRANSPORT_NAMES, type TransportName } from './transports/selection.ts';
 
 const declarations = [
@@ -13,7 +14,7 @@ const declarations = [
     name: 'ws_connecting',
     kind: 'trend',
     unit: 'ms',
-    help: 'time from the scheduled start of a connection until it was open',
+    help: 'time spent waiting for the target until a connection was open',
     // By the last transport tried, all failures would be those of polling.
     details: 'Here and in `ws_connect_failed`, `transport` is the one that the user tried first.',
     requests: { name: 'connect', split: 'transport', failed: 'ws_connect_failed' },
@@ -61,7 +62,7 @@ const declarations = [
     name: 'ws_step_duration',
     kind: 'trend',
     unit: 'ms',
-    help: 'time from the scheduled start of a named wait to its matching message or its timeout',
+    help: 'time from the start of a named wait to its matching message or its timeout',
     tags: ['name'],
     requests: { by: 'name', split: 'transport', failed: 'ws_step_failed' },
   },
@@ -76,7 +77,7 @@ const declarations = [
     name: 'ws_rtt',
     kind: 'trend',
     unit: 'ms',
-    help: 'time from the scheduled sending of a message to its response, its echo or its timeout',
+    help: 'time from the sending of a message to its response, its echo or its timeout',
     requests: {
       name: 'message',
       split: 'transport',
@@ -92,7 +93,7 @@ const declarations = [
     name: 'ws_delivery',
     kind: 'trend',
     unit: 'ms',
-    help: "time from the scheduled sending of another endpoint's message until it arrived",
+    help: "time from the sending of another endpoint's message until it arrived",
     details: 'Between nodes, it is accurate to half the shortest round trip to the coordinator.',
     isBetweenNodes: true,
     requests: { name: 'delivery', split: 'transport', passed: 'ws_delivery_ratio', isReceived: true },
@@ -125,7 +126,7 @@ const declarations = [
       'Messages after the last one that any listener received are not counted.',
   },
   { name: 'ws_silence', kind: 'trend', unit: 'ms', help: 'time for which no listener in a worker received a new message' },
-  { name: 'ws_ping', kind: 'trend', unit: 'ms', help: 'time from the scheduled sending of a WebSocket ping until its pong' },
+  { name: 'ws_ping', kind: 'trend', unit: 'ms', help: 'time from the sending of a WebSocket ping until its pong' },
   {
     name: 'ws_interrupted',
     kind: 'counter',
@@ -139,7 +140,7 @@ const declarations = [
     name: 'ws_http_req_duration',
     kind: 'trend',
     unit: 'ms',
-    help: 'duration of the `before` and `after` requests, from the scheduled start to the end of the response',
+    help: 'time that the `before` and `after` requests spent waiting for the target',
     tags: ['name'],
     requests: { by: 'name' },
   },
@@ -161,8 +162,12 @@ type Trend = ReturnType<Recorder['trend']>;
 type Counter = ReturnType<Recorder['counter']>;
 type Rate = ReturnType<Recorder['rate']>;
 
+export interface LatencySeries {
+  record(sample: LatencySample): void;
+}
+
 export interface StepSeries {
-  readonly duration: Trend;
+  readonly duration: LatencySeries;
   readonly failed: Rate;
   readonly interrupted: Counter;
   readonly longest: RecentMaxLatency;
@@ -181,7 +186,7 @@ export interface WebsocketSeries {
   readonly step: (name: string) => StepSeries;
   readonly interrupted: (attempt: 'handshake' | 'round-trip') => Counter;
   readonly dropped: Counter;
-  readonly connecting: Trend;
+  readonly connecting: LatencySeries;
   readonly connectFailed: Rate;
   /** Counts a failed connection attempt. `status` is that of the response, if there was one. */
   readonly countRefusal: (status: number | undefined) => void;
@@ -192,7 +197,7 @@ export interface WebsocketSeries {
   readonly sentBy: (source: 'step' | 'script') => Counter;
   readonly skipped: Counter;
   readonly received: Counter;
-  readonly rtt: Trend;
+  readonly rtt: LatencySeries;
   readonly answered: Rate;
   readonly delivery: Trend;
   readonly deliveryRatio: Rate;
@@ -200,24 +205,36 @@ export interface WebsocketSeries {
   readonly untracked: Counter;
   readonly audience: Rate;
   readonly silence: Trend;
-  readonly ping: Trend;
+  readonly ping: LatencySeries;
+  /** For the latencies that have no LatencySeries: those of joining and of deliveries. */
+  readonly delays: DelaySeries;
   readonly dataSent: Counter;
   readonly dataReceived: Counter;
   readonly error: (cause: string) => void;
 }
 
-type SeriesRecorder = Omit<Recorder, 'gauge'>;
-
-function withTransportTag(recorder: SeriesRecorder, transport: TransportName): SeriesRecorder {
+function withTransportTag(recorder: Recorder, transport: TransportName): Recorder {
   const tagsOf = (metric: string, tags?: Tags): Tags | undefined => (isByTransport(metric) ? { ...tags, transport } : tags);
   return {
     trend: (metric, tags) => recorder.trend(metric, tagsOf(metric, tags)),
     counter: (metric, tags) => recorder.counter(metric, tagsOf(metric, tags)),
+    gauge: (metric, tags) => recorder.gauge(metric, tagsOf(metric, tags)),
     rate: (metric, tags) => recorder.rate(metric, tagsOf(metric, tags)),
   };
 }
 
-export function createWebsocketSeries(recorder: SeriesRecorder): WebsocketSeries {
+function createLatencySeries(recorder: Recorder, metric: string, tags?: Tags): LatencySeries {
+  const latencies = recorder.trend(metric, tags);
+  const delays = createDelaySeries(recorder, tags?.name);
+  return {
+    record({ latencyMs, delayMs, uncertaintyMs }) {
+      latencies.record(latencyMs);
+      delays.record(delayMs, uncertaintyMs);
+    },
+  };
+}
+
+export function createWebsocketSeries(recorder: Recorder): WebsocketSeries {
   const errors = new Map<string, Counter>();
   const sentBy: Record<string, Counter> = {};
   const steps = new Map<string | null, StepSeries>();
@@ -236,7 +253,7 @@ export function createWebsocketSeries(recorder: SeriesRecorder): WebsocketSeries
       if (step === undefined) {
         const tags = key === null ? UNSORTED_TAGS : { name };
         step = {
-          duration: recorder.trend('ws_step_duration', tags),
+          duration: createLatencySeries(recorder, 'ws_step_duration', tags),
           failed: recorder.rate('ws_step_failed', tags),
           interrupted: recorder.counter('ws_interrupted', { ...tags, attempt: 'step' }),
           longest: new RecentMaxLatency(),
@@ -248,7 +265,7 @@ export function createWebsocketSeries(recorder: SeriesRecorder): WebsocketSeries
     },
     interrupted: (attempt) => recorder.counter('ws_interrupted', { attempt }),
     dropped: recorder.counter('ws_msgs_dropped'),
-    connecting: recorder.trend('ws_connecting'),
+    connecting: createLatencySeries(recorder, 'ws_connecting'),
     connectFailed: recorder.rate('ws_connect_failed'),
     countRefusal(status = 0) {
       recorder.rate('ws_connect_failed').add(true);
@@ -260,7 +277,7 @@ export function createWebsocketSeries(recorder: SeriesRecorder): WebsocketSeries
     sentBy: (source) => (sentBy[source] ??= recorder.counter('ws_msgs_sent', { source })),
     skipped: recorder.counter('ws_msgs_skipped'),
     received: recorder.counter('ws_msgs_received'),
-    rtt: recorder.trend('ws_rtt'),
+    rtt: createLatencySeries(recorder, 'ws_rtt'),
     answered: recorder.rate('ws_rtt_answered'),
     delivery: recorder.trend('ws_delivery'),
     deliveryRatio: recorder.rate('ws_delivery_ratio'),
@@ -268,7 +285,8 @@ export function createWebsocketSeries(recorder: SeriesRecorder): WebsocketSeries
     untracked: recorder.counter('ws_msgs_untracked'),
     audience: recorder.rate('ws_audience'),
     silence: recorder.trend('ws_silence'),
-    ping: recorder.trend('ws_ping'),
+    ping: createLatencySeries(recorder, 'ws_ping'),
+    delays: createDelaySeries(recorder),
     dataSent: recorder.counter('data_sent'),
     dataReceived: recorder.counter('data_received'),
     error(cause) {

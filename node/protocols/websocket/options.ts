@@ -1,7 +1,7 @@
 // Scenario options for a WebSocket: the connection, and what an endpoint sends and measures on it. Endpoint types that
 // hold a socket include these fields in their own schemas. Nothing here is specific to a server; its greeting, echoes
 // and message IDs are described by conditions and JSON paths. Outgoing messages can use ${message.id}, ${message.seq},
-// ${message.sentAtMs} (the scheduled send time, in milliseconds from T0) and ${message.padding}.
+// ${message.sentAtMs} (the time of sending, in milliseconds from T0) and ${message.padding}.
 
 import * as z from 'zod';
 import { forEachFields } from '../../plan/for-each.ts';
@@ -253,7 +253,7 @@ export const sessionFields = {
       timeout: durationSchema.default(10_000).describe('A message without a response within this time counts as unanswered.'),
     })
     .optional()
-    .describe('Measures ws_rtt: the time from the scheduled sending of a message until its response or echo arrives.'),
+    .describe('Measures ws_rtt: the time from the sending of a message until its response or echo arrives.'),
   delivery: z
     .strictObject({
       when: messageConditionSchema.describe('Selects the messages from other endpoints.'),
@@ -276,7 +276,7 @@ export const sessionFields = {
     })
     .refine(({ broadcast, id }) => broadcast !== true || id !== undefined, { message: 'broadcast needs id to identify messages' })
     .optional()
-    .describe('Measures ws_delivery: the time from the scheduled sending by another endpoint until the message arrives.'),
+    .describe('Measures ws_delivery: the time from the sending by another endpoint until the message arrives.'),
   ping: durationSchema.optional().describe('Interval between WebSocket pings, which measure `ws_ping`.'),
   idleTimeout: durationSchema
     .optional()

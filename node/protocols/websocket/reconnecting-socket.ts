@@ -2,7 +2,7 @@
 // specify, until the endpoint leaves or the attempts are exhausted. If the target has rejected the endpoint, it logs in
 // again first, because its token may have expired.
 
-import { startAfterTimerMs, type TimerEntry } from '../../base/clock.ts';
+import type { TimerEntry } from '../../base/clock.ts';
 import { type CookieJar, createCookieJar } from '../http/cookies.ts';
 import type { Credentials } from '../http/login.ts';
 import { ResponseAccount } from '../http/response-account.ts';
@@ -31,6 +31,8 @@ export interface ReconnectingSocketInit {
   readonly context: WebSocketSessionContext;
   /** Null if the endpoint makes no HTTP requests. */
   readonly login: Credentials | null;
+  /** The session that performs the login. */
+  readonly httpSession?: { readonly generatorDelayMs: number } | null;
   readonly cookies: CookieJar | null;
   /** Returns the prefix of message IDs, which is unique within the run. */
   readonly idPrefix: () => string;
@@ -45,6 +47,7 @@ export class ReconnectingSocket implements ConnectionAttemptOwner {
   #cookies: CookieJar | null;
   #attempt: ConnectionAttempt | null = null;
   #attemptCount = 0;
+  #failedAttemptsDelayMs = 0;
   /** Number of consecutive lost or rejected connections. */
   #consecutiveFailures = 0;
   /** Timer of the next connection attempt. */
@@ -69,10 +72,7 @@ export class ReconnectingSocket implements ConnectionAttemptOwner {
     const { clock } = this.#group;
     if (this.#init.context.leaving !== null) return this.#end(false);
     if (dueMs <= clock.nowMs()) return this.#connect(dueMs);
-    this.#reconnectTimer = clock.at(dueMs, () => {
-      this.#reconnectTimer = null;
-      this.#connect(startAfterTimerMs(dueMs, clock.nowMs()));
-    });
+    this.#reconnectTimer = clock.at(dueMs, () => this.#connect(dueMs), 'load');
   }
 
   /** Call this when the endpoint is asked to leave. */
@@ -108,6 +108,7 @@ export class ReconnectingSocket implements ConnectionAttemptOwner {
   }
 
   #connect(dueMs: number): void {
+    this.#reconnectTimer = null;
     const { context, login, idPrefix } = this.#init;
     if (login !== null && this.#attempt?.isRejected === true) return void this.#logInAndConnect(login, dueMs);
     const { needsIds, pauseMs } = this.#group.compiled;
@@ -117,6 +118,10 @@ export class ReconnectingSocket implements ConnectionAttemptOwner {
     const prefix = needsIds ? `${idPrefix()}${this.#attemptCount++}.${schedule}` : null;
     this.#attempt = new ConnectionAttempt(this.#group, { context, captured, cookies, dueMs, idPrefix: prefix, listener: this }, this);
     this.#attempt.begin();
+  }
+
+  get earlierDelayMs(): number {
+    return this.#failedAttemptsDelayMs + (this.#init.httpSession?.generatorDelayMs ?? 0);
   }
 
   cookieJar(): CookieJar | null {
@@ -129,6 +134,7 @@ export class ReconnectingSocket implements ConnectionAttemptOwner {
       this.stopListening();
       return this.#end(false);
     }
+    this.#failedAttemptsDelayMs += this.#attempt?.delayMs ?? 0;
     this.stepAccount?.set(false);
     this.account?.disconnected(this.#group.clock.nowMs());
     if (this.#group.reconnect?.resets === true && this.#attempt?.hasOpened) this.#consecutiveFailures = 0;

@@ -3,7 +3,7 @@
 // on responses. The session ends when its connection closes or its endpoint leaves, and any waiting loops then exit.
 
 import type { EndpointContext, UserNetwork } from '../../api/endpoint.ts';
-import { type Clock, startAfterTimerMs, type TimerEntry } from '../../base/clock.ts';
+import type { Clock, TimerEntry } from '../../base/clock.ts';
 import type { ErrorFields } from '../../base/error-fields.ts';
 import { getAtJsonPath, jsonText } from '../../base/json-path.ts';
 import type { SecretKeeper } from '../../base/redactor.ts';
@@ -26,6 +26,7 @@ import { RoundTrips } from './round-trips.ts';
 import type { SocketAccount, SocketAccountContext } from './socket-account.ts';
 import type { SocketHistory } from './socket-history.ts';
 import { SocketSteps } from './steps.ts';
+import { arrivalUncertaintyMs, Stopwatch, type TargetTimeout } from './stopwatch.ts';
 
 /** State shared by all sessions of a group. */
 export interface WebSocketSessionGroup {
@@ -54,6 +55,7 @@ export type WebSocketSessionContext = Pick<
   | 'fail'
   | 'reportGeneratorError'
   | 'joined'
+  | 'joinedAt'
   | 'countAttempt'
   | 'session'
   | keyof UserNetwork
@@ -75,7 +77,7 @@ export interface WebSocketSessionInit {
   readonly listener: { slot: number; readonly account: SocketAccount | null; readonly stepAccount: ResponseAccount | null };
 }
 
-/** A ping carries its scheduled time, which the pong echoes (RFC 6455, 5.5.3), because a pong may arrive after the next ping. */
+/** A ping carries the time of its sending, which the pong echoes (RFC 6455, 5.5.3), because a pong may arrive after the next ping. */
 const STAMP_BYTES = 8;
 /** Node clocks never differ by this much, so a timestamp further ahead is not relative to T0. */
 const AHEAD_MS_MAX = 60_000;
@@ -85,6 +87,7 @@ const NO_VALUES: TemplateValues = {};
 
 interface SessionOwner {
   readonly history?: SocketHistory | undefined;
+  onJoined(atMs: number): void;
   onStepsEnd(hasFailed: boolean): void;
 }
 
@@ -113,8 +116,10 @@ export class WebSocketSession {
   #sequence = 0;
   /** Unscheduled messages have their own counter, so that they leave no gaps in the sequence numbers. */
   #unscheduledCount = 0;
-  #pingDueMs = Number.NaN;
+  /** The latest ping, until its pong arrives. */
+  #ping: Stopwatch | null = null;
   #nextPing: TimerEntry | null = null;
+  #pongTimeout: TargetTimeout | null = null;
 
   /** The connection opened at `openMs`. */
   constructor(
@@ -150,7 +155,7 @@ export class WebSocketSession {
     series.sessions.add(1);
     this.#init.listener.account?.connected(this, this.#init.idPrefix);
     for (const message of compiled.onOpen) this.send(message);
-    if (compiled.joinedWhen === null) this.#join();
+    if (compiled.joinedWhen === null) this.#join(this.#openMs);
     if (options.ping !== undefined) this.#pingAt(this.#group.clock.nowMs() + options.ping, options.ping);
   }
 
@@ -176,7 +181,7 @@ export class WebSocketSession {
 
   /** The time by which everything in flight has its outcome, or null if nothing is. A step reports its own end. */
   get settledByMs(): number | null {
-    return this.#steps?.isWaiting ? Number.POSITIVE_INFINITY : (this.#roundTrips?.deadlineMs ?? null);
+    return this.#steps?.isWaiting ? Number.POSITIVE_INFINITY : (this.#roundTrips?.deadlineMs(this.#group.clock.nowMs()) ?? null);
   }
 
   /** Ends the session and whatever is in flight. `isOver`: the target ended the session as expected. */
@@ -186,6 +191,7 @@ export class WebSocketSession {
     const { series } = this;
     const nowMs = clock.nowMs();
     if (this.#nextPing !== null) clock.cancel(this.#nextPing);
+    this.#pongTimeout?.cancel();
     series.sessionDuration.record(nowMs - this.#openMs);
     this.#roundTrips?.close(hasLeft || isOver, nowMs);
     this.#countMissing(this.#gaps?.close(nowMs) ?? null);
@@ -209,7 +215,7 @@ export class WebSocketSession {
   }
 
   send(message: CompiledMessage): void {
-    const text = this.#renderUnscheduled(message, this.#group.clock.nowMs());
+    const text = this.render(message, this.valuesFor(message));
     if (text !== undefined) this.transmit(text, message.isBinary);
   }
 
@@ -219,27 +225,26 @@ export class WebSocketSession {
     this.#hasSentOnClose = onClose.length > 0;
   }
 
-  /** Renders an unscheduled message: a reply, or one of `onOpen` or `onClose`. */
-  #renderUnscheduled(message: CompiledMessage, dueMs: number): string | undefined {
-    return this.render(message, this.valuesFor(message, dueMs));
-  }
-
   /** Returns the values for an unscheduled message, besides those of the context. */
-  valuesFor(message: CompiledMessage | null, dueMs: number, items?: TemplateValues): TemplateValues {
+  valuesFor(message: CompiledMessage | null, items?: TemplateValues): TemplateValues {
     const sequence = message?.isNumbered === true ? this.#unscheduledCount++ : null;
-    const values = sequence === null ? this.#captured : this.#messageValuesOf(`a${sequence}`, sequence, dueMs);
+    const values = sequence === null ? this.#captured : this.#messageValuesOf(`a${sequence}`, sequence);
     return items === undefined ? values : { ...values, ...items };
   }
 
-  #messageValuesOf(id: string, sequence: number, dueMs: number): Record<string, string> {
-    const { context, idPrefix } = this.#init;
+  #messageValuesOf(id: string, sequence: number): Record<string, string> {
+    const { idPrefix } = this.#init;
     return {
       ...this.#captured,
       'message.id': `${idPrefix}${id}`,
       'message.seq': String(sequence),
-      'message.sentAtMs': (dueMs - context.runStartMs).toFixed(3),
+      'message.sentAtMs': this.#timestamp(),
       'message.padding': '',
     };
+  }
+
+  #timestamp(): string {
+    return (this.#group.clock.nowMs() - this.#init.context.runStartMs).toFixed(3);
   }
 
   /** Reports an error and returns undefined if a variable has no value. */
@@ -254,16 +259,19 @@ export class WebSocketSession {
     return undefined;
   }
 
-  transmit(text: string, isBinary: boolean, sent = this.series.sent): void {
+  /** Returns the time of the write. */
+  transmit(text: string, isBinary: boolean, sent = this.series.sent): number {
     const { series } = this;
     const data = isBinary ? Buffer.from(text, 'base64') : text;
-    this.#owner.history?.addMessage('sent', data, this.#group.clock.nowMs());
+    const sentMs = this.#group.clock.nowMs();
     this.#connection.send(data);
+    this.#owner.history?.addMessage('sent', data, sentMs);
     sent.add(1);
     series.dataSent.add(Buffer.byteLength(data));
+    return sentMs;
   }
 
-  #join(): void {
+  #join(atMs: number): void {
     if (this.#isJoined) return;
     this.#isJoined = true;
     const { compiled, deliveries, clock } = this.#group;
@@ -272,11 +280,12 @@ export class WebSocketSession {
     if (deliveries !== null && listener.slot === NO_SLOT && !isLeaving) listener.slot = deliveries.enter(clock.nowMs());
     if (idPrefix !== null && !isLeaving) deliveries?.registerSender(listener.slot, idPrefix.slice(0, -1));
     listener.account?.joined(clock.nowMs());
-    this.#init.context.joined();
+    this.#owner.onJoined(atMs);
     this.#init.context.session?.('up');
     for (const message of compiled.onJoin) this.send(message);
     if (compiled.send !== null) void this.#sendLoop(compiled.send);
-    void this.#steps?.run().then((isComplete) => this.#owner.onStepsEnd(!isComplete && this.isOpen));
+    const hasJustSent = (compiled.joinedWhen === null ? compiled.onOpen : compiled.onJoin).length > 0;
+    void this.#steps?.run(hasJustSent ? clock.nowMs() : atMs).then((isComplete) => this.#owner.onStepsEnd(!isComplete && this.isOpen));
   }
 
   async #sendLoop(send: NonNullable<CompiledWebsocket['send']>): Promise<void> {
@@ -286,8 +295,8 @@ export class WebSocketSession {
     const { float } = context.rng;
     // Start at a random offset in the interval, so that endpoints that joined together do not send together.
     let dueMs = clock.nowMs() + float() * send.intervalMs;
-    while ((await clock.until(dueMs, context.signal)) === 'due' && this.isOpen) {
-      this.#sendDue(send, startAfterTimerMs(dueMs, clock.nowMs()));
+    while ((await clock.until(dueMs, context.signal, 'load')) === 'due' && this.isOpen) {
+      this.#sendDue(send, dueMs);
       dueMs += isPoisson ? -send.intervalMs * Math.log(1 - float()) : send.intervalMs;
     }
   }
@@ -298,15 +307,16 @@ export class WebSocketSession {
     const isLate = clock.nowMs() - dueMs > (options.send?.maxLag ?? 0);
     if (this.reportIfBlocked() || isLate) return series.skipped.add(1);
     const sequence = this.#sequence++;
-    const messageValues = this.#messageValuesOf(String(sequence), sequence, dueMs);
+    const messageValues = this.#messageValuesOf(String(sequence), sequence);
     let text = this.render(send.message, messageValues);
     if (text !== undefined && send.size > 0) {
       messageValues['message.padding'] = paddingOf(send.size - Buffer.byteLength(text));
       text = this.render(send.message, messageValues);
     }
     if (text === undefined) return;
-    if (compiled.roundTrip !== null) this.#expectResponse(compiled.roundTrip, sequence, dueMs);
-    this.transmit(text, send.message.isBinary);
+    const sentMs = this.transmit(text, send.message.isBinary);
+    if (compiled.roundTrip === null) series.delays.record(sentMs - dueMs, 0);
+    else this.#expectResponse(compiled.roundTrip, sequence, new Stopwatch(clock, dueMs, sentMs));
   }
 
   reportIfBlocked(): boolean {
@@ -315,8 +325,8 @@ export class WebSocketSession {
     return isBlocked;
   }
 
-  #expectResponse({ longest }: NonNullable<CompiledWebsocket['roundTrip']>, sequence: number, dueMs: number): void {
-    const { clock, options } = this.#group;
+  #expectResponse({ longest }: NonNullable<CompiledWebsocket['roundTrip']>, sequence: number, stopwatch: Stopwatch): void {
+    const { options } = this.#group;
     this.#roundTrips ??= new RoundTrips({
       session: this,
       longest,
@@ -324,30 +334,42 @@ export class WebSocketSession {
       account: this.#init.listener.account,
       fail: this.#failUnanswered.bind(this),
     });
-    this.#roundTrips.add(sequence, dueMs, clock.nowMs());
+    this.#roundTrips.add(sequence, stopwatch);
   }
 
   #pingAt(dueMs: number, periodMs: number): void {
-    this.#nextPing = this.#group.clock.at(dueMs, () => {
-      if (!this.isOpen) return;
-      if (!Number.isNaN(this.#pingDueMs)) this.fail('no-pong', `no pong within ${periodMs} ms`);
-      this.#pingDueMs = startAfterTimerMs(dueMs, this.#group.clock.nowMs());
-      this.#init.listener.account?.pinged(dueMs);
-      const stamp = Buffer.allocUnsafe(STAMP_BYTES);
-      stamp.writeDoubleBE(this.#pingDueMs);
-      this.#connection.ping(stamp);
-      this.#pingAt(dueMs + periodMs, periodMs);
-    });
+    this.#nextPing = this.#group.clock.at(dueMs, this.#onPingDue.bind(this, dueMs, periodMs), 'load');
+  }
+
+  /** The previous ping may have been sent late, and its pong may be unread. */
+  #onPingDue(dueMs: number, periodMs: number): void {
+    if (this.#ping === null) this.#sendPing(dueMs, periodMs);
+    else this.#pongTimeout = this.#ping.setTimeout(periodMs, () => this.#sendPing(this.#group.clock.nowMs(), periodMs));
+  }
+
+  #sendPing(dueMs: number, periodMs: number): void {
+    if (!this.isOpen) return;
+    if (this.#ping !== null) this.fail('no-pong', `no pong within ${periodMs} ms`);
+    const stamp = Buffer.allocUnsafe(STAMP_BYTES);
+    this.#ping = new Stopwatch(this.#group.clock, dueMs);
+    const { startMs, delayMs } = this.#ping;
+    stamp.writeDoubleBE(startMs);
+    this.#connection.ping(stamp);
+    this.#init.listener.account?.pinged(startMs);
+    const missedCount = Math.floor(delayMs / periodMs);
+    this.#pingAt(dueMs + (missedCount + 1) * periodMs, periodMs);
   }
 
   /** Here and below, `atMs` is the arrival time. */
   pong(data: Buffer, atMs: number): void {
-    if (Number.isNaN(this.#pingDueMs)) return;
-    const dueMs = data.length === STAMP_BYTES ? data.readDoubleBE() : this.#pingDueMs;
-    if (!(dueMs >= this.#openMs && dueMs <= this.#pingDueMs)) return;
-    this.series.ping.record(Math.max(0, atMs - dueMs));
+    const latest = this.#ping;
+    if (latest === null) return;
+    const sentMs = data.length === STAMP_BYTES ? data.readDoubleBE() : latest.startMs;
+    if (!(sentMs >= this.#openMs && sentMs <= latest.startMs)) return;
+    const stopwatch = sentMs === latest.startMs ? latest : new Stopwatch(this.#group.clock, sentMs, sentMs);
+    this.series.ping.record(stopwatch.sample(atMs, this.#connection.timing));
     this.#init.listener.account?.ponged();
-    if (dueMs === this.#pingDueMs) this.#pingDueMs = Number.NaN;
+    if (stopwatch === latest) this.#ping = null;
   }
 
   receive(data: Buffer, atMs: number): void {
@@ -366,10 +388,10 @@ export class WebSocketSession {
     const { context } = this.#init;
     const { joinedWhen, failWhen, roundTrip, delivery, replies } = compiled;
     const isWaiting = joinedWhen !== null && !this.#isJoined;
-    this.#steps?.receive(message, atMs);
+    this.#steps?.receive(message, atMs, this.#connection.timing);
     const values = compiled.needsValues ? context.values : NO_VALUES;
     if (replies.length > 0) this.#reply(message, values);
-    if (!this.#isJoined && joinedWhen?.(message, values, this.#captured)) this.#join();
+    if (!this.#isJoined && joinedWhen?.(message, values, this.#captured)) this.#join(atMs);
     if (isWaiting)
       this.#beforeJoin = this.#isJoined
         ? null
@@ -405,14 +427,14 @@ export class WebSocketSession {
       }
       if (reply === null) continue;
       const dueMs = clock.nowMs() + (after === null ? 0 : drawThinkMs(after, context.rng.float));
-      const rendered = this.#renderUnscheduled(reply, dueMs);
-      const text = ack && rendered !== undefined ? ackFor(message.text, rendered) : rendered;
-      if (text === undefined) continue;
+      const replyValues = this.valuesFor(reply);
       const send = (): void => {
-        if (this.#connection.isOpen) this.transmit(text, reply.isBinary);
+        const rendered = this.render(reply, reply.isNumbered ? { ...replyValues, 'message.sentAtMs': this.#timestamp() } : replyValues);
+        const text = ack && rendered !== undefined ? ackFor(message.text, rendered) : rendered;
+        if (text !== undefined && this.#connection.isOpen) this.transmit(text, reply.isBinary);
       };
       if (after === null) send();
-      else clock.until(dueMs, context.signal).then((outcome) => outcome === 'due' && send());
+      else clock.until(dueMs, context.signal, 'load').then((outcome) => outcome === 'due' && send());
     }
   }
 
@@ -432,7 +454,7 @@ export class WebSocketSession {
     if (pending === null) return;
     const sequence = id === null ? pending.oldestSequence : this.#parseOwnSequence(getAtJsonPath(message.json(), id));
     if (sequence === undefined && id !== null && !roundTrip.hasMatched) this.#checkIdPath(message);
-    if (sequence !== undefined && pending.answer(sequence, nowMs)) roundTrip.hasMatched = true;
+    if (sequence !== undefined && pending.answer(sequence, nowMs, this.#connection.timing)) roundTrip.hasMatched = true;
   }
 
   /** If the ID came back elsewhere in the message, the target has responded and the scenario is at fault. */
@@ -478,10 +500,8 @@ export class WebSocketSession {
     const { idParser, deliveries, reordering } = this.#group;
     const { series } = this;
     const { slot, account } = this.#init.listener;
-    // Clocks on different machines differ by the error of the swarm time estimate, so a fast delivery can appear negative.
-    const delayMs = Math.max(0, nowMs - sentMs);
     if (idText === '') {
-      series.delivery.record(delayMs);
+      this.#recordDeliveryTime(series, sentMs, nowMs);
       return account?.received(null, 0, nowMs);
     }
     deliveries?.recordDelivery(slot, idText, sentMs, nowMs);
@@ -490,12 +510,20 @@ export class WebSocketSession {
     const arrival = this.#gaps.record(id, sentMs, nowMs);
     account?.received(id, this.#gaps.skipped, nowMs);
     if (arrival === 'duplicate') return;
-    series.delivery.record(delayMs);
+    this.#recordDeliveryTime(series, sentMs, nowMs);
     if (arrival === 'expired') return;
     series.deliveryRatio.add(true);
     if (arrival !== 'reordered') return;
     series.reordered.add(1);
     account?.receivedReordered();
+  }
+
+  #recordDeliveryTime(series: WebsocketSeries, sentMs: number, atMs: number): void {
+    // Clocks on different machines differ by the error of the swarm time estimate, so a fast delivery can appear negative.
+    series.delivery.record(Math.max(0, atMs - sentMs));
+    // The sender has recorded the generator's delay, which a zero for each listener would hide.
+    const uncertaintyMs = arrivalUncertaintyMs(this.#group.clock, this.#connection.timing, sentMs, atMs);
+    if (uncertaintyMs > 0) series.delays.record(0, uncertaintyMs);
   }
 
   #reportMissingTimestamp({ text }: IncomingWebSocketMessage): void {

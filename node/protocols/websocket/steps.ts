@@ -2,7 +2,7 @@
 // both. Unlike `send`, the steps are a closed loop: each is due when the one before it and its think time have ended.
 
 import type { EndpointContext } from '../../api/endpoint.ts';
-import { type Clock, startAfterTimerMs } from '../../base/clock.ts';
+import type { Clock } from '../../base/clock.ts';
 import type { ReportError } from '../../base/error-fields.ts';
 import type { SecretKeeper } from '../../base/redactor.ts';
 import type { Trace } from '../../base/trace/trace.ts';
@@ -16,6 +16,7 @@ import { formatPacket, isAckOf, PACKET, parsePacket } from './codec/socket-io.ts
 import { type CompiledMessage, type CompiledWebsocket, MESSAGE_NAMES, type SocketStep } from './compile.ts';
 import type { IncomingWebSocketMessage } from './incoming.ts';
 import type { WebsocketSeries } from './metrics.ts';
+import { type ArrivalTiming, Stopwatch } from './stopwatch.ts';
 import { MessageWaits } from './waits.ts';
 
 interface StepsGroup {
@@ -34,10 +35,10 @@ interface StepsSession {
   readonly fail: ReportError;
   reportDuration(step: string, durationMs: number): void;
   capture(key: string, value: string | undefined): void;
-  valuesFor(message: CompiledMessage | null, dueMs: number, items: TemplateValues): TemplateValues;
+  valuesFor(message: CompiledMessage | null, items: TemplateValues): TemplateValues;
   render(message: CompiledMessage, values: TemplateValues): string | undefined;
   reportIfBlocked(): boolean;
-  transmit(text: string, isBinary: boolean, sent: WebsocketSeries['sent']): void;
+  transmit(text: string, isBinary: boolean, sent: WebsocketSeries['sent']): number;
 }
 
 /** Beyond the IDs that a scenario makes from ${message.seq}. */
@@ -59,7 +60,8 @@ export class SocketSteps {
   readonly #waits: MessageWaits<IncomingWebSocketMessage>;
   readonly #keepsMessages: boolean;
   #dueMs = 0;
-  #sleepEndMs = 0;
+  /** When the latest message was sent. A step that only waits may be waiting for the reply to it. */
+  #sentMs = Number.NEGATIVE_INFINITY;
   #ackId = FIRST_ACK_ID;
   #roundsWithoutWait = 0;
   /** The values of the latest numbered message, such as its ID, which a later step can wait for. */
@@ -84,13 +86,13 @@ export class SocketSteps {
   }
 
   /** Returns false if a step outside any loop failed. */
-  run(): Promise<boolean> {
-    this.#dueMs = this.#group.clock.nowMs();
+  run(dueMs: number): Promise<boolean> {
+    this.#dueMs = dueMs;
     return this.#runList(this.#group.compiled.steps, {});
   }
 
-  receive(message: IncomingWebSocketMessage, atMs: number): void {
-    if (!this.#waits.offer(message, atMs) && this.#keepsMessages) this.#waits.keep(message, message.text.length);
+  receive(message: IncomingWebSocketMessage, atMs: number, timing: ArrivalTiming): void {
+    if (!this.#waits.offer(message, atMs, timing) && this.#keepsMessages) this.#waits.keep(message, message.text.length, atMs, timing);
   }
 
   get isWaiting(): boolean {
@@ -146,15 +148,13 @@ export class SocketSteps {
     const { clock } = this.#group;
     if (dueMs > clock.nowMs()) this.#roundsWithoutWait = 0;
     this.#dueMs = dueMs;
-    this.#sleepEndMs = dueMs;
-    return clock.until(dueMs, this.#context.signal);
+    return clock.until(dueMs, this.#context.signal, 'load');
   }
 
   /** Sends the step's message and waits for its match. Returns false if later steps cannot rely on it. */
   async #exchange(step: SocketStep, items: TemplateValues): Promise<boolean> {
     const { name, message, until, ack, timeoutMs } = step;
-    const dueMs = this.#dueMs === this.#sleepEndMs ? startAfterTimerMs(this.#dueMs, this.#group.clock.nowMs()) : this.#dueMs;
-    const local = { ...this.#lastMessage, ...this.#session.valuesFor(message, dueMs, items) };
+    const local = { ...this.#lastMessage, ...this.#session.valuesFor(message, items) };
     if (message?.isNumbered === true) this.#lastMessage = Object.fromEntries(MESSAGE_NAMES.map((key) => [key, local[key] ?? '']));
     const ackId = ack ? String(this.#ackId++) : null;
     if (message !== null && !this.#send(message, local, ackId)) {
@@ -162,10 +162,13 @@ export class SocketSteps {
       return false;
     }
     if (until === null && ackId === null) return true;
+    const { clock } = this.#group;
+    const startMs = Math.max(this.#dueMs, this.#sentMs);
+    const stopwatch = new Stopwatch(clock, this.#dueMs, startMs, { isReply: message !== null });
     let hasCaptures = true;
     const result = await this.#waits.wait({
       name,
-      dueMs,
+      stopwatch,
       timeoutMs,
       isReply: message !== null,
       matches: (incoming) => (ackId === null ? until?.(incoming, this.#context.values, local) === true : isAckOf(incoming.text, ackId)),
@@ -178,7 +181,7 @@ export class SocketSteps {
       },
     });
     if (message !== null) this.#roundsWithoutWait = 0;
-    this.#dueMs = result.end === 'matched' ? Math.max(dueMs, result.atMs) : this.#group.clock.nowMs();
+    this.#dueMs = result.end === 'matched' ? Math.max(startMs, result.atMs) : clock.nowMs();
     return result.end === 'matched' && hasCaptures;
   }
 
@@ -190,7 +193,7 @@ export class SocketSteps {
       this.#context.reportGeneratorError('invalid-request', `ack needs a Socket.IO event, not ${message.template.source.slice(0, 100)}`);
       return false;
     }
-    this.#session.transmit(
+    this.#sentMs = this.#session.transmit(
       packet === null ? text : formatPacket({ ...packet, id: ackId ?? '' }),
       message.isBinary,
       this.#session.series.sentBy('step'),

@@ -2,7 +2,7 @@
 // object and its stream. It does not support compression, and otherwise behaves like the client on `ws`.
 
 import { randomBytes } from 'node:crypto';
-import type { TimerEntry } from '../../base/clock.ts';
+import type { ImpairedLink } from '../../api/impaired-link.ts';
 import { addressText } from '../../base/host-port.ts';
 import type { AttemptLabel } from '../../stats/attempt-rows.ts';
 import { fieldsOf, parseUpgradeResponse, type UpgradeResponse } from '../http/codec/http1.ts';
@@ -32,6 +32,7 @@ import {
   pendingAt,
   protocolErrorClose,
   REJECTION_BODY_MS_MAX,
+  type SetupTiming,
   statusFailure,
   timeoutFailure,
   type WebSocketClose,
@@ -42,6 +43,7 @@ import {
   withTraceOf,
 } from './connection.ts';
 import { dialInitOf, parseRejectedHandshake, upgradeRequestFor, validateUpgradeResponse } from './handshake.ts';
+import { type ArrivalTiming, TargetTimeout } from './stopwatch.ts';
 
 export interface ThinConnectionGroup extends WebSocketConnectionGroup {
   /** Whether received messages may wait, which they must not if the next message depends on them. */
@@ -58,6 +60,8 @@ const CLOSE_MS_MAX = 2_000;
 /** Any number of interim responses, such as 103 Early Hints, can precede the upgrade (RFC 9110, 15.2). */
 const isInterim = (status: number): boolean => status < 200 && status !== 101;
 
+const endOffsetOf = (bytes: Buffer): number => bytes.byteOffset + bytes.length;
+
 /** State that is kept until the response to the upgrade request has arrived. */
 interface Opening {
   readonly init: WebSocketConnectionInit;
@@ -66,9 +70,20 @@ interface Opening {
   connectFailure: ConnectFailure | null;
   /** The part of the response received so far. */
   head: Buffer;
+  readonly startMs: number;
+  /** The timing up to the write of the upgrade request. */
+  setup: SetupTiming;
 }
 
-export class ThinConnection implements WebSocketConnection, StreamListener, DialObserver, WebSocketFrameSink {
+/** The writes that did not reach the kernel at once, because of an impaired link or a full send buffer. */
+interface QueuedWrites {
+  readonly latestMs: number;
+  /** The latest of them whose delay is unknown. A link reports only the delay of its latest write. */
+  readonly untimedMs: number;
+}
+
+export class ThinConnection implements WebSocketConnection, StreamListener, DialObserver, WebSocketFrameSink, ArrivalTiming {
+  isExact = false;
   readonly #group: ThinConnectionGroup;
   readonly #listener: WebSocketListener;
   readonly #host: string;
@@ -80,21 +95,29 @@ export class ThinConnection implements WebSocketConnection, StreamListener, Dial
   #parserState: FrameParserState | null = null;
   /** Arrival time of the bytes being parsed. */
   #atMs = 0;
+  /** Where those bytes end in their buffer, or -1 if none of their frames can have an exact time. */
+  #exactEndOffset = -1;
+  readonly #link: ImpairedLink | undefined;
+  #queuedWrites: QueuedWrites | null = null;
   #hasSentClose = false;
   /** The close to report once the target has closed the TCP connection. */
   #pendingClose: WebSocketClose | null = null;
-  #timer: TimerEntry | null = null;
+  #timer: TargetTimeout | null = null;
   /** True once no more events are reported. */
   #isOver = false;
 
   constructor(group: ThinConnectionGroup, init: WebSocketConnectionInit, listener: WebSocketListener) {
     this.#group = group;
     this.#listener = listener;
+    this.#link = init.network?.tcpLink;
+    const startMs = group.clock.nowMs();
     const { host, head, accept, origin } = upgradeRequestFor(init, group.subprotocols);
     const { clock, options } = group;
     this.#host = internHost(host);
-    this.#timer = clock.at(clock.nowMs() + options.connectTimeout, () => this.#failConnect(timeoutFailure(group, this.pending)));
-    this.#opening = { init, accept, connectFailure: null, head: Buffer.alloc(0) };
+    this.#timer = new TargetTimeout(clock, clock.nowMs() + options.connectTimeout, () =>
+      this.#failConnect(timeoutFailure(group, this.pending)),
+    );
+    this.#opening = { init, accept, connectFailure: null, head: Buffer.alloc(0), startMs, setup: { delayMs: 0, isExact: false } };
     const spreadsEarly = group.isBatched && origin.startsWith('http:') && group.link.proxy === null;
     this.#stream = dial({ ...dialInitOf(group, init, origin), observer: this, yieldsToTimers: true, spreadsEarly }, this);
     this.#stream.write(head);
@@ -124,6 +147,15 @@ export class ThinConnection implements WebSocketConnection, StreamListener, Dial
   get bufferedBytes(): number {
     return this.#stream.bufferedBytes;
   }
+  get timing(): ArrivalTiming {
+    return this;
+  }
+
+  writeDelayMs(sentMs: number): number | null {
+    const queued = this.#queuedWrites;
+    if (queued === null || queued.latestMs < sentMs) return 0;
+    return queued.untimedMs < sentMs ? this.#stream.timing.writeLatenessMs : null;
+  }
 
   send(data: string | Buffer): void {
     if (typeof data === 'string') this.#write(OPCODE.text, Buffer.from(data, 'utf8'));
@@ -148,6 +180,12 @@ export class ThinConnection implements WebSocketConnection, StreamListener, Dial
 
   onServer(address: string | undefined): void {
     this.#server = address;
+  }
+
+  /** The stream has just written the upgrade request. */
+  onOpen(): void {
+    const { writtenMs, waitedMs, isExact } = this.#stream.timing;
+    if (this.#opening !== null) this.#opening.setup = { delayMs: writtenMs - this.#opening.startMs - waitedMs, isExact };
   }
 
   onBytes(bytes: Buffer, atMs: number): void {
@@ -184,7 +222,9 @@ export class ThinConnection implements WebSocketConnection, StreamListener, Dial
     if (this.#group.isBatched) this.#stream.batchReads(BATCH_INTERVAL_MS);
     const headers = fieldsOf(handshakeResponse.fields.text);
     opening.init.history?.onUpgraded(opening.init, headers);
-    this.#listener.onOpen(this.#atMs, headers);
+    const { timing } = this.#stream;
+    const isExact = opening.setup.isExact && timing.isExact && received.length === handshakeResponse.length;
+    this.#listener.onOpen(this.#atMs, headers, { delayMs: opening.setup.delayMs + timing.writeLatenessMs, isExact });
     if (received.length > handshakeResponse.length && !this.#isOver) this.#read(received.subarray(handshakeResponse.length));
   }
 
@@ -198,11 +238,13 @@ export class ThinConnection implements WebSocketConnection, StreamListener, Dial
     opening.connectFailure = failure;
     const { clock } = this.#group;
     this.#cancelTimer();
-    this.#timer = clock.at(clock.nowMs() + REJECTION_BODY_MS_MAX, () => this.#failConnect(failure));
+    this.#timer = new TargetTimeout(clock, clock.nowMs() + REJECTION_BODY_MS_MAX, () => this.#failConnect(failure));
   }
 
   #read(bytes: Buffer): void {
     const { options, room: budget } = this.#group;
+    // The target may have had to wait for an earlier read before it could send the rest of a message.
+    this.#exactEndOffset = this.#parserState === null && this.#stream.timing.isExact ? endOffsetOf(bytes) : -1;
     const state = readFrames(bytes, this.#parserState, { sink: this, messageBytesMax: options.messageBytesMax, budget });
     if (isFrameViolation(state)) this.#onProtocolViolation(state);
     else if (this.#isOver) state?.release();
@@ -210,6 +252,7 @@ export class ThinConnection implements WebSocketConnection, StreamListener, Dial
   }
 
   onMessage(data: Buffer): void {
+    this.isExact = endOffsetOf(data) === this.#exactEndOffset;
     this.#listener.onMessage(data, this.#atMs);
   }
   onPing(data: Buffer): void {
@@ -217,6 +260,7 @@ export class ThinConnection implements WebSocketConnection, StreamListener, Dial
     this.#listener.onPing?.(this.#atMs);
   }
   onPong(data: Buffer): void {
+    this.isExact = endOffsetOf(data) === this.#exactEndOffset;
     this.#listener.onPong(data, this.#atMs);
   }
   onClose(code: number, reason: string): void {
@@ -225,7 +269,7 @@ export class ThinConnection implements WebSocketConnection, StreamListener, Dial
     const pendingClose = closedByTarget(this.#host, code, reason.slice(0, 100));
     this.#pendingClose = pendingClose;
     const { clock } = this.#group;
-    this.#timer = clock.at(clock.nowMs() + CLOSE_MS_MAX, () => this.#reportClose(pendingClose));
+    this.#timer = new TargetTimeout(clock, clock.nowMs() + CLOSE_MS_MAX, () => this.#reportClose(pendingClose));
   }
 
   #onProtocolViolation({ code, message, isOverBudget }: FrameViolation): void {
@@ -248,7 +292,13 @@ export class ThinConnection implements WebSocketConnection, StreamListener, Dial
   }
 
   #write(opcode: number, payload: Buffer): void {
-    if (!this.#isOver && !this.#hasSentClose) this.#stream.write(clientFrame(opcode, payload, randomMask()));
+    if (this.#isOver || this.#hasSentClose) return;
+    this.#stream.write(clientFrame(opcode, payload, randomMask()));
+    const isBuffered = this.#stream.bufferedBytes > 0;
+    if (!isBuffered && !this.#link?.up) return;
+    const latestMs = this.#group.clock.nowMs();
+    const previousMs = this.#queuedWrites?.latestMs ?? Number.NEGATIVE_INFINITY;
+    this.#queuedWrites = { latestMs, untimedMs: isBuffered ? latestMs : previousMs };
   }
 
   #failConnect(failure: ConnectFailure): void {
@@ -265,7 +315,7 @@ export class ThinConnection implements WebSocketConnection, StreamListener, Dial
   }
 
   #cancelTimer(): void {
-    if (this.#timer !== null) this.#group.clock.cancel(this.#timer);
+    this.#timer?.cancel();
     this.#timer = null;
   }
 }

@@ -6,7 +6,7 @@ import { requestHeaders, responseHeaders, statusLine } from '../http/trace.ts';
 import type { WebSocketConnector, WebSocketListener } from './connection.ts';
 
 const forwardTo = (listener: WebSocketListener): WebSocketListener => ({
-  onOpen: (atMs, fields) => listener.onOpen(atMs, fields),
+  onOpen: (atMs, fields, setup) => listener.onOpen(atMs, fields, setup),
   onRefused: (failure) => listener.onRefused(failure),
   onMessage: (data, atMs) => listener.onMessage(data, atMs),
   onPing: (atMs) => listener.onPing?.(atMs),
@@ -30,9 +30,9 @@ export function traceHandshake(connect: WebSocketConnector, trace: Trace, subpro
     trace({ kind: 'message', protocol: 'websocket', direction: 'sent', summary: `GET ${init.url}`, headers });
     return connect(init, {
       ...forwardTo(listener),
-      onOpen(atMs, fields) {
+      onOpen(atMs, fields, setup) {
         traceResponse(101, fields as IncomingHttpHeaders);
-        listener.onOpen(atMs, fields);
+        listener.onOpen(atMs, fields, setup);
       },
       onRefused(error) {
         if (error.response !== undefined) traceResponse(error.response.status, error.response.headers, error.response.body);
@@ -87,6 +87,9 @@ export function traceMessages(connect: WebSocketConnector, trace: Trace, protoco
       },
       get bufferedBytes() {
         return connection.bufferedBytes;
+      },
+      get timing() {
+        return connection.timing;
       },
       send(data) {
         traceFrame('sent', 'message', data);

@@ -26,7 +26,7 @@ export class UnsentMessages {
   countUntil(untilMs: number, endMs: number): void {
     const { rtt, answered, skipped } = this.#series;
     for (; this.#dueMs <= untilMs; this.#dueMs += this.#intervalMs) {
-      rtt.record(Math.min(this.#timeoutMs, endMs - this.#dueMs));
+      rtt.record({ latencyMs: Math.min(this.#timeoutMs, endMs - this.#dueMs), delayMs: 0, uncertaintyMs: 0 });
       answered.add(false);
       skipped.add(1);
     }

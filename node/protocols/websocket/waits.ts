@@ -1,8 +1,8 @@
 // The waits of one endpoint for messages on one connection, which the steps of a scenario and the sockets of a script
-// share. A named wait is timed from its scheduled start (P8) and has a row in the table of requests. A wait that gets
+// share. A named wait is timed and has a row in the table of requests. A wait that gets
 // no message is recorded with the time that it lasted.
 
-import type { Clock, TimerEntry } from '../../base/clock.ts';
+import type { Clock } from '../../base/clock.ts';
 import type { ErrorFields } from '../../base/error-fields.ts';
 import { Inbox } from '../../base/inbox.ts';
 import type { Redactor } from '../../base/redactor.ts';
@@ -11,6 +11,15 @@ import { EXCERPT_SOURCE_BYTES, excerpt } from '../http/excerpt.ts';
 import type { ResponseAccount } from '../http/response-account.ts';
 import type { StepSeries, WebsocketSeries } from './metrics.ts';
 import { LATE_MS, overdueAfterMs } from './socket-account.ts';
+import {
+  type ArrivalTiming,
+  arrivalUncertaintyMs,
+  exceedsTimeout,
+  INEXACT,
+  type LatencySample,
+  type Stopwatch,
+  type TargetTimeout,
+} from './stopwatch.ts';
 
 export interface MessageWaitsInit {
   readonly clock: Clock;
@@ -25,7 +34,7 @@ export interface MessageWaitsInit {
 export interface Wait<Message> {
   /** Without a name, the wait is not timed. */
   readonly name: string | undefined;
-  readonly dueMs: number;
+  readonly stopwatch: Stopwatch;
   readonly timeoutMs: number;
   /** A reply is owed promptly, and cannot be among the messages that arrived earlier. */
   readonly isReply: boolean;
@@ -37,9 +46,15 @@ export interface Wait<Message> {
 
 /** The error of a `timeout` has been counted. That of `closed` is counted by the connection. */
 export type WaitResult<Message> =
-  | { readonly end: 'matched'; readonly message: Message; readonly atMs: number }
+  | { readonly end: 'matched'; readonly message: Message; readonly atMs: number; readonly sample: LatencySample }
   | { readonly end: 'timeout'; readonly example: string }
   | { readonly end: 'closed' | 'left' };
+
+interface Arrival<Message> {
+  readonly message: Message;
+  readonly atMs: number;
+  readonly timing: ArrivalTiming;
+}
 
 interface PendingWait<Message> {
   readonly wait: Wait<Message>;
@@ -47,7 +62,7 @@ interface PendingWait<Message> {
   readonly receivedBefore: number;
   readonly resolve: (result: WaitResult<Message>) => void;
   readonly reject: (error: unknown) => void;
-  timer: TimerEntry | null;
+  timer: TargetTimeout | null;
   /** Set when the endpoint starts to leave: whether the step had worked on this connection, and was not overdue. */
   wasHealthyAtLeave?: boolean;
 }
@@ -57,8 +72,7 @@ const mayHaveLostPeer = <Message>({ wasHealthyAtLeave, step }: PendingWait<Messa
   wasHealthyAtLeave === true && step?.hasGoneUnanswered === false;
 
 export class MessageWaits<Message extends { readonly text: string }> {
-  /** The messages that no wait has taken. */
-  readonly inbox = new Inbox<Message>();
+  readonly #inbox = new Inbox<Arrival<Message>>();
   readonly #init: MessageWaitsInit;
   readonly #pending = new Set<PendingWait<Message>>();
   /** The steps that have had a message. */
@@ -71,10 +85,21 @@ export class MessageWaits<Message extends { readonly text: string }> {
     this.#init = init;
   }
 
+  /** The messages that no wait has taken. */
+  get unread(): Message[] {
+    return this.#inbox.items.map(({ message }) => message);
+  }
+
   /** Gives a message to the oldest wait that it matches. Returns false if there is none. */
-  offer(message: Message, atMs: number): boolean {
+  offer(message: Message, atMs: number, timing = INEXACT): boolean {
+    const isAwaited = this.#pending.size > 0;
+    const isTaken = this.#match(message, atMs, timing);
     this.#received++;
-    this.#last = this.#pending.size === 0 ? null : message;
+    this.#last = isAwaited ? message : null;
+    return isTaken;
+  }
+
+  #match(message: Message, atMs: number, timing: ArrivalTiming): boolean {
     for (const pending of this.#pending) {
       try {
         if (!pending.wait.matches(message)) continue;
@@ -83,38 +108,46 @@ export class MessageWaits<Message extends { readonly text: string }> {
         pending.reject(error);
         continue;
       }
-      this.#succeed(pending, message, atMs);
+      const sample = pending.wait.stopwatch.sample(atMs, timing);
+      // After a stall, a late message is read before the timer fires.
+      if (exceedsTimeout(sample, pending.wait.timeoutMs)) {
+        this.#timeOut(pending, sample);
+        continue;
+      }
+      this.#succeed(pending, message, atMs, sample);
       return true;
     }
     return false;
   }
 
   /** Keeps a message for a later wait. */
-  keep(message: Message, bytes: number): void {
-    const { dropped } = this.inbox;
-    this.inbox.add(message, bytes);
-    if (this.inbox.dropped > dropped) this.#init.series.dropped.add(this.inbox.dropped - dropped);
+  keep(message: Message, bytes: number, atMs: number, timing = INEXACT): void {
+    const heldMs = arrivalUncertaintyMs(this.#init.clock, timing, Number.NEGATIVE_INFINITY, atMs);
+    const { dropped } = this.#inbox;
+    this.#inbox.add({ message, atMs, timing: { isExact: timing.isExact, heldMs } }, bytes);
+    if (this.#inbox.dropped > dropped) this.#init.series.dropped.add(this.#inbox.dropped - dropped);
   }
 
   wait(wait: Wait<Message>): Promise<WaitResult<Message>> {
-    const { clock, series, responses } = this.#init;
-    const { name, dueMs, timeoutMs, isReply } = wait;
+    const { series, responses } = this.#init;
+    const { name, stopwatch, timeoutMs, isReply } = wait;
     return new Promise((resolve, reject) => {
-      const early = isReply ? undefined : this.inbox.take(wait.matches);
+      const early = isReply ? undefined : this.#inbox.take(({ message }) => wait.matches(message));
       const step = name === undefined ? null : series.step(name);
       const pending: PendingWait<Message> = { wait, step, receivedBefore: this.#received, resolve, reject, timer: null };
       const overdueMs = isReply && step !== null ? overdueAfterMs(step.longest, timeoutMs) : timeoutMs;
       responses.begin(overdueMs);
-      if (early !== undefined) return this.#succeed(pending, early, clock.nowMs());
+      if (early !== undefined) return this.#succeed(pending, early.message, early.atMs, stopwatch.sample(early.atMs, early.timing));
       if (this.#isClosed) {
         // A wait that fails at once would flatter the latency.
         this.#record(pending, null, false);
         return resolve({ end: 'closed' });
       }
       this.#pending.add(pending);
-      pending.timer = clock.at(dueMs + overdueMs, () => {
-        if (overdueMs < timeoutMs && !mayHaveLostPeer(pending)) responses.set(false);
-        pending.timer = clock.at(dueMs + timeoutMs, () => this.#timeOut(pending));
+      pending.timer = stopwatch.setTimeout(overdueMs, () => {
+        if (overdueMs >= timeoutMs) return this.#timeOut(pending);
+        if (!mayHaveLostPeer(pending)) responses.set(false);
+        pending.timer = stopwatch.setTimeout(timeoutMs, () => this.#timeOut(pending));
       });
     });
   }
@@ -134,7 +167,7 @@ export class MessageWaits<Message extends { readonly text: string }> {
     const nowMs = this.#init.clock.nowMs();
     for (const pending of this.#pending) {
       const { wait, step } = pending;
-      const isOnTime = nowMs - wait.dueMs < Math.min(wait.timeoutMs, step?.longest.overdueAfterMs() ?? 0);
+      const isOnTime = wait.stopwatch.waitedMs(nowMs) < Math.min(wait.timeoutMs, step?.longest.overdueAfterMs() ?? 0);
       pending.wasHealthyAtLeave ??= isOnTime && this.#servedSteps?.has(step) === true;
       if (byMs <= nowMs || !this.#isOwed(pending, nowMs, byMs)) this.#interrupt(pending, nowMs);
     }
@@ -149,16 +182,16 @@ export class MessageWaits<Message extends { readonly text: string }> {
    * A message that is not a reply may come from endpoints that are leaving too. Its wait therefore continues only if it
    * has never had a message, has used most of its timeout, and has lasted much longer than those of other endpoints.
    */
-  #isOwed({ wait: { isReply, dueMs, timeoutMs }, step }: PendingWait<Message>, nowMs: number, byMs: number): boolean {
+  #isOwed({ wait: { isReply, stopwatch, timeoutMs }, step }: PendingWait<Message>, nowMs: number, byMs: number): boolean {
     if (isReply) return true;
-    const isLate = nowMs - dueMs >= Math.max(timeoutMs / 2, step?.longest.overdueAfterMs(0) ?? 0);
-    return isLate && dueMs + timeoutMs <= byMs && this.#servedSteps?.has(step) !== true;
+    const isLate = stopwatch.waitedMs(nowMs) >= Math.max(timeoutMs / 2, step?.longest.overdueAfterMs(0) ?? 0);
+    return isLate && stopwatch.startMs + timeoutMs <= byMs && this.#servedSteps?.has(step) !== true;
   }
 
   /** Before its timeout, only an overdue reply fails, because the others may have just been requested. */
   #interrupt(pending: PendingWait<Message>, nowMs: number): void {
     const { wait, step } = pending;
-    const waitedMs = nowMs - wait.dueMs;
+    const waitedMs = wait.stopwatch.waitedMs(nowMs);
     if (waitedMs >= wait.timeoutMs) return this.#timeOut(pending);
     if (wait.isReply && !mayHaveLostPeer(pending) && waitedMs > (step?.longest.overdueAfterMs(LATE_MS) ?? LATE_MS)) {
       this.#report(pending, UNANSWERED, `in ${Math.round(waitedMs)} ms, then the endpoint stopped`);
@@ -173,48 +206,47 @@ export class MessageWaits<Message extends { readonly text: string }> {
     pending.resolve({ end: 'left' });
   }
 
-  #timeOut(pending: PendingWait<Message>): void {
+  #timeOut(pending: PendingWait<Message>, sample?: LatencySample): void {
     if (mayHaveLostPeer(pending)) return this.#abandon(pending);
     const example = this.#report(pending, 'timeout', `within ${pending.wait.timeoutMs} ms`);
-    this.#giveUp(pending, { end: 'timeout', example });
+    this.#giveUp(pending, { end: 'timeout', example }, sample);
   }
 
-  #succeed(pending: PendingWait<Message>, message: Message, atMs: number): void {
-    // The kernel can have received the message before the wait was due.
-    const waitedMs = Math.max(0, atMs - pending.wait.dueMs);
+  #succeed(pending: PendingWait<Message>, message: Message, atMs: number, sample: LatencySample): void {
+    const waitedMs = sample.latencyMs;
     this.#servedSteps = (this.#servedSteps ?? new Set()).add(pending.step);
     pending.step?.longest.record(waitedMs, atMs);
-    this.#record(pending, waitedMs, pending.wait.judge?.(message, waitedMs) ?? true);
+    this.#record(pending, sample, pending.wait.judge?.(message, waitedMs) ?? true);
     if (pending.wait.name !== undefined) this.#init.reportDuration?.(pending.wait.name, waitedMs);
-    pending.resolve({ end: 'matched', message, atMs });
+    pending.resolve({ end: 'matched', message, atMs, sample });
   }
 
-  #giveUp(pending: PendingWait<Message>, result: WaitResult<Message>): void {
+  #giveUp(pending: PendingWait<Message>, result: WaitResult<Message>, sample = pending.wait.stopwatch.sample()): void {
     if (pending.step !== null) pending.step.hasGoneUnanswered = true;
-    this.#record(pending, this.#init.clock.nowMs() - pending.wait.dueMs, false);
+    this.#record(pending, sample, false);
     pending.resolve(result);
   }
 
-  #record(pending: PendingWait<Message>, waitedMs: number | null, isOk: boolean): void {
+  #record(pending: PendingWait<Message>, sample: LatencySample | null, isOk: boolean): void {
     this.#remove(pending);
-    if (waitedMs !== null) pending.step?.duration.record(waitedMs);
+    if (sample !== null) pending.step?.duration.record(sample);
     pending.step?.failed.add(!isOk);
     this.#init.responses.attempt(isOk, pending.step);
   }
 
   #remove(pending: PendingWait<Message>): void {
     this.#pending.delete(pending);
-    if (pending.timer !== null) this.#init.clock.cancel(pending.timer);
+    pending.timer?.cancel();
   }
 
   /** Counts the error of a wait, with what arrived instead, and returns its example. */
   #report({ wait: { name, isReply }, receivedBefore }: PendingWait<Message>, cause: string, waited: string): string {
     const arrived = this.#received - receivedBefore;
-    const queued = isReply || arrived > 0 ? [] : this.inbox.items;
+    const queued = isReply || arrived > 0 ? [] : this.unread;
     const count = arrived + queued.length;
     const last = excerpt((queued.at(-1) ?? this.#last)?.text.slice(0, EXCERPT_SOURCE_BYTES) ?? '', [], this.#init.redactor);
     const instead = count === 0 ? 'no message arrived' : `${count === 1 ? 'the only message was' : `the last of ${count} was`}: ${last}`;
-    const dropped = isReply || this.inbox.dropped === 0 ? '' : `${this.inbox.dropped} unread messages were dropped; `;
+    const dropped = isReply || this.#inbox.dropped === 0 ? '' : `${this.#inbox.dropped} unread messages were dropped; `;
     const example = `${name === undefined ? '' : `${name}: `}no matching message ${waited}; ${dropped}${instead}`;
     this.#init.fail(cause, example, name === undefined ? {} : { request: name });
     return example;

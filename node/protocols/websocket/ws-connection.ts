@@ -3,7 +3,6 @@
 
 import type { Duplex } from 'node:stream';
 import { type ClientOptions, WebSocket } from 'ws';
-import type { TimerEntry } from '../../base/clock.ts';
 import { addressText } from '../../base/host-port.ts';
 import type { AttemptLabel } from '../../stats/attempt-rows.ts';
 import { ConnectionRoute } from '../http/transport/connection-route.ts';
@@ -30,15 +29,18 @@ import {
   withTraceOf,
 } from './connection.ts';
 import { dialInitOf } from './handshake.ts';
+import { INEXACT, TargetTimeout } from './stopwatch.ts';
 
 type NetworkError = Error & { readonly code?: string };
 type OnCreated = (error: Error | null, socket?: Duplex) => void;
 
 export class WsConnection implements WebSocketConnection {
+  /** The package decompresses asynchronously, so a message only has the time of the latest read. */
+  readonly timing = INEXACT;
   readonly #group: WebSocketConnectionGroup;
   readonly #listener: WebSocketListener;
   readonly #socket: WebSocket;
-  readonly #timer: TimerEntry;
+  readonly #timer: TargetTimeout;
   readonly #traceparent: string | undefined;
   #route: ConnectionRoute | undefined;
   #transport: StreamDuplex | undefined;
@@ -54,6 +56,7 @@ export class WsConnection implements WebSocketConnection {
     this.#traceparent = init.traceparent;
     this.#listener = listener;
     const { subprotocols, options, clock } = group;
+    const startMs = clock.nowMs();
     const { connectTimeout, messageBytesMax, compression = false } = options;
     const fields: Record<string, string> = {};
     for (let index = 0; index < headers.length; index += 2) fields[headers[index] as string] = headers[index + 1] as string;
@@ -66,17 +69,20 @@ export class WsConnection implements WebSocketConnection {
       createConnection: createConnection as unknown as NonNullable<ClientOptions['createConnection']>,
     });
     // The package's own timeout restarts with every byte, so a target that trickles its response would never reach it.
-    this.#timer = clock.at(clock.nowMs() + connectTimeout, () => this.#failConnect(timeoutFailure(group, this.pending)));
+    this.#timer = new TargetTimeout(clock, clock.nowMs() + connectTimeout, () => this.#failConnect(timeoutFailure(group, this.pending)));
     // Listen early, because a greeting can arrive in the same packet as the upgrade response.
-    this.#socket.on('message', (data: Buffer) => this.#isOver || listener.onMessage(data, clock.nowMs()));
-    if (listener.onPing !== undefined) this.#socket.on('ping', () => this.#isOver || listener.onPing?.(clock.nowMs()));
-    this.#socket.on('pong', (data) => this.#isOver || listener.onPong(data, clock.nowMs()));
+    this.#socket.on('message', (data: Buffer) => this.#isOver || listener.onMessage(data, this.#arrivedMs));
+    if (listener.onPing !== undefined) this.#socket.on('ping', () => this.#isOver || listener.onPing?.(this.#arrivedMs));
+    this.#socket.on('pong', (data) => this.#isOver || listener.onPong(data, this.#arrivedMs));
     this.#socket.once('upgrade', (response) =>
       this.#socket.once('open', () => {
         this.#hasOpened = true;
-        clock.cancel(this.#timer);
+        this.#timer.cancel();
         init.history?.onUpgraded(init, response.headers);
-        if (!this.#isOver) listener.onOpen(clock.nowMs(), response.headers);
+        // The two sides have taken turns so far, so the stream's round trips include that of the upgrade.
+        const { waitedMs } = (this.#transport as StreamDuplex).stream.timing;
+        const setup = { delayMs: this.#arrivedMs - startMs - waitedMs, isExact: false };
+        if (!this.#isOver) listener.onOpen(this.#arrivedMs, response.headers, setup);
       }),
     );
     this.#listenForEnds(init);
@@ -149,6 +155,9 @@ export class WsConnection implements WebSocketConnection {
     return protocolErrorClose(this.#host, errorCode === 'WS_ERR_INVALID_UTF8' ? CLOSE.notText : CLOSE.protocol, text);
   }
 
+  get #arrivedMs(): number {
+    return (this.#transport as StreamDuplex).arrivedMs;
+  }
   get #host(): string {
     return new URL(this.#socket.url).host;
   }
@@ -181,7 +190,7 @@ export class WsConnection implements WebSocketConnection {
   }
   destroy(): void {
     this.#isOver = true;
-    this.#group.clock.cancel(this.#timer);
+    this.#timer.cancel();
     this.#socket.terminate();
     this.#transport?.destroy();
   }

@@ -5,6 +5,7 @@ import { isUtf8 } from 'node:buffer';
 import type { TimerEntry } from '../../../base/clock.ts';
 import type { ErrorFields } from '../../../base/error-fields.ts';
 import { CONNECTION_CUT } from '../../../base/network-cause.ts';
+import type { PathPoint } from '../../../protocols/clients/critical-path.ts';
 import type { CookieFields } from '../../../protocols/http/cookies.ts';
 import { EXCERPT_SOURCE_BYTES, excerpt } from '../../../protocols/http/excerpt.ts';
 import { formatPacket, PACKET, parsePacket, type SocketIoPacket } from '../../../protocols/websocket/codec/socket-io.ts';
@@ -12,9 +13,10 @@ import { isCloseCode } from '../../../protocols/websocket/codec/websocket.ts';
 import {
   BUFFERED_BYTES_MAX,
   type ConnectFailure,
+  connectSample,
   cookieUrlOf,
-  handshakeLookupMs,
   isNormalClose,
+  type SetupTiming,
   sendBlockedText,
   unansweredFailure,
   type WebSocketClose,
@@ -25,6 +27,7 @@ import {
 import { splitJsonRecords } from '../../../protocols/websocket/incoming.ts';
 import type { WebsocketSeries } from '../../../protocols/websocket/metrics.ts';
 import { SocketHistory } from '../../../protocols/websocket/socket-history.ts';
+import { Stopwatch, type TargetTimeout } from '../../../protocols/websocket/stopwatch.ts';
 import { MessageWaits } from '../../../protocols/websocket/waits.ts';
 import { durationMs, type Resource, type ScriptSession, userLeft } from '../session.ts';
 import { matcherOf, ScriptMessage } from './message.ts';
@@ -58,15 +61,20 @@ export class ScriptSocket implements WebSocketListener, Resource {
   readonly #handlers = new Set<(message: ScriptMessage) => void>();
   /** Null unless the socket speaks Socket.IO. */
   readonly #namespace: string | null;
-  readonly #dueMs: number;
+  readonly #start: PathPoint;
+  /** Times the handshakes of WebSocket and Socket.IO together. */
+  readonly #stopwatch: Stopwatch;
   #connection!: WebSocketConnection;
   /** The series of the first transport that is tried. */
   #connectSeries!: WebsocketSeries;
   #state: 'opening' | 'open' | 'closing' | 'closed' = 'opening';
   #opening: { readonly resolve: () => void; readonly reject: (error: Error) => void } | null = null;
   #closed: PromiseWithResolvers<void> | null = null;
-  /** The limit of the Socket.IO handshake, or of the closing handshake. */
-  #timer: TimerEntry | null = null;
+  /** The limit of the Socket.IO handshake. */
+  #joinTimeout: TargetTimeout | null = null;
+  #closeTimer: TimerEntry | null = null;
+  /** The time of the latest write. */
+  #sentMs = Number.NEGATIVE_INFINITY;
   #openMs = Number.NaN;
   #ackId = 0;
   /** Why the target ended the connection. An accepted close is counted only if the script still needs the socket. */
@@ -76,10 +84,11 @@ export class ScriptSocket implements WebSocketListener, Resource {
     const { session, options } = init;
     const { socketIo = false } = options;
     this.#init = init;
-    this.#dueMs = session.dueMs();
+    this.#start = session.path.point();
     const namespace = typeof socketIo === 'object' ? (socketIo.namespace ?? '').replace(/^\//, '') : '';
     this.#namespace = socketIo === false ? null : namespace && `/${namespace}`;
     const { clock } = session.group.context;
+    this.#stopwatch = new Stopwatch(clock, this.#start.dueMs, clock.nowMs(), { backlogMs: this.#start.backlogMs });
     this.history = SocketHistory.start(session.context, init.url, clock.nowMs(), 'other');
     const fail = (cause: string, example: string, fields: ErrorFields): void => this.#count(cause, example, fields);
     const responses = {
@@ -143,29 +152,30 @@ export class ScriptSocket implements WebSocketListener, Resource {
     });
   }
 
-  onOpen(atMs: number, response: CookieFields): void {
-    const { session, options, timeoutMs, url } = this.#init;
+  onOpen(atMs: number, response: CookieFields, setup: SetupTiming): void {
+    const { session, options, timeoutMs, url, route } = this.#init;
     if (response['set-cookie'] !== undefined) session.cookies?.store(cookieUrlOf(url), response, atMs);
     this.#openMs = atMs;
     this.history?.onOpen(atMs);
     this.#series.sessions.add(1);
-    if (this.#namespace === null) return this.#join(atMs);
+    const sample = connectSample(route, this.#connection.pending, this.#stopwatch, atMs, setup);
+    if (this.#namespace === null) return this.#join(atMs, sample);
     const auth = typeof options.socketIo === 'object' ? options.socketIo.auth : undefined;
     this.#transmit(formatPacket({ type: PACKET.connect, namespace: this.#namespace, id: '', json: JSON.stringify(auth) ?? '' }));
+    this.#stopwatch.exclude(this.#sentMs - atMs);
     const example = `no response to the Socket.IO handshake within ${timeoutMs} ms`;
-    this.#setTimer(this.#dueMs + timeoutMs, () => this.onRefused({ side: 'target', cause: 'join-timeout', example }));
+    this.#joinTimeout = this.#stopwatch.setTimeout(timeoutMs, () => this.onRefused({ side: 'target', cause: 'join-timeout', example }));
   }
 
-  #join(atMs: number): void {
+  #join(atMs: number, sample = this.#stopwatch.sample(atMs)): void {
     const { session } = this.#init;
-    this.#setTimer(null);
+    this.#joinTimeout?.cancel();
     this.#state = 'open';
-    const lookupMs = handshakeLookupMs(this.#init.route, this.#connection.pending, this.#dueMs);
-    this.#connectSeries.connecting.record(Math.max(0, atMs - this.#dueMs - lookupMs));
+    this.#connectSeries.connecting.record(sample);
     this.#connectSeries.connectFailed.add(false);
+    session.resume(this.#start, { ...sample, endMs: atMs });
     session.join();
     session.context.session?.('up');
-    session.resume();
     this.#opening?.resolve();
     this.#opening = null;
   }
@@ -210,7 +220,7 @@ export class ScriptSocket implements WebSocketListener, Resource {
     if (packet === null || packet.namespace !== this.#namespace) return;
     const message = new ScriptMessage(text, null, packet, this.#acknowledge);
     if (packet.type === PACKET.event) this.#deliver(message, atMs);
-    else if (packet.type === PACKET.ack) this.#waits.offer(message, atMs);
+    else if (packet.type === PACKET.ack) this.#waits.offer(message, atMs, this.#connection.timing);
     else if (packet.type === PACKET.connect && this.#state === 'opening') this.#join(atMs);
     else if (packet.type === PACKET.disconnect)
       this.onClosed({ code: 1000, example: `the target ended the session (${text.slice(0, 100)})` });
@@ -222,7 +232,8 @@ export class ScriptSocket implements WebSocketListener, Resource {
 
   #deliver(message: ScriptMessage, atMs: number): void {
     for (const handler of this.#handlers) handler(message);
-    if (!this.#waits.offer(message, atMs)) this.#waits.keep(message, message.text.length);
+    const { timing } = this.#connection;
+    if (!this.#waits.offer(message, atMs, timing)) this.#waits.keep(message, message.text.length, atMs, timing);
   }
 
   /** Acknowledgments are only for `emitWithAck`. */
@@ -240,7 +251,7 @@ export class ScriptSocket implements WebSocketListener, Resource {
         .then(() => this.#handlers.has(listener) && session.isActive && matches(message) && handler(message))
         .catch((error) => session.reportException(error));
     this.#handlers.add(listener);
-    for (const message of this.#waits.inbox.items) listener(message);
+    for (const message of this.#waits.unread) listener(message);
     return () => void this.#handlers.delete(listener);
   }
 
@@ -248,12 +259,18 @@ export class ScriptSocket implements WebSocketListener, Resource {
     const { session } = this.#init;
     if (!session.isActive) return session.refuse();
     const timeoutMs = timeout === undefined ? this.#init.timeoutMs : durationMs(timeout);
-    const dueMs = session.dueMs();
+    const start = session.path.point();
     if (this.#isClosedByScript) throw this.#closedError();
     if (this.#state === 'open') send?.();
-    const result = await this.#waits.wait({ name, dueMs, timeoutMs, matches, isReply: send !== null });
-    session.resume();
-    if (result.end === 'matched') return result.message;
+    const isReply = send !== null;
+    const beganMs = Math.max(start.atMs, this.#sentMs);
+    const stopwatch = new Stopwatch(this.#init.route.clock, start.dueMs, beganMs, { isReply, backlogMs: start.backlogMs });
+    const result = await this.#waits.wait({ name, stopwatch, timeoutMs, matches, isReply });
+    if (result.end === 'matched') {
+      session.resume(start, { ...result.sample, endMs: Math.max(beganMs, result.atMs) });
+      return result.message;
+    }
+    session.resume(start);
     if (result.end === 'timeout') throw session.failed('timeout', result.example);
     // A loop that catches the error must not keep the event loop from running.
     if (result.end === 'closed' && session.isActive) await session.waitUntil(this.#nowMs() + 1);
@@ -289,7 +306,8 @@ export class ScriptSocket implements WebSocketListener, Resource {
   }
 
   #transmit(payload: string | Buffer): void {
-    this.history?.addMessage('sent', payload, this.#nowMs());
+    this.#sentMs = this.#nowMs();
+    this.history?.addMessage('sent', payload, this.#sentMs);
     this.#connection.send(payload);
     this.#series.sentBy('script').add(1);
     this.#series.dataSent.add(Buffer.byteLength(payload));
@@ -317,7 +335,7 @@ export class ScriptSocket implements WebSocketListener, Resource {
 
   #abandonHandshake(): void {
     const { route } = this.#init;
-    const failure = unansweredFailure(route, this.#connection.pending, this.#dueMs);
+    const failure = unansweredFailure(route, this.#connection.pending, this.#stopwatch);
     if (failure !== null) return this.onRefused(failure);
     this.#series.interrupted('handshake').add(1);
     this.#end();
@@ -342,7 +360,7 @@ export class ScriptSocket implements WebSocketListener, Resource {
     if (byMs <= this.#nowMs() || !this.#connection.isOpen) return void this.#end();
     if (this.#namespace !== null) this.#transmit(formatPacket({ type: PACKET.disconnect, namespace: this.#namespace, id: '', json: '' }));
     this.#connection.close(code);
-    this.#setTimer(byMs, () => this.#end());
+    this.#closeTimer = this.#init.route.clock.at(byMs, () => this.#end());
     return this.#closed.promise;
   }
 
@@ -358,7 +376,8 @@ export class ScriptSocket implements WebSocketListener, Resource {
     if (overdue !== undefined) this.#count(overdue.cause, overdue.example, overdue.fields);
     this.#opening?.reject(this.#closedError());
     this.#state = 'closed';
-    this.#setTimer(null);
+    this.#joinTimeout?.cancel();
+    if (this.#closeTimer !== null) this.#init.route.clock.cancel(this.#closeTimer);
     this.#connection.destroy();
     this.history?.releaseConnection();
     if (!Number.isNaN(this.#openMs)) this.#series.sessionDuration.record(this.#nowMs() - this.#openMs);
@@ -374,12 +393,6 @@ export class ScriptSocket implements WebSocketListener, Resource {
     this.#selectInHistory();
     if (side === 'target') session.countFailure(cause, example, fields);
     else session.context.reportGeneratorError(cause, example);
-  }
-
-  #setTimer(atMs: number | null, callback: () => void = () => {}): void {
-    const { clock } = this.#init.session.group.context;
-    if (this.#timer !== null) clock.cancel(this.#timer);
-    this.#timer = atMs === null ? null : clock.at(atMs, callback);
   }
 
   #nowMs(): number {

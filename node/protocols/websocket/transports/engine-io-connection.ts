@@ -2,7 +2,6 @@
 // owner sees the same packets as on a plain WebSocket to a Socket.IO server, and answers the pings among them.
 
 import { randomInt } from 'node:crypto';
-import type { TimerEntry } from '../../../base/clock.ts';
 import type { AttemptLabel } from '../../../stats/attempt-rows.ts';
 import { type CookieFields, createCookieJar } from '../../http/cookies.ts';
 import {
@@ -19,12 +18,14 @@ import {
   cookieUrlOf,
   messageTooLarge,
   type PendingHandshake,
+  type SetupTiming,
   timeoutFailure,
   type WebSocketClose,
   type WebSocketConnection,
   type WebSocketConnectionInit,
   type WebSocketListener,
 } from '../connection.ts';
+import { type ArrivalTiming, TargetTimeout } from '../stopwatch.ts';
 import { closeFor, excerptOf, failureFor, heartbeatTimeout, sessionLost, targetFailure } from './failures.ts';
 import type { ChannelRequest, TransportGroup } from './group.ts';
 import { type ChannelFormat, type ChannelListener, HttpChannel } from './http-channel.ts';
@@ -43,9 +44,10 @@ export class EngineIoConnection implements WebSocketConnection, WebSocketListene
   /** The WebSocket of an upgrade in progress. Once the server has answered on it, polling stops and cannot resume. */
   #probe: { readonly socket: WebSocketConnection; isAnswered: boolean } | null = null;
   /** The connect timeout, and later that of the heartbeat. */
-  #timer: TimerEntry | null = null;
+  #timer: TargetTimeout | null = null;
   #receivedMs = 0;
   #closeCode = 0;
+  #setupDelayMs = 0;
 
   constructor(group: TransportGroup, init: WebSocketConnectionInit, listener: WebSocketListener) {
     this.#group = group;
@@ -79,6 +81,9 @@ export class EngineIoConnection implements WebSocketConnection, WebSocketListene
   }
   get bufferedBytes(): number {
     return this.#carrier.bufferedBytes;
+  }
+  get timing(): ArrivalTiming {
+    return this.#carrier.timing;
   }
   get overdueSend(): ConnectFailure | undefined {
     return this.#carrier.overdueSend;
@@ -114,7 +119,7 @@ export class EngineIoConnection implements WebSocketConnection, WebSocketListene
 
   destroy(): void {
     this.#state = 'closed';
-    if (this.#timer !== null) this.#group.clock.cancel(this.#timer);
+    this.#timer?.cancel();
     this.#dropProbe();
     this.#carrier.destroy();
   }
@@ -167,7 +172,8 @@ export class EngineIoConnection implements WebSocketConnection, WebSocketListene
     return this.#group.websocket({ ...this.#init, url: engineUrl(this.#init.url, 'websocket', this.#handshake?.sid) }, this);
   }
 
-  onOpen(atMs: number, response: CookieFields): void {
+  onOpen(atMs: number, response: CookieFields, setup: SetupTiming): void {
+    this.#setupDelayMs = setup.delayMs;
     if (response['set-cookie'] !== undefined) this.#init.cookies?.store(cookieUrlOf(this.#init.url), response, atMs);
     this.#probe?.socket.send(ENGINE_PACKET.probe);
   }
@@ -215,7 +221,7 @@ export class EngineIoConnection implements WebSocketConnection, WebSocketListene
     this.#traceState(`the session is open over ${this.transport}`);
     const mayUpgrade = (this.#init.transports?.indexOf('websocket') ?? -1) > 0;
     if (mayUpgrade && handshake.offersWebSocket) this.#startProbe();
-    this.#listener.onOpen(atMs, {});
+    this.#listener.onOpen(atMs, {}, { delayMs: this.#setupDelayMs + (this.timing.heldMs ?? 0), isExact: false });
     this.#deliver(packet, atMs);
   }
 
@@ -265,9 +271,8 @@ export class EngineIoConnection implements WebSocketConnection, WebSocketListene
   }
 
   #setTimer(atMs: number, callback: () => void): void {
-    const { clock } = this.#group;
-    if (this.#timer !== null) clock.cancel(this.#timer);
-    this.#timer = clock.at(atMs, callback);
+    this.#timer?.cancel();
+    this.#timer = new TargetTimeout(this.#group.clock, atMs, callback);
   }
 
   #fail(failure: ConnectFailure): void {

@@ -10,6 +10,7 @@ import { traceResponseHead } from '../../http/trace.ts';
 import type { ReassemblyBudget } from '../codec/websocket.ts';
 import { reassemblyBudgetOf } from '../connect.ts';
 import { type ConnectFailure, messageTooLarge, type PendingHandshake, type WebSocketConnectionInit } from '../connection.ts';
+import type { ArrivalTiming } from '../stopwatch.ts';
 import { targetFailure } from './failures.ts';
 import type { ChannelRequest, TransportGroup } from './group.ts';
 import { TransportClient } from './transport-client.ts';
@@ -42,7 +43,9 @@ const EMPTY_RESPONSE_PAUSE_MS = 100;
 /** A frame can hold all messages since the last poll, so it may be this much longer than the longest message. */
 const BATCH_ALLOWANCE_BYTES = 4 * 1024 * 1024;
 
-export class HttpChannel implements BodyReader {
+export class HttpChannel implements BodyReader, ArrivalTiming {
+  /** The requests in both directions need turns of the generator. */
+  readonly isExact = false;
   readonly #group: TransportGroup;
   readonly #init: WebSocketConnectionInit;
   readonly #format: ChannelFormat;
@@ -56,6 +59,8 @@ export class HttpChannel implements BodyReader {
   #partial: Buffer[] = [];
   #partialBytes = 0;
   readonly #unsent: string[] = [];
+  /** The time from the end of the previous response until the current request was made. */
+  #pollGapMs = 0;
   #isReceiving = false;
   #isSending = false;
   #receivePause: TimerEntry | null = null;
@@ -93,9 +98,18 @@ export class HttpChannel implements BodyReader {
     return this.#receiver.pending;
   }
 
+  get timing(): ArrivalTiming {
+    return this;
+  }
+
+  /** The server keeps its frames while no request is waiting. For the first request, this is the generator's part of the setup. */
+  get heldMs(): number {
+    return this.#pollGapMs + this.#receiver.response.generatorDelayMs;
+  }
+
   get overdueSend(): ConnectFailure | undefined {
     if (this.#sender === null || !this.#isSending) return undefined;
-    const waitedMs = Math.round(this.#group.clock.nowMs() - this.#sender.response.dueMs);
+    const waitedMs = Math.round(this.#group.clock.nowMs() - this.#sender.response.latencyStartMs);
     if (waitedMs < SEND_OVERDUE_MS) return undefined;
     return targetFailure(
       UNANSWERED,
@@ -131,7 +145,8 @@ export class HttpChannel implements BodyReader {
     this.#receiver.destroy();
   }
 
-  #receive(): void {
+  #receive(gapMs = 0): void {
+    this.#pollGapMs = gapMs;
     this.#receivePause = null;
     if (this.#state !== 'running') return;
     this.#isReceiving = true;
@@ -141,7 +156,7 @@ export class HttpChannel implements BodyReader {
       this.#isReceiving = false;
       if (failure !== null) this.#fail(failure);
       else if (this.#state !== 'running') this.#notifyIfIdle();
-      else if (this.#receiver.response.bodyBytes > 0) this.#receive();
+      else if (this.#receiver.response.bodyBytes > 0) this.#receive(clock.nowMs() - this.#receiver.response.endMs);
       else this.#receivePause = clock.at(clock.nowMs() + EMPTY_RESPONSE_PAUSE_MS, () => this.#receive());
     });
   }

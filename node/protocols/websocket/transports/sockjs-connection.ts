@@ -11,6 +11,7 @@ import {
   cookieUrlOf,
   messageTooLarge,
   type PendingHandshake,
+  type SetupTiming,
   timeoutFailure,
   type WebSocketClose,
   type WebSocketConnection,
@@ -18,6 +19,7 @@ import {
   type WebSocketListener,
   withTraceOf,
 } from '../connection.ts';
+import { type ArrivalTiming, INEXACT, TargetTimeout } from '../stopwatch.ts';
 import { closeFor, excerptOf, failureFor, heartbeatTimeout, sessionLost, targetFailure } from './failures.ts';
 import type { TransportGroup } from './group.ts';
 import { type ChannelListener, HttpChannel } from './http-channel.ts';
@@ -39,8 +41,9 @@ export class SockJsConnection implements WebSocketConnection, WebSocketListener,
   #negotiation: SockJsNegotiation | null;
   /** Null until /info has responded. */
   #carrier: WebSocketConnection | HttpChannel | null = null;
-  #cancelTransportTimeout: (() => void) | null = null;
-  /** The timeout of /info, and later that of the heartbeat. */
+  /** Cancels the timeout of /info, and later that of the current transport. */
+  #cancelOpenTimeout: (() => void) | null = null;
+  /** The timeout of the heartbeat. */
   #timer: TimerEntry | null = null;
   #receivedMs = 0;
 
@@ -54,9 +57,10 @@ export class SockJsConnection implements WebSocketConnection, WebSocketListener,
     void negotiation
       .requestInfo()
       .then((failure) => (failure === null ? this.#tryNextTransport(negotiation, 'disabled') : this.#refuse(failure)));
-    this.#setTimer(clock.nowMs() + options.connectTimeout, () =>
+    const infoTimeout = new TargetTimeout(clock, clock.nowMs() + options.connectTimeout, () =>
       this.#refuse(negotiation.noteFailure(timeoutFailure(group, this.pending))),
     );
+    this.#cancelOpenTimeout = () => infoTimeout.cancel();
   }
 
   get protocol(): 'sockjs' {
@@ -79,6 +83,9 @@ export class SockJsConnection implements WebSocketConnection, WebSocketListener,
   }
   get bufferedBytes(): number {
     return this.#carrier?.bufferedBytes ?? 0;
+  }
+  get timing(): ArrivalTiming {
+    return this.#carrier?.timing ?? INEXACT;
   }
   get overdueSend(): ConnectFailure | undefined {
     return this.#carrier?.overdueSend;
@@ -122,7 +129,7 @@ export class SockJsConnection implements WebSocketConnection, WebSocketListener,
       return this.#refuse({ side: 'generator', cause: 'invalid-request', example: (error as Error).message });
     }
     this.#cancelTimers();
-    this.#cancelTransportTimeout = setStallTolerantTimeout(clock, negotiation.timeoutMs, () => {
+    this.#cancelOpenTimeout = setStallTolerantTimeout(clock, negotiation.timeoutMs, () => {
       const description = `${transport} did not open within ${negotiation.timeoutMs} ms; if your client waits longer, set transportTimeout`;
       this.#failTransport(withTraceOf(this.pending, targetFailure('transport-timeout', this.pending.address, description)));
     });
@@ -130,8 +137,10 @@ export class SockJsConnection implements WebSocketConnection, WebSocketListener,
 
   // The events of the carrier follow.
 
-  onOpen(atMs: number, response: CookieFields): void {
-    const { init, sessionUrl } = this.#negotiation as SockJsNegotiation;
+  onOpen(atMs: number, response: CookieFields, setup: SetupTiming): void {
+    const negotiation = this.#negotiation as SockJsNegotiation;
+    const { init, sessionUrl } = negotiation;
+    negotiation.delayMs += setup.delayMs;
     if (response['set-cookie'] !== undefined) init.cookies?.store(cookieUrlOf(sessionUrl), response, atMs);
   }
 
@@ -194,12 +203,13 @@ export class SockJsConnection implements WebSocketConnection, WebSocketListener,
   }
 
   #open(atMs: number): void {
+    const delayMs = (this.#negotiation as SockJsNegotiation).delayMs + (this.timing.heldMs ?? 0);
     this.#state = 'open';
     this.#negotiation = null;
     this.#cancelTimers();
     if (this.#heartbeatTimeoutMs > 0) this.#setTimer(atMs + this.#heartbeatTimeoutMs);
     this.#traceState(`the session is open over ${this.transport}`);
-    this.#listener.onOpen(atMs, {});
+    this.#listener.onOpen(atMs, {}, { delayMs, isExact: false });
   }
 
   #onCloseFrame(code: number, reason: string): void {
@@ -232,7 +242,7 @@ export class SockJsConnection implements WebSocketConnection, WebSocketListener,
   #setTimer(atMs: number, callback = this.#onHeartbeatDue): void {
     const { clock } = this.#group;
     if (this.#timer !== null) clock.cancel(this.#timer);
-    this.#timer = clock.at(atMs, callback.bind(this));
+    this.#timer = clock.at(atMs, callback.bind(this), 'timeout');
   }
 
   #onHeartbeatDue(): void {
@@ -249,9 +259,9 @@ export class SockJsConnection implements WebSocketConnection, WebSocketListener,
 
   #cancelTimers(): void {
     if (this.#timer !== null) this.#group.clock.cancel(this.#timer);
-    this.#cancelTransportTimeout?.();
+    this.#cancelOpenTimeout?.();
     this.#timer = null;
-    this.#cancelTransportTimeout = null;
+    this.#cancelOpenTimeout = null;
   }
 
   #refuse(failure: ConnectFailure): void {

@@ -52,6 +52,8 @@ export class SockJsNegotiation {
   timeoutMs = 0;
   /** The address of the latest session, without its transport. */
   sessionUrl = '';
+  /** The generator's part of the time so far. */
+  delayMs = 0;
   readonly #group: TransportGroup;
   /** Only its last stage is kept after the response, because thousands of users can be waiting for a slow server. */
   #info: TransportClient | Pick<TransportClient, 'pending' | 'server'>;
@@ -93,10 +95,12 @@ export class SockJsNegotiation {
   }
 
   #readInfo({ response }: TransportClient): ConnectFailure | null {
-    const { options, http } = this.#group;
+    const { options, http, clock } = this.#group;
     const { address } = this.pending;
     const { websocket, base_url: baseUrl } = (parseJson(response.text()) ?? {}) as Record<string, unknown>;
-    const derivedMs = Math.round(transportTimeoutMs(response.endMs - response.latencyStartMs));
+    this.delayMs = response.generatorDelayMs + clock.nowMs() - response.endMs;
+    // A busy generator also takes longer to open the transport.
+    const derivedMs = Math.round(transportTimeoutMs(response.latencyMs + this.delayMs));
     this.timeoutMs = Math.max(options.transportTimeout ?? 0, Math.min(derivedMs, options.connectTimeout));
     if (typeof websocket !== 'boolean') this.#infoFailure = notSockJs(address, `/info ${describeResponse(response)}`);
     if (typeof baseUrl === 'string' && baseUrl !== '') {

@@ -19,8 +19,8 @@ export function setStallTolerantTimeout(clock: Clock, timeoutMs: number, onTimeo
     const nowMs = clock.nowMs();
     hasStalled ||= nowMs - timer.atMs > STALL_MS;
     slicesLeft--;
-    if (slicesLeft > 0) timer = clock.at(nowMs + timeoutMs / SLICES, onSliceEnd);
-    else if (hasStalled) timer = clock.at(nowMs + STALL_EXTENSION_MS, onTimeout);
+    if (slicesLeft > 0) timer = clock.at(nowMs + timeoutMs / SLICES, onSliceEnd, slicesLeft === 1 ? 'timeout' : undefined);
+    else if (hasStalled) timer = clock.at(nowMs + STALL_EXTENSION_MS, onTimeout, 'timeout');
     else onTimeout();
   }
   return () => clock.cancel(timer);

@@ -3,11 +3,12 @@
 import { expect, it } from 'vitest';
 import { INBOX_LIMITS } from '../../../../node/base/inbox.ts';
 import { createWebsocketSeries } from '../../../../node/protocols/websocket/metrics.ts';
+import { Stopwatch } from '../../../../node/protocols/websocket/stopwatch.ts';
 import { MessageWaits } from '../../../../node/protocols/websocket/waits.ts';
 import type { Recorder } from '../../../../node/stats/stats-types.ts';
 import { ManualClock } from '../../../support/manual-clock.ts';
 
-/** The time is 100, and every wait was due at 0. */
+/** The time is 100, and every wait began at 0. */
 function createWaits() {
   const clock = new ManualClock(100);
   const log: string[] = [];
@@ -22,17 +23,23 @@ function createWaits() {
     fail: (cause, example) => note(cause)(example),
   });
   const wait = (text: string, isReply = true) =>
-    waits.wait({ name: 'ask', dueMs: 0, timeoutMs: 10_000, isReply, matches: (message) => message.text === text });
+    waits.wait({
+      name: 'ask',
+      stopwatch: new Stopwatch(clock, 0, 0),
+      timeoutMs: 10_000,
+      isReply,
+      matches: (message) => message.text === text,
+    });
   return { clock, log, series, waits, wait };
 }
 
-it('times a reply from its scheduled start, and never takes an earlier message for it', async () => {
+it('times a reply from its request, and never takes an earlier message for it', async () => {
   const { log, waits, wait } = createWaits();
-  waits.keep({ text: 'a' }, 1);
+  waits.keep({ text: 'a' }, 1, 100);
   const result = wait('a');
   expect([waits.offer({ text: 'b' }, 120), waits.offer({ text: 'a' }, 130)]).toEqual([false, true]);
   expect(await result).toMatchObject({ end: 'matched', atMs: 130 });
-  expect(log).toEqual(['ws_step_duration 130', 'ws_step_failed false', 'delivered true']);
+  expect(log).toEqual(['ws_step_duration 130', 'ep_generator_delay 0', 'ws_step_failed false', 'delivered true']);
 });
 
 it('counts a reply as undelivered when it is overdue, and as failed at its timeout', async () => {
@@ -46,7 +53,7 @@ it('counts a reply as undelivered when it is overdue, and as failed at its timeo
   expect(log.splice(0)).toEqual(['delivered false']);
   await clock.advance(8000);
   const error = 'timeout ask: no matching message within 10000 ms; the only message was: busy';
-  expect(log).toEqual([error, 'ws_step_duration 10000', 'ws_step_failed true', 'delivered false']);
+  expect(log).toEqual([error, 'ws_step_duration 10000', 'ep_generator_delay 0', 'ws_step_failed true', 'delivered false']);
 });
 
 it.each([
@@ -63,12 +70,12 @@ it.each([
 
 it('drops and counts the oldest unread messages, and keeps the others after a close', async () => {
   const { log, waits, wait } = createWaits();
-  for (let number = 0; number <= INBOX_LIMITS.count; number++) waits.keep({ text: String(number) }, 1);
+  for (let number = 0; number <= INBOX_LIMITS.count; number++) waits.keep({ text: String(number) }, 1, 100);
   expect(log).toEqual(['ws_msgs_dropped 1']);
   waits.close();
   expect([(await wait('0', false)).end, (await wait('1', false)).end]).toEqual(['closed', 'matched']);
-  waits.keep({ text: 'large' }, INBOX_LIMITS.bytes);
-  expect(waits.inbox.items).toEqual([{ text: 'large' }]);
+  waits.keep({ text: 'large' }, INBOX_LIMITS.bytes, 100);
+  expect(waits.unread).toEqual([{ text: 'large' }]);
 });
 
 it('allows the first reply its whole timeout', async () => {

@@ -1,0 +1,126 @@
+// Times one operation on a WebSocket, such as a handshake or a round trip, and divides that time between the target and
+// the generator (P8). Its timeouts count only the target's part.
+
+import { type Clock, lateReadMs, stalledMs, type TimerEntry } from '../../base/clock.ts';
+
+/** What a connection knows about the event that it is reporting. It is valid only during that call. */
+export interface ArrivalTiming {
+  /** If false, the event's time is only an upper bound of its arrival. */
+  readonly isExact: boolean;
+  /** How long the message can have waited for the generator, apart from the current read. */
+  readonly heldMs?: number;
+  /** Returns how late the generator passed on the message that was sent at `sentMs`, or null if that is unknown. */
+  writeDelayMs?(sentMs: number): number | null;
+}
+
+export const INEXACT: ArrivalTiming = { isExact: false };
+
+/** Returns the most by which the way in which a message was read can have prolonged the time from `sentMs` to `atMs`. */
+export function arrivalUncertaintyMs(clock: Clock, timing: ArrivalTiming, sentMs: number, atMs: number): number {
+  return timing.isExact ? 0 : Math.min(atMs - sentMs, lateReadMs(clock, sentMs, atMs) + (timing.heldMs ?? 0));
+}
+
+export interface LatencySample {
+  readonly latencyMs: number;
+  /** The generator's time, which the latency excludes. */
+  readonly delayMs: number;
+  /** The most of the generator's time that the latency may still include. */
+  readonly uncertaintyMs: number;
+}
+
+interface StopwatchOptions {
+  /** False for a wait that sends nothing, whose message may have arrived before it began. */
+  readonly isReply?: boolean;
+  /** The part of the time before the beginning in which the target was still serving earlier requests. */
+  readonly backlogMs?: number;
+}
+
+export class Stopwatch {
+  /** The scheduled start plus the generator's delay. */
+  startMs: number;
+  readonly #clock: Clock;
+  readonly #dueMs: number;
+  readonly #beganMs: number;
+  readonly #isReply: boolean;
+  readonly #stalledBeforeMs: number;
+
+  /** `dueMs` is the scheduled start, and `beganMs` the time of the write or the beginning of the wait. */
+  constructor(clock: Clock, dueMs: number, beganMs = clock.nowMs(), { isReply = true, backlogMs = 0 }: StopwatchOptions = {}) {
+    this.startMs = beganMs - backlogMs;
+    this.#clock = clock;
+    this.#dueMs = dueMs;
+    this.#beganMs = beganMs;
+    this.#isReply = isReply;
+    this.#stalledBeforeMs = stalledMs(clock);
+  }
+
+  get delayMs(): number {
+    return Math.max(0, this.startMs - this.#dueMs);
+  }
+
+  get #stalledMs(): number {
+    return stalledMs(this.#clock) - this.#stalledBeforeMs;
+  }
+
+  /** Leaves time that the generator has taken since the start out of the latency. */
+  exclude(delayMs: number): void {
+    this.startMs += Math.max(0, delayMs);
+  }
+
+  /** Returns how long the target has certainly had to respond. */
+  waitedMs(nowMs: number): number {
+    return nowMs - this.startMs - this.#stalledMs;
+  }
+
+  /** Returns the result for a response that arrived at `atMs`. Without arguments, the wait ends now without a response. */
+  sample(atMs = this.#clock.nowMs(), timing = INEXACT): LatencySample {
+    const beganMs = this.#beganMs;
+    // A reply cannot precede its request, so such a timestamp is of no use.
+    if (atMs < beganMs) return this.sample(this.#isReply ? Math.max(beganMs, this.#clock.nowMs()) : beganMs);
+    const writeDelayMs = this.#isReply && timing.writeDelayMs !== undefined ? timing.writeDelayMs(beganMs) : 0;
+    const latencyMs = Math.max(0, atMs - this.startMs - (writeDelayMs ?? 0));
+    const isExact = timing.isExact && writeDelayMs !== null;
+    const addedMsMax = isExact ? 0 : Math.max(this.#stalledMs, arrivalUncertaintyMs(this.#clock, timing, beganMs, atMs));
+    return { latencyMs, delayMs: this.delayMs + (writeDelayMs ?? 0), uncertaintyMs: Math.min(latencyMs, addedMsMax) };
+  }
+
+  setTimeout(timeoutMs: number, onTimeout: () => void): TargetTimeout {
+    return new TargetTimeout(this.#clock, this.startMs + timeoutMs, onTimeout, this.#stalledBeforeMs);
+  }
+}
+
+/** Whether the response was late even if all of the uncertainty was the generator's time. */
+export const exceedsTimeout = ({ latencyMs, uncertaintyMs }: LatencySample, timeoutMs: number): boolean =>
+  latencyMs - uncertaintyMs > timeoutMs;
+
+/**
+ * A deadline for the target. Handshakes, polling and compression make no progress while the worker is stalled, so it is
+ * extended by that time. This happens only once, because a saturated worker would otherwise never reach it.
+ */
+export class TargetTimeout {
+  readonly #clock: Clock;
+  readonly #onTimeout: () => void;
+  readonly #stalledBeforeMs: number;
+  #timer: TimerEntry;
+
+  constructor(clock: Clock, atMs: number, onTimeout: () => void, stalledBeforeMs = stalledMs(clock)) {
+    this.#clock = clock;
+    this.#onTimeout = onTimeout;
+    this.#stalledBeforeMs = stalledBeforeMs;
+    this.#timer = clock.at(atMs, this.#onDue.bind(this), 'timeout');
+  }
+
+  get atMs(): number {
+    return this.#timer.atMs;
+  }
+
+  cancel(): void {
+    this.#clock.cancel(this.#timer);
+  }
+
+  #onDue(): void {
+    const extensionMs = stalledMs(this.#clock) - this.#stalledBeforeMs;
+    if (extensionMs > 0) this.#timer = this.#clock.at(this.atMs + extensionMs, this.#onTimeout, 'timeout');
+    else this.#onTimeout();
+  }
+}
