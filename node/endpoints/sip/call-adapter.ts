@@ -110,10 +110,11 @@ export class SipCallAdapter extends SipCallController<CallListener> implements T
   }
 
   /** An unusable SDP answer is ignored here. It fails the call later, when the call is answered. */
-  #onEarlyMedia({ sdp, atMs, responseMs }: Extract<SipCallEvent, { kind: 'ringing' }>, listener: CallListener): void {
+  #onEarlyMedia(event: Extract<SipCallEvent, { kind: 'ringing' }>, listener: CallListener): void {
+    const { sdp, atMs, responseMs } = event;
     if (!this.#isLocalOffer || sdp === null || sdp === this.#earlySdp || findSdpHostName(sdp) !== null) return;
     this.#earlySdp = sdp;
-    if (this.#sdp.applyAnswer(sdp) === null) listener.earlyMedia(atMs, responseMs);
+    if (this.#sdp.applyAnswer(sdp) === null) listener.earlyMedia(atMs, responseMs, event);
   }
 
   #open(sdp: string, atMs: number, listener: CallListener): void {
@@ -168,6 +169,10 @@ export class IncomingSipCallAdapter extends SipCallAdapter implements IncomingCa
     });
     this.#incoming = incoming;
     this.#answer = answer;
+  }
+
+  get arrivedMs(): number {
+    return this.#incoming.startedAtMs;
   }
 
   ring(): void {

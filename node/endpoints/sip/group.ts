@@ -17,6 +17,7 @@ import { createSipStack } from '../../protocols/sip/stack.ts';
 import type { SipStack, SipTls } from '../../protocols/sip/types.ts';
 import type { SipCallAdapter } from './call-adapter.ts';
 import { type CompiledSip, compileSip } from './compile.ts';
+import { LateReplies } from './late-replies.ts';
 import type { SipOptions } from './options.ts';
 
 export interface SipGroup extends CallGroup<SipCallAdapter> {
@@ -50,6 +51,7 @@ export async function prepareSipGroup(context: GroupContext<SipOptions>): Promis
     { ...context, admitTarget },
     { prefix: 'sip', server: namedServer.first, isMuxed: options.media.rtcpMux, media: options.media },
   );
+  const lateReplies = new LateReplies(clock, recorder);
   try {
     const stack = await createSipStack({
       clock,
@@ -61,6 +63,7 @@ export async function prepareSipGroup(context: GroupContext<SipOptions>): Promis
       // The server was checked above. Redirects, routes and contacts are checked against the allowed targets at each hop.
       admit: (to, port) => admitTarget(`${uriHost(to)}:${port}`),
       trace: context.trace,
+      onReply: lateReplies.record,
       onCount: (kind, count) => recordStackCount(series, kind, count),
     });
     return {
@@ -73,16 +76,19 @@ export async function prepareSipGroup(context: GroupContext<SipOptions>): Promis
         rate: series.callRejected('out'),
       },
       clock,
+      onReply: lateReplies.record,
       stack,
       media,
       serverUri,
       flush: () => media.engine.flush(),
       async close() {
         await stack.close();
+        lateReplies.close();
         media.close();
       },
     };
   } catch (error) {
+    lateReplies.close();
     media.close();
     throw error;
   }

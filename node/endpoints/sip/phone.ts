@@ -24,6 +24,7 @@ interface CallTaker {
 }
 
 export class SipPhone implements CallSignaling<SipCallAdapter>, RegistrationBinder, TransferHost {
+  readonly excludesGeneratorDelay = true;
   readonly registration: CallRegistration | null;
   readonly group: SipGroup;
   readonly context: EndpointContext;
@@ -94,10 +95,10 @@ export class SipPhone implements CallSignaling<SipCallAdapter>, RegistrationBind
     const onRequest = (): void => {
       this.#keepAliveResponses ??= this.context.expect('keep-alive', { isStartCounted: true });
     };
-    const onResult = (responseMs: number | null): void => {
+    const onResult: SipKeepAlive['onResult'] = (responseMs, share) => {
       this.#keepAliveResponses?.attempt(responseMs !== null);
       series.requestFailed('keep-alive').add(responseMs === null);
-      if (responseMs !== null) return series.requestDuration('keep-alive').record(responseMs);
+      if (responseMs !== null) return series.requestDuration('keep-alive').record(responseMs, share);
       const detail = `no response to the ${method.toUpperCase()} keep-alive`;
       reportCallError({ cause: 'keep-alive-timeout', detail, side: 'target' }, series, this.context);
     };

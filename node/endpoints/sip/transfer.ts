@@ -3,10 +3,10 @@
 // two, the new call takes the place of the old one in the participant's conversation.
 
 import type { EndpointContext } from '../../api/endpoint.ts';
-import type { Clock, TimerEntry } from '../../base/clock.ts';
+import type { Clock, TimerEntry, TimerKind } from '../../base/clock.ts';
 import { reportCallError, UNANSWERED_MS } from '../../protocols/calls/error-reporting.ts';
 import type { CallStreams } from '../../protocols/calls/streams.ts';
-import type { Call, CallError, CallListener, IncomingCall } from '../../protocols/calls/types.ts';
+import type { Call, CallError, CallListener, IncomingCall, ResponseTiming } from '../../protocols/calls/types.ts';
 import type { SipSeries, TransferRole } from '../../protocols/sip/endpoint/metrics.ts';
 import type { HeaderPair, ReferTarget, SipCallEvent, SipIncomingCall } from '../../protocols/sip/types.ts';
 import type { Expectation } from '../../stats/delivery-account.ts';
@@ -55,6 +55,8 @@ export abstract class Transfer {
   /** The consultation call, or the call that is to replace `call`. */
   protected other: TransferCall | null = null;
   protected startedMs: number;
+  /** The timing of the message that completes the transfer. */
+  protected timing: ResponseTiming | null = null;
   protected isOver = false;
   /** The reason with which the peer has hung up `call`. Its listener learns that when the transfer is over. */
   protected byeReason: string | null = null;
@@ -77,15 +79,15 @@ export abstract class Transfer {
   abstract abort(): void;
   onReferRejected(_continuesCall: boolean): void {}
 
-  protected after(ms: number, then: () => void): void {
+  protected after(ms: number, then: () => void, kind?: TimerKind): void {
     const { clock } = this.host.group;
     if (this.#timer !== null) clock.cancel(this.#timer);
-    this.#timer = clock.at(clock.nowMs() + ms, then);
+    this.#timer = clock.at(clock.nowMs() + ms, then, kind);
   }
 
   protected failAfterTimeout(cause: string, missing: string, fail: (error: CallError) => void): void {
     const { answerTimeout } = this.host.group.options;
-    this.after(answerTimeout, () => fail(targetError(cause, `${missing} within ${answerTimeout} ms`)));
+    this.after(answerTimeout, () => fail(targetError(cause, `${missing} within ${answerTimeout} ms`)), 'timeout');
   }
 
   /** Listens to the other call. `fail` gets a cause without a prefix. */
@@ -126,7 +128,7 @@ export abstract class Transfer {
     else if (result !== 'unfinished') {
       const { duration, failed } = group.series.transfer(this.#role);
       failed.add(result !== 'completed');
-      if (result === 'completed') duration.record(group.clock.nowMs() - this.startedMs);
+      if (result === 'completed' && this.timing !== null) duration.record(this.timing.responseMs, this.timing);
       this.#expectation.attempt(result === 'completed');
     }
     this.#expectation.close();
@@ -177,7 +179,7 @@ export class Transferor extends Transfer {
       opened: (atMs) => {
         this.#stage = 'consulting';
         other.media.start(atMs, ignore);
-        this.after(consultMs, hold);
+        this.after(consultMs, hold, 'load');
       },
     });
   }
@@ -201,6 +203,7 @@ export class Transferor extends Transfer {
     if (event.kind === 'ended') return this.#onEnded(event);
     if (event.kind !== 'refer-progress' || this.#stage !== 'referred') return false;
     const status = event.status ?? 100;
+    this.timing = event;
     this.#isTargetRinging ||= status >= 180;
     if (status >= 300) this.#fail(targetError(`transfer-status-${status}`, `the call to the transfer target failed with ${status}`));
     else if (status >= 200) this.#end('completed');
@@ -268,6 +271,9 @@ class Replacement extends Transfer {
     this.failAfterTimeout('no-answer', 'no final response', (error) => this.fail(error, 408));
     this.watch(other, (error) => this.fail(error, Number(/^status-([3-6]\d\d)$/.exec(error.cause)?.[1] ?? 503)), {
       ringing: () => this.#notify?.(180),
+      answered: (atMs, responseMs, share) => {
+        this.timing = { ...share, atMs, responseMs };
+      },
       opened: (atMs) => this.#complete(other, atMs),
     });
   }
@@ -280,7 +286,7 @@ class Replacement extends Transfer {
     this.#notify?.(200);
     call.handOver(other, atMs);
     if (this.#notify === null) call.hangUp();
-    else if (this.byeReason === null) clock.at(clock.nowMs() + TRANSFEROR_BYE_MS, () => call.hangUp());
+    else if (this.byeReason === null) clock.at(clock.nowMs() + TRANSFEROR_BYE_MS, () => call.hangUp(), 'timeout');
   }
 
   fail(error: CallError, status: number): void {

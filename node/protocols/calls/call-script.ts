@@ -1,7 +1,7 @@
 // Performs what a caller does in one call: the PIN, and then the scenario's steps and a script's commands in order. It
 // reacts to the completion of requests and to timers on the worker's clock, and never polls.
 
-import type { Clock, TimerEntry } from '../../base/clock.ts';
+import type { Clock, TimerEntry, TimerKind } from '../../base/clock.ts';
 import { drawThinkMs } from '../../plan/option-schemas.ts';
 import type { Template } from '../../plan/template.ts';
 import type { CallStep, CallSteps } from './options.ts';
@@ -224,13 +224,13 @@ export class CallScript<C extends ScriptedCall> {
       this.stop();
       then();
     };
-    this.#after(REQUEST_MS_MAX, proceed);
+    this.#after(REQUEST_MS_MAX, proceed, 'timeout');
     const timer = this.#timer;
     return proceed;
   }
 
-  #after(ms: number, then: () => void): void {
+  #after(ms: number, then: () => void, kind: TimerKind = 'load'): void {
     this.stop();
-    this.#timer = this.#clock.at(this.#clock.nowMs() + ms, then);
+    this.#timer = this.#clock.at(this.#clock.nowMs() + ms, then, kind);
   }
 }

@@ -71,13 +71,14 @@ export class ControlledPhone<C extends Call> implements ClientEndpoint<PhoneCont
     const context = this.#context;
     this.#accepted.resolve();
     if (this.#waiting === null) return this.#opened.promise;
-    this.#noCallTimer ??= clock.at(clock.nowMs() + answerTimeout, () => {
+    const giveUp = (): void => {
       if (this.#latest !== null || context.leaving !== null) return;
       reportCallError({ cause: 'no-call', detail: `no incoming call within ${answerTimeout} ms`, side: 'target' }, series, context);
       context.session?.('lost');
       context.disconnected();
       this.#participant.handleEvent();
-    });
+    };
+    this.#noCallTimer ??= clock.at(clock.nowMs() + answerTimeout, giveUp, 'timeout');
     return this.#opened.promise;
   }
 

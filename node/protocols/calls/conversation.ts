@@ -2,7 +2,7 @@
 // PIN and the steps in between. A failed call is reported once, with one cause.
 
 import type { EndpointContext } from '../../api/endpoint.ts';
-import type { Clock, TimerEntry } from '../../base/clock.ts';
+import { type Clock, stalledMs, TIMER_GRANULARITY_MS, type TimerEntry } from '../../base/clock.ts';
 import { drawThinkMs } from '../../plan/option-schemas.ts';
 import type { Template } from '../../plan/template.ts';
 import { UNANSWERED } from '../../stats/metrics/builtin-metrics.ts';
@@ -11,15 +11,18 @@ import type { CallExpectations } from './call-expectations.ts';
 import { CallScript, type CallScriptHost } from './call-script.ts';
 import { takeTurns } from './call-turns.ts';
 import { describeSilence, goodbyeLost, renderOrReport, reportCallError, UNANSWERED_MS } from './error-reporting.ts';
+import type { JoinTimer } from './join-timer.ts';
 import type { CallSeries } from './metrics.ts';
 import type { CallBehavior, CallStep } from './options.ts';
-import type { Call, CallError, CallFailure, CallListener } from './types.ts';
+import type { Call, CallError, CallFailure, CallListener, GeneratorShare } from './types.ts';
 
 /** State shared by the participants of a group. */
 export interface CallGroup<C extends Call> {
   readonly behavior: CallBehavior<C>;
   readonly series: CallSeries;
   readonly clock: Clock;
+  /** Gets the time by which each planned answer was late. */
+  readonly onReply?: (latenessMs: number) => void;
   /** The causes with which a call may be refused without counting as failed, and the rate of such calls. */
   readonly expectedRejections?: { readonly causes: ReadonlySet<string>; readonly rate: CallSeries['callFailed']['out'] } | undefined;
 }
@@ -48,6 +51,7 @@ export class Conversation<C extends Call> implements CallListener, CallScriptHos
   #call: C;
   readonly #direction: 'out' | 'in';
   readonly #expectations: CallExpectations;
+  readonly #joinTimer: JoinTimer;
   readonly #onEnd: (end: CallOutcome) => void;
   #member: MeetingMember | null = null;
   #endTurns: (() => void) | null = null;
@@ -70,12 +74,20 @@ export class Conversation<C extends Call> implements CallListener, CallScriptHos
   #isOver = false;
 
   /** Takes a call that has just been placed or received. */
-  constructor(group: CallGroup<C>, context: EndpointContext, call: C, expectations: CallExpectations, onEnd: (end: CallOutcome) => void) {
+  constructor(
+    group: CallGroup<C>,
+    context: EndpointContext,
+    call: C,
+    expectations: CallExpectations,
+    joinTimer: JoinTimer,
+    onEnd: (end: CallOutcome) => void,
+  ) {
     this.#group = group;
     this.#context = context;
     this.#call = call;
     this.#direction = call.direction;
     this.#expectations = expectations;
+    this.#joinTimer = joinTimer;
     this.#onEnd = onEnd;
     const { series, clock, behavior } = group;
     const { answerTimeout } = behavior.options;
@@ -85,7 +97,7 @@ export class Conversation<C extends Call> implements CallListener, CallScriptHos
     this.#attendMeeting();
     (call.direction === 'out' ? series.callsOut : series.callsIn).add(1);
     if (call.direction === 'in') return;
-    this.#waitTimer = clock.at(clock.nowMs() + answerTimeout, () => {
+    this.#waitTimer = this.#timeOutAfter(answerTimeout, () => {
       this.#fail('no-answer', `no final response within ${answerTimeout} ms`);
       call.hangUp();
     });
@@ -154,8 +166,7 @@ export class Conversation<C extends Call> implements CallListener, CallScriptHos
     this.#outcome ??= end;
     this.#stopTimers();
     this.#hangUp();
-    const { clock } = this.#group;
-    if (end.kind === 'rejoin' && !this.#isOver) this.#waitTimer = clock.at(clock.nowMs() + HANG_UP_WAIT_MS, () => this.#finish());
+    if (end.kind === 'rejoin' && !this.#isOver) this.#waitTimer = this.#timeOutAfter(HANG_UP_WAIT_MS, () => this.#finish());
   }
 
   /** A session as long as `answerTimeout` ends just before that timer, because its call began a moment after it. */
@@ -191,21 +202,26 @@ export class Conversation<C extends Call> implements CallListener, CallScriptHos
   }
 
   /** Only the first ringing indication is measured, even if the call forks to several phones. */
-  ringing(responseMs: number): void {
+  ringing(responseMs: number, share?: GeneratorShare): void {
     this.#isProceeding = true;
     if (this.#isOver || this.#hasRung) return;
     this.#hasRung = true;
-    this.#group.series.ringing.record(responseMs);
+    this.#group.series.ringing.record(responseMs, share);
   }
 
-  earlyMedia(atMs: number, responseMs: number): void {
+  earlyMedia(atMs: number, responseMs: number, share?: GeneratorShare): void {
     if (this.isEnding) return;
-    const dueMs = atMs - responseMs;
-    this.#call.media.start(atMs, (firstMs) => this.#group.series.earlyMedia.record(firstMs - dueMs));
+    const startMs = atMs - responseMs;
+    this.#startMedia(atMs, (firstMs, uncertaintyMs) =>
+      this.#group.series.earlyMedia.record(Math.max(atMs, firstMs) - startMs, {
+        ...share,
+        uncertaintyMs: (share?.uncertaintyMs ?? 0) + uncertaintyMs,
+      }),
+    );
     this.script.beginEarly();
   }
 
-  answered(atMs: number, responseMs: number): void {
+  answered(atMs: number, responseMs: number, share?: GeneratorShare): void {
     if (this.#isOver) return;
     const { series, clock, behavior } = this.#group;
     if (this.#waitTimer !== null) clock.cancel(this.#waitTimer);
@@ -214,7 +230,8 @@ export class Conversation<C extends Call> implements CallListener, CallScriptHos
     this.#packetsAtLastCheck = this.#call.media.packetsReceived();
     series.callsActive.add(1);
     if (this.#direction === 'out') {
-      series.callSetup.record(responseMs);
+      series.callSetup.record(responseMs, share);
+      this.#joinTimer.exclude(share);
       this.#context.reportDuration?.('call setup', responseMs);
     }
     this.#watchMedia(behavior.options.media.firstPacketTimeout, 'media-silent');
@@ -229,10 +246,10 @@ export class Conversation<C extends Call> implements CallListener, CallScriptHos
     this.onOpened?.();
     this.#expectations.endOutage();
     media.expectDelivery(this.#expectations, (cause, detail) => this.requestRejected(cause, detail), this.#direction === 'out');
-    media.start(atMs, () => {
-      if (options.joinedWhen === 'media') this.#join();
+    this.#startMedia(atMs, (firstMs, uncertaintyMs) => {
+      if (options.joinedWhen === 'media') this.#join(Math.max(atMs, firstMs), uncertaintyMs);
     });
-    if (options.joinedWhen === 'answered' || !media.expectsPackets()) this.#join();
+    if (options.joinedWhen === 'answered' || !media.expectsPackets()) this.#join(atMs);
     this.script.begin();
   }
 
@@ -253,14 +270,25 @@ export class Conversation<C extends Call> implements CallListener, CallScriptHos
     this.#member?.enter();
     media.setMuted(this.#isMuted);
     media.expectDelivery(this.#expectations, (cause, detail) => this.requestRejected(cause, detail));
-    media.start(atMs, () => this.#join());
+    media.start(atMs, (firstMs) => this.#join(firstMs));
     if (this.#mediaTimer !== null) clock.cancel(this.#mediaTimer);
     this.#packetsAtLastCheck = 0;
     this.#watchMedia(behavior.options.media.firstPacketTimeout, 'media-silent');
   }
 
-  #join(): void {
-    this.#context.joined();
+  /** The peer may wait for our acknowledgment or our media, so any delay of ours can have postponed its first packet. */
+  #startMedia(atMs: number, onFirstPacket: (firstMs: number, uncertaintyMs: number) => void): void {
+    const { clock } = this.#group;
+    const unreadMs = clock.nowMs() - atMs;
+    const stalledBeforeMs = stalledMs(clock);
+    this.#call.media.start(atMs, (firstMs) => {
+      const latenessMs = (unreadMs > TIMER_GRANULARITY_MS ? unreadMs : 0) + stalledMs(clock) - stalledBeforeMs;
+      onFirstPacket(firstMs, Math.min(latenessMs, Math.max(0, firstMs - atMs)));
+    });
+  }
+
+  #join(atMs: number, uncertaintyMs = 0): void {
+    this.#joinTimer.join(atMs, uncertaintyMs);
     if (this.#outcome === null) this.#context.session?.('up');
   }
 
@@ -309,11 +337,11 @@ export class Conversation<C extends Call> implements CallListener, CallScriptHos
    * of conference bridges, and signaling does not reveal it.
    */
   #watchMedia(withinMs: number, cause: string): void {
-    const { clock, behavior } = this.#group;
+    const { behavior } = this.#group;
     const { media } = this.#call;
     // A hold may end just before the next check.
     const wasExpecting = media.expectsPackets();
-    this.#mediaTimer = clock.at(clock.nowMs() + withinMs, () => {
+    this.#mediaTimer = this.#timeOutAfter(withinMs, () => {
       const received = media.packetsReceived();
       if (wasExpecting && media.expectsPackets() && received === this.#packetsAtLastCheck) {
         const rejection = media.rejection();
@@ -409,6 +437,11 @@ export class Conversation<C extends Call> implements CallListener, CallScriptHos
     if (detail === null || this.#outcome?.kind === 'failed') return;
     this.#outcome = null;
     this.#fail(UNANSWERED, detail);
+  }
+
+  #timeOutAfter(ms: number, callback: () => void): TimerEntry {
+    const { clock } = this.#group;
+    return clock.at(clock.nowMs() + ms, callback, 'timeout');
   }
 
   #stopTimers(): void {

@@ -1,23 +1,27 @@
 // Call metrics common to the calling endpoint types, each under its own prefix. `callMetrics` declares them, and
-// `createCallSeries` resolves the series once per group. To avoid coordinated omission, latency is measured from the
-// scheduled time: the session start or the end of the preceding wait. Media metrics are declared with the packet
-// engine.
+// `createCallSeries` resolves the series once per group. A SIP latency is the time spent waiting for the target, and
+// its generator delay is recorded beside it (P8). An H.323 latency is measured from the scheduled start. Media metrics
+// are declared with the packet engine.
 
+import { createDelaySeries, type DelaySeries } from '../../stats/metrics/generator-delay.ts';
 import type { MetricDeclaration, Recorder } from '../../stats/stats-types.ts';
+import { type GeneratorShare, UNMEASURED_REASONS, type UnmeasuredReason } from './types.ts';
 
 /** Protocol-specific names of call events. `answer` and `ringing` follow the word "until" in help texts. */
 export interface CallEventNames {
+  /** The moment from which latencies count, if it is not the scheduled start. */
+  readonly start?: string;
   readonly answer: string;
   readonly ringing: string;
   /** Usual name of the request that starts a call. */
   readonly request: string;
 }
 
-const UNMEASURED_REASONS = ['no-rtcp', 'peer-silent', 'not-sending'] as const;
-export type UnmeasuredReason = (typeof UNMEASURED_REASONS)[number];
-
 /** Declares the call metrics. `prefix` starts every metric name. */
-export function callMetrics(prefix: string, { answer, ringing, request }: CallEventNames): MetricDeclaration[] {
+export function callMetrics(
+  prefix: string,
+  { start = 'the scheduled start of a call', answer, ringing, request }: CallEventNames,
+): MetricDeclaration[] {
   return [
     {
       name: `${prefix}_calls`,
@@ -58,19 +62,19 @@ export function callMetrics(prefix: string, { answer, ringing, request }: CallEv
       name: `${prefix}_ringing`,
       kind: 'trend',
       unit: 'ms',
-      help: `post-dial delay: time from the scheduled start of a call until ${ringing}`,
+      help: `post-dial delay: time from ${start} until ${ringing}`,
     },
     {
       name: `${prefix}_early_media`,
       kind: 'trend',
       unit: 'ms',
-      help: 'time from the scheduled start of a call until the first packet of early media',
+      help: `time from ${start} until the first packet of early media`,
     },
     {
       name: `${prefix}_call_setup`,
       kind: 'trend',
       unit: 'ms',
-      help: `time from the scheduled start of a call until ${answer}`,
+      help: `time from ${start} until ${answer}`,
       measures: 'call-setup',
       requests: { name: request, count: `${prefix}_calls`, failed: `${prefix}_call_failed`, where: { direction: 'out' } },
     },
@@ -94,12 +98,15 @@ export function callMetrics(prefix: string, { answer, ringing, request }: CallEv
 }
 
 /** Declares the metrics of an endpoint type that registers. */
-export const registerMetrics = (prefix: string, { answer, request }: Omit<CallEventNames, 'ringing'>): MetricDeclaration[] => [
+export const registerMetrics = (
+  prefix: string,
+  { start = 'the scheduled start of a registration', answer, request }: Omit<CallEventNames, 'ringing'>,
+): MetricDeclaration[] => [
   {
     name: `${prefix}_register_duration`,
     kind: 'trend',
     unit: 'ms',
-    help: `time from the scheduled start of a registration until ${answer}`,
+    help: `time from ${start} until ${answer}`,
     requests: { name: request, failed: `${prefix}_register_failed` },
   },
   {
@@ -143,17 +150,34 @@ type Rate = ReturnType<Recorder['rate']>;
 type Trend = ReturnType<Recorder['trend']>;
 type Counter = ReturnType<Recorder['counter']>;
 
+export interface LatencyTrend {
+  record(latencyMs: number, share?: GeneratorShare): void;
+}
+
+/** Returns a trend that also records the generator's share of each sample, if the protocol measures it. */
+export function latencyTrend(recorder: Recorder, ...series: Parameters<Recorder['trend']>): LatencyTrend {
+  const trend = recorder.trend(...series);
+  const delays = createDelaySeries(recorder);
+  return {
+    record(latencyMs, share) {
+      trend.record(latencyMs);
+      if (share?.generatorDelayMs !== undefined) delays.record(share.generatorDelayMs, share.uncertaintyMs ?? 0);
+    },
+  };
+}
+
 export interface CallSeries {
   readonly callsOut: Counter;
   readonly callsIn: Counter;
   readonly callFailed: Readonly<Record<'out' | 'in', Rate>>;
   readonly unanswered: Counter;
   readonly unmeasured: (reason: UnmeasuredReason) => Counter;
-  readonly ringing: Trend;
-  readonly earlyMedia: Trend;
-  readonly callSetup: Trend;
+  readonly ringing: LatencyTrend;
+  readonly earlyMedia: LatencyTrend;
+  readonly callSetup: LatencyTrend;
   readonly callDuration: Trend;
   readonly callsActive: ReturnType<Recorder['gauge']>;
+  readonly delays: DelaySeries;
   readonly failure: (cause: string) => void;
   readonly unexpected: (kind: string, count: number) => void;
 }
@@ -183,11 +207,12 @@ export function createCallSeries(recorder: Recorder, prefix: string): CallSeries
     },
     unanswered: recorder.counter(`${prefix}_calls_unanswered`),
     unmeasured: byTag((reason) => recorder.counter(`${prefix}_calls_unmeasured`, { reason })),
-    ringing: recorder.trend(`${prefix}_ringing`),
-    earlyMedia: recorder.trend(`${prefix}_early_media`),
-    callSetup: recorder.trend(`${prefix}_call_setup`),
+    ringing: latencyTrend(recorder, `${prefix}_ringing`),
+    earlyMedia: latencyTrend(recorder, `${prefix}_early_media`),
+    callSetup: latencyTrend(recorder, `${prefix}_call_setup`),
     callDuration: recorder.trend(`${prefix}_call_duration`),
     callsActive: recorder.gauge(`${prefix}_calls_active`),
+    delays: createDelaySeries(recorder),
     failure: (cause) => failures(cause).add(1),
     unexpected: (kind, count) => unexpected(kind).add(count),
   };
@@ -195,19 +220,19 @@ export function createCallSeries(recorder: Recorder, prefix: string): CallSeries
 
 /** Series for `registerMetrics` and `requestMetrics`. */
 export interface CallRequestSeries {
-  readonly registerDuration: Trend;
+  readonly registerDuration: LatencyTrend;
   readonly registerFailed: Rate;
   readonly registerRecovery: Trend;
-  readonly requestDuration: (method: string) => Trend;
+  readonly requestDuration: (method: string) => LatencyTrend;
   readonly requestFailed: (method: string) => Rate;
   readonly retransmissions: Counter;
 }
 
 export const createRequestSeries = (recorder: Recorder, prefix: string): CallRequestSeries => ({
-  registerDuration: recorder.trend(`${prefix}_register_duration`),
+  registerDuration: latencyTrend(recorder, `${prefix}_register_duration`),
   registerFailed: recorder.rate(`${prefix}_register_failed`),
   registerRecovery: recorder.trend(`${prefix}_register_recovery`),
-  requestDuration: byTag((method) => recorder.trend(`${prefix}_request_duration`, { method })),
+  requestDuration: byTag((method) => latencyTrend(recorder, `${prefix}_request_duration`, { method })),
   requestFailed: byTag((method) => recorder.rate(`${prefix}_request_failed`, { method })),
   retransmissions: recorder.counter(`${prefix}_retransmissions`),
 });

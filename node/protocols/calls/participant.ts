@@ -10,6 +10,7 @@ import { drawThinkMs } from '../../plan/option-schemas.ts';
 import { CallExpectations } from './call-expectations.ts';
 import { type CallGroup, type CallOutcome, Conversation } from './conversation.ts';
 import { reportCallError } from './error-reporting.ts';
+import { JoinTimer } from './join-timer.ts';
 import type { Call, CallSignaling, IncomingCall, IncomingCallHandler } from './types.ts';
 
 /** Fractions of the grace period allowed for hanging up and for unregistering afterwards. */
@@ -32,6 +33,7 @@ export class CallParticipant<C extends Call> implements Endpoint, IncomingCallHa
   readonly #context: EndpointContext;
   readonly #signaling: CallSignaling<C>;
   readonly #expectations: CallExpectations;
+  readonly #joinTimer: JoinTimer;
   readonly #controller: CallController<C> | undefined;
   #conversation: Conversation<C> | null = null;
   #latestMedia: C['media'] | null = null;
@@ -45,6 +47,7 @@ export class CallParticipant<C extends Call> implements Endpoint, IncomingCallHa
     this.#controller = controller;
     this.#group = group;
     this.#context = context;
+    this.#joinTimer = new JoinTimer(context, group.series.delays);
     this.#signaling = signaling;
     this.#expectations = new CallExpectations(context, group.behavior.options.media.firstPacketTimeout);
   }
@@ -59,9 +62,12 @@ export class CallParticipant<C extends Call> implements Endpoint, IncomingCallHa
       const isReady = (await this.#open()) && (registration === null || (await registration.register()));
       if (signal.aborted) return;
       if (!isReady) return this.#context.session?.('lost');
-      if (!behavior.isCalling) await this.#waitForCalls();
+      const timing = this.#signaling.excludesGeneratorDelay ? registration?.timing : undefined;
+      const readyMs = registration === null ? dueMs : (timing?.atMs ?? clock.nowMs());
+      if (this.#signaling.excludesGeneratorDelay) this.#joinTimer.exclude(timing ?? { generatorDelayMs: 0 });
+      if (!behavior.isCalling) await this.#waitForCalls(readyMs);
       // The first call is scheduled for the session start, or for the end of registration if there is one.
-      else await this.#makeCalls(registration === null ? dueMs : clock.nowMs());
+      else await this.#makeCalls(readyMs);
     } finally {
       signal.removeEventListener('abort', this);
       await this.#unregister();
@@ -76,7 +82,7 @@ export class CallParticipant<C extends Call> implements Endpoint, IncomingCallHa
     const conversation = this.#conversation;
     if (conversation === null) return this.#onCallEnd();
     if (signal.reason === 'now') return conversation.abandon();
-    this.#graceTimer = clock.at(clock.nowMs() + graceMs * HANG_UP_GRACE_FRACTION, () => conversation.abandon());
+    this.#graceTimer = clock.at(clock.nowMs() + graceMs * HANG_UP_GRACE_FRACTION, () => conversation.abandon(), 'timeout');
     conversation.leave();
   }
 
@@ -101,6 +107,7 @@ export class CallParticipant<C extends Call> implements Endpoint, IncomingCallHa
   async #makeCalls(firstDueMs: number): Promise<void> {
     const { clock } = this.#group;
     const { signal } = this.#context;
+    const { excludesGeneratorDelay } = this.#signaling;
     let dueMs = firstDueMs;
     let failures = 0;
     while (!signal.aborted) {
@@ -110,8 +117,8 @@ export class CallParticipant<C extends Call> implements Endpoint, IncomingCallHa
       const waitMs = outcome.kind === 'rejoin' ? outcome.waitMs : this.#redialMs(outcome, failures++);
       if (waitMs === null) return;
       dueMs = clock.nowMs() + Math.max(REDIAL_MS_MIN, waitMs);
-      if ((await clock.until(dueMs, signal)) === 'aborted') return;
-      dueMs = startAfterTimerMs(dueMs, clock.nowMs());
+      if ((await clock.until(dueMs, signal, excludesGeneratorDelay ? 'load' : undefined)) === 'aborted') return;
+      if (!excludesGeneratorDelay) dueMs = startAfterTimerMs(dueMs, clock.nowMs());
       const blocked = this.#signaling.blocked?.() ?? null;
       if (blocked === null) continue;
       if (!(await blocked)) return;
@@ -133,7 +140,7 @@ export class CallParticipant<C extends Call> implements Endpoint, IncomingCallHa
   }
 
   #startConversation(call: C, onEnd: (outcome: CallOutcome) => void): Conversation<C> {
-    const conversation = new Conversation(this.#group, this.#context, call, this.#expectations, (outcome) => {
+    const conversation = new Conversation(this.#group, this.#context, call, this.#expectations, this.#joinTimer, (outcome) => {
       this.#conversation = null;
       if (this.#graceTimer !== null) this.#group.clock.cancel(this.#graceTimer);
       this.#controller?.ended();
@@ -145,9 +152,9 @@ export class CallParticipant<C extends Call> implements Endpoint, IncomingCallHa
     return conversation;
   }
 
-  async #waitForCalls(): Promise<void> {
+  async #waitForCalls(readyMs: number): Promise<void> {
     const { signal } = this.#context;
-    this.#context.joined();
+    this.#joinTimer.join(readyMs);
     if (signal.aborted) return;
     await new Promise<void>((resolve) => {
       this.#onCallEnd = () => {
@@ -162,7 +169,7 @@ export class CallParticipant<C extends Call> implements Endpoint, IncomingCallHa
   }
 
   take(call: C & IncomingCall): void {
-    const { behavior, clock } = this.#group;
+    const { behavior, clock, onReply } = this.#group;
     const conversation = this.#startConversation(call, () => this.#onCallEnd());
     const { ring = true, after } = behavior.options.answer ?? {};
     if (ring) call.ring();
@@ -170,8 +177,15 @@ export class CallParticipant<C extends Call> implements Endpoint, IncomingCallHa
     const answerNow = (): void => {
       if (this.#conversation === conversation) call.answer();
     };
-    const answer = (): void => (afterMs <= 0 ? answerNow() : void clock.at(clock.nowMs() + afterMs, answerNow));
-    if (this.#controller === undefined) answer();
+    const answer = (fromMs = clock.nowMs()): void => {
+      if (afterMs <= 0) return answerNow();
+      const dueMs = fromMs + afterMs;
+      clock.at(dueMs, () => {
+        onReply?.(clock.nowMs() - dueMs);
+        answerNow();
+      });
+    };
+    if (this.#controller === undefined) answer(call.arrivedMs);
     else this.#controller.whenAccepted(answer);
   }
 

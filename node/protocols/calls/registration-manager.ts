@@ -8,7 +8,7 @@ import type { Clock, TimerEntry } from '../../base/clock.ts';
 import type { Expectation } from '../../stats/delivery-account.ts';
 import { reportCallError, UNANSWERED_MS } from './error-reporting.ts';
 import type { CallRequestSeries, CallSeries } from './metrics.ts';
-import type { CallFailure, CallRegistration } from './types.ts';
+import type { CallFailure, CallRegistration, ResponseTiming } from './types.ts';
 
 /** Exponential backoff between attempts (RFC 5626, 4.5). Jitter shortens each delay by up to half. */
 const RETRY_MS_FIRST = 30_000;
@@ -26,18 +26,13 @@ export interface RegistrationBinder {
   bind(manager: RegistrationManager): RegistrationBinding | null;
 }
 
-interface ResponseTiming {
-  readonly atMs: number;
-  /** Measured from the scheduled time of the attempt. */
-  readonly responseMs: number;
-}
-
 interface RegistrationGroup {
   readonly series: CallSeries & CallRequestSeries;
   readonly clock: Clock;
 }
 
 export class RegistrationManager implements CallRegistration {
+  timing: ResponseTiming | undefined;
   readonly #group: RegistrationGroup;
   readonly #context: EndpointContext;
   readonly #binder: RegistrationBinder;
@@ -47,6 +42,7 @@ export class RegistrationManager implements CallRegistration {
   #timer: TimerEntry | null = null;
   /** Number of consecutive failed attempts. */
   #failures = 0;
+  #firstSentMs = 0;
   /** When the registration was lost or its first failed attempt was scheduled. Null if neither has happened. */
   #lostAtMs: number | null = null;
   #onSettled: ((isRegistered: boolean) => void) | null = null;
@@ -60,6 +56,7 @@ export class RegistrationManager implements CallRegistration {
 
   register(): Promise<boolean> {
     const settled = this.#waitUntilSettled();
+    this.#firstSentMs = this.#group.clock.nowMs();
     this.#binding = this.#binder.bind(this);
     if (this.#binding === null) this.#settle(false);
     else this.#expectation = this.#context.expect('registration');
@@ -102,7 +99,7 @@ export class RegistrationManager implements CallRegistration {
     const { series, clock } = this.#group;
     const context = this.#context;
     // A response normally takes milliseconds, so a long wait without one counts as a failure.
-    const waitedMs = clock.nowMs() - context.dueMs;
+    const waitedMs = clock.nowMs() - this.#firstSentMs;
     if (this.#binding?.state() === 'registering' && this.#failures === 0 && waitedMs > UNANSWERED_MS) {
       series.registerFailed.add(true);
       reportCallError(
@@ -115,9 +112,11 @@ export class RegistrationManager implements CallRegistration {
   }
 
   /** `expiresS` is the granted lifetime, if the stack can take longer than that to give up a refresh. */
-  registered({ atMs, responseMs, expiresS }: ResponseTiming & { readonly expiresS?: number }): void {
+  registered(timing: ResponseTiming & { readonly expiresS?: number }): void {
+    const { atMs, responseMs, expiresS } = timing;
     const { series, clock } = this.#group;
-    series.registerDuration.record(responseMs);
+    this.timing = timing;
+    series.registerDuration.record(responseMs, timing);
     series.registerFailed.add(false);
     this.#context.reportDuration?.('registration', responseMs);
     if (this.#lostAtMs !== null) series.registerRecovery.record(atMs - this.#lostAtMs);
@@ -126,7 +125,7 @@ export class RegistrationManager implements CallRegistration {
     this.#expectation?.set(true);
     this.#cancelTimer();
     if (expiresS !== undefined && !this.#context.signal.aborted)
-      this.#timer = clock.at(atMs + expiresS * 1000, () => this.lost(null, clock.nowMs()));
+      this.#timer = clock.at(atMs + expiresS * 1000, () => this.lost(null, clock.nowMs()), 'timeout');
     this.#settle(true);
   }
 
@@ -148,7 +147,7 @@ export class RegistrationManager implements CallRegistration {
     this.#timer = null;
   }
 
-  /** Records a failed attempt. `isTransient` means that a retry may succeed. */
+  /** Records a failed attempt. `isTransient` means that a retry may succeed. `responseMs` counts from the scheduled start. */
   failed(failure: CallFailure, isTransient: boolean, { atMs, responseMs }: ResponseTiming): void {
     const { clock } = this.#group;
     const context = this.#context;
@@ -160,9 +159,10 @@ export class RegistrationManager implements CallRegistration {
     if (!isTransient || failure.side === 'generator' || context.signal.aborted) return this.unregistered();
     const waitMs = exponentialBackoff({ firstMs: RETRY_MS_FIRST, maxMs: RETRY_MS_MAX })(++this.#failures, context.rng.float());
     this.#cancelTimer();
-    this.#timer = clock.at(clock.nowMs() + Math.max(waitMs, failure.retryAfterMs ?? 0), () => {
+    const retry = (): void => {
       if (!context.signal.aborted) this.#binding?.refresh();
-    });
+    };
+    this.#timer = clock.at(clock.nowMs() + Math.max(waitMs, failure.retryAfterMs ?? 0), retry, 'load');
   }
 
   unregistered(): void {

@@ -22,10 +22,9 @@ import { describeSilence } from './error-reporting.ts';
 import { ForwardedVideos } from './forwarded-videos.ts';
 import type { MediaGroup, MediaKindResources, MediaPorts } from './media-group.ts';
 import type { MediaKind } from './media-options.ts';
-import type { UnmeasuredReason } from './metrics.ts';
 import { allowsComfortNoise, hasSameEncoding, hasSameReceiveFormat, type NegotiatedStream } from './negotiated-stream.ts';
 import { identifyStream } from './stream-identity.ts';
-import type { CallMedia } from './types.ts';
+import type { CallMedia, UnmeasuredReason } from './types.ts';
 
 /** The cause of the generator's error if `describeUnsendable` finds a reason. */
 export const UNSENDABLE_FILE = 'media-file-unsendable';

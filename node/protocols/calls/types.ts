@@ -11,10 +11,27 @@ import type { AttemptRoute } from '../../stats/attempt-rows.ts';
 import type { CallStats } from '../clients/types.ts';
 import type { MeetingMember } from '../meetings/member.ts';
 import type { CallExpectations } from './call-expectations.ts';
-import type { UnmeasuredReason } from './metrics.ts';
+
+export const UNMEASURED_REASONS = ['no-rtcp', 'peer-silent', 'not-sending'] as const;
+export type UnmeasuredReason = (typeof UNMEASURED_REASONS)[number];
+
+/** The generator's share of an operation. Both fields are absent if the latency is measured from the scheduled start. */
+export interface GeneratorShare {
+  /** The time since the scheduled start that is not part of the latency. */
+  readonly generatorDelayMs?: number;
+  /** The most that the generator can have added to the latency. */
+  readonly uncertaintyMs?: number;
+}
+
+export interface ResponseTiming extends GeneratorShare {
+  readonly atMs: number;
+  readonly responseMs: number;
+}
 
 /** The client that places and receives a participant's calls: a phone, a terminal or a browser tab. */
 export interface CallSignaling<C extends Call = Call> {
+  /** Whether its latencies exclude the generator delay. Otherwise, they are measured from the scheduled start. */
+  readonly excludesGeneratorDelay?: boolean;
   /** Null if the participant does not register. */
   readonly registration: CallRegistration | null;
   /**
@@ -23,7 +40,7 @@ export interface CallSignaling<C extends Call = Call> {
    * report.
    */
   open(handler: IncomingCallHandler<C> | null, isBusy: () => boolean): Promise<boolean>;
-  /** Places a call whose latencies are measured from `dueMs`. Returns null, after reporting the error, if it cannot be placed. */
+  /** Places a call that was scheduled for `dueMs`. Returns null, after reporting the error, if it cannot be placed. */
   dial(dueMs: number): C | null;
   /**
    * Returns null if a call can be placed immediately. Otherwise the promise resolves to true once one can, or to false
@@ -37,6 +54,8 @@ export interface CallSignaling<C extends Call = Call> {
 }
 
 export interface CallRegistration {
+  /** The timing of the latest successful attempt. */
+  readonly timing?: ResponseTiming | undefined;
   /** Resolves to false if registration failed (already reported) or the session ended. */
   register(): Promise<boolean>;
   /** Resolves when the response arrives, or immediately if the registration was never confirmed. */
@@ -73,6 +92,8 @@ export interface Call {
 }
 
 export interface IncomingCall extends Call {
+  /** When the call arrived. The time to answer counts from then. */
+  readonly arrivedMs?: number;
   ring(): void;
   /** Has no effect if the caller has canceled. */
   answer(): void;
@@ -129,11 +150,10 @@ export interface CallMedia extends Partial<HistorySource> {
 export interface CallListener {
   /** A proxy or the peer has received the call. */
   proceeding(): void;
-  ringing(responseMs: number): void;
+  ringing(responseMs: number, share?: GeneratorShare): void;
   /** Early media can flow before the answer: announcements, menus, tones. */
-  earlyMedia(atMs: number, responseMs: number): void;
-  /** The call was answered. `responseMs` is measured from its scheduled start. */
-  answered(atMs: number, responseMs: number): void;
+  earlyMedia(atMs: number, responseMs: number, share?: GeneratorShare): void;
+  answered(atMs: number, responseMs: number, share?: GeneratorShare): void;
   /** Media can flow. Never precedes `answered`. */
   opened(atMs: number): void;
   /** A transfer has put another call, whose media can flow, in the place of this one. Later events are those of the new call. */

@@ -17,11 +17,12 @@ import { newRequest, responseFields } from './outgoing-request.ts';
 import type { SipPath } from './path.ts';
 import { ReferNotifier, ReferSubscription, referLines, referTargetOf } from './refer.ts';
 import { requestText } from './request-text.ts';
+import { Stopwatch } from './stopwatch.ts';
 import type { ClientTransactionOwner, SipOutgoingRequest } from './transaction/client-transactions.ts';
 import { NEVER } from './transaction/machine.ts';
 import type { ServerTransaction, ServerTransactionOwner } from './transaction/server-transactions.ts';
 import { transmit } from './transmit.ts';
-import type { NoResponseCause, SipCall, SipCallEvent, SipEventListener, SipIncomingCall } from './types.ts';
+import type { NoResponseCause, SipCall, SipCallEvent, SipEventListener, SipIncomingCall, SipTiming } from './types.ts';
 
 export type EndedBy = Extract<SipCallEvent, { kind: 'ended' }>['by'];
 
@@ -38,6 +39,8 @@ export abstract class BaseSipCall implements SipCall, SipStackCall, OfferingCall
   readonly startedAtMs: number;
   readonly identity: AgentIdentity;
 
+  /** Measures the setup of the call. */
+  protected readonly stopwatch: Stopwatch;
   protected readonly core: SipCore;
   protected readonly offers: CallOffers;
   protected listener: SipEventListener | null = null;
@@ -57,6 +60,7 @@ export abstract class BaseSipCall implements SipCall, SipStackCall, OfferingCall
     this.callId = callId;
     this.localTag = identity.core.ids.tag();
     this.startedAtMs = startedAtMs;
+    this.stopwatch = new Stopwatch(identity.core, startedAtMs);
     this.offers = new CallOffers(this);
   }
 
@@ -81,7 +85,7 @@ export abstract class BaseSipCall implements SipCall, SipStackCall, OfferingCall
   }
 
   pendingOfferSentMs(): number | null {
-    return this.offers.pending?.startedAtMs ?? null;
+    return this.offers.pending?.stopwatch.startedAtMs ?? null;
   }
 
   update(sdp = ''): void {
@@ -104,8 +108,8 @@ export abstract class BaseSipCall implements SipCall, SipStackCall, OfferingCall
     const dialog = replaces instanceof BaseSipCall ? replaces.dialog : null;
     if (this.phase !== 'established') return;
     const { listener } = this;
-    this.#subscription = new ReferSubscription(this.core, this.dialog as SipDialog, (event) => listener?.(event, this));
-    this.sendRequest('REFER', referLines(this.identity, target, dialog));
+    const { stopwatch } = this.sendRequest('REFER', referLines(this.identity, target, dialog));
+    this.#subscription = new ReferSubscription(this.core, this.dialog as SipDialog, stopwatch, (event) => listener?.(event, this));
   }
 
   /** Passes on an incoming call whose Replaces header names this one. */
@@ -163,7 +167,7 @@ export abstract class BaseSipCall implements SipCall, SipStackCall, OfferingCall
   /** Sends an in-dialog request. The dialog must exist. */
   sendRequest(method: string, lines: string, contentType = '', body = '', isRefresh = false): SipOutgoingRequest {
     const dialog = this.dialog as SipDialog;
-    const request = newRequest(method, ++dialog.localSeq, lines, contentType, body, this.core.clock.nowMs(), isRefresh);
+    const request = newRequest(method, ++dialog.localSeq, lines, contentType, body, new Stopwatch(this.core), isRefresh);
     this.#transmit(request);
     return request;
   }
@@ -185,14 +189,14 @@ export abstract class BaseSipCall implements SipCall, SipStackCall, OfferingCall
   }
 
   /** Builds the event that `finish` emits when the local BYE completes. */
-  protected endEvent(atMs: number, responseMs: number | null): SipCallEvent {
+  protected endEvent(atMs: number, timing: SipTiming | null): SipCallEvent {
     const { by, reason } = this.#endReason ?? { by: 'local', reason: '' };
-    return { kind: 'ended', by, reason, atMs, responseMs };
+    return { kind: 'ended', by, reason, atMs, responseMs: null, ...timing };
   }
 
   onResponse(request: SipOutgoingRequest, response: SipResponse, atMs: number): void {
     const { status } = response;
-    if (status < 200) return this.core.clients.limitWait(request.transaction, request.startedAtMs);
+    if (status < 200) return this.core.clients.limitWait(request.transaction, request.stopwatch.startedAtMs);
     if (this.phase === 'over') {
       // The peer would otherwise retransmit the 2xx for a re-INVITE for 32 s (RFC 3261, 13.2.2.4; RFC 5407, 3.2.3).
       if (request.method === 'INVITE' && status < 300) this.acknowledge(response.cseq);
@@ -208,7 +212,7 @@ export abstract class BaseSipCall implements SipCall, SipStackCall, OfferingCall
       return this.offers.onResponse(request, response, atMs);
     }
     if (request.method === 'BYE') {
-      const ended = this.endEvent(atMs, atMs - request.startedAtMs);
+      const ended = this.endEvent(atMs, request.stopwatch.read(atMs));
       // A peer that hung up at the same moment responds with 481 (RFC 3261, 15.1.1).
       const isRejected = ended.kind === 'ended' && status >= 300 && status !== 481;
       return this.finish(isRejected ? { ...ended, rejectedWith: status } : ended);
@@ -303,7 +307,7 @@ export abstract class BaseSipCall implements SipCall, SipStackCall, OfferingCall
         return this.#serveRefer(dialog, request, respond, atMs);
       case 'NOTIFY':
         // A 481 would make some peers end the call (RFC 3261, 12.2.1.2).
-        return this.#subscription === null ? respond(489) : this.#subscription.serve(dialog, request, transaction);
+        return this.#subscription === null ? respond(489) : this.#subscription.serve(dialog, request, transaction, atMs);
       default:
         return respond(501, this.identity.allowHeaders);
     }

@@ -9,6 +9,7 @@ import type { SipHistory } from './history.ts';
 import type { IdMap } from './id-map.ts';
 import type { SipIdGenerator } from './ids.ts';
 import type { SipPath, SipPort } from './path.ts';
+import type { TimeSource } from './stopwatch.ts';
 import type { ClientTransactions } from './transaction/client-transactions.ts';
 import type { ServerTransaction, ServerTransactions } from './transaction/server-transactions.ts';
 import type { PathCache } from './transport/path-cache.ts';
@@ -39,14 +40,15 @@ export interface StackAgent {
   close(): void;
 }
 
-export interface SipCore {
-  readonly clock: Pick<Clock, 'nowMs' | 'at' | 'cancel'>;
+export interface SipCore extends TimeSource {
+  readonly clock: Pick<Clock, 'nowMs' | 'at' | 'cancel' | 'stalls'>;
   readonly random: () => number;
   readonly timers: SipTimers;
   readonly limits: SipLimits;
   readonly transport: SipTransportName;
   readonly ids: SipIdGenerator;
   readonly count: (kind: SipCountKind, count: number) => void;
+  readonly onReply: ((latenessMs: number) => void) | undefined;
   readonly admit: (host: string, port: number) => void;
   readonly clients: ClientTransactions;
   readonly servers: ServerTransactions;

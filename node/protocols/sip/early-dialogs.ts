@@ -8,6 +8,7 @@ import { callerDialog, type SipDialog } from './dialog.ts';
 import type { AgentIdentity } from './identity.ts';
 import type { SipHop } from './next-hop.ts';
 import { newRequest } from './outgoing-request.ts';
+import { Stopwatch } from './stopwatch.ts';
 import type { ClientTransactionOwner, SipOutgoingRequest } from './transaction/client-transactions.ts';
 import { transmit } from './transmit.ts';
 
@@ -49,7 +50,7 @@ export class EarlyDialogs {
     const { dialog } = early;
     const { lines: commonLines, core } = this.#identity;
     const lines = `RAck: ${formatRAck({ rseq, cseq: inviteSeq, method: 'INVITE' })}\r\n${commonLines}`;
-    this.#send(dialog, newRequest('PRACK', ++dialog.localSeq, lines, '', '', core.clock.nowMs()));
+    this.#send(dialog, newRequest('PRACK', ++dialog.localSeq, lines, '', '', new Stopwatch(core)));
     return true;
   }
 

@@ -13,6 +13,7 @@ import { withPath } from './next-hop.ts';
 import { newRequest } from './outgoing-request.ts';
 import type { SipPath, SipPort } from './path.ts';
 import { headerLine, requestText } from './request-text.ts';
+import { Stopwatch } from './stopwatch.ts';
 import type { ClientTransactionOwner, SipOutgoingRequest } from './transaction/client-transactions.ts';
 import { transmit } from './transmit.ts';
 import type { SipAgentInit } from './types.ts';
@@ -185,7 +186,7 @@ export class AgentIdentity implements ClientTransactionOwner {
       if ('cause' in path || core.isClosed) return core.count('send-failed', 1);
       this.sendAck(requestText('ACK', dialog, response.cseq, path, core.ids.branch(), ackLines, contentTypeOf(sdp), sdp), path);
     });
-    const bye = newRequest('BYE', ++dialog.localSeq, lines, '', '', core.clock.nowMs());
+    const bye = newRequest('BYE', ++dialog.localSeq, lines, '', '', new Stopwatch(core));
     transmit(this, dialog, bye, this.credentials('BYE', dialog.requestUri, ''), ignoreResponses);
   }
 }

@@ -14,6 +14,7 @@ import { SUPPORTED_SIP_METHODS } from './identity.ts';
 import { SipAnsweringCall } from './incoming-call.ts';
 import type { SipPath } from './path.ts';
 import { SIPFRAG_TYPE } from './refer.ts';
+import { unreadMs } from './stopwatch.ts';
 import type { ServerTransaction } from './transaction/server-transactions.ts';
 
 /** MESSAGE and INFO may carry any body, and NOTIFY the progress of a transfer. All other requests may carry only a session description. */
@@ -62,6 +63,8 @@ export function dispatchSipMessage(core: SipCore, message: SipMessage, path: Sip
   const transaction = core.servers.serve(message, path, responsePath(message, path));
   if (transaction === null) return respondStatelessly(core, message, path, 503);
   serve(core, message, transaction, path, atMs);
+  const belongsToCall = message.method === 'INVITE' || message.toTag !== '';
+  if (belongsToCall) core.onReply?.(unreadMs(core, atMs));
 }
 
 /** Responds statelessly, so each retransmission gets a new response. */

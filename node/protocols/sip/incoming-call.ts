@@ -41,7 +41,6 @@ export class SipAnsweringCall extends BaseSipCall implements IncomingCallFace {
   #queuedProvisionals: ProvisionalResponse[] = [];
   #queuedAnswer: string | null = null;
   #isAnswered = false;
-  #answeredAtMs = 0;
   /** Set by a hang-up before the ACK, for which the BYE must wait (RFC 3261, 15). */
   #isByeDue = false;
 
@@ -120,8 +119,9 @@ export class SipAnsweringCall extends BaseSipCall implements IncomingCallFace {
   #answer(sdp: string): void {
     this.#queuedAnswer = null;
     this.#isAnswered = true;
-    this.#answeredAtMs = this.core.clock.nowMs();
+    const nowMs = this.core.clock.nowMs();
     this.offers.accept(this.#invite, this.request.cseq, sdp, this.#timer);
+    this.stopwatch.resume(nowMs, this.#invite.path.writeTime?.());
   }
 
   reject(status: number, reason = reasonPhrase(status), headers: readonly HeaderPair[] = []): void {
@@ -159,7 +159,7 @@ export class SipAnsweringCall extends BaseSipCall implements IncomingCallFace {
     }
     const sdp = this.sdp ?? sdpOf(request) ?? '';
     this.rearm();
-    this.emit({ kind: 'answered', status: 200, sdp, atMs, responseMs: atMs - this.#answeredAtMs });
+    this.emit({ kind: 'answered', status: 200, sdp, ...this.stopwatch.read(atMs) });
     return true;
   }
 

@@ -6,6 +6,7 @@ import { noResponseFailure } from './failure.ts';
 import type { AgentIdentity } from './identity.ts';
 import type { SipHop } from './next-hop.ts';
 import { newRequest } from './outgoing-request.ts';
+import { Stopwatch } from './stopwatch.ts';
 import type { ClientTransactionOwner, SipOutgoingRequest } from './transaction/client-transactions.ts';
 import { transmit } from './transmit.ts';
 import type { SipRequestInit } from './types.ts';
@@ -20,7 +21,7 @@ export function sendOutOfDialogRequest(identity: AgentIdentity, init: SipRequest
     to: `<${init.target}>`,
     callId: core.ids.callId(),
   };
-  const first = newRequest(init.method, 1, `Accept: ${SDP_TYPE}\r\n${identity.lines}`, '', '', core.clock.nowMs());
+  const first = newRequest(init.method, 1, `Accept: ${SDP_TYPE}\r\n${identity.lines}`, '', '', new Stopwatch(core));
   const send = (request: SipOutgoingRequest): void =>
     transmit(identity, hop, request, identity.credentials(init.method, init.target, ''), owner);
   const owner: ClientTransactionOwner = {
@@ -32,10 +33,10 @@ export function sendOutOfDialogRequest(identity: AgentIdentity, init: SipRequest
         return send(request);
       }
       if (status < 300) identity.applyNextNonce(request, response);
-      init.onResult({ status, reason, atMs, responseMs: atMs - request.startedAtMs, cause: null });
+      init.onResult({ status, reason, cause: null, ...request.stopwatch.read(atMs) });
     },
     onNoResponse(request, cause, detail, atMs): void {
-      init.onResult({ ...noResponseFailure(cause, detail, atMs, request.startedAtMs), status: null });
+      init.onResult({ ...noResponseFailure(cause, detail, atMs, request.stopwatch.startedAtMs), status: null });
     },
   };
   send(first);

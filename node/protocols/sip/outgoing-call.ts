@@ -19,10 +19,11 @@ import type { AgentIdentity } from './identity.ts';
 import type { SipHop } from './next-hop.ts';
 import { newRequest } from './outgoing-request.ts';
 import { headerLines } from './request-text.ts';
+import { Stopwatch, unreadMs } from './stopwatch.ts';
 import type { SipOutgoingRequest } from './transaction/client-transactions.ts';
 import { NEVER, transactionTimeoutMs } from './transaction/machine.ts';
 import { transmit } from './transmit.ts';
-import type { InviteInit, NoResponseCause, SipOutgoingCall as OutgoingCallFace, SipFailure, SipFailureCause } from './types.ts';
+import type { InviteInit, NoResponseCause, SipOutgoingCall as OutgoingCallFace, SipFailure, SipFailureCause, SipTiming } from './types.ts';
 
 /** Limits what a peer can make a call remember. Only the latest forks can be picked up. */
 const RINGING_FORKS_MAX = 16;
@@ -91,7 +92,7 @@ export class SipDialingCall extends BaseSipCall implements OutgoingCallFace, Sip
     const { identity } = this;
     const { localSdp, sessionTimer } = this.offers;
     const lines = headerLines(this.#headers) + sessionTimer.lines() + identity.inviteLines + identity.reliableLines;
-    return newRequest('INVITE', cseq, lines, contentTypeOf(localSdp), localSdp, this.startedAtMs);
+    return newRequest('INVITE', cseq, lines, contentTypeOf(localSdp), localSdp, this.stopwatch);
   }
 
   get route(): SipCallRoute | undefined {
@@ -138,10 +139,9 @@ export class SipDialingCall extends BaseSipCall implements OutgoingCallFace, Sip
 
   #onProvisional(response: SipResponse, atMs: number): void {
     const { status } = response;
-    const responseMs = atMs - this.startedAtMs;
     if (this.#isCanceled) return this.#sendCancel();
     if (status === 100) {
-      if (!this.#isTrying) this.emit({ kind: 'trying', atMs, responseMs });
+      if (!this.#isTrying) this.emit({ kind: 'trying', atMs });
       this.#isTrying = true;
       return;
     }
@@ -160,7 +160,9 @@ export class SipDialingCall extends BaseSipCall implements OutgoingCallFace, Sip
       this.#unreliableSdp ??= new Map();
       if (this.#unreliableSdp.size < FORKS_MAX && !this.#unreliableSdp.has(response.toTag)) this.#unreliableSdp.set(response.toTag, sdp);
     }
-    this.emit({ kind: 'ringing', status, isReliable, sdp, atMs, responseMs });
+    this.emit({ kind: 'ringing', status, isReliable, sdp, ...this.stopwatch.read(atMs) });
+    // The peer may hold back its answer until it has the PRACK.
+    if (isReliable) this.stopwatch.addLateness(unreadMs(this.core, atMs));
   }
 
   #onSuccessResponse(request: SipOutgoingRequest, response: SipResponse, atMs: number): void {
@@ -179,7 +181,6 @@ export class SipDialingCall extends BaseSipCall implements OutgoingCallFace, Sip
     }
     this.acknowledge(request.cseq);
     this.identity.applyNextNonce(request, response);
-    const responseMs = atMs - this.startedAtMs;
     const sdp = sdpOf(response) ?? this.#earlySdp ?? this.#unreliableSdp?.get(response.toTag) ?? null;
     if (this.#isCanceled) return this.#abortEstablished(response, 'cancelled', atMs);
     if (sdp === null) return this.#abortEstablished(response, 'protocol', atMs, 'answered without a session description');
@@ -188,7 +189,7 @@ export class SipDialingCall extends BaseSipCall implements OutgoingCallFace, Sip
       this.offers.sessionTimer.peerAllowsUpdate = headerOf(response, 'allow')?.includes('UPDATE') ?? false;
     }
     this.rearm();
-    this.emit({ kind: 'answered', status: response.status, sdp, atMs, responseMs });
+    this.emit({ kind: 'answered', status: response.status, sdp, ...this.stopwatch.read(atMs) });
   }
 
   answerOffer(sdp: string): void {
@@ -216,8 +217,8 @@ export class SipDialingCall extends BaseSipCall implements OutgoingCallFace, Sip
 
   #abortFailure: SipFailure | null = null;
 
-  override endEvent(atMs: number, responseMs: number | null) {
-    return this.#abortFailure === null ? super.endEvent(atMs, responseMs) : ({ kind: 'failed', ...this.#abortFailure } as const);
+  override endEvent(atMs: number, timing: SipTiming | null) {
+    return this.#abortFailure === null ? super.endEvent(atMs, timing) : ({ kind: 'failed', ...this.#abortFailure } as const);
   }
 
   /** Handles a further 2xx: a retransmission whose ACK was lost, or a response from another fork. */
@@ -287,7 +288,7 @@ export class SipDialingCall extends BaseSipCall implements OutgoingCallFace, Sip
     const { clients, clock, timers } = this.core;
     const text = derivedRequest(transaction.text, 'CANCEL', null);
     const nowMs = clock.nowMs();
-    const cancel = newRequest('CANCEL', this.#invite.cseq, '', '', '', nowMs);
+    const cancel = newRequest('CANCEL', this.#invite.cseq, '', '', '', new Stopwatch(this.core));
     clients.start(transaction.key, text, transaction.path, this, cancel, transaction.recorder);
     this.#cancelEndAtMs = nowMs + transactionTimeoutMs(timers);
     this.rearm();

@@ -1,5 +1,6 @@
 // Creates the record of an outgoing request. All records have the same shape, which keeps V8's inline caches monomorphic.
 
+import type { Stopwatch } from './stopwatch.ts';
 import type { SipOutgoingRequest } from './transaction/client-transactions.ts';
 
 export const newRequest = (
@@ -8,7 +9,7 @@ export const newRequest = (
   lines: string,
   contentType: string,
   body: string,
-  startedAtMs: number,
+  stopwatch: Stopwatch,
   isRefresh = false,
 ): SipOutgoingRequest => ({
   method,
@@ -16,7 +17,7 @@ export const newRequest = (
   lines,
   contentType,
   body,
-  startedAtMs,
+  stopwatch,
   transaction: null,
   challenges: 0,
   isRefresh,
@@ -26,5 +27,5 @@ export const newRequest = (
 /** Returns the fields that the 'response' event of a request has, whatever its outcome. */
 export function responseFields(request: SipOutgoingRequest, atMs: number) {
   const method = request.method as 'INVITE' | 'UPDATE' | 'INFO' | 'OPTIONS' | 'REFER';
-  return { kind: 'response', method, atMs, responseMs: atMs - request.startedAtMs } as const;
+  return { kind: 'response', method, ...request.stopwatch.read(atMs) } as const;
 }

@@ -3,6 +3,7 @@
 // their path.
 
 import type { Trace } from '../../base/trace/trace.ts';
+import type { WriteTime } from '../media/udp/udp.ts';
 import type { SipMessage, SipParseFailure } from './codec/message.ts';
 import type { SipTransportName } from './types.ts';
 
@@ -19,6 +20,8 @@ export interface SipPath {
   readonly isOpen: boolean;
   /** Returns false if the message cannot be sent (too large for a datagram, or the connection is closed). */
   readonly send: (message: string | Uint8Array) => boolean;
+  /** Describes the message that `send` has just taken. Without a result, the message counts as written at once. */
+  readonly writeTime?: () => WriteTime | undefined;
 }
 
 export interface SipPort {
@@ -36,11 +39,11 @@ export interface SipPort {
 
 export interface SipPortEvents {
   readonly trace?: Trace | undefined;
-  /** The message body is valid only during the callback. */
-  readonly onMessage: (message: SipMessage, path: SipPath, atMs: number) => void;
+  /** The message body is valid only during the callback. Unless `isExact` is set, the message may have arrived before `atMs`. */
+  readonly onMessage: (message: SipMessage, path: SipPath, atMs: number, isExact: boolean) => void;
   readonly onMalformed: (failure: SipParseFailure, path: SipPath) => void;
   /** `id` is the transaction ID in hexadecimal. */
-  readonly onStunResponse?: (id: string, atMs: number) => void;
+  readonly onStunResponse?: (id: string, atMs: number, isExact: boolean) => void;
   /** A connection could not be opened, or broke. */
   readonly onLost: (path: SipPath, detail: string) => void;
 }

@@ -13,6 +13,7 @@ import type { SipDialog } from './dialog.ts';
 import type { AgentIdentity } from './identity.ts';
 import { newRequest } from './outgoing-request.ts';
 import { headerLine } from './request-text.ts';
+import { Stopwatch, unreadMs } from './stopwatch.ts';
 import type { ClientTransactionOwner, SipOutgoingRequest } from './transaction/client-transactions.ts';
 import { NEVER } from './transaction/machine.ts';
 import type { ServerTransaction } from './transaction/server-transactions.ts';
@@ -55,13 +56,16 @@ export class ReferSubscription implements SipStackCall {
   readonly callId: string;
   readonly #core: SipCore;
   readonly #dialog: SipDialog;
+  /** The stopwatch of the REFER. */
+  readonly #stopwatch: Stopwatch;
   readonly #emit: (event: SipCallEvent) => void;
   #isTerminated = false;
 
-  constructor(core: SipCore, dialog: SipDialog, emit: (event: SipCallEvent) => void) {
+  constructor(core: SipCore, dialog: SipDialog, stopwatch: Stopwatch, emit: (event: SipCallEvent) => void) {
     this.callId = dialog.callId;
     this.#core = core;
     this.#dialog = dialog;
+    this.#stopwatch = stopwatch;
     this.#emit = emit;
   }
 
@@ -78,7 +82,7 @@ export class ReferSubscription implements SipStackCall {
   }
 
   /** The CSeq is not checked, because a proxy can let the BYE overtake the last NOTIFY. */
-  serve(_dialog: SipDialog, request: SipRequest, transaction: ServerTransaction): void {
+  serve(_dialog: SipDialog, request: SipRequest, transaction: ServerTransaction, atMs: number): void {
     const { servers } = this.#core;
     if (request.method !== 'NOTIFY') return servers.respond(transaction, { status: 481 });
     if (!/^refer\s*(;|$)/i.test(headerOf(request, 'event') ?? '')) return servers.respond(transaction, { status: 489 });
@@ -87,7 +91,14 @@ export class ReferSubscription implements SipStackCall {
     const isTerminated = /^terminated\b/i.test(headerOf(request, 'subscription-state') ?? '');
     this.#isTerminated ||= isTerminated;
     if (isTerminated) this.onWake();
-    this.#emit({ kind: 'refer-progress', status: status === undefined ? null : Number(status), isTerminated });
+    this.#emit({
+      kind: 'refer-progress',
+      status: status === undefined ? null : Number(status),
+      isTerminated,
+      ...this.#stopwatch.read(atMs),
+    });
+    // The next NOTIFY may have to wait for the response to this one.
+    this.#stopwatch.addLateness(unreadMs(this.#core, atMs));
   }
 
   onWake(): void {
@@ -134,7 +145,7 @@ export class ReferNotifier implements ClientTransactionOwner {
     const { contactUri, lines, core } = this.#identity;
     const state = status < 200 ? `active;expires=${SUBSCRIPTION_S}` : 'terminated;reason=noresource';
     const headers = `Event: refer;id=${this.#id}\r\nSubscription-State: ${state}\r\nContact: <${contactUri}>\r\n${lines}`;
-    this.#send(newRequest('NOTIFY', 0, headers, SIPFRAG_TYPE, `SIP/2.0 ${status} ${reasonPhrase(status)}\r\n`, core.clock.nowMs()));
+    this.#send(newRequest('NOTIFY', 0, headers, SIPFRAG_TYPE, `SIP/2.0 ${status} ${reasonPhrase(status)}\r\n`, new Stopwatch(core)));
   }
 
   #send(request: SipOutgoingRequest): void {

@@ -2,7 +2,7 @@
 // and removes it. Challenges, 423 and redirects are followed; any other failure is reported and not retried until
 // `refresh` is called. Incoming calls use the binding's connection, so the agent registers again if that breaks.
 
-import type { TimerEntry } from '../../base/clock.ts';
+import type { TimerEntry, TimerKind } from '../../base/clock.ts';
 import { contactsOf, numberHeader } from './codec/headers.ts';
 import type { SipResponse } from './codec/message.ts';
 import { parseUri } from './codec/uri.ts';
@@ -13,12 +13,15 @@ import type { AgentIdentity } from './identity.ts';
 import type { SipHop } from './next-hop.ts';
 import { newRequest } from './outgoing-request.ts';
 import type { SipPath } from './path.ts';
+import { Stopwatch } from './stopwatch.ts';
 import type { ClientTransactionOwner, SipOutgoingRequest } from './transaction/client-transactions.ts';
 import { transmit } from './transmit.ts';
 import { AgentKeepAlive, startKeepAlive, stopKeepAlive } from './transport/keep-alive.ts';
 import type { NoResponseCause, SipFailure, SipRegisterInit, SipRegistration } from './types.ts';
 
 const REFRESH_FRACTION = 0.8;
+/** The refresh of a shorter binding does not wait its turn after a stall, because the binding could expire meanwhile. */
+const SPACED_EXPIRES_S_MIN = 10;
 /** Maximum number of redirects and 423 responses in one attempt. */
 const RETRIES_MAX = 5;
 /** A restarting registrar drops all connections at once, so re-registrations are spread over this time. */
@@ -57,17 +60,17 @@ export class AgentRegistration implements SipRegistration, ClientTransactionOwne
     this.requestUri = init.registrar;
     this.hopUri = identity.init.outboundProxy ?? init.registrar;
     this.#expiresS = init.expiresS;
-    this.#start(init.dueMs ?? core.clock.nowMs());
+    this.#start(init.dueMs);
   }
 
   state() {
     return this.#state;
   }
 
-  refresh(): void {
+  refresh(dueMs?: number): void {
     if (this.#pending !== null || this.#state === 'unregistered' || this.#state === 'unregistering') return;
     this.#isRefresh = this.#state === 'registered';
-    this.#start(this.#identity.core.clock.nowMs());
+    this.#start(dueMs);
   }
 
   unregister(): void {
@@ -78,7 +81,7 @@ export class AgentRegistration implements SipRegistration, ClientTransactionOwne
       return;
     }
     this.#state = 'unregistering';
-    this.#start(this.#identity.core.clock.nowMs());
+    this.#start();
   }
 
   drop(): void {
@@ -130,29 +133,26 @@ export class AgentRegistration implements SipRegistration, ClientTransactionOwne
   onPathLost(): void {
     const { clock, random } = this.#identity.core;
     this.#disarm();
-    this.#refreshAt(clock.nowMs() + random() * REREGISTER_JITTER_MS);
+    this.#refreshAt(clock.nowMs() + random() * REREGISTER_JITTER_MS, 'load');
     this.#init.onState({ kind: 'lost', atMs: clock.nowMs() });
   }
 
-  #refreshAt(atMs: number): void {
+  #refreshAt(atMs: number, kind: TimerKind | undefined): void {
     this.#cancelRefresh();
-    this.#timer = this.#identity.core.clock.at(atMs, () => {
-      this.#timer = null;
-      this.refresh();
-    });
+    this.#timer = this.#identity.core.clock.at(atMs, () => this.refresh(atMs), kind);
   }
 
-  #start(startedAtMs: number): void {
+  #start(dueMs?: number): void {
     this.#cancelRefresh();
     this.#bindTo(null);
     // Keep-alives continue during a refresh. Otherwise, frequent refreshes would cancel each one before its timeout.
     if (this.#state === 'unregistering') this.#stopKeepAlive();
     else this.#state = 'registering';
     this.#retriesLeft = RETRIES_MAX;
-    this.#send(startedAtMs, 0);
+    this.#send(new Stopwatch(this.#identity.core, dueMs), 0);
   }
 
-  #send(startedAtMs: number, challenges: number): void {
+  #send(stopwatch: Stopwatch, challenges: number): void {
     const identity = this.#identity;
     const expiresS = this.#state === 'unregistering' ? 0 : this.#expiresS;
     const { flow } = identity.port;
@@ -161,7 +161,7 @@ export class AgentRegistration implements SipRegistration, ClientTransactionOwne
     const supported = flow === undefined ? '' : 'Supported: path, outbound\r\n';
     const contact = `<${identity.contactUri}>${parameters};expires=${expiresS}`;
     const lines = `Contact: ${contact}\r\nExpires: ${expiresS}\r\n${supported}${identity.lines}`;
-    const request = newRequest('REGISTER', ++this.#cseq, lines, '', '', startedAtMs);
+    const request = newRequest('REGISTER', ++this.#cseq, lines, '', '', stopwatch);
     request.challenges = challenges;
     this.#pending = request;
     transmit(identity, this, request, identity.credentials('REGISTER', this.requestUri, ''), this);
@@ -170,11 +170,11 @@ export class AgentRegistration implements SipRegistration, ClientTransactionOwne
   onResponse(request: SipOutgoingRequest, response: SipResponse, atMs: number): void {
     if (request !== this.#pending || request.isDropped || response.status < 200) return;
     const { status } = response;
-    const { startedAtMs } = request;
-    if (this.#prepareRetry(request, response)) return this.#send(startedAtMs, request.challenges);
+    const { stopwatch } = request;
+    if (this.#prepareRetry(request, response)) return this.#send(stopwatch, request.challenges);
     this.#pending = null;
-    if (this.#state === 'unregistering') return this.#onUnregistered(atMs, atMs - startedAtMs, status);
-    if (status >= 300) this.#fail(responseFailure(response, sipCauseOf(status, request.challenges > 0), atMs, startedAtMs));
+    if (this.#state === 'unregistering') return this.#onUnregistered(atMs, status);
+    if (status >= 300) this.#fail(responseFailure(response, sipCauseOf(status, request.challenges > 0), atMs, stopwatch.startedAtMs));
     else this.#succeed(request, response, atMs);
     if (this.#isLeaving) this.unregister();
   }
@@ -202,14 +202,15 @@ export class AgentRegistration implements SipRegistration, ClientTransactionOwne
   #succeed(request: SipOutgoingRequest, response: SipResponse, atMs: number): void {
     this.#identity.applyNextNonce(request, response);
     const expiresS = this.#grantedExpiresS(response);
-    const { challenges, startedAtMs } = request;
+    const { challenges, stopwatch } = request;
     const isRefresh = this.#isRefresh;
     this.#state = 'registered';
     if (!this.#isLeaving) {
-      this.#refreshAt(atMs + expiresS * 1000 * (this.#init.refreshFraction ?? REFRESH_FRACTION));
+      const kind = expiresS < SPACED_EXPIRES_S_MIN ? undefined : 'load';
+      this.#refreshAt(atMs + expiresS * 1000 * (this.#init.refreshFraction ?? REFRESH_FRACTION), kind);
       this.#bindTo(request.transaction?.path ?? null);
     }
-    this.#init.onState({ kind: 'registered', atMs, responseMs: atMs - startedAtMs, expiresS, isRefresh, challenges });
+    this.#init.onState({ kind: 'registered', expiresS, isRefresh, challenges, ...stopwatch.read(atMs) });
   }
 
   /** Returns the granted lifetime in seconds: from the agent's Contact, or else from Expires, or else as requested (10.2.4). */
@@ -228,9 +229,9 @@ export class AgentRegistration implements SipRegistration, ClientTransactionOwne
   onNoResponse(request: SipOutgoingRequest, cause: NoResponseCause, detail: string, atMs: number): void {
     if (request !== this.#pending || request.isDropped) return;
     this.#pending = null;
-    if (this.#state === 'unregistering') return this.#onUnregistered(atMs, atMs - request.startedAtMs, null);
-    this.#fail(noResponseFailure(cause, detail, atMs, request.startedAtMs));
-    if (this.#isLeaving) this.#onUnregistered(atMs, atMs - request.startedAtMs, null);
+    if (this.#state === 'unregistering') return this.#onUnregistered(atMs, null);
+    this.#fail(noResponseFailure(cause, detail, atMs, request.stopwatch.startedAtMs));
+    if (this.#isLeaving) this.#onUnregistered(atMs, null);
   }
 
   #fail(failure: SipFailure): void {
@@ -240,9 +241,9 @@ export class AgentRegistration implements SipRegistration, ClientTransactionOwne
     this.#init.onState({ kind: 'failed', isRefresh, ...failure });
   }
 
-  #onUnregistered(atMs: number, responseMs: number, status: number | null): void {
+  #onUnregistered(atMs: number, status: number | null): void {
     this.#state = 'unregistered';
     this.#disarm();
-    this.#init.onState({ kind: 'unregistered', atMs, responseMs, status });
+    this.#init.onState({ kind: 'unregistered', atMs, status });
   }
 }

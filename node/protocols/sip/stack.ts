@@ -31,7 +31,7 @@ const defaultLimits: SipLimits = {
 
 /** Rejects with the socket error if the local address cannot be bound. */
 export async function createSipStack(init: SipStackInit): Promise<SipStack> {
-  const core = createCore(init, init.local.transport);
+  const core = createCore(init, init.local.transport, init.network);
   const events = portEventsOf(core, init.trace);
   const shared = await openPort(init, core, events, null);
   return {
@@ -66,7 +66,7 @@ export async function createSipStack(init: SipStackInit): Promise<SipStack> {
 export interface WebSocketAgent {
   readonly agent: SipAgent;
   /** Takes one message of the WebSocket. */
-  readonly receive: (message: Uint8Array) => void;
+  readonly receive: (message: Uint8Array, atMs?: number, isExact?: boolean) => void;
 }
 
 /** A stack without sockets of its own. Each agent brings an open WebSocket, and must be closed when that closes. */
@@ -84,7 +84,7 @@ export function createWebSocketSipStack(init: CoreInit): WebSocketSipStack {
       const agent = new Agent(core, port, { ...agentInit, localSocket: 'own', outboundProxy: null });
       core.agents.set(agentInit.contactUser, agent);
       core.agentsByPort.set(port, agent);
-      return { agent, receive: (message) => port.receive(message, core.clock.nowMs()) };
+      return { agent, receive: (message, atMs = core.clock.nowMs(), isExact = false) => port.receive(message, atMs, isExact) };
     },
     close: () => closeCore(core),
   };
@@ -101,13 +101,17 @@ function closeCore(core: SipCore): void {
 function portEventsOf(core: SipCore, trace: CoreInit['trace']): SipPortEvents {
   return {
     trace,
-    onMessage: (message, path, atMs) => {
+    onMessage: (message, path, atMs, isExact) => {
+      core.isArrivalExact = isExact;
       if (!core.isClosed) dispatchSipMessage(core, message, path, atMs);
     },
     onMalformed: (failure, path) => {
       if (!core.isClosed) handleMalformedMessage(core, failure, path);
     },
-    onStunResponse: (id, atMs) => core.stunRequests.get(id)?.(atMs),
+    onStunResponse: (id, atMs, isExact) => {
+      core.isArrivalExact = isExact;
+      core.stunRequests.get(id)?.(atMs);
+    },
     onLost: (path, detail) => {
       if (core.isClosed) return;
       core.clients.pathLost(path, detail);
@@ -124,17 +128,32 @@ async function openPort(init: SipStackInit, core: SipCore, events: SipPortEvents
   const { host, transport, port = 0, advertisedHost = host } = init.local;
   const { clock, limits } = core;
   const streams = new SipConnectionPool({ clock, host, tls, limits, keepAliveMs, events, count });
-  if (transport === 'udp') return UdpPort.open({ network, host, port: shared === null ? port : 0, advertisedHost, streams, events, count });
+  if (transport === 'udp')
+    return UdpPort.open({ network, stalls: clock.stalls, host, port: shared === null ? port : 0, advertisedHost, streams, events, count });
   const canListen = transport === 'tcp' || (tls?.cert !== undefined && tls.key !== undefined);
   if (shared !== null && canListen) return new StreamPort(advertisedHost, shared.local.port, streams);
   return StreamPort.open(advertisedHost, transport, canListen ? port : null, streams);
 }
 
-function createCore(init: CoreInit, transport: SipTransportName): SipCore {
+/** Returns a clock for retransmissions and timeouts, which must not overtake a message that has arrived in time. */
+function deadlineClock(clock: SipCore['clock'], network: SipStackInit['network'] | undefined): SipCore['clock'] {
+  const readThen = (callback: () => void) => (): void => {
+    network?.runPass?.();
+    callback();
+  };
+  return {
+    nowMs: () => clock.nowMs(),
+    at: (atMs, callback) => clock.at(atMs, readThen(callback), 'timeout'),
+    cancel: (entry) => clock.cancel(entry),
+  };
+}
+
+function createCore(init: CoreInit, transport: SipTransportName, network?: SipStackInit['network']): SipCore {
   const { clock, random, onCount } = init;
   const timers = { ...defaultTimers, ...init.timers };
   const limits = { ...defaultLimits, ...init.limits };
-  const transactions = { clock, timers, countMax: limits.transactions, count: onCount };
+  const deadlines = deadlineClock(clock, network);
+  const transactions = { clock: deadlines, timers, countMax: limits.transactions, count: onCount };
   return {
     clock,
     random,
@@ -143,10 +162,11 @@ function createCore(init: CoreInit, transport: SipTransportName): SipCore {
     transport,
     ids: createSipIdGenerator(random),
     count: onCount,
+    onReply: init.onReply,
     admit: init.admit ?? (() => {}),
     clients: new ClientTransactions(transactions),
     servers: new ServerTransactions(transactions),
-    wheel: new TimerWheel<SipStackCall>(clock, (call, nowMs) => call.onWake(nowMs)),
+    wheel: new TimerWheel<SipStackCall>(deadlines, (call, nowMs) => call.onWake(nowMs)),
     calls: new IdMap(),
     agents: new Map(),
     agentsByPort: new Map(),
@@ -155,6 +175,7 @@ function createCore(init: CoreInit, transport: SipTransportName): SipCore {
     keepAlives: new Map(),
     stunRequests: new Map(),
     mergeKeys: new Set(),
+    isArrivalExact: false,
     isClosed: false,
   };
 }

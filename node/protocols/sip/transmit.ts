@@ -55,7 +55,7 @@ function watchAttempt(core: SipCore, transaction: ClientTransaction, { failover 
   transaction.attempt = { onResponse: () => failover.succeed(), failOver };
   if (failover.deadlineMs === Infinity) return;
   const silentAtMs = Math.max(failover.deadlineMs, core.clock.nowMs() + FAILOVER_T1S * core.timers.t1Ms);
-  core.clock.at(silentAtMs, () => core.isClosed || transaction.attempt?.failOver(null));
+  core.clock.at(silentAtMs, () => core.isClosed || transaction.attempt?.failOver(null), 'timeout');
 }
 
 function start(

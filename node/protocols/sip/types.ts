@@ -6,6 +6,7 @@ import type { Clock } from '../../base/clock.ts';
 import type { SessionHistory } from '../../base/trace/session-history.ts';
 import type { Trace } from '../../base/trace/trace.ts';
 import type { AttemptRoute } from '../../stats/attempt-rows.ts';
+import type { GeneratorShare } from '../calls/types.ts';
 import type { UdpNetwork } from '../media/udp/udp.ts';
 import type { TlsSettings } from '../tcp/dial-init.ts';
 import type { SipRequest } from './codec/message.ts';
@@ -68,7 +69,7 @@ export type SipCountKind =
 
 export interface SipStackInit {
   readonly trace?: Trace | undefined;
-  readonly clock: Pick<Clock, 'nowMs' | 'at' | 'cancel'>;
+  readonly clock: Pick<Clock, 'nowMs' | 'at' | 'cancel' | 'stalls'>;
   /** Returns a number in [0, 1). */
   readonly random: () => number;
   readonly network: UdpNetwork;
@@ -93,6 +94,8 @@ export interface SipStackInit {
    */
   readonly admit?: (host: string, port: number) => void;
   readonly onCount: (kind: SipCountKind, count: number) => void;
+  /** Gets the time for which each incoming request of a call has waited for the generator. */
+  readonly onReply?: (latenessMs: number) => void;
 }
 
 export interface SipStack {
@@ -188,6 +191,13 @@ export interface SipLimitReached {
   readonly detail: string;
 }
 
+/** The timing of an operation, up to the message that arrived at `atMs`. */
+export interface SipTiming extends Required<GeneratorShare> {
+  readonly atMs: number;
+  /** The time spent waiting for the target. */
+  readonly responseMs: number;
+}
+
 export interface SipFailure {
   readonly cause: SipFailureCause;
   /** Null if there was no response. */
@@ -205,7 +215,7 @@ export interface SipRegisterInit {
   /** Request-URI: sip:registrar.test. */
   readonly registrar: string;
   readonly expiresS: number;
-  /** Start time for response times. Defaults to now. */
+  /** The scheduled start, from which the generator delay counts. Defaults to now. */
   readonly dueMs?: number;
   /** Fraction of the granted time after which the registration is refreshed. Defaults to 0.8. */
   readonly refreshFraction?: number;
@@ -220,25 +230,23 @@ export interface SipKeepAlive {
   /** Called when an OPTIONS or STUN request is sent. */
   readonly onRequest?: () => void;
   /** Called for OPTIONS and STUN, with null if there was no response. The agent then registers again. */
-  readonly onResult: (responseMs: number | null) => void;
+  readonly onResult: (responseMs: number | null, share?: GeneratorShare) => void;
 }
 
 export type SipRegistrationEvent =
-  | {
+  | (SipTiming & {
       readonly kind: 'registered';
-      readonly atMs: number;
-      readonly responseMs: number;
       readonly expiresS: number;
       readonly isRefresh: boolean;
       /** Number of challenges that were answered. */
       readonly challenges: number;
-    }
+    })
   /** The agent is unregistered, and does not retry unless `refresh` is called. */
   | ({ readonly kind: 'failed'; readonly isRefresh: boolean } & SipFailure)
   /** The flow of the binding has failed. The agent cannot be called until it has registered again, which it does itself. */
   | { readonly kind: 'lost'; readonly atMs: number }
   /** The last event: the response to `unregister`, or its failure, in which case the binding expires later. */
-  | { readonly kind: 'unregistered'; readonly atMs: number; readonly responseMs: number; readonly status: number | null };
+  | { readonly kind: 'unregistered'; readonly atMs: number; readonly status: number | null };
 
 export interface SipRegistration {
   readonly state: () => 'registering' | 'registered' | 'failed' | 'unregistering' | 'unregistered';
@@ -273,21 +281,19 @@ export type SipEventListener = (event: SipCallEvent, call: SipCall) => void;
 
 /** A call's last event is always 'failed' (never established) or 'ended', unless the agent or stack is closed. */
 export type SipCallEvent =
-  | { readonly kind: 'trying'; readonly atMs: number; readonly responseMs: number }
+  | { readonly kind: 'trying'; readonly atMs: number }
   /** A 180, 183 or similar. Forks may cause several. One that arrives after its 200 is only counted, as 'late-response'. */
-  | {
+  | ({
       readonly kind: 'ringing';
       readonly status: number;
       readonly isReliable: boolean;
       readonly sdp: string | null;
-      readonly atMs: number;
-      readonly responseMs: number;
-    }
+    } & SipTiming)
   /** The local INVITE got its 2xx (the ACK is already sent), or the local 2xx got its ACK. `sdp` is the peer's answer or offer. */
-  | { readonly kind: 'answered'; readonly status: number; readonly sdp: string; readonly atMs: number; readonly responseMs: number }
+  | ({ readonly kind: 'answered'; readonly status: number; readonly sdp: string } & SipTiming)
   | ({ readonly kind: 'failed' } & SipFailure)
   /** `responseMs` is the time from a local BYE to its final response, or null if there was no such response. */
-  | {
+  | (GeneratorShare & {
       readonly kind: 'ended';
       readonly by: 'local' | 'remote' | 'timeout' | 'session-timer' | 'transport' | 'protocol' | 'cut';
       readonly reason: string;
@@ -296,27 +302,25 @@ export type SipCallEvent =
       /** The status with which the peer rejected the BYE. The call ends regardless. */
       readonly rejectedWith?: number;
       readonly limit?: SipLimitReached | undefined;
-    }
+    })
   /** A re-INVITE or UPDATE with an offer, which must be answered now or later. Without a listener, the last local SDP is resent. */
   | { readonly kind: 'offer'; readonly method: 'INVITE' | 'UPDATE'; readonly sdp: string; readonly atMs: number; readonly offer: PeerOffer }
   /** The final response to a local in-call request other than BYE. `status` is null if none arrived. */
-  | {
+  | ({
       readonly kind: 'response';
       readonly method: 'INVITE' | 'UPDATE' | 'INFO' | 'OPTIONS' | 'REFER';
       readonly status: number | null;
       readonly cause: SipFailureCause | null;
       readonly limit?: SipLimitReached | undefined;
       readonly sdp: string | null;
-      readonly atMs: number;
-      readonly responseMs: number;
-    }
+    } & SipTiming)
   /**
    * The peer asks for a transfer. It is declined unless the listener calls `accept` at once. That returns a function that reports
    * the status of the new call, until a final one.
    */
   | { readonly kind: 'refer'; readonly target: ReferTarget; readonly atMs: number; readonly accept: () => (status: number) => void }
   /** A NOTIFY for a local REFER, which can follow the peer's BYE. `status` is that of the transferee's call to the target, if stated. */
-  | { readonly kind: 'refer-progress'; readonly status: number | null; readonly isTerminated: boolean }
+  | ({ readonly kind: 'refer-progress'; readonly status: number | null; readonly isTerminated: boolean } & SipTiming)
   /** An incoming call is to replace this one (RFC 3891). The listener must answer or reject it. */
   | { readonly kind: 'replace'; readonly call: SipIncomingCall }
   | { readonly kind: 'info'; readonly contentType: string; readonly body: string; readonly atMs: number };
@@ -388,5 +392,5 @@ export interface SipRequestInit {
 
 /** A final response with any status, or the lack of one. */
 export type SipRequestResult =
-  | { readonly status: number; readonly reason: string; readonly atMs: number; readonly responseMs: number; readonly cause: null }
+  | ({ readonly status: number; readonly reason: string; readonly cause: null } & SipTiming)
   | ({ readonly status: null } & Omit<SipFailure, 'status'>);

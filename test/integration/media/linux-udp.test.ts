@@ -38,6 +38,24 @@ async function setUp(...errors: string[]) {
 
 const systemCalls = needFor(linuxCalls() === null ? 'needs Linux and the addon of koffi' : '');
 describe.skipIf(systemCalls.isMissing)(systemCalls.title('Linux UDP network'), () => {
+  it('times a write at its flush, and reports the packets that a pass leaves unread', async () => {
+    const { network } = await setUp();
+    const reports: (number | null)[] = [];
+    const stalls = {
+      totalMs: () => 0,
+      unreadSinceMs: () => 7,
+      setUnread: (_reader: object, sinceMs: number | null) => void reports.push(sinceMs),
+    };
+    const sockets = Array.from({ length: 300 }, () => network.open({ host: '127.0.0.1', port: 0, stalls, onPacket() {} }));
+    for (const socket of sockets) socket.send('ping', socket.local);
+    const write = sockets.at(-1)?.writeTime?.();
+    const queuedMs = monotonicNowMs();
+    network.runPass();
+    network.runPass();
+    expect(write?.atMs).toBeGreaterThanOrEqual(queuedMs);
+    expect(reports).toEqual([7, null]);
+  });
+
   it.each([
     { streams: 15, payload: 0, messages: 15 },
     { streams: 64, payload: 0, messages: 1 },

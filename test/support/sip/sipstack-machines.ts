@@ -4,6 +4,7 @@
 
 import { newRequest } from '../../../node/protocols/sip/outgoing-request.ts';
 import type { SipPath, SipPort } from '../../../node/protocols/sip/path.ts';
+import { Stopwatch } from '../../../node/protocols/sip/stopwatch.ts';
 import { type ClientTransactionOwner, ClientTransactions } from '../../../node/protocols/sip/transaction/client-transactions.ts';
 import { defaultTimers } from '../../../node/protocols/sip/transaction/machine.ts';
 import { type ServerTransactionOwner, ServerTransactions } from '../../../node/protocols/sip/transaction/server-transactions.ts';
@@ -59,7 +60,13 @@ export function clientMachine(method: string, overrides: MachineInit = {}) {
     onNoResponse: (_request, cause, detail) => note(`emits ${cause}: ${detail}`),
   };
   const text = peerRequest(method, { branch: 'z9hG4bK-1' });
-  const transaction = clients.start('z9hG4bK-1', text, path, owner, newRequest(method, 1, '', '', '', clock.nowMs()));
+  const transaction = clients.start(
+    'z9hG4bK-1',
+    text,
+    path,
+    owner,
+    newRequest(method, 1, '', '', '', new Stopwatch({ clock, isArrivalExact: true })),
+  );
   noteRemoval(clients.size);
   return {
     lines,

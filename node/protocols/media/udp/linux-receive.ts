@@ -58,6 +58,8 @@ export interface BatchReceiver {
   addSender(offset: number): number;
   /** Receive time on the worker's clock. */
   receivedAtMs(slot: number): number;
+  /** When the latest batch was read. A packet without a usable timestamp has this as its receive time. */
+  readMs: number;
   /** Returns the socket's drop counter as of this packet, or -1 if there have been no drops. */
   dropsAt(slot: number): number;
 }
@@ -89,6 +91,7 @@ export function createBatchReceiver({ calls, addresses, nowMs, slots, slotBytes,
 
   return {
     bytes: arena.bytes,
+    readMs: Number.NaN,
     receive(fd) {
       for (let slot = 0; slot < usedSlots; slot++) {
         words[slot * MMSGHDR_WORDS + MSG_NAMELEN] = SOCKADDR_IN6_BYTES;
@@ -96,7 +99,7 @@ export function createBatchReceiver({ calls, addresses, nowMs, slots, slotBytes,
       }
       // A read error (a pending ICMP error) counts as no packets. The next call continues after it.
       usedSlots = Math.max(0, calls.recvmmsg(fd, base, slots, MSG_DONTWAIT, 0));
-      if (usedSlots > 0) timestamps.begin();
+      if (usedSlots > 0) this.readMs = timestamps.begin();
       return usedSlots;
     },
     offsetAt: (slot) => bytesAt + slot * slotBytes,

@@ -29,7 +29,7 @@ import type { PayloadStore } from '../packet-batch.ts';
 import { isGsoEnabled } from './gso.ts';
 import type { SockaddrTable } from './linux-sockaddr.ts';
 import type { UdpDescriptor } from './linux-socket.ts';
-import { DATAGRAM_BYTES_MAX, UTF8_BYTES_MAX } from './udp.ts';
+import { DATAGRAM_BYTES_MAX, pendingWriteTime, UTF8_BYTES_MAX, type WriteTime } from './udp.ts';
 
 /** A larger batch would delay its first packet while the last is built. */
 const BATCH_PACKETS = 512;
@@ -80,6 +80,7 @@ export class SendBatch {
   readonly #calls: LinuxCalls;
   readonly #sockaddrs: SockaddrTable;
   readonly #report: SendReport;
+  readonly #nowMs: () => number;
   readonly #arena: Arena;
   readonly #buffer: Buffer;
   readonly #base: number;
@@ -96,11 +97,13 @@ export class SendBatch {
   /** By tag, the first message that the stream may join. A filter drops a train as a whole, so a stream has one packet in each. */
   #streamMessages = new Uint16Array(0);
   #socket: Pick<UdpDescriptor, 'fd' | 'usesGso'> = { fd: -1, usesGso: false };
+  #writeTime: WriteTime | null = null;
   #count = 0;
   #end = COPIES_AT;
   #isGsoUnsupported = false;
 
-  constructor(calls: LinuxCalls, sockaddrs: SockaddrTable, report: SendReport) {
+  constructor(calls: LinuxCalls, sockaddrs: SockaddrTable, report: SendReport, nowMs: () => number) {
+    this.#nowMs = nowMs;
     this.#calls = calls;
     this.#sockaddrs = sockaddrs;
     this.#report = report;
@@ -157,6 +160,12 @@ export class SendBatch {
     this.#addRow(socket, this.#buffer.write(text, this.#end), 0, to, -1);
   }
 
+  /** The packets of the current batch share the result. */
+  writeTime(): WriteTime {
+    this.#writeTime ??= pendingWriteTime();
+    return this.#writeTime;
+  }
+
   flush(): void {
     const count = this.#count;
     if (count === 0) return;
@@ -165,7 +174,11 @@ export class SendBatch {
     this.#end = COPIES_AT;
     const messages = this.#assignMessages(count);
     for (let message = 0, iov = IOVS_WORD; message < messages; message++) iov = this.#writeMessage(message, iov);
+    const writeTime = this.#writeTime;
+    this.#writeTime = null;
+    if (writeTime !== null) writeTime.atMs = this.#nowMs();
     this.#submit(0, messages);
+    if (writeTime !== null) writeTime.uncertaintyMs = this.#nowMs() - writeTime.atMs;
   }
 
   #makeRoom(socket: UdpDescriptor, ownBytes: number): void {

@@ -3,6 +3,7 @@
 // virtual machine), so the design minimizes system calls. It supports thousands of sockets, up to the descriptor limit
 // (EMFILE).
 
+import type { Stalls } from '../../../base/clock.ts';
 import { type LinuxCalls, socketError } from '../../native/linux-calls.ts';
 import { NetworkLoop } from '../network-loop.ts';
 import {
@@ -62,6 +63,7 @@ export class LinuxNetwork implements PacketNetwork {
   readonly #loop: NetworkLoop;
   readonly #sockets: (OpenSocket | undefined)[] = [];
   readonly #freeIds: number[] = [];
+  #stalls: Stalls | undefined;
   #openCount = 0;
   #sink: PacketSink | null = null;
   #packetsSent = 0;
@@ -86,7 +88,7 @@ export class LinuxNetwork implements PacketNetwork {
         if (packetTag >= 0) this.#sink?.unsent(packetTag, code);
       },
     };
-    this.#batch = new SendBatch(calls, sockaddrs, report);
+    this.#batch = new SendBatch(calls, sockaddrs, report, nowMs);
     this.#mediaReceiver = this.#createReceiver(MEDIA_SLOTS, MEDIA_SLOT_BYTES, 'leave');
     this.#mediaOffsets = Int32Array.from({ length: MEDIA_SLOTS }, (_, slot) => this.#mediaReceiver.offsetAt(slot));
     this.received = this.#mediaReceiver.bytes;
@@ -132,11 +134,13 @@ export class LinuxNetwork implements PacketNetwork {
   }
 
   open(init: UdpSocketInit): UdpSocket {
+    this.#stalls ??= init.stalls;
     this.#plainReceiver ??= this.#createReceiver(PLAIN_SLOTS, PLAIN_SLOT_BYTES, 'add');
     const socket = this.#open(init, -1, init.onPacket);
     return {
       local: socket.local,
       send: (message, to) => this.#send(socket, message, to, -1),
+      writeTime: () => this.#batch.writeTime(),
       flush: () => this.#flush(),
       close: () => this.#close(socket),
     };
@@ -191,7 +195,10 @@ export class LinuxNetwork implements PacketNetwork {
     this.#freeIds.push(socket.id);
     this.#calls.close(socket.fd);
     socket.group.remove();
-    if (--this.#openCount === 0) this.#setTimer(null);
+    if (--this.#openCount === 0) {
+      this.#setTimer(null);
+      this.#stalls?.setUnread(this, null);
+    }
     this.#loop.setOpen(this.#openCount);
   }
 
@@ -231,6 +238,7 @@ export class LinuxNetwork implements PacketNetwork {
     this.#flush();
     const hasMoreMedia = this.#receive(this.#mediaGroup);
     this.#flush();
+    this.#stalls?.setUnread(this, hasMorePlain ? this.#stalls.unreadSinceMs(this.#nowMs()) : null);
     return hasMorePlain || hasMoreMedia;
   }
 
@@ -277,7 +285,8 @@ export class LinuxNetwork implements PacketNetwork {
       for (let slot = 0; slot < count && socket.isOpen; slot++) {
         const from = plain.fromAt(slot);
         if (from < 0) continue;
-        onPacket(plain.packetAt(slot), this.#addresses.at(from), plain.receivedAtMs(slot));
+        const atMs = plain.receivedAtMs(slot);
+        onPacket(plain.packetAt(slot), this.#addresses.at(from), atMs, atMs < plain.readMs);
       }
     }
     return total;

@@ -10,7 +10,7 @@ import { finishMessage, HEAD_END } from './parse.ts';
 
 export interface SipFramerInit {
   /** The body is valid only during the callback. */
-  readonly onMessage: (message: SipMessage) => void;
+  readonly onMessage: (message: SipMessage, endsChunk: boolean) => void;
   /** `isFatal` means that no more messages follow and the connection must be closed. */
   readonly onFailure: (failure: SipParseFailure, isFatal: boolean) => void;
   /** A double CRLF between messages is a keep-alive, to which the peer expects one CRLF (RFC 5626, 4.4.1). */
@@ -79,9 +79,9 @@ export function createSipFramer({ onMessage, onFailure, onPing, bytesMax = 256 *
     return null;
   }
 
-  function deliver(completeHead: SipHead, body: Uint8Array): void {
+  function deliver(completeHead: SipHead, body: Uint8Array, endsChunk = false): void {
     const result = finishMessage(completeHead, body);
-    if (result.ok) onMessage(result.message);
+    if (result.ok) onMessage(result.message, endsChunk);
     else onFailure(result.failure, isFatal);
   }
 
@@ -97,7 +97,7 @@ export function createSipFramer({ onMessage, onFailure, onPing, bytesMax = 256 *
       pendingHead = null;
       const body = chunk.subarray(at + headBytes, end);
       at = end;
-      deliver(head, body);
+      deliver(head, body, end === chunk.length);
     }
     return at;
   }

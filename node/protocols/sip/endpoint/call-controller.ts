@@ -26,6 +26,7 @@ export type SipCallListener = Omit<CallListener, 'earlyMedia' | 'opened' | 'repl
 
 interface InCallRequest {
   readonly name: string;
+  readonly queuedMs: number;
   readonly send: () => void;
   /** Gets null if the request was accepted, even without a usable answer. It is not called if the response ends the call. */
   readonly settle: (rejection: CallError | null, lacksAnswer?: boolean) => void;
@@ -49,6 +50,8 @@ export class SipCallController<Listener extends SipCallListener = SipCallListene
   readonly #requests: InCallRequest[] = [];
   /** When that request was given to the stack. Null until then, and once it has its outcome. */
   #sentMs: number | null = null;
+  /** How long that request had to wait for the responses to earlier ones. */
+  #backlogMs = 0;
   #byeSentMs: number | null = null;
   /** A request has timed out, so a BYE without a response is no further error. */
   #isPeerGone = false;
@@ -146,7 +149,8 @@ export class SipCallController<Listener extends SipCallListener = SipCallListene
   }
 
   #enqueue(name: string, send: () => void, settle: InCallRequest['settle']): void {
-    if (this.#requests.push({ name, send, settle }) === 1 && this.call.state() === 'established') send();
+    const queuedMs = this.#group.clock.nowMs();
+    if (this.#requests.push({ name, queuedMs, send, settle }) === 1 && this.call.state() === 'established') send();
   }
 
   #reinvite(restartsIce: boolean): void {
@@ -167,9 +171,9 @@ export class SipCallController<Listener extends SipCallListener = SipCallListene
       case 'trying':
         return listener.proceeding();
       case 'ringing':
-        return listener.ringing(event.responseMs);
+        return listener.ringing(event.responseMs, event);
       case 'answered':
-        return listener.answered(event.atMs, event.responseMs);
+        return listener.answered(event.atMs, event.responseMs, event);
       case 'failed':
         return listener.failed(sipCallFailure(event));
       case 'ended':
@@ -195,9 +199,10 @@ export class SipCallController<Listener extends SipCallListener = SipCallListene
     }
   }
 
-  #onEnded({ by, reason, responseMs, rejectedWith, limit }: Extract<SipCallEvent, { kind: 'ended' }>, listener: Listener): void {
+  #onEnded(event: Extract<SipCallEvent, { kind: 'ended' }>, listener: Listener): void {
+    const { by, reason, responseMs, rejectedWith, limit } = event;
     const { series } = this.#group;
-    if (responseMs !== null) series.requestDuration('BYE').record(responseMs);
+    if (responseMs !== null) series.requestDuration('BYE').record(responseMs, event);
     if (limit !== undefined)
       listener.hangUpFailed({ cause: limit.cause, detail: `the BYE could not be sent: ${limit.detail}`, side: 'generator' });
     else if (by === 'local' && (responseMs !== null || !this.#isPeerGone)) {
@@ -208,7 +213,8 @@ export class SipCallController<Listener extends SipCallListener = SipCallListene
     listener.ended(by, reason);
   }
 
-  #onResponse({ method, status, cause, limit, sdp, responseMs }: Extract<SipCallEvent, { kind: 'response' }>): void {
+  #onResponse(event: Extract<SipCallEvent, { kind: 'response' }>): void {
+    const { method, status, cause, limit, sdp, atMs } = event;
     const { series } = this.#group;
     const name = method === 'INVITE' ? 're-INVITE' : method;
     // A REFER is not queued, because its transfer can end before its response.
@@ -223,7 +229,9 @@ export class SipCallController<Listener extends SipCallListener = SipCallListene
     // The dialog is gone (RFC 3261, 12.2.1.2). After a 481, the stack ends the call as it does for the peer's BYE.
     this.#isPeerGone ||= cause === 'timeout' && this.call.state() === 'established';
     if (cause === 'timeout' || status === 481) return this.#report(rejection, status !== 481);
-    if (rejection === null) (method === 'INVITE' ? series.reinviteDuration : series.requestDuration(name)).record(responseMs);
+    const backlogMs = isQueued ? this.#backlogMs : 0;
+    if (rejection === null)
+      (method === 'INVITE' ? series.reinviteDuration : series.requestDuration(name)).record(backlogMs + event.responseMs, event);
     const isAnswer = rejection === null && method === 'INVITE';
     const mediaError = isAnswer ? this.#media.acceptAnswer(sdp) : null;
     this.#reportMedia(mediaError);
@@ -231,6 +239,7 @@ export class SipCallController<Listener extends SipCallListener = SipCallListene
     if (!isQueued) return this.#report(rejection);
     const request = this.#requests.shift();
     const [next] = this.#requests;
+    this.#backlogMs = next === undefined ? 0 : Math.max(0, atMs - next.queuedMs);
     request?.settle(rejection, lacksAnswer);
     if (this.call.state() === 'established') next?.send();
   }

@@ -9,6 +9,8 @@ import {
   callMetrics,
   createCallSeries,
   createRequestSeries,
+  type LatencyTrend,
+  latencyTrend,
   registerMetrics,
   requestMetrics,
 } from '../../calls/metrics.ts';
@@ -17,8 +19,9 @@ const TRANSFER_ROLES = ['transferor', 'transferee', 'target'] as const;
 export type TransferRole = (typeof TRANSFER_ROLES)[number];
 
 export const sipSignalingMetrics: readonly MetricDeclaration[] = [
-  ...registerMetrics('sip', { answer: 'its 200 response, including challenges', request: 'REGISTER' }),
+  ...registerMetrics('sip', { start: 'sending a REGISTER', answer: 'its 200 response, including challenges', request: 'REGISTER' }),
   ...callMetrics('sip', {
+    start: 'sending an INVITE',
     answer: 'its 200 response, including challenges and redirects',
     ringing: 'the first 180 or 183',
     request: 'INVITE',
@@ -42,7 +45,7 @@ export const sipSignalingMetrics: readonly MetricDeclaration[] = [
     name: 'sip_transfer_duration',
     kind: 'trend',
     unit: 'ms',
-    help: 'time from REFER, or from the INVITE with Replaces, until the transfer is complete',
+    help: 'time from sending the REFER, the referred INVITE or its answer (depending on the role) until the transfer is complete',
     tags: ['role'],
     tagValues: { role: TRANSFER_ROLES },
   },
@@ -59,18 +62,18 @@ export const sipSignalingMetrics: readonly MetricDeclaration[] = [
 ];
 
 export interface SipSeries extends CallSeries, CallRequestSeries {
-  readonly reinviteDuration: ReturnType<Recorder['trend']>;
+  readonly reinviteDuration: LatencyTrend;
   readonly callRejected: (direction: 'in' | 'out') => ReturnType<Recorder['rate']>;
-  readonly transfer: (role: TransferRole) => { duration: ReturnType<Recorder['trend']>; failed: ReturnType<Recorder['rate']> };
+  readonly transfer: (role: TransferRole) => { duration: LatencyTrend; failed: ReturnType<Recorder['rate']> };
 }
 
 export const createSipSeries = (recorder: Recorder): SipSeries => ({
   ...createCallSeries(recorder, 'sip'),
   ...createRequestSeries(recorder, 'sip'),
-  reinviteDuration: recorder.trend('sip_reinvite_duration'),
+  reinviteDuration: latencyTrend(recorder, 'sip_reinvite_duration'),
   callRejected: byTag((direction) => recorder.rate('sip_call_rejected', { direction })),
   transfer: byTag((role) => ({
-    duration: recorder.trend('sip_transfer_duration', { role }),
+    duration: latencyTrend(recorder, 'sip_transfer_duration', { role }),
     failed: recorder.rate('sip_transfer_failed', { role }),
   })),
 });

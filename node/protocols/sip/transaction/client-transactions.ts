@@ -5,11 +5,13 @@
 import type { Clock } from '../../../base/clock.ts';
 import { CONNECTION_CUT, CUT_CODE } from '../../../base/network-cause.ts';
 import { TimerWheel, type TimerWheelItem, type TimerWheelSlot } from '../../../base/timer-wheel.ts';
+import type { WriteTime } from '../../media/udp/udp.ts';
 import type { SipResponse } from '../codec/message.ts';
 import { derivedRequest } from '../derived-request.ts';
 import type { SipRecorder } from '../history.ts';
 import { IdMap } from '../id-map.ts';
 import type { SipPath } from '../path.ts';
+import type { Stopwatch } from '../stopwatch.ts';
 import type { NoResponseCause, SipCountKind, SipTimers } from '../types.ts';
 import { startClient, stepInviteClient, stepNonInviteClient } from './client-machines.ts';
 import { LingeringTransactions, type UnwantedDialogHandler } from './lingering-transactions.ts';
@@ -44,8 +46,7 @@ export interface SipOutgoingRequest {
   readonly lines: string;
   readonly contentType: string;
   readonly body: string;
-  /** Response times are measured from this time. */
-  readonly startedAtMs: number;
+  readonly stopwatch: Stopwatch;
   /** The current attempt. */
   transaction: ClientTransaction | null;
   /** Number of challenges answered so far. */
@@ -89,6 +90,9 @@ export class ClientTransaction implements TransactionMachine, TimerWheelItem {
   /** Set until the first response, if the request can fail over. */
   attempt: AddressAttempt | null = null;
   recorder: SipRecorder | undefined;
+  /** When the timers were started, and the write that they are meant to count from. */
+  queuedMs = 0;
+  write: WriteTime | undefined;
 
   constructor(branch: string, text: string, path: SipPath, owner: ClientTransactionOwner | null, request: SipOutgoingRequest) {
     this.machine = request.method === 'INVITE' ? 'invite-client' : 'other-client';
@@ -155,7 +159,12 @@ export class ClientTransactions {
     if (!transaction.send(nowMs)) {
       transaction.sendError = 'could not be sent';
       transaction.endAtMs = nowMs;
-    } else if (path.isReliable) this.#trackByStream(transaction);
+    } else {
+      transaction.queuedMs = nowMs;
+      transaction.write = path.writeTime?.();
+      request.stopwatch.resume(nowMs, transaction.write);
+      if (path.isReliable) this.#trackByStream(transaction);
+    }
     this.#wheel.schedule(transaction, wakeAtMs(transaction));
     return transaction;
   }
@@ -174,6 +183,7 @@ export class ClientTransactions {
     transaction.attempt = null;
     const { status } = response;
     const event = status < 200 ? 'provisional' : status < 300 ? 'success' : 'failure';
+    if (event === 'failure' && !isLingering(transaction)) transaction.request?.stopwatch.pause(atMs);
     this.#step(transaction, event, atMs, response, '');
     return true;
   }
@@ -231,9 +241,15 @@ export class ClientTransactions {
 
   #wake(transaction: ClientTransaction, nowMs: number): void {
     if (transaction.state === 'terminated') return;
-    const { sendError } = transaction;
-    if (sendError === null) this.#step(transaction, 'timer', nowMs, null, '');
-    else this.#step(transaction, 'transport-error', nowMs, null, sendError);
+    const { sendError, write } = transaction;
+    if (sendError !== null) return this.#step(transaction, 'transport-error', nowMs, null, sendError);
+    // The timers count from the write, which a stall may have postponed.
+    const writeDelayMs = write === undefined ? 0 : Math.max(0, write.atMs - transaction.queuedMs);
+    transaction.write = undefined;
+    transaction.retransmitAtMs += writeDelayMs;
+    transaction.endAtMs += writeDelayMs;
+    transaction.request?.stopwatch.addLateness(nowMs - transaction.retransmitAtMs);
+    this.#step(transaction, 'timer', nowMs, null, '');
   }
 
   #step(transaction: ClientTransaction, event: MachineEvent, atMs: number, response: SipResponse | null, detail: string): void {

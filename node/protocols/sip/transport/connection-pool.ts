@@ -16,7 +16,7 @@ import type { SipCountKind, SipLimits, SipTls, SipTransportName } from '../types
 import { SipConnection } from './connection.ts';
 
 export interface SipConnectionPoolInit {
-  readonly clock: Pick<Clock, 'nowMs' | 'at' | 'cancel'>;
+  readonly clock: Pick<Clock, 'nowMs' | 'at' | 'cancel' | 'stalls'>;
   /** Local IP literal for outgoing and incoming connections. */
   readonly host: string;
   readonly tls: SipTls | undefined;
@@ -89,7 +89,7 @@ export class SipConnectionPool {
     const connection = this.#add((listener) => dial(init, listener), transport, { host, port }, owner, key);
     const entry = this.#connections.get(connection);
     const giveUp = (): void => (connection.isEstablished ? undefined : connection.end('connect timeout'));
-    if (entry !== undefined) entry.deadline = clock.at(clock.nowMs() + limits.connectTimeoutMs, giveUp);
+    if (entry !== undefined) entry.deadline = clock.at(clock.nowMs() + limits.connectTimeoutMs, giveUp, 'timeout');
     return connection;
   }
 
@@ -133,13 +133,13 @@ export class SipConnectionPool {
       transport,
       remote,
       port,
-      nowMs: clock.nowMs,
+      clock,
       messageBytes: limits.messageBytes,
       queueBytes: limits.connectionQueueBytes,
       count,
       trace: events.trace,
       onOpen: (opened) => this.#onOpen(opened),
-      onMessage: (message, path) => events.onMessage(message, path, path.activeAtMs),
+      onMessage: events.onMessage,
       onMalformed: events.onMalformed,
       onEnd: (ended, detail) => this.#onEnd(ended, detail),
     });
@@ -170,11 +170,12 @@ export class SipConnectionPool {
     const { clock, limits, keepAliveMs } = this.#init;
     if (this.#sweepTimer !== null) return;
     const intervalMs = Math.min(limits.partialMessageMs, keepAliveMs === 0 ? Number.POSITIVE_INFINITY : keepAliveMs) / 2;
-    this.#sweepTimer = clock.at(clock.nowMs() + intervalMs, () => {
+    const sweep = (): void => {
       this.#sweepTimer = null;
       this.#sweepConnections(clock.nowMs());
       if (this.#connections.size > 0) this.#armSweep();
-    });
+    };
+    this.#sweepTimer = clock.at(clock.nowMs() + intervalMs, sweep, 'timeout');
   }
 
   #sweepConnections(nowMs: number): void {

@@ -1,7 +1,9 @@
 // One TCP or TLS connection as a SIP path (RFC 3261, 18). It frames messages by Content-Length, responds to
 // keep-alives, and limits the send queue. It ends once, with a reason, and its pool notifies its users.
 
+import { type Clock, stalledMs } from '../../../base/clock.ts';
 import type { Trace } from '../../../base/trace/trace.ts';
+import { pendingWriteTime, type WriteTime } from '../../media/udp/udp.ts';
 import type { ByteStream, StreamListener, StreamOpener } from '../../tcp/stream.ts';
 import { createSipFramer, type SipFramer } from '../codec/framing.ts';
 import type { SipMessage, SipParseFailure } from '../codec/message.ts';
@@ -18,13 +20,13 @@ export interface SipConnectionInit {
   readonly transport: SipTransportName;
   readonly remote: { readonly host: string; readonly port: number };
   readonly port: SipPort;
-  readonly nowMs: () => number;
+  readonly clock: Pick<Clock, 'nowMs' | 'stalls'>;
   readonly messageBytes: number;
   readonly queueBytes: number;
   readonly trace?: Trace | undefined;
   readonly count: (kind: SipCountKind, count: number) => void;
   readonly onOpen: (connection: SipConnection) => void;
-  readonly onMessage: (message: SipMessage, connection: SipConnection) => void;
+  readonly onMessage: (message: SipMessage, connection: SipConnection, atMs: number, isExact: boolean) => void;
   readonly onMalformed: (failure: SipParseFailure, connection: SipConnection) => void;
   /** `detail` is null if the peer closed the connection normally. */
   readonly onEnd: (connection: SipConnection, detail: string | null) => void;
@@ -45,22 +47,28 @@ export class SipConnection implements SipPath, StreamListener {
   readonly #init: SipConnectionInit;
   readonly #framer: SipFramer;
   readonly #stream: ByteStream;
+  /** The messages that wait for the connection share this. */
+  readonly #earlyWrite = pendingWriteTime();
+  readonly #stalledBeforeMs: number;
+  #arrivedMs = 0;
   #messageCount = 0;
 
   constructor(init: SipConnectionInit) {
-    const { transport, port, nowMs } = init;
+    const { transport, port, clock } = init;
     this.#init = init;
     this.transport = transport;
     this.remote = init.remote;
     this.port = port;
     this.via = `SIP/2.0/${transportLabel[transport]} ${bracketed(port.local.host)}:${port.local.port}`;
-    this.activeAtMs = nowMs();
+    this.activeAtMs = clock.nowMs();
+    this.#stalledBeforeMs = stalledMs(clock);
     this.#framer = createSipFramer({
       bytesMax: init.messageBytes,
-      onMessage: (message) => {
+      onMessage: (message, endsChunk) => {
         this.#messageCount++;
         if (init.trace !== undefined) traceSipMessage(init.trace, message, this);
-        init.onMessage(message, this);
+        // A read has only the timestamp of its last byte.
+        init.onMessage(message, this, this.#arrivedMs, endsChunk && this.#stream.timing.isExact);
       },
       onFailure: (failure, isFatal) => this.#onFailure(failure, isFatal),
       onPing: () => {
@@ -76,6 +84,10 @@ export class SipConnection implements SipPath, StreamListener {
   }
 
   onOpen(): void {
+    const { writtenMs, waitedMs, isExact } = this.#stream.timing;
+    // The round trips of the setup count as if they had followed the write.
+    this.#earlyWrite.atMs = writtenMs - waitedMs;
+    if (!isExact) this.#earlyWrite.uncertaintyMs = Math.min(waitedMs, stalledMs(this.#init.clock) - this.#stalledBeforeMs);
     this.local = this.#stream.local;
     this.#init.onOpen(this);
   }
@@ -85,14 +97,15 @@ export class SipConnection implements SipPath, StreamListener {
     else this.#stream.destroy();
   }
 
-  onBytes(bytes: Buffer, nowMs: number): void {
+  onBytes(bytes: Buffer, atMs: number): void {
     if (!this.isOpen) return;
-    this.activeAtMs = nowMs;
+    this.#arrivedMs = atMs;
+    this.activeAtMs = atMs;
     const previousCount = this.#messageCount;
     this.#framer.push(Buffer.from(bytes));
     if (this.#framer.pendingBytes() === 0) this.partialSinceMs = null;
     // The timeout restarts with each new message, because on a busy connection every chunk may end mid-message.
-    else if (this.#messageCount > previousCount || this.partialSinceMs === null) this.partialSinceMs = nowMs;
+    else if (this.#messageCount > previousCount || this.partialSinceMs === null) this.partialSinceMs = atMs;
   }
 
   #onFailure(failure: SipParseFailure, isFatal: boolean): void {
@@ -104,7 +117,7 @@ export class SipConnection implements SipPath, StreamListener {
   }
 
   send(message: string | Uint8Array): boolean {
-    const { queueBytes, count, nowMs, trace } = this.#init;
+    const { queueBytes, count, clock, trace } = this.#init;
     if (!this.isOpen) return false;
     if (this.#stream.bufferedBytes + message.length > queueBytes) {
       count('connection-stuck', 1);
@@ -113,8 +126,12 @@ export class SipConnection implements SipPath, StreamListener {
     }
     if (trace !== undefined) traceSipText(trace, 'sent', message, this);
     this.#stream.write(Buffer.from(message));
-    this.activeAtMs = nowMs();
+    this.activeAtMs = clock.nowMs();
     return true;
+  }
+
+  writeTime(): WriteTime {
+    return this.isEstablished ? { atMs: this.#stream.timing.writtenMs, uncertaintyMs: 0 } : this.#earlyWrite;
   }
 
   ping(): void {

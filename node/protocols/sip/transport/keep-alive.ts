@@ -9,8 +9,9 @@ import type { PathBinding, SipCore } from '../core.ts';
 import type { AgentIdentity } from '../identity.ts';
 import { sendOutOfDialogRequest } from '../out-of-dialog-request.ts';
 import type { SipPath } from '../path.ts';
+import { Stopwatch } from '../stopwatch.ts';
 import { retransmissionWakeAtMs, start2xxRetransmission, stepRetransmission } from '../transaction/retransmission.ts';
-import type { SipKeepAlive } from '../types.ts';
+import type { SipKeepAlive, SipTiming } from '../types.ts';
 
 /** The interval that RFC 5626, 4.4.2 recommends for UDP. */
 const INTERVAL_MS_MIN = 24_000;
@@ -68,7 +69,7 @@ export class AgentKeepAlive {
 
   #schedule(jitterFraction: number): void {
     const { clock, random } = this.#identity.core;
-    this.#timer = clock.at(clock.nowMs() + this.#options.intervalMs * (1 - jitterFraction * random()), () => this.#send());
+    this.#timer = clock.at(clock.nowMs() + this.#options.intervalMs * (1 - jitterFraction * random()), () => this.#send(), 'load');
   }
 
   #send(): void {
@@ -82,9 +83,9 @@ export class AgentKeepAlive {
     sendOutOfDialogRequest(this.#identity, {
       method: 'OPTIONS',
       target: this.#registrar,
-      onResult: ({ status, cause, responseMs }) => {
+      onResult: (result) => {
         // The stack has counted its own overload, which says nothing about the flow.
-        if (cause !== 'overload') this.#onResult(status === null ? null : responseMs);
+        if (result.cause !== 'overload') this.#onResult(result.status === null ? null : result);
         else if (!this.#isStopped) this.#schedule(JITTER_FRACTION);
       },
     });
@@ -93,23 +94,29 @@ export class AgentKeepAlive {
   #sendStun(): void {
     const { clock, random, timers, stunRequests } = this.#identity.core;
     const startedMs = clock.nowMs();
+    const stopwatch = new Stopwatch(this.#identity.core, startedMs);
     this.#stunId = Buffer.from(Array.from({ length: STUN_ID_BYTES }, () => random() * 256)).toString('hex');
-    stunRequests.set(this.#stunId, (atMs) => this.#onResult(atMs - startedMs));
+    stunRequests.set(this.#stunId, (atMs) => this.#onResult(stopwatch.read(atMs)));
     const request = encodeStun(METHOD.binding | CLASS.request, this.#stunId, [], null);
     const repeat = start2xxRetransmission(startedMs, timers);
+    const onTimer = (): void => {
+      stopwatch.addLateness(clock.nowMs() - repeat.nextAtMs);
+      step(stepRetransmission(repeat, clock.nowMs()));
+    };
     const step = (action: ReturnType<typeof stepRetransmission>): void => {
       if (action === 'give-up') return this.#onResult(null);
       if (action === 'send') this.path.send(request);
-      this.#timer = clock.at(retransmissionWakeAtMs(repeat), () => step(stepRetransmission(repeat, clock.nowMs())));
+      this.#timer = clock.at(retransmissionWakeAtMs(repeat), onTimer, 'timeout');
     };
     step('send');
+    stopwatch.resume(startedMs, this.path.writeTime?.());
   }
 
-  #onResult(responseMs: number | null): void {
+  #onResult(timing: SipTiming | null): void {
     if (this.#isStopped) return;
     this.#cancel();
-    this.#options.onResult(responseMs);
-    if (responseMs === null) this.#binding.onPathLost();
+    this.#options.onResult(timing?.responseMs ?? null, timing ?? undefined);
+    if (timing === null) this.#binding.onPathLost();
     else this.#schedule(JITTER_FRACTION);
   }
 }

@@ -1,7 +1,15 @@
 // A local UDP socket as a port of the SIP stack. Keep-alives are counted and discarded here. Messages that need a
 // connection (transport=tcp in the URI, or a large request) go to the port's connection pool.
 
-import { DATAGRAM_BYTES_MAX, type NetAddress, type UdpNetwork, type UdpSocket, UTF8_BYTES_MAX } from '../../media/udp/udp.ts';
+import type { Stalls } from '../../../base/clock.ts';
+import {
+  DATAGRAM_BYTES_MAX,
+  type NetAddress,
+  type UdpNetwork,
+  type UdpSocket,
+  UTF8_BYTES_MAX,
+  type WriteTime,
+} from '../../media/udp/udp.ts';
 import { decodeStun, isResponse } from '../../webrtc/link/stun.ts';
 import { parseSip } from '../codec/parse.ts';
 import { bracketed, flattened } from '../codec/text.ts';
@@ -32,12 +40,17 @@ class UdpPath implements SipPath {
   send(message: string | Uint8Array): boolean {
     return this.port.send(message, this.remote);
   }
+
+  writeTime(): WriteTime | undefined {
+    return this.port.writeTime();
+  }
 }
 
 export interface UdpPortInit {
   readonly network: UdpNetwork;
   readonly host: string;
   readonly port: number;
+  readonly stalls: Stalls | undefined;
   readonly advertisedHost: string;
   readonly streams: SipConnectionPool;
   readonly events: SipPortEvents;
@@ -67,23 +80,24 @@ export class UdpPort implements SipPort {
     const socket = await init.network.open({
       host: init.host,
       port: init.port,
+      stalls: init.stalls,
       receiveBufferBytes: RECEIVE_BUFFER_BYTES,
-      onPacket: (bytes, from, atMs) => port?.receive(bytes, from, atMs),
+      onPacket: (bytes, from, atMs, isExact) => port?.receive(bytes, from, atMs, isExact),
     });
     port = new UdpPort(init, socket);
     return port;
   }
 
-  receive(bytes: Uint8Array, from: NetAddress, atMs: number): void {
+  receive(bytes: Uint8Array, from: NetAddress, atMs: number, isExact = false): void {
     if (!this.#isOpen) return;
     if (isKeepAlive(bytes)) return this.#init.count('keep-alive', 1);
     const { events } = this.#init;
     // STUN is told from SIP by its first byte (RFC 5626, 8).
     const stun = (bytes[0] as number) < 2 ? decodeStun(bytes) : null;
-    if (stun !== null && isResponse(stun)) return events.onStunResponse?.(stun.id, atMs);
+    if (stun !== null && isResponse(stun)) return events.onStunResponse?.(stun.id, atMs, isExact);
     if (events.trace !== undefined) traceSipText(events.trace, 'received', bytes, this.#path(from));
     const parsed = parseSip(bytes);
-    if (parsed.ok) events.onMessage(parsed.message, this.#path(from), atMs);
+    if (parsed.ok) events.onMessage(parsed.message, this.#path(from), atMs, isExact);
     else events.onMalformed(parsed.failure, this.#path(from));
   }
 
@@ -95,6 +109,10 @@ export class UdpPort implements SipPort {
     if (UTF8_BYTES_MAX * message.length > DATAGRAM_BYTES_MAX && Buffer.byteLength(message) > DATAGRAM_BYTES_MAX) return false;
     this.#socket.send(message, to);
     return true;
+  }
+
+  writeTime(): WriteTime | undefined {
+    return this.#socket.writeTime?.();
   }
 
   pathTo(transport: SipTransportName, host: string, port: number): SipPath {

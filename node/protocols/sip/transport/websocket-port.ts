@@ -44,13 +44,13 @@ export class WebSocketPort implements SipPort, SipPath {
     this.via = `SIP/2.0/${(socket.viaTransport ?? this.transport).toUpperCase()} ${this.local.host}`;
   }
 
-  receive(message: Uint8Array, atMs: number): void {
+  receive(message: Uint8Array, atMs: number, isExact: boolean): void {
     if (!this.isOpen || PONG.equals(message)) return;
     if (PING.equals(message)) return void this.send(PONG);
     const { trace, onMessage, onMalformed } = this.#events;
     if (trace !== undefined) traceSipText(trace, 'received', message, this);
     const parsed = parseSip(message);
-    if (parsed.ok) onMessage(parsed.message, this, atMs);
+    if (parsed.ok) onMessage(parsed.message, this, atMs, isExact);
     else onMalformed(parsed.failure, this);
   }
 

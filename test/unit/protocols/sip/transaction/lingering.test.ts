@@ -5,6 +5,7 @@ import { createRng } from '../../../../../node/base/rng.ts';
 import { createSipIdGenerator } from '../../../../../node/protocols/sip/ids.ts';
 import { newRequest } from '../../../../../node/protocols/sip/outgoing-request.ts';
 import type { SipPath } from '../../../../../node/protocols/sip/path.ts';
+import { Stopwatch } from '../../../../../node/protocols/sip/stopwatch.ts';
 import { type ClientTransaction, ClientTransactions } from '../../../../../node/protocols/sip/transaction/client-transactions.ts';
 import { defaultTimers } from '../../../../../node/protocols/sip/transaction/machine.ts';
 import { createSipHarness } from '../../../../support/sip/sipstack-harness.ts';
@@ -21,7 +22,13 @@ function createScene() {
     clients.receive(parsedResponse(replyText(peerRequest(method, { branch }), status)), clock.nowMs());
   const complete = (method: string): string => {
     const branch = ids.branch();
-    const transaction = clients.start(branch, '', path, owner, newRequest(method, 1, '', '', '', clock.nowMs()));
+    const transaction = clients.start(
+      branch,
+      '',
+      path,
+      owner,
+      newRequest(method, 1, '', '', '', new Stopwatch({ clock, isArrivalExact: true })),
+    );
     receive(branch, method, 200);
     if (method === 'INVITE') clients.handOver(transaction as ClientTransaction, owner);
     return branch;
