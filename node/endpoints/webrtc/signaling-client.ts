@@ -21,6 +21,7 @@ import { splitUrl } from '../../protocols/http/url.ts';
 import { WebrtcHistory } from '../../protocols/webrtc/history.ts';
 import { connectorFor } from '../../protocols/websocket/connect.ts';
 import type { WebSocketConnection, WebSocketListener } from '../../protocols/websocket/connection.ts';
+import { type ArrivalTiming, INEXACT } from '../../protocols/websocket/stopwatch.ts';
 import type { AttemptLabel } from '../../stats/attempt-rows.ts';
 import type { VisitSeries } from './metrics.ts';
 import { type SignalingTraceOptions, signalingTraceOf } from './signaling-trace.ts';
@@ -50,7 +51,7 @@ export interface SignalingSocketOptions extends SignalingTraceOptions {
   readonly headers?: readonly string[];
   readonly subprotocols?: readonly string[];
   /** May throw a `VisitError`. `data` is valid only during the call. */
-  readonly onMessage: (data: Buffer) => void;
+  readonly onMessage: (data: Buffer, atMs: number) => void;
 }
 
 /** A request that awaits its response. Only the first call of `resolve` or `reject` takes effect. */
@@ -281,7 +282,7 @@ export class SignalingClient {
     const listener: WebSocketListener = {
       onOpen: () => opening.resolve(),
       onRefused: (rejection) => opening.reject(new VisitError(rejection)),
-      onMessage: (data) => void this.attempt(() => onMessage(data)),
+      onMessage: (data, atMs) => void this.attempt(() => onMessage(data, atMs)),
       onPong() {},
       onClosed: ({ code, side = 'target', cause = `closed-${code}`, example, fields }) =>
         onError(new VisitError({ side, cause, example: `signaling connection ${example}`, fields })),
@@ -299,6 +300,11 @@ export class SignalingClient {
       opening.reject(visitGeneratorError(name === 'TargetRefused' ? 'target-refused' : 'invalid-request', message));
     }
     return opening.response;
+  }
+
+  /** Describes the message that `onMessage` is handling. */
+  get timing(): ArrivalTiming {
+    return this.#socket?.timing ?? INEXACT;
   }
 
   send(data: string | Buffer): void {

@@ -42,6 +42,7 @@ export class Stopwatch {
 
   /** The message that is being handled may need another request. */
   pause(atMs: number): void {
+    this.#accountForWrite();
     this.#uncertaintyMs += this.#lateReadMs(atMs);
     this.#pausedAtMs = atMs;
   }

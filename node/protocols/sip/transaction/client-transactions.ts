@@ -181,6 +181,7 @@ export class ClientTransactions {
     transaction.recorder?.received(response, transaction.path, atMs);
     transaction.attempt?.onResponse();
     transaction.attempt = null;
+    transaction.write = undefined;
     const { status } = response;
     const event = status < 200 ? 'provisional' : status < 300 ? 'success' : 'failure';
     if (event === 'failure' && !isLingering(transaction)) transaction.request?.stopwatch.pause(atMs);

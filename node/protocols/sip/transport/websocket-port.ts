@@ -2,6 +2,7 @@
 // does not know its own address, so Via and Contact have a random host name under `.invalid` (appendix B.1).
 
 import { bufferOf } from '../../../base/byte-source.ts';
+import type { WriteTime } from '../../media/udp/udp.ts';
 import { parseSip } from '../codec/parse.ts';
 import { unbracketed } from '../codec/text.ts';
 import type { SipPath, SipPort, SipPortEvents } from '../path.ts';
@@ -13,7 +14,7 @@ export interface SipWebSocket {
   readonly instanceId: string;
   /** Replaces the transport of the URL in Via. */
   readonly viaTransport?: string | undefined;
-  readonly send: (message: string) => void;
+  readonly send: (message: string) => WriteTime | undefined;
 }
 
 const PING = Buffer.from('\r\n\r\n');
@@ -31,6 +32,7 @@ export class WebSocketPort implements SipPort, SipPath {
   isOpen = true;
   readonly #socket: SipWebSocket;
   readonly #events: SipPortEvents;
+  #writeTime: WriteTime | undefined;
 
   constructor(socket: SipWebSocket, events: SipPortEvents) {
     const { protocol, hostname, port } = new URL(socket.url);
@@ -60,9 +62,11 @@ export class WebSocketPort implements SipPort, SipPath {
     const text = typeof message === 'string' ? message : bufferOf(message).toString();
     const { trace } = this.#events;
     if (trace !== undefined) traceSipText(trace, 'sent', text, this);
-    this.#socket.send(text);
+    this.#writeTime = this.#socket.send(text);
     return true;
   }
+
+  readonly writeTime = (): WriteTime | undefined => this.#writeTime;
 
   pathTo(): SipPath {
     return this;

@@ -14,7 +14,7 @@ import { peerRequest, type ReplyParts, replyText, SDP } from '../../../support/s
 const CHALLENGE = { headers: ['WWW-Authenticate: Digest realm="test", nonce="n"'] };
 
 /** Returns a phone whose writes and reads happen when the test says so. */
-async function setUp(stalls?: Partial<Stalls>) {
+async function setUp(stalls?: Stalls) {
   const { clock, network, host } = createSipHarness();
   const peer = network.address('10.0.0.2', 5060);
   const sent: string[] = [];
@@ -90,7 +90,7 @@ it('reads a waiting response instead of retransmitting', async () => {
 });
 
 it('keeps the longer value, with its uncertainty, if a response without a timestamp is read after a stall', async () => {
-  const phone = await setUp({ unreadSinceMs: () => 20 });
+  const phone = await setUp({ unreadSinceMs: () => 20, totalMs: () => 150, setUnread() {} });
   phone.invite();
   phone.exchange({ targetMs: 170 }, 200);
   expect(phone.events).toMatchObject([{ responseMs: 170, uncertaintyMs: 150 }]);

@@ -17,7 +17,7 @@ async function runCall({ allow = 'UPDATE', refresher = 'uac', updateStatus = 200
   onTestFinished(stack.close);
   const requests: string[] = [];
   const events: SipCallEvent[] = [];
-  const send = (request: string): void => {
+  const send = (request: string): undefined => {
     const [method] = request.split(' ');
     if (method === 'ACK') return;
     requests.push(`${method}${bodyIn(request) === SDP ? '+SDP' : ''} at ${Math.round(clock.nowMs() / 1000)}`);

@@ -5,7 +5,7 @@ import type { ErrorFields } from '../../../../base/error-fields.ts';
 import type { Template } from '../../../../plan/template.ts';
 import { CallScript, type CallScriptHost, type ScriptedCall } from '../../../../protocols/calls/call-script.ts';
 import { reportCallError } from '../../../../protocols/calls/error-reporting.ts';
-import type { CallError, CallFailure } from '../../../../protocols/calls/types.ts';
+import type { CallError, CallFailure, GeneratorShare } from '../../../../protocols/calls/types.ts';
 import { isDtmfDigits } from '../../../../protocols/media/codec/dtmf.ts';
 import { readRtcDescription } from '../../../../protocols/media/sdp/sdp-webrtc.ts';
 import { type OfferAnswer, SipCallController, type SipCallListener } from '../../../../protocols/sip/endpoint/call-controller.ts';
@@ -144,17 +144,17 @@ export class WebrtcSipCall implements OfferAnswer, SipCallListener, CallScriptHo
     this.#isProceeding = true;
   }
 
-  ringing(responseMs: number): void {
-    if (!this.#hasRung) this.#group.series.ringing.record(responseMs);
+  ringing(responseMs: number, share?: GeneratorShare): void {
+    if (!this.#hasRung) this.#group.series.ringing.record(responseMs, share);
     this.#hasRung = true;
     this.#isProceeding = true;
   }
 
-  answered(atMs: number, responseMs: number): void {
+  answered(atMs: number, responseMs: number, share?: GeneratorShare): void {
     const { series } = this.#group;
     this.#answeredMs = atMs;
     series.callsActive.add(1);
-    series.callSetup.record(responseMs);
+    series.callSetup.record(responseMs, share);
     this.#progress.answered();
     this.#beginIfReady();
   }

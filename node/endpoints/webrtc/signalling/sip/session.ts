@@ -2,9 +2,11 @@
 // The registration and the call end with the connection, and `reconnect` starts all three again.
 
 import { randomUUID } from 'node:crypto';
+import { stalledMs } from '../../../../base/clock.ts';
 import type { ErrorFields } from '../../../../base/error-fields.ts';
 import type { Template } from '../../../../plan/template.ts';
 import { RegistrationManager } from '../../../../protocols/calls/registration-manager.ts';
+import type { WriteTime } from '../../../../protocols/media/udp/udp.ts';
 import { sessionTimerOf } from '../../../../protocols/sip/endpoint/account.ts';
 import { isTransientFailure, sipCallFailure } from '../../../../protocols/sip/endpoint/failure-cause.ts';
 import type { WebSocketAgent } from '../../../../protocols/sip/stack.ts';
@@ -45,9 +47,9 @@ export class SipSession implements SignalingSession {
       headers: handshakeHeaders.flatMap(([name, value]) => [name, client.render(value)]),
       subprotocols: ['sip'],
       tracesMessages: true,
-      onMessage: (message) => {
+      onMessage: (message, atMs) => {
         this.#silenceFields = undefined;
-        this.#connection?.receive(message);
+        this.#connection?.receive(message, atMs, client.timing.isExact);
       },
     });
     const renderUri = (template: Template): string => requireUri(client.render(template, { [SERVER_HOST]: new URL(url).hostname }));
@@ -72,7 +74,7 @@ export class SipSession implements SignalingSession {
     const instanceId = kept.get(INSTANCE_ID_KEY) ?? randomUUID();
     kept.set(INSTANCE_ID_KEY, instanceId);
     this.#connection = stack.attach(
-      { url, instanceId, viaTransport: options.viaTransport, send: (message) => client.send(message) },
+      { url, instanceId, viaTransport: options.viaTransport, send: (message) => this.#send(message) },
       {
         session: this.#host.context,
         aor,
@@ -87,6 +89,23 @@ export class SipSession implements SignalingSession {
       },
     );
     return this.#connection.agent;
+  }
+
+  /** An impaired link reports how late it has passed on a message only when the response arrives. */
+  #send(message: string): WriteTime {
+    const { clock } = this.#group;
+    const { client } = this.#host;
+    const sentMs = clock.nowMs();
+    const stalledBeforeMs = stalledMs(clock);
+    client.send(message);
+    return {
+      get atMs() {
+        return sentMs + (client.timing.writeDelayMs?.(sentMs) ?? 0);
+      },
+      get uncertaintyMs() {
+        return client.timing.writeDelayMs?.(sentMs) === null ? stalledMs(clock) - stalledBeforeMs : 0;
+      },
+    };
   }
 
   #onRegistration(event: SipRegistrationEvent): void {
@@ -107,12 +126,12 @@ export class SipSession implements SignalingSession {
     const { options, series } = this.#group;
     if (options.register?.keepAlive === undefined) return undefined;
     const { method, every } = options.register.keepAlive;
-    const record = (responseMs: number | null): void => {
+    const record: SipKeepAlive['onResult'] = (responseMs, share) => {
       series.requestFailed('keep-alive').add(responseMs === null);
       if (responseMs === null) throw visitTargetError('keep-alive-timeout', 'no response to the OPTIONS keep-alive');
-      series.requestDuration('keep-alive').record(responseMs);
+      series.requestDuration('keep-alive').record(responseMs, share);
     };
-    return { method, intervalMs: every, onResult: (responseMs) => void this.#host.client.attempt(() => record(responseMs)) };
+    return { method, intervalMs: every, onResult: (responseMs, share) => void this.#host.client.attempt(() => record(responseMs, share)) };
   }
 
   get #isAwaitingRegistration(): boolean {
