@@ -29,14 +29,17 @@ import {
   withTraceOf,
 } from './connection.ts';
 import { dialInitOf } from './handshake.ts';
-import { INEXACT, TargetTimeout } from './stopwatch.ts';
+import { TargetTimeout } from './stopwatch.ts';
 
 type NetworkError = Error & { readonly code?: string };
 type OnCreated = (error: Error | null, socket?: Duplex) => void;
 
 export class WsConnection implements WebSocketConnection {
-  /** The package decompresses asynchronously, so a message only has the time of the latest read. */
-  readonly timing = INEXACT;
+  /**
+   * The package uses the thread pool, whose delays are no stalls of the worker. A received message therefore only has the time of
+   * the latest read, and `heldMs` is the time that the latest sent message waited for its compression.
+   */
+  readonly timing = { isExact: false, heldMs: 0 };
   readonly #group: WebSocketConnectionGroup;
   readonly #listener: WebSocketListener;
   readonly #socket: WebSocket;
@@ -180,7 +183,12 @@ export class WsConnection implements WebSocketConnection {
     return this.#socket.bufferedAmount;
   }
   send(data: string | Buffer): void {
-    this.#socket.send(data);
+    const { stream } = this.#transport as StreamDuplex;
+    const sentMs = this.#group.clock.nowMs();
+    const waitsForTarget = stream.bufferedBytes > 0;
+    this.#socket.send(data, () => {
+      this.timing.heldMs = waitsForTarget ? 0 : Math.max(0, stream.timing.writtenMs - sentMs);
+    });
   }
   ping(data: Buffer): void {
     this.#socket.ping(data);

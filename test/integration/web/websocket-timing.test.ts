@@ -16,11 +16,11 @@ const block = (): unknown => Atomics.wait(new Int32Array(new SharedArrayBuffer(4
 it.runIf(process.platform === 'linux').each(['thin', 'prompt', 'ws'] as const)(
   'leaves a blocked event loop out of the times of the %s client',
   async (kind) => {
-    const server = new WebSocketServer({ host: '127.0.0.1', port: 0 });
+    const server = new WebSocketServer({ host: '127.0.0.1', port: 0, perMessageDeflate: kind === 'ws' });
     await once(server, 'listening');
     const url = `ws://127.0.0.1:${(server.address() as AddressInfo).port}/`;
     const clock = createTimers({ nowMs: () => performance.now(), onFired() {}, onError() {} });
-    const options = optionsSchema.parse({ url });
+    const options = optionsSchema.parse({ url, compression: kind === 'ws' });
     const link = loadConnectionSettings(options, () => Buffer.alloc(0));
     const opened = Promise.withResolvers<number>();
     const arrivals: { atMs: number; isExact: boolean }[] = [];
@@ -43,8 +43,8 @@ it.runIf(process.platform === 'linux').each(['thin', 'prompt', 'ws'] as const)(
     const [peer] = (await once(server, 'connection')) as [WebSocket];
     expect(await opened.promise).toBeGreaterThan(50);
 
-    peer.send('first');
-    peer.send('second');
+    peer.send('first', { compress: false });
+    peer.send('second', { compress: false });
     block();
     const unblockedMs = clock.nowMs();
     await until('both messages have been read', () => arrivals.length === 2);
@@ -52,5 +52,10 @@ it.runIf(process.platform === 'linux').each(['thin', 'prompt', 'ws'] as const)(
       [true, false],
       [true, kind !== 'ws'],
     ]);
+
+    connection.send('compressible '.repeat(1000));
+    block();
+    await once(peer, 'message');
+    expect((connection.timing.heldMs ?? 0) > 50).toBe(kind === 'ws');
   },
 );
