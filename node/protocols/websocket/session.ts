@@ -351,12 +351,12 @@ export class WebSocketSession {
     if (!this.isOpen) return;
     if (this.#ping !== null) this.fail('no-pong', `no pong within ${periodMs} ms`);
     const stamp = Buffer.allocUnsafe(STAMP_BYTES);
-    this.#ping = new Stopwatch(this.#group.clock, dueMs);
-    const { startMs, delayMs } = this.#ping;
-    stamp.writeDoubleBE(startMs);
+    const sentMs = this.#group.clock.nowMs();
+    stamp.writeDoubleBE(sentMs);
     this.#connection.ping(stamp);
-    this.#init.listener.account?.pinged(startMs);
-    const missedCount = Math.floor(delayMs / periodMs);
+    this.#ping = new Stopwatch(this.#group.clock, dueMs, sentMs);
+    this.#init.listener.account?.pinged(sentMs);
+    const missedCount = Math.floor(this.#ping.delayMs / periodMs);
     this.#pingAt(dueMs + (missedCount + 1) * periodMs, periodMs);
   }
 

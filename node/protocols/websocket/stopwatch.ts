@@ -1,7 +1,7 @@
 // Times one operation on a WebSocket, such as a handshake or a round trip, and divides that time between the target and
 // the generator (P8). Its timeouts count only the target's part.
 
-import { type Clock, lateReadMs, stalledMs, type TimerEntry } from '../../base/clock.ts';
+import { type Clock, lateReadMs, stalledMs, TIMER_GRANULARITY_MS, type TimerEntry } from '../../base/clock.ts';
 
 /** What a connection knows about the event that it is reporting. It is valid only during that call. */
 export interface ArrivalTiming {
@@ -42,16 +42,20 @@ export class Stopwatch {
   readonly #dueMs: number;
   readonly #beganMs: number;
   readonly #isReply: boolean;
+  /** A stall during the write, which may have come before the bytes left. */
+  readonly #writeStallMs: number;
   readonly #stalledBeforeMs: number;
 
-  /** `dueMs` is the scheduled start, and `beganMs` the time of the write or the beginning of the wait. */
+  /** Call it right after the write. `dueMs` is the scheduled start, and `beganMs` the beginning of the write or the wait. */
   constructor(clock: Clock, dueMs: number, beganMs = clock.nowMs(), { isReply = true, backlogMs = 0 }: StopwatchOptions = {}) {
     this.startMs = beganMs - backlogMs;
     this.#clock = clock;
     this.#dueMs = dueMs;
     this.#beganMs = beganMs;
     this.#isReply = isReply;
-    this.#stalledBeforeMs = stalledMs(clock);
+    const nowMs = clock.nowMs();
+    this.#writeStallMs = isReply && nowMs - beganMs > TIMER_GRANULARITY_MS ? lateReadMs(clock, beganMs, nowMs) : 0;
+    this.#stalledBeforeMs = stalledMs(clock) - this.#writeStallMs;
   }
 
   get delayMs(): number {
@@ -80,7 +84,7 @@ export class Stopwatch {
     const writeDelayMs = this.#isReply && timing.writeDelayMs !== undefined ? timing.writeDelayMs(beganMs) : 0;
     const latencyMs = Math.max(0, atMs - this.startMs - (writeDelayMs ?? 0));
     const isExact = timing.isExact && writeDelayMs !== null;
-    const addedMsMax = isExact ? 0 : Math.max(this.#stalledMs, arrivalUncertaintyMs(this.#clock, timing, beganMs, atMs));
+    const addedMsMax = isExact ? this.#writeStallMs : Math.max(this.#stalledMs, arrivalUncertaintyMs(this.#clock, timing, beganMs, atMs));
     return { latencyMs, delayMs: this.delayMs + (writeDelayMs ?? 0), uncertaintyMs: Math.min(latencyMs, addedMsMax) };
   }
 

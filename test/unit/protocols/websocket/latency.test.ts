@@ -127,6 +127,17 @@ it('counts a backlog, excludes the lateness of an impaired link, and distrusts a
   expect(stopwatch.sample(399, { isExact: true }).latencyMs).toBe(350);
 });
 
+it('does not blame the target for a stall during the write', async () => {
+  const { clock, stall } = await connect({});
+  await stall(100, 250);
+  const stopwatch = new Stopwatch(clock, 100, 100);
+  const onTimeout = vi.fn();
+  stopwatch.setTimeout(120, onTimeout);
+  await clock.advance(20);
+  expect(onTimeout).not.toHaveBeenCalled();
+  expect(stopwatch.sample(270, { isExact: true })).toEqual({ latencyMs: 170, delayMs: 0, uncertaintyMs: 150 });
+});
+
 it('reaches a timeout in a worker that is always stalled', async () => {
   const { clock } = await connect({});
   Object.assign(clock, { stalls: { totalMs: clock.nowMs } });
