@@ -1,6 +1,5 @@
 // Data types for statistics: what endpoints record, what a worker sends to its node each second, and what a window
-// carries to the coordinator. stats.ts aggregates, encodes and merges them. Latencies are floating-point milliseconds,
-// measured from the scheduled start time to avoid coordinated omission.
+// carries to the coordinator. stats.ts aggregates, encodes and merges them. Latencies are floating-point milliseconds.
 
 import type { ErrorFields } from '../base/error-fields.ts';
 

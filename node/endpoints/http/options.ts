@@ -137,7 +137,7 @@ const hookRequestSchema = z.strictObject({ ...callFields, ...stepFields, url }).
 const journeySchema = z.strictObject({
   baseUrl: z.string().optional().describe('Prefix for URLs that start with `/`.'),
   headers: headersSchema.default({}).describe('Headers sent with every request.'),
-  timeout: durationSchema.default(30_000).describe('Time limit from the scheduled start of a request to the end of its response.'),
+  timeout: durationSchema.default(30_000).describe('Limit on the time that a request waits for the target, up to the end of its response.'),
   ...poolFields,
   cookies: z
     .boolean()

@@ -50,7 +50,7 @@ export interface BodyReader {
   close(exchange: ReadExchange): void;
 }
 
-export type ReadExchange = HttpResponse & Pick<HttpExchange, 'httpVersion' | 'isLeaving' | 'finish'>;
+export type ReadExchange = HttpResponse & Pick<HttpExchange, 'httpVersion' | 'isLeaving' | 'finish' | 'lateReadMs'>;
 
 /** Notified once when the exchange ends. */
 export interface ExchangeOwner {
@@ -338,11 +338,7 @@ export class HttpExchange extends RequestTiming implements HttpResponse {
   take(bytes: Buffer, atMs = this.clock.nowMs()): void {
     if (this.isAbandoned) return;
     this.bodyBytes += bytes.length;
-    if (this.reader !== null) {
-      // Events that waited together have the time of the last one.
-      this.uncertaintyMs = Math.max(this.uncertaintyMs, this.lateReadMs(atMs));
-      return this.reader.write(bytes, this.plausibleMs(atMs));
-    }
+    if (this.reader !== null) return this.reader.write(bytes, this.plausibleMs(atMs));
     this.#truncationCheck?.write(bytes);
     const remainingBytes = this.#keptBytesMax() - (this.bodyBytes - bytes.length);
     // Copy the bytes, because the connection owns the buffer.
@@ -421,7 +417,7 @@ export class HttpExchange extends RequestTiming implements HttpResponse {
     reader.end(error, atMs);
   }
 
-  #end(ended: RequestEnd, atMs: number, uncertaintyMs = this.#uncertaintyAt(atMs, this.reader !== null)): void {
+  #end(ended: RequestEnd, atMs: number, uncertaintyMs = this.#uncertaintyAt(atMs, false)): void {
     if (!this.#isOpen) return;
     this.#isOpen = false;
     this.#transfer = null;

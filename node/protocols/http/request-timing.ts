@@ -94,7 +94,8 @@ export class RequestTiming {
     return Math.min(totalMs - this.#stalledMs, untilMs - this.#dividedMs);
   }
 
-  protected lateReadMs(atMs: number): number {
+  /** Returns the most by which the bytes that are being read can have arrived before `atMs`. */
+  lateReadMs(atMs: number): number {
     return lateReadMs(this.clock, this.#dividedMs, atMs);
   }
 

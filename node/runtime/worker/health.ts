@@ -3,20 +3,21 @@
 // tainted.
 
 import { readFileSync } from 'node:fs';
-import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { BYTES_PER_MB } from '../../stats/units.ts';
 import type { WorkerHealth } from './protocol.ts';
 
 export interface HealthMeter {
   /** Records how late one scheduled action started. */
   readonly noteLateMs: (lateMs: number) => void;
+  /** Records a delay of the event loop that has ended at `nowMs`. */
+  readonly noteLoopDelay: (delayMs: number, nowMs: number) => void;
   /** Records packets dropped at a local socket, or a socket that could not be created for lack of ports, descriptors or buffers. */
   readonly noteSocketDrops: (count: number) => void;
   /** Records an endpoint type's reason for tainting this second. */
   readonly taint: (reason: string) => void;
   /**
    * Returns the measurements since the last call. `tickLateMs` is the lateness of the call itself, which reveals a
-   * stall that the delay monitor missed.
+   * stall that has not been recorded yet.
    */
   readonly take: (nowMs: number, tickLateMs: number) => WorkerHealth;
   /**
@@ -26,12 +27,10 @@ export interface HealthMeter {
   readonly peek: () => WorkerHealth;
   /** Discards all measurements so far. */
   readonly reset: (nowMs: number) => void;
-  readonly close: () => void;
 }
 
 /** The first period can be a few milliseconds long, in which the compiler threads alone would seem to fill a core. */
 const FIRST_PERIOD_MS_MIN = 1000;
-const RESOLUTION_MS = 10;
 /** Buckets grow by the fourth root of 2 (19%) from 0.05 ms, so 80 of them reach 50 s. */
 const BUCKETS = 80;
 const FIRST_MS = 0.05;
@@ -39,8 +38,7 @@ const FIRST_MS = 0.05;
 const REASONS_MAX = 10;
 
 export function createHealthMeter(startMs: number): HealthMeter {
-  const delay = monitorEventLoopDelay({ resolution: RESOLUTION_MS });
-  delay.enable();
+  let loopDelayMsMax = 0;
   const buckets = new Uint32Array(BUCKETS);
   let lastMs = startMs;
   let periodMsMin = 1;
@@ -51,8 +49,7 @@ export function createHealthMeter(startMs: number): HealthMeter {
   let lastWaitMs = runQueueWaitMs();
   const peek = (tickLateMs = 0): WorkerHealth => ({
     ...last,
-    // The monitor reports the time between its ticks, so its period is subtracted.
-    loopDelayMsMax: Math.max(tickLateMs, delay.max / 1e6 - RESOLUTION_MS, 0),
+    loopDelayMsMax: Math.max(tickLateMs, loopDelayMsMax),
     latenessMsP99: percentile(buckets, 0.99),
     socketDrops,
     tainted: [...tainted],
@@ -61,6 +58,10 @@ export function createHealthMeter(startMs: number): HealthMeter {
     noteLateMs(lateMs) {
       const bucket = lateMs <= FIRST_MS ? 0 : Math.min(BUCKETS - 1, Math.ceil(Math.log2(lateMs / FIRST_MS) * 4));
       buckets[bucket] = (buckets[bucket] ?? 0) + 1;
+    },
+    noteLoopDelay(delayMs, nowMs) {
+      // The part before the latest reading belongs to an earlier second.
+      loopDelayMsMax = Math.max(loopDelayMsMax, Math.min(delayMs, nowMs - lastMs));
     },
     noteSocketDrops(count) {
       socketDrops += count;
@@ -85,16 +86,13 @@ export function createHealthMeter(startMs: number): HealthMeter {
       socketDrops = 0;
       tainted.clear();
       buckets.fill(0);
-      delay.reset();
+      loopDelayMsMax = 0;
       return last;
     },
     peek,
     reset(nowMs) {
       last = { ...this.take(nowMs, 0), cpuCores: 0, cpuWaitCores: 0 };
       periodMsMin = FIRST_PERIOD_MS_MIN;
-    },
-    close: () => {
-      delay.disable();
     },
   };
 }

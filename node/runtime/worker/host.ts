@@ -102,6 +102,7 @@ class WorkerHostImpl implements WorkerHost {
       onFired: this.#health.noteLateMs,
       onError: (error) => this.fault(error),
       monitorsStalls: true,
+      onLoopDelay: this.#health.noteLoopDelay,
     });
     this.#restarts = createRestartLimiter(init.nowMs);
     this.#checkpoints = new CheckpointReporter(this.#timers, init.send);
@@ -207,7 +208,6 @@ class WorkerHostImpl implements WorkerHost {
     this.#deltas.flush();
     this.#deltas.close();
     this.#timers.close();
-    this.#health.close();
     const examplesSent = this.#examples.close();
     await this.#ready?.meetingRegistry.close();
     await closeParts((this.#ready?.groups ?? []).flatMap(({ parts }) => parts));

@@ -7,25 +7,24 @@ import { type Stalls, TIMER_GRANULARITY_MS } from '../../base/clock.ts';
 export const HEARTBEAT_MS = 10;
 
 export class StallMonitor implements Stalls {
-  readonly #nowMs: () => number;
   readonly #unreadSinceByReader = new Map<object, number>();
   #beatMs: number;
   /** The beat before the latest one, if the latest one was late. */
   #stalledSinceMs = Number.POSITIVE_INFINITY;
   #totalMs = 0;
 
-  constructor(nowMs: () => number) {
-    this.#nowMs = nowMs;
-    this.#beatMs = nowMs();
+  constructor(startMs: number) {
+    this.#beatMs = startMs;
   }
 
-  /** Call this every `HEARTBEAT_MS`. */
-  beat(): void {
-    const nowMs = this.#nowMs();
+  /** Call this every `HEARTBEAT_MS`. Returns how late the beat is. */
+  beat(nowMs: number): number {
+    const lateMs = nowMs - this.#beatMs - HEARTBEAT_MS;
     const stallMs = this.#currentStallMs(nowMs);
     this.#totalMs += stallMs;
     this.#stalledSinceMs = stallMs > 0 ? this.#beatMs : Number.POSITIVE_INFINITY;
     this.#beatMs = nowMs;
+    return lateMs;
   }
 
   totalMs(nowMs: number): number {

@@ -1,7 +1,7 @@
 // Staggers endpoints that the plan starts at the same instant, as a `step` does. Opening a connection costs a worker
-// about 0.2 ms, so 2,000 cannot start simultaneously, and their wait in the worker would be reported as the target's
-// latency. They get start times a few milliseconds apart instead. That schedule does not depend on the target, so it
-// causes no coordinated omission, and latency and lateness are measured from it. Arrival rates and ramps have distinct
+// about 0.2 ms, so 2,000 cannot start simultaneously, and their burst would queue in the target. They get start times
+// a few milliseconds apart instead. That schedule does not depend on the target, so it causes no coordinated omission,
+// and lateness is measured from it. Arrival rates and ramps have distinct
 // start times and are not affected.
 
 /** This many start without delay, so a small step stays exact. */

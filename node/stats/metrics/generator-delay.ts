@@ -9,15 +9,21 @@ export interface DelaySeries {
 }
 
 /** `name` is the value of the latency's tag `name`, if it has one. */
+export function createUncertaintyRecorder(recorder: Recorder, name?: string): (uncertaintyMs: number) => void {
+  let series: ReturnType<Recorder['trend']> | undefined;
+  return (uncertaintyMs) => {
+    series ??= recorder.trend(METRIC.latencyUncertainty, name === undefined ? {} : { name });
+    series.record(uncertaintyMs);
+  };
+}
+
 export function createDelaySeries(recorder: Recorder, name?: string): DelaySeries {
   const delay = recorder.trend(METRIC.generatorDelay);
-  let uncertainty: ReturnType<Recorder['trend']> | undefined;
+  const recordUncertainty = createUncertaintyRecorder(recorder, name);
   return {
     record(delayMs, uncertaintyMs) {
       delay.record(Math.max(0, delayMs));
-      if (!(uncertaintyMs > 0)) return;
-      uncertainty ??= recorder.trend(METRIC.latencyUncertainty, name === undefined ? {} : { name });
-      uncertainty.record(uncertaintyMs);
+      if (uncertaintyMs > 0) recordUncertainty(uncertaintyMs);
     },
   };
 }

@@ -1,6 +1,6 @@
-// Metrics of streamed responses. To avoid coordinated omission (P8), the first event is timed from the scheduled start
-// of the request.
+// Metrics of streamed responses. The first event is timed like a whole response (P8).
 
+import { createUncertaintyRecorder } from '../../../stats/metrics/generator-delay.ts';
 import { STREAM_ENDS } from '../../../stats/metrics/journey-metrics.ts';
 import type { MetricDeclaration, Recorder, Tags } from '../../../stats/stats-types.ts';
 import { UsualFinalEvent } from './final-event.ts';
@@ -10,7 +10,7 @@ export const streamMetrics: readonly MetricDeclaration[] = [
     name: 'http_stream_first_event',
     kind: 'trend',
     unit: 'ms',
-    help: 'time from the scheduled start of a streamed request to its first event',
+    help: 'time that a streamed request waited for its first event',
     quality: 'first-event',
     tags: ['name'],
   },
@@ -50,5 +50,6 @@ export const createStreamSeries = (recorder: Recorder, tags: Tags) => ({
   eventRate: recorder.trend('http_stream_event_rate', tags),
   empty: recorder.counter(STREAM_ENDS, { ...tags, end: 'empty' }),
   early: recorder.counter(STREAM_ENDS, { ...tags, end: 'early' }),
+  recordUncertainty: createUncertaintyRecorder(recorder, tags.name),
   usualFinalEvent: new UsualFinalEvent(),
 });

@@ -17,7 +17,7 @@ import type { StreamSeries } from './metrics.ts';
 export interface StreamSettings {
   readonly format: StreamFormat;
   readonly series: StreamSeries;
-  /** Limit of each wait: from the scheduled start to the first event, and between events. */
+  /** Limit of each wait: for the first event, and between events. */
   readonly timeoutMs: number;
   /** A feed has no end of its own and may be quiet: keep-alive comments end a wait, and it ends at once when its endpoint leaves. */
   readonly isFeed?: boolean;
@@ -93,7 +93,7 @@ export class StreamReader implements BodyReader, EventParserListener {
   open(exchange: ReadExchange): void {
     const { format, trace, isFeed } = this.#settings;
     this.#exchange = exchange;
-    this.#waitingSinceMs = isFeed === true ? exchange.firstByteMs : exchange.dueMs;
+    this.#waitingSinceMs = isFeed === true ? exchange.firstByteMs : exchange.dueMs + exchange.hopDelayMs;
     if (trace !== undefined) traceResponseHead(trace, exchange);
     const type = exchange.headers['content-type'] ?? 'missing';
     if (format === 'sse' && !/^text\/event-stream\s*(;|$)/i.test(type))
@@ -169,6 +169,9 @@ export class StreamReader implements BodyReader, EventParserListener {
         series.firstEvent.record(atMs - this.#exchange.latencyStartMs);
       } else series.gap.record(atMs - this.#lastEventMs);
       this.#lastEventMs = atMs;
+      // Events that have waited together in the kernel have the time of the last one.
+      const uncertaintyMs = Math.min(this.#exchange.lateReadMs(atMs), atMs - this.#waitingSinceMs);
+      if (uncertaintyMs > 0) series.recordUncertainty(uncertaintyMs);
       series.events.add(1);
       this.#endWait();
     }
