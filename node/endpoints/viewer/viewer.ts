@@ -67,7 +67,12 @@ export class ViewerEndpoint implements Endpoint {
         return void expectPlayback(context);
       }
       const socketDone = this.#runSocket(dueMs);
-      this.#playback = new PlaybackSession(hlsGroup, { context, login: this.#login, cookies: this.#cookies });
+      this.#playback = new PlaybackSession(hlsGroup, {
+        context,
+        login: this.#login,
+        cookies: this.#cookies,
+        loginDelayMs: caller.generatorDelayMs,
+      });
       const end = await this.#playback.run(dueMs, context.joined);
       if (end === 'over') {
         this.#hasStreamEnded = true;

@@ -41,7 +41,7 @@ export function requestErrorOf(
   response: HttpResponse,
   describe: (response: HttpResponse) => string = describeResponse,
 ): RequestError {
-  const { ended, status, endMs, dueMs } = response;
+  const { ended, status, endMs, dueMs, hopDelayMs } = response;
   const isArriving = (ended === 'timeout' || ended === 'interrupted') && response.isArriving(endMs, IN_FLIGHT_MS);
   const fields = { ...requestFields(name, response), ...traceFields(response), ...(isArriving && { stage: 'body' as const }) };
   if (ended === 'answered') return { side: 'target', cause: `status-${status}`, example: `${name} ${describe(response)}`, fields };
@@ -49,7 +49,7 @@ export function requestErrorOf(
   if (response.error instanceof StreamError)
     return { side: 'target', cause: response.error.code, example: `${label}: ${response.error.message}`, fields };
   const symptom = fields.stage === 'connect' ? 'no connection' : status === 0 ? 'no response' : 'the response did not end';
-  const waited = `${Math.round(endMs - dueMs)} ms${queueNote(response)}`;
+  const waited = `${Math.round(endMs - dueMs - hopDelayMs)} ms${queueNote(response)}`;
   if (ended === 'interrupted')
     return { side: 'target', cause: UNANSWERED, example: `${label}: ${symptom} in ${waited}, then the endpoint stopped`, fields };
   if (ended === 'timeout') return { side: 'target', cause: 'timeout', example: `${label}: ${symptom} within ${waited}`, fields };

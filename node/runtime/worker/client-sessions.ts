@@ -79,8 +79,8 @@ export class ClientSessions<Session extends Running> {
     const ended = Promise.withResolvers<ClientError | null>();
     const observed: Observed = { load: { active: 0, activePeak: 0, started: 0, finished: 0, failed: 0 }, error: null, isLost: false };
     let endpoint: ClientEndpoint | undefined;
-    const onJoined = (): void => {
-      user.joined();
+    const onJoined = (durationMs: number): void => {
+      user.joinedAt?.(dueMs + durationMs);
       joined.resolve(true);
     };
     const part: GroupPart = {
