@@ -1,5 +1,5 @@
 // Converts kernel receive timestamps to clock time. They use CLOCK_REALTIME, which can be stepped at any moment, so the
-// offset is measured after every read. For one second after the offset jumps, the time of the read is used instead.
+// offset is measured for every batch of reads. For one second after the offset jumps, the time of the read is used instead.
 
 import { createArena } from './arena.ts';
 import type { LinuxCalls } from './linux-calls.ts';
@@ -13,7 +13,7 @@ const READINGS_MAX = 4;
 const UNRELIABLE_MS = 1_000;
 
 export interface KernelTimestamps {
-  /** Must be called after reading a batch and before requesting its timestamps. Returns the batch's read time. */
+  /** Must be called after a batch has arrived and before its timestamps are requested. Returns the batch's read time. */
   readonly begin: () => number;
   /** Returns the time from the control message at a word index, or the batch's read time if there is no timestamp. */
   readonly receivedAtMs: (words: Int32Array, controlWord: number) => number;

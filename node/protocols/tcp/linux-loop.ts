@@ -108,7 +108,7 @@ export class LinuxLoop {
   /** Handles the ready sockets and returns their number. */
   #poll(): number {
     const epoll = this.#epoll;
-    this.polledMs = this.clock.nowMs();
+    this.polledMs = this.timestamps.begin();
     const ready = epoll.findReady();
     for (let index = 0; index < ready; index++) if (this.#sockets[epoll.idAt(index)]?.onReady(epoll.eventsAt(index))) this.#hasMore = true;
     const isFull = ready === (this.isEager ? EAGER_EVENTS_MAX : YIELDING_EVENTS_MAX) && this.#socketCount > 0;

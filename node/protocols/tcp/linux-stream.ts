@@ -178,14 +178,16 @@ export class LinuxStream implements ByteStream, PolledSocket {
   /** Returns the arrival time of the bytes that have just been read. */
   #noteArrival(events: number, hasMore: boolean): number {
     const { timestamps, polledMs, sleepMs } = this.#loop;
-    const readMs = timestamps.begin();
-    const stampMs = sockets.receivedAtMs(timestamps);
-    if (polledMs - stampMs > RECENT_MS + 2 * sleepMs) {
+    const ageMs = polledMs - sockets.receivedAtMs(timestamps);
+    const isOld = ageMs > RECENT_MS + 2 * sleepMs;
+    // The clocks were compared before the poll, which is enough for a timestamp from just before it.
+    const readMs = isOld || ageMs <= 0 || this.#wasHeldBack ? timestamps.begin() : polledMs;
+    if (isOld) {
       const reorderedCount = sockets.reorderedCount(this.#fd);
       this.#wasHeldBack ||= reorderedCount !== this.#reorderedCount;
       this.#reorderedCount = reorderedCount;
     }
-    const atMs = this.#wasHeldBack ? readMs : stampMs;
+    const atMs = this.#wasHeldBack ? readMs : sockets.receivedAtMs(timestamps);
     this.#wasHeldBack &&= hasMore;
     // The bytes take the time of a FIN that follows them, and the events say nothing about one that came after the poll.
     const mayBeMerged = hasMore || (events & EPOLLRDHUP) !== 0 || atMs >= polledMs;

@@ -101,7 +101,7 @@ export class RoundTrips {
     const [oldest] = this.#pending;
     if (oldest === undefined) return;
     const [sequence, stopwatch] = oldest;
-    this.#timeout = stopwatch.setTimeout(this.#init.timeoutMs, () => {
+    this.#timeout = stopwatch.startTimeout(this.#init.timeoutMs, () => {
       this.#timeOut(sequence);
       this.#watchOldest();
     });

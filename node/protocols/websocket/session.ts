@@ -344,7 +344,7 @@ export class WebSocketSession {
   /** The previous ping may have been sent late, and its pong may be unread. */
   #onPingDue(dueMs: number, periodMs: number): void {
     if (this.#ping === null) this.#sendPing(dueMs, periodMs);
-    else this.#pongTimeout = this.#ping.setTimeout(periodMs, () => this.#sendPing(this.#group.clock.nowMs(), periodMs));
+    else this.#pongTimeout = this.#ping.startTimeout(periodMs, () => this.#sendPing(this.#group.clock.nowMs(), periodMs));
   }
 
   #sendPing(dueMs: number, periodMs: number): void {

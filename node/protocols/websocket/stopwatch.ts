@@ -88,7 +88,7 @@ export class Stopwatch {
     return { latencyMs, delayMs: this.delayMs + (writeDelayMs ?? 0), uncertaintyMs: Math.min(latencyMs, addedMsMax) };
   }
 
-  setTimeout(timeoutMs: number, onTimeout: () => void): TargetTimeout {
+  startTimeout(timeoutMs: number, onTimeout: () => void): TargetTimeout {
     return new TargetTimeout(this.#clock, this.startMs + timeoutMs, onTimeout, this.#stalledBeforeMs);
   }
 }

@@ -144,10 +144,10 @@ export class MessageWaits<Message extends { readonly text: string }> {
         return resolve({ end: 'closed' });
       }
       this.#pending.add(pending);
-      pending.timer = stopwatch.setTimeout(overdueMs, () => {
+      pending.timer = stopwatch.startTimeout(overdueMs, () => {
         if (overdueMs >= timeoutMs) return this.#timeOut(pending);
         if (!mayHaveLostPeer(pending)) responses.set(false);
-        pending.timer = stopwatch.setTimeout(timeoutMs, () => this.#timeOut(pending));
+        pending.timer = stopwatch.startTimeout(timeoutMs, () => this.#timeOut(pending));
       });
     });
   }

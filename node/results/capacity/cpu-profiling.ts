@@ -5,8 +5,8 @@
 // listeners).
 
 import { mean, sum } from '../../stats/numbers.ts';
+import { isCertainMiss } from '../aggregate/uncertainty.ts';
 import { criticalT } from '../compare/student.ts';
-import { isCertainMiss } from '../summary/threshold-eval.ts';
 import { VERDICT_LIMITS } from '../verdict/limits.ts';
 import { driftOf } from './steady-state.ts';
 import { taintedSecondsOf } from './trial.ts';

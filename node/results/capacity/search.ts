@@ -4,7 +4,7 @@
 // that no step fails because of another step's backlog. The search assumes that a target that fails at one load fails
 // at every higher load.
 
-import { isCertainMiss } from '../summary/threshold-eval.ts';
+import { isCertainMiss } from '../aggregate/uncertainty.ts';
 import { driftOf } from './steady-state.ts';
 import { absentUserCount, addTrialSecond, beginTrial, isTargetSilent, type Trial, tryConcludeTrial } from './trial.ts';
 import type { LoadChange, SearchConfig, SearchEndReason, SearchPorts, SearchStep, SwarmSecond } from './types.ts';

@@ -6,8 +6,8 @@
 import { LOST_SESSIONS_LIMIT } from '../../stats/default-thresholds.ts';
 import { mean, sum } from '../../stats/numbers.ts';
 import { formatMeasured, formatNumber } from '../../stats/units.ts';
+import { isCertainMiss } from '../aggregate/uncertainty.ts';
 import { proportionEstimate } from '../compare/sampling-error.ts';
-import { isCertainMiss } from '../summary/threshold-eval.ts';
 import { UNCERTAIN_MISS } from '../verdict/breaches.ts';
 import { VERDICT_LIMITS } from '../verdict/limits.ts';
 import { deliveryShortfall } from './delivery.ts';

@@ -20,11 +20,11 @@ import { type Aggregation, satisfiesThreshold, type Threshold } from '../../stat
 import type { Aggregate } from '../aggregate/aggregate.ts';
 import { mayLackSamples, mergeSeriesTotals, type SelectedValues, selectMetric } from '../aggregate/aggregate-query.ts';
 import { stageTime } from '../aggregate/stages.ts';
+import { isCertainMiss, isMissUncertain, seriesOf } from '../aggregate/uncertainty.ts';
 import { partAfterWarmUp } from '../aggregate/warm-up.ts';
 import type { MeasuredInjection } from '../impact/measure.ts';
 import { faultSamples } from '../impact/samples.ts';
 import type { ThresholdResult } from '../schemas/summary-types.ts';
-import { isMissUncertain, seriesOf } from './uncertainty.ts';
 
 export interface ThresholdContext {
   /** Time for which the load has run since T0. */
@@ -236,8 +236,6 @@ export function evaluateThresholds(aggregate: Aggregate, thresholds: readonly Th
     return result.state === 'no-samples' ? { why: 'no samples after the warm-up', ...result } : result;
   });
 }
-
-export const isCertainMiss = ({ state, isUncertain }: ThresholdResult): boolean => state === 'fail' && isUncertain !== true;
 
 /** A value that only grows may still reach its lower limit, so it does not fail before the end. */
 function mayYetBeMet({ aggregation }: Threshold, { state, observed, limit }: ThresholdResult): boolean {

@@ -164,7 +164,7 @@ export class ScriptSocket implements WebSocketListener, Resource {
     this.#transmit(formatPacket({ type: PACKET.connect, namespace: this.#namespace, id: '', json: JSON.stringify(auth) ?? '' }));
     this.#stopwatch.exclude(this.#sentMs - atMs);
     const example = `no response to the Socket.IO handshake within ${timeoutMs} ms`;
-    this.#joinTimeout = this.#stopwatch.setTimeout(timeoutMs, () => this.onRefused({ side: 'target', cause: 'join-timeout', example }));
+    this.#joinTimeout = this.#stopwatch.startTimeout(timeoutMs, () => this.onRefused({ side: 'target', cause: 'join-timeout', example }));
   }
 
   #join(atMs: number, sample = this.#stopwatch.sample(atMs)): void {

@@ -132,7 +132,7 @@ it('does not blame the target for a stall during the write', async () => {
   await stall(100, 250);
   const stopwatch = new Stopwatch(clock, 100, 100);
   const onTimeout = vi.fn();
-  stopwatch.setTimeout(120, onTimeout);
+  stopwatch.startTimeout(120, onTimeout);
   await clock.advance(20);
   expect(onTimeout).not.toHaveBeenCalled();
   expect(stopwatch.sample(270, { isExact: true })).toEqual({ latencyMs: 170, delayMs: 0, uncertaintyMs: 150 });

@@ -8,10 +8,11 @@ import { sum } from '../../stats/numbers.ts';
 import { matchesTags } from '../../stats/series.ts';
 import type { Tags } from '../../stats/stats-types.ts';
 import { satisfiesThreshold, type Threshold } from '../../stats/threshold-syntax.ts';
-import type { Aggregate, SeriesTotals } from '../aggregate/aggregate.ts';
-import { mergeSeriesTotals } from '../aggregate/aggregate-query.ts';
-import { uncertaintySelectorText } from '../aggregate/locations.ts';
+import type { ThresholdResult } from '../schemas/summary-types.ts';
 import { isTargetLatency } from '../schemas/target-latencies.ts';
+import type { Aggregate, SeriesTotals } from './aggregate.ts';
+import { mergeSeriesTotals } from './aggregate-query.ts';
+import { uncertaintySelectorText } from './locations.ts';
 
 interface Bucket {
   readonly valueMs: number;
@@ -73,6 +74,8 @@ export const limitsTargetLatency = ({ metric, aggregation, operator, isK6 }: Thr
 /** Returns the series of the whole run, whatever stage or nodes the threshold selects. */
 export const seriesOf = ({ series }: Aggregate, names: readonly string[], tags: Tags): SeriesTotals[] =>
   [...series.values()].filter((totals) => names.includes(totals.metric) && matchesTags(totals.tags, tags));
+
+export const isCertainMiss = ({ state, isUncertain }: ThresholdResult): boolean => state === 'fail' && isUncertain !== true;
 
 /** Takes a threshold that `samples` missed, and the names under which they were recorded. */
 export function isMissUncertain(aggregate: Aggregate, threshold: Threshold, samples: Histogram, names: readonly string[]): boolean {
