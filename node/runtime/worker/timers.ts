@@ -42,14 +42,6 @@ const SLEEP_MS_MAX = 3_600_000;
 /** A target that sends without a pause must not hold up every timeout. */
 const TIMEOUT_WAIT_MS_MAX = 1000;
 
-/**
- * Long think times end on a common tick, because a worker that wakes for each request spends most of its time refilling
- * its caches. The requests of one tick can queue in the target for up to this long.
- */
-const LOAD_TICK_MS = 4;
-/** A tick prolongs a wait by half a percent at most, on average. */
-const TICKED_WAIT_MS_MIN = 100 * LOAD_TICK_MS;
-
 export const createTimers = (init: TimersInit): Timers => new HeapTimers(init);
 
 /** Its public functions are fields, because callers pass them on. */
@@ -61,8 +53,6 @@ class HeapTimers implements Timers {
   readonly #heap = new TimerHeap<Entry>();
   readonly #catchUp = new CatchUp();
   readonly #heartbeat: NodeJS.Timeout | undefined;
-  /** It differs between workers, so that they do not send at the same moments. */
-  readonly #firstTickMs: number;
   #nextOrder = 0;
   /** The entries with a lower order were set before the latest stall. */
   #orderAfterStall = 0;
@@ -76,7 +66,6 @@ class HeapTimers implements Timers {
     const stalls = init.monitorsStalls ? new StallMonitor(init.nowMs()) : undefined;
     this.#init = init;
     this.nowMs = init.nowMs;
-    this.#firstTickMs = init.nowMs();
     this.until = createUntil(this);
     this.stalls = stalls;
     this.#heartbeat = stalls && setInterval(() => this.#beat(stalls), HEARTBEAT_MS).unref();
@@ -84,7 +73,8 @@ class HeapTimers implements Timers {
 
   readonly at = (atMs: number, callback: () => void, kind?: TimerKind): TimerEntry => {
     const entry: Entry = { atMs, order: this.#nextOrder++, callback, kind, isPostponed: false };
-    this.#heap.push(entry, kind === 'load' ? this.#loadTimeMs(atMs) : atMs);
+    // A time that has already passed is no sign of a stall, because the target may have held the load back.
+    this.#heap.push(entry, kind === 'load' ? Math.max(atMs, this.nowMs()) : atMs);
     this.#arm();
     return entry;
   };
@@ -180,13 +170,6 @@ class HeapTimers implements Timers {
     } catch (error) {
       this.#init.onError(error);
     }
-  }
-
-  #loadTimeMs(dueMs: number): number {
-    const nowMs = this.nowMs();
-    // A time that has already passed is no sign of a stall, because the target may have held the load back.
-    if (dueMs - nowMs < TICKED_WAIT_MS_MIN) return Math.max(dueMs, nowMs);
-    return this.#firstTickMs + Math.ceil((dueMs - this.#firstTickMs) / LOAD_TICK_MS) * LOAD_TICK_MS;
   }
 
   #startLoad(entry: Entry, lateMs: number, nowMs: number): void {
