@@ -37,6 +37,9 @@ export interface Clock {
   readonly stalls?: Stalls | undefined;
 }
 
+/** An operation that makes no progress during stalls gets their time back, up to this limit, so that a saturated worker still times it out. */
+export const STALL_EXTENSION_MS_MAX = 10_000;
+
 type StallClock = Pick<Clock, 'nowMs' | 'stalls'>;
 
 /** Returns the most by which a late read can have prolonged the time from `sentMs` to `atMs`. Call it while handling that read. */

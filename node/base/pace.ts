@@ -5,25 +5,36 @@
 /** A user that the generator has delayed by more than this no longer delivers its load. */
 const DELAY_MS_MAX = 500;
 
+export interface PaceListener {
+  /** The generator, more than the target, keeps the user from its schedule. */
+  onLate(lateMs: number): void;
+  /** The most that the generator can have added to the next iteration's backlog. */
+  onUncertainBacklog(uncertaintyMs: number): void;
+}
+
 export class Pace {
   /** The scheduled start of the current iteration. */
   dueMs: number;
   backlogMs = 0;
+  /** The part of the backlog that remains if every uncertainty was a delay of the generator. */
+  certainBacklogMs = 0;
   readonly everyMs: number;
-  readonly #onLate: ((lateMs: number) => void) | undefined;
+  readonly #listener: PaceListener;
 
-  /** `onLate` is called when the generator, more than the target, keeps the user from its schedule. */
-  constructor(firstDueMs: number, everyMs: number, onLate?: (lateMs: number) => void) {
+  constructor(firstDueMs: number, everyMs: number, listener: PaceListener) {
     this.dueMs = firstDueMs;
     this.everyMs = everyMs;
-    this.#onLate = onLate;
+    this.#listener = listener;
   }
 
-  /** Moves on to the next iteration. `delayMs` is the part of the time from `dueMs` to `endMs` that was or may have been the generator's. */
-  advance(endMs: number, delayMs: number): void {
+  /** Moves on to the next iteration. Of the time from `dueMs` to `endMs`, `delayMs` was the generator's, and `uncertaintyMs` may have been. */
+  advance(endMs: number, delayMs: number, uncertaintyMs: number): void {
+    const inheritedUncertaintyMs = this.backlogMs - this.certainBacklogMs;
     this.dueMs += this.everyMs;
     this.backlogMs = Math.max(0, endMs - delayMs - this.dueMs);
-    const lateMs = endMs - this.dueMs - this.backlogMs;
-    if (lateMs > Math.max(DELAY_MS_MAX, this.backlogMs)) this.#onLate?.(lateMs);
+    this.certainBacklogMs = Math.max(0, this.backlogMs - inheritedUncertaintyMs - uncertaintyMs);
+    if (this.certainBacklogMs < this.backlogMs) this.#listener.onUncertainBacklog(this.backlogMs - this.certainBacklogMs);
+    const lateMs = endMs - this.dueMs - this.certainBacklogMs;
+    if (lateMs > Math.max(DELAY_MS_MAX, this.certainBacklogMs)) this.#listener.onLate(lateMs);
   }
 }

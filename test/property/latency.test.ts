@@ -2,6 +2,7 @@
 // delay would measure, which include every wait for the target, and no delay of the generator changes them.
 
 import { describe, expect, it, vi } from 'vitest';
+import { Pace } from '../../node/base/pace.ts';
 import { compileJourney } from '../../node/endpoints/http/compile.ts';
 import { JourneyEndpoint } from '../../node/endpoints/http/journey.ts';
 import { optionsSchema } from '../../node/endpoints/http/options.ts';
@@ -57,7 +58,7 @@ async function simulate(steps: readonly Step[], behavior: object, userCount = 1)
     options,
     journey: compileJourney(options, { counter: series, rate: series, trend: series } as never, () => expect.unreachable()),
     transport: { clock, link, connections, isAdmitted: () => true, sweeper: { add() {}, remove() {} } },
-    health: { lateness },
+    delays: { onLate: lateness, recordUncertainty() {} },
     iterations: series('iterations'),
     iterationDuration: series('iteration_duration'),
     recentMaxIteration: new RecentMaxLatency(),
@@ -145,4 +146,11 @@ it('leaves name lookups and its own work out of each connection attempt', async 
     timing.endWait(roundTripsMs, true);
   }
   expect([timing.blockedMs, timing.generatorDelayMs]).toEqual([50, 150]);
+});
+
+it('keeps an uncertain backlog in the latency, and reports its uncertainty', () => {
+  const onUncertainBacklog = vi.fn();
+  const pace = new Pace(0, 100, { onLate: () => expect.unreachable(), onUncertainBacklog });
+  for (const endMs of [110, 220, 330]) pace.advance(endMs, 0, 8);
+  expect([pace.backlogMs, pace.certainBacklogMs, onUncertainBacklog.mock.calls.flat()]).toEqual([30, 6, [8, 16, 24]]);
 });

@@ -21,6 +21,7 @@ import {
 } from '../../protocols/http/transport/connection-settings.ts';
 import { createHttpTransport } from '../../protocols/http/transport/transport.ts';
 import { splitUrl } from '../../protocols/http/url.ts';
+import { createIterationDelays } from '../../stats/metrics/generator-delay.ts';
 import { EMPTY_LISTS } from '../../stats/metrics/journey-metrics.ts';
 import { allRequestsOf, compileJourney, tagValuesOf } from './compile.ts';
 import { costMillicores, expectedUse, iterationIntervalMsMin, uplinkBps } from './estimate.ts';
@@ -105,7 +106,7 @@ async function prepare({
     options,
     journey,
     transport,
-    health,
+    delays: createIterationDelays(recorder, health.lateness),
     iterations: recorder.counter('iterations'),
     iterationDuration: recorder.trend('iteration_duration'),
     recentMaxIteration: new RecentMaxLatency(),

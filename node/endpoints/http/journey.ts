@@ -3,7 +3,7 @@
 // schedule. If the target keeps a request from starting then, that wait counts as latency (P8). This is a class so that the
 // thousands of endpoints in a worker share their methods.
 
-import type { Endpoint, EndpointContext, GeneratorHealthReporter } from '../../api/endpoint.ts';
+import type { Endpoint, EndpointContext } from '../../api/endpoint.ts';
 import { exponentialBackoffMs } from '../../base/backoff.ts';
 import type { Clock } from '../../base/clock.ts';
 import { Pace } from '../../base/pace.ts';
@@ -13,6 +13,7 @@ import type { RecentMaxLatency } from '../../protocols/http/recent-max-latency.t
 import { performRequestSteps } from '../../protocols/http/request-steps.ts';
 import { ResponseAccount } from '../../protocols/http/response-account.ts';
 import type { HttpTransport } from '../../protocols/http/transport/transport.ts';
+import type { IterationDelays } from '../../stats/metrics/generator-delay.ts';
 import type { Recorder } from '../../stats/stats-types.ts';
 import type { CompiledJourney } from './compile.ts';
 import type { HttpOptions } from './options.ts';
@@ -24,7 +25,7 @@ export interface JourneyGroup {
   readonly options: HttpOptions;
   readonly journey: CompiledJourney;
   readonly transport: HttpTransport;
-  readonly health: GeneratorHealthReporter;
+  readonly delays: IterationDelays;
   readonly iterations: ReturnType<Recorder['counter']>;
   readonly iterationDuration: ReturnType<Recorder['trend']>;
   /** The duration of the longest recent iteration. */
@@ -136,6 +137,7 @@ export class JourneyEndpoint implements Endpoint, RunnerOwner {
       if (nextMs !== null) {
         this.#session.persistState();
         this.#join();
+        this.#group.delays.recordUncertainty(this.#session.uncertaintyMs);
         this.#runner.dueMs = nextMs;
         return true;
       }
@@ -153,7 +155,7 @@ export class JourneyEndpoint implements Endpoint, RunnerOwner {
     const { clock } = this;
     const { signal, iterations: progress } = this.context;
     const session = this.#session;
-    const pace = options.every === undefined ? null : new Pace(this.#runner.dueMs, options.every, this.#group.health.lateness);
+    const pace = options.every === undefined ? null : new Pace(this.#runner.dueMs, options.every, this.#group.delays);
     const iterationsMax = options.repeat === 'until leave' ? Number.POSITIVE_INFINITY : options.repeat;
     let index = 0;
     let isCutShort = false;
@@ -177,7 +179,7 @@ export class JourneyEndpoint implements Endpoint, RunnerOwner {
       this.#isIdle = true;
       let end = await this.#runner.run(journey.program);
       if (this.#isIdle && end !== 'session-ended') end = await this.#pauseAfterIdle(end);
-      pace?.advance(this.#runner.endMs, session.generatorDelayMs + session.uncertaintyMs);
+      pace?.advance(this.#runner.endMs, session.generatorDelayMs, session.uncertaintyMs);
       isCutShort = end === 'session-ended';
       if (!isCutShort) progress.end?.();
       if (end !== 'complete') {
@@ -193,6 +195,7 @@ export class JourneyEndpoint implements Endpoint, RunnerOwner {
       const endMs = isThinking ? Math.max(session.lastEndMs, Math.min(waitedUntilMs, clock.nowMs())) : session.lastEndMs;
       const durationMs = endMs - startMs - session.generatorDelayMs;
       iterationDuration.record(durationMs);
+      this.#group.delays.recordUncertainty(session.uncertaintyMs);
       recentMaxIteration.record(durationMs, endMs);
     }
     if (pace !== null && signal.aborted) this.#recordUnsent(pace, iterationsMax - index);
@@ -210,8 +213,8 @@ export class JourneyEndpoint implements Endpoint, RunnerOwner {
    * Records scheduled iterations that were never sent because the target was slower than the schedule. Their waiting
    * time counts as latency, which avoids coordinated omission.
    */
-  #recordUnsent({ dueMs, everyMs, backlogMs }: Pace, countMax: number): void {
-    const lateMs = Math.min(this.#leaveMs - dueMs, backlogMs);
+  #recordUnsent({ dueMs, everyMs, certainBacklogMs }: Pace, countMax: number): void {
+    const lateMs = Math.min(this.#leaveMs - dueMs, certainBacklogMs);
     const dueCount = Math.max(0, Math.min(countMax, Math.floor((lateMs - UNSENT_MS_MIN) / everyMs) + 1));
     const count = this.context.iterations.drop?.(dueCount) ?? dueCount;
     const [call] = count < 1 ? [] : listCompiledRequests(this.#group.journey.program);

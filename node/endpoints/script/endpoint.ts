@@ -5,6 +5,7 @@ import type { Endpoint, EndpointContext } from '../../api/endpoint.ts';
 import type { TimerEntry } from '../../base/clock.ts';
 import { Pace } from '../../base/pace.ts';
 import type { RecentMaxLatency } from '../../protocols/http/recent-max-latency.ts';
+import type { IterationDelays } from '../../stats/metrics/generator-delay.ts';
 import type { Recorder } from '../../stats/stats-types.ts';
 import type { ScriptGroup } from './group.ts';
 import type { User } from './public.ts';
@@ -20,6 +21,7 @@ export interface IterationState {
   readonly count: ReturnType<Recorder['counter']>;
   readonly duration: ReturnType<Recorder['trend']>;
   readonly recentMaxDuration: RecentMaxLatency;
+  readonly delays: IterationDelays;
 }
 
 /** The fractions of the grace period at which each stage ends. */
@@ -145,10 +147,10 @@ export class ScriptEndpoint extends ScriptRunner implements Endpoint {
   async #iterate(): Promise<void> {
     const { session } = this;
     const { context } = session;
-    const { options, clock, health } = session.group.context;
-    const { iterate, setupData } = this.#state;
+    const { options, clock } = session.group.context;
+    const { iterate, setupData, delays } = this.#state;
     const countMax = options.repeat === 'until leave' ? Number.POSITIVE_INFINITY : options.repeat;
-    const pace = options.every === undefined ? null : new Pace(context.dueMs, options.every, health.lateness);
+    const pace = options.every === undefined ? null : new Pace(context.dueMs, options.every, delays);
     let dueMs = context.dueMs;
     let index = 0;
     for (; index < countMax && context.leaving === null && context.iterations.left !== 0; index++) {
@@ -168,7 +170,10 @@ export class ScriptEndpoint extends ScriptRunner implements Endpoint {
       }
       const end = session.path.point();
       this.#record(isComplete, end.idealMs - dueMs, end.atMs);
-      pace?.advance(end.atMs, end.atMs - end.earliestMs);
+      const uncertaintyMs = end.idealMs - end.earliestMs;
+      delays.recordUncertainty(uncertaintyMs);
+      const backgroundMs = Math.min(session.path.backgroundMs, uncertaintyMs);
+      pace?.advance(end.atMs, end.atMs - end.idealMs + backgroundMs, uncertaintyMs - backgroundMs);
       if (isComplete || context.leaving === null) context.iterations.end?.();
       // An exception skips the script's own sleeps, which must not multiply the load.
       const pauseMs = Math.max(isComplete ? 0 : options.retryDelay, session.hasWaited ? 0 : IDLE_PAUSE_MS);
@@ -191,8 +196,8 @@ export class ScriptEndpoint extends ScriptRunner implements Endpoint {
   }
 
   /** The wait of iterations that the target kept from beginning counts as latency, which avoids coordinated omission. */
-  #recordUnsent({ dueMs, everyMs, backlogMs }: Pace, countMax: number): void {
-    const lateMs = Math.min(this.leftAtMs - dueMs, backlogMs);
+  #recordUnsent({ dueMs, everyMs, certainBacklogMs }: Pace, countMax: number): void {
+    const lateMs = Math.min(this.leftAtMs - dueMs, certainBacklogMs);
     const dueCount = Math.max(0, Math.min(countMax, Math.floor((lateMs - UNSENT_MS_MIN) / everyMs) + 1));
     const count = this.session.context.iterations.drop?.(dueCount) ?? dueCount;
     if (count < 1) return;

@@ -14,6 +14,7 @@ import { RecentMaxLatency } from '../../protocols/http/recent-max-latency.ts';
 import { connectionSettingsProblems } from '../../protocols/http/transport/connection-settings.ts';
 import { splitUrl } from '../../protocols/http/url.ts';
 import { asOwnMetric, INTENDED_REQUESTS } from '../../stats/metrics/excused-requests.ts';
+import { createIterationDelays } from '../../stats/metrics/generator-delay.ts';
 import type { MetricDeclaration } from '../../stats/stats-types.ts';
 import { captureConsole } from './console.ts';
 import { descriptionOf } from './description.ts';
@@ -96,6 +97,7 @@ async function prepare(context: GroupContext<ScriptOptions>): Promise<EndpointFa
     setupData: setupData(),
     count: recorder.counter('iterations'),
     duration: recorder.trend('iteration_duration'),
+    delays: createIterationDelays(recorder, context.health.lateness),
     recentMaxDuration: new RecentMaxLatency(),
   });
   return {

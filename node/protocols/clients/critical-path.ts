@@ -46,6 +46,8 @@ function currentTurn(): number {
 }
 
 export class CriticalPath {
+  /** The part of the path's uncertainty that comes from waits older than the path. It makes no backlog. */
+  backgroundMs = 0;
   readonly #clock: Clock;
   #point: PathPoint;
   #restartedMs = Number.NEGATIVE_INFINITY;
@@ -59,6 +61,7 @@ export class CriticalPath {
 
   /** Starts a new path. All time since `dueMs` is the generator's delay, except the backlog. */
   restart(dueMs: number, backlogMs = 0): void {
+    this.backgroundMs = 0;
     this.#restartedMs = this.#moveTo(dueMs, backlogMs, dueMs + backlogMs, dueMs + backlogMs).atMs;
   }
 
@@ -83,7 +86,9 @@ export class CriticalPath {
     const waitedMs = latencyMs - start.backlogMs;
     const idealMs = Math.max(this.#point.idealMs, start.idealMs + waitedMs);
     // A wait that is older than the path, such as a feed or a background task, may not have held up the user at all.
-    const certainMs = start.atMs < this.#restartedMs ? Number.NEGATIVE_INFINITY : start.earliestMs + waitedMs - uncertaintyMs;
+    const isBackground = start.atMs < this.#restartedMs;
+    if (isBackground) this.backgroundMs += idealMs - this.#point.idealMs;
+    const certainMs = isBackground ? Number.NEGATIVE_INFINITY : start.earliestMs + waitedMs - uncertaintyMs;
     const earliestMs = Math.max(this.#point.earliestMs, certainMs);
     this.#moveTo(endMs, 0, idealMs, earliestMs);
   }

@@ -4,7 +4,7 @@
 // there is no timer per request.
 
 import type { IncomingHttpHeaders } from 'node:http';
-import type { Clock } from '../../base/clock.ts';
+import { type Clock, STALL_EXTENSION_MS_MAX } from '../../base/clock.ts';
 import { CONNECTION_CUT } from '../../base/network-cause.ts';
 import { isStatusIn } from '../../plan/option-schemas.ts';
 import { fieldsOf } from './codec/http1.ts';
@@ -112,7 +112,7 @@ export class HttpExchange extends RequestTiming implements HttpResponse {
   sweeperIndex = -1;
 
   readonly #owner: ExchangeOwner;
-  /** The extension of the deadlines for a transfer that has waited for a stalled generator. It is granted once. */
+  /** The extension of the deadlines for a transfer that has waited for a stalled generator. */
   #extensionMs = 0;
   #transfer: AbortableTransfer | null = null;
   #chunks: Buffer[] = [];
@@ -236,7 +236,8 @@ export class HttpExchange extends RequestTiming implements HttpResponse {
   /** Called by the sweeper. */
   noteProgress(nowMs: number): void {
     this.reader?.review(nowMs);
-    if (this.#extensionMs === 0 && this.#needsGenerator() && this.hasTimedOut(nowMs)) this.#extensionMs = this.stalledWhileWaitingMs(nowMs);
+    if (this.#needsGenerator() && this.hasTimedOut(nowMs))
+      this.#extensionMs = Math.min(STALL_EXTENSION_MS_MAX, this.stalledWhileWaitingMs(nowMs));
     if (this.bodyBytes === this.#progressBytes) return;
     this.#pauseMsMax = Math.max(this.#pauseMsMax, nowMs - (this.#progressBytes === 0 ? this.firstByteMs : this.#progressMs));
     this.#progressBytes = this.bodyBytes;
@@ -320,6 +321,7 @@ export class HttpExchange extends RequestTiming implements HttpResponse {
     this.head = head;
     this.setsCookie = setsCookie;
     this.firstByteMs = this.plausibleMs(atMs);
+    this.phaseUncertaintyMs += this.lateReadMs(this.firstByteMs);
     const isExpected = this.#expect === undefined ? status < 400 : isStatusIn(status, this.#expect);
     if (this.#body !== 'text' && !isExpected) this.#body = 'beginning';
     const options = this.#streamOptions;

@@ -6,7 +6,7 @@
 
 import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
 import { CLIENT_ERRORS, FAILED_CHECKS, failedCheckTags, HTTP_FAILURE_ROLE } from '../../stats/metrics/excused-requests.ts';
-import { createDelaySeries } from '../../stats/metrics/generator-delay.ts';
+import { createDelaySeries, createUncertaintyRecorder } from '../../stats/metrics/generator-delay.ts';
 import {
   AFTER_LOGIN,
   CONTENT_FAILED,
@@ -233,6 +233,8 @@ export function createRequestMetrics(
   const waiting = recorder.trend('http_req_waiting', { name });
   const blocked = recorder.trend('http_req_blocked', { name });
   const delays = createDelaySeries(recorder, name);
+  // All requests share this series, because a worker's series are limited.
+  const recordPhaseUncertainty = createUncertaintyRecorder(recorder, undefined, 'phase');
   const failed = recorder.rate('http_req_failed', { name });
   const interrupted = recorder.counter('http_req_interrupted', { name });
   const durationOf = byStatus((status) => recorder.trend('http_req_duration', { name, method, status }));
@@ -262,7 +264,8 @@ export function createRequestMetrics(
     (found ?? otherDestinations)?.add(1);
   };
   /** A phase that the client gave up on lasted at least until then. */
-  const addPhases = ({ ended, dispatchedMs, blockedMs, lookupMs, sentMs, firstByteMs, endMs }: HttpResponse): void => {
+  const addPhases = ({ ended, dispatchedMs, blockedMs, lookupMs, sentMs, firstByteMs, endMs, phaseUncertaintyMs }: HttpResponse): void => {
+    recordPhaseUncertainty(phaseUncertaintyMs);
     if (Number.isNaN(sentMs)) return ended === 'failed' ? undefined : blocked.record(endMs - dispatchedMs);
     blocked.record(blockedMs + lookupMs);
     service.record(endMs - sentMs);

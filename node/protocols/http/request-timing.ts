@@ -23,6 +23,7 @@ export class RequestTiming {
   blockedMs = 0;
   lookupMs = 0;
   uncertaintyMs = 0;
+  phaseUncertaintyMs = 0;
   hopDelayMs = 0;
   protected readonly clock: Clock;
   #chainDueMs = Number.NaN;
@@ -54,6 +55,7 @@ export class RequestTiming {
     const nowMs = this.clock.nowMs();
     const waitedMs = Math.max(0, Math.min(targetMs, nowMs - this.#dividedMs));
     if (!isExact) this.uncertaintyMs += Math.min(waitedMs, this.stalledWhileWaitingMs(nowMs));
+    if (this.lookupMs > 0) this.phaseUncertaintyMs += Math.min(this.lookupMs, this.stalledWhileWaitingMs(nowMs));
     this.blockedMs += waitedMs;
     this.#dividedMs += waitedMs;
     this.#excludeUntil(nowMs);
@@ -80,6 +82,7 @@ export class RequestTiming {
     this.blockedMs = 0;
     this.lookupMs = 0;
     this.hopDelayMs = 0;
+    this.phaseUncertaintyMs = 0;
     this.#dividedMs = dueMs + backlogMs;
     this.#excludeUntil(nowMs);
   }

@@ -114,6 +114,8 @@ export interface HttpResponse extends AttemptResponse {
   readonly hopDelayMs: number;
   /** The most that the generator can have added to the latency. */
   readonly uncertaintyMs: number;
+  /** The same for the name lookup and the first byte, which has the time of any later bytes that waited with it. */
+  readonly phaseUncertaintyMs: number;
   /** How long the request has waited for the target to accept or free a connection. */
   readonly blockedMs: number;
   /** How long the request has waited for name lookups. */

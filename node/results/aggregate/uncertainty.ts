@@ -4,6 +4,7 @@
 
 import { forEachCount, type Histogram, UNITS_PER_VALUE } from '../../stats/histogram.ts';
 import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
+import { METRICS_BY_SCOPE } from '../../stats/metrics/generator-delay.ts';
 import { sum } from '../../stats/numbers.ts';
 import { matchesTags } from '../../stats/series.ts';
 import type { Tags } from '../../stats/stats-types.ts';
@@ -77,6 +78,12 @@ export const seriesOf = ({ series }: Aggregate, names: readonly string[], tags: 
 
 export const isCertainMiss = ({ state, isUncertain }: ThresholdResult): boolean => state === 'fail' && isUncertain !== true;
 
+/** Phases and sequences are left out, because they repeat the requests that they belong to. */
+export function countUncertainSamples(aggregate: Aggregate): number {
+  const series = seriesOf(aggregate, [METRIC.latencyUncertainty], {}).filter(({ tags }) => !METRICS_BY_SCOPE.has(tags.scope ?? ''));
+  return sum(series.map((totals) => (totals.kind === 'trend' ? totals.histogram.count : 0)));
+}
+
 /** Takes a threshold that `samples` missed, and the names under which they were recorded. */
 export function isMissUncertain(aggregate: Aggregate, threshold: Threshold, samples: Histogram, names: readonly string[]): boolean {
   if (!limitsTargetLatency(threshold)) return false;
@@ -84,7 +91,8 @@ export function isMissUncertain(aggregate: Aggregate, threshold: Threshold, samp
     const merged = mergeSeriesTotals(aggregate, series);
     return merged?.kind === 'trend' ? bucketsOf(merged.histogram) : [];
   };
-  const uncertainties = seriesOf(aggregate, [METRIC.latencyUncertainty], {});
+  const isInScope = ({ tags: { scope = '' } }: SeriesTotals): boolean => METRICS_BY_SCOPE.get(scope)?.includes(threshold.metric) !== false;
+  const uncertainties = seriesOf(aggregate, [METRIC.latencyUncertainty], {}).filter(isInScope);
   // Our own callee can delay a call, and records that in its own group.
   const isCall = names.some((name) => name.startsWith('sip_'));
   const peerGroups = new Set(isCall ? seriesOf(aggregate, ['sip_calls'], { direction: 'in' }).map(({ tags }) => tags.group) : []);

@@ -16,6 +16,7 @@ import { withErrorTroubles } from '../aggregate/node-errors.ts';
 import { outagesOf } from '../aggregate/outages.ts';
 import { spendingOf } from '../aggregate/spending.ts';
 import type { GroupFacts, NodeFacts, SummaryFacts } from '../aggregate/summary-facts.ts';
+import { countUncertainSamples } from '../aggregate/uncertainty.ts';
 import { partAfterWarmUp } from '../aggregate/warm-up.ts';
 import { measureInjections } from '../impact/measure.ts';
 import { attributeOutage, faultReasons, plannedLossesOf } from '../impact/reasons.ts';
@@ -167,7 +168,7 @@ function integritySummary(aggregate: Aggregate, facts: SummaryFacts, gaps: reado
     return selected?.kind === 'counter' ? selected.sum : 0;
   };
   const generatorDelayMsP99 = observedValue(selectMetric(aggregate, METRIC.generatorDelay, {}), { name: 'p', percentile: 99 }, 0);
-  const uncertainSamples = observedValue(selectMetric(aggregate, METRIC.latencyUncertainty, {}), { name: 'count' }, 0);
+  const uncertainSamples = countUncertainSamples(aggregate);
   let windows = 0;
   for (const totals of aggregate.nodes.values()) if (!totals.isScout) windows += totals.windows;
   return {
@@ -187,7 +188,7 @@ function integritySummary(aggregate: Aggregate, facts: SummaryFacts, gaps: reado
     },
     startSkewMsP99: facts.startSkewMsP99,
     ...(generatorDelayMsP99 !== null && { generatorDelayMsP99 }),
-    ...(uncertainSamples !== null && { uncertainSamples }),
+    ...(uncertainSamples > 0 && { uncertainSamples }),
   };
 }
 

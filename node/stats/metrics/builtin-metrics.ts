@@ -105,8 +105,10 @@ export const BUILTIN_METRICS: readonly MetricDeclaration[] = [
     kind: 'trend',
     unit: 'ms',
     help: 'the most that a stall of the generator can have added to a latency',
-    details: 'Only latencies without an exact arrival time have a sample. If they can explain a missed threshold, the run is tainted.',
-    tags: ['name'],
+    details:
+      'Only latencies without an exact arrival time have a sample. If they can explain a missed threshold, the run is tainted. Samples with a `scope` belong to a phase of a request, or to a sequence of requests.',
+    tags: ['name', 'scope'],
+    tagValues: { scope: ['phase', 'sequence'] },
   },
   {
     name: METRIC.delivered,

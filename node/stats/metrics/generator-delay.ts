@@ -1,5 +1,6 @@
 // Records the generator's part of an operation, beside the latency that is the target's (P8).
 
+import type { PaceListener } from '../../base/pace.ts';
 import type { Recorder } from '../stats-types.ts';
 import { METRIC } from './builtin-metrics.ts';
 
@@ -8,11 +9,22 @@ export interface DelaySeries {
   record(delayMs: number, uncertaintyMs: number): void;
 }
 
-/** `name` is the value of the latency's tag `name`, if it has one. */
-export function createUncertaintyRecorder(recorder: Recorder, name?: string): (uncertaintyMs: number) => void {
+/** An uncertainty with the tag `scope` applies only to these metrics: to parts of a request, or to times that span several. */
+export const METRICS_BY_SCOPE: ReadonlyMap<string, readonly string[]> = new Map([
+  ['phase', ['http_req_waiting', 'http_req_blocked']],
+  ['sequence', ['iteration_duration', METRIC.joinDuration]],
+]);
+
+/** `name` is the value of the latency's tag `name`, if it has one. Only values above 0 are recorded. */
+export function createUncertaintyRecorder(
+  recorder: Recorder,
+  name?: string,
+  scope?: 'phase' | 'sequence',
+): (uncertaintyMs: number) => void {
   let series: ReturnType<Recorder['trend']> | undefined;
   return (uncertaintyMs) => {
-    series ??= recorder.trend(METRIC.latencyUncertainty, name === undefined ? {} : { name });
+    if (!(uncertaintyMs > 0)) return;
+    series ??= recorder.trend(METRIC.latencyUncertainty, { ...(name !== undefined && { name }), ...(scope && { scope }) });
     series.record(uncertaintyMs);
   };
 }
@@ -23,7 +35,18 @@ export function createDelaySeries(recorder: Recorder, name?: string): DelaySerie
   return {
     record(delayMs, uncertaintyMs) {
       delay.record(Math.max(0, delayMs));
-      if (uncertaintyMs > 0) recordUncertainty(uncertaintyMs);
+      recordUncertainty(uncertaintyMs);
     },
   };
 }
+
+export interface IterationDelays extends PaceListener {
+  /** Receives the sum over the requests of an iteration or a login. */
+  recordUncertainty(uncertaintyMs: number): void;
+}
+
+export const createIterationDelays = (recorder: Recorder, onLate: PaceListener['onLate'] = () => {}): IterationDelays => ({
+  onLate,
+  onUncertainBacklog: createUncertaintyRecorder(recorder),
+  recordUncertainty: createUncertaintyRecorder(recorder, undefined, 'sequence'),
+});

@@ -82,7 +82,9 @@ describe.skipIf(systemCalls.isMissing)(systemCalls.title('with kernel timestamps
     async (options) => {
       const { response, targetMsMax } = await request(options);
       const roundTrips = options.scheme === 'https' ? 3 : 2;
-      expect([response.status, response.uncertaintyMs]).toEqual([200, 0]);
+      expect(response.status).toBe(200);
+      // Any HTTP/2 response may have been merged with later frames.
+      if (!options.http2) expect(response.uncertaintyMs).toBe(0);
       expect(response.latencyMs).toBeLessThanOrEqual(targetMsMax);
       expect(response.latencyMs).toBeGreaterThan(roundTrips * 2 * (options.delayMs ?? 0));
     },

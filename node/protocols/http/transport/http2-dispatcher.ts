@@ -200,10 +200,8 @@ class Http2ClientConnection implements StreamListener {
   #isOpen = true;
   /** True once the connection takes no further request, as after the first one without keep-alive. */
   #isSpent = false;
-  /** Arrival time of the bytes being parsed. */
+  /** Arrival time of the bytes being parsed. It is an upper bound, because other frames may have followed a response. */
   readMs = 0;
-  /** False if the responses of several streams may share that time. */
-  isReadExact = false;
   writeLatenessMs = 0;
   /** The error that closed the connection. Null while it is open, or if the client closed it. */
   error: Error | null = null;
@@ -310,10 +308,9 @@ class Http2ClientConnection implements StreamListener {
   }
 
   onBytes(bytes: Buffer, atMs: number): void {
-    const { isExact, writeLatenessMs } = this.#socket.stream.timing;
+    const { writeLatenessMs } = this.#socket.stream.timing;
     const isOnlyStream = this.#client.activeStreams === 1;
     this.readMs = atMs;
-    this.isReadExact = isExact && isOnlyStream;
     this.writeLatenessMs = isOnlyStream ? writeLatenessMs : 0;
     const problem = this.#client.feed(bytes);
     if (problem === null) return this.releaseCapacity();
@@ -363,7 +360,7 @@ class Stream implements Http2StreamSink, AbortableTransfer {
     this.queued.exchange.take(bytes, this.#connection.readMs);
   }
   onEnd(): void {
-    this.queued.exchange.end(this.#connection.readMs, this.#connection.isReadExact);
+    this.queued.exchange.end(this.#connection.readMs);
     this.#connection.releaseCapacity();
   }
   onHttp1Required(): void {

@@ -1,7 +1,7 @@
 // The connections of a group's HTTP clients, with their connect times and byte counts. The counts include headers, but not TLS.
 
 import type { UserNetwork } from '../../../api/endpoint.ts';
-import { type Clock, stalledMs } from '../../../base/clock.ts';
+import { type Clock, STALL_EXTENSION_MS_MAX, stalledMs } from '../../../base/clock.ts';
 import { addressText } from '../../../base/host-port.ts';
 import { networkError } from '../../../base/network-cause.ts';
 import type { Recorder } from '../../../stats/stats-types.ts';
@@ -180,14 +180,18 @@ export class HttpSocket implements StreamListener, DialObserver {
     this.route.local = local && addressText(local);
   }
 
-  /** A handshake makes no progress while the generator is stalled, so it gets that time once more. */
+  /** A handshake makes no progress while the generator is stalled, so it gets that time back. */
   #limitSetup(timeoutMs: number): void {
     const { clock } = this.#path.sockets.init;
     const stalledBeforeMs = stalledMs(clock);
-    this.#timer = setTimeout(() => {
-      const extensionMs = Math.min(timeoutMs, stalledMs(clock) - stalledBeforeMs);
-      this.#timer = setTimeout(() => this.#onTimeout(), extensionMs);
-    }, timeoutMs);
+    let grantedMs = 0;
+    const onDeadline = (): void => {
+      const extensionMs = Math.min(STALL_EXTENSION_MS_MAX, stalledMs(clock) - stalledBeforeMs) - grantedMs;
+      if (extensionMs < 1) return this.#onTimeout();
+      grantedMs += extensionMs;
+      this.#timer = setTimeout(onDeadline, extensionMs);
+    };
+    this.#timer = setTimeout(onDeadline, timeoutMs);
   }
 
   #onTimeout(): void {

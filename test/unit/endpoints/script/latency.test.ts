@@ -7,6 +7,7 @@ import { createHttpService } from '../../../../node/endpoints/script/http/servic
 import { optionsSchema } from '../../../../node/endpoints/script/options.ts';
 import type { User } from '../../../../node/endpoints/script/public.ts';
 import { RecentMaxLatency } from '../../../../node/protocols/http/recent-max-latency.ts';
+import { createIterationDelays } from '../../../../node/stats/metrics/generator-delay.ts';
 import { createSessionAccount } from '../../../support/session-account.ts';
 import { StallingClock } from '../../../support/web/stalling-clock.ts';
 
@@ -52,6 +53,7 @@ async function run(script: (user: User, clock: StallingClock) => Promise<unknown
     setupData: undefined,
     count: series('iterations'),
     duration: series('iteration_duration'),
+    delays: createIterationDelays(group.context.recorder, group.context.health.lateness),
     recentMaxDuration: new RecentMaxLatency(),
   });
   const running = endpoint.run();
@@ -133,5 +135,6 @@ it.each([
     }),
   );
   expect(causes).toEqual(expectedCauses);
-  expect(values).toMatchObject({ operation_duration: [durationMs], ep_latency_uncertainty: [150] });
+  // The iteration repeats the uncertainty of its operation.
+  expect(values).toMatchObject({ operation_duration: [durationMs], ep_latency_uncertainty: [150, 150] });
 });

@@ -18,6 +18,7 @@ function openStream(settings: Partial<StreamSettings> = {}) {
     events: { add() {} },
     empty: { add() {} },
     early: { add() {} },
+    recordUncertainty() {},
     usualFinalEvent: new UsualFinalEvent(),
   };
   const reader = new StreamReader({ format: 'sse', series, timeoutMs: 30_000, ...settings }, { onEvent() {} });

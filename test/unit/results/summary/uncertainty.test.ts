@@ -124,3 +124,12 @@ describe('a run with an uncertain miss', () => {
     expect(JSON.stringify(summary.categories)).not.toMatch(/ep_generator_delay|ep_latency_uncertainty/);
   });
 });
+
+it.each([
+  ['http_req_waiting', 'phase', 'uncertain'],
+  ['iteration_duration', 'sequence', 'uncertain'],
+  ['http_req_duration', 'phase', 'fail'],
+  ['http_req_duration', 'sequence', 'fail'],
+])('a miss of %s with an uncertainty of a %s is: %s', (metric, scope, state) => {
+  expect(stateOf(thresholdOf(`${metric}: max<25`), [[90, 85, { scope }]])).toBe(state);
+});

@@ -2,6 +2,7 @@
 
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { lateReadMs, stalledMs } from '../../../../node/base/clock.ts';
+import { HttpExchange } from '../../../../node/protocols/http/exchange.ts';
 import { createTimers } from '../../../../node/runtime/worker/timers.ts';
 
 function createWorker() {
@@ -75,4 +76,30 @@ it('doubts an arrival time only by the stall that precedes its read', () => {
   expect(lateReadMs(timers, 0, nowMs())).toBe(110);
   vi.advanceTimersByTime(10);
   expect([lateReadMs(timers, 0, nowMs()), stalledMs(timers)]).toEqual([0, 110]);
+});
+
+function startRequest() {
+  const worker = createWorker();
+  const exchange = new HttpExchange(worker.timers, { onExchangeEnd() {} });
+  exchange.start({ dispatch() {} }, {} as never, [], { nowMs: 0, dueMs: 0, deadlineMs: 200, redirects: 0, body: 'count', memory: null });
+  return { ...worker, exchange };
+}
+
+it('gives a connecting request the time of every stall back, up to a limit', () => {
+  const { exchange, nowMs, stall } = startRequest();
+  const timeouts = [300, 300, 10_000].map((stallMs) => {
+    stall(stallMs);
+    exchange.noteProgress(nowMs());
+    return exchange.hasTimedOut(nowMs());
+  });
+  expect(timeouts).toEqual([false, false, true]);
+});
+
+it('doubts a first byte that has waited together with the rest of its response', () => {
+  const { exchange, stall } = startRequest();
+  exchange.sent({ abort() {} });
+  stall(150);
+  exchange.begin(200, () => ({}), 100);
+  exchange.end(100, true);
+  expect([exchange.latencyMs, exchange.uncertaintyMs, exchange.phaseUncertaintyMs]).toEqual([100, 0, 100]);
 });

@@ -31,7 +31,13 @@ const engine: MediaEngine = createMediaEngine({
   random: rng.float,
   health: { taint: health.taint, socketDrops: health.noteSocketDrops },
 });
-const timers = createTimers({ nowMs: monotonicNowMs, onFired: health.noteLateMs, onError: (error) => health.taint(String(error)) });
+const timers = createTimers({
+  nowMs: monotonicNowMs,
+  onFired: health.noteLateMs,
+  monitorsStalls: true,
+  onLoopDelay: health.noteLoopDelay,
+  onError: (error) => health.taint(String(error)),
+});
 let nextDeltaMs = monotonicNowMs() + PERIOD_MS;
 let timer: NodeJS.Timeout;
 
@@ -109,6 +115,5 @@ process.on('disconnect', () => {
   clearTimeout(timer);
   engine.close();
   network.close();
-  health.close();
 });
 send({ type: 'started' });
