@@ -21,6 +21,8 @@ export interface Stalls {
   totalMs(nowMs: number): number;
   /** Returns the earliest time at which bytes that are read at `nowMs` can have arrived. Without a stall, that is `nowMs`. */
   unreadSinceMs(nowMs: number): number;
+  /** Returns the longest that a request of this time can queue behind the load that the worker has made up for. */
+  catchUpQueueMs?(atMs: number): number;
   /** Reports that a reader leaves bytes waiting that have arrived since then, or with null that it no longer does. */
   setUnread(reader: object, sinceMs: number | null): void;
 }

@@ -98,9 +98,13 @@ export class Conversation<C extends Call> implements CallListener, CallScriptHos
     (call.direction === 'out' ? series.callsOut : series.callsIn).add(1);
     if (call.direction === 'in') return;
     this.#waitTimer = this.#timeOutAfter(answerTimeout, () => {
-      this.#fail('no-answer', `no final response within ${answerTimeout} ms`);
+      this.#failUnanswered();
       call.hangUp();
     });
+  }
+
+  #failUnanswered(): void {
+    this.#fail('no-answer', `no final response within ${this.#group.behavior.options.answerTimeout} ms`);
   }
 
   #attendMeeting(): void {
@@ -225,6 +229,9 @@ export class Conversation<C extends Call> implements CallListener, CallScriptHos
     if (this.#isOver) return;
     const { series, clock, behavior } = this.#group;
     if (this.#waitTimer !== null) clock.cancel(this.#waitTimer);
+    // The timer lets waiting messages go first, even if they arrived after its time.
+    const isLate = share !== undefined && responseMs - (share.uncertaintyMs ?? 0) > behavior.options.answerTimeout;
+    if (isLate && this.#direction === 'out') this.#failUnanswered();
     if (this.#outcome !== null) return this.#hangUp();
     this.#answeredMs = atMs;
     this.#packetsAtLastCheck = this.#call.media.packetsReceived();

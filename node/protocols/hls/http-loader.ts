@@ -9,6 +9,7 @@ import type { CriticalPath } from '../clients/critical-path.ts';
 import { HttpClient } from '../http/client.ts';
 import type { CookieJar } from '../http/cookies.ts';
 import { cookieSecrets } from '../http/excerpt.ts';
+import { OVERDUE_MS_MIN } from '../http/recent-max-latency.ts';
 import { REDIRECT_STATUSES } from '../http/redirect.ts';
 import { describeResponse, requestErrorOf, traceFields } from '../http/request-error.ts';
 import type { ReadThrottle } from '../http/transport/read-throttle.ts';
@@ -94,7 +95,9 @@ export class HttpLoader implements HlsLoader {
     const ended = isOk ? 'ok' : response.ended === 'interrupted' ? 'cut' : 'failed';
     // Players tolerate an ignored Range header, but download many times the bytes.
     const isRangeIgnored = isOk && range !== null && status === 200 && bodyBytes !== range.length;
-    if (ended !== 'cut') series.request(name, response, isOk && !isRangeIgnored);
+    // The longest waits must not go missing because the viewer has left. A server may hold a playlist request on purpose.
+    const isOverdue = !isPlaylist && status === 0 && latencyMs > OVERDUE_MS_MIN;
+    if (ended !== 'cut' || isOverdue) series.request(name, response, isOk && !isRangeIgnored);
     if (isOk && !isRangeIgnored) this.#context.session?.countAttempt?.('request', false, response.route, response, name);
     if (isOk) this.#context.session?.reportDuration?.(name, latencyMs);
     if (ended === 'failed') this.#reportError(name, response, defect);

@@ -53,7 +53,7 @@ export const hlsMetrics = [
     name: 'hls_req_duration',
     kind: 'trend',
     unit: 'ms',
-    help: 'time that a request waited for the target until the end of its response, including connection setup and redirects',
+    help: 'time that a request waited for the target until the end of its response, including connection setup',
     details: 'Requests named `playlist, held` are blocking reloads, to which the server responds only when there is new content.',
     tags: ['name'],
     requests: { by: 'name', failed: 'hls_req_failed' },
@@ -160,14 +160,15 @@ export function createHlsSeries(recorder: Recorder): HlsSeries {
         };
         requests.set(name, series);
       }
-      const { ended, sentMs, latencyMs, generatorDelayMs, lookupMs, uncertaintyMs } = response;
+      const { ended, sentMs, dueMs, endMs, hopDelayMs, generatorDelayMs, lookupMs, uncertaintyMs } = response;
       // A refused connection fails fast and would distort the latency. A connection that breaks after sending did cost
       // waiting time.
       if (ended !== 'refused' && (ended !== 'failed' || !Number.isNaN(sentMs))) {
-        series.duration.record(latencyMs);
+        // After redirects, this is the time of the last request.
+        series.duration.record(endMs - dueMs - hopDelayMs);
         series.delays.record(generatorDelayMs - lookupMs, uncertaintyMs);
       }
-      series.failed.add(!isOk);
+      if (ended !== 'interrupted') series.failed.add(!isOk);
       const isHit = isOk ? isCacheHit(response) : null;
       if (isHit !== null) cacheHits.add(isHit);
     },

@@ -341,6 +341,8 @@ export class HttpExchange extends RequestTiming implements HttpResponse {
     if (this.isAbandoned) return;
     this.bodyBytes += bytes.length;
     if (this.reader !== null) return this.reader.write(bytes, this.plausibleMs(atMs));
+    const hasBecomeLarge = this.bodyBytes > BUFFERED_BYTES_MAX && this.bodyBytes - bytes.length <= BUFFERED_BYTES_MAX;
+    if (hasBecomeLarge && !this.isLargeUpload) this.forgetEarlierStalls();
     this.#truncationCheck?.write(bytes);
     const remainingBytes = this.#keptBytesMax() - (this.bodyBytes - bytes.length);
     // Copy the bytes, because the connection owns the buffer.
@@ -426,7 +428,8 @@ export class HttpExchange extends RequestTiming implements HttpResponse {
     this.#truncationCheck = null;
     this.ended = ended;
     this.endMs = atMs;
-    this.uncertaintyMs += uncertaintyMs;
+    const queueMs = this.clock.stalls?.catchUpQueueMs?.(this.dispatchedMs) ?? 0;
+    this.uncertaintyMs += Math.max(uncertaintyMs, Math.min(queueMs, atMs - this.dispatchedMs));
     this.reader?.close(this);
     this.#owner.onExchangeEnd(this);
   }

@@ -1,7 +1,7 @@
 // Divides the time of a request between the target and the generator (P8). From its scheduled start, a request waits for
 // the generator, except where its connection reports a wait for the target. From its write on, it waits for the target.
 
-import { type Clock, lateReadMs } from '../../base/clock.ts';
+import { type Clock, lateReadMs, stalledMs } from '../../base/clock.ts';
 
 export interface TimingOptions {
   readonly nowMs: number;
@@ -92,9 +92,13 @@ export class RequestTiming {
     return atMs < this.#dividedMs ? this.clock.nowMs() : atMs;
   }
 
+  /** Stalls that ended before the current read have not held up the response. */
+  protected forgetEarlierStalls(): void {
+    this.#stalledMs = stalledMs(this.clock) - this.lateReadMs(this.clock.nowMs());
+  }
+
   protected stalledWhileWaitingMs(untilMs: number): number {
-    const totalMs = this.clock.stalls?.totalMs(this.clock.nowMs()) ?? 0;
-    return Math.min(totalMs - this.#stalledMs, untilMs - this.#dividedMs);
+    return Math.min(stalledMs(this.clock) - this.#stalledMs, untilMs - this.#dividedMs);
   }
 
   /** Returns the most by which the bytes that are being read can have arrived before `atMs`. */

@@ -41,7 +41,8 @@ export class Stopwatch {
   }
 
   /** The message that is being handled may need another request. */
-  pause(atMs: number): void {
+  pause(arrivedMs: number): void {
+    const atMs = this.#plausibleMs(arrivedMs);
     this.#accountForWrite();
     this.#uncertaintyMs += this.#lateReadMs(atMs);
     this.#pausedAtMs = atMs;
@@ -53,12 +54,18 @@ export class Stopwatch {
   }
 
   /** Returns the timing up to the message that is being handled. */
-  read(atMs: number): SipTiming {
+  read(arrivedMs: number): SipTiming {
+    const atMs = this.#plausibleMs(arrivedMs);
     this.#accountForWrite();
     const responseMs = Math.max(0, atMs - this.startedAtMs - this.#delayMs);
     const arrivalUncertaintyMs = Number.isNaN(this.#pausedAtMs) ? this.#lateReadMs(atMs) : 0;
     const uncertaintyMs = Math.min(responseMs, this.#uncertaintyMs + arrivalUncertaintyMs);
     return { atMs, responseMs, generatorDelayMs: this.#delayMs, uncertaintyMs };
+  }
+
+  /** A response cannot precede its request, so the time of the read replaces such a timestamp. */
+  #plausibleMs(atMs: number): number {
+    return atMs < this.#queuedMs ? this.#source.clock.nowMs() : atMs;
   }
 
   #accountForWrite(): void {

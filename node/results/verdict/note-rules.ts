@@ -160,7 +160,7 @@ export const NOTE_RULES: readonly VerdictRule[] = [
     level: 'note',
     exit: 'pass',
     message: (facts) =>
-      `${facts.isFailureCertain === true ? 'the failure does not depend on it, but' : 'the run passes although'} the generator was briefly late in ${formatPercent(facts.taintedShare)} of the seconds with load${causeSuffix(facts.taintCause)}`,
+      `${facts.isFailureCertain === true ? 'the failure is certain, although' : 'the run passes although'} the generator was briefly late in ${formatPercent(facts.taintedShare)} of the seconds with load${causeSuffix(facts.taintCause)}`,
   },
   {
     code: 'some-tainted',

@@ -1,6 +1,7 @@
 // Finds groups whose failure may be due to their own shared connection pool. The wait for a free connection stays part of a
 // request's duration, because leaving it out would be coordinated omission, but the verdict must not charge it to the target.
 
+import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
 import { mergedMetrics } from '../../stats/metrics/merged-metrics.ts';
 import { sum } from '../../stats/numbers.ts';
 import type { MetricDeclaration } from '../../stats/stats-types.ts';
@@ -39,7 +40,9 @@ export function exhaustedPoolsText(
       if (!isTooSlow && !waitErrors.some((error) => error.group === group)) return [];
       const amount = (metric: string): number => amountOf(aggregate, group, metric);
       const queuedFraction = amount(name) / Math.max(1, sum(of.map(amount)));
-      const isTargetSlow = amount(service) >= SERVICE_FRACTION_MAX * amount(latency);
+      // Stalls of the generator extend the timeout of a queued request, but not that of one on which the target hangs.
+      const extension = Math.min(amount(METRIC.latencyUncertainty), amount(latency) / 2);
+      const isTargetSlow = amount(service) >= SERVICE_FRACTION_MAX * (amount(latency) - extension);
       if (queuedFraction <= VERDICT_LIMITS.taintedFractionMax || isTargetSlow) return [];
       return `group ${group}: ${formatPercent(queuedFraction)} of the requests waited in the generator for a shared connection`;
     }),

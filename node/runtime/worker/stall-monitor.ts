@@ -5,6 +5,10 @@ import { type Stalls, TIMER_GRANULARITY_MS } from '../../base/clock.ts';
 
 /** A shorter stall can go unnoticed. Each beat costs an idle worker a wake-up. */
 export const HEARTBEAT_MS = 10;
+/** Load that is later than this taints its second. The catch-up after a shorter stall counts as ordinary variation of the load. */
+const SURGE_STALL_MS_MIN = 250;
+/** A target that is 80 % busy needs this many times the length of a stall to work off its load. */
+const SURGE_STALLS = 4;
 
 export class StallMonitor implements Stalls {
   readonly #unreadSinceByReader = new Map<object, number>();
@@ -12,6 +16,7 @@ export class StallMonitor implements Stalls {
   /** The beat before the latest one, if the latest one was late. */
   #stalledSinceMs = Number.POSITIVE_INFINITY;
   #totalMs = 0;
+  #surge = { stallMs: 0, untilMs: Number.NEGATIVE_INFINITY };
 
   constructor(startMs: number) {
     this.#beatMs = startMs;
@@ -21,14 +26,16 @@ export class StallMonitor implements Stalls {
   beat(nowMs: number): number {
     const lateMs = nowMs - this.#beatMs - HEARTBEAT_MS;
     const stallMs = this.#currentStallMs(nowMs);
-    this.#totalMs += stallMs;
+    this.#totalMs = this.totalMs(nowMs);
     this.#stalledSinceMs = stallMs > 0 ? this.#beatMs : Number.POSITIVE_INFINITY;
     this.#beatMs = nowMs;
     return lateMs;
   }
 
   totalMs(nowMs: number): number {
-    return this.#totalMs + this.#currentStallMs(nowMs);
+    const stallMs = this.#currentStallMs(nowMs);
+    // A worker whose every beat is slightly late still runs for most of the time.
+    return this.#totalMs + Math.max(0, Math.min(stallMs, 2 * (stallMs - HEARTBEAT_MS)));
   }
 
   unreadSinceMs(nowMs: number): number {
@@ -36,6 +43,16 @@ export class StallMonitor implements Stalls {
     if (this.#unreadSinceByReader.size === 0) return sinceMs;
     for (const readerMs of this.#unreadSinceByReader.values()) sinceMs = Math.min(sinceMs, readerMs);
     return sinceMs;
+  }
+
+  /** The worker begins to send the load of a stall in addition to the current one. */
+  noteCatchUp(stallMs: number, nowMs: number): void {
+    const untilMs = nowMs + SURGE_STALLS * stallMs;
+    if (stallMs > SURGE_STALL_MS_MIN && untilMs > this.#surge.untilMs) this.#surge = { stallMs, untilMs };
+  }
+
+  catchUpQueueMs(atMs: number): number {
+    return atMs < this.#surge.untilMs ? this.#surge.stallMs : 0;
   }
 
   setUnread(reader: object, sinceMs: number | null): void {

@@ -173,7 +173,10 @@ class HeapTimers implements Timers {
   }
 
   #startLoad(entry: Entry, lateMs: number, nowMs: number): void {
-    if (lateMs > ON_TIME_MS && this.#catchUp.noteStall(lateMs, nowMs)) this.#orderAfterStall = this.#nextOrder;
+    if (lateMs > ON_TIME_MS && this.#catchUp.noteStall(lateMs, nowMs)) {
+      this.#orderAfterStall = this.#nextOrder;
+      this.stalls?.noteCatchUp(lateMs, nowMs);
+    }
     const releaseMs = this.#releaseMs(entry.atMs, entry.order, nowMs);
     if (releaseMs > nowMs) this.#postpone(entry, releaseMs);
     else this.#call(entry);

@@ -6,8 +6,14 @@ import type { Clock, Stalls, TimerEntry } from '../../../node/base/clock.ts';
 export class StallingClock implements Clock {
   #nowMs = 0;
   #stalledMs = 0;
+  #latestStallMs = 0;
+  #stallEndMs = Number.NaN;
   readonly #entries: TimerEntry[] = [];
-  readonly stalls: Stalls = { totalMs: () => this.#stalledMs, unreadSinceMs: (nowMs) => nowMs, setUnread: () => {} };
+  readonly stalls: Stalls = {
+    totalMs: () => this.#stalledMs,
+    unreadSinceMs: (nowMs) => (nowMs === this.#stallEndMs ? nowMs - this.#latestStallMs : nowMs),
+    setUnread: () => {},
+  };
   readonly nowMs = (): number => this.#nowMs;
   readonly until = (atMs: number): Promise<'due'> => new Promise((resolve) => this.at(atMs, () => resolve('due')));
 
@@ -25,6 +31,8 @@ export class StallingClock implements Clock {
   stall(forMs: number): void {
     this.#nowMs += forMs;
     this.#stalledMs += forMs;
+    this.#latestStallMs = forMs;
+    this.#stallEndMs = this.#nowMs;
   }
 
   async advance(byMs: number): Promise<void> {

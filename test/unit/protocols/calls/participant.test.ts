@@ -293,6 +293,15 @@ describe('a call that fails', () => {
     expect(harness.sessions).toEqual(['up', 'lost', 'up', 'over']);
   });
 
+  it.each([
+    [0, true],
+    [600, false],
+  ])('whose answer is 500 ms late, is uncertain by %i ms and overtakes the timer, has failed: %s', async (uncertaintyMs, hasFailed) => {
+    const harness = await startCallHarness({ behavior: { answerTimeout: '9s' } });
+    harness.call().callListener.answered(harness.nowMs(), 9500, { generatorDelayMs: 0, uncertaintyMs });
+    expect(harness.transcript.some((line) => line.includes('failed no-answer'))).toBe(hasFailed);
+  });
+
   it('with an answer timeout is canceled', async () => {
     const harness = await startCallHarness({ behavior: { answerTimeout: '9s' } });
     harness.call().callListener.ringing(40);

@@ -122,3 +122,9 @@ it('counts only the round trips of a connection setup, and trusts only the time 
   expect(stopwatch.read(210)).toMatchObject({ responseMs: 40, generatorDelayMs: 170 });
   expect(exactness).toEqual([false, true]);
 });
+
+it('counts a timestamp from before the request as the time of the read', () => {
+  const stopwatch = new Stopwatch({ clock: { nowMs: () => 150 }, isArrivalExact: true }, 100);
+  stopwatch.resume(100, undefined);
+  expect(stopwatch.read(99).responseMs).toBe(50);
+});

@@ -107,7 +107,7 @@ describe('a run with an uncertain miss', () => {
 
   it('is tainted, and says why and what to do', () => {
     expect(summary.verdict).toMatchObject({ exitCode: 116, reasons: [{ code: 'latency-uncertain' }] });
-    expect(mainReasonOf(summary).text).toMatch(/^http_req_duration p\(99\)<25, measured 150 ms, but the generator was too busy/);
+    expect(mainReasonOf(summary).text).toMatch(/^inconclusive: http_req_duration p\(99\)<25, measured 150 ms; the generator was too busy/);
     expect(mainReasonOf(summary).hint).toContain('more nodes');
     expect(thresholdTable(summary.thresholds).rows[0]![0]).toMatchObject({ text: 'inconclusive' });
     expect(junitText(summary)).toMatch(/failures="1".*<failure message="tainted: .*<skipped message="inconclusive: /s);

@@ -204,14 +204,17 @@ it.each([
   [6, 890, 'iteration_duration', 'status-500', true],
   [6, 890, 'http_req_failed', 'status-500', false],
   [6, 890, 'http_req_failed', 'timeout', true],
+  [6, 700, 'http_req_failed', 'timeout', false, 300],
+  [6, 100, 'http_req_failed', 'timeout', true, 1000],
 ])(
   '%i queued requests of 100, served in %i of 1,000 ms, explain a breach of %s with %s: %s',
-  (queued, serviceMs, selector, cause, isPool) => {
+  (queued, serviceMs, selector, cause, isPool, uncertaintyMs = 0) => {
     const statistics = createStatistics();
     const recorder = statistics.tagged({ group: 'users' });
     recorder.counter('http_reqs').add(100);
     recorder.counter('http_reqs_queued').add(queued);
     recorder.trend('http_req_service').record(serviceMs);
+    recorder.trend('ep_latency_uncertainty').record(uncertaintyMs);
     recorder.trend('http_req_duration').record(1000);
     statistics.error('target', 'users', cause, '');
     const aggregate = createAggregate({ isWinner: () => true });

@@ -78,10 +78,16 @@ it('doubts an arrival time only by the stall that precedes its read', () => {
   expect([lateReadMs(timers, 0, nowMs()), stalledMs(timers)]).toEqual([0, 110]);
 });
 
-function startRequest() {
-  const worker = createWorker();
+function startRequest(worker = createWorker()) {
   const exchange = new HttpExchange(worker.timers, { onExchangeEnd() {} });
-  exchange.start({ dispatch() {} }, {} as never, [], { nowMs: 0, dueMs: 0, deadlineMs: 200, redirects: 0, body: 'count', memory: null });
+  exchange.start({ dispatch() {} }, {} as never, [], {
+    nowMs: worker.nowMs(),
+    dueMs: 0,
+    deadlineMs: 200,
+    redirects: 0,
+    body: 'count',
+    memory: null,
+  });
   return { ...worker, exchange };
 }
 
@@ -102,4 +108,41 @@ it('doubts a first byte that has waited together with the rest of its response',
   exchange.begin(200, () => ({}), 100);
   exchange.end(100, true);
   expect([exchange.latencyMs, exchange.uncertaintyMs, exchange.phaseUncertaintyMs]).toEqual([100, 0, 100]);
+});
+
+it('doubts a large body only by the stalls during its transfer', () => {
+  const { exchange, stall } = startRequest();
+  exchange.sent({ abort() {} });
+  stall(100);
+  vi.advanceTimersByTime(30);
+  exchange.begin(200, () => ({}));
+  exchange.take(Buffer.alloc(100_000));
+  stall(40);
+  exchange.end();
+  expect([exchange.latencyMs, exchange.uncertaintyMs]).toEqual([170, 40]);
+});
+
+it.each([
+  [200, 0, 0],
+  [400, 0, 50],
+  [400, 2000, 0],
+])('after catching up on a stall of %i ms and %i ms more, doubts a latency of 50 ms by %i ms', (stallMs, laterMs, uncertaintyMs) => {
+  const worker = createWorker();
+  worker.timers.at(10, () => {}, 'load');
+  worker.stall(stallMs);
+  vi.advanceTimersByTime(30 + laterMs);
+  const { exchange, nowMs } = startRequest(worker);
+  exchange.sent({ abort() {} });
+  vi.advanceTimersByTime(50);
+  exchange.end(nowMs(), true);
+  expect(exchange.uncertaintyMs).toBe(uncertaintyMs);
+});
+
+it('does not take a worker whose every beat is slightly late for one that never runs', () => {
+  const { timers, nowMs, stall } = createWorker();
+  for (let beat = 0; beat < 10; beat++) {
+    stall(3);
+    vi.advanceTimersByTime(10);
+  }
+  expect([nowMs(), stalledMs(timers)]).toEqual([130, 60]);
 });
