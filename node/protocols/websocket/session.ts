@@ -26,7 +26,7 @@ import { RoundTrips } from './round-trips.ts';
 import type { SocketAccount, SocketAccountContext } from './socket-account.ts';
 import type { SocketHistory } from './socket-history.ts';
 import { SocketSteps } from './steps.ts';
-import { arrivalUncertaintyMs, Stopwatch, type TargetTimeout } from './stopwatch.ts';
+import { type ArrivalTiming, arrivalUncertaintyMs, Stopwatch, type TargetTimeout } from './stopwatch.ts';
 
 /** State shared by all sessions of a group. */
 export interface WebSocketSessionGroup {
@@ -142,6 +142,10 @@ export class WebSocketSession {
   /** The series of the connection's current transport. */
   get series(): WebsocketSeries {
     return this.#group.series.over(this.#connection.transport);
+  }
+
+  get timing(): ArrivalTiming {
+    return this.#connection.timing;
   }
 
   get isOpen(): boolean {
@@ -271,7 +275,7 @@ export class WebSocketSession {
     return sentMs;
   }
 
-  #join(atMs: number): void {
+  #join(atMs: number, uncertaintyMs = 0): void {
     if (this.#isJoined) return;
     this.#isJoined = true;
     const { compiled, deliveries, clock } = this.#group;
@@ -285,7 +289,8 @@ export class WebSocketSession {
     for (const message of compiled.onJoin) this.send(message);
     if (compiled.send !== null) void this.#sendLoop(compiled.send);
     const hasJustSent = (compiled.joinedWhen === null ? compiled.onOpen : compiled.onJoin).length > 0;
-    void this.#steps?.run(hasJustSent ? clock.nowMs() : atMs).then((isComplete) => this.#owner.onStepsEnd(!isComplete && this.isOpen));
+    const completion = hasJustSent ? this.#steps?.run(clock.nowMs()) : this.#steps?.run(atMs, uncertaintyMs);
+    void completion?.then((isComplete) => this.#owner.onStepsEnd(!isComplete && this.isOpen));
   }
 
   async #sendLoop(send: NonNullable<CompiledWebsocket['send']>): Promise<void> {
@@ -316,7 +321,7 @@ export class WebSocketSession {
     if (text === undefined) return;
     const sentMs = this.transmit(text, send.message.isBinary);
     if (compiled.roundTrip === null) series.delays.record(sentMs - dueMs, 0);
-    else this.#expectResponse(compiled.roundTrip, sequence, new Stopwatch(clock, dueMs, sentMs));
+    else this.#expectResponse(compiled.roundTrip, sequence, new Stopwatch(clock, dueMs, sentMs, { timing: this.timing }));
   }
 
   reportIfBlocked(): boolean {
@@ -354,7 +359,7 @@ export class WebSocketSession {
     const sentMs = this.#group.clock.nowMs();
     stamp.writeDoubleBE(sentMs);
     this.#connection.ping(stamp);
-    this.#ping = new Stopwatch(this.#group.clock, dueMs, sentMs);
+    this.#ping = new Stopwatch(this.#group.clock, dueMs, sentMs, { timing: this.timing });
     this.#init.listener.account?.pinged(sentMs);
     const missedCount = Math.floor(this.#ping.delayMs / periodMs);
     this.#pingAt(dueMs + (missedCount + 1) * periodMs, periodMs);
@@ -390,8 +395,8 @@ export class WebSocketSession {
     const isWaiting = joinedWhen !== null && !this.#isJoined;
     this.#steps?.receive(message, atMs, this.#connection.timing);
     const values = compiled.needsValues ? context.values : NO_VALUES;
-    if (replies.length > 0) this.#reply(message, values);
-    if (!this.#isJoined && joinedWhen?.(message, values, this.#captured)) this.#join(atMs);
+    if (replies.length > 0) this.#reply(message, values, atMs);
+    if (!this.#isJoined && joinedWhen?.(message, values, this.#captured)) this.#join(atMs, this.#uncertaintyMsOf(atMs));
     if (isWaiting)
       this.#beforeJoin = this.#isJoined
         ? null
@@ -399,6 +404,11 @@ export class WebSocketSession {
     if (!this.#hasSentOnClose && failWhen?.(message, values, this.#captured)) this.fail('message', this.#excerpt(message.text));
     if (roundTrip?.when(message, values, this.#captured)) this.#onResponse(message, roundTrip, atMs);
     if (delivery?.when(message, values, this.#captured)) this.#onDelivery(message, atMs);
+  }
+
+  /** Returns how long before `atMs` the current message can have arrived. */
+  #uncertaintyMsOf(atMs: number): number {
+    return arrivalUncertaintyMs(this.#group.clock, this.timing, this.#openMs, atMs);
   }
 
   /** Describes what arrived instead of the message that `joinedWhen` waits for. */
@@ -412,7 +422,7 @@ export class WebSocketSession {
     return excerpt(text, [], this.#init.context.redactor);
   }
 
-  #reply(message: IncomingWebSocketMessage, values: TemplateValues): void {
+  #reply(message: IncomingWebSocketMessage, values: TemplateValues, atMs: number): void {
     const { compiled, clock } = this.#group;
     const { context } = this.#init;
     for (const { when, message: reply, captures, after, ack } of compiled.replies) {
@@ -426,15 +436,18 @@ export class WebSocketSession {
         this.#captured = { ...this.#captured, ...Object.fromEntries(found) };
       }
       if (reply === null) continue;
-      const dueMs = clock.nowMs() + (after === null ? 0 : drawThinkMs(after, context.rng.float));
+      const thinkMs = after === null ? 0 : drawThinkMs(after, context.rng.float);
+      const earliestDueMs = atMs - this.#uncertaintyMsOf(atMs) + thinkMs;
       const replyValues = this.valuesFor(reply);
       const send = (): void => {
         const rendered = this.render(reply, reply.isNumbered ? { ...replyValues, 'message.sentAtMs': this.#timestamp() } : replyValues);
         const text = ack && rendered !== undefined ? ackFor(message.text, rendered) : rendered;
-        if (text !== undefined && this.#connection.isOpen) this.transmit(text, reply.isBinary);
+        if (text === undefined || !this.#connection.isOpen) return;
+        const sentMs = this.transmit(text, reply.isBinary);
+        this.#steps?.noteReply(earliestDueMs, sentMs);
       };
       if (after === null) send();
-      else clock.until(dueMs, context.signal, 'load').then((outcome) => outcome === 'due' && send());
+      else clock.until(clock.nowMs() + thinkMs, context.signal, 'load').then((outcome) => outcome === 'due' && send());
     }
   }
 

@@ -2,7 +2,7 @@
 // both. Unlike `send`, the steps are a closed loop: each is due when the one before it and its think time have ended.
 
 import type { EndpointContext } from '../../api/endpoint.ts';
-import type { Clock } from '../../base/clock.ts';
+import { type Clock, TIMER_GRANULARITY_MS } from '../../base/clock.ts';
 import type { ReportError } from '../../base/error-fields.ts';
 import type { SecretKeeper } from '../../base/redactor.ts';
 import type { Trace } from '../../base/trace/trace.ts';
@@ -30,6 +30,7 @@ type StepsContext = Pick<EndpointContext, 'values' | 'rng' | 'signal' | 'fail' |
 /** The part of a WebSocketSession that the steps use. */
 interface StepsSession {
   readonly isOpen: boolean;
+  readonly timing: ArrivalTiming;
   readonly series: WebsocketSeries;
   readonly captured: TemplateValues;
   readonly fail: ReportError;
@@ -60,6 +61,11 @@ export class SocketSteps {
   readonly #waits: MessageWaits<IncomingWebSocketMessage>;
   readonly #keepsMessages: boolean;
   #dueMs = 0;
+  /** How much earlier the next step may have been due, because the arrival time of the previous message is not exact. */
+  #dueUncertaintyMs = 0;
+  /** The latest period in which a message of `replies` was overdue. */
+  #lateReply: { readonly dueMs: number; readonly sentMs: number } | null = null;
+  #stopwatch: Stopwatch | null = null;
   /** When the latest message was sent. A step that only waits may be waiting for the reply to it. */
   #sentMs = Number.NEGATIVE_INFINITY;
   #ackId = FIRST_ACK_ID;
@@ -86,13 +92,23 @@ export class SocketSteps {
   }
 
   /** Returns false if a step outside any loop failed. */
-  run(dueMs: number): Promise<boolean> {
+  run(dueMs: number, uncertaintyMs = 0): Promise<boolean> {
     this.#dueMs = dueMs;
+    this.#dueUncertaintyMs = uncertaintyMs;
     return this.#runList(this.#group.compiled.steps, {});
   }
 
   receive(message: IncomingWebSocketMessage, atMs: number, timing: ArrivalTiming): void {
     if (!this.#waits.offer(message, atMs, timing) && this.#keepsMessages) this.#waits.keep(message, message.text.length, atMs, timing);
+  }
+
+  /** Notes a message of `replies`, which the target may need before it can send what a step waits for. */
+  noteReply(dueMs: number, sentMs: number): void {
+    if (sentMs - dueMs <= TIMER_GRANULARITY_MS) return;
+    const previous = this.#lateReply;
+    const overlaps = previous !== null && dueMs <= previous.sentMs;
+    this.#lateReply = { dueMs: overlaps ? Math.min(previous.dueMs, dueMs) : dueMs, sentMs };
+    this.#stopwatch?.markUncertain(dueMs, sentMs);
   }
 
   get isWaiting(): boolean {
@@ -141,6 +157,7 @@ export class SocketSteps {
   }
 
   #pause(ms: number): Promise<unknown> {
+    this.#dueUncertaintyMs = 0;
     return this.#sleepUntil(this.#group.clock.nowMs() + ms);
   }
 
@@ -163,8 +180,12 @@ export class SocketSteps {
     }
     if (until === null && ackId === null) return true;
     const { clock } = this.#group;
-    const startMs = Math.max(this.#dueMs, this.#sentMs);
-    const stopwatch = new Stopwatch(clock, this.#dueMs, startMs, { isReply: message !== null });
+    const startMs = Math.max(this.#dueMs - this.#dueUncertaintyMs, this.#sentMs);
+    const latestStartMs = Math.max(this.#dueMs, this.#sentMs);
+    const stopwatch = new Stopwatch(clock, this.#dueMs, startMs, { isReply: message !== null, timing: this.#session.timing });
+    stopwatch.markUncertain(startMs, latestStartMs);
+    if (this.#lateReply !== null) stopwatch.markUncertain(this.#lateReply.dueMs, this.#lateReply.sentMs);
+    this.#stopwatch = stopwatch;
     let hasCaptures = true;
     const result = await this.#waits.wait({
       name,
@@ -181,7 +202,8 @@ export class SocketSteps {
       },
     });
     if (message !== null) this.#roundsWithoutWait = 0;
-    this.#dueMs = result.end === 'matched' ? Math.max(startMs, result.atMs) : clock.nowMs();
+    this.#dueMs = result.end === 'matched' ? Math.max(latestStartMs, result.atMs) : clock.nowMs();
+    this.#dueUncertaintyMs = result.end === 'matched' ? this.#dueMs - result.earliestMs : 0;
     return result.end === 'matched' && hasCaptures;
   }
 

@@ -11,6 +11,8 @@ export interface ArrivalTiming {
   readonly heldMs?: number;
   /** Returns how late the generator passed on the message that was sent at `sentMs`, or null if that is unknown. */
   writeDelayMs?(sentMs: number): number | null;
+  /** Whether that message reached the kernel at once, and no incoming message spans reads. It may be called at any time. */
+  isDirect?(sentMs: number): boolean;
 }
 
 export const INEXACT: ArrivalTiming = { isExact: false };
@@ -33,6 +35,8 @@ interface StopwatchOptions {
   readonly isReply?: boolean;
   /** The part of the time before the beginning in which the target was still serving earlier requests. */
   readonly backlogMs?: number;
+  /** The timing of the connection that carries the request. Without it, any stall may have held up the operation. */
+  readonly timing?: ArrivalTiming;
 }
 
 export class Stopwatch {
@@ -45,14 +49,20 @@ export class Stopwatch {
   /** A stall during the write, which may have come before the bytes left. */
   readonly #writeStallMs: number;
   readonly #stalledBeforeMs: number;
+  readonly #timing: ArrivalTiming | undefined;
+  /** The total length and the end of the periods that were passed to `markUncertain`. */
+  #markedMs = 0;
+  #markedUntilMs: number;
 
   /** Call it right after the write. `dueMs` is the scheduled start, and `beganMs` the beginning of the write or the wait. */
-  constructor(clock: Clock, dueMs: number, beganMs = clock.nowMs(), { isReply = true, backlogMs = 0 }: StopwatchOptions = {}) {
+  constructor(clock: Clock, dueMs: number, beganMs = clock.nowMs(), { isReply = true, backlogMs = 0, timing }: StopwatchOptions = {}) {
     this.startMs = beganMs - backlogMs;
     this.#clock = clock;
     this.#dueMs = dueMs;
     this.#beganMs = beganMs;
     this.#isReply = isReply;
+    this.#timing = timing;
+    this.#markedUntilMs = beganMs;
     const nowMs = clock.nowMs();
     this.#writeStallMs = isReply && nowMs - beganMs > TIMER_GRANULARITY_MS ? lateReadMs(clock, beganMs, nowMs) : 0;
     this.#stalledBeforeMs = stalledMs(clock) - this.#writeStallMs;
@@ -62,8 +72,17 @@ export class Stopwatch {
     return Math.max(0, this.startMs - this.#dueMs);
   }
 
-  get #stalledMs(): number {
-    return stalledMs(this.#clock) - this.#stalledBeforeMs;
+  /** Returns the stall time that can have prolonged the operation. A direct request needs the worker only to write and to read. */
+  #stalledMs(atMs: number): number {
+    const totalMs = stalledMs(this.#clock) - this.#stalledBeforeMs;
+    const isDirect = this.#isReply && this.#timing?.isDirect?.(this.#beganMs) === true;
+    return isDirect ? Math.min(totalMs, this.#writeStallMs + lateReadMs(this.#clock, this.#beganMs, atMs)) : totalMs;
+  }
+
+  /** Adds a period that may have been the generator's time to the uncertainty. Periods must be marked in order. */
+  markUncertain(fromMs: number, untilMs: number): void {
+    this.#markedMs += Math.max(0, untilMs - Math.max(fromMs, this.#markedUntilMs));
+    this.#markedUntilMs = Math.max(untilMs, this.#markedUntilMs);
   }
 
   /** Leaves time that the generator has taken since the start out of the latency. */
@@ -73,7 +92,7 @@ export class Stopwatch {
 
   /** Returns how long the target has certainly had to respond. */
   waitedMs(nowMs: number): number {
-    return nowMs - this.startMs - this.#stalledMs;
+    return nowMs - this.startMs - this.#stalledMs(nowMs) - this.#markedMs;
   }
 
   /** Returns the result for a response that arrived at `atMs`. Without arguments, the wait ends now without a response. */
@@ -84,12 +103,14 @@ export class Stopwatch {
     const writeDelayMs = this.#isReply && timing.writeDelayMs !== undefined ? timing.writeDelayMs(beganMs) : 0;
     const latencyMs = Math.max(0, atMs - this.startMs - (writeDelayMs ?? 0));
     const isExact = timing.isExact && writeDelayMs !== null;
-    const addedMsMax = isExact ? this.#writeStallMs : Math.max(this.#stalledMs, arrivalUncertaintyMs(this.#clock, timing, beganMs, atMs));
-    return { latencyMs, delayMs: this.delayMs + (writeDelayMs ?? 0), uncertaintyMs: Math.min(latencyMs, addedMsMax) };
+    const addedMsMax = isExact
+      ? this.#writeStallMs
+      : Math.max(this.#stalledMs(atMs), arrivalUncertaintyMs(this.#clock, timing, beganMs, atMs));
+    return { latencyMs, delayMs: this.delayMs + (writeDelayMs ?? 0), uncertaintyMs: Math.min(latencyMs, addedMsMax + this.#markedMs) };
   }
 
   startTimeout(timeoutMs: number, onTimeout: () => void): TargetTimeout {
-    return new TargetTimeout(this.#clock, this.startMs + timeoutMs, onTimeout, this.#stalledBeforeMs);
+    return new TargetTimeout(this.#clock, this.startMs + this.#markedMs + timeoutMs, onTimeout, this.#stalledBeforeMs);
   }
 }
 

@@ -157,6 +157,11 @@ export class ThinConnection implements WebSocketConnection, StreamListener, Dial
     return queued.untimedMs < sentMs ? this.#stream.timing.writeLatenessMs : null;
   }
 
+  isDirect(sentMs: number): boolean {
+    const wasQueued = this.#queuedWrites !== null && this.#queuedWrites.latestMs >= sentMs;
+    return !wasQueued && !this.#link?.down && this.#parserState === null;
+  }
+
   send(data: string | Buffer): void {
     if (typeof data === 'string') this.#write(OPCODE.text, Buffer.from(data, 'utf8'));
     else this.#write(OPCODE.binary, data);

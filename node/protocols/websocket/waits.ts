@@ -46,7 +46,14 @@ export interface Wait<Message> {
 
 /** The error of a `timeout` has been counted. That of `closed` is counted by the connection. */
 export type WaitResult<Message> =
-  | { readonly end: 'matched'; readonly message: Message; readonly atMs: number; readonly sample: LatencySample }
+  | {
+      readonly end: 'matched';
+      readonly message: Message;
+      readonly atMs: number;
+      /** The earliest time at which the message can have arrived. */
+      readonly earliestMs: number;
+      readonly sample: LatencySample;
+    }
   | { readonly end: 'timeout'; readonly example: string }
   | { readonly end: 'closed' | 'left' };
 
@@ -114,7 +121,7 @@ export class MessageWaits<Message extends { readonly text: string }> {
         this.#timeOut(pending, sample);
         continue;
       }
-      this.#succeed(pending, message, atMs, sample);
+      this.#succeed(pending, { message, atMs, timing }, sample);
       return true;
     }
     return false;
@@ -132,12 +139,17 @@ export class MessageWaits<Message extends { readonly text: string }> {
     const { series, responses } = this.#init;
     const { name, stopwatch, timeoutMs, isReply } = wait;
     return new Promise((resolve, reject) => {
-      const early = isReply ? undefined : this.#inbox.take(({ message }) => wait.matches(message));
+      const early = isReply ? undefined : this.#inbox.items.find(({ message }) => wait.matches(message));
       const step = name === undefined ? null : series.step(name);
       const pending: PendingWait<Message> = { wait, step, receivedBefore: this.#received, resolve, reject, timer: null };
       const overdueMs = isReply && step !== null ? overdueAfterMs(step.longest, timeoutMs) : timeoutMs;
       responses.begin(overdueMs);
-      if (early !== undefined) return this.#succeed(pending, early.message, early.atMs, stopwatch.sample(early.atMs, early.timing));
+      if (early !== undefined) {
+        const sample = stopwatch.sample(early.atMs, early.timing);
+        if (exceedsTimeout(sample, timeoutMs)) return this.#timeOut(pending, sample);
+        this.#inbox.take((arrival) => arrival === early);
+        return this.#succeed(pending, early, sample);
+      }
       if (this.#isClosed) {
         // A wait that fails at once would flatter the latency.
         this.#record(pending, null, false);
@@ -212,13 +224,14 @@ export class MessageWaits<Message extends { readonly text: string }> {
     this.#giveUp(pending, { end: 'timeout', example }, sample);
   }
 
-  #succeed(pending: PendingWait<Message>, message: Message, atMs: number, sample: LatencySample): void {
+  #succeed(pending: PendingWait<Message>, { message, atMs, timing }: Arrival<Message>, sample: LatencySample): void {
+    const earliestMs = atMs - arrivalUncertaintyMs(this.#init.clock, timing, pending.wait.stopwatch.startMs, atMs);
     const waitedMs = sample.latencyMs;
     this.#servedSteps = (this.#servedSteps ?? new Set()).add(pending.step);
     pending.step?.longest.record(waitedMs, atMs);
     this.#record(pending, sample, pending.wait.judge?.(message, waitedMs) ?? true);
     if (pending.wait.name !== undefined) this.#init.reportDuration?.(pending.wait.name, waitedMs);
-    pending.resolve({ end: 'matched', message, atMs, sample });
+    pending.resolve({ end: 'matched', message, atMs, earliestMs, sample });
   }
 
   #giveUp(pending: PendingWait<Message>, result: WaitResult<Message>, sample = pending.wait.stopwatch.sample()): void {

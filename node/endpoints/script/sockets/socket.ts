@@ -264,7 +264,8 @@ export class ScriptSocket implements WebSocketListener, Resource {
     if (this.#state === 'open') send?.();
     const isReply = send !== null;
     const beganMs = Math.max(start.atMs, this.#sentMs);
-    const stopwatch = new Stopwatch(this.#init.route.clock, start.dueMs, beganMs, { isReply, backlogMs: start.backlogMs });
+    const { timing } = this.#connection;
+    const stopwatch = new Stopwatch(this.#init.route.clock, start.dueMs, beganMs, { isReply, backlogMs: start.backlogMs, timing });
     const result = await this.#waits.wait({ name, stopwatch, timeoutMs, matches, isReply });
     if (result.end === 'matched') {
       session.resume(start, { ...result.sample, endMs: Math.max(beganMs, result.atMs) });

@@ -109,6 +109,67 @@ it('times the join and a later wait by the arrival of their messages', async () 
   expect([samples.joinedAt, samples.ws_step_duration, causes]).toEqual([[10], [20, 40], []]);
 });
 
+const waitsFor = (...names: string[]) => names.map((name) => ({ name, until: { equals: name }, timeout: '100ms' }));
+
+it.each([
+  { behavior: { steps: waitsFor('a', 'b', 'c') }, durations: [250, 249, 20], uncertainties: [250, 249] },
+  { behavior: { joinedWhen: { equals: 'a' }, steps: waitsFor('b', 'c') }, durations: [249, 20], uncertainties: [250, 249] },
+])('starts a wait at the earliest arrival of a merged message: $durations', async ({ behavior, durations, uncertainties }) => {
+  const { stall, read, clock, timing, samples, causes } = await connect(behavior);
+  await stall(1, 300);
+  timing.isExact = false;
+  read('a', 250);
+  timing.isExact = true;
+  read('b', 250);
+  read('c', 270);
+  await clock.advance(1);
+  expect([samples.ws_step_duration, samples.ep_latency_uncertainty, causes]).toEqual([durations, uncertainties, []]);
+});
+
+it.each(requests)('does not excuse a slow direct reply in %s by a stall between the write and the read', async (metric, behavior) => {
+  for (const [isDirect, errors, uncertainty] of [
+    [true, 1, undefined],
+    [false, 0, [80]],
+  ] as const) {
+    const { stall, read, clock, timing, samples, causes } = await connect(behavior);
+    Object.assign(timing, { isExact: false, isDirect: () => isDirect });
+    await stall(510, 590);
+    await clock.advance(60);
+    read('hello', 650);
+    expect([samples[metric], causes.length, samples.ep_latency_uncertainty]).toEqual([[150], errors, uncertainty]);
+  }
+});
+
+it('counts a stall as waiting time of a direct request once the socket has been read', async () => {
+  const { stall, clock } = await connect({});
+  const stopwatch = new Stopwatch(clock, 0, 0, { timing: { isExact: false, isDirect: () => true } });
+  await stall(10, 300);
+  expect(stopwatch.waitedMs(300)).toBe(10);
+  await clock.advance(20);
+  expect(stopwatch.waitedMs(320)).toBe(320);
+});
+
+it.each([
+  { steps: waitsFor('challenge', 'result'), durations: [10, 295] },
+  { steps: waitsFor('result'), durations: [305] },
+])('records a late message of replies as the uncertainty of a wait: $durations', async ({ steps, durations }) => {
+  const { stall, read, clock, samples, causes } = await connect({ steps, replies: [{ when: { equals: 'challenge' }, text: 'proof' }] });
+  await stall(1, 300);
+  read('challenge', 10);
+  await clock.advance(5);
+  read('result', 305);
+  expect([samples.ws_step_duration, samples.ep_latency_uncertainty, causes]).toEqual([durations, [290], []]);
+});
+
+it('applies the timeout to a message that was read before its wait began', async () => {
+  const { stall, read, clock, samples, causes } = await connect({ steps: waitsFor('a', 'b') });
+  await stall(1, 300);
+  read('a', 10);
+  read('b', 250);
+  await clock.advance(1);
+  expect([samples.ws_step_duration, causes]).toEqual([[10, 240], ['timeout']]);
+});
+
 it('leaves the lateness of a reconnection out of ws_connecting', async () => {
   const { stall, disconnect, samples } = await connect({ reconnect: { wait: '1s', jitter: 0 } });
   disconnect(0);
