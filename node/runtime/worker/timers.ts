@@ -37,6 +37,9 @@ interface Entry extends TimerEntry {
  */
 const BATCH_MAX = 500;
 const BATCH_MS_MAX = 3;
+/** Sending is cheaper than serving, so a longer run of requests would queue in the target. Reading the responses spaces them out. */
+const LOAD_BATCH_MAX = 8;
+const SPACED_LATENESS_MS_MAX = 100;
 /** setTimeout overflows beyond 24.8 days, and an idle wakeup once per hour is harmless. */
 const SLEEP_MS_MAX = 3_600_000;
 /** A target that sends without a pause must not hold up every timeout. */
@@ -143,7 +146,10 @@ class HeapTimers implements Timers {
   #fireBatch(): void {
     const heap = this.#heap;
     const untilMs = this.nowMs() + BATCH_MS_MAX;
-    for (let fired = 0; fired < BATCH_MAX; fired++) {
+    // A worker that is far behind, for example because its sockets keep it busy, must not fall behind further.
+    const loadMax = untilMs - heap.firstMs > SPACED_LATENESS_MS_MAX ? BATCH_MAX : LOAD_BATCH_MAX;
+    let loadCount = 0;
+    for (let fired = 0; fired < BATCH_MAX && loadCount < loadMax; fired++) {
       const first = heap.first();
       if (first === undefined) return;
       if (first.callback === null) {
@@ -159,6 +165,7 @@ class HeapTimers implements Timers {
       if (first.kind === 'load') this.#startLoad(first, lateMs, nowMs);
       else if (first.kind === 'timeout') this.#awaitReads(first, nowMs + TIMEOUT_WAIT_MS_MAX);
       else this.#call(first);
+      if (first.kind === 'load' && first.callback === null) loadCount++;
     }
   }
 

@@ -146,3 +146,17 @@ it('does not take a worker whose every beat is slightly late for one that never 
   }
   expect([nowMs(), stalledMs(timers)]).toEqual([130, 60]);
 });
+
+it.each([
+  [0, 8],
+  [200, 20],
+])('when it is %i ms late, starts %i of 20 requests before it reads its sockets', (stallMs, count) => {
+  const { timers, stall } = createWorker();
+  let startedCount = 0;
+  let startedBeforeReading = 0;
+  timers.at(5, () => setImmediate(() => (startedBeforeReading = startedCount)));
+  for (let user = 0; user < 20; user++) timers.at(5, () => startedCount++, 'load');
+  stall(stallMs);
+  vi.advanceTimersByTime(10);
+  expect([startedBeforeReading, startedCount]).toEqual([count, 20]);
+});
