@@ -4,8 +4,8 @@
 //
 // In `loaded`, 2,000 users log in to nginx over TLS and check compressed JSON, with a think time of 1 s, a ramp of 15 s and a hold
 // of 15 s. In `busy`, 500 users share their core with a busy loop. `users` bisects a ladder from 125 to 7,000 users for the most
-// that deliver 97 % of their requests, without failures and with a p99 within 5 ms of the reference. `cpu` runs 1,000 users for a
-// minute, and counts the CPU time of every process from start to exit.
+// that deliver 97 % of their requests, without failures and with a p99 within 5 ms of the reference. `cpu` runs 500 users, whose
+// load k6 still delivers on one core, for a minute, and counts the CPU time of every process from start to exit.
 //
 // The reference for nginx is an otherwise idle probe on the target's cores. It sends about 200 requests a second on an open
 // connection without waiting for responses, so about 60 samples lie above its p99. They include its own wait for a core. Our latency
@@ -122,7 +122,7 @@ async function searchUsers(trial: Trial): Promise<Measurement> {
 }
 
 async function measureCpu({ harness, generator, quick }: Trial): Promise<Measurement> {
-  const workload: Workload = { ...ONE_MINUTE, isPinned: true, ...(quick && { ...QUICK_SHAPE, endpoints: 200 }) };
+  const workload: Workload = { ...ONE_MINUTE, endpoints: 500, isPinned: true, ...(quick && { ...QUICK_SHAPE, endpoints: 200 }) };
   const target = await startWebTarget(harness);
   const { cpuS, delivered } = await generator.measureCost(workload, target).finally(target.stop);
   return { figure: cpuS, text: `${amount(cpuS, 's')} for ${amount(delivered, 'requests')}` };
