@@ -45,6 +45,8 @@ async function runInProcess(name: string, options: BenchOptions): Promise<number
   const { about, bench, savesItself } = await load(name);
   out(`${name}: ${about}${options.quick ? ' (quick)' : ''}`);
   out(`machine: ${describeMachine()}`);
+  // A benchmark may pin this process, which then sees fewer cores.
+  const machine = describeHardware();
   // The checkout may change while a long benchmark runs.
   const commit = options.save ? currentCommit() : null;
   if (commit?.endsWith('-dirty')) err(`${name}: the source has uncommitted changes, so the result will name the commit ${commit}`);
@@ -52,7 +54,7 @@ async function runInProcess(name: string, options: BenchOptions): Promise<number
   out(resultLine(name, result));
   if (commit !== null && !savesItself) {
     const flags = flagsOf({ ...options, save: false }).join(' ');
-    saveResult(name, { flags, machine: describeHardware(), commit, rows: publishedRows });
+    saveResult(name, { flags, machine, commit, rows: publishedRows });
   }
   return EXIT.pass;
 }

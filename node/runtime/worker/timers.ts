@@ -165,7 +165,8 @@ class HeapTimers implements Timers {
       if (first.kind === 'load') this.#startLoad(first, lateMs, nowMs);
       else if (first.kind === 'timeout') this.#awaitReads(first, nowMs + TIMEOUT_WAIT_MS_MAX);
       else this.#call(first);
-      if (first.kind === 'load' && first.callback === null) loadCount++;
+      // Load that is scheduled for the same instant stays together.
+      if (first.kind === 'load' && first.callback === null && heap.firstMs !== first.atMs) loadCount++;
     }
   }
 

@@ -154,8 +154,8 @@ it.each([
   const { timers, stall } = createWorker();
   let startedCount = 0;
   let startedBeforeReading = 0;
-  timers.at(5, () => setImmediate(() => (startedBeforeReading = startedCount)));
-  for (let user = 0; user < 20; user++) timers.at(5, () => startedCount++, 'load');
+  timers.at(4.1, () => setImmediate(() => (startedBeforeReading = startedCount)));
+  for (let user = 0; user < 20; user++) timers.at(4.5 + user / 100, () => startedCount++, 'load');
   stall(stallMs);
   vi.advanceTimersByTime(10);
   expect([startedBeforeReading, startedCount]).toEqual([count, 20]);
