@@ -148,15 +148,14 @@ it('does not take a worker whose every beat is slightly late for one that never 
 });
 
 it.each([
-  [0, 8],
-  [200, 20],
-])('when it is %i ms late, starts %i of 20 requests before it reads its sockets', (stallMs, count) => {
-  const { timers, stall } = createWorker();
+  [0.01, 8],
+  [0, 20],
+])('of 20 requests that are %f ms apart, starts %i before it reads its sockets', (gapMs, count) => {
+  const { timers } = createWorker();
   let startedCount = 0;
   let startedBeforeReading = 0;
   timers.at(4.1, () => setImmediate(() => (startedBeforeReading = startedCount)));
-  for (let user = 0; user < 20; user++) timers.at(4.5 + user / 100, () => startedCount++, 'load');
-  stall(stallMs);
+  for (let user = 0; user < 20; user++) timers.at(4.5 + user * gapMs, () => startedCount++, 'load');
   vi.advanceTimersByTime(10);
   expect([startedBeforeReading, startedCount]).toEqual([count, 20]);
 });
