@@ -18,7 +18,7 @@ import { durationMs, isCounted, OVERDUE_MS_MIN, type Resource, type ScriptSessio
 const createRoute = (recorder: Recorder, name: string) => ({
   name,
   duration: recorder.trend('operation_duration', { name }),
-  delays: createDelaySeries(recorder, name),
+  delays: createDelaySeries(recorder, 'operation_duration', name),
   count: recorder.counter('operations', { name }),
   failed: recorder.rate('operation_failed', { name }),
   interrupted: recorder.counter('operations_interrupted', { name }),

@@ -1,5 +1,5 @@
 // A phone that replies late lengthens the latency of the other party, which can be one of our own phones. A server in
-// between can hide which one, so the lateness counts as uncertainty in all other SIP groups of the worker. The verdict pools
+// between can hide which one, so the lateness counts as uncertainty in all SIP groups of the worker. The verdict pools
 // the uncertainty of each group, so the other party may run on any worker.
 
 import { type Clock, TIMER_GRANULARITY_MS } from '../../base/clock.ts';
@@ -21,8 +21,8 @@ export class LateReplies {
 
   readonly record = (latenessMs: number): void => {
     if (latenessMs <= TIMER_GRANULARITY_MS) return;
-    for (const group of this.#groups)
-      group.#recorder.trend(group === this ? METRIC.generatorDelay : METRIC.latencyUncertainty).record(latenessMs);
+    this.#recorder.trend(METRIC.generatorDelay).record(latenessMs);
+    for (const group of this.#groups) group.#recorder.trend(METRIC.latencyUncertainty).record(latenessMs);
   };
 
   close(): void {

@@ -4,7 +4,7 @@
 // are declared with the packet engine.
 
 import { createDelaySeries, type DelaySeries } from '../../stats/metrics/generator-delay.ts';
-import type { MetricDeclaration, Recorder } from '../../stats/stats-types.ts';
+import type { MetricDeclaration, Recorder, Tags } from '../../stats/stats-types.ts';
 import { type GeneratorShare, UNMEASURED_REASONS, type UnmeasuredReason } from './types.ts';
 
 /** Protocol-specific names of call events. `answer` and `ringing` follow the word "until" in help texts. */
@@ -155,9 +155,9 @@ export interface LatencyTrend {
 }
 
 /** Returns a trend that also records the generator's share of each sample, if the protocol measures it. */
-export function latencyTrend(recorder: Recorder, ...series: Parameters<Recorder['trend']>): LatencyTrend {
-  const trend = recorder.trend(...series);
-  const delays = createDelaySeries(recorder);
+export function latencyTrend(recorder: Recorder, metric: string, tags?: Tags): LatencyTrend {
+  const trend = recorder.trend(metric, tags);
+  const delays = createDelaySeries(recorder, metric);
   return {
     record(latencyMs, share) {
       trend.record(latencyMs);
@@ -212,7 +212,7 @@ export function createCallSeries(recorder: Recorder, prefix: string): CallSeries
     callSetup: latencyTrend(recorder, `${prefix}_call_setup`),
     callDuration: recorder.trend(`${prefix}_call_duration`),
     callsActive: recorder.gauge(`${prefix}_calls_active`),
-    delays: createDelaySeries(recorder),
+    delays: createDelaySeries(recorder, 'sequence'),
     failure: (cause) => failures(cause).add(1),
     unexpected: (kind, count) => unexpected(kind).add(count),
   };

@@ -132,7 +132,7 @@ export function createHlsSeries(recorder: Recorder): HlsSeries {
   const cacheHits = recorder.rate('hls_cache_hits');
   return {
     firstFrame: recorder.trend('hls_first_frame'),
-    firstFrameDelays: createDelaySeries(recorder),
+    firstFrameDelays: createDelaySeries(recorder, 'hls_first_frame'),
     stalled: recorder.rate('hls_stalled'),
     stallDuration: recorder.trend('hls_stall_duration'),
     latency: recorder.trend('hls_latency'),
@@ -156,7 +156,7 @@ export function createHlsSeries(recorder: Recorder): HlsSeries {
         series = {
           duration: recorder.trend('hls_req_duration', { name }),
           failed: recorder.rate('hls_req_failed', { name }),
-          delays: createDelaySeries(recorder, name),
+          delays: createDelaySeries(recorder, 'hls_req_duration', name),
         };
         requests.set(name, series);
       }

@@ -232,9 +232,9 @@ export function createRequestMetrics(
   const service = recorder.trend('http_req_service', { name });
   const waiting = recorder.trend('http_req_waiting', { name });
   const blocked = recorder.trend('http_req_blocked', { name });
-  const delays = createDelaySeries(recorder, name);
+  const delays = createDelaySeries(recorder, 'http_req_duration', name);
   // All requests share this series, because a worker's series are limited.
-  const recordPhaseUncertainty = createUncertaintyRecorder(recorder, undefined, 'phase');
+  const recordPhaseUncertainty = createUncertaintyRecorder(recorder, 'phase');
   const failed = recorder.rate('http_req_failed', { name });
   const interrupted = recorder.counter('http_req_interrupted', { name });
   const durationOf = byStatus((status) => recorder.trend('http_req_duration', { name, method, status }));

@@ -3,6 +3,7 @@
 import type { z } from 'zod';
 import type { FileReader } from '../../base/file-reader.ts';
 import type { hookCallSchema } from '../../plan/http-call-schema.ts';
+import { createDelaySeries } from '../../stats/metrics/generator-delay.ts';
 import type { Recorder } from '../../stats/stats-types.ts';
 import { compileRequest, type RequestMetrics } from './compile-request.ts';
 import type { RequestStep } from './request-steps.ts';
@@ -20,7 +21,15 @@ export function compileSetupRequests(
     const { method, timeout: timeoutMs, expect, think, repeat = 1 } = options;
     const metricsOf = (name: string): RequestMetrics => {
       const duration = recorder.trend(metric, { name });
-      return { add: ({ ended, latencyMs }) => void (ended !== 'interrupted' && duration.record(latencyMs)), giveUp() {} };
+      const delays = createDelaySeries(recorder, metric, name);
+      return {
+        add({ ended, latencyMs, generatorDelayMs, lookupMs, uncertaintyMs }) {
+          if (ended === 'interrupted') return;
+          duration.record(latencyMs);
+          delays.record(generatorDelayMs - lookupMs, uncertaintyMs);
+        },
+        giveUp() {},
+      };
     };
     return {
       call: compileRequest(options, { method, timeoutMs, expect, keepsBodyStart: true, metricsOf, recorder, readFile }),

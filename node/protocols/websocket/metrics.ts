@@ -1,7 +1,7 @@
 // Metrics of the `websocket` endpoint type. The series are resolved once per group. A latency is the time spent
 // waiting for the target (P8), and the generator's part of each operation is recorded beside it.
 
-import { createDelaySeries, type DelaySeries } from '../../stats/metrics/generator-delay.ts';
+import { createDelaySeries, createUncertaintyRecorder, type DelaySeries } from '../../stats/metrics/generator-delay.ts';
 import { isClientError } from '../../stats/metrics/journey-metrics.ts';
 import { UNSORTED_TAGS } from '../../stats/overflow.ts';
 import type { MetricDeclaration, Recorder, Tags } from '../../stats/stats-types.ts';
@@ -206,7 +206,8 @@ export interface WebsocketSeries {
   readonly audience: Rate;
   readonly silence: Trend;
   readonly ping: LatencySeries;
-  /** For the latencies that have no LatencySeries: those of joining and of deliveries. */
+  readonly recordDeliveryUncertainty: (uncertaintyMs: number) => void;
+  /** For joins, and for messages that await no response. */
   readonly delays: DelaySeries;
   readonly dataSent: Counter;
   readonly dataReceived: Counter;
@@ -225,7 +226,7 @@ function withTransportTag(recorder: Recorder, transport: TransportName): Recorde
 
 function createLatencySeries(recorder: Recorder, metric: string, tags?: Tags): LatencySeries {
   const latencies = recorder.trend(metric, tags);
-  const delays = createDelaySeries(recorder, tags?.name);
+  const delays = createDelaySeries(recorder, metric, tags?.name);
   return {
     record({ latencyMs, delayMs, uncertaintyMs }) {
       latencies.record(latencyMs);
@@ -286,7 +287,8 @@ export function createWebsocketSeries(recorder: Recorder): WebsocketSeries {
     audience: recorder.rate('ws_audience'),
     silence: recorder.trend('ws_silence'),
     ping: createLatencySeries(recorder, 'ws_ping'),
-    delays: createDelaySeries(recorder),
+    recordDeliveryUncertainty: createUncertaintyRecorder(recorder, 'ws_delivery'),
+    delays: createDelaySeries(recorder, 'sequence'),
     dataSent: recorder.counter('data_sent'),
     dataReceived: recorder.counter('data_received'),
     error(cause) {

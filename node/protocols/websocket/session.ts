@@ -534,9 +534,7 @@ export class WebSocketSession {
   #recordDeliveryTime(series: WebsocketSeries, sentMs: number, atMs: number): void {
     // Clocks on different machines differ by the error of the swarm time estimate, so a fast delivery can appear negative.
     series.delivery.record(Math.max(0, atMs - sentMs));
-    // The sender has recorded the generator's delay, which a zero for each listener would hide.
-    const uncertaintyMs = arrivalUncertaintyMs(this.#group.clock, this.#connection.timing, sentMs, atMs);
-    if (uncertaintyMs > 0) series.delays.record(0, uncertaintyMs);
+    series.recordDeliveryUncertainty(arrivalUncertaintyMs(this.#group.clock, this.#connection.timing, sentMs, atMs));
   }
 
   #reportMissingTimestamp({ text }: IncomingWebSocketMessage): void {

@@ -30,6 +30,8 @@ const timesOnlyTarget = (facts: SummaryFacts, name: string | undefined): boolean
 
 /** Whether all samples of the threshold are latencies without the generator's delay. */
 export function isImmuneToLateness(aggregate: Aggregate, facts: SummaryFacts, threshold: Threshold): boolean {
+  // The receiver of a message cannot know whether its sender stalled after taking the time.
+  if (threshold.metric === 'ws_delivery') return false;
   const declared = facts.types.flatMap(({ metrics }) => metrics);
   const series = seriesOf(aggregate, recordedNames(threshold.metric, declared), threshold.tags);
   return limitsTargetLatency(threshold) && series.length > 0 && series.every(({ tags }) => timesOnlyTarget(facts, tags.group));

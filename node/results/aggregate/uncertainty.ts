@@ -1,10 +1,11 @@
 // Decides whether the generator can have caused a missed threshold. A latency that could not be timed exactly keeps its longer
 // value, and records as its uncertainty the most that the generator can have added. A miss is uncertain if the threshold
-// would hold in the best case, in which each uncertainty is subtracted from the sample of its group and name that it helps most.
+// would hold in the best case, in which each uncertainty is subtracted from the sample of its group, metric and name that it
+// helps most.
 
 import { forEachCount, type Histogram, UNITS_PER_VALUE } from '../../stats/histogram.ts';
 import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
-import { METRICS_BY_SCOPE } from '../../stats/metrics/generator-delay.ts';
+import { isInScope, PARTIAL_SCOPES } from '../../stats/metrics/generator-delay.ts';
 import { sum } from '../../stats/numbers.ts';
 import { matchesTags } from '../../stats/series.ts';
 import type { Tags } from '../../stats/stats-types.ts';
@@ -80,7 +81,7 @@ export const isCertainMiss = ({ state, isUncertain }: ThresholdResult): boolean 
 
 /** Phases and sequences are left out, because they repeat the requests that they belong to. */
 export function countUncertainSamples(aggregate: Aggregate): number {
-  const series = seriesOf(aggregate, [METRIC.latencyUncertainty], {}).filter(({ tags }) => !METRICS_BY_SCOPE.has(tags.scope ?? ''));
+  const series = seriesOf(aggregate, [METRIC.latencyUncertainty], {}).filter(({ tags }) => !PARTIAL_SCOPES.includes(tags.scope ?? ''));
   return sum(series.map((totals) => (totals.kind === 'trend' ? totals.histogram.count : 0)));
 }
 
@@ -91,13 +92,10 @@ export function isMissUncertain(aggregate: Aggregate, threshold: Threshold, samp
     const merged = mergeSeriesTotals(aggregate, series);
     return merged?.kind === 'trend' ? bucketsOf(merged.histogram) : [];
   };
-  const isInScope = ({ tags: { scope = '' } }: SeriesTotals): boolean => METRICS_BY_SCOPE.get(scope)?.includes(threshold.metric) !== false;
-  const uncertainties = seriesOf(aggregate, [METRIC.latencyUncertainty], {}).filter(isInScope);
-  // Our own callee can delay a call, and records that in its own group.
-  const isCall = names.some((name) => name.startsWith('sip_'));
-  const peerGroups = new Set(isCall ? seriesOf(aggregate, ['sip_calls'], { direction: 'in' }).map(({ tags }) => tags.group) : []);
-  const uncertaintiesOf = (tags: Tags): SeriesTotals[] =>
-    uncertainties.filter((each) => mayBeSameRequest(each.tags, tags) || peerGroups.has(each.tags.group));
+  const uncertainties = seriesOf(aggregate, [METRIC.latencyUncertainty], {}).filter(({ tags }) =>
+    names.some((metric) => isInScope(metric, tags.scope)),
+  );
+  const uncertaintiesOf = (tags: Tags): SeriesTotals[] => uncertainties.filter((each) => mayBeSameRequest(each.tags, tags));
 
   // The gain has two upper bounds. The first respects the stage and the nodes, and the second each group and name.
   const labeled = aggregate.byLabels?.get(uncertaintySelectorText(threshold.selectorText));

@@ -7,7 +7,7 @@ const TYPES: readonly string[] = ['http', 'script', 'hls', 'websocket', 'viewer'
 
 const METRICS = [
   '((hls_|ws_)?http|hls)_req_duration',
-  'http_(req_(service|waiting|blocked|connecting)|redirect_duration|stream_first_event)',
+  'http_(req_(service|waiting|blocked|connecting)|redirect_duration|stream_(first_event|gap))',
   '(ep_join|iteration|operation)_duration',
   'ws_(connecting|delivery|ping|rtt|step_duration)',
   'hls_(connecting|first_frame)',

@@ -92,7 +92,7 @@ const STREAMS = [
 ];
 
 export const BUILTIN_METRICS: readonly MetricDeclaration[] = [
-  { name: METRIC.joinDuration, kind: 'trend', unit: 'ms', help: 'time from the scheduled start of an endpoint until it joined' },
+  { name: METRIC.joinDuration, kind: 'trend', unit: 'ms', help: 'time that an endpoint took to join', details: 'For HTTP, script, HLS, WebSocket and SIP users, it leaves out generator delay and name lookups. For the others, it runs from the scheduled start.' },
   { name: METRIC.startLateness, kind: 'trend', unit: 'ms', help: 'delay between the scheduled and the actual start of an endpoint' },
   {
     name: METRIC.generatorDelay,
@@ -106,9 +106,8 @@ export const BUILTIN_METRICS: readonly MetricDeclaration[] = [
     unit: 'ms',
     help: 'the most that a stall of the generator can have added to a latency',
     details:
-      'Only latencies without an exact arrival time have a sample. If they can explain a missed threshold, the run is tainted. Samples with a `scope` belong to a phase of a request, or to a sequence of requests.',
+      'Only latencies without an exact arrival time have a sample. If they can explain a missed threshold, the run is tainted. `scope` is the name of the latency, `phase` for a part of a request, or `sequence` for several requests.',
     tags: ['name', 'scope'],
-    tagValues: { scope: ['phase', 'sequence'] },
   },
   {
     name: METRIC.delivered,

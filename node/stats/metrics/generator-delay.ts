@@ -9,18 +9,29 @@ export interface DelaySeries {
   record(delayMs: number, uncertaintyMs: number): void;
 }
 
-/** An uncertainty with the tag `scope` applies only to these metrics: to parts of a request, or to times that span several. */
-export const METRICS_BY_SCOPE: ReadonlyMap<string, readonly string[]> = new Map([
+/** The scopes of uncertainties that repeat those of whole requests. Any other scope is the name of a latency. */
+export const PARTIAL_SCOPES: readonly string[] = ['phase', 'sequence'];
+
+const SEQUENCES = ['iteration_duration', METRIC.joinDuration];
+const HTTP_PARTS = ['http_req_service', 'http_req_waiting', 'http_req_blocked', 'http_req_connecting', 'http_redirect_duration'];
+
+/** The metrics that share time with a scope. Without an entry, those are the sequences. */
+const OVERLAPS_BY_SCOPE: ReadonlyMap<string, readonly string[]> = new Map([
   ['phase', ['http_req_waiting', 'http_req_blocked']],
-  ['sequence', ['iteration_duration', METRIC.joinDuration]],
+  ['http_req_duration', [...SEQUENCES, ...HTTP_PARTS, 'http_stream_first_event']],
+  ['hls_req_duration', [...SEQUENCES, 'hls_connecting']],
+  ['http_stream_first_event', []],
+  ['http_stream_gap', []],
+  ['ws_delivery', []],
+  ['ws_ping', []],
 ]);
 
+/** Whether an uncertainty can be part of a sample of the metric. Without a scope, it can be part of any latency of its group. */
+export const isInScope = (metric: string, scope: string | undefined): boolean =>
+  scope === undefined || scope === metric || (OVERLAPS_BY_SCOPE.get(scope) ?? SEQUENCES).includes(metric);
+
 /** `name` is the value of the latency's tag `name`, if it has one. Only values above 0 are recorded. */
-export function createUncertaintyRecorder(
-  recorder: Recorder,
-  name?: string,
-  scope?: 'phase' | 'sequence',
-): (uncertaintyMs: number) => void {
+export function createUncertaintyRecorder(recorder: Recorder, scope?: string, name?: string): (uncertaintyMs: number) => void {
   let series: ReturnType<Recorder['trend']> | undefined;
   return (uncertaintyMs) => {
     if (!(uncertaintyMs > 0)) return;
@@ -29,9 +40,9 @@ export function createUncertaintyRecorder(
   };
 }
 
-export function createDelaySeries(recorder: Recorder, name?: string): DelaySeries {
+export function createDelaySeries(recorder: Recorder, scope: string, name?: string): DelaySeries {
   const delay = recorder.trend(METRIC.generatorDelay);
-  const recordUncertainty = createUncertaintyRecorder(recorder, name);
+  const recordUncertainty = createUncertaintyRecorder(recorder, scope, name);
   return {
     record(delayMs, uncertaintyMs) {
       delay.record(Math.max(0, delayMs));
@@ -48,5 +59,5 @@ export interface IterationDelays extends PaceListener {
 export const createIterationDelays = (recorder: Recorder, onLate: PaceListener['onLate'] = () => {}): IterationDelays => ({
   onLate,
   onUncertainBacklog: createUncertaintyRecorder(recorder),
-  recordUncertainty: createUncertaintyRecorder(recorder, undefined, 'sequence'),
+  recordUncertainty: createUncertaintyRecorder(recorder, 'sequence'),
 });

@@ -50,6 +50,7 @@ export const createStreamSeries = (recorder: Recorder, tags: Tags) => ({
   eventRate: recorder.trend('http_stream_event_rate', tags),
   empty: recorder.counter(STREAM_ENDS, { ...tags, end: 'empty' }),
   early: recorder.counter(STREAM_ENDS, { ...tags, end: 'early' }),
-  recordUncertainty: createUncertaintyRecorder(recorder, tags.name),
+  recordFirstEventUncertainty: createUncertaintyRecorder(recorder, 'http_stream_first_event', tags.name),
+  recordGapUncertainty: createUncertaintyRecorder(recorder, 'http_stream_gap', tags.name),
   usualFinalEvent: new UsualFinalEvent(),
 });

@@ -164,14 +164,17 @@ export class StreamReader implements BodyReader, EventParserListener {
     trace?.({ kind: 'message', protocol: 'http', direction: 'received', summary: `event ${event.type}`, body: event.bytes ?? event.data });
     if (this.#listener.selects?.(event) === false) this.onKeepAlive();
     else {
+      // Events that have waited together in the kernel have the time of the last one.
+      const uncertaintyMs = Math.min(this.#exchange.lateReadMs(atMs), atMs - this.#waitingSinceMs);
       if (this.count++ === 0) {
         this.#firstEventMs = atMs;
         series.firstEvent.record(atMs - this.#exchange.latencyStartMs);
-      } else series.gap.record(atMs - this.#lastEventMs);
+        series.recordFirstEventUncertainty(uncertaintyMs);
+      } else {
+        series.gap.record(atMs - this.#lastEventMs);
+        series.recordGapUncertainty(uncertaintyMs);
+      }
       this.#lastEventMs = atMs;
-      // Events that have waited together in the kernel have the time of the last one.
-      const uncertaintyMs = Math.min(this.#exchange.lateReadMs(atMs), atMs - this.#waitingSinceMs);
-      if (uncertaintyMs > 0) series.recordUncertainty(uncertaintyMs);
       series.events.add(1);
       this.#endWait();
     }

@@ -4,7 +4,7 @@ import { expect, it } from 'vitest';
 import { LateReplies } from '../../../../node/endpoints/sip/late-replies.ts';
 import { ManualClock } from '../../../support/manual-clock.ts';
 
-it('records a late reply as the delay of its group and as the uncertainty of the other open groups', () => {
+it('records a late reply as the delay of its group and as the uncertainty of all open groups', () => {
   const clock = new ManualClock(0);
   const samples: string[] = [];
   const open = (group: string): LateReplies => {
@@ -16,5 +16,5 @@ it('records a late reply as the delay of its group and as the uncertainty of the
   open('closed').close();
   callees.record(1);
   callees.record(150);
-  expect(samples).toEqual(['callees ep_generator_delay 150', 'callers ep_latency_uncertainty 150']);
+  expect(samples).toEqual(['callees ep_generator_delay 150', 'callees ep_latency_uncertainty 150', 'callers ep_latency_uncertainty 150']);
 });

@@ -29,7 +29,6 @@ function stateOf(threshold: Threshold, samples: readonly Sample[], warmUpMs?: nu
     const statistics = createStatistics();
     const recorder = statistics.tagged({ group: 'viewers', name: 'page', ...tags });
     recorder.trend(threshold.metric).record(latencyMs);
-    if (tags?.group === 'callees') recorder.counter('sip_calls', { direction: 'in' }).add(1);
     if (uncertaintyMs > 0) recorder.trend(METRIC.latencyUncertainty).record(uncertaintyMs);
     const window = makeWindow({ number: 1, startMs: index * 1000, load: [{ active: 1 }] });
     addWindowToAggregate(aggregate, String(index), { ...window, ...statistics.snapshot() });
@@ -66,13 +65,6 @@ describe('a missed threshold', () => {
     [{ group: 'others' }, 'fail'],
   ])('with the uncertainty of %j is %s', (tags, state) => {
     expect(stateOf(onLatency('max<100'), [SLOW, [90, 85, tags]])).toBe(state);
-  });
-
-  it.each([
-    ['callees', 'uncertain'],
-    ['others', 'fail'],
-  ])('on calls, with the uncertainty of the group %s, is %s', (group, state) => {
-    expect(stateOf(thresholdOf('sip_call_setup{group:viewers}: max<100'), [SLOW, [90, 85, { group }]])).toBe(state);
   });
 
   it('is not explained by the warm-up', () => {
@@ -130,6 +122,16 @@ it.each([
   ['iteration_duration', 'sequence', 'uncertain'],
   ['http_req_duration', 'phase', 'fail'],
   ['http_req_duration', 'sequence', 'fail'],
-])('a miss of %s with an uncertainty of a %s is: %s', (metric, scope, state) => {
-  expect(stateOf(thresholdOf(`${metric}: max<25`), [[90, 85, { scope }]])).toBe(state);
+  ['http_req_service', 'http_req_duration', 'uncertain'],
+  ['http_stream_gap', 'http_stream_gap', 'uncertain'],
+  ['http_stream_first_event', 'http_stream_gap', 'fail'],
+  ['ws_delivery', 'ws_delivery', 'uncertain'],
+  ['ws_connecting', 'ws_delivery', 'fail'],
+  ['ep_join_duration', 'ws_delivery', 'fail'],
+  ['ep_join_duration', 'ws_connecting', 'uncertain'],
+  ['hls_req_duration', 'hls_first_frame', 'fail'],
+  ['sip_call_setup', 'sip_register_duration', 'fail'],
+  ['sip_call_setup', undefined, 'uncertain'],
+])('a miss of %s with an uncertainty of the scope %s is: %s', (metric, scope, state) => {
+  expect(stateOf(thresholdOf(`${metric}: max<25`), [[90, 85, scope === undefined ? {} : { scope }]])).toBe(state);
 });
