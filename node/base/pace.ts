@@ -4,6 +4,8 @@
 
 /** A user that the generator has delayed by more than this no longer delivers its load. */
 const DELAY_MS_MAX = 500;
+/** An iteration counts as unsent only if it is at least this late, because the user may still have caught up. */
+const UNSENT_MS_MIN = 500;
 
 export interface PaceListener {
   /** The generator, more than the target, keeps the user from its schedule. */
@@ -36,5 +38,12 @@ export class Pace {
     if (this.certainBacklogMs < this.backlogMs) this.#listener.onUncertainBacklog(this.backlogMs - this.certainBacklogMs);
     const lateMs = endMs - this.dueMs - this.certainBacklogMs;
     if (lateMs > Math.max(DELAY_MS_MAX, this.certainBacklogMs)) this.#listener.onLate(lateMs);
+  }
+
+  /** Returns how many iterations the target kept from beginning before the user left, and how long the first of them had waited. */
+  unsent(leftMs: number, countMax: number): { readonly dueCount: number; readonly lateMs: number } {
+    const lateMs = Math.min(leftMs - this.dueMs, this.certainBacklogMs);
+    const dueCount = Math.floor((lateMs - UNSENT_MS_MIN) / this.everyMs) + 1;
+    return { dueCount: Math.max(0, Math.min(countMax, dueCount)), lateMs };
   }
 }

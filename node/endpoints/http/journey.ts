@@ -38,8 +38,6 @@ export interface JourneyGroup {
 const LOGIN_PAUSE_MS_MAX = 60_000;
 /** Fraction of the grace period available to requests. The rest is for cleanup. */
 const GRACE_FRACTION = 0.8;
-/** An iteration counts as unsent only if it is at least this late, because the user may still have caught up. */
-const UNSENT_MS_MIN = 500;
 /** Fraction of the grace period available to a request in flight when `after` requests must follow it. */
 const GRACE_FRACTION_WITH_AFTER = 0.4;
 
@@ -213,9 +211,9 @@ export class JourneyEndpoint implements Endpoint, RunnerOwner {
    * Records scheduled iterations that were never sent because the target was slower than the schedule. Their waiting
    * time counts as latency, which avoids coordinated omission.
    */
-  #recordUnsent({ dueMs, everyMs, certainBacklogMs }: Pace, countMax: number): void {
-    const lateMs = Math.min(this.#leaveMs - dueMs, certainBacklogMs);
-    const dueCount = Math.max(0, Math.min(countMax, Math.floor((lateMs - UNSENT_MS_MIN) / everyMs) + 1));
+  #recordUnsent(pace: Pace, countMax: number): void {
+    const { everyMs } = pace;
+    const { dueCount, lateMs } = pace.unsent(this.#leaveMs, countMax);
     const count = this.context.iterations.drop?.(dueCount) ?? dueCount;
     const [call] = count < 1 ? [] : listCompiledRequests(this.#group.journey.program);
     if (call === undefined) return;

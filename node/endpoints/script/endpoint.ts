@@ -32,8 +32,6 @@ const STUCK_MS_MIN = 1000;
 const IDLE_PAUSE_MS = 1;
 /** Waits can end without I/O, as for a message that has arrived, so other users get their turn after this many iterations. */
 const ITERATIONS_PER_YIELD = 64;
-/** An iteration counts as unsent only if it is at least this late, because the user may still have caught up. */
-const UNSENT_MS_MIN = 500;
 
 const STUCK =
   'the script did not return when its user left: it awaits something else than the user object; wait with user.sleep, user.measure or user.signal';
@@ -196,9 +194,9 @@ export class ScriptEndpoint extends ScriptRunner implements Endpoint {
   }
 
   /** The wait of iterations that the target kept from beginning counts as latency, which avoids coordinated omission. */
-  #recordUnsent({ dueMs, everyMs, certainBacklogMs }: Pace, countMax: number): void {
-    const lateMs = Math.min(this.leftAtMs - dueMs, certainBacklogMs);
-    const dueCount = Math.max(0, Math.min(countMax, Math.floor((lateMs - UNSENT_MS_MIN) / everyMs) + 1));
+  #recordUnsent(pace: Pace, countMax: number): void {
+    const { everyMs } = pace;
+    const { dueCount, lateMs } = pace.unsent(this.leftAtMs, countMax);
     const count = this.session.context.iterations.drop?.(dueCount) ?? dueCount;
     if (count < 1) return;
     const { firstRequest, context } = this.session;

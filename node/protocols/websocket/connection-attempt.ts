@@ -5,6 +5,7 @@
 import type { TimerEntry } from '../../base/clock.ts';
 import { type ErrorFields, SOCKET_IO_PATH } from '../../base/error-fields.ts';
 import { CONNECTION_CUT } from '../../base/network-cause.ts';
+import { TargetTimeout } from '../../base/target-timeout.ts';
 import { transportLabels } from '../../stats/attempt-rows.ts';
 import type { CookieFields, CookieJar } from '../http/cookies.ts';
 import { missingCookieText, missingNamesOf, renderFields } from '../http/render.ts';
@@ -27,7 +28,7 @@ import type { WebSocketConnectionOptions, WebSocketSessionOptions } from './opti
 import { suggestsNamespace } from './protocols.ts';
 import { WebSocketSession, type WebSocketSessionGroup, type WebSocketSessionInit } from './session.ts';
 import { SocketHistory } from './socket-history.ts';
-import { Stopwatch, TargetTimeout } from './stopwatch.ts';
+import { Stopwatch } from './stopwatch.ts';
 import { type TransportName, type TransportSelection, transportsOf } from './transports/selection.ts';
 
 export interface ConnectionAttemptGroup extends WebSocketSessionGroup {

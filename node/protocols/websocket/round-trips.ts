@@ -1,11 +1,12 @@
 // The scheduled messages of one connection that await a response. Each has exactly one outcome: it is answered within
 // its timeout, it has failed, or it is interrupted because its endpoint had to stop before the response was overdue.
 
+import type { TargetTimeout } from '../../base/target-timeout.ts';
 import { UNANSWERED } from '../../stats/metrics/builtin-metrics.ts';
 import type { RecentMaxLatency } from '../http/recent-max-latency.ts';
 import type { WebsocketSeries } from './metrics.ts';
 import { overdueAfterMs, type SocketAccount } from './socket-account.ts';
-import { type ArrivalTiming, exceedsTimeout, type LatencySample, type Stopwatch, type TargetTimeout } from './stopwatch.ts';
+import { type ArrivalTiming, exceedsTimeout, type LatencySample, type Stopwatch } from './stopwatch.ts';
 
 /** Beyond this, the oldest messages count as unanswered. */
 const PENDING_MAX = 1000;

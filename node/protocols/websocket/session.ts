@@ -7,6 +7,7 @@ import type { Clock, TimerEntry } from '../../base/clock.ts';
 import type { ErrorFields } from '../../base/error-fields.ts';
 import { getAtJsonPath, jsonText } from '../../base/json-path.ts';
 import type { SecretKeeper } from '../../base/redactor.ts';
+import type { TargetTimeout } from '../../base/target-timeout.ts';
 import type { SessionHistory } from '../../base/trace/session-history.ts';
 import type { Trace } from '../../base/trace/trace.ts';
 import { drawThinkMs } from '../../plan/option-schemas.ts';
@@ -26,7 +27,7 @@ import { RoundTrips } from './round-trips.ts';
 import type { SocketAccount, SocketAccountContext } from './socket-account.ts';
 import type { SocketHistory } from './socket-history.ts';
 import { SocketSteps } from './steps.ts';
-import { type ArrivalTiming, arrivalUncertaintyMs, Stopwatch, type TargetTimeout } from './stopwatch.ts';
+import { type ArrivalTiming, arrivalUncertaintyMs, Stopwatch } from './stopwatch.ts';
 
 /** State shared by all sessions of a group. */
 export interface WebSocketSessionGroup {

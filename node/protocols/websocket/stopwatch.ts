@@ -1,7 +1,8 @@
 // Times one operation on a WebSocket, such as a handshake or a round trip, and divides that time between the target and
 // the generator (P8). Its timeouts count only the target's part.
 
-import { type Clock, lateReadMs, stalledMs, TIMER_GRANULARITY_MS, type TimerEntry } from '../../base/clock.ts';
+import { type Clock, lateReadMs, stalledMs, TIMER_GRANULARITY_MS } from '../../base/clock.ts';
+import { TargetTimeout } from '../../base/target-timeout.ts';
 
 /** What a connection knows about the event that it is reporting. It is valid only during that call. */
 export interface ArrivalTiming {
@@ -117,35 +118,3 @@ export class Stopwatch {
 /** Whether the response was late even if all of the uncertainty was the generator's time. */
 export const exceedsTimeout = ({ latencyMs, uncertaintyMs }: LatencySample, timeoutMs: number): boolean =>
   latencyMs - uncertaintyMs > timeoutMs;
-
-/**
- * A deadline for the target. Handshakes, polling and compression make no progress while the worker is stalled, so it is
- * extended by that time. This happens only once, because a saturated worker would otherwise never reach it.
- */
-export class TargetTimeout {
-  readonly #clock: Clock;
-  readonly #onTimeout: () => void;
-  readonly #stalledBeforeMs: number;
-  #timer: TimerEntry;
-
-  constructor(clock: Clock, atMs: number, onTimeout: () => void, stalledBeforeMs = stalledMs(clock)) {
-    this.#clock = clock;
-    this.#onTimeout = onTimeout;
-    this.#stalledBeforeMs = stalledBeforeMs;
-    this.#timer = clock.at(atMs, this.#onDue.bind(this), 'timeout');
-  }
-
-  get atMs(): number {
-    return this.#timer.atMs;
-  }
-
-  cancel(): void {
-    this.#clock.cancel(this.#timer);
-  }
-
-  #onDue(): void {
-    const extensionMs = stalledMs(this.#clock) - this.#stalledBeforeMs;
-    if (extensionMs > 0) this.#timer = this.#clock.at(this.atMs + extensionMs, this.#onTimeout, 'timeout');
-    else this.#onTimeout();
-  }
-}

@@ -4,6 +4,7 @@
 import { randomBytes } from 'node:crypto';
 import type { ImpairedLink } from '../../api/impaired-link.ts';
 import { addressText } from '../../base/host-port.ts';
+import { TargetTimeout } from '../../base/target-timeout.ts';
 import type { AttemptLabel } from '../../stats/attempt-rows.ts';
 import { fieldsOf, parseUpgradeResponse, type UpgradeResponse } from '../http/codec/http1.ts';
 import { EXCERPT_SOURCE_BYTES } from '../http/excerpt.ts';
@@ -43,7 +44,7 @@ import {
   withTraceOf,
 } from './connection.ts';
 import { dialInitOf, parseRejectedHandshake, upgradeRequestFor, validateUpgradeResponse } from './handshake.ts';
-import { type ArrivalTiming, TargetTimeout } from './stopwatch.ts';
+import type { ArrivalTiming } from './stopwatch.ts';
 
 export interface ThinConnectionGroup extends WebSocketConnectionGroup {
   /** Whether received messages may wait, which they must not if the next message depends on them. */

@@ -4,6 +4,7 @@
 import type { Duplex } from 'node:stream';
 import { type ClientOptions, WebSocket } from 'ws';
 import { addressText } from '../../base/host-port.ts';
+import { TargetTimeout } from '../../base/target-timeout.ts';
 import type { AttemptLabel } from '../../stats/attempt-rows.ts';
 import { ConnectionRoute } from '../http/transport/connection-route.ts';
 import { dial } from '../tcp/dial.ts';
@@ -29,7 +30,6 @@ import {
   withTraceOf,
 } from './connection.ts';
 import { dialInitOf } from './handshake.ts';
-import { TargetTimeout } from './stopwatch.ts';
 
 type NetworkError = Error & { readonly code?: string };
 type OnCreated = (error: Error | null, socket?: Duplex) => void;

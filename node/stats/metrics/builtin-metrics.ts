@@ -92,7 +92,14 @@ const STREAMS = [
 ];
 
 export const BUILTIN_METRICS: readonly MetricDeclaration[] = [
-  { name: METRIC.joinDuration, kind: 'trend', unit: 'ms', help: 'time that an endpoint took to join', details: 'For HTTP, script, HLS, WebSocket and SIP users, it leaves out generator delay and name lookups. For the others, it runs from the scheduled start.' },
+  {
+    name: METRIC.joinDuration,
+    kind: 'trend',
+    unit: 'ms',
+    help: 'time that an endpoint took to join',
+    details:
+      'For HTTP, script, HLS, WebSocket and SIP users, it leaves out generator delay and name lookups. For the others, it runs from the scheduled start.',
+  },
   { name: METRIC.startLateness, kind: 'trend', unit: 'ms', help: 'delay between the scheduled and the actual start of an endpoint' },
   {
     name: METRIC.generatorDelay,

@@ -119,7 +119,7 @@ export class HttpChannel implements RequestObserver, Resource {
       this.#session.context.countAttempt?.('request', false, response.route, response, prepared.route.name);
       // Streams and long polls are slow by design.
       if (this.#reader === null && prepared.allowedMs === 0)
-        this.#client.reportDuration(this.#session.context, prepared.route.name, endMs - response.latencyStartMs);
+        this.#client.reportDuration(this.#session.context, prepared.route.name, response.latencyMs);
     }
   }
 

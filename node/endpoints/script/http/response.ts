@@ -83,7 +83,7 @@ export class ScriptResponse extends ScriptResponseHead implements Response {
   constructor(session: ScriptSession, route: HttpRoute, response: HttpResponse, isExpected: boolean) {
     super(response, isExpected);
     const content = response.content() as Buffer;
-    this.duration = response.endMs - response.latencyStartMs;
+    this.duration = response.latencyMs;
     this.#session = session;
     this.#route = route;
     this.#traceparent = response.traceparent;

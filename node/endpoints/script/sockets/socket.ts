@@ -5,6 +5,7 @@ import { isUtf8 } from 'node:buffer';
 import type { TimerEntry } from '../../../base/clock.ts';
 import type { ErrorFields } from '../../../base/error-fields.ts';
 import { CONNECTION_CUT } from '../../../base/network-cause.ts';
+import type { TargetTimeout } from '../../../base/target-timeout.ts';
 import type { PathPoint } from '../../../protocols/clients/critical-path.ts';
 import type { CookieFields } from '../../../protocols/http/cookies.ts';
 import { EXCERPT_SOURCE_BYTES, excerpt } from '../../../protocols/http/excerpt.ts';
@@ -27,7 +28,7 @@ import {
 import { splitJsonRecords } from '../../../protocols/websocket/incoming.ts';
 import type { WebsocketSeries } from '../../../protocols/websocket/metrics.ts';
 import { SocketHistory } from '../../../protocols/websocket/socket-history.ts';
-import { Stopwatch, type TargetTimeout } from '../../../protocols/websocket/stopwatch.ts';
+import { Stopwatch } from '../../../protocols/websocket/stopwatch.ts';
 import { MessageWaits } from '../../../protocols/websocket/waits.ts';
 import { durationMs, type Resource, type ScriptSession, userLeft } from '../session.ts';
 import { matcherOf, ScriptMessage } from './message.ts';

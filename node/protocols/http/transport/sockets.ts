@@ -1,9 +1,10 @@
 // The connections of a group's HTTP clients, with their connect times and byte counts. The counts include headers, but not TLS.
 
 import type { UserNetwork } from '../../../api/endpoint.ts';
-import { type Clock, STALL_EXTENSION_MS_MAX, stalledMs } from '../../../base/clock.ts';
+import type { Clock } from '../../../base/clock.ts';
 import { addressText } from '../../../base/host-port.ts';
 import { networkError } from '../../../base/network-cause.ts';
+import { TargetTimeout } from '../../../base/target-timeout.ts';
 import type { Recorder } from '../../../stats/stats-types.ts';
 import { dial } from '../../tcp/dial.ts';
 import type { DialObserver, TlsResumption } from '../../tcp/dial-init.ts';
@@ -89,7 +90,7 @@ export class HttpSocket implements StreamListener, DialObserver {
   connectMs = 0;
   readonly #path: HttpPath;
   readonly #startedMs: number;
-  #timer: NodeJS.Timeout | undefined;
+  #timeout: TargetTimeout | undefined;
 
   constructor(path: HttpPath, protocols: readonly string[], resumption: TlsResumption, owner: StreamListener) {
     const { origin, link, server, throttle } = path;
@@ -108,7 +109,8 @@ export class HttpSocket implements StreamListener, DialObserver {
     const readBytesMax = throttle === null ? undefined : THROTTLED_READ_BYTES;
     this.stream = dial({ host, port, clock, tls, proxy, user, observer: this, readBytesMax }, this);
     // The kernel limits the time of a mere TCP handshake.
-    if (tls || proxy || protocols.includes('h2')) this.#limitSetup(connectTimeoutMs);
+    if (tls || proxy || protocols.includes('h2'))
+      this.#timeout = new TargetTimeout(clock, this.#startedMs + connectTimeoutMs, () => this.#onTimeout());
   }
 
   /** A pool keeps no connection that has failed over, so that it notices when its own server is back. */
@@ -123,7 +125,7 @@ export class HttpSocket implements StreamListener, DialObserver {
   }
 
   destroy(): void {
-    clearTimeout(this.#timer);
+    this.#timeout?.cancel();
     this.stream.destroy();
   }
 
@@ -151,8 +153,8 @@ export class HttpSocket implements StreamListener, DialObserver {
 
   onOpen(protocol: string): void {
     const { clock, metrics } = this.#path.sockets.init;
-    clearTimeout(this.#timer);
-    this.#timer = undefined;
+    this.#timeout?.cancel();
+    this.#timeout = undefined;
     this.connectMs = clock.nowMs() - this.#startedMs - this.#lookupWaitMs(this.#startedMs);
     metrics?.connecting.record(this.stream.timing.waitedMs);
     // Reading an address costs a system call, so a plain connection for a single request goes without its local one.
@@ -178,20 +180,6 @@ export class HttpSocket implements StreamListener, DialObserver {
   #noteLocalAddress(): void {
     const { local } = this.stream;
     this.route.local = local && addressText(local);
-  }
-
-  /** A handshake makes no progress while the generator is stalled, so it gets that time back. */
-  #limitSetup(timeoutMs: number): void {
-    const { clock } = this.#path.sockets.init;
-    const stalledBeforeMs = stalledMs(clock);
-    let grantedMs = 0;
-    const onDeadline = (): void => {
-      const extensionMs = Math.min(STALL_EXTENSION_MS_MAX, stalledMs(clock) - stalledBeforeMs) - grantedMs;
-      if (extensionMs < 1) return this.#onTimeout();
-      grantedMs += extensionMs;
-      this.#timer = setTimeout(onDeadline, extensionMs);
-    };
-    this.#timer = setTimeout(onDeadline, timeoutMs);
   }
 
   #onTimeout(): void {

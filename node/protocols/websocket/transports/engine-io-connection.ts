@@ -2,6 +2,7 @@
 // owner sees the same packets as on a plain WebSocket to a Socket.IO server, and answers the pings among them.
 
 import { randomInt } from 'node:crypto';
+import { TargetTimeout } from '../../../base/target-timeout.ts';
 import type { AttemptLabel } from '../../../stats/attempt-rows.ts';
 import { type CookieFields, createCookieJar } from '../../http/cookies.ts';
 import {
@@ -25,7 +26,7 @@ import {
   type WebSocketConnectionInit,
   type WebSocketListener,
 } from '../connection.ts';
-import { type ArrivalTiming, TargetTimeout } from '../stopwatch.ts';
+import type { ArrivalTiming } from '../stopwatch.ts';
 import { closeFor, excerptOf, failureFor, heartbeatTimeout, sessionLost, targetFailure } from './failures.ts';
 import type { ChannelRequest, TransportGroup } from './group.ts';
 import { type ChannelFormat, type ChannelListener, HttpChannel } from './http-channel.ts';

@@ -1,7 +1,7 @@
 // One SockJS session (sockjs-protocol 0.3.3) over a WebSocket, XHR streaming or XHR polling. To its owner it is a
 // WebSocket that carries the application's messages. An idle listener is only this object, one timer and its WebSocket.
 
-import type { TimerEntry } from '../../../base/clock.ts';
+import { TargetTimeout } from '../../../base/target-timeout.ts';
 import type { AttemptLabel } from '../../../stats/attempt-rows.ts';
 import type { CookieFields } from '../../http/cookies.ts';
 import { formatMessages, isApplicationCode, isGoAway, SockJsFrameReader } from '../codec/sockjs.ts';
@@ -19,13 +19,12 @@ import {
   type WebSocketListener,
   withTraceOf,
 } from '../connection.ts';
-import { type ArrivalTiming, INEXACT, TargetTimeout } from '../stopwatch.ts';
+import { type ArrivalTiming, INEXACT } from '../stopwatch.ts';
 import { closeFor, excerptOf, failureFor, heartbeatTimeout, sessionLost, targetFailure } from './failures.ts';
 import type { TransportGroup } from './group.ts';
 import { type ChannelListener, HttpChannel } from './http-channel.ts';
 import type { TransportName } from './selection.ts';
 import { notSockJs, SockJsNegotiation } from './sockjs-negotiation.ts';
-import { STALL_EXTENSION_MS, STALL_MS, setStallTolerantTimeout } from './stall-tolerant-timeout.ts';
 
 /** Servers send a heartbeat every 25 s by default, so two have been missed by then. */
 const HEARTBEAT_TIMEOUT_MS = 60_000;
@@ -41,10 +40,8 @@ export class SockJsConnection implements WebSocketConnection, WebSocketListener,
   #negotiation: SockJsNegotiation | null;
   /** Null until /info has responded. */
   #carrier: WebSocketConnection | HttpChannel | null = null;
-  /** Cancels the timeout of /info, and later that of the current transport. */
-  #cancelOpenTimeout: (() => void) | null = null;
-  /** The timeout of the heartbeat. */
-  #timer: TimerEntry | null = null;
+  /** The timeout of /info, then that of the current transport, and then that of the heartbeat. */
+  #timeout: TargetTimeout | null = null;
   #receivedMs = 0;
 
   constructor(group: TransportGroup, init: WebSocketConnectionInit, listener: WebSocketListener) {
@@ -57,10 +54,9 @@ export class SockJsConnection implements WebSocketConnection, WebSocketListener,
     void negotiation
       .requestInfo()
       .then((failure) => (failure === null ? this.#tryNextTransport(negotiation, 'disabled') : this.#refuse(failure)));
-    const infoTimeout = new TargetTimeout(clock, clock.nowMs() + options.connectTimeout, () =>
+    this.#setTimeout(clock.nowMs() + options.connectTimeout, () =>
       this.#refuse(negotiation.noteFailure(timeoutFailure(group, this.pending))),
     );
-    this.#cancelOpenTimeout = () => infoTimeout.cancel();
   }
 
   get protocol(): 'sockjs' {
@@ -111,7 +107,7 @@ export class SockJsConnection implements WebSocketConnection, WebSocketListener,
 
   destroy(): void {
     this.#state = 'closed';
-    this.#cancelTimers();
+    this.#timeout?.cancel();
     this.#negotiation?.destroy();
     this.#carrier?.destroy();
   }
@@ -128,8 +124,7 @@ export class SockJsConnection implements WebSocketConnection, WebSocketListener,
     } catch (error) {
       return this.#refuse({ side: 'generator', cause: 'invalid-request', example: (error as Error).message });
     }
-    this.#cancelTimers();
-    this.#cancelOpenTimeout = setStallTolerantTimeout(clock, negotiation.timeoutMs, () => {
+    this.#setTimeout(clock.nowMs() + negotiation.timeoutMs, () => {
       const description = `${transport} did not open within ${negotiation.timeoutMs} ms; if your client waits longer, set transportTimeout`;
       this.#failTransport(withTraceOf(this.pending, targetFailure('transport-timeout', this.pending.address, description)));
     });
@@ -206,8 +201,8 @@ export class SockJsConnection implements WebSocketConnection, WebSocketListener,
     const delayMs = (this.#negotiation as SockJsNegotiation).delayMs + (this.timing.heldMs ?? 0);
     this.#state = 'open';
     this.#negotiation = null;
-    this.#cancelTimers();
-    if (this.#heartbeatTimeoutMs > 0) this.#setTimer(atMs + this.#heartbeatTimeoutMs);
+    this.#timeout?.cancel();
+    if (this.#heartbeatTimeoutMs > 0) this.#expectHeartbeat();
     this.#traceState(`the session is open over ${this.transport}`);
     this.#listener.onOpen(atMs, {}, { delayMs, isExact: false });
   }
@@ -239,29 +234,18 @@ export class SockJsConnection implements WebSocketConnection, WebSocketListener,
     return this.#group.options.heartbeatTimeout ?? HEARTBEAT_TIMEOUT_MS;
   }
 
-  #setTimer(atMs: number, callback = this.#onHeartbeatDue): void {
-    const { clock } = this.#group;
-    if (this.#timer !== null) clock.cancel(this.#timer);
-    this.#timer = clock.at(atMs, callback.bind(this), 'timeout');
+  #setTimeout(atMs: number, onTimeout: () => void): void {
+    this.#timeout?.cancel();
+    this.#timeout = new TargetTimeout(this.#group.clock, atMs, onTimeout);
   }
 
-  #onHeartbeatDue(): void {
-    const nowMs = this.#group.clock.nowMs();
-    if (nowMs - (this.#timer as TimerEntry).atMs > STALL_MS) this.#setTimer(nowMs + STALL_EXTENSION_MS, this.#checkHeartbeat);
-    else this.#checkHeartbeat();
+  #expectHeartbeat(): void {
+    this.#setTimeout(this.#receivedMs + this.#heartbeatTimeoutMs, this.#checkHeartbeat.bind(this));
   }
 
   #checkHeartbeat(): void {
-    const dueMs = this.#receivedMs + this.#heartbeatTimeoutMs;
-    if (dueMs > this.#group.clock.nowMs()) this.#setTimer(dueMs);
+    if (this.#receivedMs + this.#heartbeatTimeoutMs > this.#group.clock.nowMs()) this.#expectHeartbeat();
     else this.#failTransport(heartbeatTimeout(this.pending.address, this.#heartbeatTimeoutMs));
-  }
-
-  #cancelTimers(): void {
-    if (this.#timer !== null) this.#group.clock.cancel(this.#timer);
-    this.#cancelOpenTimeout?.();
-    this.#timer = null;
-    this.#cancelOpenTimeout = null;
   }
 
   #refuse(failure: ConnectFailure): void {

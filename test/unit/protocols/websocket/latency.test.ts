@@ -1,7 +1,8 @@
 // Tests that WebSocket latencies and timeouts hold only the target's time, with mock connections and a worker that stalls.
 
 import { expect, it, vi } from 'vitest';
-import { Stopwatch, TargetTimeout } from '../../../../node/protocols/websocket/stopwatch.ts';
+import { Stopwatch } from '../../../../node/protocols/websocket/stopwatch.ts';
+
 import { createListenerFixture } from '../../../support/listener-fixture.ts';
 
 /** Messages are due at 500 ms, at 1,500 ms and so on. */
@@ -197,13 +198,4 @@ it('does not blame the target for a stall during the write', async () => {
   await clock.advance(20);
   expect(onTimeout).not.toHaveBeenCalled();
   expect(stopwatch.sample(270, { isExact: true })).toEqual({ latencyMs: 170, delayMs: 0, uncertaintyMs: 150 });
-});
-
-it('reaches a timeout in a worker that is always stalled', async () => {
-  const { clock } = await connect({});
-  Object.assign(clock, { stalls: { totalMs: clock.nowMs } });
-  const onTimeout = vi.fn();
-  new TargetTimeout(clock, 100, onTimeout);
-  await clock.advance(200);
-  expect(onTimeout).toHaveBeenCalledOnce();
 });

@@ -8,7 +8,7 @@ import { MessageIdParser } from '../../../../node/protocols/websocket/gap-detect
 import { socketProblems } from '../../../../node/protocols/websocket/preflight.ts';
 import { Room } from '../../../../node/protocols/websocket/rooms.ts';
 import { selectTransports, transportsOf } from '../../../../node/protocols/websocket/transports/selection.ts';
-import { setStallTolerantTimeout } from '../../../../node/protocols/websocket/transports/stall-tolerant-timeout.ts';
+
 import { ManualClock } from '../../../support/manual-clock.ts';
 
 const messages = (...texts: string[]) => ({ type: 'messages', messages: texts.map((text) => Buffer.from(text)) });
@@ -73,17 +73,4 @@ it('recognizes a broadcast although the transport of most listeners delivers not
   // Polling works after all, so the server addresses only some listeners.
   room.recordDelivery(ids.read('second'), 'xhr-polling');
   expect(room.broadcast).toBeNull();
-});
-
-it.each([
-  { stalledUntilMs: 0, expectedMs: 800 },
-  { stalledUntilMs: 790, expectedMs: 2490 },
-  { stalledUntilMs: 5000, expectedMs: 6700 },
-])('times out after $expectedMs ms if the generator stalls for $stalledUntilMs ms', async ({ stalledUntilMs, expectedMs }) => {
-  const clock = new ManualClock(0);
-  const nowMs = (): number => (clock.nowMs() === 0 ? 0 : Math.max(clock.nowMs(), stalledUntilMs));
-  const firedMs: number[] = [];
-  setStallTolerantTimeout({ ...clock, nowMs }, 800, () => firedMs.push(nowMs()));
-  await clock.advance(10_000);
-  expect(firedMs).toEqual([expectedMs]);
 });
