@@ -21,8 +21,8 @@ export interface Stalls {
   totalMs(nowMs: number): number;
   /** Returns the earliest time at which bytes that are read at `nowMs` can have arrived. Without a stall, that is `nowMs`. */
   unreadSinceMs(nowMs: number): number;
-  /** Returns the longest that a request of this time can queue behind the load that the worker has made up for. */
-  catchUpQueueMs?(atMs: number): number;
+  /** Returns the most that a long stall can have added to a round trip, even if both of its times are exact. */
+  indirectDelayMs?(sentMs: number, arrivedMs: number, nowMs: number): number;
   /** Reports that a reader leaves bytes waiting that have arrived since then, or with null that it no longer does. */
   setUnread(reader: object, sinceMs: number | null): void;
 }
@@ -47,6 +47,10 @@ type StallClock = Pick<Clock, 'nowMs' | 'stalls'>;
 /** Returns the most by which a late read can have prolonged the time from `sentMs` to `atMs`. Call it while handling that read. */
 export function lateReadMs({ nowMs, stalls }: StallClock, sentMs: number, atMs: number): number {
   return stalls === undefined ? 0 : Math.max(0, atMs - Math.max(sentMs, stalls.unreadSinceMs(nowMs())));
+}
+
+export function indirectDelayMs({ nowMs, stalls }: StallClock, sentMs: number, atMs: number): number {
+  return Math.max(0, Math.min(atMs - sentMs, stalls?.indirectDelayMs?.(sentMs, atMs, nowMs()) ?? 0));
 }
 
 /** Returns the time for which the worker has been stalled so far. */

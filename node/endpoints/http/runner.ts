@@ -88,10 +88,9 @@ export class JourneyRunner {
       const { call, think, repeat } = instruction;
       position++;
       for (let round = 0; round < repeat; round++) {
-        // Skip reading the clock if the request was already due when the previous one ended, or when the session began.
+        // A think time that has ended during a stall needs the timer too, which spreads the backlog.
         const wasDue = this.dueMs <= session.lastEndMs || this.dueMs === context.dueMs;
-        const isDue = wasDue || this.dueMs <= clock.nowMs();
-        if (!isDue && (await clock.until(this.dueMs, signal, 'load')) === 'aborted') return 'session-ended';
+        if (!wasDue && (await clock.until(this.dueMs, signal, 'load')) === 'aborted') return 'session-ended';
         if (signal.aborted) return 'session-ended';
         const outcome = await session.perform(call, this.dueMs, this.backlogMs);
         this.backlogMs = 0;

@@ -4,7 +4,7 @@
 // there is no timer per request.
 
 import type { IncomingHttpHeaders } from 'node:http';
-import { type Clock, STALL_EXTENSION_MS_MAX } from '../../base/clock.ts';
+import { type Clock, indirectDelayMs, STALL_EXTENSION_MS_MAX } from '../../base/clock.ts';
 import { CONNECTION_CUT } from '../../base/network-cause.ts';
 import { isStatusIn } from '../../plan/option-schemas.ts';
 import { fieldsOf } from './codec/http1.ts';
@@ -96,8 +96,8 @@ export class HttpExchange extends RequestTiming implements HttpResponse {
   httpVersion: '1.1' | '2' = '1.1';
   error: Error | null = null;
   bodyBytes = 0;
-  /** Set if the generator writes the request in several turns. */
-  isLargeUpload = false;
+  /** Set if any stall can hold the exchange up at an unknown point, as in an upload that takes several turns. */
+  dependsOnGenerator = false;
   /** Checked by the sweeper, which adds the generator's delay. When it passes, the exchange times out, even if the endpoint is leaving. */
   deadlineMs = Number.POSITIVE_INFINITY;
   /** Checked by the sweeper. The exchange times out if the response has not started by then. */
@@ -178,7 +178,7 @@ export class HttpExchange extends RequestTiming implements HttpResponse {
     this.#progressMs = Number.NaN;
     this.#pauseMsMax = 0;
     this.#extensionMs = 0;
-    this.isLargeUpload = false;
+    this.dependsOnGenerator = false;
     this.restart(options);
     this.deadlineMs = deadlineMs;
     this.#body = body;
@@ -236,7 +236,7 @@ export class HttpExchange extends RequestTiming implements HttpResponse {
   /** Called by the sweeper. */
   noteProgress(nowMs: number): void {
     this.reader?.review(nowMs);
-    if (this.#needsGenerator() && this.hasTimedOut(nowMs))
+    if (this.#waitsForGenerator() && this.hasTimedOut(nowMs))
       this.#extensionMs = Math.min(STALL_EXTENSION_MS_MAX, this.stalledWhileWaitingMs(nowMs));
     if (this.bodyBytes === this.#progressBytes) return;
     this.#pauseMsMax = Math.max(this.#pauseMsMax, nowMs - (this.#progressBytes === 0 ? this.firstByteMs : this.#progressMs));
@@ -267,12 +267,12 @@ export class HttpExchange extends RequestTiming implements HttpResponse {
   }
 
   /** Whether the exchange makes no progress while the generator is stalled. */
-  #needsGenerator(): boolean {
-    return !this.wasSent || this.isLargeUpload || (this.bodyBytes > BUFFERED_BYTES_MAX && this.reader === null);
+  #waitsForGenerator(): boolean {
+    return !this.wasSent || this.dependsOnGenerator || (this.bodyBytes > BUFFERED_BYTES_MAX && this.reader === null);
   }
 
   #uncertaintyAt(atMs: number, isExact: boolean): number {
-    if (this.#needsGenerator()) return this.stalledWhileWaitingMs(atMs);
+    if (this.#waitsForGenerator()) return this.stalledWhileWaitingMs(atMs);
     return isExact ? 0 : this.lateReadMs(atMs);
   }
 
@@ -312,7 +312,7 @@ export class HttpExchange extends RequestTiming implements HttpResponse {
   /** An impaired link has passed the request on later than it should have. The response began to arrive at `atMs`. */
   excludeLateWrite(latenessMs: number, atMs: number): void {
     const writtenMs = this.sentMs + latenessMs;
-    if (!this.isLargeUpload && writtenMs < atMs) this.written(writtenMs);
+    if (!this.dependsOnGenerator && writtenMs < atMs) this.written(writtenMs);
   }
 
   begin(status: number, head: ResponseHead, atMs = this.clock.nowMs(), setsCookie = 'set-cookie' in headersOfHead(head)): void {
@@ -342,7 +342,7 @@ export class HttpExchange extends RequestTiming implements HttpResponse {
     this.bodyBytes += bytes.length;
     if (this.reader !== null) return this.reader.write(bytes, this.plausibleMs(atMs));
     const hasBecomeLarge = this.bodyBytes > BUFFERED_BYTES_MAX && this.bodyBytes - bytes.length <= BUFFERED_BYTES_MAX;
-    if (hasBecomeLarge && !this.isLargeUpload) this.forgetEarlierStalls();
+    if (hasBecomeLarge && !this.dependsOnGenerator) this.forgetEarlierStalls();
     this.#truncationCheck?.write(bytes);
     const remainingBytes = this.#keptBytesMax() - (this.bodyBytes - bytes.length);
     // Copy the bytes, because the connection owns the buffer.
@@ -428,8 +428,7 @@ export class HttpExchange extends RequestTiming implements HttpResponse {
     this.#truncationCheck = null;
     this.ended = ended;
     this.endMs = atMs;
-    const queueMs = this.clock.stalls?.catchUpQueueMs?.(this.dispatchedMs) ?? 0;
-    this.uncertaintyMs += Math.max(uncertaintyMs, Math.min(queueMs, atMs - this.dispatchedMs));
+    this.uncertaintyMs += Math.max(uncertaintyMs, indirectDelayMs(this.clock, this.waitingSinceMs - this.blockedMs, atMs));
     this.reader?.close(this);
     this.#owner.onExchangeEnd(this);
   }

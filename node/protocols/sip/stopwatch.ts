@@ -2,7 +2,7 @@
 // transactions, as with a challenge or a redirect. The target has the time from each write until its response arrives,
 // including retransmissions. The generator has the time before the first write, and from a response to the next write.
 
-import { type Clock, lateReadMs, TIMER_GRANULARITY_MS } from '../../base/clock.ts';
+import { type Clock, indirectDelayMs, lateReadMs, TIMER_GRANULARITY_MS } from '../../base/clock.ts';
 import type { WriteTime } from '../media/udp/udp.ts';
 import type { SipTiming } from './types.ts';
 
@@ -44,7 +44,7 @@ export class Stopwatch {
   pause(arrivedMs: number): void {
     const atMs = this.#plausibleMs(arrivedMs);
     this.#accountForWrite();
-    this.#uncertaintyMs += this.#lateReadMs(atMs);
+    this.#uncertaintyMs += this.#arrivalUncertaintyMs(atMs);
     this.#pausedAtMs = atMs;
   }
 
@@ -58,7 +58,7 @@ export class Stopwatch {
     const atMs = this.#plausibleMs(arrivedMs);
     this.#accountForWrite();
     const responseMs = Math.max(0, atMs - this.startedAtMs - this.#delayMs);
-    const arrivalUncertaintyMs = Number.isNaN(this.#pausedAtMs) ? this.#lateReadMs(atMs) : 0;
+    const arrivalUncertaintyMs = Number.isNaN(this.#pausedAtMs) ? this.#arrivalUncertaintyMs(atMs) : 0;
     const uncertaintyMs = Math.min(responseMs, this.#uncertaintyMs + arrivalUncertaintyMs);
     return { atMs, responseMs, generatorDelayMs: this.#delayMs, uncertaintyMs };
   }
@@ -75,8 +75,9 @@ export class Stopwatch {
     this.#write = undefined;
   }
 
-  #lateReadMs(atMs: number): number {
-    return this.#source.isArrivalExact ? 0 : lateReadMs(this.#source.clock, this.#queuedMs, atMs);
+  #arrivalUncertaintyMs(atMs: number): number {
+    const { clock, isArrivalExact } = this.#source;
+    return Math.max(isArrivalExact ? 0 : lateReadMs(clock, this.#queuedMs, atMs), indirectDelayMs(clock, this.#queuedMs, atMs));
   }
 }
 

@@ -124,7 +124,7 @@ export class ImpairedLayer extends Layer {
   constructor(below: StreamOpener, link: ImpairedLink, listener: StreamListener) {
     super(listener);
     this.#link = link;
-    this.timing = new StreamTiming(link.clock.nowMs());
+    this.timing = new StreamTiming(link.clock.nowMs(), true);
     this.#up = new Flow(link, 'up', { write: (bytes, atMs) => this.#forward(bytes, atMs), isFull: () => this.#isTargetFull() });
     this.#down = new Flow(link, 'down', {
       write: (bytes, atMs) => {

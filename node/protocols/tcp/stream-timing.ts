@@ -15,8 +15,11 @@ export class StreamTiming {
    * bound, as it always is for the earlier bytes of a read, because the kernel merges segments that wait.
    */
   isExact = false;
+  /** Whether the bytes cross an impaired link, which this process runs. */
+  readonly isImpaired: boolean;
 
-  constructor(startMs: number) {
+  constructor(startMs: number, isImpaired = false) {
+    this.isImpaired = isImpaired;
     this.writtenMs = startMs;
   }
 

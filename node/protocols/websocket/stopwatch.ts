@@ -1,7 +1,7 @@
 // Times one operation on a WebSocket, such as a handshake or a round trip, and divides that time between the target and
 // the generator (P8). Its timeouts count only the target's part.
 
-import { type Clock, lateReadMs, stalledMs, TIMER_GRANULARITY_MS } from '../../base/clock.ts';
+import { type Clock, indirectDelayMs, lateReadMs, stalledMs, TIMER_GRANULARITY_MS } from '../../base/clock.ts';
 import { TargetTimeout } from '../../base/target-timeout.ts';
 
 /** What a connection knows about the event that it is reporting. It is valid only during that call. */
@@ -107,7 +107,8 @@ export class Stopwatch {
     const addedMsMax = isExact
       ? this.#writeStallMs
       : Math.max(this.#stalledMs(atMs), arrivalUncertaintyMs(this.#clock, timing, beganMs, atMs));
-    return { latencyMs, delayMs: this.delayMs + (writeDelayMs ?? 0), uncertaintyMs: Math.min(latencyMs, addedMsMax + this.#markedMs) };
+    const uncertaintyMs = Math.max(addedMsMax + this.#markedMs, indirectDelayMs(this.#clock, beganMs, atMs));
+    return { latencyMs, delayMs: this.delayMs + (writeDelayMs ?? 0), uncertaintyMs: Math.min(latencyMs, uncertaintyMs) };
   }
 
   startTimeout(timeoutMs: number, onTimeout: () => void): TargetTimeout {

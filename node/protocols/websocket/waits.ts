@@ -6,20 +6,13 @@ import type { Clock } from '../../base/clock.ts';
 import type { ErrorFields } from '../../base/error-fields.ts';
 import { Inbox } from '../../base/inbox.ts';
 import type { Redactor } from '../../base/redactor.ts';
+import type { TargetTimeout } from '../../base/target-timeout.ts';
 import { UNANSWERED } from '../../stats/metrics/builtin-metrics.ts';
 import { EXCERPT_SOURCE_BYTES, excerpt } from '../http/excerpt.ts';
 import type { ResponseAccount } from '../http/response-account.ts';
 import type { StepSeries, WebsocketSeries } from './metrics.ts';
 import { LATE_MS, overdueAfterMs } from './socket-account.ts';
-import {
-  type ArrivalTiming,
-  arrivalUncertaintyMs,
-  exceedsTimeout,
-  INEXACT,
-  type LatencySample,
-  type Stopwatch,
-  type TargetTimeout,
-} from './stopwatch.ts';
+import { type ArrivalTiming, arrivalUncertaintyMs, exceedsTimeout, INEXACT, type LatencySample, type Stopwatch } from './stopwatch.ts';
 
 export interface MessageWaitsInit {
   readonly clock: Clock;

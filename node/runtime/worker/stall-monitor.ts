@@ -5,8 +5,9 @@ import { type Stalls, TIMER_GRANULARITY_MS } from '../../base/clock.ts';
 
 /** A shorter stall can go unnoticed. Each beat costs an idle worker a wake-up. */
 export const HEARTBEAT_MS = 10;
-/** Load that is later than this taints its second. The catch-up after a shorter stall counts as ordinary variation of the load. */
-const SURGE_STALL_MS_MIN = 250;
+const SILENT_MS_MAX = HEARTBEAT_MS + TIMER_GRANULARITY_MS;
+/** A longer stall taints its second. The catch-up after a shorter one counts as ordinary variation of the load. */
+const LONG_STALL_MS = 250;
 /** A target that is 80 % busy needs this many times the length of a stall to work off its load. */
 const SURGE_STALLS = 4;
 
@@ -16,7 +17,8 @@ export class StallMonitor implements Stalls {
   /** The beat before the latest one, if the latest one was late. */
   #stalledSinceMs = Number.POSITIVE_INFINITY;
   #totalMs = 0;
-  #surge = { stallMs: 0, untilMs: Number.NEGATIVE_INFINITY };
+  #longStall = { startMs: Number.NEGATIVE_INFINITY, endMs: Number.NEGATIVE_INFINITY };
+  #surge = { stallMs: 0, startMs: Number.NEGATIVE_INFINITY, untilMs: Number.NEGATIVE_INFINITY };
 
   constructor(startMs: number) {
     this.#beatMs = startMs;
@@ -26,6 +28,7 @@ export class StallMonitor implements Stalls {
   beat(nowMs: number): number {
     const lateMs = nowMs - this.#beatMs - HEARTBEAT_MS;
     const stallMs = this.#currentStallMs(nowMs);
+    this.#noteLongStall(nowMs);
     this.#totalMs = this.totalMs(nowMs);
     this.#stalledSinceMs = stallMs > 0 ? this.#beatMs : Number.POSITIVE_INFINITY;
     this.#beatMs = nowMs;
@@ -48,11 +51,22 @@ export class StallMonitor implements Stalls {
   /** The worker begins to send the load of a stall in addition to the current one. */
   noteCatchUp(stallMs: number, nowMs: number): void {
     const untilMs = nowMs + SURGE_STALLS * stallMs;
-    if (stallMs > SURGE_STALL_MS_MIN && untilMs > this.#surge.untilMs) this.#surge = { stallMs, untilMs };
+    if (stallMs <= LONG_STALL_MS || untilMs <= this.#surge.untilMs) return;
+    const startMs = nowMs < this.#surge.untilMs ? this.#surge.startMs : nowMs;
+    this.#surge = { stallMs, startMs, untilMs };
   }
 
-  catchUpQueueMs(atMs: number): number {
-    return atMs < this.#surge.untilMs ? this.#surge.stallMs : 0;
+  /**
+   * A request can queue in the target behind the catch-up. A stall can also be a pause of the whole machine, in which the
+   * kernel stamps no packets. Only a response with a time from within the stall rules that out.
+   */
+  indirectDelayMs(sentMs: number, arrivedMs: number, nowMs: number): number {
+    this.#noteLongStall(nowMs);
+    const surge = this.#surge;
+    const { startMs, endMs } = this.#longStall;
+    const mayHaveQueued = sentMs < surge.untilMs && arrivedMs > surge.startMs;
+    const spansStall = sentMs <= startMs + SILENT_MS_MAX && arrivedMs >= endMs - HEARTBEAT_MS;
+    return Math.max(mayHaveQueued ? surge.stallMs : 0, spansStall ? endMs - startMs : 0);
   }
 
   setUnread(reader: object, sinceMs: number | null): void {
@@ -63,6 +77,11 @@ export class StallMonitor implements Stalls {
   /** A stall may have begun right after the latest beat. */
   #currentStallMs(nowMs: number): number {
     const silentMs = nowMs - this.#beatMs;
-    return silentMs > HEARTBEAT_MS + TIMER_GRANULARITY_MS ? silentMs : 0;
+    return silentMs > SILENT_MS_MAX ? silentMs : 0;
+  }
+
+  #noteLongStall(nowMs: number): void {
+    const startMs = this.#beatMs;
+    if (nowMs - startMs > LONG_STALL_MS && startMs !== this.#longStall.startMs) this.#longStall = { startMs, endMs: nowMs };
   }
 }

@@ -69,7 +69,7 @@ class HeapTimers implements Timers {
     const stalls = init.monitorsStalls ? new StallMonitor(init.nowMs()) : undefined;
     this.#init = init;
     this.nowMs = init.nowMs;
-    this.until = createUntil(this);
+    this.until = createUntil(this, (dueMs) => this.#mayResume(dueMs));
     this.stalls = stalls;
     this.#heartbeat = stalls && setInterval(() => this.#beat(stalls), HEARTBEAT_MS).unref();
   }
@@ -98,6 +98,14 @@ class HeapTimers implements Timers {
     const nowMs = this.nowMs();
     return this.#releaseMs(dueMs, this.#nextOrder, nowMs) <= nowMs;
   };
+
+  /** A think time can end during a stall although its response is read only afterwards, so no timer has noticed the stall. */
+  #mayResume(dueMs: number): boolean {
+    const nowMs = this.nowMs();
+    if (dueMs > nowMs) return false;
+    if (this.stalls !== undefined && this.stalls.unreadSinceMs(nowMs) < dueMs) this.#noteLateLoad(nowMs - dueMs, nowMs);
+    return this.mayStart(dueMs);
+  }
 
   readonly waiting = (): number => this.#heap.size - this.#canceledCount;
 
@@ -180,11 +188,14 @@ class HeapTimers implements Timers {
     }
   }
 
+  #noteLateLoad(lateMs: number, nowMs: number): void {
+    if (lateMs <= ON_TIME_MS || !this.#catchUp.noteStall(lateMs, nowMs)) return;
+    this.#orderAfterStall = this.#nextOrder;
+    this.stalls?.noteCatchUp(lateMs, nowMs);
+  }
+
   #startLoad(entry: Entry, lateMs: number, nowMs: number): void {
-    if (lateMs > ON_TIME_MS && this.#catchUp.noteStall(lateMs, nowMs)) {
-      this.#orderAfterStall = this.#nextOrder;
-      this.stalls?.noteCatchUp(lateMs, nowMs);
-    }
+    this.#noteLateLoad(lateMs, nowMs);
     const releaseMs = this.#releaseMs(entry.atMs, entry.order, nowMs);
     if (releaseMs > nowMs) this.#postpone(entry, releaseMs);
     else this.#call(entry);
@@ -237,7 +248,7 @@ class Wait {
 }
 
 /** Implements Clock.until on the heap, with one abort listener per signal, however often its endpoint waits. */
-function createUntil({ nowMs, at, cancel, mayStart }: Pick<Timers, 'nowMs' | 'at' | 'cancel' | 'mayStart'>): Clock['until'] {
+function createUntil({ nowMs, at, cancel }: Pick<Timers, 'nowMs' | 'at' | 'cancel'>, mayStart: Timers['mayStart']): Clock['until'] {
   /** Each ring starts with an empty element. */
   const rings = new WeakMap<AbortSignal, Wait>();
   const onAbort = (event: Event): void => {

@@ -100,6 +100,8 @@ describe.skipIf(systemCalls.isMissing)(systemCalls.title('with kernel timestamps
 it.each([
   ['the portable back end', {}, true],
   ['a response that a FIN follows', { isClosed: true }, false],
+  ['HTTP/2 over an impaired link', { scheme: 'https', http2: true, delayMs: 20 }, false],
+  ['an impaired link on the portable back end', { delayMs: 20 }, true],
   ['a response that is read after its timeout', { isDeadlinePassed: true }, true],
 ])('reports the stalls as uncertainty for %s', async (_, options, isPortable) => {
   if (isPortable) vi.spyOn(systemCallsFastPath, 'get').mockReturnValue(null);

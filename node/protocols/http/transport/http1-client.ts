@@ -154,7 +154,7 @@ export class Http1Client implements RequestDispatcher, AbortableTransfer, Respon
     this.#parser.expect(method);
     if (body !== undefined && bodyBytes(body) > SMALL_BODY_BYTES_MAX) {
       const chunks = requestChunks(head, body);
-      exchange.isLargeUpload = true;
+      exchange.dependsOnGenerator = true;
       exchange.written(this.#nowMs());
       this.#upload = new Upload(socket, chunks);
       return;
@@ -189,7 +189,9 @@ export class Http1Client implements RequestDispatcher, AbortableTransfer, Respon
   }
 
   onBytes(bytes: Buffer, atMs: number): void {
-    const { isExact, writeLatenessMs } = (this.#socket as HttpSocket).stream.timing;
+    const { isExact, isImpaired, writeLatenessMs } = (this.#socket as HttpSocket).stream.timing;
+    // The link has delayed these bytes, so the worker no longer knows whether it read them late.
+    if (isImpaired && !isExact && this.#exchange !== null) this.#exchange.dependsOnGenerator = true;
     if (writeLatenessMs > 0 && !this.#hasReceived) this.#exchange?.excludeLateWrite(writeLatenessMs, atMs);
     this.#hasReceived = true;
     this.#isReadExact = isExact;

@@ -202,7 +202,6 @@ class Http2ClientConnection implements StreamListener {
   #isSpent = false;
   /** Arrival time of the bytes being parsed. It is an upper bound, because other frames may have followed a response. */
   readMs = 0;
-  writeLatenessMs = 0;
   /** The error that closed the connection. Null while it is open, or if the client closed it. */
   error: Error | null = null;
 
@@ -233,7 +232,9 @@ class Http2ClientConnection implements StreamListener {
     if (exchange.isAbandoned) return;
     const chunks = body === undefined ? [] : typeof body === 'string' ? [Buffer.from(body)] : Buffer.isBuffer(body) ? [body] : body;
     this.#isSpent = !this.#init.keepAlive;
-    exchange.isLargeUpload = body !== undefined && bodyBytes(body) > SMALL_BODY_BYTES_MAX;
+    const isLargeUpload = body !== undefined && bodyBytes(body) > SMALL_BODY_BYTES_MAX;
+    // An impaired link does not know to which stream a frame that it passed on late belongs.
+    exchange.dependsOnGenerator = isLargeUpload || this.#socket.stream.timing.isImpaired;
     this.#outgoingStreams.push(stream);
     const traceparent = exchange.generatedTraceparent;
     stream.id = this.#client.request(
@@ -308,10 +309,7 @@ class Http2ClientConnection implements StreamListener {
   }
 
   onBytes(bytes: Buffer, atMs: number): void {
-    const { writeLatenessMs } = this.#socket.stream.timing;
-    const isOnlyStream = this.#client.activeStreams === 1;
     this.readMs = atMs;
-    this.writeLatenessMs = isOnlyStream ? writeLatenessMs : 0;
     const problem = this.#client.feed(bytes);
     if (problem === null) return this.releaseCapacity();
     this.#close(networkError('HPE_HTTP2', problem));
@@ -347,11 +345,9 @@ class Stream implements Http2StreamSink, AbortableTransfer {
     if (!this.#wasReset && !exchange.isAbandoned) exchange.written(atMs);
   }
   onHead(status: number, fields: readonly HeaderField[]): void {
-    const { writeLatenessMs, readMs } = this.#connection;
-    if (writeLatenessMs > 0) this.queued.exchange.excludeLateWrite(writeLatenessMs, readMs);
     this.queued.exchange.httpVersion = '2';
     const setsCookie = fieldValue(fields, 'set-cookie') !== undefined;
-    this.queued.exchange.begin(status, () => headersOf(fields), readMs, setsCookie);
+    this.queued.exchange.begin(status, () => headersOf(fields), this.#connection.readMs, setsCookie);
     const coding = fieldValue(fields, 'content-encoding');
     if (coding !== undefined)
       this.queued.exchange.expectCompressed(coding.toLowerCase(), fieldValue(fields, 'content-length') !== undefined);

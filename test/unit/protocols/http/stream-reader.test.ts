@@ -18,7 +18,8 @@ function openStream(settings: Partial<StreamSettings> = {}) {
     events: { add() {} },
     empty: { add() {} },
     early: { add() {} },
-    recordUncertainty() {},
+    recordFirstEventUncertainty() {},
+    recordGapUncertainty() {},
     usualFinalEvent: new UsualFinalEvent(),
   };
   const reader = new StreamReader({ format: 'sse', series, timeoutMs: 30_000, ...settings }, { onEvent() {} });

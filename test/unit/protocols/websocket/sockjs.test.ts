@@ -9,8 +9,6 @@ import { socketProblems } from '../../../../node/protocols/websocket/preflight.t
 import { Room } from '../../../../node/protocols/websocket/rooms.ts';
 import { selectTransports, transportsOf } from '../../../../node/protocols/websocket/transports/selection.ts';
 
-import { ManualClock } from '../../../support/manual-clock.ts';
-
 const messages = (...texts: string[]) => ({ type: 'messages', messages: texts.map((text) => Buffer.from(text)) });
 
 it.each([

@@ -40,6 +40,14 @@ it('spreads the backlog of a user who waits for one start after the other', asyn
   expect(firedMs).toEqual([110, 130, 150, 170, 170, 210, 250]);
 });
 
+it('spreads the think times that ended during a stall, before their responses were read', async () => {
+  const { timers, nowMs, stall } = createWorker();
+  stall(200);
+  const starts = [100, 140, 180].map((dueMs) => timers.until(dueMs, undefined, 'load').then(nowMs));
+  await vi.advanceTimersByTimeAsync(1000);
+  expect(await Promise.all(starts)).toEqual([200, 220, 240]);
+});
+
 it('catches up within a second after a long stall, without holding up new load', () => {
   const { timers, nowMs, stall } = createWorker();
   const firedMs: number[] = [];
@@ -135,6 +143,20 @@ it.each([
   exchange.sent({ abort() {} });
   vi.advanceTimersByTime(50);
   exchange.end(nowMs(), true);
+  expect(exchange.uncertaintyMs).toBe(uncertaintyMs);
+});
+
+it.each([
+  [400, 150, 0],
+  [400, 399, 399],
+  [200, 199, 0],
+])('after a stall of %i ms, doubts a response that was stamped at %i ms by %i ms', (stallMs, arrivedMs, uncertaintyMs) => {
+  const { exchange, timers, stall } = startRequest();
+  exchange.sent({ abort() {} });
+  timers.at(10, () => {}, 'load');
+  stall(stallMs - 10);
+  vi.advanceTimersByTime(10);
+  exchange.end(arrivedMs, true);
   expect(exchange.uncertaintyMs).toBe(uncertaintyMs);
 });
 
