@@ -21,7 +21,7 @@ export interface Stalls {
   totalMs(nowMs: number): number;
   /** Returns the earliest time at which bytes that are read at `nowMs` can have arrived. Without a stall, that is `nowMs`. */
   unreadSinceMs(nowMs: number): number;
-  /** Returns the most that a long stall can have added to a round trip, even if both of its times are exact. */
+  /** Returns the most that a stall can have added to a round trip, even if both of its times are exact. */
   indirectDelayMs?(sentMs: number, arrivedMs: number, nowMs: number): number;
   /** Reports that a reader leaves bytes waiting that have arrived since then, or with null that it no longer does. */
   setUnread(reader: object, sinceMs: number | null): void;

@@ -29,13 +29,18 @@ export class Pace {
     this.#listener = listener;
   }
 
+  /** It stays in the latency, but must not cause a timeout. */
+  get uncertainBacklogMs(): number {
+    return this.backlogMs - this.certainBacklogMs;
+  }
+
   /** Moves on to the next iteration. Of the time from `dueMs` to `endMs`, `delayMs` was the generator's, and `uncertaintyMs` may have been. */
   advance(endMs: number, delayMs: number, uncertaintyMs: number): void {
-    const inheritedUncertaintyMs = this.backlogMs - this.certainBacklogMs;
+    const inheritedUncertaintyMs = this.uncertainBacklogMs;
     this.dueMs += this.everyMs;
     this.backlogMs = Math.max(0, endMs - delayMs - this.dueMs);
     this.certainBacklogMs = Math.max(0, this.backlogMs - inheritedUncertaintyMs - uncertaintyMs);
-    if (this.certainBacklogMs < this.backlogMs) this.#listener.onUncertainBacklog(this.backlogMs - this.certainBacklogMs);
+    if (this.uncertainBacklogMs > 0) this.#listener.onUncertainBacklog(this.uncertainBacklogMs);
     const lateMs = endMs - this.dueMs - this.certainBacklogMs;
     if (lateMs > Math.max(DELAY_MS_MAX, this.certainBacklogMs)) this.#listener.onLate(lateMs);
   }

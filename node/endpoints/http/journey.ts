@@ -44,6 +44,7 @@ const GRACE_FRACTION_WITH_AFTER = 0.4;
 export class JourneyEndpoint implements Endpoint, RunnerOwner {
   readonly #group: JourneyGroup;
   readonly context: EndpointContext;
+  uncertainBacklogMs = 0;
   readonly #session: HttpSession;
   readonly #responses: ResponseAccount;
   readonly #runner: JourneyRunner;
@@ -161,6 +162,7 @@ export class JourneyEndpoint implements Endpoint, RunnerOwner {
       if (pace !== null) {
         this.#runner.dueMs = pace.dueMs;
         this.#runner.backlogMs = pace.backlogMs;
+        this.uncertainBacklogMs = pace.uncertainBacklogMs;
       }
       const startMs = this.#runner.dueMs;
       // An iteration is taken only when it is due, so that a waiting endpoint neither holds it back from the others nor leaves with it.

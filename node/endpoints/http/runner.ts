@@ -25,6 +25,8 @@ export interface RunnerOwner {
   readonly options: Pick<HttpOptions, 'onFailure' | 'retryDelay'>;
   readonly clock: Clock;
   readonly context: EndpointContext;
+  /** The most that the generator can have added to the current iteration's backlog. */
+  readonly uncertainBacklogMs: number;
   /** Called for each request that was attempted. */
   onRequest(isOk: boolean): void;
   /** Called for each list of `forEach` that the target sent. */
@@ -92,7 +94,7 @@ export class JourneyRunner {
         const wasDue = this.dueMs <= session.lastEndMs || this.dueMs === context.dueMs;
         if (!wasDue && (await clock.until(this.dueMs, signal, 'load')) === 'aborted') return 'session-ended';
         if (signal.aborted) return 'session-ended';
-        const outcome = await session.perform(call, this.dueMs, this.backlogMs);
+        const outcome = await session.perform(call, this.dueMs, this.backlogMs, this.#owner.uncertainBacklogMs);
         this.backlogMs = 0;
         if (outcome === 'left') return 'session-ended';
         this.#owner.onRequest(outcome === 'ok');

@@ -157,7 +157,7 @@ export class ScriptEndpoint extends ScriptRunner implements Endpoint {
       if ((mustYield || dueMs > clock.nowMs()) && !(await session.waitUntil(dueMs))) break;
       // An iteration is taken only when it is due, so that a waiting user does not hold one back from the others.
       if (!context.iterations.next(options.iterations)) return;
-      session.beginIteration(dueMs, pace?.backlogMs);
+      session.beginIteration(dueMs, pace?.backlogMs, pace?.uncertainBacklogMs);
       let isComplete = true;
       try {
         await iterate(this.user, setupData);

@@ -53,7 +53,8 @@ class Operation<Result> implements Resource {
     this.#address = address;
     this.#start = session.path.point();
     this.#timeoutMs = timeoutMs;
-    this.#timeoutAtMs = this.#start.atMs - this.#start.backlogMs + timeoutMs;
+    const certainBacklogMs = this.#start.backlogMs - session.uncertainBacklogMsOf(this.#start);
+    this.#timeoutAtMs = this.#start.atMs - certainBacklogMs + timeoutMs;
     this.#deadline = this.#atDeadline(() => this.#extend());
   }
 

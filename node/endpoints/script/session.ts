@@ -132,6 +132,7 @@ export class ScriptSession {
   onSpin: (() => void) | null = null;
   #isJoined = false;
   #hasRequested = false;
+  #uncertainBacklogMs = 0;
   #hasIterationFailed = false;
   #hasLastFailed = false;
   #refusals = 0;
@@ -187,7 +188,13 @@ export class ScriptSession {
     this.hold(new Wait(this, start, atMs, wake));
   }
 
-  beginIteration(dueMs: number, backlogMs = 0): void {
+  /** Returns the part of an operation's backlog that must not count toward its timeout. */
+  uncertainBacklogMsOf({ backlogMs }: PathPoint): number {
+    return Math.min(backlogMs, this.#uncertainBacklogMs);
+  }
+
+  beginIteration(dueMs: number, backlogMs = 0, uncertainBacklogMs = 0): void {
+    this.#uncertainBacklogMs = uncertainBacklogMs;
     this.path.restart(dueMs, backlogMs);
     this.hasWaited = false;
     this.#hasRequested = false;

@@ -73,7 +73,7 @@ export class HttpClient implements ExchangeOwner {
   /**
    * Resolves when the final response is complete or the request has failed. Never rejects because of the target. A
    * redirected request is due when the redirect response has ended. With `reader`, the body of an expected response is
-   * not kept but streamed to it. `backlogMs` is the part of the time since `dueMs` that counts as latency.
+   * not kept but streamed to it. `TimingOptions` describes the times.
    */
   send(
     request: HttpRequest,
@@ -81,6 +81,7 @@ export class HttpClient implements ExchangeOwner {
     options: HttpSendOptions,
     reader: BodyReader | null = null,
     backlogMs = 0,
+    uncertainBacklogMs = 0,
   ): Promise<HttpResponse> {
     assert(this.#options === null, 'an HTTP client handles one request at a time');
     this.#options = options;
@@ -93,7 +94,7 @@ export class HttpClient implements ExchangeOwner {
     }
     return new Promise((resolve) => {
       this.#resolve = resolve;
-      this.#start(request, dueMs, 0, options, backlogMs);
+      this.#start(request, dueMs, 0, options, backlogMs, uncertainBacklogMs);
     });
   }
 
@@ -103,6 +104,7 @@ export class HttpClient implements ExchangeOwner {
     redirects: number,
     { timeoutMs, firstByteMsMax, body, expect, memory, redirectsMax }: HttpSendOptions,
     backlogMs = 0,
+    uncertainBacklogMs = 0,
   ): void {
     const { transport, cookies } = this.#init;
     const { origin } = request;
@@ -113,7 +115,8 @@ export class HttpClient implements ExchangeOwner {
     const deadlineMs = dueMs + timeoutMs;
     exchange.leaveByMs = this.#leaveByMs;
     exchange.firstByteDeadlineMs = dueMs + (firstByteMsMax ?? Number.POSITIVE_INFINITY);
-    const options = { nowMs: transport.clock.nowMs(), dueMs, backlogMs, deadlineMs, redirects, body, expect, memory: memory ?? null };
+    const nowMs = transport.clock.nowMs();
+    const options = { nowMs, dueMs, backlogMs, uncertainBacklogMs, deadlineMs, redirects, body, expect, memory: memory ?? null };
     if (this.#reader !== null) Object.assign(options, { reader: this.#reader, followsRedirects: redirectsMax > 0 });
     if (!transport.isAdmitted(origin)) return exchange.refuse(request, options);
     transport.sweeper.add(exchange);

@@ -50,7 +50,8 @@ export interface BodyReader {
   close(exchange: ReadExchange): void;
 }
 
-export type ReadExchange = HttpResponse & Pick<HttpExchange, 'httpVersion' | 'isLeaving' | 'finish' | 'lateReadMs'>;
+export type ReadExchange = HttpResponse &
+  Pick<HttpExchange, 'httpVersion' | 'isLeaving' | 'finish' | 'lateReadMs' | 'excusedMs' | 'indirectDelayMs'>;
 
 /** Notified once when the exchange ends. */
 export interface ExchangeOwner {
@@ -96,8 +97,10 @@ export class HttpExchange extends RequestTiming implements HttpResponse {
   httpVersion: '1.1' | '2' = '1.1';
   error: Error | null = null;
   bodyBytes = 0;
-  /** Set if any stall can hold the exchange up at an unknown point, as in an upload that takes several turns. */
-  dependsOnGenerator = false;
+  /** Set if the generator writes the request in several turns. */
+  isLargeUpload = false;
+  /** Set while it is unknown how late an impaired link, which this process runs, has passed the bytes on. */
+  hasUntimedLink = false;
   /** Checked by the sweeper, which adds the generator's delay. When it passes, the exchange times out, even if the endpoint is leaving. */
   deadlineMs = Number.POSITIVE_INFINITY;
   /** Checked by the sweeper. The exchange times out if the response has not started by then. */
@@ -112,8 +115,6 @@ export class HttpExchange extends RequestTiming implements HttpResponse {
   sweeperIndex = -1;
 
   readonly #owner: ExchangeOwner;
-  /** The extension of the deadlines for a transfer that has waited for a stalled generator. */
-  #extensionMs = 0;
   #transfer: AbortableTransfer | null = null;
   #chunks: Buffer[] = [];
   /** The decoded body, cached on first use. */
@@ -177,8 +178,8 @@ export class HttpExchange extends RequestTiming implements HttpResponse {
     this.#progressBytes = 0;
     this.#progressMs = Number.NaN;
     this.#pauseMsMax = 0;
-    this.#extensionMs = 0;
-    this.dependsOnGenerator = false;
+    this.isLargeUpload = false;
+    this.hasUntimedLink = false;
     this.restart(options);
     this.deadlineMs = deadlineMs;
     this.#body = body;
@@ -236,8 +237,6 @@ export class HttpExchange extends RequestTiming implements HttpResponse {
   /** Called by the sweeper. */
   noteProgress(nowMs: number): void {
     this.reader?.review(nowMs);
-    if (this.#waitsForGenerator() && this.hasTimedOut(nowMs))
-      this.#extensionMs = Math.min(STALL_EXTENSION_MS_MAX, this.stalledWhileWaitingMs(nowMs));
     if (this.bodyBytes === this.#progressBytes) return;
     this.#pauseMsMax = Math.max(this.#pauseMsMax, nowMs - (this.#progressBytes === 0 ? this.firstByteMs : this.#progressMs));
     this.#progressBytes = this.bodyBytes;
@@ -262,18 +261,30 @@ export class HttpExchange extends RequestTiming implements HttpResponse {
   }
 
   hasTimedOut(nowMs: number): boolean {
-    const targetMs = nowMs - this.hopDelayMs - this.uncertaintyMs - this.#extensionMs;
-    return this.deadlineMs <= targetMs || (this.status === 0 && this.firstByteDeadlineMs <= targetMs);
+    const deadlineMs = this.status === 0 ? Math.min(this.deadlineMs, this.firstByteDeadlineMs) : this.deadlineMs;
+    const overdueMs = nowMs - this.hopDelayMs - deadlineMs;
+    return overdueMs >= 0 && overdueMs >= this.excusedMs(nowMs);
+  }
+
+  /** Returns how much of the time since the scheduled start may have been the generator's, and so cannot cause a timeout. */
+  excusedMs(nowMs: number): number {
+    return this.uncertainBacklogMs + this.uncertaintyMs + Math.min(STALL_EXTENSION_MS_MAX, this.#uncertaintyAt(nowMs, true));
+  }
+
+  indirectDelayMs(sinceMs: number, atMs: number): number {
+    return indirectDelayMs(this.clock, sinceMs, atMs);
   }
 
   /** Whether the exchange makes no progress while the generator is stalled. */
   #waitsForGenerator(): boolean {
-    return !this.wasSent || this.dependsOnGenerator || (this.bodyBytes > BUFFERED_BYTES_MAX && this.reader === null);
+    const isLargeResponse = this.bodyBytes > BUFFERED_BYTES_MAX && this.reader === null;
+    return !this.wasSent || this.isLargeUpload || this.hasUntimedLink || isLargeResponse;
   }
 
   #uncertaintyAt(atMs: number, isExact: boolean): number {
-    if (this.#waitsForGenerator()) return this.stalledWhileWaitingMs(atMs);
-    return isExact ? 0 : this.lateReadMs(atMs);
+    const indirectMs = this.indirectDelayMs(this.waitingSinceMs - this.blockedMs, atMs);
+    if (this.#waitsForGenerator()) return Math.max(indirectMs, this.stalledWhileWaitingMs(atMs));
+    return isExact ? indirectMs : Math.max(indirectMs, this.lateReadMs(atMs));
   }
 
   /**
@@ -306,13 +317,13 @@ export class HttpExchange extends RequestTiming implements HttpResponse {
     this.#transfer = transfer;
     this.route = route;
     this.sentMs = this.waitingSinceMs;
-    this.#extensionMs = 0;
   }
 
   /** An impaired link has passed the request on later than it should have. The response began to arrive at `atMs`. */
   excludeLateWrite(latenessMs: number, atMs: number): void {
     const writtenMs = this.sentMs + latenessMs;
-    if (!this.dependsOnGenerator && writtenMs < atMs) this.written(writtenMs);
+    this.hasUntimedLink = this.isLargeUpload || writtenMs >= atMs;
+    if (!this.hasUntimedLink) this.written(writtenMs);
   }
 
   begin(status: number, head: ResponseHead, atMs = this.clock.nowMs(), setsCookie = 'set-cookie' in headersOfHead(head)): void {
@@ -342,7 +353,7 @@ export class HttpExchange extends RequestTiming implements HttpResponse {
     this.bodyBytes += bytes.length;
     if (this.reader !== null) return this.reader.write(bytes, this.plausibleMs(atMs));
     const hasBecomeLarge = this.bodyBytes > BUFFERED_BYTES_MAX && this.bodyBytes - bytes.length <= BUFFERED_BYTES_MAX;
-    if (hasBecomeLarge && !this.dependsOnGenerator) this.forgetEarlierStalls();
+    if (hasBecomeLarge && !this.isLargeUpload && !this.hasUntimedLink) this.forgetEarlierStalls();
     this.#truncationCheck?.write(bytes);
     const remainingBytes = this.#keptBytesMax() - (this.bodyBytes - bytes.length);
     // Copy the bytes, because the connection owns the buffer.
@@ -428,7 +439,7 @@ export class HttpExchange extends RequestTiming implements HttpResponse {
     this.#truncationCheck = null;
     this.ended = ended;
     this.endMs = atMs;
-    this.uncertaintyMs += Math.max(uncertaintyMs, indirectDelayMs(this.clock, this.waitingSinceMs - this.blockedMs, atMs));
+    this.uncertaintyMs += uncertaintyMs;
     this.reader?.close(this);
     this.#owner.onExchangeEnd(this);
   }

@@ -226,8 +226,8 @@ export class HttpSession implements RequestObserver, CookieSource {
     this.#client.release();
   }
 
-  /** Performs one request, including its redirects and retries. `backlogMs` is the part of the time since `dueMs` that counts as latency. */
-  async perform(compiled: CompiledRequest, dueMs: number, backlogMs = 0): Promise<RequestOutcome> {
+  /** Performs one request, including its redirects and retries. `TimingOptions` describes the times. */
+  async perform(compiled: CompiledRequest, dueMs: number, backlogMs = 0, uncertainBacklogMs = 0): Promise<RequestOutcome> {
     const { clock } = this.#transport;
     const request = renderRequest(compiled, this.#context.values, this.#captured);
     if (typeof request === 'string') {
@@ -245,7 +245,7 @@ export class HttpSession implements RequestObserver, CookieSource {
     this.hasFollowedRedirect = false;
     this.#isChallenged = false;
     this.#hasFailedCheck = false;
-    let response = await this.#send(request, dueMs, compiled, backlogMs);
+    let response = await this.#send(request, dueMs, compiled, backlogMs, uncertainBacklogMs);
     for (let retryAtMs = this.#retryAtMs; retryAtMs !== null; retryAtMs = this.#retryAtMs) {
       if (RETRYABLE_STATUSES.has(response.status)) this.#account(false, response.status);
       if (retryAtMs > response.endMs && (await clock.until(retryAtMs, this.#context.signal, 'load')) === 'aborted') {
@@ -297,7 +297,13 @@ export class HttpSession implements RequestObserver, CookieSource {
     this.#context.fail(cause, example, { request: compiled.name });
   }
 
-  #send(request: HttpRequest, dueMs: number, { digest, sendOptions, stream }: CompiledRequest, backlogMs = 0): Promise<HttpResponse> {
+  #send(
+    request: HttpRequest,
+    dueMs: number,
+    { digest, sendOptions, stream }: CompiledRequest,
+    backlogMs = 0,
+    uncertainBacklogMs = 0,
+  ): Promise<HttpResponse> {
     this.#retryAtMs = null;
     this.#redirectsMs = 0;
     // A request that is behind schedule is sent when the previous one ends.
@@ -314,7 +320,7 @@ export class HttpSession implements RequestObserver, CookieSource {
             excerpt: (data) => this.#excerpt(data, this.#client.progress),
           });
     const authorized = digest === null ? request : (this.#digestAuthenticator?.authorize(request) ?? request);
-    return this.#client.send(authorized, dueMs, sendOptions, this.#stream?.reader, backlogMs);
+    return this.#client.send(authorized, dueMs, sendOptions, this.#stream?.reader, backlogMs, uncertainBacklogMs);
   }
 
   #evaluate(compiled: CompiledRequest, response: HttpResponse): RequestOutcome {

@@ -8,6 +8,8 @@ export interface TimingOptions {
   readonly dueMs: number;
   /** The part of the time since `dueMs` in which the target was still serving the user's earlier requests. */
   readonly backlogMs?: number;
+  /** The most of that part that the generator can have caused. It does not count toward the timeout. */
+  readonly uncertainBacklogMs?: number;
   readonly redirects: number;
 }
 
@@ -26,6 +28,7 @@ export class RequestTiming {
   phaseUncertaintyMs = 0;
   hopDelayMs = 0;
   protected readonly clock: Clock;
+  protected uncertainBacklogMs = 0;
   #chainDueMs = Number.NaN;
   /** The time before this has been divided. */
   #dividedMs = Number.NaN;
@@ -67,13 +70,14 @@ export class RequestTiming {
     this.sentMs = this.#dividedMs;
   }
 
-  protected restart({ nowMs, dueMs, backlogMs = 0, redirects }: TimingOptions): void {
+  protected restart({ nowMs, dueMs, backlogMs = 0, uncertainBacklogMs = 0, redirects }: TimingOptions): void {
     if (redirects === 0) {
       this.#chainDueMs = dueMs;
       this.latencyStartMs = dueMs;
       this.uncertaintyMs = 0;
     }
     this.dueMs = dueMs;
+    this.uncertainBacklogMs = Math.min(backlogMs, uncertainBacklogMs);
     this.dispatchedMs = nowMs;
     this.dequeuedMs = Number.NaN;
     this.sentMs = Number.NaN;

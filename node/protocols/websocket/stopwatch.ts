@@ -36,6 +36,8 @@ interface StopwatchOptions {
   readonly isReply?: boolean;
   /** The part of the time before the beginning in which the target was still serving earlier requests. */
   readonly backlogMs?: number;
+  /** The most of that part that the generator can have caused. */
+  readonly uncertainBacklogMs?: number;
   /** The timing of the connection that carries the request. Without it, any stall may have held up the operation. */
   readonly timing?: ArrivalTiming;
 }
@@ -52,11 +54,13 @@ export class Stopwatch {
   readonly #stalledBeforeMs: number;
   readonly #timing: ArrivalTiming | undefined;
   /** The total length and the end of the periods that were passed to `markUncertain`. */
-  #markedMs = 0;
+  #markedMs: number;
   #markedUntilMs: number;
 
   /** Call it right after the write. `dueMs` is the scheduled start, and `beganMs` the beginning of the write or the wait. */
-  constructor(clock: Clock, dueMs: number, beganMs = clock.nowMs(), { isReply = true, backlogMs = 0, timing }: StopwatchOptions = {}) {
+  constructor(clock: Clock, dueMs: number, beganMs = clock.nowMs(), options: StopwatchOptions = {}) {
+    const { isReply = true, backlogMs = 0, uncertainBacklogMs = 0, timing } = options;
+    this.#markedMs = uncertainBacklogMs;
     this.startMs = beganMs - backlogMs;
     this.#clock = clock;
     this.#dueMs = dueMs;

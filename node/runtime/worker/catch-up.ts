@@ -7,13 +7,18 @@ export const ON_TIME_MS = 8;
 const CATCH_UP_MS_MAX = 1000;
 
 export class CatchUp {
+  /** The length and the end of the stall that is being made up for. */
+  stallMs = 0;
+  startMs = Number.NEGATIVE_INFINITY;
   #endMs = Number.NEGATIVE_INFINITY;
   #speed = 1;
 
   /** Returns true if this starts a new catch-up. Stalls do not add up, so no load waits longer than the longest of them has lasted. */
   noteStall(stallMs: number, nowMs: number): boolean {
+    if (this.releaseMs(nowMs - stallMs) >= nowMs) return false;
     const catchUpMs = Math.min(stallMs, CATCH_UP_MS_MAX);
-    if (nowMs + catchUpMs <= this.#endMs) return false;
+    this.stallMs = stallMs;
+    this.startMs = nowMs;
     this.#endMs = nowMs + catchUpMs;
     this.#speed = 1 + stallMs / catchUpMs;
     return true;

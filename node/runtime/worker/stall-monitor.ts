@@ -6,7 +6,7 @@ import { type Stalls, TIMER_GRANULARITY_MS } from '../../base/clock.ts';
 /** A shorter stall can go unnoticed. Each beat costs an idle worker a wake-up. */
 export const HEARTBEAT_MS = 10;
 const SILENT_MS_MAX = HEARTBEAT_MS + TIMER_GRANULARITY_MS;
-/** A longer stall taints its second. The catch-up after a shorter one counts as ordinary variation of the load. */
+/** A longer stall taints its second, and may have been a pause of the machine. Shorter ones are common in a busy worker. */
 const LONG_STALL_MS = 250;
 /** A target that is 80 % busy needs this many times the length of a stall to work off its load. */
 const SURGE_STALLS = 4;
@@ -18,7 +18,8 @@ export class StallMonitor implements Stalls {
   #stalledSinceMs = Number.POSITIVE_INFINITY;
   #totalMs = 0;
   #longStall = { startMs: Number.NEGATIVE_INFINITY, endMs: Number.NEGATIVE_INFINITY };
-  #surge = { stallMs: 0, startMs: Number.NEGATIVE_INFINITY, untilMs: Number.NEGATIVE_INFINITY };
+  /** The period in which the load of a stall can queue in the target, or for a connection. */
+  #surge = { stallMs: 0, startMs: Number.NEGATIVE_INFINITY, endMs: Number.NEGATIVE_INFINITY };
 
   constructor(startMs: number) {
     this.#beatMs = startMs;
@@ -48,25 +49,24 @@ export class StallMonitor implements Stalls {
     return sinceMs;
   }
 
-  /** The worker begins to send the load of a stall in addition to the current one. */
-  noteCatchUp(stallMs: number, nowMs: number): void {
-    const untilMs = nowMs + SURGE_STALLS * stallMs;
-    if (stallMs <= LONG_STALL_MS || untilMs <= this.#surge.untilMs) return;
-    const startMs = nowMs < this.#surge.untilMs ? this.#surge.startMs : nowMs;
-    this.#surge = { stallMs, startMs, untilMs };
+  /** Since `sinceMs`, the worker has been sending the load of a stall in addition to the current one. */
+  noteCatchUp(stallMs: number, sinceMs: number): void {
+    const endMs = sinceMs + SURGE_STALLS * stallMs;
+    if (endMs <= this.#surge.endMs) return;
+    const startMs = sinceMs < this.#surge.endMs ? this.#surge.startMs : sinceMs;
+    this.#surge = { stallMs, startMs, endMs };
   }
 
   /**
-   * A request can queue in the target behind the catch-up. A stall can also be a pause of the whole machine, in which the
+   * A request can queue behind the catch-up. A long stall can also be a pause of the whole machine, in which the
    * kernel stamps no packets. Only a response with a time from within the stall rules that out.
    */
   indirectDelayMs(sentMs: number, arrivedMs: number, nowMs: number): number {
     this.#noteLongStall(nowMs);
-    const surge = this.#surge;
     const { startMs, endMs } = this.#longStall;
-    const mayHaveQueued = sentMs < surge.untilMs && arrivedMs > surge.startMs;
+    const mayHaveQueued = sentMs < this.#surge.endMs && arrivedMs > this.#surge.startMs;
     const spansStall = sentMs <= startMs + SILENT_MS_MAX && arrivedMs >= endMs - HEARTBEAT_MS;
-    return Math.max(mayHaveQueued ? surge.stallMs : 0, spansStall ? endMs - startMs : 0);
+    return Math.max(mayHaveQueued ? this.#surge.stallMs : 0, spansStall ? endMs - startMs : 0);
   }
 
   setUnread(reader: object, sinceMs: number | null): void {

@@ -189,16 +189,16 @@ class HeapTimers implements Timers {
   }
 
   #noteLateLoad(lateMs: number, nowMs: number): void {
-    if (lateMs <= ON_TIME_MS || !this.#catchUp.noteStall(lateMs, nowMs)) return;
-    this.#orderAfterStall = this.#nextOrder;
-    this.stalls?.noteCatchUp(lateMs, nowMs);
+    if (lateMs > ON_TIME_MS && this.#catchUp.noteStall(lateMs, nowMs)) this.#orderAfterStall = this.#nextOrder;
   }
 
   #startLoad(entry: Entry, lateMs: number, nowMs: number): void {
     this.#noteLateLoad(lateMs, nowMs);
     const releaseMs = this.#releaseMs(entry.atMs, entry.order, nowMs);
-    if (releaseMs > nowMs) this.#postpone(entry, releaseMs);
-    else this.#call(entry);
+    if (releaseMs <= nowMs) return this.#call(entry);
+    // Load that is late as a whole, such as a single request, does not queue behind itself.
+    this.stalls?.noteCatchUp(this.#catchUp.stallMs, this.#catchUp.startMs);
+    this.#postpone(entry, releaseMs);
   }
 
   /** Load that was scheduled after the stall and is on time is not part of the backlog. */

@@ -72,7 +72,8 @@ export class HttpChannel implements RequestObserver, Resource {
     session.expectResponse(this.firstWait?.timeoutMs ?? this.#overdueAfterMs(prepared));
     session.firstRequest ??= prepared.route;
     if (session.leaveByMs !== Number.POSITIVE_INFINITY) this.#client.leaveBy(session.leaveByMs);
-    return this.#client.send(prepared.request, prepared.start.dueMs, prepared, reader, prepared.start.backlogMs);
+    const { request, start } = prepared;
+    return this.#client.send(request, start.dueMs, prepared, reader, start.backlogMs, this.#session.uncertainBacklogMsOf(start));
   }
 
   /** Frees the channel. Returns the error with which the script's call must reject, or null if there is a response. */

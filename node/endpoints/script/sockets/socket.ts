@@ -89,7 +89,8 @@ export class ScriptSocket implements WebSocketListener, Resource {
     const namespace = typeof socketIo === 'object' ? (socketIo.namespace ?? '').replace(/^\//, '') : '';
     this.#namespace = socketIo === false ? null : namespace && `/${namespace}`;
     const { clock } = session.group.context;
-    this.#stopwatch = new Stopwatch(clock, this.#start.dueMs, clock.nowMs(), { backlogMs: this.#start.backlogMs });
+    const uncertainBacklogMs = init.session.uncertainBacklogMsOf(this.#start);
+    this.#stopwatch = new Stopwatch(clock, this.#start.dueMs, clock.nowMs(), { backlogMs: this.#start.backlogMs, uncertainBacklogMs });
     this.history = SocketHistory.start(session.context, init.url, clock.nowMs(), 'other');
     const fail = (cause: string, example: string, fields: ErrorFields): void => this.#count(cause, example, fields);
     const responses = {
@@ -266,7 +267,8 @@ export class ScriptSocket implements WebSocketListener, Resource {
     const isReply = send !== null;
     const beganMs = Math.max(start.atMs, this.#sentMs);
     const { timing } = this.#connection;
-    const stopwatch = new Stopwatch(this.#init.route.clock, start.dueMs, beganMs, { isReply, backlogMs: start.backlogMs, timing });
+    const options = { isReply, backlogMs: start.backlogMs, uncertainBacklogMs: session.uncertainBacklogMsOf(start), timing };
+    const stopwatch = new Stopwatch(this.#init.route.clock, start.dueMs, beganMs, options);
     const result = await this.#waits.wait({ name, stopwatch, timeoutMs, matches, isReply });
     if (result.end === 'matched') {
       session.resume(start, { ...result.sample, endMs: Math.max(beganMs, result.atMs) });

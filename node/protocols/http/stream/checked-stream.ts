@@ -120,6 +120,7 @@ export class CheckedStream implements StreamListener {
       const value = capture.extract(event);
       if (value !== undefined) this.found.set(capture, value);
     }
-    if (isFinal || this.reader.count >= countMax) this.reader.stop(isFinal);
+    if (isFinal) this.reader.stop(true);
+    else if (this.reader.count >= countMax) this.reader.stopAtEvent();
   }
 }

@@ -59,6 +59,8 @@ export class StreamReader implements BodyReader, EventParserListener {
   #atMs = 0;
   #waitingSinceMs = Number.NaN;
   #firstEventMs = Number.NaN;
+  /** The events that count for the rate. */
+  #countAfterFirst = 0;
   #lastEventMs = Number.NaN;
   #finalEventMs = Number.NaN;
   #lastSignature = '';
@@ -88,6 +90,11 @@ export class StreamReader implements BodyReader, EventParserListener {
   stop(isFinalEvent = false): void {
     if (isFinalEvent) this.#finalEventMs = this.#atMs;
     else this.#exchange?.finish('answered', null);
+  }
+
+  /** Ends the request as answered, at the time of the event that is being handled. */
+  stopAtEvent(): void {
+    this.#exchange?.finish('answered', null, this.#atMs);
   }
 
   open(exchange: ReadExchange): void {
@@ -133,9 +140,15 @@ export class StreamReader implements BodyReader, EventParserListener {
     if (this.#hasFinalEvent) return nowMs - this.#finalEventMs >= LINGER_MS ? this.#finishAtFinalEvent() : undefined;
     const isOver = nowMs - exchange.firstByteMs >= durationMs || (isFeed === true && exchange.isLeaving);
     const waitedMs = nowMs - this.#waitingSinceMs;
-    if (waitedMs >= timeoutMs || (isOver && this.isOverdue(nowMs)))
+    const hasTimedOut = waitedMs >= timeoutMs && waitedMs - this.#excusedMs(exchange, nowMs) >= timeoutMs;
+    if (hasTimedOut || (isOver && this.isOverdue(nowMs)))
       this.fail('stream-stalled', `no event for ${Math.round(waitedMs)} ms, after ${this.#countText}`);
     else if (isOver) this.stop();
+  }
+
+  #excusedMs(exchange: ReadExchange, nowMs: number): number {
+    const isFirstWait = this.count === 0 && this.#settings.isFeed !== true;
+    return isFirstWait ? exchange.excusedMs(nowMs) : exchange.indirectDelayMs(this.#waitingSinceMs, nowMs);
   }
 
   close(exchange: ReadExchange): void {
@@ -145,7 +158,7 @@ export class StreamReader implements BodyReader, EventParserListener {
     this.#decompressor?.destroy();
     if (this.count === 0 && error === null && this.#settings.isFeed === true) series.empty.add(1);
     if (this.#lastEventMs > this.#firstEventMs)
-      series.eventRate.record(((this.count - 1) * 1000) / (this.#lastEventMs - this.#firstEventMs));
+      series.eventRate.record((this.#countAfterFirst * 1000) / (this.#lastEventMs - this.#firstEventMs));
     // The wait that the client gave up on is only a lower bound, but the longest waits must not go missing.
     const isStalled = error instanceof StreamError ? error.code === 'stream-stalled' : ended === 'interrupted' && this.isOverdue(endMs);
     if (isStalled && this.count === 0) series.firstEvent.record(endMs - latencyStartMs);
@@ -158,27 +171,35 @@ export class StreamReader implements BodyReader, EventParserListener {
 
   onEvent(event: StreamEvent): void {
     if (this.#exchange === null || this.#hasFinalEvent) return;
-    const { series, trace } = this.#settings;
+    const { trace } = this.#settings;
     const atMs = this.#atMs;
     if (this.#isEndUndeclared) this.#lastSignature = signatureOf(event);
     trace?.({ kind: 'message', protocol: 'http', direction: 'received', summary: `event ${event.type}`, body: event.bytes ?? event.data });
     if (this.#listener.selects?.(event) === false) this.onKeepAlive();
     else {
-      // Events that have waited together in the kernel have the time of the last one.
-      const uncertaintyMs = Math.min(this.#exchange.lateReadMs(atMs), atMs - this.#waitingSinceMs);
-      if (this.count++ === 0) {
-        this.#firstEventMs = atMs;
-        series.firstEvent.record(atMs - this.#exchange.latencyStartMs);
-        series.recordFirstEventUncertainty(uncertaintyMs);
-      } else {
-        series.gap.record(atMs - this.#lastEventMs);
-        series.recordGapUncertainty(uncertaintyMs);
-      }
-      this.#lastEventMs = atMs;
-      series.events.add(1);
+      this.#recordEvent(this.#exchange, atMs);
       this.#endWait();
     }
     this.#listener.onEvent(event, atMs);
+  }
+
+  #recordEvent(exchange: ReadExchange, atMs: number): void {
+    const { series } = this.#settings;
+    const lateReadMs = exchange.lateReadMs(atMs);
+    const uncertaintyMs = Math.min(atMs - this.#waitingSinceMs, Math.max(lateReadMs, exchange.indirectDelayMs(this.#waitingSinceMs, atMs)));
+    // Events that have waited together in the kernel have the time of the last one, so the gaps between them are unknown.
+    const wasMerged = atMs === this.#lastEventMs && lateReadMs > 0;
+    if (this.count++ === 0) {
+      this.#firstEventMs = atMs;
+      series.firstEvent.record(atMs - exchange.latencyStartMs);
+      series.recordFirstEventUncertainty(uncertaintyMs);
+    } else if (!wasMerged) {
+      series.gap.record(atMs - this.#lastEventMs);
+      series.recordGapUncertainty(uncertaintyMs);
+    }
+    if (this.count > 1 && !(wasMerged && atMs === this.#firstEventMs)) this.#countAfterFirst++;
+    this.#lastEventMs = atMs;
+    series.events.add(1);
   }
 
   #endWait(): void {

@@ -152,9 +152,10 @@ export class Http1Client implements RequestDispatcher, AbortableTransfer, Respon
     // The endpoint had already abandoned the request, which closed this connection.
     if (this.#exchange !== exchange) return;
     this.#parser.expect(method);
+    exchange.hasUntimedLink = socket.stream.timing.isImpaired;
     if (body !== undefined && bodyBytes(body) > SMALL_BODY_BYTES_MAX) {
       const chunks = requestChunks(head, body);
-      exchange.dependsOnGenerator = true;
+      exchange.isLargeUpload = true;
       exchange.written(this.#nowMs());
       this.#upload = new Upload(socket, chunks);
       return;
@@ -190,9 +191,11 @@ export class Http1Client implements RequestDispatcher, AbortableTransfer, Respon
 
   onBytes(bytes: Buffer, atMs: number): void {
     const { isExact, isImpaired, writeLatenessMs } = (this.#socket as HttpSocket).stream.timing;
-    // The link has delayed these bytes, so the worker no longer knows whether it read them late.
-    if (isImpaired && !isExact && this.#exchange !== null) this.#exchange.dependsOnGenerator = true;
-    if (writeLatenessMs > 0 && !this.#hasReceived) this.#exchange?.excludeLateWrite(writeLatenessMs, atMs);
+    if (isImpaired && this.#exchange !== null) {
+      // The link has delayed these bytes, so the worker no longer knows whether it read them late.
+      if (!isExact) this.#exchange.hasUntimedLink = true;
+      else if (!this.#hasReceived) this.#exchange.excludeLateWrite(writeLatenessMs, atMs);
+    }
     this.#hasReceived = true;
     this.#isReadExact = isExact;
     this.#readMs = atMs;

@@ -232,9 +232,9 @@ class Http2ClientConnection implements StreamListener {
     if (exchange.isAbandoned) return;
     const chunks = body === undefined ? [] : typeof body === 'string' ? [Buffer.from(body)] : Buffer.isBuffer(body) ? [body] : body;
     this.#isSpent = !this.#init.keepAlive;
-    const isLargeUpload = body !== undefined && bodyBytes(body) > SMALL_BODY_BYTES_MAX;
+    exchange.isLargeUpload = body !== undefined && bodyBytes(body) > SMALL_BODY_BYTES_MAX;
     // An impaired link does not know to which stream a frame that it passed on late belongs.
-    exchange.dependsOnGenerator = isLargeUpload || this.#socket.stream.timing.isImpaired;
+    exchange.hasUntimedLink = this.#socket.stream.timing.isImpaired;
     this.#outgoingStreams.push(stream);
     const traceparent = exchange.generatedTraceparent;
     stream.id = this.#client.request(

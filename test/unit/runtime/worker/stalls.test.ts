@@ -3,6 +3,8 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { lateReadMs, stalledMs } from '../../../../node/base/clock.ts';
 import { HttpExchange } from '../../../../node/protocols/http/exchange.ts';
+import { createStreamSeries } from '../../../../node/protocols/http/stream/metrics.ts';
+import { StreamReader } from '../../../../node/protocols/http/stream/reader.ts';
 import { createTimers } from '../../../../node/runtime/worker/timers.ts';
 
 function createWorker() {
@@ -48,6 +50,15 @@ it('spreads the think times that ended during a stall, before their responses we
   expect(await Promise.all(starts)).toEqual([200, 220, 240]);
 });
 
+it('spreads the whole backlog of a long stall, although sending it takes time', () => {
+  const { timers, nowMs, stall } = createWorker();
+  const firedMs: number[] = [];
+  for (let atMs = 10; atMs < 4000; atMs += 500) timers.at(atMs, () => firedMs.push(nowMs()) && stall(1), 'load');
+  stall(4000);
+  vi.advanceTimersByTime(2000);
+  expect(firedMs.map((atMs) => Math.round(atMs / 100))).toEqual([40, 41, 42, 43, 44, 45, 46, 47]);
+});
+
 it('catches up within a second after a long stall, without holding up new load', () => {
   const { timers, nowMs, stall } = createWorker();
   const firedMs: number[] = [];
@@ -86,7 +97,7 @@ it('doubts an arrival time only by the stall that precedes its read', () => {
   expect([lateReadMs(timers, 0, nowMs()), stalledMs(timers)]).toEqual([0, 110]);
 });
 
-function startRequest(worker = createWorker()) {
+function startRequest(worker = createWorker(), options = {}) {
   const exchange = new HttpExchange(worker.timers, { onExchangeEnd() {} });
   exchange.start({ dispatch() {} }, {} as never, [], {
     nowMs: worker.nowMs(),
@@ -95,6 +106,7 @@ function startRequest(worker = createWorker()) {
     redirects: 0,
     body: 'count',
     memory: null,
+    ...options,
   });
   return { ...worker, exchange };
 }
@@ -103,7 +115,6 @@ it('gives a connecting request the time of every stall back, up to a limit', () 
   const { exchange, nowMs, stall } = startRequest();
   const timeouts = [300, 300, 10_000].map((stallMs) => {
     stall(stallMs);
-    exchange.noteProgress(nowMs());
     return exchange.hasTimedOut(nowMs());
   });
   expect(timeouts).toEqual([false, false, true]);
@@ -131,12 +142,14 @@ it('doubts a large body only by the stalls during its transfer', () => {
 });
 
 it.each([
-  [200, 0, 0],
+  [30, 0, 30],
+  [200, 0, 50],
+  [200, 1000, 0],
   [400, 0, 50],
   [400, 2000, 0],
 ])('after catching up on a stall of %i ms and %i ms more, doubts a latency of 50 ms by %i ms', (stallMs, laterMs, uncertaintyMs) => {
   const worker = createWorker();
-  worker.timers.at(10, () => {}, 'load');
+  for (const atMs of [10, 20]) worker.timers.at(atMs, () => {}, 'load');
   worker.stall(stallMs);
   vi.advanceTimersByTime(30 + laterMs);
   const { exchange, nowMs } = startRequest(worker);
@@ -158,6 +171,82 @@ it.each([
   vi.advanceTimersByTime(10);
   exchange.end(arrivedMs, true);
   expect(exchange.uncertaintyMs).toBe(uncertaintyMs);
+});
+
+it.each([
+  [true, false],
+  [false, true],
+])('after a stall, if the link of a request is impaired: %s, it has timed out: %s', (hasUntimedLink, hasTimedOut) => {
+  const { exchange, nowMs, stall } = startRequest();
+  exchange.sent({ abort() {} });
+  exchange.hasUntimedLink = hasUntimedLink;
+  stall(220);
+  expect(exchange.hasTimedOut(nowMs())).toBe(hasTimedOut);
+});
+
+it.each([
+  [0, true],
+  [150, false],
+])('if %i ms of its backlog are uncertain, a request has timed out: %s', (uncertainBacklogMs, hasTimedOut) => {
+  const worker = createWorker();
+  vi.advanceTimersByTime(180);
+  const { exchange } = startRequest(worker, { backlogMs: 180, uncertainBacklogMs });
+  exchange.sent({ abort() {} });
+  vi.advanceTimersByTime(50);
+  expect(exchange.hasTimedOut(230)).toBe(hasTimedOut);
+});
+
+it.each([
+  [0, 60],
+  [1000, 0],
+])('%i ms after a short stall, doubts a wait of 60 ms for a shared connection by %i ms', (laterMs, uncertaintyMs) => {
+  const worker = createWorker();
+  for (const atMs of [10, 20]) worker.timers.at(atMs, () => {}, 'load');
+  worker.stall(100);
+  vi.advanceTimersByTime(30 + laterMs);
+  const { exchange, nowMs } = startRequest(worker);
+  vi.advanceTimersByTime(60);
+  exchange.endWait(60, true);
+  exchange.sent({ abort() {} });
+  exchange.end(nowMs(), true);
+  expect(exchange.uncertaintyMs).toBe(uncertaintyMs);
+});
+
+it('records no gaps between the events of a stream that have waited together, and keeps their rate', () => {
+  const samples: [string, number][] = [];
+  const recorder = { trend: (metric: string) => ({ record: (ms: number) => samples.push([metric, ms]) }), counter: () => ({ add() {} }) };
+  const reader = new StreamReader(
+    { format: 'lines', series: createStreamSeries(recorder as never, {}), timeoutMs: 1000 },
+    { onEvent() {} },
+  );
+  const { exchange, stall } = startRequest(createWorker(), { reader });
+  exchange.sent({ abort() {} });
+  stall(160);
+  exchange.begin(200, () => ({}), 150);
+  exchange.take(Buffer.from('a\nb\nc\n'), 150);
+  vi.advanceTimersByTime(40);
+  exchange.take(Buffer.from('d\n'));
+  vi.advanceTimersByTime(5);
+  reader.stopAtEvent();
+  expect(exchange.latencyMs).toBe(200);
+  expect(samples).toEqual([
+    ['http_stream_first_event', 150],
+    ['ep_latency_uncertainty', 150],
+    ['http_stream_gap', 50],
+    ['http_stream_event_rate', 20],
+  ]);
+});
+
+it('does not doubt a single request that was sent late', () => {
+  const worker = createWorker();
+  worker.timers.at(10, () => {}, 'load');
+  worker.stall(100);
+  vi.advanceTimersByTime(30);
+  const { exchange, nowMs } = startRequest(worker);
+  exchange.sent({ abort() {} });
+  vi.advanceTimersByTime(50);
+  exchange.end(nowMs(), true);
+  expect(exchange.uncertaintyMs).toBe(0);
 });
 
 it('does not take a worker whose every beat is slightly late for one that never runs', () => {
