@@ -20,7 +20,11 @@ const peers = (part: string, title: string): Headline => ({ title, benchmark: 'p
 export const HEADLINES: readonly Headline[] = [
   { ...peers('journey', 'HTTPS journey in YAML: requests per CPU-second'), measurement: /YAML/ },
   { ...peers('journey', 'HTTPS journey as a script: requests per CPU-second'), measurement: /script/ },
-  peers('journey-users', 'HTTPS journey in YAML: users that one core sustains'),
+  {
+    title: 'HTTPS journey in YAML: users on one core with a p99 within 5 ms',
+    benchmark: 'latency-error',
+    measurement: /^Users on one core/i,
+  },
   { title: 'HTTPS journey in YAML: error of the p99 with 2,000 users on one core', benchmark: 'latency-error', measurement: /2,000 users/ },
   peers('https', 'Tight loop, HTTP/1.1 over TLS: requests per CPU-second'),
   peers('https-h2', 'Tight loop, HTTP/2 over TLS: requests per CPU-second'),
