@@ -44,7 +44,9 @@ const PURE: readonly string[] = [
 
 /** Exceptions within the pure folders. Where a path is in both lists, the more specific entry applies. */
 const IMPURE: readonly string[] = [
-  ...['programs', 'fast-paths', 'clock.ts', 'concurrency-limit.ts', 'gc-trigger.ts', 'timer-wheel.ts'].map((name) => `node/base/${name}`),
+  ...['programs', 'fast-paths', 'clock.ts', 'concurrency-limit.ts', 'gc-trigger.ts', 'target-timeout.ts', 'timer-wheel.ts'].map(
+    (name) => `node/base/${name}`,
+  ),
   ...['artifacts', 'outputs', 'sources', 'render/terminal'].map((folder) => `node/results/${folder}`),
   'node/faults/scheduler/fault-executor.ts',
 ];

@@ -54,7 +54,7 @@ export class SockJsConnection implements WebSocketConnection, WebSocketListener,
     void negotiation
       .requestInfo()
       .then((failure) => (failure === null ? this.#tryNextTransport(negotiation, 'disabled') : this.#refuse(failure)));
-    this.#setTimeout(clock.nowMs() + options.connectTimeout, () =>
+    this.#setDeadline(clock.nowMs() + options.connectTimeout, () =>
       this.#refuse(negotiation.noteFailure(timeoutFailure(group, this.pending))),
     );
   }
@@ -124,7 +124,7 @@ export class SockJsConnection implements WebSocketConnection, WebSocketListener,
     } catch (error) {
       return this.#refuse({ side: 'generator', cause: 'invalid-request', example: (error as Error).message });
     }
-    this.#setTimeout(clock.nowMs() + negotiation.timeoutMs, () => {
+    this.#setDeadline(clock.nowMs() + negotiation.timeoutMs, () => {
       const description = `${transport} did not open within ${negotiation.timeoutMs} ms; if your client waits longer, set transportTimeout`;
       this.#failTransport(withTraceOf(this.pending, targetFailure('transport-timeout', this.pending.address, description)));
     });
@@ -234,13 +234,13 @@ export class SockJsConnection implements WebSocketConnection, WebSocketListener,
     return this.#group.options.heartbeatTimeout ?? HEARTBEAT_TIMEOUT_MS;
   }
 
-  #setTimeout(atMs: number, onTimeout: () => void): void {
+  #setDeadline(atMs: number, onTimeout: () => void): void {
     this.#timeout?.cancel();
     this.#timeout = new TargetTimeout(this.#group.clock, atMs, onTimeout);
   }
 
   #expectHeartbeat(): void {
-    this.#setTimeout(this.#receivedMs + this.#heartbeatTimeoutMs, this.#checkHeartbeat.bind(this));
+    this.#setDeadline(this.#receivedMs + this.#heartbeatTimeoutMs, this.#checkHeartbeat.bind(this));
   }
 
   #checkHeartbeat(): void {
