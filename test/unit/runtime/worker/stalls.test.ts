@@ -2,9 +2,13 @@
 
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { lateReadMs, stalledMs } from '../../../../node/base/clock.ts';
+import { hookCallSchema } from '../../../../node/plan/http-call-schema.ts';
 import { HttpExchange } from '../../../../node/protocols/http/exchange.ts';
+import { compileSetupRequests } from '../../../../node/protocols/http/setup-requests.ts';
 import { createStreamSeries } from '../../../../node/protocols/http/stream/metrics.ts';
 import { StreamReader } from '../../../../node/protocols/http/stream/reader.ts';
+import { Stopwatch as SipStopwatch } from '../../../../node/protocols/sip/stopwatch.ts';
+import { Stopwatch as WebSocketStopwatch } from '../../../../node/protocols/websocket/stopwatch.ts';
 import { createTimers } from '../../../../node/runtime/worker/timers.ts';
 
 function createWorker() {
@@ -247,6 +251,35 @@ it('does not doubt a single request that was sent late', () => {
   vi.advanceTimersByTime(50);
   exchange.end(nowMs(), true);
   expect(exchange.uncertaintyMs).toBe(0);
+});
+
+it.each([
+  [0, 50],
+  [1000, 0],
+])('%i ms after a catch-up, doubts WebSocket and SIP round trips of 50 ms by %i ms', (laterMs, uncertaintyMs) => {
+  const { timers, nowMs, stall } = createWorker();
+  for (const atMs of [10, 20]) timers.at(atMs, () => {}, 'load');
+  stall(100);
+  vi.advanceTimersByTime(30 + laterMs);
+  const webSocket = new WebSocketStopwatch(timers, nowMs());
+  const sip = new SipStopwatch({ clock: timers, isArrivalExact: true });
+  sip.resume(nowMs(), undefined);
+  vi.advanceTimersByTime(50);
+  expect(webSocket.sample(nowMs(), { isExact: true }).uncertaintyMs).toBe(uncertaintyMs);
+  expect(sip.read(nowMs()).uncertaintyMs).toBe(uncertaintyMs);
+});
+
+it("records the uncertainty of a WebSocket user's login", () => {
+  const samples: unknown[] = [];
+  const trend = (metric: string, tags?: object) => ({ record: (ms: number) => samples.push([metric, tags, ms]) });
+  const login = hookCallSchema.parse({ name: 'login', url: 'http://chat.test/login' });
+  const [step] = compileSetupRequests([login], { trend } as never, 'ws_http_req_duration', () => expect.unreachable());
+  const { exchange, stall } = startRequest();
+  exchange.sent({ abort() {} });
+  stall(150);
+  exchange.end();
+  step!.call.metrics!.add(exchange, true, false);
+  expect(samples).toContainEqual(['ep_latency_uncertainty', { name: 'login', scope: 'ws_http_req_duration' }, 150]);
 });
 
 it('does not take a worker whose every beat is slightly late for one that never runs', () => {
