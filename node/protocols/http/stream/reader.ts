@@ -61,6 +61,9 @@ export class StreamReader implements BodyReader, EventParserListener {
   #firstEventMs = Number.NaN;
   /** The events that count for the rate. */
   #countAfterFirst = 0;
+  /** The events of the current read that share the time of an earlier one, and how long they can have waited. */
+  #mergedCount = 0;
+  #mergedSpanMs = 0;
   #lastEventMs = Number.NaN;
   #finalEventMs = Number.NaN;
   #lastSignature = '';
@@ -193,13 +196,26 @@ export class StreamReader implements BodyReader, EventParserListener {
       this.#firstEventMs = atMs;
       series.firstEvent.record(atMs - exchange.latencyStartMs);
       series.recordFirstEventUncertainty(uncertaintyMs);
-    } else if (!wasMerged) {
+    } else if (wasMerged) this.#mergedCount++;
+    else {
       series.gap.record(atMs - this.#lastEventMs);
       series.recordGapUncertainty(uncertaintyMs);
     }
+    if (!wasMerged) this.#mergedSpanMs = Math.min(lateReadMs, uncertaintyMs);
     if (this.count > 1 && !(wasMerged && atMs === this.#firstEventMs)) this.#countAfterFirst++;
     this.#lastEventMs = atMs;
     series.events.add(1);
+  }
+
+  /** Gaps of zero would look like a buffering proxy, so the merged events share the time in which they can have arrived. */
+  #recordMergedGaps(): void {
+    const { series } = this.#settings;
+    const gapMs = this.#mergedSpanMs / (this.#mergedCount + 1);
+    for (; this.#mergedCount > 0; this.#mergedCount--) {
+      series.gap.record(gapMs);
+      series.recordGapUncertainty(gapMs);
+    }
+    this.#mergedSpanMs = 0;
   }
 
   #endWait(): void {
@@ -211,12 +227,14 @@ export class StreamReader implements BodyReader, EventParserListener {
     if (this.#exchange === null || this.#hasFinalEvent) return;
     this.#atMs = atMs;
     this.#parser.write(bytes);
+    this.#recordMergedGaps();
     if (this.#parser.heldLength > HELD_BYTES_MAX) this.fail('stream-invalid', `an event exceeds the limit of ${HELD_BYTES_MAX >> 20} MiB`);
   }
 
   #endBody(error: Error | null, atMs: number): void {
     const { awaited, isFeed, series } = this.#settings;
     const isWhole = error === null && this.#parser.end();
+    this.#recordMergedGaps();
     if (this.#hasFinalEvent) this.#finishAtFinalEvent();
     else if (error !== null) this.#exchange?.finish('failed', error);
     else if (!isWhole) this.fail('stream-truncated', `the stream ended within an event, after ${this.#countText}`);

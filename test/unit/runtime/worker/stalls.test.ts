@@ -216,7 +216,7 @@ it.each([
   expect(exchange.uncertaintyMs).toBe(uncertaintyMs);
 });
 
-it('records no gaps between the events of a stream that have waited together, and keeps their rate', () => {
+it('spreads the events of a stream that have waited together over the stall, and keeps their rate', () => {
   const samples: [string, number][] = [];
   const recorder = { trend: (metric: string) => ({ record: (ms: number) => samples.push([metric, ms]) }), counter: () => ({ add() {} }) };
   const reader = new StreamReader(
@@ -236,6 +236,10 @@ it('records no gaps between the events of a stream that have waited together, an
   expect(samples).toEqual([
     ['http_stream_first_event', 150],
     ['ep_latency_uncertainty', 150],
+    ['http_stream_gap', 50],
+    ['ep_latency_uncertainty', 50],
+    ['http_stream_gap', 50],
+    ['ep_latency_uncertainty', 50],
     ['http_stream_gap', 50],
     ['http_stream_event_rate', 20],
   ]);
