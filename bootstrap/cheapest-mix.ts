@@ -8,7 +8,7 @@
 
 import { fail, ok, type Problem, type Result } from '../node/base/errors.ts';
 import { UPLINK_BPS_DEFAULT } from '../node/plan/scenario-types.ts';
-import { GB_BYTES } from '../node/results/aggregate/spending.ts';
+import { GB_BYTES } from '../node/results/measure/spending.ts';
 import { plural } from '../node/stats/units.ts';
 import type { Market } from './cloud.ts';
 import type { PriceTable } from './prices/table.ts';

@@ -1,6 +1,6 @@
 // Estimates the expected and worst-case cost of a launch from price tables (prices/table.ts). Instances and disks are
 // billed per second with a minimum, public addresses per hour, and egress per gigabyte, which dominates at media
-// bitrates. node/results/aggregate/spending.ts tracks the cost during a run.
+// bitrates. node/results/measure/spending.ts tracks the cost during a run.
 //
 // Every value is an upper bound: the most expensive fallback type, the on-demand price where no spot price is known,
 // and the first egress tier. The worst case and cost limits count spot instances at the on-demand price. A missing
@@ -9,7 +9,7 @@
 
 import type { Problem } from '../node/base/errors.ts';
 import { UPLINK_BPS_DEFAULT } from '../node/plan/scenario-types.ts';
-import { BILLED_S_MIN, GB_BYTES } from '../node/results/aggregate/spending.ts';
+import { BILLED_S_MIN, GB_BYTES } from '../node/results/measure/spending.ts';
 import { formatUsd, plural } from '../node/stats/units.ts';
 import type { CloudLaunchRequest, Market } from './cloud.ts';
 import { bootDiskGB } from './disk-size.ts';

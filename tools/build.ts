@@ -37,7 +37,7 @@ const lazyEntries: readonly Entry[] = [
   ['node/adapters/s3-store.ts', 'adapters/s3-store.mjs'],
   ['node/adapters/kubernetes-client.ts', 'kubernetes.mjs'],
   ['node/endpoints/webrtc/signalling/livekit/protocol.ts', 'livekit.mjs'],
-  ['node/results/outputs/otlp-protobuf.ts', 'otlp-protobuf.mjs'],
+  ['node/results/present/outputs/otlp-protobuf.ts', 'otlp-protobuf.mjs'],
 ];
 /** Only .xlsx data needs this module, whose packages take 30 ms to load. Its caller is synchronous, so it is loaded by require(). */
 const WORKBOOK_ENTRY: Entry = ['node/scenario/data/workbook.ts', 'workbook.mjs'];

@@ -8,9 +8,9 @@ import { randomUUID } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import { open, readdir, readFile, rename, rm, stat, statfs, writeFile } from 'node:fs/promises';
 import { dirname, join, relative, sep } from 'node:path';
-import { validateKey } from '../results/artifacts/address.ts';
-import { hashFile, localFileProblem, makeFolders, receiveFile } from '../results/artifacts/files.ts';
-import { PACED_CHUNK_BYTES, type UploadPacer } from '../results/artifacts/pacer.ts';
+import { validateKey } from '../results/storage/artifacts/address.ts';
+import { hashFile, localFileProblem, makeFolders, receiveFile } from '../results/storage/artifacts/files.ts';
+import { PACED_CHUNK_BYTES, type UploadPacer } from '../results/storage/artifacts/pacer.ts';
 import {
   type ArtifactInfo,
   type ArtifactStore,
@@ -21,7 +21,7 @@ import {
   type StoreResult,
   storeFailure,
   storeOk,
-} from '../results/artifacts/store.ts';
+} from '../results/storage/artifacts/store.ts';
 
 export interface DirStoreInit {
   readonly path: string;

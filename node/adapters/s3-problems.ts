@@ -4,7 +4,7 @@
 // misconfiguration, and the SDK reports it as a syntax error.
 
 import { untrustedCertificateHint } from '../base/proxy-settings.ts';
-import { type StoreCause, type StoreProblem, storeFailure } from '../results/artifacts/store.ts';
+import { type StoreCause, type StoreProblem, storeFailure } from '../results/storage/artifacts/store.ts';
 
 /** The inspected fields of an SDK exception. All are optional, because any value can be thrown. */
 interface SdkError {

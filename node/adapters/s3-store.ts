@@ -15,10 +15,10 @@ import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { DeleteObjectCommand, GetObjectCommand, HeadObjectCommand, ListObjectsV2Command, S3Client } from '@aws-sdk/client-s3';
 import type { ProxyRoutes } from '../api/outbound.ts';
-import { validateKey } from '../results/artifacts/address.ts';
-import { type HashedFile, hashFile, localFileProblem, receiveFile } from '../results/artifacts/files.ts';
-import { pacedChunks, type UploadPacer } from '../results/artifacts/pacer.ts';
-import { partBytesFor, type UploadRequest } from '../results/artifacts/resume.ts';
+import { validateKey } from '../results/storage/artifacts/address.ts';
+import { type HashedFile, hashFile, localFileProblem, receiveFile } from '../results/storage/artifacts/files.ts';
+import { pacedChunks, type UploadPacer } from '../results/storage/artifacts/pacer.ts';
+import { partBytesFor, type UploadRequest } from '../results/storage/artifacts/resume.ts';
 import {
   type ArtifactInfo,
   type ArtifactPage,
@@ -29,7 +29,7 @@ import {
   type StoreResult,
   storeFailure,
   storeOk,
-} from '../results/artifacts/store.ts';
+} from '../results/storage/artifacts/store.ts';
 import { type S3ProblemContext, s3CauseOf, s3HintFor, s3ProblemOf } from './s3-problems.ts';
 import { createRoutingHandler } from './s3-routes.ts';
 import { HASH_METADATA, uploadFile, uploadStatePath } from './s3-upload.ts';

@@ -1,7 +1,7 @@
 // Resumable upload of one file to S3 through lib-storage's Upload; the caller handles retries. Upload buffers each
 // part, so checksums are sent as headers instead of a chunked trailer, which some compatible stores save as data
 // (aws-sdk-js-v3 issue 6834 and others). Upload cannot resume, so it is given a client whose `send` skips parts that
-// the store already has (results/artifacts/resume.ts decides which). That client also adds Content-MD5, checks the returned
+// the store already has (results/storage/artifacts/resume.ts decides which). That client also adds Content-MD5, checks the returned
 // ETag against it, and records each part in a state file next to the source.
 
 import { createHash } from 'node:crypto';
@@ -30,8 +30,8 @@ import {
   type UploadState,
   uploadedPartEtag,
   uploadStateMismatch,
-} from '../results/artifacts/resume.ts';
-import type { StoreCause } from '../results/artifacts/store.ts';
+} from '../results/storage/artifacts/resume.ts';
+import type { StoreCause } from '../results/storage/artifacts/store.ts';
 import { isUploadLost, s3CauseOf } from './s3-problems.ts';
 
 export interface UploadInit {

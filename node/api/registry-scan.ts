@@ -39,7 +39,7 @@ export function registryFiles(folder: string): string[] {
 const FOLDERS: Record<RegistryKind, string> = {
   endpoints: '../endpoints/',
   faults: '../faults/types/',
-  metrics: '../results/sources/',
+  metrics: '../results/measure/sources/',
   clouds: '../../bootstrap/clouds/',
   signalling: '../endpoints/webrtc/signalling/',
 };

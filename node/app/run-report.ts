@@ -3,8 +3,8 @@
 
 import { Option } from 'commander';
 import { columns, err, isTty, out, write } from '../adapters/terminal.ts';
-import { renderSummary } from '../results/render/terminal/summary.ts';
-import { renderCompactSummary } from '../results/render/terminal/summary-compact.ts';
+import { renderSummary } from '../results/present/terminal/summary.ts';
+import { renderCompactSummary } from '../results/present/terminal/summary-compact.ts';
 import type { Summary } from '../results/schemas/summary-types.ts';
 
 /** Width of summary.txt. */

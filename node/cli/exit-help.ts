@@ -1,7 +1,7 @@
 // Explains each exit code, for `help exit-codes` and the reference. The type makes a code without an explanation a compile error.
 
 import { EXIT, type ExitName } from '../base/errors.ts';
-import { wrap } from '../results/render/terminal/text.ts';
+import { wrap } from '../results/present/terminal/text.ts';
 
 export const EXIT_HELP: Readonly<Record<ExitName, { readonly meaning: string; readonly advice: string }>> = {
   pass: {

@@ -3,8 +3,8 @@
 // logs and scenarios are untrusted and must be rendered as text. All imports are type-only, to keep zod out of the
 // browser bundle.
 
+import type { HeatColumns } from '../results/measure/sections/timeline-report.ts';
 import type { Infer } from '../results/schemas/builders.ts';
-import type { HeatColumns } from '../results/summary/timeline-report.ts';
 import type * as faults from './schemas/faults.ts';
 import type * as folder from './schemas/folder.ts';
 import type * as machines from './schemas/instances.ts';

@@ -5,7 +5,7 @@ import type { Socket } from 'node:net';
 import type { EndpointPlugin, FaultPlugin, MetricSourcePlugin, OutputPlugin, Sample } from '../api/plugin.ts';
 import { type PluginExports, pluginOf } from '../api/plugin-exports.ts';
 import { faultTypeOfPlugin } from '../faults/fault-plugin.ts';
-import { sourceOfPlugin } from '../results/sources/shared/source-plugin.ts';
+import { sourceOfPlugin } from '../results/measure/sources/shared/source-plugin.ts';
 import { endpointTypeOfPlugin } from '../runtime/registry/plugin-host.ts';
 import type { ComplianceCase } from './compliance/case.ts';
 import { type EndpointSubject, endpointCases } from './compliance/endpoint-cases.ts';

@@ -12,7 +12,7 @@ import { faultStateOf } from '../faults/scheduler/fault-state.ts';
 import { injectionsOf } from '../faults/scheduler/injections.ts';
 import type { FaultableGroup } from '../plan/client-fault.ts';
 import type { ScaleCommand } from '../plan/plan-types.ts';
-import type { LocationLatency } from '../results/aggregate/locations.ts';
+import type { LocationLatency } from '../results/measure/locations.ts';
 import type { DashboardView, ThresholdResult } from '../results/schemas/summary-types.ts';
 import type { StoredExamples } from '../stats/examples/example-file.ts';
 import { type ControlRequest, type ControlResponse, nodeLeaving } from './control.ts';

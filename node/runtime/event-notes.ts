@@ -4,8 +4,8 @@ import type { NodeReportEvent } from '../core/events.ts';
 import type { NodeId } from '../core/messages.ts';
 import type { NodeState } from '../core/state.ts';
 import { isObserverNode, nodeName } from '../core/view.ts';
-import type { Note, SpanMark } from '../results/aggregate/notes.ts';
-import { scaleCommandText } from '../results/summary/scale-command-text.ts';
+import { scaleCommandText } from '../results/judge/notes/scale-command-text.ts';
+import type { Note, SpanMark } from '../results/measure/notes.ts';
 import { plural } from '../stats/units.ts';
 
 export interface EventNote extends Note {

@@ -5,7 +5,7 @@
 import { existsSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { FactsJson } from '../results/aggregate/facts-json.ts';
+import type { FactsJson } from '../results/measure/facts-json.ts';
 import type { Analysis } from '../results/schemas/analysis-types.ts';
 import type { FileSummary } from '../results/schemas/summary-types.ts';
 import type { RuntimeClock, RuntimeMesh } from './dependencies.ts';

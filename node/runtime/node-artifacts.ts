@@ -1,4 +1,4 @@
-// Uploads a node's artifacts to the artifact store, by running the collector (results/artifacts/collector.ts) from when
+// Uploads a node's artifacts to the artifact store, by running the collector (results/storage/artifacts/collector.ts) from when
 // the run is known until the node exits. Nodes that write the report also check the store for missing artifacts of all
 // nodes (`survey`). Nodes coordinate only through their file lists in the store, so no bulk data passes through the
 // coordinator. Every wait has a time limit, which the operator can shorten (`hurry`), and files that could not be
@@ -7,12 +7,12 @@
 import { isAbsolute, relative, sep } from 'node:path';
 import type { NodeId, WindowFrame } from '../core/messages.ts';
 import type { NodeState } from '../core/state.ts';
-import { type ArtifactCollector, startCollector } from '../results/artifacts/collector.ts';
-import { artifactsSummary } from '../results/artifacts/manifest.ts';
-import { auditRunArtifacts, finishedNodes, type ManifestRequest, writeManifest } from '../results/artifacts/manifest-writer.ts';
-import { isArtifactFile } from '../results/artifacts/rotation.ts';
-import { type ArtifactStore, abortableDelay, isTransientStoreProblem, type StoreProblem } from '../results/artifacts/store.ts';
 import type { ArtifactsSummary, Summary } from '../results/schemas/summary-types.ts';
+import { type ArtifactCollector, startCollector } from '../results/storage/artifacts/collector.ts';
+import { artifactsSummary } from '../results/storage/artifacts/manifest.ts';
+import { auditRunArtifacts, finishedNodes, type ManifestRequest, writeManifest } from '../results/storage/artifacts/manifest-writer.ts';
+import { isArtifactFile } from '../results/storage/artifacts/rotation.ts';
+import { type ArtifactStore, abortableDelay, isTransientStoreProblem, type StoreProblem } from '../results/storage/artifacts/store.ts';
 import { formatBytes, formatCount } from '../stats/units.ts';
 import type { RuntimeClock, RuntimeLog, RuntimeMesh } from './dependencies.ts';
 import type { EventNote } from './event-notes.ts';

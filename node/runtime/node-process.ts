@@ -15,7 +15,7 @@ import { setupProgress } from '../core/provisioning.ts';
 import type { NodeState } from '../core/state.ts';
 import { canSwarmSurvive } from '../faults/scheduler/host-selection.ts';
 import { connectionsOf, connectionsPerWorker } from '../plan/held-connections.ts';
-import type { Note } from '../results/aggregate/notes.ts';
+import type { Note } from '../results/measure/notes.ts';
 import type { Series } from '../stats/stats-types.ts';
 import { ActivityRelay, activityBatchMs } from './activity-relay.ts';
 import { blobsFolderOf, createBlobStore } from './blobs.ts';

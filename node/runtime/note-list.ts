@@ -3,7 +3,7 @@
 
 import { hasSwarmTime } from '../core/clock.ts';
 import type { NodeState } from '../core/state.ts';
-import type { Note } from '../results/aggregate/notes.ts';
+import type { Note } from '../results/measure/notes.ts';
 import type { EventNote } from './event-notes.ts';
 
 /** Number of notes retained for the status and the summary. */

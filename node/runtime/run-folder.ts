@@ -22,7 +22,7 @@ import { isDiskFull } from '../base/errors.ts';
 import { wireBodyOf } from '../core/codec/node-role.ts';
 import type { Entry, Manifest, NodeId, WindowFrame } from '../core/messages.ts';
 import type { Plan } from '../plan/plan-types.ts';
-import { SERVER_LOGS_FOLDER } from '../results/logs/log-format.ts';
+import { SERVER_LOGS_FOLDER } from '../results/storage/logs/log-format.ts';
 import { makeFolder } from './make-folder.ts';
 import { LENGTH_BYTES, readWindowFile, type StoredWindow } from './statistics/window-file.ts';
 

@@ -1,4 +1,4 @@
-// The default thresholds, which judge the account of every run (results/account/), and how a scenario replaces them.
+// The default thresholds, which judge the account of every run (results/judge/account/), and how a scenario replaces them.
 
 import { CONVERSATION_STREAMS } from './metrics/meeting-metrics.ts';
 import { matchesTags } from './series.ts';

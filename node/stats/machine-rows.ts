@@ -1,5 +1,5 @@
 // The rows in which a load node reports the usage of its whole machine, including other programs. They are sent among a
-// window's series but are not metrics: the aggregate and the outputs skip them, and only results/sources/nodes.ts reads them.
+// window's series but are not metrics: the aggregate and the outputs skip them, and only results/measure/sources/nodes.ts reads them.
 // They have no tags and only integer values, because every window of every node carries them.
 
 import type { Series } from './stats-types.ts';

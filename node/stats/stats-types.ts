@@ -25,7 +25,7 @@ export interface MetricDeclaration {
   readonly tagValues?: Readonly<Record<string, readonly string[]>>;
   /** For a gauge that should be 0: the text that live dashboards show after the group and the value. */
   readonly alarm?: string;
-  /** For a gauge that counts things: `min` and `max` are those of its sum over nodes and groups (results/aggregate/swarm-levels.ts). */
+  /** For a gauge that counts things: `min` and `max` are those of its sum over nodes and groups (results/measure/swarm-levels.ts). */
   readonly isSwarmWide?: true;
   /**
    * For a counter: a note that the verdict adds when this counter is a significant fraction of the counter `of`. The
@@ -43,9 +43,9 @@ export interface MetricDeclaration {
   readonly requests?: RequestRows;
   /** For a metric of failures. One that `requests` names has the role `{ records: 'requests' }` unless it declares another. */
   readonly role?: FailureRole;
-  /** Tells the fault impact (results/impact/signals.ts), change detection and the tables how to read the metric. */
+  /** Tells the fault impact (results/measure/signals/signals.ts), change detection and the tables how to read the metric. */
   readonly measures?: MeasuredQuantity;
-  /** Makes it one of the quality values that the compact summary and the live views show (results/summary/quality-metrics.ts). */
+  /** Makes it one of the quality values that the compact summary and the live views show (results/measure/sections/quality-metrics.ts). */
   readonly quality?: QualityAspect;
   /** For a rate that records a success only at its end: the counter or rate that counts the same attempts at their start. */
   readonly startedBy?: string;
@@ -101,7 +101,7 @@ export const QUALITY_ASPECTS = [
 ] as const;
 export type QualityAspect = (typeof QUALITY_ASPECTS)[number];
 
-/** Names the metrics from which the verdict tells a queue in the generator from a slow target (results/verdict/pool-queue.ts). */
+/** Names the metrics from which the verdict tells a queue in the generator from a slow target (results/judge/pool-queue.ts). */
 export interface QueueRole {
   /** The counters that add up to all requests. */
   readonly of: readonly string[];
@@ -113,7 +113,7 @@ export interface QueueRole {
   readonly alsoDelays: readonly string[];
 }
 
-/** Tells the account of a run (results/account/) what the failures in a metric mean. */
+/** Tells the account of a run (results/judge/account/) what the failures in a metric mean. */
 export interface FailureRole {
   /**
    * `requests`: the requests of the per-request table. `content`: the content of successful responses. `attempts`: anything

@@ -40,7 +40,7 @@ export interface Threshold extends MetricSelector, ThresholdExpression {
   readonly abortOnFail: boolean;
   /** abortOnFail is not evaluated until this long after T0. */
   readonly delayAbortEvalMs: number;
-  /** It comes from a k6 script, and follows k6's rules where they differ (results/summary/threshold-eval.ts). */
+  /** It comes from a k6 script, and follows k6's rules where they differ (results/judge/threshold-eval.ts). */
   readonly isK6?: true;
 }
 

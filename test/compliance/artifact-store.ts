@@ -1,4 +1,4 @@
-// The compliance suite for artifact stores (node/results/artifacts/store.ts). Objects round-trip with their hash and appear
+// The compliance suite for artifact stores (node/results/storage/artifacts/store.ts). Objects round-trip with their hash and appear
 // atomically, listings are sorted and paged, deleting a missing object succeeds, and calls can be aborted. Network
 // faults are tested in artifact-s3-faults.ts.
 
@@ -6,7 +6,7 @@ import { createHash, randomBytes } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { ArtifactPage, ArtifactStore } from '../../node/results/artifacts/store.ts';
+import type { ArtifactPage, ArtifactStore } from '../../node/results/storage/artifacts/store.ts';
 import type { StoreHarness } from '../support/results/store-harnesses.ts';
 
 export const neverAborted = new AbortController().signal;

@@ -4,9 +4,9 @@
 
 import { describe, expect, it } from 'vitest';
 import { gapsOf, sourceCases, timesOf } from '../../node/library/compliance/source-cases.ts';
+import { beginReading } from '../../node/results/measure/sources/shared/reading-builder.ts';
+import { RESPONSE_MIB_MAX } from '../../node/results/measure/sources/shared/source-request.ts';
 import type { NodeSummary } from '../../node/results/schemas/summary-types.ts';
-import { beginReading } from '../../node/results/sources/shared/reading-builder.ts';
-import { RESPONSE_MIB_MAX } from '../../node/results/sources/shared/source-request.ts';
 import { loadMetricSources } from '../../node/runtime/registry/metric-registry.ts';
 import type { Window } from '../../node/stats/stats-types.ts';
 import {

@@ -3,11 +3,11 @@
 
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { renderSummary } from '../../node/results/render/terminal/summary.ts';
-import { renderCompactSummary } from '../../node/results/render/terminal/summary-compact.ts';
-import { displayWidth } from '../../node/results/render/terminal/text.ts';
+import { renderSummary } from '../../node/results/present/terminal/summary.ts';
+import { renderCompactSummary } from '../../node/results/present/terminal/summary-compact.ts';
+import { displayWidth } from '../../node/results/present/terminal/text.ts';
 import type { RequestSummary, Summary, ThresholdResult } from '../../node/results/schemas/summary-types.ts';
-import { summarize } from '../../node/results/summary/summary.ts';
+import { summarize } from '../../node/results/summarize.ts';
 import { injectionOf, summaryOf } from '../support/faults/fault-run.ts';
 import { sampleAggregate, sampleFacts } from '../support/results/sample-run.ts';
 

@@ -3,11 +3,11 @@
 // after it is taken as its value, and the whole suite runs.
 
 import { describe, expect, it } from 'vitest';
-import { dashboardView } from '../../node/results/live/dashboard-view.ts';
-import { renderDashboard } from '../../node/results/render/terminal/live/dashboard.ts';
-import { createStyle } from '../../node/results/render/terminal/style.ts';
-import { renderSummary } from '../../node/results/render/terminal/summary.ts';
-import { summarize } from '../../node/results/summary/summary.ts';
+import { dashboardView } from '../../node/results/present/live/dashboard-view.ts';
+import { renderDashboard } from '../../node/results/present/terminal/live/dashboard.ts';
+import { createStyle } from '../../node/results/present/terminal/style.ts';
+import { renderSummary } from '../../node/results/present/terminal/summary.ts';
+import { summarize } from '../../node/results/summarize.ts';
 import { sampleAggregate, sampleDashboardFacts, sampleFacts } from '../support/results/sample-run.ts';
 
 const passed = summarize(sampleAggregate(), sampleFacts());

@@ -10,7 +10,7 @@ import { brotliCompressSync, gzipSync, zstdCompressSync } from 'node:zlib';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { WebSocketServer } from 'ws';
 import type { EndpointType } from '../../node/api/endpoint.ts';
-import { diagnoseError } from '../../node/results/summary/diagnosis.ts';
+import { diagnoseError } from '../../node/results/explain/errors/diagnosis.ts';
 import { loadEndpointTypes } from '../../node/runtime/registry/endpoint-registry.ts';
 import { createStatistics } from '../../node/stats/stats.ts';
 import type { ErrorCount } from '../../node/stats/stats-types.ts';

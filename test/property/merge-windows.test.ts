@@ -3,8 +3,6 @@
 import { describe, expect, it } from 'vitest';
 import { MERGE_LIMITS, type MergeRules, mergeWindows, type NodeWindow } from '../../node/core/delivery/merge-windows.ts';
 import { completeGroups } from '../../node/core/delivery/window-groups.ts';
-import { addWindowToAggregate, createAggregate } from '../../node/results/aggregate/aggregate.ts';
-import { cellAt, compactTimeline } from '../../node/results/aggregate/timeline.ts';
 import {
   ANY_TIME,
   collectWindowData,
@@ -12,9 +10,11 @@ import {
   type RunAggregation,
   startWatchers,
   toStoredAggregation,
-} from '../../node/results/analysis/run-aggregation.ts';
-import { rowsOf } from '../../node/results/outputs/rows.ts';
-import { metricSource } from '../../node/results/sources/nodes.ts';
+} from '../../node/results/explain/analysis/run-aggregation.ts';
+import { addWindowToAggregate, createAggregate } from '../../node/results/measure/aggregate.ts';
+import { metricSource } from '../../node/results/measure/sources/nodes.ts';
+import { cellAt, compactTimeline } from '../../node/results/measure/timeline.ts';
+import { rowsOf } from '../../node/results/present/outputs/rows.ts';
 import { cases, fc } from '../support/fast-check.ts';
 import { makeWindow } from '../support/results/windows.ts';
 import { busyWindow, framed, fullWindow, MERGE_ALL } from '../support/swarm/swarm-windows.ts';

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { addNumber, createNumberSet, hasNumber, holesUpTo } from '../../node/base/number-set.ts';
-import { type Aggregate, addWindowToAggregate, createAggregate, hasStaleClaims } from '../../node/results/aggregate/aggregate.ts';
-import { gapsOf, selectMetric, taintedRatio } from '../../node/results/aggregate/aggregate-query.ts';
+import { type Aggregate, addWindowToAggregate, createAggregate, hasStaleClaims } from '../../node/results/measure/aggregate.ts';
+import { gapsOf, selectMetric, taintedRatio } from '../../node/results/measure/aggregate-query.ts';
+import { timelineReport } from '../../node/results/measure/sections/timeline-report.ts';
 import { LOST_PART } from '../../node/results/schemas/lost-parts.ts';
-import { timelineReport } from '../../node/results/summary/timeline-report.ts';
 import {
   createHistogram,
   encodedCount,

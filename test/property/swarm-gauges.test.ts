@@ -2,9 +2,9 @@
 // and a threshold that held for each node and group in earlier releases still holds.
 
 import { expect, it } from 'vitest';
-import { type Aggregate, addWindowToAggregate, createAggregate } from '../../node/results/aggregate/aggregate.ts';
-import { selectMetric } from '../../node/results/aggregate/aggregate-query.ts';
-import { evaluateThresholds } from '../../node/results/summary/threshold-eval.ts';
+import { evaluateThresholds } from '../../node/results/judge/threshold-eval.ts';
+import { type Aggregate, addWindowToAggregate, createAggregate } from '../../node/results/measure/aggregate.ts';
+import { selectMetric } from '../../node/results/measure/aggregate-query.ts';
 import { loadNamedEndpointTypes } from '../../node/runtime/registry/endpoint-registry.ts';
 import { createStatistics } from '../../node/stats/stats.ts';
 import { mergeWorkerDeltas } from '../../node/stats/worker-deltas.ts';

@@ -4,7 +4,7 @@ import { globSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { COMMON_CAUSES, type ErrorCauses } from '../../node/api/error-causes.ts';
 import { completionsAt } from '../../node/console/page/src/state/completions.ts';
-import { VERDICT_TABLE } from '../../node/results/verdict/rules.ts';
+import { VERDICT_TABLE } from '../../node/results/judge/rules.ts';
 import { loadEndpointTypes } from '../../node/runtime/registry/endpoint-registry.ts';
 import { BUILTIN_METRICS } from '../../node/stats/metrics/builtin-metrics.ts';
 import { FAULT_METRICS } from '../../node/stats/metrics/fault-metrics.ts';

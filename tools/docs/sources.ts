@@ -1,9 +1,9 @@
 // Renders the monitoring sources, the keys of their file, and their limits.
 
-import type { PulledSource } from '../../node/results/sources/metric.ts';
-import { READING_LIMITS } from '../../node/results/sources/shared/reading-builder.ts';
-import { sourcesFileSchema } from '../../node/results/sources/shared/source-config.ts';
-import { RESPONSE_MIB_MAX } from '../../node/results/sources/shared/source-request.ts';
+import type { PulledSource } from '../../node/results/measure/sources/metric.ts';
+import { READING_LIMITS } from '../../node/results/measure/sources/shared/reading-builder.ts';
+import { sourcesFileSchema } from '../../node/results/measure/sources/shared/source-config.ts';
+import { RESPONSE_MIB_MAX } from '../../node/results/measure/sources/shared/source-request.ts';
 import { loadMetricSources } from '../../node/runtime/registry/metric-registry.ts';
 import type { KeyTables } from './key-tables.ts';
 import { code, codeList, escapeText, type Page, table } from './markdown.ts';

@@ -1,8 +1,8 @@
 // Renders the rules of the verdict and the causes of a tainted run.
 
 import { EXIT } from '../../node/base/errors.ts';
+import { VERDICT_TABLE } from '../../node/results/judge/rules.ts';
 import { TAINT_CAUSES } from '../../node/results/schemas/taint-causes.ts';
-import { VERDICT_TABLE } from '../../node/results/verdict/rules.ts';
 import { code, escapeText, type Page, sentence, table } from './markdown.ts';
 
 const TAINTED_WINDOWS = [

@@ -22,7 +22,7 @@ import { createSender, type SenderEvent, type SenderState, stepSender } from '..
 import { createStatusTracker, type StatusTracker, takeStatus } from '../../node/core/delivery/status.ts';
 import { keepsLog, watchDeliveryView } from '../../node/core/delivery/view.ts';
 import type { NodeId } from '../../node/core/messages.ts';
-import { windowBudgetBytes } from '../../node/results/aggregate/disk-estimate.ts';
+import { windowBudgetBytes } from '../../node/results/measure/disk-estimate.ts';
 import { failGuarantee } from './checkers/checker.ts';
 import { toNodeMs, toTrueMs } from './clock.ts';
 import { CARRIER_BYTES, COST_MS, IDLE_WINDOW_BYTES, REMAINDER_BYTES, WINDOW_BYTES } from './costs.ts';

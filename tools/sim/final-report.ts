@@ -3,9 +3,9 @@
 
 import type { Plan } from '../../node/plan/plan-types.ts';
 import type { ValidGroup, ValidScenario } from '../../node/plan/scenario-types.ts';
-import { type Aggregate, addWindowToAggregate, createAggregate } from '../../node/results/aggregate/aggregate.ts';
+import { type Aggregate, addWindowToAggregate, createAggregate } from '../../node/results/measure/aggregate.ts';
 import type { Summary } from '../../node/results/schemas/summary-types.ts';
-import { summarize } from '../../node/results/summary/summary.ts';
+import { summarize } from '../../node/results/summarize.ts';
 import type { LoadedRun } from '../../node/runtime/load-run.ts';
 import { isClaimWinner } from '../../node/runtime/statistics/claim-winner.ts';
 import { summaryFacts } from '../../node/runtime/statistics/run-facts.ts';

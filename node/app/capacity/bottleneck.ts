@@ -1,8 +1,8 @@
 // Reads what scouts and monitoring sources measured during a finished capacity search, to name the resource that ran out.
 
-import { bottleneckOf } from '../../results/capacity/bottleneck.ts';
-import type { Bottleneck, SearchStep } from '../../results/capacity/types.ts';
-import { type ScoutTracks, scoutSeriesOf, sourceSeriesOf } from '../../results/compare/server-series.ts';
+import { bottleneckOf } from '../../results/explain/capacity/bottleneck.ts';
+import type { Bottleneck, SearchStep } from '../../results/explain/capacity/types.ts';
+import { type ScoutTracks, scoutSeriesOf, sourceSeriesOf } from '../../results/judge/compare/server-series.ts';
 import type { Summary } from '../../results/schemas/summary-types.ts';
 import { rebuildReport } from '../report/rebuild-report.ts';
 import type { Sources } from '../report/sources.ts';

@@ -5,8 +5,8 @@
 import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';
 import type { NodeId, OperatorCommand } from '../../core/messages.ts';
 import { curvePeak } from '../../plan/load-profile.ts';
-import { formatSearchStep } from '../../results/capacity/format.ts';
-import type { CpuSplit, SearchEndReason, SearchStep } from '../../results/capacity/types.ts';
+import type { CpuSplit, SearchEndReason, SearchStep } from '../../results/explain/capacity/types.ts';
+import { formatSearchStep } from '../../results/present/view/capacity.ts';
 import type { NodeExit } from '../../runtime/node-contract.ts';
 import { createRuntimeClock, wait } from '../../runtime/runtime-clock.ts';
 import { hasSeveralTypes, type SearchPlan, type SearchProgress } from '../../runtime/statistics/capacity-search.ts';

@@ -1,9 +1,15 @@
 // Records the result of a capacity search in the summary of its run. A search overloads the target on purpose and then
 // stops its run, so neither the run's verdict nor its thresholds over all steps say whether the search succeeded.
 
-import { bottleneckLines, formatSearchLoad, limitLines, requiredCapacityLines, sizingHeadline } from '../../results/capacity/format.ts';
-import { isStepConfirmed, sizingExitOf } from '../../results/capacity/results.ts';
-import type { Sizing } from '../../results/capacity/types.ts';
+import { isStepConfirmed, sizingExitOf } from '../../results/explain/capacity/results.ts';
+import type { Sizing } from '../../results/explain/capacity/types.ts';
+import {
+  bottleneckLines,
+  formatSearchLoad,
+  limitLines,
+  requiredCapacityLines,
+  sizingHeadline,
+} from '../../results/present/view/capacity.ts';
 import type { Summary, VerdictReason } from '../../results/schemas/summary-types.ts';
 import { verdictFor, withCommandResult } from '../report/command-result.ts';
 

@@ -25,7 +25,7 @@ import { COORDINATOR_TIMEOUT_MS, isLargeSwarm, type NodeConfig, timingFor } from
 import type { Capabilities, NodeRole } from '../../core/messages.ts';
 import { createMachineMeter } from '../../faults/scout/meters/load-machine.ts';
 import { PLUGIN_TYPE } from '../../plan/scenario-types.ts';
-import type { MachinePrice } from '../../results/aggregate/spending.ts';
+import type { MachinePrice } from '../../results/measure/spending.ts';
 import { type ControlServer, serveControl, socketPathOf } from '../../runtime/control.ts';
 import type { SpawnWorker } from '../../runtime/dependencies.ts';
 import type { ReadScenario } from '../../runtime/load-run.ts';

@@ -11,13 +11,13 @@ import { isPluginName } from '../../api/plugin-names.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import type { ListenAddress } from '../../base/host-port.ts';
 import { suggestion } from '../../base/suggest.ts';
-import { junit } from '../../results/outputs/junit.ts';
-import { markdown } from '../../results/outputs/markdown.ts';
-import { otlp } from '../../results/outputs/otlp.ts';
-import type { OpenNodeOutput, OutputType } from '../../results/outputs/output.ts';
-import { prometheusRemoteWrite } from '../../results/outputs/prometheus-rw.ts';
-import { openRowFile, type RowFile } from '../../results/outputs/row-file.ts';
-import { startScrapeServer } from '../../results/outputs/scrape.ts';
+import { junit } from '../../results/present/outputs/junit.ts';
+import { markdown } from '../../results/present/outputs/markdown.ts';
+import { otlp } from '../../results/present/outputs/otlp.ts';
+import type { OpenNodeOutput, OutputType } from '../../results/present/outputs/output.ts';
+import { prometheusRemoteWrite } from '../../results/present/outputs/prometheus-rw.ts';
+import { openRowFile, type RowFile } from '../../results/present/outputs/row-file.ts';
+import { startScrapeServer } from '../../results/present/outputs/scrape.ts';
 import type { Summary } from '../../results/schemas/summary-types.ts';
 import type { OutputsOptions } from '../../runtime/telemetry/node-outputs.ts';
 import { listenArgument } from '../finish.ts';
@@ -25,7 +25,7 @@ import { outFlagPaths, outputPathProblems } from '../output-paths.ts';
 import type { OutputProcess, OutputStart } from '../plugins/output-process.ts';
 import { RUN_OUTPUTS } from './run-outputs.ts';
 
-/** To add an output, add a row here and a module in node/results/outputs. */
+/** To add an output, add a row here and a module in node/results/present/outputs. */
 const OUTPUTS: Readonly<Record<string, OutputType>> = {
   otlp,
   'prometheus-rw': prometheusRemoteWrite,

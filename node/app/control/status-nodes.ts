@@ -2,8 +2,8 @@
 // and only its committee and the nodes that need attention get a row.
 
 import { sanitizeLine } from '../../base/sanitize-text.ts';
-import type { Style } from '../../results/render/terminal/style.ts';
-import { renderTable, type TerminalCell } from '../../results/render/terminal/table.ts';
+import type { Style } from '../../results/present/terminal/style.ts';
+import { renderTable, type TerminalCell } from '../../results/present/terminal/table.ts';
 import type { StatusNode, StatusView } from '../../runtime/control-handler.ts';
 import { formatCount, plural } from '../../stats/units.ts';
 

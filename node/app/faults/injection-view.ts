@@ -1,7 +1,7 @@
 // Formats the state of a fault injection and the result on each of its hosts, for `break`, `heal` and the console.
 
 import type { Injection, InjectionHost } from '../../core/fault-injection.ts';
-import { hitsText } from '../../results/impact/hits.ts';
+import { hitsText } from '../../results/measure/impact/hits.ts';
 
 /** States that most need the operator's attention come first. */
 const BY_URGENCY: readonly InjectionHost['state'][] = ['stuck', 'applied', 'cued', 'unconfirmed', 'healed', 'refused'];

@@ -8,7 +8,7 @@ import { InvalidArgumentError, Option } from 'commander';
 import { noteInput } from '../../adapters/whole-file.ts';
 import { DISK_FULL, fail, isDiskFull, ok, type Result } from '../../base/errors.ts';
 import { suggestion } from '../../base/suggest.ts';
-import type { ArtifactStore } from '../../results/artifacts/store.ts';
+import type { ArtifactStore } from '../../results/storage/artifacts/store.ts';
 import { makeFolder } from '../../runtime/make-folder.ts';
 import { openConfiguredStore } from '../options/artifact-store.ts';
 import type { OpenFlags } from '../report/open-run.ts';

@@ -8,12 +8,10 @@ import * as z from 'zod';
 import { noteInput } from '../../adapters/whole-file.ts';
 import { decodeText } from '../../base/decode-text.ts';
 import { fail, ok, type Result } from '../../base/errors.ts';
-import { isAfterWarmUp } from '../../results/aggregate/aggregate.ts';
-import { partAfterWarmUp } from '../../results/aggregate/warm-up.ts';
-import type { WindowWatcher } from '../../results/analysis/run-aggregation.ts';
-import { comparedSummary, onTimePartOf } from '../../results/compare/on-time.ts';
-import { createProfiler, PROFILE_BLOCKS, type Profiler } from '../../results/compare/profile.ts';
-import type { ComparedRun } from '../../results/compare/runs.ts';
+import type { WindowWatcher } from '../../results/explain/analysis/run-aggregation.ts';
+import { comparedSummary, onTimePartOf } from '../../results/judge/compare/on-time.ts';
+import { createProfiler, PROFILE_BLOCKS, type Profiler } from '../../results/judge/compare/profile.ts';
+import type { ComparedRun } from '../../results/judge/compare/runs.ts';
 import {
   measuredSpanOf,
   type ScoutTracks,
@@ -21,11 +19,13 @@ import {
   type ServerSeries,
   serverSeriesOf,
   sourceSeriesOf,
-} from '../../results/compare/server-series.ts';
+} from '../../results/judge/compare/server-series.ts';
+import { isAfterWarmUp } from '../../results/measure/aggregate.ts';
+import { summarizeRequests } from '../../results/measure/sections/request-rows.ts';
+import { mergeWithSaved } from '../../results/measure/sources/shared/saved-readings.ts';
+import { partAfterWarmUp } from '../../results/measure/warm-up.ts';
 import { metricUnitSchema } from '../../results/schemas/metrics.ts';
 import { SUMMARY_VERSION, type Summary } from '../../results/schemas/summary-types.ts';
-import { mergeWithSaved } from '../../results/sources/shared/saved-readings.ts';
-import { summarizeRequests } from '../../results/summary/request-rows.ts';
 import { loadEndpointTypes } from '../../runtime/registry/endpoint-registry.ts';
 import { RUN_FILES } from '../../runtime/run-folder.ts';
 import { withoutCommandResult } from '../report/command-result.ts';

@@ -2,9 +2,9 @@
 // of a run that passed. Any other run keeps its verdict, and gets the gate's finding as a note.
 
 import { type ExitName, exitForProblems, type Problem } from '../../base/errors.ts';
-import type { BudgetResult, BudgetVerdict } from '../../results/compare/evaluate.ts';
-import { budgetCase } from '../../results/outputs/junit.ts';
-import { budgetSentence } from '../../results/render/view/differences.ts';
+import type { BudgetResult, BudgetVerdict } from '../../results/judge/compare/evaluate.ts';
+import { budgetCase } from '../../results/present/outputs/junit.ts';
+import { budgetSentence } from '../../results/present/view/differences.ts';
 import type { GateBudget, Summary, Verdict, VerdictReason } from '../../results/schemas/summary-types.ts';
 import { verdictFor, withCommandResult } from '../report/command-result.ts';
 

@@ -9,7 +9,7 @@ import { areAllGone, type FleetCensus, pollCensus, takeCensus } from '../../../b
 import { cloudOf, type FleetComponents, type FleetRecord } from '../../../bootstrap/fleet-record.ts';
 import { findReportSources, SWARM_COLLECTION_MS_MAX } from '../../../bootstrap/fleet-reports.ts';
 import { err } from '../../adapters/terminal.ts';
-import type { FactsJson } from '../../results/aggregate/facts-json.ts';
+import type { FactsJson } from '../../results/measure/facts-json.ts';
 import type { Summary } from '../../results/schemas/summary-types.ts';
 import type { NodeExit } from '../../runtime/node-contract.ts';
 import { RUN_FILES, replaceFile, writeSummaryTo } from '../../runtime/run-folder.ts';

@@ -4,7 +4,7 @@
 //
 // --max-cost is enforced in three places: the launch is rejected here if it may exceed the limit, each kill timer is
 // set so that the worst case stays within it, and the coordinator ends the run when the nodes' measured spending
-// approaches it (node/results/aggregate/spending.ts).
+// approaches it (node/results/measure/spending.ts).
 
 import { addressModeOf, type InstanceRequest } from '../../../bootstrap/launch-request.ts';
 import {

@@ -16,7 +16,7 @@ import { isOneCluster, isPodRequest } from '../../../bootstrap/pod-request.ts';
 import { vcpusOf } from '../../../bootstrap/prices.ts';
 import { refuseUnlessIgnored } from '../../../bootstrap/validation-notes.ts';
 import { fail, ok, type Result } from '../../base/errors.ts';
-import { estimateDiskBytes } from '../../results/aggregate/disk-estimate.ts';
+import { estimateDiskBytes } from '../../results/measure/disk-estimate.ts';
 import { plural } from '../../stats/units.ts';
 import { type MinNodes, minNodesOption, resolveMinNodes } from '../options/swarm-options.ts';
 import { type CapacityFlags, minNodesProblem, overloadWarning, tooSmallProblem } from './capacity.ts';

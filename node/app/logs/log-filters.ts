@@ -3,7 +3,7 @@
 import { InvalidArgumentError, Option } from 'commander';
 import { parseDuration } from '../../base/duration.ts';
 import { fail, ok, type Result } from '../../base/errors.ts';
-import { hostFolderOf, stampOf } from '../../results/logs/log-format.ts';
+import { hostFolderOf, stampOf } from '../../results/storage/logs/log-format.ts';
 import { truncatedList } from '../../stats/units.ts';
 import { defaultNodeName } from '../compose/default-name.ts';
 import type { LogSource } from './run-logs.ts';

@@ -4,8 +4,8 @@
 import { err, outAndWait } from '../../adapters/terminal.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/sanitize-text.ts';
-import { hostFolderOf } from '../../results/logs/log-format.ts';
-import { serverLogProblemText } from '../../results/summary/summary-server-logs.ts';
+import { serverLogProblemText } from '../../results/measure/sections/server-logs.ts';
+import { hostFolderOf } from '../../results/storage/logs/log-format.ts';
 import { ALL_HOSTS } from '../../runtime/server-logs/log-index.ts';
 import { formatClock, formatCount, plural } from '../../stats/units.ts';
 import { type OpenFlags, storeSelection } from '../report/open-run.ts';

@@ -2,8 +2,8 @@
 // memory does not depend on their size, and it splits a block into lines only if the block can contain a match.
 
 import { createGcTrigger, type GcTrigger } from '../../base/gc-trigger.ts';
-import { lineBlocks } from '../../results/artifacts/line-blocks.ts';
-import { STAMP_LENGTH, textAfterStamp } from '../../results/logs/log-format.ts';
+import { lineBlocks } from '../../results/storage/artifacts/line-blocks.ts';
+import { STAMP_LENGTH, textAfterStamp } from '../../results/storage/logs/log-format.ts';
 import type { LogSource } from './run-logs.ts';
 
 export interface LogQuery {

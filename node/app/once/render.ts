@@ -2,7 +2,7 @@
 // * everything else.
 
 import type { TraceProtocol } from '../../base/trace/trace.ts';
-import type { Style } from '../../results/render/terminal/style.ts';
+import type { Style } from '../../results/present/terminal/style.ts';
 import type { GroupResult, PrintedEvent, PrintedMessage } from './events.ts';
 
 /** The start lines of the other protocols are self-explanatory. */

@@ -12,7 +12,7 @@ import { createRedactor, NO_REDACTION } from '../../base/redactor.ts';
 import { TRACE_MASK } from '../../base/secrets.ts';
 import { targetsOf } from '../../plan/allowed-targets.ts';
 import type { ValidScenario } from '../../plan/scenario-types.ts';
-import { createStyle } from '../../results/render/terminal/style.ts';
+import { createStyle } from '../../results/present/terminal/style.ts';
 import { linkExtras } from '../../runtime/load-run.ts';
 import { decodeBundle, unpackBundle } from '../../runtime/scenario-bundle.ts';
 import { BLOCKED_MS_MAX, MEMORY_VARIABLE, problemText, watchUserCode } from '../../runtime/worker/code-watchdog.ts';

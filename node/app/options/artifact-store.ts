@@ -1,4 +1,4 @@
-// Opens the artifact store for an address (results/artifacts/address.ts), and defines the artifact flags of all commands that
+// Opens the artifact store for an address (results/storage/artifacts/address.ts), and defines the artifact flags of all commands that
 // run nodes. The S3 client is loaded only for an S3 address, because it costs a tenth of a second and tens of
 // megabytes. Credentials come from the environment or the instance role, never from a flag.
 
@@ -11,9 +11,9 @@ import { environmentVariable } from '../../adapters/environment.ts';
 import { openRoutes } from '../../adapters/proxies.ts';
 import { err } from '../../adapters/terminal.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
-import { parseStoreAddress } from '../../results/artifacts/address.ts';
-import { createPacer } from '../../results/artifacts/pacer.ts';
-import type { ArtifactClock, ArtifactStore } from '../../results/artifacts/store.ts';
+import { parseStoreAddress } from '../../results/storage/artifacts/address.ts';
+import { createPacer } from '../../results/storage/artifacts/pacer.ts';
+import type { ArtifactClock, ArtifactStore } from '../../results/storage/artifacts/store.ts';
 import { makeFolder } from '../../runtime/make-folder.ts';
 import type { ArtifactsOptions } from '../../runtime/node-artifacts.ts';
 import { createRuntimeClock } from '../../runtime/runtime-clock.ts';

@@ -2,7 +2,7 @@
 // The --help of `run` describes only its common flags, and names the others.
 
 import { type Command, Help, type HelpConfiguration, type Option } from 'commander';
-import { wrap } from '../../results/render/terminal/text.ts';
+import { wrap } from '../../results/present/terminal/text.ts';
 
 /** A heading with the names of its flags. A name that ends in `*` is a prefix. */
 type Group = readonly [heading: string, names?: string];

@@ -14,7 +14,7 @@ import { killedWithParent } from '../../base/programs/setpriv.ts';
 import { createRedactor } from '../../base/redactor.ts';
 import { sanitizeLine } from '../../base/sanitize-text.ts';
 import { credentialsIn } from '../../base/secrets.ts';
-import type { RowFile } from '../../results/outputs/row-file.ts';
+import type { RowFile } from '../../results/present/outputs/row-file.ts';
 import type { Summary } from '../../results/schemas/summary-types.ts';
 import { createRuntimeClock } from '../../runtime/runtime-clock.ts';
 import { entryPaths, OUTPUT_COMMAND } from '../entry-paths.ts';

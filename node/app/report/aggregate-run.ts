@@ -6,10 +6,7 @@ import { join } from 'node:path';
 import { monotonicNowMs } from '../../adapters/clock.ts';
 import { err } from '../../adapters/terminal.ts';
 import { ok, type Result } from '../../base/errors.ts';
-import { createAggregate } from '../../results/aggregate/aggregate.ts';
-import { deleteCells, rollupKey } from '../../results/aggregate/timeline.ts';
-import { regionScope } from '../../results/aggregate/traces.ts';
-import { type AggregationFacts, violatedPrecondition } from '../../results/analysis/aggregate-preconditions.ts';
+import { type AggregationFacts, violatedPrecondition } from '../../results/explain/analysis/aggregate-preconditions.ts';
 import {
   createRunAggregation,
   type RunAggregation,
@@ -17,7 +14,10 @@ import {
   startWatchers,
   toStoredAggregation,
   type WindowWatcher,
-} from '../../results/analysis/run-aggregation.ts';
+} from '../../results/explain/analysis/run-aggregation.ts';
+import { createAggregate } from '../../results/measure/aggregate.ts';
+import { deleteCells, rollupKey } from '../../results/measure/timeline.ts';
+import { regionScope } from '../../results/measure/traces.ts';
 import { loadWindowSources } from '../../runtime/registry/metric-registry.ts';
 import { RUN_FILES } from '../../runtime/run-folder.ts';
 import {

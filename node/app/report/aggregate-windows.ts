@@ -3,10 +3,8 @@
 // yields exactly the coordinator's result, and anomalies are recorded for the report.
 
 import { completeGroups, type DecodedWindow } from '../../core/delivery/window-groups.ts';
-import { addWindowToAggregate, hasWindow } from '../../results/aggregate/aggregate.ts';
-import { compactTimeline } from '../../results/aggregate/timeline.ts';
-import { type AggregationFacts, limitsText } from '../../results/analysis/aggregate-preconditions.ts';
-import { createDataProblems, type DataProblems } from '../../results/analysis/missing.ts';
+import { type AggregationFacts, limitsText } from '../../results/explain/analysis/aggregate-preconditions.ts';
+import { createDataProblems, type DataProblems } from '../../results/explain/analysis/missing.ts';
 import {
   collectWindowData,
   hasLoad,
@@ -14,7 +12,9 @@ import {
   type OnWindow,
   type RunAggregation,
   withoutLosingClaims,
-} from '../../results/analysis/run-aggregation.ts';
+} from '../../results/explain/analysis/run-aggregation.ts';
+import { addWindowToAggregate, hasWindow } from '../../results/measure/aggregate.ts';
+import { compactTimeline } from '../../results/measure/timeline.ts';
 import { type ReadOptions, readWindowFile } from '../../runtime/statistics/window-file.ts';
 
 export interface AggregateWindowsOptions extends Omit<ReadOptions, 'onDamage'> {

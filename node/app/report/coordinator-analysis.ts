@@ -5,10 +5,10 @@
 import { join } from 'node:path';
 import { redactStrings } from '../../base/redactor.ts';
 import type { Manifest } from '../../core/messages.ts';
-import { analyzeRun, exampleFieldsOf } from '../../results/analysis/analyze.ts';
+import { analyzeRun, exampleFieldsOf } from '../../results/explain/analysis/analyze.ts';
+import { createRunRedactor } from '../../results/measure/sections/secrets.ts';
 import type { Analysis, Marker, MetricSourceData } from '../../results/schemas/analysis-types.ts';
 import type { Summary } from '../../results/schemas/summary-types.ts';
-import { createRunRedactor } from '../../results/summary/secrets.ts';
 import { RUN_FILES } from '../../runtime/run-folder.ts';
 import type { AggregatedRun } from '../../runtime/statistics/collector.ts';
 import { timesOf } from './rebuild-report.ts';

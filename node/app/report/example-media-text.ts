@@ -1,10 +1,10 @@
 // Formats what an example session received for the terminal: who heard and saw whom in its meeting, and its quality over time.
 
 import type { QualityPoint } from '../../base/trace/session-history.ts';
-import type { TerminalPage } from '../../results/render/terminal/page.ts';
-import { tableLines } from '../../results/render/terminal/sections.ts';
-import { gridTone } from '../../results/render/view/grid-tone.ts';
-import { buildTable, EMPTY_CELL, type TableCell } from '../../results/render/view/table.ts';
+import type { TerminalPage } from '../../results/present/terminal/page.ts';
+import { tableLines } from '../../results/present/terminal/sections.ts';
+import { gridTone } from '../../results/present/view/grid-tone.ts';
+import { buildTable, EMPTY_CELL, type TableCell } from '../../results/present/view/table.ts';
 import type { Example, HearingGrid } from '../../stats/examples/example-types.ts';
 import { formatClock, formatMs, formatPercent } from '../../stats/units.ts';
 

@@ -1,12 +1,12 @@
 // Formats example sessions for the terminal. Their messages look as in `run --once`.
 
 import { sanitizeLine } from '../../base/sanitize-text.ts';
-import { createPage } from '../../results/render/terminal/page.ts';
-import { tableLines } from '../../results/render/terminal/sections.ts';
-import { createStyle } from '../../results/render/terminal/style.ts';
-import { IDENTIFIER_LABELS, identifierText, meetingText, searchText } from '../../results/render/view/identifiers.ts';
-import { logTimeText, serverLogRemarks } from '../../results/render/view/server-logs.ts';
-import { buildTable } from '../../results/render/view/table.ts';
+import { createPage } from '../../results/present/terminal/page.ts';
+import { tableLines } from '../../results/present/terminal/sections.ts';
+import { createStyle } from '../../results/present/terminal/style.ts';
+import { IDENTIFIER_LABELS, identifierText, meetingText, searchText } from '../../results/present/view/identifiers.ts';
+import { logTimeText, serverLogRemarks } from '../../results/present/view/server-logs.ts';
+import { buildTable } from '../../results/present/view/table.ts';
 import { identifiedCulpritOf } from '../../stats/examples/cause-examples.ts';
 import type { Example } from '../../stats/examples/example-types.ts';
 import { formatMs, plural } from '../../stats/units.ts';

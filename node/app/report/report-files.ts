@@ -9,9 +9,9 @@ import { err } from '../../adapters/terminal.ts';
 import { parseDuration } from '../../base/duration.ts';
 import type { Problem } from '../../base/errors.ts';
 import { DISK_FULL, isDiskFull } from '../../base/errors.ts';
-import type { AnalyzedRun } from '../../results/analysis/analyze.ts';
-import { csvLines, hlogLines } from '../../results/analysis/formats.ts';
-import { reportPage } from '../../results/render/html/report-page.ts';
+import type { AnalyzedRun } from '../../results/explain/analysis/analyze.ts';
+import { reportPage } from '../../results/present/html/report-page.ts';
+import { csvLines, hlogLines } from '../../results/present/outputs/timeline-formats.ts';
 import type { Analysis, Marker } from '../../results/schemas/analysis-types.ts';
 import type { RunSummary } from '../../results/schemas/summary-types.ts';
 

@@ -4,8 +4,8 @@
 
 import { existsSync, readFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
-import { type FactsJson, factsFromJson } from '../../results/aggregate/facts-json.ts';
-import type { SavedFacts } from '../../results/aggregate/summary-facts.ts';
+import { type FactsJson, factsFromJson } from '../../results/measure/facts-json.ts';
+import type { SavedFacts } from '../../results/measure/summary-facts.ts';
 import { SUMMARY_VERSION, type Summary } from '../../results/schemas/summary-types.ts';
 import { RUN_FILES } from '../../runtime/run-folder.ts';
 import { withRolesByName } from '../../stats/metrics/roles-by-name.ts';

@@ -4,9 +4,9 @@
 
 import { ok, type Result } from '../../base/errors.ts';
 import { redactStrings } from '../../base/redactor.ts';
-import { latencyMetrics } from '../../results/aggregate/locations.ts';
-import { createRunRedactor } from '../../results/summary/secrets.ts';
-import { heatColumns, timelineReport } from '../../results/summary/timeline-report.ts';
+import { latencyMetrics } from '../../results/measure/locations.ts';
+import { createRunRedactor } from '../../results/measure/sections/secrets.ts';
+import { heatColumns, timelineReport } from '../../results/measure/sections/timeline-report.ts';
 import { loadEndpointTypes } from '../../runtime/registry/endpoint-registry.ts';
 import type { LiveTimeline, RunReport } from '../../runtime/statistics/collector.ts';
 import { summaryText } from '../run-report.ts';

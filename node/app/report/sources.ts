@@ -1,4 +1,4 @@
-// Connects the metric sources (node/results/sources) to this machine's clock, environment and files. A report uses the sources
+// Connects the metric sources (node/results/measure/sources) to this machine's clock, environment and files. A report uses the sources
 // that read the run's windows, those that the flags name, and the readings cached in the run folder. It also implements
 // `doctor --source`.
 
@@ -13,8 +13,6 @@ import { isPluginName } from '../../api/plugin-names.ts';
 import { decodeText } from '../../base/decode-text.ts';
 import { fail, ok, type Result } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/sanitize-text.ts';
-import type { MetricSourceData } from '../../results/schemas/analysis-types.ts';
-import type { RunSummary, Summary } from '../../results/schemas/summary-types.ts';
 import {
   type ChosenSource,
   checkSource,
@@ -22,11 +20,13 @@ import {
   type PullComponents,
   pullSource,
   sourceTitleOf,
-} from '../../results/sources/shared/pull.ts';
-import { gapOf } from '../../results/sources/shared/reading-builder.ts';
-import { mergeWithSaved, type PulledReading, settingsHashOf } from '../../results/sources/shared/saved-readings.ts';
-import { chooseSources, entriesOfFile, entryOfFlag, type SourceEntry } from '../../results/sources/shared/source-config.ts';
-import { sourceOfPlugin } from '../../results/sources/shared/source-plugin.ts';
+} from '../../results/measure/sources/shared/pull.ts';
+import { gapOf } from '../../results/measure/sources/shared/reading-builder.ts';
+import { mergeWithSaved, type PulledReading, settingsHashOf } from '../../results/measure/sources/shared/saved-readings.ts';
+import { chooseSources, entriesOfFile, entryOfFlag, type SourceEntry } from '../../results/measure/sources/shared/source-config.ts';
+import { sourceOfPlugin } from '../../results/measure/sources/shared/source-plugin.ts';
+import type { MetricSourceData } from '../../results/schemas/analysis-types.ts';
+import type { RunSummary, Summary } from '../../results/schemas/summary-types.ts';
 import { loadMetricSources } from '../../runtime/registry/metric-registry.ts';
 import { createRuntimeClock } from '../../runtime/runtime-clock.ts';
 import { formatClock } from '../../stats/units.ts';

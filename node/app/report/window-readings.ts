@@ -1,9 +1,9 @@
 // Builds the charts of the window-based metric sources (nodes, scouts) from the data that they collected while a run
 // was aggregated.
 
+import { beginReading } from '../../results/measure/sources/shared/reading-builder.ts';
 import type { MetricSourceData } from '../../results/schemas/analysis-types.ts';
 import type { Summary } from '../../results/schemas/summary-types.ts';
-import { beginReading } from '../../results/sources/shared/reading-builder.ts';
 import { loadWindowSources } from '../../runtime/registry/metric-registry.ts';
 
 /** `watched` holds the sources' states by name. Sources without data are omitted. */

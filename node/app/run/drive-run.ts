@@ -9,7 +9,7 @@ import { err } from '../../adapters/terminal.ts';
 import { describeExit, type ExitName, type Problem } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/sanitize-text.ts';
 import type { OperatorCommand, Phase } from '../../core/messages.ts';
-import { unhealedFaults } from '../../results/impact/format.ts';
+import { unhealedFaults } from '../../results/present/view/fault-texts.ts';
 import type { Summary } from '../../results/schemas/summary-types.ts';
 import type { StatusView } from '../../runtime/control-handler.ts';
 import type { RuntimeClock } from '../../runtime/dependencies.ts';

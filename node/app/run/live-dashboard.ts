@@ -6,7 +6,7 @@ import { isColorDisabled } from '../../adapters/environment.ts';
 import { canReadKeys } from '../../adapters/keyboard.ts';
 import { columns, err, isTty, onResize, terminalRows, write } from '../../adapters/terminal.ts';
 import { isOverloadWarning } from '../../plan/overload.ts';
-import { createScoreboard } from '../../results/render/terminal/live/live.ts';
+import { createScoreboard } from '../../results/present/terminal/live/live.ts';
 import type { StatusView } from '../../runtime/control-handler.ts';
 import type { RuntimeClock } from '../../runtime/dependencies.ts';
 

@@ -3,7 +3,7 @@
 
 import { listenToKeys } from '../../adapters/keyboard.ts';
 import type { OperatorCommand } from '../../core/messages.ts';
-import { actionsOf, createLoadControl, KEYS_HELP, type KeyAction } from '../../results/render/terminal/live/keys.ts';
+import { actionsOf, createLoadControl, KEYS_HELP, type KeyAction } from '../../results/present/terminal/live/keys.ts';
 import type { StatusView } from '../../runtime/control-handler.ts';
 
 export interface RunKeysInit {

@@ -22,9 +22,9 @@ import { openSources } from '../../app/report/sources.ts';
 import { readStartRecord } from '../../app/report/start-record.ts';
 import { fail, ok, type Result } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/sanitize-text.ts';
-import { incompletenessOf } from '../../results/compare/evaluate.ts';
-import type { ComparedRun } from '../../results/compare/runs.ts';
-import { runWithoutSecrets } from '../../results/compare/secrets.ts';
+import { incompletenessOf } from '../../results/judge/compare/evaluate.ts';
+import type { ComparedRun } from '../../results/judge/compare/runs.ts';
+import { runWithoutSecrets } from '../../results/judge/compare/secrets.ts';
 import { seriesLabel } from '../../stats/series.ts';
 import { formatBytes, formatElapsed } from '../../stats/units.ts';
 

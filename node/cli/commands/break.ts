@@ -17,7 +17,7 @@ import { shellJoin } from '../../base/shell-quote.ts';
 import { type Injection, mayBeBroken } from '../../core/fault-injection.ts';
 import { healingMsOf, isInjectionOpen, wasApplied } from '../../faults/scheduler/injections.ts';
 import type { BreakRequest } from '../../plan/fault-format.ts';
-import { missOf } from '../../results/impact/hits.ts';
+import { missOf } from '../../results/measure/impact/hits.ts';
 import type { StatusView } from '../../runtime/control-handler.ts';
 import { loadFaultTypes } from '../../runtime/registry/fault-registry.ts';
 

@@ -1,7 +1,7 @@
 // `quilt-swarm compare FIRST SECOND...` shows what changed between the first run, or a named baseline, and each other
-// run, and whether the change is statistically significant (results/compare/runs.ts). Without a budget, the exit code
+// run, and whether the change is statistically significant (results/judge/compare/runs.ts). Without a budget, the exit code
 // only indicates whether the runs could be compared. With --max-worse or --budget, the command is a regression gate
-// (results/compare/evaluate.ts).
+// (results/judge/compare/evaluate.ts).
 
 import { Command, type Option } from 'commander';
 import { columns, isTty, out, write } from '../../adapters/terminal.ts';
@@ -21,14 +21,14 @@ import { wantsColor } from '../../app/run/live-dashboard.ts';
 import { type SummaryMode, summaryModeOption } from '../../app/run-report.ts';
 import { EXIT, fail, ok, type Result } from '../../base/errors.ts';
 import { suggestion } from '../../base/suggest.ts';
-import type { BudgetVerdict } from '../../results/compare/evaluate.ts';
-import type { ComparedRun } from '../../results/compare/runs.ts';
-import { comparableRun, runWithoutSecrets, spelledOutSecrets } from '../../results/compare/secrets.ts';
-import { junitComparison } from '../../results/outputs/junit.ts';
-import { markdownComparison } from '../../results/outputs/markdown.ts';
-import { openSummaryFile } from '../../results/outputs/summary-file.ts';
-import { comparePage, type EvaluatedRun } from '../../results/render/html/compare-page.ts';
-import { renderComparison } from '../../results/render/terminal/comparison.ts';
+import type { BudgetVerdict } from '../../results/judge/compare/evaluate.ts';
+import type { ComparedRun } from '../../results/judge/compare/runs.ts';
+import { comparableRun, runWithoutSecrets, spelledOutSecrets } from '../../results/judge/compare/secrets.ts';
+import { comparePage, type EvaluatedRun } from '../../results/present/html/compare-page.ts';
+import { junitComparison } from '../../results/present/outputs/junit.ts';
+import { markdownComparison } from '../../results/present/outputs/markdown.ts';
+import { openSummaryFile } from '../../results/present/outputs/summary-file.ts';
+import { renderComparison } from '../../results/present/terminal/comparison.ts';
 
 interface Flags extends GateFlags, SourceFlags {
   readonly out: readonly string[];

@@ -26,7 +26,7 @@ import { shellJoin } from '../../base/shell-quote.ts';
 import { openNodeConsole } from '../../console/node-console.ts';
 import type { Departure } from '../../core/events.ts';
 import { WORKERS_MAX } from '../../plan/held-connections.ts';
-import type { MachinePrice } from '../../results/aggregate/spending.ts';
+import type { MachinePrice } from '../../results/measure/spending.ts';
 import type { NodeProcess } from '../../runtime/node-contract.ts';
 import { RUN_FILES } from '../../runtime/run-folder.ts';
 import { createRuntimeClock } from '../../runtime/runtime-clock.ts';

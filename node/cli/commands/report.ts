@@ -28,12 +28,12 @@ import { readStartRecord } from '../../app/report/start-record.ts';
 import { isStoreAddress } from '../../app/report/stored-report.ts';
 import { wantsColor } from '../../app/run/live-dashboard.ts';
 import { type SummaryMode, showSummary, summaryModeOption } from '../../app/run-report.ts';
-import { WINDOWS_ABSENT_HINT } from '../../results/aggregate/absent-windows.ts';
-import { type AnalyzedRun, analyzeRun } from '../../results/analysis/analyze.ts';
-import { describeDataProblems } from '../../results/analysis/missing.ts';
+import { type AnalyzedRun, analyzeRun } from '../../results/explain/analysis/analyze.ts';
+import { describeDataProblems } from '../../results/explain/analysis/missing.ts';
+import { WINDOWS_ABSENT_HINT } from '../../results/measure/absent-windows.ts';
+import { timelineReport } from '../../results/measure/sections/timeline-report.ts';
 import type { Analysis } from '../../results/schemas/analysis-types.ts';
 import type { Summary } from '../../results/schemas/summary-types.ts';
-import { timelineReport } from '../../results/summary/timeline-report.ts';
 import { formatCount } from '../../stats/units.ts';
 
 interface Flags extends OpenFlags, SourceFlags {

@@ -1,7 +1,7 @@
 // Schemas of the comparison of two stored runs.
 
 import * as z from 'zod';
-import { type RunComparisonResult, VERDICTS } from '../../results/compare/runs.ts';
+import { type RunComparisonResult, VERDICTS } from '../../results/judge/compare/runs.ts';
 import { flag, nullable, numeric, rows, schemaOf, text, texts } from '../../results/schemas/builders.ts';
 import { metricSummarySchema } from '../../results/schemas/metrics.ts';
 import { runIdParamsSchema } from './folder.ts';

@@ -4,8 +4,8 @@ import { exampleText } from '../../app/faults/fault-commands.ts';
 import { byUrgency, hostResultText, stateOfInjection } from '../../app/faults/injection-view.ts';
 import type { Injection } from '../../core/fault-injection.ts';
 import type { FaultType } from '../../faults/fault.ts';
-import { missOf } from '../../results/impact/hits.ts';
-import { liveRecoveryOf } from '../../results/impact/recovery.ts';
+import { missOf } from '../../results/measure/impact/hits.ts';
+import { liveRecoveryOf } from '../../results/measure/impact/recovery.ts';
 import type { FaultRow, FaultTypeRow } from '../protocol.ts';
 
 /** Maximum number of hosts per fault, to keep the once-per-second state small. */

@@ -8,12 +8,12 @@ import { readHistory } from '../../app/history/run-history.ts';
 import { secretsOf } from '../../app/report/reproduction.ts';
 import { fail, ok, type Result } from '../../base/errors.ts';
 import { createRedactor, redactStrings } from '../../base/redactor.ts';
-import type { Sizing } from '../../results/capacity/types.ts';
-import { sizePage } from '../../results/render/html/size-page.ts';
-import { trendPage } from '../../results/render/html/trend-page.ts';
-import { planWarning } from '../../results/render/view/run-pairs.ts';
+import type { Sizing } from '../../results/explain/capacity/types.ts';
+import { trendOf } from '../../results/explain/trend/trend.ts';
+import { sizePage } from '../../results/present/html/size-page.ts';
+import { trendPage } from '../../results/present/html/trend-page.ts';
+import { planWarning } from '../../results/present/view/run-pairs.ts';
 import type { Summary } from '../../results/schemas/summary-types.ts';
-import { trendOf } from '../../results/trend/trend.ts';
 
 /** The defaults of `quilt-swarm trend`. */
 const TREND_SETTINGS = { stepMin: 0.05, runsMax: 200, keepsTainted: false } as const;

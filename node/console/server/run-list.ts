@@ -11,9 +11,9 @@ import { readStartRecord, type StartRecord } from '../../app/report/start-record
 import { examplesOf, isRunInProgress, lostRunFolder, storedReportFolder } from '../../app/report/stored-run.ts';
 import { EXIT, fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import { redactStrings } from '../../base/redactor.ts';
+import { leadingP95Ms } from '../../results/measure/sections/key-metrics.ts';
+import { createRunRedactor } from '../../results/measure/sections/secrets.ts';
 import type { Summary } from '../../results/schemas/summary-types.ts';
-import { leadingP95Ms } from '../../results/summary/key-metrics.ts';
-import { createRunRedactor } from '../../results/summary/secrets.ts';
 import { RUN_FILES, startOfFolder } from '../../runtime/run-folder.ts';
 import type { LiveTimeline } from '../../runtime/statistics/collector.ts';
 import type { StoredExamples } from '../../stats/examples/example-file.ts';

@@ -4,7 +4,7 @@ import { realpathSync } from 'node:fs';
 import { basename } from 'node:path';
 import { fail, ok, type Result } from '../../base/errors.ts';
 import { shellJoin } from '../../base/shell-quote.ts';
-import { olderFirst } from '../../results/render/view/run-pairs.ts';
+import { olderFirst } from '../../results/present/view/run-pairs.ts';
 import { shareRequestSchema, shareViewSchema } from '../schemas/session.ts';
 import { withCatapult } from './folder-routes.ts';
 import { runIdOfSource } from './guest-access.ts';

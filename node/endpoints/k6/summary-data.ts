@@ -2,10 +2,10 @@
 // `--summary-export`.
 
 import { createHash } from 'node:crypto';
-import type { Aggregate } from '../../results/aggregate/aggregate.ts';
-import { selectMetric } from '../../results/aggregate/aggregate-query.ts';
+import { evaluateThresholds, k6DurationMs } from '../../results/judge/threshold-eval.ts';
+import type { Aggregate } from '../../results/measure/aggregate.ts';
+import { selectMetric } from '../../results/measure/aggregate-query.ts';
 import type { ThresholdResult } from '../../results/schemas/summary-types.ts';
-import { evaluateThresholds, k6DurationMs } from '../../results/summary/threshold-eval.ts';
 import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
 import type { MetricDeclaration, MetricKind, Tags } from '../../stats/stats-types.ts';
 import { parseExpression } from '../../stats/threshold-syntax.ts';

@@ -3,8 +3,8 @@
 
 import { formatDuration } from '../../base/duration.ts';
 import { type Injection, type InjectionHost, mayBeBroken } from '../../core/fault-injection.ts';
-import type { Note, SpanMark } from '../../results/aggregate/notes.ts';
-import { missOf } from '../../results/impact/hits.ts';
+import { missOf } from '../../results/measure/impact/hits.ts';
+import type { Note, SpanMark } from '../../results/measure/notes.ts';
 import { formatElapsed } from '../../stats/units.ts';
 import { injectionEndMs, wasApplied } from './injections.ts';
 

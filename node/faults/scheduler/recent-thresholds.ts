@@ -4,8 +4,8 @@
 import type { StopBreach } from '../../core/fault-injection.ts';
 import type { NodeId } from '../../core/messages.ts';
 import type { FaultSchedule } from '../../plan/fault-types.ts';
+import { evaluateThresholds } from '../../results/judge/threshold-eval.ts';
 import type { ThresholdResult } from '../../results/schemas/summary-types.ts';
-import { evaluateThresholds } from '../../results/summary/threshold-eval.ts';
 import type { Window } from '../../stats/stats-types.ts';
 import type { Threshold } from '../../stats/threshold-syntax.ts';
 import { formatElapsed, formatMeasured } from '../../stats/units.ts';

@@ -2,8 +2,8 @@
 // same code as a whole run.
 
 import type { NodeId } from '../../core/messages.ts';
-import { type Aggregate, addWindowToAggregate, createAggregate } from '../../results/aggregate/aggregate.ts';
-import { isHostSeries } from '../../results/aggregate/host-tracks.ts';
+import { type Aggregate, addWindowToAggregate, createAggregate } from '../../results/measure/aggregate.ts';
+import { isHostSeries } from '../../results/measure/host-tracks.ts';
 import { recordedNames } from '../../stats/call-metric-aliases.ts';
 import { matchesTags } from '../../stats/series.ts';
 import type { MetricDeclaration, Window } from '../../stats/stats-types.ts';

@@ -5,9 +5,9 @@ import { once } from 'node:events';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
-import type { PulledSource } from '../../results/sources/metric.ts';
-import { type PullComponents, pullSource } from '../../results/sources/shared/pull.ts';
-import { chooseSources, type SourceEntry } from '../../results/sources/shared/source-config.ts';
+import type { PulledSource } from '../../results/measure/sources/metric.ts';
+import { type PullComponents, pullSource } from '../../results/measure/sources/shared/pull.ts';
+import { chooseSources, type SourceEntry } from '../../results/measure/sources/shared/source-config.ts';
 
 export const T0_MS = Date.UTC(2026, 0, 31, 12);
 export const RUN = { fromMs: T0_MS, toMs: T0_MS + 60_000 };

@@ -1,5 +1,5 @@
 // Accounts for the responses of one journey. Any success shows that the target still serves this user; whether each request
-// works is judged for the whole swarm (results/account/). A long first wait and a script's failing check get expectations
+// works is judged for the whole swarm (results/judge/account/). A long first wait and a script's failing check get expectations
 // of their own. Only one expectation runs at a time, so no time is counted twice, and the session has their worst outcome.
 
 import type { EndpointContext } from '../../api/endpoint.ts';

@@ -15,9 +15,11 @@ export const REVISION = {
   defaultThresholds: 6,
   /** The latencies in target-latencies.ts exclude the generator's delay, and record their uncertainty. */
   targetLatency: 7,
+  /** A request counts in the stage in which it was due, and a lasting client error is a broken request. */
+  correctedVerdicts: 8,
 } as const;
 
-export const CURRENT_REVISION = REVISION.targetLatency;
+export const CURRENT_REVISION = REVISION.correctedVerdicts;
 
 /** Runs of the first two revisions have only a version. */
 export const revisionOf = ({ revision, version }: { readonly revision?: number | undefined; readonly version: string }): number =>

@@ -24,8 +24,8 @@ import { type FaultMessage, type PreflightReport, truncateForLog, truncateOutcom
 import { evaluateWithoutWindows, type RecentEvaluations } from '../../faults/scheduler/recent-thresholds.ts';
 import type { SwarmInterval } from '../../faults/scheduler/recent-windows.ts';
 import type { FaultSchedule } from '../../plan/fault-types.ts';
-import type { Note } from '../../results/aggregate/notes.ts';
-import { stopBreachText } from '../../results/verdict/breaches.ts';
+import { stopBreachText } from '../../results/judge/breaches.ts';
+import type { Note } from '../../results/measure/notes.ts';
 import type { RuntimeClock } from '../dependencies.ts';
 import type { EventDraft } from '../node-loop.ts';
 import { loadFaultTypes } from '../registry/fault-registry.ts';

@@ -4,9 +4,9 @@
 import { createReadStream, existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fields, integerOf, listShape, textOf } from '../../base/binary/shape-check.ts';
-import { lineBlocks } from '../../results/artifacts/line-blocks.ts';
-import { ExampleLineFinder } from '../../results/logs/example-lines.ts';
 import type { ServerLogSummary } from '../../results/schemas/summary-types.ts';
+import { lineBlocks } from '../../results/storage/artifacts/line-blocks.ts';
+import { ExampleLineFinder } from '../../results/storage/logs/example-lines.ts';
 import { isExampleLog, type StoredExamples } from '../../stats/examples/example-file.ts';
 import type { ExampleLog } from '../../stats/examples/example-types.ts';
 import { exampleFilesIn, readExampleFiles } from '../examples/read-examples.ts';

@@ -4,9 +4,15 @@
 import { appendFile, mkdir, stat, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
 import { zstdDecompressSync } from 'node:zlib';
-import { stampOf } from '../../results/logs/log-format.ts';
-import { BATCH_BYTES_MAX, type LogBatch, type LogRequest, type LogResponse, type LogStatus } from '../../results/logs/log-messages.ts';
 import type { ServerLogSummary } from '../../results/schemas/summary-types.ts';
+import { stampOf } from '../../results/storage/logs/log-format.ts';
+import {
+  BATCH_BYTES_MAX,
+  type LogBatch,
+  type LogRequest,
+  type LogResponse,
+  type LogStatus,
+} from '../../results/storage/logs/log-messages.ts';
 import { formatBytes, formatCount } from '../../stats/units.ts';
 import { DATA_SECRETS_MAX, type LogRedactor } from './log-redactor.ts';
 

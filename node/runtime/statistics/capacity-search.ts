@@ -1,7 +1,7 @@
 // Runs the capacity search of `size` in the statistics host of its seed. It feeds windows to the search state machine
-// (results/capacity/search.ts) as per-second samples, and turns the requested loads into scale commands, which the CLI signs
+// (results/explain/capacity/search.ts) as per-second samples, and turns the requested loads into scale commands, which the CLI signs
 // and submits. If there are several endpoint types, their relative costs are measured after the search
-// (results/capacity/cpu-profiling.ts).
+// (results/explain/capacity/cpu-profiling.ts).
 
 import type { NodeId } from '../../core/messages.ts';
 import type { ScaleCommand } from '../../plan/plan-types.ts';
@@ -11,9 +11,9 @@ import {
   type CpuProfilingPorts,
   type ProfiledGroup,
   startCpuProfiling,
-} from '../../results/capacity/cpu-profiling.ts';
-import { stepLossesOf } from '../../results/capacity/losses.ts';
-import { advanceSearch, bracketOf, createSearchState, type SearchState } from '../../results/capacity/search.ts';
+} from '../../results/explain/capacity/cpu-profiling.ts';
+import { stepLossesOf } from '../../results/explain/capacity/losses.ts';
+import { advanceSearch, bracketOf, createSearchState, type SearchState } from '../../results/explain/capacity/search.ts';
 import {
   aggregateInterval,
   aggregateSecond,
@@ -21,8 +21,8 @@ import {
   type DecodedNodeWindow,
   evaluateInterval,
   type SecondAggregationConfig,
-} from '../../results/capacity/seconds.ts';
-import type { CpuSplit, LoadChange, SearchConfig, SearchEndReason, SearchStep, SwarmSecond } from '../../results/capacity/types.ts';
+} from '../../results/explain/capacity/seconds.ts';
+import type { CpuSplit, LoadChange, SearchConfig, SearchEndReason, SearchStep, SwarmSecond } from '../../results/explain/capacity/types.ts';
 import type { Window } from '../../stats/stats-types.ts';
 
 export interface SearchPlan {

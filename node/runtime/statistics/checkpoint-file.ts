@@ -1,4 +1,4 @@
-// Reads and writes a checkpoint: the aggregated state of a run (results/analysis/run-aggregation.ts), stored next to windows.bin with
+// Reads and writes a checkpoint: the aggregated state of a run (results/explain/analysis/run-aggregation.ts), stored next to windows.bin with
 // the number of bytes that it covers. It is a cache for the exact program version that wrote it, so the format has no
 // compatibility guarantee.
 //
@@ -14,8 +14,8 @@ import { basename, dirname, join } from 'node:path';
 import { DefaultDeserializer, DefaultSerializer } from 'node:v8';
 import { crc32 } from 'node:zlib';
 import { fail, ok, type Result } from '../../base/errors.ts';
-import type { TimelinePoint } from '../../results/aggregate/timeline.ts';
-import type { StoredRunAggregation } from '../../results/analysis/run-aggregation.ts';
+import type { StoredRunAggregation } from '../../results/explain/analysis/run-aggregation.ts';
+import type { TimelinePoint } from '../../results/measure/timeline.ts';
 
 // Documented by Node.js, but missing from its type declarations.
 declare module 'v8' {

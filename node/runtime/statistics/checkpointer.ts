@@ -1,12 +1,11 @@
 // Writes checkpoints on the coordinator, so that `report` does not have to aggregate every window again. For a run that
-// is planned to be large, it collects the remaining state that a report needs (results/analysis/run-aggregation.ts), and writes it
+// is planned to be large, it collects the remaining state that a report needs (results/explain/analysis/run-aggregation.ts), and writes it
 // periodically, in case the coordinator fails, and at the end. A failure here loses only the checkpoint, never the run.
 
 import { statSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { NodeId } from '../../core/messages.ts';
-import type { Aggregate } from '../../results/aggregate/aggregate.ts';
 import {
   ANY_TIME,
   collectWindowData,
@@ -15,7 +14,8 @@ import {
   type RunAggregation,
   startWatchers,
   toStoredAggregation,
-} from '../../results/analysis/run-aggregation.ts';
+} from '../../results/explain/analysis/run-aggregation.ts';
+import type { Aggregate } from '../../results/measure/aggregate.ts';
 import type { Window } from '../../stats/stats-types.ts';
 import type { RuntimeClock, RuntimeLog } from '../dependencies.ts';
 import { loadWindowSources } from '../registry/metric-registry.ts';

@@ -12,9 +12,12 @@ import type { MissingWindows } from '../../core/events.ts';
 import type { EndReason, NodeId } from '../../core/messages.ts';
 import type { NodeState } from '../../core/state.ts';
 import { type GroupStages, stagesOfGroups } from '../../plan/named-stages.ts';
-import { type Aggregate, addWindowToAggregate, createAggregate, hasStaleClaims, hasWindow } from '../../results/aggregate/aggregate.ts';
-import { abortReasonOf } from '../../results/aggregate/aggregate-query.ts';
-import { factsToJson } from '../../results/aggregate/facts-json.ts';
+import type { RunAggregation } from '../../results/explain/analysis/run-aggregation.ts';
+import { createBreaches, noteBreaches, noteMetAfterTakeover } from '../../results/judge/breaches.ts';
+import { abortingThreshold, evaluateSettled, evaluateThresholds, type ThresholdContext } from '../../results/judge/threshold-eval.ts';
+import { type Aggregate, addWindowToAggregate, createAggregate, hasStaleClaims, hasWindow } from '../../results/measure/aggregate.ts';
+import { abortReasonOf } from '../../results/measure/aggregate-query.ts';
+import { factsToJson } from '../../results/measure/facts-json.ts';
 import {
   type LabelSelector,
   type LocationLatency,
@@ -23,19 +26,22 @@ import {
   latencyMetrics,
   locationLatencies,
   locationMetrics,
-} from '../../results/aggregate/locations.ts';
-import type { Note } from '../../results/aggregate/notes.ts';
-import { mustStopForCost, type Spending, spendingOf, WIND_DOWN_MS } from '../../results/aggregate/spending.ts';
-import type { StageSchedule } from '../../results/aggregate/stages.ts';
-import { type SavedFacts, type SummaryFacts, savedFacts } from '../../results/aggregate/summary-facts.ts';
-import type { RunAggregation } from '../../results/analysis/run-aggregation.ts';
-import { dashboardView } from '../../results/live/dashboard-view.ts';
+} from '../../results/measure/locations.ts';
+import type { Note } from '../../results/measure/notes.ts';
+import {
+  completeUntilMs,
+  type HeatColumns,
+  heatColumns,
+  timelineInSteps,
+  timelineReport,
+} from '../../results/measure/sections/timeline-report.ts';
+import { mustStopForCost, type Spending, spendingOf, WIND_DOWN_MS } from '../../results/measure/spending.ts';
+import type { StageSchedule } from '../../results/measure/stages.ts';
+import { type SavedFacts, type SummaryFacts, savedFacts } from '../../results/measure/summary-facts.ts';
+import { dashboardView } from '../../results/present/live/dashboard-view.ts';
 import type { Analysis } from '../../results/schemas/analysis-types.ts';
 import type { DashboardView, Summary, ThresholdResult, TimelineReport } from '../../results/schemas/summary-types.ts';
-import { summarize } from '../../results/summary/summary.ts';
-import { abortingThreshold, evaluateSettled, evaluateThresholds, type ThresholdContext } from '../../results/summary/threshold-eval.ts';
-import { completeUntilMs, type HeatColumns, heatColumns, timelineInSteps, timelineReport } from '../../results/summary/timeline-report.ts';
-import { createBreaches, noteBreaches, noteMetAfterTakeover } from '../../results/verdict/breaches.ts';
+import { summarize } from '../../results/summarize.ts';
 import { formatMeasured, formatUsd } from '../../stats/units.ts';
 import type { RuntimeClock, RuntimeLog } from '../dependencies.ts';
 import type { EventNote } from '../event-notes.ts';

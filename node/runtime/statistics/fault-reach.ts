@@ -4,7 +4,7 @@ import { affectedGroups, clientFaultOf } from '../../plan/client-fault.ts';
 import { type Fault, RECOVER_MS_DEFAULT } from '../../plan/fault-types.ts';
 import type { Impairment } from '../../plan/impairment.ts';
 import type { ValidGroup, ValidScenario } from '../../plan/scenario-types.ts';
-import type { FaultReach, GroupFacts } from '../../results/aggregate/summary-facts.ts';
+import type { FaultReach, GroupFacts } from '../../results/measure/summary-facts.ts';
 
 /** Retransmission and concealment hide milder conditions, which therefore fail no request and interrupt no stream. */
 const LOSSY = { lossMin: 0.01, delayMsMin: 100 } as const;

@@ -7,8 +7,8 @@ import type { NodeState } from '../../core/state.ts';
 import { forEachSession } from '../../plan/endpoint-sessions.ts';
 import type { ScaleCommand } from '../../plan/plan-types.ts';
 import type { ValidGroup } from '../../plan/scenario-types.ts';
-import { type Aggregate, lastWindowStartMs } from '../../results/aggregate/aggregate.ts';
-import type { GroupFacts, NodeFacts } from '../../results/aggregate/summary-facts.ts';
+import { type Aggregate, lastWindowStartMs } from '../../results/measure/aggregate.ts';
+import type { GroupFacts, NodeFacts } from '../../results/measure/summary-facts.ts';
 import type { LoadedRun } from '../load-run.ts';
 
 /** A node's load can have lasted this long from the start of its last window: that window, and the one that was open. */

@@ -2,7 +2,7 @@
 
 import type { MergeRules } from '../../core/delivery/merge-windows.ts';
 import type { NodeState } from '../../core/state.ts';
-import { LOCATION_LABELS } from '../../results/aggregate/locations.ts';
+import { LOCATION_LABELS } from '../../results/measure/locations.ts';
 
 export function mergeRulesOf({ chain, facts, assignmentState }: NodeState): MergeRules {
   return {

@@ -6,8 +6,8 @@ import { MERGE_LIMITS, type NodeWindow } from '../../core/delivery/merge-windows
 import { completeGroups } from '../../core/delivery/window-groups.ts';
 import type { NodeId } from '../../core/messages.ts';
 import type { NodeState } from '../../core/state.ts';
-import type { OutputComponents, RunOutput, RunOutputTypes } from '../../results/outputs/output.ts';
-import { createRowWriter, type RowFile, type RowWriter } from '../../results/outputs/row-file.ts';
+import type { OutputComponents, RunOutput, RunOutputTypes } from '../../results/present/outputs/output.ts';
+import { createRowWriter, type RowFile, type RowWriter } from '../../results/present/outputs/row-file.ts';
 import type { MetricDeclaration, Window } from '../../stats/stats-types.ts';
 import type { RuntimeClock } from '../dependencies.ts';
 import type { LoadedRun } from '../load-run.ts';

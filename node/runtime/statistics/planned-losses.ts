@@ -6,7 +6,7 @@ import type { NodeState } from '../../core/state.ts';
 import { forEachSession } from '../../plan/endpoint-sessions.ts';
 import type { Plan, ScaleCommand } from '../../plan/plan-types.ts';
 import type { ValidGroup, ValidScenario } from '../../plan/scenario-types.ts';
-import type { PlannedNodeLoss } from '../../results/impact/reasons.ts';
+import type { PlannedNodeLoss } from '../../results/judge/fault-reasons.ts';
 
 /** The node's last windows are lost with it, including their counts of started sessions. */
 const UNREPORTED_MS = 2000;

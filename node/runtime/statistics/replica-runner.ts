@@ -13,8 +13,8 @@ import type { HeldWindows } from '../../core/events.ts';
 import type { NodeId } from '../../core/messages.ts';
 import type { NodeState } from '../../core/state.ts';
 import { nodeName } from '../../core/view.ts';
-import { windowBudgetBytes } from '../../results/aggregate/disk-estimate.ts';
-import type { Note } from '../../results/aggregate/notes.ts';
+import { windowBudgetBytes } from '../../results/measure/disk-estimate.ts';
+import type { Note } from '../../results/measure/notes.ts';
 import type { RuntimeClock } from '../dependencies.ts';
 import { type BatchLog, openBatchLog } from './batch-log.ts';
 

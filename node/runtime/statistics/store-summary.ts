@@ -3,8 +3,8 @@
 
 import { rmSync, statSync } from 'node:fs';
 import { join, resolve } from 'node:path';
+import { withStorageFailure } from '../../results/judge/verdict.ts';
 import type { Summary } from '../../results/schemas/summary-types.ts';
-import { withStorageFailure } from '../../results/verdict/verdict.ts';
 import { RUN_FILES, type RunFolder } from '../run-folder.ts';
 
 function hasContent(folder: string, path: string): boolean {

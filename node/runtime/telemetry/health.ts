@@ -3,7 +3,7 @@
 // second, that window is tainted with the reason. The verdict decides what tainted windows mean.
 
 import { monitorEventLoopDelay } from 'node:perf_hooks';
-import { STALL_MS_MIN } from '../../results/aggregate/incidents.ts';
+import { STALL_MS_MIN } from '../../results/measure/incidents.ts';
 import { LATENESS, TAINT_CAUSES, WORKER_LOOP_DELAY_MS_MAX } from '../../results/schemas/taint-causes.ts';
 import type { GeneratorHealth, GroupLoad } from '../../stats/stats-types.ts';
 import { BYTES_PER_MB, formatElapsed } from '../../stats/units.ts';

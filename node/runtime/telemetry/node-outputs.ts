@@ -1,13 +1,13 @@
 // Exports a node's metrics during the run: its windows are accumulated into cumulative metric families, which are
 // pushed every few seconds and can be scraped. Only shutdown waits for a receiver, for at most OUTPUTS_MS_MAX.
-// results/outputs/output.ts defines outputs, and runtime/statistics/output-files.ts writes the file outputs.
+// results/present/outputs/output.ts defines outputs, and runtime/statistics/output-files.ts writes the file outputs.
 
 import type { NodeConfig } from '../../core/config.ts';
 import { firstManifest, type NodeState } from '../../core/state.ts';
 import { nodeName } from '../../core/view.ts';
-import type { NodeOutput, OpenNodeOutput, RunOutputTypes } from '../../results/outputs/output.ts';
-import type { RowFile } from '../../results/outputs/row-file.ts';
-import type { ScrapeServer } from '../../results/outputs/scrape.ts';
+import type { NodeOutput, OpenNodeOutput, RunOutputTypes } from '../../results/present/outputs/output.ts';
+import type { RowFile } from '../../results/present/outputs/row-file.ts';
+import type { ScrapeServer } from '../../results/present/outputs/scrape.ts';
 import { addHostWindow, HOST_DECLARATIONS } from '../../stats/metrics/host-families.ts';
 import { addWindowToFamilies, createFamilies, type MetricFamily } from '../../stats/metrics/metric-families.ts';
 import type { MetricSnapshot } from '../../stats/metrics/metric-snapshot.ts';

@@ -1,8 +1,8 @@
 // Meters the cost of this node's instance for its windows: its price times its running time, plus egress as counted by
 // the kernel. Traffic counting starts with the node, so the few megabytes sent during boot are excluded. The
-// calculation is in results/aggregate/spending.ts.
+// calculation is in results/measure/spending.ts.
 
-import { type MachinePrice, spendingSeries } from '../../results/aggregate/spending.ts';
+import { type MachinePrice, spendingSeries } from '../../results/measure/spending.ts';
 import type { Series } from '../../stats/stats-types.ts';
 
 export interface SpendMeterInit {

@@ -1,5 +1,5 @@
 // Counts the endpoints that have had each kind of error, in a group whose endpoints keep one data row. The report needs this
-// to tell a bad row from a problem of the node (results/aggregate/node-errors.ts).
+// to tell a bad row from a problem of the node (results/measure/node-errors.ts).
 
 import { FAILING_ROWS_MAX, METRIC } from '../../stats/metrics/builtin-metrics.ts';
 import type { Recorder } from '../../stats/stats-types.ts';

@@ -8,7 +8,7 @@ import { editDistance, nearest, suggestion } from '../../base/suggest.ts';
 import { NETWORK_TAG } from '../../plan/impairment.ts';
 import type { GroupStages } from '../../plan/named-stages.ts';
 import type { ClientFaultKind } from '../../plan/scenario-types.ts';
-import { LOCATION_LABELS } from '../../results/aggregate/locations.ts';
+import { LOCATION_LABELS } from '../../results/measure/locations.ts';
 import { callAliasOf, metricsNamed } from '../../stats/call-metric-aliases.ts';
 import { BUILTIN_METRICS, DERIVED_METRICS, UNANSWERED } from '../../stats/metrics/builtin-metrics.ts';
 import { FAULT_METRICS } from '../../stats/metrics/fault-metrics.ts';

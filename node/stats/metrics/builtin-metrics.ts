@@ -54,7 +54,7 @@ export const GENERATOR_METRICS: readonly string[] = [
 /** A worker stops counting `ep_failing_rows` here, because it must remember each endpoint. */
 export const FAILING_ROWS_MAX = 20;
 
-/** Identifies the gauges in which workers report the load levels within a second (see results/aggregate/peaks.ts). */
+/** Identifies the gauges in which workers report the load levels within a second (see results/measure/peaks.ts). */
 export const isLoadLevel = (series: Series): series is Series & { readonly data: { readonly kind: 'gauge' } } =>
   series.data.kind === 'gauge' && (series.metric === METRIC.active || series.metric === METRIC.planned);
 

@@ -5,11 +5,11 @@
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { beforeAll, describe, expect, it } from 'vitest';
 import type { EndpointType } from '../../../node/api/endpoint.ts';
-import { addWindowToAggregate, createAggregate } from '../../../node/results/aggregate/aggregate.ts';
+import { addWindowToAggregate, createAggregate } from '../../../node/results/measure/aggregate.ts';
+import { qualityValues } from '../../../node/results/measure/sections/quality-metrics.ts';
 import { CURRENT_REVISION } from '../../../node/results/schemas/revision.ts';
 import type { Summary } from '../../../node/results/schemas/summary-types.ts';
-import { qualityValues } from '../../../node/results/summary/quality-metrics.ts';
-import { summarize } from '../../../node/results/summary/summary.ts';
+import { summarize } from '../../../node/results/summarize.ts';
 import { metricsOfBehavior } from '../../../node/scenario/validate/groups.ts';
 import { betterDirectionOf } from '../../../node/stats/direction.ts';
 import type { MetricUnit } from '../../../node/stats/stats-types.ts';

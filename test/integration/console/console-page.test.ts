@@ -7,7 +7,7 @@ import { gzipSync } from 'node:zlib';
 import type { Page } from 'playwright-core';
 import { describe, expect, it } from 'vitest';
 import { scenarioEtag } from '../../../node/console/server/scenario-folder.ts';
-import { reportPage } from '../../../node/results/render/html/report-page.ts';
+import { reportPage } from '../../../node/results/present/html/report-page.ts';
 import { analysisOf } from '../../support/console/page-analysis.ts';
 import { DESKTOP, FROZEN_RUN, horizontalOverflow, type PageHarness, usePageHarness } from '../../support/console/page-harness.ts';
 import { demoScenarioText } from '../../support/console-demo/catapult.ts';

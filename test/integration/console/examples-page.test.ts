@@ -4,7 +4,7 @@
 import { readFileSync } from 'node:fs';
 import type { Page } from 'playwright-core';
 import { describe, expect, it } from 'vitest';
-import { reportPage } from '../../../node/results/render/html/report-page.ts';
+import { reportPage } from '../../../node/results/present/html/report-page.ts';
 import type { Summary } from '../../../node/results/schemas/summary-types.ts';
 import { pcapOf } from '../../../node/stats/examples/pcap.ts';
 import { analysisOf } from '../../support/console/page-analysis.ts';

@@ -2,7 +2,7 @@
 
 import { describe, expect, it } from 'vitest';
 import type { RunTimeline } from '../../../node/console/protocol.ts';
-import { reportPage } from '../../../node/results/render/html/report-page.ts';
+import { reportPage } from '../../../node/results/present/html/report-page.ts';
 import type { Summary, TimelineReport } from '../../../node/results/schemas/summary-types.ts';
 import { analysisOf } from '../../support/console/page-analysis.ts';
 import { type PageHarness, usePageHarness } from '../../support/console/page-harness.ts';

@@ -9,7 +9,7 @@ import type { Readable } from 'node:stream';
 import { json } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it, onTestFinished } from 'vitest';
-import { stampOf } from '../../../node/results/logs/log-format.ts';
+import { stampOf } from '../../../node/results/storage/logs/log-format.ts';
 import { RUN_FILES } from '../../../node/runtime/run-folder.ts';
 import { REPORT_USAGE } from '../../../tools/bench/shared/report-usage.ts';
 import { sourceEntry } from '../../../tools/lab/swarm-harness.ts';

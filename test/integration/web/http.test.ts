@@ -5,7 +5,7 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import type { AddressInfo } from 'node:net';
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
 import { monotonicNowMs } from '../../../node/adapters/clock.ts';
-import { diagnoseError } from '../../../node/results/summary/diagnosis.ts';
+import { diagnoseError } from '../../../node/results/explain/errors/diagnosis.ts';
 import { stallFreeNowMs } from '../../support/stall-free-clock.ts';
 import { counterOf, rateOf, startWorkerHarness, trendOf, type WorkerHarness } from '../../support/swarm/worker-harness.ts';
 

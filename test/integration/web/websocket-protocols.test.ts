@@ -10,7 +10,7 @@ import { afterEach, expect, it } from 'vitest';
 import { type WebSocket, WebSocketServer } from 'ws';
 import { optionsSchema } from '../../../node/endpoints/websocket/options.ts';
 import { retryAfterMs } from '../../../node/protocols/http/retry-after.ts';
-import { diagnoseError } from '../../../node/results/summary/diagnosis.ts';
+import { diagnoseError } from '../../../node/results/explain/errors/diagnosis.ts';
 import {
   counterOf,
   hasErrors,

@@ -2,7 +2,7 @@
 // Via names another transport than the one that it arrived on.
 
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { diagnoseError } from '../../../node/results/summary/diagnosis.ts';
+import { diagnoseError } from '../../../node/results/explain/errors/diagnosis.ts';
 import { startHaproxy } from '../../support/peers/haproxy.ts';
 import { needs } from '../../support/prerequisites.ts';
 import { headerIn, type Interceptors } from '../../support/sip/mock-callee.ts';

@@ -7,7 +7,7 @@ import type { AddressInfo } from 'node:net';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { parse, stringify } from 'yaml';
 import { limitConcurrency } from '../../../node/base/concurrency-limit.ts';
-import type { Declaration } from '../../../node/results/verdict/facts.ts';
+import type { Declaration } from '../../../node/results/judge/facts.ts';
 import { startTarget, type Target } from '../../../node/target/target.ts';
 import { needs } from '../../support/prerequisites.ts';
 import { expectPassed } from '../../support/results/verdicts.ts';

@@ -1,7 +1,7 @@
 // Tests the size of a report page when every kind of chart has more data than the page displays.
 
 import { expect, it } from 'vitest';
-import { reportPage } from '../../../node/results/render/html/report-page.ts';
+import { reportPage } from '../../../node/results/present/html/report-page.ts';
 import { analysisOf } from '../../support/console/page-analysis.ts';
 
 it('stays under 15 MB for twelve hours of 700 nodes', () => {

@@ -5,7 +5,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { EXIT } from '../../../node/base/errors.ts';
-import type { Sizing } from '../../../node/results/capacity/types.ts';
+import type { Sizing } from '../../../node/results/explain/capacity/types.ts';
 import type { Summary } from '../../../node/results/schemas/summary-types.ts';
 import { exitCodeFor, readSummaryText, withRunVerdict } from '../../support/results/verdicts.ts';
 import { createSwarmHarness, SWARM_TIMEOUT_MS } from '../../support/swarm/swarm-harness.ts';

@@ -6,7 +6,7 @@ import { prepareSearch, type SearchFlags } from '../../../node/app/capacity/prep
 import type { Extras } from '../../../node/app/options/extras.ts';
 import { levelAt } from '../../../node/plan/load-profile.ts';
 import type { Plan } from '../../../node/plan/plan-types.ts';
-import type { SearchStep } from '../../../node/results/capacity/types.ts';
+import type { SearchStep } from '../../../node/results/explain/capacity/types.ts';
 import { sum } from '../../../node/stats/numbers.ts';
 
 const extras: Extras = { folder: null, parts: [], close() {} };

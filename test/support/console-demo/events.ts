@@ -2,7 +2,7 @@
 
 import { hashInts } from '../../../node/base/rng.ts';
 import type { EventRow } from '../../../node/console/protocol.ts';
-import type { NoteKind, SpanMark } from '../../../node/results/aggregate/notes.ts';
+import type { NoteKind, SpanMark } from '../../../node/results/measure/notes.ts';
 
 export interface DemoInit {
   readonly seed: number;

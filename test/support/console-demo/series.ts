@@ -1,7 +1,7 @@
 // Generates the time series of the demo run: latencies, media quality, errors by cause and heat maps.
 
 import type { HeatMap, TimelineMessage } from '../../../node/console/protocol.ts';
-import { HEAT_BOUNDS_MS } from '../../../node/results/summary/timeline-report.ts';
+import { HEAT_BOUNDS_MS } from '../../../node/results/measure/sections/timeline-report.ts';
 import { type DemoGroup, type DemoInit, demoGroups, noise } from './events.ts';
 
 /** Returns the latency multiplier. The target slows down twice during the run. */

@@ -3,9 +3,9 @@
 // for page size.
 
 import { readFileSync } from 'node:fs';
+import { HEAT_BOUNDS_MS } from '../../../node/results/measure/sections/timeline-report.ts';
 import type { Analysis } from '../../../node/results/schemas/analysis-types.ts';
 import type { MetricSummary, Summary } from '../../../node/results/schemas/summary-types.ts';
-import { HEAT_BOUNDS_MS } from '../../../node/results/summary/timeline-report.ts';
 
 const stored: Summary = JSON.parse(readFileSync(new URL('../../golden/summary/summary.json', import.meta.url), 'utf8'));
 

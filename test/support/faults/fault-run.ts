@@ -3,10 +3,10 @@
 
 import { createRng, type Rng } from '../../../node/base/rng.ts';
 import type { Injection, InjectionHost } from '../../../node/core/fault-injection.ts';
-import { addWindowToAggregate, createAggregate } from '../../../node/results/aggregate/aggregate.ts';
-import type { NodeFacts, SummaryFacts } from '../../../node/results/aggregate/summary-facts.ts';
+import { addWindowToAggregate, createAggregate } from '../../../node/results/measure/aggregate.ts';
+import type { NodeFacts, SummaryFacts } from '../../../node/results/measure/summary-facts.ts';
 import type { Summary } from '../../../node/results/schemas/summary-types.ts';
-import { summarize } from '../../../node/results/summary/summary.ts';
+import { summarize } from '../../../node/results/summarize.ts';
 import { createStatistics, type Statistics } from '../../../node/stats/stats.ts';
 import type { Series, TypeMetrics, Window } from '../../../node/stats/stats-types.ts';
 import { parseExpression, parseSelector, type Threshold } from '../../../node/stats/threshold-syntax.ts';

@@ -10,7 +10,7 @@ import { injectionsOf } from '../../../node/faults/scheduler/injections.ts';
 import type { LabelReading } from '../../../node/faults/scheduler/log-messages.ts';
 import { createRecentThresholds, type RecentThresholds } from '../../../node/faults/scheduler/recent-thresholds.ts';
 import type { FaultSchedule, PlannedFault } from '../../../node/plan/fault-types.ts';
-import type { NoteRow } from '../../../node/results/aggregate/notes.ts';
+import type { NoteRow } from '../../../node/results/measure/notes.ts';
 import type { RuntimeClock } from '../../../node/runtime/dependencies.ts';
 import { NodeFaultScheduler } from '../../../node/runtime/faults/node-fault-scheduler.ts';
 import type { Window } from '../../../node/stats/stats-types.ts';

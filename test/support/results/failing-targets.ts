@@ -2,7 +2,7 @@
 
 import { createRedactor } from '../../../node/base/redactor.ts';
 import { createRng } from '../../../node/base/rng.ts';
-import { type Aggregate, addWindowToAggregate, createAggregate } from '../../../node/results/aggregate/aggregate.ts';
+import { type Aggregate, addWindowToAggregate, createAggregate } from '../../../node/results/measure/aggregate.ts';
 import { AttemptCounters } from '../../../node/runtime/worker/attempt-counters.ts';
 import { type AttemptUnit, serverLabels } from '../../../node/stats/attempt-rows.ts';
 import { makeWindow } from './windows.ts';

@@ -3,9 +3,9 @@
 // files.
 
 import { keyedRng } from '../../../node/base/rng.ts';
-import { type Aggregate, addWindowToAggregate, createAggregate } from '../../../node/results/aggregate/aggregate.ts';
-import type { NodeFacts, SummaryFacts } from '../../../node/results/aggregate/summary-facts.ts';
-import type { DashboardFacts } from '../../../node/results/live/dashboard-view.ts';
+import { type Aggregate, addWindowToAggregate, createAggregate } from '../../../node/results/measure/aggregate.ts';
+import type { NodeFacts, SummaryFacts } from '../../../node/results/measure/summary-facts.ts';
+import type { DashboardFacts } from '../../../node/results/present/live/dashboard-view.ts';
 import { createStatistics } from '../../../node/stats/stats.ts';
 import type { MetricDeclaration, TypeMetrics, Window } from '../../../node/stats/stats-types.ts';
 import { parseExpression, parseSelector, type Threshold } from '../../../node/stats/threshold-syntax.ts';

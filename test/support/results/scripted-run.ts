@@ -1,10 +1,10 @@
 // Builds the aggregate and summary of a run with one HTTP group, from a function that records each of its seconds.
 
 import { httpMetrics } from '../../../node/protocols/http/metrics.ts';
-import { addWindowToAggregate, createAggregate } from '../../../node/results/aggregate/aggregate.ts';
-import type { SummaryFacts } from '../../../node/results/aggregate/summary-facts.ts';
+import { addWindowToAggregate, createAggregate } from '../../../node/results/measure/aggregate.ts';
+import type { SummaryFacts } from '../../../node/results/measure/summary-facts.ts';
 import { CURRENT_REVISION } from '../../../node/results/schemas/revision.ts';
-import { summarize } from '../../../node/results/summary/summary.ts';
+import { summarize } from '../../../node/results/summarize.ts';
 import { createStatistics } from '../../../node/stats/stats.ts';
 import type { Recorder } from '../../../node/stats/stats-types.ts';
 import { parseExpression, parseSelector, type Threshold } from '../../../node/stats/threshold-syntax.ts';

@@ -7,12 +7,12 @@ import { createRequestMetrics, httpMetrics } from '../../../node/protocols/http/
 import { OVERDUE_MS_MIN } from '../../../node/protocols/http/recent-max-latency.ts';
 import { ResponseAccount } from '../../../node/protocols/http/response-account.ts';
 import type { HttpResponse } from '../../../node/protocols/http/types.ts';
-import { addWindowToAggregate, createAggregate } from '../../../node/results/aggregate/aggregate.ts';
-import type { InjectionFacts, SummaryFacts } from '../../../node/results/aggregate/summary-facts.ts';
-import { rollupKey } from '../../../node/results/aggregate/timeline.ts';
+import { addWindowToAggregate, createAggregate } from '../../../node/results/measure/aggregate.ts';
+import type { InjectionFacts, SummaryFacts } from '../../../node/results/measure/summary-facts.ts';
+import { rollupKey } from '../../../node/results/measure/timeline.ts';
 import { CURRENT_REVISION } from '../../../node/results/schemas/revision.ts';
 import type { Summary } from '../../../node/results/schemas/summary-types.ts';
-import { summarize } from '../../../node/results/summary/summary.ts';
+import { summarize } from '../../../node/results/summarize.ts';
 import { faultReachOf, impairmentFactsOf } from '../../../node/runtime/statistics/fault-reach.ts';
 import { DeliveryAccount, type OpenExpectation } from '../../../node/stats/delivery-account.ts';
 import { isClientError } from '../../../node/stats/metrics/journey-metrics.ts';

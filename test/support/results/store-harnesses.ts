@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { CreateBucketCommand, S3Client } from '@aws-sdk/client-s3';
 import { createDirStore } from '../../../node/adapters/dir-store.ts';
 import { createS3Store, type S3StoreInit } from '../../../node/adapters/s3-store.ts';
-import type { ArtifactStore } from '../../../node/results/artifacts/store.ts';
+import type { ArtifactStore } from '../../../node/results/storage/artifacts/store.ts';
 import { buildApp } from '../../../tools/lab/fauxqs.ts';
 import { type SwiftServer, startSwift } from '../clouds/swift-server.ts';
 

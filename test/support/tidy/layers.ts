@@ -26,6 +26,11 @@ export const LAYERS: readonly string[] = [
   'tools',
 ];
 
+/** The entries of node/results. Each may import only itself and the entries before it. */
+const RESULT_STEPS: readonly string[] = ['schemas', 'storage', 'measure', 'judge', 'explain', 'summarize.ts', 'present'].map(
+  (step) => `node/results/${step}`,
+);
+
 /** Code without I/O, clocks, randomness or promises, so that the simulator and the tests can drive it. */
 const PURE: readonly string[] = [
   'node/base',
@@ -38,8 +43,8 @@ const PURE: readonly string[] = [
   ...['h323', 'hls', 'http', 'media', 'sip', 'websocket'].map((protocol) => `node/protocols/${protocol}/codec`),
   'node/scenario/schema.ts',
   ...['cloud-init', 'committee-boot', 'kill-timer', 'bundle/program-cache'].map((file) => `bootstrap/${file}.ts`),
-  ...['address', 'ledger', 'manifest', 'resume', 'rotation', 'token-bucket'].map((file) => `node/results/artifacts/${file}.ts`),
-  'node/results/outputs/codec',
+  ...['address', 'ledger', 'manifest', 'resume', 'rotation', 'token-bucket'].map((file) => `node/results/storage/artifacts/${file}.ts`),
+  'node/results/present/outputs/codec',
 ];
 
 /** Exceptions within the pure folders. Where a path is in both lists, the more specific entry applies. */
@@ -47,7 +52,7 @@ const IMPURE: readonly string[] = [
   ...['programs', 'fast-paths', 'clock.ts', 'concurrency-limit.ts', 'gc-trigger.ts', 'target-timeout.ts', 'timer-wheel.ts'].map(
     (name) => `node/base/${name}`,
   ),
-  ...['artifacts', 'outputs', 'sources', 'render/terminal'].map((folder) => `node/results/${folder}`),
+  ...['storage/artifacts', 'measure/sources', 'present/outputs', 'present/terminal'].map((folder) => `node/results/${folder}`),
   'node/faults/scheduler/fault-executor.ts',
 ];
 
@@ -74,6 +79,8 @@ function plugInOf(path: string): string | undefined {
   return folder && `${folder}/${path.slice(folder.length + 1).split(/[/.-]/)[0]}`;
 }
 
+const resultStepOf = (path: string): number => RESULT_STEPS.findIndex((step) => isWithin(path, step));
+
 /** Returns why `from` may not import `to` (both relative to the repository), or undefined if it may. */
 export function importViolation(from: string, to: string): string | undefined {
   const importer = layerOf(from);
@@ -83,6 +90,8 @@ export function importViolation(from: string, to: string): string | undefined {
   const imported = layerOf(to);
   if (imported === undefined) return `${to} is in no layer`;
   if (LAYERS.indexOf(imported) > LAYERS.indexOf(importer)) return `${importer} may not import the higher layer ${imported}: ${to}`;
+  if (importer === 'node/results' && resultStepOf(from) < 0) return `${from} is in no step of the results pipeline`;
+  if (importer === 'node/results' && resultStepOf(to) > resultStepOf(from)) return `a step may not import the later step of ${to}`;
   if (isPure(from) && !isPure(to)) return `pure code may not import ${to}`;
   if (isWithin(from, PAGE) && !isWithin(to, PAGE) && !isPure(to) && !PAGE_PROTOCOL.includes(to))
     return `the console's page runs in a browser and may not import ${to}`;
@@ -109,7 +118,7 @@ const PACKAGE_RULES: readonly PackageRule[] = [
   { packages: /^@livekit\//, allowedIn: ['node/endpoints/webrtc/signalling/livekit'] },
   { packages: /^libopus-wasm$/, allowedIn: ['node/protocols/media/marks', 'node/app/media', 'node/target/mixer', 'tools'] },
   { packages: /^mediabunny$/, allowedIn: ['node/app/media/demuxer-main.ts'] },
-  { packages: /^protobufjs$/, allowedIn: ['node/results/outputs/otlp-protobuf.ts', 'scenarios'] },
+  { packages: /^protobufjs$/, allowedIn: ['node/results/present/outputs/otlp-protobuf.ts', 'scenarios'] },
   { packages: /^pino$/, allowedIn: ['node/adapters/logger.ts'] },
   { packages: /^highs$/, allowedIn: ['node/adapters/integer-program.ts'] },
   {

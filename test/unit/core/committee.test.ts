@@ -6,7 +6,7 @@ import type { Manifest, NodeId } from '../../../node/core/messages.ts';
 import { createNode } from '../../../node/core/node.ts';
 import { swarmNow } from '../../../node/core/state.ts';
 import { coordinatorSilentMs } from '../../../node/core/view.ts';
-import { createAggregate } from '../../../node/results/aggregate/aggregate.ts';
+import { createAggregate } from '../../../node/results/measure/aggregate.ts';
 import { loadEndMs, nodeFacts, silentVotersOf } from '../../../node/runtime/statistics/run-facts.ts';
 import { configOf, createStory, manifestOf, STORY_PLAN, type Story, signedForTests } from '../../support/swarm/story.ts';
 

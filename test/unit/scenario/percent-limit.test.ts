@@ -3,8 +3,8 @@
 
 import { describe, expect, it } from 'vitest';
 import { renderProblems } from '../../../node/base/yaml/problems.ts';
-import { addWindowToAggregate, createAggregate } from '../../../node/results/aggregate/aggregate.ts';
-import { evaluateThresholds } from '../../../node/results/summary/threshold-eval.ts';
+import { evaluateThresholds } from '../../../node/results/judge/threshold-eval.ts';
+import { addWindowToAggregate, createAggregate } from '../../../node/results/measure/aggregate.ts';
 import { loadEndpointTypes } from '../../../node/runtime/registry/endpoint-registry.ts';
 import { NO_FILES } from '../../../node/scenario/endpoint-kind.ts';
 import { parseScenario } from '../../../node/scenario/parse.ts';

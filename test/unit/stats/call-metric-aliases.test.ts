@@ -3,8 +3,8 @@
 import { expect, it } from 'vitest';
 import { endpointType as h323 } from '../../../node/endpoints/h323/index.ts';
 import { endpointType as sip } from '../../../node/endpoints/sip/index.ts';
-import { addWindowToAggregate, createAggregate } from '../../../node/results/aggregate/aggregate.ts';
-import { evaluateThresholds } from '../../../node/results/summary/threshold-eval.ts';
+import { evaluateThresholds } from '../../../node/results/judge/threshold-eval.ts';
+import { addWindowToAggregate, createAggregate } from '../../../node/results/measure/aggregate.ts';
 import { parseScenario } from '../../../node/scenario/parse.ts';
 import { metricsNamed } from '../../../node/stats/call-metric-aliases.ts';
 import { createStatistics } from '../../../node/stats/stats.ts';

@@ -2,8 +2,8 @@
 
 import { expect, it } from 'vitest';
 import { peerMetrics } from '../../../node/protocols/webrtc/metrics.ts';
-import { addWindowToAggregate, createAggregate } from '../../../node/results/aggregate/aggregate.ts';
-import { categoriesOf } from '../../../node/results/summary/summary-metrics.ts';
+import { addWindowToAggregate, createAggregate } from '../../../node/results/measure/aggregate.ts';
+import { categoriesOf } from '../../../node/results/measure/sections/metrics.ts';
 import { betterDirectionOf } from '../../../node/stats/direction.ts';
 import { createStatistics } from '../../../node/stats/stats.ts';
 

@@ -3,10 +3,10 @@
 
 import { expect, it } from 'vitest';
 import { createMachineMeter } from '../../../node/faults/scout/meters/load-machine.ts';
-import { addWindowToAggregate, createAggregate } from '../../../node/results/aggregate/aggregate.ts';
+import { addWindowToAggregate, createAggregate } from '../../../node/results/measure/aggregate.ts';
+import { metricSource } from '../../../node/results/measure/sources/nodes.ts';
+import { beginReading } from '../../../node/results/measure/sources/shared/reading-builder.ts';
 import type { NodeSummary } from '../../../node/results/schemas/summary-types.ts';
-import { metricSource } from '../../../node/results/sources/nodes.ts';
-import { beginReading } from '../../../node/results/sources/shared/reading-builder.ts';
 import { MACHINE_ROW } from '../../../node/stats/machine-rows.ts';
 import type { Series, Window } from '../../../node/stats/stats-types.ts';
 import { decodeWindow, encodeWindow } from '../../../node/stats/window-codec.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { scaleCommandText } from '../../../node/results/summary/scale-command-text.ts';
+import { scaleCommandText } from '../../../node/results/judge/notes/scale-command-text.ts';
 import {
   formatBytes,
   formatClock,

@@ -1,9 +1,9 @@
 // The assertions that decide whether a real run passed must not let exit 116 hide anything but a busy machine.
 
 import { afterEach, expect, it } from 'vitest';
+import { VERDICT_TABLE } from '../../../node/results/judge/rules.ts';
 import type { Summary } from '../../../node/results/schemas/summary-types.ts';
 import { TAINT_CAUSES, type TaintCause } from '../../../node/results/schemas/taint-causes.ts';
-import { VERDICT_TABLE } from '../../../node/results/verdict/rules.ts';
 import { takeAcceptedTaints } from '../../support/accepted-taints.ts';
 import { selfOverloadOf } from '../../support/results/self-overload.ts';
 import { exitCodeOverBudget, expectFailed, expectPassed } from '../../support/results/verdicts.ts';

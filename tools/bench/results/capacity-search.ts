@@ -5,7 +5,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { out } from '../../../node/adapters/terminal.ts';
-import type { Sizing } from '../../../node/results/capacity/types.ts';
+import type { Sizing } from '../../../node/results/explain/capacity/types.ts';
 import { quickScenario } from '../../../node/scenario/quick.ts';
 import { startTarget } from '../../../node/target/target.ts';
 import { amount, type BenchOptions, type BenchResult, publish } from '../../bench-helpers.ts';

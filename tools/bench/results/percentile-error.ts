@@ -4,8 +4,8 @@
 // is 1/2048 of the value plus half a microsecond.
 
 import { createRng, type Rng } from '../../../node/base/rng.ts';
-import { addWindowToAggregate, createAggregate } from '../../../node/results/aggregate/aggregate.ts';
-import { selectMetric } from '../../../node/results/aggregate/aggregate-query.ts';
+import { addWindowToAggregate, createAggregate } from '../../../node/results/measure/aggregate.ts';
+import { selectMetric } from '../../../node/results/measure/aggregate-query.ts';
 import { valueAtPercentile } from '../../../node/stats/histogram.ts';
 import { createStatistics } from '../../../node/stats/stats.ts';
 import { decodeWindow, encodeWindow } from '../../../node/stats/window-codec.ts';

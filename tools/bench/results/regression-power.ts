@@ -5,10 +5,10 @@
 // about 700 samples per request are compared and gated at 5%, on a steady and on a drifting target. Finally, it checks
 // the coverage of the intervals on a slowly drifting target (tools/bench/results/regression-power/coverage.ts).
 
-import { evaluateBudgets } from '../../../node/results/compare/evaluate.ts';
-import { type ComparedRun, compareRuns, gateIntervals } from '../../../node/results/compare/runs.ts';
-import { isDifferent } from '../../../node/results/render/view/differences.ts';
-import { requestPairs } from '../../../node/results/render/view/run-pairs.ts';
+import { evaluateBudgets } from '../../../node/results/judge/compare/evaluate.ts';
+import { type ComparedRun, compareRuns, gateIntervals } from '../../../node/results/judge/compare/runs.ts';
+import { isDifferent } from '../../../node/results/present/view/differences.ts';
+import { requestPairs } from '../../../node/results/present/view/run-pairs.ts';
 import { type BenchOptions, type BenchResult, publish } from '../../bench-helpers.ts';
 import { coverageOf } from './regression-power/coverage.ts';
 import { syntheticRun, TYPES } from './regression-power/synthetic-run.ts';

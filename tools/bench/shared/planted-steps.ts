@@ -1,8 +1,8 @@
 // Synthetic timelines and noise, for benchmarking and testing step detection.
 
 import type { Rng } from '../../../node/base/rng.ts';
-import type { ChangeDetectionInput } from '../../../node/results/analysis/change-series.ts';
-import { changesOf, markersOf } from '../../../node/results/analysis/changes.ts';
+import type { ChangeDetectionInput } from '../../../node/results/explain/trend/change-series.ts';
+import { changesOf, markersOf } from '../../../node/results/explain/analysis/changes.ts';
 import type { LevelShift } from '../../../node/results/schemas/analysis-types.ts';
 import type { EventSummary, MetricSummary, TimelineReport } from '../../../node/results/schemas/summary-types.ts';
 

@@ -6,7 +6,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { out } from '../../../node/adapters/terminal.ts';
-import type { SavedFacts } from '../../../node/results/aggregate/summary-facts.ts';
+import type { SavedFacts } from '../../../node/results/measure/summary-facts.ts';
 import type { Summary } from '../../../node/results/schemas/summary-types.ts';
 import { RUN_FILES, readWindows } from '../../../node/runtime/run-folder.ts';
 import { decodeWindow } from '../../../node/stats/window-codec.ts';

@@ -2,7 +2,7 @@
 // that change every second. Announcements are batched a few seconds apart, so that they do not interrupt each other.
 
 import { useEffect, useRef, useState } from 'preact/hooks';
-import { outcomeOf } from '../../../results/render/view/outcome.ts';
+import { outcomeOf } from '../../../results/present/view/outcome.ts';
 import { after } from './state/browser.ts';
 import { useModel } from './state/model.ts';
 import { displayText, truncateText } from './state/text.ts';

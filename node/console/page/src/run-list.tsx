@@ -2,7 +2,7 @@
 // the comparison of two, and to the trend of a scenario.
 
 import { useState } from 'preact/hooks';
-import { outcomeOf } from '../../../results/render/view/outcome.ts';
+import { outcomeOf } from '../../../results/present/view/outcome.ts';
 import { formatCount, formatElapsed, plural } from '../../../stats/units.ts';
 import { LISTED_RUNS_MAX } from '../../limits.ts';
 import type { RunRow } from '../../protocol.ts';

@@ -3,8 +3,8 @@
 
 import { useEffect } from 'preact/hooks';
 import { shellJoin } from '../../../base/shell-quote.ts';
-import { outcomeOf } from '../../../results/render/view/outcome.ts';
-import { olderFirst } from '../../../results/render/view/run-pairs.ts';
+import { outcomeOf } from '../../../results/present/view/outcome.ts';
+import { olderFirst } from '../../../results/present/view/run-pairs.ts';
 import type { Summary } from '../../../results/schemas/summary-types.ts';
 import { CommandLine, ErrorNotice, Loading } from './components/components.tsx';
 import { ExampleProvider } from './components/examples.tsx';

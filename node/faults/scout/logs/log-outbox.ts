@@ -1,9 +1,9 @@
-// Holds the new lines of a host's released logs until the seed has fetched them (results/logs/log-messages.ts). They are
+// Holds the new lines of a host's released logs until the seed has fetched them (results/storage/logs/log-messages.ts). They are
 // kept compressed in memory, so that nothing is written to the host's disk. The logs are read one after another, so that a
 // disk that hangs occupies only one thread of the pool, which faults need too.
 
 import { zstdCompressSync } from 'node:zlib';
-import { type ArtifactClock, abortableDelay } from '../../../results/artifacts/store.ts';
+import { type ArtifactClock, abortableDelay } from '../../../results/storage/artifacts/store.ts';
 import {
   BATCH_BYTES_MAX,
   BATCHES_PER_RESPONSE_MAX,
@@ -11,7 +11,7 @@ import {
   type LogRequest,
   type LogResponse,
   PROBLEM_LENGTH_MAX,
-} from '../../../results/logs/log-messages.ts';
+} from '../../../results/storage/logs/log-messages.ts';
 import { plural } from '../../../stats/units.ts';
 import type { NamedLog } from '../scout-file.ts';
 import { ReleasedLog } from './released-log.ts';

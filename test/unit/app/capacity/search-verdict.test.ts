@@ -3,11 +3,11 @@
 import { expect, it } from 'vitest';
 import { withSizing } from '../../../../node/app/capacity/search-verdict.ts';
 import { withoutCommandResult } from '../../../../node/app/report/command-result.ts';
-import { searchResultsOf } from '../../../../node/results/capacity/results.ts';
-import type { SearchStep, Sizing } from '../../../../node/results/capacity/types.ts';
+import { searchResultsOf } from '../../../../node/results/explain/capacity/results.ts';
+import type { SearchStep, Sizing } from '../../../../node/results/explain/capacity/types.ts';
+import { mainReasonOf } from '../../../../node/results/present/view/main-reason.ts';
 import { summarySchema } from '../../../../node/results/schemas/summary.ts';
-import { mainReasonOf } from '../../../../node/results/summary/main-reason.ts';
-import { summarize } from '../../../../node/results/summary/summary.ts';
+import { summarize } from '../../../../node/results/summarize.ts';
 import { sampleAggregate, sampleFacts } from '../../../support/results/sample-run.ts';
 
 const stopped = summarize(sampleAggregate(), { ...sampleFacts({ limitMs: 30 }), end: 'stopped' });

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { type LogFilters, parseLogTime, queryOf, selectSources } from '../../../../node/app/logs/log-filters.ts';
 import type { LogSource } from '../../../../node/app/logs/run-logs.ts';
 import { searchLogs } from '../../../../node/app/logs/search-logs.ts';
-import { stampOf } from '../../../../node/results/logs/log-format.ts';
+import { stampOf } from '../../../../node/results/storage/logs/log-format.ts';
 import { unwrap } from '../../../support/unwrap.ts';
 
 const STARTED_MS = Date.parse('2027-01-31T14:00:00Z');

@@ -8,7 +8,7 @@ import { sanitize } from '../../../../node/app/once/sanitize.ts';
 import { createRedactor, NO_REDACTION, type Redactor } from '../../../../node/base/redactor.ts';
 import { TRACE_MASK } from '../../../../node/base/secrets.ts';
 import type { TraceMessage } from '../../../../node/base/trace/trace.ts';
-import { createStyle } from '../../../../node/results/render/terminal/style.ts';
+import { createStyle } from '../../../../node/results/present/terminal/style.ts';
 import { learnCredentials } from '../../../../node/runtime/worker/examples/sanitize-trace.ts';
 import { createTimers } from '../../../../node/runtime/worker/timers.ts';
 

@@ -16,7 +16,7 @@ import { concludeRun, type EndedRun } from '../../../../node/app/run/conclude-ru
 import { summaryText } from '../../../../node/app/run-report.ts';
 import { EXIT, type Problem } from '../../../../node/base/errors.ts';
 import { createRunList } from '../../../../node/console/server/run-list.ts';
-import { outcomeOf } from '../../../../node/results/render/view/outcome.ts';
+import { outcomeOf } from '../../../../node/results/present/view/outcome.ts';
 import { summarySchema } from '../../../../node/results/schemas/summary.ts';
 import type { Summary } from '../../../../node/results/schemas/summary-types.ts';
 import { loadEndpointTypes } from '../../../../node/runtime/registry/endpoint-registry.ts';

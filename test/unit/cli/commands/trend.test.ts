@@ -5,10 +5,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { run } from '../../../../node/cli/commands/trend.ts';
-import { twoTailedPValue } from '../../../../node/results/compare/student.ts';
+import type { Trend } from '../../../../node/results/explain/trend/types.ts';
+import { twoTailedPValue } from '../../../../node/results/judge/compare/student.ts';
 import type { Summary } from '../../../../node/results/schemas/summary-types.ts';
-import { summarize } from '../../../../node/results/summary/summary.ts';
-import type { Trend } from '../../../../node/results/trend/types.ts';
+import { summarize } from '../../../../node/results/summarize.ts';
 import { sampleAggregate, sampleFacts } from '../../../support/results/sample-run.ts';
 
 const SAMPLE = summarize(sampleAggregate(), sampleFacts());

@@ -3,9 +3,9 @@
 import { expect, it } from 'vitest';
 import { computeHeatGrid } from '../../../../node/console/page/src/charts/heat-bands.ts';
 import { timeTicks, valueTicks } from '../../../../node/console/page/src/components/ticks.ts';
-import { addWindowToAggregate, createAggregate } from '../../../../node/results/aggregate/aggregate.ts';
-import { reportContextOf } from '../../../../node/results/render/html/report-context.ts';
-import { timelineReport } from '../../../../node/results/summary/timeline-report.ts';
+import { addWindowToAggregate, createAggregate } from '../../../../node/results/measure/aggregate.ts';
+import { timelineReport } from '../../../../node/results/measure/sections/timeline-report.ts';
+import { reportContextOf } from '../../../../node/results/present/html/report-context.ts';
 import { formatCompact, formatCount } from '../../../../node/stats/units.ts';
 import { analysisOf } from '../../../support/console/page-analysis.ts';
 import { makeWindow } from '../../../support/results/windows.ts';

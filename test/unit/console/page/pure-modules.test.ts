@@ -25,9 +25,9 @@ import {
   truncateText,
 } from '../../../../node/console/page/src/state/text.ts';
 import type { EventRow, TimelineMessage } from '../../../../node/console/protocol.ts';
-import { compareRuns } from '../../../../node/results/compare/runs.ts';
-import { metricComparison, requestComparison } from '../../../../node/results/render/view/comparison.ts';
-import { olderFirst } from '../../../../node/results/render/view/run-pairs.ts';
+import { compareRuns } from '../../../../node/results/judge/compare/runs.ts';
+import { metricComparison, requestComparison } from '../../../../node/results/present/view/comparison.ts';
+import { olderFirst } from '../../../../node/results/present/view/run-pairs.ts';
 import type { Summary } from '../../../../node/results/schemas/summary-types.ts';
 import { createDemoFeed } from '../../../support/console-demo/feed.ts';
 import { cases, fc } from '../../../support/fast-check.ts';

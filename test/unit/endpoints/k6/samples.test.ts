@@ -9,8 +9,8 @@ import type { K6Details, K6Test } from '../../../../node/endpoints/k6/options.ts
 import { createSampleParser } from '../../../../node/endpoints/k6/sample-lines.ts';
 import { SampleRecorder, TAG_VALUES_MAX } from '../../../../node/endpoints/k6/samples.ts';
 import { convertThresholds, type K6Thresholds } from '../../../../node/endpoints/k6/thresholds.ts';
-import { addWindowToAggregate, createAggregate } from '../../../../node/results/aggregate/aggregate.ts';
-import { evaluateThresholds } from '../../../../node/results/summary/threshold-eval.ts';
+import { evaluateThresholds } from '../../../../node/results/judge/threshold-eval.ts';
+import { addWindowToAggregate, createAggregate } from '../../../../node/results/measure/aggregate.ts';
 import { createAdmission } from '../../../../node/runtime/worker/target-allowlist.ts';
 import { seriesLabel } from '../../../../node/stats/series.ts';
 import { createStatistics } from '../../../../node/stats/stats.ts';

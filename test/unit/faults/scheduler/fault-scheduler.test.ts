@@ -7,7 +7,7 @@ import { bodyShapes } from '../../../../node/core/codec/entry-validators.ts';
 import { wrapFaultReport } from '../../../../node/core/messages.ts';
 import { faultStateOf, permitCommandOf } from '../../../../node/faults/scheduler/fault-state.ts';
 import { canSwarmSurvive, peerContextOf, startBlockerOf } from '../../../../node/faults/scheduler/host-selection.ts';
-import { bandsOf } from '../../../../node/results/aggregate/notes.ts';
+import { bandsOf } from '../../../../node/results/measure/notes.ts';
 import {
   createFaultSchedulerHarness,
   type FaultSchedulerHarnessInit,

@@ -6,9 +6,9 @@ import { completeGroups } from '../../../../node/core/delivery/window-groups.ts'
 import type { StopBreach } from '../../../../node/core/fault-injection.ts';
 import { createStopMonitor, type MonitoredRun } from '../../../../node/faults/scheduler/stop-conditions.ts';
 import { httpMetrics } from '../../../../node/protocols/http/metrics.ts';
-import { junitText } from '../../../../node/results/outputs/junit.ts';
-import { impactTable } from '../../../../node/results/render/view/faults.ts';
-import { mainReasonOf } from '../../../../node/results/summary/main-reason.ts';
+import { junitText } from '../../../../node/results/present/outputs/junit.ts';
+import { impactTable } from '../../../../node/results/present/view/faults.ts';
+import { mainReasonOf } from '../../../../node/results/present/view/main-reason.ts';
 import { BUILTIN_METRICS } from '../../../../node/stats/metrics/builtin-metrics.ts';
 import { HOST_METRICS } from '../../../../node/stats/metrics/host-metrics.ts';
 import { createStatistics } from '../../../../node/stats/stats.ts';

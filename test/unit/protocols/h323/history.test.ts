@@ -4,7 +4,7 @@ import { expect, it } from 'vitest';
 import { encodePer } from '../../../../node/protocols/h323/codec/per/codec.ts';
 import { RasMessage } from '../../../../node/protocols/h323/codec/ras.ts';
 import { H323History } from '../../../../node/protocols/h323/history.ts';
-import { ladder } from '../../../../node/results/render/examples/ladder.ts';
+import { ladder } from '../../../../node/results/present/examples/ladder.ts';
 import { recordedSession } from '../../../support/results/recorded-session.ts';
 
 it('names the terminal, and no call that has ended, when its registration fails', () => {

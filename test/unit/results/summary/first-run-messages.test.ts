@@ -2,10 +2,9 @@
 // it expects TLS or rejects them because it expects Socket.IO, and a body without a method.
 
 import { expect, it } from 'vitest';
-
-import { dashboardView } from '../../../../node/results/live/dashboard-view.ts';
+import { diagnoseError } from '../../../../node/results/explain/errors/diagnosis.ts';
+import { dashboardView } from '../../../../node/results/present/live/dashboard-view.ts';
 import type { ThresholdResult } from '../../../../node/results/schemas/summary-types.ts';
-import { diagnoseError } from '../../../../node/results/summary/diagnosis.ts';
 import { loadEndpointTypes } from '../../../../node/runtime/registry/endpoint-registry.ts';
 import { parseScenario } from '../../../../node/scenario/parse.ts';
 import { sampleAggregate, sampleDashboardFacts } from '../../../support/results/sample-run.ts';

@@ -6,9 +6,12 @@ import { valueScale } from '../../../../node/console/page/src/charts/chart-spec.
 import { throughputCharts } from '../../../../node/console/page/src/charts/throughput-chart.ts';
 import { ALL_GROUPS_KEY, TimelineStore } from '../../../../node/console/page/src/state/history.ts';
 import { plannedFromCurve } from '../../../../node/plan/planned-load.ts';
-import { createAggregate } from '../../../../node/results/aggregate/aggregate.ts';
-import { declaredRequestSeries, RELEASED_REQUEST_SERIES } from '../../../../node/results/aggregate/request-series.ts';
-import { addToTimeline } from '../../../../node/results/aggregate/timeline.ts';
+import { createAggregate } from '../../../../node/results/measure/aggregate.ts';
+import { declaredRequestSeries, RELEASED_REQUEST_SERIES } from '../../../../node/results/measure/request-series.ts';
+import { keyMetrics, liveKeyMetrics } from '../../../../node/results/measure/sections/key-metrics.ts';
+import { targetAddresses, targetsText } from '../../../../node/results/measure/sections/target-addresses.ts';
+import { timelineReport } from '../../../../node/results/measure/sections/timeline-report.ts';
+import { addToTimeline } from '../../../../node/results/measure/timeline.ts';
 import type {
   DashboardView,
   MetricSummary,
@@ -16,9 +19,6 @@ import type {
   Summary,
   TimelineMetric,
 } from '../../../../node/results/schemas/summary-types.ts';
-import { keyMetrics, liveKeyMetrics } from '../../../../node/results/summary/key-metrics.ts';
-import { targetAddresses, targetsText } from '../../../../node/results/summary/target-addresses.ts';
-import { timelineReport } from '../../../../node/results/summary/timeline-report.ts';
 import { loadEndpointTypes } from '../../../../node/runtime/registry/endpoint-registry.ts';
 import { createDemoFeed } from '../../../support/console-demo/feed.ts';
 

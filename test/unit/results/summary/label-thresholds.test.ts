@@ -1,9 +1,9 @@
 // Tests thresholds that select nodes by region or provider.
 
 import { describe, expect, it } from 'vitest';
-import { addWindowToAggregate, createAggregate } from '../../../../node/results/aggregate/aggregate.ts';
-import { labelSelectors } from '../../../../node/results/aggregate/locations.ts';
-import { evaluateThresholds } from '../../../../node/results/summary/threshold-eval.ts';
+import { evaluateThresholds } from '../../../../node/results/judge/threshold-eval.ts';
+import { addWindowToAggregate, createAggregate } from '../../../../node/results/measure/aggregate.ts';
+import { labelSelectors } from '../../../../node/results/measure/locations.ts';
 import { makeWindow } from '../../../support/results/windows.ts';
 import { parsed, problemLines } from '../../../support/scenarios.ts';
 

@@ -3,11 +3,11 @@
 
 import { describe, expect, it } from 'vitest';
 import { networkDetail } from '../../../../node/base/network-cause.ts';
-import { renderSummary } from '../../../../node/results/render/terminal/summary.ts';
+import { diagnoseError, generatorErrorText, likelyJoinError } from '../../../../node/results/explain/errors/diagnosis.ts';
+import { renderSummary } from '../../../../node/results/present/terminal/summary.ts';
+import { mainReasonOf } from '../../../../node/results/present/view/main-reason.ts';
 import type { Summary, VerdictReason } from '../../../../node/results/schemas/summary-types.ts';
-import { diagnoseError, generatorErrorText, likelyJoinError } from '../../../../node/results/summary/diagnosis.ts';
-import { mainReasonOf } from '../../../../node/results/summary/main-reason.ts';
-import { summarize } from '../../../../node/results/summary/summary.ts';
+import { summarize } from '../../../../node/results/summarize.ts';
 import { sampleAggregate, sampleFacts } from '../../../support/results/sample-run.ts';
 
 const sample = summarize(sampleAggregate(), sampleFacts());

@@ -2,14 +2,9 @@
 
 import { expect, it } from 'vitest';
 import { httpMetrics } from '../../../../node/protocols/http/metrics.ts';
-import {
-  AGGREGATE_LIMITS,
-  type AggregateInit,
-  addWindowToAggregate,
-  createAggregate,
-} from '../../../../node/results/aggregate/aggregate.ts';
-import { evaluateThresholds } from '../../../../node/results/summary/threshold-eval.ts';
-import { deliverySummary } from '../../../../node/results/verdict/delivery.ts';
+import { deliverySummary } from '../../../../node/results/judge/delivery.ts';
+import { evaluateThresholds } from '../../../../node/results/judge/threshold-eval.ts';
+import { AGGREGATE_LIMITS, type AggregateInit, addWindowToAggregate, createAggregate } from '../../../../node/results/measure/aggregate.ts';
 import { BUILTIN_METRICS } from '../../../../node/stats/metrics/builtin-metrics.ts';
 import { UNSORTED_TAGS } from '../../../../node/stats/overflow.ts';
 import { createStatistics, type StatisticsLimits } from '../../../../node/stats/stats.ts';

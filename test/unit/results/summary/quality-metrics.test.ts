@@ -1,11 +1,11 @@
 // Tests the choice of the quality values for the compact summary, and that a summary carries the roles of its metrics.
 
 import { expect, it } from 'vitest';
-import { addWindowToAggregate, createAggregate } from '../../../../node/results/aggregate/aggregate.ts';
-import { isThroughput } from '../../../../node/results/analysis/change-series.ts';
+import { isThroughput } from '../../../../node/results/explain/trend/change-series.ts';
+import { addWindowToAggregate, createAggregate } from '../../../../node/results/measure/aggregate.ts';
+import { categoriesOf } from '../../../../node/results/measure/sections/metrics.ts';
+import { qualityValues } from '../../../../node/results/measure/sections/quality-metrics.ts';
 import type { MetricValues } from '../../../../node/results/schemas/summary-types.ts';
-import { qualityValues } from '../../../../node/results/summary/quality-metrics.ts';
-import { categoriesOf } from '../../../../node/results/summary/summary-metrics.ts';
 import { CLEAN_HEALTH } from '../../../support/results/windows.ts';
 
 it.each([

@@ -1,8 +1,8 @@
 // Tests the warnings about redirects: requests that end at a login page, and a single URL that redirects to another page.
 
 import { expect, it } from 'vitest';
-import { addWindowToAggregate, createAggregate } from '../../../../node/results/aggregate/aggregate.ts';
-import { redirectNotes } from '../../../../node/results/summary/redirect-notes.ts';
+import { redirectNotes } from '../../../../node/results/judge/notes/redirect-notes.ts';
+import { addWindowToAggregate, createAggregate } from '../../../../node/results/measure/aggregate.ts';
 import { isLoginPage } from '../../../../node/stats/metrics/journey-metrics.ts';
 import { createStatistics } from '../../../../node/stats/stats.ts';
 import { makeWindow } from '../../../support/results/windows.ts';

@@ -1,11 +1,11 @@
 // Tests that the errors of a summary name the requests that had them, each with its own example.
 
 import { expect, it } from 'vitest';
-import { addWindowToAggregate, createAggregate } from '../../../../node/results/aggregate/aggregate.ts';
-import { findTopic, topicsOf } from '../../../../node/results/render/examples/topics.ts';
-import { renderCompactSummary } from '../../../../node/results/render/terminal/summary-compact.ts';
-import { requestExamples } from '../../../../node/results/render/view/requests.ts';
-import { summarize } from '../../../../node/results/summary/summary.ts';
+import { addWindowToAggregate, createAggregate } from '../../../../node/results/measure/aggregate.ts';
+import { findTopic, topicsOf } from '../../../../node/results/present/examples/topics.ts';
+import { renderCompactSummary } from '../../../../node/results/present/terminal/summary-compact.ts';
+import { requestExamples } from '../../../../node/results/present/view/requests.ts';
+import { summarize } from '../../../../node/results/summarize.ts';
 import { causeExamplesOf } from '../../../../node/stats/examples/cause-examples.ts';
 import type { Example } from '../../../../node/stats/examples/example-types.ts';
 import { createStatistics } from '../../../../node/stats/stats.ts';

@@ -3,10 +3,10 @@
 import { expect, it } from 'vitest';
 import { stagesOfGroups } from '../../../../node/plan/named-stages.ts';
 import { httpMetrics } from '../../../../node/protocols/http/metrics.ts';
-import { addWindowToAggregate, createAggregate } from '../../../../node/results/aggregate/aggregate.ts';
-import { labelSelectors } from '../../../../node/results/aggregate/locations.ts';
-import { distinctStages, stageTable } from '../../../../node/results/render/view/stages.ts';
-import { summarize } from '../../../../node/results/summary/summary.ts';
+import { addWindowToAggregate, createAggregate } from '../../../../node/results/measure/aggregate.ts';
+import { labelSelectors } from '../../../../node/results/measure/locations.ts';
+import { distinctStages, stageTable } from '../../../../node/results/present/view/stages.ts';
+import { summarize } from '../../../../node/results/summarize.ts';
 import { writeConstantLoadScenario } from '../../../../node/scenario/constant-load.ts';
 import { createStatistics } from '../../../../node/stats/stats.ts';
 import { sampleFacts } from '../../../support/results/sample-run.ts';

@@ -1,12 +1,12 @@
 // Tests how verified meetings and decoded pictures appear in the summary.
 
 import { expect, it } from 'vitest';
-import { addWindowToAggregate, createAggregate } from '../../../../node/results/aggregate/aggregate.ts';
-import { recentQuality } from '../../../../node/results/live/recent-quality.ts';
-import { renderCompactSummary } from '../../../../node/results/render/terminal/summary-compact.ts';
+import { addWindowToAggregate, createAggregate } from '../../../../node/results/measure/aggregate.ts';
+import { recentQuality } from '../../../../node/results/present/live/recent-quality.ts';
+import { renderCompactSummary } from '../../../../node/results/present/terminal/summary-compact.ts';
 import { CURRENT_REVISION } from '../../../../node/results/schemas/revision.ts';
 import { summarySchema } from '../../../../node/results/schemas/summary.ts';
-import { summarize } from '../../../../node/results/summary/summary.ts';
+import { summarize } from '../../../../node/results/summarize.ts';
 import { betterDirectionOf } from '../../../../node/stats/direction.ts';
 import { MEETING_METRICS } from '../../../../node/stats/metrics/meeting-metrics.ts';
 import { PICTURE_METRICS } from '../../../../node/stats/metrics/picture-metrics.ts';

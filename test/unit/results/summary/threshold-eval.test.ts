@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { addWindowToAggregate, createAggregate } from '../../../../node/results/aggregate/aggregate.ts';
-import { createHostTracks } from '../../../../node/results/aggregate/host-tracks.ts';
-import { abortingThreshold, evaluateSettled, evaluateThresholds } from '../../../../node/results/summary/threshold-eval.ts';
+import { abortingThreshold, evaluateSettled, evaluateThresholds } from '../../../../node/results/judge/threshold-eval.ts';
+import { addWindowToAggregate, createAggregate } from '../../../../node/results/measure/aggregate.ts';
+import { createHostTracks } from '../../../../node/results/measure/host-tracks.ts';
 import { BUILTIN_METRICS } from '../../../../node/stats/metrics/builtin-metrics.ts';
 import { MEETING_METRIC } from '../../../../node/stats/metrics/meeting-metrics.ts';
 import type { MetricDeclaration, Series } from '../../../../node/stats/stats-types.ts';

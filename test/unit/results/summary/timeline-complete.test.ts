@@ -2,8 +2,8 @@
 // false drop.
 
 import { expect, it } from 'vitest';
-import { addWindowToAggregate, createAggregate } from '../../../../node/results/aggregate/aggregate.ts';
-import { completeUntilMs, timelineReport } from '../../../../node/results/summary/timeline-report.ts';
+import { addWindowToAggregate, createAggregate } from '../../../../node/results/measure/aggregate.ts';
+import { completeUntilMs, timelineReport } from '../../../../node/results/measure/sections/timeline-report.ts';
 import { makeWindow } from '../../../support/results/windows.ts';
 
 function aggregateOf(lastS: Readonly<Record<string, number>>) {

@@ -3,8 +3,8 @@
 
 import { describe, expect, it } from 'vitest';
 import { plannedFromCurve } from '../../../../node/plan/planned-load.ts';
-import { type Aggregate, addWindowToAggregate, createAggregate } from '../../../../node/results/aggregate/aggregate.ts';
-import { HEAT_BOUNDS_MS, heatColumns, timelineReport } from '../../../../node/results/summary/timeline-report.ts';
+import { type Aggregate, addWindowToAggregate, createAggregate } from '../../../../node/results/measure/aggregate.ts';
+import { HEAT_BOUNDS_MS, heatColumns, timelineReport } from '../../../../node/results/measure/sections/timeline-report.ts';
 import { createHistogram, recordInHistogram, valueAtPercentile } from '../../../../node/stats/histogram.ts';
 import { makeWindow } from '../../../support/results/windows.ts';
 

@@ -3,11 +3,11 @@
 import { expect, it } from 'vitest';
 import { networkCause, networkDetail, networkFields } from '../../../../node/base/network-cause.ts';
 import { handshakeCounter } from '../../../../node/protocols/http/transport/tls-handshakes.ts';
-import { addWindowToAggregate, createAggregate } from '../../../../node/results/aggregate/aggregate.ts';
-import { tlsTable } from '../../../../node/results/render/view/tls.ts';
+import { diagnoseError } from '../../../../node/results/explain/errors/diagnosis.ts';
+import { addWindowToAggregate, createAggregate } from '../../../../node/results/measure/aggregate.ts';
+import { tlsNotes, tlsSummary } from '../../../../node/results/measure/sections/tls.ts';
+import { tlsTable } from '../../../../node/results/present/view/tls.ts';
 import { tlsSummarySchema } from '../../../../node/results/schemas/summary-sections.ts';
-import { diagnoseError } from '../../../../node/results/summary/diagnosis.ts';
-import { tlsNotes, tlsSummary } from '../../../../node/results/summary/summary-tls.ts';
 import { isAdditive } from '../../../../node/stats/merged-rows.ts';
 import { negotiatedTags } from '../../../../node/stats/metrics/tls-metrics.ts';
 import { createStatistics } from '../../../../node/stats/stats.ts';

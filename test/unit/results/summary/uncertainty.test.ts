@@ -2,12 +2,12 @@
 
 import { describe, expect, it } from 'vitest';
 import { httpMetrics } from '../../../../node/protocols/http/metrics.ts';
-import { addWindowToAggregate, createAggregate } from '../../../../node/results/aggregate/aggregate.ts';
-import { labelSelectors } from '../../../../node/results/aggregate/locations.ts';
-import { junitText } from '../../../../node/results/outputs/junit.ts';
-import { generatorDelayText, thresholdTable } from '../../../../node/results/render/view/run.ts';
-import { mainReasonOf } from '../../../../node/results/summary/main-reason.ts';
-import { abortingThreshold, evaluateThresholds } from '../../../../node/results/summary/threshold-eval.ts';
+import { abortingThreshold, evaluateThresholds } from '../../../../node/results/judge/threshold-eval.ts';
+import { addWindowToAggregate, createAggregate } from '../../../../node/results/measure/aggregate.ts';
+import { labelSelectors } from '../../../../node/results/measure/locations.ts';
+import { junitText } from '../../../../node/results/present/outputs/junit.ts';
+import { mainReasonOf } from '../../../../node/results/present/view/main-reason.ts';
+import { generatorDelayText, thresholdTable } from '../../../../node/results/present/view/run.ts';
 import { METRIC } from '../../../../node/stats/metrics/builtin-metrics.ts';
 import { createStatistics } from '../../../../node/stats/stats.ts';
 import type { Tags } from '../../../../node/stats/stats-types.ts';

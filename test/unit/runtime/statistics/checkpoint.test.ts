@@ -11,9 +11,9 @@ import type { AggregateRunOptions } from '../../../../node/app/report/aggregate-
 import { openRun } from '../../../../node/app/report/open-run.ts';
 import { readFacts } from '../../../../node/app/report/rebuild-report.ts';
 import { mergeWindows } from '../../../../node/core/delivery/merge-windows.ts';
-import { addWindowToAggregate, createAggregate } from '../../../../node/results/aggregate/aggregate.ts';
-import { analyzeRun } from '../../../../node/results/analysis/analyze.ts';
-import type { WindowWatcher } from '../../../../node/results/analysis/run-aggregation.ts';
+import { analyzeRun } from '../../../../node/results/explain/analysis/analyze.ts';
+import type { WindowWatcher } from '../../../../node/results/explain/analysis/run-aggregation.ts';
+import { addWindowToAggregate, createAggregate } from '../../../../node/results/measure/aggregate.ts';
 import { createNodeArtifacts, OWN_WINDOWS } from '../../../../node/runtime/node-artifacts.ts';
 import { RUN_FILES, windowRecord } from '../../../../node/runtime/run-folder.ts';
 import { Checkpointer, type CheckpointerInit } from '../../../../node/runtime/statistics/checkpointer.ts';

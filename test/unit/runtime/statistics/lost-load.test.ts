@@ -2,7 +2,7 @@
 
 import { expect, it } from 'vitest';
 import { swarmNow } from '../../../../node/core/state.ts';
-import { createAggregate, isWinner } from '../../../../node/results/aggregate/aggregate.ts';
+import { createAggregate, isWinner } from '../../../../node/results/measure/aggregate.ts';
 import { lostLoadOf } from '../../../../node/runtime/statistics/lost-load.ts';
 import { nodeFacts } from '../../../../node/runtime/statistics/run-facts.ts';
 import { logSnapshotOf } from '../../../../node/runtime/statistics/statistics-messages.ts';

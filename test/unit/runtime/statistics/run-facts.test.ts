@@ -2,7 +2,7 @@
 
 import { beforeAll, expect, it } from 'vitest';
 import { type NodeState, swarmNow } from '../../../../node/core/state.ts';
-import { addWindowToAggregate, createAggregate } from '../../../../node/results/aggregate/aggregate.ts';
+import { addWindowToAggregate, createAggregate } from '../../../../node/results/measure/aggregate.ts';
 import type { LoadedRun } from '../../../../node/runtime/load-run.ts';
 import {
   createPlannedAt,

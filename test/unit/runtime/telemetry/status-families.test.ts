@@ -2,7 +2,7 @@
 // label value and must omit unknown values.
 
 import { describe, expect, it } from 'vitest';
-import { prometheusText } from '../../../../node/results/outputs/codec/prometheus-text.ts';
+import { prometheusText } from '../../../../node/results/present/outputs/codec/prometheus-text.ts';
 import type { StatusView } from '../../../../node/runtime/control-handler.ts';
 import { statusFamilies } from '../../../../node/runtime/telemetry/status-families.ts';
 import type { MetricSnapshot } from '../../../../node/stats/metrics/metric-snapshot.ts';

@@ -2,9 +2,9 @@
 // target, whose per-second values drift by 5% as an AR(1) process.
 
 import { createRng } from '../../../../node/base/rng.ts';
-import { type BlockEstimate, confidenceIntervalOf, confidenceOf } from '../../../../node/results/compare/interval.ts';
-import { PROFILE_BLOCKS } from '../../../../node/results/compare/profile.ts';
-import { exactEstimate } from '../../../../node/results/compare/sampling-error.ts';
+import { type BlockEstimate, confidenceIntervalOf, confidenceOf } from '../../../../node/results/judge/compare/interval.ts';
+import { PROFILE_BLOCKS } from '../../../../node/results/judge/compare/profile.ts';
+import { exactEstimate } from '../../../../node/results/judge/compare/sampling-error.ts';
 import { mean } from '../../../../node/stats/numbers.ts';
 import { noiseOf } from '../../shared/planted-steps.ts';
 

@@ -4,12 +4,12 @@
 // second.
 
 import { createRng } from '../../../../node/base/rng.ts';
-import { addWindowToAggregate, createAggregate, isAfterWarmUp } from '../../../../node/results/aggregate/aggregate.ts';
-import type { SummaryFacts } from '../../../../node/results/aggregate/summary-facts.ts';
-import { onTimePartOf } from '../../../../node/results/compare/on-time.ts';
-import { createProfiler } from '../../../../node/results/compare/profile.ts';
-import type { ComparedRun } from '../../../../node/results/compare/runs.ts';
-import { summarize } from '../../../../node/results/summary/summary.ts';
+import { onTimePartOf } from '../../../../node/results/judge/compare/on-time.ts';
+import { createProfiler } from '../../../../node/results/judge/compare/profile.ts';
+import type { ComparedRun } from '../../../../node/results/judge/compare/runs.ts';
+import { addWindowToAggregate, createAggregate, isAfterWarmUp } from '../../../../node/results/measure/aggregate.ts';
+import type { SummaryFacts } from '../../../../node/results/measure/summary-facts.ts';
+import { summarize } from '../../../../node/results/summarize.ts';
 import { createHistogram, encodeHistogram, exactStatsOf, recordInHistogram, resetHistogram } from '../../../../node/stats/histogram.ts';
 import type { Series, TypeMetrics } from '../../../../node/stats/stats-types.ts';
 

@@ -2,9 +2,9 @@
 
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { selectMetric } from '../../../../node/results/aggregate/aggregate-query.ts';
-import { aggregateInterval } from '../../../../node/results/capacity/seconds.ts';
-import { metricValuesOf } from '../../../../node/results/summary/summary-metrics.ts';
+import { aggregateInterval } from '../../../../node/results/explain/capacity/seconds.ts';
+import { selectMetric } from '../../../../node/results/measure/aggregate-query.ts';
+import { metricValuesOf } from '../../../../node/results/measure/sections/metrics.ts';
 import { readWindows } from '../../../../node/runtime/run-folder.ts';
 import { decodeWindow } from '../../../../node/stats/window-codec.ts';
 

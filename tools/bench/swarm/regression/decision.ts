@@ -1,7 +1,7 @@
 // Decides whether a cost has grown. The two runs of a round share the state of the machine, so the decision uses their
 // ratio: a paired t-test on logarithms.
 
-import { criticalT } from '../../../../node/results/compare/student.ts';
+import { criticalT } from '../../../../node/results/judge/compare/student.ts';
 import { mean, sum } from '../../../../node/stats/numbers.ts';
 
 /** The interval has a confidence of 90 %. */

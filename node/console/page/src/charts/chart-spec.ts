@@ -1,6 +1,6 @@
 // The definition of a chart: its title and its lines, which read their data at draw time.
 
-import type { PointKind } from '../../../../results/render/view/point-time.ts';
+import type { PointKind } from '../../../../results/present/view/point-time.ts';
 
 export interface ChartSeries {
   readonly label: string;

@@ -4,7 +4,7 @@
 
 import { useEffect, useRef, useState } from 'preact/hooks';
 import uPlot from 'uplot';
-import { pointOffsetMs } from '../../../../results/render/view/point-time.ts';
+import { pointOffsetMs } from '../../../../results/present/view/point-time.ts';
 import { observeAndRedraw } from '../components/redraw.ts';
 import { valueTicks } from '../components/ticks.ts';
 import { annotationsAt, kindNames } from '../state/annotations.ts';

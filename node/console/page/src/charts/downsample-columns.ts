@@ -2,7 +2,7 @@
 // spike of one second stays visible in a chart of three hours. Buckets are aligned to multiples of their size, a power
 // of two, so that lines do not flicker while the chart scrolls.
 
-import { extremeIndexes } from '../../../../results/render/view/downsample.ts';
+import { extremeIndexes } from '../../../../results/present/view/downsample.ts';
 
 export interface DownsampledColumns {
   readonly x: number[];

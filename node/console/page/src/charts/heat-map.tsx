@@ -2,7 +2,7 @@
 // drawn on a canvas aligned with the charts, shows the counts under the pointer, and has a data table.
 
 import { useEffect, useRef, useState } from 'preact/hooks';
-import { SAMPLE_LAG_MS } from '../../../../results/render/view/point-time.ts';
+import { SAMPLE_LAG_MS } from '../../../../results/present/view/point-time.ts';
 import { observeAndRedraw } from '../components/redraw.ts';
 import { ALL_GROUPS_KEY } from '../state/history.ts';
 import { chartWindow, history } from '../state/model.ts';

@@ -1,7 +1,7 @@
 // The throughput chart: requests per second and failed requests per second, summed over all kinds of requests.
 // Received messages have a chart of their own.
 
-import type { RequestSeries } from '../../../../results/aggregate/request-series.ts';
+import type { RequestSeries } from '../../../../results/measure/request-series.ts';
 import { ALL_GROUPS_KEY, type MetricColumn, metricKey, type TimelineStore } from '../state/history.ts';
 import { displayCount } from '../state/text.ts';
 import type { ChartSpec } from './chart-spec.ts';

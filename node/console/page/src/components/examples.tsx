@@ -3,11 +3,11 @@
 
 import { type ComponentChildren, createContext, h } from 'preact';
 import { useContext, useEffect, useLayoutEffect, useMemo, useState } from 'preact/hooks';
-import type { ViewElement } from '../../../../results/render/examples/element.ts';
-import { choicePanels, topicList, topicPanel } from '../../../../results/render/examples/panel.ts';
-import { EXAMPLE_STYLE } from '../../../../results/render/examples/style.ts';
-import { type ExampleTopic, findTopic, missingExamplesText, panelIdOf, topicsOf } from '../../../../results/render/examples/topics.ts';
-import type { ExampleQuery } from '../../../../results/render/view/table.ts';
+import type { ViewElement } from '../../../../results/present/examples/element.ts';
+import { choicePanels, topicList, topicPanel } from '../../../../results/present/examples/panel.ts';
+import { EXAMPLE_STYLE } from '../../../../results/present/examples/style.ts';
+import { type ExampleTopic, findTopic, missingExamplesText, panelIdOf, topicsOf } from '../../../../results/present/examples/topics.ts';
+import type { ExampleQuery } from '../../../../results/present/view/table.ts';
 import type { Summary } from '../../../../results/schemas/summary-types.ts';
 import { api } from '../state/api.ts';
 import { useModel } from '../state/model.ts';

@@ -1,10 +1,10 @@
-// Draws the tables of node/results/render/view, and plain tables of texts. A long table shows its first rows and a button that
+// Draws the tables of node/results/present/view, and plain tables of texts. A long table shows its first rows and a button that
 // reveals the rest.
 
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
-import { foldLabel } from '../../../../results/render/view/folding.ts';
-import { type CellTone, isNumeric, type Table, type TableSection, webTable } from '../../../../results/render/view/table.ts';
+import { foldLabel } from '../../../../results/present/view/folding.ts';
+import { type CellTone, isNumeric, type Table, type TableSection, webTable } from '../../../../results/present/view/table.ts';
 import { displayText, nameLengthOf } from '../state/text.ts';
 import { Card, Folded, UntrustedText } from './components.tsx';
 import { ExampleLink } from './examples.tsx';

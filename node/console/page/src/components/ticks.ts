@@ -1,6 +1,6 @@
 // Chooses the ticks of the console's charts, so that each label is the exact value at its position.
 
-import { roundStep, timeAxis } from '../../../../results/render/html/axis.ts';
+import { roundStep, timeAxis } from '../../../../results/present/html/axis.ts';
 
 /** Returns evenly spaced round values from 0 up to `top`. The step grows until `format` can tell all of them apart. */
 export function valueTicks(top: number, format: (value: number) => string): number[] {

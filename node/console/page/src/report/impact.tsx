@@ -1,8 +1,9 @@
 // The faults in a run's report: those that are still active, the impact table with the details of each fault, and the
 // hosts that scouts monitored.
 
-import { injectionDetails, injectionName, injectionText, unhealedFaults } from '../../../../results/impact/format.ts';
-import { hostTable, impactTable, RECOVERY_NOTE } from '../../../../results/render/view/faults.ts';
+import { injectionName } from '../../../../results/measure/impact/fault-names.ts';
+import { injectionDetails, injectionText, unhealedFaults } from '../../../../results/present/view/fault-texts.ts';
+import { hostTable, impactTable, RECOVERY_NOTE } from '../../../../results/present/view/faults.ts';
 import type { Summary } from '../../../../results/schemas/summary-types.ts';
 import { UntrustedText } from '../components/components.tsx';
 import { TableCard } from '../components/grid.tsx';

@@ -6,7 +6,7 @@ import {
   incidentErrorTable,
   incidentRequestTable,
   incidentTitle,
-} from '../../../../results/render/view/incidents.ts';
+} from '../../../../results/present/view/incidents.ts';
 import type { Incident } from '../../../../results/schemas/incidents.ts';
 import type { Summary } from '../../../../results/schemas/summary-types.ts';
 import { Card, UntrustedText } from '../components/components.tsx';

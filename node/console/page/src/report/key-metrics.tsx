@@ -1,7 +1,7 @@
 // The top of the live view and of the report: the target address and the key metrics as large tiles.
 
-import type { KeyMetric } from '../../../../results/summary/key-metrics.ts';
-import { targetsText } from '../../../../results/summary/target-addresses.ts';
+import type { KeyMetric } from '../../../../results/measure/sections/key-metrics.ts';
+import { targetsText } from '../../../../results/measure/sections/target-addresses.ts';
 import { UntrustedText } from '../components/components.tsx';
 import { displayText } from '../state/text.ts';
 

@@ -3,16 +3,18 @@
 
 import type { ComponentChildren } from 'preact';
 import { describeExit } from '../../../../base/errors.ts';
-import { backendTable } from '../../../../results/render/view/backends.ts';
-import { conversationProblemTable, conversationTable, conversationVideoTable } from '../../../../results/render/view/conversation.ts';
-import { declarationBlocks } from '../../../../results/render/view/declarations.ts';
-import { deliveryTable } from '../../../../results/render/view/delivery.ts';
-import { foldLabel } from '../../../../results/render/view/folding.ts';
-import { gateTable } from '../../../../results/render/view/gate.ts';
-import { browserTable, metricTables, transportTable, worstStreamTable } from '../../../../results/render/view/metrics.ts';
-import { byImportance, locationTable, nodeTable } from '../../../../results/render/view/nodes.ts';
-import { isCutShort, outcomeOf } from '../../../../results/render/view/outcome.ts';
-import { pictureTable } from '../../../../results/render/view/pictures.ts';
+import { keyMetrics } from '../../../../results/measure/sections/key-metrics.ts';
+import { backendTable } from '../../../../results/present/view/backends.ts';
+import { conversationProblemTable, conversationTable, conversationVideoTable } from '../../../../results/present/view/conversation.ts';
+import { declarationBlocks } from '../../../../results/present/view/declarations.ts';
+import { deliveryTable } from '../../../../results/present/view/delivery.ts';
+import { foldLabel } from '../../../../results/present/view/folding.ts';
+import { gateTable } from '../../../../results/present/view/gate.ts';
+import { leadingReasonsOf, mainReasonOf, otherNotesOf } from '../../../../results/present/view/main-reason.ts';
+import { browserTable, metricTables, transportTable, worstStreamTable } from '../../../../results/present/view/metrics.ts';
+import { byImportance, locationTable, nodeTable } from '../../../../results/present/view/nodes.ts';
+import { isCutShort, outcomeOf } from '../../../../results/present/view/outcome.ts';
+import { pictureTable } from '../../../../results/present/view/pictures.ts';
 import {
   artifactStateText,
   errorTable,
@@ -21,12 +23,10 @@ import {
   generatorMetrics,
   loadTable,
   secondaryMetrics,
-} from '../../../../results/render/view/run.ts';
-import { distinctStages, stageTable } from '../../../../results/render/view/stages.ts';
-import { tlsTable } from '../../../../results/render/view/tls.ts';
+} from '../../../../results/present/view/run.ts';
+import { distinctStages, stageTable } from '../../../../results/present/view/stages.ts';
+import { tlsTable } from '../../../../results/present/view/tls.ts';
 import type { CategorySummary, Summary } from '../../../../results/schemas/summary-types.ts';
-import { keyMetrics } from '../../../../results/summary/key-metrics.ts';
-import { leadingReasonsOf, mainReasonOf, otherNotesOf } from '../../../../results/summary/main-reason.ts';
 import { formatElapsed } from '../../../../stats/units.ts';
 import type { RunRow } from '../../../protocol.ts';
 import { Charts } from '../charts/charts.tsx';

@@ -2,8 +2,8 @@
 // In the report, the name of a request opens its own charts.
 
 import { useState } from 'preact/hooks';
-import { latencyText, overallRequests, requestExamples, requestTable } from '../../../../results/render/view/requests.ts';
-import { buildTable, EMPTY_CELL } from '../../../../results/render/view/table.ts';
+import { latencyText, overallRequests, requestExamples, requestTable } from '../../../../results/present/view/requests.ts';
+import { buildTable, EMPTY_CELL } from '../../../../results/present/view/table.ts';
 import { type DashboardView, RECENT_S, type RequestSummary, type Summary } from '../../../../results/schemas/summary-types.ts';
 import { formatCount, formatPercent, formatRate } from '../../../../stats/units.ts';
 import { Chart } from '../charts/chart.tsx';

@@ -1,7 +1,7 @@
 // The thresholds with their measured values and their distance from the limit. The bar fills as a value approaches its
 // limit, whether that is an upper or a lower limit.
 
-import { observedText, thresholdStateOf } from '../../../../results/render/view/run.ts';
+import { observedText, thresholdStateOf } from '../../../../results/present/view/run.ts';
 import type { ThresholdResult } from '../../../../results/schemas/summary-types.ts';
 import { formatValue } from '../../../../stats/units.ts';
 import { Bar, Card, Chip, Folded, type Tone, UntrustedText } from '../components/components.tsx';

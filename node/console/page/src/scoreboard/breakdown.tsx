@@ -11,7 +11,7 @@ const labels = [
 ] as const;
 /** Maximum number of latency columns that fit. The report has all of them. */
 const LATENCIES_MAX = 2;
-/** The label value that latencies use for nodes without the label (node/results/aggregate/locations.ts). */
+/** The label value that latencies use for nodes without the label (node/results/measure/locations.ts). */
 const NO_LABEL = 'none';
 
 const countColumns: ReadonlyArray<readonly [name: string, of: (sum: LabelSum) => string, tone: (sum: LabelSum) => string]> = [

@@ -1,7 +1,7 @@
 // The notice after a run has ended: its outcome, and the time of the data on the rest of the page. If the report could
 // not be fetched in time, the notice explains where to find it.
 
-import { outcomeOf } from '../../../../results/render/view/outcome.ts';
+import { outcomeOf } from '../../../../results/present/view/outcome.ts';
 import { UntrustedText } from '../components/components.tsx';
 import { outcomeTone } from '../report/report.tsx';
 import type { PageModel } from '../state/model.ts';

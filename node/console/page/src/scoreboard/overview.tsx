@@ -1,7 +1,7 @@
 // The top of the Scoreboard: phase, clock, key metrics, and the planned, assigned and active load of each group.
 
+import { liveKeyMetrics } from '../../../../results/measure/sections/key-metrics.ts';
 import type { DashboardView } from '../../../../results/schemas/summary-types.ts';
-import { liveKeyMetrics } from '../../../../results/summary/key-metrics.ts';
 import type { LiveState } from '../../../protocol.ts';
 import { Bar, Card, Chip, type Tone, UntrustedText } from '../components/components.tsx';
 import { ExampleLink } from '../components/examples.tsx';

@@ -1,7 +1,7 @@
 // Derives the chart annotations from the events of a run: elections, node losses, shard moves, faults, threshold
-// breaches and operator commands. The events carry their kind and time spans (node/results/aggregate/notes.ts).
+// breaches and operator commands. The events carry their kind and time spans (node/results/measure/notes.ts).
 
-import { bandsOf, type NoteKind, type NoteRow, type TimeBand } from '../../../../results/aggregate/notes.ts';
+import { bandsOf, type NoteKind, type NoteRow, type TimeBand } from '../../../../results/measure/notes.ts';
 import type { ThresholdResult } from '../../../../results/schemas/summary-types.ts';
 import type { EventRow } from '../../../protocol.ts';
 import { displayMs } from './text.ts';
@@ -32,7 +32,7 @@ export const withoutRoutineSwarmEvents = <Row extends NoteRow & Pick<EventRow, '
 
 const drawnKinds: ReadonlySet<NoteKind> = new Set(annotationKinds);
 
-/** A threshold is reported as met again after this delay (node/results/verdict/breaches.ts), so not at all if the run ends first. */
+/** A threshold is reported as met again after this delay (node/results/judge/breaches.ts), so not at all if the run ends first. */
 const MET_DELAY_MS = 5000;
 
 /** The state of the thresholds at a point in time. A threshold that is met closes its breach annotation, even without an event. */

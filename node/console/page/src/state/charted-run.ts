@@ -2,7 +2,7 @@
 // charts, which then read the history, time window and annotations from this module. The page shows one tab at a time,
 // so only one run is charted.
 
-import { pointOffsetMs } from '../../../../results/render/view/point-time.ts';
+import { pointOffsetMs } from '../../../../results/present/view/point-time.ts';
 import type { Summary } from '../../../../results/schemas/summary-types.ts';
 import type { RunTimeline, TimelineMessage } from '../../../protocol.ts';
 import { annotationsOf, type RunAnnotation, type ThresholdSnapshot } from './annotations.ts';

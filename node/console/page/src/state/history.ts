@@ -3,7 +3,7 @@
 // nothing. NaN means that nothing was recorded. Points may arrive late or repeatedly, and replace those with the same
 // `atMs`.
 
-import { RELEASED_REQUEST_SERIES, type RequestSeries } from '../../../../results/aggregate/request-series.ts';
+import { RELEASED_REQUEST_SERIES, type RequestSeries } from '../../../../results/measure/request-series.ts';
 import type { HostMetricInfo } from '../../../../results/schemas/impact-types.ts';
 import type { HeatMap, TimelineMessage } from '../../../protocol.ts';
 

@@ -1,6 +1,6 @@
 // Searches the list of runs, and finds the baseline with which a run is compared.
 
-import { outcomeOf } from '../../../../results/render/view/outcome.ts';
+import { outcomeOf } from '../../../../results/present/view/outcome.ts';
 import type { RunRow } from '../../../protocol.ts';
 
 export const hasReport = ({ verdict }: RunRow): boolean => verdict === 'pass' || verdict === 'fail' || verdict === 'tainted';

@@ -1,7 +1,7 @@
 // Derives the status of the watched run from the page's model, so that the header, the cards and the footer always
 // agree. After a run has ended, a closed connection is not an error.
 
-import { outcomeOf } from '../../../../results/render/view/outcome.ts';
+import { outcomeOf } from '../../../../results/present/view/outcome.ts';
 import type { PageModel } from './model.ts';
 import { displayText } from './text.ts';
 

@@ -1,7 +1,7 @@
 // Formats numbers and untrusted text for the page. The number formats are those of node/stats/units.ts. Nothing here
 // produces markup.
 
-import { DISPLAY_LENGTH_MAX, displayText, truncateText } from '../../../../results/render/view/display-text.ts';
+import { DISPLAY_LENGTH_MAX, displayText, truncateText } from '../../../../results/present/view/display-text.ts';
 import type { MetricUnit } from '../../../../stats/stats-types.ts';
 import * as units from '../../../../stats/units.ts';
 

@@ -1,0 +1,386 @@
+// Turns an error into a diagnosis: what happened, at which address, and a hint on what to do. The choice depends only on
+// the error's cause and fields (base/error-fields.ts). A cause that is not listed here is shown with its example.
+
+import { type ErrorFields, SOCKET_IO_PATH } from '../../../base/error-fields.ts';
+import { TLS_CODES } from '../../../base/network-cause.ts';
+import { sum } from '../../../stats/numbers.ts';
+import type { ErrorCount } from '../../../stats/stats-types.ts';
+import { formatCount, plural } from '../../../stats/units.ts';
+import { legacyErrorFields } from '../../measure/sections/legacy-error-fields.ts';
+
+interface DiagnosisText {
+  readonly text: string;
+  readonly hint: string | null;
+  /** Replaces `hint` if the target never responds, because less load does not help then. */
+  readonly unresponsiveHint?: string;
+}
+
+const HANG_HINT = 'the target accepts connections but never responds; check whether it is hung';
+const CHECK_LOG = "check the target's log";
+const RECONNECT = 'set `reconnect`, or allow it more `attempts`, to make endpoints reconnect';
+const SEE_EXCHANGE = '`quilt-swarm run --once` prints the full request and response';
+const NO_CONNECTION: DiagnosisText = {
+  text: 'connection timed out',
+  hint: 'check the address, and that no firewall blocks this machine',
+};
+
+/** Causes for which no response arrived. */
+const NO_RESPONSE_DIAGNOSES: Readonly<Record<string, DiagnosisText>> = {
+  'connect-refused': { text: 'connection refused', hint: 'start the service, or correct its address or port under `targets`' },
+  'connect-timeout': NO_CONNECTION,
+  timeout: { text: 'request timed out', hint: 'run fewer endpoints, or raise `timeout`', unresponsiveHint: HANG_HINT },
+  unanswered: {
+    text: 'requests were still pending when the endpoints stopped',
+    hint: 'run fewer endpoints, or let them run longer',
+    unresponsiveHint: HANG_HINT,
+  },
+  'never-sent': {
+    text: 'scheduled requests were not sent because responses took longer than `every`',
+    hint: 'spread the rate over more endpoints to keep it up while the target is slow',
+    unresponsiveHint: HANG_HINT,
+  },
+  unreachable: {
+    text: 'host or network unreachable',
+    hint: 'check that this machine is in the right network; it may need a VPN or `proxy`',
+  },
+  dns: { text: 'the host name does not resolve', hint: 'check its spelling under `targets`, and the DNS settings of this machine' },
+  reset: {
+    text: 'connection reset',
+    hint: `${CHECK_LOG}, and the connection limits of any proxy or load balancer in front of it`,
+    unresponsiveHint: `if the target uses TLS, write https:// or wss://; otherwise ${CHECK_LOG}`,
+  },
+  'proxy-refused': { text: 'the proxy refused the connection', hint: 'check `proxy` and its credentials' },
+};
+
+/** Causes that mean that the client stopped waiting. The stage indicates what it was waiting for. */
+const TIMEOUTS: ReadonlySet<string> = new Set(['timeout', 'connect-timeout', 'unanswered']);
+const TIMEOUT_DIAGNOSES: Readonly<Partial<Record<NonNullable<ErrorFields['stage']>, DiagnosisText>>> = {
+  connect: NO_CONNECTION,
+  upgrade: { text: 'no response to the WebSocket handshake', hint: HANG_HINT },
+  // Over UDP a wrong port looks the same as a hung gatekeeper.
+  ras: {
+    text: 'no response from the gatekeeper',
+    hint: 'check that it is running, that this is its RAS port (usually 1719), and that no firewall blocks UDP',
+  },
+  'sip-wss': {
+    text: 'the WebSocket opened, but no SIP request got a response',
+    hint: `if a proxy ends TLS in front of the server, set \`sip.viaTransport: ws\`; otherwise ${CHECK_LOG}`,
+  },
+};
+
+/** Causes for which a response arrived, but not the expected one. `$1` is filled in from the cause. */
+const RESPONSE_DIAGNOSES: readonly (readonly [RegExp, DiagnosisText])[] = [
+  [
+    /^status-(401|403|407)$/,
+    { text: 'status $1', hint: "check the endpoints' credentials and login steps, or whether the server has lost its sessions" },
+  ],
+  [
+    /^status-(3\d\d)$/,
+    {
+      text: 'redirected ($1)',
+      hint: 'this is often a redirect to a login page; if the redirect is correct, add its status to `expect`',
+    },
+  ],
+  [/^status-404$/, { text: 'status 404', hint: 'check the path or address that the scenario requests' }],
+  [/^status-429$/, { text: 'status 429', hint: "the target is rate limiting; lower the rate, or raise the target's limit" }],
+  [/^status-(5\d\d)$/, { text: 'status $1', hint: CHECK_LOG }],
+  [/^status-(4\d\d)$/, { text: 'status $1', hint: SEE_EXCHANGE }],
+  [/^status-(\d+)$/, { text: 'status $1', hint: null }],
+  [/^check-failed:(.*)$/s, { text: "the check '$1' failed", hint: null }],
+  [/^step-failed:(.*)$/s, { text: "the step '$1' failed", hint: '`quilt-swarm run --once` runs one browser and prints every step' }],
+  [
+    /^offers-failed$/,
+    {
+      text: 'every WHIP or WHEP offer of the page failed',
+      hint: "check the stream's name and credentials, and that it is published while the viewers stay",
+    },
+  ],
+  [/^capture-failed:(.*)$/s, { text: "the capture '$1' found no value in the response", hint: SEE_EXCHANGE }],
+  [
+    /^redirect-refused$/,
+    { text: "a redirect led to a host that is not among the run's targets", hint: 'add the host to `targets` if it may receive load' },
+  ],
+  [/^auth-rejected$/, { text: 'authentication rejected', hint: 'check the user and password under `auth`' }],
+  [/^redirect-limit$/, { text: 'too many redirects', hint: null }],
+  [/^wrong-destination$/, { text: 'the request ended at another page than expected', hint: SEE_EXCHANGE }],
+  [/^not-redirected$/, { text: 'no redirect, so the form was probably rejected', hint: SEE_EXCHANGE }],
+  [
+    /^unexpected-redirect$/,
+    { text: 'unexpected redirect', hint: 'check the login; if the redirect is intended, add `endsAt` to the request' },
+  ],
+  [/^missing-cookie$/, { text: 'a cookie that the scenario uses was not set', hint: SEE_EXCHANGE }],
+  [/^garbage$/, { text: 'malformed response', hint: 'check the port, and that the target uses this protocol on it' }],
+  [/^message$/, { text: 'a message matched `failWhen`', hint: null }],
+  [/^not-sockjs$/, { text: 'no SockJS service', hint: 'set `url` to the address that the page passes to `new SockJS(...)`' }],
+  [/^no-transport$/, { text: 'the server has disabled WebSocket', hint: 'add an HTTP transport to `transports`' }],
+  [/^transport-timeout$/, { text: 'no transport opened in time', hint: 'if your client waits longer, set `transportTimeout`' }],
+  [/^heartbeat-timeout$/, { text: "the server's heartbeats stopped", hint: `${CHECK_LOG}; ${RECONNECT}` }],
+  [/^session-lost$/, { text: 'the server did not know the session', hint: 'HTTP transports need a load balancer with sticky sessions' }],
+  [/^closed-1006$/, { text: 'connection lost', hint: `${CHECK_LOG}; ${RECONNECT}` }],
+  [
+    /^closed-1009$/,
+    { text: 'a message was too large for one side', hint: '`messageBytesMax` sets the largest message that endpoints accept' },
+  ],
+  [/^closed-(\d+)$/, { text: 'closed by the target with code $1', hint: RECONNECT }],
+  [
+    /^dtls-closed$/,
+    {
+      text: 'the target closed the media connection',
+      hint: `some servers do this when the publisher leaves, so let it run longer than its viewers, or ${RECONNECT}`,
+    },
+  ],
+  [/^consent-expired$/, { text: 'the media server stopped responding', hint: 'check that it is still running, and read its log' }],
+  [/^media-stopped$/, { text: 'media stopped', hint: 'check that the server and the publisher are still running' }],
+  [/^media-declined$/, { text: 'the peer declined audio or video', hint: 'enable the offered codec on the server, or change `media`' }],
+  [
+    /^audio-silent$/,
+    {
+      text: 'listeners heard only silence',
+      hint: "check that the callers reach the same room unmuted, and that the bridge's mixer keeps up",
+    },
+  ],
+  [
+    /^meeting-unheard$/,
+    {
+      text: 'listeners heard sound, but not their meeting',
+      hint: 'check the PIN, `media.dtmf`, and whether the room waits for a host; for long prompts, raise `meetings.verify.joinWithin`',
+    },
+  ],
+  [
+    /^speaker-missing$/,
+    {
+      text: 'a speaker was not heard',
+      hint: 'check whether the bridge has muted the speaker in the example, or has put it into another room; if it passes one speaker at a time, set `turns`',
+    },
+  ],
+  [
+    /^crosstalk$/,
+    {
+      text: 'listeners heard another meeting',
+      hint: 'check that each meeting dials a room of its own; if it does, the bridge leaks audio between rooms',
+    },
+  ],
+  [
+    /^own-echo$/,
+    {
+      text: 'speakers heard themselves',
+      hint: 'a bridge must leave each member out of its own mix; for an echo service, remove `meetings.verify`',
+    },
+  ],
+  [
+    /^audio-late$/,
+    { text: 'audio arrived late', hint: "check the bridge's CPU use and jitter buffers; `meetings.verify.maxDelay` sets the limit" },
+  ],
+  [/^audio-choppy$/, { text: 'audio had dropouts', hint: "check the bridge's CPU use, and the packet loss on the way to it" }],
+  [
+    /^audio-quiet$/,
+    { text: 'a speaker was far too quiet', hint: "check the bridge's gain for the speaker and the listener in the example" },
+  ],
+  [
+    /^audio-noisy$/,
+    { text: 'audio had loud noise', hint: "check the bridge's transcoding; `examples: { audio: true }` records the sound" },
+  ],
+  [/^audio-clipped$/, { text: 'audio was heavily clipped', hint: "lower the bridge's gain" }],
+  [
+    /^participant-missing$/,
+    {
+      text: 'a participant was not seen',
+      hint: 'if the bridge shows only some members, set `meetings.verify.video` to their number, or to `speaker`',
+    },
+  ],
+  [
+    /^participant-frozen$/,
+    { text: "a participant's video was frozen", hint: 'check whether the bridge still receives and decodes the sender in the example' },
+  ],
+  [
+    /^video-foreign$/,
+    {
+      text: 'viewers saw another meeting',
+      hint: 'check that each meeting dials a room of its own; if it does, the bridge leaks video between rooms',
+    },
+  ],
+  [
+    /^video-late$/,
+    { text: 'video arrived late', hint: "check the bridge's CPU use and video queues; `meetings.verify.maxDelay` sets the limit" },
+  ],
+  [/^video-black$/, { text: 'the video was black', hint: "check the source of the video, and the server's encoders" }],
+  [
+    /^video-frozen$/,
+    {
+      text: 'the picture did not move',
+      hint: "for slides or synthetic video, set `pictures: visible`; otherwise check the server's encoders",
+    },
+  ],
+  [
+    /^video-undecodable$/,
+    { text: 'the video did not decode', hint: "check the server's encoders; for end-to-end encrypted video, set `pictures: false`" },
+  ],
+  [/^restart-refused$/, { text: 'the ICE restart was refused', hint: 'not every server supports it; remove `ice.restartEvery`' }],
+];
+
+const TRUST_CA =
+  'for a private CA, set `tls: { ca: FILE }` in the behavior, or NODE_EXTRA_CA_CERTS=FILE on every load machine; `insecureTls: true` (-k for an HTTPS or WSS URL) accepts any certificate';
+const UNTRUSTED = { text: 'the certificate is not trusted', hint: TRUST_CA };
+
+/** The first match applies. Trusting a CA helps only if the issuer is unknown. */
+const TLS_DIAGNOSES = [
+  { codes: new RegExp(TLS_CODES.notTls), text: 'the port does not use TLS', hint: 'write http:// or ws://, or use the TLS port' },
+  {
+    codes: new RegExp(TLS_CODES.wrongName),
+    text: 'certificate hostname mismatch',
+    hint: "use the certificate's name under `targets`, or set `tls: { serverName: NAME }`",
+  },
+  {
+    codes: /UNRECOGNIZED_NAME$/,
+    text: 'the server does not know this host name',
+    hint: 'use a name that it serves under `targets`, or set `tls: { serverName: NAME }`',
+  },
+  {
+    codes: /ALERT_(\w*CERTIFICATE|UNKNOWN_CA)/,
+    text: 'the server requires a valid client certificate',
+    hint: 'set `tls: { cert: FILE, key: FILE }` to a certificate that the server trusts, with its chain',
+  },
+  {
+    codes: /(ALERT_PROTOCOL_VERSION|UNSUPPORTED_PROTOCOL)$/,
+    text: 'the server supports none of the offered TLS versions',
+    hint: 'check `tls.minVersion`, `tls.maxVersion` and `tls.ciphers`; a server without TLS 1.2 needs `tls: { minVersion: TLSv1 }`',
+  },
+  {
+    codes: /ALERT_(HANDSHAKE_FAILURE|INSUFFICIENT_SECURITY)$/,
+    text: 'the server refused the TLS handshake',
+    hint: 'check that it supports one of `tls.ciphers` and of `tls.groups`, and whether it requires a client certificate (`tls.cert`)',
+  },
+  { codes: /^(ERR_SSL|ERR_TLS|EPROTO)/, text: 'the TLS connection failed', hint: "check the target's log and its TLS settings" },
+  {
+    codes: /^CERT_(HAS_EXPIRED|NOT_YET_VALID)$/,
+    text: UNTRUSTED.text,
+    hint: "check the dates of the server's certificates, and the load machines' clocks; `insecureTls: true` (-k for an HTTPS or WSS URL) accepts any certificate",
+  },
+  {
+    codes: /^UNABLE_TO_VERIFY_LEAF_SIGNATURE$/,
+    text: UNTRUSTED.text,
+    hint: `check that the server sends its intermediate certificates; ${TRUST_CA}`,
+  },
+  {
+    codes: /^(INVALID_(CA|PURPOSE)|PATH_LENGTH_EXCEEDED|UNSPECIFIED)$/,
+    text: UNTRUSTED.text,
+    hint: "replace the server's certificate or its chain; `insecureTls: true` (-k for an HTTPS or WSS URL) accepts any certificate",
+  },
+];
+
+const NO_NAME_SERVER: DiagnosisText = {
+  text: 'the name server is not responding',
+  hint: 'check /etc/resolv.conf on the load machines; these requests never reached the target',
+};
+
+const UPGRADE_REFUSED: DiagnosisText = {
+  text: 'the WebSocket handshake returned 400',
+  hint: 'a Socket.IO server needs `protocol: socket.io` in the behavior, which requests /socket.io/?EIO=4&transport=websocket; other servers may need `subprotocols` or `headers`',
+};
+const NO_SOCKET_IO: DiagnosisText = {
+  text: 'no Socket.IO server at this path',
+  hint: "the path of `url` is the server's `path` option; for a namespace, remove it and add `onOpen: [{ text: '40/NAME,' }]`",
+};
+const STILL_ARRIVING: DiagnosisText = {
+  text: 'the response was still arriving when the endpoint stopped waiting',
+  hint: 'for a large download, raise `timeout` and `gracefulStop`; for an endless stream, set `timeout` above the length of the session',
+};
+const NO_STREAM: DiagnosisText = {
+  text: 'status 404',
+  hint: 'check that the URL is the WHIP or WHEP endpoint (MediaMTX: /NAME/whip and /NAME/whep), and that the stream is published before viewers join',
+};
+
+export interface ErrorDiagnosis {
+  /** What happened, with the detail that decides what to do. */
+  readonly text: string;
+  /** host:port; null when it is unknown or does not help. */
+  readonly address: string | null;
+  /** The request that the example is from; null when it is unknown. */
+  readonly request: string | null;
+  readonly hint: string | null;
+  readonly unresponsiveHint: string | null;
+  /** No response arrived. */
+  readonly isNoResponse: boolean;
+}
+
+function tlsDiagnosis({ code, tlsError = code }: ErrorFields): DiagnosisText {
+  const { text, hint } = TLS_DIAGNOSES.find(({ codes }) => codes.test(code ?? '')) ?? UNTRUSTED;
+  return { text: tlsError === undefined ? text : `${text} (${tlsError})`, hint };
+}
+
+function noResponseDiagnosis(cause: string, fields: ErrorFields): DiagnosisText | undefined {
+  const { stage, code } = fields;
+  if (stage === 'body' || code === SOCKET_IO_PATH) return undefined;
+  if (cause === 'dns' && code === 'EAI_AGAIN') return NO_NAME_SERVER;
+  if (cause === 'tls' || fields.tlsError !== undefined) return tlsDiagnosis(fields);
+  const byStage = stage !== undefined && TIMEOUTS.has(cause) ? TIMEOUT_DIAGNOSES[stage] : undefined;
+  return byStage ?? (Object.hasOwn(NO_RESPONSE_DIAGNOSES, cause) ? NO_RESPONSE_DIAGNOSES[cause] : undefined);
+}
+
+function responseDiagnosis(cause: string, { stage, request, code }: ErrorFields): DiagnosisText {
+  if (code === SOCKET_IO_PATH) return NO_SOCKET_IO;
+  if (stage === 'body') return STILL_ARRIVING;
+  if (cause === 'status-404' && stage === 'signaling' && request === 'offer') return NO_STREAM;
+  if (cause === 'status-400' && stage === 'upgrade') return UPGRADE_REFUSED;
+  for (const [pattern, { text, hint }] of RESPONSE_DIAGNOSES) if (pattern.test(cause)) return { text: cause.replace(pattern, text), hint };
+  return { text: cause.replaceAll('-', ' '), hint: null };
+}
+
+export function diagnoseError(error: Pick<ErrorCount, 'cause' | 'example' | 'fields'>): ErrorDiagnosis {
+  const cause = error.cause.replace(/^register-/, '');
+  const fields = error.fields ?? legacyErrorFields(cause, error.example);
+  const noResponse = noResponseDiagnosis(cause, fields);
+  const { text, hint, unresponsiveHint = hint } = noResponse ?? responseDiagnosis(cause, fields);
+  // A status code proves that the address is right, and the example with the response body is more useful.
+  const address = cause.startsWith('status-') ? null : (fields.address ?? null);
+  return { text, hint, unresponsiveHint, address, request: fields.request ?? null, isNoResponse: noResponse !== undefined };
+}
+
+/** A rejected login explains a failure to join better than a more frequent error that other endpoints had later. */
+const LOGIN_REFUSED = /^(register-)?status-(401|403|407)$/;
+
+/** These fail a browser's session, whereas a page survives any number of other errors, such as a missing style sheet. */
+const FATAL_TO_PAGE = /^(step-failed:|offers-failed$)/;
+
+/** Returns the errors that failed browser sessions, provided that they explain at least half of the failed sessions. */
+export function fatalPageErrors<T extends Pick<ErrorCount, 'cause' | 'count'>>(errors: readonly T[], failedSessions: number): T[] {
+  const fatal = errors.filter(({ cause }) => FATAL_TO_PAGE.test(cause));
+  return 2 * sum(fatal.map(({ count }) => count)) >= failedSessions ? fatal : [];
+}
+
+/** Returns the error that most likely failed the sessions: one that is known to, a rejected login, or else the most frequent. */
+export function likelyJoinError<T extends Pick<ErrorCount, 'cause' | 'count'>>(errors: readonly T[], failedSessions = 0): T | null {
+  const fatal = fatalPageErrors(errors, failedSessions);
+  const rejections = errors.filter(({ cause }) => LOGIN_REFUSED.test(cause));
+  return ([fatal, rejections].find(({ length }) => length > 0) ?? errors).reduce<T | null>(
+    (mostFrequent, error) => (mostFrequent !== null && mostFrequent.count >= error.count ? mostFrequent : error),
+    null,
+  );
+}
+
+/** Formats the diagnosis as part of a sentence. `total` is the number of all errors. */
+export function diagnosisText(error: ErrorCount, total: number): string {
+  const { text, address } = diagnoseError(error);
+  const counts = `${formatCount(error.count)} of ${formatCount(total)} errors`;
+  return address === null ? `${text}, ${counts} (${error.example})` : `${text} at ${address}, ${counts}`;
+}
+
+const GENERATOR_ERROR_TEXTS: Readonly<Record<string, string>> = {
+  'cannot-render': 'a variable in `${...}` had no value',
+  'empty-setup-list': 'a `forEach` sent nothing because its list from the setup is empty',
+  'target-refused': "a host was not among the run's targets",
+  'invalid-request': 'a request was invalid and could not be sent',
+  'memory-exhausted': 'too many large responses were being read concurrently',
+  'too-large': 'a response was too large to be read',
+  'sockets-exhausted': 'this machine ran out of sockets or ports',
+  'register-sockets-exhausted': 'this machine ran out of sockets or ports for registration',
+  'listen-port': 'this machine could not listen on a port',
+};
+
+/** Describes an error of the load generator itself. */
+export function generatorErrorText({ cause, count }: Pick<ErrorCount, 'cause' | 'count'>): string {
+  // This error is counted once for each endpoint that the worker ran.
+  if (cause === 'worker-died') return `a worker process died with ${plural(count, 'endpoint')}`;
+  const text = Object.hasOwn(GENERATOR_ERROR_TEXTS, cause) ? GENERATOR_ERROR_TEXTS[cause] : cause.replaceAll('-', ' ');
+  return `${text}, ${count === 1 ? 'once' : `${formatCount(count)} times`}`;
+}

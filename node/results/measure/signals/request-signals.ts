@@ -1,0 +1,104 @@
+// Reads the failures and the latency of each request as signals, and says which requests an incident affected.
+
+import type { Incident } from '../../schemas/incidents.ts';
+import { type RequestFigures, requestCauses, requestFigures, type TracedRequest } from '../request-traces.ts';
+import type { Timeline } from '../timeline.ts';
+import { type EndpointSignal, type LoadedPoint, NORMAL_RANGE_RULES } from './signals.ts';
+
+export type AffectedRequest = Incident['requests'][number];
+
+/** A few failures among many requests can be chance. */
+export const FAILURES = { countMin: 5, fractionMin: 0.01 } as const;
+const FAILURES_IN_INCIDENT_MIN = 3;
+/** Good responses show a recovery if they would be less probable than this during the incident. */
+const RECOVERY_CHANCE_MAX = 0.01;
+const CAUSES_MAX = 5;
+const FAILURE_RATIO_MIN = 3;
+const SLOWDOWN_RATIO_MIN = 2;
+/** A percentile of fewer responses is mostly chance. */
+const RESPONSES_MIN = { 50: 3, 95: 20 } as const;
+
+const CONCLUSIVE_RESPONSES_MIN = 10;
+/** A response that is this much slower counts as much as a failure. */
+const FAILURE_MS = 2000;
+export const MEDIAN_FIGURE = 'p50Ms';
+
+export const figuresOver = (requests: readonly TracedRequest[], points: readonly LoadedPoint[]): RequestFigures =>
+  requestFigures(
+    requests,
+    points.map(({ point }) => point),
+  );
+
+export function requestSignals({ stepS }: Timeline, request: TracedRequest, points: readonly LoadedPoint[]): EndpointSignal[] {
+  const readings = points.map((point) => ({ ...point, ...figuresOver([request], [point]) })).filter(({ count }) => count > 0);
+  const common = { of: request.group, stepMs: stepS * 1000 };
+  const failures = readings.map(({ atMs, load, failed }) => ({ atMs, load, value: failed }));
+  const latencies = ([MEDIAN_FIGURE, 'p95Ms'] as const).map((field): EndpointSignal => {
+    const samples = readings.flatMap(({ atMs, load, latency }) =>
+      latency === null ? [] : { atMs, load, value: latency[field], isSparse: latency.count < CONCLUSIVE_RESPONSES_MIN },
+    );
+    return { ...common, kind: 'latency', figure: field, unit: 'ms', rule: NORMAL_RANGE_RULES.latency, samples };
+  });
+  return [{ ...common, kind: 'errors', figure: 'failed', unit: 'count', rule: NORMAL_RANGE_RULES.errors, samples: failures }, ...latencies];
+}
+
+function slowdownOf({ latency: before }: RequestFigures, { latency: during }: RequestFigures): AffectedRequest['slow'] {
+  if (before === null || during === null) return undefined;
+  const candidates = ([50, 95] as const)
+    .filter((percentile) => during.count >= RESPONSES_MIN[percentile])
+    .map((percentile) => ({ percentile, beforeMs: before[`p${percentile}Ms`], duringMs: during[`p${percentile}Ms`] }));
+  return candidates.find(
+    ({ beforeMs, duringMs }) => duringMs >= Math.max(SLOWDOWN_RATIO_MIN * beforeMs, beforeMs + NORMAL_RANGE_RULES.latency.widthMin),
+  );
+}
+
+/** Estimates the damage to a request, in failures. */
+export function harmOf({ failed, count, slow }: AffectedRequest): number {
+  if (slow === undefined) return failed;
+  const slowCount = count * (slow.percentile === 50 ? 1 : 0.1);
+  return failed + slowCount * Math.min(1, (slow.duringMs - slow.beforeMs) / FAILURE_MS);
+}
+
+/** A response with the wrong content counts as a failure here, although its status was right. */
+function outcomesOver(timeline: Timeline, request: TracedRequest, loaded: readonly LoadedPoint[]) {
+  const points = loaded.map(({ point }) => point);
+  const figures = requestFigures([request], points);
+  const causes = requestCauses(timeline, request, points);
+  const failedChecks = causes.find(({ cause }) => cause.startsWith('check-failed'))?.count ?? 0;
+  return { ...figures, failed: Math.max(figures.failed, Math.min(figures.count, failedChecks)), causes };
+}
+
+/** Returns the requests that failed more often or took longer than before, the worst first. */
+export function affectedRequests(
+  timeline: Timeline,
+  requests: readonly TracedRequest[],
+  before: readonly LoadedPoint[],
+  during: readonly LoadedPoint[],
+): AffectedRequest[] {
+  const affected = requests.flatMap((request): AffectedRequest[] => {
+    const [usual, now] = [outcomesOver(timeline, request, before), outcomesOver(timeline, request, during)];
+    const usualRate = usual.failed / Math.max(1, usual.count);
+    // A usual rate of a third or more cannot triple.
+    const unusualRate = Math.min(FAILURE_RATIO_MIN * usualRate, (1 + usualRate) / 2);
+    const isFailing = now.failed >= FAILURES_IN_INCIDENT_MIN && now.failed > Math.max(FAILURES.fractionMin, unusualRate) * now.count;
+    const slow = slowdownOf(usual, now);
+    const { group, name } = request;
+    if (!isFailing && slow === undefined) return [];
+    const causes = isFailing ? now.causes.slice(0, CAUSES_MAX) : [];
+    return [{ group, name, count: now.count, failed: isFailing ? now.failed : 0, causes, ...(slow && { slow }) }];
+  });
+  return affected.sort((left, right) => harmOf(right) - harmOf(left));
+}
+
+/** Returns whether the points after an incident have too many good responses for it to be still going on. */
+export function hasRecovered(
+  timeline: Timeline,
+  request: TracedRequest,
+  { count, failed, slow }: AffectedRequest,
+  after: readonly LoadedPoint[],
+): boolean {
+  const now = outcomesOver(timeline, request, after);
+  const isStillSlow = slow !== undefined && (now.latency === null || now.latency.p95Ms * SLOWDOWN_RATIO_MIN > slow.duringMs);
+  const goodFraction = Math.min(1 - failed / count, (slow?.percentile ?? 100) / 100);
+  return now.failed === 0 && !isStillSlow && goodFraction ** now.count < RECOVERY_CHANCE_MAX;
+}

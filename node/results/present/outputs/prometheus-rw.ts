@@ -1,0 +1,35 @@
+// `--out prometheus-rw=URL`: each node writes its own series to a Prometheus remote-write receiver (Prometheus, Mimir,
+// Thanos, VictoriaMetrics or a hosted service). Headers come from QUILT_OUT_HEADERS.
+
+import { ok } from '../../../base/errors.ts';
+import { outputUrl, parseOutputHeaders } from './address.ts';
+import { REMOTE_WRITE_HEADERS, remoteWriteBodies } from './codec/remote-write.ts';
+import type { OutputType } from './output.ts';
+import { createBatchSender } from './sender.ts';
+
+const NAME = 'prometheus-rw';
+const HEADERS_VARIABLE = 'QUILT_OUT_HEADERS';
+
+export const prometheusRemoteWrite: OutputType = {
+  scope: 'node',
+  about: 'URL of a Prometheus remote-write receiver',
+  check(argument, { environment, random }) {
+    const url = outputUrl(NAME, argument);
+    if (!url.ok) return url;
+    const headers = parseOutputHeaders(HEADERS_VARIABLE, environment(HEADERS_VARIABLE));
+    if (!headers.ok) return headers;
+    return ok((components) => {
+      const sender = createBatchSender({
+        ...components,
+        name: NAME,
+        random,
+        url: url.value.href,
+        headers: { 'user-agent': 'quilt-swarm', ...headers.value, ...REMOTE_WRITE_HEADERS },
+      });
+      return {
+        push: (snapshot) => sender.push(remoteWriteBodies(snapshot, false)),
+        finish: (snapshot, msMax) => sender.finish(remoteWriteBodies(snapshot, true), msMax),
+      };
+    });
+  },
+};

@@ -1,0 +1,192 @@
+// Formats fault injections and monitored hosts for all outputs: the table cells, and the details below each fault.
+// Names come from users and hosts, so renderers must clean or escape them.
+
+import { mayBeBroken } from '../../../core/fault-injection.ts';
+import { formatClock, formatCount, formatElapsed, formatMs, formatValue, plural } from '../../../stats/units.ts';
+import { formatNameList, formatSeconds, injectionName } from '../../measure/impact/fault-names.ts';
+import { hitsText, TARGET_FIGURE } from '../../measure/impact/hits.ts';
+import type { AffectedSet, Deviation, HostSummary, Impact, InjectionSummary } from '../../schemas/impact-types.ts';
+
+const DAMAGES_SHOWN = 3;
+const STEPS_SHOWN = 8;
+const KINDS = ['delivery', 'sessions', 'errors', 'latency', 'throughput', 'media'] as const;
+
+const partOfTotal = (part: number, total: number): string => (total === 0 ? '' : `${formatCount(part)} of ${formatCount(total)}`);
+
+function recoveryText({ impact, atMs }: InjectionSummary): string {
+  if (impact === null) return atMs === null ? 'not injected' : 'not applied';
+  if (impact.outcome === 'recovered') return impact.recoveryMs === 0 ? 'immediate' : formatSeconds(impact.recoveryMs ?? 0);
+  return { unfelt: 'no effect', unknown: 'unknown', 'not-recovered': 'never' }[impact.outcome];
+}
+
+export const IMPACT_TITLES = [
+  'fault',
+  'at',
+  'for',
+  'hit',
+  'first effect',
+  'dropped',
+  'reconnected',
+  'failed starts',
+  'errors',
+  'recovery',
+] as const;
+
+export function impactCells(injection: InjectionSummary): string[] {
+  const { atMs, forMs, isLengthUnknown, hits, impact } = injection;
+  const length = forMs < 100 ? '' : formatSeconds(Math.round(forMs / 200) * 200);
+  const leadingCells = [
+    injectionName(injection),
+    atMs === null ? '' : formatClock(atMs + 500),
+    isLengthUnknown ? 'unknown' : length,
+    hits === undefined ? '' : hitsText(hits),
+  ];
+  if (impact === null) return [...leadingCells, '', '', '', '', '', recoveryText(injection)];
+  const { up, dropped, reconnected, attempts, failedStarts } = impact.sessions;
+  return [
+    ...leadingCells,
+    impact.firstEffectMs === null ? '' : formatSeconds(impact.firstEffectMs),
+    partOfTotal(dropped, up),
+    dropped === 0 ? '' : formatCount(reconnected),
+    partOfTotal(failedStarts, attempts),
+    formatCount(impact.errors),
+    recoveryText(injection),
+  ];
+}
+
+type Detail = readonly [label: string, texts: readonly string[]];
+
+const labeled = (label: string, texts: readonly string[]): Detail[] => (texts.length === 0 ? [] : [[label, texts]]);
+const truncateDetails = (texts: readonly string[], count: number): readonly string[] =>
+  texts.length <= count + 1 ? texts : [...texts.slice(0, count), `… ${texts.length - count} more in summary.json`];
+
+export const deviationText = ({ figure, unit, before, worst, forMs }: Deviation): string =>
+  figure === TARGET_FIGURE
+    ? 'the target of the fault'
+    : `${figure} ${formatValue(before, unit)} → ${formatValue(worst, unit)}, for ${formatSeconds(forMs)}`;
+
+function scopeText({ groups, regions, meetings }: Impact, side: keyof AffectedSet): string[] {
+  const parts = [
+    ...(groups[side].length === 0 ? [] : [formatNameList(groups[side])]),
+    ...(regions[side].length === 0 || regions.felt.length + regions.spared.length < 2 ? [] : [`region ${formatNameList(regions[side])}`]),
+  ];
+  const count = side === 'felt' ? meetings.feltCount : meetings.sparedCount;
+  const total = meetings.feltCount + meetings.sparedCount;
+  // Only failures are recorded by meeting. Without any failure, no meeting can be called unaffected.
+  if (meetings.feltCount > 0 && count > 0)
+    parts.push(`${formatCount(count)} of ${plural(total, 'meeting')}${count < total ? ` (${formatNameList(meetings[side], count)})` : ''}`);
+  return parts.length === 0 ? [] : [parts.join(' · ')];
+}
+
+function reconnectText({ sessions: { dropped, reconnected, reconnectMs } }: Impact): string[] {
+  if (reconnectMs === null) return dropped === 0 ? [] : [`none of ${formatCount(dropped)}`];
+  const { p50, p95, max } = reconnectMs;
+  return [`${partOfTotal(reconnected, dropped)}, after p50 ${formatMs(p50)}, p95 ${formatMs(p95)}, max ${formatMs(max)}`];
+}
+
+function impactDetails(impact: Impact): Detail[] {
+  const { damages, cascade, overlaps, outcome } = impact;
+  const steps = cascade.map((step) => `+${formatElapsed(step.afterMs)} ${`${step.host} ${step.service}`.trim()}: ${deviationText(step)}`);
+  return [
+    ...labeled(
+      'unknown',
+      outcome === 'unknown' ? ['there was too little load before, during or after the fault to measure its full impact'] : [],
+    ),
+    ...labeled('affected', scopeText(impact, 'felt')),
+    ...labeled('unaffected', scopeText(impact, 'spared')),
+    ...KINDS.flatMap((kind) => {
+      const texts = damages.filter((damage) => damage.kind === kind).map((damage) => `${damage.group}: ${deviationText(damage)}`);
+      return labeled(kind, truncateDetails(texts, DAMAGES_SHOWN));
+    }),
+    ...labeled('reconnected', reconnectText(impact)),
+    ...labeled('cascade', truncateDetails(steps, STEPS_SHOWN)),
+    ...labeled('overlaps', overlaps.length === 0 ? [] : [`${formatNameList(overlaps)}: effects during the overlap count for each fault`]),
+  ];
+}
+
+/** Describes the fault and the hosts on which it was injected. */
+export function injectionText({ text, hosts, isByHand }: InjectionSummary): string {
+  const names = hosts.filter(({ state }) => state !== 'refused').map(({ name }) => name);
+  return `${text}${names.length === 0 ? '' : `, on ${formatNameList(names)}`}${isByHand ? ', started manually' : ''}`;
+}
+
+export function injectionDetails({ type, skipped, miss, hosts, impact, settled }: InjectionSummary): Detail[] {
+  const hostHits = hosts.flatMap(({ name, hits, touched }) =>
+    hits === undefined
+      ? []
+      : `${name}: ${hitsText(hits)}${(hits.unit === 'processes' || hits.unit === 'pods') && touched.length > 0 ? `, ${formatNameList(touched)}` : ''}`,
+  );
+  const hostNotes = hosts
+    .filter(({ why }) => why !== '' && miss?.cause !== 'removed')
+    .map(({ name, state, why }) => `${name} ${state}: ${why}`);
+  const steady =
+    settled === null
+      ? []
+      : [settled.isSteady ? `restored at ${formatClock(Math.round(settled.atMs / 1000) * 1000)}` : `not restored: ${settled.why}`];
+  return [
+    ...labeled('skipped', skipped === null ? [] : [skipped.why]),
+    ...labeled('not applied', miss === undefined ? [] : [miss.why]),
+    ...labeled('hit', hostHits.length === 0 ? [] : [formatNameList(hostHits)]),
+    ...labeled(
+      'killed',
+      hosts.flatMap(({ name, killed }) => (killed === undefined ? [] : `${name}: ${killed}`)),
+    ),
+    ...labeled('hosts', truncateDetails(hostNotes, DAMAGES_SHOWN)),
+    ...(impact === null ? [] : impactDetails(impact)),
+    ...labeled('load', type === 'lose-node' && impact !== null ? ['the endpoints of the lost node are not counted as dropped'] : []),
+    ...labeled('steady', steady),
+  ];
+}
+
+type FaultHosts = Pick<InjectionSummary, 'name' | 'round'> & {
+  readonly hosts: readonly Pick<InjectionSummary['hosts'][number], 'name' | 'state' | 'why' | 'commands'>[];
+};
+
+/** Returns the faults that are or may be still active, with the commands that heal them. */
+export const unhealedFaults = ({
+  faults,
+}: {
+  readonly faults?: { readonly plays: readonly FaultHosts[] } | undefined;
+}): { readonly text: string; readonly commands: readonly string[] }[] =>
+  (faults?.plays ?? []).flatMap((injection) =>
+    injection.hosts.filter(mayBeBroken).map(({ name, state, why, commands }) => ({
+      text:
+        state === 'stuck'
+          ? `STILL BROKEN: ${injectionName(injection)} on ${name}: ${why}. On that host, as root:`
+          : `MAY STILL BE BROKEN: ${injectionName(injection)} on ${name}: its scout did not confirm healing. On that host, as the scout's user:`,
+      commands: commands.length === 0 ? ['quilt-swarm heal'] : commands,
+    })),
+  );
+
+export const HOST_TITLES = ['host', 'cpu avg', 'cpu max', 'memory max', 'in max', 'out max', 'counted'] as const;
+
+const COUNTER_LABELS: Readonly<Record<string, string>> = {
+  host_oom_kills: 'OOM kill',
+  host_tcp_retransmits: 'retransmit',
+  host_tcp_listen_drops: 'listen drop',
+  host_udp_drops: 'UDP drop',
+  host_log_lines: 'log line',
+  process_restarts: 'restart',
+};
+
+/** Returns one row for the host, followed by one for each of its processes and logs. */
+export function hostRows({ host, isLost, seconds: observedSeconds, figures }: HostSummary): string[][] {
+  return [...new Set(figures.map(({ service }) => service))].flatMap((service) => {
+    const serviceMetrics = figures.filter((figure) => figure.service === service);
+    const cell = (metricSuffix: string, field: 'mean' | 'max'): string => {
+      const found = serviceMetrics.find(({ metric }) => metric === `host_${metricSuffix}` || metric === `process_${metricSuffix}`);
+      if (found === undefined) return '';
+      return found.metric === 'process_cpu' ? `${found[field].toFixed(2)} cores` : formatValue(found[field], found.unit);
+    };
+    const counted = serviceMetrics.flatMap(({ metric, mean }) =>
+      metric in COUNTER_LABELS && mean > 0 ? plural(Math.round(mean * observedSeconds), COUNTER_LABELS[metric]!) : [],
+    );
+    const cells = [
+      cell('cpu', 'mean'),
+      ...['cpu', 'memory', 'net_in', 'net_out'].map((metricSuffix) => cell(metricSuffix, 'max')),
+      counted.join(', '),
+    ];
+    if (service === '') return [[isLost ? `${host} (lost)` : host, ...cells]];
+    return cells.every((text) => text === '') ? [] : [[`${host} ${service}`, ...cells]];
+  });
+}

@@ -1,0 +1,302 @@
+// Collects one node's artifacts and uploads them to the store during and after a run. The file follower and the sinks
+// produce segments, the ledger records them, and the uploader sends them together with a list from which the
+// coordinator builds the manifest (manifest.ts). Disk use is limited by the spool quota, and memory use by one
+// compressor per sink plus the upload buffers. After a crash, `startCollector` uploads unconfirmed segments, salvages
+// partial ones and resumes.
+
+import { mkdir, rename, rm, writeFile } from 'node:fs/promises';
+import { basename, dirname, join } from 'node:path';
+import { assert } from '../../../base/assert.ts';
+import { sum } from '../../../stats/numbers.ts';
+import { validateKey } from './address.ts';
+import { createFileFollower, type FileFollower, listFilesRecursively } from './file-follower.ts';
+import { type HashedFile, hashFile } from './files.ts';
+import type { Ledger, SealedSegment } from './ledger.ts';
+import { type LedgerFile, openLedger } from './ledger-file.ts';
+import { LIST_NAME, type NodeFileList, nodePrefix } from './manifest.ts';
+import { createPacer } from './pacer.ts';
+import { isArtifactFile, type RotationRules, type SegmentCompression, segmentKey } from './rotation.ts';
+import { openPathOf, salvageSegment } from './segment-writer.ts';
+import { type ArtifactSink, createArtifactSink } from './sink.ts';
+import type { ArtifactClock, ArtifactStore, StoreProblem } from './store.ts';
+import { createUploader, type OutgoingFile, type Uploader, type UploaderCounters } from './uploader.ts';
+
+export interface ArtifactCollectorInit {
+  /** The node's data folder. The spool and the ledger are kept in its `.artifacts` subfolder. */
+  readonly folder: string;
+  readonly store: ArtifactStore;
+  readonly runId: string;
+  readonly node: string;
+  readonly clock: ArtifactClock;
+  readonly random: () => number;
+  readonly limits?: Partial<CollectorLimits>;
+  readonly compression?: SegmentCompression;
+  readonly isWanted?: (path: string) => boolean;
+  readonly onProblem: (problem: StoreProblem) => void;
+  readonly onNote: (note: string) => void;
+}
+
+export interface CollectorLimits extends RotationRules {
+  /** Maximum compressed bytes on disk that the store has not yet confirmed. */
+  readonly spoolBytesMax: number;
+  readonly filesMax: number;
+  readonly concurrentFiles: number;
+  /** Read rate limit in uncompressed bits per second. Limits the CPU that compression takes from load generation. */
+  readonly readBps: number;
+  readonly scanMs: number;
+}
+
+export interface CollectorCounters extends UploaderCounters {
+  /** Bytes left in their source files because the spool is full. */
+  readonly heldBackBytes: number;
+  readonly filesLeftOut: number;
+  /** Files that could not be read or compressed. The reasons are reported through `onNote`. */
+  readonly troubledFiles: number;
+  readonly lostBytes: number;
+}
+
+export interface CollectorResult {
+  /** True if the store has confirmed everything, including the final list. */
+  readonly isComplete: boolean;
+  /** Files that were not uploaded and remain on this machine. */
+  readonly remaining: readonly OutgoingFile[];
+  readonly counters: CollectorCounters;
+}
+
+export interface ArtifactCollector {
+  /**
+   * Returns a sink for output that must not be written to disk uncompressed. `path` is a virtual file name that must
+   * not exist in the folder. The same path returns the same sink.
+   */
+  sink(path: string): ArtifactSink;
+  counters(): CollectorCounters;
+  /** Collects the remainder of every file and waits for the uploads until `signal` aborts. Call it only once. */
+  finish(signal: AbortSignal): Promise<CollectorResult>;
+}
+
+const DEFAULT_LIMITS: CollectorLimits = {
+  segmentBytes: 64 * 1024 * 1024,
+  ageMsMax: 30_000,
+  spoolBytesMax: 1024 * 1024 * 1024,
+  filesMax: 5_000,
+  concurrentFiles: 1,
+  readBps: 160_000_000,
+  scanMs: 1_000,
+};
+const SPOOL_FOLDER = '.artifacts';
+const LEDGER_NAME = 'ledger.jsonl';
+/**
+ * Separate folders, because crash recovery differs: a partial segment of a file is rebuilt from the file, but a partial
+ * segment of a sink is the only copy.
+ */
+const FILE_SEGMENTS_FOLDER = 'files';
+const SINK_SEGMENTS_FOLDER = 'sinks';
+
+/** Throws file system errors for the folder. */
+export async function startCollector(init: ArtifactCollectorInit): Promise<ArtifactCollector> {
+  const limits = { ...DEFAULT_LIMITS, ...init.limits };
+  const spool = join(init.folder, SPOOL_FOLDER);
+  await mkdir(spool, { recursive: true, mode: 0o700 });
+  const ledger = await openLedger(join(spool, LEDGER_NAME));
+  const components = createComponents(init, limits, spool, ledger);
+  await recoverSpool(components, init, ledger.previousLedger);
+  return runCollector(init, limits, components);
+}
+
+interface CollectorComponents {
+  readonly spool: string;
+  readonly ledger: LedgerFile;
+  readonly uploader: Uploader;
+  readonly follower: FileFollower;
+  readonly sinks: Map<string, ArtifactSink>;
+  readonly segments: Map<string, SealedSegment>;
+  readonly compression: SegmentCompression;
+  readonly onSegmentSealed: (segment: SealedSegment, inode: string, path: string) => Promise<void>;
+  readonly send: (key: string, path: string, file: HashedFile) => void;
+  readonly createSink: (path: string) => ArtifactSink;
+}
+
+const sinkInode = (path: string): string => `sink:${path}`;
+
+function createComponents(init: ArtifactCollectorInit, limits: CollectorLimits, spool: string, ledger: LedgerFile): CollectorComponents {
+  const { store, clock, runId, node, compression = 'zstd' } = init;
+  const segments = new Map(ledger.previousLedger.segments);
+  const sinks = new Map<string, ArtifactSink>();
+  const prefix = nodePrefix(runId, node);
+  const uploader = createUploader({
+    store,
+    clock,
+    random: init.random,
+    concurrentFiles: limits.concurrentFiles,
+    onNote: init.onNote,
+    onProblem: init.onProblem,
+    async onConfirmed({ key, path }) {
+      const nodeKey = key.slice(prefix.length);
+      await ledger.append({ kind: 'confirmed', key: nodeKey });
+      await rm(path, { force: true });
+      const segment = segments.get(nodeKey);
+      if (segment !== undefined) await follower.confirmed(segment);
+    },
+  });
+  const send: CollectorComponents['send'] = (key, path, { sizeBytes, sha256 }) =>
+    uploader.add({ key: `${prefix}${key}`, path, sizeBytes, sha256 });
+  const onSegmentSealed: CollectorComponents['onSegmentSealed'] = async (segment, inode, path) => {
+    await ledger.append({ kind: 'sealed', inode, ...segment });
+    segments.set(segment.key, segment);
+    send(segment.key, path, segment);
+  };
+  const freeBytes = (): number => limits.spoolBytesMax - uploader.counters().waitingBytes;
+  const follower = createFileFollower({
+    folder: init.folder,
+    spool: join(spool, FILE_SEGMENTS_FOLDER),
+    previousLedger: ledger.previousLedger,
+    rules: limits,
+    compression,
+    filesMax: limits.filesMax,
+    freeBytes,
+    onSealed: onSegmentSealed,
+    isWanted: init.isWanted ?? isArtifactFile,
+    onNote: init.onNote,
+    readPacer: createPacer(clock, limits.readBps),
+  });
+  const createSink = (source: string): ArtifactSink => {
+    const ends = [...segments.values()].filter((segment) => segment.source === source).map(({ toByte }) => toByte);
+    const keyAt = (fromByte: number): string => segmentKey(source, 0, fromByte, compression);
+    const pathOf = (fromByte: number): string => join(spool, SINK_SEGMENTS_FOLDER, keyAt(fromByte));
+    return createArtifactSink({
+      rules: limits,
+      compression,
+      freeBytes,
+      nowMs: clock.nowMs,
+      fromByte: Math.max(0, ...ends),
+      pathOf,
+      onSealed: (file, fromByte, toByte) =>
+        onSegmentSealed({ key: keyAt(fromByte), ...file, source, generation: 0, fromByte, toByte }, sinkInode(source), pathOf(fromByte)),
+      onProblem: (error) => init.onNote(`${source}: a segment was lost: ${(error as Error).message}`),
+    });
+  };
+  return { spool, ledger, uploader, follower, sinks, segments, compression, onSegmentSealed, send, createSink };
+}
+
+/**
+ * Recovers after a crash: uploads sealed segments, salvages partial sink segments, and deletes partial segments that
+ * can be rebuilt from their source file.
+ */
+async function recoverSpool(
+  { spool, compression, onSegmentSealed, send }: CollectorComponents,
+  { onNote }: ArtifactCollectorInit,
+  previousLedger: Ledger,
+): Promise<void> {
+  for (const subfolder of [FILE_SEGMENTS_FOLDER, SINK_SEGMENTS_FOLDER]) {
+    const folder = join(spool, subfolder);
+    for (const name of await listFilesRecursively(folder)) {
+      const path = join(folder, name);
+      const segment = previousLedger.segments.get(name);
+      if (segment !== undefined && !previousLedger.confirmed.has(name)) send(name, path, segment);
+      else if (segment !== undefined || subfolder === FILE_SEGMENTS_FOLDER) {
+        const isUploadStateFile = name.endsWith('.upload') && previousLedger.segments.has(name.slice(0, -'.upload'.length));
+        if (!isUploadStateFile) await rm(path);
+      } else await salvage(folder, name, { compression, onSegmentSealed, onNote });
+    }
+  }
+}
+
+/** `name` is the hidden name of an unfinished segment, or the final name if the process died before the ledger recorded it. */
+async function salvage(
+  folder: string,
+  name: string,
+  {
+    compression,
+    onSegmentSealed,
+    onNote,
+  }: Pick<CollectorComponents, 'compression' | 'onSegmentSealed'> & Pick<ArtifactCollectorInit, 'onNote'>,
+): Promise<void> {
+  const file = basename(name);
+  const key = join(dirname(name), file.startsWith('.') ? file.slice(1).replace(/\.open(\.left)?$/, '') : file);
+  const path = join(folder, key);
+  const found = /^(.+)\.(\d{16})\.(?:zst|gz)$/.exec(key);
+  if (found === null) return rm(join(folder, name));
+  if (join(folder, name) !== openPathOf(path)) await rename(join(folder, name), openPathOf(path));
+  const salvaged = await salvageSegment(path, compression);
+  if (salvaged === null) return;
+  const { rawBytes, ...hashed } = salvaged;
+  const [, source = '', digits] = found;
+  const fromByte = Number(digits);
+  onNote(`${source}: recovered ${rawBytes} bytes from a truncated segment`);
+  await onSegmentSealed({ key, ...hashed, source, generation: 0, fromByte, toByte: fromByte + rawBytes }, sinkInode(source), path);
+}
+
+function runCollector(init: ArtifactCollectorInit, limits: CollectorLimits, components: CollectorComponents): ArtifactCollector {
+  const { clock, onNote } = init;
+  const { uploader, follower, sinks, segments, spool } = components;
+  const stopController = new AbortController();
+  let cancelTimer: () => void = () => {};
+  let scanning: Promise<void> = Promise.resolve();
+  let listedMs = clock.nowMs();
+  let listedCount = segments.size;
+
+  const lostBytes = (): Record<string, number> => Object.fromEntries([...sinks].map(([path, sink]) => [path, sink.lostBytes()]));
+  const counters = (): CollectorCounters => ({
+    ...uploader.counters(),
+    ...follower.counters(),
+    lostBytes: sum(Object.values(lostBytes())),
+  });
+
+  const sendList = async (isFinal: boolean, signal: AbortSignal): Promise<void> => {
+    const path = join(spool, isFinal ? LIST_NAME : `interim-${LIST_NAME}`);
+    if (uploader.waiting().some((file) => file.path === path)) return;
+    const list: NodeFileList = { version: 1, node: init.node, isFinal, segments: [...segments.values()], lostBytes: lostBytes() };
+    await writeFile(path, `${JSON.stringify(list)}\n`, { mode: 0o600, flush: true });
+    components.send(LIST_NAME, path, await hashFile(path, signal));
+  };
+
+  const scanOnce = async (): Promise<void> => {
+    await follower.scan(clock.nowMs(), false, stopController.signal);
+    for (const sink of sinks.values()) await sink.tick();
+    // Upload an interim list in case the node dies.
+    if (segments.size > listedCount && clock.nowMs() - listedMs >= limits.ageMsMax) {
+      listedMs = clock.nowMs();
+      listedCount = segments.size;
+      await sendList(false, stopController.signal).catch((error) => onNote(`artifacts: ${error.message}`));
+    }
+  };
+  const schedule = (): void => {
+    if (stopController.signal.aborted) return;
+    cancelTimer = clock.after(limits.scanMs, () => {
+      scanning = scanOnce().finally(schedule);
+    });
+  };
+  schedule();
+
+  return {
+    sink(path) {
+      assert(validateKey(path) === null, `a sink name must be a valid key: ${path}`);
+      const sink = sinks.get(path) ?? components.createSink(path);
+      sinks.set(path, sink);
+      return sink;
+    },
+    counters,
+    async finish(signal) {
+      stopController.abort();
+      cancelTimer();
+      await scanning;
+      for (const sink of sinks.values()) await sink.close();
+      do {
+        await follower.scan(clock.nowMs(), true, signal);
+        await uploader.idle(signal);
+      } while (follower.counters().heldBackBytes > 0 && !signal.aborted);
+      const isComplete = uploader.waiting().length === 0 && follower.counters().troubledFiles === 0;
+      const isListed = await sendList(isComplete, signal)
+        .then(() => true)
+        .catch((error) => {
+          onNote(`artifacts: could not write the file list: ${error.message}`);
+          return false;
+        });
+      await uploader.idle(signal);
+      await uploader.stop();
+      await components.ledger.close();
+      const remaining = uploader.waiting();
+      return { isComplete: isListed && remaining.length === 0 && follower.counters().troubledFiles === 0, remaining, counters: counters() };
+    },
+  };
+}
