@@ -33,7 +33,7 @@ export interface BenchOptions {
   before?: string;
   /** For `regression`: the commit to compare with. */
   commit?: string;
-  /** For `planted-causes`: a folder in which to keep the runs, and one whose runs are scored again without load. */
+  /** For `knee` and `planted-causes`: a folder in which to keep the runs, and one whose runs are scored again without load. */
   keep?: string;
   rescore?: string;
 }

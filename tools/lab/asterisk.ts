@@ -31,6 +31,8 @@ export interface AsteriskSetup {
     /** Ports on 127.0.0.1 that Asterisk may call. */
     readonly peerPorts?: readonly number[];
   };
+  /** Lines for the section `options` of asterisk.conf. */
+  readonly options?: readonly string[];
   /** The lines of further configuration files, by name without `.conf`. */
   readonly files?: Readonly<Record<string, readonly string[]>>;
 }
@@ -56,6 +58,8 @@ function configFilesOf(root: string, folder: string, setup: AsteriskSetup): Reco
       `astmoddir => ${root}/usr/lib/asterisk/modules`,
       `astdatadir => ${root}/usr/share/asterisk`,
       ...['etc', 'varlib', 'db', 'key', 'spool', 'run', 'log'].map((name) => `ast${name}dir => ${folder}`),
+      '[options]',
+      ...(setup.options ?? []),
     ],
     modules: ['[modules]', 'autoload=no', ...modules.map((name) => `load=${name}.so`)],
     logger: ['[logfiles]', 'console => notice,warning,error,verbose'],

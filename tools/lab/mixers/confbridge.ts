@@ -91,7 +91,11 @@ const WEB_SECTIONS = [
   ['allow=opus,ulaw,alaw,g722,vp8,h264', ...MEDIA_SETTINGS],
 ].flat();
 
-export async function startConfBridge([firstRtpPort, lastRtpPort]: readonly [number, number] = CONFBRIDGE_RTP_PORTS): Promise<ConfBridge> {
+/** `options` are lines for asterisk.conf. */
+export async function startConfBridge(
+  [firstRtpPort, lastRtpPort]: readonly [number, number] = CONFBRIDGE_RTP_PORTS,
+  options: readonly string[] = [],
+): Promise<ConfBridge> {
   const sipPort = await freePort();
   const h323Port = await freePort();
   const httpPort = await freePort();
@@ -99,6 +103,7 @@ export async function startConfBridge([firstRtpPort, lastRtpPort]: readonly [num
   const answer = [`Set(CHANNEL(language)=${VOICE})`, 'Answer()'];
   const asterisk = await runAsterisk({
     modules: MODULES,
+    options,
     dialPlan: Object.fromEntries(Object.values(CONFBRIDGE_MODES).map(({ prefix, steps }) => [`_${prefix}X!`, [...answer, ...steps]])),
     h323: { port: h323Port },
     files: {

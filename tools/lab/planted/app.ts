@@ -2,7 +2,7 @@
 // PostgreSQL, Redis and RabbitMQ, logs each, and exposes Prometheus metrics. Each line on stdin is the JSON of AppBugs.
 
 import { randomInt } from 'node:crypto';
-import { createWriteStream, openSync } from 'node:fs';
+import { closeSync, createWriteStream, openSync } from 'node:fs';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import { createInterface } from 'node:readline';
 import { promisify } from 'node:util';
@@ -37,7 +37,7 @@ pool.on('error', (error) => log('ERROR', `database: ${error.message}`));
 const redis = createClient({ socket: { host: dataAddress, reconnectStrategy: RECONNECT_MS }, disableOfflineQueue: true });
 redis.on('error', (error: Error) => log('ERROR', `cache: ${error.message}`));
 
-const counters = { requests: 0, cache_hits: 0, cache_misses: 0, messages_published: 0 };
+const counters = { requests: 0, cache_hits: 0, cache_misses: 0, messages_published: 0, gc_pause_seconds: 0 };
 const renderedPages = new Map<number, Buffer>();
 const leaked: unknown[] = [];
 let bugs: AppBugs = {};
@@ -72,7 +72,7 @@ async function query(sql: string, value: string | number, diskMs: number): Promi
 async function listPage(page: number): Promise<string> {
   const cached = await redis.get(`page:${page}`);
   counters[cached === null ? 'cache_misses' : 'cache_hits'] += 1;
-  const meetings = cached ?? (await query('select * from meetings where id > $1 order by id limit 10', page * 10, 30));
+  const meetings = cached ?? (await query('select * from meetings where id > $1 order by id limit 10', page * 10, bugs.rebuildMs ?? 30));
   if (cached === null) await redis.set(`page:${page}`, meetings);
   if (!renderedPages.has(page)) renderedPages.set(page, Buffer.alloc(PAGE_BYTES, meetings));
   return meetings;
@@ -101,10 +101,47 @@ const HANDLERS: Readonly<Record<RequestName, () => Promise<string>>> = {
   },
 };
 
-async function applyBugs({ leakBytes, leaksConnection, leaksFile, delayMs, failureRatio = 0 }: AppBugs): Promise<void> {
+function holdFile(holdMs: number): void {
+  try {
+    setTimeout(closeSync, holdMs, openSync(logFile, 'r'));
+  } catch (error) {
+    // This is the C library's text, which most servers log.
+    throw (error as NodeJS.ErrnoException).code === 'EMFILE' ? new Error('open() failed (24: Too many open files)') : error;
+  }
+}
+
+async function holdConnection(holdMs: number): Promise<void> {
+  const connection = await pool.connect();
+  await sleep(holdMs);
+  connection.release();
+}
+
+function pauseOnce(pauseMs: number): void {
+  bugs = { ...bugs, pausesOnceMs: 0 };
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, pauseMs);
+  counters.gc_pause_seconds += pauseMs / 1000;
+  log('WARN', `full GC paused the app for ${pauseMs} ms`);
+}
+
+async function applyBugs(): Promise<void> {
+  const {
+    leakBytes,
+    leaksConnection,
+    leaksFile,
+    holdsFileMs,
+    holdsConnectionMs,
+    locksRowMs,
+    pausesOnceMs,
+    delayMs,
+    failureRatio = 0,
+  } = bugs;
+  if (pausesOnceMs) pauseOnce(pausesOnceMs);
   if (leakBytes !== undefined) leaked.push(Buffer.alloc(leakBytes, 1));
   if (leaksConnection) leaked.push(await pool.connect());
   if (leaksFile) openSync(logFile, 'r');
+  if (holdsFileMs !== undefined) holdFile(holdsFileMs);
+  if (holdsConnectionMs !== undefined) await holdConnection(holdsConnectionMs);
+  if (locksRowMs !== undefined) await query('select * from users where id = $1 for update', 0, locksRowMs);
   if (delayMs !== undefined) await sleep(delayMs);
   if (randomInt(1e6) < failureRatio * 1e6) throw new Error('unexpected state');
 }
@@ -112,6 +149,7 @@ async function applyBugs({ leakBytes, leaksConnection, leaksFile, delayMs, failu
 function metricsPage(): string {
   const gauges = {
     pool_busy: pool.totalCount - pool.idleCount,
+    pool_max: POOL_SIZE,
     pool_waiting: pool.waitingCount,
     requests_active: activeCount,
     heap_used_bytes: process.memoryUsage().heapUsed,
@@ -132,7 +170,7 @@ async function serve({ method, url = '', headers }: IncomingMessage, response: S
   counters.requests += 1;
   activeCount += 1;
   try {
-    if ((bugs.only ?? request) === request) await applyBugs(bugs);
+    if ((bugs.only ?? request) === request) await applyBugs();
     const body = await HANDLERS[request]();
     logResult('INFO', '200');
     return response.writeHead(200, { 'content-type': 'application/json' }).end(body);

@@ -24,7 +24,7 @@ const CORES = 1;
 const CPU_SHARES = 10_240;
 
 export function limitHost(host: LabHost, name: string): LimitedHost {
-  const cgroupName = `quilt-${name}-${process.pid}`;
+  const cgroupName = `quilt-${name}-${host.pid}`;
   const cpuCgroup = createCpuLimit(cgroupName, CORES);
   const accountingParent = cgroupOf(process.pid, 'cpuacct');
   if (cpuCgroup === null || accountingParent === null) throw new Error("the CPU limits of the lab's hosts need cgroup v1");

@@ -2,11 +2,14 @@
 // and RabbitMQ. The data host starts once. The apps and HAProxy restart for each run, as after a deployment. It needs root.
 
 import { execFileSync } from 'node:child_process';
+import { once } from 'node:events';
 import { chmodSync, globSync, mkdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { connect } from 'node:net';
 import { dirname, join } from 'node:path';
 import { findExecutable } from '../../../node/app/doctor/checks.ts';
 import { type Daemon, whenReady } from '../daemon.ts';
 import { rabbitMqServer } from '../dependencies.ts';
+import { limitOpenFiles } from '../file-limit.ts';
 import { type LabHost, openNetwork } from '../network.ts';
 import type { LabScout } from '../scouted-swarm.ts';
 import { kill } from '../swarm-harness.ts';
@@ -18,12 +21,14 @@ import {
   type AppName,
   BALANCER_ADDRESS,
   CREATE_TITLE_INDEX,
+  DATABASE_METRICS,
+  EXPORTER_PORT,
   type HostName,
   MEETING_COUNT,
 } from './layout.ts';
 
 const DATA_SERVICES = ['postgres', 'redis', 'rabbitmq'] as const;
-export type ServiceName = AppName | (typeof DATA_SERVICES)[number] | 'haproxy';
+export type ServiceName = AppName | (typeof DATA_SERVICES)[number] | 'haproxy' | 'exporter';
 
 export interface PlantedSystem {
   /** The host of the swarm. HAProxy, which has no scout, listens on its loopback. */
@@ -35,6 +40,10 @@ export interface PlantedSystem {
   hasServedRequests(): boolean;
   /** Replaces the bugs of an app until it restarts. */
   setBugs(app: AppName, bugs: AppBugs): void;
+  /** Lets an app open only this many more files, until it restarts. */
+  limitFiles(app: AppName, spareCount: number): void;
+  /** Tells HAProxy whether to send requests to an app. */
+  setInRotation(app: AppName, isInRotation: boolean): Promise<void>;
   sql(statement: string): void;
   signal(service: ServiceName, signal: NodeJS.Signals): void;
   /** Kills the service if it runs, starts it, and resolves when it is ready. */
@@ -53,8 +62,8 @@ const AS_NOBODY = ['setpriv', '--reuid=nobody', '--regid=nogroup', '--clear-grou
 const SCHEMA = `create table users as select id, 'user ' || id as name from generate_series(0, 999) id; alter table users add primary key (id);
   create table meetings as select id, 'Meeting ' || id as title from generate_series(0, ${MEETING_COUNT}) id;
   alter table meetings add primary key (id); ${CREATE_TITLE_INDEX}; analyze`;
-const GAUGES = ['pool_busy', 'pool_waiting', 'requests_active', 'heap_used_bytes'];
-const COUNTERS = ['requests', 'cache_hits', 'cache_misses', 'messages_published'];
+const GAUGES = ['pool_busy', 'pool_max', 'pool_waiting', 'requests_active', 'heap_used_bytes'];
+const COUNTERS = ['requests', 'cache_hits', 'cache_misses', 'messages_published', 'gc_pause_seconds'];
 const START_MS_MAX = 60_000;
 /** The generator has a cgroup for the sake of its CPU shares, and should not reach this limit. */
 const GENERATOR_CORES = 4;
@@ -78,9 +87,13 @@ function installRabbitMq(folder: string): string[] {
   return ['env', 'RUNNING_UNDER_SYSTEMD=true', `RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS=${erlangFlags}`, ...rabbitMqServer(folder)];
 }
 
-function installHaproxy(configFile: string, hosts: PlantedSystem['hosts']): string[] {
+const adminSocketOf = (folder: string): string => join(folder, 'haproxy.sock');
+
+function installHaproxy(folder: string, hosts: PlantedSystem['hosts']): string[] {
+  const configFile = join(folder, 'haproxy.cfg');
   const lines = [
-    ...['global', 'nbthread 1', 'maxconn 500', 'listen apps', 'mode http', `bind ${BALANCER_ADDRESS}`, 'balance roundrobin'],
+    ...['global', 'nbthread 1', 'maxconn 500', `stats socket ${adminSocketOf(folder)} level admin`],
+    ...['listen apps', 'mode http', `bind ${BALANCER_ADDRESS}`, 'balance roundrobin'],
     ...['timeout connect 1s', 'timeout client 60s', 'timeout server 5s', 'unique-id-format %[uuid()]', 'unique-id-header X-Request-Id'],
     ...['http-after-response set-header X-Request-Id %ID', 'http-after-response set-header X-Served-By %s'],
     ...APPS.map((app) => `server ${app} ${hosts[app].address}:${APP_PORT} check`),
@@ -94,11 +107,13 @@ function scoutsOf(folder: string, hosts: PlantedSystem['hosts']): LabScout[] {
   const series = Object.fromEntries([...GAUGES.map((name) => [name, name]), ...COUNTERS.map((name) => [name, `${name}_total`])]);
   const appScouts = APPS.map((app) => {
     const exporters = { app: { url: `http://127.0.0.1:${APP_PORT}/metrics`, series } };
-    const logs = { errors: { file: join(folder, `${app}.log`), match: ' ERROR ' } };
+    const logs = { errors: { file: join(folder, `${app}.log`), match: ' (ERROR|WARN) ', upload: true } };
     return { on: hosts[app], labels: { host: app, role: 'app' }, file: { processes: { app: processOf(app) }, watch: { exporters, logs } } };
   });
   const processes = Object.fromEntries(DATA_SERVICES.map((service) => [service, processOf(service)]));
-  return [...appScouts, { on: hosts.data, labels: { host: 'data', role: 'data' }, file: { processes } }];
+  const databaseSeries = Object.fromEntries(Object.keys(DATABASE_METRICS).map((name) => [name.replace(/_total$/, ''), name]));
+  const exporters = { postgres: { url: `http://127.0.0.1:${EXPORTER_PORT}/metrics`, series: databaseSeries } };
+  return [...appScouts, { on: hosts.data, labels: { host: 'data', role: 'data' }, file: { processes, watch: { exporters } } }];
 }
 
 async function startSystem(folder: string, generator: LimitedHost, hosts: PlantedSystem['hosts']): Promise<PlantedSystem> {
@@ -116,7 +131,8 @@ async function startSystem(folder: string, generator: LimitedHost, hosts: Plante
     postgres: { host: data, command: installPostgres(join(folder, 'postgres')), ready: 'ready to accept' },
     redis: { host: data, command: ['redis-server', '--protected-mode', 'no', '--save', '', '--dir', folder], ready: 'Ready to accept' },
     rabbitmq: { host: data, command: installRabbitMq(join(folder, 'rabbitmq')), ready: 'completed with' },
-    haproxy: { host: generator, command: installHaproxy(join(folder, 'haproxy.cfg'), hosts), ready: 'polling mechanism' },
+    exporter: { host: data, command: [process.execPath, join(import.meta.dirname, 'database-exporter.ts')], ready: 'is ready' },
+    haproxy: { host: generator, command: installHaproxy(folder, hosts), ready: 'polling mechanism' },
   };
   const daemons = new Map<ServiceName, Daemon>();
   const signal: PlantedSystem['signal'] = (name, signalName) => {
@@ -139,6 +155,7 @@ async function startSystem(folder: string, generator: LimitedHost, hosts: Plante
   data.start(['epmd']);
   await Promise.all(DATA_SERVICES.map((name) => restart(name)));
   sql(SCHEMA);
+  await restart('exporter');
   return {
     generator,
     hosts,
@@ -151,6 +168,11 @@ async function startSystem(folder: string, generator: LimitedHost, hosts: Plante
     },
     hasServedRequests: () => APPS.some((app) => statSync(logOf(app)).size > 0),
     setBugs: (app, bugs) => daemons.get(app)?.type(JSON.stringify(bugs)),
+    limitFiles: (app, spareCount) => limitOpenFiles(daemons.get(app)!.pid, spareCount),
+    async setInRotation(app, isInRotation) {
+      const command = `${isInRotation ? 'enable' : 'disable'} server apps/${app}\n`;
+      await once(connect(adminSocketOf(folder)).end(command).resume(), 'close');
+    },
     sql,
     signal,
     restart,

@@ -1,8 +1,10 @@
 // The defects of `planted-causes`, and the rule by which a finding names one. To add a defect, add a row to DEFECTS.
 // quilt-swarm is told nothing about a defect: none is one of its faults.
 
-import { APPS, CREATE_TITLE_INDEX, type HostName, REQUESTS, type RequestName } from '../../../lab/planted/layout.ts';
+import { APPS, type AppBugs, CREATE_TITLE_INDEX, type HostName, REQUESTS, type RequestName } from '../../../lab/planted/layout.ts';
 import type { PlantedSystem } from '../../../lab/planted/system.ts';
+import { sleep } from '../../../lab/swarm-harness.ts';
+import type { Finding } from '../../shared/scored-runs.ts';
 
 interface Names {
   readonly requests?: readonly RequestName[];
@@ -10,6 +12,8 @@ interface Names {
 }
 
 export interface Defect {
+  /** The load rises to this many users during the whole run. By default, it is constant after 5 s. */
+  readonly rampsToUsers?: number;
   /** Seconds after the first request. By default, the defect is there before the load starts. */
   readonly fromS?: number;
   /** By default, the defect is removed after the run. */
@@ -17,8 +21,8 @@ export interface Defect {
   readonly plant: (system: PlantedSystem) => unknown;
   /** A defect in an app needs none, because the apps restart for each run. */
   readonly remove?: (system: PlantedSystem) => unknown;
-  /** The first finding must name all of these, and a resource that matches. */
-  readonly mustName: Names & { readonly resource?: RegExp };
+  /** The first finding must name all of these, and a resource that matches. Its text must match `text`. */
+  readonly mustName: Names & { readonly resource?: RegExp; readonly text?: RegExp };
   /** These are affected too. The first finding must not name any other request or host. */
   readonly mayName?: Names;
 }
@@ -34,6 +38,10 @@ const lossRules = (sender: string): string => `table ip loss {
   chain input { type filter hook input priority 0; ip saddr ${sender} numgen random mod 100 < ${LOSS_PERCENT} drop; }
 }
 `;
+
+function setBugsOfAll(system: PlantedSystem, bugs: AppBugs): void {
+  for (const app of APPS) system.setBugs(app, bugs);
+}
 
 export const DEFECTS: Readonly<Record<string, Defect>> = {
   'memory-leak': {
@@ -154,15 +162,72 @@ export const DEFECTS: Readonly<Record<string, Defect>> = {
     mustName: { hosts: ['data'], resource: /cgroup.*(cpu|throttl)/ },
     mayName: { requests: REQUESTS },
   },
-};
 
-/** The part of a summary's finding that is scored. */
-export interface Finding {
-  readonly text: string;
-  readonly requests: readonly string[];
-  readonly hosts: readonly string[];
-  readonly resources: readonly string[];
-}
+  // The rest come from a trial of the product on another system, where the last four had incomplete or wrong findings. Its
+  // missing index is `slow-query`, and its noisy tenant is closest to `busy-database`.
+
+  // Every join locks the same row, so the joins wait for each other.
+  'hot-row': {
+    fromS: 20,
+    plant: (system) => setBugsOfAll(system, { only: 'join', locksRowMs: 100 }),
+    mustName: { requests: ['join'], resource: /locks_waiting|pool_/ },
+    mayName: { requests: REQUESTS, hosts: [...APPS, 'data'] },
+  },
+  // All cached pages expire at once, and each miss rebuilds its page in the database.
+  'cache-stampede': {
+    fromS: 20,
+    plant(system) {
+      setBugsOfAll(system, { rebuildMs: 900 });
+      system.hosts.data.run(['redis-cli', 'flushall']);
+    },
+    mustName: { requests: ['list'], resource: /cache_|pool_/ },
+    mayName: { requests: REQUESTS, hosts: [...APPS, 'data'] },
+  },
+  // Each request keeps a connection for 250 ms, so the 18 connections of the apps are all in use from about 50 users on.
+  'pool-in-ramp': {
+    rampsToUsers: 90,
+    plant: (system) => setBugsOfAll(system, { holdsConnectionMs: 250 }),
+    mustName: { resource: /pool_/, text: /\d users/ },
+    mayName: { requests: REQUESTS, hosts: APPS },
+  },
+  // One app keeps a file open for 3 s after each request, and reaches its limit at about half of the load.
+  'descriptors-in-ramp': {
+    rampsToUsers: 50,
+    plant(system) {
+      system.setBugs('app2', { holdsFileMs: 3000 });
+      system.limitFiles('app2', 50);
+    },
+    mustName: { hosts: ['app2'], resource: /process_descriptors/, text: /Too many open files/ },
+    mayName: { requests: REQUESTS },
+  },
+  // One app is drained and restarted, so nothing fails. HAProxy uses it again 7 s later, and it is slow for the first 6 s.
+  'slow-after-restart': {
+    fromS: 15,
+    async plant(system) {
+      await system.setInRotation('app2', false);
+      await sleep(500);
+      await Promise.all([system.restart('app2'), sleep(7000)]);
+      system.setBugs('app2', { delayMs: 300 });
+      await system.setInRotation('app2', true);
+      await sleep(6000);
+      system.setBugs('app2', {});
+    },
+    mustName: { hosts: ['app2'], resource: /process_restarts/ },
+    mayName: { requests: REQUESTS },
+  },
+  // One app stops for 0.9 s every 12 s. It counts and logs each pause. The database has nothing to do with it.
+  'periodic-pauses': {
+    fromS: 10,
+    async plant(system) {
+      for (const waitMs of [0, 12_000, 12_000]) {
+        await sleep(waitMs);
+        system.setBugs('app1', { pausesOnceMs: 900 });
+      }
+    },
+    mustName: { hosts: ['app1'], resource: /gc_pause/, text: /full GC/ },
+    mayName: { requests: REQUESTS },
+  },
+};
 
 /** Returns what is wrong with the findings of a run, which is healthy if it has no defect. */
 export function mistakesOf([first]: readonly Finding[], defect: Defect | undefined): string[] {
@@ -177,7 +242,8 @@ export function mistakesOf([first]: readonly Finding[], defect: Defect | undefin
       ...first[kind].filter((name) => !allowed.includes(name)).map((name) => `${name} is wrongly named`),
     ];
   });
-  const { resource } = mustName;
-  const lacksResource = resource !== undefined && !first.resources.some((name) => resource.test(name));
-  return lacksResource ? [...mistakes, `no resource matches ${resource}`] : mistakes;
+  const { resource, text } = mustName;
+  if (resource !== undefined && !first.resources.some((name) => resource.test(name))) mistakes.push(`no resource matches ${resource}`);
+  if (text !== undefined && !text.test(first.text)) mistakes.push(`the text does not match ${text}`);
+  return mistakes;
 }

@@ -1,7 +1,7 @@
 // Defines the runs of `planted-causes`, and records one: it deploys the apps, starts a swarm with four scouts, and plants
 // and removes the defect on time.
 
-import { cpSync, existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { stringify } from 'yaml';
 import { keyedRng } from '../../../../node/base/rng.ts';
@@ -9,6 +9,7 @@ import { APPS, BALANCER_ADDRESS, type RequestName } from '../../../lab/planted/l
 import type { PlantedSystem } from '../../../lab/planted/system.ts';
 import { startScoutedSwarm } from '../../../lab/scouted-swarm.ts';
 import { kill, type SwarmHarness, sleep, until } from '../../../lab/swarm-harness.ts';
+import { keepRun } from '../../shared/scored-runs.ts';
 import { DEFECTS, type Defect } from './defects.ts';
 
 export interface Trial {
@@ -53,10 +54,12 @@ export function trialNamed(name: string): Trial {
   const seed = /^healthy-([1-9]\d*)$/.exec(name)?.[1];
   if (seed !== undefined) return healthyTrial(Number(seed));
   if (!Object.hasOwn(DEFECTS, name)) throw new Error(`no such row: ${name}; available: ${Object.keys(DEFECTS).join(', ')}, healthy-SEED`);
-  return { seed: 1, shape: rampAndHold(5), caches: 'warm', failureRatio: 0.001, defect: DEFECTS[name]! };
+  const defect = DEFECTS[name]!;
+  const shape = defect.rampsToUsers === undefined ? rampAndHold(5) : [ramp('100%', RUN_S)];
+  return { seed: 1, shape, caches: 'warm', failureRatio: 0.001, defect };
 }
 
-function scenarioOf({ seed, shape }: Trial, scoutCount: number): object {
+function scenarioOf({ seed, shape, defect }: Trial, scoutCount: number): object {
   const choose = Object.entries(WEIGHTS).map(([name, weight]) => ({
     weight,
     requests: [{ name, url: `/${name}`, method: ['login', 'join'].includes(name) ? 'POST' : 'GET' }],
@@ -67,7 +70,7 @@ function scenarioOf({ seed, shape }: Trial, scoutCount: number): object {
     seed,
     targets: { api: `http://${BALANCER_ADDRESS}` },
     scouts: scoutCount,
-    groups: { people: { type: 'http', load: { endpoints: USERS, shape }, behavior } },
+    groups: { people: { type: 'http', load: { endpoints: defect?.rampsToUsers ?? USERS, shape }, behavior } },
     gracefulStop: '3s',
   };
 }
@@ -79,8 +82,7 @@ export async function record(harness: SwarmHarness, system: PlantedSystem, trial
   for (const app of APPS) system.setBugs(app, { failureRatio: trial.failureRatio });
   if (fromS === undefined) await plant?.(system);
 
-  const folder = join(harness.folder, 'swarm');
-  mkdirSync(folder);
+  const folder = mkdtempSync(join(harness.folder, 'swarm-'));
   const scenarioFile = join(folder, 'meet.yaml');
   writeFileSync(scenarioFile, stringify(scenarioOf(trial, system.scouts.length)));
   const { seed, others, runFolder } = await startScoutedSwarm({ ...harness, folder }, system.generator, system.scouts, [
@@ -98,8 +100,6 @@ export async function record(harness: SwarmHarness, system: PlantedSystem, trial
   for (const other of others) if (other.isRunning()) kill(other.pid, 'SIGTERM');
   await Promise.all(others.map(({ ended }) => ended));
 
-  if (!existsSync(join(runFolder, 'summary.json'))) throw new Error(`the run wrote no summary.json:\n${seed.text()}`);
-  rmSync(destination, { recursive: true, force: true });
-  cpSync(runFolder, destination, { recursive: true });
+  keepRun(seed, runFolder, destination);
   rmSync(folder, { recursive: true });
 }
