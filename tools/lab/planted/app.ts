@@ -186,5 +186,6 @@ createInterface(process.stdin).on('line', (line) => {
   bugs = JSON.parse(line);
 });
 await Promise.all([redis.connect(), connectToBroker()]);
-if (caches === 'warm') await Promise.all(Array.from({ length: PAGE_COUNT }, (_, page) => listPage(page)));
+// All pages at once would wait for the pool, and time out on a busy machine.
+if (caches === 'warm') for (let page = 0; page < PAGE_COUNT; page++) await listPage(page);
 createServer({ keepAliveTimeout: 120_000 }, serve).listen(APP_PORT, () => out(`${name} is ready`));
