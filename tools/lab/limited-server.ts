@@ -4,6 +4,7 @@
 import { createServer } from 'node:http';
 import { promisify } from 'node:util';
 import { out } from '../../node/adapters/terminal.ts';
+import { keyedRng } from '../../node/base/rng.ts';
 
 export interface ServerSettings {
   /** The service time of each path, in milliseconds. */
@@ -21,6 +22,7 @@ export interface ServerSettings {
 const [port, settingsJson = ''] = process.argv.slice(2);
 const { routes, slots = 1000, burnsCpu = false, noise = 0, cache }: ServerSettings = JSON.parse(settingsJson);
 const sleep = promisify(setTimeout);
+const rng = keyedRng(1);
 
 const waiting: Array<() => void> = [];
 const cachedKeys = new Set<number>();
@@ -29,11 +31,11 @@ let servedCount = 0;
 let servedMs = 0;
 
 /** The Box-Muller transform. */
-const standardNormal = (): number => Math.sqrt(-2 * Math.log(1 - Math.random())) * Math.cos(2 * Math.PI * Math.random());
+const standardNormal = (): number => Math.sqrt(-2 * Math.log(1 - rng.float())) * Math.cos(2 * Math.PI * rng.float());
 
 function cacheDelayMs(): number {
   if (cache === undefined) return 0;
-  const key = Math.floor(Math.random() * cache.keyCount);
+  const key = rng.below(cache.keyCount);
   const isHit = cachedKeys.has(key);
   cachedKeys.add(key);
   return isHit ? 0 : cache.missMs;

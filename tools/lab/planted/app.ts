@@ -6,6 +6,7 @@ import { closeSync, createWriteStream, openSync } from 'node:fs';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import { createInterface } from 'node:readline';
 import { promisify } from 'node:util';
+import { getHeapStatistics } from 'node:v8';
 import { createClient } from '@redis/client';
 import { type ConfirmChannel, connect } from 'amqplib';
 import pg from 'pg';
@@ -152,7 +153,8 @@ function metricsPage(): string {
     pool_max: POOL_SIZE,
     pool_waiting: pool.waitingCount,
     requests_active: activeCount,
-    heap_used_bytes: process.memoryUsage().heapUsed,
+    // process.memoryUsage() opens a file, so it throws at the limit on open files.
+    heap_used_bytes: getHeapStatistics().used_heap_size,
   };
   return [
     ...Object.entries(gauges).map(([metric, value]) => `# TYPE ${metric} gauge\n${metric} ${value}\n`),
