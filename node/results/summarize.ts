@@ -537,5 +537,5 @@ export function summarize(aggregate: Aggregate, facts: SummaryFacts, hasClockPro
     ...(faults === null ? {} : { faults }),
     ...(aggregate.hosts === null ? {} : { hosts: hostsSummary(aggregate.hosts, facts) }),
   };
-  return { ...summary, ...analyzeIncidents(aggregate, facts, summary) };
+  return { ...summary, ...analyzeIncidents(aggregate, facts, { backends, injections: measured }) };
 }

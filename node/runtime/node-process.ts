@@ -571,7 +571,7 @@ class RunningNode {
       () => this.#statistics.close(),
       () => this.#outputs?.finish(),
       () => this.#examples.close(),
-      () => logsTransferred.then(async () => this.#statistics.addServerLogs(await this.#serverLogs.writeIndex())),
+      () => logsTransferred.then(() => this.#statistics.addServerLogs((summary) => this.#serverLogs.writeIndex(summary))),
       () => runFolder.close(),
     ];
     // The mesh stays up meanwhile, because a connection shows that a node is still working.

@@ -4,7 +4,7 @@
 import { err, outAndWait } from '../../adapters/terminal.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/sanitize-text.ts';
-import { serverLogProblemText } from '../../results/measure/sections/server-logs.ts';
+import { serverLogProblemText } from '../../results/explain/server-logs.ts';
 import { hostFolderOf } from '../../results/storage/logs/log-format.ts';
 import { ALL_HOSTS } from '../../runtime/server-logs/log-index.ts';
 import { formatClock, formatCount, plural } from '../../stats/units.ts';

@@ -12,11 +12,11 @@ import type { AggregationFacts } from '../../results/explain/analysis/aggregate-
 import type { AnalyzedRun } from '../../results/explain/analysis/analyze.ts';
 import { CLOCK_SLACK_MS, hasClockProblems } from '../../results/explain/analysis/missing.ts';
 import { ANY_TIME, type RunAggregation } from '../../results/explain/analysis/run-aggregation.ts';
+import { withServerLogs } from '../../results/explain/server-logs.ts';
 import { WINDOWS_ABSENT_HINT } from '../../results/measure/absent-windows.ts';
 import { type Aggregate, type AggregateInit, claimOwnerKey, hasWindow } from '../../results/measure/aggregate.ts';
 import { type LocationRules, labelSelectors, locationMetrics } from '../../results/measure/locations.ts';
 import { withArtifacts } from '../../results/measure/sections/artifacts.ts';
-import { withServerLogs } from '../../results/measure/sections/server-logs.ts';
 import { targetAddresses } from '../../results/measure/sections/target-addresses.ts';
 import type { NodeFacts, SavedFacts, SummaryFacts } from '../../results/measure/summary-facts.ts';
 import { REVISION, revisionOf } from '../../results/schemas/revision.ts';

@@ -1,39 +1,43 @@
-// Chooses the findings with which a summary leads. Incidents come first, by the number of requests that they affected, and then
-// what was wrong all along. Each finding joins what the users saw with the server metrics that fit it best.
+// Chooses the findings with which a summary leads. A knee comes first, then the other incidents by the number of requests
+// that they affected, and then what was wrong all along. Each finding joins what the users saw with the server metrics
+// that fit it best.
 
 import { sum } from '../../stats/numbers.ts';
 import { formatCount } from '../../stats/units.ts';
 import type { Aggregate } from '../measure/aggregate.ts';
 import type { HostTracks } from '../measure/host-tracks.ts';
+import { type MeasuredInjection, measureInjections } from '../measure/impact/measure.ts';
 import { type AffectedRequest, harmOf } from '../measure/signals/request-signals.ts';
 import { loadedPointsOf } from '../measure/signals/signals.ts';
 import type { SummaryFacts } from '../measure/summary-facts.ts';
-import type { Finding, Incident } from '../schemas/incidents.ts';
+import type { Finding, Incident, ServerChange } from '../schemas/incidents.ts';
 import type { BackendSummary, Summary } from '../schemas/summary-types.ts';
-import { backendText, periodText, recoveryText, serverChangeText, serverStateText, symptomText } from './format.ts';
-import { type IncidentContext, incidentsOf } from './incidents.ts';
-import { isOutage, type ServerChange } from './server-changes.ts';
+import { incidentsOf } from './incidents.ts';
+import { spikesOf } from './onsets.ts';
+import { isLog, isOutage } from './server-changes.ts';
+import { restartsDuring } from './server-levels.ts';
 import { type ServerState, serverStatesOf } from './server-states.ts';
+import { backendText, incidentText, recoveryText, restartText, sentenceOf, serverChangeText, serverStateText } from './texts.ts';
 
 const FINDINGS_MAX = 3;
 const MANY_REQUESTS = 4;
 /** A request is named if it suffered at least this fraction of what the worst one did. The others may only be its victims. */
 const NAMED_FRACTION_MIN = 0.25;
 
-interface ServerMetric {
-  readonly host: string;
-  readonly service: string;
-  readonly figure: string;
-}
+type ServerMetric = Pick<ServerChange, 'host' | 'service' | 'figure' | 'exhaustion'>;
 
-const resourceOf = ({ figure, service }: ServerMetric): string => `${figure.replace(/\/s$/, '')} ${service}`.trim();
+export const resourceOf = ({ figure, service }: ServerMetric): string => `${figure.replace(/\/s$/, '')} ${service}`.trim();
 
-/** Returns the first metric with all its hosts, and the next one that concerns another service of those hosts. */
+/** Returns the first metric with all its hosts. On those hosts, it adds a resource at its limit or else another service, and a log. */
 function leadingMetrics<Metric extends ServerMetric>(ranked: readonly Metric[]): Metric[][] {
-  const [first = [], ...others] = Map.groupBy(ranked, resourceOf).values();
-  const isOnSameHosts = (group: readonly Metric[]): boolean => group.every(({ host }) => first.some((each) => each.host === host));
-  const next = others.find((group) => isOnSameHosts(group) && group[0]?.service !== first[0]?.service);
-  return [first, next ?? []].filter((group) => group.length > 0);
+  const [first, ...others] = Map.groupBy(ranked, resourceOf).values();
+  if (first === undefined) return [];
+  const [leader] = first;
+  const onSameHosts = others.filter((group) => group.every(({ host }) => first.some((each) => each.host === host)));
+  const firstWhere = (test: (metric: Metric) => boolean): Metric[] | undefined => onSameHosts.find(([metric]) => test(metric!));
+  const exhausted = firstWhere(({ exhaustion }) => exhaustion !== undefined && exhaustion.resource !== leader?.exhaustion?.resource);
+  const otherService = leader?.exhaustion ? undefined : firstWhere((metric) => metric.service !== leader?.service && !isLog(metric));
+  return [first, exhausted ?? otherService, firstWhere(isLog)].filter((group) => group !== undefined);
 }
 
 /** A rare request is named too if each of its attempts suffered as much. */
@@ -49,6 +53,10 @@ function namedRequests({ requests }: Incident): AffectedRequest[] {
 const totalHarmOf = ({ requests, errors }: Incident): number =>
   requests.length > 0 ? sum(requests.map(harmOf)) : sum(errors.map(({ count }) => count));
 
+/** A knee comes first, because it answers the question of a ramp. */
+export const worstFirst = (incidents: readonly Incident[]): Incident[] =>
+  incidents.toSorted((left, right) => Number('knee' in right) - Number('knee' in left) || totalHarmOf(right) - totalHarmOf(left));
+
 interface Evidence {
   readonly texts: readonly string[];
   readonly requests?: readonly string[];
@@ -58,8 +66,7 @@ interface Evidence {
 
 function findingOf(kind: Finding['kind'], { texts, requests = [], backends = [], metrics }: Evidence): Finding {
   const hosts = [...backends.map(({ backend }) => backend), ...metrics.map(({ host }) => host)].filter((host) => host !== '');
-  // The name of a metric keeps its case.
-  const text = `${texts.join('; ')}.`.replace(/^(from|backend)/, (word) => word[0]!.toUpperCase() + word.slice(1));
+  const text = sentenceOf(texts);
   return { kind, text, requests: [...new Set(requests)], hosts: [...new Set(hosts)], resources: [...new Set(metrics.map(resourceOf))] };
 }
 
@@ -92,12 +99,14 @@ function signatureOf(incident: Incident): string {
   // Among many requests, chance decides which ones are hit.
   const symptoms = requests.map(({ group, name, causes }) => [group, requests.length > MANY_REQUESTS ? '' : name, causes[0]?.cause].join());
   const subject = requests.length > 0 ? [...new Set(symptoms)].sort() : damages[0]?.group;
-  return JSON.stringify([faults, subject, servers[0] && resourceOf(servers[0])]);
+  return JSON.stringify([faults, incident.knee, incident.pauses, subject, servers[0] && resourceOf(servers[0])]);
 }
 
 interface RunEvidence {
   readonly backends: readonly BackendSummary[];
   readonly states: readonly ServerState[];
+  /** With their times from T0. */
+  readonly restarts: readonly ServerChange[];
   readonly showsGroups: boolean;
 }
 
@@ -107,23 +116,30 @@ function incidentFinding(incident: Incident, times: number, { backends: allBacke
   const changes = leadingMetrics(withoutHealthyPeers(incident, backends, allBackends));
   const lasting = changes.length > 0 ? [] : statesOn(backends, states);
   const texts = [
-    `${periodText(incident)}, ${symptomText(incident, requests, showsGroups)}`,
+    incidentText(incident, requests, showsGroups),
     ...(backends.length === 0 ? [] : [backendText(backends, peersOf(backends, allBackends), showsGroups)]),
     ...changes.map(serverChangeText),
     ...lasting.map(serverStateText),
     ...recoveryText(incident),
     ...(times > 1 ? [`this happened ${formatCount(times)} times`] : []),
   ];
-  return findingOf('incident', { texts, requests: requests.map(({ name }) => name), backends, metrics: [...changes, ...lasting].flat() });
+  const names = [...requests.map(({ name }) => name), incident.knee?.throughput?.request ?? []].flat();
+  return findingOf(incident.knee ? 'knee' : 'incident', { texts, requests: names, backends, metrics: [...changes, ...lasting].flat() });
 }
 
-function backendFindings({ backends: all, states, showsGroups }: RunEvidence): Finding[] {
+function backendFindings({ backends: all, states, restarts, showsGroups }: RunEvidence): Finding[] {
   const unusual = all.filter(({ hasMostFailures, slow }) => hasMostFailures || slow);
   return [...Map.groupBy(unusual, ({ group, hasMostFailures }) => `${hasMostFailures} ${group}`).values()].map((backends) => {
     const lasting = statesOn(backends, states);
-    const texts = [backendText(backends, peersOf(backends, all), showsGroups), ...lasting.map(serverStateText)];
+    const restarted = restarts.filter(({ host }) => backends.some(({ backend }) => backend === host)).slice(0, 1);
+    const texts = [
+      backendText(backends, peersOf(backends, all), showsGroups),
+      ...restarted.map(restartText),
+      ...lasting.map(serverStateText),
+    ];
     const { slow, hasMostFailures } = backends[0]!;
-    return findingOf('backend', { texts, requests: slow && !hasMostFailures ? [slow.request] : [], backends, metrics: lasting.flat() });
+    const requests = slow && !hasMostFailures ? [slow.request] : [];
+    return findingOf('backend', { texts, requests, backends, metrics: [...restarted, ...lasting.flat()] });
   });
 }
 
@@ -133,38 +149,45 @@ const stateFindings = (states: readonly ServerState[]): Finding[] =>
     .map((metrics) => findingOf(metrics[0]!.kind, { texts: [serverStateText(metrics)], metrics }))
     .sort((left, right) => Number(right.kind === 'growth') - Number(left.kind === 'growth') || left.hosts.length - right.hosts.length);
 
-/** A host that a finding has named needs no further one, except for a leak, which its other troubles do not reveal. */
-function isNews({ kind, hosts, resources }: Finding, earlier: readonly Finding[]): boolean {
-  if (kind === 'incident') return true;
+/** A host that a finding has named needs no further one, except for a leak or a resource at its limit that nothing has revealed. */
+function isNews({ kind, hosts, resources, incident }: Finding, earlier: readonly Finding[]): boolean {
+  if (incident !== undefined) return true;
   const onSameHosts = earlier.filter((other) => hosts.every((host) => other.hosts.includes(host)));
-  const isRepeated = (other: Finding): boolean => other.kind === 'growth' || resources.some((name) => other.resources.includes(name));
-  return kind === 'growth' || hosts.length === 0 ? !onSameHosts.some(isRepeated) : onSameHosts.length === 0;
+  const isNamed = onSameHosts.some((other) => resources.some((name) => other.resources.includes(name)));
+  if (kind === 'saturation') return !isNamed;
+  if (kind === 'growth') return !isNamed && !onSameHosts.some((other) => other.kind === 'growth');
+  return hosts.length === 0 ? !isNamed : onSameHosts.length === 0;
 }
 
-/** `sourceTracks` has the series of monitoring sources, which only a report has. */
+export interface FindingsInput extends Pick<Summary, 'backends'> {
+  readonly injections?: readonly MeasuredInjection[];
+  /** The series of monitoring sources, which only a report has. */
+  readonly sourceTracks?: HostTracks;
+}
+
 export function analyzeIncidents(
   aggregate: Aggregate,
   facts: SummaryFacts,
-  summary: IncidentContext['summary'],
-  sourceTracks?: HostTracks,
-): Pick<Summary, 'incidents' | 'findings'> {
+  input: FindingsInput,
+): Pick<Summary, 'incidents' | 'findings' | 'ramps'> {
   const { t0SwarmMs: t0Ms, endSwarmMs, warmUpMs = 0 } = facts;
-  const points = t0Ms === null || endSwarmMs === null ? [] : loadedPointsOf(aggregate, t0Ms + warmUpMs, endSwarmMs);
-  if (t0Ms === null || points.length === 0) return {};
+  if (t0Ms === null || endSwarmMs === null) return {};
+  const measuredSpan = { fromMs: t0Ms + warmUpMs, toMs: endSwarmMs };
+  const points = loadedPointsOf(aggregate, measuredSpan.fromMs, measuredSpan.toMs);
+  if (points.length === 0) return {};
+  const { backends = [], injections = measureInjections(aggregate, facts), sourceTracks } = input;
   const stepMs = aggregate.timeline.stepS * 1000;
   const serverTracks = [aggregate.hosts ?? [], sourceTracks ?? []].flat();
-  const incidents = incidentsOf({ aggregate, facts, summary, serverTracks, t0Ms, stepMs, points });
+  const spikes = spikesOf(points);
+  const { incidents, ramps } = incidentsOf({ aggregate, facts, backends, injections, serverTracks, t0Ms, stepMs, points, spikes });
   const states = serverStatesOf(serverTracks, points, stepMs);
-  const { backends = [] } = summary;
-  const worstFirst = [...incidents.entries()].sort(([, left], [, right]) => totalHarmOf(right) - totalHarmOf(left));
-  const recurrences = Map.groupBy(worstFirst, ([, incident]) => signatureOf(incident));
-  const evidence = { backends, states, showsGroups: aggregate.groups.size > 1 };
-  const candidates = [
-    ...[...recurrences.values()].map((same) => ({ ...incidentFinding(same[0]![1], same.length, evidence), incident: same[0]![0] })),
-    ...backendFindings(evidence),
-    ...stateFindings(states),
-  ];
+  const evidence = { backends, states, restarts: restartsDuring(serverTracks, measuredSpan, t0Ms), showsGroups: aggregate.groups.size > 1 };
+  const ofIncidents = [...Map.groupBy(worstFirst(incidents), signatureOf).values()].map((recurrences) => {
+    const worst = recurrences[0]!;
+    return { ...incidentFinding(worst, recurrences.length, evidence), incident: incidents.indexOf(worst) };
+  });
   const findings: Finding[] = [];
-  for (const candidate of candidates) if (findings.length < FINDINGS_MAX && isNews(candidate, findings)) findings.push(candidate);
-  return { ...(incidents.length > 0 && { incidents }), ...(findings.length > 0 && { findings }) };
+  for (const candidate of [...ofIncidents, ...backendFindings(evidence), ...stateFindings(states)])
+    if (findings.length < FINDINGS_MAX && isNews(candidate, findings)) findings.push(candidate);
+  return { ...(incidents.length > 0 && { incidents }), ...(findings.length > 0 && { findings }), ...(ramps.length > 0 && { ramps }) };
 }

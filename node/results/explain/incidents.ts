@@ -1,112 +1,38 @@
-// Divides the trouble of a run into incidents. An incident is the damage of injected faults, or a period in which a signal left
-// its normal range (onsets.ts), or the failures that a request had all along.
+// Describes each incident of a run: who suffered, at which load, and what changed on the servers. An incident is a period of
+// trouble (periods.ts), a series of pauses (pauses.ts), or the failures that a request had all along.
 
 import type { CauseExample } from '../../stats/examples/cause-examples.ts';
-import { sum } from '../../stats/numbers.ts';
-import type { Aggregate } from '../measure/aggregate.ts';
-import type { HostTracks } from '../measure/host-tracks.ts';
+import { median, sum } from '../../stats/numbers.ts';
 import { isRequestNamed, type TracedRequest, tracedRequests } from '../measure/request-traces.ts';
-import { damageFindingsOf, deviationOf, LATE_MS, overlapsSpan, type TimeSpan } from '../measure/signals/deviations.ts';
-import { affectedRequests, FAILURES, figuresOver, hasRecovered, requestSignals } from '../measure/signals/request-signals.ts';
-import { countOfAll, type EndpointSignal, errorKeys, groupSignals, type LoadedPoint } from '../measure/signals/signals.ts';
-import type { SummaryFacts } from '../measure/summary-facts.ts';
-import { rollupKey } from '../measure/timeline.ts';
-import type { InjectionSummary } from '../schemas/impact-types.ts';
-import type { Incident } from '../schemas/incidents.ts';
-import type { Summary } from '../schemas/summary-types.ts';
-import { isWithin, onsetsOf, type Spike, spikesOf } from './onsets.ts';
-import { SERVER_LEAD_MS, serverChangesOf } from './server-changes.ts';
+import { damageFindingsOf, damageOf } from '../measure/signals/deviations.ts';
+import { affectedRequests, FAILURES, figuresOver, hasRecovered } from '../measure/signals/request-signals.ts';
+import { countOfAll, errorKeys, type LoadedPoint } from '../measure/signals/signals.ts';
+import type { Incident, Ramp } from '../schemas/incidents.ts';
+import { totalLoadAt } from './load.ts';
+import { isWithin } from './onsets.ts';
+import { type Pauses, pausesOf } from './pauses.ts';
+import {
+  faultPeriods,
+  type IncidentContext,
+  mergePeriods,
+  NORMAL_MS_MIN,
+  outside,
+  overloadPeriod,
+  type Period,
+  signalsOfGroups,
+  unexplainedPeriods,
+  withExcusingLoad,
+} from './periods.ts';
+import { concludeRamps, rampsOf } from './ramps.ts';
+import { pulsesOf, SERVER_LEAD_MS, serverChangesOf } from './server-changes.ts';
 
 const INCIDENTS_MAX = 20;
 const ROWS_MAX = 10;
 const BASELINE_POINTS = 60;
-/** The service counts as normal again if it stays so for this long. Periods that are closer are one incident. */
-const NORMAL_MS_MIN = 3000;
 /** Failures that last all along have no normal range to stand out from, so they must be more frequent. */
 const STANDING_FRACTION_MIN = 0.02;
 /** A node's window counts in the nearest point, so an error can be this far outside the point that has it. */
 const WINDOW_SHIFT_MS = 500;
-
-export interface IncidentContext {
-  readonly aggregate: Aggregate;
-  readonly facts: SummaryFacts;
-  readonly summary: Pick<Summary, 'faults' | 'backends' | 'errors'>;
-  readonly serverTracks: readonly HostTracks[];
-  readonly t0Ms: number;
-  readonly stepMs: number;
-  /** The whole seconds under load. */
-  readonly points: readonly LoadedPoint[];
-}
-
-interface Period extends TimeSpan {
-  readonly faults: readonly InjectionSummary[];
-  /** The group whose latency began it. */
-  readonly slowGroup?: string | undefined;
-}
-
-function faultPeriods({ summary, t0Ms, points, stepMs }: IncidentContext): Period[] {
-  return (summary.faults?.plays ?? []).flatMap((fault) => {
-    const { impact, atMs } = fault;
-    if (impact === null || atMs === null || impact.damages.length === 0) return [];
-    // The impact allows for the longest timeouts. Trouble that begins that late is an incident of its own.
-    if ((impact.firstEffectMs ?? 0) > fault.forMs + LATE_MS) return [];
-    const damageEndMs = t0Ms + atMs + Math.max(...impact.damages.map(({ afterMs, forMs }) => afterMs + forMs));
-    const toMs = impact.outcome === 'not-recovered' ? points.at(-1)!.atMs + stepMs : damageEndMs;
-    return { fromMs: Math.floor((t0Ms + atMs + (impact.firstEffectMs ?? 0)) / stepMs) * stepMs, toMs, faults: [fault] };
-  });
-}
-
-/** Trouble that begins in the middle of an older one is an incident of its own, unless a fault explains both or a slowdown spreads. */
-function belongsTo(earlier: Period, { fromMs, faults, slowGroup }: Period): boolean {
-  if (fromMs >= earlier.toMs + NORMAL_MS_MIN) return false;
-  if (earlier.faults.length > 0 || (slowGroup !== undefined && slowGroup === earlier.slowGroup)) return true;
-  return faults.length > 0 ? fromMs < earlier.fromMs + NORMAL_MS_MIN : fromMs < earlier.fromMs + LATE_MS || fromMs >= earlier.toMs;
-}
-
-function mergePeriods(periods: readonly Period[]): Period[] {
-  const merged: Period[] = [];
-  for (const period of periods.toSorted((left, right) => left.fromMs - right.fromMs)) {
-    const index = merged.findLastIndex((earlier) => belongsTo(earlier, period));
-    const earlier = merged[index];
-    if (earlier === undefined) merged.push(period);
-    else merged[index] = { ...earlier, toMs: Math.max(earlier.toMs, period.toMs), faults: [...earlier.faults, ...period.faults] };
-  }
-  return merged;
-}
-
-const outside = (points: readonly LoadedPoint[], spans: readonly TimeSpan[], stepMs: number): LoadedPoint[] =>
-  points.filter(({ atMs }) => !spans.some((span) => overlapsSpan(atMs, stepMs, span)));
-
-const signalsOfGroups = ({ aggregate, facts }: IncidentContext, points: readonly LoadedPoint[]): EndpointSignal[] =>
-  [...aggregate.groups.keys()].sort().flatMap((group) => groupSignals(aggregate, facts, points, group));
-
-function unexplainedPeriods(run: IncidentContext, known: readonly Period[], spikes: readonly Spike[]): Period[] {
-  const { timeline } = run.aggregate;
-  // A spike is a test of its own, so its load excuses nothing.
-  const points = outside(run.points, known, run.stepMs).map((point) => ({
-    ...point,
-    load: spikes.find((spike) => isWithin(spike, point.atMs))?.usualLoad ?? point.load,
-  }));
-  // An overloaded generator may have caused any slowness itself.
-  const lateTimes = new Set(points.flatMap(({ atMs, isOverloaded }) => (isOverloaded ? atMs : [])));
-  const periodsOf = (signal: EndpointSignal, countOver: (some: readonly LoadedPoint[]) => number): Period[] => {
-    const samples = signal.rule.isCount ? signal.samples : signal.samples.filter(({ atMs }) => !lateTimes.has(atMs));
-    const attemptsIn = (span: TimeSpan): number => countOver(points.filter(({ atMs }) => isWithin(span, atMs)));
-    const slowGroup = signal.kind === 'latency' ? signal.of : undefined;
-    return onsetsOf({ ...signal, samples }, attemptsIn).map(({ fromMs, toMs }) => ({ fromMs, toMs, faults: [], slowGroup }));
-  };
-  const latencies = new Set(run.facts.types.flatMap(({ metrics }) => metrics.flatMap(({ name, requests }) => (requests ? name : []))));
-  const responsesOf = (group: string) => {
-    const keys = [...latencies].map((name) => rollupKey(name, group));
-    return (some: readonly LoadedPoint[]): number => sum(some.map(({ point }) => countOfAll(point, keys)));
-  };
-  return [
-    ...signalsOfGroups(run, points).flatMap((signal) => periodsOf(signal, responsesOf(signal.of))),
-    ...tracedRequests(timeline).flatMap((request) =>
-      requestSignals(timeline, request, points).flatMap((signal) => periodsOf(signal, (some) => figuresOver([request], some).count)),
-    ),
-  ];
-}
 
 /** Returns the examples of the target's errors in these points. */
 function examplesDuring({ facts, t0Ms, stepMs }: IncidentContext, during: readonly LoadedPoint[]): CauseExample[] {
@@ -153,23 +79,14 @@ interface IncidentPoints {
   readonly requests: readonly TracedRequest[];
 }
 
-function incidentOf(
-  run: IncidentContext,
-  period: Period,
-  spikes: readonly Spike[],
-  { before, during, requests }: IncidentPoints,
-): Incident {
-  const { t0Ms, stepMs, points, summary } = run;
-  const { fromMs, toMs, faults } = period;
-  const spike = faults.length > 0 ? undefined : spikes.find((each) => isWithin(each, fromMs));
-  const causeEndMs = Math.max(fromMs, spike?.toMs ?? 0, ...faults.map(({ atMs, forMs }) => t0Ms + atMs! + forMs));
+function incidentOf(run: IncidentContext, period: Period, { before, during, requests }: IncidentPoints): Incident {
+  const { t0Ms, stepMs, points, backends } = run;
+  const { fromMs, toMs, faults, knee } = period;
+  const spike = faults.length > 0 ? undefined : run.spikes.find((each) => isWithin(each, fromMs));
+  const causeEndMs = Math.max(fromMs, spike?.toMs ?? 0, ...faults.map(({ span }) => span.toMs));
   const observed = { ...period, untilMs: Number.POSITIVE_INFINITY, earlierFaults: [] };
-  const flatLoad = (point: LoadedPoint): LoadedPoint => ({ ...point, load: spike?.usualLoad ?? point.load });
-  const damages = damageFindingsOf(signalsOfGroups(run, [...before, ...during].map(flatLoad)), observed).map((finding) => ({
-    group: finding.signal.of,
-    kind: finding.signal.kind,
-    ...deviationOf(finding, period),
-  }));
+  const signals = signalsOfGroups(run, withExcusingLoad(run, [...before, ...during], knee === undefined ? [] : [period]));
+  const damages = damageFindingsOf(signals, observed).map((finding) => damageOf(finding, period));
   const affected = affectedRequests(run.aggregate.timeline, requests, before, during);
   const after = points.filter(({ atMs }) => atMs >= toMs);
   const isBack = (each: Incident['requests'][number]): boolean =>
@@ -179,17 +96,19 @@ function incidentOf(
   const isOver = after.length * stepMs >= NORMAL_MS_MIN || (affected.length > 0 && affected.every(isBack));
   const nearby = points.filter(({ atMs }) => atMs >= fromMs - SERVER_LEAD_MS && atMs < toMs + SERVER_LEAD_MS);
   const serverPoints = [...before.filter(({ atMs }) => atMs < fromMs - SERVER_LEAD_MS), ...nearby];
-  const suspects = (summary.backends ?? []).flatMap(({ backend, hasMostFailures, slow }) => (hasMostFailures || slow ? backend : []));
+  const suspects = backends.flatMap(({ backend, hasMostFailures, slow }) => (hasMostFailures || slow ? backend : []));
   return {
     atMs: Math.round(fromMs - t0Ms),
     untilMs: isOver ? Math.round(toMs - t0Ms) : null,
-    faults: [...new Set(faults.map(({ name }) => name))],
+    ...totalLoadAt(run, points.find(({ atMs }) => atMs >= fromMs) ?? points.at(-1)!),
+    ...(knee && { knee }),
+    faults: [...new Set(faults.map(({ injection }) => injection.name))],
     ...(spike && { spike: { usualLoad: spike.usualLoad, peakLoad: spike.peakLoad } }),
     recoveryMs: isOver ? Math.round(Math.max(0, toMs - causeEndMs) / 1000) * 1000 : null,
     requests: affected,
     errors: errorsOf(run, during, affected),
     damages: damages.slice(0, ROWS_MAX),
-    servers: serverChangesOf(run.serverTracks, { fromMs, toMs, points: serverPoints, stepMs }, suspects),
+    servers: serverChangesOf(run.serverTracks, { fromMs, toMs, points: serverPoints, stepMs, isOverload: knee !== undefined }, suspects),
   };
 }
 
@@ -203,11 +122,11 @@ function standingIncident(run: IncidentContext, normal: readonly LoadedPoint[]):
   if (failing.length === 0) return [];
   const period = { fromMs: failing[0]!.atMs, toMs: failing.at(-1)!.atMs + run.stepMs, faults: [] };
   const during = normal.filter(({ atMs }) => isWithin(period, atMs));
-  return [incidentOf(run, period, [], { before: [], during, requests })];
+  return [incidentOf(run, period, { before: [], during, requests })];
 }
 
 /** Returns nothing for a period that shows no trouble beyond that of the older periods around it. */
-function incidentsIn(run: IncidentContext, period: Period, periods: readonly Period[], spikes: readonly Spike[]): Incident[] {
+function incidentsIn(run: IncidentContext, period: Period, periods: readonly Period[]): Incident[] {
   const { points, stepMs } = run;
   const { timeline } = run.aggregate;
   const { older = [], newer = [] } = Object.groupBy(
@@ -223,19 +142,46 @@ function incidentsIn(run: IncidentContext, period: Period, periods: readonly Per
   const all = tracedRequests(timeline);
   const affected = affectedRequests(timeline, all, before, outside(during, newer, stepMs));
   const requests = all.filter(({ group, name }) => affected.some((each) => each.group === group && each.name === name));
-  const incident = incidentOf(run, period, spikes, { before, during, requests });
+  const incident = incidentOf(run, period, { before, during, requests });
   const isNested = ongoing.length > 0 && period.faults.length === 0;
   const hasDamage = incident.damages.some(({ kind }) => (isNested ? kind === 'sessions' : kind !== 'throughput'));
-  return incident.requests.length > 0 || hasDamage ? [incident] : [];
+  return incident.requests.length > 0 || hasDamage || period.knee !== undefined ? [incident] : [];
 }
 
-/** Returns the incidents in time order. Of too many, it keeps the longest. */
-export function incidentsOf(run: IncidentContext): Incident[] {
-  const spikes = spikesOf(run.points);
-  const known = faultPeriods(run);
-  const periods = mergePeriods([...known, ...unexplainedPeriods(run, known, spikes)]);
-  const longest = periods.toSorted((left, right) => right.toMs - right.fromMs - (left.toMs - left.fromMs)).slice(0, INCIDENTS_MAX);
-  const incidents = longest.flatMap((period) => incidentsIn(run, period, periods, spikes));
-  const standing = standingIncident(run, outside(run.points, periods, run.stepMs));
-  return [...incidents, ...standing].sort((left, right) => left.atMs - right.atMs);
+/** `points` are those in which the pauses were found. */
+function pausesIncident(run: IncidentContext, { pauses, everyMs }: Pauses, points: readonly LoadedPoint[]): Incident {
+  const { stepMs, serverTracks } = run;
+  const period = { fromMs: pauses[0]!.fromMs, toMs: run.points.at(-1)!.atMs + stepMs, faults: [] };
+  const during = points.filter(({ atMs }) => pauses.some((pause) => isWithin(pause, atMs)));
+  const requests = tracedRequests(run.aggregate.timeline);
+  const incident = incidentOf({ ...run, serverTracks: [] }, period, { before: outside(points, pauses, stepMs), during, requests });
+  const forMs = Math.round(median(pauses.map(({ waitMs }) => waitMs)));
+  const servers = pulsesOf(serverTracks, pauses, points, stepMs);
+  return { ...incident, pauses: { count: pauses.length, everyMs: Math.round(everyMs), forMs }, damages: [], servers };
+}
+
+/** Returns the incidents in time order, and the outcomes of the ramps. Of too many incidents, it keeps the longest. */
+export function incidentsOf(run: IncidentContext): { readonly incidents: readonly Incident[]; readonly ramps: readonly Ramp[] } {
+  const { stepMs } = run;
+  const ofFaults = faultPeriods(run);
+  const withoutFaults = outside(run.points, ofFaults, stepMs);
+  const ramps = rampsOf(run, outside(withoutFaults, run.spikes, stepMs));
+  const overloads = ramps.flatMap(({ overload }) => overload ?? []);
+  const belowKnees = outside(withoutFaults, overloads, stepMs);
+  const recurring = pausesOf(tracedRequests(run.aggregate.timeline), belowKnees, stepMs);
+  const pauses = recurring?.pauses ?? [];
+  const unexplained = unexplainedPeriods(run, withExcusingLoad(run, outside(withoutFaults, pauses, stepMs), overloads));
+  const periods = mergePeriods([...ofFaults, ...overloads.map(overloadPeriod), ...unexplained]);
+  const weightOf = ({ fromMs, toMs, knee }: Period): number => (knee === undefined ? toMs - fromMs : Number.MAX_SAFE_INTEGER);
+  const longest = periods.toSorted((left, right) => weightOf(right) - weightOf(left)).slice(0, INCIDENTS_MAX);
+  const incidents = [
+    ...longest.flatMap((period) => incidentsIn(run, period, periods)),
+    ...(recurring === undefined ? [] : [pausesIncident(run, recurring, belowKnees)]),
+    ...standingIncident(run, outside(run.points, [...periods, ...pauses], stepMs)),
+  ];
+  return concludeRamps(
+    ramps,
+    incidents.sort((left, right) => left.atMs - right.atMs),
+    run.t0Ms,
+  );
 }

@@ -13,7 +13,7 @@ import {
   normalRangeOf,
   type SignalSample,
 } from '../measure/signals/normal-range.ts';
-import { FAILURES, MEDIAN_FIGURE } from '../measure/signals/request-signals.ts';
+import { FAILURES, isMedianSignal } from '../measure/signals/request-signals.ts';
 import { type EndpointSignal, LONGEST_WAIT_FIGURE, type LoadedPoint } from '../measure/signals/signals.ts';
 
 const BLOCK_SAMPLES_MIN = 3;
@@ -91,7 +91,7 @@ function isDenserThanChance(outside: number, inside: number, others: readonly Si
 type Attempts = (span: TimeSpan) => number;
 
 function isSignificant(signal: EndpointSignal, range: NormalRange, episode: DamageEpisode, attemptsIn: Attempts): boolean {
-  const { kind, figure, samples } = signal;
+  const { kind, samples } = signal;
   // Throughput also falls when users finish their work, so only a silence that ends counts.
   if (kind === 'throughput') return episode.worst === 0 && samples.some(({ atMs, value }) => atMs >= episode.toMs && value > 0);
   const { inside = [], others = [] } = Object.groupBy(samples, ({ atMs }) => (isWithin(episode, atMs) ? 'inside' : 'others'));
@@ -100,7 +100,8 @@ function isSignificant(signal: EndpointSignal, range: NormalRange, episode: Dama
     if (events < FAILURES.countMin || !hasMoreEventsThanChance(events, inside.length, others, range.usual)) return false;
     return kind === 'sessions' || events >= FAILURES.fractionMin * attemptsIn(episode);
   }
-  if (figure === MEDIAN_FIGURE && inside.some(({ value, isSparse }) => !isSparse && value - range.usual >= STALL_MS_MIN)) return true;
+  const isStall = ({ value, isSparse }: SignalSample): boolean => !isSparse && value - range.usual >= STALL_MS_MIN;
+  if (isMedianSignal(signal) && inside.some(isStall)) return true;
   if (episode.outsideCount < OUTSIDE_SAMPLES_MIN || (kind === 'delivery' && episode.worst < UNDELIVERED_FRACTION_MIN)) return false;
   return isDenserThanChance(episode.outsideCount, inside.length, others, range);
 }

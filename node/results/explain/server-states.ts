@@ -1,12 +1,14 @@
 // Finds what is wrong with a server for much of a run, and so never leaves a normal range: a resource that is used up, a
 // level that grows steadily under constant load, and a host that differs from its peers.
 
-import { exhaustionLevelOf } from '../../stats/metrics/exhaustion.ts';
 import { mean, median } from '../../stats/numbers.ts';
 import type { HostTracks } from '../measure/host-tracks.ts';
 import { type HostSignal, hostSignals } from '../measure/impact/cascade.ts';
 import type { LoadedPoint } from '../measure/signals/signals.ts';
+import type { ServerChange } from '../schemas/incidents.ts';
 import { longestConstantLoad } from './onsets.ts';
+import type { Exhaustion } from './resources.ts';
+import { exhaustionsDuring, type TrackLevel } from './server-levels.ts';
 
 /** Longer runs are read in this many steps. */
 const POINTS_MAX = 100;
@@ -34,6 +36,8 @@ export interface ServerState extends Pick<HostSignal, 'host' | 'service' | 'metr
   readonly reference: number;
   /** The time over which it was observed. */
   readonly forMs: number;
+  /** For saturation. */
+  readonly exhaustion?: ServerChange['exhaustion'];
 }
 
 interface Series {
@@ -82,6 +86,18 @@ function seriesOf(signal: HostSignal): Series {
   return { signal, samples, level: signal.rule.isCount ? mean(late) : median(late) };
 }
 
+function saturationsOf(allTracks: readonly HostTracks[], loaded: readonly LoadedPoint[], stepMs: number): ServerState[] {
+  const secondHalf = { fromMs: loaded[Math.floor(loaded.length / 2)]!.atMs, toMs: loaded.at(-1)!.atMs + stepMs };
+  // Some pools count their idle connections as open. Such a pool is in use only if work waits for it, or if nobody measures that.
+  const isIdlePool = ({ resource, covered }: Exhaustion<TrackLevel>): boolean =>
+    resource === 'pool' && covered.some(({ max }) => max === 0);
+  const exhausted = exhaustionsDuring(allTracks, secondHalf).filter((each) => !isIdlePool(each));
+  return exhausted.map(({ resource, text, level: { host, service, metric, figure, unit, mean: value } }) => {
+    const forMs = secondHalf.toMs - secondHalf.fromMs;
+    return { kind: 'saturation', host, service, metric, figure, unit, value, reference: 0, forMs, exhaustion: { resource, text } };
+  });
+}
+
 /** Returns growth first, then saturation, then outliers. */
 export function serverStatesOf(allTracks: readonly HostTracks[], loaded: readonly LoadedPoint[], timelineStepMs: number): ServerState[] {
   const forMs = loaded.length * timelineStepMs;
@@ -93,7 +109,6 @@ export function serverStatesOf(allTracks: readonly HostTracks[], loaded: readonl
     .filter(({ rule, metric }) => rule.worse === 'more' || metric === 'process_count')
     .map(seriesOf)
     .filter(({ samples }) => samples.length > 0);
-  const saturated = all.filter(({ signal, level }) => level >= (exhaustionLevelOf(signal.metric) ?? Number.POSITIVE_INFINITY));
   const constant = longestConstantLoad(points);
   // Hosts are peers in a metric of their own if they run the same services.
   const byHost = Map.groupBy(all, ({ signal }) => signal.host);
@@ -102,7 +117,7 @@ export function serverStatesOf(allTracks: readonly HostTracks[], loaded: readonl
   const peers = Map.groupBy(comparable, ({ signal: { host, service, metric } }) => `${service || roles.get(host)}\u001f${metric}`);
   return [
     ...all.flatMap((series) => growthOf(series, constant)).sort((left, right) => ratioOf(right) - ratioOf(left)),
-    ...saturated.map((series) => stateOf(series, 'saturation', series.level, 0, forMs / 2)),
+    ...saturationsOf(allTracks, loaded, timelineStepMs),
     ...[...peers.values()].flatMap((group) => outliersOf(group, forMs / 2)),
   ];
 }

@@ -71,13 +71,13 @@ export interface RequestFigures {
   readonly count: number;
   readonly failed: number;
   /** Null if no request got a response. `count` is the number of latencies. */
-  readonly latency: { readonly count: number; readonly meanMs: number; readonly p50Ms: number; readonly p95Ms: number } | null;
+  readonly latency: Readonly<Record<'count' | 'meanMs' | 'p50Ms' | 'p95Ms' | 'maxMs', number>> | null;
 }
 
 function latencyOf(cell: RequestCell): RequestFigures['latency'] {
   if (cell.timed === 0) return null;
   const meanMs = cell.sumUnits / cell.timed / UNITS_PER_VALUE;
-  return { count: cell.timed, meanMs, p50Ms: latencyAt(cell, 50), p95Ms: latencyAt(cell, 95) };
+  return { count: cell.timed, meanMs, p50Ms: latencyAt(cell, 50), p95Ms: latencyAt(cell, 95), maxMs: latencyAt(cell, 100) };
 }
 
 /** Returns the figures of one or more requests together, over one or more points. */

@@ -78,7 +78,7 @@ export const analysisSchema = z.strictObject({
     percentiles: numbers('Percentiles from 0 to 100, ascending.'),
     values: numbers('The value at each percentile, in `unit`.'),
   }),
-  changes: rows('The three largest level shifts.', {
+  changes: rows('The statistic that changed most in each of the three worst incidents.', {
     atMs: ms('Time of the shift.'),
     untilMs: ms('Time when the value returned to its earlier level. Absent if it did not.').optional(),
     aspect: z.enum(['latency', 'errors', 'throughput', 'quality']).describe('Category of the statistic.'),

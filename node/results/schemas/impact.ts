@@ -14,13 +14,14 @@ const deviationFields = {
   unit: metricUnitSchema,
   before: numeric('Typical value before the fault or incident.'),
   worst: numeric('Worst value during it.'),
-  afterMs: ms('Time from its start to that of the deviation.'),
+  afterMs: ms('Time from its start to that of the deviation. It is negative for a restart before an incident.'),
   forMs: ms('Duration of the deviation.'),
 };
 
 export const damagesSchema = rows('Deviations that endpoints measured, ordered by start time.', {
   ...deviationFields,
   group: text('Group name.'),
+  request: text('Present if the statistic is that of one request.').optional(),
   kind: z.enum(['sessions', 'errors', 'latency', 'throughput', 'media', 'delivery']).describe('Category of the statistic.'),
 });
 

@@ -2,8 +2,43 @@
 
 import * as z from 'zod';
 import { IDENTIFIER_KINDS } from '../../base/trace/session-history.ts';
-import { count, type Infer, ms, named, nullable, numeric, rows, text, texts } from './builders.ts';
+import { count, flag, type Infer, ms, named, nullable, numeric, rows, text, texts } from './builders.ts';
 import { damagesSchema, serverChangeFields } from './impact.ts';
+
+export const RESOURCES = ['core', 'cpu', 'memory', 'descriptors', 'threads', 'disk', 'pool', 'queue'] as const;
+
+const unit = z.enum(['users', 'arrivals', 'calls']).describe('The unit of the load. Arrivals are per second.');
+
+const kneeSchema = z.strictObject({
+  group: text('Group name.'),
+  load: numeric('The highest load of the group with which the target kept up.'),
+  unit,
+  isUpperBound: flag('The target was at its limit when the ramp began, so the knee is at this load or below it.').optional(),
+  throughput: z
+    .strictObject({
+      request: text('Present if the figures are those of one request, because the others kept up.').optional(),
+      kneePerS: numeric('Successful responses per second at the knee.'),
+      peakLoadPerS: numeric('Successful responses per second at the highest load.'),
+      beforeP50Ms: nullable(ms('Median latency below the knee.')),
+      peakLoadP50Ms: nullable(ms('Median latency at the highest load. Null if there was no response.')),
+    })
+    .optional()
+    .describe('Present if throughput stopped following the load. Otherwise, lasting damage to sessions or media began at the knee.'),
+});
+
+export const rampSchema = named(
+  'Ramp',
+  'How far the target kept up with the rising load of a group.',
+  z.strictObject({
+    group: text('Group name.'),
+    unit,
+    peakLoad: numeric('The highest planned load.'),
+    outcome: z
+      .enum(['healthy', 'knee', 'generator', 'unknown'])
+      .describe('generator: the load generator reached a limit of its own; unknown: the measurements show neither a knee nor health.'),
+    load: nullable(numeric('The highest load with which the target kept up. Null if it is unknown.')),
+  }),
+);
 
 export const incidentSchema = named(
   'Incident',
@@ -11,6 +46,13 @@ export const incidentSchema = named(
   z.strictObject({
     atMs: ms('Start, relative to T0.'),
     untilMs: nullable(ms('The time from which the service was normal again. Null if it was not before the load ended.')),
+    load: numeric('The planned load of all groups at its start. Absent in runs of earlier releases.').optional(),
+    unit: unit.optional(),
+    knee: kneeSchema.optional().describe('Present if the service gave out under a rising load.'),
+    pauses: z
+      .strictObject({ count: count('Number of pauses.'), everyMs: ms('Their interval.'), forMs: ms('Their typical length.') })
+      .optional()
+      .describe('Present if the incident consists of pauses at a regular interval.'),
     faults: texts('The injected faults whose damage it includes.'),
     spike: z
       .strictObject({ usualLoad: numeric('Endpoints before the spike.'), peakLoad: numeric('Endpoints at its peak.') })
@@ -43,7 +85,13 @@ export const incidentSchema = named(
         .optional(),
     }),
     damages: damagesSchema,
-    servers: rows('The metrics of servers that changed with the incident, the most likely cause first.', serverChangeFields),
+    servers: rows('The metrics of servers that changed with the incident, the most likely cause first.', {
+      ...serverChangeFields,
+      exhaustion: z
+        .strictObject({ resource: z.enum(RESOURCES).describe('Kind of the resource.'), text: text('The evidence as one clause.') })
+        .optional()
+        .describe('Present if the metric shows a resource at its limit.'),
+    }),
   }),
 );
 
@@ -51,7 +99,9 @@ export const findingSchema = named(
   'Finding',
   'One piece of evidence about the target. It reports what happened together, which does not prove a cause.',
   z.strictObject({
-    kind: z.enum(['incident', 'backend', 'saturation', 'growth', 'outlier']).describe('An outlier is a host that differs from its peers.'),
+    kind: z
+      .enum(['incident', 'backend', 'saturation', 'growth', 'outlier', 'knee'])
+      .describe('An outlier is a host that differs from its peers.'),
     text: text('The evidence as one sentence.'),
     incident: count('Index into `incidents`.').optional(),
     requests: texts('The requests that it names.'),
@@ -62,3 +112,8 @@ export const findingSchema = named(
 
 export type Incident = Infer<typeof incidentSchema>;
 export type Finding = Infer<typeof findingSchema>;
+export type Ramp = Infer<typeof rampSchema>;
+export type Knee = Infer<typeof kneeSchema>;
+export type LoadLevel = Pick<Knee, 'load' | 'unit'>;
+export type Resource = (typeof RESOURCES)[number];
+export type ServerChange = Incident['servers'][number];

@@ -163,6 +163,11 @@ export const serverLogsSchema = rows('The logs that scouts have uploaded. Absent
   log: text("Name of the log in the host's scout.yaml. Empty if the scout never said which logs it has."),
   bytes: count('Size in the run folder.'),
   problems: z.array(z.string()).describe('What is missing from the log, and why.'),
+  frequentLines: rows('For each incident whose finding names the log, the most frequent line that is rare at other times.', {
+    atMs: ms('Start of the incident, relative to T0.'),
+    text: text('The first such line, shortened.'),
+    count: count('Lines during the incident that differ from it only in numbers and identifiers.'),
+  }).optional(),
 });
 
 export const artifactsSummarySchema = named(

@@ -7,7 +7,7 @@ import { EXIT, type ExitCode, type ExitName } from '../../base/errors.ts';
 import type { EndReason } from '../../core/messages.ts';
 import { count, labels, ms, named, nullable, numbers, rows, schemaOf, text, texts, wallMs } from './builders.ts';
 import { faultsSummarySchema, hostSummarySchema } from './impact.ts';
-import { findingSchema, incidentSchema } from './incidents.ts';
+import { findingSchema, incidentSchema, rampSchema } from './incidents.ts';
 import { metricSummarySchema, spendingSchema, thresholdResultSchema } from './metrics.ts';
 import { noteFields } from './notes.ts';
 import { stagesSummarySchema } from './stages.ts';
@@ -254,6 +254,7 @@ export const summarySchema = named(
     tls: tlsSummarySchema.optional(),
     findings: z.array(findingSchema).optional().describe('At most three, the most important first. Absent if nothing stands out.'),
     incidents: z.array(incidentSchema).optional().describe('In time order. Absent if there were none.'),
+    ramps: z.array(rampSchema).optional().describe('The groups whose load rose for long enough to show a knee. Absent if there are none.'),
     faults: faultsSummarySchema.optional(),
     hosts: z.array(hostSummarySchema).optional().describe('Absent in runs without scouts.'),
     command: commandSummarySchema.optional(),

@@ -5,7 +5,7 @@ import { encodeCbor } from '../../base/binary/fast-cbor.ts';
 import type { NodeId } from '../../core/messages.ts';
 import type { NodeState } from '../../core/state.ts';
 import { nodeName } from '../../core/view.ts';
-import { serverLogProblemText } from '../../results/measure/sections/server-logs.ts';
+import { serverLogProblemText } from '../../results/explain/server-logs.ts';
 import type { ServerLogSummary } from '../../results/schemas/summary-types.ts';
 import { abortableDelay } from '../../results/storage/artifacts/store.ts';
 import { hostFolderOf } from '../../results/storage/logs/log-format.ts';

@@ -1,12 +1,14 @@
 // Writes and reads server-logs.json, which lists the server logs of a run with their problems, and holds the lines that
-// belong to each example. The logs are searched once, when the run ends, so that no report has to read them.
+// belong to each example and finding. The logs are searched once, when the run ends, so that no report has to read them.
 
 import { createReadStream, existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fields, integerOf, listShape, textOf } from '../../base/binary/shape-check.ts';
+import { fields, integerOf, listShape, optionalShape, textOf } from '../../base/binary/shape-check.ts';
+import type { LogQuestion } from '../../results/explain/log-lines.ts';
 import type { ServerLogSummary } from '../../results/schemas/summary-types.ts';
 import { lineBlocks } from '../../results/storage/artifacts/line-blocks.ts';
 import { ExampleLineFinder } from '../../results/storage/logs/example-lines.ts';
+import { FrequentLineFinder } from '../../results/storage/logs/frequent-line.ts';
 import { isExampleLog, type StoredExamples } from '../../stats/examples/example-file.ts';
 import type { ExampleLog } from '../../stats/examples/example-types.ts';
 import { exampleFilesIn, readExampleFiles } from '../examples/read-examples.ts';
@@ -25,28 +27,63 @@ const NO_LOGS: ServerLogIndex = { logs: [], examples: {} };
 const READ_BYTES = 512 * 1024;
 
 const text = textOf(10_000);
+const size = integerOf(0, Number.MAX_SAFE_INTEGER);
+const frequentLinesShape = listShape(
+  fields({ atMs: integerOf(-Number.MAX_SAFE_INTEGER, Number.MAX_SAFE_INTEGER), text, count: size }),
+  100,
+);
 const logsShape = listShape(
-  fields<ServerLogSummary>({ host: text, log: text, bytes: integerOf(0, Number.MAX_SAFE_INTEGER), problems: listShape(text, 1000) }),
+  fields<ServerLogSummary>({
+    host: text,
+    log: text,
+    bytes: size,
+    problems: listShape(text, 1000),
+    frequentLines: optionalShape(frequentLinesShape),
+  }),
   100_000,
 );
 
-/** The search ends early once `isOverdue` returns true. Throws errors of the file system. */
-export async function writeServerLogIndex(runFolder: string, logs: readonly ServerLogSummary[], isOverdue: () => boolean): Promise<void> {
-  const finder = new ExampleLineFinder(readExampleFiles(exampleFilesIn(runFolder)).examples);
-  const searchedLogs = finder.hasIdentifiers() ? logs.filter(({ bytes }) => bytes > 0) : [];
-  const searchAll = async (): Promise<boolean> => {
-    for (const { host, log } of searchedLogs) {
-      const path = join(runFolder, RUN_FILES.serverLogs, host, `${log}.log`);
-      for await (const block of lineBlocks(createReadStream(path, { highWaterMark: READ_BYTES }))) {
-        if (isOverdue()) return false;
-        finder.search(`${host}/${log}`, block);
-      }
+/**
+ * Returns the logs with the lines that answer the `questions`. The search ends early once `isOverdue` returns true. Throws errors
+ * of the file system.
+ */
+export async function writeServerLogIndex(
+  runFolder: string,
+  logs: readonly ServerLogSummary[],
+  isOverdue: () => boolean,
+  questions: readonly LogQuestion[] = [],
+): Promise<readonly ServerLogSummary[]> {
+  /** Returns whether it reached the end. */
+  const read = async ({ host, log }: ServerLogSummary, onBlock: (block: Buffer) => void): Promise<boolean> => {
+    const path = join(runFolder, RUN_FILES.serverLogs, host, `${log}.log`);
+    for await (const block of lineBlocks(createReadStream(path, { highWaterMark: READ_BYTES }))) {
+      if (isOverdue()) return false;
+      onBlock(block);
     }
     return true;
   };
+  const finder = new ExampleLineFinder(readExampleFiles(exampleFilesIn(runFolder)).examples);
+  const searchedLogs = finder.hasIdentifiers() ? logs.filter(({ bytes }) => bytes > 0) : [];
+  const searchAll = async (): Promise<boolean> => {
+    for (const each of searchedLogs) if (!(await read(each, (block) => finder.search(`${each.host}/${each.log}`, block)))) return false;
+    return true;
+  };
   const isComplete = await searchAll().catch(() => false);
-  const index: ServerLogIndex = { logs, examples: searchedLogs.length === 0 ? {} : finder.results(!isComplete) };
+  const withFrequentLines = async (summary: ServerLogSummary): Promise<ServerLogSummary> => {
+    const own = questions.filter(({ host, log }) => host === summary.host && log === summary.log);
+    if (own.length === 0) return summary;
+    const finders = own.map((question) => ({ atMs: question.atMs, lines: new FrequentLineFinder(question) }));
+    const isRead = await read(summary, (block) => finders.map(({ lines }) => lines.count(block))).catch(() => false);
+    const frequentLines = finders.flatMap(({ atMs, lines }) => {
+      const line = isRead ? lines.result() : undefined;
+      return line === undefined ? [] : { atMs, ...line };
+    });
+    return { ...summary, frequentLines };
+  };
+  const examples = searchedLogs.length === 0 ? {} : finder.results(!isComplete);
+  const index: ServerLogIndex = { logs: await Promise.all(logs.map(withFrequentLines)), examples };
   replaceFile(join(runFolder, RUN_FILES.serverLogIndex), `${JSON.stringify(index)}\n`, 0o600);
+  return index.logs;
 }
 
 /** Never throws. A damaged file is returned as a problem of the logs. */

@@ -7,7 +7,8 @@ import type { NodeId } from '../../core/messages.ts';
 import type { NodeState } from '../../core/state.ts';
 import type { LogOutbox } from '../../faults/scout/logs/log-outbox.ts';
 import type { ValidScenario } from '../../plan/scenario-types.ts';
-import type { ServerLogSummary } from '../../results/schemas/summary-types.ts';
+import { logQuestionsOf } from '../../results/explain/log-lines.ts';
+import type { ServerLogSummary, Summary } from '../../results/schemas/summary-types.ts';
 import { decodeLogRequest } from '../../results/storage/logs/log-messages.ts';
 import type { NodeProcessInit } from '../node-contract.ts';
 import type { EventDraft } from '../node-loop.ts';
@@ -101,16 +102,17 @@ export class NodeServerLogs {
     this.#cancelAbsenceTimer();
   }
 
-  /** Finds the lines of the run folder's examples, and returns the logs for the summary. */
-  async writeIndex(): Promise<readonly ServerLogSummary[]> {
+  /** Finds the lines of the run folder's examples and of the summary's findings, and returns the logs for the summary. */
+  async writeIndex(summary?: Summary): Promise<readonly ServerLogSummary[]> {
     const { clock, runFolder, note } = this.#init;
     const logs = (await this.#collector?.summaries()) ?? [];
     if (logs.length === 0) return logs;
     const untilMs = clock.nowMs() + SEARCH_MS_MAX;
-    await writeServerLogIndex(runFolder.path, logs, () => this.#isHurried || clock.nowMs() > untilMs).catch((error: Error) =>
-      note('warning', `${RUN_FILES.serverLogIndex} could not be written: ${error.message}`),
-    );
-    return logs;
+    const isOverdue = (): boolean => this.#isHurried || clock.nowMs() > untilMs;
+    return writeServerLogIndex(runFolder.path, logs, isOverdue, summary && logQuestionsOf(summary)).catch((error: Error) => {
+      note('warning', `${RUN_FILES.serverLogIndex} could not be written: ${error.message}`);
+      return logs;
+    });
   }
 
   hurry(): void {

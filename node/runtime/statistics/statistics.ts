@@ -9,12 +9,12 @@ import type { NodeState } from '../../core/state.ts';
 import { isActing, nodeName } from '../../core/view.ts';
 import type { RecentEvaluations } from '../../faults/scheduler/recent-thresholds.ts';
 import type { SwarmInterval } from '../../faults/scheduler/recent-windows.ts';
+import { withServerLogs } from '../../results/explain/server-logs.ts';
 import { WINDOWS_ABSENT } from '../../results/measure/absent-windows.ts';
 import { createAggregate } from '../../results/measure/aggregate.ts';
 import { factsToJson } from '../../results/measure/facts-json.ts';
 import { STALL_MS_MIN, unresponsiveText } from '../../results/measure/incidents.ts';
 import { withArtifacts } from '../../results/measure/sections/artifacts.ts';
-import { withServerLogs } from '../../results/measure/sections/server-logs.ts';
 import type { SavedFacts } from '../../results/measure/summary-facts.ts';
 import { dashboardView } from '../../results/present/live/dashboard-view.ts';
 import type { RunOutputTypes } from '../../results/present/outputs/output.ts';
@@ -393,7 +393,9 @@ export class NodeStatistics {
     if (this.#saved !== null) this.#init.runFolder.writeFacts(factsToJson({ ...this.#saved, artifacts }));
   }
 
-  addServerLogs(logs: readonly ServerLogSummary[]): void {
+  /** `indexLogs` searches the logs for the findings of the summary. */
+  async addServerLogs(indexLogs: (summary: Summary | undefined) => Promise<readonly ServerLogSummary[]>): Promise<void> {
+    const logs = await indexLogs(this.#report?.summary);
     if (this.#report !== null && logs.length > 0) this.#storeReport(withServerLogs(this.#report.summary, logs));
   }
 

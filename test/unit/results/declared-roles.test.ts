@@ -1,7 +1,7 @@
 // Tests that thresholds, comparisons and trends follow the role that a metric declares, whatever its name.
 
 import { expect, it } from 'vitest';
-import { watchedMetrics } from '../../../node/results/explain/trend/change-series.ts';
+import { watchedMetrics } from '../../../node/results/explain/trend/watched-metrics.ts';
 import { compareRuns } from '../../../node/results/judge/compare/runs.ts';
 import type { MetricDeclaration } from '../../../node/stats/stats-types.ts';
 import { scriptedRun, thresholdOf } from '../../support/results/scripted-run.ts';

@@ -2,7 +2,7 @@
 
 import { expect, it } from 'vitest';
 import { isNotEvaluatedMessage, NOT_EVALUATED_MESSAGE } from '../../../node/app/report/rebuild-report.ts';
-import { throughputName } from '../../../node/results/explain/trend/change-series.ts';
+import { throughputName } from '../../../node/results/explain/trend/watched-metrics.ts';
 
 it('a throughput series has its released name', () => {
   expect(throughputName('http_req_duration')).toBe('http answers/s');

@@ -6,7 +6,6 @@ import { redactStrings } from '../../../base/redactor.ts';
 import type { StoredExamples } from '../../../stats/examples/example-file.ts';
 import { valueAtPercentile } from '../../../stats/histogram.ts';
 import type { TypeMetrics } from '../../../stats/stats-types.ts';
-import { hasGapsOnSurvivors } from '../../judge/missing-load.ts';
 import { selectMetric } from '../../measure/aggregate-query.ts';
 import { latencyMetrics } from '../../measure/locations.ts';
 import { createRunRedactor } from '../../measure/sections/secrets.ts';
@@ -18,10 +17,12 @@ import type { Analysis, Marker, MetricSourceData, PercentileDistribution, Reprod
 import { isExternalSource } from '../../schemas/analysis-types.ts';
 import type { MetricSummary, Summary } from '../../schemas/summary-types.ts';
 import { analyzeIncidents } from '../findings.ts';
-import { changesOf, markersOf } from './changes.ts';
+import { withLogLines } from '../log-lines.ts';
+import { markersOf } from './change-markers.ts';
+import { changesOf } from './changes.ts';
 import { failuresOf, generatorSeriesOf, taintedPeriodsOf, type WindowDetails } from './details.ts';
 import { analyzeMeetings } from './meetings.ts';
-import { hasClockProblems, missingDataOf, type RunForAnalysis } from './missing.ts';
+import { missingDataOf, type RunForAnalysis } from './missing.ts';
 import { qualityOf } from './quality.ts';
 
 export interface AnalyzedRun extends RunForAnalysis {
@@ -86,7 +87,8 @@ const withTargets = ({ summary, targets }: AnalyzedRun): Summary =>
 function incidentsWithSources({ aggregate, facts, summary, t0SwarmMs }: AnalyzedRun, sources: readonly MetricSourceData[]) {
   const external = sources.filter(isExternalSource);
   if (facts === undefined || external.length === 0) return {};
-  return analyzeIncidents(aggregate, facts, summary, sourceTracksOf(external, t0SwarmMs, aggregate.timeline.stepS * 1000));
+  const sourceTracks = sourceTracksOf(external, t0SwarmMs, aggregate.timeline.stepS * 1000);
+  return withLogLines({ ...summary, ...analyzeIncidents(aggregate, facts, { backends: summary.backends, sourceTracks }) });
 }
 
 export const exampleFieldsOf = ({ examples, flaw }: StoredExamples): Pick<Analysis, 'examples' | 'examplesFlaw'> => ({
@@ -103,7 +105,6 @@ export function analyzeRun(
   const { aggregate, t0SwarmMs, stretch } = run;
   const redact = createRunRedactor(run.summary, run.secrets);
   const summary = redactStrings({ ...withTargets(run), ...incidentsWithSources(run, sources) }, redact);
-  const isLoadUnknown = hasClockProblems(run.flaws) || hasGapsOnSurvivors(summary.integrity.gaps, summary.nodes);
   const timeline = timelineReport(aggregate, t0SwarmMs, stretch, run.plannedAt);
   const keys = timelineKeys(aggregate, t0SwarmMs, stretch);
   const meetingBits = keys.map((key) => aggregate.timeline.points.get(key)?.meetings);
@@ -116,7 +117,7 @@ export function analyzeRun(
     timeline: { ...timeline, causes: redactStrings(timeline.causes, redact), ...(byRequest && { byRequest }) },
     heat: heatColumns(aggregate, heatMetrics(run), t0SwarmMs, stretch),
     spectra: distributionsOf(run),
-    changes: changesOf(summary, timeline, markers, { isLoadUnknown }).map((change) => ({ ...change, what: redact(change.what) })),
+    changes: changesOf(summary, { ...timeline, byRequest }, markers),
     markers,
     missing: missingDataOf(run),
     sources,

@@ -4,8 +4,7 @@
 import { formatCount } from '../../../stats/units.ts';
 import { alignedWithFaults } from '../../measure/notes.ts';
 import type { Marker } from '../../schemas/analysis-types.ts';
-import type { TimelineReport } from '../../schemas/summary-types.ts';
-import type { ChangeDetectionInput } from '../trend/change-series.ts';
+import type { Summary, TimelineReport } from '../../schemas/summary-types.ts';
 
 /** A curve with more corners is a wave or random arrivals, and some corner would be near every change. */
 const CORNERS_MAX = 40;
@@ -50,7 +49,7 @@ function toleranceOf(levels: readonly number[]): number {
 }
 
 /** Returns the steps of the load ramp in time order. */
-export function markersOf({ run }: ChangeDetectionInput, { atMs, stepMs, groups }: TimelineReport): Marker[] {
+export function markersOf({ run }: Pick<Summary, 'run'>, { atMs, stepMs, groups }: TimelineReport): Marker[] {
   // The stored curve ends with zero, which lowers the last point.
   const isUnderLoad = (_: number, point: number): boolean => atMs[point]! >= 0 && atMs[point]! + 2 * stepMs <= run.durationMs;
   const times = atMs.filter(isUnderLoad);
@@ -77,7 +76,7 @@ export function markersOf({ run }: ChangeDetectionInput, { atMs, stepMs, groups 
 }
 
 /** Places each event at the time it happened, which can be before it was recorded. Threshold events are effects, so they are excluded. */
-export const eventMarkers = (events: ChangeDetectionInput['events']): Marker[] =>
+export const eventMarkers = (events: Summary['events']): Marker[] =>
   alignedWithFaults(events)
     .filter(({ atMs, kind }) => atMs >= 0 && kind !== 'threshold' && kind !== 'phase')
     .map(({ atMs, kind = 'event', text, spans }) => ({ atMs: atMs - (spans?.[0]?.agoMs ?? 0), kind, text }));

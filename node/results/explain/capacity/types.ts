@@ -3,6 +3,7 @@
 // successful requests per second.
 
 import type { MetricUnit, Tags } from '../../../stats/stats-types.ts';
+import type { Resource } from '../../schemas/incidents.ts';
 import type { StreamDelivery, ThresholdResult } from '../../schemas/summary-types.ts';
 
 export interface SearchConfig {
@@ -142,7 +143,7 @@ export interface GeneratorSize {
 
 export interface ExhaustedResource {
   /** `core` is a process at the limit of one thread, and `cpu` a host or container. */
-  readonly resource: 'core' | 'cpu' | 'memory' | 'descriptors' | 'threads' | 'disk' | 'pool' | 'queue';
+  readonly resource: Resource;
   /** Empty if the series of a monitoring source names no host. */
   readonly host: string;
   /** The series that shows it, with its mean during the step. */

@@ -3,9 +3,8 @@
 // until all are significant. In addition, p-values are Bonferroni-corrected for the number of positions and metrics,
 // and a single run that differs from both neighbors is an outlier, not two steps. Runs are assumed to be independent.
 
-import { mean } from '../../../stats/numbers.ts';
+import { mean, median } from '../../../stats/numbers.ts';
 import { criticalT, twoTailedPValue } from '../../judge/compare/student.ts';
-import { estimateNoise } from './change-points.ts';
 
 export interface RunStep {
   /** Index of the first value at the new level. */
@@ -29,6 +28,10 @@ export const RUNS_MIN = 5;
 const CUTS_MAX = 12;
 /** Noise floor for the values, which are logarithms. Closer agreement between runs is due to rounding. */
 export const NOISE_MIN = 0.002;
+
+/** Estimates the standard deviation from the median difference between neighbors, which is robust against shifts and spikes. */
+const estimateNoise = (values: readonly number[]): number =>
+  median(values.slice(1).map((value, index) => Math.abs(value - values[index]!))) / (0.6745 * Math.SQRT2);
 
 /** Returns the split of [from, to) with the greatest energy distance between its sides. A side may be a single run. */
 function bestCut(values: readonly number[], from: number, to: number): { at: number; energy: number } {

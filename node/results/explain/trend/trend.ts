@@ -22,10 +22,10 @@ import { serverLabel } from '../../judge/compare/server-selection.ts';
 import type { ServerSeries } from '../../judge/compare/server-series.ts';
 import { measuredMsOf, withoutWarmUp } from '../../measure/sections/warm-up.ts';
 import type { Summary } from '../../schemas/summary-types.ts';
-import { DIFFERENCE_MIN, isThroughput, throughputName, watchedMetrics } from './change-series.ts';
 import { fitTrendModel, Z_95 } from './drift.ts';
 import { SERVER_METRICS_MAX, serverMetricOf, trendSelectorsOf } from './servers.ts';
 import type { ExcludedRun, Trend, TrendChange, TrendChanges, TrendDrift, TrendMetric, TrendRun, TrendStep } from './types.ts';
+import { DIFFERENCE_MIN, isThroughput, throughputName, watchedMetrics } from './watched-metrics.ts';
 
 export interface FoundRun {
   readonly where: string;

@@ -12,7 +12,7 @@ import { hasDelivery } from '../signals/delivery-signals.ts';
 import {
   type DamageFinding,
   damageFindingsOf,
-  deviationOf,
+  damageOf,
   endOfFinding,
   isBaselinePoint,
   isObserved,
@@ -23,6 +23,7 @@ import {
   WINDOW_MS,
 } from '../signals/deviations.ts';
 import { BASELINE_SAMPLES_MIN } from '../signals/normal-range.ts';
+import { slowedRequestSignals } from '../signals/request-signals.ts';
 import {
   activityKeysOf,
   countAt,
@@ -46,8 +47,9 @@ const NORMAL_MS_MIN = 3000;
 const OBSERVATIONS_MAX = 3;
 const DAMAGES_MAX = 40;
 const OVERLAPS_MAX = 10;
-/** Host metrics are examined for this many normal points before a fault, and for this long after its damage. */
-const HOSTS_BEFORE = 60;
+/** Requests and host metrics are compared with this many normal points before a fault. */
+const BASELINE_POINTS = 60;
+/** Host metrics are examined for this long after the damage. */
 const HOSTS_AFTER_MS = 30_000;
 /** Below this fraction of the load during the fault, a steady state may break merely because the load ramps down. */
 const LOAD_KEPT_FRACTION = 0.9;
@@ -57,6 +59,8 @@ export interface MeasuredInjection {
   /** From injection to healing. */
   readonly span: TimeSpan;
   readonly impact: Impact;
+  /** The periods in which a signal of the endpoints was outside its normal range. */
+  readonly episodes: readonly TimeSpan[];
   readonly reconnects: Histogram;
   readonly recovery: Recovery;
 }
@@ -107,10 +111,17 @@ interface Observation {
   readonly outcome: Impact['outcome'];
 }
 
+function requestSignalsOf({ aggregate: { timeline }, facts, moments, stepMs }: ImpactContext, period: ObservationPeriod): EndpointSignal[] {
+  if (revisionOf(facts) < REVISION.correctedVerdicts) return [];
+  const before = moments.filter(({ atMs }) => isBaselinePoint(atMs, stepMs, period)).slice(-BASELINE_POINTS);
+  const during = moments.filter(({ atMs }) => atMs >= period.fromMs && atMs < period.toMs);
+  return slowedRequestSignals(timeline, { all: moments, before, during });
+}
+
 function observe(run: ImpactContext, period: ObservationPeriod): Observation {
   const { moments, stepMs } = run;
   const watched = moments.filter(({ atMs }) => isObserved(atMs, stepMs, period));
-  const findings = damageFindingsOf(run.signalsOfGroups, period);
+  const findings = damageFindingsOf([...run.signalsOfGroups, ...requestSignalsOf(run, period)], period);
   if (findings.length > 0) {
     const isRecovered = findings.every((finding) => hasRecovered(run, finding, watched));
     // If the end of the load cut the fault short, normal values may only be a pause in its effect.
@@ -138,7 +149,7 @@ function hostCascadeOf(
   recoveredMs: number,
 ): Impact['cascade'] {
   if (aggregate.hosts === null) return [];
-  const baseline = moments.filter(({ atMs }) => isBaselinePoint(atMs, stepMs, period)).slice(-HOSTS_BEFORE);
+  const baseline = moments.filter(({ atMs }) => isBaselinePoint(atMs, stepMs, period)).slice(-BASELINE_POINTS);
   const nearby = watched.filter(({ atMs }) => atMs < recoveredMs + HOSTS_AFTER_MS);
   return cascadeOf(hostSignals(aggregate.hosts, [...baseline, ...nearby], stepMs), period);
 }
@@ -195,7 +206,7 @@ function impactOf(
     healedMs: period.toMs,
   };
   const { sessions, reconnects } = sessionImpactOf(counted);
-  const damages = findings.map((finding) => ({ group: finding.signal.of, kind: finding.signal.kind, ...deviationOf(finding, period) }));
+  const damages = findings.map((finding) => damageOf(finding, period));
   const firstEffectMs = damages[0]?.afterMs ?? null;
   const evaluated = outcome === 'unknown' ? [] : during;
   const hasFailures = damages.some(({ kind }) => kind === 'errors' || kind === 'sessions');
@@ -265,7 +276,8 @@ export function measureInjections(aggregate: Aggregate, facts: SummaryFacts): Me
     const observation = observations.find(({ outcome }) => outcome !== 'not-recovered') ?? observeUntil(endSwarmMs);
     const recoveredMs = Math.max(span.toMs, ...observation.findings.map(endOfFinding));
     const recovery = measuredRecoveryOf(run, injection, span, recoveredMs);
-    const found = { injection, span, recovery, overMs: recoveredMs, ...impactOf(run, injection, observation, recoveredMs) };
+    const episodes = observation.findings.flatMap((finding) => finding.episodes);
+    const found = { injection, span, episodes, recovery, overMs: recoveredMs, ...impactOf(run, injection, observation, recoveredMs) };
     earlierFaults.push({ fromMs: span.fromMs, toMs: recoveredMs });
     return found;
   });

@@ -1,9 +1,9 @@
 // Attributes damage to a fault if it begins during the fault, soon after it, or soon after other damage from it. This
 // is correlation in time only; it cannot establish a cause.
 
-import type { Deviation } from '../../schemas/impact-types.ts';
+import type { Deviation, EndpointDeviation } from '../../schemas/impact-types.ts';
 import { type DamageEpisode, episodesOf, type NormalRange, normalRangeOf, worstOf } from './normal-range.ts';
-import type { ImpactSignal } from './signals.ts';
+import type { EndpointSignal, ImpactSignal } from './signals.ts';
 
 /** Media quality is scored every five seconds, and endpoints that reconnect at the same time cause a second wave. */
 export const LATE_MS = 10_000;
@@ -75,4 +75,9 @@ export function deviationOf(finding: DamageFinding<ImpactSignal>, { fromMs }: Ti
   const worstValues = episodes.map(({ worst }) => worst / divisor);
   const forMs = Math.round(Math.max(stepMs, endOfFinding(finding) - beganMs));
   return { figure, unit, before: range.usual / divisor, worst: worstOf(rule, worstValues), afterMs: Math.round(beganMs - fromMs), forMs };
+}
+
+export function damageOf(finding: DamageFinding<EndpointSignal>, span: TimeSpan): EndpointDeviation {
+  const { of: group, kind, request } = finding.signal;
+  return { group, kind, ...(request !== undefined && { request }), ...deviationOf(finding, span) };
 }

@@ -1,7 +1,7 @@
 // Reads the failures and the latency of each request as signals, and says which requests an incident affected.
 
 import type { Incident } from '../../schemas/incidents.ts';
-import { type RequestFigures, requestCauses, requestFigures, type TracedRequest } from '../request-traces.ts';
+import { type RequestFigures, requestCauses, requestFigures, type TracedRequest, tracedRequests } from '../request-traces.ts';
 import type { Timeline } from '../timeline.ts';
 import { type EndpointSignal, type LoadedPoint, NORMAL_RANGE_RULES } from './signals.ts';
 
@@ -17,11 +17,15 @@ const FAILURE_RATIO_MIN = 3;
 const SLOWDOWN_RATIO_MIN = 2;
 /** A percentile of fewer responses is mostly chance. */
 const RESPONSES_MIN = { 50: 3, 95: 20 } as const;
+/** A slowdown during a fault can fail a threshold, so it needs more. */
+const FAULT_RESPONSES_MIN = { 50: 10, 95: 100 } as const;
 
 const CONCLUSIVE_RESPONSES_MIN = 10;
 /** A response that is this much slower counts as much as a failure. */
 const FAILURE_MS = 2000;
-export const MEDIAN_FIGURE = 'p50Ms';
+const PERCENTILES = [50, 95] as const;
+
+export const isMedianSignal = ({ figure }: EndpointSignal): boolean => figure.endsWith(' p50');
 
 export const figuresOver = (requests: readonly TracedRequest[], points: readonly LoadedPoint[]): RequestFigures =>
   requestFigures(
@@ -31,25 +35,52 @@ export const figuresOver = (requests: readonly TracedRequest[], points: readonly
 
 export function requestSignals({ stepS }: Timeline, request: TracedRequest, points: readonly LoadedPoint[]): EndpointSignal[] {
   const readings = points.map((point) => ({ ...point, ...figuresOver([request], [point]) })).filter(({ count }) => count > 0);
-  const common = { of: request.group, stepMs: stepS * 1000 };
+  const common = { of: request.group, request: request.name, stepMs: stepS * 1000 };
   const failures = readings.map(({ atMs, load, failed }) => ({ atMs, load, value: failed }));
-  const latencies = ([MEDIAN_FIGURE, 'p95Ms'] as const).map((field): EndpointSignal => {
+  const latencies = PERCENTILES.map((percentile): EndpointSignal => {
+    const field = `p${percentile}Ms` as const;
     const samples = readings.flatMap(({ atMs, load, latency }) =>
       latency === null ? [] : { atMs, load, value: latency[field], isSparse: latency.count < CONCLUSIVE_RESPONSES_MIN },
     );
-    return { ...common, kind: 'latency', figure: field, unit: 'ms', rule: NORMAL_RANGE_RULES.latency, samples };
+    return {
+      ...common,
+      kind: 'latency',
+      figure: `${request.metric} p${percentile}`,
+      unit: 'ms',
+      rule: NORMAL_RANGE_RULES.latency,
+      samples,
+    };
   });
   return [{ ...common, kind: 'errors', figure: 'failed', unit: 'count', rule: NORMAL_RANGE_RULES.errors, samples: failures }, ...latencies];
 }
 
 function slowdownOf({ latency: before }: RequestFigures, { latency: during }: RequestFigures): AffectedRequest['slow'] {
   if (before === null || during === null) return undefined;
-  const candidates = ([50, 95] as const)
-    .filter((percentile) => during.count >= RESPONSES_MIN[percentile])
-    .map((percentile) => ({ percentile, beforeMs: before[`p${percentile}Ms`], duringMs: during[`p${percentile}Ms`] }));
+  const candidates = PERCENTILES.filter((percentile) => during.count >= RESPONSES_MIN[percentile]).map((percentile) => ({
+    percentile,
+    beforeMs: before[`p${percentile}Ms`],
+    duringMs: during[`p${percentile}Ms`],
+  }));
   return candidates.find(
     ({ beforeMs, duringMs }) => duringMs >= Math.max(SLOWDOWN_RATIO_MIN * beforeMs, beforeMs + NORMAL_RANGE_RULES.latency.widthMin),
   );
+}
+
+/**
+ * Returns the latency signals of the requests that were slower `during` a fault. A group's percentiles miss a request that stays
+ * faster than the slowest one. The responses of the whole fault decide first, because among many signals, some leave their range by chance.
+ */
+export function slowedRequestSignals(
+  timeline: Timeline,
+  { all, before, during }: Record<'all' | 'before' | 'during', readonly LoadedPoint[]>,
+) {
+  return tracedRequests(timeline).flatMap((request): EndpointSignal[] => {
+    const usual = figuresOver([request], before);
+    const now = figuresOver([request], during);
+    const slowdown = slowdownOf(usual, now);
+    if (slowdown === undefined || Math.min(usual.count, now.count) < FAULT_RESPONSES_MIN[slowdown.percentile === 50 ? 50 : 95]) return [];
+    return requestSignals(timeline, request, all).filter(({ figure }) => figure.endsWith(` p${slowdown.percentile}`));
+  });
 }
 
 /** Estimates the damage to a request, in failures. */

@@ -32,6 +32,8 @@ export interface ImpactSignal {
 export interface EndpointSignal extends ImpactSignal {
   /** The name of a group or a region. */
   readonly of: string;
+  /** Present for a signal of one request of the group. */
+  readonly request?: string;
   readonly kind: EndpointDeviation['kind'];
 }
 
@@ -90,8 +92,8 @@ export function countAt(point: TimelinePoint, key: string): number {
 export const countOfAll = (point: TimelinePoint, keys: readonly string[]): number =>
   keys.reduce((sum, key) => sum + countAt(point, key), 0);
 
-export const errorKeys = ({ causes }: Timeline, group: string): string[] =>
-  [...causes].filter((key) => key.startsWith(`\u001ftarget\u001f${group}\u001f`));
+export const errorKeys = ({ causes }: Timeline, group: string, side: 'target' | 'generator' = 'target'): string[] =>
+  [...causes].filter((key) => key.startsWith(`\u001f${side}\u001f${group}\u001f`));
 
 /** Returns the points in time order. */
 export function loadedPointsOf(aggregate: Aggregate, fromMs: number, toMs: number): LoadedPoint[] {

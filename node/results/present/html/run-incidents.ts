@@ -1,12 +1,18 @@
 // The report's findings, and the details of each incident.
 
-import { INCIDENT_METHOD, incidentChanges, incidentErrorTable, incidentRequestTable, incidentTitle } from '../view/incidents.ts';
+import {
+  findingTexts,
+  INCIDENT_METHOD,
+  incidentChanges,
+  incidentErrorTable,
+  incidentRequestTable,
+  incidentTitle,
+} from '../view/incidents.ts';
 import { collapsible, list, modelTable, note, titled } from './components.ts';
 import type { HtmlContent } from './html.ts';
 import type { ReportContext } from './report-context.ts';
 
-export const findingList = ({ summary: { findings = [] } }: ReportContext): HtmlContent =>
-  titled('Findings', list(findings.map(({ text }) => text)));
+export const findingList = ({ summary }: ReportContext): HtmlContent => titled('Findings', list(findingTexts(summary)));
 
 export function incidentsSection({ summary: { incidents = [] }, topics }: ReportContext): HtmlContent {
   const details = incidents.map((incident) =>

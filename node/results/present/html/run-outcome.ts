@@ -106,10 +106,8 @@ function changeCard({ atMs, untilMs, aspect, what, unit, before, after, isWorse,
 ${note(nearest === null ? 'No event nearby.' : `Nearest event, at ${formatOffset(nearest.atMs)}: ${nearest.text}`)}</div>`;
 }
 
-export function changesSection({ changes, summary }: ReportContext): HtmlContent {
-  if (changes.length > 0) return html`<div class="cards">${changes.map(changeCard)}</div>`;
-  return summary.run.durationMs > 0 && note('No step change was detected in latency, errors, throughput or quality.');
-}
+export const changesSection = ({ changes }: ReportContext): HtmlContent =>
+  changes.length > 0 && html`<div class="cards">${changes.map(changeCard)}</div>`;
 
 export function faultsSection({ summary: { faults } }: ReportContext): HtmlContent {
   if (faults === undefined) return null;

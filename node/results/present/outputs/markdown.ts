@@ -28,6 +28,7 @@ import { injectionDetails, injectionText, unhealedFaults } from '../view/fault-t
 import { hostTable, impactTable, RECOVERY_NOTE } from '../view/faults.ts';
 import { gateTable } from '../view/gate.ts';
 import { searchText } from '../view/identifiers.ts';
+import { findingTexts } from '../view/incidents.ts';
 import { mainReasonOf } from '../view/main-reason.ts';
 import { outcomeOf } from '../view/outcome.ts';
 import { pictureTable } from '../view/pictures.ts';
@@ -80,8 +81,10 @@ function impactLines({ faults, hosts = [] }: Summary): string[] {
   ];
 }
 
-const findingLines = ({ findings = [] }: Summary): string[] =>
-  findings.length === 0 ? [] : ['', '**Findings**', '', ...findings.map(({ text }, index) => `${index + 1}. ${escapeMarkdown(text)}`)];
+function findingLines(summary: Summary): string[] {
+  const items = findingTexts(summary).map((text, index) => `${index + 1}. ${escapeMarkdown(text)}`);
+  return items.length === 0 ? [] : ['', '**Findings**', '', ...items];
+}
 
 /** Lists the most frequent causes, each with an identifier to search for in the target's logs. */
 function errorLines({ errors }: Summary): string[] {

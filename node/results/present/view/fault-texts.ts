@@ -5,7 +5,7 @@ import { mayBeBroken } from '../../../core/fault-injection.ts';
 import { formatClock, formatCount, formatElapsed, formatMs, formatValue, plural } from '../../../stats/units.ts';
 import { formatNameList, formatSeconds, injectionName } from '../../measure/impact/fault-names.ts';
 import { hitsText, TARGET_FIGURE } from '../../measure/impact/hits.ts';
-import type { AffectedSet, Deviation, HostSummary, Impact, InjectionSummary } from '../../schemas/impact-types.ts';
+import type { AffectedSet, Deviation, EndpointDeviation, HostSummary, Impact, InjectionSummary } from '../../schemas/impact-types.ts';
 
 const DAMAGES_SHOWN = 3;
 const STEPS_SHOWN = 8;
@@ -60,10 +60,10 @@ const labeled = (label: string, texts: readonly string[]): Detail[] => (texts.le
 const truncateDetails = (texts: readonly string[], count: number): readonly string[] =>
   texts.length <= count + 1 ? texts : [...texts.slice(0, count), `… ${texts.length - count} more in summary.json`];
 
-export const deviationText = ({ figure, unit, before, worst, forMs }: Deviation): string =>
+export const deviationText = ({ figure, request, unit, before, worst, forMs }: Deviation & Pick<EndpointDeviation, 'request'>): string =>
   figure === TARGET_FIGURE
     ? 'the target of the fault'
-    : `${figure} ${formatValue(before, unit)} → ${formatValue(worst, unit)}, for ${formatSeconds(forMs)}`;
+    : `${figure}${request === undefined ? '' : ` of "${request}"`} ${formatValue(before, unit)} → ${formatValue(worst, unit)}, for ${formatSeconds(forMs)}`;
 
 function scopeText({ groups, regions, meetings }: Impact, side: keyof AffectedSet): string[] {
   const parts = [

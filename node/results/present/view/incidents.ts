@@ -1,14 +1,18 @@
-// The details of an incident, for the HTML report and the console.
+// The findings of a run, and the details of an incident.
 
 import { formatCount, formatMs } from '../../../stats/units.ts';
-import { periodText, recoveryText, serverChangeText } from '../../explain/format.ts';
+import { periodText, rampTexts, recoveryText, serverChangeText } from '../../explain/texts.ts';
 import type { Incident } from '../../schemas/incidents.ts';
+import type { Summary } from '../../schemas/summary-types.ts';
 import { deviationText } from './fault-texts.ts';
 import { buildTable, EMPTY_CELL, failureCountCell, type Table } from './table.ts';
 
 export const INCIDENT_METHOD =
   'An incident is a period in which a request or a group left the normal range of the minute before, adjusted for the load. ' +
   'The metrics of servers are those that changed at the same time, which does not prove that they are the cause.';
+
+/** The findings, followed by the outcome of each ramp that has none. */
+export const findingTexts = (summary: Summary): string[] => [...(summary.findings ?? []).map(({ text }) => text), ...rampTexts(summary)];
 
 export const incidentTitle = (incident: Incident): string => `Incident ${[periodText(incident), ...recoveryText(incident)].join('; ')}`;
 

@@ -4,9 +4,12 @@ import { describe, expect, it } from 'vitest';
 import { createRng } from '../../../../node/base/rng.ts';
 import { httpMetrics } from '../../../../node/protocols/http/metrics.ts';
 import { analyzeIncidents } from '../../../../node/results/explain/findings.ts';
+import { type LogQuestion, logQuestionsOf } from '../../../../node/results/explain/log-lines.ts';
+import { withServerLogs } from '../../../../node/results/explain/server-logs.ts';
 import { addWindowToAggregate, createAggregate } from '../../../../node/results/measure/aggregate.ts';
 import { sourceTracksOf } from '../../../../node/results/measure/signals/source-tracks.ts';
 import { markdownText } from '../../../../node/results/present/outputs/markdown.ts';
+import { REVISION } from '../../../../node/results/schemas/revision.ts';
 import { summarySchema } from '../../../../node/results/schemas/summary.ts';
 import { summarize } from '../../../../node/results/summarize.ts';
 import { causeExamplesOf } from '../../../../node/stats/examples/cause-examples.ts';
@@ -24,7 +27,10 @@ interface Behavior {
   failureRate?: (second: number, request: string) => number;
   cause?: (request: string) => string;
   isLate?: (second: number) => boolean;
-  host?: (second: number, host: string) => { memory?: number; waiting?: number; cores?: number; count?: number; errors?: number };
+  host?: (
+    second: number,
+    host: string,
+  ) => { memory?: number; waiting?: number; cores?: number; count?: number; errors?: number; restarts?: number; files?: number };
   injections?: ReturnType<typeof injectionOf>[];
 }
 
@@ -49,10 +55,20 @@ function runOf(behavior: Behavior, seed = 1) {
   });
   const scouts = HOSTS.flatMap((host) =>
     windowsOf(host, (second, statistics) => {
-      const { memory = 80 * MB, waiting = 0, cores = users(second) / 400, count = 1, errors = 0 } = hostAt?.(second, host) ?? {};
+      const {
+        memory = 80 * MB,
+        waiting = 0,
+        cores = users(second) / 400,
+        count = 1,
+        errors = 0,
+        restarts = 0,
+        files = 0.1,
+      } = hostAt?.(second, host) ?? {};
       const tags = { host, process: host === 'db' ? 'postgres' : 'app' };
       statistics.trend('process_memory', tags).record(memory + (second % 4) * 5 * MB);
       statistics.trend('process_cpu', tags).record(cores * noise(0.2));
+      statistics.trend('process_descriptors_used', tags).record(files);
+      statistics.counter('process_restarts', tags).add(restarts);
       statistics.trend('process_count', tags).record(count);
       if (host !== 'db') statistics.trend('host_exporter_value', { host, exporter: 'app', metric: 'pool_waiting' }).record(waiting);
       if (errors > 0) statistics.counter('host_log_lines', { host, log: 'errors' }).add(errors);
@@ -78,7 +94,7 @@ describe('a finding', () => {
     expect(summarySchema.safeParse(summary).error).toBeUndefined();
     expect(summary.findings).toMatchObject([{ kind: 'incident', requests: ['list'], hosts: ['app2'] }]);
     expect(summary.findings?.[0]?.text).toMatch(
-      /^From 00:3\d until the end, "list" failed with status 500 \(\d+ of [\d,]+ in that period\); pool_waiting on app2 rose from 0 to 13/,
+      /^From 00:3\d until the end \(starting at 40 users\), "list" failed with status 500 \(\d+ of [\d,]+ in that period\); work queued on app2 \(pool_waiting was 13, up from 0\)/,
     );
     expect(markdownText(summary)).toContain('1. From 00:3');
   });
@@ -162,7 +178,7 @@ describe('a finding', () => {
   });
 
   it('reports a latency that rises too slowly to leave the range of the seconds before', () => {
-    expect(findingsOf({ latencyMs: (second) => 50 * 1.025 ** second })[0]?.text).toMatch(/until the end, .* became slow/);
+    expect(findingsOf({ latencyMs: (second) => 50 * 1.025 ** second })[0]?.text).toMatch(/until the end .* became slow/);
   });
 
   it('names a large slowdown beside a few failures, and gives each request its own cause', () => {
@@ -197,9 +213,65 @@ describe('a finding', () => {
     expect(findings?.[0]?.text).toContain('postgres on db was not running');
   });
 
-  it('reports stalls that recur once', () => {
-    const findings = findingsOf({ latencyMs: (second) => (second % 10 === 9 ? 3000 : 50) });
-    expect(findings.map(({ text }) => text)).toEqual([expect.stringContaining('this happened 7 times')]);
+  it.each([
+    [[9, 19, 29, 39, 49, 59, 69], 'every 10 s (7 times)'],
+    [[9, 17, 36, 47, 66], 'this happened 5 times'],
+  ])('reports stalls at %j once', (seconds, expected) => {
+    const findings = findingsOf({ latencyMs: (second) => (seconds.includes(second) ? 3000 : 50) });
+    expect(findings.map(({ text }) => text)).toEqual([expect.stringContaining(expected)]);
+  });
+
+  it('does not give a fault the trouble that begins after ten healthy seconds', () => {
+    const failureRate = (second: number) => Number(second === 10 || during(second, 21, 25));
+    const { incidents } = runOf({ injections: [injectionOf('cut', 10, 10)], failureRate }).summary;
+    expect(incidents?.map(({ atMs, untilMs, faults }) => [atMs, untilMs, ...faults])).toEqual([
+      [10_000, 11_000, 'cut'],
+      [21_000, 25_000],
+    ]);
+  });
+
+  it('names a restart shortly before the trouble', () => {
+    const [first] = findingsOf({
+      latencyMs: (second) => (during(second, 36, 44) ? 400 : 50),
+      host: (second, host) => (host === 'app2' && second === 29 ? { restarts: 1 } : {}),
+    });
+    expect(first?.text).toContain('app on app2 had restarted 7 s earlier');
+  });
+
+  describe('of a descriptor limit that a ramp reaches', () => {
+    const { summary } = runOf({
+      users: (second) => 5 + second,
+      failureRate: (second) => (second >= 50 ? 0.05 : 0),
+      host: (second, host) => (host === 'app1' ? { files: Math.min(1, second / 50), errors: second >= 50 ? 9 : 0 } : {}),
+    });
+
+    it('names the limit, although it filled in proportion to the load', () => {
+      expect(summary.findings?.[0]?.text).toMatch(
+        /the open files of app on app1 reached their limit .*; host_log_lines.s of errors on app1 rose/,
+      );
+    });
+
+    it('quotes the log in place of its rate', () => {
+      const [{ host, log, atMs }] = logQuestionsOf(summary) as [LogQuestion];
+      const frequentLines = [{ atMs, text: 'Too many open files $&', count: 180 }];
+      const { text } = withServerLogs(summary, [{ host, log, bytes: 1, problems: [], frequentLines }]).findings![0]!;
+      expect(text).toMatch(/limit \([^;]*\); the log errors on app1 had 180 lines like "Too many open files \$&"\.$/);
+    });
+  });
+
+  it("measures a fault's impact on a request that stays faster than another", () => {
+    const latencyMs = (second: number, request: string) =>
+      request === 'search' ? 900 : during(second, 30, 42) && request === 'list' ? 170 : 20;
+    const behavior = { latencyMs, injections: [injectionOf('cache', 30, 42)] };
+    const { aggregate, facts } = runOf(behavior);
+    const summaryIn = (revision: number) => summarize(aggregate, { ...facts, revision });
+    const { faults, findings } = summaryIn(REVISION.correctedVerdicts);
+    expect(faults?.plays[0]?.impact).toMatchObject({
+      outcome: 'recovered',
+      damages: [{ request: 'list', figure: 'http_req_duration p50', before: expect.closeTo(20, -1) }],
+    });
+    expect(findings?.[0]?.text).toMatch(/with the fault cache, "list" became slow/);
+    expect(summaryIn(REVISION.defaultThresholds).faults?.plays[0]?.impact?.outcome).toBe('unfelt');
   });
 
   it('names a leak under constant load once', () => {
@@ -223,7 +295,9 @@ describe('a finding', () => {
       values: atMs.map((ms) => (ms < 30_000 ? 2 : 90)),
     } as const;
     const tracks = sourceTracksOf([{ source: 'prometheus localhost', series: [locks], markers: [], missing: [] }], T0_MS, 1000);
-    expect(analyzeIncidents(aggregate, facts, summary, tracks).findings?.[0]?.text).toContain('locks on pg:9187 rose from 2 to 90');
+    expect(analyzeIncidents(aggregate, facts, { ...summary, sourceTracks: tracks }).findings?.[0]?.text).toContain(
+      'locks on pg:9187 rose from 2 to 90',
+    );
   });
 });
 
@@ -248,6 +322,17 @@ it.each(Object.entries(HEALTHY))('stays silent about %s', (_, behavior) => {
   const texts = Array.from({ length: 6 }, (_, seed) => findingsOf(behavior, seed + 1).map(({ text }) => text));
   expect(texts.flat()).toEqual([]);
 });
+
+it.each(Object.entries(HEALTHY).filter(([name]) => !/spike|late/.test(name)))(
+  'a harmless fault has no effect on any request, with %s',
+  (_, behavior) => {
+    const outcomes = [1, 2, 3].map((seed) => {
+      const { aggregate, facts } = runOf({ ...behavior, injections: [injectionOf('cache', 40, 50)] }, seed);
+      return summarize(aggregate, { ...facts, revision: REVISION.correctedVerdicts }).faults?.plays[0]?.impact?.damages;
+    });
+    expect(outcomes.flat().filter((damage) => damage?.request !== undefined)).toEqual([]);
+  },
+);
 
 describe("an incident's example", () => {
   const STARTED_MS = Date.parse('2027-01-31T14:00:00Z');

@@ -1,7 +1,7 @@
 // Tests the choice of the quality values for the compact summary, and that a summary carries the roles of its metrics.
 
 import { expect, it } from 'vitest';
-import { isThroughput } from '../../../../node/results/explain/trend/change-series.ts';
+import { isThroughput } from '../../../../node/results/explain/trend/watched-metrics.ts';
 import { addWindowToAggregate, createAggregate } from '../../../../node/results/measure/aggregate.ts';
 import { categoriesOf } from '../../../../node/results/measure/sections/metrics.ts';
 import { qualityValues } from '../../../../node/results/measure/sections/quality-metrics.ts';

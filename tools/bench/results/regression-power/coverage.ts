@@ -6,7 +6,7 @@ import { type BlockEstimate, confidenceIntervalOf, confidenceOf } from '../../..
 import { PROFILE_BLOCKS } from '../../../../node/results/judge/compare/profile.ts';
 import { exactEstimate } from '../../../../node/results/judge/compare/sampling-error.ts';
 import { mean } from '../../../../node/stats/numbers.ts';
-import { noiseOf } from '../../shared/planted-steps.ts';
+import { noiseOf } from '../../shared/noise.ts';
 
 /** Burn-in that is discarded, so that a run starts in the stationary distribution. */
 const BURN_IN_S = 200;

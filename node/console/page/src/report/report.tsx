@@ -10,6 +10,7 @@ import { declarationBlocks } from '../../../../results/present/view/declarations
 import { deliveryTable } from '../../../../results/present/view/delivery.ts';
 import { foldLabel } from '../../../../results/present/view/folding.ts';
 import { gateTable } from '../../../../results/present/view/gate.ts';
+import { findingTexts } from '../../../../results/present/view/incidents.ts';
 import { leadingReasonsOf, mainReasonOf, otherNotesOf } from '../../../../results/present/view/main-reason.ts';
 import { browserTable, metricTables, transportTable, worstStreamTable } from '../../../../results/present/view/metrics.ts';
 import { byImportance, locationTable, nodeTable } from '../../../../results/present/view/nodes.ts';
@@ -55,11 +56,12 @@ export const outcomeTone: Readonly<Record<ReturnType<typeof outcomeOf<RunRow['ve
 
 const REASON_CLASSES = { fail: 'bad', taint: 'warn', note: undefined } as const;
 
-function Findings({ summary: { findings = [] } }: { summary: Summary }) {
+function Findings({ summary }: { summary: Summary }) {
+  const findings = findingTexts(summary);
   if (findings.length === 0) return null;
   return (
     <ul class="troubles" aria-label="Findings">
-      {findings.map(({ text }) => (
+      {findings.map((text) => (
         <li key={text}>
           <strong>Finding:</strong> <UntrustedText text={text} max={600} />
         </li>

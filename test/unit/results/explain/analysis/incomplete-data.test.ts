@@ -111,17 +111,16 @@ it.each([
   });
 });
 
-it('reports load and throughput when a node was lost', async () => {
+it('reports the missing load of a lost node, which is no change of the target', async () => {
   const nodes = facts.nodes.with(1, { ...facts.nodes[1]!, state: 'lost' });
   const folder = write([...recordsOfA, ...recordsOfB.slice(0, 12)], { ...facts, nodes, missing: [{ node: 'b', from: 13, to: null }] });
-  expect(await read(folder)).toMatchObject({ changes: [{ aspect: 'throughput' }], words: expect.stringContaining('no node ran') });
+  expect(await read(folder)).toMatchObject({ changes: [], words: expect.stringContaining('no node ran') });
 });
 
 it.each<[SecondHalfValues, string[]]>([
   [{ payMs: 200 }, ['http_req_duration p50 of GET /pay?key=...']],
-  [{ payMs: 200, homeMs: 190 }, ['http_req_duration p50 of viewers']],
+  [{ payMs: 200, homeMs: 190 }, ['http_req_duration p95 of viewers']],
   [{ firstMs: 0, bitrate: 0.982 }, []],
-  [{ bitrate: 0.9 }, ['rtp_bitrate p50 of viewers']],
 ])('reports a step to %o as %j', async (secondHalf, expectedChanges) => {
   expect((await read(write(recordsOf('a', secondHalf)))).changes.map(({ what }) => what)).toEqual(expectedChanges);
 });

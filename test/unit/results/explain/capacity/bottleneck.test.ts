@@ -41,6 +41,7 @@ it.each<[string, Course[], string[]]>([
   ['descriptors', [ofProcess('process_descriptors_used', 0.1, 1, 1)], ['descriptors on web1 at 100']],
   ['a kill', [ofHost('host_oom_kills', 0, 0.1, 0)], ['memory on web1 at 100']],
   ['gauges that only follow the load', [exported('active_users', 10, 100, 200), exported('queue_max', 50, 50, 50)], []],
+  ['idle connections of nginx', [exported('nginx_connections_waiting', 9, 95, 190)], []],
   ['a constant backlog', [exported('jobs_pending', 30, 35, 35)], []],
 ])('judges %s', (_, courses, expected) => {
   const { resources, load, isMeasured } = bottleneckFor(courses)!;
@@ -49,9 +50,7 @@ it.each<[string, Course[], string[]]>([
 });
 
 it('gives the figures of a pool', () => {
-  expect(bottleneckFor(POOL)?.resources[0]?.text).toBe(
-    'A pool was full on web1: pool_busy was 8 of 8, and pool_waiting was 41 (0 at the lightest load).',
-  );
+  expect(bottleneckFor(POOL)?.resources[0]?.text).toBe('The pool on web1 was full (8 of 8, with 41 waiting).');
 });
 
 it('tells servers that nobody measured from a target that never broke', () => {

@@ -1,9 +1,10 @@
 // Adds the server logs to a finished summary. Their last lines arrive after the swarm has sealed the verdict, so an
 // incomplete log adds a note and never changes the verdict.
 
-import { plural } from '../../../stats/units.ts';
-import type { ServerLogSummary, Summary, VerdictReason } from '../../schemas/summary-types.ts';
-import { SERVER_LOGS_FOLDER } from '../../storage/logs/log-format.ts';
+import { plural } from '../../stats/units.ts';
+import type { ServerLogSummary, Summary, VerdictReason } from '../schemas/summary-types.ts';
+import { SERVER_LOGS_FOLDER } from '../storage/logs/log-format.ts';
+import { withLogLines } from './log-lines.ts';
 
 const CODE = 'server-log-incomplete';
 const NOTES_MAX = 5;
@@ -20,5 +21,5 @@ export function withServerLogs(summary: Summary, logs: readonly ServerLogSummary
   const reasons = [...summary.verdict.reasons.filter(({ code }) => code !== CODE), ...notes];
   const otherFiles = summary.files.filter(({ path }) => path !== SERVER_LOGS_FOLDER);
   const files = logs.some(({ bytes }) => bytes > 0) ? [...otherFiles, { what: 'server logs', path: SERVER_LOGS_FOLDER }] : otherFiles;
-  return { ...summary, files, serverLogs: [...logs], verdict: { ...summary.verdict, reasons } };
+  return withLogLines({ ...summary, files, serverLogs: [...logs], verdict: { ...summary.verdict, reasons } });
 }

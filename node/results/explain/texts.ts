@@ -3,16 +3,38 @@
 
 import { SCOUT_WINDOWS_TRACK } from '../../stats/metrics/host-metrics.ts';
 import { sum } from '../../stats/numbers.ts';
-import { formatClock, formatCount, formatElapsed, formatMs, formatPercent, formatValue, truncatedList } from '../../stats/units.ts';
+import {
+  formatClock,
+  formatCount,
+  formatElapsed,
+  formatMs,
+  formatPercent,
+  formatRate,
+  formatValue,
+  plural,
+  truncatedList,
+} from '../../stats/units.ts';
 import type { AffectedRequest } from '../measure/signals/request-signals.ts';
 import type { CascadeStep } from '../schemas/impact-types.ts';
-import type { Incident } from '../schemas/incidents.ts';
-import type { BackendSummary } from '../schemas/summary-types.ts';
+import type { Incident, Knee, LoadLevel, ServerChange } from '../schemas/incidents.ts';
+import type { BackendSummary, Summary } from '../schemas/summary-types.ts';
 import type { ServerState } from './server-states.ts';
 
 type ServerMetric = Pick<CascadeStep, 'service' | 'figure'>;
 
 const NAMES_SHOWN = 3;
+/** Throughput that changed by less than this fraction, or a latency that rose by less, stayed where it was. */
+const CHANGE_FRACTION_MIN = 0.15;
+
+/** The name of a metric keeps its case. */
+export const sentenceOf = (clauses: readonly string[]): string =>
+  `${clauses.join('; ')}.`.replace(
+    /^(a|above|at|backends?|each|from|processes|the|work) /,
+    (word) => word[0]!.toUpperCase() + word.slice(1),
+  );
+
+const loadText = ({ load, unit }: LoadLevel): string =>
+  unit === 'arrivals' ? `${formatRate(load)} arrivals/s` : plural(load, unit.slice(0, -1));
 
 function listOf(names: readonly string[]): string {
   const distinct = [...new Set(names)];
@@ -46,27 +68,37 @@ const OUTAGE_TEXTS: Readonly<Record<string, (service: string, place: string) => 
 };
 
 /** `changes` are those of one metric on several hosts, the largest first. */
-export function serverChangeText(changes: readonly CascadeStep[]): string {
-  const { host, service, figure, unit, before, worst } = changes[0]!;
+export function serverChangeText(changes: readonly ServerChange[]): string {
+  const { host, service, figure, unit, before, worst, afterMs, exhaustion } = changes[0]!;
+  if (exhaustion !== undefined) return `${exhaustion.text}${likewiseText(changes)}`;
   const place = placeText(changes.map(({ host }) => host).sort());
+  if (afterMs < 0) return `${service}${place} had restarted ${formatElapsed(-afterMs)} earlier`;
   if (figure === 'process_count' && worst === 0) return `${service}${place} was not running`;
   const levels = `from ${formatValue(before, unit)} to ${formatValue(worst, unit)}`;
   const change = `${metricText(changes[0]!)}${placeText([host])} ${worst > before ? 'rose' : 'fell'} ${levels}${likewiseText(changes)}`;
   return OUTAGE_TEXTS[figure]?.(service, place) ?? change;
 }
 
+export const restartText = ({ host, service, afterMs }: ServerChange): string =>
+  `${service}${placeText([host])} restarted at ${clockOf(afterMs)}`;
+
+export const logLineText = ({ host, service }: ServerChange, { text, count }: { readonly text: string; readonly count: number }): string =>
+  `the log ${service}${placeText([host])} had ${count === 1 ? 'the line' : `${formatCount(count)} lines like`} "${text}"`;
+
 /** `states` are those of one metric on several hosts, the largest first. */
 export function serverStateText(states: readonly ServerState[]): string {
-  const { kind, host, unit, value, reference, forMs } = states[0]!;
+  const { kind, host, unit, value, reference, forMs, exhaustion } = states[0]!;
+  if (exhaustion !== undefined) return `${exhaustion.text} in the second half of the run${likewiseText(states)}`;
   const subject = `${metricText(states[0]!)}${placeText([host])}`;
   const [valueText, referenceText] = [value, reference].map((level) => formatValue(level, unit));
-  if (kind === 'saturation') return `${subject} was at ${valueText} in the second half of the run${likewiseText(states)}`;
   if (kind === 'outlier') return `${subject} was ${valueText}, and at most ${referenceText} on its peers`;
   return `${subject} grew steadily from ${referenceText} to ${valueText} in ${formatElapsed(forMs)} of constant load${likewiseText(states)}`;
 }
 
-export function periodText({ atMs, untilMs, faults, spike }: Incident): string {
-  const period = `from ${clockOf(atMs)} ${untilMs === null ? 'until the end' : `to ${clockOf(untilMs)}`}`;
+export function periodText({ atMs, untilMs, faults, spike, load, unit }: Incident): string {
+  const times = `from ${clockOf(atMs)} ${untilMs === null ? 'until the end' : `to ${clockOf(untilMs)}`}`;
+  const period =
+    load === undefined || unit === undefined || spike !== undefined ? times : `${times} (starting at ${loadText({ load, unit })})`;
   if (faults.length > 0) return `${period}, with the fault${faults.length > 1 ? 's' : ''} ${listOf(faults)}`;
   return spike === undefined
     ? period
@@ -91,7 +123,7 @@ function damageText({ errors, damages }: Incident): string {
 }
 
 /** Describes the failures and the latency of `requests`. Without requests, it describes the first damage. */
-export function symptomText(incident: Incident, requests: readonly AffectedRequest[], showsGroups: boolean): string {
+function symptomText(incident: Incident, requests: readonly AffectedRequest[], showsGroups: boolean): string {
   const namesOf = (some: readonly AffectedRequest[]): string => {
     const groups = [...new Set(some.map(({ group }) => group))];
     const scope = showsGroups ? ` of group${groups.length > 1 ? 's' : ''} ${listOf(groups)}` : '';
@@ -108,6 +140,44 @@ export function symptomText(incident: Incident, requests: readonly AffectedReque
     return `${namesOf(some)} became slow (${subject} from ${formatMs(beforeMs)} to ${formatMs(duringMs)})`;
   });
   return requests.length === 0 ? damageText(incident) : texts.join(', and ');
+}
+
+function throughputText({ request, kneePerS, peakLoadPerS, beforeP50Ms, peakLoadP50Ms }: NonNullable<Knee['throughput']>): string {
+  const subject = request === undefined ? 'throughput' : `the throughput of "${request}"`;
+  const [atKnee, atPeak] = [kneePerS, peakLoadPerS].map((perS) => `${formatRate(perS)}/s`);
+  const hasStayed = Math.abs(peakLoadPerS - kneePerS) < CHANGE_FRACTION_MIN * kneePerS;
+  const course = hasStayed ? `stayed at ${atKnee}` : `${peakLoadPerS < kneePerS ? 'fell' : 'rose only'} from ${atKnee} to ${atPeak}`;
+  const hasSlowed = beforeP50Ms !== null && peakLoadP50Ms !== null && peakLoadP50Ms > (1 + CHANGE_FRACTION_MIN) * beforeP50Ms;
+  return `${subject} ${course}${hasSlowed ? ` and p50 rose from ${formatMs(beforeP50Ms)} to ${formatMs(peakLoadP50Ms)}` : ''}`;
+}
+
+/** Says when an incident happened and what the users saw. `requests` are those to name. */
+export function incidentText(incident: Incident, requests: readonly AffectedRequest[], showsGroups: boolean): string {
+  const { knee, pauses } = incident;
+  const failing = requests.filter(({ failed }) => failed > 0);
+  const failuresText = failing.length === 0 ? '' : `, and ${symptomText(incident, failing, showsGroups)}`;
+  if (pauses !== undefined) {
+    const rhythm = `for about ${formatMs(Number(pauses.forMs.toPrecision(2)))} every ${formatElapsed(pauses.everyMs)}`;
+    return `${periodText(incident)}, responses paused ${rhythm} (${formatCount(pauses.count)} times)${failuresText}`;
+  }
+  if (knee === undefined) return `${periodText(incident)}, ${symptomText(incident, requests, showsGroups)}`;
+  const load = `${loadText(knee)}${showsGroups ? ` of group ${knee.group}` : ''}`;
+  const symptom = knee.throughput ? throughputText(knee.throughput) + failuresText : symptomText(incident, requests, showsGroups);
+  return `${knee.isUpperBound ? `at ${load}, the target was already at its limit:` : `above about ${load},`} ${symptom}`;
+}
+
+/** Describes the ramps that ended without a knee, as far as their outcome is known. */
+export function rampTexts({ ramps = [], load: { groups } }: Pick<Summary, 'ramps' | 'load'>): string[] {
+  const subjects = {
+    healthy: 'The target kept up with the load, which rose to',
+    generator: "The target's limit is unknown, because the load generator reached its own on the way to",
+  };
+  return Object.entries(subjects).flatMap(([outcome, subject]) => {
+    const peaks = ramps
+      .filter((ramp) => ramp.outcome === outcome)
+      .map(({ group, peakLoad: load, unit }) => `${loadText({ load, unit })}${groups.length > 1 ? ` of group ${group}` : ''}`);
+    return peaks.length === 0 ? [] : `${subject} ${listOf(peaks)}.`;
+  });
 }
 
 export function recoveryText({ recoveryMs, faults, spike }: Incident): string[] {
