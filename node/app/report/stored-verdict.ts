@@ -3,6 +3,7 @@
 // What the command added to the verdict (command-result.ts) cannot be recomputed at all.
 
 import { join } from 'node:path';
+import { REVISION, revisionOf } from '../../results/schemas/revision.ts';
 import { SUMMARY_VERSION, type Summary } from '../../results/schemas/summary-types.ts';
 import { RUN_FILES } from '../../runtime/run-folder.ts';
 import { readJson } from './run-metadata.ts';
@@ -16,12 +17,19 @@ export const hasSameMeasurements = (one: Summary, other: Summary): boolean => me
 const outcomeOf = ({ verdict, thresholds }: Summary): string =>
   JSON.stringify([verdict.exit, thresholds.map(({ state, limit }) => [state, limit])]);
 
+/** Scripts may rely on the findings and incidents that an earlier release stored, so today's analysis does not replace them. */
+function storedFindingsOf({ run, findings, incidents }: Summary): Partial<Summary> {
+  const isFromEarlierRelease = revisionOf(run) < REVISION.correctedVerdicts;
+  return isFromEarlierRelease && incidents !== undefined ? { findings, incidents } : {};
+}
+
 /** Returns `recomputed` with the outcome of the folder's summary.json, if that covers the same windows and differs. */
 export function withStoredVerdict(recomputed: Summary, folder: string): Summary {
   const stored = readJson<Summary>(join(folder, RUN_FILES.summary));
   if (stored?.summaryVersion !== SUMMARY_VERSION || findInvalidSummaryField(stored) !== null) return recomputed;
   if (!hasSameMeasurements(stored, recomputed)) return recomputed;
+  const explained = { ...recomputed, ...storedFindingsOf(stored) };
   const { verdict, thresholds, events, command } = stored;
-  if (command !== undefined) return { ...recomputed, verdict, thresholds, events, command };
-  return outcomeOf(stored) === outcomeOf(recomputed) ? recomputed : { ...recomputed, verdict, thresholds, events };
+  if (command !== undefined) return { ...explained, verdict, thresholds, events, command };
+  return outcomeOf(stored) === outcomeOf(recomputed) ? explained : { ...explained, verdict, thresholds, events };
 }

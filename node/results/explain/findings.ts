@@ -28,16 +28,19 @@ type ServerMetric = Pick<ServerChange, 'host' | 'service' | 'figure' | 'exhausti
 
 export const resourceOf = ({ figure, service }: ServerMetric): string => `${figure.replace(/\/s$/, '')} ${service}`.trim();
 
-/** Returns the first metric with all its hosts. On those hosts, it adds a resource at its limit or else another service, and a log. */
+/** Returns the first metric with all its hosts. On those hosts, it adds a restart, an exhausted resource or another service, and a log. */
 function leadingMetrics<Metric extends ServerMetric>(ranked: readonly Metric[]): Metric[][] {
   const [first, ...others] = Map.groupBy(ranked, resourceOf).values();
   if (first === undefined) return [];
   const [leader] = first;
   const onSameHosts = others.filter((group) => group.every(({ host }) => first.some((each) => each.host === host)));
   const firstWhere = (test: (metric: Metric) => boolean): Metric[] | undefined => onSameHosts.find(([metric]) => test(metric!));
+  const restart = firstWhere(({ figure }) => figure === 'process_restarts/s');
   const exhausted = firstWhere(({ exhaustion }) => exhaustion !== undefined && exhaustion.resource !== leader?.exhaustion?.resource);
-  const otherService = leader?.exhaustion ? undefined : firstWhere((metric) => metric.service !== leader?.service && !isLog(metric));
-  return [first, exhausted ?? otherService, firstWhere(isLog)].filter((group) => group !== undefined);
+  const otherService = leader?.exhaustion
+    ? undefined
+    : firstWhere((metric) => metric.service !== leader?.service && !isLog(metric) && metric !== restart?.[0]);
+  return [first, restart, exhausted ?? otherService, firstWhere(isLog)].filter((group) => group !== undefined);
 }
 
 /** A rare request is named too if each of its attempts suffered as much. */

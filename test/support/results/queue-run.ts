@@ -47,8 +47,7 @@ function requestsOf(model: QueueModel, seed: number) {
   if (model.isOpen) {
     const rateMax = load(SECONDS);
     const gapMs = (): number => (-1000 * Math.log(1 - float())) / rateMax;
-    for (let atMs = 0; atMs < endMs; atMs += gapMs())
-      if (float() * rateMax < load(atMs / 1000)) serve(atMs);
+    for (let atMs = 0; atMs < endMs; atMs += gapMs()) if (float() * rateMax < load(atMs / 1000)) serve(atMs);
     return requests;
   }
   const usersMax = Math.ceil(Math.max(...Array.from({ length: SECONDS + 1 }, (_, second) => load(second))));

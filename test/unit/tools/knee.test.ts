@@ -7,7 +7,10 @@ import type { Finding, Knee, ScoredSummary } from '../../../tools/bench/shared/s
 const KNOWN_LOAD = 20;
 
 const finding = (kind: string, ...resources: string[]): Finding => ({ kind, text: '', requests: [], hosts: [], resources });
-const summary = (load: number, unit: Knee['unit'], ...findings: Finding[]): ScoredSummary => ({ knees: [{ load, unit }], findings });
+const summary = (load: number, unit: Knee['unit'], ...findings: Finding[]): ScoredSummary => ({
+  ramps: [{ outcome: 'knee', load, unit }],
+  findings,
+});
 const fullPool = finding('knee', 'pool_busy');
 
 it.each<[string, ScoredSummary, string[]]>([

@@ -25,7 +25,7 @@ export interface Knee {
 
 export interface ScoredSummary {
   readonly findings?: readonly Finding[];
-  readonly knees?: readonly Knee[];
+  readonly ramps?: readonly { readonly outcome: string; readonly unit: Knee['unit']; readonly load: number | null }[];
 }
 
 export interface Score {

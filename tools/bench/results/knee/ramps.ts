@@ -122,8 +122,8 @@ export const RAMPS: Readonly<Record<string, Ramp>> = {
 };
 
 /** Returns what is wrong with the summary of a ramp. A ramp with a limit has its knee at `knownLoad`. */
-export function mistakesOf({ knees = [], findings = [] }: ScoredSummary, limit: Ramp['limit'], knownLoad: number): string[] {
-  const [knee] = knees;
+export function mistakesOf({ ramps = [], findings = [] }: ScoredSummary, limit: Ramp['limit'], knownLoad: number): string[] {
+  const knee = ramps.find(({ outcome }) => outcome === 'knee');
   if (limit === undefined) {
     if (findings.length > 0) return ['a healthy run has a finding'];
     return knee === undefined ? [] : ['a healthy run has a knee'];
@@ -131,7 +131,7 @@ export function mistakesOf({ knees = [], findings = [] }: ScoredSummary, limit: 
   if (knee === undefined) return ['there is no knee'];
   const { unit, resource } = limit;
   const finding = findings.find(({ kind }) => kind === 'knee');
-  const isClose = Math.abs(knee.load - knownLoad) <= knownLoad * ERROR_MAX;
+  const isClose = Math.abs((knee.load ?? 0) - knownLoad) <= knownLoad * ERROR_MAX;
   const mistakes: string[] = [];
   if (knee.unit !== unit || !isClose) mistakes.push(`the knee is at ${knee.load} ${knee.unit}`);
   if (finding === undefined) mistakes.push('no finding states the knee');
