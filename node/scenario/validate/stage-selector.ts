@@ -4,6 +4,7 @@ import { suggestion } from '../../base/suggest.ts';
 import type { GroupStages } from '../../plan/named-stages.ts';
 import { metricsNamed } from '../../stats/call-metric-aliases.ts';
 import { BUILTIN_METRICS, DERIVED_METRICS } from '../../stats/metrics/builtin-metrics.ts';
+import { mergedMetrics } from '../../stats/metrics/merged-metrics.ts';
 import type { MetricDeclaration, Tags } from '../../stats/stats-types.ts';
 import type { MetricSelector, Threshold } from '../../stats/threshold-syntax.ts';
 
@@ -13,6 +14,14 @@ interface StageContext {
   readonly stages?: readonly GroupStages[] | undefined;
 }
 
+/** Returns the declarations that a threshold on the metric covers, each with the tags that any group adds to it. */
+export const declarationsOf = (metric: string, groupMetrics: StageContext['groupMetrics']): MetricDeclaration[] =>
+  metricsNamed(metric, mergedMetrics([...BUILTIN_METRICS, ...groupMetrics.flatMap(({ metrics }) => metrics)]));
+
+/** Whether the metric or a group has a tag with this name, which then selects neither a stage nor nodes. */
+export const isOwnTag = (name: string, declared: readonly MetricDeclaration[], groupMetrics: StageContext['groupMetrics']): boolean =>
+  declared.some(({ tags }) => tags?.includes(name)) || groupMetrics.some(({ tags }) => name in tags);
+
 /** `stage` selects a stage, unless the metric or a group has a tag with that name. */
 export function splitStage<Selector extends MetricSelector>(
   selector: Selector,
@@ -21,9 +30,8 @@ export function splitStage<Selector extends MetricSelector>(
 ): Selector & Pick<Threshold, 'stage'> {
   const { stage, ...tags } = selector.tags;
   const { metric } = selector;
-  const declared = metricsNamed(metric, [...BUILTIN_METRICS, ...groupMetrics.flatMap(({ metrics }) => metrics)]);
-  const isTag = declared.some((each) => each.tags?.includes('stage')) || groupMetrics.some((group) => 'stage' in group.tags);
-  if (stage === undefined || declared.length === 0 || isTag) return selector;
+  const declared = declarationsOf(metric, groupMetrics);
+  if (stage === undefined || declared.length === 0 || isOwnTag('stage', declared, groupMetrics)) return selector;
   const selected = stages?.filter(({ group }) => group === (tags.group ?? group)) ?? [];
   const names = [...new Set(selected.flatMap((each) => each.stages.map(({ name }) => name)))];
   const isComplete = stages !== undefined && (tags.group === undefined || groups.includes(tags.group));

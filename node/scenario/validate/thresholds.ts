@@ -28,7 +28,7 @@ import {
 } from '../../stats/threshold-syntax.ts';
 import { conditionListSchema, thresholdListSchema } from '../schema.ts';
 import { checkValue, isMapping, type KeyPath, type ValidationContext } from './schema.ts';
-import { splitStage } from './stage-selector.ts';
+import { declarationsOf, isOwnTag, splitStage } from './stage-selector.ts';
 
 /** The metrics and tags that one group emits, as far as they are known. */
 export interface GroupMetrics {
@@ -176,11 +176,9 @@ function checkList(
  */
 function splitNodeLabels(selector: MetricSelector, { groupMetrics }: ScenarioMetrics): MetricSelector & Pick<Threshold, 'nodeLabels'> {
   const { metric, tags } = selector;
-  const [declaration] = metricsNamed(metric, [...BUILTIN_METRICS, ...groupMetrics.flatMap(({ metrics }) => metrics)]);
-  if (declaration === undefined || declaration.kind === 'gauge' || DERIVED_METRICS.has(metric)) return selector;
-  const labels = LOCATION_LABELS.filter(
-    (label) => !declaration.tags?.includes(label) && !groupMetrics.some((group) => label in group.tags),
-  );
+  const declared = declarationsOf(metric, groupMetrics);
+  if (declared[0] === undefined || declared[0].kind === 'gauge' || DERIVED_METRICS.has(metric)) return selector;
+  const labels = LOCATION_LABELS.filter((label) => !isOwnTag(label, declared, groupMetrics));
   const { label = [], tag = [] } = Object.groupBy(Object.entries(tags), ([name]) =>
     labels.some((each) => each === name) ? 'label' : 'tag',
   );
