@@ -113,7 +113,7 @@ export const BUILTIN_METRICS: readonly MetricDeclaration[] = [
     unit: 'ms',
     help: 'the most that a stall of the generator can have added to a latency',
     details:
-      'Only latencies without an exact arrival time have a sample. If they can explain a missed threshold, the run is tainted. `scope` is the name of the latency, `phase` for a part of a request, or `sequence` for several requests.',
+      'A latency has a sample if its arrival time is not exact, or if its request was sent soon after the generator caught up with its schedule. If these can explain a missed threshold, the run is tainted. `scope` is the name of the latency, `phase` for a part of a request, or `sequence` for several requests.',
     tags: ['name', 'scope'],
   },
   {
