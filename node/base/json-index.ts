@@ -235,13 +235,18 @@ class JsonIndex {
 
 const index = new JsonIndex();
 
+/** Indexes the text if that pays, and returns whether the index then holds it as valid JSON. */
+const loadIndex = (text: string): boolean => text.length >= LENGTH_MIN && text.length <= LENGTH_MAX && index.load(text);
+
+/** `parseWhole` returns undefined for invalid text. It is not called if the index has the answer. */
+export const isJsonText = (text: string, parseWhole: () => unknown): boolean => loadIndex(text) || parseWhole() !== undefined;
+
 /**
  * Returns what `getAtJsonPath(parseWhole(), path)` would, but usually calls only `parsePart` with the text of that value.
  * Invalid text always goes to `parseWhole`. The text must be well-formed Unicode, as a decoder returns it.
  */
 export function findAtJsonPath(text: string, path: JsonPath, parseWhole: () => unknown, parsePart: (text: string) => unknown): unknown {
-  const isIndexed = text.length >= LENGTH_MIN && text.length <= LENGTH_MAX && index.load(text);
-  if (!isIndexed) return getAtJsonPath(parseWhole(), path);
+  if (!loadIndex(text)) return getAtJsonPath(parseWhole(), path);
   let token = 0;
   for (const [position, step] of path.entries()) {
     // A path can also name the properties that JavaScript gives an array.

@@ -1,16 +1,16 @@
 // Compiles checks and captures. A check is an assertion about a response, and a capture extracts a value from it.
-// Neither throws, whatever the target sends; a body that is not JSON has no value at any path. The body is parsed at
-// most once per response.
+// Neither throws, whatever the target sends; a body that is not JSON has no value at any path, and fails every `json`
+// check if it should be JSON. The body is parsed at most once per response.
 
 import { formatDuration } from '../../base/duration.ts';
-import { findAtJsonPath } from '../../base/json-index.ts';
+import { findAtJsonPath, isJsonText } from '../../base/json-index.ts';
 import { getAtJsonPath, type JsonPath, jsonText, parseJson, parseJsonPath } from '../../base/json-path.ts';
 import { type ComparisonRules, compileComparison } from '../../plan/comparison.ts';
 import type { CaptureOptions, CheckOptions } from '../../plan/http-call-schema.ts';
 import { isStatusIn } from '../../plan/option-schemas.ts';
 import { compileTemplate, REFERENCE, type Template } from '../../plan/template.ts';
 import type { Recorder } from '../../stats/stats-types.ts';
-import type { SplitUrl } from './types.ts';
+import type { HttpResponse, SplitUrl } from './types.ts';
 
 /** The view of a response that checks and captures use. */
 export interface CheckedResponse {
@@ -25,6 +25,8 @@ export interface CheckedResponse {
   readonly json: () => unknown;
   /** Set if `json` parses exactly `text`, so that one value can be found without it. A message may have a prefix. */
   readonly isPlainJson?: boolean;
+  /** Set if a healthy target may send something other than JSON here. Every value is then absent. */
+  readonly mayLackJson?: boolean;
   readonly durationMs: number;
   /** Renders a template with the endpoint's values. Returns undefined if a variable has no value. */
   readonly render: (template: Template) => string | undefined;
@@ -40,6 +42,8 @@ export interface ResponseCheck {
   /** Its failure does not make an HTTP response wrong. */
   readonly isInformational: boolean;
   readonly passes: (response: CheckedResponse) => boolean;
+  /** Whether it fails because the body should be JSON and is not. */
+  readonly lacksJson: (response: CheckedResponse) => boolean;
   /** The part of the response that the check examines, and its value. Only traces use them. */
   readonly source: string;
   readonly find: (response: CheckedResponse) => string | undefined;
@@ -74,6 +78,18 @@ const CHECK_RULES: ComparisonRules<CheckedResponse> = { isTyped, render: (templa
 const valueAt = (response: CheckedResponse, path: JsonPath): unknown =>
   response.isPlainJson ? findAtJsonPath(response.text, path, response.json, parseJson) : getAtJsonPath(response.json(), path);
 
+function lacksJson({ mayLackJson, isPlainJson, text, json }: CheckedResponse): boolean {
+  if (mayLackJson) return false;
+  return isPlainJson ? !isJsonText(text, json) : json() === undefined;
+}
+
+/** Whether a response is healthy without JSON. An empty body with the status 200 is not, because that status promises content. */
+export function mayLackJson({ status, request }: HttpResponse, text: string, isExpected: boolean): boolean {
+  const isExpectedRedirectOrError = isExpected && status >= 300;
+  const isEmptySuccess = text === '' && status > 200 && status < 300;
+  return request.method === 'HEAD' || isExpectedRedirectOrError || isEmptySuccess;
+}
+
 type Predicate = Pick<ResponseCheck, 'passes' | 'needsBody'> & { readonly description: string };
 
 export function compileCheck(options: CheckOptions, recorder: Recorder | undefined): ResponseCheck {
@@ -81,13 +97,18 @@ export function compileCheck(options: CheckOptions, recorder: Recorder | undefin
   const name = options.name ?? description;
   const isTiming = options.durationBelow !== undefined;
   const isInformational = options.informational ?? (isTiming || options.header !== undefined);
-  return { name, passes, needsBody, isTiming, isInformational, ...sourceOf(options), series: recorder?.rate('checks', { check: name }) };
+  const series = recorder?.rate('checks', { check: name });
+  const lacksNeededJson = options.json === undefined ? () => false : lacksJson;
+  return { name, passes, lacksJson: lacksNeededJson, needsBody, isTiming, isInformational, ...sourceOf(options), series };
 }
 
 function sourceOf({ status, header, json, durationBelow, urlContains, urlMatches }: CheckOptions): Pick<ResponseCheck, 'source' | 'find'> {
   if (status !== undefined) return { source: 'status', find: (response) => String(response.status) };
   if (header !== undefined) return { source: `header ${header}`, find: (response) => headerText(response, header.toLowerCase()) };
-  if (json !== undefined) return { source: json, find: (response) => JSON.stringify(valueAt(response, parseJsonPath(json) as JsonPath)) };
+  if (json !== undefined) {
+    const path = parseJsonPath(json) as JsonPath;
+    return { source: json, find: (response) => (lacksJson(response) ? 'text that is not JSON' : JSON.stringify(valueAt(response, path))) };
+  }
   if (durationBelow !== undefined) return { source: 'duration', find: (response) => `${response.durationMs.toFixed(1)} ms` };
   if ((urlContains ?? urlMatches) !== undefined) return { source: URL_SOURCE, find: urlText };
   return { source: 'body', find: (response) => response.text };
@@ -114,7 +135,7 @@ function predicateOf(options: CheckOptions): Predicate {
     return {
       description: `${json} ${compare.description}`,
       needsBody: true,
-      passes: (response) => compare.holds(valueAt(response, path), response),
+      passes: (response) => compare.holds(valueAt(response, path), response) && !lacksJson(response),
     };
   }
   if (bodyContains !== undefined || bodyMatches !== undefined) {

@@ -14,7 +14,7 @@ import type { AttemptReporter } from '../../stats/attempt-rows.ts';
 import type { Expectation } from '../../stats/delivery-account.ts';
 import { isClientError } from '../../stats/metrics/journey-metrics.ts';
 import { DigestAuthenticator } from './auth.ts';
-import { type CheckedResponse, lazyJson, type ResponseCheck, URL_SOURCE } from './checks.ts';
+import { type CheckedResponse, lazyJson, mayLackJson, type ResponseCheck, URL_SOURCE } from './checks.ts';
 import { HttpClient } from './client.ts';
 import type { CompiledRequest } from './compile-request.ts';
 import { type CookieJar, createCookieJar } from './cookies.ts';
@@ -26,6 +26,7 @@ import { describeResponse, requestErrorOf, traceFields } from './request-error.t
 import { BODY_TOO_LARGE } from './response-body.ts';
 import { retryAfterMs } from './retry-after.ts';
 import { CheckedStream } from './stream/checked-stream.ts';
+import { isStreaming } from './stream/is-streaming.ts';
 import type { HttpTransport } from './transport/transport.ts';
 import type { HttpRequest, HttpResponse, Redirection, RequestObserver, SplitUrl } from './types.ts';
 
@@ -513,6 +514,7 @@ export class HttpSession implements RequestObserver, CookieSource {
       text,
       json: lazyJson(text),
       isPlainJson: true,
+      mayLackJson: mayLackJson(response, text, this.#isExpected),
       durationMs: latencyMs,
       random: this.#context.rng.float,
       render: (template) => template.constant ?? template.render(this.#context.values, this.#captured),
@@ -523,7 +525,7 @@ export class HttpSession implements RequestObserver, CookieSource {
       isRight &&= passed || check.isInformational;
       this.#recordCheck(check, passed, checked, status);
       if (passed || (check.needsBody && problem !== null)) continue;
-      const subject = check.source === URL_SOURCE ? `${name} ended at ${this.#excerpt(check.find(checked) ?? '', response)} and` : name;
+      const subject = this.#subjectOf(name, check, checked, response);
       this.#failResponse(compiled, response, `check-failed:${check.name}`, (description) => `${subject} ${description}`);
     }
     if (!this.#reportEventChecks(compiled, response)) isRight = false;
@@ -554,6 +556,12 @@ export class HttpSession implements RequestObserver, CookieSource {
     return foundAll ? (isRight ? 'right' : 'wrong') : 'incomplete';
   }
 
+  /** Returns the start of the example of a failed check, which the description of the response completes. */
+  #subjectOf(name: string, check: ResponseCheck, checked: CheckedResponse, response: HttpResponse): string {
+    if (check.lacksJson(checked)) return `${name}: the body is not JSON; the request`;
+    return check.source === URL_SOURCE ? `${name} ended at ${this.#excerpt(check.find(checked) ?? '', response)} and` : name;
+  }
+
   /** Reports the checks of a stream's events. Returns false if one failed. */
   #reportEventChecks({ name }: CompiledRequest, response: HttpResponse): boolean {
     let isRight = true;
@@ -561,7 +569,7 @@ export class HttpSession implements RequestObserver, CookieSource {
       isRight &&= passed;
       this.#recordCheck(check, passed, event, response.status);
       if (passed) continue;
-      const example = `${name} sent the event: ${this.#excerpt(event.text, response)}`;
+      const example = `${name} sent ${check.lacksJson(event) ? 'an event that is not JSON' : 'the event'}: ${this.#excerpt(event.text, response)}`;
       this.#context.fail(`check-failed:${check.name}`, example, { request: name, ...traceFields(response) });
     }
     return isRight;
@@ -595,13 +603,3 @@ const isAwaitingFirst = ({ recentMaxLatency, stream }: CompiledRequest): boolean
 
 const hasChecksOrCaptures = ({ checks, captures, stream }: CompiledRequest): boolean =>
   checks.length + captures.length > 0 || (stream !== undefined && stream.checks.length + stream.captures.length > 0);
-
-/**
- * Whether a pending response is a stream that is still sending. A body of unknown length is a stream if its type says
- * so, or if this request has never had a complete response. Any other body that takes long is a slow response.
- */
-function isStreaming({ expect, recentMaxLatency }: CompiledRequest, response: HttpResponse, nowMs: number, pauseMs: number): boolean {
-  if (!response.isArriving(nowMs, pauseMs) || !isStatusIn(response.status, expect)) return false;
-  const { 'content-length': length, 'content-type': type = '' } = response.headers;
-  return length === undefined && (recentMaxLatency.ms === 0 || type.startsWith('text/event-stream'));
-}

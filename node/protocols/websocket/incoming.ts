@@ -12,6 +12,7 @@ export interface IncomingWebSocketMessage {
 /** Longer messages are not cached, because comparing them costs as much as decoding them. */
 const CACHED_BYTES_MAX = 16_384;
 
+const BYTE_ORDER_MARK = '\ufeff';
 const RECORD_SEPARATOR = '\x1e';
 const RECORD_END = new RegExp(`\\r?\\n|(?<=${RECORD_SEPARATOR})`);
 
@@ -54,6 +55,7 @@ const STOMP_FRAME = /^[\r\n]*(?:MESSAGE|ERROR)\r?\n(?:[^\r\n]+\r?\n){0,1000}\r?\
 
 /** Returns the JSON of a message, which for a STOMP frame is that of its body. */
 export function parseRecord(text: string): unknown {
+  if (text.startsWith(BYTE_ORDER_MARK)) return parseJson(text.slice(1));
   if (text.endsWith(RECORD_SEPARATOR)) return parseJson(text.slice(0, -1));
   return parseJson(STOMP_FRAME.exec(text)?.[1] ?? text);
 }

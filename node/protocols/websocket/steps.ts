@@ -230,7 +230,9 @@ export class SocketSteps {
       isRight &&= passed || check.isTiming;
       check.series?.add(passed);
       this.#group.trace?.({ kind: 'check', name: check.name, passed, source: check.source, found: check.find(checked) ?? null });
-      if (!passed) this.#context.fail(`check-failed:${check.name}`, `${name} received: ${this.#excerpt(checked)}`, { request: name });
+      if (passed) continue;
+      const received = check.lacksJson(checked) ? 'received a message that is not JSON' : 'received';
+      this.#context.fail(`check-failed:${check.name}`, `${name} ${received}: ${this.#excerpt(checked)}`, { request: name });
     }
     return isRight;
   }

@@ -28,6 +28,14 @@ export interface CompiledStream {
 /** After the status 200, an event is the only way left for a server to report a failure. */
 const ERROR_EVENT = { event: 'error' };
 
+/** The start of an object, or of an array of objects, arrays or strings. */
+const JSON_START = /^\s*(?:\{\s*"|\[\s*[{["])/;
+
+/** Servers mix JSON events with text such as `ping` or `[DONE]`, and a chunk can end anywhere. */
+function mayEventLackJson(format: StreamSettings['format'], data: string): boolean {
+  return format === 'chunks' || !JSON_START.test(data);
+}
+
 function compileEventCondition(condition: EventCondition | undefined): EventMatcher | null {
   if (condition === undefined) return null;
   const matches = compileCondition(condition);
@@ -95,6 +103,7 @@ export class CheckedStream implements StreamListener {
       headers: () => ({ event: type, id: id || undefined }),
       text: data,
       json: lazyJson(data),
+      mayLackJson: mayEventLackJson(this.#compiled.settings.format, data),
       durationMs: 0,
       random,
       render: (template) => template.constant ?? template.render(values, captured),
