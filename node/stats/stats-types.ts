@@ -170,12 +170,17 @@ export interface RequestRows {
  */
 export type Tags = Readonly<Record<string, string>>;
 
-/** The interface through which endpoints record metrics. Resolve a series once and reuse it, so that recording stays cheap. */
+/**
+ * The interface through which endpoints record metrics. Resolve a series once and reuse it, so that recording stays cheap.
+ *
+ * `ageMs` says how long ago the sample's request was due, which decides its stage (due-stage.ts). For a trend that declares
+ * `requests`, it defaults to the value. Any other sample without it counts in the stage in which it is recorded.
+ */
 export interface Recorder {
-  trend(metric: string, tags?: Tags): { record(value: number): void };
-  counter(metric: string, tags?: Tags): { add(n: number): void };
+  trend(metric: string, tags?: Tags): { record(value: number, ageMs?: number): void };
+  counter(metric: string, tags?: Tags): { add(n: number, ageMs?: number): void };
   /** Adds `count` samples (default 1). */
-  rate(metric: string, tags?: Tags): { add(pass: boolean, count?: number): void };
+  rate(metric: string, tags?: Tags): { add(pass: boolean, count?: number, ageMs?: number): void };
   gauge(metric: string, tags?: Tags): { set(value: number): void; add(delta: number): void };
 }
 

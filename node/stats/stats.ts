@@ -6,6 +6,7 @@
 
 import { boundedFields, type ErrorFields, exampleText, hasSampledTrace } from '../base/error-fields.ts';
 import { NO_REDACTION, type Redactor } from '../base/redactor.ts';
+import { DUE_STAGE_TAG, StageFinder, type StagePlan } from './due-stage.ts';
 import {
   createHistogram,
   encodeHistogram,
@@ -39,6 +40,9 @@ export const STATISTICS_LIMITS = {
 /** Maximum number of pairs of a cause and a request per second. Further errors are counted without their request. */
 const REQUEST_ERRORS_MAX = 200;
 
+/** Maximum number of series with the tag of a stage per second. Further samples count as overflow, in the stage of their window. */
+const STAGE_CELLS_MAX = 8000;
+
 /** Only this much of an example is searched for secrets. */
 const EXAMPLE_SOURCE_LENGTH_MAX = 2048;
 
@@ -54,6 +58,8 @@ export interface Statistics extends Recorder {
   readonly declare: (metrics: readonly MetricDeclaration[]) => void;
   /** Names what thresholds select, before any series is resolved. */
   readonly protect: (selectors: readonly MetricSelector[]) => void;
+  /** Makes the requests of a group count in the stage in which they were due. */
+  readonly followStages: (group: string, plan: StagePlan) => void;
   /** Sets how tags, causes and examples are redacted, before any series is resolved. */
   readonly redactWith: (redactor: Redactor, redactTag: TagRedactor) => void;
   /** Redacts a series that was not recorded here. */
@@ -87,6 +93,13 @@ interface Store {
   readonly overflowCells: Map<string, Cell>;
   /** Trends that are not durations, such as ratios and sizes. */
   readonly nonDurationTrends: Set<string>;
+  /** Trends whose value is the age of their request. */
+  readonly requestLatencies: Set<string>;
+  /** By group. */
+  readonly stageFinders: Map<string, StageFinder>;
+  /** The parts of a cell that name their stage, by the stage's position. They last until the next snapshot. */
+  readonly stageCells: Map<Cell, Map<number, Cell>>;
+  stageCellCount: number;
   readonly errors: Map<string, Map<string, ErrorTally>>;
   selectors: readonly MetricSelector[];
   redactor: Redactor;
@@ -132,29 +145,60 @@ function resolve(store: Store, kind: MetricKind, metric: string, rawTags: Tags):
   return { cell: cellIn(overflowCells, keepsGroup ? grouped : shared), isOverflow: true };
 }
 
-function trendOf(store: Store, metric: string, tags: Tags): { record(value: number): void } {
+function stageFinderOf({ stageFinders }: Store, group = ''): StageFinder {
+  const finder = stageFinders.get(group) ?? new StageFinder();
+  stageFinders.set(group, finder);
+  return finder;
+}
+
+/** Returns the part of a cell for the stage at this position, or the cell itself if there is no such stage. */
+function stageCellOf<Kind extends Cell>(store: Store, cell: Kind, stageIndex: number): Kind {
+  if (stageIndex < 0) return cell;
+  const found = store.stageCells.get(cell)?.get(stageIndex);
+  if (found !== undefined) return found as Kind;
+  if (store.stageCellCount >= STAGE_CELLS_MAX) {
+    store.overflowed += 1;
+    return cell;
+  }
+  const created = createCell(cell.kind, cell.metric, { ...cell.tags, [DUE_STAGE_TAG]: String(stageIndex) });
+  store.stageCells.set(cell, (store.stageCells.get(cell) ?? new Map()).set(stageIndex, created));
+  store.stageCellCount += 1;
+  return created as Kind;
+}
+
+const cellForAge = <Kind extends Cell>(store: Store, cell: Kind, finder: StageFinder, ageMs: number | undefined): Kind =>
+  ageMs === undefined || ageMs <= finder.untaggedAgeMsMax ? cell : stageCellOf(store, cell, finder.indexAt(ageMs));
+
+function trendOf(store: Store, metric: string, tags: Tags): ReturnType<Recorder['trend']> {
   const { cell, isOverflow } = resolve(store, 'trend', metric, tags) as { cell: CellOf<'trend'>; isOverflow: boolean };
   const recordValue = store.nonDurationTrends.has(metric) ? recordHighPrecision : recordInHistogram;
-  const add = (value: number): void => {
-    if (!recordValue(cell.histogram, value)) cell.outOfRange += 1;
+  const finder = stageFinderOf(store, cell.tags.group);
+  const isRequestLatency = store.requestLatencies.has(metric);
+  const record = (value: number, ageMs = isRequestLatency ? value : undefined): void => {
+    if (isOverflow) store.overflowed += 1;
+    if (!recordValue(cellForAge(store, cell, finder, ageMs).histogram, value)) cell.outOfRange += 1;
   };
-  return { record: isOverflow ? countingOverflow(store, add) : add };
+  return { record };
 }
 
-function counterOf(store: Store, metric: string, tags: Tags): { add(n: number): void } {
+function counterOf(store: Store, metric: string, tags: Tags): ReturnType<Recorder['counter']> {
   const { cell, isOverflow } = resolve(store, 'counter', metric, tags) as { cell: CellOf<'counter'>; isOverflow: boolean };
-  const add = (n: number): void => {
-    if (Number.isFinite(n)) cell.sum += n;
+  const finder = stageFinderOf(store, cell.tags.group);
+  const add = (n: number, ageMs?: number): void => {
+    if (isOverflow) store.overflowed += 1;
+    if (Number.isFinite(n)) cellForAge(store, cell, finder, ageMs).sum += n;
   };
-  return { add: isOverflow ? countingOverflow(store, add) : add };
+  return { add };
 }
 
-function rateOf(store: Store, metric: string, tags: Tags): { add(pass: boolean, count?: number): void } {
+function rateOf(store: Store, metric: string, tags: Tags): ReturnType<Recorder['rate']> {
   const { cell, isOverflow } = resolve(store, 'rate', metric, tags) as { cell: CellOf<'rate'>; isOverflow: boolean };
-  const add = (pass: boolean, count = 1): void => {
+  const finder = stageFinderOf(store, cell.tags.group);
+  const add = (pass: boolean, count = 1, ageMs?: number): void => {
     if (isOverflow) store.overflowed += count;
-    cell.total += count;
-    if (pass) cell.pass += count;
+    const part = cellForAge(store, cell, finder, ageMs);
+    part.total += count;
+    if (pass) part.pass += count;
   };
   return { add };
 }
@@ -268,7 +312,7 @@ function sampleOf({ redactor, redactTag, limits }: Store, reported: string, fiel
 function drainAll(store: Store): { series: Series[]; errors: ErrorCount[] } {
   const series: Series[] = [];
   let outOfRange = 0;
-  for (const cells of [store.cells, store.overflowCells]) {
+  for (const cells of [store.cells, store.overflowCells, ...store.stageCells.values()]) {
     for (const cell of cells.values()) {
       if (cell.kind === 'trend') {
         outOfRange += cell.outOfRange;
@@ -278,6 +322,9 @@ function drainAll(store: Store): { series: Series[]; errors: ErrorCount[] } {
       if (data !== null) series.push({ metric: cell.metric, tags: cell.tags, data });
     }
   }
+  store.stageCells.clear();
+  store.stageCellCount = 0;
+  for (const finder of store.stageFinders.values()) finder.beginWindow();
   // The recorder's overflow counters bypass the limits, because they report that a limit was reached.
   const overflowCounters: [string, number][] = [
     [METRIC.outOfRange, outOfRange],
@@ -310,6 +357,10 @@ export function createStatistics(limits: Partial<StatisticsLimits> = {}): Statis
     cells: new Map(),
     overflowCells: new Map(),
     nonDurationTrends: new Set(),
+    requestLatencies: new Set(),
+    stageFinders: new Map(),
+    stageCells: new Map(),
+    stageCellCount: 0,
     errors: new Map(),
     selectors: [],
     redactor: NO_REDACTION,
@@ -322,7 +373,9 @@ export function createStatistics(limits: Partial<StatisticsLimits> = {}): Statis
     ...recorderOf(store, {}),
     declare(metrics) {
       for (const { name, kind, unit } of metrics) if (kind === 'trend' && unit !== 'ms') store.nonDurationTrends.add(name);
+      for (const { name, requests } of metrics) if (requests !== undefined) store.requestLatencies.add(name);
     },
+    followStages: (group, plan) => stageFinderOf(store, group).follow(plan),
     protect(selectors) {
       store.selectors = selectors;
     },

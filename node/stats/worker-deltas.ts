@@ -36,7 +36,7 @@ function addData(left: SeriesData, right: SeriesData): SeriesData {
   return mergeData(left, right) ?? left;
 }
 
-function mergeSeries(entries: readonly Series[]): Series[] {
+export function mergeSeries(entries: readonly Series[]): Series[] {
   const byKey = new Map<string, Series[]>();
   for (const series of entries) {
     const key = `${series.data.kind}:${seriesKey(series.metric, series.tags)}`;

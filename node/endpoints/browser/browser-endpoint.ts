@@ -96,11 +96,11 @@ export class BrowserEndpoint implements Endpoint {
       const durationMs = clock.nowMs() - startMs;
       recorder.trend('browser_step_duration', { name }).record(durationMs);
       this.#context.reportDuration?.(name, durationMs);
-      recorder.rate('browser_step_failed', { name }).add(false);
+      recorder.rate('browser_step_failed', { name }).add(false, 1, durationMs);
       this.#observer.stepSucceeded();
     } catch (error) {
       if (name === null || this.#isFinished) return;
-      recorder.rate('browser_step_failed', { name }).add(true);
+      recorder.rate('browser_step_failed', { name }).add(true, 1, clock.nowMs() - startMs);
       this.#observer.stepFailed(name, error);
       this.#context.session?.('lost');
       this.#context.disconnected();

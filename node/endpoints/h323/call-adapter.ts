@@ -35,8 +35,13 @@ export const toCallFailure = ({ cause, detail, fields, side }: H323Failure): Cal
 });
 
 /** Records a request's result. `responseMs` is null if it was rejected or timed out. */
-export function recordResponse(series: CallRequestSeries, method: string, responseMs: number | null): void {
-  series.requestFailed(method).add(responseMs === null);
+export function recordResponse(
+  series: CallRequestSeries,
+  method: string,
+  responseMs: number | null,
+  ageMs = responseMs ?? undefined,
+): void {
+  series.requestFailed(method).add(responseMs === null, 1, ageMs);
   if (responseMs !== null) series.requestDuration(method).record(responseMs);
 }
 
@@ -204,7 +209,7 @@ export class H323CallAdapter implements Call {
 
   #onResponse({ request, responseMs, rejection }: Extract<H323CallEvent, { kind: 'response' }>, listener: CallListener): void {
     const pending = this.#pendingRequest?.request === request ? this.#pendingRequest : null;
-    recordResponse(this.#group.series, pending?.method ?? request, rejection === null ? responseMs : null);
+    recordResponse(this.#group.series, pending?.method ?? request, rejection === null ? responseMs : null, responseMs);
     if (pending === null) return;
     this.#pendingRequest = null;
     if (rejection !== null) listener.requestRejected(`${request}-${rejection}`, `in-call ${pending.method} request`);

@@ -219,7 +219,8 @@ export class JourneyEndpoint implements Endpoint, RunnerOwner {
     const count = this.context.iterations.drop?.(dueCount) ?? dueCount;
     const [call] = count < 1 ? [] : listCompiledRequests(this.#group.journey.program);
     if (call === undefined) return;
-    call.metrics?.unsent?.(count, lateMs, lateMs - (count - 1) * everyMs);
+    const sinceLeavingMs = this.#group.transport.clock.nowMs() - this.#leaveMs;
+    call.metrics?.unsent?.(count, lateMs, lateMs - (count - 1) * everyMs, sinceLeavingMs);
     const example = `${call.name}: ${count} scheduled requests were not sent because earlier ones took longer than ${everyMs} ms`;
     this.context.fail('never-sent', example, { request: call.name });
   }

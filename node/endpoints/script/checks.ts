@@ -59,6 +59,7 @@ export function check<Value>(session: ScriptSession, value: Value, conditions: C
   const checks = session.group.service(createChecks);
   const response = value instanceof ScriptResponse ? value : null;
   const route = response && ScriptResponse.routeOf(response);
+  const ageMs = response === null ? undefined : ScriptResponse.ageMsOf(response);
   let isRight = true;
   for (const fullName in conditions) {
     const name = fullName.slice(0, NAME_LENGTH_MAX);
@@ -76,7 +77,7 @@ export function check<Value>(session: ScriptSession, value: Value, conditions: C
       throw new TypeError(`the check ${fullName} is a promise, which would always pass; await the value first`);
     const passed = Boolean(result);
     series.hasPassed ||= passed;
-    series.rate.add(passed);
+    series.rate.add(passed, 1, ageMs);
     trace?.({ kind: 'check', name, passed, source: 'value', found: response ? `status ${response.status}` : inspect(value) });
     // The request of an unexpected status has been accounted for.
     if (response?.ok !== false) session.accountCheck(passed, route?.name ?? '', name);
@@ -85,12 +86,12 @@ export function check<Value>(session: ScriptSession, value: Value, conditions: C
       // The content of a response counts once for each call, and its status only once.
       const isFirst = response.ok ? isRight : ScriptResponse.markFailedCheck(response);
       const failure = { check: name, status: response.status, isExpected: response.ok, isFirst };
-      recorder.counter(FAILED_CHECKS.name, { ...tags, ...failedCheckTags(route.name, failure) }).add(1);
+      recorder.counter(FAILED_CHECKS.name, { ...tags, ...failedCheckTags(route.name, failure) }).add(1, ageMs);
     }
     isRight = false;
     reportFailure(session, `check-failed:${name}`, series, value);
   }
-  if (response?.ok) route?.metrics.addContent?.(isRight);
+  if (response?.ok) route?.metrics.addContent?.(isRight, ageMs);
   else if (response !== null && isRight && namesStatus(conditions, response.status)) ScriptResponse.markIntended(response);
   return isRight;
 }

@@ -200,7 +200,8 @@ export class ScriptEndpoint extends ScriptRunner implements Endpoint {
     const count = this.session.context.iterations.drop?.(dueCount) ?? dueCount;
     if (count < 1) return;
     const { firstRequest, context } = this.session;
-    firstRequest?.metrics.unsent?.(count, lateMs, lateMs - (count - 1) * everyMs);
+    const sinceLeavingMs = this.session.group.context.clock.nowMs() - this.leftAtMs;
+    firstRequest?.metrics.unsent?.(count, lateMs, lateMs - (count - 1) * everyMs, sinceLeavingMs);
     const example = `${count} scheduled iterations did not begin, because earlier ones took longer than ${everyMs} ms`;
     context.fail('never-sent', example, firstRequest === null ? {} : { request: firstRequest.name });
   }

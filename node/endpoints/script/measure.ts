@@ -106,11 +106,11 @@ class Operation<Result> implements Resource {
     const { trace } = this.#session.group.context;
     const { name, duration, delays, count, failed, recentMaxLatency } = this.#route;
     const { endMs, latencyMs, uncertaintyMs } = this.#waitSoFar();
-    count.add(1);
-    failed.add(!isOk);
+    count.add(1, latencyMs);
+    failed.add(!isOk, 1, latencyMs);
     if (hasDuration) {
       duration.record(latencyMs);
-      delays.record(endMs - latencyMs - this.#start.dueMs, uncertaintyMs);
+      delays.record(endMs - latencyMs - this.#start.dueMs, uncertaintyMs, latencyMs);
     }
     if (isOk) recentMaxLatency.record(endMs - this.#start.atMs, endMs);
     trace?.({
@@ -147,7 +147,7 @@ class Operation<Result> implements Resource {
     const isTimeout = endMs >= this.#timeoutAtMs;
     if (!isTimeout && this.#route.recentMaxLatency.recordInterruption(certainMs, this.#session.context.leaving) === 'unanswered')
       this.#fail(UNANSWERED, `no response in ${waited}, then the endpoint stopped`);
-    else if (!isTimeout) this.#route.interrupted.add(1);
+    else if (!isTimeout) this.#route.interrupted.add(1, latencyMs);
     const error = isTimeout ? this.#fail('timeout', `no response within ${waited}`) : userLeft();
     this.settled.reject(error);
     this.#controller?.abort(error);

@@ -89,15 +89,17 @@ export class SipPhone implements CallSignaling<SipCallAdapter>, RegistrationBind
   }
 
   #keepAlive(): SipKeepAlive | undefined {
-    const { options, series } = this.group;
+    const { options, series, clock } = this.group;
     if (options.register?.keepAlive === undefined) return undefined;
     const { method, every } = options.register.keepAlive;
+    let sentMs = 0;
     const onRequest = (): void => {
+      sentMs = clock.nowMs();
       this.#keepAliveResponses ??= this.context.expect('keep-alive', { isStartCounted: true });
     };
     const onResult: SipKeepAlive['onResult'] = (responseMs, share) => {
       this.#keepAliveResponses?.attempt(responseMs !== null);
-      series.requestFailed('keep-alive').add(responseMs === null);
+      series.requestFailed('keep-alive').add(responseMs === null, 1, responseMs ?? clock.nowMs() - sentMs);
       if (responseMs !== null) return series.requestDuration('keep-alive').record(responseMs, share);
       const detail = `no response to the ${method.toUpperCase()} keep-alive`;
       reportCallError({ cause: 'keep-alive-timeout', detail, side: 'target' }, series, this.context);

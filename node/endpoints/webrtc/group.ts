@@ -68,7 +68,7 @@ export async function prepareWebrtcGroup(
   const link = loadConnectionSettings(options, readFile, { traceContext, recorder, trace });
   const metricsOf = (name: string): RequestMetrics => ({
     add({ ended, latencyMs }, isExpected) {
-      if (ended !== 'interrupted') series.request(name, ended === 'answered' ? latencyMs : null, isExpected === false);
+      if (ended !== 'interrupted') series.request(name, ended === 'answered' ? latencyMs : null, isExpected === false, latencyMs);
     },
     giveUp() {},
   });

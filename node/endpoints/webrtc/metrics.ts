@@ -89,9 +89,9 @@ export const visitMetrics: readonly MetricDeclaration[] = [
 
 export const createVisitSeries = (recorder: Recorder, fallback: string | null) => ({
   /** `durationMs` is null if no response arrived. */
-  request(name: string, durationMs: number | null, hasFailed: boolean): void {
+  request(name: string, durationMs: number | null, hasFailed: boolean, ageMs: number): void {
     if (durationMs !== null) recorder.trend('webrtc_req_duration', { name }).record(durationMs);
-    recorder.rate('webrtc_req_failed', { name }).add(hasFailed);
+    recorder.rate('webrtc_req_failed', { name }).add(hasFailed, 1, ageMs);
   },
   outcomesOf: seriesByTransport(recorder, (tagged) => ({
     joinFailed: tagged.rate('webrtc_join_failed'),

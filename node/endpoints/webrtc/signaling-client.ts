@@ -181,7 +181,7 @@ export class SignalingClient {
       clock.cancel(timeoutTimer);
       if (!this.#pending.delete(cancel) || this.#isClosed) return;
       const durationMs = clock.nowMs() - sentMs;
-      series.request(name, hasFailed ? null : durationMs, hasFailed);
+      series.request(name, hasFailed ? null : durationMs, hasFailed, durationMs);
       if (!hasFailed) this.#init.context.reportDuration?.(name, durationMs);
     };
     const rejectRequest = (error: VisitError): void => {
@@ -227,7 +227,8 @@ export class SignalingClient {
     this.server ??= response.route?.labels[0];
     const isAnswered = response.ended === 'answered';
     const hasFailed = !isAnswered || !isExpected(response);
-    series.request(name, isAnswered ? response.endMs - response.dueMs : null, hasFailed);
+    const durationMs = response.endMs - response.dueMs;
+    series.request(name, isAnswered ? durationMs : null, hasFailed, durationMs);
     if (!hasFailed) return response;
     const requestError = requestErrorOf(name, response, () =>
       describeResponse(response, () => cookieSecrets(this.#init.cookies, response), this.#init.context.redactor),

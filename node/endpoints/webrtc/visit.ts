@@ -451,7 +451,7 @@ export class Visit implements SignalingHost {
     client.finishAt(clock.nowMs() + limitMs, () => {
       const { oldestPendingRequest } = client;
       if (limitMs >= Math.min(OVERDUE_MS, this.#group.timeoutMs) && oldestPendingRequest !== undefined) {
-        this.#group.series.request(oldestPendingRequest, null, true);
+        this.#group.series.request(oldestPendingRequest, null, true, limitMs);
         this.#init.context.fail(UNANSWERED, `${oldestPendingRequest}: no response for ${limitMs} ms`);
       }
       this.#end(null);

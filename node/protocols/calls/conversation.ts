@@ -424,9 +424,11 @@ export class Conversation<C extends Call> implements CallListener, CallScriptHos
     const isUndecided = isUnanswered || (this.#direction === 'out' && !this.#isOpened && !this.#isRejected);
     if (end.kind !== 'failed' && isUndecided) series.unanswered.add(1);
     else {
-      series.callFailed[this.#direction].add(end.kind === 'failed');
+      // A call that fails after its answer counts in the stage that broke it, however long ago it was placed.
+      const wasDropped = end.kind === 'failed' && !Number.isNaN(this.#answeredMs);
+      series.callFailed[this.#direction].add(end.kind === 'failed', 1, wasDropped ? undefined : waitedMs);
       if (end.kind !== 'failed') this.#context.countAttempt?.('call', false, this.#call.route);
-      if (this.#direction === 'out') this.#group.expectedRejections?.rate.add(this.#isRejected);
+      if (this.#direction === 'out') this.#group.expectedRejections?.rate.add(this.#isRejected, 1, waitedMs);
     }
     if (end.kind !== 'failed' && (this.#hungUpMs ?? clock.nowMs()) - this.#answeredMs < MEDIA_CALL_MS_MIN) this.#expectations.suspend();
     // A callee does not redial, so its session ends even after a failure.

@@ -160,8 +160,8 @@ export function latencyTrend(recorder: Recorder, metric: string, tags?: Tags): L
   const delays = createDelaySeries(recorder, metric);
   return {
     record(latencyMs, share) {
-      trend.record(latencyMs);
-      if (share?.generatorDelayMs !== undefined) delays.record(share.generatorDelayMs, share.uncertaintyMs ?? 0);
+      trend.record(latencyMs, latencyMs);
+      if (share?.generatorDelayMs !== undefined) delays.record(share.generatorDelayMs, share.uncertaintyMs ?? 0, latencyMs);
     },
   };
 }

@@ -101,7 +101,7 @@ export class RegistrationManager implements CallRegistration {
     // A response normally takes milliseconds, so a long wait without one counts as a failure.
     const waitedMs = clock.nowMs() - this.#firstSentMs;
     if (this.#binding?.state() === 'registering' && this.#failures === 0 && waitedMs > UNANSWERED_MS) {
-      series.registerFailed.add(true);
+      series.registerFailed.add(true, 1, waitedMs);
       reportCallError(
         { cause: 'register-unanswered', detail: `no response within ${Math.round(waitedMs)} ms`, side: 'target' },
         series,
@@ -117,7 +117,7 @@ export class RegistrationManager implements CallRegistration {
     const { series, clock } = this.#group;
     this.timing = timing;
     series.registerDuration.record(responseMs, timing);
-    series.registerFailed.add(false);
+    series.registerFailed.add(false, 1, responseMs);
     this.#context.reportDuration?.('registration', responseMs);
     if (this.#lostAtMs !== null) series.registerRecovery.record(atMs - this.#lostAtMs);
     this.#failures = 0;
@@ -137,8 +137,8 @@ export class RegistrationManager implements CallRegistration {
     this.#lostAtMs ??= sinceMs;
     this.#expectation?.set(false);
     if (failure === null) return;
-    const { series } = this.#group;
-    series.registerFailed.add(true);
+    const { series, clock } = this.#group;
+    series.registerFailed.add(true, 1, clock.nowMs() - sinceMs);
     reportCallError({ ...failure, cause: `register-${failure.cause}` }, series, this.#context);
   }
 

@@ -160,15 +160,15 @@ export function createHlsSeries(recorder: Recorder): HlsSeries {
         };
         requests.set(name, series);
       }
-      const { ended, sentMs, dueMs, endMs, hopDelayMs, generatorDelayMs, lookupMs, uncertaintyMs } = response;
+      const { ended, sentMs, dueMs, endMs, hopDelayMs, generatorDelayMs, lookupMs, uncertaintyMs, latencyMs } = response;
       // A refused connection fails fast and would distort the latency. A connection that breaks after sending did cost
       // waiting time.
       if (ended !== 'refused' && (ended !== 'failed' || !Number.isNaN(sentMs))) {
         // After redirects, this is the time of the last request.
-        series.duration.record(endMs - dueMs - hopDelayMs);
-        series.delays.record(generatorDelayMs - lookupMs, uncertaintyMs);
+        series.duration.record(endMs - dueMs - hopDelayMs, latencyMs);
+        series.delays.record(generatorDelayMs - lookupMs, uncertaintyMs, latencyMs);
       }
-      if (ended !== 'interrupted') series.failed.add(!isOk);
+      if (ended !== 'interrupted') series.failed.add(!isOk, 1, latencyMs);
       const isHit = isOk ? isCacheHit(response) : null;
       if (isHit !== null) cacheHits.add(isHit);
     },

@@ -21,7 +21,7 @@ import { type CompiledStream, compileStream } from './stream/checked-stream.ts';
 import type { HttpRequest, HttpResponse, HttpSendOptions, RequestBody, SplitUrl } from './types.ts';
 import { splitUrl, withUrlCredentials } from './url.ts';
 
-/** Records the metrics of a request. Each endpoint type has its own metric names. */
+/** Records the metrics of a request. Each endpoint type has its own metric names. `Recorder` describes `ageMs`. */
 export interface RequestMetrics {
   /**
    * Records a finished request, which is the last one of a redirect chain. An interrupted request counts as expected if
@@ -32,15 +32,15 @@ export interface RequestMetrics {
   /** Records a redirect that is followed. */
   readonly addRedirect?: (response: HttpResponse) => void;
   /** Records whether a response with an expected status passed its content checks and captures. */
-  readonly addContent?: (isRight: boolean) => void;
+  readonly addContent?: (isRight: boolean, ageMs?: number) => void;
   /** Ties a failed check to this request, so that a threshold on `checks` covers the right failures. */
-  readonly addFailedCheck?: (failure: FailedCheck) => void;
+  readonly addFailedCheck?: (failure: FailedCheck, ageMs?: number) => void;
   /** Records that the request lacked a cookie that an earlier response had set. Called at most once per session. */
   readonly ignoreCookie?: (() => void) | undefined;
   /** Records that a retry was canceled because the endpoint left. */
-  readonly giveUp: () => void;
-  /** Records `count` requests that were never sent. The first was due `firstMs` ago, and the last `lastMs` ago. */
-  readonly unsent?: (count: number, firstMs: number, lastMs: number) => void;
+  readonly giveUp: (ageMs?: number) => void;
+  /** Records `count` requests that were never sent. When the endpoint left, the first had waited `firstMs`, and the last `lastMs`. */
+  readonly unsent?: (count: number, firstMs: number, lastMs: number, sinceLeavingMs?: number) => void;
 }
 
 /** Defaults and services that a request gets from the context in which it is defined. */

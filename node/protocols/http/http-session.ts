@@ -250,7 +250,7 @@ export class HttpSession implements RequestObserver, CookieSource {
     for (let retryAtMs = this.#retryAtMs; retryAtMs !== null; retryAtMs = this.#retryAtMs) {
       if (RETRYABLE_STATUSES.has(response.status)) this.#account(false, response.status);
       if (retryAtMs > response.endMs && (await clock.until(retryAtMs, this.#context.signal, 'load')) === 'aborted') {
-        compiled.metrics?.giveUp();
+        compiled.metrics?.giveUp(clock.nowMs() - response.latencyStartMs);
         this.#client.selectInHistory();
         this.#reportFailure(compiled, response);
         return 'left';
@@ -328,7 +328,7 @@ export class HttpSession implements RequestObserver, CookieSource {
     if (compiled.sendOptions.body === 'text' && response.bodyProblem === BODY_TOO_LARGE && this.#isExpected)
       return this.#skipChecks(compiled);
     const content = this.#runChecksAndCaptures(compiled, response);
-    if (this.#isExpected && hasChecksOrCaptures(compiled)) compiled.metrics?.addContent?.(content === 'right');
+    if (this.#isExpected && hasChecksOrCaptures(compiled)) compiled.metrics?.addContent?.(content === 'right', response.latencyMs);
     this.#account(this.#isExpected && content === 'right', this.#isExpected ? 0 : response.status);
     this.#context.countAttempt?.('request', this.#hasLastFailed, response.route, response, compiled.name);
     // This follows the captures, so that an example masks the secret ones.
@@ -523,7 +523,7 @@ export class HttpSession implements RequestObserver, CookieSource {
     for (const check of checks) {
       const passed = check.passes(checked);
       isRight &&= passed || check.isInformational;
-      this.#recordCheck(check, passed, checked, status);
+      this.#recordCheck(check, passed, checked, response);
       if (passed || (check.needsBody && problem !== null)) continue;
       const subject = this.#subjectOf(name, check, checked, response);
       this.#failResponse(compiled, response, `check-failed:${check.name}`, (description) => `${subject} ${description}`);
@@ -567,7 +567,7 @@ export class HttpSession implements RequestObserver, CookieSource {
     let isRight = true;
     for (const [check, { passed, event }] of this.#stream?.checked ?? []) {
       isRight &&= passed;
-      this.#recordCheck(check, passed, event, response.status);
+      this.#recordCheck(check, passed, event, response);
       if (passed) continue;
       const example = `${name} sent ${check.lacksJson(event) ? 'an event that is not JSON' : 'the event'}: ${this.#excerpt(event.text, response)}`;
       this.#context.fail(`check-failed:${check.name}`, example, { request: name, ...traceFields(response) });
@@ -579,7 +579,7 @@ export class HttpSession implements RequestObserver, CookieSource {
   #checkUnfinishedStream(compiled: CompiledRequest, response: HttpResponse): void {
     // A request that has failed is already accounted for.
     if (this.#reportEventChecks(compiled, response) || !this.#isExpected) return;
-    compiled.metrics?.addContent?.(false);
+    compiled.metrics?.addContent?.(false, response.latencyMs);
     this.#account(false);
   }
 
@@ -588,10 +588,11 @@ export class HttpSession implements RequestObserver, CookieSource {
     return excerpt(data.slice(0, EXCERPT_SOURCE_BYTES), secrets, this.#context.redactor);
   }
 
-  #recordCheck(check: ResponseCheck, passed: boolean, checked: CheckedResponse, status: number): void {
-    check.series?.add(passed);
+  #recordCheck(check: ResponseCheck, passed: boolean, checked: CheckedResponse, { status, latencyMs }: HttpResponse): void {
+    check.series?.add(passed, 1, latencyMs);
     if (!passed) {
-      this.#current?.metrics?.addFailedCheck?.({ check: check.name, status, isExpected: this.#isExpected, isFirst: !this.#hasFailedCheck });
+      const failure = { check: check.name, status, isExpected: this.#isExpected, isFirst: !this.#hasFailedCheck };
+      this.#current?.metrics?.addFailedCheck?.(failure, latencyMs);
       this.#hasFailedCheck = true;
     }
     this.#transport.trace?.({ kind: 'check', name: check.name, passed, source: check.source, found: check.find(checked) ?? null });

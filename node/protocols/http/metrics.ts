@@ -206,7 +206,7 @@ function byStatus<Series>(resolve: (status: string) => Series): (status: number)
 function requestCounter(recorder: Recorder, tags: Tags, method: string): (response: HttpResponse, status: number) => void {
   const withMethod = (sent: string) => byStatus((status) => recorder.counter('http_reqs', { ...tags, method: sent, status }));
   const [unchanged, changed] = [withMethod(method), withMethod('GET')];
-  return ({ request }, status) => (request.method === method ? unchanged : changed)(status).add(1);
+  return ({ request, latencyMs }, status) => (request.method === method ? unchanged : changed)(status).add(1, latencyMs);
 }
 
 /** Returns the URL that a redirect led to, or would lead to if redirects are not followed. Returns null if there was no redirect. */
@@ -220,6 +220,23 @@ function redirectDestination(response: HttpResponse, followsRedirects: boolean):
 }
 
 const formatDestination = ({ origin, path }: SplitUrl): string => `${origin}${path.replace(/\?.*$/s, '')}`.slice(0, DESTINATION_LENGTH_MAX);
+
+function unsentRecorder(
+  resolveDuration: () => ReturnType<Recorder['trend']>,
+  failed: ReturnType<Recorder['rate']>,
+): NonNullable<RequestMetrics['unsent']> {
+  return (count, firstMs, lastMs, sinceLeavingMs = 0) => {
+    const duration = resolveDuration();
+    const stepMs = count > 1 ? (firstMs - lastMs) / (count - 1) : 0;
+    const sampleCount = Math.min(count, UNSENT_SAMPLES_MAX);
+    for (let index = 0; index < sampleCount; index++) {
+      const waitedMs = firstMs - index * stepMs;
+      const failureCount = index === sampleCount - 1 ? count - index : 1;
+      duration.record(waitedMs, waitedMs + sinceLeavingMs);
+      failed.add(true, failureCount, waitedMs + sinceLeavingMs);
+    }
+  };
+}
 
 /** Creates the metric recorders for one request of the scenario. Each series is resolved once. */
 export function createRequestMetrics(
@@ -264,23 +281,24 @@ export function createRequestMetrics(
     (found ?? otherDestinations)?.add(1);
   };
   /** A phase that the client gave up on lasted at least until then. */
-  const addPhases = ({ ended, dispatchedMs, blockedMs, lookupMs, sentMs, firstByteMs, endMs, phaseUncertaintyMs }: HttpResponse): void => {
-    recordPhaseUncertainty(phaseUncertaintyMs);
-    if (Number.isNaN(sentMs)) return ended === 'failed' ? undefined : blocked.record(endMs - dispatchedMs);
-    blocked.record(blockedMs + lookupMs);
-    service.record(endMs - sentMs);
-    if (!Number.isNaN(firstByteMs)) waiting.record(firstByteMs - sentMs);
-    else if (ended !== 'failed') waiting.record(endMs - sentMs);
+  const addPhases = (response: HttpResponse): void => {
+    const { ended, dispatchedMs, blockedMs, lookupMs, sentMs, firstByteMs, endMs, latencyMs, phaseUncertaintyMs } = response;
+    recordPhaseUncertainty(phaseUncertaintyMs, latencyMs);
+    if (Number.isNaN(sentMs)) return ended === 'failed' ? undefined : blocked.record(endMs - dispatchedMs, latencyMs);
+    blocked.record(blockedMs + lookupMs, latencyMs);
+    service.record(endMs - sentMs, latencyMs);
+    if (!Number.isNaN(firstByteMs)) waiting.record(firstByteMs - sentMs, latencyMs);
+    else if (ended !== 'failed') waiting.record(endMs - sentMs, latencyMs);
   };
   return {
     add(response, isExpected, isSlowest) {
-      const { ended, redirects, sentMs } = response;
+      const { ended, redirects, sentMs, latencyMs } = response;
       const to = ended === 'answered' ? redirectDestination(response, followsRedirects) : null;
       if (to !== null) countDestination(to);
       const isPending = ended === 'interrupted' && isExpected === true;
       // A response that was still being delivered after a long time has succeeded as a stream.
       const hasOutcome = !isPending || (isSlowest && response.status !== 0);
-      if (!hasOutcome) interrupted.add(1);
+      if (!hasOutcome) interrupted.add(1, latencyMs);
       // The duration of an interrupted request is only a lower bound, but the slowest requests must not go missing.
       if (isPending && !isSlowest) return;
       // Status 0 means no response, as in k6.
@@ -290,44 +308,39 @@ export function createRequestMetrics(
       // A refused connection fails fast and would distort the latency. A connection that breaks after sending did cost
       // waiting time.
       if (ended !== 'failed' || redirects > 0 || !Number.isNaN(sentMs)) {
-        durationOf(status).record(response.latencyMs);
-        delays.record(response.generatorDelayMs - response.lookupMs, response.uncertaintyMs);
+        durationOf(status).record(latencyMs);
+        delays.record(response.generatorDelayMs - response.lookupMs, response.uncertaintyMs, latencyMs);
       }
       if (isExpected === null || !hasOutcome) return;
-      failed.add(!isExpected);
+      failed.add(!isExpected, 1, latencyMs);
       // A used-up quota or a sold-out item is rejected until the end, although the request still works.
       if (!isExpected && isClientError(status)) {
         clientErrors ??= recorder.counter(CLIENT_ERRORS.name, { name });
-        return clientErrors.add(1);
+        return clientErrors.add(1, latencyMs);
       }
       // The start time keeps the timeouts that trail the last success from looking like a streak.
       failures.record(isExpected, response.dispatchedMs);
     },
     addRedirect(response) {
       countRedirect(response, response.status);
-      redirectDurationOf(response.status).record(response.endMs - response.dueMs - response.hopDelayMs);
+      redirectDurationOf(response.status).record(response.endMs - response.dueMs - response.hopDelayMs, response.latencyMs);
       addPhases(response);
     },
-    addContent(isRight) {
+    addContent(isRight, ageMs) {
       contentFailed ??= recorder.rate(CONTENT_FAILED, { name });
-      contentFailed.add(!isRight);
+      contentFailed.add(!isRight, 1, ageMs);
       wrongContents.record(isRight, failures.lastSuccessMs);
     },
-    addFailedCheck(failure) {
+    addFailedCheck(failure, ageMs) {
       const tags = failedCheckTags(name, failure);
       const key = `${tags.response} ${tags.order} ${tags.check}`;
       const counter = failedChecks.get(key) ?? recorder.counter(FAILED_CHECKS.name, tags);
       failedChecks.set(key, counter);
-      counter.add(1);
+      counter.add(1, ageMs);
     },
     ignoreCookie: () => cookiesIgnored.add(1),
-    giveUp: () => failed.add(true),
-    unsent(count, firstMs, lastMs) {
-      failed.add(true, count);
-      const duration = durationOf(0);
-      const stepMs = count > 1 ? (firstMs - lastMs) / (count - 1) : 0;
-      for (let index = 0; index < Math.min(count, UNSENT_SAMPLES_MAX); index++) duration.record(firstMs - index * stepMs);
-    },
+    giveUp: (ageMs) => failed.add(true, 1, ageMs),
+    unsent: unsentRecorder(() => durationOf(0), failed),
   };
 }
 

@@ -26,7 +26,7 @@ export function compileSetupRequests(
         add({ ended, latencyMs, generatorDelayMs, lookupMs, uncertaintyMs }) {
           if (ended === 'interrupted') return;
           duration.record(latencyMs);
-          delays.record(generatorDelayMs - lookupMs, uncertaintyMs);
+          delays.record(generatorDelayMs - lookupMs, uncertaintyMs, latencyMs);
         },
         giveUp() {},
       };

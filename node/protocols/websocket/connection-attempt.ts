@@ -198,7 +198,7 @@ export class ConnectionAttempt implements WebSocketListener, Closable {
   onRefused({ cause, example, fields, side, response, isRejection, retryAfterMs = 0 }: ConnectFailure): void {
     this.isRejected = isRejection ?? (response !== undefined && response.status < 500 && response.status !== 429);
     this.retryAfterMs = retryAfterMs;
-    this.#connectSeries.countRefusal(response?.status);
+    this.#connectSeries.countRefusal(this.#stopwatch?.ageMs, response?.status);
     const isPathUnproven = this.#group.options.protocol === 'socket.io' && !connectedGroups.has(this.#group);
     const isPathSuspect = isPathUnproven && suggestsNamespace(this.#url, cause);
     this.#fail(cause, example, isPathSuspect ? { ...fields, code: SOCKET_IO_PATH } : fields, side);
@@ -211,8 +211,9 @@ export class ConnectionAttempt implements WebSocketListener, Closable {
     const { listener } = this.#init;
     const connection = this.#connection as WebSocketConnection;
     this.history?.onOpen(atMs);
-    series.connectFailed.add(false);
-    series.connecting.record(connectSample(this.#group, connection.pending, this.#stopwatch as Stopwatch, atMs, setup));
+    const sample = connectSample(this.#group, connection.pending, this.#stopwatch as Stopwatch, atMs, setup);
+    series.connectFailed.add(false, 1, sample.latencyMs);
+    series.connecting.record(sample);
     listener.account?.enterRoom(this.#url, connection.transport);
     if (response['set-cookie'] !== undefined) this.#owner.cookieJar()?.store(cookieUrlOf(this.#url), response, atMs);
     this.#url = '';

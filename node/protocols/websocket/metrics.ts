@@ -163,7 +163,7 @@ type Counter = ReturnType<Recorder['counter']>;
 type Rate = ReturnType<Recorder['rate']>;
 
 export interface LatencySeries {
-  record(sample: LatencySample): void;
+  record(sample: LatencySample, ageMs?: number): void;
 }
 
 export interface StepSeries {
@@ -189,7 +189,7 @@ export interface WebsocketSeries {
   readonly connecting: LatencySeries;
   readonly connectFailed: Rate;
   /** Counts a failed connection attempt. `status` is that of the response, if there was one. */
-  readonly countRefusal: (status: number | undefined) => void;
+  readonly countRefusal: (ageMs: number | undefined, status: number | undefined) => void;
   readonly sessions: Counter;
   readonly sessionDuration: Trend;
   readonly sent: Counter;
@@ -228,9 +228,9 @@ function createLatencySeries(recorder: Recorder, metric: string, tags?: Tags): L
   const latencies = recorder.trend(metric, tags);
   const delays = createDelaySeries(recorder, metric, tags?.name);
   return {
-    record({ latencyMs, delayMs, uncertaintyMs }) {
-      latencies.record(latencyMs);
-      delays.record(delayMs, uncertaintyMs);
+    record({ latencyMs, delayMs, uncertaintyMs }, ageMs = latencyMs) {
+      latencies.record(latencyMs, ageMs);
+      delays.record(delayMs, uncertaintyMs, ageMs);
     },
   };
 }
@@ -268,9 +268,9 @@ export function createWebsocketSeries(recorder: Recorder): WebsocketSeries {
     dropped: recorder.counter('ws_msgs_dropped'),
     connecting: createLatencySeries(recorder, 'ws_connecting'),
     connectFailed: recorder.rate('ws_connect_failed'),
-    countRefusal(status = 0) {
-      recorder.rate('ws_connect_failed').add(true);
-      if (isClientError(status)) recorder.counter('ws_connect_client_errors').add(1);
+    countRefusal(ageMs, status = 0) {
+      recorder.rate('ws_connect_failed').add(true, 1, ageMs);
+      if (isClientError(status)) recorder.counter('ws_connect_client_errors').add(1, ageMs);
     },
     sessions: recorder.counter('ws_sessions'),
     sessionDuration: recorder.trend('ws_session_duration'),

@@ -64,7 +64,7 @@ export class RoundTrips {
     this.#pending.delete(sequence);
     this.#lastResponseMs = atMs;
     series.rtt.record(sample);
-    series.answered.add(true);
+    series.answered.add(true, 1, sample.latencyMs);
     account?.countResponses(1, 0);
     longest.record(sample.latencyMs, atMs);
     return true;
@@ -131,6 +131,6 @@ export class RoundTrips {
   #recordUnanswered(sample: LatencySample): void {
     const { series } = this.#init.session;
     series.rtt.record(sample);
-    series.answered.add(false);
+    series.answered.add(false, 1, sample.latencyMs);
   }
 }

@@ -228,7 +228,7 @@ export class SocketSteps {
     for (const check of checks) {
       const passed = check.passes(checked);
       isRight &&= passed || check.isTiming;
-      check.series?.add(passed);
+      check.series?.add(passed, 1, checked.durationMs);
       this.#group.trace?.({ kind: 'check', name: check.name, passed, source: check.source, found: check.find(checked) ?? null });
       if (passed) continue;
       const received = check.lacksJson(checked) ? 'received a message that is not JSON' : 'received';

@@ -73,6 +73,11 @@ export class Stopwatch {
     this.#stalledBeforeMs = stalledMs(clock) - this.#writeStallMs;
   }
 
+  /** How long ago the operation was due, apart from the generator's delay. */
+  get ageMs(): number {
+    return this.#clock.nowMs() - this.startMs;
+  }
+
   get delayMs(): number {
     return Math.max(0, this.startMs - this.#dueMs);
   }

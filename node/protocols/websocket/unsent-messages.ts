@@ -26,9 +26,10 @@ export class UnsentMessages {
   countUntil(untilMs: number, endMs: number): void {
     const { rtt, answered, skipped } = this.#series;
     for (; this.#dueMs <= untilMs; this.#dueMs += this.#intervalMs) {
-      rtt.record({ latencyMs: Math.min(this.#timeoutMs, endMs - this.#dueMs), delayMs: 0, uncertaintyMs: 0 });
-      answered.add(false);
-      skipped.add(1);
+      const ageMs = endMs - this.#dueMs;
+      rtt.record({ latencyMs: Math.min(this.#timeoutMs, ageMs), delayMs: 0, uncertaintyMs: 0 }, ageMs);
+      answered.add(false, 1, ageMs);
+      skipped.add(1, ageMs);
     }
   }
 }

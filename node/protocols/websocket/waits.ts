@@ -236,7 +236,7 @@ export class MessageWaits<Message extends { readonly text: string }> {
   #record(pending: PendingWait<Message>, sample: LatencySample | null, isOk: boolean): void {
     this.#remove(pending);
     if (sample !== null) pending.step?.duration.record(sample);
-    pending.step?.failed.add(!isOk);
+    pending.step?.failed.add(!isOk, 1, sample?.latencyMs ?? pending.wait.stopwatch.ageMs);
     this.#init.responses.attempt(isOk, pending.step);
   }
 

@@ -8,6 +8,7 @@
 import { addNumber, createNumberSet, hasNumber, highestNumber, type NumberSet } from '../../base/number-set.ts';
 import type { NodeId } from '../../core/messages.ts';
 import { isAttemptRow } from '../../stats/attempt-rows.ts';
+import { withoutDueStages } from '../../stats/due-stage.ts';
 import { keptSample } from '../../stats/error-sample.ts';
 import { createHistogram, type Histogram, mergeEncoded } from '../../stats/histogram.ts';
 import { isMachineRow } from '../../stats/machine-rows.ts';
@@ -38,7 +39,7 @@ import { addPeak, createPeaks, PEAK_OF_ALL_GROUPS, type Peaks } from './peaks.ts
 import { addRecent, type RecentRequests } from './recent-requests.ts';
 import { cachedRequestRules } from './request-tally.ts';
 import { beginRequestTrace, type RequestTrace, traceRequest, traceRequestErrors } from './request-traces.ts';
-import { addToStages, type CurrentStage, type StageSchedule, type StageTallies, stagesDuring } from './stages.ts';
+import { addToStages, type StageLookup, type StageSchedule, type StageTallies, stagesIn } from './stages.ts';
 import { addSwarmLevel, createSwarmLevels, type SwarmLevels } from './swarm-levels.ts';
 import { addCauseToTimeline, addLoadToTimeline, addToTimeline, createTimeline, TIMELINE_LIMITS, type Timeline } from './timeline.ts';
 import { traceDelivery, traceRegion, traceSession } from './traces.ts';
@@ -466,19 +467,15 @@ function addToRegion(
   traceRegion(timeline, region, { ...window, series }, isGroupCounted);
 }
 
-/** Returns the stage of each group whose samples count. */
-function addByStage(
-  aggregate: Aggregate,
-  window: Window,
-  losingGroups: ReadonlySet<string>,
-): ReadonlyMap<string, CurrentStage> | undefined {
+/** Returns the stages of the series that count. */
+function addByStage(aggregate: Aggregate, window: Window, isGroupCounted: (group: string | undefined) => boolean): StageLookup | undefined {
   const [schedule, types] = [aggregate.init.stages?.(), aggregate.init.types?.()];
   if (schedule === undefined || types === undefined || window.series.length === 0) return undefined;
-  const current = stagesDuring(schedule, window);
-  for (const group of losingGroups) current.delete(group);
+  const stageOf = stagesIn(schedule, window);
+  const countedStageOf: StageLookup = (tags) => (isGroupCounted(tags.group) ? stageOf(tags) : undefined);
   aggregate.stages ??= new Map();
-  addToStages(aggregate.stages, cachedRequestRules(types), current, window);
-  return current;
+  addToStages(aggregate.stages, cachedRequestRules(types), countedStageOf, window);
+  return countedStageOf;
 }
 
 function addByLabels(
@@ -486,7 +483,7 @@ function addByLabels(
   node: NodeId,
   window: Window,
   isGroupCounted: (group: string | undefined) => boolean,
-  stages: ReadonlyMap<string, CurrentStage> | undefined,
+  stageOf: StageLookup | undefined,
 ): void {
   const { places } = aggregate.init;
   if (places?.selectors === undefined) return;
@@ -495,7 +492,7 @@ function addByLabels(
     let totals = aggregate.byLabels?.get(selectorText) ?? null;
     for (const series of window.series) {
       if (!metrics.includes(series.metric) || !isGroupCounted(series.tags.group) || !matchesTags(series.tags, tags)) continue;
-      if (stage !== undefined && stages?.get(series.tags.group ?? '')?.name !== stage) continue;
+      if (stage !== undefined && stageOf?.(series.tags)?.name !== stage) continue;
       totals ??= createTotals(series.metric, tags, series.data.kind);
       addToTotals(totals, node, window, series);
     }
@@ -525,7 +522,8 @@ function addAfterWarmUp(aggregate: Aggregate, node: NodeId, window: Window): voi
 }
 
 /** Adds one window. If its node and number were already added, it is only counted as a duplicate. */
-export function addWindowToAggregate(aggregate: Aggregate, node: NodeId, window: Window): 'absorbed' | 'duplicate' {
+export function addWindowToAggregate(aggregate: Aggregate, node: NodeId, recorded: Window): 'absorbed' | 'duplicate' {
+  const window = withoutDueStages(recorded);
   const totals = nodeOf(aggregate, node);
   const isNewest = window.number > highestNumber(totals.numbers);
   if (!addNumber(totals.numbers, window.number)) {
@@ -571,7 +569,7 @@ export function addWindowToAggregate(aggregate: Aggregate, node: NodeId, window:
   if (aggregate.init.places !== undefined) addToLocations(aggregate.places, aggregate.init.places, node, window, load, isGroupCounted);
   addNodeErrors(aggregate.nodeErrors, node, window, isGroupCounted);
   addToRegion(aggregate, node, window, isGroupCounted);
-  addByLabels(aggregate, node, window, isGroupCounted, addByStage(aggregate, window, losingGroups));
+  addByLabels(aggregate, node, recorded, isGroupCounted, addByStage(aggregate, recorded, isGroupCounted));
   if (isNewest) {
     totals.health = window.health;
     totals.load = new Map(load.map(({ group, owned, active }) => [group, { startMs: window.startMs, owned, active }]));

@@ -1,11 +1,12 @@
-// Sums the requests of each stage of a load shape. A window belongs to the stage of its group that contains its middle,
-// so workers need no tag, and a long run is as accurate as a short one.
+// Sums the requests of each stage of a load shape. A series belongs to the stage that its tag names (stats/due-stage.ts),
+// or else to the stage of its group that contains the middle of its window.
 
 import type { GroupStages } from '../../plan/named-stages.ts';
 import type { NamedStage } from '../../plan/scenario-types.ts';
+import { DUE_STAGE_TAG } from '../../stats/due-stage.ts';
 import { mergeEncoded } from '../../stats/histogram.ts';
 import { memoizeKeys } from '../../stats/series.ts';
-import type { Window } from '../../stats/stats-types.ts';
+import type { Tags, Window } from '../../stats/stats-types.ts';
 import { addSums, createRequestTally, type RequestRules, type RequestTally, requestName } from './request-tally.ts';
 
 /** Each takes up to 50 kB for each kind of request. The stages of a run count in the order of their groups. */
@@ -21,27 +22,35 @@ export type StageTallies = Map<string, Map<string, RequestTally>>;
 
 export const stageKey = memoizeKeys((fromMs: number, group) => `${fromMs}\u001f${group}`);
 
-export interface CurrentStage extends Pick<NamedStage, 'name' | 'fromMs'> {
+interface PlacedStage extends Pick<NamedStage, 'name' | 'fromMs'> {
   /** The position among the stages of all groups. */
   readonly index: number;
 }
 
-/** Returns the stage of each group during a window. */
-export function stagesDuring({ t0SwarmMs, groups }: StageSchedule, { startMs, durationMs }: Window): Map<string, CurrentStage> {
-  const atMs = startMs + durationMs / 2 - t0SwarmMs;
-  const current = new Map<string, CurrentStage>();
+/** Returns the stage of a series with these tags, if it has one. */
+export type StageLookup = (tags: Tags) => PlacedStage | undefined;
+
+export function stagesIn({ t0SwarmMs, groups }: StageSchedule, { startMs, durationMs }: Window): StageLookup {
+  const middleMs = startMs + durationMs / 2 - t0SwarmMs;
+  const byGroup = new Map<string, { stages: readonly NamedStage[]; firstIndex: number; windowIndex: number }>();
   let firstIndex = 0;
   for (const { group, stages } of groups) {
-    const index = stages.findIndex(({ fromMs, toMs }) => atMs >= fromMs && atMs < toMs);
-    if (index >= 0) current.set(group, { name: stages[index]!.name, fromMs: stages[index]!.fromMs, index: firstIndex + index });
+    const windowIndex = stages.findIndex(({ fromMs, toMs }) => middleMs >= fromMs && middleMs < toMs);
+    byGroup.set(group, { stages, firstIndex, windowIndex });
     firstIndex += stages.length;
   }
-  return current;
+  return (tags) => {
+    const group = byGroup.get(tags.group ?? '');
+    if (group === undefined) return undefined;
+    const index = Number(tags[DUE_STAGE_TAG] ?? group.windowIndex);
+    const stage = group.stages[index];
+    return stage && { name: stage.name, fromMs: stage.fromMs, index: group.firstIndex + index };
+  };
 }
 
-export function addToStages(tallies: StageTallies, rules: RequestRules, current: ReadonlyMap<string, CurrentStage>, window: Window): void {
+export function addToStages(tallies: StageTallies, rules: RequestRules, stageOf: StageLookup, window: Window): void {
   for (const { metric, tags, data } of window.series) {
-    const stage = rules.has(metric) ? current.get(tags.group ?? '') : undefined;
+    const stage = rules.has(metric) ? stageOf(tags) : undefined;
     if (stage === undefined || stage.index >= STAGES_MAX || data.kind === 'gauge') continue;
     const key = stageKey(stage.fromMs, tags.group ?? '');
     const kinds = tallies.get(key) ?? new Map<string, RequestTally>();

@@ -15,7 +15,7 @@ export const stagesSummarySchema = z.strictObject({
     peakLevel: numeric('Highest planned load.'),
     toLevel: numeric('Planned load at the end.'),
     activeMean: numeric('Mean number of active endpoints.'),
-    count: count('Requests that ended during the stage. Received messages do not count.'),
+    count: count('Requests that were due during the stage. Received messages do not count.'),
     ratePerS: numeric('Requests per second.'),
     failed: count('Failed requests.'),
     p50: nullable(ms('Median latency. Null without responses.')),

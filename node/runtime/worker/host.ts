@@ -9,6 +9,7 @@ import type { EndpointPartition, LeaveReason } from '../../api/endpoint.ts';
 import { createRedactor } from '../../base/redactor.ts';
 import { UNKNOWN_PROGRESS } from '../../plan/checkpoint.ts';
 import { scaleCommandsFor } from '../../plan/load-profile.ts';
+import { stagesOfGroups } from '../../plan/named-stages.ts';
 import { expandShard } from '../../plan/plan.ts';
 import type { Hook, ScaleCommand, Shard } from '../../plan/plan-types.ts';
 import { valuesFor } from '../../plan/substitute.ts';
@@ -303,6 +304,8 @@ class WorkerHostImpl implements WorkerHost {
     this.#scales = [...message.scales];
     const scope = this.#scopeOf(ready, group, message);
     const { id, t0Ms, checkpoint = UNKNOWN_PROGRESS } = message;
+    const stages = stagesOfGroups(ready.scenario.groups).find((each) => each.group === group.name)?.stages;
+    if (stages !== undefined) this.#statistics.followStages(group.name, { stages, sinceT0Ms: () => this.#timers.nowMs() - t0Ms });
     const sessions = [...expandShard(ready.scenario, message.shard, this.#scales)];
     const isScaled = scaleCommandsFor(group.name, this.#scales).length > 0;
     const { deviation, ...progress } = resumeClaim({ shard: scope.iterations, checkpoint, sessions, isScaled }, group);

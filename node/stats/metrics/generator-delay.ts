@@ -6,7 +6,7 @@ import { METRIC } from './builtin-metrics.ts';
 
 export interface DelaySeries {
   /** Call this once for each latency. `delayMs` was left out of it, and `uncertaintyMs` is the most that it may still contain. */
-  record(delayMs: number, uncertaintyMs: number): void;
+  record(delayMs: number, uncertaintyMs: number, ageMs?: number): void;
 }
 
 /** The scopes of uncertainties that repeat those of whole requests. Any other scope is the name of a latency. */
@@ -31,12 +31,16 @@ export const isInScope = (metric: string, scope: string | undefined): boolean =>
   scope === undefined || scope === metric || (OVERLAPS_BY_SCOPE.get(scope) ?? SEQUENCES).includes(metric);
 
 /** `name` is the value of the latency's tag `name`, if it has one. Only values above 0 are recorded. */
-export function createUncertaintyRecorder(recorder: Recorder, scope?: string, name?: string): (uncertaintyMs: number) => void {
+export function createUncertaintyRecorder(
+  recorder: Recorder,
+  scope?: string,
+  name?: string,
+): (uncertaintyMs: number, ageMs?: number) => void {
   let series: ReturnType<Recorder['trend']> | undefined;
-  return (uncertaintyMs) => {
+  return (uncertaintyMs, ageMs) => {
     if (!(uncertaintyMs > 0)) return;
     series ??= recorder.trend(METRIC.latencyUncertainty, { ...(name !== undefined && { name }), ...(scope && { scope }) });
-    series.record(uncertaintyMs);
+    series.record(uncertaintyMs, ageMs);
   };
 }
 
@@ -44,9 +48,9 @@ export function createDelaySeries(recorder: Recorder, scope: string, name?: stri
   const delay = recorder.trend(METRIC.generatorDelay);
   const recordUncertainty = createUncertaintyRecorder(recorder, scope, name);
   return {
-    record(delayMs, uncertaintyMs) {
+    record(delayMs, uncertaintyMs, ageMs) {
       delay.record(Math.max(0, delayMs));
-      recordUncertainty(uncertaintyMs);
+      recordUncertainty(uncertaintyMs, ageMs);
     },
   };
 }

@@ -3,6 +3,7 @@
 // but never a count. Beyond the limits, samples go to the series {overflow="true"} of their family and are counted. The
 // exported names are defined in metric-names.ts.
 
+import { withoutDueStages } from '../due-stage.ts';
 import { addToBuckets, toUnits, UNITS_PER_VALUE } from '../histogram.ts';
 import { isMachineRow } from '../machine-rows.ts';
 import { OVERFLOW_TAGS, seriesKey } from '../series.ts';
@@ -224,7 +225,7 @@ export function addWindowToFamilies(registry: MetricFamilies, window: Window): v
   addCounter(registry, NODE_METRIC.socketDrops, {}, health.socketDrops);
   addLoad(registry, window);
   for (const { group, side, cause, count } of window.errors) addCounter(registry, METRIC.errors, { group, side, cause }, count);
-  for (const series of window.series)
+  for (const series of withoutDueStages(window).series)
     if (!isLoadLevel(series) && !isPairSeries(series) && !isSessionRow(series) && !isMachineRow(series)) addSeries(registry, series);
 }
 

@@ -21,6 +21,7 @@ import { createWorkerHost, type WorkerHost } from '../../../node/runtime/worker/
 import type { FromWorker, ToWorker } from '../../../node/runtime/worker/protocol.ts';
 import { parseScenario } from '../../../node/scenario/parse.ts';
 import { UNKNOWN_TYPE } from '../../../node/scenario/validate/groups.ts';
+import { withoutDueStages } from '../../../node/stats/due-stage.ts';
 import { mergeData, seriesKey } from '../../../node/stats/series.ts';
 import type { ErrorCount, Series, SeriesData } from '../../../node/stats/stats-types.ts';
 import { mergeErrors } from '../../../node/stats/worker-deltas.ts';
@@ -32,7 +33,10 @@ export type WorkerCondition = (harness: WorkerHarness) => boolean;
 export interface WorkerHarness {
   readonly host: WorkerHost;
   readonly scenario: ValidScenario;
+  /** Its deltas lack the tags of stages, as they do for every reader but the results by stage. */
   readonly sent: FromWorker[];
+  /** The series of all deltas, with those tags. */
+  readonly recorded: Series[];
   readonly shards: readonly Shard[];
   /** Waits until the worker has sent a message that satisfies `predicate`, and returns it. */
   readonly waitForMessage: <T extends FromWorker['type']>(
@@ -99,13 +103,16 @@ export async function startWorkerHarness({
   if (!parsed.ok) throw new Error(JSON.stringify(parsed.problems, null, 1));
   const { shards } = makePlan(parsed.value);
   const sent: FromWorker[] = [];
+  const recorded: Series[] = [];
   const listeners = new Set<() => void>();
   const workFolder = mkdtempSync(join(tmpdir(), 'quilt-lab-'));
   const host = createWorkerHost({
     wallNowMs: wallMs,
     nowMs,
     send(message) {
-      sent.push(structuredClone(message));
+      const copy = structuredClone(message);
+      if (copy.type === 'delta') recorded.push(...copy.series);
+      sent.push(copy.type === 'delta' ? withoutDueStages(copy) : copy);
       for (const listener of listeners) listener();
     },
     loadTypes: loadWorkerTypes,
@@ -174,6 +181,7 @@ export async function startWorkerHarness({
     host,
     scenario: parsed.value,
     sent,
+    recorded,
     shards,
     waitForMessage,
     load,

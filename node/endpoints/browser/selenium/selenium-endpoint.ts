@@ -254,8 +254,9 @@ export class SeleniumEndpoint implements Endpoint {
 
   #recordStep(name: string, startMs: number, isOk: boolean): void {
     const { recorder, clock } = this.#group;
-    if (isOk) recorder.trend('browser_step_duration', { name }).record(clock.nowMs() - startMs);
-    recorder.rate('browser_step_failed', { name }).add(!isOk);
+    const durationMs = clock.nowMs() - startMs;
+    if (isOk) recorder.trend('browser_step_duration', { name }).record(durationMs);
+    recorder.rate('browser_step_failed', { name }).add(!isOk, 1, durationMs);
   }
 
   #failStep(name: string, error: Error): void {

@@ -66,6 +66,7 @@ export class ScriptResponseHead implements ResponseHead {
 
 export class ScriptResponse extends ScriptResponseHead implements Response {
   readonly duration: number;
+  readonly #startMs: number;
   readonly #session: ScriptSession;
   readonly #route: HttpRoute;
   readonly #request: HttpRequest;
@@ -84,6 +85,7 @@ export class ScriptResponse extends ScriptResponseHead implements Response {
     super(response, isExpected);
     const content = response.content() as Buffer;
     this.duration = response.latencyMs;
+    this.#startMs = response.latencyStartMs;
     this.#session = session;
     this.#route = route;
     this.#traceparent = response.traceparent;
@@ -96,6 +98,11 @@ export class ScriptResponse extends ScriptResponseHead implements Response {
   /** These are static, so that they are not part of what a script sees. */
   static routeOf(response: ScriptResponse): HttpRoute {
     return response.#route;
+  }
+
+  /** Returns how long ago the request was due. */
+  static ageMsOf(response: ScriptResponse): number {
+    return response.#session.group.context.clock.nowMs() - response.#startMs;
   }
 
   /** Withdraws the failure of an unexpected status from the default thresholds. */

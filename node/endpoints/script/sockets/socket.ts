@@ -174,7 +174,7 @@ export class ScriptSocket implements WebSocketListener, Resource {
     this.#joinTimeout?.cancel();
     this.#state = 'open';
     this.#connectSeries.connecting.record(sample);
-    this.#connectSeries.connectFailed.add(false);
+    this.#connectSeries.connectFailed.add(false, 1, sample.latencyMs);
     session.resume(this.#start, { ...sample, endMs: atMs });
     session.join();
     session.context.session?.('up');
@@ -184,7 +184,7 @@ export class ScriptSocket implements WebSocketListener, Resource {
 
   onRefused({ side, cause, example, fields, response }: ConnectFailure): void {
     const { session } = this.#init;
-    if (this.#state === 'opening') this.#connectSeries.countRefusal(response?.status);
+    if (this.#state === 'opening') this.#connectSeries.countRefusal(this.#stopwatch.ageMs, response?.status);
     this.#count(cause, example, fields, side);
     this.#loss = { side, cause, example, isCounted: true };
     if (side === 'target') session.context.session?.('lost');

@@ -164,7 +164,7 @@ export class StreamReader implements BodyReader, EventParserListener {
       series.eventRate.record((this.#countAfterFirst * 1000) / (this.#lastEventMs - this.#firstEventMs));
     // The wait that the client gave up on is only a lower bound, but the longest waits must not go missing.
     const isStalled = error instanceof StreamError ? error.code === 'stream-stalled' : ended === 'interrupted' && this.isOverdue(endMs);
-    if (isStalled && this.count === 0) series.firstEvent.record(endMs - latencyStartMs);
+    if (isStalled && this.count === 0) series.firstEvent.record(endMs - latencyStartMs, endMs - latencyStartMs);
     else if (isStalled) series.gap.record(endMs - this.#lastEventMs);
   }
 
@@ -194,8 +194,9 @@ export class StreamReader implements BodyReader, EventParserListener {
     const wasMerged = atMs === this.#lastEventMs && lateReadMs > 0;
     if (this.count++ === 0) {
       this.#firstEventMs = atMs;
-      series.firstEvent.record(atMs - exchange.latencyStartMs);
-      series.recordFirstEventUncertainty(uncertaintyMs);
+      const latencyMs = atMs - exchange.latencyStartMs;
+      series.firstEvent.record(latencyMs, latencyMs);
+      series.recordFirstEventUncertainty(uncertaintyMs, latencyMs);
     } else if (wasMerged) this.#mergedCount++;
     else {
       series.gap.record(atMs - this.#lastEventMs);

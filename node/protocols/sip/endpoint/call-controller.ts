@@ -128,7 +128,7 @@ export class SipCallController<Listener extends SipCallListener = SipCallListene
     const { clock, series, timeoutMs = UNANSWERED_MS } = this.#group;
     const waitedMs = sentMs === null ? 0 : Math.ceil(clock.nowMs() - sentMs);
     if (waitedMs < Math.min(UNANSWERED_MS, timeoutMs)) return null;
-    series.requestFailed(name).add(true);
+    series.requestFailed(name).add(true, 1, waitedMs);
     return `no response to ${name} within ${waitedMs} ms`;
   }
 
@@ -206,7 +206,8 @@ export class SipCallController<Listener extends SipCallListener = SipCallListene
     if (limit !== undefined)
       listener.hangUpFailed({ cause: limit.cause, detail: `the BYE could not be sent: ${limit.detail}`, side: 'generator' });
     else if (by === 'local' && (responseMs !== null || !this.#isPeerGone)) {
-      series.requestFailed('BYE').add(responseMs === null || rejectedWith !== undefined);
+      const ageMs = responseMs ?? event.atMs - (this.#byeSentMs ?? event.atMs);
+      series.requestFailed('BYE').add(responseMs === null || rejectedWith !== undefined, 1, ageMs);
       if (responseMs === null) listener.hangUpFailed(goodbyeLost('no response to BYE'));
       if (rejectedWith !== undefined) listener.requestRejected(`bye-status-${rejectedWith}`, `BYE was rejected with ${rejectedWith}`);
     }
@@ -222,16 +223,15 @@ export class SipCallController<Listener extends SipCallListener = SipCallListene
     if (isQueued && this.#sentMs === null) return;
     if (isQueued) this.#sentMs = null;
     if (limit !== undefined) return this.#onUnsent(name, limit);
-    series.requestFailed(name).add(cause !== null);
+    const latencyMs = (isQueued ? this.#backlogMs : 0) + event.responseMs;
+    series.requestFailed(name).add(cause !== null, 1, latencyMs);
     const code = `${method.toLowerCase()}-${status === null ? cause : `status-${status}`}`;
     const outcome = status !== null ? `was rejected with ${status}` : cause === 'timeout' ? 'got no response' : 'lost its connection';
     const rejection = cause && ({ cause: code, detail: `the ${name} in the call ${outcome}`, side: 'target' } as const);
     // The dialog is gone (RFC 3261, 12.2.1.2). After a 481, the stack ends the call as it does for the peer's BYE.
     this.#isPeerGone ||= cause === 'timeout' && this.call.state() === 'established';
     if (cause === 'timeout' || status === 481) return this.#report(rejection, status !== 481);
-    const backlogMs = isQueued ? this.#backlogMs : 0;
-    if (rejection === null)
-      (method === 'INVITE' ? series.reinviteDuration : series.requestDuration(name)).record(backlogMs + event.responseMs, event);
+    if (rejection === null) (method === 'INVITE' ? series.reinviteDuration : series.requestDuration(name)).record(latencyMs, event);
     const isAnswer = rejection === null && method === 'INVITE';
     const mediaError = isAnswer ? this.#media.acceptAnswer(sdp) : null;
     this.#reportMedia(mediaError);

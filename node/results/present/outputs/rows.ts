@@ -3,6 +3,7 @@
 // counts; a counter row has the increase. Sums over all rows equal the totals of the run, but percentiles cannot be
 // added up.
 
+import { withoutDueStages } from '../../../stats/due-stage.ts';
 import { createHistogram, mergeEncoded, releaseHistogram, valueAtPercentile } from '../../../stats/histogram.ts';
 import { isMachineRow } from '../../../stats/machine-rows.ts';
 import { isAdditive, isMerged, isMergeMarker } from '../../../stats/merged-rows.ts';
@@ -79,6 +80,8 @@ export function rowsOf({ source, window }: MergedWindow): OutputRow[] {
   const isRaw = !isMerged(window);
   return [
     ...derivedSeriesOf(window).map((series) => rowOf(series, true)),
-    ...window.series.filter(isMetric).map((series) => rowOf(series, isRaw || !isAdditive(series))),
+    ...withoutDueStages(window)
+      .series.filter(isMetric)
+      .map((series) => rowOf(series, isRaw || !isAdditive(series))),
   ];
 }

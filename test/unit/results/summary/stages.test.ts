@@ -5,9 +5,12 @@ import { stagesOfGroups } from '../../../../node/plan/named-stages.ts';
 import { httpMetrics } from '../../../../node/protocols/http/metrics.ts';
 import { addWindowToAggregate, createAggregate } from '../../../../node/results/measure/aggregate.ts';
 import { labelSelectors } from '../../../../node/results/measure/locations.ts';
+import { rowsOf } from '../../../../node/results/present/outputs/rows.ts';
 import { distinctStages, stageTable } from '../../../../node/results/present/view/stages.ts';
 import { summarize } from '../../../../node/results/summarize.ts';
 import { writeConstantLoadScenario } from '../../../../node/scenario/constant-load.ts';
+import type { ValidationContext } from '../../../../node/scenario/validate/schema.ts';
+import { checkThresholds } from '../../../../node/scenario/validate/thresholds.ts';
 import { createStatistics } from '../../../../node/stats/stats.ts';
 import { sampleFacts } from '../../../support/results/sample-run.ts';
 import { makeWindow } from '../../../support/results/windows.ts';
@@ -70,6 +73,63 @@ it('evaluates the threshold of a stage on its own samples, even during the warm-
   ]);
 });
 
+/** Each second, one request is due. Those of the spike, from second 10 to 19, time out after 8 s. */
+function slowSpikeRun(shape: string) {
+  const { groups, thresholds } = parsed(
+    scenarioText(`'http_req_duration{stage:spike}': p(95)<800, 'http_req_failed{stage:spike}': rate<1%`, shape),
+  );
+  const types = [{ type: 'http', metrics: httpMetrics }];
+  const stages = stagesOfGroups(groups);
+  const endMs = stages[0]!.stages.at(-1)!.toMs;
+  const aggregate = createAggregate({
+    isWinner: () => true,
+    types: () => types,
+    stages: () => ({ t0SwarmMs: T0_MS, groups: stages }),
+    places: { labelsOf: () => ({}), isKept: () => false, selectors: () => labelSelectors(thresholds, types) },
+  });
+  let nowMs = 0;
+  const statistics = createStatistics();
+  statistics.declare(httpMetrics);
+  statistics.followStages('viewers', { stages: stages[0]!.stages, sinceT0Ms: () => nowMs });
+  const group = statistics.tagged({ group: 'viewers', name: 'list' });
+  const requests = Array.from({ length: endMs / 1000 }, (_, second) => ({
+    dueMs: second * 1000,
+    latencyMs: second >= 10 && second < 20 ? 8000 : 100,
+  }));
+  const windows = Array.from({ length: 30 }, (_, second) => {
+    for (const { dueMs, latencyMs } of requests.filter((each) => Math.floor((each.dueMs + each.latencyMs) / 1000) === second)) {
+      nowMs = dueMs + latencyMs;
+      group.trend('http_req_duration').record(latencyMs);
+      group.rate('http_req_failed').add(latencyMs === 8000, 1, latencyMs);
+    }
+    nowMs = (second + 1) * 1000;
+    return { ...makeWindow({ number: second + 1, startMs: T0_MS + second * 1000, load: [{ active: 30 }] }), ...statistics.snapshot() };
+  });
+  for (const window of windows) addWindowToAggregate(aggregate, 'a', window);
+  const summary = summarize(aggregate, sampleFacts({ t0SwarmMs: T0_MS, endSwarmMs: T0_MS + endMs, types, thresholds, stages }));
+  return { summary, aggregate, windows };
+}
+
+it.each([
+  ['in the next stage', SPIKE, [2, 8, 10, 10]],
+  ['after the last stage', SPIKE.replace(', { hold: 10s }', ''), [2, 8, 10]],
+])('counts a request that ends %s in the stage in which it was due', (_, shape, counts) => {
+  const { summary } = slowSpikeRun(shape);
+  expect(summary.stages?.rows.map(({ count }) => count)).toEqual(counts);
+  expect(summary.stages?.rows.filter(({ failed }) => failed > 0)).toMatchObject([{ name: 'spike', failed: 10, p50: 8000 }]);
+  expect(summary.thresholds).toMatchObject([
+    { state: 'fail', observed: 8000 },
+    { state: 'fail', observed: 1 },
+  ]);
+});
+
+it('keeps the tag of a stage out of the series of the run and of the outputs', () => {
+  const { aggregate, windows } = slowSpikeRun(SPIKE);
+  expect([...aggregate.series.values()].map(({ tags }) => tags)).toEqual(Array(2).fill({ group: 'viewers', name: 'list' }));
+  const rows = rowsOf({ source: { id: 'a', name: 'a', vendor: '', region: '' }, window: windows[22]! });
+  expect(rows.filter(({ metric }) => metric === 'http_req_failed')).toMatchObject([{ value: 0.5 }]);
+});
+
 it('does not pass the threshold of a stage that the run never reached', () => {
   const { thresholds, stages } = summaryOf(scenarioText(`'http_req_duration{stage:spike}': count<5`), 6);
   expect(thresholds).toMatchObject([{ state: 'no-samples', why: 'the stage was not reached' }]);
@@ -95,6 +155,15 @@ it.each([
 it('keeps the meaning of a tag named stage', () => {
   const [threshold] = parsed(scenarioText(`'http_req_duration{stage:prod}': max<5`, SPIKE, 'tags: { stage: prod }')).thresholds;
   expect([threshold?.tags, threshold?.stage]).toEqual([{ stage: 'prod' }, undefined]);
+});
+
+it.each(['stage', 'region', 'vendor'])('keeps the meaning of the tag %s that a group adds to a metric', (tag) => {
+  const tagged = httpMetrics.map((metric) => ({ ...metric, tags: [...(metric.tags ?? []), tag] }));
+  const groupMetrics = [{ group: 'users', type: 'script', metrics: [...httpMetrics, ...tagged], tags: {}, tagValues: {} }];
+  const validation = { findings: [], warnings: [] } as unknown as ValidationContext;
+  const scenario = { groups: ['users'], groupMetrics, stages: [], isIncomplete: false, faults: [] };
+  const [threshold] = checkThresholds(validation, { [`http_req_duration{${tag}:own}`]: 'max<5' }, scenario);
+  expect([validation.findings, threshold?.tags]).toEqual([[], { [tag]: 'own' }]);
 });
 
 it('drops the thresholds of stages from a capacity search, which replaces the shape', () => {

@@ -33,6 +33,7 @@ export class WebrtcSipCall implements OfferAnswer, SipCallListener, CallScriptHo
   #isProceeding = false;
   #hasRung = false;
   #earlySdp: string | null = null;
+  #dialedMs = 0;
   #answeredMs: number | null = null;
 
   /** `silenceFields` returns the fields of the error for an INVITE without a response. */
@@ -55,6 +56,7 @@ export class WebrtcSipCall implements OfferAnswer, SipCallListener, CallScriptHo
     const sdp = await requireDescription(this.#peer.offer());
     if (this.isEnding) return;
     this.#group.series.callsOut.add(1);
+    this.#dialedMs = this.#group.clock.nowMs();
     this.#controller = new SipCallController(this.#group, this, (onEvent) =>
       agent.invite({
         target,
@@ -256,8 +258,9 @@ export class WebrtcSipCall implements OfferAnswer, SipCallListener, CallScriptHo
     const hasFailed = hasVisitFailed || overdue !== null;
     if (overdue !== null) this.requestRejected(UNANSWERED, overdue);
     if (!hasFailed) this.#controller.failOverdueBye();
+    const wasDropped = hasFailed && this.#answeredMs !== null;
     if (this.#answeredMs === null && !hasFailed) series.unanswered.add(1);
-    else series.callFailed.out.add(hasFailed);
+    else series.callFailed.out.add(hasFailed, 1, wasDropped ? undefined : clock.nowMs() - this.#dialedMs);
     if (this.#answeredMs === null) return;
     series.callsActive.add(-1);
     series.callDuration.record(clock.nowMs() - this.#answeredMs);

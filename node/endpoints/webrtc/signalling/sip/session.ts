@@ -123,15 +123,24 @@ export class SipSession implements SignalingSession {
   }
 
   #keepAlive(): SipKeepAlive | undefined {
-    const { options, series } = this.#group;
+    const { options, series, clock } = this.#group;
     if (options.register?.keepAlive === undefined) return undefined;
     const { method, every } = options.register.keepAlive;
+    let sentMs = 0;
+    const onRequest = (): void => {
+      sentMs = clock.nowMs();
+    };
     const record: SipKeepAlive['onResult'] = (responseMs, share) => {
-      series.requestFailed('keep-alive').add(responseMs === null);
+      series.requestFailed('keep-alive').add(responseMs === null, 1, responseMs ?? clock.nowMs() - sentMs);
       if (responseMs === null) throw visitTargetError('keep-alive-timeout', 'no response to the OPTIONS keep-alive');
       series.requestDuration('keep-alive').record(responseMs, share);
     };
-    return { method, intervalMs: every, onResult: (responseMs, share) => void this.#host.client.attempt(() => record(responseMs, share)) };
+    return {
+      method,
+      intervalMs: every,
+      onRequest,
+      onResult: (responseMs, share) => void this.#host.client.attempt(() => record(responseMs, share)),
+    };
   }
 
   get #isAwaitingRegistration(): boolean {
