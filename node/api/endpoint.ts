@@ -296,6 +296,8 @@ export interface SessionIterations {
   drop?(count: number): number;
   /** The iterations that the session can still start. It excludes those that it started before its shard moved. */
   readonly left?: number;
+  /** For an endpoint that was asked to leave: whether the plan meant its current iteration to finish first. */
+  readonly mustFinish?: boolean;
   /** The iteration's number, which is unique in the group on all nodes. */
   readonly number: number;
   /** The number of earlier iterations of this session. */

@@ -52,5 +52,6 @@ function hashedGroup(group: ValidGroup): object {
     expectedUse: undefined,
     clientFaults: undefined,
     harmlessWaitMs: undefined,
+    requestNames: undefined,
   };
 }

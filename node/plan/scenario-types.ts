@@ -140,6 +140,8 @@ export interface ValidGroup {
   readonly clientFaults: readonly ClientFaultKind[];
   /** As the endpoint type declares it (api/endpoint.ts). */
   readonly harmlessWaitMs?: number;
+  /** The names of the requests of an `http` group, before secrets are redacted. */
+  readonly requestNames?: readonly string[];
   /** The leading table, which is the one that restricts the group's work the most. */
   readonly data: DataTable | null;
   /** The group's first row of `data`. Groups that use the same unique data get disjoint rows. */

@@ -14,6 +14,7 @@ import { errorsSummary, sortedErrors } from './explain/errors/errors.ts';
 import { analyzeIncidents } from './explain/findings.ts';
 import { failsDespiteLateness, type JudgedTarget, judgeTarget } from './judge/account/findings.ts';
 import { isOversized } from './judge/account/generator-limits.ts';
+import { toleratedFailuresSummary } from './judge/account/tolerated-failures.ts';
 import { noteMetAtEnd } from './judge/breaches.ts';
 import { deliverySummary } from './judge/delivery.ts';
 import type { GroupVerdictFacts, RunVerdictFacts, VerdictFacts } from './judge/facts.ts';
@@ -41,6 +42,7 @@ import { withErrorTroubles } from './measure/node-errors.ts';
 import { outagesOf } from './measure/outages.ts';
 import { conversationSummary } from './measure/sections/conversation.ts';
 import { hostsSummary, proxyErrorsText } from './measure/sections/hosts.ts';
+import { journeysSummary } from './measure/sections/journeys.ts';
 import { locationsSummary } from './measure/sections/locations.ts';
 import { categoriesOf } from './measure/sections/metrics.ts';
 import { picturesSummary } from './measure/sections/pictures.ts';
@@ -366,6 +368,12 @@ const periodSections = (aggregate: Aggregate, facts: SummaryFacts): Pick<Summary
   ...warmUpSummary(aggregate, facts),
 });
 
+const withDisclosures = (aggregate: Aggregate, facts: SummaryFacts, summary: Summary): Summary => ({
+  ...summary,
+  ...journeysSummary(aggregate, facts),
+  ...toleratedFailuresSummary(aggregate, facts, summary),
+});
+
 function departureFacts(
   aggregate: Aggregate,
   facts: SummaryFacts,
@@ -472,7 +480,7 @@ export function summarize(aggregate: Aggregate, facts: SummaryFacts, hasClockPro
   const outages = outagesOf(aggregate, facts);
   const lost = new Set(facts.nodes.filter(({ state }) => state === 'lost').map(({ node }) => node));
   const webrtc = webrtcSummary(aggregate, facts.groups);
-  const requests = summarizeRequests(aggregate, facts.types, durationMs);
+  const requests = summarizeRequests(aggregate, facts.types, durationMs, facts.groups);
   const delivery = deliverySummary(aggregate, facts.groups);
   const found: RunVerdictFacts = {
     end: facts.end,
@@ -537,5 +545,5 @@ export function summarize(aggregate: Aggregate, facts: SummaryFacts, hasClockPro
     ...(faults === null ? {} : { faults }),
     ...(aggregate.hosts === null ? {} : { hosts: hostsSummary(aggregate.hosts, facts) }),
   };
-  return { ...summary, ...analyzeIncidents(aggregate, facts, { backends, injections: measured }) };
+  return { ...withDisclosures(aggregate, facts, summary), ...analyzeIncidents(aggregate, facts, { backends, injections: measured }) };
 }

@@ -9,7 +9,7 @@ export type BetterDirection = 'less' | 'more' | null;
 
 const BAD = /fail|error|lost|loss|blocked|drop|stalled|frozen|unrepaired|load_share|^meeting_(crosstalk|echo|noise|foreign_video)$/;
 const GOOD =
-  /^checks$|^meeting_(heard|seen)$|_(answered|delivered|delivery_ratio|audience|cache_hits|bitrate|frame_rate|frame_height|granted)$/;
+  /^(checks|ep_journeys_completed)$|^meeting_(heard|seen)$|_(answered|delivered|delivery_ratio|audience|cache_hits|bitrate|frame_rate|frame_height|granted)$/;
 
 export function betterDirectionOf(metric: string, { kind, unit }: Pick<MetricDeclaration, 'kind' | 'unit'>): BetterDirection {
   if (kind === 'gauge') return null;

@@ -60,6 +60,7 @@ async function simulate(steps: readonly Step[], behavior: object, userCount = 1)
     transport: { clock, link, connections, isAdmitted: () => true, sweeper: { add() {}, remove() {} } },
     delays: { onLate: lateness, recordUncertainty() {} },
     iterations: series('iterations'),
+    journeysCompleted: { add: () => {} },
     iterationDuration: series('iteration_duration'),
     recentMaxIteration: new RecentMaxLatency(),
     active: new Set(),

@@ -22,7 +22,7 @@ import {
 import { createHttpTransport } from '../../protocols/http/transport/transport.ts';
 import { splitUrl } from '../../protocols/http/url.ts';
 import { createIterationDelays } from '../../stats/metrics/generator-delay.ts';
-import { EMPTY_LISTS } from '../../stats/metrics/journey-metrics.ts';
+import { EMPTY_LISTS, JOURNEYS_COMPLETED } from '../../stats/metrics/journey-metrics.ts';
 import { allRequestsOf, compileJourney, tagValuesOf } from './compile.ts';
 import { costMillicores, expectedUse, iterationIntervalMsMin, uplinkBps } from './estimate.ts';
 import { JourneyEndpoint, type JourneyGroup } from './journey.ts';
@@ -108,6 +108,7 @@ async function prepare({
     transport,
     delays: createIterationDelays(recorder, health.lateness),
     iterations: recorder.counter('iterations'),
+    journeysCompleted: recorder.rate(JOURNEYS_COMPLETED),
     iterationDuration: recorder.trend('iteration_duration'),
     recentMaxIteration: new RecentMaxLatency(),
     emptyListsOf(list) {

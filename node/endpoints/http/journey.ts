@@ -27,6 +27,7 @@ export interface JourneyGroup {
   readonly transport: HttpTransport;
   readonly delays: IterationDelays;
   readonly iterations: ReturnType<Recorder['counter']>;
+  readonly journeysCompleted: ReturnType<Recorder['rate']>;
   readonly iterationDuration: ReturnType<Recorder['trend']>;
   /** The duration of the longest recent iteration. */
   readonly recentMaxIteration: RecentMaxLatency;
@@ -150,7 +151,7 @@ export class JourneyEndpoint implements Endpoint, RunnerOwner {
 
   /** Returns false if the endpoint ended in the middle of an iteration. */
   async #runIterations(): Promise<boolean> {
-    const { options, journey, iterations, iterationDuration, recentMaxIteration } = this.#group;
+    const { options, journey, iterations, journeysCompleted, iterationDuration, recentMaxIteration } = this.#group;
     const { clock } = this;
     const { signal, iterations: progress } = this.context;
     const session = this.#session;
@@ -181,6 +182,8 @@ export class JourneyEndpoint implements Endpoint, RunnerOwner {
       if (this.#isIdle && end !== 'session-ended') end = await this.#pauseAfterIdle(end);
       pace?.advance(this.#runner.endMs, session.generatorDelayMs, session.uncertaintyMs);
       isCutShort = end === 'session-ended';
+      const wasAskedToLeave = isCutShort && signal.aborted;
+      if (!wasAskedToLeave || progress.mustFinish) journeysCompleted.add(end === 'complete');
       if (!isCutShort) progress.end?.();
       if (end !== 'complete') {
         this.#recordUnfinished(startMs);

@@ -19,6 +19,7 @@ export interface IterationState {
   readonly iterate: ScriptFunction;
   readonly setupData: unknown;
   readonly count: ReturnType<Recorder['counter']>;
+  readonly completed: ReturnType<Recorder['rate']>;
   readonly duration: ReturnType<Recorder['trend']>;
   readonly recentMaxDuration: RecentMaxLatency;
   readonly delays: IterationDelays;
@@ -146,7 +147,7 @@ export class ScriptEndpoint extends ScriptRunner implements Endpoint {
     const { session } = this;
     const { context } = session;
     const { options, clock } = session.group.context;
-    const { iterate, setupData, delays } = this.#state;
+    const { iterate, setupData, completed, delays } = this.#state;
     const countMax = options.repeat === 'until leave' ? Number.POSITIVE_INFINITY : options.repeat;
     const pace = options.every === undefined ? null : new Pace(context.dueMs, options.every, delays);
     let dueMs = context.dueMs;
@@ -172,7 +173,9 @@ export class ScriptEndpoint extends ScriptRunner implements Endpoint {
       delays.recordUncertainty(uncertaintyMs);
       const backgroundMs = Math.min(session.path.backgroundMs, uncertaintyMs);
       pace?.advance(end.atMs, end.atMs - end.idealMs + backgroundMs, uncertaintyMs - backgroundMs);
-      if (isComplete || context.leaving === null) context.iterations.end?.();
+      const wasCutShort = !isComplete && context.leaving !== null;
+      if (!wasCutShort || context.iterations.mustFinish) completed.add(isComplete);
+      if (!wasCutShort) context.iterations.end?.();
       // An exception skips the script's own sleeps, which must not multiply the load.
       const pauseMs = Math.max(isComplete ? 0 : options.retryDelay, session.hasWaited ? 0 : IDLE_PAUSE_MS);
       dueMs = pace?.dueMs ?? (pauseMs > 0 ? end.atMs + pauseMs : end.dueMs);

@@ -15,6 +15,7 @@ import { connectionSettingsProblems } from '../../protocols/http/transport/conne
 import { splitUrl } from '../../protocols/http/url.ts';
 import { asOwnMetric, INTENDED_REQUESTS } from '../../stats/metrics/excused-requests.ts';
 import { createIterationDelays } from '../../stats/metrics/generator-delay.ts';
+import { JOURNEYS_COMPLETED } from '../../stats/metrics/journey-metrics.ts';
 import type { MetricDeclaration } from '../../stats/stats-types.ts';
 import { captureConsole } from './console.ts';
 import { descriptionOf } from './description.ts';
@@ -96,6 +97,7 @@ async function prepare(context: GroupContext<ScriptOptions>): Promise<EndpointFa
     iterate: script.default,
     setupData: setupData(),
     count: recorder.counter('iterations'),
+    completed: recorder.rate(JOURNEYS_COMPLETED),
     duration: recorder.trend('iteration_duration'),
     delays: createIterationDelays(recorder, context.health.lateness),
     recentMaxDuration: new RecentMaxLatency(),

@@ -15,6 +15,7 @@ import {
   ITERATIONS_LEFT,
   isClientError,
   isLoginPage,
+  JOURNEYS_COMPLETED,
   REDIRECT_DURATION,
   REDIRECTED,
 } from '../../stats/metrics/journey-metrics.ts';
@@ -178,6 +179,13 @@ export const httpMetrics: readonly MetricDeclaration[] = [
   ...streamMetrics,
   { name: 'checks', kind: 'rate', unit: 'percent', help: 'fraction of checks that passed', tags: ['check'] },
   { name: 'iterations', kind: 'counter', unit: 'count', help: 'journeys completed' },
+  {
+    name: JOURNEYS_COMPLETED,
+    kind: 'rate',
+    unit: 'percent',
+    help: 'fraction of journeys that reached their end',
+    details: 'A journey that a failure or too short a `stay` ends is not completed. The last one of a user who loops has no sample.',
+  },
   { name: ITERATIONS_LEFT, kind: 'gauge', unit: 'count', help: 'shared `iterations` that no endpoint has started yet', isSwarmWide: true },
   {
     name: 'iteration_duration',

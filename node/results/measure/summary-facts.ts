@@ -35,6 +35,8 @@ export interface GroupFacts {
   };
   /** Highest planned number of active endpoints up to the end. */
   readonly activePeakPlanned: number;
+  /** The requests that the scenario lists. Absent if code makes them, and in runs of older versions. */
+  readonly requestNames?: readonly string[];
   readonly streams?: StreamPolicies;
   readonly isImpaired?: true;
   /** The parts of the group whose impairment can cause losses, by their tag `network`. */

@@ -257,7 +257,7 @@ export const requestsSummarySchema = z
     rows: z
       .array(requestSummarySchema)
       .describe(
-        'Each request over all groups, then requests that several groups made, by group. Both parts are sorted by failures, then by count, and end with an "N others" row if they exceed the row limit.',
+        'Each request over all groups, then requests that several groups made, by group. Both parts are sorted by failures, then by count, and end with an "N others" row if they exceed the row limit. A request of an http group that was never reached has the count 0.',
       ),
     leftOut: count('Requests that appear only in the "N others" row.'),
     total: requestSummarySchema.optional().describe('Total over all requests. Absent in runs of earlier releases.'),

@@ -85,6 +85,11 @@ const runSummarySchema = named(
 
 export const exitCodeSchema = z.literal(Object.values(EXIT) as ExitCode[]).describe('Exit code of quilt-swarm run; 0 means passed.');
 
+const declarationFields = {
+  under: text('Where the line belongs: a key such as thresholds, groups.NAME or options.thresholds, or a description of a request.'),
+  line: text('One line of YAML, or of JavaScript for a script. It replaces a line with the same key.'),
+};
+
 const verdictSchema = named(
   'Verdict',
   'The outcome of a run.',
@@ -113,10 +118,10 @@ const verdictSchema = named(
       .literal(true)
       .describe('Set if the run passed, but cannot decide a regression budget. The exit code is 0, or 117 with --fail-inconclusive.')
       .optional(),
-    declarations: rows('The lines that together declare as intended what failed the default thresholds. Absent if none failed.', {
-      under: text('Where the line belongs: a key such as thresholds, groups.NAME or options.thresholds, or a description of a request.'),
-      line: text('One line of YAML, or of JavaScript for a script. It replaces a line with the same key.'),
-    }).optional(),
+    declarations: rows(
+      'The lines that together declare as intended what failed the default thresholds. Absent if none failed.',
+      declarationFields,
+    ).optional(),
   }),
 );
 
@@ -212,6 +217,23 @@ const warmUpSchema = named(
   }),
 );
 
+const journeysSchema = rows('The journeys of scripts, and of HTTP groups with several requests. Absent in runs of earlier releases.', {
+  group: text('Group name.'),
+  completed: count('Journeys that reached their end.'),
+  total: count('Journeys that were meant to reach their end. Absent for k6, which does not report them.').optional(),
+});
+
+const toleratedFailuresSchema = rows('The failure rates above 10 % of a run that passed, after any warm-up. Absent if there are none.', {
+  group: text('Group name.'),
+  metric: text('The rate that counts the failures, such as http_req_failed or checks.'),
+  failed: count('Failed requests or checks.'),
+  total: count('All requests or checks.'),
+  advice: z
+    .strictObject(declarationFields)
+    .describe('A threshold that would fail the run. Absent if thresholds select these failures.')
+    .optional(),
+});
+
 const defaultThresholdsSchema = rows('The default thresholds. Absent if the run ended early, or if an earlier release stored it.', {
   selector: text('The name of the default threshold, with the tags that it selects.'),
   expression: text('Its limit, or off.'),
@@ -232,6 +254,8 @@ export const summarySchema = named(
     verdict: verdictSchema,
     thresholds: z.array(thresholdResultSchema),
     defaultThresholds: defaultThresholdsSchema.optional(),
+    toleratedFailures: toleratedFailuresSchema.optional(),
+    journeys: journeysSchema.optional(),
     load: loadSummarySchema,
     categories: categoriesSchema,
     errors: errorsSummarySchema,

@@ -110,7 +110,9 @@ function groupFacts(
       if (startMs < endMs) sessionsUnseen += 1;
     });
   }
-  return { group: group.name, type: group.type, sessionsDue, sessionsUnseen, activePeakPlanned };
+  const redacted = new Map(scenario.secrets.tagValues);
+  const requestNames = group.requestNames?.flatMap((name) => redacted.get(name) ?? []);
+  return { group: group.name, type: group.type, sessionsDue, sessionsUnseen, activePeakPlanned, ...(requestNames && { requestNames }) };
 }
 
 /** A live node delivers a window every second until it is done. */

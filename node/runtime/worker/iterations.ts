@@ -4,11 +4,12 @@
 // borrows from the others once it has used it. After a crash, a shard cannot know how far its endpoints had counted, so it
 // continues with a range of large numbers that depends on the time of the restart.
 
-import type { IterationPlan, SessionIterations } from '../../api/endpoint.ts';
+import type { IterationPlan, LeaveReason, SessionIterations } from '../../api/endpoint.ts';
 import { BaseValueSource, type RunValues, type ValueOwner } from '../../api/value-source.ts';
 import { keyedRng } from '../../base/rng.ts';
 import { tableSharesOf } from '../../plan/data-rows.ts';
 import type { Stripe } from '../../plan/endpoint-sessions.ts';
+import type { DurationDistribution } from '../../plan/option-schemas.ts';
 import type { PlannedSession } from '../../plan/plan-types.ts';
 import type { DataTable, TableShare, ValidGroup } from '../../plan/scenario-types.ts';
 import { addDataRow } from '../../plan/substitute.ts';
@@ -18,6 +19,9 @@ import { type SessionKey, ShardProgress, type WorkDeviation } from './progress/s
 const UNPLANNED_FIRST = 1e12;
 /** More iterations than one shard can start in a millisecond. The numbers stay exact for a week with 4,096 shards. */
 const ITERATIONS_PER_MS_MAX = 1000;
+
+const shortestMsOf = (duration: DurationDistribution): number =>
+  'ms' in duration ? duration.ms : 'minMs' in duration ? duration.minMs : 0;
 
 export interface GroupWork extends IterationPlan {
   /** False if the unit of work is a whole session. */
@@ -251,6 +255,7 @@ const rowKeyOf = ({ randomKey = 0 }: DataTable): number => ROW_KEY + randomKey;
 type SessionOwner = ValueOwner & {
   readonly planned: PlannedSession;
   readonly values: Readonly<Record<string, string>>;
+  readonly leaving?: LeaveReason | null;
   readonly isHandingOver: boolean;
   onIterationEnd(): void;
 };
@@ -288,6 +293,18 @@ export class SessionValueSource extends BaseValueSource implements SessionIterat
   get left(): number {
     const { work, sharedLeft } = this.#shard.group;
     return work.total === undefined ? (work.perSession ?? Number.POSITIVE_INFINITY) - this.#started : sharedLeft;
+  }
+
+  /** The end of a session always cuts a user who loops, and a ramp-down can come at any time, so neither says anything about the target. */
+  get mustFinish(): boolean {
+    if (this.#owner.leaving !== 'leave') return false;
+    const { work, options } = this.#shard.group;
+    const isWorkFixed = (work.total ?? work.perSession) !== undefined;
+    if (options.stay === null) return isWorkFixed;
+    const { startMs, stopMs } = this.#owner.planned;
+    const hadWholeStay = options.load.unit === 'rate' || Math.ceil(stopMs - startMs) >= shortestMsOf(options.stay);
+    const isFirst = this.#started === 1;
+    return hadWholeStay && (isFirst || work.perSession !== undefined);
   }
 
   next(): boolean {

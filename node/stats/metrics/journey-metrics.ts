@@ -12,6 +12,8 @@ export const EMPTY_LISTS = 'http_lists_empty';
 export const STREAM_ENDS = 'http_streams_suspect';
 /** Gauge of a group's shared iterations that have not been started. */
 export const ITERATIONS_LEFT = 'iterations_left';
+/** Rate of the journeys that reached their end. Scripts may already use any name without the prefix for a metric of their own. */
+export const JOURNEYS_COMPLETED = 'ep_journeys_completed';
 /** Rate of the checked responses whose content was wrong, by `name`. */
 export const CONTENT_FAILED = 'http_content_failed';
 

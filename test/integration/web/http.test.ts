@@ -67,12 +67,13 @@ afterAll(() => {
   server.close();
 });
 
-async function run(behavior: object, { endpoints = 1, forMs = '10s', nowMs = stallFreeNowMs } = {}): Promise<WorkerHarness> {
+async function run(behavior: object, { endpoints = 1, forMs = '10s', nowMs = stallFreeNowMs, settings = {} } = {}): Promise<WorkerHarness> {
   const group = {
     type: 'http',
     load: { endpoints, shape: [{ step: endpoints, for: forMs }] },
     gracefulStop: '1s',
     behavior: { baseUrl: `http://127.0.0.1:${port}`, ...behavior },
+    ...settings,
   };
   const scenario = JSON.stringify({ name: 'lab', groups: { users: group } });
   harness = await startWorkerHarness({ scenario, targets: [`127.0.0.1:${port}`], nowMs });
@@ -209,6 +210,21 @@ it('counts only the think time that actually elapsed after a journey', async () 
   await harness?.close();
   const { count, min, max } = trendOf((await run({ repeat: 2, requests: [{ url: '/a', think: '700ms' }] })).metric('iteration_duration'));
   expect([count, min < 700, max >= 699]).toEqual([2, true, true]);
+});
+
+const LONG_JOURNEY = [{ url: '/a', think: '1min' }, { url: '/b' }];
+const ARRIVAL = { load: { rate: 2, start: '100%', shape: [{ hold: '500ms' }] }, stay: '1s' };
+it.each<[string, object, object, object | null]>([
+  ['that reach their end', { repeat: 2, requests: [{ url: '/a' }] }, {}, { pass: 2, total: 2 }],
+  ['that stop at a failure', { repeat: 2, requests: [{ url: '/private' }, { url: '/a' }] }, {}, { pass: 0, total: 2 }],
+  ['that the stay cuts', { repeat: 1, requests: LONG_JOURNEY }, ARRIVAL, { pass: 0, total: 1 }],
+  ['that the stay cuts before a looping user has finished one', { requests: LONG_JOURNEY }, ARRIVAL, { pass: 0, total: 1 }],
+  ['of a fixed number that the end of the load cuts', { repeat: 1, requests: LONG_JOURNEY }, {}, { pass: 0, total: 1 }],
+  ['but not one of a looping user that the end of the load cuts', { requests: LONG_JOURNEY }, {}, null],
+  ['but not one whose stay the end of the load cuts', { repeat: 1, requests: LONG_JOURNEY }, { stay: '1min' }, null],
+])('counts journeys %s', async (_, behavior, settings, expected) => {
+  const completed = (await run(behavior, { forMs: '1s', settings })).metric('ep_journeys_completed');
+  expect(completed).toEqual(expected && { kind: 'rate', ...expected });
 });
 
 it('stops on time with a response outstanding, and reports the request as unanswered', async () => {

@@ -121,7 +121,7 @@ function* metricReadings(summary: Summary): Generator<MetricSample> {
 }
 
 function* requestReadings({ requests }: Summary): Generator<MetricSample> {
-  const rows = (requests?.rows ?? []).filter(({ group, type }) => group === null && type !== '');
+  const rows = (requests?.rows ?? []).filter(({ group, type, count }) => group === null && type !== '' && count > 0);
   for (const row of rows) {
     const name = rows.some((other) => other !== row && other.name === row.name) ? `${row.name} (${row.type})` : row.name;
     for (const key of ['p50', 'p95'] as const)

@@ -17,13 +17,12 @@ import { type RunVerdictFacts, TARGET_CODES, type TargetCode, type TargetFinding
 import { attributeOutage } from '../fault-reasons.ts';
 import { adviceFor } from './advice.ts';
 import { lossLimitsOf } from './allowances.ts';
-import { breachText, failedRequestsText } from './breach-texts.ts';
+import { breachText } from './breach-texts.ts';
 import { certainTimeouts, hasCertainFailure, isImmuneToLateness } from './certain-failures.ts';
 import { excusedPeriodsOf } from './excuses.ts';
 import { isLimitedByGenerator } from './generator-limits.ts';
 import { EVIDENCE } from './group-account.ts';
 import { Judge, type Judgment } from './judge.ts';
-import type { MeasuredGroup } from './measures.ts';
 import { fractionOf } from './outcomes.ts';
 
 function createJudge(aggregate: Aggregate, facts: SummaryFacts, { thresholds }: RunVerdictFacts): Judge {
@@ -64,17 +63,6 @@ function isDescribedBy(breach: Judgment, other: Judgment): boolean {
   if (breach.code === 'requests-failed') return other.code === 'request-lost';
   if (breach.name !== 'downtime') return false;
   return other.name === 'lost_sessions' ? other.stream === breach.stream : other.series?.[0]?.metric.stream === breach.subject.stream;
-}
-
-/** A rate limiter makes these failures on purpose, but a wrong URL makes them too. */
-function clientErrorRemarks(judge: Judge, { account }: MeasuredGroup, judgments: readonly Judgment[]): string[] {
-  if (judgments.some(({ isBreached, code }) => isBreached && (code === 'requests-failed' || code === 'not-in'))) return [];
-  return judgments.flatMap((judgment) => {
-    if (judgment.name !== 'failed_requests') return [];
-    const lost = judgment.lost + account.unexcused(judgment.series ?? []).clientErrors;
-    const withClientErrors = judge.judge({ ...judgment, lost, isTooFew: lost < EVIDENCE.failuresMin });
-    return withClientErrors.isBreached ? `${failedRequestsText(withClientErrors)}, so add one unless the 4xx statuses are intended` : [];
-  });
 }
 
 function whyMet({ lost, total, allowed, isTooFew, threshold }: Judgment): string | undefined {
@@ -164,7 +152,7 @@ export function judgeTarget(aggregate: Aggregate, facts: SummaryFacts, found: Ru
     unjudged: unjudgedText(judgments),
     allowedLosses: lostStreamsText(unbreached.filter(isStreamLost)),
     degradedStreams: degradedStreamsText(unbreached),
-    remarks: groups.flatMap((each) => clientErrorRemarks(judge, each.group, each.judgments)),
+    remarks: [],
     declarations: adviceFor(
       judge,
       groups.flatMap(({ group, breaches }) => (breaches.some((breach) => isEnforced(breach, facts)) ? group : [])),

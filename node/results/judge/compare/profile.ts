@@ -211,7 +211,7 @@ function profileOf(summary: Summary, blocks: Blocks, loaded: Blocks, stepS: numb
       ]);
     }
   }
-  for (const row of requests?.rows.filter(({ group }) => group === null) ?? []) {
+  for (const row of requests?.rows.filter(({ group, count }) => group === null && count > 0) ?? []) {
     const subject = requestSubject(row);
     const tallies = talliesOf(subject);
     const countOf = (tally: BlockTally): number => requestCount(tally.latency.count + tally.lateCount, tally);

@@ -220,7 +220,7 @@ function measureRun(comparedRun: ComparedRun, other: ComparedRun): Map<string, M
     return other.profile?.[key] === undefined || shorterMs(comparedRun, other) < DURATION_MS_MIN ? undefined : comparedRun.profile?.[key];
   };
   const seconds = Math.max(measuredMsOf(comparedRun.summary), 1) / 1000;
-  const rows = requests?.rows.filter(({ group, type }) => group === null && type !== '') ?? [];
+  const rows = requests?.rows.filter(({ group, type, count }) => group === null && type !== '' && count > 0) ?? [];
   const nameOf = ({ name, type }: RequestSummary): string => (rows.some((other) => other.type !== type) ? `${name} (${type})` : name);
   const all = [
     ...rows.flatMap((row) => measureRequest(row, nameOf(row), seconds)),

@@ -144,7 +144,7 @@ function findRequest(
       .get(metric)
       ?.filter(({ rows }) => rows.by === by) ?? [];
   if (rules.length === 0 || extraTags.length > 0) return undefined;
-  const rowsWithName = requests?.rows.filter((entry) => entry.name === name) ?? [];
+  const rowsWithName = requests?.rows.filter((entry) => entry.name === name && entry.count > 0) ?? [];
   for (const { type, part } of rules) {
     const row = rowsWithName.find((entry) => entry.type === type && entry.group === group);
     if (row !== undefined) return { row, part: part === 'latency' || part === 'count' ? part : 'share' };

@@ -9,6 +9,7 @@ import type { RequestSummary, RequestsSummary } from '../../schemas/summary-type
 import type { Aggregate } from '../aggregate.ts';
 import { mergeSeriesTotals } from '../aggregate-query.ts';
 import { addSums, type RequestRule, type RequestSums, requestCount, requestName, requestRules, splitTotal } from '../request-tally.ts';
+import type { GroupFacts } from '../summary-facts.ts';
 
 /** Maximum number of rows in each part of the table, excluding the combined row. */
 export const REQUESTS_MAX = 50;
@@ -127,17 +128,40 @@ function summaryOf({ name, type, group, count, judged, failed, redirects, latenc
   };
 }
 
+/** Returns an empty row for each request of the scenario that was never reached. */
+function unreachedRows(
+  aggregate: Aggregate,
+  reached: readonly RequestTotals[],
+  groups: readonly GroupFacts[],
+  type: string,
+): RequestTotals[] {
+  // Beyond a cardinality limit, a request that was made may have lost its name.
+  const overflowed = new Set([...aggregate.series.values()].flatMap(({ tags }) => (tags.overflow === undefined ? [] : tags.group)));
+  return groups.flatMap(({ group, requestNames = [] }) => {
+    if (overflowed.has(group)) return [];
+    const reachedNames = new Set(reached.flatMap((row) => (row.group === group ? row.name : [])));
+    const unreached = requestNames.filter((name) => !reachedNames.has(name));
+    return unreached.map((name) => ({ name, type, group, count: 0, judged: 0, failed: 0, redirects: 0, latencies: [] }));
+  });
+}
+
 /** Returns null if there were no requests. */
-export function summarizeRequests(aggregate: Aggregate, types: readonly TypeMetrics[], durationMs: number): RequestsSummary | null {
+export function summarizeRequests(
+  aggregate: Aggregate,
+  types: readonly TypeMetrics[],
+  durationMs: number,
+  groups: readonly GroupFacts[] = [],
+): RequestsSummary | null {
+  const reached = collectRows(aggregate, types).filter(({ count }) => count > 0);
+  if (reached.length === 0) return null;
+  const httpType = requestRules(types).get('http_req_duration')?.[0]?.type ?? 'http';
   const requests = new Map<string, RequestTotals[]>();
-  for (const row of collectRows(aggregate, types)) {
-    if (row.count === 0) continue;
+  for (const row of [...reached, ...unreachedRows(aggregate, reached, groups, httpType)]) {
     const key = `${row.type}\u001f${row.name}`;
     const existing = requests.get(key);
     if (existing === undefined) requests.set(key, [row]);
     else existing.push(row);
   }
-  if (requests.size === 0) return null;
   const overall = [...requests.values()].map((rows) => combineRows(rows, { name: rows[0]!.name, type: rows[0]!.type, group: null }));
   const byGroup = [...requests.values()].flatMap((rows) => (rows.length > 1 ? rows : []));
   return {

@@ -8,6 +8,7 @@ import type { LevelShift, MissingData } from '../../schemas/analysis-types.ts';
 import { isExternalSource } from '../../schemas/analysis-types.ts';
 import { declarationBlocks } from '../view/declarations.ts';
 import { defaultThresholdTable } from '../view/default-thresholds.ts';
+import { disclosuresOf } from '../view/disclosures.ts';
 import { injectionDetails, injectionText, unhealedFaults } from '../view/fault-texts.ts';
 import { impactTable, RECOVERY_NOTE } from '../view/faults.ts';
 import { gateTable } from '../view/gate.ts';
@@ -63,7 +64,7 @@ export function verdictSection(view: ReportContext): HtmlContent {
   const { verdict, run } = summary;
   const { tone, word } = VERDICT_BANNERS[outcomeOf(verdict)];
   // Only the reasons that decide the verdict precede the charts, which would otherwise leave the first screen.
-  const reasons = leadingReasonsOf(verdict).map(({ message }) => message);
+  const reasons = [...leadingReasonsOf(verdict).map(({ message }) => message), ...disclosuresOf(summary)];
   const notes = otherNotesOf(verdict).map(({ message }) => message);
   const declarations = declarationBlocks(verdict).map(({ heading, lines }) => html`${heading}<pre>${lines.join('\n')}</pre>`);
   const missingFromSources = sources

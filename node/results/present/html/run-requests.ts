@@ -32,7 +32,7 @@ export function requestsSection(view: ReportContext): HtmlContent {
   const byGroup = summary.requests?.rows.filter(({ group }) => group !== null) ?? [];
   const charts = overall.map((request) => requestCharts(view, request));
   const panelIds = new Map(overall.flatMap((request, index) => (charts[index] === null ? [] : [[request, `request-${index}`] as const])));
-  const untracedCount = overall.filter((request) => request.type !== '' && !panelIds.has(request)).length;
+  const untracedCount = overall.filter((request) => request.type !== '' && request.count > 0 && !panelIds.has(request)).length;
   return [
     // The section on examples has the same style sheet.
     panelIds.size > 0 && topics.length === 0 && html`<style>${EXAMPLE_STYLE}</style>`,

@@ -36,8 +36,8 @@ function othersRow(hidden: readonly RequestSummary[], leftOut: number): RequestS
   };
 }
 
-/** A request without any response is slower than all others. */
-const slowness = ({ p95 }: RequestSummary): number => p95 ?? Number.MAX_VALUE;
+/** A request without any response is slower than all others, unless it was never reached. */
+const slowness = ({ p95, count }: RequestSummary): number => p95 ?? (count === 0 ? -1 : Number.MAX_VALUE);
 
 /**
  * One row per request over all groups: failing requests first, then the slowest, and the rest added up in one row. The

@@ -1,6 +1,7 @@
 // Chooses the one sentence and hint that close a run's summary. The verdict lists all reasons in order of precedence, but
 // a failed threshold explains little when the target never responded, so the errors are consulted too.
 
+import { METRIC } from '../../../stats/metrics/builtin-metrics.ts';
 import { formatCount } from '../../../stats/units.ts';
 import { diagnoseError, type ErrorDiagnosis, fatalPageErrors, likelyJoinError } from '../../explain/errors/diagnosis.ts';
 import { isAnsweredCallRow } from '../../judge/delivery.ts';
@@ -8,6 +9,7 @@ import { TARGET_CODES } from '../../judge/facts.ts';
 import { legacyReasonCause } from '../../measure/sections/legacy-error-fields.ts';
 import type { Summary, Verdict, VerdictReason } from '../../schemas/summary-types.ts';
 import { MORE_NODES_ADVICE, TAINT_CAUSES } from '../../schemas/taint-causes.ts';
+import { disclosuresOf } from './disclosures.ts';
 
 export interface MainReason {
   readonly text: string;
@@ -102,7 +104,7 @@ const formatDiagnoses = (diagnoses: readonly CountedDiagnosis[], total: number):
 
 /** Returns true if every request failed or, in a run without requests, every endpoint. */
 function isAllFailed({ load, requests }: Summary): boolean {
-  const overall = (requests?.rows ?? []).filter(({ group }) => group === null);
+  const overall = (requests?.rows ?? []).filter(({ group, count }) => group === null && count > 0);
   return overall.length > 0
     ? overall.every(({ failed, count, judged = count }) => judged > 0 && failed >= judged)
     : load.total.failed >= load.total.started;
@@ -167,10 +169,17 @@ export function mainReasonOf(summary: Summary): MainReason {
     const [first] = verdict.reasons;
     const repeatedNote = verdict.reasons.find(({ code }) => REPEATED_NOTES.has(code));
     const text = thresholds.length > 0 && leadingReasonsOf(verdict).length === 0 ? met : (first?.message ?? 'the run completed as planned');
-    return { text: repeatedNote === undefined || text === repeatedNote.message ? text : `${text}; ${repeatedNote.message}`, hint: null };
+    // The remarks would state the rate of failed checks a second time.
+    const isRedundant = repeatedNote?.code === 'remarks' && summary.toleratedFailures?.some(({ metric }) => metric === METRIC.checks);
+    const notes = repeatedNote === undefined || isRedundant || text === repeatedNote.message ? [] : [repeatedNote.message];
+    const disclosures = disclosuresOf(summary);
+    // A note that stands in for the result says less than the disclosures do.
+    const isMinorNote = text === first?.message && !isLeading(first, 0);
+    const parts = isMinorNote ? [...disclosures, text] : [text, ...disclosures];
+    return { text: [...parts, ...notes].join('; '), hint: null };
   }
   const found = TARGET_REASON_CODES.has(decisive.code) ? targetDiagnosisOf(summary, decisive) : null;
-  return found ?? { text: decisive.message, hint: hintOf(decisive) };
+  return found ?? { text: [decisive.message, ...disclosuresOf(summary)].join('; '), hint: hintOf(decisive) };
 }
 
 function hintOf(reason: VerdictReason): string | null {

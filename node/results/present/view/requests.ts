@@ -34,7 +34,7 @@ export function requestExamples(
 }
 
 function failureCell(request: RequestSummary, format: (rate: number) => string, unknown: string): TableCell {
-  const rate = failureRate(request);
+  const rate = request.count === 0 ? null : failureRate(request);
   const text = rate === null ? unknown : format(rate);
   return request.failed > 0 ? { text, tone: 'bad', examples: requestExamples('error', request) } : { text, tone: 'dim' };
 }

@@ -12,7 +12,7 @@ const keyOf = ({ type, name }: RequestSummary): string => `${type}\u001f${name}`
 
 /** Returns the rows over all groups, without the "others" row, which covers different requests in each run. */
 const namedRows = ({ requests }: Summary): RequestSummary[] =>
-  (requests?.rows ?? []).filter(({ group, type }) => group === null && type !== '');
+  (requests?.rows ?? []).filter(({ group, type, count }) => group === null && type !== '' && count > 0);
 
 /** Returns the pairs in the order of the second run. Summaries of older versions have no requests. */
 export function requestPairs(first: Summary, second: Summary): RequestPair[] {

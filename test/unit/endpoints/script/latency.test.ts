@@ -52,6 +52,7 @@ async function run(script: (user: User, clock: StallingClock) => Promise<unknown
     iterate: (user) => script(user, clock),
     setupData: undefined,
     count: series('iterations'),
+    completed: { add: () => {} },
     duration: series('iteration_duration'),
     delays: createIterationDelays(group.context.recorder, group.context.health.lateness),
     recentMaxDuration: new RecentMaxLatency(),

@@ -8,6 +8,7 @@ import { backendTable } from '../../../../results/present/view/backends.ts';
 import { conversationProblemTable, conversationTable, conversationVideoTable } from '../../../../results/present/view/conversation.ts';
 import { declarationBlocks } from '../../../../results/present/view/declarations.ts';
 import { deliveryTable } from '../../../../results/present/view/delivery.ts';
+import { disclosuresOf } from '../../../../results/present/view/disclosures.ts';
 import { foldLabel } from '../../../../results/present/view/folding.ts';
 import { gateTable } from '../../../../results/present/view/gate.ts';
 import { findingTexts } from '../../../../results/present/view/incidents.ts';
@@ -98,7 +99,8 @@ export function ReportView({ summary, download, hasCharts }: { summary: Summary;
   const outcome = outcomeOf(verdict);
   // Built-in rules share the exit code of thresholds, so its name would mislead.
   const isOrdinaryExit = verdict.exit === verdict.verdict || verdict.exit === 'thresholdFailed';
-  const reasons = leadingReasonsOf(verdict);
+  const disclosures = disclosuresOf(summary).map((message) => ({ code: message, message, level: 'note' as const }));
+  const reasons = [...leadingReasonsOf(verdict), ...disclosures];
   const mainReason = mainReasonOf(summary);
   return (
     <article class="report" aria-label={`Report of run ${displayText(run.runId)}`}>

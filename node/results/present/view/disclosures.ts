@@ -1,0 +1,48 @@
+// What a verdict alone would hide: how many journeys were completed, and the frequent failures of a run that passed.
+
+import { METRIC } from '../../../stats/metrics/builtin-metrics.ts';
+import { sum } from '../../../stats/numbers.ts';
+import { formatCount, formatPercent, plural } from '../../../stats/units.ts';
+import type { GroupJourneys, Summary, ToleratedFailure } from '../../schemas/summary-types.ts';
+
+/** The sentence names this many of the highest failure rates. */
+const FAILURES_NAMED_MAX = 3;
+
+const completedFraction = ({ completed, total = completed }: GroupJourneys): number => completed / Math.max(1, total);
+const failedFraction = ({ failed, total }: ToleratedFailure): number => failed / total;
+
+function countText(groups: readonly GroupJourneys[]): string {
+  const completed = sum(groups.map((group) => group.completed));
+  const total = sum(groups.map((group) => group.total ?? 0));
+  const isTotalKnown = total > 0 && groups.every((group) => group.total !== undefined);
+  return isTotalKnown ? `${formatCount(completed)} of ${plural(total, 'journey')}` : plural(completed, 'journey');
+}
+
+/** A busy group must not hide one whose users never finish, so the worst group is named. */
+function journeysText(groups: readonly GroupJourneys[]): string {
+  const worst = groups.reduce((least, group) => (completedFraction(group) < completedFraction(least) ? group : least));
+  const namesWorst = groups.length > 1 && completedFraction(worst) < 1;
+  return `${countText(groups)} completed${namesWorst ? ` (${countText([worst])} in group ${worst.group})` : ''}`;
+}
+
+function failureText(failure: ToleratedFailure, namesGroup: boolean): string {
+  const { group, metric, advice } = failure;
+  const noun = metric === METRIC.checks ? 'checks' : metric.endsWith('_req_failed') ? 'requests' : `attempts in ${metric}`;
+  const fact = `${formatPercent(failedFraction(failure))} of the ${noun}${namesGroup ? ` of group ${group}` : ''} failed`;
+  if (advice === undefined) return `${fact}, which the thresholds allow`;
+  return `${fact} (to fail such a run, add \`${advice.line}\` under ${advice.under})`;
+}
+
+export function disclosuresOf({ verdict, command, load, journeys = [], toleratedFailures = [] }: Summary): string[] {
+  // A capacity search overloads the target on purpose.
+  if (command?.capacity !== undefined) return [];
+  const hasUnfinished = journeys.some(({ completed, total = 0 }) => completed < total);
+  const isJourneyRelevant = verdict.verdict === 'pass' ? journeys.length > 0 : hasUnfinished && verdict.exit === 'thresholdFailed';
+  const failures = toleratedFailures.toSorted((a, b) => failedFraction(b) - failedFraction(a));
+  const unnamedCount = failures.length - FAILURES_NAMED_MAX;
+  return [
+    ...(isJourneyRelevant ? [journeysText(journeys)] : []),
+    ...failures.slice(0, FAILURES_NAMED_MAX).map((failure) => failureText(failure, load.groups.length > 1)),
+    ...(unnamedCount > 0 ? [`summary.json has ${plural(unnamedCount, 'more failure rate')} under toleratedFailures`] : []),
+  ];
+}

@@ -1,0 +1,92 @@
+// What the verdict line and the request table disclose about a run that passes.
+
+import { describe, expect, it } from 'vitest';
+import { markdownText } from '../../../../node/results/present/outputs/markdown.ts';
+import { mainReasonOf } from '../../../../node/results/present/view/main-reason.ts';
+import { requestPairs } from '../../../../node/results/present/view/run-pairs.ts';
+import { summarySchema } from '../../../../node/results/schemas/summary.ts';
+import type { Summary } from '../../../../node/results/schemas/summary-types.ts';
+import { type SimulatedGroup, type SimulatedRun, simulateUsers } from '../../../support/results/simulated-users.ts';
+
+const shop = (notFoundPercent: number, changes: Partial<SimulatedGroup> = {}): SimulatedGroup => ({
+  name: 'shop',
+  users: 10,
+  everyMs: 250,
+  requests: ['home', 'cart'],
+  outcomeOf: ({ index }) => ((index * 37) % 100 < notFoundPercent ? 404 : 200),
+  ...changes,
+});
+const summaryOf = (groups: SimulatedGroup[], changes: Partial<SimulatedRun> = {}) => simulateUsers({ seconds: 10, groups, ...changes });
+const lineOf = (summary: Summary): string => mainReasonOf(summary).text;
+const SHOP_FACTS = { group: 'shop', type: 'http', sessionsDue: 10, activePeakPlanned: 10 };
+
+describe('frequent failures in a pass', () => {
+  it.each<[string, SimulatedGroup[], string[], string]>([
+    ['requests', [shop(30)], [], 'http_req_failed: rate<10%'],
+    ['checks', [shop(30, { checked: ['home', 'cart'] })], ['http_req_failed: rate<50%'], 'checks: rate>90%'],
+    ['a request that no threshold selects', [shop(30)], ['http_req_failed{name:home}: rate<=100%'], 'http_req_failed: rate<10%'],
+    ['a small group', [shop(30), shop(0, { name: 'crowd', users: 30 })], [], 'http_req_failed{group:shop}: rate<10%'],
+  ])('of %s come with a threshold that fails the run', (_, groups, thresholds, advice) => {
+    const summary = summaryOf(groups, { thresholds });
+    expect(summarySchema.parse(summary).verdict.verdict).toBe('pass');
+    expect(lineOf(summary)).toContain(`failed (to fail such a run, add \`${advice}\` under thresholds)`);
+    expect(summaryOf(groups, { thresholds: [...thresholds, advice] }).verdict.verdict).toBe('fail');
+  });
+
+  it('get no advice if a threshold allows them', () => {
+    const line = lineOf(summaryOf([shop(30)], { thresholds: ['http_req_failed: rate<50%'] }));
+    expect(line).toMatch(/^the threshold is met; 30\.0 % of the requests failed, which the thresholds allow/);
+  });
+
+  it.each([
+    ['script', '"http_req_failed": ["rate<10%"],'],
+    ['k6', '"http_req_failed": ["rate<0.1"],'],
+  ])('get advice in the syntax of a %s file', (type, line) => {
+    const { toleratedFailures } = summaryOf([shop(30, { type })], { facts: { isScript: true } });
+    expect(toleratedFailures?.[0]?.advice).toEqual({ under: 'options.thresholds', line });
+  });
+
+  it('begin above 10 %', () => {
+    expect(summaryOf([shop(10)]).toleratedFailures).toBeUndefined();
+    expect(summaryOf([shop(11)]).toleratedFailures).toHaveLength(1);
+  });
+});
+
+describe('journeys', () => {
+  const passed = summaryOf([shop(0)], { thresholds: ['http_req_failed: rate<1%'] });
+  const buyers = { group: 'buyers', completed: 0, total: 30 };
+
+  it.each<[Summary['journeys'], string]>([
+    [[buyers], '0 of 30 journeys completed'],
+    [[{ group: 'crowd', completed: 900, total: 900 }, buyers], '900 of 930 journeys completed (0 of 30 journeys in group buyers)'],
+    [[{ group: 'k6', completed: 12 }], '12 journeys completed'],
+    [[{ group: 'slow', completed: 0, total: 0 }], '0 journeys completed'],
+  ])('are counted in the verdict line: %j', (journeys, text) => {
+    expect(lineOf({ ...passed, journeys })).toBe(`the threshold is met; ${text}`);
+  });
+
+  it('are left out for a single request, as in a URL run', () => {
+    const facts = { groups: [{ ...SHOP_FACTS, requestNames: ['home'] }] };
+    expect(summaryOf([shop(0, { requests: ['home'] })], { facts }).journeys).toBeUndefined();
+  });
+});
+
+describe('a request that was never reached', () => {
+  const facts = { groups: [{ ...SHOP_FACTS, requestNames: ['home', 'cart', 'pay'] }] };
+  const summary = summaryOf([shop(0)], { facts });
+
+  it('has a row with the count 0', () => {
+    expect(summary.requests?.rows.at(-1)).toMatchObject({ name: 'pay', type: 'http', count: 0, failed: 0, p95: null });
+    expect(markdownText(summary)).toMatch(/\| pay \| http \| 0 \|/);
+  });
+
+  it('is compared like one that the run does not have', () => {
+    const reached = summaryOf([shop(0, { requests: ['home', 'cart', 'pay'] })], { facts });
+    expect(requestPairs(reached, summary).at(-1)).toEqual([expect.objectContaining({ name: 'pay' }), undefined]);
+  });
+
+  it('does not hide that every other request failed', () => {
+    const refused = summaryOf([shop(0, { outcomeOf: () => 500 })], { facts });
+    expect(lineOf(refused)).toMatch(/^every request failed/);
+  });
+});
