@@ -214,14 +214,14 @@ it('counts only the think time that actually elapsed after a journey', async () 
 
 const LONG_JOURNEY = [{ url: '/a', think: '1min' }, { url: '/b' }];
 const ARRIVAL = { load: { rate: 2, start: '100%', shape: [{ hold: '500ms' }] }, stay: '1s' };
-it.each<[string, object, object, object | null]>([
+it.each<[string, object, object, object | undefined]>([
   ['that reach their end', { repeat: 2, requests: [{ url: '/a' }] }, {}, { pass: 2, total: 2 }],
   ['that stop at a failure', { repeat: 2, requests: [{ url: '/private' }, { url: '/a' }] }, {}, { pass: 0, total: 2 }],
   ['that the stay cuts', { repeat: 1, requests: LONG_JOURNEY }, ARRIVAL, { pass: 0, total: 1 }],
   ['that the stay cuts before a looping user has finished one', { requests: LONG_JOURNEY }, ARRIVAL, { pass: 0, total: 1 }],
   ['of a fixed number that the end of the load cuts', { repeat: 1, requests: LONG_JOURNEY }, {}, { pass: 0, total: 1 }],
-  ['but not one of a looping user that the end of the load cuts', { requests: LONG_JOURNEY }, {}, null],
-  ['but not one whose stay the end of the load cuts', { repeat: 1, requests: LONG_JOURNEY }, { stay: '1min' }, null],
+  ['but not one of a looping user that the end of the load cuts', { requests: LONG_JOURNEY }, {}, undefined],
+  ['but not one whose stay the end of the load cuts', { repeat: 1, requests: LONG_JOURNEY }, { stay: '1min' }, undefined],
 ])('counts journeys %s', async (_, behavior, settings, expected) => {
   const completed = (await run(behavior, { forMs: '1s', settings })).metric('ep_journeys_completed');
   expect(completed).toEqual(expected && { kind: 'rate', ...expected });

@@ -150,7 +150,7 @@ for (const { name, application, programs, unique, socketUsers } of VISITS) {
 
       expectFailed(code, run.out(), 'threshold-failed');
       const { requests } = summaryOf(run);
-      const logins = requests?.rows.filter((row) => row.type === 'http' && /^POST .*(login|token)/.test(row.name));
+      const logins = requests?.rows.filter((row) => row.type === 'http' && row.count > 0 && /^POST .*(login|token)/.test(row.name));
       expect(logins).toMatchObject([{ count: USERS, failed: USERS }]);
       expect(lab.outcome()).toEqual(earlier);
     });

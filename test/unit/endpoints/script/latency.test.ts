@@ -12,7 +12,7 @@ import { createSessionAccount } from '../../../support/session-account.ts';
 import { StallingClock } from '../../../support/web/stalling-clock.ts';
 
 /** Runs one user, who leaves after 3 s. The path of a request is the time that the target takes for it. */
-async function run(script: (user: User, clock: StallingClock) => Promise<unknown>, behavior: object = {}) {
+async function run(script: (user: User, clock: StallingClock) => Promise<unknown>, behavior: object = {}, mustFinish = false) {
   const clock = new StallingClock();
   const values: Record<string, number[]> = {};
   const series = (name: string) => {
@@ -41,7 +41,7 @@ async function run(script: (user: User, clock: StallingClock) => Promise<unknown
     dueMs: 0,
     graceMs: 2000,
     leaving: null as string | null,
-    iterations: { next: () => true },
+    iterations: { next: () => true, mustFinish },
     expect: createSessionAccount(clock.nowMs).expect,
     joined: () => {},
     joinedAt: series('joined').record,
@@ -52,7 +52,7 @@ async function run(script: (user: User, clock: StallingClock) => Promise<unknown
     iterate: (user) => script(user, clock),
     setupData: undefined,
     count: series('iterations'),
-    completed: { add: () => {} },
+    completed: { add: (isComplete) => series('ep_journeys_completed').add(Number(isComplete)) },
     duration: series('iteration_duration'),
     delays: createIterationDelays(group.context.recorder, group.context.health.lateness),
     recentMaxDuration: new RecentMaxLatency(),
@@ -81,6 +81,15 @@ it('leaves a stall out of parallel requests, and out of their iteration only onc
     iteration_duration: [50],
     joined: [10],
   });
+});
+
+it.each([
+  [false, [1, 0]],
+  [true, [1, 0, 0]],
+])('counts a journey that the leave cuts only if it must finish: %s', async (mustFinish, expected) => {
+  const steps = [(user: User) => user.fetch('/10'), () => Promise.reject(new Error('a mistake')), (user: User) => user.sleep('1min')];
+  const { values } = await run(async (user) => steps.shift()?.(user), { repeat: 3 }, mustFinish);
+  expect(values.ep_journeys_completed).toEqual(expected);
 });
 
 it('counts sleeps and unknown waits in an iteration, but neither computing nor a late timer', async () => {
