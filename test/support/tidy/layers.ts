@@ -109,6 +109,8 @@ interface PackageRule {
   allowedIn: readonly string[];
 }
 
+const REMOTE_WRITE = 'node/results/present/outputs/codec/remote-write.ts';
+
 /** Tests may import any package, so that they can implement a misbehaving peer. */
 const PACKAGE_RULES: readonly PackageRule[] = [
   { packages: /^(libp2p|@libp2p\/.*|@chainsafe\/.*|@multiformats\/.*)$/, allowedIn: ['node/adapters'] },
@@ -118,7 +120,8 @@ const PACKAGE_RULES: readonly PackageRule[] = [
   { packages: /^@livekit\//, allowedIn: ['node/endpoints/webrtc/signalling/livekit'] },
   { packages: /^libopus-wasm$/, allowedIn: ['node/protocols/media/marks', 'node/app/media', 'node/target/mixer', 'tools'] },
   { packages: /^mediabunny$/, allowedIn: ['node/app/media/demuxer-main.ts'] },
-  { packages: /^protobufjs$/, allowedIn: ['node/results/present/outputs/otlp-protobuf.ts', 'scenarios'] },
+  { packages: /^protobufjs$/, allowedIn: ['node/results/present/outputs/otlp-protobuf.ts', REMOTE_WRITE, 'scenarios'] },
+  { packages: /^snappyjs$/, allowedIn: [REMOTE_WRITE] },
   { packages: /^pino$/, allowedIn: ['node/adapters/logger.ts'] },
   { packages: /^highs$/, allowedIn: ['node/adapters/integer-program.ts'] },
   {
@@ -130,7 +133,7 @@ const PACKAGE_RULES: readonly PackageRule[] = [
 
 /** Packages that do no I/O, read no clock and draw no random numbers. */
 const PURE_PACKAGES =
-  /^(zod|yaml|fflate|saxes|numfmt|@ipld\/dag-cbor|multiformats(\/.*)?|hdr-histogram-js|sdp-transform|hls-parser|node:(assert|buffer|util|path|path\/posix|string_decoder))$/;
+  /^(zod|yaml|fflate|saxes|numfmt|@ipld\/dag-cbor|multiformats(\/.*)?|hdr-histogram-js|sdp-transform|hls-parser|snappyjs|protobufjs(\/.*)?|node:(assert|buffer|util|path|path\/posix|string_decoder))$/;
 /** The deterministic functions of node:crypto. */
 const PURE_CRYPTO_NAMES = /^(type \w+|createHash|createHmac|createCipheriv|create(Public|Private)Key|verify|sign|timingSafeEqual|hash)$/;
 

@@ -3,12 +3,16 @@
 
 import { ok } from '../../../base/errors.ts';
 import { outputUrl, parseOutputHeaders } from './address.ts';
-import { REMOTE_WRITE_HEADERS, remoteWriteBodies } from './codec/remote-write.ts';
 import type { OutputType } from './output.ts';
 import { createBatchSender } from './sender.ts';
 
 const NAME = 'prometheus-rw';
 const HEADERS_VARIABLE = 'QUILT_OUT_HEADERS';
+const REMOTE_WRITE_HEADERS = {
+  'content-type': 'application/x-protobuf',
+  'content-encoding': 'snappy',
+  'x-prometheus-remote-write-version': '0.1.0',
+} as const;
 
 export const prometheusRemoteWrite: OutputType = {
   scope: 'node',
@@ -26,9 +30,11 @@ export const prometheusRemoteWrite: OutputType = {
         url: url.value.href,
         headers: { 'user-agent': 'quilt-swarm', ...headers.value, ...REMOTE_WRITE_HEADERS },
       });
+      // Its libraries would slow down the start of every command.
+      const codec = import('./codec/remote-write.ts');
       return {
-        push: (snapshot) => sender.push(remoteWriteBodies(snapshot, false)),
-        finish: (snapshot, msMax) => sender.finish(remoteWriteBodies(snapshot, true), msMax),
+        push: (snapshot) => void codec.then(({ remoteWriteBodies }) => sender.push(remoteWriteBodies(snapshot, false))),
+        finish: (snapshot, msMax) => codec.then(({ remoteWriteBodies }) => sender.finish(remoteWriteBodies(snapshot, true), msMax)),
       };
     });
   },

@@ -3,51 +3,47 @@
 // non-empty. A node's last snapshot ends each series with a stale marker, so that dashboards do not show a departed
 // node for another five minutes.
 
+import protobuf, { type Writer } from 'protobufjs/minimal.js';
+import { compress } from 'snappyjs';
 import { NODE_INFO } from '../../../../stats/metrics/metric-families.ts';
 import type { MetricLabel } from '../../../../stats/metrics/metric-names.ts';
 import { type MetricSample, type MetricSnapshot, samplesOf, sourceLabels } from '../../../../stats/metrics/metric-snapshot.ts';
-import { createProtobufWriter } from './protobuf-writer.ts';
-import { snappyBlock } from './snappy.ts';
-
-export const REMOTE_WRITE_HEADERS = {
-  'content-type': 'application/x-protobuf',
-  'content-encoding': 'snappy',
-  'x-prometheus-remote-write-version': '0.1.0',
-} as const;
 
 /** The batch size of Prometheus itself. */
 const SERIES_PER_REQUEST_MAX = 2_000;
-/** The specific NaN that marks the end of a series. */
-const STALE_MARKER = 0x7ff0000000000002n;
+/** The two halves of the specific NaN that marks the end of a series. */
+const STALE_MARKER = { low: 2, high: 0x7ff00000 } as const;
 
-const WRITE_REQUEST = { timeseries: 1 } as const;
-const TIME_SERIES = { labels: 1, samples: 2 } as const;
-const LABEL = { name: 1, value: 2 } as const;
-const SAMPLE = { value: 1, timestamp: 2 } as const;
+const WIRE_TYPES = { varint: 0, fixed64: 1, bytes: 2 } as const;
+const tagOf = (field: number, wireType: keyof typeof WIRE_TYPES): number => (field << 3) | WIRE_TYPES[wireType];
 
-function labelBytes([name, value]: MetricLabel): Uint8Array {
-  const writer = createProtobufWriter();
-  writer.text(LABEL.name, name);
-  writer.text(LABEL.value, value);
-  return writer.finish();
-}
+const WRITE_REQUEST = { timeseries: tagOf(1, 'bytes') };
+const TIME_SERIES = { labels: tagOf(1, 'bytes'), samples: tagOf(2, 'bytes') };
+const LABEL = { name: tagOf(1, 'bytes'), value: tagOf(2, 'bytes') };
+const SAMPLE = { value: tagOf(1, 'fixed64'), timestamp: tagOf(2, 'varint') };
 
-function sampleBytes(value: number | bigint, wallMs: number): Uint8Array {
-  const writer = createProtobufWriter();
-  if (typeof value === 'bigint') writer.fixed64(SAMPLE.value, value);
-  else writer.double(SAMPLE.value, value);
-  writer.varint(SAMPLE.timestamp, wallMs);
-  return writer.finish();
-}
-
-function seriesBytes(sample: MetricSample, base: readonly MetricLabel[], wallMs: number, isLast: boolean): Uint8Array {
+/** `fork` begins a nested message, and `ldelim` ends it. */
+function writeSeries(writer: Writer, sample: MetricSample, base: readonly MetricLabel[], wallMs: number, isLast: boolean): void {
   const labels = [['__name__', sample.name] as const, ...base, ...sample.labels].filter(([, value]) => value !== '');
   labels.sort(([left], [right]) => (left < right ? -1 : 1));
-  const writer = createProtobufWriter();
-  for (const label of labels) writer.bytes(TIME_SERIES.labels, labelBytes(label));
-  writer.bytes(TIME_SERIES.samples, sampleBytes(sample.value, wallMs));
-  if (isLast) writer.bytes(TIME_SERIES.samples, sampleBytes(STALE_MARKER, wallMs + 1));
-  return writer.finish();
+  writer.uint32(WRITE_REQUEST.timeseries).fork();
+  for (const [name, value] of labels) {
+    writer.uint32(TIME_SERIES.labels).fork();
+    writer.uint32(LABEL.name).string(name);
+    // Half of a surrogate pair would become invalid UTF-8, which receivers reject.
+    writer.uint32(LABEL.value).string(value.toWellFormed()).ldelim();
+  }
+  const beginSample = (): Writer => writer.uint32(TIME_SERIES.samples).fork().uint32(SAMPLE.value);
+  beginSample().double(sample.value);
+  writer.uint32(SAMPLE.timestamp).int64(wallMs).ldelim();
+  if (isLast) {
+    beginSample().fixed32(STALE_MARKER.low).fixed32(STALE_MARKER.high);
+    writer
+      .uint32(SAMPLE.timestamp)
+      .int64(wallMs + 1)
+      .ldelim();
+  }
+  writer.ldelim();
 }
 
 function* allSamples(snapshot: MetricSnapshot): Generator<MetricSample, void, undefined> {
@@ -59,19 +55,12 @@ function* allSamples(snapshot: MetricSnapshot): Generator<MetricSample, void, un
 export function remoteWriteBodies(snapshot: MetricSnapshot, isLast: boolean): Uint8Array[] {
   const base: MetricLabel[] = [...sourceLabels(snapshot), ['instance', snapshot.source.id], ['job', 'quilt-swarm']];
   const wallMs = Math.floor(snapshot.wallMs);
+  const samples = [...allSamples(snapshot)];
   const bodies: Uint8Array[] = [];
-  let writer = createProtobufWriter();
-  let count = 0;
-  const flushBatch = (): void => {
-    bodies.push(snappyBlock(writer.finish()));
-    writer = createProtobufWriter();
-    count = 0;
-  };
-  for (const sample of allSamples(snapshot)) {
-    writer.bytes(WRITE_REQUEST.timeseries, seriesBytes(sample, base, wallMs, isLast));
-    count += 1;
-    if (count >= SERIES_PER_REQUEST_MAX) flushBatch();
+  for (let first = 0; first < samples.length; first += SERIES_PER_REQUEST_MAX) {
+    const writer = protobuf.Writer.create();
+    for (const sample of samples.slice(first, first + SERIES_PER_REQUEST_MAX)) writeSeries(writer, sample, base, wallMs, isLast);
+    bodies.push(compress(writer.finish()));
   }
-  if (count > 0) flushBatch();
   return bodies;
 }

@@ -4,9 +4,7 @@
 import { describe, expect, it } from 'vitest';
 import { otlpMetrics, otlpRejection } from '../../../../../../node/results/present/outputs/codec/otlp-metrics.ts';
 import { prometheusText } from '../../../../../../node/results/present/outputs/codec/prometheus-text.ts';
-import { createProtobufWriter } from '../../../../../../node/results/present/outputs/codec/protobuf-writer.ts';
 import { remoteWriteBodies } from '../../../../../../node/results/present/outputs/codec/remote-write.ts';
-import { snappyBlock } from '../../../../../../node/results/present/outputs/codec/snappy.ts';
 import { createHistogram, encodeHistogram, recordInHistogram } from '../../../../../../node/stats/histogram.ts';
 import { addWindowToFamilies, createFamilies, FAMILY_LIMITS } from '../../../../../../node/stats/metrics/metric-families.ts';
 import { exportedNameOf, labelsOf } from '../../../../../../node/stats/metrics/metric-names.ts';
@@ -160,30 +158,20 @@ describe('the exposition format', () => {
 });
 
 describe('remote write', () => {
-  it('encodes protobuf as in its documentation', () => {
-    const writer = createProtobufWriter();
-    writer.varint(1, 150);
-    writer.text(2, 'testing');
-    writer.double(3, 1);
-    writer.varint(1, 1_700_000_000_000);
-    expect(Buffer.from(writer.finish()).toString('hex')).toBe('089601' + '120774657374696e67' + '19000000000000f03f' + '0880d095ffbc31');
-  });
-
-  it('reads a reference Snappy block, and writes readable blocks', () => {
+  it('is checked by a reader that decodes a reference Snappy block', () => {
     const literal = 'Wikipedia is a free, web-based, collaborative, multilingual encyclo';
     const known = Uint8Array.from([0x49, 0xf0, 0x42, ...Buffer.from(literal), 0x09, 0x3f]);
     expect(new TextDecoder().decode(readSnappy(known))).toBe(`${literal}pedia `);
-    expect([...snappyBlock(Uint8Array.of())]).toEqual([0]);
-    expect([...snappyBlock(Uint8Array.of(0x61))]).toEqual([1, 0, 0x61]);
-    expect([...snappyBlock(Buffer.from('abcdabcdabcd'))]).toEqual([12, 12, 97, 98, 99, 100, 30, 4, 0]);
-    const repeat = Buffer.from('node="node-1",'.repeat(20_000));
-    expect(snappyBlock(repeat).length).toBeLessThan(repeat.length / 15);
-    expect(Buffer.compare(readSnappy(snappyBlock(repeat)), repeat)).toBe(0);
-    const mixed = fc.array(fc.oneof(fc.uint8Array({ maxLength: 400 }), fc.constant(new Uint8Array(300).fill(7))), { maxLength: 300 });
+  });
+
+  it('carries any label value as valid UTF-8', () => {
+    const piece = fc.oneof(fc.string({ unit: 'binary', minLength: 1, maxLength: 8 }), fc.constant('\ud83d'));
+    const valuesIn = (bodies: readonly Uint8Array[]) => bodies.flatMap(readWriteRequest).flatMap(({ labels }) => labels.text ?? []);
     fc.assert(
-      fc.property(mixed, (parts) => {
-        const bytes = Buffer.concat(parts);
-        expect(Buffer.compare(readSnappy(snappyBlock(bytes)), bytes)).toBe(0);
+      fc.property(fc.array(piece, { minLength: 1, maxLength: 4 }), (pieces) => {
+        const text = `a${pieces.join('')}`;
+        const snapshot = snapshotOf([windowWith([counter('x', 1, { text })])]);
+        expect(valuesIn(remoteWriteBodies(snapshot, false))).toEqual([text.toWellFormed()]);
       }),
       cases(60),
     );
