@@ -141,7 +141,7 @@ async function* readSegments(
       const download = await store.getFile(`${nodePrefix(runId, node)}${key}`, path, signal);
       if (!download.ok) throw new Error(download.problems[0]?.message);
       let position = fromByte;
-      for await (const chunk of decompressFile(path, key.endsWith('.gz') ? 'gzip' : 'zstd')) {
+      for await (const chunk of decompressFile(path)) {
         position += chunk.length;
         yield chunk;
       }

@@ -17,7 +17,7 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { gunzipSync, zstdDecompressSync } from 'node:zlib';
+import { zstdDecompressSync } from 'node:zlib';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { monotonicNowMs, wallNowMs } from '../../../node/adapters/clock.ts';
 import { createDirStore } from '../../../node/adapters/dir-store.ts';
@@ -60,7 +60,6 @@ describe('the artifacts of a node', { timeout: 60_000 }, () => {
       node: 'n1',
       clock,
       random: () => 0,
-      compression: 'zstd',
       onProblem: (problem) => problems.push(problem),
       onNote: (note) => notes.push(note),
       ...overrides,
@@ -77,7 +76,7 @@ describe('the artifacts of a node', { timeout: 60_000 }, () => {
     for (const { key } of matching) {
       const path = join(root, 'back');
       unwrapResult(await store.getFile(`run/n1/${key}`, path, neverAborted));
-      parts.push(key.endsWith('.gz') ? gunzipSync(readFileSync(path)) : zstdDecompressSync(readFileSync(path)));
+      parts.push(zstdDecompressSync(readFileSync(path)));
     }
     return Buffer.concat(parts);
   };
@@ -89,8 +88,8 @@ describe('the artifacts of a node', { timeout: 60_000 }, () => {
   };
   const randomLog = (sizeBytes: number): Buffer => Buffer.from(randomBytes(sizeBytes / 2).toString('hex'));
 
-  it.each(['zstd', 'gzip'] as const)('are uploaded while they grow, and the rest at the end (%s)', async (compression) => {
-    const collector = await start({ compression });
+  it('are uploaded while they grow, and the rest at the end', async () => {
+    const collector = await start();
     const first = randomLog(2 * MEBIBYTE + 1000);
     writeFileSync(join(folder, 'node.log'), first);
     await until('the full segments are confirmed', () => collector.counters().confirmedFiles >= 2);
@@ -192,8 +191,8 @@ describe('the artifacts of a node', { timeout: 60_000 }, () => {
 
     // Simulates a process that died with a segment flushed but not sealed.
     const unsealed = randomLog(20_000);
-    const path = join(folder, '.artifacts', 'sinks', segmentKey('sim/ep1.out', 0, bytes.length, 'zstd'));
-    const half = await openSegment(path, 'zstd');
+    const path = join(folder, '.artifacts', 'sinks', segmentKey('sim/ep1.out', 0, bytes.length));
+    const half = await openSegment(path);
     await half.write(unsealed);
     await half.flush();
     await until('the flushed bytes are in the file', () => readdirSync(join(folder, '.artifacts', 'sinks', 'sim')).length === 1);

@@ -41,7 +41,7 @@ const accessLine = (): string =>
   `"Mozilla/5.0 (X11; Linux x86_64)" request_id=${randomBytes(16).toString('hex')} upstream=app${randomInt(4)} time=0.${randomInt(999)}`;
 
 async function writeSegment(path: string): Promise<Segment> {
-  const segment = await openSegment(path, 'zstd');
+  const segment = await openSegment(path);
   let lineCount = 0;
   for (; segment.rawBytes() < SEGMENT_BYTES; lineCount += LINES_PER_BATCH) {
     const stamp = stampOf(lineCount);
@@ -57,7 +57,7 @@ function writeStore(store: string, { path, rawBytes, sizeBytes, sha256 }: Segmen
   const segments = HOSTS.flatMap((host) =>
     Array.from({ length: (gigabytes * 1e9) / SEGMENT_BYTES / HOSTS.length }, (_, index) => {
       const [source, fromByte] = [`logs/${host}/access.log`, index * rawBytes];
-      const key = segmentKey(source, 0, fromByte, 'zstd');
+      const key = segmentKey(source, 0, fromByte);
       mkdirSync(dirname(join(nodeFolder, key)), { recursive: true });
       linkSync(path, join(nodeFolder, key));
       return { key, sizeBytes, sha256, source, generation: 0, fromByte, toByte: fromByte + rawBytes };

@@ -15,7 +15,7 @@ import type { Ledger, SealedSegment } from './ledger.ts';
 import { type LedgerFile, openLedger } from './ledger-file.ts';
 import { LIST_NAME, type NodeFileList, nodePrefix } from './manifest.ts';
 import { createPacer } from './pacer.ts';
-import { isArtifactFile, type RotationRules, type SegmentCompression, segmentKey } from './rotation.ts';
+import { isArtifactFile, type RotationRules, segmentKey } from './rotation.ts';
 import { openPathOf, salvageSegment } from './segment-writer.ts';
 import { type ArtifactSink, createArtifactSink } from './sink.ts';
 import type { ArtifactClock, ArtifactStore, StoreProblem } from './store.ts';
@@ -30,7 +30,6 @@ export interface ArtifactCollectorInit {
   readonly clock: ArtifactClock;
   readonly random: () => number;
   readonly limits?: Partial<CollectorLimits>;
-  readonly compression?: SegmentCompression;
   readonly isWanted?: (path: string) => boolean;
   readonly onProblem: (problem: StoreProblem) => void;
   readonly onNote: (note: string) => void;
@@ -110,7 +109,6 @@ interface CollectorComponents {
   readonly follower: FileFollower;
   readonly sinks: Map<string, ArtifactSink>;
   readonly segments: Map<string, SealedSegment>;
-  readonly compression: SegmentCompression;
   readonly onSegmentSealed: (segment: SealedSegment, inode: string, path: string) => Promise<void>;
   readonly send: (key: string, path: string, file: HashedFile) => void;
   readonly createSink: (path: string) => ArtifactSink;
@@ -119,7 +117,7 @@ interface CollectorComponents {
 const sinkInode = (path: string): string => `sink:${path}`;
 
 function createComponents(init: ArtifactCollectorInit, limits: CollectorLimits, spool: string, ledger: LedgerFile): CollectorComponents {
-  const { store, clock, runId, node, compression = 'zstd' } = init;
+  const { store, clock, runId, node } = init;
   const segments = new Map(ledger.previousLedger.segments);
   const sinks = new Map<string, ArtifactSink>();
   const prefix = nodePrefix(runId, node);
@@ -151,7 +149,6 @@ function createComponents(init: ArtifactCollectorInit, limits: CollectorLimits, 
     spool: join(spool, FILE_SEGMENTS_FOLDER),
     previousLedger: ledger.previousLedger,
     rules: limits,
-    compression,
     filesMax: limits.filesMax,
     freeBytes,
     onSealed: onSegmentSealed,
@@ -161,11 +158,10 @@ function createComponents(init: ArtifactCollectorInit, limits: CollectorLimits, 
   });
   const createSink = (source: string): ArtifactSink => {
     const ends = [...segments.values()].filter((segment) => segment.source === source).map(({ toByte }) => toByte);
-    const keyAt = (fromByte: number): string => segmentKey(source, 0, fromByte, compression);
+    const keyAt = (fromByte: number): string => segmentKey(source, 0, fromByte);
     const pathOf = (fromByte: number): string => join(spool, SINK_SEGMENTS_FOLDER, keyAt(fromByte));
     return createArtifactSink({
       rules: limits,
-      compression,
       freeBytes,
       nowMs: clock.nowMs,
       fromByte: Math.max(0, ...ends),
@@ -175,7 +171,7 @@ function createComponents(init: ArtifactCollectorInit, limits: CollectorLimits, 
       onProblem: (error) => init.onNote(`${source}: a segment was lost: ${(error as Error).message}`),
     });
   };
-  return { spool, ledger, uploader, follower, sinks, segments, compression, onSegmentSealed, send, createSink };
+  return { spool, ledger, uploader, follower, sinks, segments, onSegmentSealed, send, createSink };
 }
 
 /**
@@ -183,7 +179,7 @@ function createComponents(init: ArtifactCollectorInit, limits: CollectorLimits, 
  * can be rebuilt from their source file.
  */
 async function recoverSpool(
-  { spool, compression, onSegmentSealed, send }: CollectorComponents,
+  { spool, onSegmentSealed, send }: CollectorComponents,
   { onNote }: ArtifactCollectorInit,
   previousLedger: Ledger,
 ): Promise<void> {
@@ -196,7 +192,7 @@ async function recoverSpool(
       else if (segment !== undefined || subfolder === FILE_SEGMENTS_FOLDER) {
         const isUploadStateFile = name.endsWith('.upload') && previousLedger.segments.has(name.slice(0, -'.upload'.length));
         if (!isUploadStateFile) await rm(path);
-      } else await salvage(folder, name, { compression, onSegmentSealed, onNote });
+      } else await salvage(folder, name, { onSegmentSealed, onNote });
     }
   }
 }
@@ -205,19 +201,15 @@ async function recoverSpool(
 async function salvage(
   folder: string,
   name: string,
-  {
-    compression,
-    onSegmentSealed,
-    onNote,
-  }: Pick<CollectorComponents, 'compression' | 'onSegmentSealed'> & Pick<ArtifactCollectorInit, 'onNote'>,
+  { onSegmentSealed, onNote }: Pick<CollectorComponents, 'onSegmentSealed'> & Pick<ArtifactCollectorInit, 'onNote'>,
 ): Promise<void> {
   const file = basename(name);
   const key = join(dirname(name), file.startsWith('.') ? file.slice(1).replace(/\.open(\.left)?$/, '') : file);
   const path = join(folder, key);
-  const found = /^(.+)\.(\d{16})\.(?:zst|gz)$/.exec(key);
+  const found = /^(.+)\.(\d{16})\.zst$/.exec(key);
   if (found === null) return rm(join(folder, name));
   if (join(folder, name) !== openPathOf(path)) await rename(join(folder, name), openPathOf(path));
-  const salvaged = await salvageSegment(path, compression);
+  const salvaged = await salvageSegment(path);
   if (salvaged === null) return;
   const { rawBytes, ...hashed } = salvaged;
   const [, source = '', digits] = found;

@@ -6,7 +6,7 @@ import { createReadStream, createWriteStream } from 'node:fs';
 import { rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
-import { createGunzip, createZstdDecompress } from 'node:zlib';
+import { createZstdDecompress } from 'node:zlib';
 import type { SealedSegment } from './ledger.ts';
 import { nodePrefix } from './manifest.ts';
 import { fetchNodeLists } from './manifest-writer.ts';
@@ -97,8 +97,9 @@ async function fetchFile(
     const download = await store.getFile(`${nodePrefix(runId, node)}${segment.key}`, compressedPath, signal);
     if (!download.ok && ['not-found', 'corrupt', 'invalid'].includes(download.problems[0]?.cause ?? '')) return storeOk(false);
     if (!download.ok) return download;
-    const decompressor = segment.key.endsWith('.gz') ? createGunzip() : createZstdDecompress();
-    await pipeline(createReadStream(compressedPath), decompressor, createWriteStream(path, { flags: 'a', mode: 0o600 }), { signal });
+    await pipeline(createReadStream(compressedPath), createZstdDecompress(), createWriteStream(path, { flags: 'a', mode: 0o600 }), {
+      signal,
+    });
     await rm(compressedPath);
     end = segment.toByte;
     if ((await stat(path)).size !== end) return storeOk(false);

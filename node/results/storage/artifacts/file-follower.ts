@@ -8,7 +8,7 @@ import { join, relative, sep } from 'node:path';
 import { createGcTrigger } from '../../../base/gc-trigger.ts';
 import type { Ledger, SealedSegment } from './ledger.ts';
 import type { UploadPacer } from './pacer.ts';
-import { bytesDue, isRotatedFile, type RotationRules, type SegmentCompression, segmentKey } from './rotation.ts';
+import { bytesDue, isRotatedFile, type RotationRules, segmentKey } from './rotation.ts';
 import { openSegment } from './segment-writer.ts';
 import { createFollowedFiles, type FollowedFile } from './sources.ts';
 
@@ -17,7 +17,6 @@ export interface FileFollowerInit {
   readonly spool: string;
   readonly previousLedger: Ledger;
   readonly rules: RotationRules;
-  readonly compression: SegmentCompression;
   /** Selects files by their slash-separated path relative to the folder. */
   readonly isWanted: (path: string) => boolean;
   /** Maximum number of files to follow. Additional files are only counted. */
@@ -45,7 +44,7 @@ const MEBIBYTE = 1024 * 1024;
 const READ_BYTES = 256 * 1024;
 
 export function createFileFollower(init: FileFollowerInit): FileFollower {
-  const { rules, compression } = init;
+  const { rules } = init;
   const sources = createFollowedFiles(init.folder, init.previousLedger);
   let heldBackBytes = 0;
   let filesLeftOut = 0;
@@ -53,10 +52,10 @@ export function createFileFollower(init: FileFollowerInit): FileFollower {
 
   const spoolRange = async (source: FollowedFile, bytes: number, signal: AbortSignal): Promise<void> => {
     const fromByte = source.takenBytes;
-    const key = segmentKey(source.source, source.generation, fromByte, compression);
+    const key = segmentKey(source.source, source.generation, fromByte);
     const path = join(init.spool, key);
     const sourcePath = join(init.folder, source.path ?? source.source);
-    const compressed = await compressRange(sourcePath, { fromByte, bytes, path, compression }, init.readPacer, signal);
+    const compressed = await compressRange(sourcePath, { fromByte, bytes, path }, init.readPacer, signal);
     const { source: name, generation } = source;
     const toByte = fromByte + bytes;
     source.takenBytes = toByte;
@@ -115,18 +114,17 @@ interface Range {
   readonly fromByte: number;
   readonly bytes: number;
   readonly path: string;
-  readonly compression: SegmentCompression;
 }
 
 /** Throws if the source is shorter than the range or `signal` aborts. The partial segment is then deleted. */
 async function compressRange(
   sourcePath: string,
-  { fromByte, bytes, path, compression }: Range,
+  { fromByte, bytes, path }: Range,
   pacer: UploadPacer,
   signal: AbortSignal,
 ): Promise<{ sizeBytes: number; sha256: string }> {
   let file: FileHandle | null = null;
-  const segment = await openSegment(path, compression);
+  const segment = await openSegment(path);
   const gcTrigger = createGcTrigger('minor', 8 * MEBIBYTE);
   try {
     file = await open(sourcePath);

@@ -31,15 +31,13 @@ export function bytesDue(rules: RotationRules, source: SourceState, nowMs: numbe
   return source.isClosed || nowMs - source.waitingSinceMs >= rules.ageMsMax ? pendingBytes : 0;
 }
 
-export type SegmentCompression = 'zstd' | 'gzip';
-const SUFFIX: Readonly<Record<SegmentCompression, string>> = { zstd: '.zst', gzip: '.gz' };
 /** 9,999 TB. */
 const OFFSET_DIGITS = 16;
 
 /** `generation` is the number of times the file was replaced by a new file with the same name. */
-export function segmentKey(path: string, generation: number, fromByte: number, compression: SegmentCompression): string {
+export function segmentKey(path: string, generation: number, fromByte: number): string {
   const generationSuffix = generation === 0 ? '' : `.g${generation}`;
-  return `${pathToKey(path)}${generationSuffix}.${String(fromByte).padStart(OFFSET_DIGITS, '0')}${SUFFIX[compression]}`;
+  return `${pathToKey(path)}${generationSuffix}.${String(fromByte).padStart(OFFSET_DIGITS, '0')}.zst`;
 }
 
 /** Backoff before retrying a failed upload. */

@@ -1,4 +1,4 @@
-// Writes a segment: compresses its bytes to a file with zstd or gzip and computes the SHA-256 on the way, so that only
+// Writes a segment: compresses its bytes to a file with zstd and computes the SHA-256 on the way, so that only
 // the upload reads the file again. The file has a hidden name until it is complete and synced, and after a crash it can
 // be salvaged up to its last flush. Writes apply backpressure from the disk, which limits memory use to the
 // compressor's few megabytes. Compression runs in Node's thread pool.
@@ -7,15 +7,12 @@ import { createHash } from 'node:crypto';
 import { createReadStream, createWriteStream } from 'node:fs';
 import { mkdir, rename, rm } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
-import type { Duplex } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
-import { constants, createGunzip, createGzip, createZstdCompress, createZstdDecompress } from 'node:zlib';
+import { constants, createZstdCompress, createZstdDecompress } from 'node:zlib';
 import type { HashedFile } from './files.ts';
-import type { SegmentCompression } from './rotation.ts';
 
 /** Logs shrink to about a tenth at the lowest level. Higher levels take twice the time to gain a few percent. */
 const ZSTD_LEVEL = 1;
-const GZIP_LEVEL = 1;
 /** Each chunk is a round trip to the thread pool, which takes longer than decompressing the default of 16 kB. */
 const DECOMPRESSED_CHUNK_BYTES = 256 * 1024;
 
@@ -34,10 +31,12 @@ export interface OpenSegment {
 /** Returns the temporary path of a segment while it is being written. */
 export const openPathOf = (path: string): string => join(dirname(path), `.${basename(path)}.open`);
 
-export async function openSegment(path: string, compression: SegmentCompression): Promise<OpenSegment> {
+export async function openSegment(path: string): Promise<OpenSegment> {
   await mkdir(dirname(path), { recursive: true, mode: 0o700 });
   const openPath = openPathOf(path);
-  const compressor = createCompressor(compression);
+  const compressor = createZstdCompress({
+    params: { [constants.ZSTD_c_compressionLevel]: ZSTD_LEVEL, [constants.ZSTD_c_checksumFlag]: 1 },
+  });
   const hash = createHash('sha256');
   let sizeBytes = 0;
   let rawBytes = 0;
@@ -64,7 +63,7 @@ export async function openSegment(path: string, compression: SegmentCompression)
       rawBytes += chunk.byteLength;
       await awaitCallback((finished) => compressor.write(chunk, finished));
     },
-    flush: () => awaitCallback((finished) => flushCompressor(compressor, compression, finished)),
+    flush: () => awaitCallback((finished) => compressor.flush(constants.ZSTD_e_flush, finished)),
     async seal() {
       compressor.end();
       await done;
@@ -79,37 +78,21 @@ export async function openSegment(path: string, compression: SegmentCompression)
   };
 }
 
-const createCompressor = (compression: SegmentCompression): Duplex =>
-  compression === 'gzip'
-    ? createGzip({ level: GZIP_LEVEL })
-    : createZstdCompress({ params: { [constants.ZSTD_c_compressionLevel]: ZSTD_LEVEL, [constants.ZSTD_c_checksumFlag]: 1 } });
-
-function flushCompressor(compressor: Duplex, compression: SegmentCompression, finished: () => void): void {
-  const kind = compression === 'gzip' ? constants.Z_SYNC_FLUSH : constants.ZSTD_e_flush;
-  (compressor as unknown as { flush(kind: number, finished: () => void): void }).flush(kind, finished);
-}
-
 /** Decompresses a file. A truncated file yields its readable part. */
-export async function* decompressFile(path: string, compression: SegmentCompression): AsyncGenerator<Uint8Array, void, undefined> {
-  const decompressor =
-    compression === 'gzip'
-      ? createGunzip({ finishFlush: constants.Z_SYNC_FLUSH })
-      : createZstdDecompress({ finishFlush: constants.ZSTD_e_flush, chunkSize: DECOMPRESSED_CHUNK_BYTES });
+export async function* decompressFile(path: string): AsyncGenerator<Uint8Array, void, undefined> {
+  const decompressor = createZstdDecompress({ finishFlush: constants.ZSTD_e_flush, chunkSize: DECOMPRESSED_CHUNK_BYTES });
   const source = createReadStream(path);
   source.on('error', (error) => decompressor.destroy(error));
   yield* source.pipe(decompressor) as AsyncIterable<Uint8Array>;
 }
 
 /** Rebuilds a valid segment from the partial file of a crashed process. Returns null if nothing was readable. */
-export async function salvageSegment(
-  path: string,
-  compression: SegmentCompression,
-): Promise<(HashedFile & { readonly rawBytes: number }) | null> {
+export async function salvageSegment(path: string): Promise<(HashedFile & { readonly rawBytes: number }) | null> {
   const leftoverPath = `${openPathOf(path)}.left`;
   await rename(openPathOf(path), leftoverPath);
-  const segment = await openSegment(path, compression);
+  const segment = await openSegment(path);
   try {
-    for await (const chunk of decompressFile(leftoverPath, compression)) await segment.write(chunk);
+    for await (const chunk of decompressFile(leftoverPath)) await segment.write(chunk);
   } catch {
     // The file ends in the middle of a block. The earlier blocks have been copied.
   }

@@ -4,12 +4,11 @@
 // manifest. A partial segment left by a crash is salvaged at the next start (collector.ts).
 
 import type { HashedFile } from './files.ts';
-import type { RotationRules, SegmentCompression } from './rotation.ts';
+import type { RotationRules } from './rotation.ts';
 import { type OpenSegment, openSegment } from './segment-writer.ts';
 
 export interface ArtifactSinkInit {
   readonly rules: RotationRules;
-  readonly compression: SegmentCompression;
   /** Returns the path of the segment that starts at this offset. */
   readonly pathOf: (fromByte: number) => string;
   readonly fromByte: number;
@@ -57,7 +56,7 @@ export function createArtifactSink(init: ArtifactSinkInit): ArtifactSink {
   const append = async (chunk: Uint8Array): Promise<void> => {
     queuedBytes -= chunk.byteLength;
     if (segment === null) {
-      segment = await openSegment(init.pathOf(fromByte), init.compression);
+      segment = await openSegment(init.pathOf(fromByte));
       openedMs = nowMs();
     }
     await segment.write(chunk);

@@ -93,10 +93,10 @@ describe('segments', () => {
   });
 
   it('are named so that they sort by offset', () => {
-    const keys = [0, 9, 10, 123_456_789_012].map((fromByte) => segmentKey('a b/node.log', 0, fromByte, 'zstd'));
+    const keys = [0, 9, 10, 123_456_789_012].map((fromByte) => segmentKey('a b/node.log', 0, fromByte));
     expect([...keys].sort()).toEqual(keys);
     expect(keys[3]).toBe('a=20b/node.log.0000123456789012.zst');
-    expect(segmentKey('node.log', 2, 0, 'gzip')).toBe('node.log.g2.0000000000000000.gz');
+    expect(segmentKey('node.log', 2, 0)).toBe('node.log.g2.0000000000000000.zst');
   });
 
   it('include artifacts and never secrets', () => {
@@ -217,7 +217,7 @@ describe('a resumed upload', () => {
 });
 
 const segmentOf = (fromByte: number, toByte: number, changes: Partial<SealedSegment> = {}): SealedSegment => ({
-  key: segmentKey('node.log', 0, fromByte, 'zstd'),
+  key: segmentKey('node.log', 0, fromByte),
   sizeBytes: 10,
   sha256: 'c'.repeat(64),
   source: 'node.log',
