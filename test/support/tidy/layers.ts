@@ -43,7 +43,7 @@ const PURE: readonly string[] = [
   ...['h323', 'hls', 'http', 'media', 'sip', 'websocket'].map((protocol) => `node/protocols/${protocol}/codec`),
   'node/scenario/schema.ts',
   ...['cloud-init', 'committee-boot', 'kill-timer', 'bundle/program-cache'].map((file) => `bootstrap/${file}.ts`),
-  ...['address', 'ledger', 'manifest', 'resume', 'rotation', 'token-bucket'].map((file) => `node/results/storage/artifacts/${file}.ts`),
+  ...['address', 'ledger', 'manifest', 'resume', 'rotation'].map((file) => `node/results/storage/artifacts/${file}.ts`),
   'node/results/present/outputs/codec',
 ];
 

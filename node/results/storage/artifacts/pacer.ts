@@ -1,9 +1,9 @@
-// Throttles transfers with a token bucket (token-bucket.ts). All uploads of a node share one pacer, so the limit
-// applies to their sum. Bytes are reserved in small chunks before they are sent, so the limit holds over any 100 ms and
-// not only on average.
+// Limits the bit rate of transfers. Uploads during a run share the network interface with the load, so they must not send
+// bursts that disturb the media under test. All uploads of a node share one pacer, and bytes are reserved in small chunks
+// before they are sent, so the limit holds for their sum over any 100 ms and not only on average.
 
+import { assert } from '../../../base/assert.ts';
 import { type ArtifactClock, abortableDelay } from './store.ts';
-import { consumeBytes, createBitRateBucket } from './token-bucket.ts';
 
 export interface UploadPacer {
   /** Resolves when the bytes may be sent, or when `signal` aborts. */
@@ -12,15 +12,19 @@ export interface UploadPacer {
 
 /** Bytes sent per write. Each chunk costs a timer, and larger chunks cause bursts. */
 export const PACED_CHUNK_BYTES = 64 * 1024;
+/** A larger value allows a burst after a pause; a smaller one loses throughput when a timer fires late. */
+const BURST_MS = 100;
 const neverAborted = new AbortController().signal;
 
 export function createPacer(clock: ArtifactClock, rateBps: number): UploadPacer {
-  let bucket = createBitRateBucket(rateBps);
+  assert(rateBps > 0, 'the rate must be greater than zero bits per second');
+  /** Time until which the bytes already released occupy the link. */
+  let busyUntilMs = Number.NEGATIVE_INFINITY;
   return {
     take(bytes, signal = neverAborted) {
-      const consumed = consumeBytes(bucket, bytes, clock.nowMs());
-      bucket = consumed.bucket;
-      return abortableDelay(clock, consumed.waitMs, signal);
+      const nowMs = clock.nowMs();
+      busyUntilMs = Math.max(busyUntilMs, nowMs - BURST_MS) + (bytes * 8_000) / rateBps;
+      return abortableDelay(clock, busyUntilMs - nowMs, signal);
     },
   };
 }

@@ -17,6 +17,7 @@ import {
   type StoredArtifact,
   serializeManifest,
 } from '../../../../../node/results/storage/artifacts/manifest.ts';
+import { createPacer } from '../../../../../node/results/storage/artifacts/pacer.ts';
 import {
   PARTS_MAX,
   parseUploadState,
@@ -33,7 +34,6 @@ import {
   segmentKey,
   uploadBackoffMs,
 } from '../../../../../node/results/storage/artifacts/rotation.ts';
-import { consumeBytes, createBitRateBucket } from '../../../../../node/results/storage/artifacts/token-bucket.ts';
 import { fc } from '../../../../support/fast-check.ts';
 
 describe('addresses and keys', () => {
@@ -134,14 +134,16 @@ describe('pacing', () => {
     fc.assert(
       fc.property(requestsArbitrary, (requests) => {
         const rateBps = 8_000_000;
-        let pace = createBitRateBucket(rateBps);
         let nowMs = 1000;
+        const after = (waitMs: number) => {
+          nowMs += waitMs;
+          return () => {};
+        };
+        const pacer = createPacer({ nowMs: () => nowMs, after }, rateBps);
         let bytes = 0;
         for (const request of requests) {
           nowMs += request.idleMs;
-          const spent = consumeBytes(pace, request.bytes, nowMs);
-          pace = spent.bucket;
-          nowMs += spent.waitMs;
+          void pacer.take(request.bytes, new AbortController().signal);
           bytes += request.bytes;
           // 1000 bytes per millisecond, with a 100 ms burst.
           expect(bytes).toBeLessThanOrEqual((nowMs - 1000 + 100) * 1000 + 1);
