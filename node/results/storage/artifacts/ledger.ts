@@ -3,6 +3,8 @@
 // uploads and the offset at which to resume each file. The same segment records form the list from which the
 // coordinator builds the manifest (manifest.ts); file I/O is in ledger-file.ts.
 
+import { parseJson } from '../../../base/json-path.ts';
+
 /** A finished segment in the node's spool, which is expected to appear in the store. */
 export interface SealedSegment {
   readonly key: string;
@@ -61,12 +63,7 @@ export function readLedger(text: string): Ledger {
 export const formatLedgerLine = (line: LedgerLine): string => `${JSON.stringify(line)}\n`;
 
 function parseLine(text: string): LedgerLine | null {
-  let value: unknown;
-  try {
-    value = JSON.parse(text);
-  } catch {
-    return null;
-  }
+  const value = parseJson(text);
   if (typeof value !== 'object' || value === null) return null;
   const line = value as Partial<Record<string, unknown>>;
   if (line.kind === 'confirmed') return typeof line.key === 'string' ? { kind: 'confirmed', key: line.key } : null;
@@ -81,7 +78,8 @@ export function isSegment(value: unknown): value is SealedSegment {
   const { key, sha256, source, sizeBytes, generation, fromByte, toByte } = value as Partial<Record<keyof SealedSegment, unknown>>;
   return (
     [key, source].every((field) => typeof field === 'string' && field !== '') &&
-    /^[0-9a-f]{64}$/.test(String(sha256)) &&
+    typeof sha256 === 'string' &&
+    /^[0-9a-f]{64}$/.test(sha256) &&
     [sizeBytes, generation, fromByte, toByte].every(isCount)
   );
 }

@@ -6,6 +6,7 @@
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { parseJson } from '../../../base/json-path.ts';
 import { isSegment, SEGMENTS_MAX } from './ledger.ts';
 import {
   type ArtifactManifest,
@@ -115,13 +116,8 @@ async function readLists(
 }
 
 function parseNodeList(text: string, node: string): NodeFileList | null {
-  let value: Partial<NodeFileList>;
-  try {
-    value = JSON.parse(text);
-  } catch {
-    return null;
-  }
-  const { version, segments, lostBytes, isFinal } = value ?? {};
+  const value = (parseJson(text) ?? {}) as Partial<NodeFileList>;
+  const { version, segments, lostBytes, isFinal } = value;
   const isValid =
     version === 1 && value.node === node && Array.isArray(segments) && segments.length <= SEGMENTS_MAX && segments.every(isSegment);
   if (!isValid || typeof lostBytes !== 'object' || lostBytes === null) return null;

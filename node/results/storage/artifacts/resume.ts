@@ -3,6 +3,8 @@
 // part counts as uploaded if the store lists it with the recorded ETag or with the MD5 of its bytes. The MD5 covers a
 // crash between receiving the response and recording it.
 
+import { parseJson } from '../../../base/json-path.ts';
+
 export interface UploadedFilePart {
   /** Part number, starting at 1. */
   readonly number: number;
@@ -97,13 +99,8 @@ export function isEtagMismatch(tag: string, md5: string, isEncrypted: boolean): 
 /** Returns null if the text is not a valid state file: truncated, from another version, or from another program. */
 export function parseUploadState(text: string): UploadState | null {
   if (text.length > STATE_CHARACTERS_MAX) return null;
-  let value: Partial<UploadState>;
-  try {
-    value = JSON.parse(text);
-  } catch {
-    return null;
-  }
-  if (typeof value !== 'object' || value === null || value.version !== 1 || !Array.isArray(value.parts)) return null;
+  const value = (parseJson(text) ?? {}) as Partial<UploadState>;
+  if (value.version !== 1 || !Array.isArray(value.parts)) return null;
   const texts = [value.store, value.key, value.sha256, value.uploadId];
   const numbers = [value.sizeBytes, value.partBytes];
   const isValid =
