@@ -6,7 +6,7 @@ import { commonSelector, type ServerRun, selectInRuns, serverLabel, serverSelect
 import { ignoredChangeOf, serverEstimate, serverStatisticsOf } from '../../judge/compare/server-statistics.ts';
 import type { TrendMetric } from './types.ts';
 
-export interface ServerTrendMetric {
+export interface TestedMetric {
   readonly figure: TrendMetric;
   /** Smaller changes are not reported. */
   readonly differenceMin: number;
@@ -18,7 +18,7 @@ export const SERVER_METRICS_MAX = 300;
 const RESOLUTION = 0.01;
 
 /** `isNamed` says that the user asked for the metric, so that --min-step alone decides which changes matter. */
-export function serverMetricOf(runs: readonly ServerRun[], selector: MetricSelector, isNamed: boolean): ServerTrendMetric | null {
+export function serverMetricOf(runs: readonly ServerRun[], selector: MetricSelector, isNamed: boolean): TestedMetric | null {
   const selected = selectInRuns(runs.toReversed(), selector).reverse();
   const newest = selected.findLast((series) => series !== null);
   if (newest === undefined) return null;

@@ -23,7 +23,7 @@ import type { ServerSeries } from '../../judge/compare/server-series.ts';
 import { measuredMsOf, withoutWarmUp } from '../../measure/sections/warm-up.ts';
 import type { Summary } from '../../schemas/summary-types.ts';
 import { fitTrendModel, Z_95 } from './drift.ts';
-import { SERVER_METRICS_MAX, serverMetricOf, trendSelectorsOf } from './servers.ts';
+import { SERVER_METRICS_MAX, serverMetricOf, type TestedMetric, trendSelectorsOf } from './servers.ts';
 import type { ExcludedRun, Trend, TrendChange, TrendChanges, TrendDrift, TrendMetric, TrendRun, TrendStep } from './types.ts';
 import { DIFFERENCE_MIN, isThroughput, throughputName, watchedMetrics } from './watched-metrics.ts';
 
@@ -281,11 +281,6 @@ function newestRunOf({ found, unreadable }: Pick<TrendInit, 'found' | 'unreadabl
   if (last === undefined) return undefined;
   const own = last.summary.run.scenario;
   return unreadable.some(({ scenario = own, orderedWallMs = 0 }) => scenario === own && orderedWallMs > startOf(last)) ? undefined : last;
-}
-
-interface TestedMetric {
-  readonly figure: TrendMetric;
-  readonly differenceMin: number;
 }
 
 /** Each family of metrics has its own significance level, so that adding a scout does not hide a step in latency. */

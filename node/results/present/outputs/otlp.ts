@@ -8,7 +8,7 @@ import { outputUrl, parseOutputHeaders } from './address.ts';
 import { otlpMetrics, otlpRejection } from './codec/otlp-metrics.ts';
 import { OTLP_PROTOCOLS, otlpPoster } from './otlp-encoding.ts';
 import type { OutputType } from './output.ts';
-import { createBatchSender, postByFetch } from './sender.ts';
+import { BatchSender, postByFetch } from './sender.ts';
 
 const NAME = 'otlp';
 const HEADERS_VARIABLE = 'OTEL_EXPORTER_OTLP_HEADERS';
@@ -37,7 +37,7 @@ export const otlp: OutputType = {
       // The variable is often set to grpc for other programs on the machine.
       if (variable !== undefined && protocol === undefined)
         components.note('warning', `--out ${NAME}: ${variable} is ignored, because it is neither ${OTLP_PROTOCOLS.join(' nor ')}`);
-      const sender = createBatchSender({
+      const sender = new BatchSender({
         ...components,
         name: NAME,
         random,

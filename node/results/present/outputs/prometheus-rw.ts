@@ -4,7 +4,7 @@
 import { ok } from '../../../base/errors.ts';
 import { outputUrl, parseOutputHeaders } from './address.ts';
 import type { OutputType } from './output.ts';
-import { createBatchSender } from './sender.ts';
+import { BatchSender } from './sender.ts';
 
 const NAME = 'prometheus-rw';
 const HEADERS_VARIABLE = 'QUILT_OUT_HEADERS';
@@ -23,7 +23,7 @@ export const prometheusRemoteWrite: OutputType = {
     const headers = parseOutputHeaders(HEADERS_VARIABLE, environment(HEADERS_VARIABLE));
     if (!headers.ok) return headers;
     return ok((components) => {
-      const sender = createBatchSender({
+      const sender = new BatchSender({
         ...components,
         name: NAME,
         random,

@@ -42,13 +42,6 @@ export interface BatchResponse {
 
 export const isSuccess = ({ status }: BatchResponse): boolean => status >= 200 && status <= 299;
 
-export interface BatchSender {
-  /** Queues the batches of one snapshot. */
-  push(bodies: readonly Uint8Array[]): void;
-  /** Sends the final batches and drops those still queued, because the final ones contain the cumulative totals. */
-  finish(bodies: readonly Uint8Array[], msMax: number): Promise<void>;
-}
-
 const BODIES_MAX = 64;
 const BYTES_MAX = 32 * 1024 * 1024;
 const ATTEMPT_MS_MAX = 10_000;
@@ -83,10 +76,8 @@ export function retryDelayFromHeader(text: string | null, wallMs: number): numbe
   return Math.min(RETRY_AFTER_MS_MAX, parseRetryAfterMs(text, wallMs) ?? 0);
 }
 
-export const createBatchSender = (init: BatchSenderInit): BatchSender => new HttpBatchSender(init);
-
 /** The sender's lifecycle: idle, sending, backing off, finishing, finished. */
-class HttpBatchSender implements BatchSender {
+export class BatchSender {
   readonly #init: BatchSenderInit;
   readonly #deadline = new AbortController();
   #queue: Uint8Array[] = [];
@@ -111,12 +102,14 @@ class HttpBatchSender implements BatchSender {
     this.#init = init;
   }
 
+  /** Queues the batches of one snapshot. */
   push(bodies: readonly Uint8Array[]): void {
     if (this.#isFinishing) return;
     for (const body of bodies) this.#add(body);
     this.#start();
   }
 
+  /** Sends the final batches and drops those still queued, because the final ones contain the cumulative totals. */
   async finish(bodies: readonly Uint8Array[], msMax: number): Promise<void> {
     if (this.#isFinishing) return;
     this.#isFinishing = true;

@@ -6,22 +6,7 @@
 
 import type { Problem } from '../../../base/errors.ts';
 
-export type StoreCause =
-  | 'aborted'
-  | 'bucket-missing'
-  | 'clock-skew'
-  | 'corrupt'
-  | 'credentials'
-  | 'denied'
-  | 'full'
-  | 'invalid'
-  | 'local-file'
-  | 'not-found'
-  | 'slow'
-  | 'store-fault'
-  | 'throttled'
-  | 'unreachable'
-  | 'wrong-endpoint';
+export type StoreCause = keyof typeof CODES;
 
 export interface StoreProblem extends Problem {
   readonly cause: StoreCause;
@@ -35,7 +20,7 @@ export const storeFailure = (cause: StoreCause, message: string, hint: string): 
   problems: [{ cause, code: CODES[cause], message, hint }],
 });
 
-const CODES: Readonly<Record<StoreCause, StoreProblem['code']>> = {
+const CODES = {
   aborted: 'QUILT_STORE_ABORTED',
   'bucket-missing': 'QUILT_STORE_BUCKET_MISSING',
   'clock-skew': 'QUILT_STORE_CLOCK_SKEW',
@@ -51,15 +36,13 @@ const CODES: Readonly<Record<StoreCause, StoreProblem['code']>> = {
   throttled: 'QUILT_STORE_THROTTLED',
   unreachable: 'QUILT_STORE_UNREACHABLE',
   'wrong-endpoint': 'QUILT_STORE_WRONG_ENDPOINT',
-};
+} as const;
 
 /** Causes that are likely to be transient. The others need operator action. The uploader keeps the file in both cases. */
 const TRANSIENT_CAUSES: ReadonlySet<StoreCause> = new Set<StoreCause>(['corrupt', 'slow', 'store-fault', 'throttled', 'unreachable']);
 export const isTransientStoreProblem = ({ cause }: StoreProblem): boolean => TRANSIENT_CAUSES.has(cause);
 
-export interface ArtifactInfo {
-  readonly key: string;
-  readonly sizeBytes: number;
+export interface ArtifactInfo extends ListedArtifact {
   /** Lowercase hex, or null if the object was not uploaded by this program. */
   readonly sha256: string | null;
 }

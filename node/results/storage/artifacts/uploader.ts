@@ -3,15 +3,14 @@
 // full, and an operator can fix a configuration error (access denied, missing bucket) during the run. The producer
 // limits disk use. A problem is reported when it first occurs and when its cause changes, not on every retry.
 
+import type { HashedFile } from './files.ts';
 import { uploadBackoffMs } from './rotation.ts';
 import { type ArtifactClock, type ArtifactStore, abortableDelay, type StoreProblem } from './store.ts';
 
-export interface OutgoingFile {
+export interface OutgoingFile extends HashedFile {
   /** Key in the store. */
   readonly key: string;
   readonly path: string;
-  readonly sizeBytes: number;
-  readonly sha256: string;
 }
 
 export interface UploaderInit {

@@ -4,7 +4,7 @@
 import { describe, expect, it } from 'vitest';
 import { parseListenAddress } from '../../../../../node/base/host-port.ts';
 import { outputUrl, parseOutputHeaders } from '../../../../../node/results/present/outputs/address.ts';
-import { type BatchResponse, createBatchSender, retryDelayFromHeader } from '../../../../../node/results/present/outputs/sender.ts';
+import { type BatchResponse, BatchSender, retryDelayFromHeader } from '../../../../../node/results/present/outputs/sender.ts';
 import { createManualRuntimeClock } from '../../../../../tools/sim/runtime/manual-runtime-clock.ts';
 
 const accepted: BatchResponse = { status: 200, retryAfter: null, text: '{}' };
@@ -20,7 +20,7 @@ function createHarness(responses: readonly (BatchResponse | Error | 'hang')[]) {
   const attempts: { atMs: number; mark: number }[] = [];
   const notes: string[] = [];
   const failures: string[] = [];
-  const sender = createBatchSender({
+  const sender = new BatchSender({
     clock,
     name: 'otlp',
     url: 'http://metrics.example/v1/metrics?token=secret',
