@@ -4,6 +4,7 @@
 // never show headers or the URL's query, which may contain tokens.
 
 import { exponentialBackoff, parseRetryAfterMs } from '../../../base/backoff.ts';
+import { abortableDelay } from '../../storage/artifacts/store.ts';
 import type { OutputComponents } from './output.ts';
 
 export interface BatchSenderInit extends OutputComponents {
@@ -96,7 +97,8 @@ export class BatchSender {
   #finalBodies = new Set<Uint8Array>();
   /** What the receiver did in the latest attempt that failed. */
   #lastFailure = 'did not respond in time';
-  #wake: () => void = () => {};
+  /** Ends the current backoff early. */
+  #wake = new AbortController();
 
   constructor(init: BatchSenderInit) {
     this.#init = init;
@@ -120,7 +122,7 @@ export class BatchSender {
     this.#start();
     const cancel = this.#init.clock.after(msMax, () => this.#deadline.abort());
     // Skip the current backoff, because little time is left.
-    this.#wake();
+    this.#wake.abort();
     await this.#pumping;
     cancel();
     this.#reportLosses();
@@ -239,18 +241,8 @@ export class BatchSender {
   }
 
   #wait(ms: number): Promise<void> {
-    if (this.#deadline.signal.aborted) return Promise.resolve();
-    return new Promise((resolve) => {
-      const done = (): void => {
-        cancel();
-        this.#deadline.signal.removeEventListener('abort', done);
-        this.#wake = () => {};
-        resolve();
-      };
-      const cancel = this.#init.clock.after(ms, done);
-      this.#deadline.signal.addEventListener('abort', done);
-      this.#wake = done;
-    });
+    this.#wake = new AbortController();
+    return abortableDelay(this.#init.clock, ms, AbortSignal.any([this.#wake.signal, this.#deadline.signal]));
   }
 
   #notify(level: 'info' | 'warning', text: string, isLast = false): void {
