@@ -1,9 +1,10 @@
 // A file to which rows are appended during a run. It is opened before the run starts, so that a wrong path is reported
 // early. If the disk fills up later, the output stops with a warning and the run continues.
 
-import { constants, fstatSync, ftruncateSync, openSync, writeSync } from 'node:fs';
-import { DISK_FULL, fail, isDiskFull, ok, type Result } from '../../../base/errors.ts';
+import { constants, fstatSync, ftruncateSync, writeSync } from 'node:fs';
+import { ok, type Result } from '../../../base/errors.ts';
 import type { OutputComponents } from './output.ts';
+import { openOutputFile } from './summary-file.ts';
 
 /** Plain data, so that another thread can write to the file. The thread that opened it closes it. */
 export interface RowFile {
@@ -25,17 +26,8 @@ const BUFFER_CHARS_MAX = 64 * 1024;
 
 /** An existing file keeps its content until a writer is created, so that a command that is refused leaves it intact. */
 export function openRowFile(name: string, path: string): Result<RowFile> {
-  if (path === '') return fail({ code: 'QUILT_OUT', message: `--out ${name}= needs a file name`, hint: `--out ${name}=FILE` });
-  try {
-    return ok({ name, path, fd: openSync(path, constants.O_WRONLY | constants.O_CREAT, 0o600) });
-  } catch (error) {
-    const message = `--out ${name}=${path} cannot be written: ${(error as Error).message}`;
-    return fail({
-      code: isDiskFull(error) ? DISK_FULL : 'QUILT_OUT',
-      message,
-      hint: 'choose a file in an existing folder that this user can write to',
-    });
-  }
+  const fd = openOutputFile(name, path, constants.O_WRONLY | constants.O_CREAT, 0o600);
+  return fd.ok ? ok({ name, path, fd: fd.value }) : fd;
 }
 
 /** As in k6, an existing file is overwritten. */

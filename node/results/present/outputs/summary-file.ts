@@ -4,10 +4,11 @@
 import { closeSync, openSync, writeFileSync } from 'node:fs';
 import { DISK_FULL, fail, isDiskFull, ok, type Result } from '../../../base/errors.ts';
 
-export function openSummaryFile(name: string, path: string): Result<(text: string) => void> {
+/** Returns the file descriptor. `name` is that of the output. */
+export function openOutputFile(name: string, path: string, flags: string | number, mode?: number): Result<number> {
   if (path === '') return fail({ code: 'QUILT_OUT', message: `--out ${name}= needs a file name`, hint: `--out ${name}=FILE` });
   try {
-    closeSync(openSync(path, 'w'));
+    return ok(openSync(path, flags, mode));
   } catch (error) {
     const message = `--out ${name}=${path} cannot be written: ${(error as Error).message}`;
     return fail({
@@ -16,5 +17,11 @@ export function openSummaryFile(name: string, path: string): Result<(text: strin
       hint: 'choose a file in an existing folder that this user can write to',
     });
   }
+}
+
+export function openSummaryFile(name: string, path: string): Result<(text: string) => void> {
+  const fd = openOutputFile(name, path, 'w');
+  if (!fd.ok) return fd;
+  closeSync(fd.value);
   return ok((text) => writeFileSync(path, text));
 }
