@@ -30,8 +30,6 @@ const CHARTS_MAX = 24;
 
 export const formatPeriod = (fromMs: number, toMs: number): string => `${formatOffset(fromMs)} to ${formatOffset(toMs)}`;
 
-/** Excludes the built-in sources: `nodes` describes the load generator, and `scouts` is already in the timeline. */
-
 function backgroundOf({ summary, tainted, missing, markers }: Analysis, endMs: number): ChartBackground {
   const faults = bandsOf(summary.events, new Set(['fault']));
   const band = (tone: ChartBand['tone'], text: string, from: number, to: number | null): ChartBand => ({

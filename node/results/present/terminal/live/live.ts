@@ -128,14 +128,3 @@ export function createScoreboard(init: ScoreboardInit): TerminalDashboard {
       return quietScoreboard;
   }
 }
-
-/** Selects the driver from the flags and the terminal. --json takes precedence over --quiet, because a program reads it. */
-export function scoreboardMode(flags: {
-  readonly json: boolean;
-  readonly quiet: boolean;
-  readonly isTty: boolean;
-}): ScoreboardInit['mode'] {
-  if (flags.json) return 'json';
-  if (flags.quiet) return 'quiet';
-  return flags.isTty ? 'live' : 'plain';
-}

@@ -3,7 +3,7 @@ import { sanitizeLine } from '../../../../../../node/base/sanitize-text.ts';
 import { dashboardView } from '../../../../../../node/results/present/live/dashboard-view.ts';
 import { renderDashboard, renderPlain } from '../../../../../../node/results/present/terminal/live/dashboard.ts';
 import { actionsOf, createLoadControl } from '../../../../../../node/results/present/terminal/live/keys.ts';
-import { createScoreboard, scoreboardMode } from '../../../../../../node/results/present/terminal/live/live.ts';
+import { createScoreboard } from '../../../../../../node/results/present/terminal/live/live.ts';
 import { createStyle } from '../../../../../../node/results/present/terminal/style.ts';
 import { renderSummary } from '../../../../../../node/results/present/terminal/summary.ts';
 import { loadSparkline } from '../../../../../../node/results/present/terminal/summary-load.ts';
@@ -247,15 +247,6 @@ describe('the other drivers', () => {
     board.show(VIEW);
     board.print('a note');
     expect(written).toEqual([]);
-  });
-
-  it.each([
-    [{ json: true, quiet: true, isTty: true }, 'json'],
-    [{ json: false, quiet: true, isTty: true }, 'quiet'],
-    [{ json: false, quiet: false, isTty: true }, 'live'],
-    [{ json: false, quiet: false, isTty: false }, 'plain'],
-  ] as const)('%j chooses %s', (flags, mode) => {
-    expect(scoreboardMode(flags)).toBe(mode);
   });
 });
 
