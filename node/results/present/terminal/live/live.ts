@@ -1,5 +1,5 @@
-// The Scoreboard's output drivers: live (redraws in place), plain (an entry every ten seconds), JSON (one object per
-// second) and quiet. They have no timer; the caller invokes `show` for each view.
+// The Scoreboard's output drivers: live (redraws in place) and plain (an entry every ten seconds). They have no timer; the
+// caller invokes `show` for each view.
 //
 // The live driver never uses the alternate screen and clears only its own lines, so earlier output stays. Other output
 // goes above the dashboard through `print`.
@@ -21,7 +21,7 @@ export interface TerminalDashboard {
 }
 
 export interface ScoreboardInit {
-  readonly mode: 'live' | 'plain' | 'json' | 'quiet';
+  readonly mode: 'live' | 'plain';
   readonly color: boolean;
   /** The program reads keys from the terminal, so the live view lists them. */
   readonly hasKeys?: boolean;
@@ -106,25 +106,5 @@ function plainScoreboard({ write }: ScoreboardInit): TerminalDashboard {
   };
 }
 
-function jsonScoreboard({ write }: ScoreboardInit): TerminalDashboard {
-  return {
-    show: (view) => write(`${JSON.stringify({ type: 'board', ...view })}\n`),
-    print: (text) => write(`${JSON.stringify({ type: 'note', text: sanitizeLine(text) })}\n`),
-    close: () => {},
-  };
-}
-
-const quietScoreboard: TerminalDashboard = { show: () => {}, print: () => {}, close: () => {} };
-
-export function createScoreboard(init: ScoreboardInit): TerminalDashboard {
-  switch (init.mode) {
-    case 'live':
-      return liveScoreboard(init);
-    case 'plain':
-      return plainScoreboard(init);
-    case 'json':
-      return jsonScoreboard(init);
-    case 'quiet':
-      return quietScoreboard;
-  }
-}
+export const createScoreboard = (init: ScoreboardInit): TerminalDashboard =>
+  init.mode === 'live' ? liveScoreboard(init) : plainScoreboard(init);

@@ -217,7 +217,7 @@ describe('the live driver', () => {
 });
 
 describe('the other drivers', () => {
-  const collect = (mode: 'plain' | 'json' | 'quiet') => {
+  const collect = (mode: 'plain') => {
     const written: string[] = [];
     return {
       written,
@@ -232,21 +232,6 @@ describe('the other drivers', () => {
     const firstLines = written.filter((line) => !line.startsWith('  '));
     expect(firstLines.map((line) => line.slice(0, 14))).toEqual(['running 00:00/', 'running 00:10/', 'running 00:20/', 'draining 00:25']);
     expect(written.every((line) => line.endsWith('\n') && !line.slice(0, -1).includes('\n'))).toBe(true);
-  });
-
-  it('json: prints one object per line', () => {
-    const { written, board } = collect('json');
-    board.show(VIEW);
-    board.print('a note');
-    expect(written.map((line) => JSON.parse(line).type)).toEqual(['board', 'note']);
-    expect(JSON.parse(written[0]!)).toMatchObject({ boardVersion: 1, phase: 'running', endpointsActive: 159 });
-  });
-
-  it('quiet: prints nothing', () => {
-    const { written, board } = collect('quiet');
-    board.show(VIEW);
-    board.print('a note');
-    expect(written).toEqual([]);
   });
 });
 
