@@ -9,7 +9,7 @@ import { basename, dirname, join } from 'node:path';
 import { assert } from '../../../base/assert.ts';
 import { sum } from '../../../stats/numbers.ts';
 import { validateKey } from './address.ts';
-import { createFileFollower, type FileFollower, listFilesRecursively } from './file-follower.ts';
+import { createFileFollower, listFilesRecursively } from './file-follower.ts';
 import { type HashedFile, hashFile } from './files.ts';
 import type { Ledger, SealedSegment } from './ledger.ts';
 import { type LedgerFile, openLedger } from './ledger-file.ts';
@@ -19,7 +19,7 @@ import { isArtifactFile, type RotationRules, segmentKey } from './rotation.ts';
 import { openPathOf, salvageSegment } from './segment-writer.ts';
 import { type ArtifactSink, createArtifactSink } from './sink.ts';
 import type { ArtifactClock, ArtifactStore, StoreProblem } from './store.ts';
-import { createUploader, type OutgoingFile, type Uploader, type UploaderCounters } from './uploader.ts';
+import { createUploader, type OutgoingFile, type UploaderCounters } from './uploader.ts';
 
 export interface ArtifactCollectorInit {
   /** The node's data folder. The spool and the ledger are kept in its `.artifacts` subfolder. */
@@ -102,21 +102,11 @@ export async function startCollector(init: ArtifactCollectorInit): Promise<Artif
   return runCollector(init, limits, components);
 }
 
-interface CollectorComponents {
-  readonly spool: string;
-  readonly ledger: LedgerFile;
-  readonly uploader: Uploader;
-  readonly follower: FileFollower;
-  readonly sinks: Map<string, ArtifactSink>;
-  readonly segments: Map<string, SealedSegment>;
-  readonly onSegmentSealed: (segment: SealedSegment, inode: string, path: string) => Promise<void>;
-  readonly send: (key: string, path: string, file: HashedFile) => void;
-  readonly createSink: (path: string) => ArtifactSink;
-}
+type CollectorComponents = ReturnType<typeof createComponents>;
 
 const sinkInode = (path: string): string => `sink:${path}`;
 
-function createComponents(init: ArtifactCollectorInit, limits: CollectorLimits, spool: string, ledger: LedgerFile): CollectorComponents {
+function createComponents(init: ArtifactCollectorInit, limits: CollectorLimits, spool: string, ledger: LedgerFile) {
   const { store, clock, runId, node } = init;
   const segments = new Map(ledger.previousLedger.segments);
   const sinks = new Map<string, ArtifactSink>();
@@ -136,9 +126,9 @@ function createComponents(init: ArtifactCollectorInit, limits: CollectorLimits, 
       if (segment !== undefined) await follower.confirmed(segment);
     },
   });
-  const send: CollectorComponents['send'] = (key, path, { sizeBytes, sha256 }) =>
+  const send = (key: string, path: string, { sizeBytes, sha256 }: HashedFile): void =>
     uploader.add({ key: `${prefix}${key}`, path, sizeBytes, sha256 });
-  const onSegmentSealed: CollectorComponents['onSegmentSealed'] = async (segment, inode, path) => {
+  const onSegmentSealed = async (segment: SealedSegment, inode: string, path: string): Promise<void> => {
     await ledger.append({ kind: 'sealed', inode, ...segment });
     segments.set(segment.key, segment);
     send(segment.key, path, segment);
@@ -192,7 +182,7 @@ async function recoverSpool(
       else if (segment !== undefined || subfolder === FILE_SEGMENTS_FOLDER) {
         const isUploadStateFile = name.endsWith('.upload') && previousLedger.segments.has(name.slice(0, -'.upload'.length));
         if (!isUploadStateFile) await rm(path);
-      } else await salvage(folder, name, { onSegmentSealed, onNote });
+      } else await salvage(folder, name, onSegmentSealed, onNote);
     }
   }
 }
@@ -201,7 +191,8 @@ async function recoverSpool(
 async function salvage(
   folder: string,
   name: string,
-  { onSegmentSealed, onNote }: Pick<CollectorComponents, 'onSegmentSealed'> & Pick<ArtifactCollectorInit, 'onNote'>,
+  onSegmentSealed: CollectorComponents['onSegmentSealed'],
+  onNote: (note: string) => void,
 ): Promise<void> {
   const file = basename(name);
   const key = join(dirname(name), file.startsWith('.') ? file.slice(1).replace(/\.open(\.left)?$/, '') : file);

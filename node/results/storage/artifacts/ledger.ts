@@ -34,8 +34,6 @@ export interface Ledger {
   readonly confirmed: ReadonlySet<string>;
   /** Keyed by inode, so that a file keeps its identity when it is rotated. */
   readonly sources: ReadonlyMap<string, SourcePosition>;
-  /** Number of unparsable lines. Only the last line can be affected, unless the file was modified externally. */
-  readonly brokenLines: number;
 }
 
 /** Maximum segments per node: 6 TB in segments of 64 MB. */
@@ -45,19 +43,17 @@ export function readLedger(text: string): Ledger {
   const segments = new Map<string, SealedSegment>();
   const confirmed = new Set<string>();
   const sources = new Map<string, SourcePosition>();
-  let brokenLines = 0;
   for (const line of text.split('\n')) {
-    if (line === '') continue;
     const parsed = parseLine(line);
-    if (parsed === null) brokenLines += 1;
-    else if (parsed.kind === 'confirmed') confirmed.add(parsed.key);
+    if (parsed === null) continue;
+    if (parsed.kind === 'confirmed') confirmed.add(parsed.key);
     else {
       const { kind, inode, ...segment } = parsed;
       segments.set(segment.key, segment);
       sources.set(inode, { source: segment.source, generation: segment.generation, takenBytes: segment.toByte });
     }
   }
-  return { segments, confirmed, sources, brokenLines };
+  return { segments, confirmed, sources };
 }
 
 export const formatLedgerLine = (line: LedgerLine): string => `${JSON.stringify(line)}\n`;

@@ -245,7 +245,7 @@ describe('the ledger', () => {
     for (let cut = completeLength; cut < text.length; cut++) {
       const shorter = readLedger(text.slice(0, cut));
       expect(shorter.segments).toEqual(ledger.segments);
-      expect(shorter.confirmed.size + shorter.brokenLines).toBeLessThanOrEqual(1);
+      expect(shorter.confirmed.size).toBeLessThanOrEqual(1);
     }
   });
 
@@ -259,7 +259,7 @@ describe('the ledger', () => {
       '{"kind":"confirmed"}',
       JSON.stringify({ kind: 'sealed', inode: '1', ...segmentOf(0, 1, { sha256: 'no' }) }),
     ];
-    expect(readLedger(bad.join('\n'))).toMatchObject({ segments: new Map(), brokenLines: bad.length });
+    expect(readLedger(bad.join('\n'))).toEqual(readLedger(''));
     expect([null, 5, {}, segmentOf(0, 1, { fromByte: -1 })].some(isSegment)).toBe(false);
   });
 });
