@@ -48,13 +48,8 @@ export function mergedRate(point: TimelinePoint | undefined, rollups: readonly s
 
 /** Returns the metrics that several groups recorded, each with its rollups. */
 export function sharedMetrics(rollups: ReadonlySet<string>): Map<string, string[]> {
-  const byMetric = new Map<string, string[]>();
-  for (const rollup of [...rollups].sort()) {
-    const metric = rollup.slice(0, rollup.indexOf('\u001f'));
-    byMetric.set(metric, [...(byMetric.get(metric) ?? []), rollup]);
-  }
-  for (const [metric, parts] of byMetric) if (parts.length < 2) byMetric.delete(metric);
-  return byMetric;
+  const byMetric = Map.groupBy([...rollups].sort(), (rollup) => rollup.slice(0, rollup.indexOf('\u001f')));
+  return new Map([...byMetric].filter(([, parts]) => parts.length > 1));
 }
 
 /** Returns errors per second by side, group and cause. Causes without errors in these points are omitted. */

@@ -183,31 +183,13 @@ export function addTrendCell(into: Histogram, cell: PointCell): void {
 export function addCell(point: TimelinePoint, key: string, data: SeriesData): void {
   const cells = openCells(point);
   const found = cells.get(key);
-  switch (data.kind) {
-    case 'trend': {
-      const cell: StoredCell = found ?? { kind: 'trend', open: null, packed: [] };
-      if (cell.kind !== 'trend') return;
-      mergeEncoded(openHistogram(cell), data.histogram, data);
-      if (found === undefined) cells.set(key, cell);
-      return;
-    }
-    case 'counter': {
-      const cell: StoredCell = found ?? { kind: 'counter', sum: 0 };
-      if (cell.kind !== 'counter') return;
-      cell.sum += data.sum;
-      if (found === undefined) cells.set(key, cell);
-      return;
-    }
-    case 'rate': {
-      const cell: StoredCell = found ?? { kind: 'rate', pass: 0, total: 0 };
-      if (cell.kind !== 'rate') return;
-      cell.pass += data.pass;
-      cell.total += data.total;
-      if (found === undefined) cells.set(key, cell);
-      return;
-    }
-    case 'gauge':
-      return;
+  if (data.kind === 'trend') {
+    const cell: StoredCell = found ?? { kind: 'trend', open: null, packed: [] };
+    if (cell.kind === 'trend') mergeEncoded(openHistogram(cell), data.histogram, data);
+    if (found === undefined) cells.set(key, cell);
+  } else if (data.kind !== 'gauge') {
+    if (found === undefined) cells.set(key, { ...data });
+    else mergeCells(found, data);
   }
 }
 

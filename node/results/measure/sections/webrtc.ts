@@ -2,7 +2,7 @@
 // browsers in the same run. All groups of a type are combined. A difference produces a note and does not affect the
 // verdict, but a transport on which a group never joined does.
 
-import { createHistogram, mergeHistograms, valueAtPercentile } from '../../../stats/histogram.ts';
+import { valueAtPercentile } from '../../../stats/histogram.ts';
 import { ICE_TRANSPORT_TAG } from '../../../stats/series.ts';
 import type { MetricUnit } from '../../../stats/stats-types.ts';
 import type { BrowserComparison, WebrtcSummary } from '../../schemas/summary-types.ts';
@@ -26,18 +26,10 @@ const SAMPLES_MIN = 3;
 
 /** Returns the median of a trend, or the value of a rate. */
 function statisticOf(aggregate: Aggregate, metric: string, groups: ReadonlySet<string | undefined>): number | null {
-  const histogram = createHistogram();
-  let pass = 0;
-  let total = 0;
-  for (const totals of aggregate.series.values()) {
-    if (totals.metric !== metric || !groups.has(totals.tags.group)) continue;
-    if (totals.kind === 'trend') mergeHistograms(histogram, totals.histogram);
-    if (totals.kind !== 'rate') continue;
-    pass += totals.pass;
-    total += totals.total;
-  }
-  if (total > 0) return pass / total;
-  return histogram.count < SAMPLES_MIN ? null : valueAtPercentile(histogram, 50);
+  const series = [...aggregate.series.values()].filter((totals) => totals.metric === metric && groups.has(totals.tags.group));
+  const merged = mergeSeriesTotals(aggregate, series);
+  if (merged?.kind === 'rate') return merged.total > 0 ? merged.pass / merged.total : null;
+  return merged?.kind === 'trend' && merged.histogram.count >= SAMPLES_MIN ? valueAtPercentile(merged.histogram, 50) : null;
 }
 
 /**
