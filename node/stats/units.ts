@@ -16,8 +16,12 @@ export const plural = (count: number, noun: string): string => `${formatCount(co
  * Formats a truncated list such as `a, b and 3 more`. `more` formats the number of omitted items. `count` is the total
  * number of items, if `texts` holds only some of them.
  */
-export const truncatedList = (texts: readonly string[], shown: number, more: (rest: number) => string, count = texts.length): string =>
-  `${texts.slice(0, shown).join(', ')}${count > shown ? more(count - shown) : ''}`;
+export const truncatedList = (
+  texts: readonly string[],
+  shown: number,
+  more = (rest: number): string => ` and ${rest} more`,
+  count = texts.length,
+): string => `${texts.slice(0, shown).join(', ')}${count > shown ? more(count - shown) : ''}`;
 
 /** Three significant figures without an exponent: 0.123, 1.23, 12.3, 123, 1,234. */
 export function formatNumber(value: number): string {

@@ -2,7 +2,7 @@
 // or were measured by a generator that lagged in one run. Such a difference is reported as "cannot tell", with the
 // reason as a note. Budgets ignore confounders.
 
-import { formatMs } from '../../../stats/units.ts';
+import { formatMs, truncatedList } from '../../../stats/units.ts';
 import type { Summary } from '../../schemas/summary-types.ts';
 import { excludesGeneratorDelay, isTargetLatency } from '../../schemas/target-latencies.ts';
 import type { ConfidenceInterval } from './interval.ts';
@@ -50,6 +50,5 @@ export function confounderOf(subject: string, first: Side, second: Side, { low, 
 export const confounderNotes = (confounded: readonly { readonly name: string; readonly doubt: string }[]): string[] =>
   [...Map.groupBy(confounded, ({ doubt }) => doubt)].map(([doubt, statistics]) => {
     const names = [...new Set(statistics.map(({ name }) => name))];
-    const suffix = names.length > NAMES_SHOWN ? ` and ${names.length - NAMES_SHOWN} more` : '';
-    return `latencies of ${names.slice(0, NAMES_SHOWN).join(', ')}${suffix} differ, but ${doubt}`;
+    return `latencies of ${truncatedList(names, NAMES_SHOWN)} differ, but ${doubt}`;
   });

@@ -259,6 +259,6 @@ export interface IncomparableValue {
 /** Returns one note for each change. */
 export const incomparableNotes = (values: readonly IncomparableValue[], advice = 'save a new baseline with this release'): string[] =>
   [...Map.groupBy(values, ({ reason }) => reason)].map(([reason, affected]) => {
-    const names = truncatedList([...new Set(affected.map(({ name }) => name))], 3, (rest) => ` and ${rest} more`);
+    const names = truncatedList([...new Set(affected.map(({ name }) => name))], 3);
     return `the values of ${names} are not comparable across these releases, because ${reason}; ${advice}`;
   });

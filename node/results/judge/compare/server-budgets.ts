@@ -44,7 +44,7 @@ export function isServerBudget({ metric, tags }: Budget, runs: readonly ServerRu
 /** Says which series the user could have meant. */
 export function serverSeriesHint(metric: string, { servers = [] }: Pick<ServerRun, 'servers'>): string {
   const namesakes = servers.filter((series) => series.metric === withoutCostSuffix(metric)).map(serverLabel);
-  if (namesakes.length > 0) return `the series are ${truncatedList(namesakes, NAMES_SHOWN, (rest) => ` and ${rest} more`)}`;
+  if (namesakes.length > 0) return `the series are ${truncatedList(namesakes, NAMES_SHOWN)}`;
   if (servers.length > 0) return `the metrics are ${[...new Set(servers.map((series) => series.metric))].join(', ')}`;
   return 'use a run with scouts, sources or faults; a baseline of an earlier release has none of their metrics, so save it again';
 }

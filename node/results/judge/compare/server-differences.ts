@@ -77,7 +77,7 @@ type ServerDifference = ReturnType<typeof differenceOf>;
 function absenceNote({ label, servers = [] }: LabeledRun, names: readonly string[]): string[] {
   if (names.length === 0) return [];
   if (servers.length === 0) return [`${label} has no metrics of scouts, sources or faults, so the servers are not compared`];
-  return [`${label} has no samples of ${truncatedList(names, NAMES_SHOWN, (rest) => ` and ${rest} more`)}`];
+  return [`${label} has no samples of ${truncatedList(names, NAMES_SHOWN)}`];
 }
 
 export function compareServers(first: LabeledRun, second: LabeledRun, rules: Rules): { differences: ServerDifference[]; notes: string[] } {

@@ -17,4 +17,4 @@ export function targetAddresses(allowlist: readonly string[], secrets: readonly 
   return [...new Set([...withPort, ...mediaOnly].map(mask))];
 }
 
-export const targetsText = (addresses: readonly string[]): string => truncatedList(addresses, SHOWN_MAX, (rest) => ` and ${rest} more`);
+export const targetsText = (addresses: readonly string[]): string => truncatedList(addresses, SHOWN_MAX);

@@ -105,7 +105,7 @@ export function choicesOf(topics: readonly ExampleTopic[]): Map<string, ExampleT
 export function missingExamplesText(topics: readonly ExampleTopic[], { errors, nodes }: Summary): string | undefined {
   const missing = errors.causes.filter(({ side, group, cause }) => !findTopic(topics, { kind: 'error', side, group, cause }));
   if (errors.keepsExamples !== true || missing.length === 0) return undefined;
-  const listOf = (names: readonly string[]): string => truncatedList(names, NAMES_SHOWN, (rest) => ` and ${rest} more`);
+  const listOf = (names: readonly string[]): string => truncatedList(names, NAMES_SHOWN);
   const lostNodes = nodes.filter(({ state, isScout }) => state === 'lost' && !isScout).map(({ name }) => name);
   const lost = [...lostNodes, ...(errors.causes.some(({ cause }) => cause === 'worker-died') ? ['a worker'] : [])];
   const reason =

@@ -58,7 +58,7 @@ function checkText({ categories }: Summary): string | null {
     .filter(({ name, failed }) => name !== undefined && failed > 0)
     .sort((left, right) => right.failed - left.failed)
     .map(({ name, failed }) => `"${sanitizeLine(name!)}" (${formatCount(failed)})`);
-  return failing.length === 0 ? passed : `${passed}; failed: ${truncatedList(failing, FAILED_CHECKS_SHOWN, (rest) => ` and ${rest} more`)}`;
+  return failing.length === 0 ? passed : `${passed}; failed: ${truncatedList(failing, FAILED_CHECKS_SHOWN)}`;
 }
 
 function loadItems({ run, load: { total }, nodes }: Summary): string[] {
