@@ -3,7 +3,7 @@
 // except for rates, where it means percentage points: from a failure rate of 1 %, `rate<+1%` allows 2 %. Budgets are
 // evaluated in evaluate.ts.
 
-import { fail, ok, type Problem, type Result } from '../../../base/errors.ts';
+import { fail, ok, type Result } from '../../../base/errors.ts';
 import { AliasError, parseYaml } from '../../../base/yaml/aliases.ts';
 import type { MetricUnit } from '../../../stats/stats-types.ts';
 import { type Aggregation, type MetricSelector, parseExpression, parseSelector } from '../../../stats/threshold-syntax.ts';
@@ -23,8 +23,7 @@ export interface Budget extends MetricSelector {
 }
 
 const EXAMPLE = "'http_req_duration: p(95)<+10%'";
-const problem = (message: string, hint: string): { ok: false; problems: readonly Problem[] } =>
-  fail({ code: 'QUILT_BUDGET', message, hint });
+export const budgetProblem = (message: string, hint: string): Result<never> => fail({ code: 'QUILT_BUDGET', message, hint });
 
 /** Matches the selector and the expression. The colon is optional, so that a threshold can be pasted from a summary. */
 const BUDGET_PATTERN = /^\s*([A-Za-z_]\w*\s*(?:\{.*\})?)\s*(?::|\s)\s*(.*?)\s*$/s;
@@ -34,13 +33,16 @@ function parseBudgetParts(selectorText: string, expressionText: string): Result<
   if (!selector.ok) return selector;
   // The threshold syntax has no plus sign.
   const expression = parseExpression(expressionText.replace(/([<>=])\s*\+/, '$1'));
-  if (!expression.ok) return problem(`'${expressionText}' is not a budget`, `write the allowed change, for example ${EXAMPLE}`);
+  if (!expression.ok) return budgetProblem(`'${expressionText}' is not a budget`, `write the allowed change, for example ${EXAMPLE}`);
   const { aggregation, operator, limit, unit } = expression.value;
   if (operator === '==' || operator === '!=')
-    return problem(`'${expressionText}': a budget must be an upper or a lower limit`, `write ${EXAMPLE}`);
+    return budgetProblem(`'${expressionText}': a budget must be an upper or a lower limit`, `write ${EXAMPLE}`);
   const isUpperLimit = operator.startsWith('<');
   if (!isUpperLimit && limit > 0)
-    return problem(`'${expressionText}' would require an increase over the first run`, "write '>-10%' to allow a decrease of at most 10 %");
+    return budgetProblem(
+      `'${expressionText}' would require an increase over the first run`,
+      "write '>-10%' to allow a decrease of at most 10 %",
+    );
   const change = { change: limit, isPercent: unit === 'percent', ...(unit !== 'percent' && { changeUnit: unit }) };
   return ok({ ...selector.value, selectorText, expressionText, aggregation, isUpperLimit, ...change });
 }
@@ -49,7 +51,7 @@ function parseBudgetParts(selectorText: string, expressionText: string): Result<
 export function parseBudget(text: string): Result<Budget> {
   const [, selector, expression] = BUDGET_PATTERN.exec(text) ?? [];
   if (selector === undefined || expression === undefined || expression === '')
-    return problem(`'${text}' is not a budget`, `write ${EXAMPLE}`);
+    return budgetProblem(`'${text}' is not a budget`, `write ${EXAMPLE}`);
   return parseBudgetParts(selector.trim(), expression);
 }
 

@@ -11,7 +11,7 @@ import type { Aggregate } from '../../measure/aggregate.ts';
 import { measuredMsOf } from '../../measure/sections/warm-up.ts';
 import { planIdentityOf } from '../../schemas/plan-identity.ts';
 import type { RequestSummary, Summary } from '../../schemas/summary-types.ts';
-import type { Budget } from './budget.ts';
+import { type Budget, budgetProblem } from './budget.ts';
 import { comparedStreams, deliveryEstimate, deliveryTrials, requestCountOf, streamName, streamSubject } from './delivery.ts';
 import type { ConfidenceInterval } from './interval.ts';
 import { rangeOnTime } from './lateness.ts';
@@ -398,17 +398,15 @@ export function evaluateBudgets(init: BudgetsInit): Result<BudgetVerdict> {
   const hasCommon = streamResults.length > 0 || init.pairs.some(([first, second]) => first !== undefined && second !== undefined);
   const withoutTable = (['first', 'second'] as const).find((position) => init[position].requests === undefined);
   if (init.worseMax !== null && withoutTable !== undefined && init.pairs.length > 0 && init[withoutTable].delivery === undefined)
-    return fail({
-      code: 'QUILT_BUDGET',
-      message: `the ${withoutTable} run has no table of requests: it made no request, or its summary is from a release without that table`,
-      hint: "give its run folder instead of its summary.json, or name a metric: --budget 'ep_join_duration: p(95)<+10%'",
-    });
+    return budgetProblem(
+      `the ${withoutTable} run has no table of requests: it made no request, or its summary is from a release without that table`,
+      "give its run folder instead of its summary.json, or name a metric: --budget 'ep_join_duration: p(95)<+10%'",
+    );
   if (init.worseMax !== null && !hasCommon)
-    return fail({
-      code: 'QUILT_BUDGET',
-      message: 'these runs have no request name or stream in common, so there is nothing to compare',
-      hint: "name a metric to compare: --budget 'ep_join_duration: p(95)<+10%'",
-    });
+    return budgetProblem(
+      'these runs have no request name or stream in common, so there is nothing to compare',
+      "name a metric to compare: --budget 'ep_join_duration: p(95)<+10%'",
+    );
   const budgetResults = evaluated.flatMap((outcome) => (outcome.ok ? [outcome.value] : []));
   const results = [...budgetResults, ...requestResults, ...streamResults].sort(worstFirst);
   const obstacles = [...obstacleOf(init.second, 'second'), ...obstacleOf(init.first, 'first')];

@@ -1,7 +1,7 @@
 // Looks up the values for a budget on a metric of scouts, monitoring sources or faults. A metric that the first run lacks is a
 // usage error, which a gate reports before its run starts. One that the second run lacks, wholly or in large part, fails the budget.
 
-import { fail, ok, type Result } from '../../../base/errors.ts';
+import { ok, type Result } from '../../../base/errors.ts';
 import { metricsNamed } from '../../../stats/call-metric-aliases.ts';
 import { BUILTIN_METRICS } from '../../../stats/metrics/builtin-metrics.ts';
 import { isFaultMetric } from '../../../stats/metrics/fault-metrics.ts';
@@ -10,7 +10,7 @@ import { sum } from '../../../stats/numbers.ts';
 import type { TypeMetrics } from '../../../stats/stats-types.ts';
 import { truncatedList } from '../../../stats/units.ts';
 import { measuredMsOf } from '../../measure/sections/warm-up.ts';
-import type { Budget } from './budget.ts';
+import { type Budget, budgetProblem } from './budget.ts';
 import type { ConfidenceInterval } from './interval.ts';
 import { statisticKey } from './profile.ts';
 import { type SelectedSeries, type ServerRun, selectInRuns, serverLabel, withoutCostSuffix } from './server-selection.ts';
@@ -27,8 +27,6 @@ export interface ServerBudgetEstimates extends BudgetEstimates {
 /** The second run needs this fraction of the first one's coverage. A scout that is lost, or a process that dies, looks thrifty. */
 const COVERAGE_MIN = 0.75;
 const NAMES_SHOWN = 5;
-
-const problem = (message: string, hint: string): Result<never> => fail({ code: 'QUILT_BUDGET', message, hint });
 
 /** A metric of the load with the same name takes precedence, unless the budget has the tag `source`. */
 export function isServerBudget({ metric, tags }: Budget, runs: readonly ServerRun[], types: readonly TypeMetrics[]): boolean {
@@ -56,12 +54,13 @@ const coverageOf = ({ parts }: SelectedSeries): number =>
 export function serverBudgetEstimates(budget: Budget, first: ServerRun, second: ServerRun): Result<ServerBudgetEstimates> {
   const { metric, aggregation, selectorText, changeUnit } = budget;
   const [before = null, after = null] = selectInRuns([first, second], budget);
-  if (before === null) return problem(`the first run has no samples of ${selectorText}`, serverSeriesHint(metric, first));
+  if (before === null) return budgetProblem(`the first run has no samples of ${selectorText}`, serverSeriesHint(metric, first));
   const statistics = serverStatisticsOf(before);
   const statistic = statistics.find((name) => name === aggregation.name);
-  if (statistic === undefined) return problem(`${selectorText} cannot be compared by this statistic`, `use ${statistics.join(' or ')}`);
+  if (statistic === undefined)
+    return budgetProblem(`${selectorText} cannot be compared by this statistic`, `use ${statistics.join(' or ')}`);
   if (changeUnit !== undefined && changeUnit !== before.unit)
-    return problem(`${metric} is not measured in ${changeUnit}`, 'write a percentage, or the number alone');
+    return budgetProblem(`${metric} is not measured in ${changeUnit}`, 'write a percentage, or the number alone');
   const isIncomplete = after !== null && coverageOf(after) < COVERAGE_MIN * coverageOf(before);
   const afterGap = after?.gap ?? (isIncomplete ? 'fewer hosts or seconds were measured than in the first run' : undefined);
   const left = before.gap === undefined ? serverEstimate(before, statistic, first) : null;

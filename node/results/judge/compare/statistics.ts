@@ -19,7 +19,7 @@ import { requestRules } from '../../measure/request-tally.ts';
 import { metricValuesOf, UNCATEGORIZED_METRICS } from '../../measure/sections/metrics.ts';
 import { measuredMsOf } from '../../measure/sections/warm-up.ts';
 import type { MetricValues, RequestSummary, Summary } from '../../schemas/summary-types.ts';
-import type { Budget } from './budget.ts';
+import { type Budget, budgetProblem } from './budget.ts';
 import { deliveryEstimate, requestCountOf, streamSubject } from './delivery.ts';
 import { comparedEstimate, isBrieflyLate, longestDelayMsOf } from './lateness.ts';
 import { type ComparedRow, type OnTimeAggregate, sampleCountOf } from './on-time.ts';
@@ -229,8 +229,6 @@ function fromWindows(
       : estimateOf({ values: metricValuesOf({ kind: 'trend', histogram }, seconds * 1000)!, subject: metric }, aggregation, seconds)!;
   return rowEstimate(row, estimate, aggregation.name === 'avg');
 }
-
-const budgetProblem = (message: string, hint: string): Result<never> => fail({ code: 'QUILT_BUDGET', message, hint });
 
 function declarationOf({ metric, tags, aggregation }: Budget, declared: readonly MetricDeclaration[]): Result<MetricDeclaration> {
   const [known] = metricsNamed(metric, declared);
