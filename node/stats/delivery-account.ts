@@ -4,14 +4,17 @@
 // is counted in the same unit, milliseconds, so that the verdict, fault impact and comparisons need only one rule.
 
 import { METRIC } from './metrics/builtin-metrics.ts';
-import type { Recorder } from './stats-types.ts';
+import type { Recorder, Tags } from './stats-types.ts';
 
 /** Something that one endpoint expects from the target, such as incoming audio. Use one of the three ways to report. */
 export interface Expectation {
   /** Reports a state that holds until the next report: playing or stalled, registered or not. */
   set(isDelivered: boolean): void;
-  /** Reports the outcome of one request. It holds until the next report. A client error is a 4xx status other than 408. */
-  attempt(isOk: boolean, isClientError?: boolean): void;
+  /**
+   * Reports the outcome of one request. It holds until the next report. A client error is a 4xx status other than 408, and
+   * a rate limit is the client error 429.
+   */
+  attempt(isOk: boolean, isClientError?: boolean, isRateLimit?: boolean): void;
   /** Reports the usable fraction, from 0 to 1, of the time since the last report. Requires `intervalMs`. */
   measure(ratio: number): void;
   /** Reports a legitimate silence, such as a call on hold. Nothing is expected until `resume` or the next report. */
@@ -51,6 +54,8 @@ export const allowsSilence = (policy: StreamPolicy | undefined, hasBegun: boolea
 
 /** Tags a lost stream whose session ended after too few failed requests to tell an outage from the target's error rate. */
 export const ISOLATED_FAILURE = { after: 'isolated-failure' } as const;
+/** Tags a stream that stopped only because of a series of rate limits. It is lost only if no other user was served either. */
+export const RATE_LIMITED = { after: 'rate-limit' } as const;
 
 export const DELIVERY_LIMITS = {
   withinMs: 5000,
@@ -63,6 +68,10 @@ export const DELIVERY_LIMITS = {
   /** A measured interval below this ratio is unusable. Audio at half speed must be, and a lossy link need not be. */
   usableRatioMin: 2 / 3,
 } as const;
+
+/** This must not depend on other endpoints, or the outcome would change with the number of workers. */
+const mayBeChance = (failures: number, clientErrors: number): boolean =>
+  failures - clientErrors < DELIVERY_LIMITS.stoppedAfterFailures && failures < DELIVERY_LIMITS.certainAfterFailures;
 
 /** The endpoint session that holds an expectation. */
 export interface ExpectationOwner {
@@ -89,9 +98,9 @@ class StreamTotals {
     this.#rate = recorder.rate(METRIC.delivered, { stream: name });
   }
 
-  count(outcome: StreamOutcome, isAfterIsolatedFailure: boolean): void {
-    if (isAfterIsolatedFailure && (outcome === 'never' || outcome === 'stopped')) {
-      this.#recorder.counter(METRIC.streams, { stream: this.name, outcome, ...ISOLATED_FAILURE }).add(1);
+  count(outcome: StreamOutcome, cause: Tags | null): void {
+    if (cause !== null && (outcome === 'never' || outcome === 'stopped')) {
+      this.#recorder.counter(METRIC.streams, { stream: this.name, outcome, ...cause }).add(1);
       return;
     }
     this.#outcomes[outcome] ??= this.#recorder.counter(METRIC.streams, { stream: this.name, outcome });
@@ -122,6 +131,8 @@ export class OpenExpectation implements Expectation {
   #failures: number | null = null;
   /** Those of them that were client errors. */
   #clientErrors = 0;
+  /** Those of the client errors that were rate limits. */
+  #rateLimits = 0;
   /** Failed requests since the last successful one, including those that were overdue first. */
   #failuresSinceSuccess = 0;
   /** Silence of a stream that may end. It counts only if the stream resumes. */
@@ -146,8 +157,15 @@ export class OpenExpectation implements Expectation {
     return this.#isClosed;
   }
 
+  /** The tags that qualify the loss of this stream, if any. */
+  get lossCause(): Tags | null {
+    if (this.#isAfterIsolatedFailure()) return ISOLATED_FAILURE;
+    if (this.#failures === null || !this.#wasDelivered || this.#rateLimits === 0) return null;
+    return mayBeChance(this.#failures - this.#rateLimits, this.#clientErrors - this.#rateLimits) ? RATE_LIMITED : null;
+  }
+
   /** A user that was still stuck on overdue requests when it was asked to leave had an outage, however few they were. */
-  get isAfterIsolatedFailure(): boolean {
+  #isAfterIsolatedFailure(): boolean {
     const hasStayed = this.#owner.leftAtMs !== Number.POSITIVE_INFINITY;
     if (hasStayed && this.#failures === null) return false;
     const failuresMax = hasStayed && this.#wasDelivered ? DELIVERY_LIMITS.certainAfterFailures : DELIVERY_LIMITS.stoppedAfterFailures;
@@ -161,14 +179,15 @@ export class OpenExpectation implements Expectation {
     this.#failures = null;
   }
 
-  attempt(isOk: boolean, isClientError = false): void {
+  attempt(isOk: boolean, isClientError = false, isRateLimit = false): void {
     const isStillLost = this.#state === 'undelivered' && this.#failures === null;
     this.#enter(isOk);
     this.#failuresSinceSuccess = isOk ? 0 : this.#failuresSinceSuccess + 1;
     this.#failures = isOk || isStillLost ? null : (this.#failures ?? 0) + 1;
     if (this.#failures === null) return;
-    if (this.#failures === 1) [this.#firstFailureMs, this.#clientErrors] = [this.#nowMs(), 0];
+    if (this.#failures === 1) [this.#firstFailureMs, this.#clientErrors, this.#rateLimits] = [this.#nowMs(), 0, 0];
     if (isClientError) this.#clientErrors++;
+    if (isRateLimit) this.#rateLimits++;
     this.#failingMs = this.#nowMs() - this.#firstFailureMs;
   }
 
@@ -199,7 +218,7 @@ export class OpenExpectation implements Expectation {
     // While the endpoint leaves, the session ends its expectations together.
     if (this.#isClosed || this.#owner.leftAtMs !== Number.POSITIVE_INFINITY) return;
     const outcome = this.finish();
-    if (outcome !== null) this.totals.count(outcome, this.isAfterIsolatedFailure);
+    if (outcome !== null) this.totals.count(outcome, this.lossCause);
   }
 
   /** Counts the time up to now, unless a measurement of it is still to come. */
@@ -229,7 +248,7 @@ export class OpenExpectation implements Expectation {
     if (this.#owner.impairment === 'offline') return null;
     if (this.#mayBeSilent()) return this.#wasDelivered ? 'delivered' : null;
     if (!this.#wasDelivered) return this.#unusableMs > 0 || this.#failures !== null ? 'never' : this.#isSuspended ? null : 'waiting';
-    if (this.#failures !== null && this.#mayBeChance(this.#failures)) return 'delivered';
+    if (this.#failures !== null && mayBeChance(this.#failures, this.#clientErrors)) return 'delivered';
     if (this.#options.areFaultsConfirmed === true && this.#state === 'undelivered') return 'stopped';
     const lostMs = Math.max(this.#unusableMs, this.#failures === null ? 0 : this.#failingMs);
     return lostMs >= DELIVERY_LIMITS.stoppedAfterMs ? 'stopped' : 'delivered';
@@ -242,6 +261,8 @@ export class OpenExpectation implements Expectation {
     if (isEarly && this.#state === 'starting') this.#state = 'undelivered';
     const outcome = this.finish();
     if (!isEarly || outcome === null) return { outcome, untilMs: 0 };
+    // A user who gives up is lost, whatever the others get.
+    this.#rateLimits = 0;
     return { outcome: this.#wasDelivered ? 'stopped' : 'never', untilMs };
   }
 
@@ -270,11 +291,6 @@ export class OpenExpectation implements Expectation {
     this.#silentMs = 0;
     this.totals.deliveredMs += spanMs * ratio;
     this.#unusableMs = isUsable ? 0 : this.#unusableMs + spanMs;
-  }
-
-  /** This must not depend on other endpoints, or the outcome would change with the number of workers. */
-  #mayBeChance(failures: number): boolean {
-    return failures - this.#clientErrors < DELIVERY_LIMITS.stoppedAfterFailures && failures < DELIVERY_LIMITS.certainAfterFailures;
   }
 
   #mayBeSilent(): boolean {
@@ -342,7 +358,7 @@ export class DeliveryAccount {
       if (outcome !== null && isWorse(outcome, worst.get(totals)?.outcome)) worst.set(totals, { outcome, expectation });
       if (untilMs > 0) stays.push({ totals, untilMs, countedToMs: this.nowMs() });
     }
-    for (const [totals, { outcome, expectation }] of worst) totals.count(outcome, expectation.isAfterIsolatedFailure);
+    for (const [totals, { outcome, expectation }] of worst) totals.count(outcome, expectation.lossCause);
     for (const stay of stays) this.#abandoned.add(stay);
     return stays;
   }

@@ -132,6 +132,10 @@ export interface FailureRole {
   readonly clientErrors?: string;
   /** A counter of the failed checks of these requests, with the tags of `FAILED_CHECKS` (metrics/excused-requests.ts). */
   readonly failedChecks?: string;
+  /** A counter of the failures that were retries of a reconnection that then succeeded. Client errors are not among them. */
+  readonly retried?: string;
+  /** For `checks`: a counter of the failed requests that a sample followed, with the tags of `RATED_FAILURES`. It covers no others. */
+  readonly ratedFailures?: string;
   /** If the stream is null: the requests with these tags count nevertheless, as far as errors with this cause explain them. */
   readonly exception?: { readonly tags: Tags; readonly cause: string };
 }

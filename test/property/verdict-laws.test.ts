@@ -20,7 +20,7 @@ const second = fc.integer({ min: 0, max: SECONDS });
 
 /** Selects requests that fail: all or a random part of those of some users, names and seconds. */
 const failureShape = fc.record({
-  status: fc.constantFrom(500, 500, 0, 429),
+  status: fc.constantFrom(500, 500, 0, 429, 401),
   fraction: fc.constantFrom(0.02, 0.05, 0.08, 0.12, 0.3, 0.7, 1, 1),
   seconds: fc.oneof(fc.constant([0, SECONDS]), fc.tuple(second, second), fc.tuple(second, fc.constant(SECONDS))),
   request: fc.option(fc.constantFrom(...REQUESTS), { freq: 2 }),
@@ -143,6 +143,25 @@ it('gives the same reasons beside an unrelated group, fault or impairment', asyn
     expect(failureCodesOf(simulateUsers(widened))).toEqual(failureCodesOf(simulateUsers(run)));
   });
   await fc.assert(law.afterEach(letEventLoopRun), cases(CASES, 68_003));
+});
+
+it('gives the same reasons beside an unrelated threshold', async () => {
+  const unrelated = fc.constantFrom(
+    'own: rate>=30%',
+    'own: rate<=100%',
+    'http_req_duration: p(95)<2000',
+    'http_req_failed{group:other}: rate<=100%',
+    'ep_delivered{group:other}: rate>=0%',
+  );
+  const law = fc.asyncProperty(runShape, unrelated, async (shape, threshold) => {
+    // Like a rate of cache hits, it is sampled after successful responses only.
+    const ownRateOf: SimulatedGroup['ownRateOf'] = ({ index }, outcome) => (outcome === 200 ? index % 2 === 0 : null);
+    const groups = [{ ...groupOf('shop', shape.group), ownRateOf }, groupOf('other', { ...shape.group, failures: [] })];
+    const defaultReasonsWith = (thresholds: readonly string[]): string[] =>
+      failureCodesOf(simulateUsers({ ...runOf(shape), groups, thresholds })).filter((code) => code !== 'threshold-failed');
+    expect(defaultReasonsWith([...shape.thresholds, threshold])).toEqual(defaultReasonsWith(shape.thresholds));
+  });
+  await fc.assert(law.afterEach(letEventLoopRun), cases(CASES, 68_005));
 });
 
 it('gives the same reasons on any number of nodes and workers', async () => {

@@ -102,7 +102,7 @@ export function customMetric(name: string, kind: MetricKind, contains: string): 
 /** Each metric also keeps the tags that the script's thresholds select. */
 export function metricsOf({ test, details }: Pick<K6Options, 'test' | 'details'>): MetricDeclaration[] {
   const selectors = details?.selectors.map(selectorOf) ?? [];
-  return [...K6_METRICS, ...(test?.metrics ?? []).map(asOwnMetric)].map((declared) => {
+  return [...K6_METRICS, ...(test?.metrics ?? []).map((own) => asOwnMetric(own))].map((declared) => {
     const selected = selectors.flatMap(({ metric: name, tags }) => (name === declared.name ? Object.keys(tags) : []));
     return { ...declared, tags: [...new Set([...(declared.tags ?? []), ...selected])] };
   });

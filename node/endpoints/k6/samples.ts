@@ -6,7 +6,7 @@ import type { ErrorFields } from '../../base/error-fields.ts';
 import { hostPortOf } from '../../base/host-port.ts';
 import type { NetworkCause } from '../../base/network-cause.ts';
 import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
-import { CLIENT_ERRORS, INTENDED_REQUESTS } from '../../stats/metrics/excused-requests.ts';
+import { CLIENT_ERRORS, INACCESSIBLE, INTENDED_REQUESTS, isInaccessible } from '../../stats/metrics/excused-requests.ts';
 import { isClientError } from '../../stats/metrics/journey-metrics.ts';
 import { matchesTags, OVERFLOW_TAGS, SOURCE_TAG, seriesKey } from '../../stats/series.ts';
 import type { MetricDeclaration, Series, Tags } from '../../stats/stats-types.ts';
@@ -20,7 +20,7 @@ import { needsNegativeValues } from './thresholds.ts';
 
 export interface SampleEvents {
   readonly onError: (cause: NetworkCause, example: string, fields?: ErrorFields) => void;
-  readonly onResponse: (isExpected: boolean, isClientError?: boolean) => void;
+  readonly onResponse: (isExpected: boolean, status?: number) => void;
 }
 
 export type SampleGroup = Pick<
@@ -217,7 +217,7 @@ export class SampleRecorder implements SampleHandlers {
     const [cause, outcome] = status === '0' ? ['connect-failed', 'could not be opened'] : [`status-${status}`, `answered ${status}`];
     const isExpected = status === SWITCHING_PROTOCOLS || this.#isChecked(status);
     if (!isExpected) onError({ side: 'target', cause }, `${withoutQuery(url)} ${outcome}`);
-    onResponse(isExpected, isClientError(Number(status)));
+    onResponse(isExpected, Number(status));
   }
 
   #isChecked(status: string | undefined): boolean {
@@ -230,7 +230,8 @@ export class SampleRecorder implements SampleHandlers {
       if (failed === 0) return onResponse(true);
       const { url = '', error, status } = k6Tags;
       const nameTags: Tags = name === undefined ? {} : { name };
-      if (isClientError(Number(status))) this.#group.recorder.counter(CLIENT_ERRORS.name, nameTags).add(1);
+      const errorTags = isInaccessible(Number(status)) ? { ...nameTags, ...INACCESSIBLE } : nameTags;
+      if (isClientError(Number(status))) this.#group.recorder.counter(CLIENT_ERRORS.name, errorTags).add(1);
       if (error === undefined && this.#isChecked(status)) {
         this.#group.recorder.counter(INTENDED_REQUESTS.name, nameTags).add(1);
         return onResponse(true);
@@ -240,7 +241,7 @@ export class SampleRecorder implements SampleHandlers {
       const address = WEB_URL.test(url) ? hostPortOf(url) : null;
       const example = error === undefined ? `${request} answered ${status}` : `${request}: ${error}`;
       onError(cause, example, { ...(name !== undefined && { request: name }), ...(address !== null && { address }) });
-      if (cause.side === 'target') onResponse(false, isClientError(Number(status)));
+      if (cause.side === 'target') onResponse(false, Number(status));
     };
   }
 }

@@ -8,6 +8,7 @@ import type { NetworkCause } from '../../base/network-cause.ts';
 import type { ProgramEnd } from '../../base/programs/program.ts';
 import { DELIVERY_LIMITS, type Expectation } from '../../stats/delivery-account.ts';
 import { SEGMENT_DURATION, TEST_ABORTED, UNANSWERED } from '../../stats/metrics/builtin-metrics.ts';
+import { isClientError, isRateLimit } from '../../stats/metrics/journey-metrics.ts';
 import { matchesTags } from '../../stats/series.ts';
 import type { Series } from '../../stats/stats-types.ts';
 import { ExceptionAttribution, reportDrops } from './attribution.ts';
@@ -219,13 +220,13 @@ export class Segment {
   };
 
   /** Samples do not say which virtual user they belong to, so the segment has one stream of responses. */
-  readonly #onResponse = (isExpected: boolean, isClientError = false): void => {
+  readonly #onResponse = (isExpected: boolean, status = 0): void => {
     this.#respondedMs = this.#group.clock.nowMs();
     this.#responseTime = this.#samples.time;
     // A response from before a hang, which k6's buffer held back, is not a recovery.
     if (this.#responses !== null && isExpected && this.#countStuck() > 0) return;
     this.#responses ??= this.#first?.expect('response') ?? null;
-    this.#responses?.attempt(isExpected, isClientError);
+    this.#responses?.attempt(isExpected, isClientError(status), isRateLimit(status));
   };
 
   /** `fail()` is the script's judgment of a response, `json()` rejects an error page, and k6's socket clients throw network errors. */

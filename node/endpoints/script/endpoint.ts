@@ -9,6 +9,7 @@ import type { IterationDelays } from '../../stats/metrics/generator-delay.ts';
 import type { Recorder } from '../../stats/stats-types.ts';
 import type { ScriptGroup } from './group.ts';
 import type { User } from './public.ts';
+import { runAsUser } from './rated-failures.ts';
 import { ScriptSession } from './session.ts';
 import { ScriptUser } from './user.ts';
 
@@ -140,7 +141,7 @@ export class ScriptEndpoint extends ScriptRunner implements Endpoint {
   }
 
   run(): Promise<void> {
-    return this.complete(() => this.#iterate());
+    return this.complete(() => runAsUser(this.session, () => this.#iterate()));
   }
 
   async #iterate(): Promise<void> {

@@ -13,7 +13,7 @@ import { httpMetrics } from '../../protocols/http/metrics.ts';
 import { RecentMaxLatency } from '../../protocols/http/recent-max-latency.ts';
 import { connectionSettingsProblems } from '../../protocols/http/transport/connection-settings.ts';
 import { splitUrl } from '../../protocols/http/url.ts';
-import { asOwnMetric, INTENDED_REQUESTS } from '../../stats/metrics/excused-requests.ts';
+import { asOwnMetric, INTENDED_REQUESTS, RATED_FAILURES } from '../../stats/metrics/excused-requests.ts';
 import { createIterationDelays } from '../../stats/metrics/generator-delay.ts';
 import { JOURNEYS_COMPLETED } from '../../stats/metrics/journey-metrics.ts';
 import type { MetricDeclaration } from '../../stats/stats-types.ts';
@@ -137,7 +137,7 @@ function metricsOf({ module, requestTags }: ScriptOptions): readonly MetricDecla
   const takesTags = ({ name, tags }: MetricDeclaration): boolean =>
     name === 'checks' || (/^(http_|operation)/.test(name) && tags?.includes('name') === true);
   const tagged = requestTags.length === 0 ? [] : METRICS.filter(takesTags);
-  const own = module === undefined ? [] : descriptionOf(module).metrics.map(asOwnMetric);
+  const own = module === undefined ? [] : descriptionOf(module).metrics.map((metric) => asOwnMetric(metric, RATED_FAILURES.name));
   return [...tagged.map((metric) => ({ ...metric, tags: [...(metric.tags ?? []), ...requestTags] })), ...own];
 }
 

@@ -1,8 +1,10 @@
 // The metrics of scripts besides those of their clients, and the binding of the metrics that a script declares itself.
 
 import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
+import { RATED_FAILURES } from '../../stats/metrics/excused-requests.ts';
 import { SCRIPT_METRIC, SCRIPT_MISTAKES } from '../../stats/metrics/journey-metrics.ts';
 import type { MetricDeclaration, MetricKind, Recorder, Tags } from '../../stats/stats-types.ts';
+import { countRatedFailure, trackUsers } from './rated-failures.ts';
 
 export const scriptMetrics: readonly MetricDeclaration[] = [
   {
@@ -49,6 +51,7 @@ export const scriptMetrics: readonly MetricDeclaration[] = [
     tagValues: { kind: Object.keys(SCRIPT_MISTAKES) },
   },
   { name: SCRIPT_METRIC.logLines, kind: 'counter', unit: 'count', help: 'calls of console.log and its siblings', tags: ['line'] },
+  RATED_FAILURES,
 ];
 
 /** An entry that a metric class of public.ts adds to the list of declarations. */
@@ -93,13 +96,17 @@ function seriesOf(recorder: Recorder, kind: MetricKind, name: string, tags: Tags
   if (kind === 'counter') return recorder.counter(name, tags).add;
   if (kind === 'gauge') return recorder.gauge(name, tags).set;
   const rate = recorder.rate(name, tags);
-  return (value) => rate.add(value === 1);
+  return (value) => {
+    rate.add(value === 1);
+    countRatedFailure(recorder, name, value === 1, tags);
+  };
 }
 
 export function bindMetric(metric: DeclaredMetric, recorder: Recorder): void {
   const { name, kind, tags: declared = [] } = metric;
   const series = new Map<string, (value: number) => void>();
   const where = `the tags of the metric ${name}`;
+  if (kind === 'rate') trackUsers();
   metric.record = (value, tags) => {
     const number = typeof value === 'boolean' ? Number(value) : value;
     if (typeof number !== 'number' || (kind === 'rate' ? number !== 0 && number !== 1 : !Number.isFinite(number)))

@@ -16,6 +16,7 @@ import { SCRIPT_ERROR, SCRIPT_METRIC } from '../../stats/metrics/journey-metrics
 import type { Recorder } from '../../stats/stats-types.ts';
 import type { ScriptGroup } from './group.ts';
 import { type Duration, TargetError } from './public.ts';
+import type { FailedRequest } from './rated-failures.ts';
 
 /** Something that a user holds open, such as a socket, a call or a timer. */
 export interface Resource {
@@ -121,6 +122,8 @@ export class ScriptSession {
   hasWaited = false;
   /** The latest failure of the target, until an iteration completes without one. */
   failure: string | null = null;
+  /** The failures of this iteration since its latest request began. Parallel requests can leave several. */
+  failedRequests: FailedRequest[] = [];
   /** Stands for the requests of iterations that never began. */
   firstRequest: { readonly name: string; readonly metrics: RequestMetrics } | null = null;
   operationCount = 0;
@@ -199,6 +202,11 @@ export class ScriptSession {
     this.hasWaited = false;
     this.#hasRequested = false;
     this.#hasIterationFailed = false;
+    this.#forgetFailedRequests();
+  }
+
+  #forgetFailedRequests(): void {
+    if (this.failedRequests.length > 0) this.failedRequests = [];
   }
 
   completeIteration(): void {
@@ -298,12 +306,16 @@ export class ScriptSession {
   /** Opens the delivery account of requests and operations, or resumes it. */
   expectResponse(withinMs: number): void {
     this.#hasRequested = true;
+    this.#forgetFailedRequests();
     this.#responses ??= new ResponseAccount(this.context);
     this.#responses.begin(withinMs);
   }
 
-  account(isOk: boolean, request: unknown, isClientError = false): void {
-    this.#responses?.attempt(isOk, request, isClientError);
+  /** `isExpected` says that a failed request had an expected status, so that only its content was wrong. */
+  account(isOk: boolean, request: string | { readonly name: string } | null, status = 0, isExpected = false): void {
+    this.#responses?.attempt(isOk, request, isExpected ? 0 : status);
+    if (!isOk && request !== null)
+      this.failedRequests.push({ name: typeof request === 'string' ? request : request.name, status, isExpected });
     this.#noteOutcome(isOk);
   }
 
@@ -314,6 +326,7 @@ export class ScriptSession {
 
   /** A check that passes says nothing new, unless it failed the last time. */
   accountCheck(isOk: boolean, request: string, check: string): void {
+    if (!isOk && this.failedRequests.length === 0) this.failedRequests.push({ name: request, status: 0, isExpected: true });
     if (isOk && this.#failingChecks === null) return;
     const source = `${request}\n${check}`;
     this.#failingChecks ??= new Set();

@@ -12,7 +12,6 @@ import { isStatusIn } from '../../plan/option-schemas.ts';
 import { COOKIE_PREFIX, COOKIE_SOURCE, type CookieSource, type TemplateValues } from '../../plan/template.ts';
 import type { AttemptReporter } from '../../stats/attempt-rows.ts';
 import type { Expectation } from '../../stats/delivery-account.ts';
-import { isClientError } from '../../stats/metrics/journey-metrics.ts';
 import { DigestAuthenticator } from './auth.ts';
 import { type CheckedResponse, lazyJson, mayLackJson, type ResponseCheck, URL_SOURCE } from './checks.ts';
 import { HttpClient } from './client.ts';
@@ -52,7 +51,7 @@ export interface HttpSessionContext extends UserNetwork, SecretKeeper, AttemptRe
 export interface RequestExpectation extends Pick<Expectation, 'set' | 'suspend'> {
   /** A request begins, whose response is overdue after `withinMs`. */
   begin(withinMs: number): void;
-  attempt(isOk: boolean, request: string | undefined, isClientError: boolean): void;
+  attempt(isOk: boolean, request: string | undefined, unexpectedStatus: number): void;
   /** A request without any response so far is taking long. The wait is delivered if it succeeds within `withinMs`. */
   awaitFirst(request: string, withinMs: number): void;
 }
@@ -349,7 +348,7 @@ export class HttpSession implements RequestObserver, CookieSource {
 
   #account(isOk: boolean, unexpectedStatus = 0): void {
     this.#hasLastFailed = !isOk;
-    this.#expectation?.attempt(isOk, this.#current?.name, isClientError(unexpectedStatus));
+    this.#expectation?.attempt(isOk, this.#current?.name, unexpectedStatus);
   }
 
   /** The target owes no response to a request that the generator could not make, unless its own failure led to that. */

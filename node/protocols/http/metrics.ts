@@ -5,7 +5,14 @@
 // while http_reqs and the phases count each of its requests, as the server sees them.
 
 import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
-import { CLIENT_ERRORS, FAILED_CHECKS, failedCheckTags, HTTP_FAILURE_ROLE } from '../../stats/metrics/excused-requests.ts';
+import {
+  CLIENT_ERRORS,
+  FAILED_CHECKS,
+  failedCheckTags,
+  HTTP_FAILURE_ROLE,
+  INACCESSIBLE,
+  isInaccessible,
+} from '../../stats/metrics/excused-requests.ts';
 import { createDelaySeries, createUncertaintyRecorder } from '../../stats/metrics/generator-delay.ts';
 import {
   AFTER_LOGIN,
@@ -246,6 +253,20 @@ function unsentRecorder(
   };
 }
 
+/** Each series is created with its first error. */
+function clientErrorCounter(recorder: Recorder, name: string): (status: number, ageMs: number) => void {
+  let inaccessible: ReturnType<Recorder['counter']> | undefined;
+  let others: ReturnType<Recorder['counter']> | undefined;
+  return (status, ageMs) => {
+    if (isInaccessible(status)) {
+      inaccessible ??= recorder.counter(CLIENT_ERRORS.name, { name, ...INACCESSIBLE });
+      return inaccessible.add(1, ageMs);
+    }
+    others ??= recorder.counter(CLIENT_ERRORS.name, { name });
+    others.add(1, ageMs);
+  };
+}
+
 /** Creates the metric recorders for one request of the scenario. Each series is resolved once. */
 export function createRequestMetrics(
   recorder: Recorder,
@@ -270,7 +291,7 @@ export function createRequestMetrics(
   const destinations = new Map<string, ReturnType<Recorder['counter']>>();
   const failedChecks = new Map<string, ReturnType<Recorder['counter']>>();
   let contentFailed: ReturnType<Recorder['rate']> | undefined;
-  let clientErrors: ReturnType<Recorder['counter']> | undefined;
+  const countClientError = clientErrorCounter(recorder, name);
   let otherDestinations: ReturnType<Recorder['counter']> | undefined;
   let streakGauge: ReturnType<Recorder['gauge']> | undefined;
   const recordStreak = (): void => {
@@ -321,11 +342,7 @@ export function createRequestMetrics(
       }
       if (isExpected === null || !hasOutcome) return;
       failed.add(!isExpected, 1, latencyMs);
-      // A used-up quota or a sold-out item is rejected until the end, although the request still works.
-      if (!isExpected && isClientError(status)) {
-        clientErrors ??= recorder.counter(CLIENT_ERRORS.name, { name });
-        return clientErrors.add(1, latencyMs);
-      }
+      if (!isExpected && isClientError(status)) return countClientError(status, latencyMs);
       // The start time keeps the timeouts that trail the last success from looking like a streak.
       failures.record(isExpected, response.dispatchedMs);
     },

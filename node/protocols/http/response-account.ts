@@ -4,6 +4,7 @@
 
 import type { EndpointContext } from '../../api/endpoint.ts';
 import type { Expectation } from '../../stats/delivery-account.ts';
+import { isClientError, isRateLimit } from '../../stats/metrics/journey-metrics.ts';
 import type { RequestExpectation } from './http-session.ts';
 
 const STREAM = 'response';
@@ -29,7 +30,7 @@ export class ResponseAccount implements RequestExpectation {
     this.#current = this.#main;
   }
 
-  attempt(isOk: boolean, request: unknown, isClientError = false): void {
+  attempt(isOk: boolean, request: unknown, status = 0): void {
     const firstWait = this.#bySource?.get(request);
     if (isOk) {
       firstWait?.attempt(true);
@@ -37,7 +38,7 @@ export class ResponseAccount implements RequestExpectation {
     }
     this.#wasOk = isOk;
     const hasFirstWaitFailed = !isOk && firstWait === this.#current;
-    this.#switchTo(hasFirstWaitFailed ? this.#current : this.#main)?.attempt(isOk, isClientError);
+    this.#switchTo(hasFirstWaitFailed ? this.#current : this.#main)?.attempt(isOk, isClientError(status), isRateLimit(status));
   }
 
   /** The success of the request before a check must not hide that the check keeps failing. */

@@ -7,6 +7,7 @@ import { type ErrorFields, SOCKET_IO_PATH } from '../../base/error-fields.ts';
 import { CONNECTION_CUT } from '../../base/network-cause.ts';
 import { TargetTimeout } from '../../base/target-timeout.ts';
 import { transportLabels } from '../../stats/attempt-rows.ts';
+import { isClientError } from '../../stats/metrics/journey-metrics.ts';
 import type { CookieFields, CookieJar } from '../http/cookies.ts';
 import { missingCookieText, missingNamesOf, renderFields } from '../http/render.ts';
 import { type ConnectionSettings, settingsFor } from '../http/transport/connection-settings.ts';
@@ -58,6 +59,8 @@ export interface ConnectionAttemptOwner {
   readonly cookieJar: () => CookieJar | null;
   /** The generator's delay in the endpoint's logins and earlier attempts. */
   readonly earlierDelayMs: number;
+  /** The failed attempts since the last open connection, without client errors. Null before the first connection. */
+  failedRetries: number | null;
   /** Called once, and never synchronously from begin(). */
   readonly onAttemptEnd: (end: ConnectionAttemptEnd) => void;
 }
@@ -199,6 +202,7 @@ export class ConnectionAttempt implements WebSocketListener, Closable {
     this.isRejected = isRejection ?? (response !== undefined && response.status < 500 && response.status !== 429);
     this.retryAfterMs = retryAfterMs;
     this.#connectSeries.countRefusal(this.#stopwatch?.ageMs, response?.status);
+    if (this.#owner.failedRetries !== null && !isClientError(response?.status ?? 0)) this.#owner.failedRetries++;
     const isPathUnproven = this.#group.options.protocol === 'socket.io' && !connectedGroups.has(this.#group);
     const isPathSuspect = isPathUnproven && suggestsNamespace(this.#url, cause);
     this.#fail(cause, example, isPathSuspect ? { ...fields, code: SOCKET_IO_PATH } : fields, side);
@@ -214,6 +218,8 @@ export class ConnectionAttempt implements WebSocketListener, Closable {
     const sample = connectSample(this.#group, connection.pending, this.#stopwatch as Stopwatch, atMs, setup);
     series.connectFailed.add(false, 1, sample.latencyMs);
     series.connecting.record(sample);
+    if (this.#owner.failedRetries) series.countRetried(this.#owner.failedRetries);
+    this.#owner.failedRetries = 0;
     listener.account?.enterRoom(this.#url, connection.transport);
     if (response['set-cookie'] !== undefined) this.#owner.cookieJar()?.store(cookieUrlOf(this.#url), response, atMs);
     this.#url = '';

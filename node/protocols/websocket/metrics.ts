@@ -24,13 +24,19 @@ const declarations = [
     kind: 'rate',
     unit: 'percent',
     help: 'fraction of connection attempts that failed',
-    role: { records: 'requests', stream: 'connection', clientErrors: 'ws_connect_client_errors' },
+    role: { records: 'requests', stream: 'connection', clientErrors: 'ws_connect_client_errors', retried: 'ws_connect_retried' },
   },
   {
     name: 'ws_connect_client_errors',
     kind: 'counter',
     unit: 'count',
     help: 'connection attempts that count in ws_connect_failed because of a 4xx status other than 408',
+  },
+  {
+    name: 'ws_connect_retried',
+    kind: 'counter',
+    unit: 'count',
+    help: 'other attempts that count in ws_connect_failed, but were part of a reconnection that then succeeded',
   },
   { name: 'ws_sessions', kind: 'counter', unit: 'count', help: 'connections opened' },
   {
@@ -167,6 +173,7 @@ export interface LatencySeries {
 }
 
 export interface StepSeries {
+  readonly name: string;
   readonly duration: LatencySeries;
   readonly failed: Rate;
   readonly interrupted: Counter;
@@ -190,6 +197,7 @@ export interface WebsocketSeries {
   readonly connectFailed: Rate;
   /** Counts a failed connection attempt. `status` is that of the response, if there was one. */
   readonly countRefusal: (ageMs: number | undefined, status: number | undefined) => void;
+  readonly countRetried: (count: number) => void;
   readonly sessions: Counter;
   readonly sessionDuration: Trend;
   readonly sent: Counter;
@@ -254,6 +262,7 @@ export function createWebsocketSeries(recorder: Recorder): WebsocketSeries {
       if (step === undefined) {
         const tags = key === null ? UNSORTED_TAGS : { name };
         step = {
+          name,
           duration: createLatencySeries(recorder, 'ws_step_duration', tags),
           failed: recorder.rate('ws_step_failed', tags),
           interrupted: recorder.counter('ws_interrupted', { ...tags, attempt: 'step' }),
@@ -272,6 +281,7 @@ export function createWebsocketSeries(recorder: Recorder): WebsocketSeries {
       recorder.rate('ws_connect_failed').add(true, 1, ageMs);
       if (isClientError(status)) recorder.counter('ws_connect_client_errors').add(1, ageMs);
     },
+    countRetried: (count) => recorder.counter('ws_connect_retried').add(count),
     sessions: recorder.counter('ws_sessions'),
     sessionDuration: recorder.trend('ws_session_duration'),
     sent: recorder.counter('ws_msgs_sent'),

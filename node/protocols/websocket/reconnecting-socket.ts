@@ -54,6 +54,7 @@ export class ReconnectingSocket implements ConnectionAttemptOwner {
   #reconnectTimer: TimerEntry | null = null;
   /** The slot in the group's delivery tracker. It is taken on the first join and kept across reconnections. */
   slot = NO_SLOT;
+  failedRetries: number | null = null;
   /** Null if the endpoint expects nothing but the connection. */
   readonly account: SocketAccount | null;
   /** Null without `steps`. */

@@ -17,7 +17,10 @@ import { type ArrivalTiming, arrivalUncertaintyMs, exceedsTimeout, INEXACT, type
 export interface MessageWaitsInit {
   readonly clock: Clock;
   readonly series: WebsocketSeries;
-  readonly responses: Pick<ResponseAccount, 'begin' | 'attempt'> & { set(isDelivered: false): void };
+  readonly responses: Pick<ResponseAccount, 'begin'> & {
+    attempt(isOk: boolean, step: StepSeries | null): void;
+    set(isDelivered: false): void;
+  };
   readonly redactor: Redactor | undefined;
   /** Counts an error of the target. */
   readonly fail: (cause: string, example: string, fields: ErrorFields) => void;

@@ -1,12 +1,14 @@
 // The totals of the delivery account by group and stream (stats/delivery-account.ts), and the sentences that describe them.
 
-import { STREAM_OUTCOMES } from '../../stats/delivery-account.ts';
+import { DELIVERY_LIMITS, RATE_LIMITED, STREAM_OUTCOMES } from '../../stats/delivery-account.ts';
 import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
 import { SPEAKERS_STREAM } from '../../stats/metrics/meeting-metrics.ts';
 import { PARTICIPANTS_STREAM } from '../../stats/metrics/meeting-video-metrics.ts';
 import { PICTURES_STREAM } from '../../stats/metrics/picture-metrics.ts';
 import { formatCount, formatPercent } from '../../stats/units.ts';
 import type { Aggregate } from '../measure/aggregate.ts';
+import { cellAt } from '../measure/timeline.ts';
+import { deliveryKey } from '../measure/traces.ts';
 import type { RequestSummary, StreamDelivery } from '../schemas/summary-types.ts';
 import { VERDICT_LIMITS } from './limits.ts';
 
@@ -25,6 +27,17 @@ export const isStreamLost = (row: StreamDelivery): boolean =>
 export const isStreamDegraded = (row: StreamDelivery): boolean =>
   row.never + row.stopped > 0 || (deliveredRatio(row) ?? 1) < VERDICT_LIMITS.deliveredRatioMin;
 
+/** Returns whether any user got the stream in the last seconds in which it was expected. */
+function isDeliveredAtEnd({ timeline }: Aggregate, group: string, stream: string): boolean {
+  const key = deliveryKey(stream, group);
+  const expected = [...timeline.points].flatMap(([at, point]) => {
+    const cell = cellAt(point, key);
+    return cell?.kind === 'rate' && cell.total > 0 ? { atMs: at * timeline.stepS * 1000, isDelivered: cell.pass > 0 } : [];
+  });
+  const endMs = Math.max(...expected.map(({ atMs }) => atMs));
+  return expected.some(({ atMs, isDelivered }) => isDelivered && endMs - atMs < DELIVERY_LIMITS.stoppedAfterMs);
+}
+
 /** Returns the rows in the order of the groups. */
 export function deliverySummary(aggregate: Aggregate, groups: readonly { readonly group: string }[]): StreamDelivery[] {
   const rows = new Map<string, { -readonly [K in keyof StreamDelivery]: StreamDelivery[K] }>();
@@ -34,7 +47,9 @@ export function deliverySummary(aggregate: Aggregate, groups: readonly { readonl
     const key = `${group}\u001f${stream}`;
     const row = rows.get(key) ?? { group, stream, expectedMs: 0, deliveredMs: 0, delivered: 0, waiting: 0, stopped: 0, never: 0 };
     rows.set(key, row);
-    const column = STREAM_OUTCOMES.find((each) => each === outcome);
+    // A rate limiter that still serves some users refuses others many times in a row by chance.
+    const isThrottled = series.tags.after === RATE_LIMITED.after && isDeliveredAtEnd(aggregate, group, stream);
+    const column = isThrottled ? 'delivered' : STREAM_OUTCOMES.find((each) => each === outcome);
     if (series.kind === 'counter' && column !== undefined) row[column] += series.sum;
     if (series.kind !== 'rate') continue;
     row.expectedMs += series.total;

@@ -19,8 +19,9 @@ export interface OutcomeTrace {
 
 function isOutcomeMetric(metric: string, metrics: readonly MetricDeclaration[]): boolean {
   return metrics.some(({ name, kind, role, requests }) => {
-    if (role !== undefined && role.records !== 'checks' && [name, role.intended, role.clientErrors, role.failedChecks].includes(metric))
-      return true;
+    const outcomes =
+      role?.records === 'checks' ? [role.ratedFailures] : [name, role?.intended, role?.clientErrors, role?.failedChecks, role?.retried];
+    if (role !== undefined && outcomes.includes(metric)) return true;
     if (requests === undefined || kind !== 'trend') return false;
     if (requests.failed === metric || requests.passed === metric) return true;
     // A counter of failures does not say how many requests there were.

@@ -17,8 +17,14 @@ export const CLIENT_ERRORS: MetricDeclaration = {
   kind: 'counter',
   unit: 'count',
   help: 'requests that count in http_req_failed because of a 4xx status other than 408',
-  tags: ['name'],
+  details: '`kind:inaccessible` selects 401 and 404.',
+  tags: ['name', 'kind'],
+  tagValues: { kind: ['inaccessible'] },
 };
+
+/** Unlike a used-up quota or a sold-out item, an expired login or a missing resource means that the request does not work. */
+export const INACCESSIBLE = { kind: 'inaccessible' } as const;
+export const isInaccessible = (status: number): boolean => status === 401 || status === 404;
 
 export const FAILED_CHECKS: MetricDeclaration = {
   name: 'http_checks_failed',
@@ -38,10 +44,13 @@ export interface FailedCheck {
   readonly isFirst: boolean;
 }
 
+export const responseKindOf = (isExpected: boolean, status: number): string =>
+  isExpected ? 'expected' : isClientError(status) ? 'client-error' : 'unexpected';
+
 export const failedCheckTags = (name: string, { check, status, isExpected, isFirst }: FailedCheck): Tags => ({
   name,
   check,
-  response: isExpected ? 'expected' : isClientError(status) ? 'client-error' : 'unexpected',
+  response: responseKindOf(isExpected, status),
   order: isFirst ? 'first' : 'later',
 });
 
@@ -52,6 +61,18 @@ export const HTTP_FAILURE_ROLE: FailureRole = {
   failedChecks: FAILED_CHECKS.name,
 };
 
-/** A script's own rate is a check by another name, so a threshold on it decides about the failures that it counts. */
-export const asOwnMetric = (metric: MetricDeclaration): MetricDeclaration =>
-  metric.kind === 'rate' ? { ...metric, role: { records: 'checks' } } : metric;
+export const RATED_FAILURES: MetricDeclaration = {
+  name: 'script_failures_rated',
+  kind: 'counter',
+  unit: 'count',
+  help: "failed requests that a sample of one of the script's own rates followed in the same iteration",
+  details: 'It also has the tags of that sample.',
+  tags: ['failed_request', 'failed_response', 'rate_name', 'rate_value'],
+};
+
+/**
+ * A script's own rate is a check by another name, so a threshold on it decides about the failures that it counts. Without
+ * `ratedFailures`, as in k6, it is unknown which requests those are.
+ */
+export const asOwnMetric = (metric: MetricDeclaration, ratedFailures?: string): MetricDeclaration =>
+  metric.kind === 'rate' ? { ...metric, role: { records: 'checks', ...(ratedFailures && { ratedFailures }) } } : metric;

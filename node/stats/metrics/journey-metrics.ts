@@ -46,3 +46,4 @@ export const PLUGIN_ERROR = 'plugin-error';
 
 /** A healthy server sends these too (RFC 9110, 15.5), and tests provoke them. 408 reports a timeout. */
 export const isClientError = (status: number): boolean => status >= 400 && status < 500 && status !== 408;
+export const isRateLimit = (status: number): boolean => status === 429;

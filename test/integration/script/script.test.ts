@@ -34,6 +34,19 @@ const cases = {
     level.add(7);
     user.check(user.state.seen, { first: (seen) => seen === 1, always: true });
   },
+  async rated(user) {
+    share.add(true);
+    await user.fetch('/status/500', { name: 'passed over' });
+    await user.fetch('/');
+    share.add(true);
+    await user.fetch('/status/500', { name: 'followed' });
+    await user.sleep('20ms');
+    share.add(true);
+    share.add(true);
+    await Promise.all([user.fetch('/status/503', { name: 'parallel' }), user.fetch('/')]);
+    share.add(true);
+    await user.fetch('/status/500', { name: 'last' });
+  },
   values: (user) => report(user, { iteration: user.iteration, row: user.data.id, random: user.random.int(1, 1e9), case: user.vars.case }),
   parallel: (user) => Promise.all([user.fetch('/pair'), user.fetch('/pair')]),
   async throws(user) {
@@ -255,6 +268,12 @@ test('records its own metrics and checks, with state that lasts for each user', 
     { pass: 2, total: 6 },
   ]);
   expect(causes()).toEqual(['target check-failed:first']);
+});
+
+test("ties a sample of a script's rate to the failed request that it follows in the same iteration of the same user", async () => {
+  const { metric } = await runCase('rated', { endpoints: 3, behavior: { repeat: 2 } });
+  const countOf = (tags = {}) => counterOf(metric('script_failures_rated', { rate_name: 'share', rate_value: 'true', ...tags }));
+  expect([countOf({ failed_request: 'followed' }), countOf({ failed_request: 'parallel' }), countOf()]).toEqual([6, 6, 12]);
 });
 
 test('gives shared iterations their own numbers, rows and random values, whichever user runs them', async () => {

@@ -222,6 +222,25 @@ describe('a misbehaving target', () => {
     expect(causesOf(harness)).toEqual(['target closed-1006']);
   });
 
+  it('counts the refused attempts of a reconnection as retried only once it has succeeded', async () => {
+    // The first refusal is not part of a reconnection, and no attempt follows the last ones.
+    const statuses = [503, 101, 503, 429, 503, 101];
+    const server = new WebSocketServer({
+      host: '127.0.0.1',
+      port: 0,
+      verifyClient(_, done) {
+        const status = statuses.shift() ?? 503;
+        done(status === 101, status);
+      },
+    });
+    cleanups.push(() => server.close());
+    server.on('connection', (socket) => socket.close(1012));
+    await once(server, 'listening');
+    const url = `ws://127.0.0.1:${(server.address() as AddressInfo).port}`;
+    const harness = await runPlain({ url, reconnect: { attempts: 7, wait: '20ms', factor: 1 } }, url, '50s');
+    expect([counterOf(harness.metric('ws_sessions')), counterOf(harness.metric('ws_connect_retried'))]).toEqual([2, 2]);
+  });
+
   it('counts unanswered messages, and a join that times out', async () => {
     const server = await startServer();
     const url = `ws://127.0.0.1:${(server.address() as AddressInfo).port}`;

@@ -1,6 +1,8 @@
 // Simulates HTTP users on a fixed schedule, with the workers' own metrics and delivery account, and summarizes their run.
 // A function decides the outcome of each request, so a test can change some outcomes and leave all others as they were.
 
+import { bindMetric, type DeclaredMetric } from '../../../node/endpoints/script/metrics.ts';
+import { runAsUser } from '../../../node/endpoints/script/rated-failures.ts';
 import type { LinkConditions } from '../../../node/plan/impairment.ts';
 import type { ValidScenario } from '../../../node/plan/scenario-types.ts';
 import { createRequestMetrics, httpMetrics } from '../../../node/protocols/http/metrics.ts';
@@ -15,7 +17,7 @@ import type { Summary } from '../../../node/results/schemas/summary-types.ts';
 import { summarize } from '../../../node/results/summarize.ts';
 import { faultReachOf, impairmentFactsOf } from '../../../node/runtime/statistics/fault-reach.ts';
 import { DeliveryAccount, type OpenExpectation } from '../../../node/stats/delivery-account.ts';
-import { isClientError } from '../../../node/stats/metrics/journey-metrics.ts';
+import { asOwnMetric, RATED_FAILURES } from '../../../node/stats/metrics/excused-requests.ts';
 import { createStatistics } from '../../../node/stats/stats.ts';
 import { mergeWorkerDeltas } from '../../../node/stats/worker-deltas.ts';
 import { sampleFacts } from './sample-run.ts';
@@ -48,6 +50,8 @@ export interface SimulatedGroup {
   readonly checkCount?: number;
   /** The checks do not name their request and also judge one without a response, as in k6. */
   readonly areChecksUnattributed?: boolean;
+  /** Returns the sample that a script adds to its own rate `own` after a request, or null if it adds none. */
+  readonly ownRateOf?: (request: SimulatedRequest, outcome: Outcome) => boolean | null;
   readonly type?: string;
   /** By default, that of an `http` group with default options. */
   readonly harmlessWaitMs?: number | undefined;
@@ -74,6 +78,8 @@ export interface SimulatedRun {
   readonly taken?: { readonly traces?: number; readonly rollups?: number; readonly outcomeTraces?: number };
 }
 
+const OWN_RATE = asOwnMetric({ name: 'own', kind: 'rate', unit: 'percent', help: '' }, RATED_FAILURES.name);
+const METRICS = [...httpMetrics, RATED_FAILURES, OWN_RATE];
 const LATENCY_MS = 20;
 const CLEAN_LINK = { loss: 0, bursts: null, delayMs: 0, jitterMs: 0, reorder: 0, duplicate: 0, rateBps: null, queueMs: 200 };
 
@@ -98,6 +104,12 @@ function recordChecks({ recorder, metrics }: ReturnType<typeof createPart>, grou
     recorder.rate('checks', { check }).add(status === 200);
     if (status !== 200) metrics.get(name)!.addFailedCheck?.({ check, status, isExpected: false, isFirst: index === 0 });
   }
+}
+
+function recordOwnRate({ recorder }: ReturnType<typeof createPart>, name: string, status: Outcome, sample: boolean): void {
+  const metric: DeclaredMetric = { ...OWN_RATE };
+  bindMetric(metric, recorder);
+  runAsUser({ failedRequests: status === 200 ? [] : [{ name, status, isExpected: false }] }, () => metric.record?.(sample));
 }
 
 function createUser(part: ReturnType<typeof createPart>) {
@@ -155,7 +167,7 @@ function factsOf(run: SimulatedRun): SummaryFacts {
       ...impairmentFactsOf(scenario.groups[index]!),
     })),
     plannedCurve: { stepMs: 0, total: [] },
-    types: [{ type: 'http', metrics: httpMetrics }],
+    types: [{ type: 'http', metrics: METRICS }],
     thresholds: (run.thresholds ?? []).map(thresholdOf),
     nodes: [],
     missing: [],
@@ -185,12 +197,15 @@ function startGroup(group: SimulatedGroup, workers: readonly ReturnType<typeof c
     for (; timeOf(next) < (second + 1) * 1000; next++) {
       const user = users[next % group.users]!;
       const name = group.requests[Math.floor(next / group.users) % group.requests.length]!;
-      const status = group.outcomeOf({ user: next % group.users, name, second, index: next });
+      const request = { user: next % group.users, name, second, index: next };
+      const status = group.outcomeOf(request);
       clock.nowMs = timeOf(next);
       user.responses.begin(5000);
       user.part.metrics.get(name)!.add(responseOf(status, clock.nowMs), status === 200, false);
-      user.responses.attempt(status === 200, name, isClientError(status));
+      user.responses.attempt(status === 200, name, status);
       if (group.checked?.includes(name)) recordChecks(user.part, group, name, status);
+      const sample = group.ownRateOf?.(request, status) ?? null;
+      if (sample !== null) recordOwnRate(user.part, name, status, sample);
       user.hasSucceeded ||= status === 200;
       if (status < 0) user.part.statistics.error('generator', group.name, status === -1 ? 'sockets-exhausted' : 'too-large', '');
       else if (status !== 200) user.part.statistics.error('target', group.name, status === 0 ? 'refused' : `status-${status}`, '');
@@ -205,7 +220,7 @@ function startGroup(group: SimulatedGroup, workers: readonly ReturnType<typeof c
 export function simulateUsers(run: SimulatedRun): Summary {
   const { seconds, nodes = 1, workers: workersPerNode = 1 } = run;
   const facts = factsOf(run);
-  const aggregate = createAggregate({ isWinner: () => true, metrics: () => httpMetrics });
+  const aggregate = createAggregate({ isWinner: () => true, metrics: () => METRICS });
   const { traces = 0, rollups = 0, outcomeTraces = 0 } = run.taken ?? {};
   for (let index = 0; index < traces; index++) aggregate.timeline.traces.add(`other-${index}`);
   for (let index = 0; index < rollups; index++) aggregate.timeline.rollups.add(rollupKey('other', `other-${index}`));

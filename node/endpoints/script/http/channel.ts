@@ -10,7 +10,6 @@ import { IN_FLIGHT_MS } from '../../../protocols/http/recent-max-latency.ts';
 import { describeResponse, requestErrorOf } from '../../../protocols/http/request-error.ts';
 import type { StreamReader } from '../../../protocols/http/stream/reader.ts';
 import type { HttpRequest, HttpResponse, HttpSendOptions, Redirection, RequestObserver } from '../../../protocols/http/types.ts';
-import { isClientError } from '../../../stats/metrics/journey-metrics.ts';
 import { OVERDUE_MS_MIN, type Resource, type ScriptSession, userLeft } from '../session.ts';
 import type { HttpRoute, HttpService } from './service.ts';
 
@@ -137,7 +136,7 @@ export class HttpChannel implements RequestObserver, Resource {
     const redirectLimit = `${name}: still redirected after ${response.redirects} redirects, at ${response.request.path}`;
     const { cause, example } = redirection === 'too-many' ? { cause: 'redirect-limit', example: redirectLimit } : error;
     this.failure = { cause, example };
-    session.account(false, route, isClientError(response.status));
+    session.account(false, route, response.status);
     const isTextReused = response.ended === 'answered' && redirection === 'none' && descriptions.wasReused;
     session.countFailure(cause, example, isTextReused ? withOwnText(error.fields, () => `${name} ${describe()}`) : error.fields);
   }

@@ -111,7 +111,9 @@ export class ScriptResponse extends ScriptResponseHead implements Response {
     response.#isIntended = true;
     const route = response.#route;
     route.recorder.counter(INTENDED_REQUESTS.name, { name: route.name }).add(1);
-    response.#session.account(true, route);
+    const session = response.#session;
+    session.account(true, route);
+    session.failedRequests = session.failedRequests.filter(({ name, status }) => name !== route.name || status !== response.status);
   }
 
   /** Returns whether this is the first failed check of the response. */
@@ -185,7 +187,7 @@ export class ScriptResponse extends ScriptResponseHead implements Response {
     const example = `the body cannot be read, because ${reason}: ${ScriptResponse.describe(this)}`;
     if (!this.ok) return this.#session.failed(`status-${this.status}`, example);
     this.#route.metrics.addContent?.(false);
-    this.#session.account(false, this.#route);
+    this.#session.account(false, this.#route, this.status, true);
     if (reason === BODY_TOO_LARGE) return this.#session.generatorFailed('too-large', example);
     return this.#session.fail('body-unreadable', example, ScriptResponse.selectForError(this));
   }

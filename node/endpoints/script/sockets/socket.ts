@@ -95,7 +95,7 @@ export class ScriptSocket implements WebSocketListener, Resource {
     const fail = (cause: string, example: string, fields: ErrorFields): void => this.#count(cause, example, fields);
     const responses = {
       begin: (withinMs: number) => session.expectResponse(withinMs),
-      attempt: (isOk: boolean, step: unknown) => session.account(isOk, step),
+      attempt: (isOk: boolean, step: { readonly name: string } | null) => session.account(isOk, step),
       set: () => session.reportOverdue(),
     };
     const currentSeries = (): WebsocketSeries => this.#series;

@@ -336,6 +336,9 @@ export function diagnoseError(error: Pick<ErrorCount, 'cause' | 'example' | 'fie
   return { text, hint, unresponsiveHint, address, request: fields.request ?? null, isNoResponse: noResponse !== undefined };
 }
 
+/** Endpoints that came back need no advice on reconnecting. */
+export const hintAfterReconnection = (hint: string | null): string | null => (hint?.endsWith(RECONNECT) ? CHECK_LOG : hint);
+
 /** A rejected login explains a failure to join better than a more frequent error that other endpoints had later. */
 const LOGIN_REFUSED = /^(register-)?status-(401|403|407)$/;
 

@@ -142,7 +142,8 @@ export class RequestAdvice {
   /** A threshold measures all failures that it selects, including those that a check or another threshold allows. */
   #rateLimitOn(metric: FailureMetric, tags: Tags): LossLimit {
     const { account } = this.#draft;
-    const selected = account.outcomes.filter((each) => each.metric === metric && each.part !== 'intended' && matchesTags(each.tags, tags));
+    const measured = account.outcomes.filter(({ part }) => part !== 'intended' && part !== 'retried');
+    const selected = measured.filter((each) => each.metric === metric && matchesTags(each.tags, tags));
     const loss = { lost: account.tally(selected.filter((each) => !this.#expected.has(each))).failed, total: account.tally(selected).total };
     const percent = allowedPercent(loss);
     const expressions: Record<FailureMetric['scale'], Expression> = {

@@ -11,7 +11,7 @@ import type { MetricDeclaration } from '../../../stats/stats-types.ts';
 import { satisfiesThreshold, type Threshold } from '../../../stats/threshold-syntax.ts';
 import type { StreamDelivery, ThresholdResult } from '../../schemas/summary-types.ts';
 import { streamCount } from '../delivery.ts';
-import { countOf, oncePerResponse } from './failed-checks.ts';
+import { countOf, oncePerResponse, ratedFailuresOf } from './failed-checks.ts';
 import { type GroupAccount, SESSION_STREAMS } from './group-account.ts';
 import { byRequest, type FailureMetric, fractionOf, type OutcomeSeries, RESPONSE_STREAM } from './outcomes.ts';
 
@@ -49,10 +49,13 @@ const highestOf = (values: readonly (number | null)[]): number | null =>
 
 /** What the thresholds on checks and on a script's own rates cover. */
 interface CheckCover {
+  /** The fraction of a checked request that may fail, or null without such a threshold. */
   readonly rate: number | null;
+  /** The fraction of the whole group's requests and time that may be lost. */
+  readonly groupRate: number;
   /** The responses that failed one of these checks. */
   readonly responses: readonly OutcomeSeries[];
-  /** The failures that name no request: those of a script's own rates, of k6, and of checks on other values than a response. */
+  /** The failures that name no request: those of k6, and of checks on other values than a response. */
   readonly unattributed: number;
 }
 
@@ -66,7 +69,7 @@ export class Allowances {
   /** The number of failed users that a threshold on `ep_failed` allows. */
   readonly users: number;
 
-  constructor(account: GroupAccount, limits: readonly LossLimit[], checkMetrics: ReadonlySet<string>) {
+  constructor(account: GroupAccount, limits: readonly LossLimit[], checkMetrics: readonly MetricDeclaration[]) {
     this.#account = account;
     this.#limits = limits;
     this.#checks = this.#checkCoverOf(checkMetrics);
@@ -77,22 +80,34 @@ export class Allowances {
     return this.#limits.filter((limit) => limit.metric === metric && matchesTags(tags, limit.tags));
   }
 
-  #checkCoverOf(metrics: ReadonlySet<string>): CheckCover {
-    const covered = this.#account.series.flatMap((series) => {
-      if (series.kind !== 'rate' || !metrics.has(series.metric)) return [];
+  #checkCoverOf(metrics: readonly MetricDeclaration[]): CheckCover {
+    const account = this.#account;
+    const limited = account.series.flatMap((series) => {
+      const role = metrics.find(({ name }) => name === series.metric)?.role;
+      if (series.kind !== 'rate' || role === undefined) return [];
       const limits = this.#limitsOn(series.metric, series.tags);
       // Only the direction of its threshold says whether a script's own rate counts failures or successes.
       const scale = series.metric === METRIC.checks || limits.some(({ operator }) => operator.startsWith('>')) ? 'passed' : 'failed';
       const rate = highestOf(limits.map((limit) => allowedRate(limit, scale)));
-      return rate === null ? [] : { rate, failures: scale === 'passed' ? series.total - series.pass : series.pass };
+      if (rate === null) return [];
+      const samples = { ...series.tags, rate_name: series.metric, rate_value: String(scale === 'failed') };
+      const followed = role.ratedFailures === undefined ? null : ratedFailuresOf(account, role.ratedFailures, samples);
+      return { rate, followed, failures: scale === 'passed' ? series.total - series.pass : series.pass };
     });
-    const attributed = this.#account.failedChecks.filter(({ tags }) =>
+    const checks = limited.filter(({ followed }) => followed === null);
+    const ownRates = limited.filter(({ followed }) => followed !== null && followed.length > 0);
+    const checked = account.failedChecks.filter(({ tags }) =>
       this.#limitsOn(METRIC.checks, tags).some((limit) => allowedRate(limit, 'passed') !== null),
     );
+    const rated = [...new Map(ownRates.flatMap(({ followed }) => followed ?? []).map((each) => [each.source, each])).values()];
+    // A rate that follows few of the failures says little about the whole group.
+    const ratedShare =
+      rated.length === 0 ? 0 : fractionOf(countOf(oncePerResponse(rated)), account.tally(account.outcomesOf(RESPONSE_STREAM)).failed);
     return {
-      rate: highestOf(covered.map(({ rate }) => rate)),
-      responses: oncePerResponse(attributed),
-      unattributed: Math.max(0, sum(covered.map(({ failures }) => failures)) - countOf(attributed)),
+      rate: highestOf([...checks, ...ownRates].map(({ rate }) => rate)),
+      groupRate: Math.max(0, ...checks.map(({ rate }) => rate), ...ownRates.map(({ rate }) => rate * ratedShare)),
+      responses: oncePerResponse([...checked, ...rated]),
+      unattributed: Math.max(0, sum(checks.map(({ failures }) => failures)) - countOf(checked)),
     };
   }
 
@@ -194,7 +209,7 @@ export class Allowances {
   /** Like `ownRate`, but also with the rate of failed checks. */
   overallRate(series: readonly OutcomeSeries[]): number {
     const hasResponses = series.some(({ metric }) => metric.stream === RESPONSE_STREAM);
-    return Math.max(this.ownRate(series), hasResponses ? (this.#checks.rate ?? 0) : 0);
+    return Math.max(this.ownRate(series), hasResponses ? this.#checks.groupRate : 0);
   }
 
   /** Returns the failures of a stream's requests that no threshold allows for that request alone. */

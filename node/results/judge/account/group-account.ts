@@ -3,6 +3,7 @@
 // No figure here depends on how often the target usually fails, so more failures can never make one look better.
 
 import { NETWORK_TAG } from '../../../plan/impairment.ts';
+import { DELIVERY_LIMITS } from '../../../stats/delivery-account.ts';
 import { UNITS_PER_VALUE } from '../../../stats/histogram.ts';
 import { CONVERSATION_STREAMS } from '../../../stats/metrics/meeting-metrics.ts';
 import { sum } from '../../../stats/numbers.ts';
@@ -73,6 +74,8 @@ export interface FinalFailures {
   readonly fromSwarmMs: number;
 }
 
+type Scope = 'request' | 'group';
+
 interface StreamPoint {
   readonly at: number;
   /** The time of all the group's users, or the stream's expected time if each has several. */
@@ -82,6 +85,15 @@ interface StreamPoint {
 }
 
 const unexplained = ({ failed, clientErrors }: Tally): number => failed - clientErrors;
+
+const breaking = (tally: Tally): number => unexplained(tally) + tally.inaccessible;
+
+/** Whether consecutive failures are too many for chance. 401 and 404 are often scattered, so they need a longer series. */
+const isEvident = (tally: Tally): boolean =>
+  unexplained(tally) >= EVIDENCE.failuresMin || breaking(tally) >= DELIVERY_LIMITS.certainAfterFailures;
+
+/** 401 and 404 can break a request, but the target that sends them is not down. */
+const inScope = (tally: Tally, scope: Scope): Tally => (scope === 'request' ? tally : { ...tally, inaccessible: 0 });
 
 export class GroupAccount {
   readonly name: string;
@@ -135,7 +147,7 @@ export class GroupAccount {
     const byNetwork = Math.min(unexplained(judged), this.#networkFailures(series, excuses, isLeftOut));
     const failed = judged.failed - byNetwork;
     // The successes during a fault stay, so that a fault which the target withstands changes nothing.
-    return { total: whole.total - (whole.failed - failed), failed, clientErrors: judged.clientErrors };
+    return { ...judged, total: whole.total - (whole.failed - failed), failed };
   }
 
   /** A network can keep a response from arriving, but cannot give it an error status or the wrong content. */
@@ -169,38 +181,42 @@ export class GroupAccount {
    * Returns whether these requests failed often enough for an outage, but the timeline had no room for their seconds. The
    * seconds of their whole group show an outage of the group, but not that of one request.
    */
-  hasUntimedFailures(series: readonly OutcomeSeries[], scope: 'request' | 'group'): boolean {
+  hasUntimedFailures(series: readonly OutcomeSeries[], scope: Scope): boolean {
     const { rollups } = this.aggregate.timeline;
     const isTimed = ({ source }: OutcomeSeries): boolean =>
       source.trace !== undefined || (scope === 'group' && rollups.has(rollupKey(source.metric, this.name)));
-    return !series.every(isTimed) && unexplained(this.tally(series)) >= EVIDENCE.failuresMin;
+    return !series.every(isTimed) && isEvident(inScope(this.tally(series), scope));
   }
 
-  /** Returns null unless these requests worked at first, and then only failed for long enough to be an outage. */
-  finalFailures(series: readonly OutcomeSeries[], mayBeExcused: boolean): FinalFailures | null {
-    if (unexplained(this.tally(series)) < EVIDENCE.failuresMin) return null;
+  /**
+   * Returns null unless these requests worked at first, and then only failed for long enough to be an outage. A fault can
+   * excuse one request, but not a whole group.
+   */
+  finalFailures(series: readonly OutcomeSeries[], scope: Scope): FinalFailures | null {
+    if (!isEvident(inScope(this.tally(series), scope))) return null;
     const { stepMs, loadAt, overloaded } = this.#init;
     const tallies = [...this.#reader.tallyByPoint(series)];
     const lastSuccess = Math.max(...tallies.map(([point, { total, failed }]) => (total > failed ? point : Number.NEGATIVE_INFINITY)));
     if (!Number.isFinite(lastSuccess)) return null;
     const isSkipped = (point: number): boolean => point <= lastSuccess || overloaded.has(point);
-    const all = sum(tallies.map(([point, tally]) => (isSkipped(point) ? 0 : unexplained(tally))));
-    const count = mayBeExcused && all >= EVIDENCE.failuresMin ? unexplained(this.unexcused(series, isSkipped)) : all;
-    if (count < EVIDENCE.failuresMin) return null;
+    const afterSuccess = inScope(sumTallies(tallies.flatMap(([point, tally]) => (isSkipped(point) ? [] : tally))), scope);
+    if (!isEvident(afterSuccess)) return null;
+    const judged = scope === 'request' ? this.unexcused(series, isSkipped) : afterSuccess;
+    if (!isEvident(judged)) return null;
     // Timeouts trail the last success of any run, so the outage lasts only until the last of its requests began.
-    const untilMs = Math.max(...byRequest(series).map((ofRequest) => this.#lastFailureStartMs(ofRequest)));
+    const untilMs = Math.max(...byRequest(series).map((ofRequest) => this.#lastFailureStartMs(ofRequest, scope)));
     let durationMs = 0;
     for (let point = lastSuccess + 1; point * stepMs < untilMs; point++)
       if (loadAt(point) >= EVIDENCE.loadFractionMin) durationMs += Math.min(stepMs, untilMs - point * stepMs);
     // The last success is somewhere within its second.
-    return durationMs + WINDOW_MS / 2 >= EVIDENCE.outageMsMin ? { count, fromSwarmMs: (lastSuccess + 1) * stepMs } : null;
+    return durationMs + WINDOW_MS / 2 >= EVIDENCE.outageMsMin ? { count: breaking(judged), fromSwarmMs: (lastSuccess + 1) * stepMs } : null;
   }
 
   /** `series` are of one request. A failure without a latency, such as a refused connection, began when it was recorded. */
-  #lastFailureStartMs(series: readonly OutcomeSeries[]): number {
+  #lastFailureStartMs(series: readonly OutcomeSeries[], scope: Scope): number {
     const { stepMs } = this.#init;
     const { metric, request } = series[0]!;
-    const failing = [...this.#reader.tallyByPoint(series)].filter(([, tally]) => unexplained(tally) > 0);
+    const failing = [...this.#reader.tallyByPoint(series)].filter(([, tally]) => breaking(inScope(tally, scope)) > 0);
     const lastPointMs = Math.max(...failing.map(([point]) => point * stepMs));
     const latencies = this.#latenciesOf(metric).get(request) ?? [];
     const starts = latencies.flatMap(({ latest }) => (latest !== undefined && latest.endMs > lastPointMs + 1 ? latest.startMs : []));

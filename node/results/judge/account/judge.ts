@@ -37,13 +37,13 @@ export class Judge {
   readonly groups: readonly MeasuredGroup[];
   readonly #init: JudgeInit;
   readonly #thresholds: readonly DefaultThreshold[];
-  readonly #checkMetrics: ReadonlySet<string>;
+  readonly #checkMetrics: readonly MetricDeclaration[];
 
   constructor(init: JudgeInit) {
     const { aggregate, metrics, rules, limits, periods = [], loadAt } = init;
     this.#init = init;
     this.#thresholds = defaultThresholdsOf(init.replacements);
-    this.#checkMetrics = new Set(metrics.flatMap(({ name, role }) => (role?.records === 'checks' ? name : [])));
+    this.#checkMetrics = metrics.filter(({ role }) => role?.records === 'checks');
     const delivery = deliverySummary(aggregate, init.groups);
     const streamsByGroup = Map.groupBy(delivery, ({ group }) => group);
     const seriesByGroup = Map.groupBy(aggregate.series.values(), ({ tags }) => tags.group);

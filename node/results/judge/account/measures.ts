@@ -206,7 +206,7 @@ function stoppedWorking(group: MeasuredGroup, { series, metric, subject }: Faili
   const { account } = group;
   // The failures of connections and calls are those of sessions, which have their own threshold.
   if (metric.stream !== RESPONSE_STREAM || account.streams.some((row) => row.stream === RESPONSE_STREAM && mayEnd(group, row))) return [];
-  const final = account.finalFailures(series, true);
+  const final = account.finalFailures(series, 'request');
   if (final !== null) return [broken('request-stopped', subject, { series, final })];
   return account.hasUntimedFailures(series, 'request') ? [unjudged('request-stopped', subject)] : [];
 }
@@ -221,7 +221,7 @@ function finalOutage(group: MeasuredGroup): Measure[] {
   // An optional stream that never began has no row.
   if (rows.length === 0 ? declared.streams !== undefined : rows.every((row) => mayEnd(group, row))) return [];
   const series = account.outcomes.filter(({ metric, request }) => metric.records === 'requests' && request !== null);
-  const final = account.finalFailures(series, false);
+  const final = account.finalFailures(series, 'group');
   const unanswered = account.errorCount(({ cause }) => cause === UNANSWERED);
   const subject = { group: account.name };
   const open = account.hasUntimedFailures(series, 'group') ? [unjudged('stopped-answering', subject)] : [];

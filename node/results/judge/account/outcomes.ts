@@ -1,6 +1,7 @@
 // Reads the outcomes of requests from an aggregate in one form, whatever metrics an endpoint type records them in. The
 // metrics declare their roles, so nothing here knows a protocol.
 
+import { INACCESSIBLE } from '../../../stats/metrics/excused-requests.ts';
 import { sum } from '../../../stats/numbers.ts';
 import type { FailureRole, MetricDeclaration, Tags } from '../../../stats/stats-types.ts';
 import type { Aggregate, SeriesTotals } from '../../measure/aggregate.ts';
@@ -24,19 +25,21 @@ export interface OutcomeSeries {
   readonly tags: Tags;
   /** The name under which these outcomes are judged. Null if they only explain other losses, as incoming calls do. */
   readonly request: string | null;
-  readonly part: 'outcomes' | 'total' | 'intended' | 'clientErrors' | 'checked';
+  readonly part: 'outcomes' | 'total' | 'intended' | 'retried' | 'clientErrors' | 'inaccessible' | 'checked';
   readonly source: SeriesTotals & SumSeries;
 }
 
 export interface Tally {
   readonly total: number;
-  /** Without the failures that are intended. */
+  /** Without the failures that are intended, and the retries of reconnections that succeeded. */
   readonly failed: number;
   /** The part of `failed` that had a 4xx status. Series of failed checks add to it, because neither kind counts. */
   readonly clientErrors: number;
+  /** The part of `clientErrors` that had the status 401 or 404. */
+  readonly inaccessible: number;
 }
 
-export const NO_OUTCOMES: Tally = { total: 0, failed: 0, clientErrors: 0 };
+export const NO_OUTCOMES: Tally = { total: 0, failed: 0, clientErrors: 0, inaccessible: 0 };
 
 export const fractionOf = (part: number, total: number): number => (total <= 0 ? 0 : Math.min(1, part / total));
 
@@ -56,10 +59,11 @@ export function requestOf({ rule, by }: FailureMetric, tags: Tags): string | nul
   return by === undefined ? null : (tags[by] ?? null);
 }
 
-function partOf(metric: FailureMetric, recorded: string): OutcomeSeries['part'] | null {
+function partOf(metric: FailureMetric, { metric: recorded, tags }: SeriesTotals): OutcomeSeries['part'] | null {
   if (recorded === metric.name) return 'outcomes';
   if (recorded === metric.intended) return 'intended';
-  if (recorded === metric.clientErrors) return 'clientErrors';
+  if (recorded === metric.retried) return 'retried';
+  if (recorded === metric.clientErrors) return tags.kind === INACCESSIBLE.kind ? 'inaccessible' : 'clientErrors';
   return metric.scale === 'count' && recorded === metric.rule?.rows.count ? 'total' : null;
 }
 
@@ -67,7 +71,7 @@ export function outcomeSeriesOf(series: readonly SeriesTotals[], metrics: readon
   return series.flatMap((source) => {
     if (source.kind !== 'rate' && source.kind !== 'counter') return [];
     return metrics.flatMap((metric) => {
-      const part = partOf(metric, source.metric);
+      const part = partOf(metric, source);
       return part === null ? [] : { metric, tags: source.tags, request: requestOf(metric, source.tags), part, source };
     });
   });
@@ -87,9 +91,9 @@ export const byRequest = (series: readonly OutcomeSeries[]): OutcomeSeries[][] =
   ...Map.groupBy(series, ({ metric, request }) => `${metric.name}\u001f${request}`).values(),
 ];
 
-type Counts = Record<'total' | 'failed' | 'intended' | 'clientErrors' | 'checked', number>;
+type Counts = Record<Exclude<OutcomeSeries['part'], 'outcomes'> | 'failed', number>;
 
-const createCounts = (): Counts => ({ total: 0, failed: 0, intended: 0, clientErrors: 0, checked: 0 });
+const createCounts = (): Counts => ({ total: 0, failed: 0, intended: 0, retried: 0, clientErrors: 0, inaccessible: 0, checked: 0 });
 
 function addCounts(counts: Counts, { metric, part }: OutcomeSeries, data: SumSeries, weight = 1): void {
   if (data.kind === 'counter') {
@@ -101,16 +105,22 @@ function addCounts(counts: Counts, { metric, part }: OutcomeSeries, data: SumSer
 }
 
 /** An intended failure is usually a client error too, and must be subtracted only once. */
-function tallyOfCounts({ total, failed, intended, clientErrors, checked }: Counts): Tally {
-  const unintended = Math.max(0, failed - intended);
-  const uncounted = Math.max(0, clientErrors - intended) + checked;
-  return { total: Math.max(total, failed), failed: unintended, clientErrors: Math.min(unintended, uncounted) };
+function tallyOfCounts(counts: Counts): Tally {
+  const failed = Math.max(0, counts.failed - counts.intended - counts.retried);
+  const unintended = (count: number): number => Math.max(0, count - counts.intended);
+  return {
+    total: Math.max(counts.total, counts.failed),
+    failed,
+    clientErrors: Math.min(failed, unintended(counts.clientErrors + counts.inaccessible) + counts.checked),
+    inaccessible: Math.min(failed, unintended(counts.inaccessible)),
+  };
 }
 
 const addTallies = (left: Tally, right: Tally): Tally => ({
   total: left.total + right.total,
   failed: left.failed + right.failed,
   clientErrors: left.clientErrors + right.clientErrors,
+  inaccessible: left.inaccessible + right.inaccessible,
 });
 
 export const sumTallies = (tallies: readonly Tally[]): Tally => tallies.reduce(addTallies, NO_OUTCOMES);

@@ -3,7 +3,13 @@
 
 import { METRIC } from '../../../stats/metrics/builtin-metrics.ts';
 import { formatCount } from '../../../stats/units.ts';
-import { diagnoseError, type ErrorDiagnosis, fatalPageErrors, likelyJoinError } from '../../explain/errors/diagnosis.ts';
+import {
+  diagnoseError,
+  type ErrorDiagnosis,
+  fatalPageErrors,
+  hintAfterReconnection,
+  likelyJoinError,
+} from '../../explain/errors/diagnosis.ts';
 import { isAnsweredCallRow } from '../../judge/delivery.ts';
 import { TARGET_CODES } from '../../judge/facts.ts';
 import { legacyReasonCause } from '../../measure/sections/legacy-error-fields.ts';
@@ -67,19 +73,25 @@ interface CountedDiagnosis extends ErrorDiagnosis {
 }
 
 /** Returns the diagnoses of the target's errors, the most frequent first. */
-function diagnosesOf({ errors, requests }: Summary): CountedDiagnosis[] {
+function diagnosesOf({ errors, requests, delivery = [] }: Summary): CountedDiagnosis[] {
   const failures = (requests?.rows ?? []).filter(({ group, failed }) => group === null && failed > 0);
   const found = new Map<string, CountedDiagnosis>();
   for (const error of errors.causes) {
     const { side, count } = error;
     if (side !== 'target') continue;
     const diagnosis = diagnoseError(error);
+    const connections = delivery.find(({ group, stream }) => group === error.group && stream === 'connection');
+    const hasReconnected = connections !== undefined && connections.delivered > 0 && connections.stopped === 0;
     const failedRequest = diagnosis.address === null ? undefined : failures.find(({ name }) => name === diagnosis.request);
     const isAddressOfOneRequest = failedRequest !== undefined && failedRequest.failed < count;
     const key = `${diagnosis.text} at ${diagnosis.address}`;
     const previous = found.get(key);
     found.set(key, {
       ...diagnosis,
+      ...(hasReconnected && {
+        hint: hintAfterReconnection(diagnosis.hint),
+        unresponsiveHint: hintAfterReconnection(diagnosis.unresponsiveHint),
+      }),
       count: count + (previous?.count ?? 0),
       isAddressAnExample: isAddressOfOneRequest || previous?.isAddressAnExample === true,
     });

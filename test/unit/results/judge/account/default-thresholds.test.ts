@@ -42,6 +42,13 @@ const TARGETS = {
   'rate-limited for the last 4 s': between(36, 40, 429),
   'unauthorized for the last 10 s': between(30, 40, 401),
   'two users lose their login': ({ user, second }) => (user < 2 && second > 1 ? 401 : 200),
+  'rate-limited for the last 10 s': between(30, 40, 429),
+  'a limiter starves two users': ({ user, second }) => (user < 2 && second > 1 ? 429 : 200),
+  'half are not found': scattered(50, 404),
+  'buy is unauthorized late': only('buy', between(30, 40, 401)),
+  'buy is not found late': only('buy', between(30, 40, 404)),
+  'buy is not found for a while': only('buy', between(20, 30, 404)),
+  'buy is in conflict late': only('buy', between(30, 40, 409)),
   'buy always fails': only('buy', () => 500),
   'buy is gone': only('buy', () => 410),
   'buy breaks late': only('buy', between(30, 40, 500)),
@@ -82,7 +89,15 @@ it.each<[Target, string, string]>([
   ['down for the last 4 s', 'ep_delivered: rate>80%', ''],
   ['buy breaks late', 'ep_delivered: rate>92%', 'request-stopped'],
   ['rate-limited for the last 4 s', '', ''],
-  ['unauthorized for the last 10 s', '', 'stream-lost'],
+  ['unauthorized for the last 10 s', '', 'stream-lost,request-stopped'],
+  ['rate-limited for the last 10 s', '', 'stream-lost'],
+  ['a limiter starves two users', '', ''],
+  ['half are not found', '', ''],
+  ['buy is unauthorized late', '', 'request-stopped'],
+  ['buy is unauthorized late', 'http_req_failed{name:buy}: rate<30%', ''],
+  ['buy is not found late', '', 'request-stopped'],
+  ['buy is not found for a while', '', ''],
+  ['buy is in conflict late', '', ''],
   ['buy always fails', '', 'request-lost'],
   ['buy always fails', 'http_req_failed: rate<30%', 'request-lost'],
   ['buy always fails', 'http_req_failed{name:buy}: rate<=100%', ''],
@@ -260,6 +275,16 @@ it.each([200, 429, 500])('does not cover an unchecked request by the status %i o
     const groups = [groupOf('healthy', { requests: ['home', 'buy'], checked: ['home'], areChecksUnattributed, outcomeOf })];
     expect(codesOf('healthy', { groups, thresholds: ['checks: rate>40%'] })).toBe('requests-failed');
   }
+});
+
+it.each<[string, string, SimulatedGroup['ownRateOf'], string]>([
+  ['counts the failures', 'own: rate<50%', (_, outcome) => outcome !== 200, ''],
+  ['counts the successes', 'own: rate>50%', (_, outcome) => outcome === 200, ''],
+  ['follows another request', 'own: rate>30%', ({ name, index }) => (name === 'home' ? index % 2 === 0 : null), 'requests-failed'],
+  ['is content with the failures', 'own: rate<90%', (_, outcome) => outcome === 200, 'requests-failed'],
+])(`a script's rate that %s, with the threshold "%s"`, (_title, line, ownRateOf, codes) => {
+  const groups = [groupOf('healthy', { requests: ['home', 'buy'], outcomeOf: only('buy', scattered(40, 500)), ownRateOf })];
+  expect(codesOf('healthy', { groups, thresholds: [line] })).toBe(codes);
 });
 
 describe('a threshold on checks', () => {

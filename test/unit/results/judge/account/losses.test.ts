@@ -3,8 +3,10 @@
 import { expect, it } from 'vitest';
 import { endpointType as sip } from '../../../../../node/endpoints/sip/index.ts';
 import { httpMetrics } from '../../../../../node/protocols/http/metrics.ts';
+import { websocketMetrics } from '../../../../../node/protocols/websocket/metrics.ts';
 import { stepLossesOf } from '../../../../../node/results/explain/capacity/losses.ts';
 import { requestRules } from '../../../../../node/results/measure/request-tally.ts';
+import { mainReasonOf } from '../../../../../node/results/present/view/main-reason.ts';
 import { summarize } from '../../../../../node/results/summarize.ts';
 import { ISOLATED_FAILURE } from '../../../../../node/stats/delivery-account.ts';
 import type { Recorder } from '../../../../../node/stats/stats-types.ts';
@@ -150,6 +152,30 @@ it.each([
     fail(cause);
   };
   expect(scriptedRun(script, { types: [{ ...sip, type: 'sip' }], thresholds: lines.map(thresholdOf) }).summary.verdict.exit).toBe(exit);
+});
+
+it.each([
+  [16, ''],
+  [0, 'requests-failed'],
+])('16 connections are refused after a restart, and %i of them are retries of a reconnection that succeeds', (retried, codes) => {
+  const script: RunScript = (recorder, second) => {
+    if (second === 0 || second === 10) recorder.rate('ws_connect_failed').add(false, 8);
+    if (second === 9) recorder.rate('ws_connect_failed').add(true, 16);
+    if (second === 10) recorder.counter('ws_connect_retried').add(retried);
+  };
+  expect(failureCodesOf(scriptedRun(script, { types: [{ type: 'websocket', metrics: websocketMetrics }] }).summary).join()).toBe(codes);
+});
+
+it.each([
+  [0, false],
+  [5, true],
+])('with %i connections that did not come back, advises reconnecting: %s', (stopped, isAdvised) => {
+  const { summary } = scriptedRun((recorder, second, fail) => {
+    recordRequests(recorder, 'home', 20, 10);
+    fail('closed-1012');
+    if (second === 0) endStreams(recorder, 'connection', stopped);
+  });
+  expect(mainReasonOf(summary).hint?.includes('`reconnect`')).toBe(isAdvised);
 });
 
 it('does not take a few transfers that time out for an outage', () => {
