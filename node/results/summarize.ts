@@ -232,7 +232,6 @@ function groupVerdictFacts(
     type: group.type,
     sessionsDue: group.livesDue,
     sessionsStarted: Math.min(group.started, group.livesDue - sessionsUnseen),
-    sessionsFinished: group.finished,
     sessionsFailed: group.failed,
     ...(targetErrors < total ? { targetErrors } : {}),
     activePeakPlanned: group.activePeakPlanned,

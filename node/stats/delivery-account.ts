@@ -4,6 +4,7 @@
 // is counted in the same unit, milliseconds, so that the verdict, fault impact and comparisons need only one rule.
 
 import { METRIC } from './metrics/builtin-metrics.ts';
+import { EVIDENCE } from './outage-evidence.ts';
 import type { Recorder, Tags } from './stats-types.ts';
 
 /** Something that one endpoint expects from the target, such as incoming audio. Use one of the three ways to report. */
@@ -59,19 +60,13 @@ export const RATE_LIMITED = { after: 'rate-limit' } as const;
 
 export const DELIVERY_LIMITS = {
   withinMs: 5000,
-  /** A stream that was unusable for this long at its end has stopped. A shorter gap can be an ordinary stall. */
-  stoppedAfterMs: 5000,
-  /** Fewer consecutive failed requests can be chance, however long the endpoint pauses between them. */
-  stoppedAfterFailures: 3,
-  /** A rate limiter, or a failure rate that a threshold allows, makes shorter series of failures by chance. */
-  certainAfterFailures: 10,
   /** A measured interval below this ratio is unusable. Audio at half speed must be, and a lossy link need not be. */
   usableRatioMin: 2 / 3,
 } as const;
 
 /** This must not depend on other endpoints, or the outcome would change with the number of workers. */
 const mayBeChance = (failures: number, clientErrors: number): boolean =>
-  failures - clientErrors < DELIVERY_LIMITS.stoppedAfterFailures && failures < DELIVERY_LIMITS.certainAfterFailures;
+  failures - clientErrors < EVIDENCE.seriesMin && failures < EVIDENCE.certainSeriesMin;
 
 /** The endpoint session that holds an expectation. */
 export interface ExpectationOwner {
@@ -168,7 +163,7 @@ export class OpenExpectation implements Expectation {
   #isAfterIsolatedFailure(): boolean {
     const hasStayed = this.#owner.leftAtMs !== Number.POSITIVE_INFINITY;
     if (hasStayed && this.#failures === null) return false;
-    const failuresMax = hasStayed && this.#wasDelivered ? DELIVERY_LIMITS.certainAfterFailures : DELIVERY_LIMITS.stoppedAfterFailures;
+    const failuresMax = hasStayed && this.#wasDelivered ? EVIDENCE.certainSeriesMin : EVIDENCE.seriesMin;
     return this.#failuresSinceSuccess > 0 && this.#failuresSinceSuccess < failuresMax;
   }
 
@@ -251,7 +246,7 @@ export class OpenExpectation implements Expectation {
     if (this.#failures !== null && mayBeChance(this.#failures, this.#clientErrors)) return 'delivered';
     if (this.#options.areFaultsConfirmed === true && this.#state === 'undelivered') return 'stopped';
     const lostMs = Math.max(this.#unusableMs, this.#failures === null ? 0 : this.#failingMs);
-    return lostMs >= DELIVERY_LIMITS.stoppedAfterMs ? 'stopped' : 'delivered';
+    return lostMs >= EVIDENCE.stoppedMsMin ? 'stopped' : 'delivered';
   }
 
   /** Ends the expectation of an endpoint that gave up. Returns its outcome, and when it was planned to end. */

@@ -6,9 +6,10 @@ import type { TimerEntry } from '../../base/clock.ts';
 import type { ErrorFields } from '../../base/error-fields.ts';
 import type { NetworkCause } from '../../base/network-cause.ts';
 import type { ProgramEnd } from '../../base/programs/program.ts';
-import { DELIVERY_LIMITS, type Expectation } from '../../stats/delivery-account.ts';
+import type { Expectation } from '../../stats/delivery-account.ts';
 import { SEGMENT_DURATION, TEST_ABORTED, UNANSWERED } from '../../stats/metrics/builtin-metrics.ts';
 import { isClientError, isRateLimit } from '../../stats/metrics/journey-metrics.ts';
+import { EVIDENCE } from '../../stats/outage-evidence.ts';
 import { matchesTags } from '../../stats/series.ts';
 import type { Series } from '../../stats/stats-types.ts';
 import { ExceptionAttribution, reportDrops } from './attribution.ts';
@@ -150,7 +151,7 @@ export class Segment {
   #reportUnanswered(context: EndpointContext, name: string): void {
     const { hasSamples, silentIterations } = this.#samples;
     const isEmpty = this.#hadVus && !hasSamples;
-    const isSilent = this.#group.wallNowMs() - this.#responseWallMs() >= DELIVERY_LIMITS.stoppedAfterMs;
+    const isSilent = this.#group.wallNowMs() - this.#responseWallMs() >= EVIDENCE.stoppedMsMin;
     const count = Math.max(isSilent ? Math.max(silentIterations, this.#countStuck()) : 0, Number(isEmpty));
     this.#hasUnanswered ||= this.#countStuck() > 0;
     for (let user = 0; user < count; user++) {

@@ -1,10 +1,7 @@
-// Notices that one request has stopped working for all users of a worker. A session that makes the request only once or
-// twice cannot tell that from chance, and the successes of other requests hide it from the group's outages.
+// Measures the gauge `http_req_failure_streak`: for how many attempts one request has stopped working for all users of a
+// worker. Only the verdict of older stored runs reads it.
 
-const FAILURES_MIN = 10;
-const DURATION_MS_MIN = 5000;
-/** A target that fails at random also fails several times in a row. A series that is more probable than this is chance. */
-const CHANCE_MAX = 1e-4;
+import { EVIDENCE, isUnusualSeries } from '../../stats/outage-evidence.ts';
 
 export class FailureStreak {
   /** The consecutive failures up to now, or 0 while they can be chance. */
@@ -38,8 +35,8 @@ export class FailureStreak {
   }
 
   #isSignificant(nowMs: number): boolean {
-    if (this.#successes === 0 || this.#failures < FAILURES_MIN || nowMs - this.#sinceMs < DURATION_MS_MIN) return false;
+    if (this.#successes === 0 || this.#failures < EVIDENCE.certainSeriesMin || nowMs - this.#sinceMs < EVIDENCE.stoppedMsMin) return false;
     const failureRate = this.#earlierFailures / (this.#earlierFailures + this.#successes);
-    return failureRate ** this.#failures < CHANCE_MAX;
+    return isUnusualSeries(this.#failures, failureRate);
   }
 }

@@ -3,7 +3,8 @@
 // each sender puts into its message IDs, so a quiet room is told from a server that has stopped forwarding.
 
 import type { EndpointContext } from '../../api/endpoint.ts';
-import { DELIVERY_LIMITS, type Expectation } from '../../stats/delivery-account.ts';
+import type { Expectation } from '../../stats/delivery-account.ts';
+import { EVIDENCE } from '../../stats/outage-evidence.ts';
 import type { RecentMaxLatency } from '../http/recent-max-latency.ts';
 import type { MessageId } from './gap-detector.ts';
 import type { WebsocketSeries } from './metrics.ts';
@@ -68,7 +69,7 @@ class MessageTally {
     const { arrived, missed } = this;
     if (arrived + missed === 0) return;
     this.isDelivered = this.decide();
-    const attempts = arrived > 0 ? 1 : Math.min(missed, DELIVERY_LIMITS.stoppedAfterFailures);
+    const attempts = arrived > 0 ? 1 : Math.min(missed, EVIDENCE.seriesMin);
     for (let attempt = 0; attempt < attempts; attempt++) this.expectation.attempt(this.isDelivered);
     this.arrived = 0;
     this.missed = 0;

@@ -1,10 +1,11 @@
 // The totals of the delivery account by group and stream (stats/delivery-account.ts), and the sentences that describe them.
 
-import { DELIVERY_LIMITS, RATE_LIMITED, STREAM_OUTCOMES } from '../../stats/delivery-account.ts';
+import { RATE_LIMITED, STREAM_OUTCOMES } from '../../stats/delivery-account.ts';
 import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
 import { SPEAKERS_STREAM } from '../../stats/metrics/meeting-metrics.ts';
 import { PARTICIPANTS_STREAM } from '../../stats/metrics/meeting-video-metrics.ts';
 import { PICTURES_STREAM } from '../../stats/metrics/picture-metrics.ts';
+import { EVIDENCE } from '../../stats/outage-evidence.ts';
 import { formatCount, formatPercent } from '../../stats/units.ts';
 import type { Aggregate } from '../measure/aggregate.ts';
 import { cellAt } from '../measure/timeline.ts';
@@ -35,7 +36,7 @@ function isDeliveredAtEnd({ timeline }: Aggregate, group: string, stream: string
     return cell?.kind === 'rate' && cell.total > 0 ? { atMs: at * timeline.stepS * 1000, isDelivered: cell.pass > 0 } : [];
   });
   const endMs = Math.max(...expected.map(({ atMs }) => atMs));
-  return expected.some(({ atMs, isDelivered }) => isDelivered && endMs - atMs < DELIVERY_LIMITS.stoppedAfterMs);
+  return expected.some(({ atMs, isDelivered }) => isDelivered && endMs - atMs < EVIDENCE.stoppedMsMin);
 }
 
 /** Returns the rows in the order of the groups. */
@@ -90,9 +91,8 @@ export const listed = (texts: readonly string[]): string =>
     ? texts.join('; ')
     : `${texts.slice(0, STREAMS_NAMED).join('; ')}; and ${texts.length - STREAMS_NAMED} more`;
 
-/** Describes the streams whose loss fails the run, or returns an empty text. */
-export const lostStreamsText = (rows: readonly StreamDelivery[], interrupted: readonly StreamDelivery[] = []): string =>
-  listed([...rows.filter(isStreamLost).map(streamText), ...rows.filter((row) => interrupted.includes(row)).map(deliveredTimeText)]);
+/** Describes the streams that were lost, or returns an empty text. */
+export const lostStreamsText = (rows: readonly StreamDelivery[]): string => listed(rows.filter(isStreamLost).map(streamText));
 
 /** Describes the streams that were only partly delivered, or returns an empty text. */
 export const degradedStreamsText = (rows: readonly StreamDelivery[]): string =>

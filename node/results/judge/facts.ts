@@ -45,7 +45,6 @@ export interface GroupVerdictFacts {
   /** Endpoint sessions that were due before the end, and those that started. A restart does not make up for a session that never ran. */
   readonly sessionsDue: number;
   readonly sessionsStarted: number;
-  readonly sessionsFinished: number;
   /** Sessions that failed to join. */
   readonly sessionsFailed: number;
   /** The number of target errors, set if the generator had errors too. Each can account for one failed session. */

@@ -1,7 +1,7 @@
 // The rows of the verdict table that add a note and never change the verdict.
 
+import { EVIDENCE } from '../../stats/outage-evidence.ts';
 import { formatCount, formatElapsed, formatPercent, plural } from '../../stats/units.ts';
-import { OUTAGE_MS_MIN } from '../measure/outages.ts';
 import { limitText, VERDICT_LIMITS } from './limits.ts';
 import {
   causeSuffix,
@@ -47,7 +47,7 @@ export const NOTE_RULES: readonly VerdictRule[] = [
   faultRow('lost-on-purpose', 'pass', 'A fault removed a load node as planned.'),
   {
     code: 'interrupted',
-    description: `A group had an outage of at least ${formatElapsed(OUTAGE_MS_MIN)}, and recovered.`,
+    description: `A group had an outage of at least ${formatElapsed(EVIDENCE.outageMsMin)}, and recovered.`,
     when: (facts) => interruptedGroups(facts).length > 0,
     level: 'note',
     exit: 'pass',

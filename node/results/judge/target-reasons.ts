@@ -11,12 +11,9 @@ export function rejectedText({ group, type, sessionsStarted, sessionsFailed, err
   return `group ${group}: ${formatCount(sessionsFailed)} of ${plural(sessionsStarted, 'user')} ${outcome}: ${errorSummary}`;
 }
 
-export const lastOutage = ({ outages }: GroupVerdictFacts): Outage | undefined => outages.find(({ toMs }) => toMs === null);
-
 const faultSuffix = (fault: string | undefined): string => (fault === undefined ? '' : ` during the fault ${fault}`);
 
-export function stalledText(group: GroupVerdictFacts): string {
-  const outage = lastOutage(group);
+export function stalledText(group: GroupVerdictFacts, outage: Outage | undefined): string {
   if (outage === undefined) return `group ${group.group} (${plural(group.unanswered, 'user')} stopped while waiting for a response)`;
   return `group ${group.group} after ${formatElapsed(outage.fromMs)}${faultSuffix(outage.fault)} (${formatCount(outage.failures)} failed)`;
 }

@@ -1,7 +1,6 @@
 // Finds outages: periods from one successful request of a group to the next, or to the end of its load, with only
-// failures in between or with responses that waited the whole time. A failure rate over the whole run cannot
-// distinguish a target that fails occasionally from one that is down. All request kinds of a group count together
-// (request-tally.ts).
+// failures in between or with responses that waited the whole time. All request kinds of a group count together.
+// They give the note `interrupted` its times, and decide only the verdict of older stored runs (judge/released-rules/).
 //
 // Seconds without a request count neither way, so a hang that only shows when its requests time out gets its full
 // length. Seconds without planned load do not count.
@@ -9,11 +8,13 @@
 import { plannedFromCurve } from '../../plan/planned-load.ts';
 import { UNITS_PER_VALUE } from '../../stats/histogram.ts';
 import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
+import { sum } from '../../stats/numbers.ts';
+import { EVIDENCE, isUnusualSeries } from '../../stats/outage-evidence.ts';
 import { REVISION } from '../schemas/revision.ts';
 import type { Aggregate } from './aggregate.ts';
 import { addSums, type RequestRules, requestRules } from './request-tally.ts';
 import type { SummaryFacts } from './summary-facts.ts';
-import { cellAt, rollupKey, type TimelinePoint } from './timeline.ts';
+import { cellAt, rollupKey } from './timeline.ts';
 import type { PointCell } from './timeline-cells.ts';
 
 export interface Outage {
@@ -26,14 +27,8 @@ export interface Outage {
   readonly fault?: string;
 }
 
-export const OUTAGE_MS_MIN = 3000;
 /** A period in which the endpoints got this fraction of what they expected was not an outage. */
 const DELIVERED_RATIO_MIN = 0.9;
-const FAILURES_MIN = 3;
-/** Fraction of a group's planned peak. Below it, failures of the last few endpoints of a ramp can be their own problem. */
-const LOW_LOAD_RATIO = 0.2;
-/** A target that fails occasionally also fails several times in a row. A run of failures counts only if it is less probable than this. */
-const PROBABILITY_MAX = 1e-4;
 
 /** A target that failed less often than this before the end was not failing all along. */
 const ONGOING_FAILURE_RATE_MIN = 0.01;
@@ -67,34 +62,37 @@ export const maxLatencyOf = ({ open, packed }: Extract<PointCell, { kind: 'trend
   Math.max((open?.maxUnits ?? 0) / UNITS_PER_VALUE, ...packed.map(({ extremes }) => extremes.max));
 
 /** Returns the counts of a group's requests of all kinds for each point. */
-function pointOutcomesOf(points: readonly (readonly [number, TimelinePoint])[], rules: RequestRules, group: string): PointOutcomes[] {
+export function pointOutcomesOf({ points }: Aggregate['timeline'], rules: RequestRules, group: string): PointOutcomes[] {
   const rulesByRollup = [...rules].map(([metric, metricRules]) => [rollupKey(metric, group), metricRules] as const);
-  return points.map(([key, point]) => {
-    const sums = { counted: 0, judged: 0, failed: 0 };
-    let longestMs = 0;
-    for (const [rollup, metricRules] of rulesByRollup) {
-      const cell = cellAt(point, rollup);
-      if (cell === undefined) continue;
-      for (const { part, isEachJudged } of metricRules) {
-        if (cell.kind === 'trend') longestMs = Math.max(longestMs, part === 'latency' ? maxLatencyOf(cell) : 0);
-        // A retried attempt is counted, but not evaluated as a success or failure.
-        else if (part !== 'count' || isEachJudged) addSums(sums, part, cell);
+  return [...points]
+    .sort(([left], [right]) => left - right)
+    .map(([key, point]) => {
+      const sums = { counted: 0, judged: 0, failed: 0 };
+      let longestMs = 0;
+      for (const [rollup, metricRules] of rulesByRollup) {
+        const cell = cellAt(point, rollup);
+        if (cell === undefined) continue;
+        for (const { part, isEachJudged } of metricRules) {
+          if (cell.kind === 'trend') longestMs = Math.max(longestMs, part === 'latency' ? maxLatencyOf(cell) : 0);
+          // A retried attempt is counted, but not evaluated as a success or failure.
+          else if (part !== 'count' || isEachJudged) addSums(sums, part, cell);
+        }
       }
-    }
-    const { counted, judged, failed } = sums;
-    return { key, failed, succeeded: Math.max(0, counted + judged - failed), longestMs };
-  });
+      const { counted, judged, failed } = sums;
+      return { key, failed, succeeded: Math.max(0, counted + judged - failed), longestMs };
+    });
 }
 
 /** Returns true if this many consecutive failures are unlikely at the target's usual failure rate. */
 function isSignificant(failures: number, total: OutcomeCounts): boolean {
   const otherFailures = total.failed - failures;
-  return failures >= FAILURES_MIN && (otherFailures / Math.max(1, otherFailures + total.succeeded)) ** failures < PROBABILITY_MAX;
+  const usualRate = otherFailures / Math.max(1, otherFailures + total.succeeded);
+  return failures >= EVIDENCE.seriesMin && isUnusualSeries(failures, usualRate);
 }
 
-const totalOf = (outcomes: readonly OutcomeCounts[]): OutcomeCounts => ({
-  failed: outcomes.reduce((total, { failed }) => total + failed, 0),
-  succeeded: outcomes.reduce((total, { succeeded }) => total + succeeded, 0),
+export const totalOf = (outcomes: readonly OutcomeCounts[]): OutcomeCounts => ({
+  failed: sum(outcomes.map(({ failed }) => failed)),
+  succeeded: sum(outcomes.map(({ succeeded }) => succeeded)),
 });
 
 /** If some requests hang all along, the last of them time out after the last success, although they began before it. */
@@ -104,22 +102,6 @@ function endsInTrailingTimeouts(outcomes: readonly PointOutcomes[], pointMs: num
   const beganEarlier = ({ key, longestMs }: PointOutcomes): boolean => key - longestMs / pointMs <= outcomes[lastSuccess]!.key + 1;
   const trailing = outcomes.slice(lastSuccess + 1).filter(({ failed }) => failed > 0);
   return earlier.failed >= earlier.succeeded * ONGOING_FAILURE_RATE_MIN && trailing.every(beganEarlier);
-}
-
-/**
- * Returns whether more of a group's failures are among its last requests than chance explains (Chernoff bound). Users
- * that leave after one failure turn an outage into such a burst, which is too short to be found otherwise.
- */
-export function endsInFailureBurst({ timeline }: Pick<Aggregate, 'timeline'>, rules: RequestRules, group: string): boolean {
-  const points = [...timeline.points].sort(([left], [right]) => left - right);
-  const outcomes = pointOutcomesOf(points, rules, group);
-  const lastSuccess = outcomes.findLastIndex(({ succeeded }) => succeeded > 0);
-  const [all, last] = [totalOf(outcomes), totalOf(outcomes.slice(Math.max(0, lastSuccess)))];
-  const expected = (last.failed + last.succeeded) / (all.failed + all.succeeded);
-  const observed = last.failed / all.failed;
-  if (last.failed < FAILURES_MIN || observed <= expected) return false;
-  const bound = (expected / observed) ** observed * ((1 - expected) / (1 - observed)) ** (1 - observed);
-  return bound ** all.failed < PROBABILITY_MAX;
 }
 
 /** The period since the last success. */
@@ -160,16 +142,15 @@ export function outagesOf(
   if (t0SwarmMs === null || endSwarmMs === null) return found;
   const pointMs = 1000 * timeline.stepS;
   const lengthMs = endSwarmMs - t0SwarmMs;
-  const points = [...timeline.points].sort(([left], [right]) => left - right);
   const rules = requestRules(types);
   const overloaded = overloadedPoints(aggregate);
   const planned = plannedFromCurve(plannedCurve, lengthMs);
   for (const group of groups.keys()) {
-    const outcomes = pointOutcomesOf(points, rules, group);
+    const outcomes = pointOutcomesOf(timeline, rules, group);
     const levelAt = (key: number): number => planned?.(group, (key + 0.5) * pointMs - t0SwarmMs) ?? 1;
-    const outages = findOutages(outcomes, { pointMs, lengthMs, t0SwarmMs, levelAt, isOverloaded: (key) => overloaded.has(key) }).filter(
-      ({ fromMs, toMs }) => toMs === null || !wasDelivered(timeline, group, (t0SwarmMs + fromMs) / pointMs, (t0SwarmMs + toMs) / pointMs),
-    );
+    const keyAt = (atMs: number): number => (t0SwarmMs + atMs) / pointMs;
+    const candidates = findOutages(outcomes, { pointMs, lengthMs, t0SwarmMs, levelAt, isOverloaded: (key) => overloaded.has(key) });
+    const outages = candidates.filter(({ fromMs, toMs }) => toMs === null || !wasDelivered(timeline, group, keyAt(fromMs), keyAt(toMs)));
     if (revision >= REVISION.declarations && outages.at(-1)?.toMs === null && endsInTrailingTimeouts(outcomes, pointMs)) outages.pop();
     if (outages.length > 0) found.set(group, outages);
   }
@@ -198,8 +179,9 @@ function findOutages(outcomes: readonly PointOutcomes[], { pointMs, lengthMs, t0
   const close = (toMs: number | null, longestMs: number): void => {
     const { fromMs, durationMs, levelMs, failures } = open;
     const isHang = isSteady && !open.isOverloaded && failures === 0 && longestMs >= durationMs;
-    const isLowLoad = levelMs < durationMs * levelMax * LOW_LOAD_RATIO;
-    if (durationMs >= OUTAGE_MS_MIN && !isLowLoad && (isHang || isSignificant(failures, total))) outages.push({ fromMs, toMs, failures });
+    const isLowLoad = levelMs < durationMs * levelMax * EVIDENCE.loadFractionMin;
+    if (durationMs >= EVIDENCE.outageMsMin && !isLowLoad && (isHang || isSignificant(failures, total)))
+      outages.push({ fromMs, toMs, failures });
   };
   for (const { key, failed, succeeded, longestMs } of outcomes) {
     const atMs = key * pointMs - t0SwarmMs;

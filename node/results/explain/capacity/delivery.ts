@@ -28,12 +28,13 @@ export function deliveryShortfall(interval: readonly SwarmSecond[], losses?: Ste
     const name = streamName(rows[0]!);
     const total = (field: 'expectedMs' | 'ended' | 'lost'): number => sum(rows.map((row) => row[field]));
     const delivered = deliveryEstimate(rows, requestCount);
-    if (delivered !== null && delivered.value + delivered.above < 1 - limits.time)
-      return `${name} was delivered for only ${formatPercent(delivered.value)} of the expected time`;
+    const isClearlyShort = delivered !== null && delivered.value + delivered.above < 1 - limits.time;
+    if (isClearlyShort) return `${name} was delivered for only ${formatPercent(delivered.value)} of the expected time`;
     // A stream gets its outcome only when it ends, so the streams that are still open count as well.
-    const streams = Math.max(total('ended'), total('expectedMs') / 1000 / interval.length);
-    if (total('lost') > Math.max(1, streams * limits.streams))
-      return `${name} was lost in ${formatCount(total('lost'))} of ${formatCount(streams)} streams`;
+    const open = total('expectedMs') / 1000 / interval.length;
+    const streams = Math.max(total('ended'), open);
+    const lostMax = Math.max(1, streams * limits.streams);
+    if (total('lost') > lostMax) return `${name} was lost in ${formatCount(total('lost'))} of ${formatCount(streams)} streams`;
   }
   return null;
 }

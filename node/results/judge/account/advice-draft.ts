@@ -9,7 +9,7 @@ import type { LossLimit } from './allowances.ts';
 import type { GroupAccount, Loss } from './group-account.ts';
 import type { Judge, Judgment } from './judge.ts';
 import type { MeasuredGroup } from './measures.ts';
-import { fractionOf } from './outcomes.ts';
+import { type FailureMetric, fractionOf } from './outcomes.ts';
 
 const PERCENT_STEP = 5;
 const MARGIN_STANDARD_ERRORS = 4;
@@ -27,11 +27,12 @@ export const allowedTimePercent = ({ lost, total }: Loss): number =>
 
 export type Expression = Pick<LossLimit, 'aggregation' | 'operator' | 'limit'>;
 
-export const countLimitFor = (loss: Loss): Expression => ({
-  aggregation: 'count',
-  operator: '<=',
-  limit: Math.max(loss.lost, Math.ceil((allowedPercent(loss) / 100) * loss.total)),
-});
+export function limitFor(scale: FailureMetric['scale'], loss: Loss): Expression {
+  const percent = allowedPercent(loss);
+  if (scale === 'failed') return { aggregation: 'rate', operator: '<=', limit: percent / 100 };
+  if (scale === 'passed') return { aggregation: 'rate', operator: '>=', limit: (100 - percent) / 100 };
+  return { aggregation: 'count', operator: '<=', limit: Math.max(loss.lost, Math.ceil((percent / 100) * loss.total)) };
+}
 
 export class AdviceDraft {
   readonly account: GroupAccount;

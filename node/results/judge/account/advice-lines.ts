@@ -16,15 +16,15 @@ export function selectorText(metric: string, tags: Tags): string {
   return inner === '' ? metric : `${metric}{${inner}}`;
 }
 
-export const expressionText = ({ aggregation, operator, limit }: LossLimit): string =>
+const expressionText = ({ aggregation, operator, limit }: LossLimit): string =>
   `${aggregation}${operator}${aggregation === 'count' ? limit : `${Math.round(limit * 100)}%`}`;
 
-export function yamlLine(under: string, selector: string, expression: string): Declaration {
+function yamlLine(under: string, selector: string, expression: string): Declaration {
   const key = /: | #/.test(selector) ? JSON.stringify(selector) : selector;
   return { under, line: `${key}: ${expression}` };
 }
 
-export const scriptThreshold = (selector: string, expression: string): Declaration => ({
+const scriptThreshold = (selector: string, expression: string): Declaration => ({
   under: 'options.thresholds',
   line: `${JSON.stringify(selector)}: ["${expression}"],`,
 });

@@ -6,11 +6,11 @@ import { METRIC, UNANSWERED } from '../../../stats/metrics/builtin-metrics.ts';
 import { isClientError } from '../../../stats/metrics/journey-metrics.ts';
 import { matchesTags } from '../../../stats/series.ts';
 import type { Tags } from '../../../stats/stats-types.ts';
-import { type AdviceDraft, allowedPercent, countLimitFor, type Expression } from './advice-draft.ts';
+import { type AdviceDraft, type Expression, limitFor } from './advice-draft.ts';
 import type { LossLimit } from './allowances.ts';
 import { SESSION_STREAMS } from './group-account.ts';
 import type { Judgment } from './judge.ts';
-import { byRequest, type FailureMetric, type OutcomeSeries, RESPONSE_STREAM, requestOf } from './outcomes.ts';
+import { byRequest, type FailureMetric, type OutcomeSeries, RESPONSE_STREAM, requestOf, requestTagsOf } from './outcomes.ts';
 
 /** If more requests fail now and then, the advice is one threshold for all of them. If more are slow, the target stalled. */
 const REQUESTS_NAMED_MAX = 3;
@@ -29,12 +29,7 @@ const NONE_MUST_ARRIVE: Expression = { aggregation: 'rate', operator: '>=', limi
 /** The series of one request. */
 type Request = readonly OutcomeSeries[];
 
-function tagsOf([first]: Request): Tags {
-  const { metric, tags } = first!;
-  const tag = metric.by ?? metric.rule?.rows.by ?? '';
-  const value = tags[tag];
-  return value === undefined ? {} : { [tag]: value };
-}
+const tagsOf = ([first]: Request): Tags => requestTagsOf(first!.tags, first!.metric.by ?? first!.metric.rule?.rows.by);
 
 const lostSessionCount = (breaches: readonly Judgment[]): number => breaches.filter(({ name }) => name === 'lost_sessions').length;
 
@@ -145,13 +140,7 @@ export class RequestAdvice {
     const measured = account.outcomes.filter(({ part }) => part !== 'intended' && part !== 'retried');
     const selected = measured.filter((each) => each.metric === metric && matchesTags(each.tags, tags));
     const loss = { lost: account.tally(selected.filter((each) => !this.#expected.has(each))).failed, total: account.tally(selected).total };
-    const percent = allowedPercent(loss);
-    const expressions: Record<FailureMetric['scale'], Expression> = {
-      count: countLimitFor(loss),
-      failed: { aggregation: 'rate', operator: '<=', limit: percent / 100 },
-      passed: { aggregation: 'rate', operator: '>=', limit: (100 - percent) / 100 },
-    };
-    return this.#draft.limitOn(metric.name, tags, expressions[metric.scale]);
+    return this.#draft.limitOn(metric.name, tags, limitFor(metric.scale, loss));
   }
 
   /** Returns the statuses of a request whose only failures were client errors, and null for any other request. */

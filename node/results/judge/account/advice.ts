@@ -9,7 +9,7 @@ import { PARTICIPANTS_STREAM, VIDEO_CAUSES } from '../../../stats/metrics/meetin
 import type { StreamDelivery } from '../../schemas/summary-types.ts';
 import { CONTENT_LOSSES, streamCount } from '../delivery.ts';
 import type { Declaration } from '../facts.ts';
-import { AdviceDraft, allowedPercent, allowedTimePercent, countLimitFor } from './advice-draft.ts';
+import { AdviceDraft, allowedPercent, allowedTimePercent, limitFor } from './advice-draft.ts';
 import { adviseOnMeetings } from './advice-meetings.ts';
 import { RequestAdvice } from './advice-requests.ts';
 import { marksOf } from './conversation.ts';
@@ -65,7 +65,7 @@ function allowLostStreams(draft: AdviceDraft, row: StreamDelivery): void {
   if (allowedPercent({ lost: lostStreamCount(row), total }) < 100) {
     for (const outcome of ['never', 'stopped'] as const)
       if (row[outcome] > 0)
-        draft.addThreshold(draft.limitOn(METRIC.streams, { stream, outcome }, countLimitFor({ lost: row[outcome], total })));
+        draft.addThreshold(draft.limitOn(METRIC.streams, { stream, outcome }, limitFor('count', { lost: row[outcome], total })));
     return;
   }
   // An echo or a missing speaker is no reason to stop verifying listeners who hear their meeting.
@@ -78,9 +78,10 @@ function allowLostStreams(draft: AdviceDraft, row: StreamDelivery): void {
 function allowLostSessions(draft: AdviceDraft): void {
   const { account } = draft;
   if (draft.breaches().some(({ code }) => code === 'not-in'))
-    draft.addThreshold(draft.limitOn(METRIC.failed, {}, countLimitFor({ lost: account.users.failed, total: account.users.started })));
+    draft.addThreshold(draft.limitOn(METRIC.failed, {}, limitFor('count', { lost: account.users.failed, total: account.users.started })));
   for (const { name, stream } of draft.breaches()) if (name === 'lost_sessions' && stream !== undefined) allowLostStreams(draft, stream);
-  if (draft.breaches().some(({ code }) => code === 'stopped-answering')) for (const row of sessionStreamsOf(account)) allowEnd(draft, row);
+  if (draft.breaches().some(({ code }) => code === 'stopped-answering'))
+    for (const row of sessionStreamsOf(account.streams)) allowEnd(draft, row);
 }
 
 function replaceDefaults(draft: AdviceDraft): void {

@@ -1,11 +1,12 @@
 // Describes the breach of a default threshold in one clause of the verdict.
 
+import type { Tags } from '../../../stats/stats-types.ts';
 import { formatCount, formatElapsed, formatPercent, plural } from '../../../stats/units.ts';
 import type { Outage } from '../../measure/outages.ts';
 import { deliveredTimeText, streamText } from '../delivery.ts';
 import type { GroupVerdictFacts, TargetCode } from '../facts.ts';
 import { rejectedText, stalledText } from '../target-reasons.ts';
-import type { GroupAccount } from './group-account.ts';
+import type { GroupAccount, Loss } from './group-account.ts';
 import type { Measure } from './measures.ts';
 import { fractionOf } from './outcomes.ts';
 
@@ -16,10 +17,16 @@ export interface BreachContext {
   readonly outageFrom: (swarmMs: number, failures: number) => Outage;
 }
 
-export function failedRequestsText({ subject, series = [], lost, total }: Measure): string {
+export function failureRateText(group: string | undefined, metric: string | undefined, { lost, total }: Loss): string {
   const counts = `${formatCount(Math.round(lost))} of ${plural(Math.round(total), 'request')}`;
-  return `group ${subject.group}: ${counts} failed (${formatPercent(fractionOf(lost, total))}), and no threshold limits ${series[0]?.metric.name}`;
+  return `group ${group}: ${counts} failed (${formatPercent(fractionOf(lost, total))}), and no threshold limits ${metric}`;
 }
+
+export const failedRequestsText = (measure: Measure): string =>
+  failureRateText(measure.subject.group, measure.series?.[0]?.metric.name, measure);
+
+export const requestStoppedText = ({ group, name }: Tags, failures: number): string =>
+  `group ${group}: "${name}" stopped working, and its last ${plural(Math.round(failures), 'request')} failed`;
 
 export function lostRequestText({ subject, series = [] }: Measure, account: GroupAccount): string {
   const { metric } = series[0]!;
@@ -39,7 +46,7 @@ function downtimeText({ subject, lost, total }: Measure, { facts }: BreachContex
 const TEXTS: Readonly<Record<TargetCode, (measure: Measure, context: BreachContext) => string>> = {
   'not-in': (_, { facts }) => rejectedText(facts),
   'stopped-answering': ({ final }, { facts, outageFrom }) =>
-    stalledText({ ...facts, outages: final === undefined ? [] : [outageFrom(final.fromSwarmMs, Math.round(final.count))] }),
+    stalledText(facts, final && outageFrom(final.fromSwarmMs, Math.round(final.count))),
   'request-lost': (measure, { account }) => lostRequestText(measure, account),
   'transport-lost': ({ subject, series = [] }, { account }) =>
     `all ${formatCount(account.tally(series).failed)} attempts to join over ${subject.name} in group ${subject.group} failed`,
@@ -47,8 +54,7 @@ const TEXTS: Readonly<Record<TargetCode, (measure: Measure, context: BreachConte
     if (stream === undefined) return `group ${subject.group}: nobody was heard, in this group or any other`;
     return name === 'downtime' ? deliveredTimeText(stream) : streamText(stream);
   },
-  'request-stopped': ({ subject, final }) =>
-    `group ${subject.group}: "${subject.name}" stopped working, and its last ${plural(Math.round(final!.count), 'request')} failed`,
+  'request-stopped': ({ subject, final }) => requestStoppedText(subject, final!.count),
   'requests-failed': failedRequestsText,
   downtime: downtimeText,
 };

@@ -4,6 +4,7 @@
 
 import { recordedNames } from '../../../stats/call-metric-aliases.ts';
 import { sum } from '../../../stats/numbers.ts';
+import { EVIDENCE } from '../../../stats/outage-evidence.ts';
 import { matchesTags } from '../../../stats/series.ts';
 import type { Threshold } from '../../../stats/threshold-syntax.ts';
 import type { Aggregate } from '../../measure/aggregate.ts';
@@ -12,7 +13,7 @@ import type { SummaryFacts } from '../../measure/summary-facts.ts';
 import { limitsTargetLatency, seriesOf } from '../../measure/uncertainty.ts';
 import { excludesGeneratorDelay } from '../../schemas/target-latencies.ts';
 import { allowedRate, type LossLimit } from './allowances.ts';
-import { EVIDENCE, type GroupAccount } from './group-account.ts';
+import type { GroupAccount } from './group-account.ts';
 import type { Judge, Judgment } from './judge.ts';
 import { cellsOf, fractionOf } from './outcomes.ts';
 
@@ -61,7 +62,8 @@ function isCertainlyUnmet(limit: LossLimit, run: FailedRun): boolean {
   });
   const scale = selected[0]?.scale;
   if (scale === undefined || scale === 'count') return false;
-  return fractionOf(sum(selected.map(({ failed }) => failed)), sum(selected.map(({ total }) => total))) > (allowedRate(limit, scale) ?? 1);
+  const certainRate = fractionOf(sum(selected.map(({ failed }) => failed)), sum(selected.map(({ total }) => total)));
+  return certainRate > (allowedRate(limit, scale) ?? 1);
 }
 
 function isCertainlyBreached(breach: Judgment, run: FailedRun): boolean {

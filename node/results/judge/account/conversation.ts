@@ -2,10 +2,10 @@
 // counted whatever `streams` declares.
 
 import { MEETING_METRIC } from '../../../stats/metrics/meeting-metrics.ts';
+import { EVIDENCE } from '../../../stats/outage-evidence.ts';
 import type { Tags } from '../../../stats/stats-types.ts';
 import type { Aggregate } from '../../measure/aggregate.ts';
 import { selectMetric } from '../../measure/aggregate-query.ts';
-import { EVIDENCE } from './group-account.ts';
 
 export const AUDIO_STREAM = 'audio-in';
 

@@ -4,6 +4,7 @@ import { plannedFromCurve } from '../../../plan/planned-load.ts';
 import { type DefaultThreshold, defaultThresholdsOf } from '../../../stats/default-thresholds.ts';
 import { BUILTIN_METRICS } from '../../../stats/metrics/builtin-metrics.ts';
 import { CONVERSATION_STREAMS } from '../../../stats/metrics/meeting-metrics.ts';
+import { EVIDENCE } from '../../../stats/outage-evidence.ts';
 import { formatPercent } from '../../../stats/units.ts';
 import type { Aggregate } from '../../measure/aggregate.ts';
 import { overloadedPoints } from '../../measure/outages.ts';
@@ -12,7 +13,7 @@ import type { SummaryFacts } from '../../measure/summary-facts.ts';
 import { isCertainMiss } from '../../measure/uncertainty.ts';
 import type { FaultsSummary } from '../../schemas/impact-types.ts';
 import type { DefaultThresholdResult } from '../../schemas/summary-types.ts';
-import { degradedStreamsText, isStreamLost, listed, lostStreamsText } from '../delivery.ts';
+import { degradedStreamsText, listed, lostStreamsText } from '../delivery.ts';
 import { type RunVerdictFacts, TARGET_CODES, type TargetCode, type TargetFindings } from '../facts.ts';
 import { attributeOutage } from '../fault-reasons.ts';
 import { adviceFor } from './advice.ts';
@@ -21,7 +22,6 @@ import { breachText } from './breach-texts.ts';
 import { certainTimeouts, hasCertainFailure, isImmuneToLateness } from './certain-failures.ts';
 import { excusedPeriodsOf } from './excuses.ts';
 import { isLimitedByGenerator } from './generator-limits.ts';
-import { EVIDENCE } from './group-account.ts';
 import { Judge, type Judgment } from './judge.ts';
 import { fractionOf } from './outcomes.ts';
 
@@ -70,24 +70,22 @@ function whyMet({ lost, total, allowed, isTooFew, threshold }: Judgment): string
   return isTooFew ? `fewer than ${EVIDENCE.failuresMin} failures` : `a threshold allows ${formatPercent(allowed)}`;
 }
 
-const subjectText = ({ subject: { group, stream, name } }: Judgment): string =>
-  `${name === undefined ? (stream === undefined ? '' : `stream ${stream} of `) : `request ${name} of `}group ${group}`;
+function subjectText({ subject: { group, stream, name } }: Judgment): string {
+  if (name !== undefined) return `request ${name} of group ${group}`;
+  return stream === undefined ? `group ${group}` : `stream ${stream} of group ${group}`;
+}
 
-const unjudgedText = (judgments: readonly Judgment[]): string =>
-  [
-    ...Map.groupBy(
-      judgments.filter(({ isUnjudged }) => isUnjudged),
-      ({ name }) => name,
-    ),
-  ]
-    .map(([name, ofName]) => `${name} was not judged for ${listed(ofName.map(subjectText))}`)
-    .join('; ');
+function unjudgedText(judgments: readonly Judgment[]): string {
+  const unjudged = judgments.filter(({ isUnjudged }) => isUnjudged);
+  const byName = Map.groupBy(unjudged, ({ name }) => name);
+  return [...byName].map(([name, ofName]) => `${name} was not judged for ${listed(ofName.map(subjectText))}`).join('; ');
+}
 
 function resultOf(threshold: DefaultThreshold, all: readonly Judgment[], facts: SummaryFacts): DefaultThresholdResult {
   const { selectorText: selector, expressionText: expression, name, limit, isReplaced } = threshold;
   const judgments = all.filter((each) => each.threshold.selectorText === selector);
-  const rankOf = (each: Judgment): number =>
-    (each.isBreached ? 1 + Number(isEnforced(each, facts)) : 0) + fractionOf(each.lost, each.total) / 2;
+  const severityOf = (each: Judgment): number => (each.isBreached ? 1 + Number(isEnforced(each, facts)) : 0);
+  const rankOf = (each: Judgment): number => severityOf(each) + fractionOf(each.lost, each.total) / 2;
   const losses = judgments.filter(({ lost }) => lost > 0);
   const [worst] = losses.toSorted((left, right) => rankOf(right) - rankOf(left));
   const unit = name === 'broken_requests' ? 'count' : 'percent';
@@ -150,7 +148,7 @@ export function judgeTarget(aggregate: Aggregate, facts: SummaryFacts, found: Ru
     failures: Object.fromEntries(TARGET_CODES.map((code) => [code, textOf(enforced, code)])),
     unenforced: TARGET_CODES.flatMap((code) => textOf(noted, code) || []).join('; '),
     unjudged: unjudgedText(judgments),
-    allowedLosses: lostStreamsText(unbreached.filter(isStreamLost)),
+    allowedLosses: lostStreamsText(unbreached),
     degradedStreams: degradedStreamsText(unbreached),
     remarks: [],
     declarations: adviceFor(

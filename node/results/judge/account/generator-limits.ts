@@ -1,8 +1,8 @@
 // Decides when a group was held back by the limits of the generator, so that default thresholds cannot judge its target.
 
+import { EVIDENCE } from '../../../stats/outage-evidence.ts';
 import type { ErrorCount } from '../../../stats/stats-types.ts';
 import type { Aggregate } from '../../measure/aggregate.ts';
-import { EVIDENCE } from './group-account.ts';
 import type { Judgment } from './judge.ts';
 
 const EXHAUSTION = /(sockets|memory)-exhausted$/;

@@ -3,10 +3,10 @@
 // No figure here depends on how often the target usually fails, so more failures can never make one look better.
 
 import { NETWORK_TAG } from '../../../plan/impairment.ts';
-import { DELIVERY_LIMITS } from '../../../stats/delivery-account.ts';
 import { UNITS_PER_VALUE } from '../../../stats/histogram.ts';
 import { CONVERSATION_STREAMS } from '../../../stats/metrics/meeting-metrics.ts';
 import { sum } from '../../../stats/numbers.ts';
+import { EVIDENCE } from '../../../stats/outage-evidence.ts';
 import type { Aggregate, GroupTotals, SeriesTotals } from '../../measure/aggregate.ts';
 import { maxLatencyOf } from '../../measure/outages.ts';
 import { errorResponsesKey } from '../../measure/outcome-traces.ts';
@@ -29,17 +29,6 @@ import {
   sumTallies,
   type Tally,
 } from './outcomes.ts';
-
-export const EVIDENCE = {
-  /** Fewer failed requests can be chance, whatever their fraction. */
-  failuresMin: 5,
-  /** A shorter interruption can be an ordinary stall. */
-  outageMsMin: 3000,
-  /** A stream is down while more than this fraction of its group waits for it. */
-  downFractionMin: 0.5,
-  /** Below this fraction of a group's peak load, the last few users of a ramp can fail for reasons of their own. */
-  loadFractionMin: 0.2,
-} as const;
 
 /** The streams without which a session has failed. */
 export const SESSION_STREAMS: readonly string[] = [RESPONSE_STREAM, 'connection', 'registration', 'playback', 'call'];
@@ -89,8 +78,7 @@ const unexplained = ({ failed, clientErrors }: Tally): number => failed - client
 const breaking = (tally: Tally): number => unexplained(tally) + tally.inaccessible;
 
 /** Whether consecutive failures are too many for chance. 401 and 404 are often scattered, so they need a longer series. */
-const isEvident = (tally: Tally): boolean =>
-  unexplained(tally) >= EVIDENCE.failuresMin || breaking(tally) >= DELIVERY_LIMITS.certainAfterFailures;
+const isEvident = (tally: Tally): boolean => unexplained(tally) >= EVIDENCE.failuresMin || breaking(tally) >= EVIDENCE.certainSeriesMin;
 
 /** 401 and 404 can break a request, but the target that sends them is not down. */
 const inScope = (tally: Tally, scope: Scope): Tally => (scope === 'request' ? tally : { ...tally, inaccessible: 0 });
@@ -160,8 +148,9 @@ export class GroupAccount {
     const disturbed = [...this.#reader.tallyByPoint(clean)].filter(([point]) => !isUndisturbed(point));
     const failedInFaults = sum(disturbed.map(([, tally]) => unexplained(tally)));
     const exposedToFaults = sum(disturbed.map(([point, { total }]) => total * excuses.disruptedShareAt(point)));
-    const possible = unexplained(this.#reader.tally(lossy, isLeftOut)) + Math.min(failedInFaults, exposedToFaults);
-    return Math.min(possible, this.#unansweredCount(lossy.length > 0 ? isLeftOut : isUndisturbed));
+    const failedOnLossyLinks = unexplained(this.#reader.tally(lossy, isLeftOut));
+    const unanswered = this.#unansweredCount(lossy.length > 0 ? isLeftOut : isUndisturbed);
+    return Math.min(unanswered, failedOnLossyLinks + Math.min(failedInFaults, exposedToFaults));
   }
 
   #unansweredCount(isSkipped: (point: number) => boolean): number {

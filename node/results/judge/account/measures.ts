@@ -2,10 +2,11 @@
 // they cover. docs/results/delivery.md states the same rules for users.
 
 import { type DefaultThresholdName, LOST_SESSIONS_LIMIT } from '../../../stats/default-thresholds.ts';
-import { DELIVERY_LIMITS, ISOLATED_FAILURE } from '../../../stats/delivery-account.ts';
+import { ISOLATED_FAILURE } from '../../../stats/delivery-account.ts';
 import { METRIC, UNANSWERED } from '../../../stats/metrics/builtin-metrics.ts';
 import { CONVERSATION_STREAMS, SPEAKER_GROUP_TAG, SPEAKERS_STREAM } from '../../../stats/metrics/meeting-metrics.ts';
 import { sum } from '../../../stats/numbers.ts';
+import { EVIDENCE } from '../../../stats/outage-evidence.ts';
 import { matchesTags } from '../../../stats/series.ts';
 import type { Tags } from '../../../stats/stats-types.ts';
 import type { GroupFacts } from '../../measure/summary-facts.ts';
@@ -14,7 +15,7 @@ import { isStreamLost, streamCount } from '../delivery.ts';
 import type { TargetCode } from '../facts.ts';
 import type { Allowances } from './allowances.ts';
 import { AUDIO_STREAM, isNobodyHeard, marksOf } from './conversation.ts';
-import { EVIDENCE, type FinalFailures, type GroupAccount, type Loss, SESSION_STREAMS } from './group-account.ts';
+import { type FinalFailures, type GroupAccount, type Loss, SESSION_STREAMS } from './group-account.ts';
 import { byRequest, type FailureMetric, fractionOf, type OutcomeSeries, RESPONSE_STREAM } from './outcomes.ts';
 
 export interface Measure extends Loss {
@@ -43,7 +44,7 @@ export interface MeasuredGroup {
 const CHANCE_MAX = 0.001;
 
 /** A plug-in can have only streams of its own. */
-export function sessionStreamsOf({ streams }: GroupAccount): readonly StreamDelivery[] {
+export function sessionStreamsOf(streams: readonly StreamDelivery[]): readonly StreamDelivery[] {
   const known = streams.filter(({ stream }) => SESSION_STREAMS.includes(stream));
   return known.length > 0 ? known : streams;
 }
@@ -73,7 +74,9 @@ function unexplainedByFailures({ account, allowances }: MeasuredGroup, stream: s
   const isChecked = lost <= Math.min(neverServed, allowances.checkedFailures(stream));
   const rate = isChecked ? allowances.overallRate(outcomes) : allowances.ownRate(outcomes);
   const explainable = fractionOf(lost, total) <= rate ? lost : isolated;
-  return lost - explainable + Math.min(explainable, allowances.unallowedFailures(stream));
+  // Each failure that no threshold allows may have caused one of these losses.
+  const explained = Math.max(0, explainable - allowances.unallowedFailures(stream));
+  return lost - explained;
 }
 
 /** If no stream of the group ever began, those that were still starting are lost too. */
@@ -100,8 +103,9 @@ function lostStreams(group: MeasuredGroup, row: StreamDelivery): Measure {
 function unheardMeetings({ account, allowances, declared }: MeasuredGroup): Measure[] {
   const { aggregate, name: group, streams } = account;
   if (!isNobodyHeard(aggregate) || declared.streams?.[AUDIO_STREAM] === 'optional' || allowances.expectsNoSpeakers()) return [];
-  if (marksOf(aggregate, { group }).total === marksOf(aggregate, { group, [SPEAKER_GROUP_TAG]: group }).total) return [];
-  if (streams.some((row) => row.stream === SPEAKERS_STREAM && isStreamLost(row))) return [];
+  const waitsAlone = marksOf(aggregate, { group }).total === marksOf(aggregate, { group, [SPEAKER_GROUP_TAG]: group }).total;
+  const isReported = streams.some((row) => row.stream === SPEAKERS_STREAM && isStreamLost(row));
+  if (waitsAlone || isReported) return [];
   return [{ name: 'lost_sessions', code: 'stream-lost', subject: { group, stream: SPEAKERS_STREAM }, lost: 1, total: 1, allowed: 0 }];
 }
 
@@ -114,7 +118,7 @@ export function lostUsers(group: MeasuredGroup, total: number, streams = allLost
   const hasGeneratorErrors = account.errorCount(({ side }) => side === 'generator') > 0;
   const targetErrors = hasGeneratorErrors ? account.errorCount(({ side }) => side === 'target') : Number.POSITIVE_INFINITY;
   const failed = account.users.failed <= allowances.users ? 0 : Math.min(account.users.failed, targetErrors);
-  const ofSession = sessionStreamsOf(account);
+  const ofSession = sessionStreamsOf(account.streams);
   const afterStreams = streams.flatMap(({ stream: row, lost }) =>
     row && ofSession.includes(row) ? failed - (lostStreamCount(row) - lost) : [],
   );
@@ -135,26 +139,14 @@ export function failedRequests({ account, allowances, declared }: MeasuredGroup)
     // Some checks do not name their request, so their failures may be those that are already left out for another reason.
     const all = account.tally(account.outcomes.filter(({ metric }) => metric === series[0]!.metric));
     const unchecked = all.failed - allowances.checkedFailures(stream);
-    const counted = Math.max(0, Math.min(failed - clientErrors, unchecked) - allowances.allowedFailedUsers);
-    const lost =
-      stream === null
-        ? Math.min(
-            counted,
-            account.errorCount(({ cause }) => cause === exception?.cause),
-          )
-        : counted;
+    const uncovered = Math.min(failed - clientErrors, unchecked);
+    const counted = Math.max(0, uncovered - allowances.allowedFailedUsers);
+    const withCause = stream === null ? account.errorCount(({ cause }) => cause === exception?.cause) : counted;
+    const lost = Math.min(counted, withCause);
     const allowed = allowances.undeliveredRate(stream ?? '') ?? 0;
     const subject = { group: account.name };
-    return {
-      name: 'failed_requests',
-      code: 'requests-failed',
-      subject,
-      lost,
-      total,
-      allowed,
-      isTooFew: lost < EVIDENCE.failuresMin,
-      series,
-    };
+    const isTooFew = lost < EVIDENCE.failuresMin;
+    return { name: 'failed_requests', code: 'requests-failed', subject, lost, total, allowed, isTooFew, series };
   });
 }
 
@@ -198,7 +190,7 @@ const failingRequestsOf = ({ account, allowances, declared }: MeasuredGroup): Fa
   });
 
 function neverWorked({ account }: MeasuredGroup, { series, metric, subject }: FailingRequest): Measure[] {
-  const isEvident = account.unexcused(series).failed >= DELIVERY_LIMITS.stoppedAfterFailures;
+  const isEvident = account.unexcused(series).failed >= EVIDENCE.seriesMin;
   return isEvident ? [broken(metric.records === 'attempts' ? 'transport-lost' : 'request-lost', subject, { series })] : [];
 }
 
@@ -217,9 +209,10 @@ export const requestsThatNeverWorked = (group: MeasuredGroup): Measure[] =>
 /** No fault excuses a target that is down when the load ends. */
 function finalOutage(group: MeasuredGroup): Measure[] {
   const { account, allowances, declared } = group;
-  const rows = sessionStreamsOf(account);
+  const rows = sessionStreamsOf(account.streams);
   // An optional stream that never began has no row.
-  if (rows.length === 0 ? declared.streams !== undefined : rows.every((row) => mayEnd(group, row))) return [];
+  const isEndDeclared = rows.length === 0 ? declared.streams !== undefined : rows.every((row) => mayEnd(group, row));
+  if (isEndDeclared) return [];
   const series = account.outcomes.filter(({ metric, request }) => metric.records === 'requests' && request !== null);
   const final = account.finalFailures(series, 'group');
   const unanswered = account.errorCount(({ cause }) => cause === UNANSWERED);
@@ -227,7 +220,8 @@ function finalOutage(group: MeasuredGroup): Measure[] {
   const open = account.hasUntimedFailures(series, 'group') ? [unjudged('stopped-answering', subject)] : [];
   if (final === null && unanswered === 0) return open;
   const rate = Math.max(allowances.overallRate(series), fractionOf(allowances.users, account.users.started));
-  if (final !== null && rate ** final.count <= CHANCE_MAX) return [broken('stopped-answering', subject, { series, final })];
+  const isBeyondChance = final !== null && rate ** final.count <= CHANCE_MAX;
+  if (isBeyondChance) return [broken('stopped-answering', subject, { series, final })];
   const waiting = fractionOf(unanswered, Math.max(declared.activePeakPlanned, account.users.started));
   return waiting > Math.max(rate, EVIDENCE.downFractionMin) ? [broken('stopped-answering', subject, {})] : open;
 }

@@ -59,6 +59,9 @@ export function requestOf({ rule, by }: FailureMetric, tags: Tags): string | nul
   return by === undefined ? null : (tags[by] ?? null);
 }
 
+/** Returns the tag that selects one request, if its series has it. */
+export const requestTagsOf = (tags: Tags, by = ''): Tags => (tags[by] === undefined ? {} : { [by]: tags[by] });
+
 function partOf(metric: FailureMetric, { metric: recorded, tags }: SeriesTotals): OutcomeSeries['part'] | null {
   if (recorded === metric.name) return 'outcomes';
   if (recorded === metric.intended) return 'intended';

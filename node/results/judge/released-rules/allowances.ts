@@ -10,7 +10,6 @@ import { matchesTags } from '../../../stats/series.ts';
 import type { Tags } from '../../../stats/stats-types.ts';
 import { satisfiesThreshold } from '../../../stats/threshold-syntax.ts';
 import type { Aggregate, SeriesTotals } from '../../measure/aggregate.ts';
-import { endsInFailureBurst } from '../../measure/outages.ts';
 import type { RequestRules } from '../../measure/request-tally.ts';
 import type { StreamDelivery } from '../../schemas/summary-types.ts';
 import type { LossLimit } from '../account/allowances.ts';
@@ -19,6 +18,7 @@ import { deliveredRatio, streamCount } from '../delivery.ts';
 import { VERDICT_LIMITS } from '../limits.ts';
 import {
   clientErrorCountOf,
+  endsInFailureBurst,
   type FailureSeries,
   failedFraction,
   failureSeriesOf,

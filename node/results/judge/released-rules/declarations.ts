@@ -4,7 +4,6 @@
 import { CONTENT_FAILED } from '../../../stats/metrics/journey-metrics.ts';
 import { sum } from '../../../stats/numbers.ts';
 import { matchesTags } from '../../../stats/series.ts';
-import type { Tags } from '../../../stats/stats-types.ts';
 import type { Aggregate } from '../../measure/aggregate.ts';
 import { requestRules } from '../../measure/request-tally.ts';
 import type { GroupFacts, SummaryFacts } from '../../measure/summary-facts.ts';
@@ -12,9 +11,10 @@ import { REVISION, revisionOf } from '../../schemas/revision.ts';
 import type { RequestSummary, StreamDelivery } from '../../schemas/summary-types.ts';
 import { lossLimitsOf } from '../account/allowances.ts';
 import { SESSION_STREAMS } from '../account/group-account.ts';
+import { sessionStreamsOf } from '../account/measures.ts';
+import { requestTagsOf } from '../account/outcomes.ts';
 import { isStreamLost } from '../delivery.ts';
 import type { RunVerdictFacts, TargetFindings } from '../facts.ts';
-import { lastOutage } from '../target-reasons.ts';
 import { Allowances } from './allowances.ts';
 import type { LostSeries, ReleasedFacts, ReleasedGroupFacts } from './facts.ts';
 import { brokenRequestsOf, type FailureSeries, interruptedStreamOf, TOTAL_LOSS } from './failures.ts';
@@ -24,6 +24,7 @@ import {
   isRejected,
   isRequestLost,
   isStalled,
+  lastOutage,
   lostTransportTexts,
   releasedFindings,
   wrongResponseTexts,
@@ -104,7 +105,7 @@ class GroupLosses {
     if (suggestions.allowIntendedSilence(this.lostStreams())) return;
     for (const row of facts.requests?.rows.filter(isRequestLost) ?? []) {
       const series = this.lostRequest(row);
-      suggestions.allowFailures(series, requestTagsOf(series[0]));
+      suggestions.allowFailures(series, requestTagsOf(series[0]?.tags ?? {}, series[0]?.request?.by));
     }
     for (const lost of facts.wrongResponses ?? []) suggestions.allowFailures(this.lostSeries(CONTENT_FAILED, lost), lost.tags);
     for (const lost of facts.lostTransports ?? []) suggestions.allowFailures(this.lostSeries(JOIN_FAILED, lost), lost.tags);
@@ -115,7 +116,7 @@ class GroupLosses {
     if (this.#declared.type === 'k6' && (this.#isRejected() || this.#isStalled() || this.lostStreams().length > 0))
       suggestions.allowAllFailures('http_req_failed', {});
     if (this.#isRejected()) suggestions.allowFailedSessions(this.#group.sessionsFailed, this.#group.sessionsStarted);
-    if (this.#isStalled()) for (const row of this.#sessionStreams()) suggestions.allowSilence(row);
+    if (this.#isStalled()) for (const row of sessionStreamsOf(this.#streams)) suggestions.allowSilence(row);
     for (const row of [...this.lostStreams(), ...this.interruptedStreams()]) suggestions.allowSilence(row);
   }
 
@@ -124,16 +125,10 @@ class GroupLosses {
     return this.#allowances.allowsFailures(this.name, series) ? [] : series;
   }
 
-  /** A plug-in can have only streams of its own. */
-  #sessionStreams(): readonly StreamDelivery[] {
-    const known = this.#streams.filter(({ stream }) => SESSION_STREAMS.includes(stream));
-    return known.length > 0 ? known : this.#streams;
-  }
-
   #isRejected(): boolean {
     const { sessionsFailed: failed, sessionsStarted: total } = this.#group;
     if (!isRejected(this.#group) || this.#allowances.allowsFailedSessions(this.name, { failed, total })) return false;
-    return !this.#sessionStreams().some((row) => row.never + row.stopped >= failed && this.#allowances.allowsLostStreams(row));
+    return !sessionStreamsOf(this.#streams).some((row) => row.never + row.stopped >= failed && this.#allowances.allowsLostStreams(row));
   }
 
   #mayEnd(row: StreamDelivery): boolean {
@@ -143,7 +138,7 @@ class GroupLosses {
   #isStalled(): boolean {
     if (!isStalled(this.#group)) return false;
     const { streams = {} } = this.#declared;
-    const rows = this.#sessionStreams();
+    const rows = sessionStreamsOf(this.#streams);
     // An optional stream that never began has no row.
     if (rows.length === 0 ? Object.keys(streams).length > 0 : rows.every((row) => this.#mayEnd(row))) return false;
     const { unanswered, sessionsStarted } = this.#group;
@@ -161,12 +156,6 @@ class GroupLosses {
 }
 
 const JOIN_FAILED = 'webrtc_join_failed';
-
-function requestTagsOf(series: FailureSeries | undefined): Tags {
-  const tag = series?.request?.by ?? '';
-  const value = series?.tags[tag];
-  return value === undefined ? {} : { [tag]: value };
-}
 
 function declaredFindings(facts: ReleasedFacts, aggregate: Aggregate, run: SummaryFacts): TargetFindings {
   const limits = lossLimitsOf(

@@ -6,19 +6,22 @@ import { CONTENT_FAILED, FAILURE_STREAK, isClientError } from '../../../stats/me
 import { sum } from '../../../stats/numbers.ts';
 import { matchesTags } from '../../../stats/series.ts';
 import type { Tags } from '../../../stats/stats-types.ts';
-import { plural } from '../../../stats/units.ts';
 import type { Aggregate } from '../../measure/aggregate.ts';
 import { mergeSeriesTotals } from '../../measure/aggregate-query.ts';
+import { pointOutcomesOf, totalOf } from '../../measure/outages.ts';
 import { type RequestRules, requestName } from '../../measure/request-tally.ts';
+import { requestStoppedText } from '../account/breach-texts.ts';
+import type { FailureMetric } from '../account/outcomes.ts';
 import type { LostSeries } from './facts.ts';
 
-/** What the value of a metric is: the rate of failures, the rate of successes, or the number of failures. */
-export type LossScale = 'failed' | 'passed' | 'count';
+export type LossScale = FailureMetric['scale'];
 
 export interface LossCounts {
   readonly failed: number;
   readonly total: number;
 }
+
+export const FAILURES_MIN = 3;
 
 export const TOTAL_LOSS: LossCounts = { failed: 1, total: 1 };
 
@@ -100,10 +103,23 @@ export function brokenRequestsOf(aggregate: Aggregate): LostSeries[] {
     const { group = '', name = '' } = series.tags;
     const streak = mergeSeriesTotals(aggregate, [series]);
     if (streak?.kind !== 'gauge' || streak.value === 0) return [];
-    return {
-      group,
-      tags: { name },
-      text: `group ${group}: "${name}" stopped working, and its last ${plural(streak.value, 'request')} failed`,
-    };
+    return { group, tags: { name }, text: requestStoppedText({ group, name }, streak.value) };
   });
+}
+
+const BURST_PROBABILITY_MAX = 1e-4;
+
+/**
+ * Returns whether more of a group's failures are among its last requests than chance explains (Chernoff bound). Users
+ * that leave after one failure turn an outage into such a burst, which is too short to be found otherwise.
+ */
+export function endsInFailureBurst({ timeline }: Pick<Aggregate, 'timeline'>, rules: RequestRules, group: string): boolean {
+  const outcomes = pointOutcomesOf(timeline, rules, group);
+  const lastSuccess = outcomes.findLastIndex(({ succeeded }) => succeeded > 0);
+  const [all, last] = [totalOf(outcomes), totalOf(outcomes.slice(Math.max(0, lastSuccess)))];
+  const expected = (last.failed + last.succeeded) / (all.failed + all.succeeded);
+  const observed = last.failed / all.failed;
+  if (last.failed < FAILURES_MIN || observed <= expected) return false;
+  const bound = (expected / observed) ** observed * ((1 - expected) / (1 - observed)) ** (1 - observed);
+  return bound ** all.failed < BURST_PROBABILITY_MAX;
 }

@@ -1,20 +1,29 @@
 // Finds and describes the failures of the target in a run that an earlier release stored.
 
-import { DELIVERY_LIMITS } from '../../../stats/delivery-account.ts';
 import { CONTENT_FAILED } from '../../../stats/metrics/journey-metrics.ts';
 import { SPEAKERS_STREAM } from '../../../stats/metrics/meeting-metrics.ts';
 import { ICE_TRANSPORT_TAG } from '../../../stats/series.ts';
-import { formatCount, formatPercent, plural } from '../../../stats/units.ts';
+import { formatCount } from '../../../stats/units.ts';
 import type { Aggregate } from '../../measure/aggregate.ts';
 import { mergeSeriesTotals } from '../../measure/aggregate-query.ts';
 import type { RequestSummary, RequestsSummary, StreamDelivery } from '../../schemas/summary-types.ts';
-import { degradedStreamsText, deliveredRatio, isAnsweredCallRow, listed, lostStreamsText } from '../delivery.ts';
+import { failureRateText } from '../account/breach-texts.ts';
+import {
+  degradedStreamsText,
+  deliveredRatio,
+  deliveredTimeText,
+  isAnsweredCallRow,
+  isStreamLost,
+  listed,
+  lostStreamsText,
+  streamText,
+} from '../delivery.ts';
 import type { TargetFindings } from '../facts.ts';
 import { VERDICT_LIMITS } from '../limits.ts';
 import { describeGroups } from '../rule.ts';
-import { lastOutage, rejectedText, stalledText } from '../target-reasons.ts';
+import { rejectedText, stalledText } from '../target-reasons.ts';
 import type { LostSeries, ReleasedFacts, ReleasedGroupFacts } from './facts.ts';
-import { type FailureSeries, lossOf } from './failures.ts';
+import { FAILURES_MIN, type FailureSeries, lossOf } from './failures.ts';
 
 /** Fraction of a group's endpoints that may leave while still waiting for a response. */
 const UNANSWERED_FRACTION_MAX = 0.5;
@@ -24,6 +33,8 @@ export const isRejected = ({ sessionsStarted, sessionsFailed, targetErrors = ses
   Math.min(sessionsFailed, targetErrors) > sessionsStarted * VERDICT_LIMITS.failedFractionMax;
 
 const rejectedGroups = ({ groups }: ReleasedFacts): readonly ReleasedGroupFacts[] => groups.filter(isRejected);
+
+export const lastOutage = ({ outages }: ReleasedGroupFacts) => outages.find(({ toMs }) => toMs === null);
 
 /** Returns whether the target was no longer responding to a group when the load ended. */
 export const isStalled = (group: ReleasedGroupFacts): boolean =>
@@ -46,7 +57,7 @@ export function wrongResponseTexts(aggregate: Aggregate): LostSeries[] {
     rows.set(key, { group, name, failed: failed + series.pass, total: total + series.total });
   }
   return [...rows.values()]
-    .filter(({ failed, total }) => total >= DELIVERY_LIMITS.stoppedAfterFailures && failed === total)
+    .filter(({ failed, total }) => total >= FAILURES_MIN && failed === total)
     .map(({ group, name, total }) => ({
       group,
       tags: { name },
@@ -56,7 +67,7 @@ export function wrongResponseTexts(aggregate: Aggregate): LostSeries[] {
 }
 
 export const isRequestLost = ({ type, failed, count, judged = count }: RequestSummary): boolean =>
-  type !== '' && judged >= DELIVERY_LIMITS.stoppedAfterFailures && failed >= judged;
+  type !== '' && judged >= FAILURES_MIN && failed >= judged;
 
 function lostRequestText(row: RequestSummary): string {
   const subject = isAnsweredCallRow(row) ? 'calls' : `requests of "${row.name}"`;
@@ -76,7 +87,7 @@ export function lostTransportTexts(aggregate: Aggregate): LostSeries[] {
   const joins = [...aggregate.series.values()].filter(({ metric, tags }) => metric === 'webrtc_join_failed' && ICE_TRANSPORT_TAG in tags);
   return [...Map.groupBy(joins, ({ tags }) => `over ${tags[ICE_TRANSPORT_TAG]} in group ${tags.group}`)].flatMap(([where, series]) => {
     const merged = mergeSeriesTotals(aggregate, series);
-    const isLost = merged?.kind === 'rate' && merged.total >= DELIVERY_LIMITS.stoppedAfterFailures && merged.pass === merged.total;
+    const isLost = merged?.kind === 'rate' && merged.total >= FAILURES_MIN && merged.pass === merged.total;
     const { group = '', [ICE_TRANSPORT_TAG]: transport = '' } = series[0]!.tags;
     return isLost
       ? [{ group, tags: { [ICE_TRANSPORT_TAG]: transport }, text: `all ${formatCount(merged.total)} attempts to join ${where} failed` }]
@@ -90,9 +101,6 @@ function streamsToExplain(facts: ReleasedFacts): readonly StreamDelivery[] {
   return facts.end === 'completed' ? (facts.delivery ?? []).filter(({ group }) => !explained.has(group)) : [];
 }
 
-const unallowedStreams = (facts: ReleasedFacts): readonly StreamDelivery[] =>
-  streamsToExplain(facts).filter((row) => !facts.allowedStreams?.includes(row));
-
 const unexplainedRequestsText = (facts: ReleasedFacts): string =>
   streamsToExplain(facts).length > 0 ? lostRequestsText(facts.requests ?? null, facts.wrongResponses) : '';
 
@@ -101,10 +109,14 @@ const brokenRequestsText = ({ end, brokenRequests = [] }: ReleasedFacts): string
 
 /** `series` are of one group and metric. */
 export function failingRequestsText(series: readonly FailureSeries[]): string {
-  const { tags, metric } = series[0]!;
   const { failed, total } = lossOf(series);
-  const counts = `${formatCount(failed)} of ${plural(Math.round(total), 'request')}`;
-  return `group ${tags.group}: ${counts} failed (${formatPercent(failed / total)}), and no threshold limits ${metric}`;
+  return failureRateText(series[0]!.tags.group, series[0]!.metric, { lost: failed, total });
+}
+
+function unallowedStreamsText(facts: ReleasedFacts): string {
+  const rows = streamsToExplain(facts).filter((row) => !facts.allowedStreams?.includes(row));
+  const interrupted = rows.filter((row) => facts.interruptedStreams?.includes(row));
+  return listed([...rows.filter(isStreamLost).map(streamText), ...interrupted.map(deliveredTimeText)]);
 }
 
 /** Leaves out what a more specific reason already describes. */
@@ -121,10 +133,13 @@ export function releasedFindings(facts: ReleasedFacts, remarks: readonly string[
   return {
     failures: {
       'not-in': isCompleted ? describeGroups(rejected, rejectedText, '; ') : '',
-      'stopped-answering': stalled.length === 0 ? '' : `the target stopped serving ${describeGroups(stalled, stalledText)}`,
+      'stopped-answering':
+        stalled.length === 0
+          ? ''
+          : `the target stopped serving ${describeGroups(stalled, (group) => stalledText(group, lastOutage(group)))}`,
       'request-lost': unexplainedRequestsText(facts),
       'transport-lost': lostTransports.map(({ text }) => text).join('; '),
-      'stream-lost': lostStreamsText(unallowedStreams(facts), facts.interruptedStreams),
+      'stream-lost': unallowedStreamsText(facts),
       'request-stopped': brokenRequestsText(facts),
       'requests-failed': failingGroupsText(facts),
     },

@@ -8,8 +8,8 @@ import type { Aggregate } from '../../measure/aggregate.ts';
 import type { GroupFacts } from '../../measure/summary-facts.ts';
 import type { StreamDelivery } from '../../schemas/summary-types.ts';
 import { CALL_TYPES, policyFor, SILENCE_CAUSES } from '../account/advice.ts';
-import { allowedPercent } from '../account/advice-draft.ts';
-import { expressionText, scriptThreshold, selectorText, yamlLine } from '../account/advice-lines.ts';
+import { limitFor } from '../account/advice-draft.ts';
+import { AdviceWriter, selectorText } from '../account/advice-lines.ts';
 import type { LossLimit } from '../account/allowances.ts';
 import type { Declaration } from '../facts.ts';
 import type { Allowances } from './allowances.ts';
@@ -61,31 +61,16 @@ export class Suggestions {
   /** `isScript` says that the run has a script instead of a scenario file. */
   lines(isScript: boolean): Declaration[] {
     const isK6 = this.#group.type === 'k6';
-    const hasOwnOptions = isScript && !isK6;
-    const thresholds = [...this.#limits.values()].map((each) => {
-      const { metric, tags, operator, limit } = each;
-      const { group: _, ...requestTags } = tags;
-      // k6 has no percentages, and its tag `group` means something else.
-      if (isK6 && metric === 'http_req_failed') return scriptThreshold(selectorText(metric, requestTags), `rate${operator}${limit}`);
-      return hasOwnOptions
-        ? scriptThreshold(selectorText(metric, tags), expressionText(each))
-        : yamlLine('thresholds', selectorText(metric, tags), expressionText(each));
-    });
-    if (Object.keys(this.#streams).length === 0) return thresholds;
-    const streams = { ...this.#group.streams, ...this.#streams };
-    if (hasOwnOptions) return [...thresholds, { under: 'options', line: `streams: ${JSON.stringify(streams)},` }];
-    const entries = Object.entries(streams).map(([stream, policy]) => `${stream}: ${policy}`);
-    return [...thresholds, { under: `groups.${this.#group.group}`, line: `streams: { ${entries.join(', ')} }` }];
+    const writer = new AdviceWriter(this.#group, isScript && !isK6);
+    const k6Writer = new AdviceWriter(this.#group, true);
+    const thresholds = [...this.#limits.values()].map((limit) =>
+      (isK6 && limit.metric === 'http_req_failed' ? k6Writer : writer).threshold(limit),
+    );
+    return Object.keys(this.#streams).length === 0 ? thresholds : [...thresholds, writer.streams(this.#streams)];
   }
 
-  #addLimit(metric: string, tags: Tags, scale: LossScale, loss: LossCounts): void {
-    const fraction = allowedPercent({ lost: loss.failed, total: loss.total }) / 100;
-    const expressions = {
-      failed: { aggregation: 'rate', operator: '<=', limit: fraction },
-      passed: { aggregation: 'rate', operator: '>=', limit: 1 - fraction },
-      count: { aggregation: 'count', operator: '<=', limit: Math.max(loss.failed, Math.ceil(fraction * loss.total)) },
-    } as const;
-    const limit = { metric, tags: { group: this.#group.group, ...tags }, ...expressions[scale] };
+  #addLimit(metric: string, tags: Tags, scale: LossScale, { failed, total }: LossCounts): void {
+    const limit = { metric, tags: { group: this.#group.group, ...tags }, ...limitFor(scale, { lost: failed, total }) };
     this.#limits.set(selectorText(metric, tags), limit);
     this.#allowances.add(limit);
   }

@@ -20,7 +20,6 @@ const group = (changes: Partial<GroupVerdictFacts> = {}): Pick<VerdictFacts, 'gr
       group: 'users',
       sessionsDue: 1000,
       sessionsStarted: 1000,
-      sessionsFinished: 1000,
       sessionsFailed: 0,
       activePeakPlanned: 100,
       missing: null,
