@@ -17,13 +17,13 @@ export const CLIENT_ERRORS: MetricDeclaration = {
   kind: 'counter',
   unit: 'count',
   help: 'requests that count in http_req_failed because of a 4xx status other than 408',
-  details: '`kind:inaccessible` selects 401 and 404.',
-  tags: ['name', 'kind'],
-  tagValues: { kind: ['inaccessible'] },
+  details: '`client_error:inaccessible` selects 401 and 404.',
+  tags: ['name', 'client_error'],
+  tagValues: { client_error: ['inaccessible'] },
 };
 
 /** Unlike a used-up quota or a sold-out item, an expired login or a missing resource means that the request does not work. */
-export const INACCESSIBLE = { kind: 'inaccessible' } as const;
+export const INACCESSIBLE = { client_error: 'inaccessible' } as const;
 export const isInaccessible = (status: number): boolean => status === 401 || status === 404;
 
 export const FAILED_CHECKS: MetricDeclaration = {

@@ -3,6 +3,7 @@
 
 import { INACCESSIBLE } from '../../../stats/metrics/excused-requests.ts';
 import { sum } from '../../../stats/numbers.ts';
+import { matchesTags } from '../../../stats/series.ts';
 import type { FailureRole, MetricDeclaration, Tags } from '../../../stats/stats-types.ts';
 import type { Aggregate, SeriesTotals } from '../../measure/aggregate.ts';
 import { type RequestRule, type RequestRules, requestName, type SumSeries } from '../../measure/request-tally.ts';
@@ -66,7 +67,7 @@ function partOf(metric: FailureMetric, { metric: recorded, tags }: SeriesTotals)
   if (recorded === metric.name) return 'outcomes';
   if (recorded === metric.intended) return 'intended';
   if (recorded === metric.retried) return 'retried';
-  if (recorded === metric.clientErrors) return tags.kind === INACCESSIBLE.kind ? 'inaccessible' : 'clientErrors';
+  if (recorded === metric.clientErrors) return matchesTags(tags, INACCESSIBLE) ? 'inaccessible' : 'clientErrors';
   return metric.scale === 'count' && recorded === metric.rule?.rows.count ? 'total' : null;
 }
 

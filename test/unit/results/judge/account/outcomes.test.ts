@@ -16,10 +16,14 @@ it.each([
     { clientErrors: 30, checked: 30 },
     { failed: 50, clientErrors: 50 },
   ],
+  [
+    { clientErrors: 10, inaccessible: 20, intended: 5, retried: 10 },
+    { failed: 35, clientErrors: 25, inaccessible: 15 },
+  ],
 ])('excuses each of 50 failures at most once, given %j', (parts, expected) => {
   const series = Object.entries({ total: 100, outcomes: 50, ...parts }).map(
     ([part, sum]) => ({ metric: { name: 'failures' }, request: 'buy', part, source: { kind: 'counter', sum } }) as OutcomeSeries,
   );
   const reader = new OutcomeReader(createAggregate({ isWinner: () => true }));
-  expect(reader.tally(series)).toEqual({ total: 100, ...expected });
+  expect(reader.tally(series)).toEqual({ total: 100, inaccessible: 0, ...expected });
 });
