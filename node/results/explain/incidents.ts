@@ -23,7 +23,8 @@ import {
   unexplainedPeriods,
   withExcusingLoad,
 } from './periods.ts';
-import { concludeRamps, rampsOf } from './ramps.ts';
+import { concludeRamps } from './ramp-outcomes.ts';
+import { rampsOf } from './ramps.ts';
 import { pulsesOf, SERVER_LEAD_MS, serverChangesOf } from './server-changes.ts';
 
 const INCIDENTS_MAX = 20;
