@@ -85,6 +85,8 @@ function incidentOf(run: IncidentContext, period: Period, { before, during, requ
   const { fromMs, toMs, faults, knee } = period;
   const spike = faults.length > 0 ? undefined : run.spikes.find((each) => isWithin(each, fromMs));
   const causeEndMs = Math.max(fromMs, spike?.toMs ?? 0, ...faults.map(({ span }) => span.toMs));
+  // The first point of a fault's damage can begin before the fault.
+  const startMs = faults.map(({ span }) => span.fromMs).find((atMs) => atMs > fromMs && atMs < fromMs + stepMs) ?? fromMs;
   const observed = { ...period, untilMs: Number.POSITIVE_INFINITY, earlierFaults: [] };
   const signals = signalsOfGroups(run, withExcusingLoad(run, [...before, ...during], knee === undefined ? [] : [period]));
   const damages = damageFindingsOf(signals, observed).map((finding) => damageOf(finding, period));
@@ -99,7 +101,7 @@ function incidentOf(run: IncidentContext, period: Period, { before, during, requ
   const serverPoints = [...before.filter(({ atMs }) => atMs < fromMs - SERVER_LEAD_MS), ...nearby];
   const suspects = backends.flatMap(({ backend, hasMostFailures, slow }) => (hasMostFailures || slow ? backend : []));
   return {
-    atMs: Math.round(fromMs - t0Ms),
+    atMs: Math.round(startMs - t0Ms),
     untilMs: isOver ? Math.round(toMs - t0Ms) : null,
     ...totalLoadAt(run, points.find(({ atMs }) => atMs >= fromMs) ?? points.at(-1)!),
     ...(knee && { knee }),

@@ -4,6 +4,7 @@
 import { METRIC } from '../../../stats/metrics/builtin-metrics.ts';
 import { sum } from '../../../stats/numbers.ts';
 import { matchesTags } from '../../../stats/series.ts';
+import type { Tags } from '../../../stats/stats-types.ts';
 import type { Aggregate, SeriesTotals } from '../../measure/aggregate.ts';
 import { requestRules } from '../../measure/request-tally.ts';
 import type { SummaryFacts } from '../../measure/summary-facts.ts';
@@ -51,7 +52,7 @@ function toleratedFailuresOf(whole: Aggregate, facts: SummaryFacts, { thresholds
         limits.some((limit) => limit.metric === metric.name && matchesTags(tags, limit.tags));
       if (failing.every(hasThreshold)) return [found];
       // Other groups would dilute the rate.
-      const tags = facts.groups.length > 1 ? { group } : {};
+      const tags: Tags = facts.groups.length > 1 ? { group } : {};
       const limit = { metric: metric.name, tags, ...ADVISED_LIMITS[metric.scale === 'passed' ? 'passed' : 'failed'] };
       return [{ ...found, advice: new AdviceWriter(groupFacts, facts.isScript === true).threshold(limit) }];
     });

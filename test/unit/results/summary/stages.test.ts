@@ -126,7 +126,8 @@ it.each([
 it('keeps the tag of a stage out of the series of the run and of the outputs', () => {
   const { aggregate, windows } = slowSpikeRun(SPIKE);
   expect([...aggregate.series.values()].map(({ tags }) => tags)).toEqual(Array(2).fill({ group: 'viewers', name: 'list' }));
-  const rows = rowsOf({ source: { id: 'a', name: 'a', vendor: '', region: '' }, window: windows[22]! });
+  const source = { id: 'a', name: 'a', vendor: '', region: '' };
+  const rows = rowsOf({ source, run: 'r1', window: windows[22]!, startWallMs: 0, declarations: new Map() });
   expect(rows.filter(({ metric }) => metric === 'http_req_failed')).toMatchObject([{ value: 0.5 }]);
 });
 
