@@ -34,7 +34,7 @@ import { judgeStoredTarget } from './judge/released-rules/declarations.ts';
 import { evaluateThresholds, observedValue } from './judge/threshold-eval.ts';
 import { computeVerdict } from './judge/verdict.ts';
 import type { Aggregate } from './measure/aggregate.ts';
-import { abortReasonOf, gapsOf, selectMetric, taintedRatio, type WindowGap } from './measure/aggregate-query.ts';
+import { abortReasonOf, counterSum, gapsOf, selectMetric, taintedRatio, type WindowGap } from './measure/aggregate-query.ts';
 import { measureInjections } from './measure/impact/measure.ts';
 import { faultsSummary } from './measure/impact/summary-faults.ts';
 import { incidentEvents } from './measure/incidents.ts';
@@ -165,10 +165,7 @@ function nodeSummary(aggregate: Aggregate, facts: NodeFacts, isPartial = false):
 
 function integritySummary(aggregate: Aggregate, facts: SummaryFacts, gaps: readonly WindowGap[]): IntegritySummary {
   const names = new Map(facts.nodes.map(({ node, name }) => [node, name]));
-  const counter = (metric: string): number => {
-    const selected = selectMetric(aggregate, metric, {});
-    return selected?.kind === 'counter' ? selected.sum : 0;
-  };
+  const counter = (metric: string): number => counterSum(aggregate, metric, {});
   const generatorDelayMsP99 = observedValue(selectMetric(aggregate, METRIC.generatorDelay, {}), { name: 'p', percentile: 99 }, 0);
   const uncertainSamples = countUncertainSamples(aggregate);
   let windows = 0;

@@ -92,8 +92,14 @@ function withoutHealthyPeers({ servers }: Incident, backends: readonly BackendSu
   return servers.filter((change) => isOutage(change) || !healthyPeers.some(({ backend }) => backend === change.host));
 }
 
-const statesOn = (backends: readonly BackendSummary[], states: readonly ServerState[]): ServerState[][] =>
-  leadingMetrics(states.filter(({ host }) => backends.some(({ backend }) => backend === host)));
+/** A state that other hosts share does not explain why these backends differ. */
+function statesOn(backends: readonly BackendSummary[], states: readonly ServerState[]): ServerState[][] {
+  const { own = [], others = [] } = Object.groupBy(states, ({ host }) =>
+    backends.some(({ backend }) => backend === host) ? 'own' : 'others',
+  );
+  const shared = new Set(others.map(resourceOf));
+  return leadingMetrics(own.filter((state) => !shared.has(resourceOf(state))));
+}
 
 /** Incidents that agree in this are one finding. */
 function signatureOf(incident: Incident): string {

@@ -8,7 +8,7 @@ import type { Resource } from '../schemas/incidents.ts';
 
 /** One metric of a server during a period. Counters are per second. */
 export interface ServerLevel extends HostMetricInfo {
-  readonly mean: number;
+  readonly typical: number;
   /** For a gauge, its highest value in the period. For `process_cpu`, its highest mean at any load. */
   readonly max: number;
   /** The mean at a lighter load, if there was one. */
@@ -105,27 +105,27 @@ function placeOf(level: ServerLevel): string {
   return `${service === '' ? '' : ` of ${service}`}${host === '' ? '' : ` on ${host}`}`;
 }
 
-function figureText({ mean, usual, unit, kind }: ServerLevel, formatLevel = (value: number) => formatValue(value, unit)): string {
+function figureText({ typical, usual, unit, kind }: ServerLevel, formatLevel = (value: number) => formatValue(value, unit)): string {
   const format = (value: number): string => (kind === 'counter' ? `${formatNumber(value)}/s` : formatLevel(value));
-  const hasRisen = usual !== undefined && usual < mean && format(usual) !== format(mean);
-  return `${format(mean)}${hasRisen ? `, up from ${format(usual)}` : ''}`;
+  const hasRisen = usual !== undefined && usual < typical && format(usual) !== format(typical);
+  return `${format(typical)}${hasRisen ? `, up from ${format(usual)}` : ''}`;
 }
 
-const hasGrown = ({ mean, usual = 0 }: ServerLevel): boolean => mean > GROWTH_MIN * usual;
-const hasRisenTo = ({ mean, usual = 0 }: ServerLevel, capacity: number): boolean => mean - usual >= RISE_MIN * capacity;
+const hasGrown = ({ typical, usual = 0 }: ServerLevel): boolean => typical > GROWTH_MIN * usual;
+const hasRisenTo = ({ typical, usual = 0 }: ServerLevel, capacity: number): boolean => typical - usual >= RISE_MIN * capacity;
 
 function exhaustedPool<Level extends ServerLevel>(gauges: readonly Level[]): Exhaustion<Level>[] {
   const [queue, usage, limit] = (['queue', 'usage', 'limit'] as const).map((role) => gauges.find((gauge) => roleOf(gauge) === role));
   const covered = gauges.filter((gauge) => roleOf(gauge) !== undefined);
-  const capacity = usage?.unit === 'percent' ? 1 : (limit?.mean ?? 0);
-  const isFull = usage !== undefined && capacity > 0 && usage.mean >= UTILIZATION_MIN * capacity && usage.max <= capacity;
-  const hasWaiters = queue !== undefined && queue.mean >= 1;
+  const capacity = usage?.unit === 'percent' ? 1 : (limit?.typical ?? 0);
+  const isFull = usage !== undefined && capacity > 0 && usage.typical >= UTILIZATION_MIN * capacity && usage.max <= capacity;
+  const hasWaiters = queue !== undefined && queue.typical >= 1;
   const hasNewWaiters = hasWaiters && hasGrown(queue);
   if (isFull) {
     const name = poolNameOf(usage);
     const subject = name === 'pool' || name === '' ? 'the pool' : `the pool "${name}"`;
     const used = usage.unit === 'percent' ? formatValue(usage.max, 'percent') : `${formatCount(usage.max)} of ${formatCount(capacity)}`;
-    const text = `${subject}${placeOf(usage)} was full (${used}${hasWaiters ? `, with ${formatCount(queue.mean)} waiting` : ''})`;
+    const text = `${subject}${placeOf(usage)} was full (${used}${hasWaiters ? `, with ${formatCount(queue.typical)} waiting` : ''})`;
     return [{ resource: 'pool', level: usage, covered, hasRisen: hasNewWaiters || hasRisenTo(usage, capacity), text }];
   }
   // Without a lighter load, a queue cannot be told from a backlog that is always there.
@@ -139,7 +139,7 @@ function exhaustedLimit<Level extends ServerLevel>(level: Level): Exhaustion<Lev
   if (limit === undefined) return [];
   const [resource, exhaustedAt, subject, state] = limit;
   const isError = level.kind === 'counter';
-  if (level.mean < exhaustedAt || (isError && !hasGrown(level))) return [];
+  if (level.typical < exhaustedAt || (isError && !hasGrown(level))) return [];
   const text = `${subject}${placeOf(level)} ${state} (${figureText(level)})`;
   return [{ resource, level, covered: [level], hasRisen: isError || hasRisenTo(level, 1), text }];
 }
@@ -149,8 +149,8 @@ function exhaustedCore<Level extends ServerLevel>(level: Level, all: readonly Le
   if (level.metric !== 'process_cpu') return [];
   const { host, service } = level;
   const processes = all.find((other) => other.metric === 'process_count' && other.host === host && other.service === service);
-  const count = Math.max(1, Math.round(processes?.mean ?? 1));
-  if (level.mean < UTILIZATION_MIN * count || level.max > ONE_THREAD_CORES_MAX * count) return [];
+  const count = Math.max(1, Math.round(processes?.typical ?? 1));
+  if (level.typical < UTILIZATION_MIN * count || level.max > ONE_THREAD_CORES_MAX * count) return [];
   const subject = count === 1 ? 'the process' : `each of the ${count} processes`;
   const cores = figureText(level, (value) => value.toFixed(2));
   const text = `${subject}${placeOf(level)} used one core, the limit of a single thread (cores in use: ${cores})`;

@@ -125,7 +125,7 @@ function withExhaustions(deviating: readonly Candidate[], allTracks: readonly Ho
   );
   const covered = new Set(exhausted.flatMap((each) => each.covered.map(keyOf)));
   const candidates = exhausted.map(({ resource, text, level }, index): Candidate => {
-    const { host, service, figure, unit, usual = level.mean, mean: worst } = level;
+    const { host, service, figure, unit, usual = level.typical, typical: worst } = level;
     const change = { host, service, figure, unit, before: usual, worst, afterMs: 0, forMs: Math.round(toMs - fromMs) };
     return { change: { ...change, exhaustion: { resource, text } }, tier: TIER.exhausted, size: -index };
   });

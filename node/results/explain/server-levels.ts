@@ -1,5 +1,6 @@
 // Reads the tracks of scouts and monitoring sources for one span of time: the resources at their limit, and the restarts.
 
+import { mean, median } from '../../stats/numbers.ts';
 import { type HostTrack, type HostTracks, meanOfTrack, sortedTracks } from '../measure/host-tracks.ts';
 import type { TimeSpan } from '../measure/signals/deviations.ts';
 import type { ServerChange } from '../schemas/incidents.ts';
@@ -9,24 +10,28 @@ export interface TrackLevel extends ServerLevel {
   readonly figure: string;
 }
 
-function valuesDuring(tracks: HostTracks, track: HostTrack, { fromMs, toMs }: TimeSpan): { atMs: number; value: number }[] {
+function samplesDuring(tracks: HostTracks, track: HostTrack, { fromMs, toMs }: TimeSpan): { atMs: number; value: number }[] {
   const times = Array.from({ length: Math.ceil((toMs - fromMs) / tracks.stepMs) }, (_, index) => fromMs + index * tracks.stepMs);
-  return times.map((atMs) => ({ atMs, value: meanOfTrack(tracks, track, atMs, atMs + tracks.stepMs) ?? 0 }));
+  return times.flatMap((atMs) => {
+    const value = meanOfTrack(tracks, track, atMs, atMs + tracks.stepMs);
+    return value === null ? [] : { atMs, value };
+  });
 }
 
 /** `before` is a time of lighter load or better service. It may be empty. */
 export function exhaustionsDuring(allTracks: readonly HostTracks[], during: TimeSpan, before?: TimeSpan): Exhaustion<TrackLevel>[] {
   const levelOf = (tracks: HostTracks, track: HostTrack): TrackLevel[] => {
     const { metric, kind } = track;
-    const mean = isResourceMetric(metric) ? meanOfTrack(tracks, track, during.fromMs, during.toMs) : null;
-    if (mean === null) return [];
+    const values = isResourceMetric(metric) ? samplesDuring(tracks, track, during).map(({ value }) => value) : [];
+    if (values.length === 0) return [];
+    // The seconds in which a resource fills and empties would lower its mean.
+    const typical = kind === 'counter' ? mean(values) : median(values);
     const hasBefore = before !== undefined && before.fromMs < before.toMs;
     const usual = (hasBefore ? meanOfTrack(tracks, track, before.fromMs, before.toMs) : null) ?? undefined;
     // An error rate that was never measured before may be normal for the host.
     if (kind === 'counter' && usual === undefined) return [];
-    const isGauge = metric === 'host_exporter_value';
-    const max = isGauge ? Math.max(...valuesDuring(tracks, track, during).map(({ value }) => value)) : Math.max(mean, usual ?? 0);
-    return [{ ...track, figure: kind === 'counter' ? `${metric}/s` : metric, mean, max, usual }];
+    const max = metric === 'process_cpu' ? Math.max(typical, usual ?? 0) : Math.max(...values);
+    return [{ ...track, figure: kind === 'counter' ? `${metric}/s` : metric, typical, max, usual }];
   };
   return exhaustionsOf(allTracks.flatMap((tracks) => sortedTracks(tracks).flatMap((track) => levelOf(tracks, track))));
 }
@@ -36,7 +41,7 @@ export function restartsDuring(allTracks: readonly HostTracks[], span: TimeSpan,
   return allTracks.flatMap((tracks) =>
     sortedTracks(tracks).flatMap((track) => {
       const { host, service, metric, unit } = track;
-      const last = metric === 'process_restarts' ? valuesDuring(tracks, track, span).findLast(({ value }) => value > 0) : undefined;
+      const last = metric === 'process_restarts' ? samplesDuring(tracks, track, span).findLast(({ value }) => value > 0) : undefined;
       if (last === undefined) return [];
       const times = { afterMs: Math.round(last.atMs - originMs), forMs: tracks.stepMs };
       return { host, service, figure: `${metric}/s`, unit, before: 0, worst: last.value, ...times };

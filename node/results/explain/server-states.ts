@@ -92,7 +92,7 @@ function saturationsOf(allTracks: readonly HostTracks[], loaded: readonly Loaded
   const isIdlePool = ({ resource, covered }: Exhaustion<TrackLevel>): boolean =>
     resource === 'pool' && covered.some(({ max }) => max === 0);
   const exhausted = exhaustionsDuring(allTracks, secondHalf).filter((each) => !isIdlePool(each));
-  return exhausted.map(({ resource, text, level: { host, service, metric, figure, unit, mean: value } }) => {
+  return exhausted.map(({ resource, text, level: { host, service, metric, figure, unit, typical: value } }) => {
     const forMs = secondHalf.toMs - secondHalf.fromMs;
     return { kind: 'saturation', host, service, metric, figure, unit, value, reference: 0, forMs, exhaustion: { resource, text } };
   });

@@ -38,7 +38,7 @@ const loadText = ({ load, unit }: LoadLevel): string =>
 
 function listOf(names: readonly string[]): string {
   const distinct = [...new Set(names)];
-  if (distinct.length > NAMES_SHOWN + 1) return truncatedList(distinct, NAMES_SHOWN, (rest) => ` and ${formatCount(rest)} more`);
+  if (distinct.length > NAMES_SHOWN + 1) return truncatedList(distinct, NAMES_SHOWN);
   return distinct.length < 2 ? distinct.join() : `${distinct.slice(0, -1).join(', ')} and ${distinct.at(-1)}`;
 }
 
@@ -133,7 +133,10 @@ function symptomText(incident: Incident, requests: readonly AffectedRequest[], s
     const worst = some[0]!;
     if (hasFailed) {
       const [failed = 0, count = 0] = (['failed', 'count'] as const).map((field) => sum(some.map((request) => request[field])));
-      return `${namesOf(some)} failed${causesText(some.flatMap(({ causes }) => causes))} (${formatCount(failed)} of ${formatCount(count)} in that period)`;
+      const ownCauses = some.flatMap(({ causes }) => causes);
+      // The errors of a call name no request.
+      const causes = ownCauses.length > 0 ? ownCauses : incident.errors.filter(({ group }) => group === worst.group);
+      return `${namesOf(some)} failed${causesText(causes)} (${formatCount(failed)} of ${formatCount(count)} in that period)`;
     }
     const { percentile, beforeMs, duringMs } = worst.slow!;
     const subject = some.length > 1 ? `p${percentile} of "${worst.name}"` : `p${percentile}`;

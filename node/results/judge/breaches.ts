@@ -45,7 +45,7 @@ export const UNCERTAIN_MISS = 'the generator was too busy to time some responses
 export function uncertainMissesText(thresholds: readonly ThresholdResult[], stopCondition: StopBreach | undefined): string {
   const misses = thresholds.filter(({ isUncertain }) => isUncertain).map(measuredOf);
   if (stopCondition?.isUncertain) misses.unshift(stopBreachText(stopCondition));
-  return misses.length === 0 ? '' : `inconclusive: ${truncatedList(misses, 3, (rest) => ` and ${rest} more`)}; ${UNCERTAIN_MISS}`;
+  return misses.length === 0 ? '' : `inconclusive: ${truncatedList(misses, 3)}; ${UNCERTAIN_MISS}`;
 }
 
 /** Returns the events for the changes in this evaluation. */

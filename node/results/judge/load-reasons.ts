@@ -57,12 +57,12 @@ export function missingText(facts: VerdictFacts, isOverLimit: boolean): string {
 
 export function originText({ soleReporter, piecedFrom }: VerdictFacts): string {
   if (piecedFrom === undefined) return `only the data that ${soleReporter} had`;
-  return `the windows of ${truncatedList(piecedFrom, 5, (rest) => ` and ${rest} more`)}, whose last seconds may be missing`;
+  return `the windows of ${truncatedList(piecedFrom, 5)}, whose last seconds may be missing`;
 }
 
 export function returnedNodesText({ returnedNodes = [] }: VerdictFacts): string {
   if (returnedNodes.length === 0) return '';
-  const names = truncatedList(returnedNodes, 5, (rest) => ` and ${rest} more`);
+  const names = truncatedList(returnedNodes, 5);
   return `${names} stopped responding, ${returnedNodes.length === 1 ? 'was' : 'were'} declared lost, and then came back`;
 }
 

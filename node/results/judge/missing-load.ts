@@ -5,7 +5,7 @@
 
 import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
 import { type Aggregate, lastWindowStartMs } from '../measure/aggregate.ts';
-import { selectMetric, type WindowGap } from '../measure/aggregate-query.ts';
+import { counterSum, type WindowGap } from '../measure/aggregate-query.ts';
 import type { TimeSpan } from '../measure/signals/deviations.ts';
 import type { GroupFacts, NodeFacts, SummaryFacts } from '../measure/summary-facts.ts';
 import { hasLostPart, LOST_PART } from '../schemas/lost-parts.ts';
@@ -42,10 +42,7 @@ interface LoadPoint {
  */
 export function incompleteSessions(aggregate: Aggregate, facts: GroupFacts | undefined, hasDeparture: boolean): number {
   if (facts === undefined) return Number.POSITIVE_INFINITY;
-  const countOf = (metric: string): number => {
-    const found = selectMetric(aggregate, metric, { group: facts.group });
-    return found?.kind === 'counter' ? found.sum : 0;
-  };
+  const countOf = (metric: string): number => counterSum(aggregate, metric, { group: facts.group });
   const completed = countOf(METRIC.completed);
   if (completed === 0) return Number.POSITIVE_INFINITY;
   const uninterrupted = hasDeparture ? countOf(METRIC.finished) + countOf(METRIC.failed) - countOf(METRIC.partial) : 0;

@@ -153,6 +153,12 @@ export function selectMetric(
   return mergeSeriesTotals(aggregate, allTotals);
 }
 
+/** Returns 0 if the counter has no samples. */
+export function counterSum(aggregate: Aggregate, metric: string, tags: Tags): number {
+  const found = selectMetric(aggregate, metric, tags);
+  return found?.kind === 'counter' ? found.sum : 0;
+}
+
 /** Whether samples that the selector would have matched may have lost their tags or their name to a cardinality limit. */
 export function mayLackSamples(aggregate: Aggregate, names: readonly string[], tags: Tags): boolean {
   if (names.includes(METRIC.errors)) return aggregate.hasUnsortedCauses === true && tags.cause !== undefined;

@@ -38,7 +38,7 @@ export function bottleneckOf(steps: readonly SearchStep[], seriesAt: (step: Sear
     const highestMean = Math.max(...atAllLoads.get(keyOf(series))!.map(({ mean }) => mean));
     const max = series.metric === 'process_cpu' ? highestMean : series.max;
     const kind = series.kind === 'counter' ? 'counter' : 'level';
-    return { ...identityOf(series), unit: series.unit, kind, mean: series.mean, max, usual: usualMeans.get(keyOf(series)), series };
+    return { ...identityOf(series), unit: series.unit, kind, typical: series.mean, max, usual: usualMeans.get(keyOf(series)), series };
   };
   const candidates = broken.map(({ step, all }) => ({ load: step.load, exhausted: exhaustionsOf(all.map(levelOf)) }));
   const fromLoad = candidates.map(({ load, exhausted }) => ({ load, exhausted: exhausted.filter(({ hasRisen }) => hasRisen) }));

@@ -180,7 +180,7 @@ export function commonFactorText({
   const [relation, verb] = PHRASES[dimension];
   const failureShare = failures === failuresTotal ? 'all' : `${formatPercent(failures / failuresTotal)} of the`;
   const subject = `${failureShare} ${formatCount(failuresTotal)} failed ${unit}s`;
-  const names = truncatedList(values, VALUES_SHOWN, (rest) => ` and ${rest} more`);
+  const names = truncatedList(values, VALUES_SHOWN);
   const comparison = `which ${verb} ${formatPercent(attempts / attemptsTotal)} of the ${unit}s`;
   // A proxy that rejects attempts under its private address or its own name looks like a backend that accepts none.
   const mayBeProxy = dimension === (unit === 'call' ? 'backend' : 'backend-name') && failures === attempts;

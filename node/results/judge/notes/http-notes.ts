@@ -5,16 +5,13 @@ import { EMPTY_LISTS, STREAM_ENDS } from '../../../stats/metrics/journey-metrics
 import type { Tags } from '../../../stats/stats-types.ts';
 import { formatCount } from '../../../stats/units.ts';
 import type { Aggregate } from '../../measure/aggregate.ts';
-import { selectMetric, tagValuesOf } from '../../measure/aggregate-query.ts';
+import { counterSum, selectMetric, tagValuesOf } from '../../measure/aggregate-query.ts';
 
 /** Fewer interrupted requests are normal at the end of a run. */
 const INTERRUPTED = { fractionMin: 0.1, countMin: 10 } as const;
 
 export function httpNotes(aggregate: Aggregate, group: string): string[] {
-  const sum = (metric: string, tags: Tags = {}): number => {
-    const found = selectMetric(aggregate, metric, { ...tags, group });
-    return found?.kind === 'counter' ? found.sum : 0;
-  };
+  const sum = (metric: string, tags: Tags = {}): number => counterSum(aggregate, metric, { ...tags, group });
   const notes: string[] = [];
   for (const list of tagValuesOf(aggregate, EMPTY_LISTS, 'list', { group }).sort()) {
     const empty = selectMetric(aggregate, EMPTY_LISTS, { group, list });

@@ -5,7 +5,7 @@ import { VIDEO_METRIC, type ViewerOutcome } from '../../../stats/metrics/meeting
 import type { Tags } from '../../../stats/stats-types.ts';
 import { formatCount, plural } from '../../../stats/units.ts';
 import type { Aggregate } from '../../measure/aggregate.ts';
-import { selectMetric } from '../../measure/aggregate-query.ts';
+import { counterSum, selectMetric } from '../../measure/aggregate-query.ts';
 
 /** The sample of Opus listeners is the scenario's own choice, and needs no note. */
 const REASONS: Readonly<Partial<Record<ListenerOutcome, string>>> = {
@@ -39,10 +39,7 @@ export function listenerNotes(aggregate: Aggregate): string[] {
 }
 
 function notesOn(aggregate: Aggregate, { metric, medium, role, reasons }: (typeof SUBJECTS)[number]): string[] {
-  const countOf = (tags: Tags): number => {
-    const found = selectMetric(aggregate, metric, tags);
-    return found?.kind === 'counter' ? found.sum : 0;
-  };
+  const countOf = (tags: Tags): number => counterSum(aggregate, metric, tags);
   return Object.entries(reasons).flatMap(([outcome, reason]) => {
     const count = countOf({ outcome });
     return count === 0 ? [] : `the ${medium} of ${formatCount(count)} of ${plural(countOf({}), role)} is unverified, because ${reason}`;

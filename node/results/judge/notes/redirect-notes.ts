@@ -4,17 +4,14 @@
 
 import { AFTER_LOGIN, isLoginPage, REDIRECTED } from '../../../stats/metrics/journey-metrics.ts';
 import type { Aggregate } from '../../measure/aggregate.ts';
-import { selectMetric, tagValuesOf } from '../../measure/aggregate-query.ts';
+import { counterSum, tagValuesOf } from '../../measure/aggregate-query.ts';
 
 /** All requests, by `name` and `status`. */
 const REQUESTS = 'http_reqs';
 const FRACTION_MIN = 0.01;
 
 export function redirectNotes(aggregate: Aggregate, group: string): string[] {
-  const countOf = (metric: string, tags: Readonly<Record<string, string>>): number => {
-    const found = selectMetric(aggregate, metric, { group, ...tags });
-    return found?.kind === 'counter' ? found.sum : 0;
-  };
+  const countOf = (metric: string, tags: Readonly<Record<string, string>>): number => counterSum(aggregate, metric, { group, ...tags });
   const names = tagValuesOf(aggregate, REQUESTS, 'name', { group });
   // A journey that logs in may be sent to the login page until it has done so.
   const logsIn = names.some(isLoginPage);

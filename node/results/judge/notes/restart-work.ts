@@ -4,16 +4,13 @@ import { exactStatsOf } from '../../../stats/histogram.ts';
 import { METRIC } from '../../../stats/metrics/builtin-metrics.ts';
 import { formatMs, plural } from '../../../stats/units.ts';
 import type { Aggregate } from '../../measure/aggregate.ts';
-import { selectMetric } from '../../measure/aggregate-query.ts';
+import { counterSum, selectMetric } from '../../measure/aggregate-query.ts';
 import type { GroupFacts } from '../../measure/summary-facts.ts';
 import type { GroupSummary } from '../../schemas/summary-types.ts';
 import { incompleteSessions } from '../missing-load.ts';
 
 export function restartWorkOf(aggregate: Aggregate, facts: GroupFacts): Pick<GroupSummary, 'restartWork'> {
-  const sum = (tags: Record<string, string>): number => {
-    const found = selectMetric(aggregate, METRIC.restartWork, { group: facts.group, ...tags });
-    return found?.kind === 'counter' ? found.sum : 0;
-  };
+  const sum = (tags: Record<string, string>): number => counterSum(aggregate, METRIC.restartWork, { group: facts.group, ...tags });
   const sessionsNotResumed = Math.min(facts.lostLoad?.sessionsNotResumed ?? 0, incompleteSessions(aggregate, facts, true));
   const pauseTrend = selectMetric(aggregate, METRIC.movePause, { group: facts.group });
   const pauses = pauseTrend?.kind === 'trend' ? exactStatsOf(pauseTrend.histogram) : { count: 0, max: 0 };

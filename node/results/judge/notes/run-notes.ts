@@ -8,7 +8,7 @@ import { isUsedBy, type TypeMetrics } from '../../../stats/stats-types.ts';
 import type { Threshold } from '../../../stats/threshold-syntax.ts';
 import { formatCount, formatPercent } from '../../../stats/units.ts';
 import type { Aggregate } from '../../measure/aggregate.ts';
-import { selectMetric, tagValuesOf } from '../../measure/aggregate-query.ts';
+import { counterSum, selectMetric, tagValuesOf } from '../../measure/aggregate-query.ts';
 import { pictureNotes } from '../../measure/sections/pictures.ts';
 import type { GroupFacts } from '../../measure/summary-facts.ts';
 import { audienceNotes } from './audience-notes.ts';
@@ -55,10 +55,7 @@ export function runNotesOf(
   return groups.flatMap(({ group, type, sessionsDue = 0 }) => {
     const checks = selectMetric(aggregate, METRIC.checks, { group });
     const failedFraction = checks?.kind === 'rate' && !hasChecksThreshold ? (checks.total - checks.pass) / Math.max(1, checks.total) : 0;
-    const sum = (metric: string): number => {
-      const found = selectMetric(aggregate, metric, { group });
-      return found?.kind === 'counter' ? found.sum : 0;
-    };
+    const sum = (metric: string): number => counterSum(aggregate, metric, { group });
     const metrics = types.flatMap((used) => (isUsedBy(used, { group, type }) ? used.metrics : []));
     const typeNotes = metrics.flatMap(({ name, remark }) => {
       if (remark === undefined) return [];

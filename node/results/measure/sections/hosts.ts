@@ -4,7 +4,7 @@ import { SCOUT_WINDOWS_TRACK } from '../../../stats/metrics/host-metrics.ts';
 import { formatCount, plural } from '../../../stats/units.ts';
 import type { HostColumn, HostSummary } from '../../schemas/impact-types.ts';
 import type { Aggregate } from '../aggregate.ts';
-import { selectMetric, tagValuesOf } from '../aggregate-query.ts';
+import { counterSum, tagValuesOf } from '../aggregate-query.ts';
 import { type HostTracks, meanOfTrack, secondsReported, sortedTracks } from '../host-tracks.ts';
 import type { SummaryFacts } from '../summary-facts.ts';
 
@@ -62,10 +62,7 @@ export function proxyErrorsText(aggregate: Aggregate): string {
     tagValuesOf(aggregate, metric, 'proxy', {})
       .sort()
       .flatMap((proxy) => {
-        const [failed = 0, accepted = 0] = [metric, 'host_proxy_accepted'].map((name) => {
-          const found = selectMetric(aggregate, name, { proxy });
-          return found?.kind === 'counter' ? found.sum : 0;
-        });
+        const [failed = 0, accepted = 0] = [metric, 'host_proxy_accepted'].map((name) => counterSum(aggregate, name, { proxy }));
         return failed === 0
           ? []
           : `the proxy ${proxy} ${text} ${formatCount(failed)} of ${plural(Math.max(failed, accepted), 'connection')}`;

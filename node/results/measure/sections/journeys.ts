@@ -4,14 +4,11 @@ import { JOURNEYS_COMPLETED } from '../../../stats/metrics/journey-metrics.ts';
 import { REVISION, revisionOf } from '../../schemas/revision.ts';
 import type { GroupJourneys, Summary } from '../../schemas/summary-types.ts';
 import type { Aggregate } from '../aggregate.ts';
-import { selectMetric } from '../aggregate-query.ts';
+import { counterSum, selectMetric } from '../aggregate-query.ts';
 import type { GroupFacts, SummaryFacts } from '../summary-facts.ts';
 
 function journeysOf(aggregate: Aggregate, { group, type, requestNames }: GroupFacts): GroupJourneys[] {
-  if (type === 'k6') {
-    const iterations = selectMetric(aggregate, 'iterations', { group });
-    return [{ group, completed: iterations?.kind === 'counter' ? iterations.sum : 0 }];
-  }
+  if (type === 'k6') return [{ group, completed: counterSum(aggregate, 'iterations', { group }) }];
   // The request table already describes a journey of one request, such as that of a URL run.
   const hasJourney = type === 'script' || (type === 'http' && (requestNames?.length ?? 0) > 1);
   if (!hasJourney) return [];

@@ -7,14 +7,11 @@ import type { Tags } from '../../../stats/stats-types.ts';
 import { formatCount, plural } from '../../../stats/units.ts';
 import type { GroupPictures } from '../../schemas/summary-types.ts';
 import type { Aggregate } from '../aggregate.ts';
-import { selectMetric } from '../aggregate-query.ts';
+import { counterSum, selectMetric } from '../aggregate-query.ts';
 import type { GroupFacts } from '../summary-facts.ts';
 
 function picturesOf(aggregate: Aggregate, group: string): GroupPictures {
-  const countOf = (metric: string, tags: Tags): number => {
-    const found = selectMetric(aggregate, metric, { group, ...tags });
-    return found?.kind === 'counter' ? found.sum : 0;
-  };
+  const countOf = (metric: string, tags: Tags): number => counterSum(aggregate, metric, { group, ...tags });
   const excerptsOf = (picture: string): number => countOf(PICTURE_METRIC.excerpts, { picture });
   const unchecked = UNCHECKED_REASONS.map((reason) => ({ reason, streams: countOf(PICTURE_METRIC.unchecked, { reason }) }));
   return {

@@ -128,10 +128,6 @@ export function notableDifferences(comparison: RunComparisonResult, budget: Budg
   );
 }
 
-/** Selects all significant differences, and the median and p95 of every request. */
-export const leadingDifferences = ({ differences }: RunComparisonResult): Difference[] =>
-  differences.filter((difference) => isDifferent(difference) || isPrimaryStatistic(difference));
-
 const BUDGET_STATES = {
   pass: { text: 'met', short: '✓', tone: 'good' },
   fail: { text: 'exceeded', short: '✗', tone: 'bad' },

@@ -128,6 +128,15 @@ describe('a finding', () => {
     expect(analyzeIncidents(aggregate, facts, { ...summary, backends }).findings?.[0]?.hosts).toEqual(hosts);
   });
 
+  it('does not explain a backend with a state that its peers share', () => {
+    const { aggregate, facts } = runOf({ host: () => ({ files: 0.9 }) });
+    const backends = [{ group: 'people', backend: 'app2', requests: 900, failures: 90, hasMostFailures: true }] as never;
+    expect(analyzeIncidents(aggregate, facts, { backends }).findings).toMatchObject([
+      { kind: 'backend', resources: [] },
+      { kind: 'saturation', hosts: HOSTS },
+    ]);
+  });
+
   it('cites no rise of a rate that was never measured before', () => {
     expect(findingsOf({ failureRate: () => 0.2, host: () => ({ errors: 20 }) })).toMatchObject([{ kind: 'incident', resources: [] }]);
   });

@@ -54,7 +54,7 @@ describe('a knee', () => {
       const isRejected = second >= 30;
       for (let call = 0; call < 2; call++) {
         group.rate('sip_call_failed', { direction: 'out' }).add(isRejected);
-        if (isRejected) statistics.error('target', 'phones', 'status-503', 'rejected', { request: 'INVITE' });
+        if (isRejected) statistics.error('target', 'phones', 'status-503', 'rejected');
         else group.trend('sip_call_setup').record(40);
       }
       return { load: loadOf('phones', 2 + 2 * second, Math.min(60, 2 + 2 * second)) };
