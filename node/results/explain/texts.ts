@@ -29,7 +29,7 @@ const CHANGE_FRACTION_MIN = 0.15;
 /** The name of a metric keeps its case. */
 export const sentenceOf = (clauses: readonly string[]): string =>
   `${clauses.join('; ')}.`.replace(
-    /^(a|above|at|backends?|each|from|processes|the|work) /,
+    /^(a|above|at|backends?|each|from|over|processes|the|work) /,
     (word) => word[0]!.toUpperCase() + word.slice(1),
   );
 

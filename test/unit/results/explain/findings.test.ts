@@ -129,11 +129,11 @@ describe('a finding', () => {
   });
 
   it('does not explain a backend with a state that its peers share', () => {
-    const { aggregate, facts } = runOf({ host: () => ({ files: 0.9 }) });
+    const { aggregate, facts } = runOf({ host: (_, host) => (host === 'db' ? {} : { files: 0.9 }) });
     const backends = [{ group: 'people', backend: 'app2', requests: 900, failures: 90, hasMostFailures: true }] as never;
     expect(analyzeIncidents(aggregate, facts, { backends }).findings).toMatchObject([
       { kind: 'backend', resources: [] },
-      { kind: 'saturation', hosts: HOSTS },
+      { kind: 'saturation', hosts: ['app1', 'app2', 'app3'] },
     ]);
   });
 
