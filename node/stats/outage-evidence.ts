@@ -1,5 +1,5 @@
-// How much evidence tells an outage from chance. Workers apply it to each session (delivery-account.ts), and the verdict to
-// each request and group (results/judge/account/). docs/results/delivery.md states the same figures for users.
+// How much evidence tells an outage from chance. Workers apply it to each session (delivery-account.ts), and the verdict and
+// the findings to each request and group. docs/results/delivery.md states the same figures for users.
 
 export const EVIDENCE = {
   /** Fewer failures in a row can be chance, even for one user or for a request that never worked. */

@@ -4,7 +4,7 @@
 import type { CauseExample } from '../../stats/examples/cause-examples.ts';
 import { median, sum } from '../../stats/numbers.ts';
 import { isRequestNamed, type TracedRequest, tracedRequests } from '../measure/request-traces.ts';
-import { damageFindingsOf, damageOf } from '../measure/signals/deviations.ts';
+import { damageFindingsOf, damageOf, NORMAL_MS_MIN } from '../measure/signals/deviations.ts';
 import { affectedRequests, FAILURES, figuresOver, hasRecovered } from '../measure/signals/request-signals.ts';
 import { countOfAll, errorKeys, type LoadedPoint } from '../measure/signals/signals.ts';
 import type { Incident, Ramp } from '../schemas/incidents.ts';
@@ -15,7 +15,6 @@ import {
   faultPeriods,
   type IncidentContext,
   mergePeriods,
-  NORMAL_MS_MIN,
   outside,
   overloadPeriod,
   type Period,

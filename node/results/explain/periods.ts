@@ -5,7 +5,7 @@ import { sum } from '../../stats/numbers.ts';
 import type { HostTracks } from '../measure/host-tracks.ts';
 import type { MeasuredInjection } from '../measure/impact/measure.ts';
 import { tracedRequests } from '../measure/request-traces.ts';
-import { LATE_MS, overlapsSpan, type TimeSpan, WINDOW_MS } from '../measure/signals/deviations.ts';
+import { LATE_MS, NORMAL_MS_MIN, overlapsSpan, type TimeSpan, WINDOW_MS } from '../measure/signals/deviations.ts';
 import { figuresOver, requestSignals } from '../measure/signals/request-signals.ts';
 import { countOfAll, type EndpointSignal, groupSignals, type LoadedPoint } from '../measure/signals/signals.ts';
 import { rollupKey } from '../measure/timeline.ts';
@@ -15,8 +15,6 @@ import type { RunLoad } from './load.ts';
 import { isWithin, onsetsOf, type Spike } from './onsets.ts';
 import type { Overload } from './ramps.ts';
 
-/** The service counts as normal again if it stays so for this long. Periods that are closer are one incident. */
-export const NORMAL_MS_MIN = 3000;
 /** Trouble after `LATE_MS` of health is no longer that of a fault. The windows on both sides can each hide a second of it. */
 const HEALTHY_MS_MIN = LATE_MS - 2 * WINDOW_MS;
 

@@ -17,6 +17,7 @@ import {
   isBaselinePoint,
   isObserved,
   LATE_MS,
+  NORMAL_MS_MIN,
   type ObservationPeriod,
   overlapsSpan,
   type TimeSpan,
@@ -42,7 +43,6 @@ import { countErrors, meetingImpactOf, sessionImpactOf } from './counts.ts';
 import { missOf } from './hits.ts';
 import { type Recovery, recoveryOf } from './recovery.ts';
 
-const NORMAL_MS_MIN = 3000;
 /** Number of later faults at whose start a recovery is checked, before falling back to the end of the load. */
 const OBSERVATIONS_MAX = 3;
 const DAMAGES_MAX = 40;

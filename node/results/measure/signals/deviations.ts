@@ -9,6 +9,8 @@ import type { EndpointSignal, ImpactSignal } from './signals.ts';
 export const LATE_MS = 10_000;
 /** Failures are recorded when their timeouts expire, which takes 32 s in SIP. */
 export const FAILURES_LATE_MS = 35_000;
+/** The service counts as normal again if it stays so for this long. */
+export const NORMAL_MS_MIN = 3000;
 /** An event is recorded in a window that began up to this long before it. */
 export const WINDOW_MS = 1000;
 

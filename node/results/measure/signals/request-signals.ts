@@ -1,5 +1,6 @@
 // Reads the failures and the latency of each request as signals, and says which requests an incident affected.
 
+import { EVIDENCE } from '../../../stats/outage-evidence.ts';
 import type { Incident } from '../../schemas/incidents.ts';
 import { type RequestFigures, requestCauses, requestFigures, type TracedRequest, tracedRequests } from '../request-traces.ts';
 import type { Timeline } from '../timeline.ts';
@@ -8,8 +9,7 @@ import { type EndpointSignal, type LoadedPoint, NORMAL_RANGE_RULES } from './sig
 export type AffectedRequest = Incident['requests'][number];
 
 /** A few failures among many requests can be chance. */
-export const FAILURES = { countMin: 5, fractionMin: 0.01 } as const;
-const FAILURES_IN_INCIDENT_MIN = 3;
+export const FAILURES = { countMin: EVIDENCE.failuresMin, fractionMin: 0.01 } as const;
 /** Good responses show a recovery if they would be less probable than this during the incident. */
 const RECOVERY_CHANCE_MAX = 0.01;
 const CAUSES_MAX = 5;
@@ -111,7 +111,7 @@ export function affectedRequests(
     const usualRate = usual.failed / Math.max(1, usual.count);
     // A usual rate of a third or more cannot triple.
     const unusualRate = Math.min(FAILURE_RATIO_MIN * usualRate, (1 + usualRate) / 2);
-    const isFailing = now.failed >= FAILURES_IN_INCIDENT_MIN && now.failed > Math.max(FAILURES.fractionMin, unusualRate) * now.count;
+    const isFailing = now.failed >= EVIDENCE.seriesMin && now.failed > Math.max(FAILURES.fractionMin, unusualRate) * now.count;
     const slow = slowdownOf(usual, now);
     const { group, name } = request;
     if (!isFailing && slow === undefined) return [];
