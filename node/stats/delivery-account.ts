@@ -55,8 +55,8 @@ export const allowsSilence = (policy: StreamPolicy | undefined, hasBegun: boolea
 
 /** Tags a lost stream whose session ended after too few failed requests to tell an outage from the target's error rate. */
 export const ISOLATED_FAILURE = { after: 'isolated-failure' } as const;
-/** Tags a stream that stopped only because of a series of rate limits. It is lost only if no other user was served either. */
-export const RATE_LIMITED = { after: 'rate-limit' } as const;
+/** Tags a stream that ended or never began only because of a series of rate limits. It is lost only if no other user was served either. */
+export const RATE_LIMITED = { rate_limited: 'true' } as const;
 
 export const DELIVERY_LIMITS = {
   withinMs: 5000,
@@ -154,9 +154,14 @@ export class OpenExpectation implements Expectation {
 
   /** The tags that qualify the loss of this stream, if any. */
   get lossCause(): Tags | null {
-    if (this.#isAfterIsolatedFailure()) return ISOLATED_FAILURE;
-    if (this.#failures === null || !this.#wasDelivered || this.#rateLimits === 0) return null;
-    return mayBeChance(this.#failures - this.#rateLimits, this.#clientErrors - this.#rateLimits) ? RATE_LIMITED : null;
+    const [isIsolated, isRateLimited] = [this.#isAfterIsolatedFailure(), this.#isRateLimited()];
+    return isIsolated || isRateLimited ? { ...(isIsolated && ISOLATED_FAILURE), ...(isRateLimited && RATE_LIMITED) } : null;
+  }
+
+  #isRateLimited(): boolean {
+    if (this.#failures === null || this.#rateLimits === 0) return false;
+    const otherFailures = this.#failures - this.#rateLimits;
+    return this.#wasDelivered ? mayBeChance(otherFailures, this.#clientErrors - this.#rateLimits) : otherFailures === 0;
   }
 
   /** A user that was still stuck on overdue requests when it was asked to leave had an outage, however few they were. */

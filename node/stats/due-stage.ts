@@ -1,6 +1,6 @@
 // A request counts in the stage of the load shape in which it was due. The results assign a window to the stage that contains its
 // middle, which is right for most samples. A worker records the others in series of their own, with a tag that names their stage.
-// Only the results by stage read that tag. Every other reader of a window removes it first.
+// Only the results by stage read that tag. The aggregate and the outputs remove it first.
 
 import type { Series, Tags, Window } from './stats-types.ts';
 import { mergeSeries } from './worker-deltas.ts';

@@ -23,7 +23,7 @@ import {
   withExcusingLoad,
 } from './periods.ts';
 import { concludeRamps } from './ramp-outcomes.ts';
-import { rampsOf } from './ramps.ts';
+import { rampsOf, unfollowedSpansOf } from './ramps.ts';
 import { pulsesOf, SERVER_LEAD_MS, serverChangesOf } from './server-changes.ts';
 
 const INCIDENTS_MAX = 20;
@@ -172,7 +172,8 @@ export function incidentsOf(run: IncidentContext): { readonly incidents: readonl
   const belowKnees = outside(withoutFaults, overloads, stepMs);
   const recurring = pausesOf(tracedRequests(run.aggregate.timeline), belowKnees, stepMs);
   const pauses = recurring?.pauses ?? [];
-  const unexplained = unexplainedPeriods(run, withExcusingLoad(run, outside(withoutFaults, pauses, stepMs), overloads));
+  const watched = withExcusingLoad(run, outside(withoutFaults, pauses, stepMs), ramps.flatMap(unfollowedSpansOf));
+  const unexplained = unexplainedPeriods(run, watched);
   const periods = mergePeriods([...ofFaults, ...overloads.map(overloadPeriod), ...unexplained]);
   const weightOf = ({ fromMs, toMs, knee }: Period): number => (knee === undefined ? toMs - fromMs : Number.MAX_SAFE_INTEGER);
   const longest = periods.toSorted((left, right) => weightOf(right) - weightOf(left)).slice(0, INCIDENTS_MAX);

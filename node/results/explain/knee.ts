@@ -57,6 +57,8 @@ const FOLLOWING_RATIO_MIN = 0.8;
 /** Waiting and failures must explain this fraction of the missing throughput. */
 const EXPLAINED_FRACTION_MIN = 1 / 3;
 const FULLY_EXPLAINED_FRACTION = 0.9;
+/** Requests queue if their latency rose by these fractions of itself, and of the time from one request of a user to the next. */
+const QUEUING = { latencyFractionMin: 0.25, cycleFractionMin: 0.05 } as const;
 
 const totalOf = (samples: readonly RampSample[], field: Exclude<keyof RampSample, 'isLimited'>): number =>
   sum(samples.map((sample) => sample[field]));
@@ -127,6 +129,11 @@ export function bendOf({ samples }: Rise): Bend | undefined {
   return isShortfallCertain(bend, lowestSlope) && !keepsGrowing(bend, lowestSlope) ? bend : undefined;
 }
 
+function hasBacklog(lighter: readonly RampSample[], heavier: readonly RampSample[]): boolean {
+  const usualMs = latencyMsOf(lighter);
+  return latencyMsOf(heavier) - usualMs >= Math.max(usualMs, NORMAL_RANGE_RULES.latency.widthMin);
+}
+
 /**
  * Throughput also stops following when users finish their work, or when the generator cannot keep up. It is the target's
  * doing only if its failures or its latency account for the missing responses.
@@ -138,11 +145,8 @@ export function isCausedByTarget({ load, isUpperBound, capacity, below, top }: B
     return Math.max(failed / Math.max(1, failed + totalOf(samples, 'succeeded')), meanOf(samples, 'undelivered'));
   };
   const lostFraction = Math.max(0, lostFractionOf(top) - lostFractionOf(below));
+  if (isOpen) return hasBacklog(below, top) || lostFraction >= EXPLAINED_FRACTION_MIN * missingFraction;
   const addedMs = Math.max(0, latencyMsOf(top) - latencyMsOf(below));
-  if (isOpen) {
-    const hasBacklog = addedMs >= Math.max(latencyMsOf(below), NORMAL_RANGE_RULES.latency.widthMin);
-    return hasBacklog || lostFraction >= EXPLAINED_FRACTION_MIN * missingFraction;
-  }
   // By Little's law, this is the time from one request of a user to the next.
   const cycleMs = (stepMs * load) / capacity;
   const waitingFraction = addedMs / (cycleMs + addedMs);
@@ -151,11 +155,24 @@ export function isCausedByTarget({ load, isUpperBound, capacity, below, top }: B
   return waitingFraction + lostFraction >= EXPLAINED_FRACTION_MIN * missingFraction;
 }
 
-export function hasFollowedLoad({ samples }: Rise): boolean {
+function lowerHalfOf(samples: readonly RampSample[]): RampSample[] {
   const halfLoad = (samples[0]!.load + peakLoadOf(samples)) / 2;
-  const lower = samples.filter(({ load }) => load <= halfLoad);
+  return samples.filter(({ load }) => load <= halfLoad);
+}
+
+export function hasFollowedLoad({ samples }: Rise): boolean {
+  const lower = lowerHalfOf(samples);
   const lowerSlope = totalOf(lower, 'succeeded') / totalOf(lower, 'load');
   // The median ignores the seconds in which the generator stalled.
   const topSlope = median(topOf(samples).map(({ succeeded, load }) => succeeded / load));
   return lowerSlope > 0 && topSlope >= FOLLOWING_RATIO_MIN * lowerSlope;
+}
+
+/** Just above its knee, a target queues requests, although throughput has not yet fallen behind by more than its noise. */
+export function hasBegunToQueue({ samples, stepMs, isOpen }: Rise): boolean {
+  const [lower, top] = [lowerHalfOf(samples), topOf(samples)];
+  if (isOpen) return hasBacklog(lower, top);
+  const addedMs = latencyMsOf(top) - latencyMsOf(lower);
+  const cycleMs = (stepMs * totalOf(lower, 'load')) / totalOf(lower, 'succeeded');
+  return addedMs >= Math.max(QUEUING.latencyFractionMin * latencyMsOf(lower), QUEUING.cycleFractionMin * cycleMs);
 }

@@ -2,7 +2,7 @@
 // lasting damage begins.
 
 import type { Incident, Knee, Ramp } from '../schemas/incidents.ts';
-import { hasFollowedLoad, meanOf, OVERSHOOT_MIN, peakLoadOf, SIDE_SAMPLES_MIN, topOf } from './knee.ts';
+import { hasBegunToQueue, hasFollowedLoad, meanOf, OVERSHOOT_MIN, peakLoadOf, SIDE_SAMPLES_MIN, topOf } from './knee.ts';
 import { levelOf } from './load.ts';
 import { type GroupRamp, isMostlyLimited } from './ramps.ts';
 
@@ -48,7 +48,8 @@ function outcomeOf(
   if (isMostlyLimited(top)) return { ...ramp, outcome: 'generator', load: null };
   const peakMs = samples.find(({ load }) => load === highestLoad)!.atMs - t0Ms;
   const hadIncident = incidentsOfGroup(incidents, group).some(({ atMs, untilMs }) => atMs <= peakMs || untilMs === null);
-  const wasServed = meanOf(top, 'undelivered') <= UNDELIVERED_FRACTION_MAX && (!hasResponses || hasFollowedLoad(rise));
+  const hasKeptPace = !hasResponses || (hasFollowedLoad(rise) && !hasBegunToQueue(rise));
+  const wasServed = hasKeptPace && meanOf(top, 'undelivered') <= UNDELIVERED_FRACTION_MAX;
   return wasServed && !hadIncident ? { ...ramp, outcome: 'healthy', load: ramp.peakLoad } : { ...ramp, outcome: 'unknown', load: null };
 }
 

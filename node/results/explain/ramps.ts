@@ -8,7 +8,7 @@ import { countOfAll, errorKeys, type LoadedPoint } from '../measure/signals/sign
 import { rollupKey } from '../measure/timeline.ts';
 import { mergedRate } from '../measure/timeline-merged.ts';
 import type { Knee, LoadLevel } from '../schemas/incidents.ts';
-import { bendOf, isCausedByTarget, meanOf, type RampSample, type Rise } from './knee.ts';
+import { bendOf, hasFollowedLoad, isCausedByTarget, meanOf, type RampSample, type Rise } from './knee.ts';
 import { type GroupLoad, groupLoadOf, levelOf, type RunLoad } from './load.ts';
 
 /** A shorter or flatter rise only starts a test. */
@@ -128,3 +128,10 @@ export const rampsOf = (run: RunLoad, points: readonly LoadedPoint[]): GroupRamp
     const load = groupLoadOf(run, group);
     return rampOf({ ...run, group, load, points, rising: risingPointsOf(points, load) });
   });
+
+/** Returns the time in which throughput did not follow the load, even if the ramp was too noisy to show where that began. */
+export function unfollowedSpansOf({ overload, hasResponses, rise }: GroupRamp): TimeSpan[] {
+  if (overload !== undefined) return [overload];
+  if (!hasResponses || hasFollowedLoad(rise)) return [];
+  return [{ fromMs: rise.samples[0]!.atMs, toMs: rise.samples.at(-1)!.atMs + rise.stepMs }];
+}

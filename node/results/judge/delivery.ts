@@ -6,6 +6,8 @@ import { SPEAKERS_STREAM } from '../../stats/metrics/meeting-metrics.ts';
 import { PARTICIPANTS_STREAM } from '../../stats/metrics/meeting-video-metrics.ts';
 import { PICTURES_STREAM } from '../../stats/metrics/picture-metrics.ts';
 import { EVIDENCE } from '../../stats/outage-evidence.ts';
+import { matchesTags } from '../../stats/series.ts';
+import type { Tags } from '../../stats/stats-types.ts';
 import { formatCount, formatPercent } from '../../stats/units.ts';
 import type { Aggregate } from '../measure/aggregate.ts';
 import { cellAt } from '../measure/timeline.ts';
@@ -39,6 +41,10 @@ function isDeliveredAtEnd({ timeline }: Aggregate, group: string, stream: string
   return expected.some(({ atMs, isDelivered }) => isDelivered && endMs - atMs < EVIDENCE.stoppedMsMin);
 }
 
+/** A rate limiter that still serves some users refuses others many times in a row by chance. Such a series of streams is no loss. */
+export const isThrottled = (aggregate: Aggregate, tags: Tags): boolean =>
+  matchesTags(tags, RATE_LIMITED) && isDeliveredAtEnd(aggregate, tags.group ?? '', tags.stream ?? '');
+
 /** Returns the rows in the order of the groups. */
 export function deliverySummary(aggregate: Aggregate, groups: readonly { readonly group: string }[]): StreamDelivery[] {
   const rows = new Map<string, { -readonly [K in keyof StreamDelivery]: StreamDelivery[K] }>();
@@ -48,9 +54,7 @@ export function deliverySummary(aggregate: Aggregate, groups: readonly { readonl
     const key = `${group}\u001f${stream}`;
     const row = rows.get(key) ?? { group, stream, expectedMs: 0, deliveredMs: 0, delivered: 0, waiting: 0, stopped: 0, never: 0 };
     rows.set(key, row);
-    // A rate limiter that still serves some users refuses others many times in a row by chance.
-    const isThrottled = series.tags.after === RATE_LIMITED.after && isDeliveredAtEnd(aggregate, group, stream);
-    const column = isThrottled ? 'delivered' : STREAM_OUTCOMES.find((each) => each === outcome);
+    const column = isThrottled(aggregate, series.tags) ? 'delivered' : STREAM_OUTCOMES.find((each) => each === outcome);
     if (series.kind === 'counter' && column !== undefined) row[column] += series.sum;
     if (series.kind !== 'rate') continue;
     row.expectedMs += series.total;

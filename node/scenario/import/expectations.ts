@@ -42,6 +42,8 @@ export function checksOf({ response }: RecordedRequest, { action, passwordFields
   const text = response?.text ?? '';
   const json = parseJson(text);
   const members = typeof json === 'object' && json !== null ? json : undefined;
+  // A stream of results, or an empty response, would fail every `json` check.
+  if (operation !== undefined && json === undefined && response?.text !== undefined) return [];
   if (operation !== undefined) return absenceChecks(members ?? {}, operation.errors).map(flowNode);
   // A redirect is proof enough, except that a refused login can lead to the same address as an accepted one.
   if (response?.url !== undefined && action !== 'login') return [];

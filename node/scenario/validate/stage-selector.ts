@@ -10,7 +10,7 @@ import type { MetricSelector, Threshold } from '../../stats/threshold-syntax.ts'
 
 interface StageContext {
   readonly groups: readonly string[];
-  readonly groupMetrics: readonly { readonly metrics: readonly MetricDeclaration[]; readonly tags: Tags }[];
+  readonly groupMetrics: readonly { readonly group: string; readonly metrics: readonly MetricDeclaration[]; readonly tags: Tags }[];
   readonly stages?: readonly GroupStages[] | undefined;
 }
 
@@ -18,9 +18,11 @@ interface StageContext {
 export const declarationsOf = (metric: string, groupMetrics: StageContext['groupMetrics']): MetricDeclaration[] =>
   metricsNamed(metric, mergedMetrics([...BUILTIN_METRICS, ...groupMetrics.flatMap(({ metrics }) => metrics)]));
 
-/** Whether the metric or a group has a tag with this name, which then selects neither a stage nor nodes. */
-export const isOwnTag = (name: string, declared: readonly MetricDeclaration[], groupMetrics: StageContext['groupMetrics']): boolean =>
-  declared.some(({ tags }) => tags?.includes(name)) || groupMetrics.some(({ tags }) => name in tags);
+/** Whether a group that the selector covers has a tag with this name, which then selects neither a stage nor nodes. */
+export function isOwnTag(name: string, { metric, tags }: MetricSelector, groupMetrics: StageContext['groupMetrics']): boolean {
+  const covered = groupMetrics.filter(({ group }) => group === (tags.group ?? group));
+  return declarationsOf(metric, covered).some((each) => each.tags?.includes(name)) || covered.some((each) => name in each.tags);
+}
 
 /** `stage` selects a stage, unless the metric or a group has a tag with that name. */
 export function splitStage<Selector extends MetricSelector>(
@@ -31,7 +33,7 @@ export function splitStage<Selector extends MetricSelector>(
   const { stage, ...tags } = selector.tags;
   const { metric } = selector;
   const declared = declarationsOf(metric, groupMetrics);
-  if (stage === undefined || declared.length === 0 || isOwnTag('stage', declared, groupMetrics)) return selector;
+  if (stage === undefined || declared.length === 0 || isOwnTag('stage', selector, groupMetrics)) return selector;
   const selected = stages?.filter(({ group }) => group === (tags.group ?? group)) ?? [];
   const names = [...new Set(selected.flatMap((each) => each.stages.map(({ name }) => name)))];
   const isComplete = stages !== undefined && (tags.group === undefined || groups.includes(tags.group));

@@ -178,7 +178,7 @@ function splitNodeLabels(selector: MetricSelector, { groupMetrics }: ScenarioMet
   const { metric, tags } = selector;
   const declared = declarationsOf(metric, groupMetrics);
   if (declared[0] === undefined || declared[0].kind === 'gauge' || DERIVED_METRICS.has(metric)) return selector;
-  const labels = LOCATION_LABELS.filter((label) => !isOwnTag(label, declared, groupMetrics));
+  const labels = LOCATION_LABELS.filter((label) => !isOwnTag(label, selector, groupMetrics));
   const { label = [], tag = [] } = Object.groupBy(Object.entries(tags), ([name]) =>
     labels.some((each) => each === name) ? 'label' : 'tag',
   );

@@ -129,7 +129,7 @@ export const BUILTIN_METRICS: readonly MetricDeclaration[] = [
     kind: 'counter',
     unit: 'count',
     help: 'expected streams by outcome: delivered, never, stopped or waiting',
-    tags: ['stream', 'outcome', 'after'],
+    tags: ['stream', 'outcome', 'after', 'rate_limited'],
     tagValues: { stream: STREAMS, outcome: ['delivered', 'never', 'stopped', 'waiting'], after: ['isolated-failure'] },
   },
   {

@@ -47,8 +47,9 @@ export async function watch(
   const series = (name: string) => {
     const list = values[name] ?? [];
     values[name] = list;
-    const record = (value: number | boolean, times = 1): void => void list.push(Number(value) * times);
-    return { record: record, add: record, set: record };
+    const record = (value: number): void => void list.push(value);
+    const add = (value: number | boolean, times = 1): void => record(typeof value === 'number' ? value : Number(value) * times);
+    return { record, add, set: record };
   };
   const recorder = { trend: series, counter: series, rate: series, gauge: series };
   const options = optionsSchema.parse({ url: 'http://origin.test/m.m3u8', ...overrides });

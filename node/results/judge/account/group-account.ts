@@ -6,7 +6,7 @@ import { NETWORK_TAG } from '../../../plan/impairment.ts';
 import { UNITS_PER_VALUE } from '../../../stats/histogram.ts';
 import { CONVERSATION_STREAMS } from '../../../stats/metrics/meeting-metrics.ts';
 import { sum } from '../../../stats/numbers.ts';
-import { EVIDENCE } from '../../../stats/outage-evidence.ts';
+import { EVIDENCE, isUnusualSeries } from '../../../stats/outage-evidence.ts';
 import type { Aggregate, GroupTotals, SeriesTotals } from '../../measure/aggregate.ts';
 import { maxLatencyOf } from '../../measure/outages.ts';
 import { errorResponsesKey } from '../../measure/outcome-traces.ts';
@@ -20,6 +20,7 @@ import {
   cellsOf,
   type FailureMetric,
   failedCheckSeriesOf,
+  fractionOf,
   NO_OUTCOMES,
   OutcomeReader,
   type OutcomeSeries,
@@ -63,6 +64,8 @@ export interface FinalFailures {
   readonly fromSwarmMs: number;
 }
 
+const INACCESSIBLE_FRACTION_MIN = 0.9;
+
 type Scope = 'request' | 'group';
 
 interface StreamPoint {
@@ -81,7 +84,13 @@ const breaking = (tally: Tally): number => unexplained(tally) + tally.inaccessib
 const isEvident = (tally: Tally): boolean => unexplained(tally) >= EVIDENCE.failuresMin || breaking(tally) >= EVIDENCE.certainSeriesMin;
 
 /** 401 and 404 can break a request, but the target that sends them is not down. */
-const inScope = (tally: Tally, scope: Scope): Tally => (scope === 'request' ? tally : { ...tally, inaccessible: 0 });
+const inScope = (tally: Tally, countsInaccessible: boolean): Tally => (countsInaccessible ? tally : { ...tally, inaccessible: 0 });
+
+/** Whether 401 and 404 ended a request, and are neither its usual scatter nor a few among other statuses, such as 409. */
+function hasBecomeInaccessible(earlier: Tally, final: Tally): boolean {
+  const dominates = final.inaccessible >= INACCESSIBLE_FRACTION_MIN * final.clientErrors;
+  return dominates && isUnusualSeries(final.inaccessible, fractionOf(earlier.inaccessible, earlier.total));
+}
 
 export class GroupAccount {
   readonly name: string;
@@ -174,7 +183,7 @@ export class GroupAccount {
     const { rollups } = this.aggregate.timeline;
     const isTimed = ({ source }: OutcomeSeries): boolean =>
       source.trace !== undefined || (scope === 'group' && rollups.has(rollupKey(source.metric, this.name)));
-    return !series.every(isTimed) && isEvident(inScope(this.tally(series), scope));
+    return !series.every(isTimed) && isEvident(inScope(this.tally(series), scope === 'request'));
   }
 
   /**
@@ -182,18 +191,21 @@ export class GroupAccount {
    * excuse one request, but not a whole group.
    */
   finalFailures(series: readonly OutcomeSeries[], scope: Scope): FinalFailures | null {
-    if (!isEvident(inScope(this.tally(series), scope))) return null;
+    if (!isEvident(inScope(this.tally(series), scope === 'request'))) return null;
     const { stepMs, loadAt, overloaded } = this.#init;
     const tallies = [...this.#reader.tallyByPoint(series)];
     const lastSuccess = Math.max(...tallies.map(([point, { total, failed }]) => (total > failed ? point : Number.NEGATIVE_INFINITY)));
     if (!Number.isFinite(lastSuccess)) return null;
     const isSkipped = (point: number): boolean => point <= lastSuccess || overloaded.has(point);
-    const afterSuccess = inScope(sumTallies(tallies.flatMap(([point, tally]) => (isSkipped(point) ? [] : tally))), scope);
+    const earlier = sumTallies(tallies.flatMap(([point, tally]) => (point <= lastSuccess ? tally : [])));
+    const final = sumTallies(tallies.flatMap(([point, tally]) => (isSkipped(point) ? [] : tally)));
+    const countsInaccessible = scope === 'request' && hasBecomeInaccessible(earlier, final);
+    const afterSuccess = inScope(final, countsInaccessible);
     if (!isEvident(afterSuccess)) return null;
-    const judged = scope === 'request' ? this.unexcused(series, isSkipped) : afterSuccess;
+    const judged = scope === 'request' ? inScope(this.unexcused(series, isSkipped), countsInaccessible) : afterSuccess;
     if (!isEvident(judged)) return null;
     // Timeouts trail the last success of any run, so the outage lasts only until the last of its requests began.
-    const untilMs = Math.max(...byRequest(series).map((ofRequest) => this.#lastFailureStartMs(ofRequest, scope)));
+    const untilMs = Math.max(...byRequest(series).map((ofRequest) => this.#lastFailureStartMs(ofRequest, countsInaccessible)));
     let durationMs = 0;
     for (let point = lastSuccess + 1; point * stepMs < untilMs; point++)
       if (loadAt(point) >= EVIDENCE.loadFractionMin) durationMs += Math.min(stepMs, untilMs - point * stepMs);
@@ -202,10 +214,10 @@ export class GroupAccount {
   }
 
   /** `series` are of one request. A failure without a latency, such as a refused connection, began when it was recorded. */
-  #lastFailureStartMs(series: readonly OutcomeSeries[], scope: Scope): number {
+  #lastFailureStartMs(series: readonly OutcomeSeries[], countsInaccessible: boolean): number {
     const { stepMs } = this.#init;
     const { metric, request } = series[0]!;
-    const failing = [...this.#reader.tallyByPoint(series)].filter(([, tally]) => breaking(inScope(tally, scope)) > 0);
+    const failing = [...this.#reader.tallyByPoint(series)].filter(([, tally]) => breaking(inScope(tally, countsInaccessible)) > 0);
     const lastPointMs = Math.max(...failing.map(([point]) => point * stepMs));
     const latencies = this.#latenciesOf(metric).get(request) ?? [];
     const starts = latencies.flatMap(({ latest }) => (latest !== undefined && latest.endMs > lastPointMs + 1 ? latest.startMs : []));

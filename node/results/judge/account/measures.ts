@@ -11,7 +11,7 @@ import { matchesTags } from '../../../stats/series.ts';
 import type { Tags } from '../../../stats/stats-types.ts';
 import type { GroupFacts } from '../../measure/summary-facts.ts';
 import type { StreamDelivery } from '../../schemas/summary-types.ts';
-import { isStreamLost, streamCount } from '../delivery.ts';
+import { isStreamLost, isThrottled, streamCount } from '../delivery.ts';
 import type { TargetCode } from '../facts.ts';
 import type { Allowances } from './allowances.ts';
 import { AUDIO_STREAM, isNobodyHeard, marksOf } from './conversation.ts';
@@ -117,7 +117,11 @@ export function lostUsers(group: MeasuredGroup, total: number, streams = allLost
   // A user whom the generator failed is not the target's loss.
   const hasGeneratorErrors = account.errorCount(({ side }) => side === 'generator') > 0;
   const targetErrors = hasGeneratorErrors ? account.errorCount(({ side }) => side === 'target') : Number.POSITIVE_INFINITY;
-  const failed = account.users.failed <= allowances.users ? 0 : Math.min(account.users.failed, targetErrors);
+  const neverServed = account.series.filter(({ metric, tags }) => metric === METRIC.streams && tags.outcome === 'never');
+  const throttled = sum(
+    neverServed.map((series) => (series.kind === 'counter' && isThrottled(account.aggregate, series.tags) ? series.sum : 0)),
+  );
+  const failed = account.users.failed <= allowances.users ? 0 : Math.min(account.users.failed - throttled, targetErrors);
   const ofSession = sessionStreamsOf(account.streams);
   const afterStreams = streams.flatMap(({ stream: row, lost }) =>
     row && ofSession.includes(row) ? failed - (lostStreamCount(row) - lost) : [],

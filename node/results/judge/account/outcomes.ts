@@ -158,7 +158,9 @@ export class OutcomeReader {
         addCounts(counts, each, each.source);
         if (isSkipped !== undefined) this.#forEachCell(each, (at, cell, weight) => isSkipped(at) && addCounts(counts, each, cell, -weight));
       }
-      return tallyOfCounts(counts);
+      // A retry that is no failure must not dilute the real ones either.
+      const tally = tallyOfCounts(counts);
+      return { ...tally, total: tally.total - Math.min(counts.retried, counts.failed) };
     });
     return sumTallies(tallies);
   }

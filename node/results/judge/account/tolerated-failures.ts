@@ -38,13 +38,14 @@ function toleratedFailuresOf(whole: Aggregate, facts: SummaryFacts, { thresholds
   return facts.groups.flatMap((groupFacts) => {
     const { group } = groupFacts;
     const series = seriesByGroup.get(group) ?? [];
-    const intended = outcomeSeriesOf(series, requestMetrics).filter((each) => each.part === 'intended');
+    const outcomes = outcomeSeriesOf(series, requestMetrics);
     return [...requestMetrics, CHECKS].flatMap((metric): ToleratedFailure[] => {
       const rates = series.filter((each): each is Rate => each.kind === 'rate' && each.metric === metric.name);
       const failing = rates.filter((rate) => failuresOf(rate, metric) > 0);
-      const intendedCount = countOf(intended.filter((each) => each.metric === metric));
-      const failed = sum(failing.map((rate) => failuresOf(rate, metric))) - intendedCount;
-      const total = sum(rates.map((rate) => rate.total));
+      const countOfPart = (part: 'intended' | 'retried'): number =>
+        countOf(outcomes.filter((each) => each.metric === metric && each.part === part));
+      const failed = sum(failing.map((rate) => failuresOf(rate, metric))) - countOfPart('intended') - countOfPart('retried');
+      const total = sum(rates.map((rate) => rate.total)) - countOfPart('retried');
       if (failed <= total * FAILED_FRACTION_MAX) return [];
 
       const found = { group, metric: metric.name, failed, total };

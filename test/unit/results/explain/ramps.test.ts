@@ -97,6 +97,18 @@ describe('no knee is guessed', () => {
     expect(findings.map(({ kind }) => kind)).not.toContain('knee');
   });
 
+  it.each<QueueModel>([
+    { ...POOL, load: rampTo(28) },
+    { load: rampTo(74), slots: 3, serviceMs: () => 50, thinkMs: () => 1000 },
+  ])('and no health either, for a ramp that ends just above it %#', (model) => {
+    for (const seed of SEEDS) expect(queueRun(model, seed).ramps?.[0]?.outcome).not.toBe('healthy');
+  });
+
+  it('from few responses, but their load excuses no latency', () => {
+    const model = { load: rampTo(5), isOpen: true, slots: 1, serviceMs: () => 500 };
+    for (const seed of SEEDS) expect(queueRun(model, seed).findings?.[0]?.requests).toEqual(['search']);
+  });
+
   it('for the damage of a fault, whose incident states its load', () => {
     const facts = { injections: [injectionOf('store', 42, SECONDS)] };
     const { findings } = queueRun({ ...LARGE_POOL, isDown: (second) => second > 42, facts });

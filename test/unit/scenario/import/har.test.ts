@@ -194,6 +194,7 @@ describe('the expected status', () => {
     ['GraphQL without a name', graphqlExchange({ query: '# all\n{ users { id } }' }), 'POST /graphql users', '$.errors'],
     ['a persisted GraphQL query', graphqlExchange({ operationName: 'Cart', extensions: {} }), 'POST /graphql Cart', '$.errors'],
     ['GraphQL that failed', graphqlExchange({ query: 'mutation Pay { pay }' }, { errors: [{}] }), 'POST /graphql Pay'],
+    ['GraphQL that streams', { ...graphqlExchange({ query: 'query Feed { feed }' }), response: '---' }, 'POST /graphql Feed'],
     ['JSON-RPC', graphqlExchange({ jsonrpc: '2.0', id: 1, method: 'eth_call' }), 'POST /graphql eth_call', '$.error'],
     ['a query that is not GraphQL', graphqlExchange({ query: 'shoes' }), ''],
   ])('%s gets a name from its operation, and a check for errors', (_, exchange, name, errors) => {

@@ -1,12 +1,14 @@
 // The default thresholds on simulated HTTP users: what fails a run, what is excused, and what the author's thresholds cover.
 
 import { describe, expect, it } from 'vitest';
+import { createRng } from '../../../../../node/base/rng.ts';
 import { endpointType as http } from '../../../../../node/endpoints/http/index.ts';
+import { websocketMetrics } from '../../../../../node/protocols/websocket/metrics.ts';
 import { mainReasonOf } from '../../../../../node/results/present/view/main-reason.ts';
 import { summarySchema } from '../../../../../node/results/schemas/summary.ts';
 import type { Summary } from '../../../../../node/results/schemas/summary-types.ts';
 import type { DefaultThreshold } from '../../../../../node/stats/default-thresholds.ts';
-import { thresholdOf } from '../../../../support/results/scripted-run.ts';
+import { scriptedRun, thresholdOf } from '../../../../support/results/scripted-run.ts';
 import {
   failureCodesOf,
   type SimulatedGroup,
@@ -69,6 +71,38 @@ const groupOf = (target: Target, changes: Partial<SimulatedGroup> = {}): Simulat
 const summaryOf = (target: Target, changes: Partial<SimulatedRun> = {}) =>
   simulateUsers({ seconds: SECONDS, groups: [groupOf(target)], ...changes });
 const codesOf = (target: Target, changes?: Partial<SimulatedRun>): string => failureCodesOf(summaryOf(target, changes)).join();
+
+type Answer = (request: { name: string; second: number }, luck: () => number) => number;
+it.each<[string, Partial<SimulatedGroup>, Answer]>([
+  ['frequent but scattered 404', { users: 8, everyMs: 1000 }, ({ name }, luck) => (name === 'buy' && luck() < 0.9 ? 404 : 200)],
+  [
+    'a sold-out item among a few 404',
+    { users: 30 },
+    ({ name, second }, luck) => (name !== 'buy' ? 200 : luck() < 0.05 ? 404 : second < 15 ? 200 : 409),
+  ],
+  ['a limiter that refuses some short visits entirely', { users: 100, everyMs: 10_000 }, (_, luck) => (luck() < 0.6 ? 429 : 200)],
+])('passes %s', (_, changes, answer) => {
+  for (let seed = 1; seed <= 10; seed++) {
+    const { float } = createRng(seed);
+    const group = groupOf('healthy', { requests: ['home', 'buy'], ...changes, outcomeOf: (request) => answer(request, float) });
+    expect(failureCodesOf(simulateUsers({ seconds: SECONDS, groups: [group] }))).toEqual([]);
+  }
+});
+
+it.each([0, 200])('does not let %i retries of reconnections hide or add failed connections', (retries) => {
+  const summaryWith = (refusals: number) => {
+    const record: Parameters<typeof scriptedRun>[0] = (recorder, second) => {
+      const failed = recorder.rate('ws_connect_failed');
+      if (second === 0 || second === 10) failed.add(false, 20);
+      if (second === 0) failed.add(true, refusals);
+      if (second === 9) failed.add(true, retries);
+      if (second === 10) recorder.counter('ws_connect_retried').add(retries);
+    };
+    return scriptedRun(record, { types: [{ type: 'websocket', metrics: websocketMetrics }] }).summary;
+  };
+  expect(failureCodesOf(summaryWith(6))).toEqual(['requests-failed']);
+  expect([summaryWith(0).verdict.verdict, summaryWith(0).toleratedFailures]).toEqual(['pass', undefined]);
+});
 
 it.each<[Target, string, string]>([
   ['healthy', '', ''],

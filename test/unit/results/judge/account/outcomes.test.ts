@@ -18,7 +18,7 @@ it.each([
   ],
   [
     { clientErrors: 10, inaccessible: 20, intended: 5, retried: 10 },
-    { failed: 35, clientErrors: 25, inaccessible: 15 },
+    { total: 90, failed: 35, clientErrors: 25, inaccessible: 15 },
   ],
 ])('excuses each of 50 failures at most once, given %j', (parts, expected) => {
   const series = Object.entries({ total: 100, outcomes: 50, ...parts }).map(
