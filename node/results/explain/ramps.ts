@@ -11,8 +11,8 @@ import type { Knee, LoadLevel } from '../schemas/incidents.ts';
 import { bendOf, hasFollowedLoad, isCausedByTarget, meanOf, type RampSample, type Rise } from './knee.ts';
 import { type GroupLoad, groupLoadOf, levelOf, type RunLoad } from './load.ts';
 
-/** A shorter or flatter rise only starts a test. */
-const RISING_POINTS_MIN = 10;
+/** A shorter or flatter rise only starts a test. A ramp of 10 s has this many points below its top. */
+const RISING_POINTS_MIN = 8;
 const RISE_RATIO_MIN = 1.5;
 /** A load this close to the highest one so far still belongs to the rise. */
 const HELD_LOAD_FRACTION = 0.9;
@@ -113,7 +113,8 @@ function rampOf(run: RisingGroup): GroupRamp[] {
   const { aggregate, facts, group, load, rising } = run;
   const loads = rising.map(load.at);
   const peakLoad = Math.max(...loads);
-  if (loads.indexOf(peakLoad) < RISING_POINTS_MIN - 1 || peakLoad < RISE_RATIO_MIN * loads[0]!) return [];
+  const risingCount = loads.findIndex((level) => level >= HELD_LOAD_FRACTION * peakLoad);
+  if (risingCount < RISING_POINTS_MIN || peakLoad < RISE_RATIO_MIN * loads[0]!) return [];
   const requests = tracedRequests(aggregate.timeline).filter((request) => request.group === group && !request.isReceived);
   const responses = facts.types.flatMap(({ metrics }) => metrics).filter(({ measures }) => measures === 'responses');
   const hasResponses = requests.some(({ metric }) => responses.some(({ name }) => name === metric));

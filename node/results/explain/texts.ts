@@ -105,18 +105,19 @@ export function periodText({ atMs, untilMs, faults, spike, load, unit }: Inciden
     : `${period}, in a spike from ${formatCount(spike.usualLoad)} to ${formatCount(spike.peakLoad)} users`;
 }
 
-/** Names the causes that have at least a quarter of the most frequent one's count. */
-function causesText(causes: readonly { readonly cause: string; readonly count: number }[]): string {
+/** Returns the causes that have at least a quarter of the most frequent one's count. */
+function mainCausesOf(causes: readonly { readonly cause: string; readonly count: number }[]): string[] {
   const countMax = Math.max(...causes.map(({ count }) => count));
-  const frequent = causes.filter(({ count }) => count >= countMax / 4).map(({ cause }) => causeText(cause));
-  return frequent.length === 0 ? '' : ` with ${listOf(frequent)}`;
+  return causes.filter(({ count }) => count >= countMax / 4).map(({ cause }) => causeText(cause));
 }
+
+const causesText = (causes: readonly string[]): string => (causes.length === 0 ? '' : ` with ${listOf(causes)}`);
 
 function damageText({ errors, damages }: Incident): string {
   const damage = damages.find(({ kind }) => kind === 'sessions') ?? damages.find(({ kind }) => kind !== 'throughput')!;
   const { group, kind, figure, unit, before, worst } = damage;
   const levels = `from ${formatValue(before, unit)} to ${formatValue(worst, unit)}`;
-  const causes = kind === 'latency' ? [] : errors.filter((error) => error.group === group);
+  const causes = kind === 'latency' ? [] : mainCausesOf(errors.filter((error) => error.group === group));
   if (kind === 'delivery')
     return `the stream "${figure.split(' ')[0]}" of group ${group} was undelivered for up to ${formatPercent(worst)} of the time${causesText(causes)}`;
   return `${figure} of group ${group} ${worst > before ? 'rose' : 'fell'} ${levels}${causesText(causes)}`;
@@ -133,9 +134,9 @@ function symptomText(incident: Incident, requests: readonly AffectedRequest[], s
     const worst = some[0]!;
     if (hasFailed) {
       const [failed = 0, count = 0] = (['failed', 'count'] as const).map((field) => sum(some.map((request) => request[field])));
-      const ownCauses = some.flatMap(({ causes }) => causes);
+      const ownCauses = some.flatMap(({ causes }) => mainCausesOf(causes));
       // The errors of a call name no request.
-      const causes = ownCauses.length > 0 ? ownCauses : incident.errors.filter(({ group }) => group === worst.group);
+      const causes = ownCauses.length > 0 ? ownCauses : mainCausesOf(incident.errors.filter(({ group }) => group === worst.group));
       return `${namesOf(some)} failed${causesText(causes)} (${formatCount(failed)} of ${formatCount(count)} in that period)`;
     }
     const { percentile, beforeMs, duringMs } = worst.slow!;

@@ -79,7 +79,10 @@ export function slowedRequestSignals(
     const now = figuresOver([request], during);
     const slowdown = slowdownOf(usual, now);
     if (slowdown === undefined || Math.min(usual.count, now.count) < FAULT_RESPONSES_MIN[slowdown.percentile === 50 ? 50 : 95]) return [];
-    return requestSignals(timeline, request, all).filter(({ figure }) => figure.endsWith(` p${slowdown.percentile}`));
+    const signal = requestSignals(timeline, request, all).find(({ figure }) => figure.endsWith(` p${slowdown.percentile}`))!;
+    // A cold start would widen the normal range of a short run until it includes the slowdown.
+    const firstWarm = signal.samples.findIndex(({ value }) => value < SLOWDOWN_RATIO_MIN * slowdown.beforeMs);
+    return [{ ...signal, samples: signal.samples.slice(Math.max(0, firstWarm)) }];
   });
 }
 

@@ -283,6 +283,20 @@ describe('a finding', () => {
     expect(summaryIn(REVISION.defaultThresholds).faults?.plays[0]?.impact?.outcome).toBe('unfelt');
   });
 
+  it('measures that impact soon after a cold start', () => {
+    const listMs = (second: number) => (second < 2 ? 400 : during(second, 12, 17) ? 170 : 20);
+    const latencyMs = (second: number, request: string) => (request === 'list' ? listMs(second) : 900);
+    const { aggregate, facts } = runOf({ latencyMs, injections: [injectionOf('cache', 12, 17)] });
+    const { faults } = summarize(aggregate, { ...facts, revision: REVISION.correctedVerdicts });
+    expect(faults?.plays[0]?.impact?.damages).toMatchObject([{ request: 'list' }]);
+  });
+
+  it('gives the main cause of each request that it names', () => {
+    const cause = (request: string) => (request === 'join' ? 'status-401' : 'status-429');
+    const [first] = findingsOf({ failureRate: (second, request) => Number(second >= 30 && request !== 'search'), cause });
+    expect(first?.text).toContain('"list" and "join" failed with status 429 and status 401');
+  });
+
   it('names a leak under constant load once', () => {
     const findings = findingsOf({ host: (second, host) => (host === 'app1' ? { memory: (70 + 4.6 * second) * MB } : {}) });
     expect(findings).toMatchObject([{ kind: 'growth', hosts: ['app1'], resources: ['process_memory app'] }]);

@@ -86,6 +86,7 @@ describe('no knee is guessed', () => {
 
   it.each<[string, QueueModel, string | undefined]>([
     ['a ramp of five seconds', { ...POOL, load: (second) => Math.min(80, 16 * second) }, undefined],
+    ['a constant load that varies a little', { ...POOL, load: (second) => (second < 1 ? 20 : second < 30 ? 79 : 80) }, undefined],
     ['a handful of requests', { load: rampTo(6), slots: 1, serviceMs: () => 4000, thinkMs: () => 10_000 }, 'unknown'],
     ['users who slow down by themselves', { ...LARGE_POOL, thinkMs: (second) => 100 + 10 * Math.max(0, second - 30) }, 'unknown'],
     ['an outage from which the target recovers', { ...LARGE_POOL, isDown: (second) => second > 30 && second < 40 }, 'unknown'],
