@@ -193,7 +193,10 @@ export function analyzeIncidents(
   const evidence = { backends, states, restarts: restartsDuring(serverTracks, measuredSpan, t0Ms), showsGroups: aggregate.groups.size > 1 };
   const ofIncidents = [...Map.groupBy(worstFirst(incidents), signatureOf).values()].map((recurrences) => {
     const worst = recurrences[0]!;
-    return { ...incidentFinding(worst, recurrences.length, evidence), incident: incidents.indexOf(worst) };
+    const beginsDuringAnother = ({ atMs }: Incident): boolean =>
+      recurrences.some((other) => other.atMs < atMs && (other.untilMs === null || other.untilMs > atMs));
+    const times = recurrences.filter((each) => !beginsDuringAnother(each)).length;
+    return { ...incidentFinding(worst, times, evidence), incident: incidents.indexOf(worst) };
   });
   const findings: Finding[] = [];
   for (const candidate of [...ofIncidents, ...backendFindings(evidence), ...stateFindings(states)])

@@ -15,6 +15,7 @@ export interface RunLoad {
 
 export interface GroupLoad {
   readonly unit: LoadLevel['unit'];
+  readonly plannedPeak: number;
   /** Returns 0 if the group has no load at that point. */
   readonly at: (point: LoadedPoint) => number;
 }
@@ -25,7 +26,8 @@ export function groupLoadOf({ aggregate, facts, t0Ms, stepMs }: RunLoad, group: 
   if (shape?.unit !== 'rate') {
     const callSetups = facts.types.flatMap(({ metrics }) => metrics).filter(({ measures }) => measures === 'call-setup');
     const hasCalls = callSetups.some(({ name }) => aggregate.timeline.rollups.has(rollupKey(name, group)));
-    return { unit: hasCalls ? 'calls' : 'users', at: endpointsAt };
+    const plannedPeak = facts.groups.find((each) => each.group === group)?.activePeakPlanned ?? 0;
+    return { unit: hasCalls ? 'calls' : 'users', plannedPeak, at: endpointsAt };
   }
   const isPlanKept = (facts.orders ?? []).length === 0;
   // The planned rate has none of the noise of random arrivals. It is known only where the shape is a straight line.
@@ -37,7 +39,7 @@ export function groupLoadOf({ aggregate, facts, t0Ms, stepMs }: RunLoad, group: 
     if (!isPlanKept || kind === 'spike' || kind === 'sawtooth') return (point.load.get(group)?.started ?? 0) / (stepMs / 1000);
     return kind === 'ramp' ? fromLevel + ((toLevel - fromLevel) * (middleMs - fromMs)) / (toMs - fromMs) : toLevel;
   };
-  return { unit: 'arrivals', at: arrivalsAt };
+  return { unit: 'arrivals', plannedPeak: Math.max(...shape.stages.map(({ peakLevel }) => peakLevel)), at: arrivalsAt };
 }
 
 /** Groups with different units have only their endpoints in common. */

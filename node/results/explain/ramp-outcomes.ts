@@ -7,6 +7,9 @@ import { levelOf } from './load.ts';
 import { type GroupRamp, isMostlyLimited } from './ramps.ts';
 
 const UNDELIVERED_FRACTION_MAX = 0.05;
+/** Fewer responses cannot show that throughput followed the load. */
+const RESPONSES_MIN = 50;
+const REFUSAL = /(^|-)status-/;
 /** Damage is lasting if incidents cover this fraction of the rest of the rise. */
 const LASTING_FRACTION_MIN = 0.7;
 
@@ -29,26 +32,30 @@ function lastingDamageOf({ group, unit, rise, hasResponses }: GroupRamp, inciden
     const hasBothSides = Math.min(below.length, above.length) >= SIDE_SAMPLES_MIN && peakLoadOf(above) >= OVERSHOOT_MIN * kneeLoad;
     const isLasting = above.filter(({ sinceT0Ms }) => isDamagedAt(sinceT0Ms)).length >= LASTING_FRACTION_MIN * above.length;
     const hitsMedia = incident.damages.some((damage) => damage.group === group && damage.kind === 'media');
-    const isKnee = hasBothSides && isLasting && (hitsMedia || !hasResponses) && !isMostlyLimited(above);
+    // A late generator can spoil media and cause timeouts, but it cannot make the target refuse every further session.
+    const wasRefused = incident.errors.some((error) => error.group === group && REFUSAL.test(error.cause));
+    const isOfTarget = !isMostlyLimited(above) || (wasRefused && !hasResponses);
+    const isKnee = hasBothSides && isLasting && (hitsMedia || !hasResponses) && isOfTarget;
     return isKnee ? { incident, knee: { group, ...levelOf(kneeLoad, unit) } } : [];
   })[0];
 }
 
 function outcomeOf(
-  { group, unit, rise, hasResponses }: GroupRamp,
+  { group, unit, peakLoad, rise, hasResponses }: GroupRamp,
   knee: Knee | undefined,
   incidents: readonly Incident[],
   t0Ms: number,
 ): Ramp {
   const { samples } = rise;
   const highestLoad = peakLoadOf(samples);
-  const ramp = { group, unit, peakLoad: levelOf(highestLoad, unit).load };
+  const ramp = { group, unit, peakLoad };
   if (knee !== undefined) return { ...ramp, outcome: 'knee', load: knee.load };
   const top = topOf(samples);
-  if (isMostlyLimited(top)) return { ...ramp, outcome: 'generator', load: null };
+  if (isMostlyLimited(top) || isMostlyLimited(samples)) return { ...ramp, outcome: 'generator', load: null };
   const peakMs = samples.find(({ load }) => load === highestLoad)!.atMs - t0Ms;
   const hadIncident = incidentsOfGroup(incidents, group).some(({ atMs, untilMs }) => atMs <= peakMs || untilMs === null);
-  const hasKeptPace = !hasResponses || (hasFollowedLoad(rise) && !hasBegunToQueue(rise));
+  const responses = samples.length * meanOf(samples, 'succeeded');
+  const hasKeptPace = !hasResponses || (responses >= RESPONSES_MIN && hasFollowedLoad(rise) && !hasBegunToQueue(rise));
   const wasServed = hasKeptPace && meanOf(top, 'undelivered') <= UNDELIVERED_FRACTION_MAX;
   return wasServed && !hadIncident ? { ...ramp, outcome: 'healthy', load: ramp.peakLoad } : { ...ramp, outcome: 'unknown', load: null };
 }

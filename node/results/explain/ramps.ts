@@ -8,7 +8,7 @@ import { countOfAll, errorKeys, type LoadedPoint } from '../measure/signals/sign
 import { rollupKey } from '../measure/timeline.ts';
 import { mergedRate } from '../measure/timeline-merged.ts';
 import type { Knee, LoadLevel } from '../schemas/incidents.ts';
-import { bendOf, hasFollowedLoad, isCausedByTarget, meanOf, type RampSample, type Rise } from './knee.ts';
+import { bendOf, hasFollowedLoad, isCausedByTarget, meanOf, type RampSample, type Rise, topOf } from './knee.ts';
 import { type GroupLoad, groupLoadOf, levelOf, type RunLoad } from './load.ts';
 
 /** A shorter or flatter rise only starts a test. A ramp of 10 s has this many points below its top. */
@@ -28,6 +28,7 @@ export interface Overload extends TimeSpan {
 export interface GroupRamp {
   readonly group: string;
   readonly unit: LoadLevel['unit'];
+  readonly peakLoad: number;
   /** The samples count all requests of the group. */
   readonly rise: Rise;
   readonly hasResponses: boolean;
@@ -120,7 +121,10 @@ function rampOf(run: RisingGroup): GroupRamp[] {
   const hasResponses = requests.some(({ metric }) => responses.some(({ name }) => name === metric));
   // The requests of a call set it up, so their rate follows the slope of the ramp instead of its level.
   const overload = load.unit === 'calls' ? undefined : (overloadOf(run, requests) ?? singleRequestOverload(run, requests));
-  return [{ group, unit: load.unit, rise: riseOf(run, requests), hasResponses, overload }];
+  // A point has the mean of its second, which is just below the planned peak of a ramp.
+  const hasReachedPlan = load.plannedPeak >= peakLoad && HELD_LOAD_FRACTION * load.plannedPeak <= peakLoad;
+  const peak = levelOf(hasReachedPlan ? load.plannedPeak : peakLoad, load.unit);
+  return [{ group, unit: load.unit, peakLoad: peak.load, rise: riseOf(run, requests), hasResponses, overload }];
 }
 
 /** `points` are those without faults and spikes. */
@@ -133,6 +137,6 @@ export const rampsOf = (run: RunLoad, points: readonly LoadedPoint[]): GroupRamp
 /** Returns the time in which throughput did not follow the load, even if the ramp was too noisy to show where that began. */
 export function unfollowedSpansOf({ overload, hasResponses, rise }: GroupRamp): TimeSpan[] {
   if (overload !== undefined) return [overload];
-  if (!hasResponses || hasFollowedLoad(rise)) return [];
+  if (!hasResponses || hasFollowedLoad(rise) || isMostlyLimited(topOf(rise.samples))) return [];
   return [{ fromMs: rise.samples[0]!.atMs, toMs: rise.samples.at(-1)!.atMs + rise.stepMs }];
 }

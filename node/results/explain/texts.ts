@@ -146,8 +146,12 @@ function symptomText(incident: Incident, requests: readonly AffectedRequest[], s
   return requests.length === 0 ? damageText(incident) : texts.join(', and ');
 }
 
-function throughputText({ request, kneePerS, peakLoadPerS, beforeP50Ms, peakLoadP50Ms }: NonNullable<Knee['throughput']>): string {
-  const subject = request === undefined ? 'throughput' : `the throughput of "${request}"`;
+function throughputText(
+  { request, kneePerS, peakLoadPerS, beforeP50Ms, peakLoadP50Ms }: NonNullable<Knee['throughput']>,
+  showsGroups: boolean,
+): string {
+  const whole = showsGroups ? "that group's throughput" : 'throughput';
+  const subject = request === undefined ? whole : `the throughput of "${request}"`;
   const [atKnee, atPeak] = [kneePerS, peakLoadPerS].map((perS) => `${formatRate(perS)}/s`);
   const hasStayed = Math.abs(peakLoadPerS - kneePerS) < CHANGE_FRACTION_MIN * kneePerS;
   const course = hasStayed ? `stayed at ${atKnee}` : `${peakLoadPerS < kneePerS ? 'fell' : 'rose only'} from ${atKnee} to ${atPeak}`;
@@ -166,7 +170,9 @@ export function incidentText(incident: Incident, requests: readonly AffectedRequ
   }
   if (knee === undefined) return `${periodText(incident)}, ${symptomText(incident, requests, showsGroups)}`;
   const load = `${loadText(knee)}${showsGroups ? ` of group ${knee.group}` : ''}`;
-  const symptom = knee.throughput ? throughputText(knee.throughput) + failuresText : symptomText(incident, requests, showsGroups);
+  const symptom = knee.throughput
+    ? throughputText(knee.throughput, showsGroups) + failuresText
+    : symptomText(incident, requests, showsGroups);
   return `${knee.isUpperBound ? `at ${load}, the target was already at its limit:` : `above about ${load},`} ${symptom}`;
 }
 
@@ -174,7 +180,7 @@ export function incidentText(incident: Incident, requests: readonly AffectedRequ
 export function rampTexts({ ramps = [], load: { groups } }: Pick<Summary, 'ramps' | 'load'>): string[] {
   const subjects = {
     healthy: 'The target kept up with the load, which rose to',
-    generator: "The target's limit is unknown, because the load generator reached its own on the way to",
+    generator: 'The load generator was overloaded or at a limit of its own, so no knee can be given for the ramp to',
   };
   return Object.entries(subjects).flatMap(([outcome, subject]) => {
     const peaks = ramps

@@ -166,7 +166,7 @@ export const serverLogsSchema = rows('The logs that scouts have uploaded. Absent
   frequentLines: rows('For each incident whose finding names the log, the most frequent line that is rare at other times.', {
     atMs: ms('Start of the incident, relative to T0.'),
     text: text('The first such line, shortened.'),
-    count: count('Lines during the incident that differ from it only in numbers and identifiers.'),
+    count: count('Lines during the incident that differ from it only in numbers and in one word.'),
   }).optional(),
 });
 

@@ -1,5 +1,5 @@
-// Finds the line that a server log repeated most during a period. Lines that differ only in their numbers and identifiers count
-// as one. A line that is just as common at other times says nothing about the period, and is left out.
+// Finds the line that a server log repeated most during a period. Lines that differ only in their numbers and in one word
+// count as one. A line that is just as common at other times says nothing about the period, and is left out.
 
 import { STAMP_LENGTH, stampOf, textAfterStamp } from './log-format.ts';
 
@@ -9,13 +9,27 @@ const COMPARED_CHARACTERS = 200;
 const QUOTED_CHARACTERS = 140;
 /** A line must be this many times as frequent during the period as outside it. */
 const RATE_RATIO_MIN = 5;
+/** In a shorter line, one word is most of the message. */
+const WORDS_MIN = 4;
 const WORD_WITH_DIGIT = /[a-z]*\d[\w.:-]*/gi;
 const LEADING_TIME = /^\[?\d{4}[-/]\d\d[-/]\d\d[T ][\d:.,]+(Z|[+-][\d:]+| UTC)?\]?\s*/;
+
+interface LineCounts {
+  firstLine?: string | undefined;
+  inside: number;
+  outside: number;
+}
+
+/** Returns the pattern, and its variants with one word left open, such as the name of a user. */
+function variantsOf(pattern: string): string[] {
+  const words = pattern.split(' ');
+  return words.length < WORDS_MIN ? [pattern] : [pattern, ...words.map((_, index) => words.with(index, '\0').join(' '))];
+}
 
 export class FrequentLineFinder {
   readonly #from: string;
   readonly #to: string;
-  readonly #patterns = new Map<string, { firstLine?: string; inside: number; outside: number }>();
+  readonly #patterns = new Map<string, LineCounts>();
   readonly #seconds = { inside: new Set<string>(), outside: new Set<string>() };
 
   constructor({ fromUnixMs, toUnixMs }: { readonly fromUnixMs: number; readonly toUnixMs: number }) {
@@ -43,7 +57,14 @@ export class FrequentLineFinder {
 
   result(): { readonly text: string; readonly count: number } | undefined {
     const { inside: insideSeconds, outside: outsideSeconds } = this.#seconds;
-    const unusual = [...this.#patterns.values()].filter(
+    const families = new Map<string, LineCounts>();
+    const mostFrequentFirst = [...this.#patterns].sort(([, left], [, right]) => right.inside - left.inside);
+    for (const [pattern, { firstLine, inside, outside }] of mostFrequentFirst)
+      for (const variant of variantsOf(pattern)) {
+        const family = families.get(variant) ?? { firstLine, inside: 0, outside: 0 };
+        families.set(variant, { ...family, inside: family.inside + inside, outside: family.outside + outside });
+      }
+    const unusual = [...families.values()].filter(
       ({ inside, outside }) => inside > 0 && inside * outsideSeconds.size >= RATE_RATIO_MIN * outside * insideSeconds.size,
     );
     const [{ firstLine, inside: count } = { inside: 0 }] = unusual.sort((left, right) => right.inside - left.inside);

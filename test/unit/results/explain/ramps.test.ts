@@ -6,6 +6,7 @@ import { markdownText } from '../../../../node/results/present/outputs/markdown.
 import { summarySchema } from '../../../../node/results/schemas/summary.ts';
 import { injectionOf, loadOf, SECONDS, summaryOf, windowsOf } from '../../../support/faults/fault-run.ts';
 import { type QueueModel, queueRun } from '../../../support/results/queue-run.ts';
+import { CLEAN_HEALTH } from '../../../support/results/windows.ts';
 
 const rampTo = (peak: number) => (second: number) => (peak * second) / SECONDS;
 /** It serves 160 requests per second, which 24 users send. */
@@ -48,7 +49,7 @@ describe('a knee', () => {
     expect(finding?.text).toMatch(/^At 4\d users, the target was already at its limit: throughput stayed at 1[56]\d\/s/);
   });
 
-  it('of calls is where lasting failures begin', () => {
+  it.each([[[]], [['event-loop']]])('of calls is where lasting refusals begin, with the taints %j', (tainted) => {
     const windows = windowsOf('east', (second, statistics) => {
       const group = statistics.tagged({ group: 'phones' });
       const isRejected = second >= 30;
@@ -57,7 +58,7 @@ describe('a knee', () => {
         if (isRejected) statistics.error('target', 'phones', 'status-503', 'rejected');
         else group.trend('sip_call_setup').record(40);
       }
-      return { load: loadOf('phones', 2 + 2 * second, Math.min(60, 2 + 2 * second)) };
+      return { load: loadOf('phones', 2 + 2 * second, Math.min(60, 2 + 2 * second)), health: { ...CLEAN_HEALTH, tainted } };
     });
     const { findings, ramps } = summaryOf(windows, {
       types: [{ type: 'sip', metrics: callMetrics('sip', { answer: '200', ringing: '180', request: 'INVITE' }) }],
@@ -87,6 +88,7 @@ describe('no knee is guessed', () => {
   it.each<[string, QueueModel, string | undefined]>([
     ['a ramp of five seconds', { ...POOL, load: (second) => Math.min(80, 16 * second) }, undefined],
     ['a constant load that varies a little', { ...POOL, load: (second) => (second < 1 ? 20 : second < 30 ? 79 : 80) }, undefined],
+    ['a handful of fast requests', { ...LARGE_POOL, load: rampTo(6), thinkMs: () => 10_000 }, 'unknown'],
     ['a handful of requests', { load: rampTo(6), slots: 1, serviceMs: () => 4000, thinkMs: () => 10_000 }, 'unknown'],
     ['users who slow down by themselves', { ...LARGE_POOL, thinkMs: (second) => 100 + 10 * Math.max(0, second - 30) }, 'unknown'],
     ['an outage from which the target recovers', { ...LARGE_POOL, isDown: (second) => second > 30 && second < 40 }, 'unknown'],
@@ -103,6 +105,10 @@ describe('no knee is guessed', () => {
     { load: rampTo(74), slots: 3, serviceMs: () => 50, thinkMs: () => 1000 },
   ])('and no health either, for a ramp that ends just above it %#', (model) => {
     for (const seed of SEEDS) expect(queueRun(model, seed).ramps?.[0]?.outcome).not.toBe('healthy');
+  });
+
+  it('and no slowdown of the target, for a wait in the generator', () => {
+    expect(queueRun({ ...POOL, isOwnPool: true }).findings).toBeUndefined();
   });
 
   it('from few responses, but their load excuses no latency', () => {

@@ -27,6 +27,17 @@ it('prefers a line of the period to one that is always frequent, and ignores its
   });
 });
 
+it('counts lines that differ in one word as one', () => {
+  const linesAt = (second: number) => [
+    `ERROR no order for ${['ann', 'bob', 'eve'][second % 3]}: deadlock`,
+    second % 2 ? 'ERROR mail is slow' : '',
+  ];
+  expect(frequentLineOf((second) => (second >= 20 && second < 30 ? linesAt(second) : []))).toEqual({
+    text: expect.stringContaining('deadlock'),
+    count: 10,
+  });
+});
+
 it('quotes nothing from a log that did not change', () => expect(frequentLineOf(routine)).toBeUndefined());
 
 it('shortens a long line', () => expect(frequentLineOf((second) => (second === 25 ? ['x'.repeat(9000)] : []))?.text).toHaveLength(141));
