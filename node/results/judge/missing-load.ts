@@ -3,9 +3,9 @@
 // whose only data was lost with a node also counts as missing. Gaps below the resolution of the windows are ignored,
 // because each node's estimate of swarm time shifts slightly and leaves gaps between windows where the load had none.
 
-import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
 import { type Aggregate, lastWindowStartMs } from '../measure/aggregate.ts';
-import { counterSum, type WindowGap } from '../measure/aggregate-query.ts';
+import type { WindowGap } from '../measure/aggregate-query.ts';
+import { incompleteSessions } from '../measure/sections/restart-work.ts';
 import type { TimeSpan } from '../measure/signals/deviations.ts';
 import type { GroupFacts, NodeFacts, SummaryFacts } from '../measure/summary-facts.ts';
 import { hasLostPart, LOST_PART } from '../schemas/lost-parts.ts';
@@ -34,19 +34,6 @@ interface LoadPoint {
   /** The lowest planned load around the second, so that load which is just starting or ending is not missing. Zero means unknown. */
   readonly plannedMin: number;
   readonly missing: number;
-}
-
-/**
- * Returns how many sessions can be missing. One that has done its work is not, even if its node dies before its planned end.
- * Nor has a departure of a node or worker affected any other session that ran from its start to its end, though a stall may have.
- */
-export function incompleteSessions(aggregate: Aggregate, facts: GroupFacts | undefined, hasDeparture: boolean): number {
-  if (facts === undefined) return Number.POSITIVE_INFINITY;
-  const countOf = (metric: string): number => counterSum(aggregate, metric, { group: facts.group });
-  const completed = countOf(METRIC.completed);
-  if (completed === 0) return Number.POSITIVE_INFINITY;
-  const uninterrupted = hasDeparture ? countOf(METRIC.finished) + countOf(METRIC.failed) - countOf(METRIC.partial) : 0;
-  return Math.max(0, facts.sessionsDue - Math.max(completed, uninterrupted));
 }
 
 /** The levels cannot show a gap that lies mostly in the first or last seconds of the run, but the loss of a node does. */

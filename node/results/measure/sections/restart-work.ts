@@ -3,11 +3,23 @@
 import { exactStatsOf } from '../../../stats/histogram.ts';
 import { METRIC } from '../../../stats/metrics/builtin-metrics.ts';
 import { formatMs, plural } from '../../../stats/units.ts';
-import type { Aggregate } from '../../measure/aggregate.ts';
-import { counterSum, selectMetric } from '../../measure/aggregate-query.ts';
-import type { GroupFacts } from '../../measure/summary-facts.ts';
 import type { GroupSummary } from '../../schemas/summary-types.ts';
-import { incompleteSessions } from '../missing-load.ts';
+import type { Aggregate } from '../aggregate.ts';
+import { counterSum, selectMetric } from '../aggregate-query.ts';
+import type { GroupFacts } from '../summary-facts.ts';
+
+/**
+ * Returns how many sessions can be missing. One that has done its work is not, even if its node dies before its planned end.
+ * Nor has a departure of a node or worker affected any other session that ran from its start to its end, though a stall may have.
+ */
+export function incompleteSessions(aggregate: Aggregate, facts: GroupFacts | undefined, hasDeparture: boolean): number {
+  if (facts === undefined) return Number.POSITIVE_INFINITY;
+  const countOf = (metric: string): number => counterSum(aggregate, metric, { group: facts.group });
+  const completed = countOf(METRIC.completed);
+  if (completed === 0) return Number.POSITIVE_INFINITY;
+  const uninterrupted = hasDeparture ? countOf(METRIC.finished) + countOf(METRIC.failed) - countOf(METRIC.partial) : 0;
+  return Math.max(0, facts.sessionsDue - Math.max(completed, uninterrupted));
+}
 
 export function restartWorkOf(aggregate: Aggregate, facts: GroupFacts): Pick<GroupSummary, 'restartWork'> {
   const sum = (tags: Record<string, string>): number => counterSum(aggregate, METRIC.restartWork, { group: facts.group, ...tags });
