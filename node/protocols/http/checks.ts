@@ -78,9 +78,13 @@ const CHECK_RULES: ComparisonRules<CheckedResponse> = { isTyped, render: (templa
 const valueAt = (response: CheckedResponse, path: JsonPath): unknown =>
   response.isPlainJson ? findAtJsonPath(response.text, path, response.json, parseJson) : getAtJsonPath(response.json(), path);
 
-function lacksJson({ mayLackJson, isPlainJson, text, json }: CheckedResponse): boolean {
-  if (mayLackJson) return false;
-  return isPlainJson ? !isJsonText(text, json) : json() === undefined;
+/** These media types hold several JSON documents, so the whole body is none. */
+const SEQUENCE_TYPE = /^(multipart\/mixed|text\/event-stream|application\/(x-ndjson|jsonl|json-seq))\b/i;
+
+function lacksJson(response: CheckedResponse): boolean {
+  const { mayLackJson, isPlainJson, text, json } = response;
+  if (mayLackJson || (isPlainJson ? isJsonText(text, json) : json() !== undefined)) return false;
+  return !SEQUENCE_TYPE.test(headerText(response, 'content-type') ?? '');
 }
 
 /** Whether a response is healthy without JSON. An empty body with the status 200 is not, because that status promises content. */

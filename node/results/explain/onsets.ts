@@ -1,5 +1,5 @@
 // Finds the periods in which a signal left its normal range without an injected fault. Each part of a signal is tested
-// against the samples before it, as the time of a fault is (impact/normal-range.ts). Every second of a run is a chance for a
+// against the samples before it, as the time of a fault is (normal-range.ts). Every second of a run is a chance for a
 // false alarm, so an episode needs more evidence here than after a fault.
 
 import { mean, sum } from '../../stats/numbers.ts';

@@ -1,4 +1,4 @@
-// Sums the attempts and failures of each group by dimension (stats/attempt-rows.ts). summary/common-factors.ts evaluates them.
+// Sums the attempts and failures of each group by dimension (stats/attempt-rows.ts). explain/errors/common-factors.ts evaluates them.
 
 import type { NodeId } from '../../core/messages.ts';
 import {

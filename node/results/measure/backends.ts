@@ -1,5 +1,5 @@
 // Sums the responses of a group by request and by the backend that a response header names (stats/attempt-rows.ts).
-// summary/backends.ts evaluates them.
+// explain/errors/backends.ts evaluates them.
 
 import { type AttemptTally, OTHER_BACKENDS } from '../../stats/attempt-rows.ts';
 import { createHistogram, type Histogram, mergeEncoded, mergeHistograms } from '../../stats/histogram.ts';

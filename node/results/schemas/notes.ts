@@ -1,4 +1,4 @@
-// Schemas of the events of a run, as they appear in the summary and in the live views. See ../aggregate/notes.ts.
+// Schemas of the events of a run, as they appear in the summary and in the live views. See measure/notes.ts.
 
 import * as z from 'zod';
 import { ms, named, text } from './builders.ts';

@@ -10,8 +10,8 @@ import { startWorkerHarness } from '../../support/swarm/worker-harness.ts';
 const CHECKS = 'checks: [{ name: sound, json: $.errors, exists: false }]';
 const LONG = JSON.stringify({ data: 'x'.repeat(1000) });
 
-async function checkOnce(type: string, behavior: (address: string) => string, status: number, body: string) {
-  const server = createServer((_, response) => response.writeHead(status, { 'content-type': 'text/event-stream' }).end(body));
+async function checkOnce(type: string, behavior: (address: string) => string, status: number, body: string, mediaType = 'text/html') {
+  const server = createServer((_, response) => response.writeHead(status, { 'content-type': mediaType }).end(body));
   new WebSocketServer({ server }).on('connection', (socket) => socket.on('message', () => socket.send(body)));
   await once(server.listen(0, '127.0.0.1'), 'listening');
   const address = `127.0.0.1:${(server.address() as AddressInfo).port}`;
@@ -46,11 +46,15 @@ it.each([
   expect(await checkOnce('http', request(`${options} ${CHECKS}`), status, body)).toContain(outcome);
 });
 
+it.each(['multipart/mixed; boundary=-', 'text/event-stream'])('needs no JSON in a whole body of the type %s', async (mediaType) => {
+  expect(await checkOnce('http', request(CHECKS), 200, 'data: {}\n\n', mediaType)).toBe('passed');
+});
+
 it.each([
   ['data: {"errors":[{"mess\n\n', 'an event that is not JSON'],
   ['data: {}\n\ndata: ping\n\ndata: [DONE]\n\n', 'passed'],
 ])('checks the events %j', async (body, outcome) => {
-  expect(await checkOnce('http', request(`stream: { ${CHECKS} }`), 200, body)).toContain(outcome);
+  expect(await checkOnce('http', request(`stream: { ${CHECKS} }`), 200, body, 'text/event-stream')).toContain(outcome);
 });
 
 it.each([

@@ -1,5 +1,5 @@
 // Two summaries side by side, with the relative change of each value. A value is marked as better or worse only by its
-// verdict from ../../compare/runs.ts, so these tables never contradict the differences (differences.ts).
+// verdict from judge/compare/runs.ts, so these tables never contradict the differences (differences.ts).
 
 import { METRIC } from '../../../stats/metrics/builtin-metrics.ts';
 import { seriesLabel } from '../../../stats/series.ts';
