@@ -45,6 +45,8 @@ export interface Bend {
 export const SIDE_SAMPLES_MIN = 4;
 export const OVERSHOOT_MIN = 1.15;
 const TOP_LOAD_FRACTION = 0.9;
+/** With fewer responses, an empty point beside a full one is chance. */
+const DOUBLED = { countMin: 10, ratioMin: 1.4 } as const;
 /** Each candidate for the knee is this much above the one before. */
 const CANDIDATE_RATIO = 1.01;
 /** The shortfall of throughput must be this many standard errors. */
@@ -70,6 +72,24 @@ export const peakLoadOf = (samples: readonly RampSample[]): number => Math.max(.
 export function topOf(samples: readonly RampSample[]): RampSample[] {
   const topLoad = TOP_LOAD_FRACTION * peakLoadOf(samples);
   return samples.filter(({ load }) => load >= topLoad);
+}
+
+/**
+ * A window that begins at the edge of a second can fall into the neighboring point, which leaves one point empty and doubles the
+ * other. Returns the samples with the responses of each such pair divided evenly.
+ */
+export function withoutWindowJitter(recorded: readonly RampSample[]): RampSample[] {
+  const samples = [...recorded];
+  for (const [index, empty] of recorded.entries()) {
+    if (empty.succeeded + empty.failed > 0) continue;
+    const usual = meanOf(samples.slice(Math.max(0, index - 2), index + 3), 'succeeded');
+    const isDoubled = (at: number): boolean => (samples[at]?.succeeded ?? 0) >= Math.max(DOUBLED.countMin, DOUBLED.ratioMin * usual);
+    const doubled = [index - 1, index + 1].find(isDoubled);
+    if (doubled === undefined) continue;
+    const { succeeded, isLimited } = samples[doubled]!;
+    for (const at of [index, doubled]) samples[at] = { ...samples[at]!, succeeded: succeeded / 2, isLimited };
+  }
+  return samples;
 }
 
 /** A collapse after the highest throughput would lower the constant level, so the fit ends there. */

@@ -8,7 +8,7 @@ import { countOfAll, errorKeys, type LoadedPoint } from '../measure/signals/sign
 import { rollupKey } from '../measure/timeline.ts';
 import { mergedRate } from '../measure/timeline-merged.ts';
 import type { Knee, LoadLevel } from '../schemas/incidents.ts';
-import { bendOf, hasFollowedLoad, isCausedByTarget, meanOf, type RampSample, type Rise, topOf } from './knee.ts';
+import { bendOf, hasFollowedLoad, isCausedByTarget, meanOf, type RampSample, type Rise, topOf, withoutWindowJitter } from './knee.ts';
 import { type GroupLoad, groupLoadOf, levelOf, type RunLoad } from './load.ts';
 
 /** A shorter or flatter rise only starts a test. A ramp of 10 s has this many points below its top. */
@@ -76,7 +76,7 @@ function riseOf(run: RisingGroup, requests: readonly TracedRequest[]): Rise {
     const undelivered = total === 0 ? 0 : 1 - pass / total;
     return { ...responses, atMs: point.atMs, load: load.at(point), undelivered, isLimited: isLimitedAt(point, count) };
   });
-  return { samples, stepMs, isOpen: load.unit === 'arrivals' };
+  return { samples: withoutWindowJitter(samples), stepMs, isOpen: load.unit === 'arrivals' };
 }
 
 /** `request` is the name of the only request, if the group has others. */

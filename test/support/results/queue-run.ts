@@ -5,7 +5,7 @@ import { httpMetrics } from '../../../node/protocols/http/metrics.ts';
 import { addWindowToAggregate, createAggregate } from '../../../node/results/measure/aggregate.ts';
 import type { SummaryFacts } from '../../../node/results/measure/summary-facts.ts';
 import { summarize } from '../../../node/results/summarize.ts';
-import { factsOf, loadOf, SECONDS, windowsOf } from '../faults/fault-run.ts';
+import { factsOf, loadOf, SECONDS, T0_MS, windowsOf } from '../faults/fault-run.ts';
 import { CLEAN_HEALTH } from './windows.ts';
 
 export interface QueueModel {
@@ -24,6 +24,8 @@ export interface QueueModel {
   /** The wait is for a shared connection of the generator. */
   isOwnPool?: boolean;
   hasScout?: boolean;
+  /** The window of this second begins a moment early, and so falls into the previous point. */
+  isEarly?: (second: number) => boolean;
   /** Further counters of the server's exporter. */
   counters?: (second: number) => Record<string, number>;
   facts?: Partial<SummaryFacts>;
@@ -71,8 +73,9 @@ export function queueRun(model: QueueModel, seed = 1) {
       if (hasFailed) statistics.error('target', 'people', 'status-503', 'search returned 503', { request: 'search' });
       if (model.isOwnPool && startMs > atMs) statistics.counter('http_reqs_queued', { group: 'people' }).add(1);
     }
+    const startMs = T0_MS + second * 1000 - Number(model.isEarly?.(second) ?? false);
     const health = model.isLate?.(second) ? { ...CLEAN_HEALTH, tainted: ['event-loop'] } : CLEAN_HEALTH;
-    return { load: loadOf('people', Math.round(model.load(second + 0.5))), health };
+    return { load: loadOf('people', Math.round(model.load(second + 0.5))), health, startMs };
   });
   const scout = windowsOf('app1', (second, statistics) => {
     const nowMs = second * 1000 + 500;

@@ -33,6 +33,11 @@ describe('a knee', () => {
     ['a ramp and a long hold', { ...POOL, load: (second) => Math.min(60, 3 * second) }, 24],
     ['random arrivals', { load: rampTo(160), isOpen: true, slots: 4, serviceMs: () => 50 }, 80],
     ['arrivals that the target rejects', { load: rampTo(160), isOpen: true, slots: 4, serviceMs: () => 50, waitMsMax: 100 }, 80],
+    [
+      'windows at the edge of a second',
+      { load: rampTo(65), isOpen: true, slots: 1, serviceMs: () => 25, isEarly: (second) => second % 7 === 3 || second % 9 === 0 },
+      40,
+    ],
     ['a collapse', { ...POOL, serviceMs: (second) => 50 + 4 * Math.max(0, second - 30) }, 24],
     ['a crash', { ...LARGE_POOL, isDown: (second) => second > 42 }, 18],
   ])('of %s is found within 15 %%', (_, model, knee) => {
