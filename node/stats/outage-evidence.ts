@@ -18,5 +18,5 @@ export const EVIDENCE = {
   loadFractionMin: 0.2,
 } as const;
 
-/** Returns whether a target with this usual failure rate is unlikely to fail so often in a row. */
+/** Returns whether a target with this usual failure rate is unlikely to fail this many times in a row. */
 export const isUnusualSeries = (failures: number, usualRate: number): boolean => usualRate ** failures < 1e-4;

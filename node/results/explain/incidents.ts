@@ -5,6 +5,7 @@ import type { CauseExample } from '../../stats/examples/cause-examples.ts';
 import { median, sum } from '../../stats/numbers.ts';
 import { isRequestNamed, type TracedRequest, tracedRequests } from '../measure/request-traces.ts';
 import { damageFindingsOf, damageOf, NORMAL_MS_MIN } from '../measure/signals/deviations.ts';
+import { BASELINE_SAMPLES_MAX } from '../measure/signals/normal-range.ts';
 import { affectedRequests, FAILURES, figuresOver, hasRecovered } from '../measure/signals/request-signals.ts';
 import { countOfAll, errorKeys, type LoadedPoint } from '../measure/signals/signals.ts';
 import type { Incident, Ramp } from '../schemas/incidents.ts';
@@ -28,7 +29,6 @@ import { pulsesOf, SERVER_LEAD_MS, serverChangesOf } from './server-changes.ts';
 
 const INCIDENTS_MAX = 20;
 const ROWS_MAX = 10;
-const BASELINE_POINTS = 60;
 /** Failures that last all along have no normal range to stand out from, so they must be more frequent. */
 const STANDING_FRACTION_MIN = 0.02;
 /** A node's window counts in the nearest point, so an error can be this far outside the point that has it. */
@@ -139,7 +139,7 @@ function incidentsIn(run: IncidentContext, period: Period, periods: readonly Per
   const { ongoing = [], ended = [] } = Object.groupBy(older, ({ toMs }) => (toMs > period.fromMs ? 'ongoing' : 'ended'));
   const sinceMs = Math.max(...ongoing.map(({ fromMs }) => fromMs));
   const earlier = outside(points, [...ended, period], stepMs).filter(({ atMs }) => atMs >= sinceMs && atMs < period.fromMs);
-  const before = earlier.slice(-BASELINE_POINTS);
+  const before = earlier.slice(-BASELINE_SAMPLES_MAX);
   const during = points.filter(({ atMs }) => isWithin(period, atMs));
   const all = tracedRequests(timeline);
   const affected = affectedRequests(timeline, all, before, outside(during, newer, stepMs));

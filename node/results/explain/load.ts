@@ -1,5 +1,6 @@
 // Reads the load of a group in the unit in which its scenario plans it.
 
+import { sum } from '../../stats/numbers.ts';
 import type { Aggregate } from '../measure/aggregate.ts';
 import type { LoadedPoint } from '../measure/signals/signals.ts';
 import type { SummaryFacts } from '../measure/summary-facts.ts';
@@ -47,10 +48,7 @@ export function totalLoadAt(run: RunLoad, point: LoadedPoint): LoadLevel {
   const loads = [...run.aggregate.groups.keys()].map((group) => groupLoadOf(run, group)).filter(({ at }) => at(point) > 0);
   const [first] = loads;
   if (first === undefined || loads.some(({ unit }) => unit !== first.unit)) return levelOf(point.load, 'users');
-  return levelOf(
-    loads.reduce((total, { at }) => total + at(point), 0),
-    first.unit,
-  );
+  return levelOf(sum(loads.map(({ at }) => at(point))), first.unit);
 }
 
 /** More digits would claim a precision that a ramp does not have. */

@@ -23,7 +23,7 @@ import {
   type TimeSpan,
   WINDOW_MS,
 } from '../signals/deviations.ts';
-import { BASELINE_SAMPLES_MIN } from '../signals/normal-range.ts';
+import { BASELINE_SAMPLES_MAX, BASELINE_SAMPLES_MIN } from '../signals/normal-range.ts';
 import { slowedRequestSignals } from '../signals/request-signals.ts';
 import {
   activityKeysOf,
@@ -47,8 +47,6 @@ import { type Recovery, recoveryOf } from './recovery.ts';
 const OBSERVATIONS_MAX = 3;
 const DAMAGES_MAX = 40;
 const OVERLAPS_MAX = 10;
-/** Requests and host metrics are compared with this many normal points before a fault. */
-const BASELINE_POINTS = 60;
 /** Host metrics are examined for this long after the damage. */
 const HOSTS_AFTER_MS = 30_000;
 /** Below this fraction of the load during the fault, a steady state may break merely because the load ramps down. */
@@ -113,7 +111,7 @@ interface Observation {
 
 function requestSignalsOf({ aggregate: { timeline }, facts, moments, stepMs }: ImpactContext, period: ObservationPeriod): EndpointSignal[] {
   if (revisionOf(facts) < REVISION.correctedVerdicts) return [];
-  const before = moments.filter(({ atMs }) => isBaselinePoint(atMs, stepMs, period)).slice(-BASELINE_POINTS);
+  const before = moments.filter(({ atMs }) => isBaselinePoint(atMs, stepMs, period)).slice(-BASELINE_SAMPLES_MAX);
   const during = moments.filter(({ atMs }) => atMs >= period.fromMs && atMs < period.toMs);
   return slowedRequestSignals(timeline, { all: moments, before, during });
 }
@@ -149,7 +147,7 @@ function hostCascadeOf(
   recoveredMs: number,
 ): Impact['cascade'] {
   if (aggregate.hosts === null) return [];
-  const baseline = moments.filter(({ atMs }) => isBaselinePoint(atMs, stepMs, period)).slice(-BASELINE_POINTS);
+  const baseline = moments.filter(({ atMs }) => isBaselinePoint(atMs, stepMs, period)).slice(-BASELINE_SAMPLES_MAX);
   const nearby = watched.filter(({ atMs }) => atMs < recoveredMs + HOSTS_AFTER_MS);
   return cascadeOf(hostSignals(aggregate.hosts, [...baseline, ...nearby], stepMs), period);
 }

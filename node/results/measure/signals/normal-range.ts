@@ -10,7 +10,7 @@ export const IMPACT_METHOD =
   'adjusted for the load. Three samples outside that range, or one far outside it, count as damage. ' +
   'The damage ends with the last such sample if 3 s of normal values follow.';
 
-const BASELINE_SAMPLES_MAX = 60;
+export const BASELINE_SAMPLES_MAX = 60;
 export const BASELINE_SAMPLES_MIN = 3;
 const DEVIATIONS = 5;
 /** Converts a median absolute deviation to the standard deviation of a normal distribution. */
