@@ -20,7 +20,7 @@ import {
   titled,
 } from './components.ts';
 import { type HtmlContent, html } from './html.ts';
-import { formatPeriod, type ReportContext, sumColumns, timeChart } from './report-context.ts';
+import { formatPeriod, type ReportContext } from './report-context.ts';
 
 function breakdown(dimension: string, failureRows: readonly FailureRow[], topics: readonly ExampleTopic[] = []): HtmlContent {
   const rows = failureRows.map(({ name, target, generator }) => [
@@ -31,15 +31,6 @@ function breakdown(dimension: string, failureRows: readonly FailureRow[], topics
   return (
     rows.length > 0 && html`<div>${titled(`By ${dimension}`, longTable([dimension, '>target errors', '>generator errors'], rows, 8))}</div>`
   );
-}
-
-/** Draws one line for each cause. A run without errors has a line at zero, with gaps where nothing was measured. */
-export function errorChart(view: ReportContext): HtmlContent {
-  const { targetTotal, generatorTotal } = view.summary.errors;
-  const causes = Map.groupBy(view.timeline.causes ?? [], ({ side, cause }) => (side === 'target' ? cause : `${cause} (generator)`));
-  const lines = [...causes].map(([name, columns]) => view.line(name, sumColumns(columns.map(({ perS }) => perS))));
-  const zeros = view.timeline.atMs.map(() => 0);
-  return timeChart(view, 'Errors per second', 'count', targetTotal + generatorTotal === 0 ? [view.line('no errors', zeros)] : lines);
 }
 
 export function failuresSection(view: ReportContext): HtmlContent {

@@ -12,32 +12,11 @@ import { heatMap } from './heat-map.ts';
 import type { Html, HtmlContent } from './html.ts';
 import { gallery, type ReportContext, timeChart } from './report-context.ts';
 import { metricsContent } from './run-metrics.ts';
+import { combinedColumns, mainLatencies } from './run-overview.ts';
 
 const EXPANDED_MAX = 1;
 /** The charts of one metric take up to 150 kB. */
 const DETAILED_MAX = 12;
-/** Metrics that are recorded throughout a session. Join metrics are excluded because they end with the ramp-up. */
-const RESPONSE_METRICS = /^([a-z0-9]+_(req(uest)?_duration|call_setup)|ws_rtt|ws_step_duration)$/;
-
-const samplesOf = ({ values }: MetricSummary): number => (values.kind === 'trend' ? values.count : 0);
-
-/** Returns the latency metrics that have a heat map, sorted by sample count in descending order. */
-const mainLatencies = ({ metrics, heat }: ReportContext): MetricSummary[] =>
-  metrics.filter((entry) => heat.some(({ metric }) => metric === entry.metric)).sort((left, right) => samplesOf(right) - samplesOf(left));
-
-export function responseLatencies(view: ReportContext): MetricSummary[] {
-  const responses = view.metrics.filter(({ metric }) => RESPONSE_METRICS.test(metric));
-  return responses.length > 0 ? responses : mainLatencies(view);
-}
-
-/** Returns the columns over all groups. A metric that only one group records has only the columns of that group. */
-const combinedColumns = ({ timeline: { overall = [], metrics } }: ReportContext, name: string) =>
-  [...overall, ...metrics].find(({ metric }) => metric === name);
-
-export function responseTimeChart(view: ReportContext): Html | null {
-  const lines = responseLatencies(view).map(({ metric }) => view.line(metric, combinedColumns(view, metric)?.p95 ?? []));
-  return timeChart(view, 'Latency, p95', 'ms', lines);
-}
 
 function spectrumChart(view: ReportContext, { metric, unit }: MetricSummary): HtmlContent {
   const spectra = view.spectra
