@@ -13,7 +13,7 @@ import type { Rng } from '../base/rng.ts';
 import type { SessionHistory } from '../base/trace/session-history.ts';
 import type { Trace } from '../base/trace/trace.ts';
 import type { LivePlan } from '../plan/live-plan.ts';
-import type { ClientFaultKind, ExpectedUse, HeldConnections, TraceContextOptions } from '../plan/scenario-types.ts';
+import type { ClientFaultKind, ExpectedUse, HeldConnections, Pacing, TraceContextOptions } from '../plan/scenario-types.ts';
 import type { AttemptReporter } from '../stats/attempt-rows.ts';
 import type { Expectation, ExpectationOptions, StreamPolicy } from '../stats/delivery-account.ts';
 import type { ScoredMedia } from '../stats/session-rows.ts';
@@ -106,6 +106,8 @@ export interface EndpointType<Options = unknown> {
    * failure. Default: 0, because media and scripts have deadlines of their own.
    */
   readonly harmlessWaitMs?: (options: Options) => number;
+  /** The pauses between an endpoint's requests, which the results state as part of the load. */
+  readonly pacing?: (options: Options) => Pacing;
   /** Returns the key of an option that only a client can have, because it needs a script or a plug-in. */
   clientOnlyKey?(options: Options): string | undefined;
   /** True if its endpoints call `context.iterations.next`. Otherwise a session is one iteration. */

@@ -52,6 +52,7 @@ function hashedGroup(group: ValidGroup): object {
     expectedUse: undefined,
     clientFaults: undefined,
     harmlessWaitMs: undefined,
+    pacing: undefined,
     requestNames: undefined,
   };
 }

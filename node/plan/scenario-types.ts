@@ -140,6 +140,7 @@ export interface ValidGroup {
   readonly clientFaults: readonly ClientFaultKind[];
   /** As the endpoint type declares it (api/endpoint.ts). */
   readonly harmlessWaitMs?: number;
+  readonly pacing?: Pacing;
   /** The names of the requests of an `http` group, before secrets are redacted. */
   readonly requestNames?: readonly string[];
   /** The leading table, which is the one that restricts the group's work the most. */
@@ -164,6 +165,13 @@ export interface ValidGroup {
   readonly targets: readonly string[];
   /** Omitted unless the group's type has a `setup` or a `teardown` for it. */
   readonly hasSetupOrTeardown?: true;
+}
+
+export interface Pacing {
+  /** The mean think time after a request. */
+  readonly thinkMs: number;
+  /** The fixed interval at which an endpoint starts its iterations. */
+  readonly everyMs?: number | undefined;
 }
 
 /** What an endpoint is expected to use, where that is less than it declares. */

@@ -18,6 +18,8 @@ export interface Bundle {
   readonly tags: Readonly<Record<string, string>>;
   /** Set by --strict-taint, for whichever node decides the verdict. */
   readonly isTaintStrict?: true;
+  /** The scenario was generated from a URL. */
+  readonly isUrl?: true;
   readonly files: readonly BundleFile[];
   /** The folders of --with that nodes can fetch from their peers (shared-extras.ts). */
   readonly extras?: readonly ExtraArchive[];
@@ -140,7 +142,7 @@ export function decodeBundle(bytes: Uint8Array): Result<Bundle> {
   } catch (error) {
     return invalid((error as Error).message);
   }
-  const { scenarioFile, scenarioText, variables, tags, isTaintStrict, files, extras } = value ?? {};
+  const { scenarioFile, scenarioText, variables, tags, isTaintStrict, isUrl, files, extras } = value ?? {};
   if (typeof scenarioFile !== 'string' || basename(scenarioFile) !== scenarioFile || normalizeRelativePath(scenarioFile) === undefined) {
     return invalid('its scenario file name is invalid');
   }
@@ -158,6 +160,7 @@ export function decodeBundle(bytes: Uint8Array): Result<Bundle> {
     variables,
     tags,
     ...(isTaintStrict === true && { isTaintStrict }),
+    ...(isUrl === true && { isUrl }),
     files,
     ...(extras && { extras }),
   });

@@ -6,7 +6,7 @@ import type { ZodType } from 'zod';
 import type { CommandLine, OwnTest, ValidationEnvironment } from '../api/endpoint.ts';
 import type { DerivedFiles } from '../api/user-code.ts';
 import { fail, type Problem, type Result } from '../base/errors.ts';
-import type { ClientFaultKind, ExpectedUse, HeldConnections } from '../plan/scenario-types.ts';
+import type { ClientFaultKind, ExpectedUse, HeldConnections, Pacing } from '../plan/scenario-types.ts';
 import type { MetricDeclaration } from '../stats/stats-types.ts';
 
 export interface EndpointKind {
@@ -37,6 +37,8 @@ export interface EndpointKind {
   readonly clientFaults?: readonly ClientFaultKind[];
   // biome-ignore lint/suspicious/noExplicitAny: as above.
   harmlessWaitMs?(options: any): number;
+  // biome-ignore lint/suspicious/noExplicitAny: as above.
+  pacing?(options: any): Pacing;
   readonly iterates?: boolean;
   readonly sendsTraceContext?: boolean;
   // biome-ignore lint/suspicious/noExplicitAny: as above.

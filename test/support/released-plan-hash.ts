@@ -39,6 +39,7 @@ export function releasedPlanHash(valid: ValidScenario): string {
     expectedUse: undefined,
     clientFaults: undefined,
     harmlessWaitMs: undefined,
+    pacing: undefined,
     requestNames: undefined,
   }));
   const timetable = scenario.faultSchedule && {

@@ -105,6 +105,7 @@ export async function prepareParsedRun(
   let bytes: Uint8Array | null = encodeBundle({
     ...bundle.value,
     ...(strictTaint && { isTaintStrict: true }),
+    ...(isAddress(file) && { isUrl: true }),
     ...(extras?.archives && { extras: extras.archives }),
   });
   const takeBundle = (): Uint8Array => {

@@ -1,7 +1,7 @@
 // Estimates the CPU time and traffic of an `http` endpoint from its options, for the plan.
 
 import type { ThinkTime } from '../../plan/option-schemas.ts';
-import type { ExpectedUse } from '../../plan/scenario-types.ts';
+import type { ExpectedUse, Pacing } from '../../plan/scenario-types.ts';
 import { isSecureUrl, TLS_CPU_MS } from '../../plan/tls-cost.ts';
 import { allRequestsOf } from './compile.ts';
 import type { HttpOptions, JourneyStepOptions } from './options.ts';
@@ -71,6 +71,11 @@ function requestsPerSecond(options: HttpOptions, unpaced = REQUESTS_PER_S_UNPACE
   const { requests, thinkMs } = estimateWork(options.requests, options.think);
   const periodMs = Math.max(thinkMs, options.every ?? 0);
   return periodMs === 0 ? unpaced : Math.min(REQUESTS_PER_S_UNPACED, (requests * 1000) / periodMs);
+}
+
+export function pacing({ requests, think, every }: HttpOptions): Pacing {
+  const work = estimateWork(requests, think);
+  return { thinkMs: Math.round(work.thinkMs / (work.requests || 1)), ...(every !== undefined && { everyMs: every }) };
 }
 
 export const costMillicores = (options: HttpOptions): number => MILLICORES_IDLE + requestsPerSecond(options) * MILLICORES_PER_REQUEST;

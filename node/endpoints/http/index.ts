@@ -24,7 +24,7 @@ import { splitUrl } from '../../protocols/http/url.ts';
 import { createIterationDelays } from '../../stats/metrics/generator-delay.ts';
 import { EMPTY_LISTS, JOURNEYS_COMPLETED } from '../../stats/metrics/journey-metrics.ts';
 import { allRequestsOf, compileJourney, tagValuesOf } from './compile.ts';
-import { costMillicores, expectedUse, iterationIntervalMsMin, uplinkBps } from './estimate.ts';
+import { costMillicores, expectedUse, iterationIntervalMsMin, pacing, uplinkBps } from './estimate.ts';
 import { JourneyEndpoint, type JourneyGroup } from './journey.ts';
 import { journeyOnce } from './once.ts';
 import { type HttpOptions, optionsSchema } from './options.ts';
@@ -143,6 +143,7 @@ export const endpointType: EndpointType<HttpOptions> = {
   summary: 'a user journey of HTTP requests with checks, captures and think times',
   clientFaults: ['cut', 'tcp-impairment'],
   harmlessWaitMs,
+  pacing,
   options: optionsSchema,
   check,
   warnings,

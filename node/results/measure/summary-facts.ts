@@ -6,6 +6,7 @@ import type { Injection, StopBreach } from '../../core/fault-injection.ts';
 import type { EndReason, NodeId } from '../../core/messages.ts';
 import type { GroupStages } from '../../plan/named-stages.ts';
 import type { NodeLossPolicy, ScaleCommand } from '../../plan/plan-types.ts';
+import type { Pacing } from '../../plan/scenario-types.ts';
 import type { DefaultThreshold } from '../../stats/default-thresholds.ts';
 import type { StreamPolicies } from '../../stats/delivery-account.ts';
 import type { CauseExample } from '../../stats/examples/cause-examples.ts';
@@ -37,6 +38,7 @@ export interface GroupFacts {
   readonly activePeakPlanned: number;
   /** The requests that the scenario lists. Absent if code makes them, and in runs of older versions. */
   readonly requestNames?: readonly string[];
+  readonly pacing?: Pacing;
   readonly streams?: StreamPolicies;
   readonly isImpaired?: true;
   /** The parts of the group whose impairment can cause losses, by their tag `network`. */
@@ -94,6 +96,8 @@ export interface SummaryFacts {
   readonly revision?: number;
   /** The scenario was generated from the `options` of a script. */
   readonly isScript?: true;
+  /** The scenario was generated from a URL. Absent in runs of older versions. */
+  readonly isUrl?: true;
   /** Set by `--strict-taint`. */
   readonly isTaintStrict?: true;
   readonly planHash: string;

@@ -69,6 +69,10 @@ const runSummarySchema = named(
     runId: text('Run ID.'),
     scenario: text('Scenario name.'),
     targets: texts('host:port of each target, with secrets masked. Absent in runs of earlier releases.').optional(),
+    source: z
+      .enum(['url', 'script'])
+      .describe('What the scenario was generated from. Absent for a YAML scenario, and in runs of earlier releases.')
+      .optional(),
     version: text('Version of quilt-swarm.'),
     revision: count('Revision of the verdict rules and of the meaning of the metrics. Absent up to release 0.3.0.').optional(),
     planHash: text('Hash of the plan. Equal plans have equal hashes if the version prefix, such as v2-, is the same.'),
@@ -152,6 +156,13 @@ const groupSummarySchema = named(
     activePeakPlanned: count('Planned peak of concurrent endpoints.'),
     ownedPeak: count('Peak of endpoints claimed by nodes.'),
     activePeak: count('Actual peak of concurrent endpoints. In the second in which a shard moves, it can count on both nodes.'),
+    pacing: z
+      .strictObject({
+        thinkMs: ms('Mean think time after a request, according to the scenario.'),
+        everyMs: ms('The fixed interval at which an endpoint starts its iterations, if there is one.').optional(),
+      })
+      .optional()
+      .describe('The pauses between the requests of an http group. Omitted in the total, and in runs of earlier releases.'),
     restartWork: z
       .strictObject({
         unit: z.enum(['iteration', 'session']).describe('What the three bounds count. A type without iterations has sessions.'),

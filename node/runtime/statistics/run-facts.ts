@@ -244,6 +244,7 @@ export function summaryFacts(init: RunFactsInit): SummaryFacts {
     version: init.version,
     revision: CURRENT_REVISION,
     ...(/\.[cm]?[jt]s$/i.test(run.bundle.scenarioFile) && { isScript: true }),
+    ...(run.bundle.isUrl && { isUrl: true }),
     ...(run.bundle.isTaintStrict && { isTaintStrict: true }),
     ...(scenario.examples !== false && { keepsExamples: true }),
     planHash: plan.hash,
@@ -261,6 +262,7 @@ export function summaryFacts(init: RunFactsInit): SummaryFacts {
     groups: scenario.groups.map((group) => ({
       ...groupFacts(run, group, seen, scales, t0SwarmMs === null ? 0 : endMs),
       ...lostLoadOf({ state, run, aggregate, scales, lostNodes, endSwarmMs }, group),
+      ...(group.pacing && { pacing: group.pacing }),
       ...(group.streams && { streams: group.streams }),
       ...impairmentFactsOf(group),
       ...(losses.length > 0 && { sessionsLostOnPurpose: sessionsLostOnPurpose({ scenario, plan, scales, claims, losses }, group) }),

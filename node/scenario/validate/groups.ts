@@ -204,6 +204,7 @@ export function checkGroup(
     ...(raw.impairment && { impairment: raw.impairment }),
     clientFaults: clientFaultsOf(behavior),
     ...(behavior.kind.harmlessWaitMs && { harmlessWaitMs: behavior.kind.harmlessWaitMs(behavior.options) }),
+    ...(behavior.kind.pacing && { pacing: behavior.kind.pacing(behavior.options) }),
     ...(raw.type === 'http' && { requestNames: [...new Set(behavior.kind.tagValues?.(behavior.options).name)] }),
     data: tables[0] ?? null,
     dataRowFirst: 0,

@@ -90,6 +90,8 @@ export function runSummary(facts: SummaryFacts): Summary['run'] {
     runId: facts.runId,
     scenario: facts.scenario,
     ...(facts.targets === undefined ? {} : { targets: facts.targets }),
+    ...(facts.isUrl && { source: 'url' as const }),
+    ...(facts.isScript && { source: 'script' as const }),
     version: facts.version,
     ...(facts.revision === undefined ? {} : { revision: facts.revision }),
     planHash: facts.planHash,

@@ -1,0 +1,102 @@
+// States a load in the user's words, such as "10 users for 30 s, 1 s between requests". The progress begins with the
+// planned load, and the summary with the load that ran.
+
+import type { NamedStage, Pacing } from '../../../plan/scenario-types.ts';
+import { sum } from '../../../stats/numbers.ts';
+import { formatCount, formatRate, plural } from '../../../stats/units.ts';
+import type { Summary } from '../../schemas/summary-types.ts';
+import { hasFinishedEarly } from './run.ts';
+
+export interface GroupLoad {
+  readonly type: string;
+  readonly unit: 'endpoints' | 'rate';
+  /** Empty if the shape is unknown. */
+  readonly stages: readonly NamedStage[];
+  /** In `unit`. */
+  readonly peak: number;
+  readonly pacing?: Pacing | undefined;
+}
+
+const CALL_TYPES: readonly string[] = ['sip', 'sipp', 'h323'];
+/** A load counts as constant if it is below its peak for at most this fraction of the plan. */
+const LEAD_IN_FRACTION_MAX = 1 / 3;
+/** The peak is sampled, so it can miss the last users of a ramp. */
+const PEAK_FRACTION_MIN = 0.95;
+
+export const endpointNoun = ({ type }: { readonly type: string }): 'call' | 'user' => (CALL_TYPES.includes(type) ? 'call' : 'user');
+
+const nounOf = (group: GroupLoad): string =>
+  group.unit === 'endpoints' ? endpointNoun(group) : endpointNoun(group) === 'call' ? 'calls/s' : 'arrivals/s';
+
+export const peakLevelOf = (stages: readonly NamedStage[]): number => Math.max(0, ...stages.map(({ peakLevel }) => peakLevel));
+
+/** Formats a duration as a person would write it: 100 ms, 1.5 s, 90 s, 2 min, 2 min 30 s, 1 h 30 min. */
+function durationText(ms: number): string {
+  if (ms < 1000) return `${Math.round(ms)} ms`;
+  const seconds = Number((ms / 1000).toFixed(ms < 10_000 ? 1 : 0));
+  if (seconds < 120 && seconds !== 60) return `${seconds} s`;
+  const parts = [`${Math.floor(seconds / 3600)} h`, `${Math.floor(seconds / 60) % 60} min`, `${seconds % 60} s`];
+  return parts.filter((part) => !part.startsWith('0 ')).join(' ');
+}
+
+function isConstant({ stages, peak }: GroupLoad, plannedMs: number): boolean {
+  const others = stages.filter(({ fromLevel, toLevel, peakLevel }) => [fromLevel, toLevel, peakLevel].some((level) => level !== peak));
+  return others.length < stages.length && sum(others.map(({ fromMs, toMs }) => toMs - fromMs)) <= plannedMs * LEAD_IN_FRACTION_MAX;
+}
+
+const isRising = ({ stages }: GroupLoad): boolean =>
+  stages.length > 0 &&
+  stages.some(({ toLevel }) => toLevel > stages[0]!.fromLevel) &&
+  stages.every(({ toLevel }, index) => toLevel === peakLevelOf(stages.slice(0, index + 1)));
+
+/** Returns null unless all groups pause alike. */
+function pacingText(groups: readonly GroupLoad[]): string | null {
+  const texts = groups.map(({ pacing }) => {
+    if (pacing?.everyMs) return `one iteration every ${durationText(pacing.everyMs)}`;
+    return pacing?.thinkMs ? `${durationText(pacing.thinkMs)} between requests` : null;
+  });
+  return new Set(texts).size === 1 ? texts[0]! : null;
+}
+
+/** `totalPeak` limits the sum of the groups' endpoints, because they may peak at different times. */
+export function plannedLoadText(
+  groups: readonly GroupLoad[],
+  plannedMs: number,
+  { time = durationText(plannedMs), totalPeak = Number.POSITIVE_INFINITY } = {},
+): string {
+  const changing = groups.filter((group) => !isConstant(group, plannedMs));
+  const isRamp = changing.length > 0 && changing.every(isRising);
+  const amounts = [...Map.groupBy(groups, nounOf)].map(([noun, members]) => {
+    const peak = sum(members.map((group) => group.peak));
+    const amount = noun.endsWith('/s') ? `${formatRate(peak)} ${noun}` : plural(Math.min(peak, totalPeak), noun);
+    if (!isRamp || !members.some((group) => changing.includes(group))) return amount;
+    return `${formatRate(sum(members.map((group) => (changing.includes(group) ? group.stages[0]!.fromLevel : group.peak))))} → ${amount}`;
+  });
+  const load = `${changing.length === 0 || isRamp ? '' : 'up to '}${amounts.join(' and ')} ${isRamp ? 'in' : 'for'} ${time}`;
+  return [load, pacingText(groups)].filter((part) => part !== null).join(', ');
+}
+
+export function loadText({ run, load, stages: staged }: Summary): string {
+  if (run.startedWallMs === null || load.groups.length === 0) return 'no load';
+  const groups = load.groups.map((group) => {
+    const stages = staged?.rows.filter((row) => row.group === group.group) ?? [];
+    const unit = stages[0]?.unit ?? 'endpoints';
+    // A script that sets its own load has no stages, and its plan is only an upper bound.
+    const endpoints = stages.length === 0 ? group.activePeak : group.activePeakPlanned;
+    return { ...group, unit, stages, peak: unit === 'rate' ? peakLevelOf(stages) : endpoints };
+  });
+  const plannedMs = run.plannedDurationMs || run.durationMs;
+  const ranMs = Math.min(run.durationMs, plannedMs);
+  const [ran, planned] = [
+    durationText(plannedMs - ranMs < 500 ? plannedMs : Math.round(ranMs / 1000) * 1000 || ranMs),
+    durationText(plannedMs),
+  ];
+  const time = run.end === 'completed' || ran === planned ? ran : `${ran} of ${planned}`;
+  const { activePeak, activePeakPlanned } = load.total;
+  const text = plannedLoadText(groups, plannedMs, { time, totalPeak: Math.max(activePeak, activePeakPlanned) });
+  const isShort = groups.some(
+    (group) => group.unit === 'endpoints' && group.activePeak < group.peak * PEAK_FRACTION_MIN && !hasFinishedEarly(group),
+  );
+  const reached = sum(groups.filter(({ unit }) => unit === 'endpoints').map((group) => group.activePeak));
+  return isShort ? `${text}; only ${formatCount(Math.min(reached, activePeak))} at the peak` : text;
+}
