@@ -7,6 +7,10 @@ const CONTROL = /[\u0000-\u001f\u007f-\u009f\u200e\u200f\u2028-\u202e\u2066-\u20
 
 export const sanitizeLine = (text: string): string => text.replace(/[\r\n\t]+/g, ' ').replace(CONTROL, '\ufffd');
 
+/** Like `sanitizeLine`, but keeps tabs, and keeps each line break as a line feed. */
+export const sanitizeText = (text: string): string =>
+  text.replace(/\r\n?/g, '\n').replace(CONTROL, (found) => (found === '\n' || found === '\t' ? found : '\ufffd'));
+
 /**
  * Redacts long base64 strings, because even a partial ticket contains the swarm key. They are recognized by mixed case
  * plus digits, so hex hashes stay visible.

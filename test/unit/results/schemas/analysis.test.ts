@@ -174,6 +174,7 @@ describe('exports', () => {
     const rows = ['4,http_req_duration,viewers,2,1,2,2,2,,,1', '5,ep_active,viewers,,,,,,,5,0'];
     expect([...csvLines(baseline)]).toEqual(expect.arrayContaining(rows));
     expect(['=A1', '-1+A1', '-1.5', 'a,"b"'].map(csvField)).toEqual(["'=A1", "'-1+A1", '-1.5', '"a,""b"""']);
+    expect(['a\u001b[2J\0\u009b', 'a\r\nb', '\t=A1'].map(csvField)).toEqual(['a\ufffd[2J\ufffd\ufffd', 'a b', "' =A1"]);
   });
 });
 
