@@ -5,7 +5,7 @@ import { Command, CommanderError } from 'commander';
 import manifest from '../package.json' with { type: 'json' };
 import { unsetEmptyVariables } from './adapters/environment.ts';
 import { errLines, out, whenFlushed } from './adapters/terminal.ts';
-import { COMPILER_COMMAND, OUTPUT_COMMAND } from './app/entry-paths.ts';
+import { COMPILER_COMMAND, OUTPUT_COMMAND, REPORT_COMMAND } from './app/entry-paths.ts';
 import { FULL_HELP, usageErrorWriter } from './app/finish.ts';
 import { beginsWithAddress, SCHEMES_HINT } from './app/options/scenario-argument.ts';
 import { EXIT, isDiskFull } from './base/errors.ts';
@@ -73,6 +73,7 @@ async function main(argv: readonly string[]): Promise<number> {
   }
   if (argv[0] === COMPILER_COMMAND) return (await import('./app/compile/compiler-main.ts')).run();
   if (argv[0] === OUTPUT_COMMAND) return (await import('./app/plugins/output-main.ts')).run();
+  if (argv[0] === REPORT_COMMAND) return (await import('./app/report/report-html.ts')).run(argv[1] ?? '');
   const command = argv[0] !== undefined && Object.hasOwn(commands, argv[0]) ? commands[argv[0]] : undefined;
   if (command === undefined) return runTopLevel(argv);
   const fastPathError = checkDisabledFastPaths();

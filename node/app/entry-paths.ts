@@ -11,6 +11,9 @@ export const COMPILER_COMMAND = '--internal-compiler';
 /** The hidden command that runs an output plug-in. */
 export const OUTPUT_COMMAND = '__output';
 
+/** The hidden command that renders the HTML report of a large run. */
+export const REPORT_COMMAND = '__report';
+
 export interface EntryPaths {
   /** Run with process.execPath and a command. */
   node: string;

@@ -1,8 +1,9 @@
 // Prints the summary at the end of a run, also after an abort: compact, full, or as JSON. If the coordinator was lost
 // before it wrote a report, only the reason is printed.
 
+import { relative, resolve, sep } from 'node:path';
 import { Option } from 'commander';
-import { columns, err, isTty, out, write } from '../adapters/terminal.ts';
+import { columns, err, isTty, out, print, write } from '../adapters/terminal.ts';
 import { renderSummary } from '../results/present/terminal/summary.ts';
 import { renderCompactSummary } from '../results/present/terminal/summary-compact.ts';
 import type { Summary } from '../results/schemas/summary-types.ts';
@@ -24,8 +25,6 @@ interface SummaryOptions {
   readonly json: boolean;
   readonly color: boolean;
   readonly mode?: SummaryMode;
-  /** The command writes the HTML report after the summary. */
-  readonly writesHtml?: boolean;
 }
 
 export function showSummary(summary: Summary | null, message: string, { json, mode = 'compact', ...format }: SummaryOptions): void {
@@ -35,4 +34,10 @@ export function showSummary(summary: Summary | null, message: string, { json, mo
   }
   if (summary === null) err(`no report: ${message}`);
   else write(`${RENDERERS[mode](summary, { ...format, columns: columns(), isUnlimitedWidth: !isTty() }).join('\n')}\n`);
+}
+
+/** Prints the last line of the summary. */
+export function showReportPath(path: string, { json }: { readonly json?: boolean | undefined }): void {
+  const relativePath = relative('.', path);
+  (json ? err : print)(`Report: ${relativePath.startsWith(`..${sep}`) ? resolve(path) : relativePath}`);
 }

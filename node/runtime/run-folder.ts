@@ -23,7 +23,7 @@ import { wireBodyOf } from '../core/codec/node-role.ts';
 import type { Entry, Manifest, NodeId, WindowFrame } from '../core/messages.ts';
 import type { Plan } from '../plan/plan-types.ts';
 import { SERVER_LOGS_FOLDER } from '../results/storage/logs/log-format.ts';
-import { makeFolder } from './make-folder.ts';
+import { makeFolder, makeIgnoredFolder } from './make-folder.ts';
 import { LENGTH_BYTES, readWindowFile, type StoredWindow } from './statistics/window-file.ts';
 
 export const RUN_FILES = {
@@ -67,6 +67,12 @@ export const RUN_FILES = {
   operatorKey: 'operator.key',
   nodes: 'nodes',
 } as const;
+
+/** Not among the files of a run, because it is derived from them and may be overwritten. */
+export const REPORT_PAGE = 'report.html';
+
+/** The files of a run that give access to its swarm, in the syntax of .gitignore. */
+const IGNORED_SECRETS = [RUN_FILES.operatorKey, RUN_FILES.ticket, RUN_FILES.members, RUN_FILES.nodes].map((name) => `/${name}\n`).join('');
 
 /** No write throws. The first one that fails is recorded, so that the node can end in order and still print its report. */
 export interface RunFolder {
@@ -173,7 +179,7 @@ export function writeSummaryTo(path: string, summary: unknown, text: string): vo
 /** Deletes what was computed from the folder's windows, before more complete results replace it. */
 export function removeResults(path: string): void {
   const { summary, summaryText, facts, timeline, heat, checkpoint, localCheckpoint, examples } = RUN_FILES;
-  for (const name of [summary, summaryText, facts, timeline, heat, checkpoint, localCheckpoint, examples])
+  for (const name of [summary, summaryText, facts, timeline, heat, checkpoint, localCheckpoint, examples, REPORT_PAGE])
     rmSync(join(path, name), { force: true });
 }
 
@@ -275,10 +281,12 @@ function claimFolder(basePath: string): string {
 
 /** Creates a new run folder below `parent`, and points `parent`/latest at it. A failure, also of `populate`, leaves nothing behind. */
 export function createRunFolder(parent: string, scenarioName: string, wallMs: number, populate?: (path: string) => void): string {
-  makeFolder(parent);
+  makeIgnoredFolder(parent);
   const path = claimFolder(join(parent, runFolderName(scenarioName, wallMs)));
   try {
     makeFolder(join(path, RUN_FILES.nodes), 0o700);
+    // The parent may be a folder of the user, which git does not ignore.
+    writeFileSync(join(path, '.gitignore'), IGNORED_SECRETS);
     populate?.(path);
   } catch (error) {
     rmSync(path, { recursive: true, force: true });

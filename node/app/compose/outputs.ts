@@ -18,12 +18,23 @@ import type { OpenNodeOutput, OutputType } from '../../results/present/outputs/o
 import { prometheusRemoteWrite } from '../../results/present/outputs/prometheus-rw.ts';
 import { openRowFile, type RowFile } from '../../results/present/outputs/row-file.ts';
 import { startScrapeServer } from '../../results/present/outputs/scrape.ts';
+import { openSummaryFile } from '../../results/present/outputs/summary-file.ts';
 import type { Summary } from '../../results/schemas/summary-types.ts';
 import type { OutputsOptions } from '../../runtime/telemetry/node-outputs.ts';
 import { listenArgument } from '../finish.ts';
 import { outFlagPaths, outputPathProblems } from '../output-paths.ts';
 import type { OutputProcess, OutputStart } from '../plugins/output-process.ts';
 import { RUN_OUTPUTS } from './run-outputs.ts';
+
+/** The report needs more than the summary, so run/leave-report.ts fills the file later. */
+const html: OutputType = {
+  scope: 'summary',
+  about: 'FILE for a copy of the HTML report',
+  check(argument) {
+    const opened = openSummaryFile('html', argument);
+    return opened.ok ? ok(() => {}) : opened;
+  },
+};
 
 /** To add an output, add a row here and a module in node/results/present/outputs. */
 const OUTPUTS: Readonly<Record<string, OutputType>> = {
@@ -32,6 +43,7 @@ const OUTPUTS: Readonly<Record<string, OutputType>> = {
   ...RUN_OUTPUTS,
   junit,
   md: markdown,
+  html,
 };
 
 export interface OutputFlags {
@@ -189,6 +201,8 @@ function writeSummaryOutput(text: string, summary: Summary): void {
     failWith(`--out ${text} could not be written: ${(error as Error).message}`);
   }
 }
+
+export const htmlOutputPaths = ({ out }: OutputFlags): string[] => out.flatMap((text) => /^html=(.+)/s.exec(text)?.[1] ?? []);
 
 export const hasPluginOutputs = (): boolean => pluginOutputs.length > 0;
 

@@ -204,8 +204,8 @@ function launchRunInstances(
   });
 }
 
-function drive({ controlled, gate, openConsole, remoteScouts }: LaunchContext, options: DriveRunOptions): Promise<ExitName> {
-  if (controlled !== undefined) return controlled.drive(options);
+function drive({ controlled, gate, openConsole, remoteScouts }: LaunchContext, options: DriveRunOptions): Promise<unknown> {
+  if (controlled !== undefined) return controlled.drive(options).then(options.onEnded);
   const prepared = options.prepared && { ...options.prepared, enrolledHosts: remoteScouts.enrolledHosts };
   return driveRun({ ...options, prepared, gate }, openConsole);
 }
@@ -354,10 +354,12 @@ export async function runOnFleet(context: LaunchContext, options: FleetRunOption
       if (problems.length === 0) err(`all ${(instanceCount ?? 1) === 1 ? '' : `${instanceCount} `}instances have terminated`);
     },
   };
-  const exit = await drive(context, { seed, prepared, folder: runFolder, flags, runId: record.runId, managed }).catch((error) => {
+  const onEnded = (exit: ExitName): void => {
+    for (const line of [...bootLogLines, ...(cannotStart ? [] : (joinWatch?.lines() ?? []))]) err(line);
+    finishLaunch(context, exit, problems);
+  };
+  await drive(context, { seed, prepared, folder: runFolder, flags, runId: record.runId, managed, onEnded }).catch((error) => {
     isWaiting = false;
     return terminateAndRethrow(teardown)(error);
   });
-  for (const line of [...bootLogLines, ...(cannotStart ? [] : (joinWatch?.lines() ?? []))]) err(line);
-  finishLaunch(context, exit, problems);
 }

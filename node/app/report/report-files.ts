@@ -14,8 +14,8 @@ import { reportPage } from '../../results/present/html/report-page.ts';
 import { csvLines, hlogLines } from '../../results/present/outputs/timeline-formats.ts';
 import type { Analysis, Marker } from '../../results/schemas/analysis-types.ts';
 import type { RunSummary } from '../../results/schemas/summary-types.ts';
-
-export const DEFAULT_PAGE_NAME = 'report.html';
+import { REPORT_PAGE } from '../../runtime/run-folder.ts';
+import { showReportPath } from '../run-report.ts';
 
 const FORMATS = {
   html: (analysis) => [reportPage(analysis)],
@@ -65,8 +65,8 @@ export function toAnnotationMarkers(annotations: readonly AnnotationFlag[], { st
   });
 }
 
-/** Writes the file and prints its path. Returns null on success. Only the hlog format needs `run`. */
-export function writeReportFile({ format, path }: ReportFile, analysis: Analysis, run: AnalyzedRun | null): Problem | null {
+/** Returns null on success. Only the hlog format needs `run`. */
+function writeFile({ format, path }: ReportFile, analysis: Analysis, run: AnalyzedRun | null): Problem | null {
   const lines = FORMATS[format](analysis, run);
   let fd: number | undefined;
   try {
@@ -82,13 +82,21 @@ export function writeReportFile({ format, path }: ReportFile, analysis: Analysis
   } finally {
     if (fd !== undefined) closeSync(fd);
   }
-  err(`written: ${path}`);
   return null;
 }
 
+/** Writes the file and prints its path. Returns null on success. */
+export function writeReportFile(file: ReportFile, analysis: Analysis, run: AnalyzedRun | null): Problem | null {
+  const problem = writeFile(file, analysis, run);
+  if (problem === null) err(`written: ${file.path}`);
+  return problem;
+}
+
 /** Writes the default page into the run folder, or into the working folder if that fails or there is none. */
-export function writeDefaultPage(folder: string | null, analysis: Analysis, run: AnalyzedRun | null): void {
-  if (folder !== null && writeReportFile({ format: 'html', path: join(folder, DEFAULT_PAGE_NAME) }, analysis, run) === null) return;
-  const problem = writeReportFile({ format: 'html', path: DEFAULT_PAGE_NAME }, analysis, run);
-  if (problem !== null) err(`${problem.message}; ${problem.hint}`);
+export function writeDefaultPage(folder: string | null, analysis: Analysis): void {
+  const path = join(folder ?? '.', REPORT_PAGE);
+  const problem = writeFile({ format: 'html', path }, analysis, null);
+  if (problem === null) showReportPath(path, {});
+  else if (folder !== null) writeDefaultPage(null, analysis);
+  else err(`${problem.message}; ${problem.hint}`);
 }

@@ -1,17 +1,15 @@
-// Renders the HTML report of a finished run for the console's download and the demo. The result matches the file that
-// `quilt-swarm report` writes without options.
+// Renders the HTML report of a finished run for the end of the run and the console's download. The result matches the
+// file that `quilt-swarm report` writes without options.
 
 import { existsSync } from 'node:fs';
-import { writeFile } from 'node:fs/promises';
-import { join, resolve } from 'node:path';
-import { err } from '../../adapters/terminal.ts';
-import { fail, ok, type Result } from '../../base/errors.ts';
+import { join } from 'node:path';
+import { out } from '../../adapters/terminal.ts';
+import { EXIT, fail, ok, type Result } from '../../base/errors.ts';
 import { analyzeRun } from '../../results/explain/analysis/analyze.ts';
 import { reportPage } from '../../results/present/html/report-page.ts';
 import { RUN_FILES } from '../../runtime/run-folder.ts';
 import { readFetchedReport } from './coordinator-analysis.ts';
 import { rebuildReport } from './rebuild-report.ts';
-import { DEFAULT_PAGE_NAME } from './report-files.ts';
 import { secretsOf } from './reproduction.ts';
 import { openSources } from './sources.ts';
 import { examplesOf, lostRunFolder, storedReportFolder } from './stored-run.ts';
@@ -25,7 +23,11 @@ export interface ReportHtml {
 export async function reportHtmlOf(folder: string): Promise<Result<ReportHtml>> {
   const stored = storedReportFolder(folder) ?? lostRunFolder(folder);
   if (stored === null)
-    return fail({ code: 'QUILT_NO_SUMMARY', message: 'this run has no report yet', hint: 'try again when the run has finished' });
+    return fail({
+      code: 'QUILT_NO_SUMMARY',
+      message: 'this run has stored no results so far',
+      hint: 'try again when the run has finished',
+    });
   const location = existsSync(join(folder, RUN_FILES.windows)) ? folder : stored;
   const fetched = readFetchedReport(location, folder);
   if (fetched !== null) return ok({ runId: fetched.summary.run.runId, html: reportPage(fetched.analysis()) });
@@ -39,13 +41,8 @@ export async function reportHtmlOf(folder: string): Promise<Result<ReportHtml>> 
   return ok({ runId: summary.run.runId, html: reportPage(analysis) });
 }
 
-/** Writes the report into the run folder and prints its path. A failure is printed too, and never affects the exit code. */
-export async function writeReportHtml(folder: string): Promise<void> {
-  const report = await reportHtmlOf(folder);
-  if (!report.ok) return err(`no HTML report: ${report.problems.map(({ message }) => message).join('; ')}`);
-  const path = resolve(folder, DEFAULT_PAGE_NAME);
-  await writeFile(path, `${report.value.html}\n`).then(
-    () => err(`HTML report: ${path}`),
-    (error: Error) => err(`no HTML report: ${error.message}`),
-  );
+/** The hidden command that prints the result of `reportHtmlOf` as JSON (run/leave-report.ts). */
+export async function run(folder: string): Promise<number> {
+  out(JSON.stringify(await reportHtmlOf(folder)));
+  return EXIT.pass;
 }

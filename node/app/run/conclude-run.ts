@@ -28,7 +28,7 @@ export interface EndedRun {
   /** Null if the run has no report. `message` then says why. */
   readonly summary: Summary | null;
   readonly message: string;
-  readonly flags: RunFlags & { readonly writesHtml?: boolean };
+  readonly flags: RunFlags;
   readonly gate?: RunGate | undefined;
   /** Resolves when the nodes have ended. The gate can block the process for minutes, which must not delay that. */
   readonly nodesGone?: Promise<void> | undefined;
@@ -59,9 +59,8 @@ const isShownBeforeDecision = ({ exit, gate, flags }: EndedRun): boolean =>
 /** Returns the exit of the command. */
 export async function concludeRun(run: EndedRun): Promise<ExitName> {
   const { folder, exit, summary, message, flags } = run;
-  const { json = false, color, summaryMode, writesHtml } = flags;
-  const show = (shown: Summary | null): void =>
-    showSummary(shown, message, { json, color: wantsColor(color), mode: summaryMode, writesHtml });
+  const { json = false, color, summaryMode } = flags;
+  const show = (shown: Summary | null): void => showSummary(shown, message, { json, color: wantsColor(color), mode: summaryMode });
   const store = (amended: Summary): Summary =>
     storeCommandResult(resultsFolderOf(folder), withOutputFailures(amended, takeOutputFailures()));
   const record = async (amended: Summary): Promise<Summary> => store(await uploadCommandResult(flags, store(amended)));

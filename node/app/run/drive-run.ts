@@ -27,6 +27,7 @@ import { summaryText } from '../run-report.ts';
 import { leaveOnSignals, onSignals } from '../signals.ts';
 import type { Seed } from './compose-seed.ts';
 import { concludeRun, type RunGate } from './conclude-run.ts';
+import { leaveReport } from './leave-report.ts';
 import { startLiveDashboard, wantsColor } from './live-dashboard.ts';
 import type { PreparedRun } from './prepare-run.ts';
 import { listenToRunKeys } from './run-keys.ts';
@@ -71,11 +72,7 @@ export interface DriveRunOptions {
   readonly prepared: PreparedRun | null;
   /** Folder that holds the operator's key. */
   readonly folder: string;
-  readonly flags: RunFlags &
-    ManifestFlags & {
-      /** The HTML report is written after the summary. */
-      readonly writesHtml?: boolean;
-    };
+  readonly flags: RunFlags & ManifestFlags;
   /** Absent if the run is not compared with a baseline. */
   readonly gate?: RunGate | undefined;
   /** Set if instances are already tagged with the run ID. */
@@ -84,11 +81,13 @@ export interface DriveRunOptions {
   readonly isSubmitted?: boolean;
   /** Null if this process did not start the other nodes. Standard output is then reserved for the ticket. */
   readonly managed: ManagedNodes | null;
+  /** Called when the summary is printed and the nodes are gone, before the HTML report is written. */
+  readonly onEnded?: (exit: ExitName) => void;
 }
 
-/** Resolves to the exit of the command when the run has ended and the summary is printed. */
+/** Resolves to the exit of the command when the run has ended, the summary is printed and the HTML report is written. */
 export async function driveRun(
-  { seed, prepared, folder, flags, gate, runId = makeRunId(), isSubmitted = false, managed }: DriveRunOptions,
+  { seed, prepared, folder, flags, gate, runId = makeRunId(), isSubmitted = false, managed, onEnded }: DriveRunOptions,
   openConsole: OpenConsole,
 ): Promise<ExitName> {
   const { node } = seed;
@@ -139,6 +138,7 @@ export async function driveRun(
   if (unhealed.length > 0) finish('faultNotReverted');
   // Start terminating billed instances first.
   const nodesGone = managed?.end({ phase: node.status().phase, interrupts: runStopper?.count() ?? 0 });
+  let summary = reported ?? null;
   const printResult = async (): Promise<ExitName> => {
     if (prepared === null || reported === undefined)
       for (const line of unhealed.flatMap(({ text, commands }) => [text, ...commands])) err(sanitizeLine(line));
@@ -148,7 +148,7 @@ export async function driveRun(
       err(`left the swarm: ${message} (${describeExit(exit)})`);
       return exit;
     }
-    const summary = reported ?? (await rebuildSummary(folder));
+    summary ??= await rebuildSummary(folder);
     const writeK6Summaries = (): Promise<void> | undefined =>
       prepared.writeK6Summaries?.({ folder, setupResult: node.setupResult(), hasColor: color, isStdoutReserved: isPlain });
     // A plug-in may upload those files when it finishes. Otherwise, the script's own text follows the summary.
@@ -164,13 +164,16 @@ export async function driveRun(
     const commandExit = await concludeRun({ folder, exit, summary, message, flags, gate, nodesGone, teardownProblems }).finally(
       closeConsole,
     );
-    if (flags.writesHtml && summary !== null) await (await import('../report/report-html.ts')).writeReportHtml(folder);
     if (managed === null) for (const line of reportLocationLines(folder)) err(line);
     if (!areK6FilesFirst) await writeK6Summaries();
     return commandExit;
   };
-  const [commandExit] = await Promise.all([printResult(), nodesGone]);
-  return unhealed.length > 0 ? 'faultNotReverted' : commandExit;
+  const [concludedExit] = await Promise.all([printResult(), nodesGone]);
+  runStopper?.markEnded();
+  const commandExit = unhealed.length > 0 ? 'faultNotReverted' : concludedExit;
+  onEnded?.(commandExit);
+  if (prepared !== null && summary !== null) await leaveReport(folder, flags);
+  return commandExit;
 }
 
 /** Rebuilds the summary from the run folder, for when another node coordinated and left before its report arrived. */
@@ -226,6 +229,8 @@ interface Stopper {
   count(): number;
   /** Records that this node has left. The others may still be uploading artifacts. */
   markLeft(): void;
+  /** Records that nothing is left to stop. */
+  markEnded(): void;
 }
 
 /** Time that a seed waits for the other nodes after "stop now". */
@@ -235,7 +240,9 @@ const STOP_MS_MAX = 5_000;
 function createStopper({ node, runId, sendCommand, print, after, managed }: StopperInit): Stopper {
   let count = 0;
   let hasLeft = false;
+  let hasEnded = false;
   const interrupt = (): void => {
+    if (hasEnded) return;
     count += 1;
     managed?.interrupted(count, hasLeft);
     if (hasLeft) return;
@@ -258,6 +265,9 @@ function createStopper({ node, runId, sendCommand, print, after, managed }: Stop
     count: () => count,
     markLeft() {
       hasLeft = true;
+    },
+    markEnded() {
+      hasEnded = true;
     },
   };
 }

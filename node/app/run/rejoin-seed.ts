@@ -19,6 +19,7 @@ import { programVersion } from '../program-version.ts';
 import { withoutCommandResult } from '../report/command-result.ts';
 import { concludeRun } from './conclude-run.ts';
 import { type DriveRunOptions, driveRun } from './drive-run.ts';
+import { leaveReport } from './leave-report.ts';
 
 export interface RejoinInit extends Pick<DriveRunOptions, 'prepared' | 'folder' | 'flags' | 'gate'> {
   readonly remembered: RememberedSwarm;
@@ -42,7 +43,9 @@ async function awaitEnd({ folder, flags, gate }: RejoinInit): Promise<Result<Exi
   const stored = readSwarmSummary(folder);
   if (stored === null) return fail({ code: 'QUILT_RUN_OVER', message: 'the run ended before its report reached this machine' });
   const summary = withoutCommandResult(stored);
-  return ok(await concludeRun({ folder, exit: summary.verdict.exit, summary, message: '', flags, gate }));
+  const exit = await concludeRun({ folder, exit: summary.verdict.exit, summary, message: '', flags, gate });
+  await leaveReport(folder, flags);
+  return ok(exit);
 }
 
 export async function rejoinRun(init: RejoinInit, openConsole: OpenConsole): Promise<Result<ExitName>> {

@@ -1,5 +1,5 @@
-// `quilt-swarm demo`: starts the test target, runs scenarios/demo.yaml against it as `run` would, and writes the HTML
-// report. It accepts the flags of `run`, and the verdict determines the exit code.
+// `quilt-swarm demo`: starts the test target, and runs scenarios/demo.yaml against it as `run` would. It accepts the
+// flags of `run`, and the verdict determines the exit code.
 
 import { accessSync, constants, mkdtempSync, readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -36,7 +36,7 @@ async function runAgainst(target: TargetProcess, given: Flags, extras: Extras, a
   const isDefaultLoad = defaultSizes.length === sizes.length && (given.users ?? given.rate) === undefined;
   const workers = given.workers ?? (isDefaultLoad ? 1 : undefined);
   // `readVariables` remembers what it read from a pipe by this object, so it must stay the same.
-  const flags = Object.assign(given, { workers, variable, writesHtml: true, isDemo: true });
+  const flags = Object.assign(given, { workers, variable, isDemo: true });
   if (flags.once) return (await import('../../app/once/run-once.ts')).runOnce(file, flags, extras);
   if (!flags.quiet) {
     err(`demo: HTTP, WebSocket, SIP and WebRTC load on a mock conferencing service at ${target.url}`);

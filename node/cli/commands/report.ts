@@ -105,7 +105,7 @@ async function reportFetched(folder: string, { summary, analysis }: FetchedRepor
 }
 
 const printSummary = (summary: Summary, flags: Flags): void =>
-  showSummary(summary, '', { json: flags.json === true, color: wantsColor(flags.color), mode: flags.summaryMode, writesHtml: true });
+  showSummary(summary, '', { json: flags.json === true, color: wantsColor(flags.color), mode: flags.summaryMode });
 
 async function writeFiles(
   folder: string | null,
@@ -118,9 +118,9 @@ async function writeFiles(
   const hasSourceFlags = (flags.source ?? []).length > 0 || flags.sources !== undefined;
   if (!wantsDefaultPage && files.length === 0 && !hasSourceFlags) return;
   const analysis = await analyzeRun();
-  if (wantsDefaultPage) writeDefaultPage(folder, analysis, run);
   const problems = files.flatMap((file) => writeReportFile(file, analysis, run) ?? []);
   if (problems.length > 0) finishWithProblems(problems);
+  if (wantsDefaultPage) writeDefaultPage(folder, analysis);
 }
 
 export function command(): Command {

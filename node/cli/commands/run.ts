@@ -159,7 +159,7 @@ async function runSwarm(checked: CheckedRun): Promise<void> {
 }
 
 async function formAndDrive(checked: CheckedRun, { folder, children, artifacts, outputs, isInterrupted }: StartedRun): Promise<void> {
-  const { file, flags, extras, prepared, hosts, remote, drive } = checked;
+  const { flags, extras, prepared, hosts, remote, drive } = checked;
   const scouts = startScouts(folder, flags, hosts, prepared);
   const endChildren = (): Promise<unknown> => Promise.all([children.end(0), scouts.end(0)]);
   const seed = await composeSeedIn(folder, {
@@ -203,7 +203,6 @@ async function formAndDrive(checked: CheckedRun, { folder, children, artifacts, 
   if (outputs?.scrape != null && !flags.quiet) err(metricsText(outputs.scrape.url, flags.metricsListen?.port === 0, folder));
   const managed = managedNodes(children, scouts, seed.value.node, join(folder, RUN_FILES.nodes, 'seed'), flags);
   finish(await drive({ seed: seed.value, prepared, folder, flags, managed }));
-  if (isAddress(file)) err(`the scenario of this run is saved in ${join(folder, RUN_FILES.scenario)}`);
 }
 
 /**

@@ -34,7 +34,7 @@ import { holdSignals, leaveEarly } from '../../app/signals.ts';
 import { fail, ok, type Result } from '../../base/errors.ts';
 import { openNodeConsole } from '../../console/node-console.ts';
 import { shardForNodes } from '../../plan/shard-for-nodes.ts';
-import { makeFolder } from '../../runtime/make-folder.ts';
+import { makeIgnoredFolder } from '../../runtime/make-folder.ts';
 import { RUN_FILES } from '../../runtime/run-folder.ts';
 import { plural } from '../../stats/units.ts';
 
@@ -170,7 +170,7 @@ async function createSwarm({ flags, planned, node, gate, minNodes }: SeedStart):
 /** Fails with QUILT_DATA_FOLDER. */
 function claimFolder(folder: string): Result<null> {
   try {
-    makeFolder(folder, 0o700);
+    makeIgnoredFolder(folder, 0o700);
   } catch (error) {
     const message = `cannot create the data folder ${folder}: ${(error as Error).message}`;
     return fail({ code: 'QUILT_DATA_FOLDER', message, hint: 'choose another folder with --data' });

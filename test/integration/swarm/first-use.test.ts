@@ -28,8 +28,7 @@ it('a URL without a scheme produces a result and an equivalent scenario file', {
   expect(thresholds).toHaveLength(2);
   // Such a small load needs only one node, which starts three times faster than four.
   expect(nodes.filter(({ role }) => role === 'load')).toHaveLength(1);
-  const file = /the scenario of this run is saved in (.*)/.exec(command.err())?.[1] ?? '';
-  expect((await harness.run('validate', file)).code).toBe(0);
+  expect((await harness.run('validate', 'runs/latest/scenario.yaml')).code).toBe(0);
 });
 
 it('the embedded target accepts clients that know only its addresses', { timeout: SWARM_TIMEOUT_MS }, async () => {
@@ -86,7 +85,7 @@ async function takenPortAfterFreeOne(): Promise<{ taken: Server; seedPort: numbe
   return isListening ? { taken, seedPort } : takenPortAfterFreeOne();
 }
 
-const listFolder = (folder: string): string[] => (existsSync(folder) ? readdirSync(folder) : []);
+const listFolder = (folder: string): string[] => (existsSync(folder) ? readdirSync(folder).filter((name) => name !== '.gitignore') : []);
 
 it.each<[string, string[], string]>([
   ['a seed', ['seed', '--out', 'json=rows.fifo'], '.quilt'],

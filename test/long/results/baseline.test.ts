@@ -76,8 +76,10 @@ it('compares a run with the baseline next to its scenario', SLOW, async () => {
   expect(text).toContain('compared with baseline quick');
   expect(text).not.toContain('based on counts only');
   expect(code).toBe(exitCodeOverBudget([baseline, readSummaryText(join(cwd, 'runs/latest'))], text));
+  const page = readFileSync(join(cwd, 'runs/latest/report.html'), 'utf8');
   expect(await runProgram('report')).toEqual(outcome(0, `exit ${code}`));
-  expect(readFileSync(join(cwd, 'runs/latest/report.html'), 'utf8')).toContain(`Exit code ${code}.`);
+  expect(readFileSync(join(cwd, 'runs/latest/report.html'), 'utf8')).toBe(page);
+  expect(page).toContain(`Exit code ${code}.`);
   await quilt('baseline save slow --force');
   expect(existsSync(join(cwd, 'load/baselines/slow.json'))).toBe(true);
 });

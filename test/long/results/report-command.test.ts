@@ -20,13 +20,17 @@ const report = (...args: string[]) => spawnSync(process.execPath, [entry, 'repor
 const read = (name: string): string => readFileSync(join(cwd, name), 'utf8');
 
 it('writes the page into the run folder, with its annotations', () => {
-  expect(report('run', '--annotate', '3s=build <412>')).toMatchObject({ status: 0, stderr: 'written: run/report.html\n' });
+  expect(report('run', '--annotate', '3s=build <412>')).toMatchObject({
+    status: 0,
+    stderr: '',
+    stdout: expect.stringMatching(/\nReport: run\/report.html\n$/),
+  });
   expect(read('run/report.html')).toMatch(/build &[#\w]+;412/);
 });
 
 it('writes the page to the working directory when the run folder is not writable', () => {
   mkdirSync(join(cwd, 'run/report.html'));
-  expect(report('run')).toMatchObject({ status: 0, stderr: 'written: report.html\n' });
+  expect(report('run')).toMatchObject({ status: 0, stderr: '', stdout: expect.stringMatching(/\nReport: report.html\n$/) });
 });
 
 it('writes only the requested outputs with --json', () => {

@@ -5,7 +5,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { entryPaths } from '../../../node/app/entry-paths.ts';
 import { EXIT } from '../../../node/base/errors.ts';
@@ -51,7 +51,7 @@ describe('the demo', { timeout: TIMEOUT_MS }, () => {
       expect(output).not.toMatch(/warning|nodes lost|crash|are missing|not running on any node/);
       const longLines = demo.stderr.split('\n').filter((line) => line.length > 140 && !line.includes(demo.folder));
       expect(longLines).toEqual([]);
-      const [, reportPath = ''] = /^HTML report: (.+)$/m.exec(output) ?? [];
+      const reportPath = resolve(demo.folder, /\nReport: (.+)\n$/.exec(demo.stdout)?.[1] ?? '');
       expect(readFileSync(reportPath, 'utf8')).toContain('node-dies');
       const { facts } = JSON.parse(readFileSync(join(dirname(reportPath), 'facts.json'), 'utf8'));
       expect(facts.isTaintStrict === true).toBe(!isInstalled);

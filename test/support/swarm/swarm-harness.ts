@@ -191,7 +191,7 @@ export async function createSwarmHarness({ hasOwnProgram = false } = {}): Promis
       return path;
     },
     runFolder() {
-      const names = readdirSync(join(folder, 'runs')).filter((name) => name !== 'latest');
+      const names = readdirSync(join(folder, 'runs')).filter((name) => name !== 'latest' && name !== '.gitignore');
       return join(folder, 'runs', names.sort().at(-1) ?? '');
     },
     async status(dataFolder, merged = false) {

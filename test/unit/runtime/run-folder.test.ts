@@ -43,7 +43,7 @@ it('points latest at each new run, and back when a run is dropped', () => {
   expect(readlinkSync(join(parent, 'latest'))).toBe(`${basename(first)}-2`);
   dropRunFolder(second);
   expect(readlinkSync(join(parent, 'latest'))).toBe(basename(first));
-  expect(readdirSync(first)).toEqual(['nodes']);
+  expect(readdirSync(first)).toEqual(['.gitignore', 'nodes']);
   dropRunFolder(first);
   expect(readdirSync(parent)).toEqual([]);
 });
@@ -76,6 +76,6 @@ it('keeps the previous link if the new one cannot be created', () => {
 it('leaves a folder named latest alone', () => {
   const parent = makeParent();
   mkdirSync(join(parent, 'latest', 'notes'), { recursive: true });
-  expect(readdirSync(createRunFolder(parent, 'smoke', 0))).toEqual(['nodes']);
+  expect(readdirSync(createRunFolder(parent, 'smoke', 0))).toEqual(['.gitignore', 'nodes']);
   expect(readdirSync(join(parent, 'latest'))).toEqual(['notes']);
 });
