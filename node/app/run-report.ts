@@ -4,8 +4,7 @@
 import { relative, resolve, sep } from 'node:path';
 import { Option } from 'commander';
 import { columns, err, isTty, out, print, write } from '../adapters/terminal.ts';
-import { renderSummary } from '../results/present/terminal/summary.ts';
-import { renderCompactSummary } from '../results/present/terminal/summary-compact.ts';
+import { renderCompactSummary, renderSummary } from '../results/present/terminal/summary.ts';
 import type { Summary } from '../results/schemas/summary-types.ts';
 
 /** Width of summary.txt. */

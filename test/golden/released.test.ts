@@ -37,6 +37,8 @@ const releasesExcept = (...older: string[]): string[] => releases.filter((releas
 
 /** Discards the HTML page, so that no test finds a file that another one wrote. */
 const NO_PAGE = ['--out', 'html=/dev/null'];
+/** The compact summary begins with the load, and the full one with the verdict. */
+const COMPACT_START = /^\n {2}\w+: .* for \d+ s/;
 const FULL_TEXT = ['--summary-mode', 'full', ...NO_PAGE];
 
 const run = (cwd: string, ...args: string[]) => runInProcess(args, { cwd });
@@ -127,7 +129,7 @@ it('prints the full summary if the environment selects it, unless the flag selec
   const report = async (...flags: string[]): Promise<string> =>
     (await runInProcess(['report', 'run', ...NO_PAGE, ...flags], { cwd: path(), env: { QUILT_SUMMARY_MODE: 'full' } })).stdout;
   expect(await report()).toBe(read('report.txt'));
-  expect(await report('--summary-mode', 'compact')).toContain('--summary-mode full');
+  expect(await report('--summary-mode', 'compact')).toMatch(COMPACT_START);
 });
 
 describe.each(releases)('release %s', (release) => {
@@ -135,7 +137,7 @@ describe.each(releases)('release %s', (release) => {
   const { hash: recordedHash } = JSON.parse(read('run', 'plan.json')) as { hash: string };
 
   it('left a run folder that the whole program reports, with the compact summary by default', () => {
-    expect(reportOfProgram(path())).toContain('--summary-mode full');
+    expect(reportOfProgram(path())).toMatch(COMPACT_START);
   });
 
   it('left a run folder with the same verdict, fields and values', async () => {
@@ -207,10 +209,10 @@ describe.each(releasesExcept('d10c96f'))('release %s, which had baselines and sc
 
   it('printed a report whose JSON fields and measured values are still printed', async () => {
     expect(JSON.parse(await quilt(path(), 'report', 'run', '--json'))).toMatchObject(withAnyWording(read('report.json')));
-    // The compact summary became the default after 2615698b.
-    const report = release === '2615698b' ? await quilt(path(), 'report', 'run', ...FULL_TEXT) : reportOfProgram(path());
-    const printed = new Set(extractNumbers(report));
-    expect(extractNumbers(read('report.txt')).filter((number) => !printed.has(number))).toEqual([]);
+    const printed = new Set(extractNumbers(`${reportOfProgram(path())} ${await quilt(path(), 'report', 'run', ...FULL_TEXT)}`));
+    // The sum of the hidden requests depends on how many are shown.
+    const released = read('report.txt').replace(/.* others, in summary.json.*/, '');
+    expect(extractNumbers(released).filter((number) => !printed.has(number))).toEqual([]);
   });
 
   it('saved a baseline that a run can be compared with', async () => {

@@ -3,8 +3,7 @@
 
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { renderSummary } from '../../node/results/present/terminal/summary.ts';
-import { renderCompactSummary } from '../../node/results/present/terminal/summary-compact.ts';
+import { renderCompactSummary, renderSummary } from '../../node/results/present/terminal/summary.ts';
 import { displayWidth } from '../../node/results/present/terminal/text.ts';
 import type { RequestSummary, Summary, ThresholdResult } from '../../node/results/schemas/summary-types.ts';
 import { summarize } from '../../node/results/summarize.ts';
@@ -27,15 +26,13 @@ function oneHttpGroup(limitMs: number): Summary {
 
 describe('the compact summary at 80 columns', () => {
   it.each([
-    ['compact-http-pass.txt', oneHttpGroup(60), 30],
-    ['compact-http-fail.txt', oneHttpGroup(30), 30],
-    ['compact-demo.txt', demo, 60],
+    ['compact-http-pass.txt', oneHttpGroup(60), 16],
+    ['compact-http-fail.txt', oneHttpGroup(30), 18],
+    ['compact-demo.txt', demo, 40],
   ])('%s', async (file, summary, linesMax) => {
     await expect(text(summary)).toMatchFileSnapshot(`summary/${file}`);
     expect(render(summary).length).toBeLessThanOrEqual(linesMax);
-    const lastScreen = render(summary).slice(-23).join('\n');
-    expect(lastScreen).toMatch(/^ {2}(PASS|FAIL|TAINTED) /m);
-    expect(lastScreen).toMatch(/requests +[\d,]+ · [\d,]+\/s · .* failed.* · p95 /);
+    expect(render(summary).slice(-20).join('\n')).toMatch(/^ {2}(PASS|FAIL|TAINTED) /m);
   });
 
   it.each([
@@ -53,23 +50,17 @@ describe('the compact summary at 80 columns', () => {
   it('fits any terminal, with or without color', () => {
     for (const columns of [64, 80, 140])
       for (const line of [demo, oneHttpGroup(30)].flatMap((summary) => renderCompactSummary(summary, { color: true, columns })))
-        expect(displayWidth(line), line).toBeLessThanOrEqual(line.includes('runs/') ? 80 : columns);
+        expect(displayWidth(line), line).toBeLessThanOrEqual(columns);
   });
 
-  it('does not count the seed as a node, and neither does the full summary', () => {
-    expect(text(oneHttpGroup(60))).toMatch(/on 1 node$/m);
+  it('mentions nothing of the swarm in a run on one node, and the full summary does not count the seed', () => {
+    expect(text(oneHttpGroup(30))).not.toMatch(/node|election|coordinator|shard|window|endpoint|stream/i);
     expect(renderSummary(oneHttpGroup(60), { color: false, columns: 80 }).join('\n')).toMatch(/NODES +1 load node /);
   });
 
-  it('has the exit code in its headline', () => {
-    expect(text(oneHttpGroup(60))).toMatch(/^ {2}PASS .* exit 0$/m);
-    expect(text(oneHttpGroup(30))).toMatch(/^ {2}FAIL .* exit 99$/m);
-  });
-
-  it('quotes the run folder in the command for the HTML page', () => {
-    const summary = { ...demo, files: [{ what: 'run folder', path: 'my runs/$x' }] };
-    expect(text(summary)).toContain("quilt-swarm report 'my runs/$x'");
-    expect(renderCompactSummary(summary, { color: false, columns: 80, writesHtml: true }).join()).not.toContain('quilt-swarm report');
+  it('has the measured value beside the verdict, and the exit code of a failure', () => {
+    expect(render(oneHttpGroup(30), 140)).toContainEqual(expect.stringMatching(/^ {2}FAIL .* p95 is 53\.6 ms \(limit 30 ms\)/));
+    expect(text(oneHttpGroup(30))).toMatch(/exit\s+99$/m);
   });
 
   it("shows the metrics of the user's own program", () => {
@@ -78,7 +69,7 @@ describe('the compact summary at 80 columns', () => {
       9,
       (index) => ({ metric: `jobs_${index}`, tags: {}, kind: 'counter', unit: 'count', help: '', values, groups: [] }) as const,
     );
-    expect(text({ ...demo, categories: [{ category: 'exec', metrics }] })).toMatch(/METRICS\n +jobs_0 +7 .*… 3 more metrics/s);
+    expect(text({ ...demo, categories: [{ category: 'exec', metrics }] })).toMatch(/METRICS\n +jobs_0 +7 .*3 more metrics/s);
   });
 });
 
@@ -86,23 +77,17 @@ describe('the compact summary of a large run', () => {
   const request = (name: string, changes: Partial<RequestSummary>): RequestSummary => ({ ...demo.requests!.rows[0]!, name, ...changes });
   const threshold = (selector: string, state: ThresholdResult['state']): ThresholdResult => ({ ...demo.thresholds[0]!, selector, state });
 
-  it('lists failing requests first, then the slowest, and counts the others', () => {
+  it('lists the failing and unreached requests, the busiest ones and the slowest one, and counts the others', () => {
     const rows = [
-      ...generate(49, (index) => request(`request-${index}`, { p95: index })),
-      request('broken', { p95: 1, failed: 2 }),
+      ...generate(48, (index) => request(`request-${index}`, { count: 100 + index, p95: 5 })),
+      request('slowest', { count: 1, p95: 900 }),
+      request('unreached', { count: 0, p95: null }),
+      request('broken', { count: 2, p95: 1, failed: 2 }),
       request('350 others', { type: '' }),
     ];
-    const lines = render({ ...demo, requests: { ...demo.requests!, rows, leftOut: 350 } });
-    expect(lines.slice(3, 6).map((line) => line.trim().split(' ')[0])).toEqual(['broken', 'request-48', 'request-47']);
-    const shown = lines.filter((line) => /^ {4}(broken|request-)/.test(line)).length;
-    expect(lines[3 + shown]).toContain(`${400 - shown} others`);
-    expect(lines).toHaveLength(60);
-  });
-
-  it('keeps to 30 lines for one group with many requests', () => {
-    const quiet = { ...oneHttpGroup(60), errors: demo.errors };
-    const rows = generate(50, (index) => request(`request-${index}`, {}));
-    expect(render({ ...quiet, requests: { ...demo.requests!, rows } })).toHaveLength(30);
+    const names = render({ ...demo, requests: { ...demo.requests!, rows, leftOut: 350 } }).map((line) => line.trim().split('  ')[0]);
+    const busiest = generate(5, (index) => `request-${47 - index}`);
+    expect(names.slice(names.indexOf('broken')).slice(0, 9)).toEqual(['broken', 'unreached', ...busiest, 'slowest', '393 others']);
   });
 
   it('adds up the errors of hundreds of groups by cause', () => {
@@ -115,9 +100,9 @@ describe('the compact summary of a large run', () => {
       example: 'the response had a long body '.repeat(20),
     }));
     const lines = render({ ...demo, load: { ...demo.load, groups }, errors: { targetTotal: 600, generatorTotal: 0, causes } });
-    expect(lines).toContain('    20  status-500 in g0, g10, g20 and 7 more groups');
-    expect(lines).toContain('    … 520 more errors in summary.json');
-    expect(lines.indexOf('  NOTES') - lines.findIndex((line) => line.startsWith('  ERRORS'))).toBe(15);
+    expect(lines).toContainEqual(expect.stringContaining('• 20 errors in g0, g10, g20 and 7 more groups, such as: the response'));
+    expect(lines).toContain('  • 540 errors with other causes');
+    expect(lines.length - render(demo).length).toBeLessThan(16);
   });
 
   it('lists every threshold that is not met, with its whole selector', () => {
@@ -125,11 +110,12 @@ describe('the compact summary of a large run', () => {
     const unmet = [...generate(12, (index) => threshold(`failed_${index}_`, 'fail')), threshold('silent', 'no-samples')];
     const shown = text({
       ...demo,
+      verdict: { ...demo.verdict, reasons: [{ code: 'threshold-failed', level: 'fail', message: '' }] },
       thresholds: [...generate(200, (index) => threshold(`met_${index}`, 'pass')), ...unmet, threshold(long, 'fail')],
     });
     for (const { selector } of unmet) expect(shown).toContain(selector);
     expect(shown).toContain('END"}');
-    expect(shown).toContain('… 200 more met thresholds');
+    expect(shown).toMatch(/200\s+other\s+thresholds\s+are\s+met/);
   });
 
   it('prints every reason once', () => {

@@ -99,7 +99,7 @@ const withoutReasons = (summary: Summary): Summary =>
   );
 
 function withFalseReason(summary: Summary): Summary {
-  const message = `no node ran 9 % of the planned load of ${summary.load.groups[0]!.group} (up to 2 endpoints, 9 seconds)`;
+  const message = `no node ran 9 % of the planned load of ${summary.load.groups[0]!.group} (up to 2 users, 9 seconds)`;
   return withReasons(summary, [...summary.verdict.reasons, { code: 'some-load-missing', level: 'note', message }]);
 }
 

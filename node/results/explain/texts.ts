@@ -118,8 +118,12 @@ function damageText({ errors, damages }: Incident): string {
   const { group, kind, figure, unit, before, worst } = damage;
   const levels = `from ${formatValue(before, unit)} to ${formatValue(worst, unit)}`;
   const causes = kind === 'latency' ? [] : mainCausesOf(errors.filter((error) => error.group === group));
-  if (kind === 'delivery')
-    return `the stream "${figure.split(' ')[0]}" of group ${group} was undelivered for up to ${formatPercent(worst)} of the time${causesText(causes)}`;
+  const [stream] = figure.split(' ');
+  const loss =
+    stream === 'response'
+      ? `users of group ${group} had no successful response`
+      : `the stream "${stream}" of group ${group} was undelivered`;
+  if (kind === 'delivery') return `${loss} for up to ${formatPercent(worst)} of the time${causesText(causes)}`;
   return `${figure} of group ${group} ${worst > before ? 'rose' : 'fell'} ${levels}${causesText(causes)}`;
 }
 

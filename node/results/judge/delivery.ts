@@ -65,8 +65,10 @@ export function deliverySummary(aggregate: Aggregate, groups: readonly { readonl
   return [...rows.values()].sort((left, right) => rankOf(left) - rankOf(right) || (left.stream < right.stream ? -1 : 1));
 }
 
-export const deliveredTimeText = (row: StreamDelivery): string =>
-  `group ${row.group}: the stream "${row.stream}" was delivered for only ${formatPercent(deliveredRatio(row) ?? 0)} of the expected time`;
+export function deliveredTimeText(row: StreamDelivery): string {
+  const subject = row.stream === 'response' ? 'users got successful responses' : `the stream "${row.stream}" was delivered`;
+  return `group ${row.group}: ${subject} for only ${formatPercent(deliveredRatio(row) ?? 0)} of the expected time`;
+}
 
 /** A fault in decoded media takes seconds to confirm, so these streams can seem to stop although they were faulty from the start. */
 export const CONTENT_LOSSES: ReadonlyMap<string, string> = new Map([
@@ -80,9 +82,13 @@ export function streamText(row: StreamDelivery): string {
   const total = formatCount(streamCount(row));
   const contentLoss = CONTENT_LOSSES.get(stream);
   if (contentLoss !== undefined && never + stopped > 0) return `group ${group}: ${formatCount(never + stopped)} of ${total} ${contentLoss}`;
+  const [neverText, stoppedText] =
+    stream === 'response'
+      ? ['users never got a successful response', 'users stopped getting successful responses']
+      : [`"${stream}" streams never became usable`, `"${stream}" streams stopped and did not recover`];
   const losses = [
-    ...(never > 0 ? [`${formatCount(never)} of ${total} "${stream}" streams never became usable`] : []),
-    ...(stopped > 0 ? [`${formatCount(stopped)} of ${total} "${stream}" streams stopped and did not recover`] : []),
+    ...(never > 0 ? [`${formatCount(never)} of ${total} ${neverText}`] : []),
+    ...(stopped > 0 ? [`${formatCount(stopped)} of ${total} ${stoppedText}`] : []),
   ];
   if (losses.length > 0) return `group ${group}: ${losses.join(', and ')}`;
   if (deliveredRatio(row) === null && waiting > 0)

@@ -38,7 +38,7 @@ export function toleratedShortGroups(facts: VerdictFacts): readonly GroupVerdict
 export const startedText = (groups: readonly GroupVerdictFacts[]): string =>
   describeGroups(
     groups,
-    ({ group, sessionsDue, sessionsStarted }) => `${formatPercent(sessionsStarted / sessionsDue)} of the planned endpoints of ${group}`,
+    ({ group, sessionsDue, sessionsStarted }) => `${formatPercent(sessionsStarted / sessionsDue)} of the planned users of group ${group}`,
   );
 
 /** Returns the groups with missing load, either above the limit or within it. */
@@ -50,14 +50,14 @@ export function missingGroups(facts: VerdictFacts, isOverLimit: boolean): readon
 export function missingText(facts: VerdictFacts, isOverLimit: boolean): string {
   const load = describeGroups(missingGroups(facts, isOverLimit), ({ group, missing }) => {
     const { share, seconds, endpoints } = missing as MissingLoad;
-    return `${formatPercent(share)} of the planned load of ${group} (up to ${plural(endpoints, 'endpoint')}, ${plural(seconds, 'second')})`;
+    return `${formatPercent(share)} of the planned load of ${group} (up to ${plural(endpoints, 'user')}, ${plural(seconds, 'second')})`;
   });
   return facts.isLoadUnknown ? `it is unknown whether ${load} ran: there are no measurements for that time` : `no node ran ${load}`;
 }
 
 export function originText({ soleReporter, piecedFrom }: VerdictFacts): string {
   if (piecedFrom === undefined) return `only the data that ${soleReporter} had`;
-  return `the windows of ${truncatedList(piecedFrom, 5)}, whose last seconds may be missing`;
+  return `the measurements of ${truncatedList(piecedFrom, 5)}, whose last seconds may be missing`;
 }
 
 export function returnedNodesText({ returnedNodes = [] }: VerdictFacts): string {

@@ -148,7 +148,8 @@ export const VERDICT_TABLE: readonly VerdictRule[] = [
     when: (facts) => missingWindowFraction(facts) > VERDICT_LIMITS.missingFractionMax,
     level: 'taint',
     exit: 'generatorOverloaded',
-    message: (facts) => `${plural(facts.windowsMissing, 'window')} from surviving nodes never arrived, so the results are incomplete`,
+    message: (facts) =>
+      `${plural(facts.windowsMissing, 'second')} of measurements from surviving nodes never arrived, so the results are incomplete`,
   },
   {
     code: 'merged-claim-lost',

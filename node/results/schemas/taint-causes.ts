@@ -15,7 +15,7 @@ export const LATENESS = {
   media: 'media sent late',
 } as const;
 
-export const MORE_NODES_ADVICE = 'use more nodes on other machines (`quilt-swarm join` or `launch`), or run fewer endpoints on each';
+export const MORE_NODES_ADVICE = 'use more nodes on other machines (`quilt-swarm join` or `launch`), or run fewer users on each';
 
 interface Explanation {
   /** How the cause is recorded among the reasons of a window. Stored runs hold this text, so it must not change. */
@@ -39,7 +39,7 @@ export const TAINT_CAUSES = {
   handover: {
     reason: 'a node handed over its load',
     detection: 'Load is missing after a load node left gracefully.',
-    advice: 'keep the nodes until the run ends, or shorten `gracefulStop`: a node hands over only once all its endpoints have stopped',
+    advice: 'keep the nodes until the run ends, or shorten `gracefulStop`: a node hands over only once all its users have stopped',
   },
   throttled: {
     reason: "the container's CPU limit throttled the generator",
@@ -59,7 +59,7 @@ export const TAINT_CAUSES = {
   burst: {
     reason: 'many endpoints started or stopped at once',
     detection: '100 or more endpoints started or stopped in one second, four times as many as in the second before.',
-    advice: 'ramp the load over a few seconds (`{ ramp: 100%, over: 5s }`), or add nodes if the burst is what you test',
+    advice: 'ramp the load over a few seconds, or add nodes if the burst is what you test; `{ ramp: 100%, over: 5s }` is such a stage',
   },
   paused: {
     reason: 'the worker process was paused',

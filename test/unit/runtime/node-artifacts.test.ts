@@ -177,7 +177,7 @@ describe('a summary with artifacts', () => {
     renderSummary(withArtifacts(summary, artifacts), { color: false, columns: 120 }).join('\n');
 
   it('has one line when nothing is missing, and no reason', () => {
-    expect(rendered(complete)).toMatch(/ARTIFACTS +3 files, 1\.50 kB · nothing is missing\n {4}dir:\/x\n\n/);
+    expect(rendered(complete)).toMatch(/ARTIFACTS +3 files, 1\.50 kB · nothing is missing\n {6}dir:\/x\n\n/);
     expect(withArtifacts(summary, complete).verdict).toEqual(summary.verdict);
   });
 
@@ -189,7 +189,7 @@ describe('a summary with artifacts', () => {
       { code: 'artifacts-missing', level: 'note', message: 'artifacts are missing in dir:/x: 10 gaps from n0, n1, n2 and 5 more nodes' },
     ]);
     expect(again.verdict.exit).toBe(summary.verdict.exit);
-    expect(rendered({ ...complete, gaps, gapsLeftOut: 2 })).toContain("… 4 more in the store's artifacts.json");
+    expect(rendered({ ...complete, gaps, gapsLeftOut: 2 })).toContain("4 more are in the store's artifacts.json");
   });
 
   it('reports that the artifacts are unverified if the store could not be listed', () => {

@@ -29,7 +29,7 @@ const MISSING_CODES: ReadonlySet<string> = new Set(['load-missing', 'some-load-m
 const BENIGN_CODES: ReadonlySet<string> = new Set(['no-thresholds', 'teardown-failed', 'some-load-missing']);
 /** Reason codes whose message must match MISSING_TEXT. */
 const MISSING_TEXT_CODES: ReadonlySet<string> = new Set(['load-missing', 'some-load-missing']);
-const MISSING_TEXT = /([\d.]+) % of the planned load of (\S+) \(up to [\d,]+ endpoints?, ([\d,]+) seconds?\)/g;
+const MISSING_TEXT = /([\d.]+) % of the planned load of (\S+) \(up to [\d,]+ users?, ([\d,]+) seconds?\)/g;
 /**
  * Simulated clocks drift 25 times as fast as the program assumes, so their windows leave gaps of up to 0.2 s. That can
  * explain a shortfall below this percentage.

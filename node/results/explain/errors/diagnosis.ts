@@ -8,16 +8,20 @@ import type { ErrorCount } from '../../../stats/stats-types.ts';
 import { formatCount, plural } from '../../../stats/units.ts';
 import { legacyErrorFields } from '../../measure/sections/legacy-error-fields.ts';
 
+/** The clauses of a hint are separated by semicolons. Someone without a scenario gets only those that name no scenario key. */
 interface DiagnosisText {
   readonly text: string;
   readonly hint: string | null;
   /** Replaces `hint` if the target never responds, because less load does not help then. */
   readonly unresponsiveHint?: string;
+  /** Replaces both hints in a run of a single URL, which has flags instead of a scenario. */
+  readonly urlHint?: string | undefined;
 }
 
-const HANG_HINT = 'the target accepts connections but never responds; check whether it is hung';
+const HANG_HINT = 'the target never responds; check its address and port, and whether it is hung';
 const CHECK_LOG = "check the target's log";
-const RECONNECT = 'set `reconnect`, or allow it more `attempts`, to make endpoints reconnect';
+const RECONNECT = 'set `reconnect`, or allow it more `attempts`, to make users reconnect';
+const PASS_CREDENTIALS = "pass valid credentials: -H 'Authorization: Bearer TOKEN', or USER:PASSWORD@ in the address";
 const SEE_EXCHANGE = '`quilt-swarm run --once` prints the full request and response';
 const NO_CONNECTION: DiagnosisText = {
   text: 'connection timed out',
@@ -26,24 +30,32 @@ const NO_CONNECTION: DiagnosisText = {
 
 /** Causes for which no response arrived. */
 const NO_RESPONSE_DIAGNOSES: Readonly<Record<string, DiagnosisText>> = {
-  'connect-refused': { text: 'connection refused', hint: 'start the service, or correct its address or port under `targets`' },
+  'connect-refused': {
+    text: 'connection refused',
+    hint: 'check whether the service is running, or has crashed or restarted',
+    unresponsiveHint: 'start the service, or correct its address or port',
+  },
   'connect-timeout': NO_CONNECTION,
-  timeout: { text: 'request timed out', hint: 'run fewer endpoints, or raise `timeout`', unresponsiveHint: HANG_HINT },
+  timeout: {
+    text: 'request timed out',
+    hint: 'repeat the run with less load; if such waits are normal, raise `timeout`',
+    unresponsiveHint: HANG_HINT,
+  },
   unanswered: {
-    text: 'requests were still pending when the endpoints stopped',
-    hint: 'run fewer endpoints, or let them run longer',
+    text: 'requests were still pending when the users stopped',
+    hint: 'repeat the run with less load, or make it longer',
     unresponsiveHint: HANG_HINT,
   },
   'never-sent': {
     text: 'scheduled requests were not sent because responses took longer than `every`',
-    hint: 'spread the rate over more endpoints to keep it up while the target is slow',
+    hint: 'spread the rate over more users to keep it up while the target is slow',
     unresponsiveHint: HANG_HINT,
   },
   unreachable: {
     text: 'host or network unreachable',
     hint: 'check that this machine is in the right network; it may need a VPN or `proxy`',
   },
-  dns: { text: 'the host name does not resolve', hint: 'check its spelling under `targets`, and the DNS settings of this machine' },
+  dns: { text: 'the host name does not resolve', hint: 'check its spelling, and the DNS settings of this machine' },
   reset: {
     text: 'connection reset',
     hint: `${CHECK_LOG}, and the connection limits of any proxy or load balancer in front of it`,
@@ -72,7 +84,11 @@ const TIMEOUT_DIAGNOSES: Readonly<Partial<Record<NonNullable<ErrorFields['stage'
 const RESPONSE_DIAGNOSES: readonly (readonly [RegExp, DiagnosisText])[] = [
   [
     /^status-(401|403|407)$/,
-    { text: 'status $1', hint: "check the endpoints' credentials and login steps, or whether the server has lost its sessions" },
+    {
+      text: 'status $1',
+      hint: "check the users' credentials and login steps, or whether the server has lost its sessions",
+      urlHint: PASS_CREDENTIALS,
+    },
   ],
   [
     /^status-(3\d\d)$/,
@@ -81,7 +97,7 @@ const RESPONSE_DIAGNOSES: readonly (readonly [RegExp, DiagnosisText])[] = [
       hint: 'this is often a redirect to a login page; if the redirect is correct, add its status to `expect`',
     },
   ],
-  [/^status-404$/, { text: 'status 404', hint: 'check the path or address that the scenario requests' }],
+  [/^status-404$/, { text: 'status 404', hint: 'check the path or address of the request' }],
   [/^status-429$/, { text: 'status 429', hint: "the target is rate limiting; lower the rate, or raise the target's limit" }],
   [/^status-(5\d\d)$/, { text: 'status $1', hint: CHECK_LOG }],
   [/^status-(4\d\d)$/, { text: 'status $1', hint: SEE_EXCHANGE }],
@@ -98,9 +114,16 @@ const RESPONSE_DIAGNOSES: readonly (readonly [RegExp, DiagnosisText])[] = [
   [/^capture-failed:(.*)$/s, { text: "the capture '$1' found no value in the response", hint: SEE_EXCHANGE }],
   [
     /^redirect-refused$/,
-    { text: "a redirect led to a host that is not among the run's targets", hint: 'add the host to `targets` if it may receive load' },
+    {
+      text: "a redirect led to a host that is not among the run's targets",
+      hint: 'add the host to `targets` if it may receive load',
+      urlHint: 'test the address to which it redirects',
+    },
   ],
-  [/^auth-rejected$/, { text: 'authentication rejected', hint: 'check the user and password under `auth`' }],
+  [
+    /^auth-rejected$/,
+    { text: 'authentication rejected', hint: 'check the user and password under `auth`', urlHint: 'write USER:PASSWORD@ in the address' },
+  ],
   [/^redirect-limit$/, { text: 'too many redirects', hint: null }],
   [/^wrong-destination$/, { text: 'the request ended at another page than expected', hint: SEE_EXCHANGE }],
   [/^not-redirected$/, { text: 'no redirect, so the form was probably rejected', hint: SEE_EXCHANGE }],
@@ -117,11 +140,8 @@ const RESPONSE_DIAGNOSES: readonly (readonly [RegExp, DiagnosisText])[] = [
   [/^heartbeat-timeout$/, { text: "the server's heartbeats stopped", hint: `${CHECK_LOG}; ${RECONNECT}` }],
   [/^session-lost$/, { text: 'the server did not know the session', hint: 'HTTP transports need a load balancer with sticky sessions' }],
   [/^closed-1006$/, { text: 'connection lost', hint: `${CHECK_LOG}; ${RECONNECT}` }],
-  [
-    /^closed-1009$/,
-    { text: 'a message was too large for one side', hint: '`messageBytesMax` sets the largest message that endpoints accept' },
-  ],
-  [/^closed-(\d+)$/, { text: 'closed by the target with code $1', hint: RECONNECT }],
+  [/^closed-1009$/, { text: 'a message was too large for one side', hint: '`messageBytesMax` sets the largest message that users accept' }],
+  [/^closed-(\d+)$/, { text: 'closed by the target with code $1', hint: `${CHECK_LOG}; ${RECONNECT}` }],
   [
     /^dtls-closed$/,
     {
@@ -219,7 +239,7 @@ const RESPONSE_DIAGNOSES: readonly (readonly [RegExp, DiagnosisText])[] = [
 ];
 
 const TRUST_CA =
-  'for a private CA, set `tls: { ca: FILE }` in the behavior, or NODE_EXTRA_CA_CERTS=FILE on every load machine; `insecureTls: true` (-k for an HTTPS or WSS URL) accepts any certificate';
+  'for a private CA, set NODE_EXTRA_CA_CERTS=FILE on every load machine; `tls: { ca: FILE }` in the behavior does the same; `insecureTls: true` accepts any certificate';
 const UNTRUSTED = { text: 'the certificate is not trusted', hint: TRUST_CA };
 
 /** The first match applies. Trusting a CA helps only if the issuer is unknown. */
@@ -228,12 +248,12 @@ const TLS_DIAGNOSES = [
   {
     codes: new RegExp(TLS_CODES.wrongName),
     text: 'certificate hostname mismatch',
-    hint: "use the certificate's name under `targets`, or set `tls: { serverName: NAME }`",
+    hint: "use the certificate's name as the host; `tls: { serverName: NAME }` sets it for TLS only",
   },
   {
     codes: /UNRECOGNIZED_NAME$/,
     text: 'the server does not know this host name',
-    hint: 'use a name that it serves under `targets`, or set `tls: { serverName: NAME }`',
+    hint: 'use a name that it serves; `tls: { serverName: NAME }` sets it for TLS only',
   },
   {
     codes: /ALERT_(\w*CERTIFICATE|UNKNOWN_CA)/,
@@ -254,7 +274,7 @@ const TLS_DIAGNOSES = [
   {
     codes: /^CERT_(HAS_EXPIRED|NOT_YET_VALID)$/,
     text: UNTRUSTED.text,
-    hint: "check the dates of the server's certificates, and the load machines' clocks; `insecureTls: true` (-k for an HTTPS or WSS URL) accepts any certificate",
+    hint: "check the dates of the server's certificates, and the load machines' clocks; `insecureTls: true` accepts any certificate",
   },
   {
     codes: /^UNABLE_TO_VERIFY_LEAF_SIGNATURE$/,
@@ -264,7 +284,7 @@ const TLS_DIAGNOSES = [
   {
     codes: /^(INVALID_(CA|PURPOSE)|PATH_LENGTH_EXCEEDED|UNSPECIFIED)$/,
     text: UNTRUSTED.text,
-    hint: "replace the server's certificate or its chain; `insecureTls: true` (-k for an HTTPS or WSS URL) accepts any certificate",
+    hint: "replace the server's certificate or its chain; `insecureTls: true` accepts any certificate",
   },
 ];
 
@@ -282,7 +302,8 @@ const NO_SOCKET_IO: DiagnosisText = {
   hint: "the path of `url` is the server's `path` option; for a namespace, remove it and add `onOpen: [{ text: '40/NAME,' }]`",
 };
 const STILL_ARRIVING: DiagnosisText = {
-  text: 'the response was still arriving when the endpoint stopped waiting',
+  text: 'the response was still arriving when the user stopped waiting',
+  urlHint: 'for a large download, raise --timeout',
   hint: 'for a large download, raise `timeout` and `gracefulStop`; for an endless stream, set `timeout` above the length of the session',
 };
 const NO_STREAM: DiagnosisText = {
@@ -299,13 +320,16 @@ export interface ErrorDiagnosis {
   readonly request: string | null;
   readonly hint: string | null;
   readonly unresponsiveHint: string | null;
+  readonly urlHint: string | null;
   /** No response arrived. */
   readonly isNoResponse: boolean;
 }
 
 function tlsDiagnosis({ code, tlsError = code }: ErrorFields): DiagnosisText {
   const { text, hint } = TLS_DIAGNOSES.find(({ codes }) => codes.test(code ?? '')) ?? UNTRUSTED;
-  return { text: tlsError === undefined ? text : `${text} (${tlsError})`, hint };
+  const isAboutCertificate = text === UNTRUSTED.text || new RegExp(TLS_CODES.wrongName).test(code ?? '');
+  const urlHint = isAboutCertificate ? `${hint}; -k accepts any certificate of an HTTPS or WSS URL` : undefined;
+  return { text: tlsError === undefined ? text : `${text} (${tlsError})`, hint, urlHint };
 }
 
 function noResponseDiagnosis(cause: string, fields: ErrorFields): DiagnosisText | undefined {
@@ -322,7 +346,7 @@ function responseDiagnosis(cause: string, { stage, request, code }: ErrorFields)
   if (stage === 'body') return STILL_ARRIVING;
   if (cause === 'status-404' && stage === 'signaling' && request === 'offer') return NO_STREAM;
   if (cause === 'status-400' && stage === 'upgrade') return UPGRADE_REFUSED;
-  for (const [pattern, { text, hint }] of RESPONSE_DIAGNOSES) if (pattern.test(cause)) return { text: cause.replace(pattern, text), hint };
+  for (const [pattern, found] of RESPONSE_DIAGNOSES) if (pattern.test(cause)) return { ...found, text: cause.replace(pattern, found.text) };
   return { text: cause.replaceAll('-', ' '), hint: null };
 }
 
@@ -330,13 +354,13 @@ export function diagnoseError(error: Pick<ErrorCount, 'cause' | 'example' | 'fie
   const cause = error.cause.replace(/^register-/, '');
   const fields = error.fields ?? legacyErrorFields(cause, error.example);
   const noResponse = noResponseDiagnosis(cause, fields);
-  const { text, hint, unresponsiveHint = hint } = noResponse ?? responseDiagnosis(cause, fields);
+  const { text, hint, unresponsiveHint = hint, urlHint = null } = noResponse ?? responseDiagnosis(cause, fields);
   // A status code proves that the address is right, and the example with the response body is more useful.
   const address = cause.startsWith('status-') ? null : (fields.address ?? null);
-  return { text, hint, unresponsiveHint, address, request: fields.request ?? null, isNoResponse: noResponse !== undefined };
+  return { text, hint, unresponsiveHint, urlHint, address, request: fields.request ?? null, isNoResponse: noResponse !== undefined };
 }
 
-/** Endpoints that came back need no advice on reconnecting. */
+/** Users who came back need no advice on reconnecting. */
 export const hintAfterReconnection = (hint: string | null): string | null => (hint?.endsWith(RECONNECT) ? CHECK_LOG : hint);
 
 /** A rejected login explains a failure to join better than a more frequent error that other endpoints had later. */
@@ -383,7 +407,7 @@ const GENERATOR_ERROR_TEXTS: Readonly<Record<string, string>> = {
 /** Describes an error of the load generator itself. */
 export function generatorErrorText({ cause, count }: Pick<ErrorCount, 'cause' | 'count'>): string {
   // This error is counted once for each endpoint that the worker ran.
-  if (cause === 'worker-died') return `a worker process died with ${plural(count, 'endpoint')}`;
+  if (cause === 'worker-died') return `a worker process died with ${plural(count, 'user')}`;
   const text = Object.hasOwn(GENERATOR_ERROR_TEXTS, cause) ? GENERATOR_ERROR_TEXTS[cause] : cause.replaceAll('-', ' ');
   return `${text}, ${count === 1 ? 'once' : `${formatCount(count)} times`}`;
 }

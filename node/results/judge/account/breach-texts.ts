@@ -8,7 +8,7 @@ import type { GroupVerdictFacts, TargetCode } from '../facts.ts';
 import { rejectedText, stalledText } from '../target-reasons.ts';
 import type { GroupAccount, Loss } from './group-account.ts';
 import type { Measure } from './measures.ts';
-import { fractionOf } from './outcomes.ts';
+import { fractionOf, RESPONSE_STREAM } from './outcomes.ts';
 
 export interface BreachContext {
   readonly account: GroupAccount;
@@ -40,7 +40,8 @@ export function lostRequestText({ subject, series = [] }: Measure, account: Grou
 function downtimeText({ subject, lost, total }: Measure, { facts }: BreachContext): string {
   const [first] = facts.outages;
   const since = first === undefined ? '' : `, first at ${formatElapsed(first.fromMs)}`;
-  return `group ${subject.group}: the stream "${subject.stream}" was down for ${formatPercent(fractionOf(lost, total))} of its time${since}`;
+  const what = subject.stream === RESPONSE_STREAM ? 'the service' : `the stream "${subject.stream}"`;
+  return `group ${subject.group}: ${what} was down for ${formatPercent(fractionOf(lost, total))} of its time${since}`;
 }
 
 const TEXTS: Readonly<Record<TargetCode, (measure: Measure, context: BreachContext) => string>> = {

@@ -30,7 +30,7 @@ export function redirectNotes(aggregate: Aggregate, group: string): string[] {
         ? `${name} redirects to ${destination.to}, and the metrics describe that page`
         : `${name} redirects to ${destination.to}`;
     return [
-      `${redirectText}${login === undefined ? '' : ', which looks like a login page: the endpoints were probably not logged in'} (${group})`,
+      `${redirectText}${login === undefined ? '' : ', which looks like a login page: the users were probably not logged in'} (${group})`,
     ];
   });
 }

@@ -23,7 +23,7 @@ const FRACTION_MIN = 0.01;
 function iterationNotes(aggregate: Aggregate, group: string): string[] {
   const left = selectMetric(aggregate, ITERATIONS_LEFT, { group });
   if (left?.kind !== 'gauge' || left.value === 0) return [];
-  return [`the load ended before ${formatCount(left.value)} of the iterations had started; make it longer or add endpoints (${group})`];
+  return [`the load ended before ${formatCount(left.value)} of the iterations had started; make it longer or add users (${group})`];
 }
 
 /** For `h323`, the kinds also show what calls were missing, such as video. The summary has only their sum. */

@@ -3,7 +3,6 @@
 
 import { formatCount } from '../../../stats/units.ts';
 import { type ExampleTopic, panelIdOf } from '../examples/topics.ts';
-import { foldLabel } from '../view/folding.ts';
 import { isNumeric, type Table, type TableColumn, type WebCell, webTable } from '../view/table.ts';
 import { type Html, type HtmlContent, html, renderHtml } from './html.ts';
 
@@ -45,8 +44,7 @@ function definitionList(className: string, values: readonly LabeledValue[]): Htm
 }
 
 export const labeledValues = (values: readonly LabeledValue[]): HtmlContent => definitionList('facts', values);
-export const tiles = (values: readonly LabeledValue[], className?: 'key'): HtmlContent =>
-  definitionList(className === undefined ? 'tiles' : `tiles ${className}`, values);
+export const tiles = (values: readonly LabeledValue[]): HtmlContent => definitionList('tiles', values);
 
 /** A header that begins with `>` marks a numeric, right-aligned column. */
 export function table(headers: readonly string[], rows: Rows): HtmlContent {
@@ -96,11 +94,4 @@ export function modelTable(model: Table, openCount = Number.POSITIVE_INFINITY, t
   const headers = columns.map((column) => `${isNumeric(column) ? '>' : ''}${column.title}`);
   const cells = rows.map((row) => row.map((cell, index) => modelCell(cell, columns[index], topics)));
   return longTable(headers, cells, openCount);
-}
-
-/** Like `modelTable`, but folds a table in which everything is fine. Printing unfolds it, and so does a link to its section. */
-export function foldedIfFine(model: Table, openCount?: number, topics?: readonly ExampleTopic[]): HtmlContent {
-  const label = foldLabel(model);
-  const content = modelTable(model, openCount, topics);
-  return label === null || model.rows.length === 0 ? content : html`<details class="fine"><summary>${label}</summary>${content}</details>`;
 }

@@ -7,6 +7,9 @@ import { STYLE } from './style.ts';
 export interface HtmlSection {
   readonly title: string;
   readonly body: HtmlContent;
+  /** A short remark next to the title. */
+  readonly note?: string | undefined;
+  readonly isFolded?: boolean;
 }
 
 export interface HtmlDocumentInit {
@@ -14,6 +17,8 @@ export interface HtmlDocumentInit {
   /** What was tested, shown below the title. */
   readonly target?: string | undefined;
   readonly subtitle?: HtmlContent;
+  /** Precedes the table of contents. */
+  readonly lead?: HtmlContent;
   /** Sections with an empty body are left out. */
   readonly sections: readonly HtmlSection[];
 }
@@ -23,9 +28,17 @@ const LISTED_SECTIONS_MIN = 5;
 
 const anchorOf = (title: string): string => title.toLowerCase().replace(/[^a-z0-9]+/g, '-');
 
-export function htmlDocument({ title, target, subtitle, sections }: HtmlDocumentInit): string {
+function sectionHtml({ title, note, body, isFolded }: HtmlSection): HtmlContent {
+  const heading = html`<h2>${title}${Boolean(note) && html` <small>${note}</small>`}</h2>`;
+  const content = isFolded ? html`<details class="folded"><summary>${heading}</summary>${body}</details>` : [heading, body];
+  return html`<section id="${anchorOf(title)}">${content}</section>\n`;
+}
+
+export function htmlDocument({ title, target, subtitle, lead, sections }: HtmlDocumentInit): string {
   const shown = sections.filter(({ body }) => renderHtml(body) !== '');
-  const links = shown.map((section) => html`<a href="#${anchorOf(section.title)}">${section.title}</a>`);
+  const links = shown
+    .filter(({ isFolded }) => !isFolded)
+    .map((section) => html`<a href="#${anchorOf(section.title)}">${section.title}</a>`);
   return renderHtml(html`<!doctype html>
 <html lang="en">
 <head>
@@ -37,9 +50,10 @@ ${STYLE}
 </head>
 <body>
 <header><p class="brand">quilt-swarm</p><h1>${title}</h1>${target !== undefined && html`<p class="target">Target: <b>${target}</b></p>`}<p class="note">${subtitle}</p></header>
-${shown.length >= LISTED_SECTIONS_MIN && html`<nav aria-label="Contents">${links}</nav>`}
 <main>
-${shown.map((section) => html`<section id="${anchorOf(section.title)}"><h2>${section.title}</h2>${section.body}</section>\n`)}
+${lead}
+${links.length >= LISTED_SECTIONS_MIN && html`<nav aria-label="Contents">${links}</nav>`}
+${shown.map(sectionHtml)}
 </main>
 </body>
 </html>

@@ -1,65 +1,28 @@
-// Renders the report of a run as one HTML file. The page is a pure function of the run's analysis, with the most
-// important sections first. Sections that do not apply to the run, such as media, meetings, faults or cost, are left
-// out.
+// Renders the report of a run as one HTML file. The page is a pure function of the run's analysis. Its first screen has the
+// story and the charts over time. The sections of the result follow, each with the charts that only this page can draw.
 
 import { formatElapsed, plural } from '../../../stats/units.ts';
 import { targetsText } from '../../measure/sections/target-addresses.ts';
 import type { Analysis } from '../../schemas/analysis-types.ts';
-import { backendTable } from '../view/backends.ts';
-import { deliveryTable } from '../view/delivery.ts';
-import { locationTable } from '../view/nodes.ts';
+import { tableBlocks } from '../view/blocks.ts';
+import { loadText } from '../view/load-text.ts';
 import { eventTable } from '../view/run.ts';
-import { distinctStages, stageTable } from '../view/stages.ts';
-import { code, collapsible, foldedIfFine, labeledValues, modelTable, note } from './components.ts';
-import { htmlDocument } from './document.ts';
+import { type Section, type SectionId, sectionsOf } from '../view/sections.ts';
+import { blocksHtml } from './blocks.ts';
+import { code, labeledValues, note, titled } from './components.ts';
+import { type HtmlSection, htmlDocument } from './document.ts';
 import { type HtmlContent, html } from './html.ts';
 import { type ReportContext, reportContextOf } from './report-context.ts';
 import { examplesSection } from './run-examples.ts';
-import { failuresSection, meetingsSection } from './run-failures.ts';
-import { incidentsSection } from './run-incidents.ts';
-import { latencySection } from './run-latency.ts';
-import { loadSection } from './run-load.ts';
-import { costSection, generatorSection, hostsSection } from './run-machines.ts';
-import { conversationSection, mediaSection } from './run-metrics.ts';
-import { budgetsSection, changesSection, faultsSection, thresholdsSection, verdictSection } from './run-outcome.ts';
-import { requestsSection } from './run-requests.ts';
+import { failureBreakdowns, meetingsSection } from './run-failures.ts';
+import { latencyCharts } from './run-latency.ts';
+import { generatorCharts, hostCharts } from './run-machines.ts';
+import { groupLoadCharts, qualityCharts } from './run-metrics.ts';
+import { keyTiles, missingData, verdictBanner } from './run-outcome.ts';
+import { overviewCharts } from './run-overview.ts';
+import { requestPanels } from './run-requests.ts';
 
-function deliverySection({ summary, topics }: ReportContext): HtmlContent {
-  const explanation =
-    'Delivered is the fraction of the expected time in which a stream was usable. A stream has stopped if it was lost and did not recover.';
-  return summary.delivery !== undefined && [foldedIfFine(deliveryTable(summary.delivery), 20, topics), note(explanation)];
-}
-
-function stagesSection({ summary }: Analysis): HtmlContent {
-  const section = stageTable(summary);
-  return distinctStages(summary).length > 0 && [modelTable(section, 12), section.note !== '' && note(section.note)];
-}
-
-function backendsSection({ summary }: Analysis): HtmlContent {
-  const explanation = 'A response header names the backend. Latency is measured from sending, and covers the successful requests.';
-  return summary.backends !== undefined && [modelTable(backendTable(summary.backends), 12), note(explanation)];
-}
-
-function locationsSection({ summary }: Analysis): HtmlContent {
-  const section = locationTable(summary);
-  return section.rows.length > 0 && [modelTable(section, 12), note(section.note)];
-}
-
-function timelineSection({ summary, markers }: Analysis): HtmlContent {
-  const events = [...summary.events, ...markers.map((marker) => ({ ...marker, level: 'info' as const }))];
-  events.sort((left, right) => left.atMs - right.atMs);
-  const preLoadCount = events.filter(({ atMs }) => atMs < 0).length;
-  return [
-    collapsible(`${plural(preLoadCount, 'event')} before the load began`, modelTable(eventTable(events.slice(0, preLoadCount)))),
-    modelTable(eventTable(events.slice(preLoadCount)), 30),
-  ];
-}
-
-function reproductionSection({
-  summary: { run, artifacts },
-  reproduction: { command, seed, bundleHash },
-  timeline,
-}: Analysis): HtmlContent {
+function reproduction({ summary: { run }, reproduction: { command, seed, bundleHash }, timeline }: Analysis): HtmlContent {
   const storedValue = (text: string | null): HtmlContent => (text === null ? 'not stored with this copy of the run' : code(text));
   return [
     command !== null && html`<pre>${command}</pre>`,
@@ -70,7 +33,6 @@ function reproductionSection({
       ['Random seed', storedValue(seed)],
       ['Plan hash', code(run.planHash)],
       ['Bundle hash', storedValue(bundleHash)],
-      ['Artifact store', artifacts !== undefined && code(artifacts.store)],
     ]),
     note(
       `Times are relative to the start of the load, in steps of ${formatElapsed(timeline.stepMs)}. Percentiles come from merged histograms. ` +
@@ -79,40 +41,54 @@ function reproductionSection({
   ];
 }
 
+const markerTable = ({ markers }: Analysis): HtmlContent =>
+  titled('Annotations', blocksHtml(tableBlocks(eventTable(markers.map((marker) => ({ ...marker, level: 'info' }))))));
+
+/** What follows the blocks of a section. */
+const ADDITIONS: Readonly<Partial<Record<SectionId, (view: ReportContext) => HtmlContent>>> = {
+  errors: failureBreakdowns,
+  quality: qualityCharts,
+  meetings: meetingsSection,
+  latency: latencyCharts,
+  hosts: hostCharts,
+  examples: examplesSection,
+  load: groupLoadCharts,
+  nodes: generatorCharts,
+  events: markerTable,
+  reproduction,
+};
+
 export function reportPage(analysis: Analysis): string {
   const view = reportContextOf(analysis);
-  const { run, nodes } = analysis.summary;
-  const startText =
-    run.startedWallMs === null ? 'never started' : `${new Date(run.startedWallMs).toISOString().slice(0, 19).replace('T', ' ')} UTC`;
-  const tags = Object.entries(run.tags).map(([name, value]) => `${name}=${value}`);
+  const { summary } = analysis;
+  const { run } = summary;
+  const requests = requestPanels(view);
+  const draw = ({ id, title, note, blocks, place }: Section): HtmlSection => ({
+    title,
+    note,
+    isFolded: place === 'detail',
+    body: [blocksHtml(blocks, view.topics), ADDITIONS[id]?.(view), id === 'requests' && requests.panels],
+  });
+  const { lead = [], body = [], detail = [] } = Object.groupBy(sectionsOf(summary, requests.ids), ({ place }) => place);
+  const nodeCount = summary.nodes.filter(({ role }) => role === 'load').length;
+  const facts = [
+    loadText(summary),
+    run.startedWallMs !== null && `${new Date(run.startedWallMs).toISOString().slice(0, 19).replace('T', ' ')} UTC`,
+    nodeCount > 1 && plural(nodeCount, 'node'),
+    `run ${run.runId}`,
+    ...Object.entries(run.tags).map(([name, value]) => `${name}=${value}`),
+  ];
+  const target = run.targets?.length ? targetsText(run.targets) : undefined;
+  // The name of a URL run is generated from its address.
+  const names = run.source === 'url' && target !== undefined ? { title: target } : { title: run.scenario, target };
   return htmlDocument({
-    title: run.scenario,
-    target: run.targets?.length ? targetsText(run.targets) : undefined,
-    subtitle: [`Run ${run.runId}`, startText, plural(nodes.filter(({ role }) => role === 'load').length, 'node'), ...tags].join(' · '),
+    ...names,
+    subtitle: facts.filter(Boolean).join(' · '),
+    lead: [verdictBanner(summary), missingData(view)],
     sections: [
-      { title: 'Verdict', body: verdictSection(view) },
-      { title: 'Incidents', body: incidentsSection(view) },
-      { title: 'Requests', body: requestsSection(view) },
-      { title: 'Stages', body: stagesSection(view) },
-      { title: 'Backends', body: backendsSection(view) },
-      { title: 'Thresholds', body: thresholdsSection(view) },
-      { title: 'Budgets', body: budgetsSection(view) },
-      { title: 'Conversation', body: conversationSection(view) },
-      { title: 'Delivery', body: deliverySection(view) },
-      { title: 'Load', body: loadSection(view) },
-      { title: 'Biggest changes', body: changesSection(view) },
-      { title: 'Impact of faults', body: faultsSection(view) },
-      { title: 'Hosts', body: hostsSection(view) },
-      { title: 'Latency', body: latencySection(view) },
-      { title: 'Failures', body: failuresSection(view) },
-      { title: 'Examples', body: examplesSection(view) },
-      { title: 'Locations', body: locationsSection(view) },
-      { title: 'Media quality', body: mediaSection(view) },
-      { title: 'Meetings', body: meetingsSection(view) },
-      { title: 'Generator health', body: generatorSection(view) },
-      { title: 'Cost', body: costSection(view) },
-      { title: 'Timeline', body: timelineSection(view) },
-      { title: 'How to reproduce', body: reproductionSection(view) },
+      ...lead.map(draw),
+      { title: 'Overview', body: [overviewCharts(view), keyTiles(summary)] },
+      ...[...body, ...detail].map(draw),
     ],
   });
 }

@@ -6,19 +6,7 @@ import { formatCount, formatElapsed, formatOffset, plural } from '../../../stats
 import { formatNameList } from '../../measure/impact/fault-names.ts';
 import type { FailureRow, MeetingRow, PoorMedia } from '../../schemas/analysis-types.ts';
 import { type ExampleTopic, panelIdOf } from '../examples/topics.ts';
-import { errorTable } from '../view/run.ts';
-import {
-  collapsible,
-  exampleLink,
-  grid,
-  type LabeledValue,
-  labeledValues,
-  longTable,
-  modelTable,
-  note,
-  table,
-  titled,
-} from './components.ts';
+import { collapsible, exampleLink, grid, type LabeledValue, labeledValues, longTable, note, table, titled } from './components.ts';
 import { type HtmlContent, html } from './html.ts';
 import { formatPeriod, type ReportContext } from './report-context.ts';
 
@@ -29,24 +17,14 @@ function breakdown(dimension: string, failureRows: readonly FailureRow[], topics
     formatCount(generator),
   ]);
   return (
-    rows.length > 0 && html`<div>${titled(`By ${dimension}`, longTable([dimension, '>target errors', '>generator errors'], rows, 8))}</div>`
+    rows.length > 1 && html`<div>${titled(`By ${dimension}`, longTable([dimension, '>target errors', '>generator errors'], rows, 8))}</div>`
   );
 }
 
-export function failuresSection(view: ReportContext): HtmlContent {
-  const { errors, run } = view.summary;
-  if (errors.targetTotal + errors.generatorTotal === 0)
-    return run.durationMs > 0 && note('No errors from the target or the load generator.');
-  const { byCause, byType, byRegion, byNode } = view.failures;
-  return [
-    grid([
-      breakdown('cause', byCause, view.topics),
-      breakdown('endpoint type', byType),
-      breakdown('region', byRegion),
-      breakdown('node', byNode),
-    ]),
-    titled('By cause and group', modelTable(errorTable(errors), 8, view.topics)),
-  ];
+/** A breakdown with one row would repeat the total. */
+export function failureBreakdowns({ failures: { byCause, byType, byRegion, byNode }, summary, topics }: ReportContext): HtmlContent {
+  const ofCauses = byCause.length < summary.errors.causes.length ? byCause : [];
+  return grid([breakdown('cause', ofCauses, topics), breakdown('type', byType), breakdown('region', byRegion), breakdown('node', byNode)]);
 }
 
 const SCORE_LABELS = { audio: 'MOS', video: 'video score' } as const;

@@ -1,6 +1,6 @@
 // The latency section of the report. The main metric of each endpoint type is shown as percentiles over time, as a heat
 // map and as a percentile spectrum. The spectrum uses HdrHistogram's axis, on which each additional nine has the same
-// width. All other metrics follow as tables.
+// width.
 
 import { isMediaMetric } from '../../explain/analysis/quality.ts';
 import { ALL_GROUPS } from '../../measure/timeline-merged.ts';
@@ -11,7 +11,6 @@ import { collapsible, grid, note, omittedNote, titled } from './components.ts';
 import { heatMap } from './heat-map.ts';
 import type { Html, HtmlContent } from './html.ts';
 import { gallery, type ReportContext, timeChart } from './report-context.ts';
-import { metricsContent } from './run-metrics.ts';
 import { combinedColumns, mainLatencies } from './run-overview.ts';
 
 const EXPANDED_MAX = 1;
@@ -59,18 +58,15 @@ function groupsChart(view: ReportContext, { metric, unit, help }: MetricSummary)
   return timeChart(view, `${metric}, p95`, unit, lines, help);
 }
 
-export function latencySection(view: ReportContext): HtmlContent {
+export function latencyCharts(view: ReportContext): HtmlContent {
   const main = mainLatencies(view);
   const latencyMetrics = view.metrics.filter((entry) => entry.kind === 'trend' && entry.unit === 'ms' && !isMediaMetric(entry));
   const byGroup = gallery([...new Set([...main, ...latencyMetrics])], (entry) => groupsChart(view, entry), latencyMetrics.length);
-  const allMetrics = view.summary.categories.map(({ category, metrics }) => titled(category, metricsContent(view, metrics)));
   return [
-    metricsContent(view, main),
     main
       .slice(0, DETAILED_MAX)
       .map((entry, index) => (index < EXPANDED_MAX ? titled : collapsible)(`${entry.metric} in detail`, detailCharts(view, entry))),
     omittedNote(main.length - DETAILED_MAX, 'Heat maps'),
     collapsible('All latencies over time, by group', byGroup),
-    collapsible('All metrics', allMetrics),
   ];
 }

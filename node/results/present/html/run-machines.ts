@@ -1,16 +1,13 @@
-// The report sections on machines: the health of the load generator, the target's host metrics from scouts and metric
-// sources, and the cost.
+// The report's charts of machines: the health of the load generator, and the target's host metrics from scouts and metric
+// sources.
 
 import { HOST_METRICS, isHostMetric } from '../../../stats/metrics/host-metrics.ts';
-import { formatCount, formatMs, formatPercent, formatUsd, plural } from '../../../stats/units.ts';
+import { formatCount } from '../../../stats/units.ts';
 import { formatNameList } from '../../measure/impact/fault-names.ts';
 import type { ExternalSeries, MetricSourceData } from '../../schemas/analysis-types.ts';
 import { isExternalSource } from '../../schemas/analysis-types.ts';
-import { hostTable } from '../view/faults.ts';
-import { byImportance, nodeTable } from '../view/nodes.ts';
-import { generatorDelayText } from '../view/run.ts';
 import type { ChartLine } from './chart.ts';
-import { collapsible, foldedIfFine, grid, longTable, modelTable, note, omittedNote, tiles, titled } from './components.ts';
+import { collapsible, grid, longTable, omittedNote, titled } from './components.ts';
 import type { Html, HtmlContent } from './html.ts';
 import { formatPeriod, gallery, type ReportContext, timeChart } from './report-context.ts';
 import { missingList } from './run-outcome.ts';
@@ -56,8 +53,7 @@ function sourceCharts(view: ReportContext, sourceData: MetricSourceData, chartsM
   return [missingList(sourceData.missing), charts, omittedNote(byName.size - chartsMax, 'Charts')];
 }
 
-export function generatorSection(view: ReportContext): HtmlContent {
-  const { nodes, integrity } = view.summary;
+export function generatorCharts(view: ReportContext): HtmlContent {
   const nodeSource = view.sources.find(({ source }) => source === 'nodes');
   const periods = view.tainted.map((period) => [
     formatPeriod(period.fromMs, period.toMs),
@@ -67,16 +63,9 @@ export function generatorSection(view: ReportContext): HtmlContent {
   ]);
   const charts = view.generator.map(({ name, unit, values }) => timeChart(view, name, unit, [view.line('worst load node', values)]));
   return [
-    note(
-      `A window holds one second of measurements from one node. It is tainted if the node was too busy to measure accurately. Tainted in this run: ` +
-        `${plural(integrity.windowsTainted, 'window')}, ${formatPercent(integrity.taintedShare)} of those with load.` +
-        (integrity.startSkewMsP99 === null ? '' : ` Start skew, p99: ${formatMs(integrity.startSkewMsP99)}.`),
-    ),
-    integrity.generatorDelayMsP99 !== undefined && note(`Over the whole run: ${generatorDelayText(view.summary)}.`),
     grid(charts),
     nodeSource !== undefined && collapsible('By node', sourceCharts(view, nodeSource, NODE_CHARTS_MAX)),
-    titled('Tainted periods', longTable(['when', 'nodes', 'reason', '>windows'], periods, 6)),
-    titled('Nodes', foldedIfFine(nodeTable(nodes.toSorted(byImportance)), 12)),
+    titled('Tainted periods', longTable(['when', 'nodes', 'reason', '>seconds'], periods, 6)),
   ];
 }
 
@@ -96,24 +85,11 @@ function scoutCharts(view: ReportContext): HtmlContent {
   });
 }
 
-export function hostsSection(view: ReportContext): HtmlContent {
+export function hostCharts(view: ReportContext): HtmlContent {
   const externalSources = view.sources.filter(isExternalSource);
   const chartsMax = Math.ceil(SOURCE_CHARTS_MAX / Math.max(2, externalSources.length));
   return [
-    titled('Measured by scouts', [modelTable(hostTable(view.summary.hosts ?? []), 12), scoutCharts(view)]),
+    scoutCharts(view),
     externalSources.map((sourceData) => titled(`Source: ${sourceData.source}`, sourceCharts(view, sourceData, chartsMax))),
-  ];
-}
-
-export function costSection({ summary: { spending } }: ReportContext): HtmlContent {
-  if (spending === null) return null;
-  return [
-    tiles([
-      ['This run', formatUsd(spending.usd)],
-      ['Per hour, at the final rate', formatUsd(spending.usdPerHour)],
-      ['Limit', spending.limitUsd === null ? 'none' : formatUsd(spending.limitUsd)],
-      ['Machines with a price', formatCount(spending.machines)],
-    ]),
-    note("Estimated from the price tables for instances and traffic. The provider's bill may differ."),
   ];
 }

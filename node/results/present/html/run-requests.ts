@@ -1,9 +1,10 @@
-// The report section on requests. The name of a request opens a panel with its own charts.
+// The panels with the charts of each request, which its name in the table of requests opens.
 
 import type { RequestSummary } from '../../schemas/summary-types.ts';
 import { EXAMPLE_STYLE } from '../examples/style.ts';
-import { overallRequests, requestTable } from '../view/requests.ts';
-import { collapsible, modelTable, note } from './components.ts';
+import { overallRequests } from '../view/requests.ts';
+import type { RequestPanelIds } from '../view/sections.ts';
+import { note } from './components.ts';
 import { type HtmlContent, html } from './html.ts';
 import { type ReportContext, timeChart } from './report-context.ts';
 
@@ -26,21 +27,19 @@ const panel = (id: string, name: string, charts: HtmlContent): HtmlContent =>
   html`<div id="${id}" class="ex-panel" popover="auto" role="dialog" aria-label="Charts: ${name}"><div class="ex-title"><h3>${name}</h3>
 <button type="button" popovertarget="${id}" popovertargetaction="hide" autofocus>Close</button></div>${charts}</div>`;
 
-export function requestsSection(view: ReportContext): HtmlContent {
+export function requestPanels(view: ReportContext): { readonly ids: RequestPanelIds; readonly panels: HtmlContent } {
   const { summary, topics, timeline } = view;
   const overall = overallRequests(summary);
-  const byGroup = summary.requests?.rows.filter(({ group }) => group !== null) ?? [];
   const charts = overall.map((request) => requestCharts(view, request));
   const panelIds = new Map(overall.flatMap((request, index) => (charts[index] === null ? [] : [[request, `request-${index}`] as const])));
   const untracedCount = overall.filter((request) => request.type !== '' && request.count > 0 && !panelIds.has(request)).length;
-  return [
+  const panels = [
     // The section on examples has the same style sheet.
     panelIds.size > 0 && topics.length === 0 && html`<style>${EXAMPLE_STYLE}</style>`,
-    modelTable(requestTable(overall, panelIds), 12, topics),
     timeline.byRequest !== undefined &&
       untracedCount > 0 &&
       note(`Requests without charts, because the run had too many: ${untracedCount}.`),
-    collapsible('Requests by group', modelTable(requestTable(byGroup), undefined, topics)),
     [...panelIds].map(([request, id]) => panel(id, request.name, charts[overall.indexOf(request)])),
   ];
+  return { ids: panelIds, panels };
 }

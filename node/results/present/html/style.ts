@@ -22,7 +22,7 @@ body {
 header { display: flex; flex-wrap: wrap; align-items: baseline; gap: 0 16px; }
 header > * { min-width: 0; }
 header .note { flex-basis: 100%; margin: 0; }
-h1 { margin: 0; font-size: 28px; }
+h1 { margin: 0; font-size: 22px; }
 h2 { margin: 0 0 12px; font-size: 18px; }
 h3 { margin: 24px 0 4px; font-size: 14px; }
 p, ul, dl, pre, details { margin: 8px 0; }
@@ -35,8 +35,11 @@ a:hover { text-decoration: underline; }
 nav { display: flex; flex-wrap: wrap; gap: 4px 14px; margin: 12px 0; font-size: 12px; }
 section { margin: 16px 0; padding: 20px; background: var(--card); border: 1px solid var(--border); border-radius: 10px; }
 summary { padding: 4px 0; cursor: pointer; }
-:target > .fine::details-content { content-visibility: visible; }
-:target > .fine > summary { list-style: none; pointer-events: none; }
+section:has(> .folded) { margin: 8px 0; padding-block: 6px; }
+.folded > summary h2 { display: inline; font-size: 14px; }
+.fact { display: flex; gap: 12px; margin: 4px 0; overflow-wrap: anywhere; }
+.fact b { flex: 0 0 12ch; }
+.banner .fact b { flex-basis: auto; }
 code, pre { font: 12.5px/1.5 ui-monospace, Menlo, Consolas, monospace; }
 pre { padding: 12px; background: var(--calm-soft); border-radius: 6px; white-space: pre-wrap; }
 .note, dt, small, th, .legend, .axis, .plot { color: var(--dim); font-weight: 400; }
@@ -47,21 +50,20 @@ pre { padding: 12px; background: var(--calm-soft); border-radius: 6px; white-spa
 .calm { color: var(--dim); --soft: var(--calm-soft); }
 .badge { padding: 2px 8px; background: var(--soft); border-radius: 10px; font-size: 12px; font-weight: 600; white-space: nowrap; }
 .banner { margin: 12px 0; padding: 12px 16px; background: var(--soft); border-left: 4px solid; border-radius: 6px; }
-#verdict > h2 { position: absolute; clip-path: inset(50%); }
+#verdict > h2, #overview > h2 { position: absolute; clip-path: inset(50%); }
 #verdict > h2 + .banner { margin-top: 0; }
+#overview { padding-top: 8px; }
 .banner .note { margin-bottom: 0; }
-.banner > strong { font-size: 20px; }
+.banner > strong { font-size: 18px; overflow-wrap: anywhere; }
+.banner > strong span { color: var(--text); }
+.banner ul { margin: 4px 0; overflow-wrap: anywhere; }
 .banner > div { color: var(--text); }
 .tiles { display: grid; grid-template-columns: repeat(auto-fit, minmax(140px, 1fr)); gap: 8px; margin: 12px 0; }
-.cards { display: grid; grid-template-columns: repeat(auto-fit, minmax(220px, 1fr)); gap: 8px; }
-.tiles > div, .cards > div { padding: 8px 12px; border: 1px solid var(--border); border-radius: 8px; }
+.tiles > div { padding: 8px 12px; border: 1px solid var(--border); border-radius: 8px; }
 .tiles dt, small { font-size: 12px; }
-.tiles small { white-space: nowrap; }
+.tiles small { display: block; }
 td code { overflow-wrap: anywhere; }
-.tiles dd, .cards strong { font-size: 20px; font-weight: 600; }
-.key > div { background: var(--bg); }
-.key dd { font-size: 28px; line-height: 1.25; }
-.key small { display: block; white-space: normal; }
+.tiles dd { font-size: 24px; font-weight: 600; line-height: 1.25; }
 .target { margin: 4px 0; font-size: 16px; overflow-wrap: anywhere; }
 .facts > div { display: grid; grid-template-columns: 180px minmax(0, 1fr); gap: 0 16px; padding: 4px 0; }
 .scroll {

@@ -1,6 +1,5 @@
 // The layout that all sections of a terminal summary share: width, colors and headings.
 
-import { plural } from '../../../stats/units.ts';
 import { createStyle, type Style } from './style.ts';
 import { justify } from './text.ts';
 
@@ -30,11 +29,3 @@ export function createPage({ color, columns, isUnlimitedWidth }: TerminalFormat,
 
 export const heading = (title: string, note: string, { width, style }: TerminalPage): string =>
   justify(`  ${style.bold(title)}`, `${style.dim(note)}  `, width).trimEnd();
-
-/** Returns the line that counts the items omitted from a list, or nothing if there are none. */
-export const omittedLines = (count: number, noun: string, { style }: TerminalPage): string[] =>
-  count <= 0 ? [] : [style.dim(`    … ${plural(count, `more ${noun}`)} in summary.json`)];
-
-/** Puts an empty line before each section that has content. */
-export const joinSections = (sections: readonly (readonly string[])[]): string[] =>
-  sections.flatMap((lines) => (lines.length === 0 ? [] : ['', ...lines]));

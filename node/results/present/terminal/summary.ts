@@ -1,74 +1,81 @@
-// Renders the full summary of a run: verdict and reasons, thresholds, requests, delivered and planned load, all metrics,
-// errors, nodes, events, files, and the verdict again. Empty sections are left out. The values are computed in
-// results/summarize.ts, and the default, short form is summary-compact.ts.
+// Renders the summary of a run in the terminal. Both forms end with the story, so that it stays on the screen. The default
+// form has the load and the brief sections before it, and the full form has every section.
 
+import { sanitizeLine } from '../../../base/sanitize-text.ts';
+import { targetsText } from '../../measure/sections/target-addresses.ts';
 import type { Summary } from '../../schemas/summary-types.ts';
-import { backendTable } from '../view/backends.ts';
-import { conversationTable, conversationVideoTable } from '../view/conversation.ts';
-import { defaultThresholdTable } from '../view/default-thresholds.ts';
-import { deliveryTable } from '../view/delivery.ts';
-import { gateTable } from '../view/gate.ts';
-import { browserTable, transportTable, worstStreamTable } from '../view/metrics.ts';
-import { pictureTable } from '../view/pictures.ts';
-import { costText, fileTable } from '../view/run.ts';
-import { distinctStages, stageTable } from '../view/stages.ts';
-import { tlsTable } from '../view/tls.ts';
-import { createPage, heading, joinSections, type TerminalFormat, type TerminalPage } from './page.ts';
-import { sectionLines } from './sections.ts';
-import { artifactLines } from './summary-artifacts.ts';
-import { hostLines, impactLines, unhealedFaultLines } from './summary-faults.ts';
-import { findingLines } from './summary-findings.ts';
-import { errorLines, eventLines, locationLines, nodeLines } from './summary-health.ts';
-import { loadLines } from './summary-load.ts';
-import { categoryLines, thresholdLines } from './summary-metrics.ts';
-import { requestLines } from './summary-requests.ts';
-import { declarationLines, headline, mainReasonLines, reasonLines, reportPath } from './summary-verdict.ts';
+import { loadText } from '../view/load-text.ts';
+import { OUTCOME_TONES, outcomeOf, runDurationText } from '../view/outcome.ts';
+import { briefSectionsOf, sectionsOf } from '../view/sections.ts';
+import { type Story, storyOf } from '../view/story.ts';
+import { blockLines, contentLines, hangingLines } from './blocks.ts';
+import { loadCurveLines } from './load-curve.ts';
+import { createPage, type TerminalFormat, type TerminalPage } from './page.ts';
+import { displayWidth, justify, truncate } from './text.ts';
 
-const COLUMNS_MAX = 140;
+const COLUMNS_MAX = { compact: 100, full: 140 } as const;
+const NAME_WIDTH_MIN = 12;
+const NAME_WIDTH_MAX = 40;
 
-function costLines(summary: Summary, page: TerminalPage): string[] {
-  const cost = costText(summary);
-  return cost === null ? [] : [heading('COST', cost, page)];
+/** Puts an empty line before each part that has content. */
+const joinParts = (parts: readonly (readonly string[])[]): string[] =>
+  parts.flatMap((lines) => (lines.length === 0 ? [] : ['', ...lines])).map((line) => line.trimEnd());
+
+function badgeOf({ verdict }: Summary, { style }: TerminalPage): string {
+  const outcome = outcomeOf(verdict);
+  return style.badge(outcome.toUpperCase(), OUTCOME_TONES[outcome]);
+}
+
+function headline(summary: Summary, page: TerminalPage): string {
+  const { verdict, run } = summary;
+  const { style, width } = page;
+  const badge = badgeOf(summary, page);
+  const author = run.madeAloneBy === undefined ? '' : `measured by ${sanitizeLine(run.madeAloneBy)} only · `;
+  const facts = `${style.dim(`${author}${runDurationText(summary)} · run ${sanitizeLine(run.runId)} · exit ${verdict.exitCode}`)}  `;
+  // A long name is shortened so that the duration and the exit code stay on the line.
+  const room = width - displayWidth(badge) - displayWidth(facts) - 4;
+  const name = truncate(sanitizeLine(run.scenario), room < NAME_WIDTH_MIN ? NAME_WIDTH_MAX : Math.min(room, NAME_WIDTH_MAX));
+  return justify(` ${badge} ${style.bold(name)}`, facts, width);
+}
+
+function storyLines(summary: Summary, { result, causes, notes, advice }: Story, page: TerminalPage): string[] {
+  const { style } = page;
+  const { exitCode } = summary.verdict;
+  return [
+    ...hangingLines(` ${badgeOf(summary, page)} `, exitCode === 0 ? result : `${result} · exit ${exitCode}`, page, style.bold),
+    ...causes.flatMap((cause) => hangingLines('  • ', cause, page)),
+    ...notes.flatMap((note) => hangingLines(`  ${style.dim('•')} `, note, page, style.dim)),
+    ...blockLines(advice, page),
+  ];
+}
+
+/** Returns the lines without line endings. */
+export function renderCompactSummary(summary: Summary, format: TerminalFormat): string[] {
+  const page = createPage(format, COLUMNS_MAX.compact);
+  const story = storyOf(summary);
+  const { scenario, source, targets } = summary.run;
+  // The name of a URL run is generated from its address.
+  const name = source === 'url' && targets?.length ? targetsText(targets) : scenario;
+  return joinParts([
+    blockLines(story.alerts, page),
+    hangingLines('  ', `${name}: ${loadText(summary)}`, page),
+    ...briefSectionsOf(summary).map((section) => contentLines(section, page)),
+    storyLines(summary, story, page),
+  ]);
 }
 
 /** Returns the lines without line endings. */
 export function renderSummary(summary: Summary, format: TerminalFormat): string[] {
-  const page = createPage(format, COLUMNS_MAX);
-  const path = reportPath(summary);
-  return joinSections([
-    unhealedFaultLines(summary, page),
-    [
-      headline(summary, page),
-      ...summary.verdict.reasons.flatMap((reason) => reasonLines(reason, page)),
-      ...declarationLines(summary, page),
-    ],
-    findingLines(summary, page),
-    thresholdLines(summary, page),
-    sectionLines(defaultThresholdTable(summary.defaultThresholds), page),
-    sectionLines(gateTable(summary), page),
-    impactLines(summary, page),
-    requestLines(summary, page),
-    sectionLines(stageTable(summary, distinctStages(summary)), page),
-    sectionLines(backendTable(summary.backends), page),
-    sectionLines(deliveryTable(summary.delivery), page),
-    sectionLines(conversationTable(summary), page),
-    sectionLines(conversationVideoTable(summary), page),
-    sectionLines(pictureTable(summary.pictures), page),
-    loadLines(summary, page),
-    ...categoryLines(summary, page),
-    sectionLines(transportTable(summary), page),
-    sectionLines(tlsTable(summary), page),
-    sectionLines(browserTable(summary), page),
-    sectionLines(worstStreamTable(summary), page),
-    locationLines(summary, page),
-    hostLines(summary, page),
-    errorLines(summary, page),
-    nodeLines(summary, page),
-    costLines(summary, page),
-    eventLines(summary, page),
-    artifactLines(summary, page),
-    // A truncated path cannot be pasted, so these lines may be wider than the page.
-    sectionLines(fileTable(summary), page, { width: Number.POSITIVE_INFINITY }),
-    [headline(summary, page), ...mainReasonLines(summary, page), ...(path === null ? [] : [`    ${page.style.dim('report')}  ${path}`])],
+  const page = createPage(format, COLUMNS_MAX.full);
+  const story = storyOf(summary);
+  const sections = sectionsOf(summary).map((section) => [
+    ...contentLines(section, page),
+    ...(section.id === 'load' ? loadCurveLines(summary, page) : []),
+  ]);
+  return joinParts([
+    blockLines(story.alerts, page),
+    [headline(summary, page), ...hangingLines('    ', loadText(summary), page)],
+    ...sections,
+    storyLines(summary, story, page),
   ]);
 }

@@ -17,7 +17,7 @@ const detailOf = ({ subject = {}, why }: DefaultThresholdResult): string =>
 
 export const defaultThresholdTable = (results: readonly DefaultThresholdResult[] = []): TableSection => ({
   title: 'Default thresholds',
-  note: '4xx statuses and excused losses do not count',
+  note: 'excused losses do not count, nor 4xx in failed_requests',
   ...buildTable(results, [
     { title: 'result', short: '', kind: 'status', cell: ({ state }) => STATES[state] },
     { title: 'threshold', short: '', kind: 'text', cell: ({ selector }) => selector },

@@ -27,10 +27,10 @@ function journeysText(groups: readonly GroupJourneys[]): string {
 
 function failureText(failure: ToleratedFailure, namesGroup: boolean): string {
   const { group, metric, advice } = failure;
-  const noun = metric === METRIC.checks ? 'checks' : metric.endsWith('_req_failed') ? 'requests' : `attempts in ${metric}`;
-  const fact = `${formatPercent(failedFraction(failure))} of the ${noun}${namesGroup ? ` of group ${group}` : ''} failed`;
-  if (advice === undefined) return `${fact}, which the thresholds allow`;
-  return `${fact} (to fail such a run, add \`${advice.line}\` under ${advice.under})`;
+  const noun = metric === METRIC.checks ? 'checks' : (/_(connect|call|join)_failed$/.exec(metric)?.[1] ?? 'request');
+  const attempts = { checks: 'checks', connect: 'connection attempts' }[noun] ?? `${noun}s`;
+  const fact = `${formatPercent(failedFraction(failure))} of the ${attempts}${namesGroup ? ` of group ${group}` : ''} failed`;
+  return `${fact}, ${advice === undefined ? 'which the thresholds allow' : 'but no threshold limits that'}`;
 }
 
 export function disclosuresOf({ verdict, command, load, journeys = [], toleratedFailures = [] }: Summary): string[] {

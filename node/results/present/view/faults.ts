@@ -1,8 +1,11 @@
 // The tables of fault impact and of the hosts that scouts monitored. The cell texts come from results/present/view/fault-texts.ts.
 
-import { formatNameList } from '../../measure/impact/fault-names.ts';
+import { formatElapsed } from '../../../stats/units.ts';
+import { formatNameList, injectionName, searchFindingText } from '../../measure/impact/fault-names.ts';
 import type { HostSummary, InjectionSummary } from '../../schemas/impact-types.ts';
-import { HOST_TITLES, hostRows, IMPACT_TITLES, impactCells } from './fault-texts.ts';
+import type { Summary } from '../../schemas/summary-types.ts';
+import { groupBlocks, labeledBlocks, longTableBlocks, omittedText, type SectionContent, textBlocks } from './blocks.ts';
+import { HOST_TITLES, hostRows, IMPACT_TITLES, impactCells, injectionDetails, injectionText } from './fault-texts.ts';
 import type { TableCell, TableColumn, TableSection } from './table.ts';
 
 /** A narrow terminal drops these columns, starting with the last. */
@@ -35,8 +38,6 @@ const impactRow = (injection: InjectionSummary): TableCell[] =>
     IMPACT_TITLES[index] === 'recovery' ? { text, tone: RECOVERY_TONES[injection.impact?.outcome ?? 'unknown'] } : cellOf(text, index),
   );
 
-export const RECOVERY_NOTE = 'Recovery is timed from the end of the fault.';
-
 /**
  * The runs of earlier releases have no counts of hits, and no column for them. If faults overlapped, a last column says
  * whose effects the figures of a row include.
@@ -54,6 +55,62 @@ export function impactTable(injections: readonly InjectionSummary[]): TableSecti
       ...impactRow(injection).filter(isShown),
       ...overlapColumns.map(() => ({ text: formatNameList(overlapsOf(injection)) })),
     ]),
+  };
+}
+
+const INJECTIONS_SHOWN = 40;
+const BRIEF_INJECTIONS_SHOWN = 6;
+
+const impactHeading = ({ faults }: Summary): Pick<SectionContent, 'title' | 'note'> => ({
+  title: 'Fault impact',
+  note: faults && `recovery is timed from the end of the fault · ±${formatElapsed(faults.stepMs + 1000)}`,
+});
+
+export function faultSection(summary: Summary): SectionContent {
+  const { plays = [], searches = [], method = '' } = summary.faults ?? {};
+  const details = plays.flatMap((injection) => {
+    const title = `${injectionName(injection)}: ${injectionText(injection)}`;
+    const blocks = labeledBlocks(injectionDetails(injection));
+    return blocks.length === 0 ? textBlocks([title], 'dim') : groupBlocks(title, blocks);
+  });
+  return {
+    ...impactHeading(summary),
+    blocks: [
+      ...longTableBlocks(impactTable(plays), INJECTIONS_SHOWN, 'fault'),
+      ...textBlocks(searches.map(searchFindingText)),
+      ...details,
+      ...textBlocks([plays.some(({ impact }) => impact !== null) && method], 'dim'),
+    ],
+  };
+}
+
+const isUnhealed = ({ hosts }: InjectionSummary): boolean => hosts.some(({ state }) => state === 'stuck' || state === 'unconfirmed');
+
+/** Ranks a fault by severity: not healed, then not recovered, then unknown, then by recovery time. */
+function severityOf(injection: InjectionSummary): number {
+  const { impact } = injection;
+  if (isUnhealed(injection)) return Number.MAX_SAFE_INTEGER;
+  if (impact?.outcome === 'not-recovered') return Number.MAX_SAFE_INTEGER - 1;
+  return impact === null || impact.outcome === 'unknown' ? Number.MAX_SAFE_INTEGER - 2 : (impact.recoveryMs ?? -1);
+}
+
+/** With many faults, the table has the most severe ones and all that were not healed, in time order. */
+export function briefFaultSection(summary: Summary): SectionContent {
+  const plays = summary.faults?.plays ?? [];
+  const worst = new Set(plays.toSorted((left, right) => severityOf(right) - severityOf(left)).slice(0, BRIEF_INJECTIONS_SHOWN));
+  const shown = plays.filter((injection) => worst.has(injection) || isUnhealed(injection));
+  // The table does not show that a fault ended early, or what became of its service.
+  const remarks = plays
+    .filter(({ miss }) => miss === undefined)
+    .flatMap((play) =>
+      play.hosts.flatMap(({ name, state, why }) => (state === 'healed' && why !== '' ? `${injectionName(play)} on ${name}: ${why}` : [])),
+    );
+  return {
+    ...impactHeading(summary),
+    blocks: [
+      ...longTableBlocks(impactTable(plays), impactTable(shown), 'fault'),
+      ...textBlocks([...remarks.slice(0, BRIEF_INJECTIONS_SHOWN), omittedText(remarks.length - BRIEF_INJECTIONS_SHOWN, 'remark')]),
+    ],
   };
 }
 

@@ -4,7 +4,9 @@
 import { rolesOf } from '../../../stats/metrics/roles-by-name.ts';
 import { seriesLabel } from '../../../stats/series.ts';
 import { formatCount, formatPercent, formatRate, formatValue } from '../../../stats/units.ts';
+import { CONVERSATION_CATEGORY, qualityValues } from '../../measure/sections/quality-metrics.ts';
 import type { MetricSummary, MetricValues, Summary } from '../../schemas/summary-types.ts';
+import { type Block, groupBlocks, labeledBlocks, omittedText, type SectionContent, tableBlocks, textBlocks } from './blocks.ts';
 import { buildTable, type ColumnDefinition, EMPTY_CELL, failureCountCell, type Table, type TableCell, type TableSection } from './table.ts';
 
 type Trend = Extract<MetricValues, { kind: 'trend' }>;
@@ -136,6 +138,35 @@ export function metricTables(metrics: readonly MetricSummary[], groupsMax = 0): 
     scores: buildTable(scores, SCORE_COLUMNS),
     scalars: buildTable(scalars, SCALAR_COLUMNS),
   };
+}
+
+const GROUPS_SHOWN = 8;
+const PROGRAM_METRICS_SHOWN = 6;
+/** Categories whose metrics the user's own program defines, and that no other section covers. */
+const PROGRAM_CATEGORIES: readonly string[] = ['exec', 'other'];
+
+export const metricBlocks = (metrics: readonly MetricSummary[], groupsMax = 0): Block[] =>
+  Object.values(metricTables(metrics, groupsMax)).flatMap((table) => tableBlocks(table));
+
+export const metricSection = ({ categories }: Summary): SectionContent => ({
+  title: 'Metrics',
+  blocks: categories.flatMap(({ category, metrics }) => groupBlocks(category, metricBlocks(metrics, GROUPS_SHOWN))),
+});
+
+export function programMetricSection({ categories }: Summary): SectionContent {
+  const metrics = categories.flatMap(({ category, metrics }) => (PROGRAM_CATEGORIES.includes(category) ? metrics : []));
+  const omitted = omittedText(metrics.length - PROGRAM_METRICS_SHOWN, 'metric');
+  return { title: 'Metrics', blocks: [...metricBlocks(metrics.slice(0, PROGRAM_METRICS_SHOWN)), ...textBlocks([omitted], 'dim')] };
+}
+
+/** Has one line for each endpoint type that measures media or messages. */
+export function qualitySection({ categories }: Summary): SectionContent {
+  const lines = categories.map(({ category, metrics }): [string, string[]] => {
+    const values = category === CONVERSATION_CATEGORY ? [] : qualityValues(metrics.filter(({ tags }) => Object.keys(tags).length === 0));
+    const items = values.map(({ label, value, unit }) => `${label} ${formatValue(value, unit)}`);
+    return [category, items.length === 0 ? [] : [items.join(' · ')]];
+  });
+  return { title: 'Quality', blocks: labeledBlocks(lines) };
 }
 
 const MATCH: TableCell = { text: 'match', short: '✓', tone: 'good' };

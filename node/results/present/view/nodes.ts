@@ -3,16 +3,17 @@
 import { formatCount, formatMs, formatPercent, formatValue, plural } from '../../../stats/units.ts';
 import type { LocationSummary, NodeSummary, Summary } from '../../schemas/summary-types.ts';
 import { WORKER_LOOP_DELAY_MS_MAX } from '../../schemas/taint-causes.ts';
+import { longTableBlocks, type SectionContent, textBlocks } from './blocks.ts';
 import { buildTable, type CellTone, type ColumnDefinition, EMPTY_CELL, type TableCell, type TableSection } from './table.ts';
 
 const MISSING: TableCell = { text: EMPTY_CELL, short: '' };
 
 const committeeRank = ({ isCoordinator, isVoter }: NodeSummary): number => (isCoordinator ? 0 : isVoter ? 1 : 2);
 
-export const byTrouble = (left: NodeSummary, right: NodeSummary): number => (right.troubles?.length ?? 0) - (left.troubles?.length ?? 0);
+const byTrouble = (left: NodeSummary, right: NodeSummary): number => (right.troubles?.length ?? 0) - (left.troubles?.length ?? 0);
 
 /** Sorts the committee first, then lost and troubled nodes, then the most tainted ones. */
-export const byImportance = (left: NodeSummary, right: NodeSummary): number =>
+const byImportance = (left: NodeSummary, right: NodeSummary): number =>
   committeeRank(left) - committeeRank(right) ||
   Number(right.state === 'lost') - Number(left.state === 'lost') ||
   byTrouble(left, right) ||
@@ -85,6 +86,84 @@ const TROUBLE_COLUMN: ColumnDefinition<NodeSummary> = {
 export function nodeTable(nodes: readonly NodeSummary[]): TableSection {
   const hasTroubles = nodes.some(({ troubles }) => troubles !== undefined);
   return { title: 'Nodes', ...buildTable(nodes, hasTroubles ? [...NODE_COLUMNS, TROUBLE_COLUMN] : NODE_COLUMNS) };
+}
+
+const NODES_SHOWN = 12;
+
+/**
+ * Selects the nodes to show. The committee is always included. Lost nodes can fill only part of the table, so that the
+ * most tainted or latest nodes also appear.
+ */
+function chooseNodes(nodes: readonly NodeSummary[]): readonly NodeSummary[] {
+  if (nodes.length <= NODES_SHOWN) return nodes;
+  const committee = nodes.filter(({ isCoordinator, isVoter }) => isCoordinator || isVoter);
+  const others = nodes
+    .filter((node) => !committee.includes(node))
+    .sort(
+      (left, right) =>
+        byTrouble(left, right) || right.windowsTainted - left.windowsTainted || right.latenessMsP99Max - left.latenessMsP99Max,
+    );
+  const rows = Math.max(NODES_SHOWN - committee.length, NODES_SHOWN / 2);
+  const survivors = others.filter(({ state }) => state !== 'lost');
+  const reservedRows = Math.min(Math.floor(rows / 2), survivors.filter(({ windowsTainted }) => windowsTainted > 0).length);
+  const lost = others.filter(({ state }) => state === 'lost').slice(0, rows - reservedRows);
+  return [...committee, ...lost, ...survivors.slice(0, rows - lost.length)];
+}
+
+/** Counts the lost and tainted nodes if the table is truncated. */
+function problemCountsText(nodes: readonly NodeSummary[]): string {
+  if (nodes.length <= NODES_SHOWN) return '';
+  const lost = nodes.filter(({ state }) => state === 'lost').length;
+  const tainted = nodes.filter(({ windowsTainted }) => windowsTainted > 0).length;
+  return `${lost === 0 ? '' : ` · ${formatCount(lost)} lost`}${tainted === 0 ? '' : ` · ${formatCount(tainted)} tainted`}`;
+}
+
+/** Sorts witnesses first, and then by name in numeric order (node-2 before node-10). */
+const byRoleAndName = (left: NodeSummary, right: NodeSummary): number =>
+  Number(left.role === 'load') - Number(right.role === 'load') || left.name.localeCompare(right.name, 'en', { numeric: true });
+
+function integrityNotes({ integrity }: Summary): string[] {
+  const notes: string[] = [];
+  const locations = integrity.gaps.slice(0, 4).map(({ name, from, to, seconds }) => {
+    const length = seconds === null ? 'unknown length' : `${to === null ? 'at most ' : ''}${formatCount(seconds)} s`;
+    return `${name} ${to === null ? `from ${from} on` : from === to ? from : `${from} to ${to}`} (${length})`;
+  });
+  if (locations.length > 0)
+    notes.push(
+      `windows missing: ${locations.join(', ')}${integrity.gaps.length > 4 ? `, ${plural(integrity.gaps.length - 4, 'more gap')}` : ''}`,
+    );
+  const reasons = Object.entries(integrity.taintedReasons);
+  if (reasons.length > 0)
+    notes.push(
+      `${formatPercent(integrity.taintedShare)} of the windows with load are tainted: ${reasons.map(([reason, count]) => `${reason} (${count})`).join(', ')}`,
+    );
+  if (integrity.discardedWindows > 0)
+    notes.push(`${plural(integrity.discardedWindows, 'window')} not counted: another node owned the same shard`);
+  const { series, errors, outOfRange } = integrity.overflow;
+  if (series > 0) notes.push(`${formatCount(series)} samples are counted under {overflow:true}: too many distinct tags`);
+  if (errors > 0) notes.push(`${formatCount(errors)} errors are counted under "other": too many causes`);
+  if (outOfRange > 0) notes.push(`${formatCount(outOfRange)} values were negative or not numbers and are counted as 0`);
+  return notes;
+}
+
+function generatorDelayText({ integrity: { generatorDelayMsP99, uncertainSamples } }: Summary): string | null {
+  if (generatorDelayMsP99 === undefined) return null;
+  const uncertain = uncertainSamples === undefined ? '' : `; ${plural(uncertainSamples, 'sample')} could not be timed exactly`;
+  return `generator delay p99 ${formatMs(generatorDelayMsP99)}, not counted as latency${uncertain}`;
+}
+
+export function nodeSection(summary: Summary): SectionContent {
+  const { nodes, integrity } = summary;
+  const skew = integrity.startSkewMsP99 === null ? '' : ` · start skew p99 ${formatMs(integrity.startSkewMsP99)}`;
+  return {
+    title: 'Nodes',
+    note: `${plural(nodes.filter(({ role }) => role === 'load').length, 'load node')}${problemCountsText(nodes)}${skew}`,
+    blocks: [
+      ...longTableBlocks(nodeTable(nodes.toSorted(byImportance)), nodeTable(chooseNodes(nodes).toSorted(byRoleAndName)), 'node'),
+      ...textBlocks([generatorDelayText(summary)], 'dim'),
+      ...textBlocks(integrityNotes(summary), 'warn'),
+    ],
+  };
 }
 
 /** Shows a latency as its median and 95th percentile, a score as its mean, and a rate as a percentage. */

@@ -17,6 +17,25 @@ export function outcomeOf<Verdict extends string>(run: {
   return run.exitCode === EXIT.stoppedByOperator ? 'stopped' : run.verdict;
 }
 
+export const OUTCOME_TONES = {
+  pass: 'good',
+  fail: 'bad',
+  tainted: 'warn',
+  stopped: 'warn',
+  partial: 'warn',
+  inconclusive: 'warn',
+} as const;
+
+/** For pages, which have room to explain the unusual ones. */
+export const OUTCOME_WORDS = {
+  pass: 'Passed',
+  fail: 'Failed',
+  stopped: 'Stopped by the operator',
+  tainted: 'Tainted (not a measurement of the target)',
+  inconclusive: 'Inconclusive (the run cannot decide a budget)',
+  partial: 'Partial (not the verdict of the run)',
+} as const;
+
 /** Returns true if the run ended before its planned duration. A capacity search has only a time limit. */
 export const isCutShort = ({ run, command }: Summary): boolean =>
   run.end !== 'completed' && run.plannedDurationMs !== 0 && command?.capacity === undefined;

@@ -39,9 +39,9 @@ function failureCell(request: RequestSummary, format: (rate: number) => string, 
   return request.failed > 0 ? { text, tone: 'bad', examples: requestExamples('error', request) } : { text, tone: 'dim' };
 }
 
-/** In the terminal, the row of a group is indented below its request. A row without a type sums up several requests. */
+/** A row without a type sums up several requests. */
 const nameCell = ({ name, type, group }: RequestSummary): TableCell =>
-  group === null ? { text: name, tone: type === '' ? 'dim' : undefined } : { text: name, short: `  ${group}`, tone: 'name' };
+  group === null ? { text: name, tone: type === '' ? 'dim' : undefined } : { text: name, short: `${name} (${group})` };
 
 const typeCell = ({ type, group }: RequestSummary): TableCell => ({ text: group === null ? type : `${type}, ${group}`, short: type });
 

@@ -1,6 +1,5 @@
-// The tables and totals that describe a run as a whole: thresholds, load, errors, events, files, artifacts and cost.
+// The tables and totals that describe a run as a whole: thresholds, load, events, files, artifacts and cost.
 
-import { type ErrorFields, hasSampledTrace, traceIdOf } from '../../../base/error-fields.ts';
 import {
   formatBytes,
   formatCount,
@@ -11,9 +10,9 @@ import {
   formatValue,
   plural,
 } from '../../../stats/units.ts';
-import type { KeyMetric } from '../../measure/sections/key-metrics.ts';
-import type { ArtifactsSummary, ErrorsSummary, EventSummary, GroupSummary, Summary, ThresholdResult } from '../../schemas/summary-types.ts';
-import { latencyText } from './requests.ts';
+import type { EventSummary, GroupSummary, Summary, ThresholdResult } from '../../schemas/summary-types.ts';
+import { longTableBlocks, type SectionContent, tableBlocks, textBlocks } from './blocks.ts';
+import { outcomeOf } from './outcome.ts';
 import { buildTable, type CellTone, failureCountCell, type TableCell, type TableSection } from './table.ts';
 
 export const THRESHOLD_STATES = {
@@ -56,6 +55,12 @@ export function thresholdTable(thresholds: readonly ThresholdResult[], shown = t
   };
 }
 
+export function thresholdSection({ thresholds, verdict }: Summary): SectionContent {
+  const table = thresholdTable(thresholds.toSorted((left, right) => Number(isMet(left)) - Number(isMet(right))));
+  const note = outcomeOf(verdict) === 'tainted' ? `${table.note}, but not reliable` : table.note;
+  return { title: table.title, note, blocks: tableBlocks(table, { overflow: 'wrap' }) };
+}
+
 const hasMissedStarts = ({ livesDue, started }: GroupSummary): boolean => livesDue - started > livesDue * 0.02;
 const isFarBelow = (peak: number, planned: number): boolean => planned - peak > Math.max(1, planned * 0.05);
 
@@ -80,13 +85,15 @@ const startedRatio = (group: GroupSummary): TableCell => ({
  * The three peaks show where a shortfall arose. Load that was planned but not assigned had no node. Load that was
  * assigned but not active was not started by its node, or was rejected by the target.
  */
-export function loadTable({ load: { groups, total, meetingsPlanned, meetingsProvisioned } }: Summary): TableSection {
+export function loadTable({ load: { groups, total, meetingsPlanned, meetingsProvisioned }, nodes }: Summary): TableSection {
   // The sessions of a lost node restart on other nodes, so more can start than were planned.
   const restarted = total.livesDue === 0 ? 0 : total.started - total.livesDue;
   const notes = [
     ...(restarted > 0 ? [`${formatCount(restarted)} restarted`] : []),
     ...(meetingsPlanned > 0 ? [`${formatCount(meetingsProvisioned)} of ${formatCount(meetingsPlanned)} meetings created`] : []),
   ];
+  // One node is assigned all the load.
+  const onlyInSwarm = nodes.filter(({ role }) => role === 'load').length > 1 ? {} : ({ only: 'terminal' } as const);
   const nameCell = (row: GroupSummary): TableCell => (row === total ? { text: 'all', isBold: true } : { text: row.group, tone: 'name' });
   return {
     title: 'Load',
@@ -100,70 +107,8 @@ export function loadTable({ load: { groups, total, meetingsPlanned, meetingsProv
       { title: 'finished', only: 'document', cell: ({ finished }) => formatCount(finished) },
       { title: 'failed', cell: (row) => failureCountCell(row.failed, row === total ? {} : { group: row.group }) },
       { title: 'peak planned', optional: 1, cell: ({ activePeakPlanned }) => formatCount(activePeakPlanned) },
-      { title: 'peak assigned', short: 'assigned', optional: 2, cell: ({ ownedPeak }) => formatCount(ownedPeak) },
+      { title: 'peak assigned', short: 'assigned', optional: 2, ...onlyInSwarm, cell: ({ ownedPeak }) => formatCount(ownedPeak) },
       { title: 'peak active', short: 'active', cell: (group) => countCell(group.activePeak, hasLowPeak(group)) },
-    ]),
-  };
-}
-
-/** Names the trace of an error's example. It is empty if there is none. */
-export function traceText(fields: ErrorFields | undefined): string {
-  const traceId = traceIdOf(fields);
-  return traceId === undefined ? '' : `${traceId}${hasSampledTrace(fields) ? '' : ' (not sampled)'}`;
-}
-
-type CauseSummary = ErrorsSummary['causes'][number];
-
-const REQUESTS_NAMED = 3;
-
-/** Names the most frequent requests of a cause with their counts, and counts the cause's other errors. */
-export function requestCountsText({ count, requests = [] }: Pick<CauseSummary, 'count' | 'requests'>): string {
-  const named = requests.slice(0, REQUESTS_NAMED);
-  const otherCount = named.reduce((rest, each) => rest - each.count, count);
-  const texts = named.map((each) => `${each.request} (${formatCount(each.count)})`);
-  return named.length === 0 ? '' : [...texts, ...(otherCount > 0 ? [`others (${formatCount(otherCount)})`] : [])].join(', ');
-}
-
-/** Whether the message of one occurrence would blame one request for the errors of others. */
-export const isSharedCause = ({ count, requests = [] }: Pick<CauseSummary, 'count' | 'requests'>): boolean =>
-  requests.some((each) => each.count < count);
-
-/** A trace ID belongs to `example`, whereas the example session is of the most frequent request. */
-const messageOf = (error: CauseSummary): string =>
-  isSharedCause(error) && traceText(error.fields) === '' ? (error.exampleMessage ?? error.example) : error.example;
-
-const REQUESTS_COLUMN = { title: 'requests', short: '', kind: 'prose', widthMax: 50, cell: requestCountsText } as const;
-
-const TRACE_COLUMN = {
-  title: 'trace ID',
-  short: '',
-  kind: 'text',
-  cell: ({ fields }: CauseSummary) => traceText(fields),
-} as const;
-
-export function errorTable({ targetTotal, generatorTotal, causes }: ErrorsSummary): TableSection {
-  const totals = [
-    ...(targetTotal > 0 ? [`${formatCount(targetTotal)} from the target`] : []),
-    ...(generatorTotal > 0 ? [`${formatCount(generatorTotal)} from the load generator`] : []),
-  ];
-  const sideCell = (side: string): TableCell => (side === 'generator' ? { text: side, tone: 'warn' } : { text: side, short: '' });
-  return {
-    title: 'Errors',
-    note: totals.join(', '),
-    ...buildTable(causes, [
-      { title: 'count', short: '', isBold: true, cell: ({ count }) => formatCount(count) },
-      {
-        title: 'cause',
-        short: '',
-        kind: 'text',
-        tone: 'bad',
-        cell: ({ cause, side, group }) => ({ text: cause, examples: { kind: 'error', cause, side, group } }),
-      },
-      { title: 'side', short: '', kind: 'text', cell: ({ side }) => sideCell(side) },
-      { title: 'group', short: '', kind: 'text', tone: 'name', cell: ({ group }) => group },
-      ...(causes.some(isSharedCause) ? [REQUESTS_COLUMN] : []),
-      { title: 'example', short: '', kind: 'prose', isFlexible: true, tone: 'dim', cell: messageOf },
-      ...(causes.some(({ fields }) => traceIdOf(fields)) ? [TRACE_COLUMN] : []),
     ]),
   };
 }
@@ -183,6 +128,21 @@ export function eventTable(events: readonly (Pick<EventSummary, 'atMs' | 'level'
   };
 }
 
+const EVENTS_SHOWN = 16;
+
+/** Selects the latest warnings and errors, fills up with the latest informational events, and keeps the time order. */
+function chooseEvents(events: readonly EventSummary[]): EventSummary[] {
+  const important = events.filter(({ level }) => level !== 'info').slice(-EVENTS_SHOWN);
+  const informational = events.filter(({ level }) => level === 'info').slice(-(EVENTS_SHOWN - important.length) || events.length);
+  const chosen = new Set(important.length >= EVENTS_SHOWN ? important : [...important, ...informational]);
+  return events.filter((event) => chosen.has(event));
+}
+
+export const eventSection = (events: readonly EventSummary[]): SectionContent => ({
+  title: 'Events',
+  blocks: longTableBlocks(eventTable(events), eventTable(chooseEvents(events)), 'event'),
+});
+
 export const fileTable = ({ files }: Summary): TableSection => ({
   title: 'Files',
   ...buildTable(files, [
@@ -191,10 +151,23 @@ export const fileTable = ({ files }: Summary): TableSection => ({
   ]),
 });
 
-export function artifactStateText({ files, bytes, gaps, gapsLeftOut, problem }: ArtifactsSummary): string {
+const GAPS_SHOWN = 6;
+
+export function artifactSection({ artifacts }: Summary): SectionContent {
+  if (artifacts === undefined) return { title: 'Artifacts', blocks: [] };
+  const { store, files, bytes, gaps, gapsLeftOut, problem } = artifacts;
   const missing = gaps.length + gapsLeftOut;
   const state = missing === 0 ? 'nothing is missing' : `${formatCount(missing)} missing`;
-  return problem === null ? `${formatCount(files)} files, ${formatBytes(bytes)} · ${state}` : 'unknown';
+  const shown = gaps.slice(0, GAPS_SHOWN).map(({ node, name, what, detail }) => `${name}: ${what === node ? '' : `${what}: `}${detail}`);
+  return {
+    title: 'Artifacts',
+    note: problem === null ? `${formatCount(files)} files, ${formatBytes(bytes)} · ${state}` : 'unknown',
+    blocks: [
+      { kind: 'code', lines: [store] },
+      ...textBlocks([problem, ...shown], 'warn'),
+      ...textBlocks([missing > shown.length && `${formatCount(missing - shown.length)} more are in the store's artifacts.json`], 'dim'),
+    ],
+  };
 }
 
 /** Returns null if no machine has a price. Summaries of the first release lack the field. */
@@ -202,33 +175,4 @@ export function costText({ spending }: Summary): string | null {
   if (spending === null || spending === undefined) return null;
   const limit = spending.limitUsd === null ? '' : ` of at most ${formatUsd(spending.limitUsd)}`;
   return `${formatUsd(spending.usd)}${limit} · ${plural(spending.machines, 'machine')} · estimated from price tables`;
-}
-
-/** The smaller tiles below the key metrics, in the HTML report and the console. */
-export function secondaryMetrics({ load: { total }, thresholds, errors, spending }: Summary): KeyMetric[] {
-  const met = thresholds.length === 0 ? 'none set' : `${thresholds.filter(isMet).length} of ${thresholds.length}`;
-  const peakDetail = hasFinishedEarly(total) ? 'all users finished' : `of ${formatCount(total.activePeakPlanned)} planned`;
-  return [
-    { label: 'Peak virtual users', value: formatCount(total.activePeak), detail: peakDetail },
-    { label: 'Users started', value: formatCount(total.started), detail: `${formatCount(total.failed)} failed` },
-    { label: 'Thresholds met', value: met, detail: '' },
-    { label: 'Target errors', value: formatCount(errors.targetTotal), detail: `${formatCount(errors.generatorTotal)} generator errors` },
-    ...(spending ? [{ label: 'Cost', value: formatUsd(spending.usd), detail: '' }] : []),
-  ];
-}
-
-/** These describe the load generator, so they are shown with its nodes. The verdict says when they matter. */
-export const generatorMetrics = ({ integrity }: Summary): KeyMetric[] => [
-  { label: 'Tainted windows', value: formatPercent(integrity.taintedShare), detail: '' },
-  { label: 'Start skew', value: latencyText(integrity.startSkewMsP99), detail: 'p99' },
-  ...(integrity.generatorDelayMsP99 === undefined
-    ? []
-    : [{ label: 'Generator delay', value: latencyText(integrity.generatorDelayMsP99), detail: 'p99' }]),
-];
-
-/** Returns an empty text if the run did not measure the generator's delay. */
-export function generatorDelayText({ integrity: { generatorDelayMsP99, uncertainSamples } }: Summary): string {
-  if (generatorDelayMsP99 === undefined) return '';
-  const uncertain = uncertainSamples === undefined ? '' : `; ${plural(uncertainSamples, 'sample')} could not be timed exactly`;
-  return `generator delay p99 ${latencyText(generatorDelayMsP99)}, not counted as latency${uncertain}`;
 }

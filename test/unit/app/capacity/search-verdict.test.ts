@@ -5,7 +5,7 @@ import { withSizing } from '../../../../node/app/capacity/search-verdict.ts';
 import { withoutCommandResult } from '../../../../node/app/report/command-result.ts';
 import { searchResultsOf } from '../../../../node/results/explain/capacity/results.ts';
 import type { SearchStep, Sizing } from '../../../../node/results/explain/capacity/types.ts';
-import { mainReasonOf } from '../../../../node/results/present/view/main-reason.ts';
+import { storyOf } from '../../../../node/results/present/view/story.ts';
 import { summarySchema } from '../../../../node/results/schemas/summary.ts';
 import { summarize } from '../../../../node/results/summarize.ts';
 import { sampleAggregate, sampleFacts } from '../../../support/results/sample-run.ts';
@@ -42,7 +42,7 @@ const sizingOf = (ending: Sizing['ending'], need?: number): Sizing => ({
 it('records a finished search as a pass, with its capacity and the thresholds at that load', () => {
   const summary = summarySchema.parse(withSizing(stopped, sizingOf('done')));
   expect(summary.verdict).toMatchObject({ verdict: 'pass', exitCode: 0 });
-  expect(mainReasonOf(summary).text).toBe('The target sustains 90 users, but not 95');
+  expect(storyOf(summary).result).toBe('The target sustains 90 users, but not 95');
   expect(summary.command?.capacity).toEqual({ unit: 'endpoints', load: 90, isConfirmed: true });
   expect(summary.thresholds).toEqual([threshold]);
   expect(withoutCommandResult(summary)).toEqual(stopped);
@@ -55,5 +55,5 @@ it.each([
 ])('records the exit code and the reason of a search that did not pass (%#)', (sizing, exitCode, reason) => {
   const summary = withSizing(stopped, sizing);
   expect(summary.verdict).toMatchObject({ verdict: 'fail', exitCode });
-  expect(mainReasonOf(summary).text).toContain(reason);
+  expect(storyOf(summary).result).toContain(reason);
 });

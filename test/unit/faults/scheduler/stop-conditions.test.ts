@@ -8,7 +8,7 @@ import { createStopMonitor, type MonitoredRun } from '../../../../node/faults/sc
 import { httpMetrics } from '../../../../node/protocols/http/metrics.ts';
 import { junitText } from '../../../../node/results/present/outputs/junit.ts';
 import { impactTable } from '../../../../node/results/present/view/faults.ts';
-import { mainReasonOf } from '../../../../node/results/present/view/main-reason.ts';
+import { storyOf } from '../../../../node/results/present/view/story.ts';
 import { BUILTIN_METRICS } from '../../../../node/stats/metrics/builtin-metrics.ts';
 import { HOST_METRICS } from '../../../../node/stats/metrics/host-metrics.ts';
 import { createStatistics } from '../../../../node/stats/stats.ts';
@@ -206,7 +206,7 @@ describe('the summary of a stopped run', () => {
     expect(summary.verdict.exitCode).toBe(99);
     expect(summary.run.stopCondition).toMatchObject({ selector: 'http_req_failed', observed: 0.4, atMs: 32_000 });
     expect(summary.verdict.reasons.map(({ code }) => code)).not.toContain('aborted-by-threshold');
-    expect(mainReasonOf(summary).text).toBe(text);
+    expect(storyOf(summary).result).toBe(text);
     expect(junitText(summary)).toMatch(/name="stop condition http_req_failed rate&lt;0.25".*\n.*<failure message=".*at 32 s: measured 40/);
   });
 

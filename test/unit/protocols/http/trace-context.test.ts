@@ -5,7 +5,7 @@ import { endpointType as http } from '../../../../node/endpoints/http/index.ts';
 import { endpointType as sip } from '../../../../node/endpoints/sip/index.ts';
 import { RequestHeaderEncoder } from '../../../../node/protocols/http/codec/http2/headers.ts';
 import { startTrace } from '../../../../node/protocols/http/trace-context.ts';
-import { traceText } from '../../../../node/results/present/view/run.ts';
+import { traceText } from '../../../../node/results/present/view/errors.ts';
 import { parseScenario } from '../../../../node/scenario/parse.ts';
 import { keptSample } from '../../../../node/stats/error-sample.ts';
 import { createStatistics } from '../../../../node/stats/stats.ts';

@@ -96,7 +96,7 @@ describe('a finding', () => {
     expect(summary.findings?.[0]?.text).toMatch(
       /^From 00:3\d until the end \(starting at 40 users\), "list" failed with status 500 \(\d+ of [\d,]+ in that period\); work queued on app2 \(pool_waiting was 13, up from 0\)/,
     );
-    expect(markdownText(summary)).toContain('1. From 00:3');
+    expect(markdownText(summary)).toContain('- From 00:3');
   });
 
   it.each<Behavior>([

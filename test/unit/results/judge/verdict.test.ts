@@ -194,7 +194,7 @@ describe('the verdict', () => {
     ]);
     expect(verdictOf(CLEAN).reasons).toEqual([]);
     expect(verdictOf({ ...CLEAN, ...missing(0.123) }).reasons).toMatchObject([
-      { code: 'load-missing', message: 'no node ran 12.3 % of the planned load of phones (up to 24 endpoints, 9 seconds)' },
+      { code: 'load-missing', message: 'no node ran 12.3 % of the planned load of phones (up to 24 users, 9 seconds)' },
     ]);
   });
 
@@ -238,7 +238,7 @@ describe('the verdict', () => {
     const onNodeLoss = { kind: 'tolerate', percent: 15 } as const;
     const messagesOf = (changes: Partial<GroupVerdictFacts>): string[] =>
       verdictOf({ ...CLEAN, onNodeLoss, ...groups({ sessionsStarted: 850, ...changes }) }).reasons.map(({ message }) => message);
-    expect(messagesOf({})).toEqual(['only 85.0 % of the planned endpoints of phones were started, which the loss policy tolerates']);
+    expect(messagesOf({})).toEqual(['only 85.0 % of the planned users of group phones were started, which the loss policy tolerates']);
     expect(messagesOf({ missing: { share: 0.15, seconds: 9, endpoints: 24 } })).toHaveLength(1);
   });
 

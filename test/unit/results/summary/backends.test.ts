@@ -7,7 +7,7 @@ import { fieldsOf } from '../../../../node/protocols/http/codec/http1.ts';
 import { backendNotes, summarizeBackends } from '../../../../node/results/explain/errors/backends.ts';
 import { commonFactorsOf, commonFactorText } from '../../../../node/results/explain/errors/common-factors.ts';
 import { type Aggregate, addWindowToAggregate, createAggregate } from '../../../../node/results/measure/aggregate.ts';
-import { renderCompactSummary } from '../../../../node/results/present/terminal/summary-compact.ts';
+import { renderCompactSummary } from '../../../../node/results/present/terminal/summary.ts';
 import { backendsSummarySchema } from '../../../../node/results/schemas/summary-sections.ts';
 import { summarize } from '../../../../node/results/summarize.ts';
 import { AttemptCounters } from '../../../../node/runtime/worker/attempt-counters.ts';

@@ -36,20 +36,20 @@ it.each<[string, Parameters<typeof warningsFor>[0], string[]]>([
     'a single URL redirects to a login page',
     { 'GET /': ['http://h/login', 100] },
     [
-      'GET / redirects to http://h/login, and the metrics describe that page, which looks like a login page: the endpoints were probably not logged in (people)',
+      'GET / redirects to http://h/login, and the metrics describe that page, which looks like a login page: the users were probably not logged in (people)',
     ],
   ],
   [
     'a page of a journey needs a login',
     { 'GET /': null, 'GET /me': ['http://h/users/sign_in', 100] },
-    ['GET /me redirects to http://h/users/sign_in, which looks like a login page: the endpoints were probably not logged in (people)'],
+    ['GET /me redirects to http://h/users/sign_in, which looks like a login page: the users were probably not logged in (people)'],
   ],
   ['a journey follows an expected redirect', { 'GET /': null, 'POST /order': ['http://h/thanks', 100] }, []],
   ['a journey performs its own login', { 'GET /': ['http://h/login', 100], 'POST /login': ['http://h/home', 100] }, []],
   [
     'the login of a journey has failed',
     { 'POST /login': null, 'GET /me': ['http://h/login', 100, { after: 'login' }] },
-    ['GET /me redirects to http://h/login, which looks like a login page: the endpoints were probably not logged in (people)'],
+    ['GET /me redirects to http://h/login, which looks like a login page: the users were probably not logged in (people)'],
   ],
   ['a redirect is rare', { 'GET /': ['http://h/home', 1] }, []],
 ])('%s', (_, requests, expected) => {

@@ -3,7 +3,7 @@
 import { expect, it } from 'vitest';
 import { addWindowToAggregate, createAggregate } from '../../../../node/results/measure/aggregate.ts';
 import { findTopic, topicsOf } from '../../../../node/results/present/examples/topics.ts';
-import { renderCompactSummary } from '../../../../node/results/present/terminal/summary-compact.ts';
+import { renderCompactSummary, renderSummary } from '../../../../node/results/present/terminal/summary.ts';
 import { requestExamples } from '../../../../node/results/present/view/requests.ts';
 import { summarize } from '../../../../node/results/summarize.ts';
 import { causeExamplesOf } from '../../../../node/stats/examples/cause-examples.ts';
@@ -37,8 +37,9 @@ it('does not blame the first request for the failures of a later one', () => {
   }
   const summary = summarize(aggregate, sampleFacts({ causeExamples: causeExamplesOf(examples) }));
   expect(summary.errors.causes).toMatchObject([{ count: 249, exampleId: 'list', requests: [{ count: 237 }, { count: 12 }] }]);
-  const text = renderCompactSummary(summary, { columns: 80, color: false }).join('\n');
-  expect(text).toMatch(/list \(237\), search \(12\).*id-of-list.*id-of-search/s);
+  const format = { columns: 120, color: false };
+  expect(renderCompactSummary(summary, format).join('\n')).toMatch(/249 errors.*, such as: list returned 500; Request ID id-of-list/);
+  expect(renderSummary(summary, format).join('\n')).toMatch(/list \(237\), search \(12\).*id-of-list.*id-of-search/s);
 });
 
 it.each([

@@ -3,7 +3,7 @@
 import { expect, it } from 'vitest';
 import { addWindowToAggregate, createAggregate } from '../../../../node/results/measure/aggregate.ts';
 import { recentQuality } from '../../../../node/results/present/live/recent-quality.ts';
-import { renderCompactSummary } from '../../../../node/results/present/terminal/summary-compact.ts';
+import { renderCompactSummary, renderSummary } from '../../../../node/results/present/terminal/summary.ts';
 import { CURRENT_REVISION } from '../../../../node/results/schemas/revision.ts';
 import { summarySchema } from '../../../../node/results/schemas/summary.ts';
 import { summarize } from '../../../../node/results/summarize.ts';
@@ -54,7 +54,8 @@ it('notes black video, says what was not checked, and leaves out the synthetic i
     blind: (recorder) => recorder.counter('video_unchecked', { reason: 'no-ffmpeg' }).add(1),
     usual: (recorder) => recorder.counter('video_excerpts', { picture: 'gray' }).add(3),
   });
-  expect(text).toContain('dark 3 black blind not checked (the node has no ffmpeg)');
+  expect(text).toContain('dark 3 black');
+  expect(renderSummary(summary, { color: false, columns: 120 }).join()).toMatch(/blind +not checked \(the node has no ffmpeg\)/);
   expect(text).toContain('the video was black in 3 of 3 excerpts');
   expect(text).not.toContain('gray');
   expect([summary.pictures?.length, summary.conversation]).toEqual([3, undefined]);

@@ -6,14 +6,15 @@ import { abortingThreshold, evaluateThresholds } from '../../../../node/results/
 import { addWindowToAggregate, createAggregate } from '../../../../node/results/measure/aggregate.ts';
 import { labelSelectors } from '../../../../node/results/measure/locations.ts';
 import { junitText } from '../../../../node/results/present/outputs/junit.ts';
-import { mainReasonOf } from '../../../../node/results/present/view/main-reason.ts';
-import { generatorDelayText, thresholdTable } from '../../../../node/results/present/view/run.ts';
+import { nodeSection } from '../../../../node/results/present/view/nodes.ts';
+import { thresholdTable } from '../../../../node/results/present/view/run.ts';
 import { METRIC } from '../../../../node/stats/metrics/builtin-metrics.ts';
 import { createStatistics } from '../../../../node/stats/stats.ts';
 import type { Tags } from '../../../../node/stats/stats-types.ts';
 import type { Threshold } from '../../../../node/stats/threshold-syntax.ts';
 import { cases, fc } from '../../../support/fast-check.ts';
 import { recordRequests, scriptedRun, thresholdOf } from '../../../support/results/scripted-run.ts';
+import { plainLines, storyText } from '../../../support/results/story-text.ts';
 import { makeWindow } from '../../../support/results/windows.ts';
 
 type Sample = readonly [latencyMs: number, uncertaintyMs: number, tags?: Tags];
@@ -99,8 +100,8 @@ describe('a run with an uncertain miss', () => {
 
   it('is tainted, and says why and what to do', () => {
     expect(summary.verdict).toMatchObject({ exitCode: 116, reasons: [{ code: 'latency-uncertain' }] });
-    expect(mainReasonOf(summary).text).toMatch(/^inconclusive: http_req_duration p\(99\)<25, measured 150 ms; the generator was too busy/);
-    expect(mainReasonOf(summary).hint).toContain('more nodes');
+    expect(storyText(summary).text).toMatch(/^inconclusive: http_req_duration p\(99\)<25, measured 150 ms; the generator was too busy/);
+    expect(storyText(summary).hint).toContain('more nodes');
     expect(thresholdTable(summary.thresholds).rows[0]![0]).toMatchObject({ text: 'inconclusive' });
     expect(junitText(summary)).toMatch(/failures="1".*<failure message="tainted: .*<skipped message="inconclusive: /s);
   });
@@ -112,7 +113,7 @@ describe('a run with an uncertain miss', () => {
   });
 
   it("shows the delay as the generator's, and not among the metrics of the target", () => {
-    expect(generatorDelayText(summary)).toMatch(/^generator delay p99 12.*; 30 samples could not be timed exactly$/);
+    expect(plainLines(nodeSection(summary).blocks)[0]).toMatch(/^generator delay p99 12.*; 30 samples could not be timed exactly$/);
     expect(JSON.stringify(summary.categories)).not.toMatch(/ep_generator_delay|ep_latency_uncertainty/);
   });
 });

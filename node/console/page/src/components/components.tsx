@@ -49,7 +49,7 @@ export function Card(props: { title: string; id?: string; class?: string; aside?
   );
 }
 
-/** Folds content in which everything is fine behind a label. Without a label, and in print, the content is shown. */
+/** Folds content behind a label. Without a label, and in print, the content is shown. */
 export function Folded({ label, children }: { label: string | null; children: ComponentChildren }) {
   if (label === null) return <>{children}</>;
   return (

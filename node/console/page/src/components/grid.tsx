@@ -1,12 +1,10 @@
 // Draws the tables of node/results/present/view, and plain tables of texts. A long table shows its first rows and a button that
 // reveals the rest.
 
-import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
-import { foldLabel } from '../../../../results/present/view/folding.ts';
 import { type CellTone, isNumeric, type Table, type TableSection, webTable } from '../../../../results/present/view/table.ts';
 import { displayText, nameLengthOf } from '../state/text.ts';
-import { Card, Folded, UntrustedText } from './components.tsx';
+import { Card, UntrustedText } from './components.tsx';
 import { ExampleLink } from './examples.tsx';
 
 const INITIAL_ROWS = 24;
@@ -75,23 +73,13 @@ export function TableView({ caption, table, initialRows = INITIAL_ROWS }: { capt
   );
 }
 
-/** Draws a section as a card, or nothing if it has no rows. `children` follow the table. */
-export function TableCard(props: {
-  section: TableSection;
-  id: string;
-  title?: string;
-  foldsIfFine?: boolean;
-  initialRows?: number;
-  children?: ComponentChildren;
-}) {
-  const { section, id, title = displayText(capitalize(section.title)), foldsIfFine, initialRows = INITIAL_ROWS, children } = props;
+/** Draws a section as a card, or nothing if it has no rows. */
+export function TableCard({ section, id, initialRows = INITIAL_ROWS }: { section: TableSection; id: string; initialRows?: number }) {
   if (section.rows.length === 0) return null;
+  const title = displayText(capitalize(section.title));
   return (
     <Card title={title} id={id} aside={section.note ? <span class="dim">{section.note}</span> : null}>
-      <Folded label={foldsIfFine ? foldLabel(section) : null}>
-        <TableView caption={title} table={section} initialRows={initialRows} />
-      </Folded>
-      {children}
+      <TableView caption={title} table={section} initialRows={initialRows} />
     </Card>
   );
 }

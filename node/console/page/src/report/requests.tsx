@@ -1,11 +1,10 @@
-// The table of requests in the live view and in the report. A run whose endpoints make no requests has no such table.
-// In the report, the name of a request opens its own charts.
+// The table of requests in the live view, and the panel of charts that the name of a request opens in the report.
 
 import { useState } from 'preact/hooks';
-import { latencyText, overallRequests, requestExamples, requestTable } from '../../../../results/present/view/requests.ts';
+import { latencyText, overallRequests, requestExamples } from '../../../../results/present/view/requests.ts';
 import { buildTable, EMPTY_CELL } from '../../../../results/present/view/table.ts';
 import { type DashboardView, RECENT_S, type RequestSummary, type Summary } from '../../../../results/schemas/summary-types.ts';
-import { formatCount, formatPercent, formatRate } from '../../../../stats/units.ts';
+import { formatPercent, formatRate } from '../../../../stats/units.ts';
 import { Chart } from '../charts/chart.tsx';
 import type { ChartSeries } from '../charts/chart-spec.ts';
 import { TableCard } from '../components/grid.tsx';
@@ -57,7 +56,7 @@ function RequestCharts({ request }: { request: RequestSummary }) {
 }
 
 /** Its content exists only while it is open, because a chart needs its width. */
-function RequestPanel({ id, request }: { id: string; request: RequestSummary }) {
+export function RequestPanel({ id, request }: { id: string; request: RequestSummary }) {
   const [isOpen, setOpen] = useState(false);
   const name = displayText(request.name);
   return (
@@ -80,16 +79,7 @@ function RequestPanel({ id, request }: { id: string; request: RequestSummary }) 
   );
 }
 
-export function ReportRequests({ requests }: Pick<Summary, 'requests'>) {
-  if (requests === undefined) return null;
-  const charted = overallRequests({ requests }).filter((request) => history.column(requestKey(request, 'perS')) !== null);
-  const panelIds = new Map(charted.map((request, index) => [request, `request-${index}`]));
-  return (
-    <TableCard section={requestTable(requests.rows, panelIds)} id="requests" initialRows={INITIAL_ROWS}>
-      {requests.leftOut > 0 && <p class="dim">The "others" row holds {formatCount(requests.leftOut)} more names.</p>}
-      {[...panelIds].map(([request, id]) => (
-        <RequestPanel key={id} id={id} request={request} />
-      ))}
-    </TableCard>
-  );
+export function requestPanelIds(summary: Summary): Map<RequestSummary, string> {
+  const charted = overallRequests(summary).filter((request) => history.column(requestKey(request, 'perS')) !== null);
+  return new Map(charted.map((request, index) => [request, `request-${index}`]));
 }

@@ -1,10 +1,10 @@
-// The thresholds with their measured values and their distance from the limit. The bar fills as a value approaches its
+// The live thresholds with their measured values and their distance from the limit. The bar fills as a value approaches its
 // limit, whether that is an upper or a lower limit.
 
 import { observedText, thresholdStateOf } from '../../../../results/present/view/run.ts';
 import type { ThresholdResult } from '../../../../results/schemas/summary-types.ts';
 import { formatValue } from '../../../../stats/units.ts';
-import { Bar, Card, Chip, Folded, type Tone, UntrustedText } from '../components/components.tsx';
+import { Bar, Card, Chip, type Tone, UntrustedText } from '../components/components.tsx';
 import { displayPercent, NONE } from '../state/text.ts';
 
 const isLowerLimit = (expression: string): boolean => expression.includes('>');
@@ -32,66 +32,57 @@ function fillOf(threshold: ThresholdResult): number {
   return isLowerLimit(expression) ? limit / Math.max(1e-12, observed) : observed / (Math.abs(limit) || 1);
 }
 
-function toneOf(threshold: ThresholdResult, isMet: boolean): Tone {
-  if (!isMet) return threshold.isUncertain ? 'warn' : 'bad';
+function toneOf(threshold: ThresholdResult): Tone {
+  if (threshold.state === 'fail') return threshold.isUncertain ? 'warn' : 'bad';
   if (threshold.state === 'no-samples') return 'calm';
   return (marginOf(threshold) ?? 1) < 0.1 ? 'warn' : 'good';
 }
 
 interface ThresholdsProps {
   readonly thresholds: readonly ThresholdResult[];
-  readonly when?: 'now' | 'measured';
   /** While the swarm forms, thresholds are not reported yet, although the scenario may have some. */
   readonly isForming?: boolean;
-  /** The run completed its plan, so a threshold without samples is not met, as in the verdict. */
-  readonly isCompleted?: boolean;
 }
 
-export function Thresholds({ thresholds, when = 'now', isForming = false, isCompleted = false }: ThresholdsProps) {
-  const isMet = ({ state }: ThresholdResult): boolean => state === 'pass' || (state === 'no-samples' && !isCompleted);
-  const failing = thresholds.filter((threshold) => !isMet(threshold)).length;
-  // The live card is never folded, because the page would jump whenever a value nears its limit.
-  const isFolded = when === 'measured' && thresholds.length > 0 && thresholds.every((each) => toneOf(each, isMet(each)) === 'good');
+export function Thresholds({ thresholds, isForming = false }: ThresholdsProps) {
+  const failing = thresholds.filter(({ state }) => state === 'fail').length;
   const aside = failing === 0 ? null : <Chip tone="bad">{`${failing} of ${thresholds.length} not met`}</Chip>;
   return (
-    // After a run, the live card and the report's card are on the same page, so their titles differ.
-    <Card title={when === 'now' ? 'Thresholds' : 'Thresholds at the end'} aside={aside}>
+    <Card title="Thresholds" aside={aside}>
       {thresholds.length === 0 && (
         <p class="dim">{isForming ? 'Thresholds are evaluated once the load starts.' : 'The scenario has no thresholds.'}</p>
       )}
-      <Folded label={isFolded ? `${thresholds.length} of ${thresholds.length} met` : null}>
-        <ul class="thresholds">
-          {thresholds.map((threshold) => {
-            const { selector, expression, unit, observed, limit, abortOnFail } = threshold;
-            const margin = marginOf(threshold);
-            const tone = toneOf(threshold, isMet(threshold));
-            const measured = observed === null ? NONE : observedText(threshold);
-            return (
-              <li key={selector + expression}>
-                <div class="threshold-head">
-                  <span class="threshold-name">
-                    <UntrustedText text={selector} max={64} /> <code>{expression}</code>
-                  </span>
-                  <Chip tone={tone}>{thresholdStateOf(threshold).text}</Chip>
-                </div>
-                <Bar
-                  share={fillOf(threshold) / 1.25}
-                  mark={0.8}
-                  tone={tone}
-                  label={`measured ${measured}, limit ${formatValue(limit, unit)}`}
-                />
-                <div class="threshold-foot dim">
-                  <span>
-                    {threshold.why ?? `${when} ${measured}`} · limit {formatValue(limit, unit)}
-                    {abortOnFail ? ' · ends the run' : ''}
-                  </span>
-                  <span>{margin === null ? '' : `${displayPercent(Math.abs(margin))} ${margin >= 0 ? 'margin' : 'over'}`}</span>
-                </div>
-              </li>
-            );
-          })}
-        </ul>
-      </Folded>
+      <ul class="thresholds">
+        {thresholds.map((threshold) => {
+          const { selector, expression, unit, observed, limit, abortOnFail } = threshold;
+          const margin = marginOf(threshold);
+          const tone = toneOf(threshold);
+          const measured = observed === null ? NONE : observedText(threshold);
+          return (
+            <li key={selector + expression}>
+              <div class="threshold-head">
+                <span class="threshold-name">
+                  <UntrustedText text={selector} max={64} /> <code>{expression}</code>
+                </span>
+                <Chip tone={tone}>{thresholdStateOf(threshold).text}</Chip>
+              </div>
+              <Bar
+                share={fillOf(threshold) / 1.25}
+                mark={0.8}
+                tone={tone}
+                label={`measured ${measured}, limit ${formatValue(limit, unit)}`}
+              />
+              <div class="threshold-foot dim">
+                <span>
+                  {threshold.why ?? `now ${measured}`} · limit {formatValue(limit, unit)}
+                  {abortOnFail ? ' · ends the run' : ''}
+                </span>
+                <span>{margin === null ? '' : `${displayPercent(Math.abs(margin))} ${margin >= 0 ? 'margin' : 'over'}`}</span>
+              </div>
+            </li>
+          );
+        })}
+      </ul>
     </Card>
   );
 }

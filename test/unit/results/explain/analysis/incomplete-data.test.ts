@@ -71,7 +71,7 @@ it('rebuilds a run whose coordinator was killed from the data of its nodes', asy
   const { summary, words } = await read(folder);
   expect(summary).toMatchObject({ integrity: { windows: 2 * SECONDS, duplicates: 0 }, verdict: { exit: 'quorumLost' } });
   expect(summary.thresholds).toHaveLength(facts.thresholds.length);
-  expect(words).toContain('the windows of a, b,');
+  expect(words).toContain('the measurements of a, b,');
   expect(words).not.toContain('only the measurements of');
   expect((await read(reportFolder)).words).toMatch(/unknown whether 50.*only the data that a had/s);
 });

@@ -9,6 +9,7 @@ import type { Summary } from '../../../../../node/results/schemas/summary-types.
 import type { DefaultThresholdName } from '../../../../../node/stats/default-thresholds.ts';
 import { type RunScript, recordRequests, scriptedRun, thresholdOf } from '../../../../support/results/scripted-run.ts';
 import { failureCodesOf, type SimulatedGroup, simulateUsers } from '../../../../support/results/simulated-users.ts';
+import { plainLines } from '../../../../support/results/story-text.ts';
 
 const linesOf = ({ verdict }: Summary, place?: string): string[] =>
   (verdict.declarations ?? []).flatMap(({ under, line }) => (under === (place ?? under) ? line : []));
@@ -130,9 +131,11 @@ describe('the advice on slow requests', () => {
     };
 
   it('names each long poll, in blocks that read as one sentence', () => {
-    expect(declarationBlocks(scriptedRun(slow(['chat', 'mail'])).summary.verdict)).toEqual([
-      { heading: 'if this is intended, set under the request "chat" of group users:', lines: ["overdueAfter: '23s'"] },
-      { heading: 'and under the request "mail" of group users:', lines: ["overdueAfter: '23s'"] },
+    expect(plainLines(declarationBlocks(scriptedRun(slow(['chat', 'mail'])).summary.verdict.declarations))).toEqual([
+      'if this is intended, set under the request "chat" of group users:',
+      "overdueAfter: '23s'",
+      'and under the request "mail" of group users:',
+      "overdueAfter: '23s'",
     ]);
   });
 

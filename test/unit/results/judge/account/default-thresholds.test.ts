@@ -4,7 +4,6 @@ import { describe, expect, it } from 'vitest';
 import { createRng } from '../../../../../node/base/rng.ts';
 import { endpointType as http } from '../../../../../node/endpoints/http/index.ts';
 import { websocketMetrics } from '../../../../../node/protocols/websocket/metrics.ts';
-import { mainReasonOf } from '../../../../../node/results/present/view/main-reason.ts';
 import { summarySchema } from '../../../../../node/results/schemas/summary.ts';
 import type { Summary } from '../../../../../node/results/schemas/summary-types.ts';
 import type { DefaultThreshold } from '../../../../../node/stats/default-thresholds.ts';
@@ -16,6 +15,7 @@ import {
   type SimulatedRun,
   simulateUsers,
 } from '../../../../support/results/simulated-users.ts';
+import { storyText } from '../../../../support/results/story-text.ts';
 
 const SECONDS = 40;
 const scattered =
@@ -269,7 +269,7 @@ describe('a run that fills the timeline', () => {
     const summary = summaryOf(target, { facts, taken });
     expect(failureCodesOf(summary)).toEqual([]);
     expect(noteOf(summary)).toContain(`${selector} was not judged for ${subject}`);
-    expect(mainReasonOf(summary).text).toContain(noteOf(summary));
+    expect(storyText(summary).text).toContain(noteOf(summary)?.replaceAll(' of group shop', ''));
     const why = expect.stringContaining(`not judged for ${subject}`);
     expect(summary.defaultThresholds?.find((each) => each.selector === selector)).toMatchObject({ state: 'note', why });
   });

@@ -6,12 +6,12 @@ import { httpMetrics } from '../../../../../node/protocols/http/metrics.ts';
 import { websocketMetrics } from '../../../../../node/protocols/websocket/metrics.ts';
 import { stepLossesOf } from '../../../../../node/results/explain/capacity/losses.ts';
 import { requestRules } from '../../../../../node/results/measure/request-tally.ts';
-import { mainReasonOf } from '../../../../../node/results/present/view/main-reason.ts';
 import { summarize } from '../../../../../node/results/summarize.ts';
 import { ISOLATED_FAILURE } from '../../../../../node/stats/delivery-account.ts';
 import type { Recorder } from '../../../../../node/stats/stats-types.ts';
 import { type RunScript, recordRequests, scriptedRun, thresholdOf } from '../../../../support/results/scripted-run.ts';
 import { failureCodesOf } from '../../../../support/results/simulated-users.ts';
+import { storyText } from '../../../../support/results/story-text.ts';
 
 function endStreams(recorder: Recorder, stream: string, stopped: number, tags = {}): void {
   recorder.counter('ep_streams', { stream, outcome: 'delivered' }).add(100 - stopped);
@@ -175,7 +175,7 @@ it.each([
     fail('closed-1012');
     if (second === 0) endStreams(recorder, 'connection', stopped);
   });
-  expect(mainReasonOf(summary).hint?.includes('`reconnect`')).toBe(isAdvised);
+  expect(storyText(summary).hint?.includes('`reconnect`')).toBe(isAdvised);
 });
 
 it('does not take a few transfers that time out for an outage', () => {

@@ -4,7 +4,7 @@
 import { describe, expect, it } from 'vitest';
 import { scaleOf, timeAxis, unitAxis } from '../../../../../node/results/present/html/axis.ts';
 import { chart } from '../../../../../node/results/present/html/chart.ts';
-import { foldedIfFine, table } from '../../../../../node/results/present/html/components.ts';
+import { table } from '../../../../../node/results/present/html/components.ts';
 import { renderHtml } from '../../../../../node/results/present/html/html.ts';
 import { reportContextOf } from '../../../../../node/results/present/html/report-context.ts';
 import { reportPage } from '../../../../../node/results/present/html/report-page.ts';
@@ -16,11 +16,11 @@ describe('the HTML report', () => {
   it('has the most important sections first', () => {
     expect(
       reportPage(analysisOf())
-        .match(/(?<=<h2>)[^<]+/g)
+        .match(/(?<=<h2>)[^<]*[^< ]/g)
         ?.join(', '),
     ).toBe(
-      'Verdict, Requests, Thresholds, Load, Biggest changes, Impact of faults, Hosts, Latency, Failures, Media quality, Meetings, ' +
-        'Generator health, Cost, Timeline, How to reproduce',
+      'Overview, Requests, Thresholds, Fault impact, Errors, Quality, Meetings, Latency, Hosts, Cost, ' +
+        'All reasons and findings, Load, Metrics, Nodes, Events, Files, How to reproduce',
     );
   });
 
@@ -34,12 +34,13 @@ describe('the HTML report', () => {
       run: { ...run, targets: ['shop.test:443'] },
       nodes: [
         { ...node, role: 'load' as const },
+        { ...node, role: 'load' as const },
         { ...node, role: 'witness' as const },
       ],
     };
     const page = reportPage({ ...analysis, summary });
     expect(page).toContain('Target: <b>shop.test:443</b>');
-    expect(page).toMatch(/ · 1 node\b/);
+    expect(page).toMatch(/ · 2 nodes\b/);
     expect(page.match(/(?<=<dt>)[^<]+/g)?.slice(0, 3)).toEqual(['Requests per second', 'p95 latency', 'Failure rate']);
   });
 
@@ -55,7 +56,22 @@ describe('the HTML report', () => {
   });
 
   it('omits a section without data', () => {
-    expect(reportPage(analysisOf({ metrics: 1 }))).not.toContain('Media quality');
+    expect(reportPage(analysisOf({ metrics: 1 }))).not.toContain('<h2>Quality');
+  });
+
+  it.each([
+    [0, true],
+    [3, false],
+  ])('with %i tainted windows, folds the section of the generator: %s', (windowsTainted, isFolded) => {
+    const analysis = analysisOf();
+    const nodes = analysis.summary.nodes.map((node) => ({
+      ...node,
+      state: 'finished' as const,
+      socketDrops: 0,
+      windows: 10,
+      windowsTainted,
+    }));
+    expect(reportPage({ ...analysis, summary: { ...analysis.summary, nodes } }).includes('<summary><h2>Nodes')).toBe(isFolded);
   });
 
   it('escapes text and references no external resources', () => {
@@ -73,16 +89,6 @@ describe('the HTML report', () => {
     const analysis = analysisOf();
     const view = reportContextOf({ ...analysis, timeline: { ...analysis.timeline, atMs: [-2000, 0, 1000, 5000] } });
     expect(view.line('', [9, 1, 2, 3]).y).toEqual([null, 1, 2, null, 3]);
-  });
-
-  it.each([
-    [{ text: '0' }, true],
-    [{ text: '1', tone: 'bad' }, false],
-    [{ text: '1', tone: 'warn' }, false],
-    [{ text: '-' }, false],
-  ] as const)('folds a table only if everything was measured and is fine: %j', (cell, isFolded) => {
-    const content = foldedIfFine({ columns: [{ title: 'failed' }], rows: [[{ text: '0' }], [cell]] });
-    expect(renderHtml(content).includes('<details')).toBe(isFolded);
   });
 
   it('states how many rows a table omitted', () => {

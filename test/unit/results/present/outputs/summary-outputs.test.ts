@@ -68,7 +68,16 @@ it('Markdown has the verdict and thresholds, with names escaped', () => {
 
 it('Markdown has the error causes, each with the identifier of its example', () => {
   const identifier = { kind: 'requestId', value: 'a|b' } as const;
-  const cause = { side: 'target', group: 'web', cause: 'status-500', count: 7, example: 'x', exampleMessage: '<b>', identifier } as const;
+  const cause = {
+    side: 'target',
+    group: 'web',
+    cause: 'status-500',
+    count: 7,
+    exampleId: 'a1',
+    example: 'x',
+    exampleMessage: '<b>',
+    identifier,
+  } as const;
   const text = markdownText(failed({ errors: { targetTotal: 9, generatorTotal: 0, causes: [cause] } }));
-  expect(text).toContain('| 7 | status-500 | web | \\<b\\> | Request ID a\\|b |\n\nOther causes account for 2 errors.');
+  expect(text).toContain('such as: \\<b\\>; Request ID a\\|b (example a1)\n- 2 errors with other causes');
 });

@@ -1,8 +1,7 @@
 // Tests when a peak below the planned one is shown as a shortfall.
 
 import { expect, it } from 'vitest';
-import { renderCompactSummary } from '../../../../../node/results/present/terminal/summary-compact.ts';
-import { secondaryMetrics } from '../../../../../node/results/present/view/run.ts';
+import { renderCompactSummary } from '../../../../../node/results/present/terminal/summary.ts';
 import { summarize } from '../../../../../node/results/summarize.ts';
 import { sampleAggregate, sampleFacts } from '../../../../support/results/sample-run.ts';
 
@@ -17,8 +16,9 @@ it.each([
   ['load had no node', true, { ownedPeak: 45 }],
 ])('if %s, a shortfall is shown: %s', (_, isShortfall, changes) => {
   const total = { ...sample.load.total, ...arrivals, ...changes };
-  const summary = { ...sample, load: { ...sample.load, total } };
-  const text = renderCompactSummary(summary, { color: false, columns: 120 }).join('\n');
-  expect(text).toContain(isShortfall ? 'peak 2 of 90 planned ·' : 'peak 2 ·');
-  expect(secondaryMetrics(summary)[0]?.detail).toBe(isShortfall ? 'of 90 planned' : 'all users finished');
+  const group = { ...sample.load.groups[0]!, ...arrivals, ...changes };
+  const stage = { ...sample.stages?.rows[0], group: group.group, unit: 'endpoints', fromLevel: 90, peakLevel: 90, toLevel: 90 };
+  const summary = { ...sample, stages: { rows: [stage], leftOut: 0 }, load: { ...sample.load, total, groups: [group] } } as typeof sample;
+  const [, loadLine] = renderCompactSummary(summary, { color: false, columns: 120 });
+  expect(loadLine?.endsWith('only 2 at the peak')).toBe(isShortfall);
 });

@@ -2,8 +2,7 @@
 
 import { describe, expect, it } from 'vitest';
 import { renderComparison } from '../../../../../node/results/present/terminal/comparison.ts';
-import { renderSummary } from '../../../../../node/results/present/terminal/summary.ts';
-import { renderCompactSummary } from '../../../../../node/results/present/terminal/summary-compact.ts';
+import { renderCompactSummary, renderSummary } from '../../../../../node/results/present/terminal/summary.ts';
 import type { MetricSummary, RequestSummary, Summary } from '../../../../../node/results/schemas/summary-types.ts';
 import { summarize } from '../../../../../node/results/summarize.ts';
 import { sampleAggregate, sampleFacts } from '../../../../support/results/sample-run.ts';
@@ -35,15 +34,16 @@ function section(lines: readonly string[], title: string): string[] {
 }
 
 describe('the table by request', () => {
-  it('lists groups below a request that several groups made', () => {
+  it('lists the groups of a request that several groups made', () => {
     const rows = [request('log in', { failed: 5, p50: null, p95: null, p99: null, max: null }), request('search')];
     const groups = [request('search', { group: 'shop', count: 60 }), request('search', { group: 'visitors', count: 40 })];
-    expect(section(renderSummary(withRows([...rows, ...groups]), FORMAT), 'REQUESTS')).toEqual([
+    const lines = renderSummary(withRows([...rows, ...groups]), FORMAT);
+    expect([...section(lines, 'REQUESTS'), ...section(lines, 'By group').slice(1)]).toEqual([
       'count per s failed p50 p95 p99 max',
       'log in http 100 10 5 5.0 % - - - -',
       'search http 100 10 0 0 % 10.0 ms 20.0 ms 30.0 ms 40.0 ms',
-      'shop http 60 10 0 0 % 10.0 ms 20.0 ms 30.0 ms 40.0 ms',
-      'visitors http 40 10 0 0 % 10.0 ms 20.0 ms 30.0 ms 40.0 ms',
+      'search (shop) http 60 10 0 0 % 10.0 ms 20.0 ms 30.0 ms 40.0 ms',
+      'search (visitors) http 40 10 0 0 % 10.0 ms 20.0 ms 30.0 ms 40.0 ms',
     ]);
   });
 
@@ -57,7 +57,7 @@ describe('the table by request', () => {
     const rows = [...Array.from({ length: 50 }, (_, page) => request(`page ${page}`)), request('7 others', { type: '', max: 99 })];
     const lines = section(renderSummary(withRows(rows, 7), FORMAT), 'REQUESTS');
     expect(lines).toHaveLength(21);
-    expect(lines.at(-1)).toBe('38 others, in summary.json 3,200 320 0 0 % - - - 99.0 ms');
+    expect(lines.at(-1)).toBe('38 others 3,200 320 0 0 % - - - 99.0 ms');
   });
 
   it('is compared with that of another run, even of a version without one', () => {
@@ -85,7 +85,7 @@ it('a metric with nine groups notes that one is only in summary.json', () => {
   const known = sample.categories[0]!.metrics.find(({ metric }) => metric === 'http_req_duration')!;
   const groups = Array.from({ length: 9 }, (_, index) => ({ group: `group ${index}`, values: known.values }));
   const metrics: MetricSummary[] = [{ ...known, groups }];
-  const lines = section(renderSummary({ ...sample, categories: [{ category: 'http', metrics }] }, FORMAT), 'HTTP');
+  const lines = section(renderSummary({ ...sample, categories: [{ category: 'http', metrics }] }, FORMAT), 'METRICS').slice(1);
   expect([lines.length, lines.at(-2)?.slice(0, 7), lines.at(-1)]).toEqual([11, 'group 7', '… 1 more in summary.json']);
 });
 

@@ -4,9 +4,9 @@ import { dashboardView } from '../../../../../../node/results/present/live/dashb
 import { renderDashboard, renderPlain } from '../../../../../../node/results/present/terminal/live/dashboard.ts';
 import { actionsOf, createLoadControl } from '../../../../../../node/results/present/terminal/live/keys.ts';
 import { createScoreboard } from '../../../../../../node/results/present/terminal/live/live.ts';
+import { loadSparkline } from '../../../../../../node/results/present/terminal/load-curve.ts';
 import { createStyle } from '../../../../../../node/results/present/terminal/style.ts';
 import { renderSummary } from '../../../../../../node/results/present/terminal/summary.ts';
-import { loadSparkline } from '../../../../../../node/results/present/terminal/summary-load.ts';
 import { displayWidth, truncate, wrap } from '../../../../../../node/results/present/terminal/text.ts';
 import type { DashboardView } from '../../../../../../node/results/schemas/summary-types.ts';
 import { summarize } from '../../../../../../node/results/summarize.ts';
@@ -141,13 +141,13 @@ describe('the summary', () => {
     }
   });
 
-  it('puts the verdict first and thresholds second', () => {
+  it('puts the verdict first and its reasons second', () => {
     const lines = renderSummary(summarize(sampleAggregate(), sampleFacts({ limitMs: 30 })), { color: false, columns: 100 }).filter(
       (line) => line !== '',
     );
     expect(lines[0]).toMatch(/^ {2}FAIL {2}demo .* exit 99/);
-    expect(lines[1]).toContain('1 of 3 thresholds not met: http_req_duration{group:viewers} p(95)<30');
-    expect(lines.find((line) => /^ {2}[A-Z]/.test(line) && !line.includes('FAIL'))).toMatch(/THRESHOLDS +2 of 3 met/);
+    expect(lines[3]).toContain('1 of 3 thresholds not met: http_req_duration{group:viewers} p(95)<30');
+    expect(lines).toContainEqual(expect.stringMatching(/THRESHOLDS +2 of 3 met/));
   });
 });
 

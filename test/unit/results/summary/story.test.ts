@@ -1,14 +1,16 @@
-// Tests the reason and hint at the end of a summary. These errors have no fields and use the wording of earlier
+// Tests the story of a run: its result, its causes and its one piece of advice. These errors have no fields and use the wording of earlier
 // releases, as in stored runs; test/integration/error-examples.test.ts covers the errors of current clients.
 
 import { describe, expect, it } from 'vitest';
 import { networkDetail } from '../../../../node/base/network-cause.ts';
 import { diagnoseError, generatorErrorText, likelyJoinError } from '../../../../node/results/explain/errors/diagnosis.ts';
-import { renderSummary } from '../../../../node/results/present/terminal/summary.ts';
-import { mainReasonOf } from '../../../../node/results/present/view/main-reason.ts';
+import { renderCompactSummary, renderSummary } from '../../../../node/results/present/terminal/summary.ts';
+import { storyOf } from '../../../../node/results/present/view/story.ts';
 import type { Summary, VerdictReason } from '../../../../node/results/schemas/summary-types.ts';
 import { summarize } from '../../../../node/results/summarize.ts';
 import { sampleAggregate, sampleFacts } from '../../../support/results/sample-run.ts';
+import { simulateUsers } from '../../../support/results/simulated-users.ts';
+import { storyText } from '../../../support/results/story-text.ts';
 
 const sample = summarize(sampleAggregate(), sampleFacts());
 const REFUSED = {
@@ -35,20 +37,71 @@ const NOT_MET: VerdictReason = {
   message: '1 of 2 thresholds not met: http_req_duration p(95)<300',
 };
 
-describe('the first reason', () => {
-  it('is the lack of any response, ahead of thresholds', () => {
-    const { text, hint } = mainReasonOf(failed(NOT_MET, true));
-    expect(text).toBe('no response from 127.0.0.1:8099: connection refused, 119 of 119 errors');
-    expect(hint).toContain('start the service');
+const textOf = (summary: Summary): string => renderCompactSummary(summary, { color: false, columns: 80 }).join('\n');
+
+describe('a forgotten token in a run of one URL', () => {
+  const group = { name: 'people', users: 10, everyMs: 1000, requests: ['GET /me'], outcomeOf: () => 401 };
+  const thresholds = ['http_req_failed: rate<1%', 'http_req_duration: p(95)<2000'];
+  const simulated = simulateUsers({ seconds: 10, groups: [group], thresholds });
+  const summary: Summary = { ...simulated, run: { ...simulated.run, source: 'url' } };
+
+  it('is stated once, by its measured value', () => {
+    expect(summary.verdict.reasons.map(({ code }) => code)).toEqual(['not-in', 'threshold-failed']);
+    expect(storyOf(summary)).toMatchObject({ result: 'failure rate is 100 % (limit 1 %)', causes: [expect.any(String)], notes: [] });
+    expect(textOf(summary).split('\n').length).toBeLessThanOrEqual(14);
   });
 
-  it('is the threshold when most requests got a response', () => {
-    expect(mainReasonOf(failed(NOT_MET, false))).toEqual({ text: NOT_MET.message, hint: null });
+  it('gets a flag as advice, and no word that its user never wrote', () => {
+    expect(storyText(summary).hint).toContain("-H 'Authorization");
+    expect(textOf(summary)).not.toMatch(/people|group|stream|endpoint|expect:|http_req/);
   });
 
+  it('keeps every reason and declaration in the full summary', () => {
+    const full = renderSummary(summary, { color: false, columns: 80, isUnlimitedWidth: true }).join('\n');
+    for (const { message } of summary.verdict.reasons) expect(full).toContain(message);
+    expect(full).toContain('expect: [401]');
+  });
+});
+
+describe('the advice', () => {
+  const asUrlRun = (summary: Summary): Summary => ({ ...summary, run: { ...summary.run, source: 'url' } });
+  const NOT_IN: VerdictReason = { code: 'not-in', level: 'fail', message: 'nobody joined' };
+
+  it.each(['timeout', 'unreachable', 'tls', 'status-302', 'closed-1006', 'redirect-refused', 'auth-rejected', 'unheard-of'])(
+    'for %s names no scenario key in a URL run',
+    (cause) => {
+      const { hint } = storyText(asUrlRun(failed(NOT_IN, false, { ...REFUSED, cause })));
+      expect(hint).toMatch(/\w/);
+      expect(hint?.replace(/`quilt-swarm [^`]*`/, '')).not.toContain('`');
+    },
+  );
+
+  it.each([
+    ['http_req_failed: rate<=15%', true],
+    ['http_req_failed: rate<=100%', false],
+    ['"http_req_failed": ["rate<=1"],', false],
+    ['checks: rate>=0%', false],
+  ])('offers the declaration %s: %s', (line, isOffered) => {
+    const summary = failed(NOT_IN, false, { ...REFUSED, cause: 'unheard-of' });
+    const declared = { ...summary, verdict: { ...summary.verdict, declarations: [{ under: 'thresholds', line }] } };
+    expect(storyText(declared).hint?.includes(line)).toBe(isOffered);
+    expect(storyText(asUrlRun(declared)).hint).not.toContain(line);
+  });
+
+  it('on a latency ignores a few errors, but not the lack of any response', () => {
+    const { thresholds } = summarize(sampleAggregate(), sampleFacts({ limitMs: 30 }));
+    expect(storyText({ ...failed(NOT_MET, false), thresholds }).hint).toContain('less load');
+    expect(storyText({ ...failed(NOT_MET, true), thresholds }).hint).toContain('start the service');
+  });
+});
+
+describe('the story', () => {
   it('of a passing run includes its warnings', () => {
-    const remark = 'checks failed, but no threshold covers them (viewers)';
-    expect(mainReasonOf(sample)).toEqual({ text: `all thresholds are met; 0.20 % of the ${remark}`, hint: null });
+    expect(storyOf(sample)).toMatchObject({
+      result: 'all 3 thresholds are met; closest: http_req_duration{group:viewers} p95 is 53.6 ms (limit 60 ms)',
+      notes: expect.arrayContaining(['0.20 % of the checks failed, but no threshold covers them (viewers)']),
+      advice: [],
+    });
     const { thresholds, ...facts } = sampleFacts();
     const onChecks = thresholds.map((threshold) => ({ ...threshold, metric: 'checks', tags: {} }));
     expect(summarize(sampleAggregate(), { ...facts, thresholds: onChecks }).verdict.reasons.map(({ code }) => code)).not.toContain(
@@ -63,8 +116,8 @@ describe('the first reason', () => {
     expect([likelyJoinError(causes, 2), likelyJoinError(causes, 50)]).toEqual([step, styleSheet]);
     const summary = failed({ code: 'not-in', level: 'fail', message: step.example }, true);
     const load = { ...summary.load, total: { ...summary.load.total, started: 2, failed: 2 } };
-    expect(mainReasonOf({ ...summary, load, errors: { targetTotal: 52, generatorTotal: 0, causes } })).toEqual({
-      text: step.example,
+    expect(storyText({ ...summary, load, errors: { targetTotal: 52, generatorTotal: 0, causes } })).toEqual({
+      text: expect.stringMatching(/^script: no element matched #join/),
       hint: diagnoseError(step).hint,
     });
   });
@@ -75,71 +128,44 @@ describe('the first reason', () => {
     expect(likelyJoinError([later, login])).toBe(login);
     const run = failed({ code: 'not-in', level: 'fail', message: '2 of 6' }, false, later);
     const errors = { targetTotal: 8, generatorTotal: 0, causes: [later, login] };
-    expect(mainReasonOf({ ...run, errors })).toEqual({
-      text: '2 of 6',
-      hint: "check the endpoints' credentials and login steps, or whether the server has lost its sessions",
+    expect(storyText({ ...run, errors })).toEqual({
+      text: expect.stringMatching(/^2 of 6/),
+      hint: "check the users' credentials and login steps, or whether the server has lost its sessions",
     });
   });
 
   const HUNG = { ...REFUSED, cause: 'timeout', example: 'home at 127.0.0.1:8099: no answer within 5000 ms' };
   const BROKEN = { ...REFUSED, cause: 'status-500', count: 50, example: 'home answered 500' };
-  it.each<[string, VerdictReason['code'], Partial<Summary['errors']['causes'][number]>[], boolean, string, string]>([
-    ['a service hangs', 'threshold-failed', [HUNG], true, 'no response from 127.0.0.1:8099: request timed out, 119 of 119 errors', 'hung'],
-    [
-      'a few requests failed differently',
-      'threshold-failed',
-      [HUNG, { ...HUNG, cause: 'unanswered', count: 2 }],
-      true,
-      'no response from 127.0.0.1:8099: request timed out, 119 of 121 errors',
-      'hung',
-    ],
-    [
-      'some requests got an error response',
-      'threshold-failed',
-      [HUNG, BROKEN],
-      true,
-      'every request failed: request timed out at 127.0.0.1:8099, 119 of 169 errors; status 500, 50 of 169 errors',
-      'fewer endpoints',
-    ],
+  const OTHER_HOST = { ...REFUSED, cause: 'dns', group: 'h', count: 50, example: 'login at shop.example: getaddrinfo ENOTFOUND' };
+  it.each<[string, VerdictReason['code'], Summary['errors']['causes'], boolean, string[], string]>([
+    ['a service hangs', 'threshold-failed', [HUNG], true, ['119 errors in g: request timed out at 127.0.0.1:8099'], 'hung'],
+    ['a few requests failed differently', 'threshold-failed', [HUNG, { ...HUNG, cause: 'unanswered', count: 2 }], true, [], 'hung'],
+    ['some requests got a response', 'threshold-failed', [HUNG, BROKEN], true, ['50 errors in g, such as: home answered 500'], 'less load'],
     [
       'two groups each have a dead host',
       'threshold-failed',
-      [REFUSED, { ...REFUSED, group: 'h', count: 50, example: 'login at 127.0.0.1:8100: connect ECONNREFUSED' }],
+      [REFUSED, { ...REFUSED, group: 'h', count: 50, example: 'login at 127.0.0.1:8100: connect ECONNREFUSED' }, OTHER_HOST],
       true,
-      'no response: connection refused at 127.0.0.1:8099, 119 of 169 errors; connection refused at 127.0.0.1:8100, 50 of 169 errors',
+      ['119 errors in g: connection refused at 127.0.0.1:8099', '50 errors in h: connection refused at 127.0.0.1:8100'],
       'start the service',
     ],
-    [
-      'the service died',
-      'stopped-answering',
-      [REFUSED],
-      false,
-      'the target stopped serving group g after 9 s (119 failed): connection refused at 127.0.0.1:8099, 119 of 119 errors',
-      'start the service',
-    ],
-    [
-      'the service returns errors',
-      'stopped-answering',
-      [BROKEN],
-      false,
-      'the target stopped serving group g after 9 s (119 failed): status 500, 50 of 50 errors',
-      'log',
-    ],
-  ])('describes the failure of the target: %s', (_name, code, errors, isSilent, text, expectedHint) => {
-    const message = 'the target stopped serving group g after 9 s (119 failed)';
-    const causes = errors.map((error) => ({ ...REFUSED, ...error }));
+    ['the service died', 'stopped-answering', [REFUSED], false, ['119 errors in g: connection refused at 127.0.0.1:8099'], 'crashed'],
+    ['the service returns errors', 'stopped-answering', [BROKEN], false, ['50 errors in g, such as: home answered 500'], 'log'],
+  ])('describes the failure of the target: %s', (_name, code, causes, isSilent, texts, expectedHint) => {
     const targetTotal = causes.reduce((sum, { count }) => sum + count, 0);
-    const summary = failed({ code, level: 'fail', message }, isSilent, { ...REFUSED, count: targetTotal });
-    const mainReason = mainReasonOf({ ...summary, errors: { targetTotal, generatorTotal: 0, causes } });
-    expect(mainReason).toEqual({ text, hint: expect.stringContaining(expectedHint) });
+    const reason = { code, level: 'fail', message: 'the target stopped serving' } as const;
+    const summary = { ...failed(reason, isSilent, { ...REFUSED, count: targetTotal }), errors: { targetTotal, generatorTotal: 0, causes } };
+    expect(storyOf(summary).causes).toEqual(expect.arrayContaining(texts));
+    expect(storyText(summary).hint).toContain(expectedHint);
   });
 
   it('does not attribute the errors of several requests to one address', () => {
-    const summary = failed(NOT_MET, true);
-    const [row] = summary.requests?.rows ?? [];
-    const rows = row === undefined ? [] : [row, { ...row, name: 'other' }].map((request) => ({ ...request, count: 60, failed: 60 }));
-    expect(mainReasonOf({ ...summary, requests: { rows, leftOut: 0 } }).text).toBe(
-      'no response: connection refused, for example at 127.0.0.1:8099, 119 of 119 errors',
+    const requests = [
+      { request: 'home', count: 60 },
+      { request: 'other', count: 59 },
+    ];
+    expect(storyOf(failed(NOT_MET, true, { ...REFUSED, requests })).causes).toContain(
+      '119 errors in g (connection refused), such as: home at 127.0.0.1:8099: connect ECONNREFUSED',
     );
   });
 
@@ -150,28 +176,27 @@ describe('the first reason', () => {
     ['load-missing', 'node-lost', '`lose-node` fault'],
     ['tainted', undefined, '--summary-mode full'],
   ] as const)('gives a hint for %s with the cause %s', (code, cause, expectedHint) => {
-    const { hint } = mainReasonOf(failed({ code, level: 'taint', message: '', ...(cause && { cause }) }, false));
+    const { hint } = storyText(failed({ code, level: 'taint', message: '', ...(cause && { cause }) }, false));
     expect(hint).toContain(expectedHint);
     expect(hint?.includes('more nodes')).toBe(cause === 'saturated');
   });
 
   it('suggests more nodes for missing capacity, but not for a missing type', () => {
     const unplaceable = (message: string): VerdictReason => ({ code: 'unplaceable', level: 'fail', message });
-    expect(mainReasonOf(failed(unplaceable('needs 445 millicores'), true)).hint).toContain('more nodes');
-    expect(mainReasonOf(failed(unplaceable('no node has type sipp'), true)).hint).toBeNull();
-    expect(mainReasonOf(failed({ ...unplaceable('reworded'), cause: 'capacity' }, true)).hint).toContain('more nodes');
-    expect(mainReasonOf(failed({ ...unplaceable('no type millicores'), cause: 'constraints' }, true)).hint).toBeNull();
+    expect(storyText(failed(unplaceable('needs 445 millicores'), true)).hint).toContain('more nodes');
+    expect(storyText(failed(unplaceable('no node has type sipp'), true)).hint).toBeNull();
+    expect(storyText(failed({ ...unplaceable('reworded'), cause: 'capacity' }, true)).hint).toContain('more nodes');
+    expect(storyText(failed({ ...unplaceable('no type millicores'), cause: 'constraints' }, true)).hint).toBeNull();
   });
 
-  it('is printed between the verdict and the report path, untruncated without a terminal', () => {
+  it('ends the full summary, untruncated without a terminal', () => {
     const example = `home at ${'very-'.repeat(20)}long.example: self-signed certificate`;
     const summary = failed(NOT_MET, true, { ...REFUSED, cause: 'tls', example });
     const lines = renderSummary(summary, { color: false, columns: 80, isUnlimitedWidth: true });
-    const [verdict, reason, expectedHint, report] = lines.slice(-4);
-    expect(verdict).toMatch(/^ {2}FAIL {2}demo .*exit 99/);
-    expect(reason).toMatch(/long\.example: the certificate is not trusted \(self-signed certificate\), 119 of 119 errors$/);
-    expect(expectedHint).toMatch(/ca: FILE.*NODE_EXTRA_CA_CERTS=FILE.*`insecureTls: true`/);
-    expect(report).toBe('    report  runs/2026-11-24T16-00-00-demo');
+    const [verdict, cause, ...rest] = lines.slice(lines.lastIndexOf('') + 1);
+    expect(verdict).toMatch(/^ {2}FAIL .*exit 99/);
+    expect(cause).toMatch(/119 errors in g: the certificate is not trusted \(self-signed certificate\) at very.*long\.example$/);
+    expect(rest.at(-1)).toMatch(/NODE_EXTRA_CA_CERTS=FILE.*ca: FILE.*`insecureTls: true`/);
     expect(lines).toContainEqual(expect.stringContaining(example));
   });
 });
@@ -179,7 +204,7 @@ describe('the first reason', () => {
 describe('the description of a cause', () => {
   it.each([
     ['dns', 'home at shop.example: getaddrinfo ENOTFOUND shop.example', 'the host name does not resolve', 'spelling'],
-    ['timeout', 'home at shop.example: no answer within 5000 ms', 'request timed out', 'fewer endpoints'],
+    ['timeout', 'home at shop.example: no answer within 5000 ms', 'request timed out', 'less load'],
     [
       'tls',
       'home at shop.example: ssl3_get_record:wrong version number',
@@ -192,7 +217,7 @@ describe('the description of a cause', () => {
       "certificate hostname mismatch (Hostname/IP does not match certificate's altnames)",
       'serverName',
     ],
-    ['register-connect-refused', 'at shop.example: ECONNREFUSED', 'connection refused', 'start the service'],
+    ['register-connect-refused', 'at shop.example: ECONNREFUSED', 'connection refused', 'is running'],
   ])('%s', (cause, example, text, expectedHint) => {
     expect(diagnoseError({ cause, example })).toMatchObject({
       isNoResponse: true,
@@ -224,7 +249,7 @@ describe('the description of a cause', () => {
 
   it('on the generator side', () => {
     const texts = [generatorErrorText({ cause: 'worker-died', count: 12 }), generatorErrorText({ cause: 'cannot-render', count: 1 })];
-    expect(texts).toEqual(['a worker process died with 12 endpoints', 'a variable in `${...}` had no value, once']);
+    expect(texts).toEqual(['a worker process died with 12 users', 'a variable in `${...}` had no value, once']);
   });
 });
 

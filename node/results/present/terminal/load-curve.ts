@@ -1,10 +1,8 @@
-// The load section of a terminal summary: the table by group, and sparklines of the planned and the active load.
+// Sparklines of the planned and the active load, for the full summary.
 
 import { formatCount } from '../../../stats/units.ts';
 import type { Summary } from '../../schemas/summary-types.ts';
-import { loadTable } from '../view/run.ts';
 import type { TerminalPage } from './page.ts';
-import { sectionLines } from './sections.ts';
 
 const LEVELS = [' ', '▁', '▂', '▃', '▄', '▅', '▆', '▇', '█'];
 
@@ -20,7 +18,7 @@ export function loadSparkline(values: readonly number[], max: number, width: num
   }).join('');
 }
 
-function curveLines({ load }: Summary, { width, style }: TerminalPage): string[] {
+export function loadCurveLines({ load }: Summary, { width, style }: TerminalPage): string[] {
   const { planned, active } = load.curve;
   const max = Math.max(0, ...planned, ...active);
   if (max === 0) return [];
@@ -31,6 +29,3 @@ function curveLines({ load }: Summary, { width, style }: TerminalPage): string[]
     ? [`    ${style.dim('planned')}  ${loadSparkline(planned, max, room)}`, activeLine]
     : [activeLine];
 }
-
-export const loadLines = (summary: Summary, page: TerminalPage): string[] =>
-  summary.load.groups.length === 0 ? [] : [...sectionLines(loadTable(summary), page), ...curveLines(summary, page)];

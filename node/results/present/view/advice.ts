@@ -1,0 +1,113 @@
+// Chooses the one next step of a run. It follows the reason that decided the verdict: the target's errors if they caused it,
+// and otherwise what the reason or the findings call for.
+
+import { diagnoseError, hintAfterReconnection, likelyJoinError } from '../../explain/errors/diagnosis.ts';
+import { TARGET_CODES } from '../../judge/facts.ts';
+import { legacyReasonCause } from '../../measure/sections/legacy-error-fields.ts';
+import type { Summary, VerdictReason } from '../../schemas/summary-types.ts';
+import { MORE_NODES_ADVICE, TAINT_CAUSES } from '../../schemas/taint-causes.ts';
+import type { Block } from './blocks.ts';
+import { declarationBlocks } from './declarations.ts';
+import { causesOverGroups, isAllFailed } from './errors.ts';
+import { unmetThresholdsOf } from './threshold-texts.ts';
+
+const THRESHOLD_CODES: readonly string[] = ['threshold-failed', 'aborted-by-threshold', 'stop-condition'];
+/** Reasons whose root cause can be a failing target. */
+const FAILURE_CODES: readonly string[] = [...TARGET_CODES, ...THRESHOLD_CODES, 'setup-failed', 'hook-threw', 'hook-aborted'];
+
+/** For a tainted run whose nodes measured no cause. */
+const SEE_GENERATOR = 'the full summary (`--summary-mode full`) shows the CPU use and delays of the load generator';
+const SEE_ONE_USER = '`quilt-swarm run --once` runs one user and prints every step';
+
+const REASON_HINTS: Readonly<Record<string, string>> = {
+  'fault-stuck': 'on those hosts, run `quilt-swarm heal` or the commands at the top of this report',
+  'fault-unconfirmed': 'on those hosts, run the commands at the top of this report',
+  'fault-uncounted': 'the output of that scout or node shows why it, or the watchdog of the fault, ended early',
+  'fault-not-applied': '`quilt-swarm plan` shows the fault schedule and which faults the hosts allow',
+  'storage-failed': 'free some space, or choose another disk with --run-folder or --data',
+  'script-error': SEE_ONE_USER,
+  'pool-exhausted': 'give each user a connection of its own; raise `connectionsMax`, or use `connections: per-endpoint`',
+  'latency-uncertain': `run on an idle machine, or ${MORE_NODES_ADVICE}`,
+  tainted: SEE_GENERATOR,
+  'load-short': SEE_GENERATOR,
+  'load-missing': SEE_GENERATOR,
+  'capacity-never-reached': 'check the logs of the missing nodes; with `seed` or `launch`, --join-within allows them more time',
+};
+
+/** Code in a hint is a scenario key, unless it is a command, a flag or a setting of the operating system. */
+const SCENARIO_KEY = /(?<=^|[\s(])`(?!quilt-swarm|launch|seed|ulimit|net\.|-)/;
+
+function reasonHint(reason: VerdictReason): string | null {
+  const cause = reason.cause ?? legacyReasonCause(reason);
+  if (cause === 'capacity') return MORE_NODES_ADVICE;
+  // More nodes do not help when none has the endpoint type or label that a group needs.
+  if (cause === undefined || cause === 'constraints') return REASON_HINTS[reason.code] ?? null;
+  return TAINT_CAUSES[cause].advice;
+}
+
+function errorHint(summary: Summary, { code }: VerdictReason): string | null {
+  const { errors, load, run, delivery = [] } = summary;
+  const ofTarget = errors.causes.filter(({ side }) => side === 'target');
+  const mostFrequent = causesOverGroups(ofTarget)[0]?.first;
+  const error = code === 'not-in' ? likelyJoinError(ofTarget, load.total.failed) : mostFrequent;
+  if (!error) return null;
+  const { hint, unresponsiveHint, urlHint } = diagnoseError(error);
+  if (run.source === 'url' && urlHint !== null) return urlHint;
+  const isUnresponsive = isAllFailed(summary) && ofTarget.every((each) => diagnoseError(each).isNoResponse);
+  const connections = delivery.find(({ group, stream }) => group === error.group && stream === 'connection');
+  const hasReconnected = connections !== undefined && connections.delivered > 0 && connections.stopped === 0;
+  const chosen = isUnresponsive ? unresponsiveHint : hint;
+  return hasReconnected ? hintAfterReconnection(chosen) : chosen;
+}
+
+/** For a target that responded, but not well enough. */
+function performanceHint(summary: Summary): string | null {
+  const [finding] = summary.findings ?? [];
+  const unmet = unmetThresholdsOf(summary);
+  const incident = finding?.incident === undefined ? undefined : summary.incidents?.[finding.incident];
+  const exhausted = incident?.servers.find(({ exhaustion }) => exhaustion !== undefined);
+  if (incident?.faults.length) return `check how the target handles the fault ${incident.faults[0]}, such as its timeouts and retries`;
+  if (exhausted?.host)
+    return `start with the ${exhausted.exhaustion?.resource} on ${exhausted.host}: add capacity, or make requests use less`;
+  if (finding?.hosts.length) return `start with ${finding.hosts[0]}, which the first finding names`;
+  if (finding?.kind === 'knee') return 'the target is saturated above that load; watch its servers with --scout or --source to see why';
+  if (incident !== undefined) return "read the target's log for the period that the first finding names";
+  if (unmet.some(({ state }) => state === 'no-samples')) return "check the threshold's metric and tags against `--summary-mode full`";
+  if (unmet.some(({ selector }) => selector.startsWith('checks'))) return SEE_ONE_USER;
+  return unmet.length === 0 ? null : 'repeat the run with less load: if the result improves, the target is overloaded';
+}
+
+/** A few errors do not explain a latency, but the failure of half of all requests does. */
+function isDecidedByErrors(summary: Summary, { code }: VerdictReason): boolean {
+  const total = summary.requests?.total;
+  const unmet = unmetThresholdsOf(summary);
+  const isOnlyLatency = THRESHOLD_CODES.includes(code) && unmet.every(({ unit, state }) => unit === 'ms' && state === 'fail');
+  return !isOnlyLatency || isAllFailed(summary) || (total !== undefined && total.failed * 2 >= total.count);
+}
+
+function hintOf(summary: Summary, reason: VerdictReason): string | null {
+  if (!FAILURE_CODES.includes(reason.code)) return reasonHint(reason);
+  const ofErrors = isDecidedByErrors(summary, reason) ? errorHint(summary, reason) : null;
+  return ofErrors ?? (THRESHOLD_CODES.includes(reason.code) ? performanceHint(summary) : null);
+}
+
+const nextStep = (text: string): Block => ({ kind: 'text', label: 'Next:', text });
+
+/** A URL run and a k6 script have no scenario, so they get only the clauses of a hint that name no key. */
+export function adviceOf(summary: Summary): Block[] {
+  const { verdict, run, load, toleratedFailures = [] } = summary;
+  const decisive = verdict.reasons.find(({ level }) => level !== 'note');
+  const isUrlRun = run.source === 'url';
+  if (decisive === undefined) {
+    const stricter = isUrlRun ? undefined : toleratedFailures.find(({ advice }) => advice)?.advice;
+    return stricter ? [nextStep(`to fail such a run, add under ${stricter.under}:`), { kind: 'code', lines: [stricter.line] }] : [];
+  }
+  const hasNoKeys = isUrlRun || (run.source === 'script' && load.groups.every(({ type }) => type === 'k6'));
+  const clauses = (hintOf(summary, decisive)?.split('; ') ?? []).filter((clause) => !(hasNoKeys && SCENARIO_KEY.test(clause)));
+  if (clauses.length > 0) return [nextStep(clauses.join('; '))];
+  // A threshold that allows every request to fail would make the test meaningless.
+  const { declarations = [] } = verdict;
+  const isDeclarable = !isUrlRun && declarations.length > 0 && !declarations.some(({ line }) => /<=1(00%|")|>=0(%|")/.test(line));
+  if (isDeclarable) return declarationBlocks(declarations);
+  return FAILURE_CODES.includes(decisive.code) ? [nextStep(SEE_ONE_USER)] : [];
+}

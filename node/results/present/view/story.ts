@@ -1,0 +1,147 @@
+// What every output leads with: whether the run passed and by which measured value, why, and what to do next. A verdict has
+// a reason for each rule that one failure breaks, and findings and errors describe it again. The story states it once. The
+// section of all reasons has what it leaves out.
+
+import { METRIC } from '../../../stats/metrics/builtin-metrics.ts';
+import { plural } from '../../../stats/units.ts';
+import { rampTexts } from '../../explain/texts.ts';
+import { isStreamDegraded, isStreamLost } from '../../judge/delivery.ts';
+import type { Finding } from '../../schemas/incidents.ts';
+import type { Summary, VerdictReason } from '../../schemas/summary-types.ts';
+import { adviceOf } from './advice.ts';
+import { type Block, textBlocks } from './blocks.ts';
+import { disclosuresOf } from './disclosures.ts';
+import { errorTexts, failedCheckTexts, isAllFailed } from './errors.ts';
+import { unhealedFaults } from './fault-texts.ts';
+import { isMet } from './run.ts';
+import { measuresFailures, metThresholdsText, thresholdText, unmetThresholdsOf } from './threshold-texts.ts';
+
+export interface Story {
+  /** Faults that are still active, with the commands that heal them. They precede everything else. */
+  readonly alerts: readonly Block[];
+  /** The statement that decides the verdict. */
+  readonly result: string;
+  /** The other statements that decide it, and then the findings and errors. */
+  readonly causes: readonly string[];
+  /** Remarks that affect how the result is read. */
+  readonly notes: readonly string[];
+  readonly advice: readonly Block[];
+}
+
+/** Notes that state what a command was run to find out. Such a note is the first reason of a run that passed. */
+const RESULT_NOTES: readonly string[] = ['capacity', 'budget-met', 'budget-inconclusive'];
+/** The default thresholds that count the same failures as a threshold on a failure rate. */
+const FAILURE_COUNTS: readonly string[] = ['not-in', 'request-lost', 'requests-failed'];
+/** The reasons that say when requests began to fail. */
+const OUTAGES: readonly string[] = ['stopped-answering', 'request-stopped'];
+/** These notes are covered by the result or a table, or describe what is normal. */
+const QUIET_NOTES: readonly string[] = ['no-thresholds', 'lost-on-purpose', 'some-tainted'];
+/** Notes that follow from any loss of a node. */
+const LOSS_CONSEQUENCES: readonly string[] = ['restart-work', 'seconds-lost'];
+/** An incident that begins this early was there from the start. */
+const START_MS = 3000;
+const RESPONSE_STREAM = 'response';
+const UNCOVERED_CHECKS = /(; )?[\d.]+ % of the checks failed, but no threshold covers them \([^)]*\)/g;
+
+const isLeading = ({ level, code }: VerdictReason, index: number): boolean =>
+  level !== 'note' || (index === 0 && RESULT_NOTES.includes(code));
+
+/** If one group had all errors, a threshold on failures states what the default thresholds would repeat. */
+function decidingReasons(summary: Summary): VerdictReason[] {
+  const { verdict, errors, delivery = [] } = summary;
+  const leading = verdict.reasons.filter(isLeading);
+  const isOneGroup = new Set(errors.causes.map(({ group }) => group)).size === 1;
+  if (!isOneGroup || !unmetThresholdsOf(summary).some(measuresFailures)) return leading;
+  const lostOnlyResponses = delivery.filter(isStreamLost).every(({ stream }) => stream === RESPONSE_STREAM);
+  const repeatedCodes = [...FAILURE_COUNTS, ...(lostOnlyResponses ? ['stream-lost'] : []), ...(isAllFailed(summary) ? OUTAGES : [])];
+  return leading.filter(({ code }) => !repeatedCodes.includes(code));
+}
+
+/** If nothing worked, the other thresholds have measured only errors, or nothing. */
+function unmetTexts(summary: Summary): string[] {
+  const unmet = unmetThresholdsOf(summary);
+  const isTotalFailure = isAllFailed(summary) && unmet.some(measuresFailures);
+  const texts = unmet.filter(({ state }) => !isTotalFailure || state === 'fail').map((threshold) => thresholdText(threshold, summary));
+  const metCount = isTotalFailure ? 0 : summary.thresholds.filter(isMet).length;
+  const others = metCount === 0 ? '' : `; ${plural(metCount, 'other threshold')} ${metCount === 1 ? 'is' : 'are'} met`;
+  return texts.map((text, index) => (index === texts.length - 1 ? text + others : text));
+}
+
+function statementsOf(summary: Summary, reasons: readonly VerdictReason[]): string[] {
+  const { thresholds, verdict } = summary;
+  if (reasons.length === 0 && thresholds.length > 0) return [metThresholdsText(summary)];
+  if (reasons.length === 0)
+    return [verdict.reasons.find(({ code }) => code === 'no-thresholds')?.message ?? 'the run completed as planned'];
+  const unmet = unmetTexts(summary);
+  return reasons.flatMap(({ code, message }) => (code === 'threshold-failed' && unmet.length > 0 ? unmet : message));
+}
+
+/** A finding that only counts failures adds nothing if they lasted for the whole run, or if a reason says when they began. */
+function addsEvidence({ incident: index, hosts, resources }: Finding, summary: Summary, reasons: readonly VerdictReason[]): boolean {
+  const incident = index === undefined ? undefined : summary.incidents?.[index];
+  if (incident === undefined || incident.knee !== undefined || hosts.length + resources.length + incident.faults.length > 0) return true;
+  const isOnlyFailures = incident.errors.length > 0 && incident.requests.every(({ failed }) => failed > 0);
+  const isTimed = incident.atMs <= START_MS || reasons.some(({ code }) => OUTAGES.includes(code));
+  return !(isOnlyFailures && incident.untilMs === null && isTimed);
+}
+
+function hasOnlyPlannedLosses({ verdict, nodes }: Summary): boolean {
+  const codes = new Set(verdict.reasons.map(({ code }) => code));
+  const hasOtherLoss = codes.has('nodes-lost') || codes.has('node-trouble') || nodes.some(({ state }) => state === 'left');
+  return codes.has('lost-on-purpose') && !hasOtherLoss;
+}
+
+/** Whether each stream that fell short belongs to a group whose incident or failed requests are already shown. */
+function isDegradationShown({ delivery = [], incidents = [], errors }: Summary): boolean {
+  const inIncidents = incidents.flatMap(({ requests, damages }) => [...requests, ...damages]);
+  const isShown = (group: string, stream: string): boolean =>
+    [...inIncidents, ...(stream === RESPONSE_STREAM ? errors.causes : [])].some((each) => each.group === group);
+  return delivery.filter(isStreamDegraded).every(({ group, stream }) => isShown(group, stream));
+}
+
+function notesOf(summary: Summary): string[] {
+  const { verdict, findings = [], toleratedFailures = [] } = summary;
+  const repeatedCodes = [
+    ...QUIET_NOTES,
+    ...(hasOnlyPlannedLosses(summary) ? LOSS_CONSEQUENCES : []),
+    ...(findings.some(({ incident }) => incident !== undefined) ? ['interrupted'] : []),
+    ...(isDegradationShown(summary) ? ['stream-degraded'] : []),
+  ];
+  const hasCheckRate = toleratedFailures.some(({ metric }) => metric === METRIC.checks);
+  const notes = verdict.reasons.filter((reason, index) => !isLeading(reason, index) && !repeatedCodes.includes(reason.code));
+  // The remarks are one message, which may state the rate of failed checks again.
+  return notes.map(({ message }) => (hasCheckRate ? message.replaceAll(UNCOVERED_CHECKS, '') : message)).filter((text) => text !== '');
+}
+
+/** Stored messages always name their group. In a run with one group, the name says nothing, and a URL run did not choose it. */
+function withoutOnlyGroup(text: string, { load: { groups } }: Summary): string {
+  if (groups.length !== 1) return text;
+  const { group } = groups[0]!;
+  const mentions = [`group ${group}: `, ` of group ${group}`, ` in group ${group}`, ` (${group})`];
+  return mentions.reduce((rest, mention) => rest.replaceAll(mention, ''), text).replace(`serving group ${group}`, 'serving');
+}
+
+export function storyOf(summary: Summary): Story {
+  const { findings = [], errors } = summary;
+  const reasons = decidingReasons(summary);
+  const [result = '', ...statements] = statementsOf(summary, reasons);
+  const causes = [
+    ...statements,
+    ...findings.filter((finding) => addsEvidence(finding, summary, reasons)).map(({ text }) => text),
+    ...(errors.targetTotal === 0 ? rampTexts(summary) : []),
+    ...disclosuresOf(summary),
+    ...errorTexts(summary, reasons),
+    ...failedCheckTexts(summary),
+  ];
+  const plain = (text: string): string => withoutOnlyGroup(text, summary);
+  return {
+    alerts: unhealedFaults(summary).flatMap(({ text, commands }) => [
+      ...textBlocks([text], 'bad'),
+      { kind: 'code', lines: commands.flatMap((command) => command.split('\n')) },
+    ]),
+    result: plain(result),
+    causes: causes.map(plain),
+    notes: notesOf(summary).map(plain),
+    advice: adviceOf(summary),
+  };
+}

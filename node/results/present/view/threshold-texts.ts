@@ -1,0 +1,55 @@
+// States a threshold by its measured value and its limit. The author of a threshold reads its selector. Someone who gave
+// only a URL has written none, and reads plain words.
+
+import { formatMeasured, formatValue } from '../../../stats/units.ts';
+import type { Summary, ThresholdResult } from '../../schemas/summary-types.ts';
+import { observedText } from './run.ts';
+
+/** The thresholds of a URL run, by the end of their metric's name. */
+const PLAIN_NAMES = Object.entries({
+  _req_failed: 'failure rate',
+  _req_duration: 'latency',
+  _call_failed: 'rate of failed calls',
+  _call_setup: 'call setup time',
+  _mos: 'MOS',
+  _connect_failed: 'rate of failed connections',
+  _connecting: 'connection time',
+  _join_failed: 'rate of failed joins',
+  _join: 'join time',
+  _first_frame: 'time to the first frame',
+});
+/** With more thresholds, a run that passed names only the one that came closest to its limit. */
+const MET_NAMED_MAX = 2;
+
+export const measuresFailures = ({ selector, state }: ThresholdResult): boolean => state === 'fail' && /^\w+_failed\b/.test(selector);
+
+/** Returns the thresholds that failed the run. One without samples does so only if the run was completed. */
+export const unmetThresholdsOf = ({ thresholds, run }: Summary): ThresholdResult[] =>
+  thresholds.filter(({ state, isUncertain }) => (state === 'fail' && !isUncertain) || (state === 'no-samples' && run.end === 'completed'));
+
+export function thresholdText(threshold: ThresholdResult, { run }: Summary): string {
+  const { selector, expression, observed, limit, unit } = threshold;
+  const [, aggregation = '', operator = ''] = /^(.*?)\s*([<>=!]+)/.exec(expression) ?? [];
+  const statistic = aggregation === 'rate' && unit === 'percent' ? '' : aggregation.replace(/[()]/g, '');
+  const plainName = run.source === 'url' ? PLAIN_NAMES.find(([ending]) => selector.endsWith(ending))?.[1] : undefined;
+  const subject = (plainName === undefined ? `${selector} ${statistic}` : `${statistic} ${plainName}`).trim();
+  if (observed === null) return `${subject} was not measured (${observedText(threshold)})`;
+  const isRoundedAway = formatValue(limit, unit) === formatValue(observed, unit);
+  const limitText = isRoundedAway ? formatMeasured(limit, observed, unit) : formatValue(limit, unit).replace(/\.0+\b/, '');
+  const bound = { '<': 'limit', '>': 'minimum', '=': 'expected', '!': 'must not be' }[operator.charAt(0)] ?? 'limit';
+  return `${subject} is ${observedText(threshold)} (${bound} ${limitText})`;
+}
+
+/** Returns how much of its margin a threshold has used, from 0 to 1. A rate that must be high has the margin up to 100 %. */
+function usedMargin({ expression, observed, limit, unit }: ThresholdResult): number {
+  if (observed === null || observed === limit) return 0;
+  if (!expression.includes('>')) return observed / limit;
+  return unit === 'percent' ? (1 - observed) / (1 - limit) : limit / observed;
+}
+
+export function metThresholdsText(summary: Summary): string {
+  const { thresholds } = summary;
+  if (thresholds.length <= MET_NAMED_MAX) return thresholds.map((threshold) => thresholdText(threshold, summary)).join('; ');
+  const closest = thresholds.reduce((found, each) => (usedMargin(each) > usedMargin(found) ? each : found));
+  return `all ${thresholds.length} thresholds are met; closest: ${thresholdText(closest, summary)}`;
+}
