@@ -6,9 +6,9 @@ import { basename, join } from 'node:path';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { EXIT } from '../../../node/base/errors.ts';
 import { createRunFolder } from '../../../node/runtime/run-folder.ts';
-import { usePrograms } from '../../support/prerequisites.ts';
 import { createSwarmHarness, SWARM_TIMEOUT_MS, type SwarmHarness, seedFolder } from '../../support/swarm/swarm-harness.ts';
 import { until } from '../../support/until.ts';
+import { usePrograms } from '../../support/use-programs.ts';
 
 vi.setConfig({ testTimeout: SWARM_TIMEOUT_MS });
 
