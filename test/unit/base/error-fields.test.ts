@@ -3,7 +3,7 @@
 import * as dagCbor from '@ipld/dag-cbor';
 import { describe, expect, it } from 'vitest';
 import { boundedFields } from '../../../node/base/error-fields.ts';
-import { EXCERPT_SOURCE_BYTES, excerpt, secretsSent } from '../../../node/protocols/http/excerpt.ts';
+import { bodySuffix, EXCERPT_SOURCE_BYTES, excerpt, secretsSent } from '../../../node/protocols/http/excerpt.ts';
 import { keptSample } from '../../../node/stats/error-sample.ts';
 import type { ErrorCount } from '../../../node/stats/stats-types.ts';
 import { decodeWindow, encodeWindow } from '../../../node/stats/window-codec.ts';
@@ -73,4 +73,17 @@ it('the credentials of a request include those in a multipart body', () => {
 
 it('an excerpt masks a secret before it is shortened', () => {
   expect(excerpt(`${'x'.repeat(155)}long-secret-value`, ['long-secret-value'])).toBe(`${'x'.repeat(155)}...`);
+});
+
+it.each([
+  ['<html>\r\n<head><title>502 Bad Gateway</title></head><body><h1>502 Bad Gateway</h1>nginx', '502 Bad Gateway'],
+  ['<!DOCTYPE html><title>Error</title><style>a>b{}</style><!-- a > b --><pre title="a>b">Cannot GET /a</pre>', 'Cannot GET /a'],
+  ['<html><title>Forbidden</title><script>if (a < b) {', 'Forbidden'],
+  ['<h1>Tom &amp; Jerry&#39;s &#x1b;page</h1>', "Tom & Jerry's \ufffdpage"],
+  [`<html><head><style>${'a{}'.repeat(1000)}</style><title>Too late</title>`, '(an HTML page)'],
+  ['<html><title>Unknown long&#45;secret-value</title>', 'Unknown ...'],
+  ['<html><p>Unknown a<b>secret-with-markup</p>', 'Unknown ...'],
+  ['<Error><Code>SlowDown</Code></Error>', '<Error><Code>SlowDown</Code></Error>'],
+])('quotes the page %#', (page, shown) => {
+  expect(bodySuffix(Buffer.from(page), {}, () => ['long-secret-value', 'a<b>secret-with-markup'])).toBe(`: ${shown}`);
 });
