@@ -11,6 +11,7 @@ export interface QuickRequest {
   readonly body?: string | Uint8Array | undefined;
   readonly bodyFile?: string;
   readonly timeoutMs?: number | undefined;
+  readonly thinkMs?: number | undefined;
   readonly insecureTls?: boolean | undefined;
   readonly sharesConnections?: boolean | undefined;
 }

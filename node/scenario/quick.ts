@@ -57,7 +57,7 @@ export function quickParts(input: string, init: QuickInit): QuickParts {
   const address = input.replace(/^wh[ie]ps?/i, scheme.endsWith('s') ? 'https' : 'http');
   const { host, origin, path } = partsOf(address);
   const { ramp, hold } = quickStages(lengthMs);
-  const [type, preset, thresholds] = presetFor(scheme, { address, path, isArrival: rate !== undefined });
+  const [type, preset, thresholds] = presetFor(scheme, { address, path, isArrival: rate !== undefined, thinkMs: request.thinkMs });
   const plainBehavior = type === 'http' && init.isOneLine !== true ? preset.toSpliced(1, 0, 'cookies: true') : preset;
   const { behavior, variables } = withRequest(type, plainBehavior, request);
   return {
@@ -121,7 +121,14 @@ const isStream = (path: string): boolean => /\.(m3u8?|mpd)([?#;]|$)|\bformat=(m3
 
 type Preset = readonly [type: string, behavior: readonly string[], thresholds: readonly string[]];
 
-function presetFor(scheme: string, { address, path, isArrival }: { address: string; path: string; isArrival: boolean }): Preset {
+interface PresetInit {
+  readonly address: string;
+  readonly path: string;
+  readonly isArrival: boolean;
+  readonly thinkMs: number | undefined;
+}
+
+function presetFor(scheme: string, { address, path, isArrival, thinkMs }: PresetInit): Preset {
   if (scheme.startsWith('wh')) {
     const name = scheme.slice(0, 4);
     // `webrtc_frozen` would fail an audio-only stream for lack of samples.
@@ -137,7 +144,8 @@ function presetFor(scheme: string, { address, path, isArrival }: { address: stri
     ];
   }
   if (scheme.startsWith('http')) {
-    const pace = isArrival ? 'repeat: 1' : 'think: 1s                 # between the requests of one virtual user';
+    const think = `think: ${thinkMs === undefined ? '1s' : `${thinkMs}ms`}`;
+    const pace = isArrival ? 'repeat: 1' : `${think.padEnd(25)} # between the requests of one virtual user`;
     return [
       'http',
       ['baseUrl: ${targets.service}', pace, 'requests:', `  - url: ${quote(path)}`],

@@ -1,8 +1,9 @@
 // Flags shared by several commands that run nodes, their QUILT_* environment variables, and the default numbers of
 // nodes and workers. The flags of all commands that start a run are in run-flags.ts.
 
-import { InvalidArgumentError, Option } from 'commander';
+import { type Command, InvalidArgumentError, Option } from 'commander';
 import { parseDuration } from '../../base/duration.ts';
+import type { Problem } from '../../base/errors.ts';
 import { parseLenientNumber } from '../../base/yaml/coerce.ts';
 import type { FaultSchedule } from '../../plan/fault-types.ts';
 import { WORKERS_MAX } from '../../plan/held-connections.ts';
@@ -25,6 +26,24 @@ export const nodesOption = (): Option =>
   new Option('-n, --nodes <count>', `number of load generator nodes (default: one per CPU core needed, up to ${DEFAULT_NODES_MAX})`)
     .argParser(wholeNumber(1, NODES_MAX))
     .env('QUILT_NODES');
+
+/** So many nodes are accepted on any machine, and two for each core on larger ones. */
+const PLAUSIBLE_NODES_MAX = 8;
+
+/** In ab and oha, -n is the number of requests. Here it would start that many processes. */
+export function requestCountProblems(command: Command, argv: readonly string[], cores: number): Problem[] {
+  const { nodes = 0 } = command.opts<{ nodes?: number }>();
+  const isShortFlag = command.getOptionValueSource('nodes') === 'cli' && !argv.some((argument) => /^--nodes(=|$)/.test(argument));
+  if (!isShortFlag || nodes <= Math.max(PLAUSIBLE_NODES_MAX, 2 * cores)) return [];
+  const message = `-n ${nodes} would start ${nodes} load generator processes; it is not the number of requests`;
+  return [
+    {
+      code: 'QUILT_NODES_FLAG',
+      message,
+      hint: `set the load with --users or --rate, and --for; to start that many processes, write --nodes ${nodes}`,
+    },
+  ];
+}
 
 /** Returns the default number of local nodes for a plan. */
 export function nodesFor({ shards }: Plan, schedule?: FaultSchedule | null): number {

@@ -2,6 +2,7 @@
 // -d, --data and --json are taken: they mean the duration, a node's data folder and JSON output.
 
 import { type Command, InvalidArgumentError, Option } from 'commander';
+import { parseDuration } from '../../base/duration.ts';
 import { durationArgument } from './node-options.ts';
 
 export interface BodyArgument {
@@ -15,6 +16,8 @@ export interface RequestFlags {
   readonly body?: readonly BodyArgument[] | undefined;
   /** In milliseconds. */
   readonly timeout?: number | undefined;
+  /** In milliseconds. */
+  readonly think?: number | undefined;
   readonly insecure?: true | undefined;
   readonly reuseConnections?: true | undefined;
 }
@@ -31,6 +34,12 @@ function methodArgument(text: string): string {
 /** As in curl, a bare number means seconds. */
 const timeoutArgument = (text: string): number => durationArgument(/^\d*\.?\d+$/.test(text) ? `${Number(text)}s` : text);
 
+function thinkArgument(text: string): number {
+  const ms = text === '0' ? 0 : parseDuration(text);
+  if (ms === null) throw new InvalidArgumentError('Expected a duration such as 100ms or 2s, or 0 for no pause.');
+  return ms;
+}
+
 function bodyOption(flag: BodyArgument['flag'], placeholder: string, description: string): Option {
   const collect = (value: string, previous: readonly BodyArgument[] = []): BodyArgument[] => [...previous, { flag, value }];
   return storedAs('body', new Option(`${flag} <${placeholder}>`, description).argParser(collect));
@@ -38,6 +47,7 @@ function bodyOption(flag: BodyArgument['flag'], placeholder: string, description
 
 export function addRequestFlags(command: Command): Command {
   const options = [
+    new Option('--think <duration>', "pause between a user's requests; 0 for none (default: 1s)").argParser(thinkArgument),
     // Headers are checked later, because Commander's error would print the credentials in a malformed one.
     new Option('-H, --header <header>', "header to send, as 'Name: value', or @FILE with one on each line; repeatable").argParser(
       (text, previous: readonly string[] = []) => [...previous, text],
@@ -57,12 +67,13 @@ export function addRequestFlags(command: Command): Command {
 
 /** Returns the flags that were given, each as its name and its value, if it takes one. */
 export function givenRequestFlags(flags: RequestFlags): (readonly [name: string, ...value: string[]])[] {
-  const { header = [], method, body = [], timeout, insecure, reuseConnections } = flags;
+  const { header = [], method, body = [], timeout, think, insecure, reuseConnections } = flags;
   return [
     ...header.map((text) => ['--header', text] as const),
     ...(method === undefined ? [] : [['--method', method] as const]),
     ...body.map(({ flag, value }) => [flag, value] as const),
     ...(timeout === undefined ? [] : [['--timeout', `${timeout}ms`] as const]),
+    ...(think === undefined ? [] : [['--think', `${think}ms`] as const]),
     ...(insecure ? [['--insecure'] as const] : []),
     ...(reuseConnections ? [['--reuse-connections'] as const] : []),
   ];

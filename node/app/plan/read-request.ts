@@ -22,6 +22,7 @@ const SCENARIO_KEYS: Readonly<Record<string, string>> = {
   '--data-raw': "a request's text",
   '--data-binary': "a request's file",
   '--timeout': 'timeout',
+  '--think': 'think',
   '--insecure': 'insecureTls: true',
   '--reuse-connections': 'connections: shared',
 };
@@ -121,5 +122,13 @@ export async function readRequest(address: string, flags: RequestFlags): Promise
   const body = joinBody(valuesOf(bodyResults));
   if (body !== undefined && !headers.has('content-type')) headers.set('content-type', DEFAULT_CONTENT_TYPE);
   const method = flags.method ?? (body === undefined ? undefined : 'POST');
-  return ok({ headers, method, body, timeoutMs: flags.timeout, insecureTls: flags.insecure, sharesConnections: flags.reuseConnections });
+  return ok({
+    headers,
+    method,
+    body,
+    timeoutMs: flags.timeout,
+    thinkMs: flags.think,
+    insecureTls: flags.insecure,
+    sharesConnections: flags.reuseConnections,
+  });
 }

@@ -188,6 +188,10 @@ function addressProblems(address: string, problems: readonly Problem[]): Problem
 
 /** Generates the scenario of a URL run. Its body file may be anywhere, or a pipe, so it enters the bundle as a built file. */
 async function readAddress(address: string, flags: VariableFlags & RequestFlags, extrasFolder: string | null, load: QuickInit) {
+  if (flags.think !== undefined && load.rate !== undefined) {
+    const message = '--think does not apply with --rate, because each arrival sends one request';
+    return fail({ code: 'QUILT_REQUEST_FLAG', message, hint: 'remove --think, or use --users in place of --rate' });
+  }
   const request = await readRequest(address, flags);
   if (!request.ok) return request;
   const { text, variables: credentials } = quickRun(address, { ...load, request: request.value });

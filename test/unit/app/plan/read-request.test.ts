@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Command } from 'commander';
 import { expect, it } from 'vitest';
+import { nodesOption, requestCountProblems } from '../../../../node/app/options/node-options.ts';
 import { addRequestFlags, givenRequestFlags, type RequestFlags } from '../../../../node/app/options/request-flags.ts';
 import { maskArguments } from '../../../../node/app/options/secret-arguments.ts';
 import { readRequest } from '../../../../node/app/plan/read-request.ts';
@@ -36,6 +37,8 @@ it.each([
   ['http://127.0.0.1/a.m3u8', ['--data-raw', 'a'], '--data-raw does not apply to an HLS URL'],
   ['whep://127.0.0.1/', ['--reuse-connections'], '--reuse-connections does not apply to a WHIP or WHEP URL'],
   ['sip:a@127.0.0.1', ['-H', 'A: b'], '--header does not apply to a SIP or H.323 address'],
+  ['ws://127.0.0.1/', ['--think', '0'], '--think does not apply to a WebSocket URL'],
+  ['test.yaml', ['--think', '0'], '--think applies only to a URL'],
   ['test.yaml', ['-k'], '--insecure applies only to a URL'],
 ])('refuses %s with %j', async (path, words, message) => {
   expect(await readScenarioFile(path, flagsOf(...words))).toMatchObject({ problems: [{ message }] });
@@ -53,6 +56,32 @@ it('lets a user who leaves wait for the whole timeout', async () => {
   expect(read.ok && read.value.scenario.groups[0]?.gracefulStopMs).toBeGreaterThan(60_000);
 });
 
+it.each([
+  [[], 1000],
+  [['--think', '0'], 0],
+  [['--think', '250ms'], 250],
+])('pauses with the flags %j for %i ms', async (words, thinkMs) => {
+  const read = await readScenarioFile(ADDRESS, flagsOf(...words));
+  expect(read.ok && read.value.scenario.groups[0]?.pacing).toEqual({ thinkMs });
+});
+
+it('refuses a pause for arrivals', async () => {
+  const message = expect.stringContaining('--think does not apply with --rate');
+  expect(await readScenarioFile(ADDRESS, flagsOf('--think', '1s'), null, { rate: 1 })).toMatchObject({ problems: [{ message }] });
+});
+
+it.each([
+  ['-n 100', 2, 1],
+  ['-n100', 2, 1],
+  ['-n 100', 64, 0],
+  ['-n 8', 1, 0],
+  ['--nodes 100', 2, 0],
+  ['--nodes=100', 2, 0],
+])('takes %s on %i cores for a number of requests: %i', (line, cores, count) => {
+  const argv = line.split(' ');
+  expect(requestCountProblems(new Command().addOption(nodesOption()).parse(argv, { from: 'user' }), argv, cores)).toHaveLength(count);
+});
+
 it('prefers a header flag to a variable of the same name', async () => {
   const envFile = [fileWith('HEADER_X_TOKEN=stale').slice(1)];
   const read = await readScenarioFile(ADDRESS, { ...flagsOf('-H', 'X-Token: fresh'), envFile });
@@ -60,7 +89,7 @@ it('prefers a header flag to a variable of the same name', async () => {
 });
 
 it('records flags that repeat the request', () => {
-  const flags = flagsOf('-kH', 'A: b', '--request', 'put', '-m', '1.25', '--data-raw', '@a', '--reuse-connections');
+  const flags = flagsOf('-kH', 'A: b', '--request', 'put', '-m', '1.25', '--data-raw', '@a', '--reuse-connections', '--think', '0');
   expect(flags).toMatchObject({ method: 'PUT', timeout: 1250 });
   expect(flagsOf(...givenRequestFlags(flags).flat())).toEqual(flags);
 });
