@@ -35,7 +35,7 @@ describe('run', () => {
       '--tag',
       'build=7',
     );
-    expect(err()).toContain('running');
+    expect(err()).toMatch(/^whole: 12 users for 4 s, 200 ms between requests$/m);
     const summary = JSON.parse(out()) as Summary;
     expect(summary.verdict).toMatchObject({ verdict: 'pass', exitCode: 0 });
     expect(code).toBe(0);

@@ -1,4 +1,4 @@
-// Shows the live dashboard during a run: redrawn every second on a terminal, or one plain line every ten seconds in a
+// Shows the live dashboard during a run: redrawn every second on a terminal, or a table row every ten seconds in a
 // log. It polls the local node, which queries the coordinator, so every node shows the same data. The Scoreboard
 // renders it.
 
@@ -58,7 +58,7 @@ export function startLiveDashboard({ clock, status, color, plain }: LiveDashboar
     dashboard.print(`warning: ${warning.text}`);
   };
 
-  /** The dashboard may cut these off, and a plain one would show them only with its next line. */
+  /** The dashboard may cut these off, and the table of a log leaves them out. */
   const reportNodeTroubles = ({ board }: StatusView): void => {
     for (const { kind, text } of board.troubles) {
       if (kind !== 'node' || printedTroubles.has(text)) continue;

@@ -36,7 +36,7 @@ export function listenToRunKeys({ runId: run, sendCommand, status, interrupt, pr
     // Before the start there is nothing to drain, and no coordinator to seal the run.
     if ((status()?.phase ?? 'forming') === 'forming') return interrupt();
     sendCommand({ order: 'stop', runId: currentRunId(), mode, reason: `key ${key}` });
-    print(mode === 'drain' ? 'draining: stopping the endpoints gracefully; press Q to stop now' : 'stopping now');
+    print(mode === 'drain' ? 'draining: stopping the load gracefully; press Q to stop now' : 'stopping now');
   };
   const perform = (action: KeyAction): void => {
     switch (action) {

@@ -28,6 +28,7 @@ import { WIND_DOWN_MS } from '../../results/measure/spending.ts';
 import type { GroupFacts, NodeFacts, SummaryFacts } from '../../results/measure/summary-facts.ts';
 import { TIMELINE_LIMITS } from '../../results/measure/timeline.ts';
 import type { DashboardFacts } from '../../results/present/live/dashboard-view.ts';
+import { peakLevelOf, plannedLoadText } from '../../results/present/view/load-text.ts';
 import { CURRENT_REVISION } from '../../results/schemas/revision.ts';
 import type { FileSummary, ThresholdResult } from '../../results/schemas/summary-types.ts';
 import { valueAtPercentile } from '../../stats/histogram.ts';
@@ -291,6 +292,17 @@ export function summaryFacts(init: RunFactsInit): SummaryFacts {
   };
 }
 
+function loadTextOf({ scenario, plan }: LoadedRun): string {
+  const groups = scenario.groups.map(({ type, pacing, isSegmented, load: { unit, stages = [] } }) => ({
+    type,
+    pacing,
+    unit,
+    stages: isSegmented ? [] : stages,
+    peak: peakLevelOf(stages),
+  }));
+  return plannedLoadText(groups, plan.durationMs, { totalPeak: plan.activeMax });
+}
+
 function scaleNote(scales: readonly ScaleCommand[]): string | null {
   const last = scales.at(-1);
   return last === undefined ? null : `${last.group === '*' ? 'load' : last.group} scaled to ${Math.round(last.factor * 100)} %`;
@@ -332,7 +344,7 @@ export function dashboardFacts(
   const isOver = chain.phase === 'draining' || chain.phase === 'sealed';
   return {
     scenario: run?.scenario.name ?? chain.manifest?.scenarioName ?? '',
-    ...(run === null ? {} : { targets: displayedTargets(run) }),
+    ...(run === null ? {} : { targets: displayedTargets(run), load: loadTextOf(run) }),
     phase: chain.phase,
     elapsedMs: t0Ms === null ? nowMs - state.bootedMs : Math.max(0, sinceT0Ms),
     t0SwarmMs: t0Ms,

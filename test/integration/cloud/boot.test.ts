@@ -20,6 +20,7 @@ import { CLOUD_INIT_LAUNCHES, receivedUserData } from '../../support/clouds/boot
 import { BOOTED_REGION, BOOTED_TYPE, type BootedEc2, startBootedEc2 } from '../../support/clouds/ec2-booted.ts';
 import { needsBootLab } from '../../support/faults/network-namespace.ts';
 import { needFor } from '../../support/prerequisites.ts';
+import { PROGRESS_ROW } from '../../support/progress.ts';
 import { expectPassed } from '../../support/results/verdicts.ts';
 import { BUILD_MS_MAX, builtProgram } from '../../support/shared-build.ts';
 import { until } from '../../support/until.ts';
@@ -170,7 +171,7 @@ groups:
 
   it('powers off when its node crashes or its launcher dies', async () => {
     const { child, text } = launch(scenario(1800), 2);
-    await until('the run starts', () => text.err.includes('running 00:') || child.exitCode !== null, TIMEOUT_MS);
+    await until('the run starts', () => PROGRESS_ROW.test(text.err) || child.exitCode !== null, TIMEOUT_MS);
     expect({ code: child.exitCode, stderr: text.err, logs: logs() }).toMatchObject({ code: null });
     const [first, second] = harness.machines as [LabMachine, LabMachine];
     const pid = first.run('pgrep', '-o', '-f', 'quilt-swarm.mjs join').trim();

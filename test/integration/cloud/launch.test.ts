@@ -18,6 +18,7 @@ import { isProcessAlive } from '../../../node/base/programs/process-status.ts';
 import type { Summary } from '../../../node/results/schemas/summary-types.ts';
 import { thinRuntimeEnvironment } from '../../support/clouds/thin-runtime.ts';
 import { needs, needsCapability } from '../../support/prerequisites.ts';
+import { PROGRESS_ROW } from '../../support/progress.ts';
 import { openFauxqsHarness } from '../../support/results/store-harnesses.ts';
 import { expectPassed } from '../../support/results/verdicts.ts';
 import { builtProgram } from '../../support/shared-build.ts';
@@ -199,7 +200,7 @@ describe.skipIf(need.isMissing)(need.title('launch'), { timeout: START_MS_MAX + 
   });
 
   it('with a committee, listens on no port and gets the full report after being paused past the end of the run', async () => {
-    writeFileSync(join(folder, 'short.yaml'), scenario(4));
+    writeFileSync(join(folder, 'short.yaml'), scenario(10));
     const { child, output, ended } = start(
       'launch',
       'short.yaml',
@@ -213,7 +214,7 @@ describe.skipIf(need.isMissing)(need.title('launch'), { timeout: START_MS_MAX + 
       '--out',
       'csv=rows.csv',
     );
-    await until('the run has started', () => output().includes('running 00:') || child.exitCode !== null, START_MS_MAX);
+    await until('the run has started', () => PROGRESS_ROW.test(output()) || child.exitCode !== null, START_MS_MAX);
     child.kill('SIGSTOP');
     await expect.poll(() => isStopped(child.pid as number), { message: output() }).toBe(true);
     expect(listeningPorts(child.pid as number), output()).toEqual([]);
@@ -250,7 +251,7 @@ describe.skipIf(need.isMissing)(need.title('launch'), { timeout: START_MS_MAX + 
   async function loseMembers(lost: number): Promise<ProcessResult> {
     writeFileSync(join(folder, 'long.yaml'), scenario(600));
     const { child, output, ended } = start('launch', 'long.yaml', '--on', 'local:eu:c1=1', '--committee', '3', '--json');
-    await until('the run has started', () => /running 00:(0[4-9]|[1-5])/.test(output()) || child.exitCode !== null, START_MS_MAX);
+    await until('the run has started', () => /^00:(0[4-9]|[1-5]\d) /m.test(output()) || child.exitCode !== null, START_MS_MAX);
     const members = readLocalInstances(join(folder, 'machines')).filter(({ orderId }) => orderId.startsWith('local-c'));
     for (const survivor of members.slice(lost))
       await until(
@@ -310,7 +311,7 @@ describe.skipIf(need.isMissing)(need.title('launch'), { timeout: START_MS_MAX + 
   it('when killed, leaves self-terminating instances and a record that reap clears from any folder', async () => {
     writeFileSync(join(folder, 'long.yaml'), scenario(600));
     const { child, output } = start('launch', 'long.yaml', '--on', 'local:eu:c1=2');
-    await until('the run has started', () => output().includes('running 00:'), START_MS_MAX);
+    await until('the run has started', () => PROGRESS_ROW.test(output()), START_MS_MAX);
     child.kill('SIGKILL');
     const cloud = await openLocal();
     await until('instances without a coordinator have terminated', async () => (await countRunning(cloud)) === 0, 60_000);
@@ -329,7 +330,7 @@ describe.skipIf(need.isMissing)(need.title('launch'), { timeout: START_MS_MAX + 
     wrapper = [WITHOUT_PROC];
     writeFileSync(join(folder, 'long.yaml'), scenario(600));
     const { child, output, ended } = start('launch', 'long.yaml', '--on', 'local:eu:c1=1', '--committee', '1');
-    await until('the run has started', () => output().includes('running 00:') || child.exitCode !== null, START_MS_MAX);
+    await until('the run has started', () => PROGRESS_ROW.test(output()) || child.exitCode !== null, START_MS_MAX);
     expect(await countRunning(await openLocal()), output()).toBe(2);
     child.kill('SIGKILL');
     await ended;

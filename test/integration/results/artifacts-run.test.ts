@@ -14,6 +14,7 @@ import type { Summary } from '../../../node/results/schemas/summary-types.ts';
 import type { ArtifactManifest } from '../../../node/results/storage/artifacts/manifest.ts';
 import type { ArtifactStore } from '../../../node/results/storage/artifacts/store.ts';
 import { neverAborted, unwrapResult } from '../../compliance/artifact-store.ts';
+import { LOAD_LINE } from '../../support/progress.ts';
 import { startFaultProxy } from '../../support/results/s3-fault-proxy.ts';
 import { openFauxqsHarness, type S3Harness } from '../../support/results/store-harnesses.ts';
 import { expectLoadMissing, expectPassed } from '../../support/results/verdicts.ts';
@@ -120,7 +121,7 @@ describe('a run with an artifact store', { timeout: SWARM_TIMEOUT_MS * 2 }, () =
     const flags = ['--nodes', '2', '--json', '--artifacts', 'dir:killed-store', '--artifacts-every', '1s'];
     // Half of the load is missing for about three seconds, which must stay below a tenth of the planned load.
     const command = harness.start('run', harness.scenario('killed', { holdS: 30, thinkMs: 2000 }), ...flags);
-    await until('the run folder exists', () => command.err().includes('forming'), SWARM_TIMEOUT_MS);
+    await until('the run folder exists', () => LOAD_LINE.test(command.err()), SWARM_TIMEOUT_MS);
     const folder = harness.runFolder();
     const status = await harness.untilStatus(seedFolder(folder), 'the load is running', ({ board }) => board.endpointsActive === 12, true);
     const killedNode = status.nodes.find(({ name }) => name === 'node-2')?.node ?? '';

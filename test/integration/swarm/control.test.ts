@@ -7,6 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import type { Summary } from '../../../node/results/schemas/summary-types.ts';
 import type { StatusView } from '../../../node/runtime/control-handler.ts';
+import { LOAD_LINE } from '../../support/progress.ts';
 import {
   createSwarmHarness,
   nodeFolder,
@@ -29,7 +30,7 @@ const LONG = { holdS: 110, thinkMs: 2000 };
 
 async function startRunningSwarm(name: string, ...flags: string[]): Promise<{ ran: StartedCommand; folder: string }> {
   const command = harness.start('run', harness.scenario(name, LONG), ...flags);
-  await until('the run folder exists', () => /forming|claiming|running/.test(command.err()), SWARM_TIMEOUT_MS);
+  await until('the run folder exists', () => LOAD_LINE.test(command.err()), SWARM_TIMEOUT_MS);
   const folder = harness.runFolder();
   await harness.untilStatus(seedFolder(folder), 'the load is running', ({ board }) => board.endpointsActive === 12, true);
   return { ran: command, folder };

@@ -23,12 +23,20 @@ afterAll(() => harness.close());
 it('a URL without a scheme produces a result and an equivalent scenario file', { timeout: SWARM_TIMEOUT_MS }, async () => {
   const command = await harness.run('--users', '5', '--for', '2s', new URL(harness.target.url).host, '--json');
   expectPassed(command.code, command.out(), command.err());
-  const { requests, thresholds, nodes } = JSON.parse(command.out()) as Summary;
+  const { run, requests, thresholds, nodes } = JSON.parse(command.out()) as Summary;
   expect(requests?.rows[0]).toMatchObject({ name: 'GET /', failed: 0 });
   expect(thresholds).toHaveLength(2);
   // Such a small load needs only one node, which starts three times faster than four.
   expect(nodes.filter(({ role }) => role === 'load')).toHaveLength(1);
+  expect(run.source).toBe('url');
+  expect(command.err()).toContain(': 5 users for 2 s, 1 s between requests\n');
+  expect(JSON.parse((await harness.run('report', 'runs/latest', '--json')).out()).run.source).toBe('url');
   expect((await harness.run('validate', 'runs/latest/scenario.yaml')).code).toBe(0);
+});
+
+it('a URL run explains that -n is not the number of requests', async () => {
+  const command = await harness.run(harness.target.url, '-n', '200');
+  expect([command.code, command.err()]).toEqual([104, expect.stringContaining('it is not the number of requests')]);
 });
 
 it('the embedded target accepts clients that know only its addresses', { timeout: SWARM_TIMEOUT_MS }, async () => {

@@ -27,6 +27,7 @@ import { socketPathOf } from '../../../node/runtime/control.ts';
 import type { StatusView } from '../../../node/runtime/control-handler.ts';
 import { readWindowFile } from '../../../node/runtime/statistics/window-file.ts';
 import { encodeWindow } from '../../../node/stats/window-codec.ts';
+import { LOAD_LINE } from '../../support/progress.ts';
 import { expectPassed } from '../../support/results/verdicts.ts';
 import { createSwarmHarness, SWARM_TIMEOUT_MS, type SwarmHarness, seedFolder } from '../../support/swarm/swarm-harness.ts';
 import { until } from '../../support/until.ts';
@@ -246,7 +247,7 @@ function attackSockets(ports: readonly number[], controlPath: string): void {
 
 it('passes under attack and counts the rejections', { timeout: SWARM_TIMEOUT_MS * 2 }, async () => {
   const command = harness.start('run', harness.scenario('attacked', { holdS: 20 }), '--nodes', '2', '--json');
-  await until('the run folder exists', () => command.err().includes('forming'), SWARM_TIMEOUT_MS);
+  await until('the run folder exists', () => LOAD_LINE.test(command.err()), SWARM_TIMEOUT_MS);
   const folder = harness.runFolder();
   const seed = seedFolder(folder);
   const status = await harness.untilStatus(seed, 'the load is running', ({ board }) => board.endpointsActive === 12, true);

@@ -8,6 +8,7 @@ import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { examplesOf } from '../../../node/app/report/stored-run.ts';
 import type { Summary } from '../../../node/results/schemas/summary-types.ts';
 import type { StatusView } from '../../../node/runtime/control-handler.ts';
+import { LOAD_LINE } from '../../support/progress.ts';
 import { expectLoadMissing, expectPassed, readSummaryText } from '../../support/results/verdicts.ts';
 import {
   createSwarmHarness,
@@ -34,7 +35,7 @@ afterAll(() => harness.close());
 /** Starts `run`, waits until the load is running, and returns the run folder. */
 async function startRunningSwarm(ran: () => StartedCommand): Promise<{ ran: StartedCommand; folder: string }> {
   const started = ran();
-  await until('the run folder exists', () => started.err().includes('forming'), SWARM_TIMEOUT_MS);
+  await until('the run folder exists', () => LOAD_LINE.test(started.err()), SWARM_TIMEOUT_MS);
   const folder = harness.runFolder();
   // Use the coordinator's view, so that a node's measurements have arrived before it is killed.
   await harness.untilStatus(seedFolder(folder), 'the load is running', ({ board }) => board.endpointsActive === 12, true);

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
 import type { Summary } from '../../../node/results/schemas/summary-types.ts';
 import { machineCores } from '../../../node/runtime/telemetry/machine-limits.ts';
+import { LOAD_LINE } from '../../support/progress.ts';
 import { createSwarmHarness, nodeFolder, SWARM_TIMEOUT_MS, type SwarmHarness, seedFolder } from '../../support/swarm/swarm-harness.ts';
 import { until } from '../../support/until.ts';
 
@@ -19,7 +20,7 @@ afterAll(() => harness.close());
 
 async function startSmallRun(name: string) {
   const ran = harness.start('run', harness.scenario(name, { endpoints: USERS, holdS: 110 }), '--json');
-  await until('the run folder exists', () => /forming|claiming|running/.test(ran.err()), SWARM_TIMEOUT_MS);
+  await until('the run folder exists', () => LOAD_LINE.test(ran.err()), SWARM_TIMEOUT_MS);
   const folder = harness.runFolder();
   await harness.untilStatus(seedFolder(folder), 'the load is running', ({ board }) => board.endpointsActive === USERS, true);
   return { ran, folder };

@@ -5,6 +5,7 @@ import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { stringify } from 'yaml';
+import { LOAD_LINE } from '../../support/progress.ts';
 import { createSwarmHarness, SWARM_TIMEOUT_MS, type SwarmHarness, seedFolder } from '../../support/swarm/swarm-harness.ts';
 import { until } from '../../support/until.ts';
 
@@ -36,7 +37,7 @@ it('injects, rejects and heals faults, and reports a stuck fault until the host 
   const command = harness.start('run', scenario, '--nodes', '1', '--scout', 'scout.yaml');
   await until(
     'the ticket exists',
-    () => command.err().includes('forming') && existsSync(join(harness.runFolder(), 'ticket')),
+    () => LOAD_LINE.test(command.err()) && existsSync(join(harness.runFolder(), 'ticket')),
     SWARM_TIMEOUT_MS,
   );
   const ticket = readFileSync(join(harness.runFolder(), 'ticket'), 'utf8').trim();

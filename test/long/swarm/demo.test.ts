@@ -12,6 +12,7 @@ import { EXIT } from '../../../node/base/errors.ts';
 import { hasProcfs } from '../../../node/base/programs/process-status.ts';
 import { haveAllExited } from '../../support/leftover-processes.ts';
 import { copyInstallation, pathTo, TIMEOUT_MS } from '../../support/npm-package.ts';
+import { PROGRESS_ROW } from '../../support/progress.ts';
 import { until } from '../../support/until.ts';
 import { usePrograms } from '../../support/use-programs.ts';
 
@@ -61,7 +62,7 @@ describe('the demo', { timeout: TIMEOUT_MS }, () => {
 
   it('keeps its target until the run has drained after Ctrl-C', async () => {
     const demo = startDemo(['--json', '--nodes', '2']);
-    await until('the load runs on two nodes', () => /requests\/s.*nodes \d\/2/.test(demo.stderr), WAIT_MS_MAX);
+    await until('the load runs on two nodes', () => /^\d\d:\d\d .* \d\/2\b/m.test(demo.stderr), WAIT_MS_MAX);
     process.kill(-demo.pid, 'SIGINT');
     expect(await demo.ended, demo.stderr).toEqual([EXIT.stoppedByOperator, null]);
     expect(JSON.parse(demo.stdout).errors.causes).toEqual([]);
@@ -70,7 +71,7 @@ describe('the demo', { timeout: TIMEOUT_MS }, () => {
 
   it('leaves no process behind when it is killed', async () => {
     const demo = startDemo();
-    await until('the load runs', () => demo.stderr.includes('running 00:'), WAIT_MS_MAX);
+    await until('the load runs', () => PROGRESS_ROW.test(demo.stderr), WAIT_MS_MAX);
     process.kill(demo.pid, 'SIGKILL');
     await demo.ended;
     await expectNoLeftovers(demo.folder);

@@ -26,6 +26,8 @@ import {
 import { recentQuality } from './recent-quality.ts';
 
 const CAUSES_SHOWN = 4;
+/** Limits the size of the view, which is sent every second. */
+const CAUSES_LISTED = 20;
 const NODES_SHOWN = 4;
 /** A longer span would show errors long after the last one, and too low a rate just after the first. */
 const ERRORS_S = 2;
@@ -35,6 +37,7 @@ const ARRIVING_S = 2;
 export interface DashboardFacts {
   readonly scenario: string;
   readonly targets?: readonly string[];
+  readonly load?: string;
   readonly phase: DashboardView['phase'];
   readonly elapsedMs: number;
   /** Null until it is known. */
@@ -145,7 +148,9 @@ function errorProblems(aggregate: Aggregate, side: 'target' | 'generator'): Dash
   const causes = sorted.map(([cause, count]) => `${cause} (${formatCount(count)})`);
   const shown = truncatedList(causes, CAUSES_SHOWN, (rest) => `, ${plural(rest, 'more cause')}`);
   const noun = side === 'target' ? 'error' : 'load generator error';
-  return [{ level: 'error', text: `${plural(total, noun)}: ${shown}`, side }];
+  return [
+    { level: 'error', text: `${plural(total, noun)}: ${shown}`, side, causes: sorted.slice(0, CAUSES_LISTED).map(([cause]) => cause) },
+  ];
 }
 
 /** Returns the alarms that endpoint types declare on their own metrics. */
@@ -154,21 +159,22 @@ function alarmProblems(aggregate: Aggregate, { groups, types }: DashboardFacts):
     const watched = types.find((candidate) => candidate.type === type)?.metrics ?? [];
     return watched.flatMap(({ name, alarm }): DashboardAlert[] => {
       const found = alarm === undefined ? null : selectMetric(aggregate, name, { group });
-      return found?.kind === 'gauge' && found.value > 0 ? [{ level: 'error', text: `${group}: ${formatCount(found.value)} ${alarm}` }] : [];
+      if (found?.kind !== 'gauge' || found.value <= 0) return [];
+      return [{ level: 'error', text: `${group}: ${formatCount(found.value)} ${alarm}`, causes: [`${name} ${group}`] }];
     });
   });
 }
 
-function taintProblems(aggregate: Aggregate, names: ReadonlyMap<NodeId, string>): DashboardAlert[] {
-  const tainted: string[] = [];
-  for (const [node, totals] of aggregate.nodes) {
-    const isTaintedNow = totals.newestStartMs >= aggregate.newestStartMs - LEVEL_STALE_MS && (totals.health?.tainted.length ?? 0) > 0;
-    if (isTaintedNow) tainted.push(`${names.get(node) ?? node} (${totals.health!.tainted.join(', ')})`);
-  }
+function taintProblems(aggregate: Aggregate, { nodeNames, nodesExpected }: DashboardFacts): DashboardAlert[] {
+  const tainted = [...aggregate.nodes].flatMap(([node, { newestStartMs, health }]) =>
+    newestStartMs >= aggregate.newestStartMs - LEVEL_STALE_MS && health?.tainted.length ? { node, reasons: health.tainted } : [],
+  );
   if (tainted.length === 0) return [];
-  const shown = truncatedList(tainted.sort(), NODES_SHOWN, (rest) => `, ${rest} more`);
+  const causes = [...new Set(tainted.flatMap(({ reasons }) => reasons))];
+  const byNode = tainted.map(({ node, reasons }) => `${nodeNames.get(node) ?? node} (${reasons.join(', ')})`);
+  const shown = truncatedList(nodesExpected > 1 ? byNode.sort() : causes, NODES_SHOWN, (rest) => `, ${rest} more`);
   const nodesText = tainted.length > NODES_SHOWN ? ` on ${plural(tainted.length, 'node')}` : '';
-  return [{ level: 'warning', text: `load generator overloaded${nodesText}, results tainted: ${shown}` }];
+  return [{ level: 'warning', text: `load generator overloaded${nodesText}, results tainted: ${shown}`, causes }];
 }
 
 /** Returns the problems of nodes, and what else the failures have in common. */
@@ -179,7 +185,11 @@ function diagnose(aggregate: Aggregate, { nodeNames, nodeTroubles }: DashboardFa
   const sentences = troubleSentences(withErrorTroubles(nodes, withoutMeetingErrors(aggregate, factors)));
   return {
     ofNodes: sentences.map((text) => ({ kind: 'node', level: 'error', text })),
-    inCommon: factors.map((factor) => ({ level: 'warning', text: commonFactorText(factor) })),
+    inCommon: factors.map((factor) => ({
+      level: 'warning',
+      text: commonFactorText(factor),
+      causes: [`${factor.dimension} ${factor.group}`],
+    })),
   };
 }
 
@@ -201,13 +211,14 @@ function problemsOf(aggregate: Aggregate, facts: DashboardFacts): DashboardAlert
   if (expectsFullLoad && planned - owned > Math.max(2, planned * 0.02)) {
     problems.push({
       level: 'warning',
-      text: `${formatCount(planned - owned)} of ${formatCount(planned)} planned endpoints are not running on any node`,
+      text: `${formatCount(planned - owned)} of ${formatCount(planned)} planned users are not running${facts.nodesExpected > 1 ? ' on any node' : ''}`,
+      causes: ['load-missing'],
     });
   }
   problems.push(
     ...errorProblems(aggregate, 'target'),
     ...errorProblems(aggregate, 'generator'),
-    ...taintProblems(aggregate, facts.nodeNames),
+    ...taintProblems(aggregate, facts),
     ...inCommon,
   );
   for (const { selector, expression, state } of facts.thresholds) {
@@ -218,6 +229,7 @@ function problemsOf(aggregate: Aggregate, facts: DashboardFacts): DashboardAlert
     problems.push({
       level: 'warning',
       text: `${plural(aggregate.discarded.windows, 'window')} not counted: another node owned the same shard`,
+      causes: ['windows-discarded'],
     });
   }
   return problems;
@@ -243,6 +255,7 @@ export function dashboardView(aggregate: Aggregate, facts: DashboardFacts, spend
     boardVersion: 1,
     scenario,
     ...(facts.targets === undefined ? {} : { targets: facts.targets }),
+    ...(facts.load === undefined ? {} : { load: facts.load }),
     phase,
     elapsedMs,
     totalMs,

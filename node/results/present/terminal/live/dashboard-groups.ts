@@ -4,6 +4,7 @@
 import { sanitizeLine } from '../../../../base/sanitize-text.ts';
 import { formatCount, formatMs, formatRate, plural } from '../../../../stats/units.ts';
 import type { DashboardGroup } from '../../../schemas/summary-types.ts';
+import { endpointNoun } from '../../view/load-text.ts';
 import type { Style } from '../style.ts';
 import { displayWidth, padLeft, padRight, truncate } from '../text.ts';
 import { type DashboardHistory, SPARK_COLUMNS, sparkline } from './sparkline.ts';
@@ -13,7 +14,7 @@ const BAR_MIN = 8;
 const BAR_MAX = 40;
 
 /** Active endpoints are solid, planned ones beyond them are shaded, and the rest is dotted. */
-function bar(active: number, planned: number, peak: number, width: number, style: Style): string {
+export function bar(active: number, planned: number, peak: number, width: number, style: Style): string {
   const scale = Math.max(peak, planned, active, 1);
   const eighths = Math.round((active / scale) * width * 8);
   const full = Math.floor(eighths / 8);
@@ -25,6 +26,9 @@ function bar(active: number, planned: number, peak: number, width: number, style
   const paint = isBehind ? style.warn : style.good;
   return paint(solid) + style.dim('░'.repeat(shaded) + '·'.repeat(Math.max(0, width - filled - shaded)));
 }
+
+export const endpointsNoun = (groups: readonly DashboardGroup[]): string =>
+  groups.length > 0 && groups.every((group) => endpointNoun(group) === 'call') ? 'calls' : 'users';
 
 /** An arrival rate plans no number of users, and neither does a plan that has ended. */
 const countText = (active: number, planned: number): string =>
@@ -39,7 +43,7 @@ interface Cells {
   readonly errors: string;
 }
 
-export const groupCells = (group: DashboardGroup): Cells => ({
+const groupCells = (group: DashboardGroup): Cells => ({
   name: truncate(sanitizeLine(group.group), 18),
   type: truncate(sanitizeLine(group.type), 10),
   count: countText(group.active, group.planned),
@@ -100,5 +104,5 @@ export function groupLines(groups: readonly DashboardGroup[], columns: number, s
 export function hiddenGroupsLine(hidden: readonly DashboardGroup[], columns: number, style: Style): string {
   const active = hidden.reduce((sum, group) => sum + group.active, 0);
   const planned = hidden.reduce((sum, group) => sum + group.planned, 0);
-  return style.dim(truncate(` … ${plural(hidden.length, 'more group')}, users ${countText(active, planned)}`, columns));
+  return style.dim(truncate(` … ${plural(hidden.length, 'more group')}, ${endpointsNoun(hidden)} ${countText(active, planned)}`, columns));
 }

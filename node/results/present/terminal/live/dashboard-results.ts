@@ -23,8 +23,8 @@ const VALUE_WIDTH = 10;
 const CELL_WIDTH = 8;
 const RECENT_LABEL = `last ${RECENT_S} s`;
 
-const failedText = ({ failedPerS, ratePerS }: DashboardTotal): string => formatPercent(Math.min(1, failedPerS / ratePerS));
-const p95Text = ({ p95Ms }: DashboardTotal): string => (p95Ms === null ? '-' : formatMs(p95Ms));
+export const failedText = ({ failedPerS, ratePerS }: DashboardTotal): string => formatPercent(Math.min(1, failedPerS / ratePerS));
+export const p95Text = ({ p95Ms }: DashboardTotal): string => (p95Ms === null ? '-' : formatMs(p95Ms));
 
 export function totalItems(view: DashboardView): string[] {
   const sent = sentPartOf(view);

@@ -8,9 +8,9 @@ import type { Spending } from '../../../measure/spending.ts';
 import type { DashboardView } from '../../../schemas/summary-types.ts';
 import type { Style } from '../style.ts';
 import { displayWidth, justify, truncate, wrap } from '../text.ts';
-import { groupCells, groupLines, hiddenGroupsLine } from './dashboard-groups.ts';
+import { bar, endpointsNoun, groupLines, hiddenGroupsLine } from './dashboard-groups.ts';
 import { type DashboardSection, fitSections, listSection } from './dashboard-layout.ts';
-import { qualitySection, requestSection, thresholdSection, totalItems, totalSection } from './dashboard-results.ts';
+import { qualitySection, requestSection, thresholdSection, totalSection } from './dashboard-results.ts';
 import { KEYS_HELP } from './keys.ts';
 import { type DashboardHistory, NO_HISTORY } from './sparkline.ts';
 
@@ -25,35 +25,37 @@ export interface DashboardOptions {
   readonly hasKeys?: boolean;
 }
 
-const PLAIN_GROUPS_SHOWN = 8;
-/** The viewers of CI logs wrap longer lines. */
-const PLAIN_COLUMNS_MAX = 140;
-const PLAIN_INDENT = '  ';
+export const hasStarted = ({ phase }: DashboardView): boolean => phase !== 'forming' && phase !== 'claiming';
 
-const PHASES = {
-  forming: { meaning: 'plain', text: 'waiting for the nodes to join' },
-  claiming: { meaning: 'plain', text: 'distributing the load to the nodes' },
-  running: { meaning: 'good', text: null },
-  draining: { meaning: 'warn', text: 'waiting for the endpoints to finish' },
-  sealed: { meaning: 'plain', text: 'the run is over' },
-} as const;
+/** A run with one node is described without the terms of a swarm. */
+const isSwarm = ({ nodesExpected }: DashboardView): boolean => nodesExpected > 1;
+
+export function phaseText(view: DashboardView): string | null {
+  if (view.phase === 'running') return null;
+  if (view.phase === 'draining') return `waiting for the ${endpointsNoun(view.groups)} to finish`;
+  if (view.phase === 'sealed') return 'the run is over';
+  if (!isSwarm(view)) return 'waiting for the load generator';
+  return view.phase === 'forming' ? 'waiting for the nodes to join' : 'distributing the load to the nodes';
+}
 
 /** Before the load starts, the clock does not measure plan time, so no total is shown. */
-function clockText({ phase, elapsedMs, totalMs }: DashboardView, isShort = false): string {
-  const isPlanTime = phase !== 'forming' && phase !== 'claiming';
-  return totalMs === null || isShort || !isPlanTime ? formatClock(elapsedMs) : `${formatClock(elapsedMs)}/${formatClock(totalMs)}`;
+function clockText(view: DashboardView, isShort: boolean): string {
+  const { elapsedMs, totalMs } = view;
+  return totalMs === null || isShort || !hasStarted(view) ? formatClock(elapsedMs) : `${formatClock(elapsedMs)}/${formatClock(totalMs)}`;
 }
 
 /** More users than planned are active while some finish their requests. A fraction such as 4/3 would look like a mistake. */
-function endpointsText({ endpointsActive, endpointsPlanned, phase }: DashboardView): string {
-  const [active, planned] = [formatCount(endpointsActive), formatCount(endpointsPlanned)];
-  if (endpointsPlanned === 0 && endpointsActive > 0) return phase === 'draining' ? `users ${active} finishing` : `users ${active}`;
-  return endpointsActive > endpointsPlanned ? `users ${active} (${planned} planned)` : `users ${active}/${planned}`;
+function endpointsText({ endpointsActive, endpointsPlanned, phase, groups }: DashboardView): string {
+  const [active, planned] = [`${endpointsNoun(groups)} ${formatCount(endpointsActive)}`, formatCount(endpointsPlanned)];
+  if (endpointsPlanned === 0 && endpointsActive > 0) return phase === 'draining' ? `${active} finishing` : active;
+  return endpointsActive > endpointsPlanned ? `${active} (${planned} planned)` : `${active}/${planned}`;
 }
 
 /** Mentions the coordinator only if it is missing or newly elected. */
-function coordinatorText({ coordinator, term, phase }: DashboardView): string | null {
-  if (coordinator === null) return phase === 'forming' ? null : 'no coordinator';
+export function coordinatorText(view: DashboardView): string | null {
+  const { coordinator, term, phase } = view;
+  if (phase === 'forming' || !isSwarm(view)) return null;
+  if (coordinator === null) return 'no coordinator';
   return term > 1 ? `coordinator ${truncate(sanitizeLine(coordinator), 20)} term ${term}` : null;
 }
 
@@ -63,11 +65,13 @@ const isShortOfNodes = ({ nodesLive, nodesExpected, phase, troubles }: Dashboard
 
 function headline(view: DashboardView, columns: number, style: Style): string {
   const parts = [
-    { text: endpointsText(view), paint: style.bold },
-    { text: `nodes ${view.nodesLive}/${view.nodesExpected}`, paint: isShortOfNodes(view) ? style.warn : String },
+    { text: hasStarted(view) ? endpointsText(view) : null, paint: style.bold },
+    { text: isSwarm(view) ? `nodes ${view.nodesLive}/${view.nodesExpected}` : null, paint: isShortOfNodes(view) ? style.warn : String },
     { text: coordinatorText(view), paint: view.coordinator === null ? style.warn : String },
   ];
-  let line = `${style.badge(view.phase.toUpperCase(), PHASES[view.phase].meaning)} ${style.bold(clockText(view, columns < 30))}`;
+  const phase = hasStarted(view) || isSwarm(view) ? view.phase : 'starting';
+  const meaning = phase === 'running' ? 'good' : phase === 'draining' ? 'warn' : 'plain';
+  let line = `${style.badge(phase.toUpperCase(), meaning)} ${style.bold(clockText(view, columns < 30))}`;
   for (const { text, paint } of parts) {
     const room = columns - displayWidth(line) - 3;
     if (text !== null && room >= 8) line += `   ${paint(truncate(text, room))}`;
@@ -107,7 +111,10 @@ function noticeSection({ note, spending, troubles, thresholds }: DashboardView, 
   return listSection([], lines, (hidden) => style.warn(truncate(` ! ${plural(hidden, 'more problem')}`, columns)));
 }
 
-const isOneGroupWithTotal = ({ groups, total }: DashboardView): boolean => groups.length === 1 && total !== undefined;
+function timeLine({ groups, elapsedMs, totalMs }: DashboardView, columns: number, style: Style): string {
+  const name = ` ${style.name(truncate(sanitizeLine(groups[0]!.group), Math.floor(columns / 2)))}  `;
+  return name + bar(Math.min(elapsedMs, totalMs ?? 0), 0, totalMs ?? 0, columns - displayWidth(name) - 1, style);
+}
 
 /** Returns at most `rows` lines of at most `columns` columns. */
 export function renderDashboard(view: DashboardView, size: DashboardSize, style: Style, options: DashboardOptions = {}): string[] {
@@ -115,12 +122,13 @@ export function renderDashboard(view: DashboardView, size: DashboardSize, style:
   const columns = Math.max(20, size.columns);
   const hint = (text: string | null): DashboardSection =>
     listSection([], text === null ? [] : [style.dim(truncate(` ${text}`, columns))], () => '');
-  // The totals already show the rate and the latency of a single group.
-  const groupRows = isOneGroupWithTotal(view)
-    ? groupLines([{ ...view.groups[0]!, ratePerS: null, p95Ms: null }], columns, style, NO_HISTORY)
-    : groupLines(view.groups, columns, style, history);
+  // The headline and the totals already describe a single group, so its bar shows the time.
+  const groupRows =
+    view.groups.length === 1 && view.total !== undefined
+      ? [timeLine(view, columns, style)]
+      : groupLines(view.groups, columns, style, history);
   const groups = listSection([], groupRows, (hidden) => hiddenGroupsLine(view.groups.slice(-hidden), columns, style));
-  const phase = hint(PHASES[view.phase].text);
+  const phase = hint(phaseText(view));
   const totals = totalSection(view, history, columns, style);
   const requests = requestSection(view, columns, style);
   const quality = qualitySection(view, columns, style);
@@ -145,45 +153,4 @@ export function renderDashboard(view: DashboardView, size: DashboardSize, style:
     [thresholds, 4],
   ]);
   return [headline(view, columns, style), ...lines];
-}
-
-function plainGroups(view: DashboardView): string[] {
-  const groups = isOneGroupWithTotal(view) ? [] : view.groups;
-  return groups
-    .filter(({ active, planned, ratePerS }) => active + planned > 0 || ratePerS !== null)
-    .slice(0, PLAIN_GROUPS_SHOWN)
-    .map((group) => {
-      const { count, rate, latency } = groupCells(group);
-      return [`${sanitizeLine(group.group)} ${count}`, rate, latency].filter((part) => part !== '').join(' ');
-    });
-}
-
-/** Joins the parts into as few lines as possible. A part is only split if it is longer than a line. */
-function packParts(parts: readonly string[]): string[] {
-  const columns = PLAIN_COLUMNS_MAX - PLAIN_INDENT.length;
-  const lines: string[] = [];
-  for (const part of parts) {
-    const extended = `${lines.at(-1)} | ${part}`;
-    if (lines.length > 0 && displayWidth(extended) <= columns) lines[lines.length - 1] = extended;
-    else lines.push(...wrap(part, columns));
-  }
-  return lines.map((line, index) => (index === 0 ? line : `${PLAIN_INDENT}${line}`));
-}
-
-/** Renders the view for logs. Groups and notices that do not fit into the first line continue on indented lines. */
-export function renderPlain(view: DashboardView): string[] {
-  const total = view.total === undefined ? null : totalItems(view).join(', ');
-  const status = [
-    `${view.phase} ${clockText(view)}`,
-    total ?? PHASES[view.phase].text,
-    endpointsText(view),
-    `nodes ${view.nodesLive}/${view.nodesExpected}`,
-    coordinatorText(view),
-  ].filter((part) => part !== null);
-  const notices = [
-    ...(view.note === null ? [] : [sanitizeLine(view.note)]),
-    ...(view.spending === null ? [] : [spendingText(view.spending)]),
-    ...view.troubles.map(({ text }) => `! ${sanitizeLine(text)}`),
-  ];
-  return packParts([...status, ...plainGroups(view), ...notices]);
 }

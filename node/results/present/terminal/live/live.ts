@@ -1,4 +1,4 @@
-// The Scoreboard's output drivers: live (redraws in place) and plain (an entry every ten seconds). They have no timer; the
+// The Scoreboard's output drivers: live (redraws in place) and plain (the table of progress.ts). They have no timer; the
 // caller invokes `show` for each view.
 //
 // The live driver never uses the alternate screen and clears only its own lines, so earlier output stays. Other output
@@ -8,7 +8,8 @@ import { sanitizeLine } from '../../../../base/sanitize-text.ts';
 import type { DashboardView } from '../../../schemas/summary-types.ts';
 import { createStyle } from '../style.ts';
 import { displayWidth } from '../text.ts';
-import { type DashboardSize, renderDashboard, renderPlain } from './dashboard.ts';
+import { type DashboardSize, renderDashboard } from './dashboard.ts';
+import { createProgress } from './progress.ts';
 import { type DashboardHistory, extendHistory, NO_HISTORY } from './sparkline.ts';
 
 export interface TerminalDashboard {
@@ -40,9 +41,6 @@ const CLEAR_BELOW = '\u001b[J';
 const FRAME_BEGIN = '\u001b[?2026h';
 const FRAME_END = '\u001b[?2026l';
 const cursorUp = (lines: number): string => (lines > 0 ? `\u001b[${lines}A` : '');
-
-/** Interval between lines in plain mode. It is measured in run time, because views may arrive late. */
-const PLAIN_EVERY_MS = 10_000;
 
 function liveScoreboard({ color, write, size, onResize, hasKeys = false }: ScoreboardInit): TerminalDashboard {
   const style = createStyle(color);
@@ -89,17 +87,10 @@ function liveScoreboard({ color, write, size, onResize, hasKeys = false }: Score
 }
 
 function plainScoreboard({ write }: ScoreboardInit): TerminalDashboard {
-  let lastShown: { phase: string; slot: number } | null = null;
-  let hasShownTotal = false;
+  const linesOf = createProgress();
   return {
     show(view) {
-      const slot = Math.floor(view.elapsedMs / PLAIN_EVERY_MS);
-      // Print the first results immediately, so that a failing target is visible without a ten-second wait.
-      const isFirstTotal = view.total !== undefined && !hasShownTotal;
-      if (lastShown !== null && lastShown.phase === view.phase && lastShown.slot === slot && !isFirstTotal) return;
-      hasShownTotal ||= isFirstTotal;
-      lastShown = { phase: view.phase, slot };
-      for (const line of renderPlain(view)) write(`${line}\n`);
+      for (const line of linesOf(view)) write(`${line}\n`);
     },
     print: (line) => write(`${sanitizeLine(line)}\n`),
     close: () => {},

@@ -3,7 +3,8 @@
 import { expect, it } from 'vitest';
 import { statusNodeLines } from '../../../../../node/app/control/status-nodes.ts';
 import { findNodes, roleText, sortNodes } from '../../../../../node/console/page/src/report/node-rows.ts';
-import { renderDashboard, renderPlain } from '../../../../../node/results/present/terminal/live/dashboard.ts';
+import { renderDashboard } from '../../../../../node/results/present/terminal/live/dashboard.ts';
+import { createProgress } from '../../../../../node/results/present/terminal/live/progress.ts';
 import { createStyle } from '../../../../../node/results/present/terminal/style.ts';
 import { renderSummary } from '../../../../../node/results/present/terminal/summary.ts';
 import type { NodeSummary } from '../../../../../node/results/schemas/summary-types.ts';
@@ -69,7 +70,7 @@ it('the live view warns that its metrics may be stale while no coordinator is re
   const silent = withSilenceWarning(board, 41_600);
   const warning = '! no coordinator with a majority is reachable; these metrics may be out of date';
   expect(renderDashboard(silent, { columns: 80, rows: 24 }, style)).toContain(` ${warning}`);
-  expect(renderPlain(silent).join('\n')).toContain(warning);
+  expect(createProgress()({ ...silent, phase: 'running' }).join('\n')).toContain(warning);
   expect(withSilenceWarning(board, 0)).toBe(board);
 });
 

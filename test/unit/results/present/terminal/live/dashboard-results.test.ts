@@ -4,8 +4,8 @@ import { describe, expect, it } from 'vitest';
 import { addWindowToAggregate, createAggregate } from '../../../../../../node/results/measure/aggregate.ts';
 import { qualityValues } from '../../../../../../node/results/measure/sections/quality-metrics.ts';
 import { dashboardView } from '../../../../../../node/results/present/live/dashboard-view.ts';
-import { renderDashboard, renderPlain } from '../../../../../../node/results/present/terminal/live/dashboard.ts';
-import { createScoreboard } from '../../../../../../node/results/present/terminal/live/live.ts';
+import { renderDashboard } from '../../../../../../node/results/present/terminal/live/dashboard.ts';
+import { createProgress } from '../../../../../../node/results/present/terminal/live/progress.ts';
 import { extendHistory, NO_HISTORY } from '../../../../../../node/results/present/terminal/live/sparkline.ts';
 import { createStyle } from '../../../../../../node/results/present/terminal/style.ts';
 import { displayWidth } from '../../../../../../node/results/present/terminal/text.ts';
@@ -115,19 +115,17 @@ describe('the live view', () => {
   });
 });
 
-describe('a progress line', () => {
-  it('has the request rate, the failure rate, p95 and the failing thresholds', () => {
-    expect(renderPlain(VIEW).join('')).toMatch(/^running 00:12\/00:30 \| 100 requests\/s, 4\.0 % failed, p95 300 ms \|.*not met: too_slow/);
-  });
+it('a progress row has the request rate, the failure rate, p95 and the failing thresholds', () => {
+  expect(createProgress()(VIEW)).toEqual([
+    ' time  users  calls  req/s  failed      p95 nodes',
+    '00:12      0      0    100   4.0 %   300 ms   4/4',
+    '! threshold not met: too_slow p(95)<200',
+  ]);
+});
 
-  it('is printed as soon as there are results', () => {
-    const written: string[] = [];
-    const size = () => ({ columns: 80, rows: 24 });
-    const board = createScoreboard({ mode: 'plain', color: false, write: (text) => written.push(text), size });
-    const { total: _, ...early } = VIEW;
-    for (let second = 0; second < 10; second++) board.show({ ...(second < 3 ? early : VIEW), elapsedMs: second * 1000 });
-    expect(written.map((line) => line.slice(0, 13))).toEqual(['running 00:00', 'running 00:03', '  ! threshold']);
-  });
+it('the bar of a single group shows the time', () => {
+  const lines = renderDashboard({ ...VIEW, groups: VIEW.groups.slice(0, 1) }, { columns: 48, rows: 24 }, createStyle(false));
+  expect(lines[1]).toBe(` shop  ${'█'.repeat(16)}${'·'.repeat(24)}`);
 });
 
 it.each([

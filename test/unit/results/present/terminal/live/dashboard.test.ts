@@ -1,9 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { sanitizeLine } from '../../../../../../node/base/sanitize-text.ts';
 import { dashboardView } from '../../../../../../node/results/present/live/dashboard-view.ts';
-import { renderDashboard, renderPlain } from '../../../../../../node/results/present/terminal/live/dashboard.ts';
+import { renderDashboard } from '../../../../../../node/results/present/terminal/live/dashboard.ts';
 import { actionsOf, createLoadControl } from '../../../../../../node/results/present/terminal/live/keys.ts';
 import { createScoreboard } from '../../../../../../node/results/present/terminal/live/live.ts';
+import { createProgress } from '../../../../../../node/results/present/terminal/live/progress.ts';
 import { loadSparkline } from '../../../../../../node/results/present/terminal/load-curve.ts';
 import { createStyle } from '../../../../../../node/results/present/terminal/style.ts';
 import { renderSummary } from '../../../../../../node/results/present/terminal/summary.ts';
@@ -22,6 +23,7 @@ const manyGroups = (count: number): DashboardView => ({
     active: 10 ** (index % 7),
   })),
 });
+const draw = (view: DashboardView): string[] => renderDashboard(view, { columns: 100, rows: 24 }, createStyle(false));
 const HOSTILE = 'x\u001b[2J\u001b]0;owned\u0007\r\nsecond\u202eline 会議室 🎉'.repeat(3);
 
 describe('the dashboard', () => {
@@ -46,13 +48,13 @@ describe('the dashboard', () => {
   });
 
   it('does not show more users than planned as a fraction', () => {
-    expect(renderPlain({ ...VIEW, endpointsActive: 4, endpointsPlanned: 3 })[0]).toContain('users 4 (3 planned)');
+    expect(draw({ ...VIEW, endpointsActive: 4, endpointsPlanned: 3 })[0]).toContain('users 4 (3 planned)');
   });
 
   it('does not compare the last users with a plan that has ended', () => {
     const view = { ...VIEW, endpointsActive: 3, endpointsPlanned: 0 };
-    expect(renderPlain({ ...view, phase: 'draining' })[0]).toContain('users 3 finishing |');
-    expect(renderPlain(view)[0]).toContain('users 3 |');
+    expect(draw({ ...view, phase: 'draining' })[0]).toContain('users 3 finishing  ');
+    expect(draw(view)[0]).toContain('users 3  ');
   });
 
   it('does not compare the users of an arrival rate with a plan of zero', () => {
@@ -62,8 +64,16 @@ describe('the dashboard', () => {
 
   it('shows no total duration before the load starts', () => {
     const forming: DashboardView = { ...VIEW, phase: 'forming' };
-    expect(renderDashboard(forming, { columns: 100, rows: 24 }, createStyle(false))[0]).toMatch(/^ FORMING +00:22 +users/);
-    expect(renderPlain(forming)[0]).toMatch(/^forming 00:22 \| waiting for the nodes to join \|/);
+    expect(renderDashboard(forming, { columns: 100, rows: 24 }, createStyle(false))[0]).toMatch(/^ FORMING +00:22 +nodes/);
+  });
+
+  it.each(['forming', 'claiming', 'running', 'draining'] as const)('has no terms of a swarm while one node is %s', (phase) => {
+    const groups = [{ group: 'phones', type: 'sip', planned: 500, plannedRecentMin: 500, peak: 500 }];
+    const facts = sampleDashboardFacts({ phase, groups, elapsedMs: 22_000, nodesLive: 1, nodesExpected: 1, coordinator: null });
+    const view = dashboardView(sampleAggregate(22), facts);
+    const text = [...draw(view), ...createProgress()(view)].join('\n');
+    expect(text).not.toMatch(/node|coordinator|forming|claiming|shard|window|endpoint/i);
+    if (phase === 'running') expect(text).toMatch(/calls \d+\/500.* time +calls /s);
   });
 
   it('shows problem lines only while there are problems', () => {
@@ -89,7 +99,7 @@ describe('the dashboard', () => {
       elapsedMs: 20_000,
       groups: [{ group: 'viewers', type: 'http', planned: 500, plannedRecentMin: 500, peak: 500 }],
     });
-    expect(dashboardView(sampleAggregate(20), facts).troubles.some(({ text }) => /endpoints are not running on any node/.test(text))).toBe(
+    expect(dashboardView(sampleAggregate(20), facts).troubles.some(({ text }) => /users are not running on any node/.test(text))).toBe(
       true,
     );
   });
@@ -102,8 +112,8 @@ describe('the dashboard', () => {
 
   it('keeps the lines of a log short, without leaving out a problem', () => {
     const text = 'a long problem '.repeat(30).trim();
-    const lines = renderPlain({ ...manyGroups(8), troubles: [{ level: 'error', text }] });
-    expect(Math.max(...lines.map(displayWidth))).toBeLessThanOrEqual(140);
+    const lines = createProgress()({ ...manyGroups(8), troubles: [{ level: 'error', text }] });
+    expect(Math.max(...lines.map(displayWidth))).toBeLessThanOrEqual(80);
     expect(lines.map((line) => line.trim()).join(' ')).toContain(text);
   });
 
@@ -113,7 +123,10 @@ describe('the dashboard', () => {
       troubles: [{ level: 'error' as const, text: HOSTILE }],
       groups: [{ ...VIEW.groups[0]!, group: HOSTILE, type: HOSTILE }],
     };
-    for (const line of [...renderDashboard(view, { columns: 300, rows: 24 }, createStyle(false)), ...renderPlain(view)]) {
+    for (const line of [
+      ...renderDashboard(view, { columns: 300, rows: 24 }, createStyle(false)),
+      ...createProgress()({ ...view, scenario: HOSTILE, load: HOSTILE }),
+    ]) {
       expect(line).not.toMatch(/[\u0000-\u001f\u007f-\u009f\u202e]/);
     }
   });
@@ -213,25 +226,6 @@ describe('the live driver', () => {
     expect(written[1]).toContain(renderDashboard(VIEW, { columns: 40, rows: 23 }, createStyle(false))[2]);
     board.close();
     expect(listeners.size).toBe(0);
-  });
-});
-
-describe('the other drivers', () => {
-  const collect = (mode: 'plain') => {
-    const written: string[] = [];
-    return {
-      written,
-      board: createScoreboard({ mode, color: false, write: (text) => written.push(text), size: () => ({ columns: 80, rows: 24 }) }),
-    };
-  };
-
-  it('plain: prints a line every ten seconds and on each phase change', () => {
-    const { written, board } = collect('plain');
-    for (let second = 0; second <= 25; second++) board.show({ ...VIEW, elapsedMs: second * 1000 });
-    board.show({ ...VIEW, elapsedMs: 25_500, phase: 'draining' });
-    const firstLines = written.filter((line) => !line.startsWith('  '));
-    expect(firstLines.map((line) => line.slice(0, 14))).toEqual(['running 00:00/', 'running 00:10/', 'running 00:20/', 'draining 00:25']);
-    expect(written.every((line) => line.endsWith('\n') && !line.slice(0, -1).includes('\n'))).toBe(true);
   });
 });
 
