@@ -62,7 +62,7 @@ async function waitForCharts(page: Page): Promise<void> {
 }
 
 async function expectEndedRun(page: Page): Promise<void> {
-  await page.getByRole('heading', { name: 'Load delivered' }).waitFor();
+  await page.locator('#run-load').waitFor();
   await waitForCharts(page);
   expect(await page.locator('.report').getByText('pass', { exact: true }).count()).toBeGreaterThan(0);
 }
@@ -109,7 +109,7 @@ describe.skipIf(need.isMissing)(need.title('the console in Chromium, with a swar
       .getByRole('contentinfo')
       .getByText(/· swarm \w+ ·/)
       .waitFor();
-    await page.getByRole('heading', { name: 'Load delivered' }).waitFor();
+    await page.locator('#run-load').waitFor();
     await page.getByRole('tab', { name: 'Results' }).click();
     await page.getByRole('link', { name: 'mine', exact: true }).click();
     await expectEndedRun(page);

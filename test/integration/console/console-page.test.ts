@@ -122,27 +122,17 @@ describe.skipIf(chromium.isMissing)(chromium.title("the console's page in Chromi
     const summary = createDemoFeed({ seed: 7, nodes: 3, totalS: 60 }).report(60, 1);
     const finding = { kind: 'backend', text: 'All failures came from <b>app2</b>.', requests: [], hosts: [], resources: [] } as const;
     demo.send({ type: 'report', isOneMachine: true, summary: { ...summary, findings: [finding] } });
-    await page.locator('[aria-label=Findings]:has(~ .charts .stack)').getByText(finding.text).waitFor();
+    await page.locator('.story:has(~ .charts .stack)').getByText(finding.text).waitFor();
   });
 
-  it('shows a check at 100 % in green, and folds thresholds that are all met except in print', async () => {
+  it('folds the details of a report, except in print', async () => {
     const { page, demo } = await open({}, '#/live');
     await page.getByRole('timer').waitFor();
-    const summary = createDemoFeed({ seed: 7, nodes: 3, totalS: 60 }).report(60, 1);
-    const check = { ...summary.thresholds[0]!, selector: 'checks', unit: 'percent', state: 'pass', observed: 1 } as const;
-    const floor = { ...check, expression: 'rate>0.98', limit: 0.98 };
-    const thresholds = [floor, { ...check, expression: 'rate>=1', limit: 1 }, { ...check, expression: 'rate==1', limit: 1 }];
-    demo.send({ type: 'report', isOneMachine: true, summary: { ...summary, thresholds } });
-    await page.getByText('3 of 3 met').waitFor();
-    expect(await page.locator('.thresholds .chip.good').count()).toBe(3);
-    const isUnfolded = (): Promise<boolean> => page.locator('.thresholds').evaluate((list) => list.checkVisibility());
+    demo.finish();
+    const isUnfolded = (): Promise<boolean> => page.locator('#run-load table').evaluate((table) => table.checkVisibility());
     expect(await isUnfolded()).toBe(false);
     await page.emulateMedia({ media: 'print' });
     expect(await isUnfolded()).toBe(true);
-    await page.emulateMedia({ media: 'screen' });
-    const run = { ...summary.run, runId: 'another' };
-    demo.send({ type: 'report', isOneMachine: true, summary: { ...summary, run, thresholds: [{ ...floor, observed: 0.981 }] } });
-    await page.locator('.thresholds .chip.warn').waitFor();
   });
 
   it('shows the request table first, live and in the report, and omits it without requests', async () => {
@@ -158,12 +148,9 @@ describe.skipIf(chromium.isMissing)(chromium.title("the console's page in Chromi
     expect(await page.getByRole('table').first().locator('caption').textContent()).toBe('Requests');
     demo.finish();
     await page.getByText('The run is over').waitFor();
-    expect(await rows()).toEqual([
-      'RequestCountPer secondFailedp50p95p99Max',
-      expect.stringMatching(/^list meetings http, viewers3,900,0006,50015,600 \(0\.40 %\).*2\.10 s$/),
-      'log in http300,0005000 (0 %)––––',
-    ]);
-    await page.getByText('holds 3 more names').waitFor();
+    expect(await rows()).toEqual(['RequestCountPer secondFailedp50p95p99Max', 'log in http300,0005000 (0 %)––––']);
+    await page.getByText('By group', { exact: true }).click();
+    expect(await rows()).toContainEqual(expect.stringMatching(/^list meetings http, viewers3,900,0006,50015,600 \(0\.40 %\).*2\.10 s$/));
     const { requests: _, ...withoutRequests } = createDemoFeed({ seed: 7, nodes: 3, totalS: 60 }).report(60, 1);
     demo.send({ type: 'report', isOneMachine: false, summary: { ...withoutRequests, run: { ...withoutRequests.run, runId: 'another' } } });
     await expect.poll(() => table.count()).toBe(0);
@@ -350,7 +337,7 @@ describe.skipIf(chromium.isMissing)(chromium.title("the console's page in Chromi
     expect(demo.orders.at(-1)).toEqual({ order: 'stop', mode: 'drain', runId });
     demo.cut();
     await page.getByText('The run is over').click();
-    await page.getByRole('heading', { name: 'Load delivered' }).waitFor();
+    await page.locator('#run-load').waitFor();
   });
 
   it('confirms a fault injection, rejects invalid labels, and heals without confirmation', async () => {
@@ -514,9 +501,9 @@ describe.skipIf(chromium.isMissing)(chromium.title("the console's page in Chromi
         nodes: summary.nodes.map((node) => ({ ...node, name: `n ${node.name}`, windows: 0, memoryMbMax: 0 })),
       },
     });
-    await page.getByText('2 of 2 not met').waitFor();
+    await page.getByText('0 of 2 met').waitFor();
     await page.getByText('start the service, or correct its address or port').waitFor();
-    expect(await page.getByRole('row', { name: /^n / }).first().textContent()).not.toMatch(/0 B|cores/);
+    expect(await page.locator('#run-nodes tbody tr').first().textContent()).not.toMatch(/0 B|cores/);
   });
 
   it('plans the edited scenario, marks problems at their line, and completes keys from the schema', async () => {

@@ -51,8 +51,8 @@ describe.skipIf(need.isMissing)(need.title('example sessions in a browser'), () 
     expect(await panel.count()).toBe(2);
     await panel.first().getByText('Close').click();
 
-    if (where === 'report') await page.getByText('Requests by group').click();
-    await page.locator('#requests .ex-link').first().click();
+    await page.getByText('By group', { exact: true }).click();
+    await page.locator(':is(#requests, #run-requests) .ex-link').first().click();
     const rows = (await panel.locator('summary.ex-row').allInnerTexts()).map((text) => text.replace(/\s+/g, ' '));
     expect(rows.join('\n')).toMatch(/\/meetings 200 .* 300 ms.*\n.*\/logo.png 404 .*\n.*\/news none 200 ms/);
     const widthOf = async (selector: string) => (await panel.locator(selector).nth(1).boundingBox())?.width ?? 0;

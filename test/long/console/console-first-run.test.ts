@@ -53,7 +53,7 @@ describe.skipIf(need.isMissing)(need.title('the console in an empty folder'), ()
     expect(readFileSync(join(harness.folder, 'mine.yaml'), 'utf8')).toContain(harness.target.url);
     await page.keyboard.press('Enter');
     await page.getByText('The run is over').first().waitFor();
-    await page.getByRole('heading', { name: 'Load delivered' }).waitFor();
+    await page.locator('#run-load').waitFor();
     expect(existsSync(join(harness.runFolder(), 'summary.json'))).toBe(true);
     consoleCommand.child.kill('SIGINT');
     expect(await consoleCommand.ended).toBe(0);

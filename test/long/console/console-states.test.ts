@@ -112,7 +112,7 @@ describe.skipIf(chromium.isMissing)(chromium.title('the page matches the run fol
       const views = await page.evaluate<{ pageText: string; charts: number }[]>('formingViews');
       expect(views).not.toEqual([]);
       for (const { pageText, charts } of views) {
-        for (const staleText of ['The run is over', 'Load delivered', older.run.runId]) expect(pageText).not.toContain(staleText);
+        for (const staleText of ['The run is over', 'exit code', older.run.runId]) expect(pageText).not.toContain(staleText);
         expect(charts).toBe(0);
       }
       expect(summary()).toBe(null);

@@ -125,7 +125,7 @@ export const views: readonly PageView[] = [
     name: 'Report, examples of an error',
     hash: '#/runs/2026-11-27T08-00-00-rush-hour',
     readySelector: '.ex-ladder',
-    navigate: (page) => page.locator('#errors .ex-link').click(),
+    navigate: (page) => page.locator('#run-errors .ex-link').click(),
   },
   { name: 'Comparison', hash: '#/runs/a/b', readySelector: '.framed.loaded' },
   {

@@ -72,7 +72,7 @@ export function plannedLoadText(
     if (!isRamp || !members.some((group) => changing.includes(group))) return amount;
     return `${formatRate(sum(members.map((group) => (changing.includes(group) ? group.stages[0]!.fromLevel : group.peak))))} → ${amount}`;
   });
-  const load = `${changing.length === 0 || isRamp ? '' : 'up to '}${amounts.join(' and ')} ${isRamp ? 'in' : 'for'} ${time}`;
+  const load = `${changing.length === 0 || isRamp ? '' : 'up to '}${[amounts.slice(0, -1).join(', '), amounts.at(-1)].filter(Boolean).join(' and ')} ${isRamp ? 'in' : 'for'} ${time}`;
   return [load, pacingText(groups)].filter((part) => part !== null).join(', ');
 }
 

@@ -20,10 +20,9 @@ function BlockView({ block, caption }: { block: Block; caption: string }) {
         <UntrustedText text={block.text} max={TEXT_LENGTH_MAX} />
       </p>
     );
-  const title = displayText(block.title);
   return (
-    <Folded label={title}>
-      <Blocks blocks={block.blocks} caption={title} />
+    <Folded label={displayText(block.title)}>
+      <Blocks blocks={block.blocks} caption={`${caption}, in detail`} />
     </Folded>
   );
 }
