@@ -27,14 +27,14 @@ export const nodesOption = (): Option =>
     .argParser(wholeNumber(1, NODES_MAX))
     .env('QUILT_NODES');
 
-/** So many nodes are accepted on any machine, and two for each core on larger ones. */
-const PLAUSIBLE_NODES_MAX = 8;
+/** Far more nodes than a test can use on one machine, so that no working command is refused. */
+const PLAUSIBLE_NODES = { max: 48, perCoreMax: 6 } as const;
 
 /** In ab and oha, -n is the number of requests. Here it would start that many processes. */
 export function requestCountProblems(command: Command, argv: readonly string[], cores: number): Problem[] {
   const { nodes = 0 } = command.opts<{ nodes?: number }>();
   const isShortFlag = command.getOptionValueSource('nodes') === 'cli' && !argv.some((argument) => /^--nodes(=|$)/.test(argument));
-  if (!isShortFlag || nodes <= Math.max(PLAUSIBLE_NODES_MAX, 2 * cores)) return [];
+  if (!isShortFlag || nodes <= Math.max(PLAUSIBLE_NODES.max, PLAUSIBLE_NODES.perCoreMax * cores)) return [];
   const message = `-n ${nodes} would start ${nodes} load generator processes; it is not the number of requests`;
   return [
     {

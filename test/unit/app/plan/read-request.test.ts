@@ -74,7 +74,7 @@ it.each([
   ['-n 100', 2, 1],
   ['-n100', 2, 1],
   ['-n 100', 64, 0],
-  ['-n 8', 1, 0],
+  ['-n 48', 1, 0],
   ['--nodes 100', 2, 0],
   ['--nodes=100', 2, 0],
 ])('takes %s on %i cores for a number of requests: %i', (line, cores, count) => {

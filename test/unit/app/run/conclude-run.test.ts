@@ -75,10 +75,11 @@ it.each([
   const { verdict } = stored();
   expect([outcomeOf(verdict), verdict.exitCode, verdict.reasons[0]?.code]).toEqual([outcome, exitCode, code]);
   const headline = new RegExp(`^ +${outcome.toUpperCase()} +shop .* exit ${exitCode} *$`, 'm');
-  expect(printed).toMatch(headline);
+  const exitText = exitCode === 0 ? '' : `.* exit ${exitCode}$`;
+  expect(printed).toMatch(new RegExp(`^ +${outcome.toUpperCase()} +compared with baseline main${exitText}`, 'm'));
   expect(read('summary.txt')).toMatch(headline);
   expect(read('run.md')).toMatch(
-    new RegExp(`^### ${outcome.toUpperCase()}: shop\n\ncompared with baseline main: .*\n\n.*exit code ${exitCode},`),
+    new RegExp(`^### ${outcome.toUpperCase()}: shop\n\n\\*\\*compared with baseline main: .*exit code ${exitCode},`, 's'),
   );
   expect(read('run.xml')).toContain(`tests="2" failures="${exitCode === 0 ? 0 : 1}"`);
   expect(read('run.xml')).toContain(`name="${BUDGET_NAME}" time="20"${testCaseEnd}`);
@@ -151,7 +152,7 @@ it('names an output that failed, and still passes', async () => {
 it('shows a run that the operator stopped as stopped in every output', async () => {
   const verdict = { verdict: 'fail', exit: 'stoppedByOperator', exitCode: 105, reasons: [] } as const;
   await conclude({ ...same, verdict }, { baseline: undefined });
-  expect(printed).toMatch(/^ +STOPPED +shop/m);
+  expect(printed).toMatch(/^ +STOPPED .*exit 105/m);
   expect(read('run.md')).toMatch(/^### STOPPED: shop/);
 });
 
@@ -167,7 +168,7 @@ function slowTeardown(problems: readonly Problem[]) {
   return { seen, run: { nodesGone, teardownProblems: () => seen.problems } };
 }
 const INSTANCES_LEFT = [{ code: 'QUILT_FLEET_LEFT', message: '2 instances may remain', hint: 'run quilt-swarm reap' }] as const;
-const headlines = (text: string): string[] => text.match(/(?<=^ +)[A-Z]+(?= +shop .* exit \d+)/gm) ?? [];
+const headlines = (text: string): string[] => text.match(/(?<=^ {2})(PASS|FAIL)(?= {2})/gm) ?? [];
 
 it.each([
   ['without a budget', { baseline: undefined }],
@@ -177,7 +178,7 @@ it.each([
   const reason = { code: 'teardown-failed', level: 'fail', message: '2 instances may remain (run quilt-swarm reap)' };
   expect([stored().verdict.exitCode, stored().verdict.reasons[0], stored().command?.runVerdict]).toEqual([101, reason, slow.verdict]);
   expect(headlines(printed)).toEqual(['FAIL']);
-  expect(read('run.md')).toMatch(/^### FAIL: shop\n\n2 instances may remain.*\n\n.*exit code 101,/);
+  expect(read('run.md')).toMatch(/^### FAIL: shop\n\n\*\*2 instances may remain.*exit code 101,/s);
   expect(read('run.xml')).toContain('<failure message="fail: 2 instances may remain');
 });
 
