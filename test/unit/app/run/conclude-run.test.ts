@@ -168,7 +168,8 @@ function slowTeardown(problems: readonly Problem[]) {
   return { seen, run: { nodesGone, teardownProblems: () => seen.problems } };
 }
 const INSTANCES_LEFT = [{ code: 'QUILT_FLEET_LEFT', message: '2 instances may remain', hint: 'run quilt-swarm reap' }] as const;
-const headlines = (text: string): string[] => text.match(/(?<=^ {2})(PASS|FAIL)(?= {2})/gm) ?? [];
+/** Leaves out the headline of the budgets, whose exit code is at the right edge. */
+const headlines = (text: string): string[] => text.match(/(?<=^ {2})(PASS|FAIL)(?= {2}(?!.* {2}exit))/gm) ?? [];
 
 it.each([
   ['without a budget', { baseline: undefined }],
