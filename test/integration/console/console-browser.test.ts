@@ -55,7 +55,7 @@ async function tabTo(page: Page, name: string): Promise<void> {
 
 /** Waits until a chart has points and a heat map is shown. */
 async function waitForCharts(page: Page): Promise<void> {
-  const chart = page.locator('.chart', { hasText: 'Virtual users' }).first();
+  const chart = page.locator('.stack .chart', { hasText: 'Users' }).first();
   await chart.locator('summary').click();
   await expect.poll(() => chart.locator('tbody tr').count(), { timeout: SWARM_TIMEOUT_MS }).toBeGreaterThan(2);
   await page.locator('canvas.heat').first().waitFor();

@@ -32,14 +32,15 @@ async function open(
   return { demo, page };
 }
 
-/** Expects four plots on the first screen whose time axes line up. */
-async function expectStackOnFirstScreen(page: Page, plotSelector: string): Promise<void> {
+/** Expects plots whose time axes line up. Four fit on the first screen of a laptop, and all on that of a desktop. */
+async function expectStackOnFirstScreen(page: Page, plotSelector: string, count: number): Promise<void> {
   const plots = page.locator('.stack').locator(plotSelector);
-  await plots.nth(3).waitFor();
+  await plots.nth(count - 1).waitFor();
   const boxes = await plots.evaluateAll((elements) => elements.map((element) => element.getBoundingClientRect().toJSON()));
-  expect(boxes).toHaveLength(4);
+  expect(boxes).toHaveLength(count);
   expect(new Set(boxes.map(({ left, right }) => `${left} ${right}`)).size).toBe(1);
   expect(boxes[3].bottom).toBeLessThan(LAPTOP.height);
+  expect(boxes.at(-1).bottom).toBeLessThan(DESKTOP.height);
 }
 
 describe.skipIf(chromium.isMissing)(chromium.title("the console's page in Chromium"), () => {
@@ -52,7 +53,7 @@ describe.skipIf(chromium.isMissing)(chromium.title("the console's page in Chromi
     for (const title of ['Groups', 'Thresholds', 'Shards (36)', 'By location', 'Events', 'Nodes (12)'])
       expect(await page.getByRole('heading', { name: title, exact: true }).count(), title).toBe(1);
     await expect.poll(() => page.locator('.chart canvas').count()).toBeGreaterThanOrEqual(8);
-    const summary = page.locator('.chart', { hasText: 'Virtual users' }).first().locator('summary');
+    const summary = page.locator('.stack .chart', { hasText: 'Users' }).first().locator('summary');
     await summary.click();
     await expect.poll(() => page.locator('.chart table').first().locator('tbody tr').count()).toBeGreaterThan(5);
   });
@@ -62,12 +63,17 @@ describe.skipIf(chromium.isMissing)(chromium.title("the console's page in Chromi
     const labels = async (): Promise<string[]> => (await page.locator('.key-metrics dt').allTextContents()).slice(0, 3);
     await expect.poll(labels).toEqual(['Requests per second', 'p95 latency', 'Failure rate']);
     expect(await page.locator('.target').textContent()).toBe('Target meet.example.com:443');
-    await expectStackOnFirstScreen(page, '.u-over');
+    await expectStackOnFirstScreen(page, '.u-over', 5);
     const titles = (await page.locator('.chart h3').allTextContents()).slice(0, 5).map((title) => title.trim());
-    expect(titles).toEqual(['Virtual users', 'http_req_duration', 'Failures per second', 'sip_mos, median', 'Requests per second']);
+    expect(titles).toEqual(['Users', 'Requests per second', 'Latency of HTTP requests', 'Errors per second', 'Quality of SIP audio']);
+    const activeUsers = () => page.locator('.stack .chart').first().locator('dd').last().textContent();
+    await expect.poll(activeUsers).toMatch(/\d/);
     demo.finish();
     await page.locator('.report').waitFor();
-    await expectStackOnFirstScreen(page, '.u-over');
+    await expectStackOnFirstScreen(page, '.u-over', 5);
+    await expect.poll(activeUsers).toBe('');
+    await page.locator('.stack .u-over').first().hover();
+    await expect.poll(activeUsers).toMatch(/\d/);
     expect(await labels()).toEqual(['Requests per second', 'p95 latency', 'Failure rate']);
     expect(await page.locator('.target').textContent()).toBe('Target meet.example.com:443');
   });
@@ -97,7 +103,7 @@ describe.skipIf(chromium.isMissing)(chromium.title("the console's page in Chromi
     const body = reportPage({ ...analysis, summary: { ...analysis.summary, thresholds, events } });
     await page.route('**/report.html', (route) => route.fulfill({ contentType: 'text/html', body }));
     await page.goto(`${demo.url}/report.html`);
-    await expectStackOnFirstScreen(page, 'svg');
+    await expectStackOnFirstScreen(page, 'svg', 4);
     expect(await page.locator('.stack path.band.bad').count()).toBe(4);
     const isUnfolded = (): Promise<boolean> => page.locator('#thresholds table').evaluate((table) => table.checkVisibility());
     await page.emulateMedia({ media: 'print' });
@@ -106,6 +112,20 @@ describe.skipIf(chromium.isMissing)(chromium.title("the console's page in Chromi
     expect(await isUnfolded()).toBe(false);
     await page.getByRole('link', { name: 'Thresholds' }).click();
     expect(await isUnfolded()).toBe(true);
+  });
+
+  it('shows the values of the HTML report under the pointer and after a tap, but not in print', async () => {
+    const { page } = await harness.open({}, { hasTouch: true });
+    await page.setContent(reportPage(analysisOf()));
+    const shown = page.locator('.hover p:visible');
+    expect(await shown.count()).toBe(0);
+    await page.locator('.hover').hover();
+    expect(await shown.textContent()).toMatch(/^00:05Users/);
+    await page.mouse.move(0, 0);
+    await page.locator('.hover').tap({ position: { x: 1, y: 50 } });
+    expect(await shown.textContent()).toMatch(/^00:01Users/);
+    await page.emulateMedia({ media: 'print' });
+    expect(await shown.count()).toBe(0);
   });
 
   it('defaults to the number of nodes that `run` would start, and shows the start button without scrolling', async () => {
@@ -378,7 +398,7 @@ describe.skipIf(chromium.isMissing)(chromium.title("the console's page in Chromi
       .first()
       .click();
     await page.locator('.report .chart canvas').first().waitFor();
-    const chart = page.locator('.chart', { hasText: 'Virtual users' }).first();
+    const chart = page.locator('.stack .chart', { hasText: 'Users' }).first();
     await chart.locator('summary').click();
     // The live run has lasted three minutes; the stored run lasted ten.
     await expect.poll(() => chart.locator('tbody').textContent()).toMatch(/9:\d\d/);

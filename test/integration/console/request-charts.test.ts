@@ -34,7 +34,11 @@ describe.skipIf(need.isMissing)(need.title('the charts of a request'), () => {
     } else await page.setContent(reportPage({ ...analysisOf(), summary, timeline: withRequest(analysisOf().timeline) }));
     await page.getByTitle('Show charts').click();
     const panel = page.locator(':popover-open');
-    await expect.poll(() => panel.innerText(), { timeout: 20_000 }).toMatch(/<b>list<\/b>.*failed.*Latency.*\d ms/s);
+    const textUnderPointer = async (): Promise<string> => {
+      await panel.locator('.plot').last().hover();
+      return panel.innerText();
+    };
+    await expect.poll(textUnderPointer, { timeout: 20_000 }).toMatch(/<b>list<\/b>.*failed.*Latency.*\d ms/s);
     expect(await panel.locator('figure').count()).toBe(2);
     await panel.getByRole('button', { name: 'Close' }).click();
     expect(await panel.count()).toBe(0);

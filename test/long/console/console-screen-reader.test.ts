@@ -88,21 +88,25 @@ describe.skipIf(chromium.isMissing)(chromium.title('the console page in a screen
             - list "Chart annotations":
             - group: Table of annotations
             - figure
-              - heading "Virtual users" [level=3]
-              - group "Virtual users; arrow keys pan, plus and minus zoom, End follows the run"
-              - group: Table of Virtual users
+              - heading "Users" [level=3]
+              - group "Users; arrow keys pan, plus and minus zoom, End follows the run"
+              - group: Table of Users
             - figure
-              - heading "http_req_duration" [level=3]
-              - group "http_req_duration; arrow keys pan, plus and minus zoom, End follows the run"
-              - group: Table of http_req_duration
+              - heading "Requests per second" [level=3]
+              - group "Requests per second; arrow keys pan, plus and minus zoom, End follows the run"
+              - group: Table of Requests per second
             - figure
-              - heading "Failures per second" [level=3]
-              - group "Failures per second; arrow keys pan, plus and minus zoom, End follows the run"
-              - group: Table of Failures per second
+              - heading "Latency of HTTP requests" [level=3]
+              - group "Latency of HTTP requests; arrow keys pan, plus and minus zoom, End follows the run"
+              - group: Table of Latency of HTTP requests
             - figure
-              - heading "sip_mos, median" [level=3]
-              - group "sip_mos, median; arrow keys pan, plus and minus zoom, End follows the run"
-              - group: Table of sip_mos, median
+              - heading "Errors per second" [level=3]
+              - group "Errors per second; arrow keys pan, plus and minus zoom, End follows the run"
+              - group: Table of Errors per second
+            - figure
+              - heading "Quality of SIP audio" [level=3]
+              - group "Quality of SIP audio; arrow keys pan, plus and minus zoom, End follows the run"
+              - group: Table of Quality of SIP audio
           - region "Run controls":
             - combobox "Load of":
             - button "−N %"
@@ -138,10 +142,6 @@ describe.skipIf(chromium.isMissing)(chromium.title('the console page in a screen
             - list:
           - region "More charts":
             - heading "More charts" [level=2]
-            - figure
-              - heading "Requests per second" [level=3]
-              - group "Requests per second; arrow keys pan, plus and minus zoom, End follows the run"
-              - group: Table of Requests per second
             - figure
               - heading "Arrivals and joins per second" [level=3]
               - group "Arrivals and joins per second; arrow keys pan, plus and minus zoom, End follows the run"

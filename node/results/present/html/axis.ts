@@ -10,6 +10,8 @@ export interface Axis {
   readonly min?: number;
   readonly max?: number;
   readonly ticks?: readonly number[];
+  /** Limits the number of derived ticks, for a low chart. */
+  readonly stepsMax?: number;
   /** Allows a logarithmic scale if a few high values would flatten all others. */
   readonly mayBeLogarithmic?: boolean;
 }
@@ -33,9 +35,9 @@ function multiples(step: number, min: number, max: number): number[] {
   return Array.from({ length }, (_, index) => Number(((first + index) * step).toPrecision(12)));
 }
 
-export function roundStep(span: number): number {
-  const power = 10 ** Math.floor(Math.log10(span / STEPS_MAX));
-  return power * ([1, 2, 5].find((factor) => factor * power * STEPS_MAX >= span) ?? 10);
+export function roundStep(span: number, stepsMax = STEPS_MAX): number {
+  const power = 10 ** Math.floor(Math.log10(span / stepsMax));
+  return power * ([1, 2, 5].find((factor) => factor * power * stepsMax >= span) ?? 10);
 }
 
 /** Creates an axis of milliseconds since T0. */
@@ -71,7 +73,7 @@ export function scaleOf(axis: Axis, values: readonly (number | null)[]): Scale {
   const lowest = axis.min ?? finite.reduce((left, right) => Math.min(left, right), finite[0] ?? 0);
   const greatest = axis.max ?? finite.reduce((left, right) => Math.max(left, right), lowest);
   const span = greatest > lowest ? greatest - lowest : 1;
-  const step = roundStep(span);
+  const step = roundStep(span, axis.stepsMax);
   const min = axis.min ?? Math.floor(lowest / step) * step;
   const max = axis.max === undefined ? Math.ceil((lowest + span) / step) * step : lowest + span;
   const positionOf = (value: number): number => (value - min) / (max - min);

@@ -73,13 +73,13 @@ export function chartFrame({ title, x, y, drawing, legend, bands = [], annotatio
   const ticks = (scale: Scale, side: string): Html[] =>
     scale.ticks.map(({ share: position, text }) => html`<span style="${side}:${(position * 100).toFixed(1)}%">${text}</span>`);
   const gutter = Math.max(6, ...y.ticks.map(({ text }) => text.length)) + 1;
-  return html`<figure><figcaption>${title} <small>${y.label}</small></figcaption>
+  return html`<figure><figcaption><b>${title} <small>${y.label}</small></b>${legend}
+<span class="events">${byTone.map(([tone, items]) => legendKey(`band ${tone}`, namesOf(items)))}
+${annotations.length > 0 && legendKey('mark', drawn.length > 0 ? namesOf(drawn) : `${annotations.length} events, too many to draw`)}</span></figcaption>
 <div class="plot" style="--gutter:${gutter}ch"><div class="y">${ticks(y, 'bottom')}</div><div class="x">${ticks(x, 'left')}</div>
 <svg viewBox="0 0 ${VIEW_BOX_SIZE} ${VIEW_BOX_SIZE}" preserveAspectRatio="none" role="img" aria-label="${title}">
 <path class="rule" d="${y.ticks.map(({ share: position }) => `M0 ${toSvgY(position)}H${VIEW_BOX_SIZE}`)}"/>
 ${byTone.map(([tone, items]) => html`<path class="band ${tone}" d="${bandsPath(items, x)}"/>`)}${drawing}
 ${drawn.map(({ at, text }) => html`<path class="mark" d="M${toSvgX(x.positionOf(at))} 0V${VIEW_BOX_SIZE}"><title>${truncateLabel(text)}</title></path>`)}
-</svg></div><div>${x.label !== undefined && html`<p class="axis">${x.label}</p>`}
-<p class="legend">${legend}<span class="events">${byTone.map(([tone, items]) => legendKey(`band ${tone}`, namesOf(items)))}
-${annotations.length > 0 && legendKey('mark', drawn.length > 0 ? namesOf(drawn) : `${annotations.length} events, too many to draw`)}</span></p></div></figure>`;
+</svg></div>${x.label !== undefined && html`<p class="axis">${x.label}</p>`}</figure>`;
 }

@@ -60,6 +60,9 @@ function drawLine(line: ChartLine, x: Scale, y: Scale): Html {
   return html`${path('area', areas)}${path(line.style ?? 'line', strokes)}${path('alone', dotPaths(isolated))}`;
 }
 
+const colorOf = (line: ChartLine, index: number): string => `c${(line.color ?? index) % CHART_COLOR_COUNT}`;
+export const lineKey = (line: ChartLine, index: number): Html => legendKey(`${line.style ?? 'line'} ${colorOf(line, index)}`, line.name);
+
 export function chart({ lines, levels = [], ...init }: ChartInit): Html {
   const concatColumns = (columns: readonly ChartValues[]): ChartValues => ([] as ChartValues).concat(...columns);
   const x = scaleOf(init.x, concatColumns([...new Set(lines.map((line) => line.x))]));
@@ -67,13 +70,12 @@ export function chart({ lines, levels = [], ...init }: ChartInit): Html {
     init.y,
     concatColumns([[0], levels.map(({ at }) => at), ...lines.flatMap((line) => [line.y, line.low ?? [], line.high ?? []])]),
   );
-  const colorOf = (line: ChartLine, index: number): string => `c${(line.color ?? index) % CHART_COLOR_COUNT}`;
   const drawing = [
     lines.map((line, index) => html`<g class="${colorOf(line, index)}">${drawLine(line, x, y)}</g>`),
     levels.map(({ at }) => path('dashed bad', [`M0 ${toSvgY(y.positionOf(at))}H${VIEW_BOX_SIZE}`])),
   ];
   const legend = [
-    lines.map((line, index) => line.name !== '' && legendKey(`${line.style ?? 'line'} ${colorOf(line, index)}`, line.name)),
+    lines.map((line, index) => line.name !== '' && lineKey(line, index)),
     levels.map(({ text }) => legendKey('dashed bad', text)),
   ];
   return chartFrame({ ...init, x, y, drawing, legend });

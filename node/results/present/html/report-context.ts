@@ -10,7 +10,7 @@ import type { MetricSummary } from '../../schemas/summary-types.ts';
 import { type ExampleTopic, topicsOf } from '../examples/topics.ts';
 import { type PointKind, pointOffsetMs } from '../view/point-time.ts';
 import { type Axis, timeAxis, unitAxis } from './axis.ts';
-import { CHART_COLOR_COUNT, type ChartLine, type ChartValues, chart } from './chart.ts';
+import { CHART_COLOR_COUNT, type ChartInit, type ChartLine, type ChartValues, chart } from './chart.ts';
 import type { ChartBackground, ChartBand } from './chart-frame.ts';
 import { collapsible, grid, omittedNote } from './components.ts';
 import type { Html, HtmlContent } from './html.ts';
@@ -22,7 +22,7 @@ export interface ReportContext extends Analysis {
   /** The overall series of each metric, without those by tag. */
   readonly metrics: readonly MetricSummary[];
   /** Converts a timeline column to a chart line. */
-  readonly line: (name: string, column: ChartValues, kind?: PointKind) => ChartLine;
+  readonly line: (name: string, column: ArrayLike<number | null>, kind?: PointKind) => ChartLine;
 }
 
 /** Maximum number of charts of one kind. A chart takes up to 80 kB, and the page must stay under 15 MB. */
@@ -75,7 +75,7 @@ export function reportContextOf(analysis: Analysis): ReportContext {
     line: (name, column, kind = 'samples') => ({
       name,
       x: times[kind],
-      y: points.map(({ index }) => (index === null ? null : (column[index] ?? null))),
+      y: points.map(({ index }) => (index === null || Number.isNaN(column[index]) ? null : (column[index] ?? null))),
     }),
   };
 }
@@ -90,15 +90,24 @@ function rangeOf({ y }: ChartLine): number {
 }
 
 /** With more lines than colors, shows those with the widest range, because a drop matters as much as a spike. */
-export function timeChart(view: ReportContext, title: string, unit: MetricUnit, allLines: readonly ChartLine[], label = ''): Html | null {
+export function timeChartInit(
+  view: ReportContext,
+  title: string,
+  unit: MetricUnit,
+  allLines: readonly ChartLine[],
+  label = '',
+): ChartInit | null {
   const withData = allLines.filter(({ y }) => y.some((value) => value !== null));
   if (withData.length === 0) return null;
   const y = { ...unitAxis(unit), label, mayBeLogarithmic: unit === 'ms', ...(unit === 'mos' ? { min: 1, max: 5 } : {}) };
-  if (withData.length <= CHART_COLOR_COUNT) return chart({ ...view.time, title, y, lines: withData });
+  if (withData.length <= CHART_COLOR_COUNT) return { ...view.time, title, y, lines: withData };
   const ranked = withData.map((line) => ({ line, swing: rangeOf(line) })).sort((left, right) => right.swing - left.swing);
   const lines = ranked.slice(0, CHART_COLOR_COUNT).map(({ line }) => line);
-  return chart({ ...view.time, title, y: { ...y, label: `the ${CHART_COLOR_COUNT} of ${withData.length} that varied most` }, lines });
+  return { ...view.time, title, y: { ...y, label: `the ${CHART_COLOR_COUNT} of ${withData.length} that varied most` }, lines };
 }
+
+export const drawChart = (init: ChartInit | null): Html | null => init && chart(init);
+export const timeChart = (...args: Parameters<typeof timeChartInit>): Html | null => drawChart(timeChartInit(...args));
 
 /** Shows the first charts and collapses the others. */
 export function gallery<T>(items: readonly T[], draw: (item: T) => Html | null, openCount = 4): HtmlContent {

@@ -42,7 +42,7 @@ section:has(> .folded) { margin: 8px 0; padding-block: 6px; }
 .banner .fact b { flex-basis: auto; }
 code, pre { font: 12.5px/1.5 ui-monospace, Menlo, Consolas, monospace; }
 pre { padding: 12px; background: var(--calm-soft); border-radius: 6px; white-space: pre-wrap; }
-.note, dt, small, th, .legend, .axis, .plot { color: var(--dim); font-weight: 400; }
+.note, dt, small, th, figcaption, .axis, .plot { color: var(--dim); font-weight: 400; }
 .note { font-size: 13px; }
 .good { color: var(--good); --soft: var(--good-soft); }
 .warn { color: var(--warn); --soft: var(--warn-soft); }
@@ -83,8 +83,9 @@ td.n { white-space: nowrap; }
 .charts { display: grid; grid-template-columns: repeat(auto-fill, minmax(min(100%, 400px), 1fr)); gap: 0 24px; }
 figure { min-width: 0; margin: 12px 0; }
 .charts > figure { display: grid; grid-row: span 3; grid-template: subgrid / minmax(0, 1fr); }
-figcaption { font-size: 13px; font-weight: 600; }
-.plot { position: relative; height: 176px; margin: 16px 20px 24px var(--gutter); font-size: 11px; }
+figcaption { display: flex; flex-wrap: wrap; align-items: baseline; gap: 0 14px; font-size: 12px; overflow-wrap: anywhere; }
+figcaption b { color: var(--text); font-size: 13px; font-weight: 600; }
+.plot { position: relative; height: 176px; margin: 12px 20px 24px var(--gutter); font-size: 11px; }
 .plot span { position: absolute; white-space: nowrap; }
 .y span { right: calc(100% + 6px); transform: translateY(50%); }
 .x span { top: calc(100% + 6px); transform: translateX(-50%); }
@@ -93,7 +94,7 @@ path { fill: none; stroke: currentColor; stroke-width: 1.5; stroke-linecap: roun
 path { vector-effect: non-scaling-stroke; }
 path.rule { stroke: var(--border); stroke-width: 1; }
 path.dashed { stroke-dasharray: 4 5; }
-path.mark { stroke-width: 1; stroke-dasharray: 1 3; }
+path.mark { stroke-dasharray: 1 4; }
 path.points { stroke-width: 7; }
 path.alone { stroke-width: 3.5; }
 path.area { fill: currentColor; stroke: none; opacity: .14; }
@@ -103,26 +104,37 @@ path.heat { fill: var(--c0); stroke: none; shape-rendering: crispEdges; }
 .c0 { color: var(--c0); } .c1 { color: var(--c1); } .c2 { color: var(--c2); }
 .c3 { color: var(--c3); } .c4 { color: var(--c4); } .c5 { color: var(--c5); }
 .axis { margin: 0; font-size: 12px; text-align: center; }
-.legend { display: flex; flex-wrap: wrap; gap: 0 14px; margin: 4px 0 0; font-size: 12px; overflow-wrap: anywhere; }
-.legend i { display: inline-block; width: 14px; margin-right: 6px; vertical-align: middle; }
+i.line, i.dashed, i.band, i.points, i.mark, i.heat { display: inline-block; width: 14px; margin-right: 6px; vertical-align: middle; }
 i.line { border-top: 2px solid; }
 i.dashed { border-top: 2px dashed; }
 i.band { height: 10px; background: currentColor; opacity: .3; }
-.legend i.points { width: 8px; height: 8px; background: currentColor; border-radius: 50%; }
-.legend i.mark { width: 0; height: 12px; border-left: 2px dotted; }
-.legend i.heat { width: 48px; height: 10px; background: linear-gradient(to right, var(--calm-soft), var(--c0)); }
+i.points { width: 8px; height: 8px; background: currentColor; border-radius: 50%; }
+i.mark { width: 0; height: 12px; border-left: 2px dotted; }
+i.heat { width: 48px; height: 10px; background: linear-gradient(to right, var(--calm-soft), var(--c0)); }
 .events { display: contents; }
-ul + .stack { margin-top: 16px; }
-.stack .plot { height: 64px; margin-left: 10ch; }
-.stack figure:not(:last-child) .events, .stack .y span:not(:first-child, :last-child) { display: none; }
-@media (min-width: 900px) {
-  .stack { position: relative; padding-bottom: 36px; }
-  .stack figure { display: grid; grid-template: auto 1fr / 320px minmax(0, 1fr); margin: 0; }
-  .stack .plot { grid-area: 1 / 2 / 3; contain: size; height: auto; min-height: 60px; margin-block: 9px; }
-  .stack:not(:has(figure:nth-of-type(4))) .plot { min-height: 120px; }
-  .stack .legend { margin: 0; }
-  .stack .events { position: absolute; right: 20px; bottom: 0; display: flex; gap: 14px; }
-  .stack figure:not(:last-child) .x { display: none; }
+.stack { position: relative; margin: 12px 0 24px; }
+.stack figure { margin: 0; }
+.stack .plot { height: 88px; margin: 9px 20px 24px 52px; }
+.stack figure:not(:first-child) .events, .hover p { display: none; }
+.hover { position: absolute; inset: 0 20px 0 52px; }
+.hover div { position: absolute; inset: 0; outline: 0; cursor: crosshair; }
+.hover p { position: absolute; inset: 0; margin: 0; pointer-events: none; }
+.hover div:hover + p, .hover:not(:hover) div:focus + p { display: block; }
+.hover p::before { position: absolute; inset: 24px auto 8px var(--at); border-left: 1px solid var(--dim); content: ""; }
+.hover p > span {
+  position: sticky; z-index: 1; top: 8px; display: grid; grid-template-columns: auto max-content; gap: 0 12px; width: max-content;
+  max-width: min(100%, 360px); margin-left: var(--at); padding: 6px 10px; translate: calc(-1 * var(--at)); font-size: 12px;
+  background: var(--card); border: 1px solid var(--border); border-radius: 6px; box-shadow: 0 2px 8px #0003; overflow-wrap: anywhere;
+}
+.hover small { grid-column: 1 / -1; }
+.hover b { text-align: right; }
+@media screen and (min-width: 900px) {
+  .stack { display: flex; flex-direction: column; max-height: max(420px, 100vh - 370px); }
+  .stack figure { display: flex; flex: 0 1 200px; flex-direction: column; min-height: 0; }
+  .stack .plot { flex: 1; height: 0; margin-bottom: 9px; }
+  .stack figure:not(:last-of-type) .x { display: none; }
+  .hover p > span { translate: 12px; }
+  .hover .late > span { translate: calc(-100% - 12px); }
 }
 @media screen and (max-width: 600px) {
   body { padding: 16px 8px; }
@@ -136,7 +148,7 @@ ul + .stack { margin-top: 16px; }
 }
 @media print {
   body { padding: 0; background: none; font-size: 12px; }
-  nav { display: none; }
+  nav, .hover { display: none; }
   section { padding: 8px 0; border: 0; }
   h2, h3, summary { break-after: avoid; }
   figure, tr, .banner, .tiles { break-inside: avoid; }

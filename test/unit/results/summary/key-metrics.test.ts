@@ -3,7 +3,7 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { valueScale } from '../../../../node/console/page/src/charts/chart-spec.ts';
-import { throughputCharts } from '../../../../node/console/page/src/charts/throughput-chart.ts';
+import { rateChart } from '../../../../node/console/page/src/charts/throughput-chart.ts';
 import { ALL_GROUPS_KEY, TimelineStore } from '../../../../node/console/page/src/state/history.ts';
 import { plannedFromCurve } from '../../../../node/plan/planned-load.ts';
 import { createAggregate } from '../../../../node/results/measure/aggregate.ts';
@@ -145,11 +145,11 @@ describe('the throughput chart', () => {
   const timeline = { timelineVersion: 1, stepMs: 1000, atMs: [0, 1000, 2000], groups: [], metrics } as const;
   history.apply({ type: 'timeline', isWhole: true, timeline, heat: [] });
   const lines = (group: string): string[] =>
-    throughputCharts(history, group).flatMap((chart) => chart.lines.map(({ label, read }) => `${label} ${read()?.join(' ')}`));
+    rateChart(history, group, false)?.lines.map(({ label, read }) => `${label} ${read()?.join(' ')}`) ?? [];
 
   it('counts requests with and without a response, and failures', () => {
-    expect(lines('web')).toEqual(['requests 8 8 0', 'failed 0 4 0']);
-    expect(lines(ALL_GROUPS_KEY)).toEqual(['requests 12 12 4', 'failed 0 5 0']);
+    expect(lines('web')).toEqual(['all 8 8 0', 'failed 0 4 0']);
+    expect(lines(ALL_GROUPS_KEY)).toEqual(['all 12 12 4', 'failed 0 5 0']);
   });
 
   it('is absent for a group without requests', () => {
@@ -170,7 +170,7 @@ describe('the throughput chart', () => {
     addToTimeline(aggregate.timeline, 0, 'redis_failed', 'cache', { kind: 'rate', pass: 2, total: 8 });
     const plugin = new TimelineStore();
     plugin.apply({ type: 'timeline', isWhole: true, timeline: timelineReport(aggregate, 0), heat: [] });
-    expect(throughputCharts(plugin, 'cache')[0]?.lines.map(({ read }) => read()?.join())).toEqual(['8', '2']);
+    expect(rateChart(plugin, 'cache', false)?.lines.map(({ read }) => read()?.join())).toEqual(['8', '2']);
   });
 });
 

@@ -1,6 +1,7 @@
 // Selects the charts of a run: load, arrivals and failures, the latency of the selected metric, and loss, jitter and
 // MOS if the run has them. Metrics are classified by their names.
 
+import { loadTitle, metricLabel } from '../../../../results/present/view/chart-data.ts';
 import {
   ALL_GROUPS_KEY,
   type CauseSeries,
@@ -14,6 +15,7 @@ import {
 import { displayCount, displayMs, displayPercent } from '../state/text.ts';
 import type { ChartSeries, ChartSpec } from './chart-spec.ts';
 import { sumHistoryColumns } from './downsample-columns.ts';
+import { columnsOf } from './throughput-chart.ts';
 
 export const seriesColors = ['series-1', 'series-2', 'series-3', 'series-4', 'series-5'];
 
@@ -38,14 +40,14 @@ export function loadCharts(history: TimelineStore, group: string): Record<'users
     loadSumReader(history, group, column, isPerS);
   const joins = history.metrics.filter(({ metric, kind }) => /join/.test(metric) && kind !== 'rate');
   const joinNames = [...new Set(joins.map(({ metric }) => metric))].slice(0, 2);
+  const isPlanKnown = groupsOf(history, group).every((name) => history.column(loadKey(name, 'planned')) !== null);
   return {
     users: {
-      title: 'Virtual users',
+      title: loadTitle(columnsOf(history), groupsOf(history, group)),
       pointKind: 'level',
       format: displayCount,
       lines: [
-        { label: 'assigned', tone: 'series-3', read: sum('owned') },
-        { label: 'planned', tone: 'dim', isDashed: true, read: sum('planned') },
+        { label: isPlanKnown ? 'planned' : 'assigned to nodes', tone: 'dim', isDashed: true, read: sum(isPlanKnown ? 'planned' : 'owned') },
         // The last line is drawn on top.
         { label: 'active', tone: 'series-1', isFilled: true, read: sum('active') },
       ],
@@ -65,7 +67,7 @@ export function loadCharts(history: TimelineStore, group: string): Record<'users
       ],
     },
     failures: {
-      title: 'Failures per second',
+      title: 'Errors per second',
       format: displayCount,
       lines: [{ label: 'failed users', tone: 'bad', isFilled: true, read: sum('failed', true) }, ...causeLines(history, group)],
     },
@@ -124,7 +126,7 @@ function statisticReader(history: TimelineStore, metric: string, group: string, 
   };
 }
 
-export const SCORE_METRIC = /mos/i;
+const SCORE_METRIC = /mos/i;
 const MEDIA_METRIC = /mos|jitter|lost|loss|plc|conceal/i;
 /** In a verified meeting, these say more than any packet statistic. */
 const CONVERSATION_METRICS = ['meeting_heard', 'meeting_delay', 'meeting_dropouts', 'meeting_seen'];
@@ -138,7 +140,7 @@ export function latencyChart(history: TimelineStore, metric: string, group: stri
   // The last line is drawn on top.
   const columns = ['max', 'p99', 'p95', 'p50'] as const;
   return {
-    title: metric,
+    title: `Latency of ${metricLabel(metric)}`,
     format: displayMs,
     ...(limit === undefined ? {} : { limit }),
     lines: columns.map(
@@ -163,7 +165,7 @@ export function mediaCharts(history: TimelineStore, group: string): ChartSpec[] 
       const hasSeveralGroups = group === ALL_GROUPS_KEY && seriesFor(history, metric, ALL_GROUPS_KEY).length > 1;
       const worst: ChartSeries = { label: 'worst group', tone: 'warn', read: lowestMedianReader(history, metric, group) };
       return {
-        title: `${metric}, median`,
+        title: `Quality of ${metricLabel(metric)}`,
         format: (value) => value.toFixed(2),
         range: [1, 5],
         lines: [

@@ -1,5 +1,6 @@
 // The definition of a chart: its title and its lines, which read their data at draw time.
 
+import type { RampCurve } from '../../../../results/present/view/chart-data.ts';
 import type { PointKind } from '../../../../results/present/view/point-time.ts';
 
 export interface ChartSeries {
@@ -19,6 +20,8 @@ export interface ChartSpec {
   readonly range?: readonly [number, number];
   /** A threshold, drawn as a horizontal line. */
   readonly limit?: number;
+  /** If present, the lines are drawn against the load of this ramp instead of against time. */
+  readonly ramp?: RampCurve;
 }
 
 /** A threshold may stretch the axis to this multiple of the highest value. Any more would flatten the lines. */

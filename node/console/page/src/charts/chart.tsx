@@ -1,6 +1,5 @@
-// A time series chart, drawn with uPlot. It has downsampled lines, a crosshair shared with the other charts, current
-// values in the legend, event annotations, and a data table for accessibility. The data is read from the history at
-// draw time.
+// A chart against time or load, drawn with uPlot. It has downsampled lines, a crosshair shared with the other charts, values in
+// the legend, event annotations, and a data table for accessibility. The data is read from the history at draw time.
 
 import { useEffect, useRef, useState } from 'preact/hooks';
 import uPlot from 'uplot';
@@ -8,19 +7,20 @@ import { pointOffsetMs } from '../../../../results/present/view/point-time.ts';
 import { observeAndRedraw } from '../components/redraw.ts';
 import { valueTicks } from '../components/ticks.ts';
 import { annotationsAt, kindNames } from '../state/annotations.ts';
-import { chartWindow, currentAnnotations, history } from '../state/model.ts';
-import { displayOffset, displayText, truncateText } from '../state/text.ts';
+import { chartedSummary, chartWindow, currentAnnotations, history } from '../state/model.ts';
+import { displayCount, displayOffset, displayText, truncateText } from '../state/text.ts';
 import { themeColor } from '../state/theme.ts';
-import { type PlotBox, paintAnnotations } from './annotation-paint.ts';
+import { paintAnnotations } from './annotation-paint.ts';
 import { handleChartKey, listenToPointer } from './chart-input.ts';
 import { type ChartSpec, valueScale } from './chart-spec.ts';
 import { downsampleColumns, isolatedIndexes } from './downsample-columns.ts';
 
 const HEIGHT = 168;
-const STACKED_HEIGHT_MIN = 76;
-const STACKED_HEIGHT_MAX = 200;
-/** A lower chart has room only for its lowest and its highest value label. */
-const LABELED_HEIGHT_MIN = 130;
+const STACKED_HEIGHT_MIN = 64;
+const STACKED_HEIGHT_MAX = 180;
+const CAPTION_HEIGHT = 18;
+/** The least distance between two value labels. */
+const LABEL_HEIGHT = 16;
 /** The part of the first screen that the header, the key metrics, the alerts and the toolbar take. */
 const ABOVE_STACK_PX = 470;
 /** Read once, because a plot keeps its height. */
@@ -44,15 +44,16 @@ interface ChartProps extends ChartSpec {
 
 function heightOf({ stacked, stackSize = 1 }: ChartProps): number {
   if (stacked === undefined) return HEIGHT;
-  const share = Math.floor((SCREEN_HEIGHT - ABOVE_STACK_PX) / stackSize);
+  const share = Math.floor((SCREEN_HEIGHT - ABOVE_STACK_PX) / stackSize) - CAPTION_HEIGHT;
   const height = Math.min(STACKED_HEIGHT_MAX, Math.max(STACKED_HEIGHT_MIN, share));
   return stacked === 'upper' ? height : height - BLANK_AXIS_HEIGHT + TIME_AXIS_HEIGHT;
 }
 
+const formatX = ({ ramp }: ChartSpec, x: number): string => (ramp === undefined ? displayOffset(x) : displayCount(x));
+
 function axes(spec: ChartProps): uPlot.Axis[] {
-  const { format, stacked } = spec;
+  const { format, stacked, ramp } = spec;
   const hasTimeLabels = stacked !== 'upper';
-  const isLabeled = (index: number, count: number): boolean => heightOf(spec) >= LABELED_HEIGHT_MIN || index === 0 || index === count - 1;
   const common: uPlot.Axis = {
     stroke: () => themeColor('dim'),
     grid: { stroke: () => themeColor('grid'), width: 1 },
@@ -62,17 +63,21 @@ function axes(spec: ChartProps): uPlot.Axis[] {
   return [
     {
       ...common,
-      incrs: TIME_STEPS_MS,
+      ...(ramp === undefined && { incrs: TIME_STEPS_MS }),
       size: hasTimeLabels ? TIME_AXIS_HEIGHT : BLANK_AXIS_HEIGHT,
       space: 64,
-      values: (_plot, splits) => splits.map((ms) => (hasTimeLabels ? displayOffset(ms) : '')),
+      values: (_plot, splits) => splits.map((x) => (hasTimeLabels ? formatX(spec, x) : '')),
     },
     {
       ...common,
       size: GUTTER,
       gap: 6,
-      splits: (_plot, _axis, bottom, top) => valueTicks(top, format).filter((value) => value >= bottom),
-      values: (_plot, splits) => splits.map((value, index) => (value === null || !isLabeled(index, splits.length) ? '' : format(value))),
+      splits: ({ bbox }, _axis, bottom, top) => {
+        const ticks = valueTicks(top, format).filter((value) => value >= bottom);
+        const isCrowded = ticks.length > 4 && bbox.height / uPlot.pxRatio / ticks.length < LABEL_HEIGHT;
+        return ticks.filter((_, index) => !isCrowded || index % 2 === 0);
+      },
+      values: (_plot, splits) => splits.map((value) => format(value)),
     },
   ];
 }
@@ -83,16 +88,23 @@ function optionsOf(
   onCursor: (plot: uPlot) => void,
   onScale: (isLimitOffScale: boolean) => void,
 ): uPlot.Options {
-  const { lines, range, limit } = spec;
-  const box = ({ bbox }: uPlot): PlotBox => bbox;
+  const { lines, range, limit, ramp } = spec;
   return {
     width,
     height: heightOf(spec),
-    padding: [10, PADDING_RIGHT, 0, 0],
+    padding: [6, PADDING_RIGHT, 0, 0],
     legend: { show: false },
-    cursor: { sync: { key: 'run', setSeries: false, scales: ['x', null] }, drag: { x: false, y: false }, y: false, points: { size: 6 } },
+    cursor: {
+      sync: { key: ramp?.label ?? 'run', setSeries: false, scales: ['x', null] },
+      drag: { x: false, y: false },
+      y: false,
+      points: { size: 6 },
+    },
     scales: {
-      x: { time: false, range: () => [chartWindow.range.fromMs, chartWindow.range.toMs] },
+      x: {
+        time: false,
+        range: () => (ramp === undefined ? [chartWindow.range.fromMs, chartWindow.range.toMs] : [0, ramp.loads.at(-1) ?? 1]),
+      },
       y: {
         range: (_plot, _low, high) => {
           if (range !== undefined) return [range[0], range[1]];
@@ -126,9 +138,10 @@ function optionsOf(
       draw: [
         (plot) => {
           const { fromMs, toMs } = chartWindow.range;
-          paintAnnotations(plot.ctx, box(plot), fromMs, toMs, uPlot.pxRatio);
-          if (limit === undefined || limit > (plot.scales.y?.max ?? 0)) return;
+          if (ramp === undefined) paintAnnotations(plot.ctx, plot.bbox, fromMs, toMs, uPlot.pxRatio);
           plot.ctx.fillStyle = themeColor('bad');
+          if (ramp?.knee) plot.ctx.fillRect(plot.valToPos(ramp.knee.at, 'x', true), plot.bbox.top, uPlot.pxRatio, plot.bbox.height);
+          if (limit === undefined || limit > (plot.scales.y?.max ?? 0)) return;
           plot.ctx.fillRect(plot.bbox.left, plot.valToPos(limit, 'y', true), plot.bbox.width, uPlot.pxRatio);
         },
       ],
@@ -138,7 +151,8 @@ function optionsOf(
 }
 
 /** Returns the points of the visible range in uPlot's format. */
-function dataOf({ lines, pointKind }: ChartSpec, points: number): uPlot.AlignedData {
+function dataOf({ lines, pointKind, ramp }: ChartSpec, points: number): uPlot.AlignedData {
+  if (ramp !== undefined) return [ramp.loads, ...lines.map(({ read }) => Array.from(read() ?? [], (y) => (Number.isNaN(y) ? null : y)))];
   const { fromMs, toMs } = chartWindow.range;
   const offsetMs = pointOffsetMs(history.stepMs, pointKind);
   const from = Math.max(0, history.indexAt(fromMs - offsetMs));
@@ -185,14 +199,18 @@ export function Chart(spec: ChartProps) {
     const showValues = (plot: uPlot): void => {
       if (chartWindow.isDragging) return;
       const index = plot.cursor.idx ?? plot.data[0].length - 1;
+      const x = plot.data[0][index] ?? 0;
+      const isPointedAt = plot.cursor.idx != null;
       if (cursorLabel.current !== null)
-        cursorLabel.current.textContent = plot.cursor.idx == null ? '' : cursorText(plot, plot.data[0][index] ?? 0);
+        cursorLabel.current.textContent = !isPointedAt ? '' : spec.ramp ? `at ${displayCount(x)}` : cursorText(plot, x);
+      // The last second of a finished run would be mistaken for its result.
+      const hasValues = isPointedAt || chartedSummary() === null;
       values.current?.querySelectorAll('dd').forEach((cell, line) => {
         let value: number | null | undefined = null;
         // The latest points of a line may still be empty, so fall back to its newest value.
-        for (let earlierIndex = index; earlierIndex >= Math.max(0, index - 6) && value == null; earlierIndex--)
+        for (let earlierIndex = index; earlierIndex >= Math.max(0, index - (isPointedAt ? 0 : 6)) && value == null; earlierIndex--)
           value = plot.data[line + 1]?.[earlierIndex];
-        cell.textContent = value == null ? '–' : latestSpec.current.format(value);
+        cell.textContent = !hasValues ? '' : value == null ? '–' : latestSpec.current.format(value);
       });
     };
     const plot = new uPlot(
@@ -200,7 +218,7 @@ export function Chart(spec: ChartProps) {
       [[], ...spec.lines.map(() => [])],
       element,
     );
-    const stopPointer = listenToPointer(plot.over);
+    const stopPointer = spec.ramp ? undefined : listenToPointer(plot.over);
     let drawnWidth = element.clientWidth;
     const redrawer = observeAndRedraw(element, {
       draw(width) {
@@ -212,7 +230,7 @@ export function Chart(spec: ChartProps) {
       onThemeChange: () => plot.redraw(false, true),
     });
     return () => {
-      stopPointer();
+      stopPointer?.();
       redrawer.stop();
       plot.destroy();
     };
@@ -221,14 +239,12 @@ export function Chart(spec: ChartProps) {
   return (
     <figure class={spec.stacked === undefined ? 'chart card' : 'chart'}>
       <figcaption>
-        <h3>
-          {displayText(spec.title)} <small ref={cursorLabel} />
-        </h3>
+        <h3>{displayText(spec.title)}</h3>
         <dl class="values" ref={values}>
           {spec.lines.map(({ label, tone: name }) => (
             <div key={label}>
               <dt class={`key tone-${name}`}>{displayText(label)}</dt>
-              <dd>–</dd>
+              <dd />
             </div>
           ))}
         </dl>
@@ -238,17 +254,19 @@ export function Chart(spec: ChartProps) {
             {isLimitOffScale && ' (above the chart)'}
           </p>
         )}
+        {spec.ramp?.knee && <p class="limit key tone-bad">{spec.ramp.knee.text}</p>}
+        <small class="cursor" ref={cursorLabel} />
       </figcaption>
       <div
         class="plot"
         style={{ height: `${heightOf(spec)}px` }}
         ref={container}
-        tabIndex={0}
         role="group"
         aria-roledescription="chart"
-        aria-label={`${displayText(spec.title)}; arrow keys pan, plus and minus zoom, End follows the run`}
-        onKeyDown={onKeyDown}
+        aria-label={`${displayText(spec.title)}${spec.ramp ? '' : '; arrow keys pan, plus and minus zoom, End follows the run'}`}
+        {...(spec.ramp === undefined && { tabIndex: 0, onKeyDown })}
       />
+      {spec.ramp && <p class="axis-label dim">{displayText(spec.ramp.label)}</p>}
       <ChartTable {...spec} />
     </figure>
   );
@@ -278,7 +296,7 @@ function Rows(spec: ChartSpec) {
         <caption class="hidden">{displayText(title)}</caption>
         <thead>
           <tr>
-            <th scope="col">Time</th>
+            <th scope="col">{spec.ramp ? 'Load' : 'Time'}</th>
             {lines.map(({ label }) => (
               <th scope="col" key={label} class="number">
                 {displayText(label)}
@@ -289,7 +307,7 @@ function Rows(spec: ChartSpec) {
         <tbody>
           {[...times].map((ms, row) => (
             <tr key={ms}>
-              <th scope="row">{displayOffset(ms)}</th>
+              <th scope="row">{formatX(spec, ms)}</th>
               {columns.map((column, element) => {
                 const value = column[row];
                 return (

@@ -1,18 +1,19 @@
-// The charts of the Scoreboard with their toolbar: time range, group, metric and annotation legend. Load, latency,
-// failures and media quality are stacked on one time axis, and the other charts follow further down the page.
+// The charts of a run with their toolbar: time range, group, metric and annotation legend. Load, throughput, latency, errors and
+// media quality are stacked on one time axis, followed by the curves of a ramp. The other charts are further down the page.
 
 import type { ComponentChildren } from 'preact';
 import { useEffect, useMemo, useState } from 'preact/hooks';
-import type { ThresholdResult } from '../../../../results/schemas/summary-types.ts';
+import type { Summary, ThresholdResult } from '../../../../results/schemas/summary-types.ts';
 import { ALL_GROUPS_KEY } from '../state/history.ts';
-import { chartWindow, history } from '../state/model.ts';
+import { chartedSummary, chartWindow, history } from '../state/model.ts';
 import { displayOffset, displayText } from '../state/text.ts';
 import { AnnotationLegend } from './annotation-legend.tsx';
 import { Chart } from './chart.tsx';
-import { chartedLatencyMetrics, commonCauses, latencyChart, loadCharts, mediaCharts, SCORE_METRIC } from './chart-list.ts';
+import { chartedLatencyMetrics, commonCauses, latencyChart, loadCharts, mediaCharts } from './chart-list.ts';
+import type { ChartSpec } from './chart-spec.ts';
 import { HeatChart } from './heat-map.tsx';
 import { hostCharts, hostNames } from './host-charts.ts';
-import { throughputCharts } from './throughput-chart.ts';
+import { rampCharts, rateChart } from './throughput-chart.ts';
 
 const spans: ReadonlyArray<readonly [name: string, ms: number | null]> = [
   ['2 min', 120_000],
@@ -107,14 +108,18 @@ function HostCharts() {
   );
 }
 
-function chartLists(group: string, metric: string, limit: number | undefined) {
+function chartLists(group: string, metric: string, limit: number | undefined, summary: Summary | null) {
   const { users, arrivals, failures } = loadCharts(history, group);
   const media = mediaCharts(history, group);
-  const quality = media.find(({ title }) => SCORE_METRIC.test(title)) ?? media[0];
+  const quality = media.find(({ range }) => range !== undefined) ?? media[0];
   const latency = metric === '' ? undefined : latencyChart(history, metric, group, limit);
+  const [requests, received] = [false, true].map((isReceived) => rateChart(history, group, isReceived, summary?.run.durationMs));
+  // A live run keeps the empty chart, so that its first error does not move the page.
+  const hasErrors = summary === null || failures.lines.some(({ read }) => read()?.some(Boolean));
   return {
-    stack: [users, latency, failures, quality].filter((chart) => chart !== undefined),
-    rates: [...throughputCharts(history, group), arrivals],
+    stack: [users, requests, latency, hasErrors ? failures : undefined, quality].filter((chart) => chart !== undefined),
+    ramps: summary === null ? [] : rampCharts(history, summary),
+    rates: [received, arrivals].filter((chart) => chart !== undefined),
     media: media.filter((chart) => chart !== quality),
   };
 }
@@ -135,9 +140,12 @@ export function Charts({ thresholds, hasData, children }: ChartsProps) {
   const names = chartedLatencyMetrics(history);
   const selected = [metric, ...preferredMetrics(thresholds)].find((name) => names.includes(name)) ?? names[0] ?? '';
   const limit = limitOf(thresholds, selected, group);
+  const summary = chartedSummary();
   const chartsKey = `${group}|${selected}|${limit}|${choicesKey()}`;
   // `chartsKey` covers everything that determines the set of charts.
-  const lists = useMemo(() => chartLists(group, selected, limit), [history, hasData, chartsKey]);
+  const lists = useMemo(() => chartLists(group, selected, limit, summary), [history, hasData, chartsKey, summary]);
+  const cards = (charts: readonly ChartSpec[]) =>
+    charts.map((chart) => <Chart key={`${group}${chart.title}${chart.ramp?.label}`} {...chart} />);
   const heatMetric = history.heatMetrics.includes(selected) ? selected : undefined;
   const { isFollowing, spanMs } = chartWindow;
   const stack = (
@@ -171,6 +179,7 @@ export function Charts({ thresholds, hasData, children }: ChartsProps) {
           />
         ))}
       </div>
+      {lists.ramps.length > 0 && <div class="chart-grid">{cards(lists.ramps)}</div>}
     </section>
   );
   const others = (
@@ -179,13 +188,9 @@ export function Charts({ thresholds, hasData, children }: ChartsProps) {
         More charts
       </h2>
       <div class="chart-grid">
-        {lists.rates.map((chart) => (
-          <Chart key={`${group}${chart.title}`} {...chart} />
-        ))}
+        {cards(lists.rates)}
         {heatMetric !== undefined && <HeatChart metric={heatMetric} group={group} title={`${heatMetric}, heat map`} />}
-        {lists.media.map((chart) => (
-          <Chart key={`${group}${chart.title}`} {...chart} />
-        ))}
+        {cards(lists.media)}
       </div>
       <HostCharts />
     </section>

@@ -13,6 +13,8 @@ export interface ChartedRun {
   readonly history: TimelineStore;
   readonly window: ChartWindow;
   annotations: readonly RunAnnotation[];
+  /** Only a stored run has one. */
+  summary?: Summary;
 }
 
 const createChartedRun = (): ChartedRun => ({ history: new TimelineStore(), window: new ChartWindow(), annotations: [] });
@@ -24,6 +26,7 @@ export let history = watchedRun.history;
 export let chartWindow = watchedRun.window;
 
 export const currentAnnotations = (): readonly RunAnnotation[] => charted.annotations;
+export const storedSummary = (): Summary | undefined => charted.summary;
 
 export function chartRun(run: ChartedRun): void {
   charted = run;
@@ -49,5 +52,6 @@ export function createStoredChartedRun(stored: RunTimeline, summary: Summary): C
   const run = createChartedRun();
   applyTimeline(run, { type: 'timeline', isWhole: true, ...stored });
   run.annotations = annotationsOf(summary.events, finalThresholdState(summary));
+  run.summary = summary;
   return run;
 }

@@ -7,7 +7,7 @@ import { isMoreComplete } from '../../../completeness.ts';
 import { EVENTS_MAX } from '../../../limits.ts';
 import type { EventRow, LiveMessage, LiveState, SessionView, StartedProcessView, UnreachableMessage } from '../../../protocol.ts';
 import { annotationsOf, withoutRoutineSwarmEvents } from './annotations.ts';
-import { applyTimeline, finalThresholdState, watchedRun } from './charted-run.ts';
+import { applyTimeline, finalThresholdState, storedSummary, watchedRun } from './charted-run.ts';
 
 export { chartWindow, currentAnnotations, history } from './charted-run.ts';
 
@@ -45,6 +45,9 @@ let model: PageModel = {
 const listeners = new Set<() => void>();
 
 export const currentModel = (): PageModel => model;
+
+/** Returns the summary of the charted run, or null while it lasts. */
+export const chartedSummary = (): Summary | null => storedSummary() ?? model.report;
 
 export function updateModel(changes: Partial<PageModel>): void {
   model = { ...model, ...changes };
