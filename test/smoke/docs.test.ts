@@ -192,7 +192,8 @@ describe('scenarios in the pages', () => {
 
   it('the faults that the guide injects by hand are allowed by its scout file', () => {
     const blocks = blocksOf(read(guide('faults')));
-    const scoutFile = parseScoutFile(blocks.find(isScoutFile)?.text ?? '', 'scout.yaml', [...faultTypes.keys()]);
+    const allowlist = blocks.find(({ heading }) => heading === 'The scout allowlist');
+    const scoutFile = parseScoutFile(allowlist?.text ?? '', 'scout.yaml', [...faultTypes.keys()]);
     const commands = blocks.filter(({ language }) => language === 'sh').flatMap(({ text }) => commandsOf(text));
     const violations = commands.flatMap(([, command, type = '', options = '', ...flags]) => {
       const faultType = faultTypes.get(type);

@@ -29,7 +29,7 @@ function saveFile(name: string, content: string | Buffer): string {
 describe('reading', () => {
   it("parses the manual's example, also as UTF-16 with CRLF", () => {
     const manual = readFileSync(new URL('../../../../docs/faults/faults.md', import.meta.url), 'utf8');
-    const text = /^# scout\.yaml\n[^`]*/m.exec(manual)?.[0] ?? '';
+    const text = /^# scout\.yaml\nlabels:[^`]*/m.exec(manual)?.[0] ?? '';
     const parsed = readScoutFile(saveFile('windows.yaml', Buffer.from(`\ufeff${text.replaceAll('\n', '\r\n')}`, 'utf16le')));
     expect(parsed).toMatchObject({ value: { allow: { maxConcurrent: 2, maxDuration: 120_000 } } });
     expect(parsed).toEqual(parseScoutFile(text, 'scout.yaml'));
