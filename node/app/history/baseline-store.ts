@@ -110,9 +110,8 @@ export async function withBaselineStore<T>(
   }
 }
 
-export const noSuchBaseline = ({ location, names }: BaselineStore, name: string): Result<never> =>
-  fail({
-    code: 'QUILT_BASELINE',
-    message: `there is no baseline ${name} in ${location}`,
-    hint: names.length > 0 ? suggestion(name, names) : `create it from the latest run with quilt-swarm baseline save ${name}`,
-  });
+export function noSuchBaseline({ location, names }: BaselineStore, name: string): Result<never> {
+  const creation = `create it from the latest run with quilt-swarm baseline save ${name}`;
+  const hint = names.length > 0 ? `${creation} (${suggestion(name, names)})` : creation;
+  return fail({ code: 'QUILT_BASELINE', message: `there is no baseline ${name} in ${location}`, hint });
+}

@@ -167,7 +167,7 @@ async function readStoredRun(location: string, flags: OpenFlags): Promise<Result
     return fail({
       code: 'QUILT_NO_SUMMARY',
       message: `${path} does not exist`,
-      hint: 'specify a run folder or a summary.json; quilt-swarm report --json creates one',
+      hint: 'specify a run folder, a summary.json or a baseline; quilt-swarm baseline save NAME creates baselines/NAME.json',
     });
   }
   const parsed = parseRun(readFileSync(noteInput(path)), path);

@@ -53,6 +53,12 @@ it.each(['kept', 'dir:store'])('saves, lists, compares with and removes one in %
   expect(await quiltAtLocation('compare --baseline main good.json')).toEqual(outcome(104, 'no baseline main'));
 });
 
+it('names baseline save when a baseline is missing', SLOW, async () => {
+  expect(await quilt('compare baseline.json good.json')).toEqual(outcome(104, 'baseline save NAME'));
+  await quilt('baseline save older good.json --baselines others');
+  expect(await quilt('compare --baseline main good.json --baselines others')).toEqual(outcome(104, 'baseline save main (known: older)'));
+});
+
 it("saves neither a shortened run nor over another scenario's baseline without --force", SLOW, async () => {
   expect(await quilt('baseline save main short.json')).toEqual(outcome(104, 'ended early'));
   expect(await quilt('baseline save main short.json --force')).toEqual(outcome(0, 'no per-window data'));

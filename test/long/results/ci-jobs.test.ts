@@ -1,18 +1,16 @@
-// Runs the CI jobs of docs/operate/ci.md as their servers would. The shell lines are extracted from the page's YAML and run by
-// bash: each step of a GitHub job separately with its own summary file, and a GitLab job as one script.
-// `my-service.yaml` loads a local target. `npm install --global` would need a registry, so `npm` is a script on PATH
-// that does nothing, and `quilt-swarm` is a script that starts this checkout's program.
+// Runs the CI jobs of docs/operate/ci.md as their servers would, each in a new folder with only the page's scenario and any
+// committed baseline. Each step of a GitHub job runs separately with its own summary file. `npm install --global` would need
+// a registry, so `npm` is a script on PATH that only checks its arguments.
 
-import { spawn } from 'node:child_process';
-import { chmodSync, copyFileSync, existsSync, globSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { delimiter, join } from 'node:path';
-import { text } from 'node:stream/consumers';
-import { fileURLToPath } from 'node:url';
+import { cpSync, globSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { SaxesParser } from 'saxes';
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
-import { blocksOf } from '../../support/docs/docs.ts';
-import { exitCodeOverBudget, expectPassed, readSummaryText } from '../../support/results/verdicts.ts';
+import { EXIT } from '../../../node/base/errors.ts';
+import type { Block } from '../../support/docs/docs.ts';
+import { createExampleFolder, type ExampleFolder, printedBlocks } from '../../support/docs/printed-example.ts';
+import { exitCodeOverBudget, expectFailed, expectPassed, readSummaryText } from '../../support/results/verdicts.ts';
 import { createSwarmHarness, SWARM_TIMEOUT_MS, type SwarmHarness } from '../../support/swarm/swarm-harness.ts';
 
 interface GitHubStep {
@@ -21,52 +19,78 @@ interface GitHubStep {
   readonly if?: string;
   readonly with?: { readonly path: string };
 }
-interface GitHubJob {
+interface GitHubWorkflow {
+  readonly on: string;
   readonly jobs: { readonly load: { readonly steps: readonly GitHubStep[] } };
 }
-interface GitLabJob {
+interface GitLabPipeline {
   readonly load: {
     readonly script: readonly string[];
-    readonly artifacts: { readonly paths: string[]; readonly reports: { readonly junit: string[] } };
+    readonly artifacts: { readonly when: string; readonly paths: string[]; readonly reports: { readonly junit: string[] } };
   };
 }
-
-const page = readFileSync(fileURLToPath(new URL('../../../docs/operate/ci.md', import.meta.url)), 'utf8');
-const [github, gitlab] = blocksOf(page)
-  .filter(({ language, heading }) => language === 'yml' && ['GitHub Actions', 'GitLab CI'].includes(heading))
-  .map((block) => parse(block.text)) as [GitHubJob, GitLabJob];
-
-async function setServiceTime(serviceTimeMs: number): Promise<void> {
-  const settings = { method: 'PATCH', headers: { 'content-type': 'application/json' }, body: JSON.stringify({ serviceTimeMs }) };
-  expect((await fetch(`${harness.target.url}/api/settings`, settings)).status).toBe(200);
+interface Job {
+  /** The steps that install the program, run the load, and save or compare with the baseline. */
+  readonly scripts: readonly string[];
+  readonly artifacts: string[];
 }
 
+const ARCHIVE = 'the-program';
+const BASELINE = 'baselines/main.json';
 let harness: SwarmHarness;
+let blocks: Block[];
+
 beforeAll(async () => {
   harness = await createSwarmHarness();
-  const programs = {
-    npm: 'test "$*" = "install --global the-program"',
-    'quilt-swarm': `exec '${process.execPath}' '${harness.dist}/quilt-swarm.mjs' "$@"`,
-  };
-  mkdirSync(join(harness.folder, 'bin'));
-  for (const [name, line] of Object.entries(programs)) {
-    writeFileSync(join(harness.folder, 'bin', name), `#!/bin/sh\n${line}\n`);
-    chmodSync(join(harness.folder, 'bin', name), 0o755);
-  }
-  harness.scenario('my-service', { endpoints: 30, holdS: 1, threshold: 'rate<0.5' });
-  // Without a service time, the latency would consist of the machine's noise, and the comparison could be undecided.
-  await setServiceTime(200);
+  blocks = printedBlocks('ci', new URL(harness.target.url).port);
 }, SWARM_TIMEOUT_MS);
 afterAll(() => harness.close());
 
-/** Runs a script as both servers do: the first failing line ends it. */
-async function bash(script: string, environment: Record<string, string> = {}): Promise<{ status: number | null; shown: string }> {
-  const PATH = [join(harness.folder, 'bin'), process.env.PATH].join(delimiter);
-  const env = { ...process.env, ...harness.environment, QUILT_SWARM: 'the-program', PATH, ...environment };
-  const child = spawn('bash', ['-eo', 'pipefail', '-c', script], { cwd: harness.folder, env, stdio: ['ignore', 'pipe', 'pipe'] });
-  const ended = new Promise<number | null>((resolve) => child.once('close', resolve));
-  const [out, err, status] = await Promise.all([text(child.stdout), text(child.stderr), ended]);
-  return { status, shown: out + err };
+const definitionOf = (server: string): unknown => parse(blocks.find(({ heading }) => heading === server)?.text ?? '');
+
+function githubJob(): Job {
+  const { on, jobs } = definitionOf('GitHub Actions') as GitHubWorkflow;
+  const { steps } = jobs.load;
+  expect(on).toBe('push');
+  for (const { uses } of steps.filter(({ run }) => run === undefined)) expect(uses).toMatch(/^actions\/(checkout|upload-artifact)@v\d+$/);
+  const upload = steps.at(-1);
+  expect(upload?.if).toBe('always()');
+  const scripts = steps.flatMap(({ run }) => run?.replace('${{ vars.QUILT_SWARM }}', ARCHIVE) ?? []);
+  return { scripts, artifacts: upload?.with?.path.split('\n') ?? [] };
+}
+
+function gitlabJob(): Job {
+  const { script, artifacts } = (definitionOf('GitLab CI') as GitLabPipeline).load;
+  expect(artifacts).toMatchObject({ when: 'always', reports: { junit: ['run.xml', 'compared.xml'] } });
+  return { scripts: script, artifacts: artifacts.paths };
+}
+
+/** Without a service time, the latency would consist of the machine's noise, and a comparison could be undecided. */
+async function setService(serviceTimeMs: number, errorRate = 0): Promise<void> {
+  const body = JSON.stringify({ serviceTimeMs, errorRate });
+  const settings = { method: 'PATCH', headers: { 'content-type': 'application/json' }, body };
+  expect((await fetch(`${harness.target.url}/api/settings`, settings)).status).toBe(200);
+}
+
+const checkOut = (): ExampleFolder => createExampleFolder(harness, blocks, { npm: `test "$*" = "install --global ${ARCHIVE}"` });
+const summaryIn = ({ path }: ExampleFolder): string => readSummaryText(join(path, 'runs', 'latest'));
+const readIn = ({ path }: ExampleFolder, name: string): string => readFileSync(join(path, name), 'utf8');
+const artifactsOf = ({ artifacts }: Job, { path }: ExampleFolder): string[] => globSync(artifacts, { cwd: path }).sort();
+
+const runStep = (job: Job, folder: ExampleFolder, index: number) =>
+  folder.bash(job.scripts[index] ?? 'false', { QUILT_SWARM: ARCHIVE, GITHUB_STEP_SUMMARY: join(folder.path, `step-${index}.md`) });
+
+async function installAndLoad(job: Job, folder: ExampleFolder): ReturnType<typeof runStep> {
+  expect(await runStep(job, folder, 0)).toEqual({ status: 0, shown: '' });
+  return runStep(job, folder, 1);
+}
+
+/** The last step also follows a run that a busy machine has tainted, where a real job would end. */
+async function runJob(job: Job, folder: ExampleFolder): ReturnType<typeof runStep> {
+  const { status, shown } = await installAndLoad(job, folder);
+  expectPassed(status, summaryIn(folder), shown);
+  expect(job.scripts).toHaveLength(3);
+  return runStep(job, folder, 2);
 }
 
 /** Returns the names of the tests that a CI server would show as failed. */
@@ -79,46 +103,55 @@ function readJunitResults(path: string): { tests: number; failed: string[] } {
     if (tag === 'testcase') [name, tests] = [attributes.name ?? '', tests + 1];
     if (tag === 'failure') failed.push(name);
   });
-  parser.write(readFileSync(join(harness.folder, path), 'utf8')).close();
+  parser.write(readFileSync(path, 'utf8')).close();
   return { tests, failed };
 }
 
-it('the GitHub job passes, and its page has the result and the comparison', { timeout: SWARM_TIMEOUT_MS }, async () => {
-  const summaries: string[] = [];
-  for (const [index, { run, uses }] of github.jobs.load.steps.entries()) {
-    if (run === undefined) {
-      expect(uses).toMatch(/^actions\/(checkout|upload-artifact)@v\d+$/);
-      continue;
-    }
-    // Creates the baseline as the page describes for the first run of a new job.
-    if (run.includes(' compare '))
-      copyFileSync(join(harness.folder, 'runs', 'latest', 'summary.json'), join(harness.folder, 'baseline.json'));
-    const summary = join(harness.folder, `step-${index}.md`);
-    const { status, shown } = await bash(run, { GITHUB_STEP_SUMMARY: summary });
-    if (run.includes('quilt-swarm ')) expectPassed(status, readSummaryText(join(harness.folder, 'runs', 'latest')), `${run}: ${shown}`);
-    else expect(status, `${run}: ${shown}`).toBe(0);
-    if (existsSync(summary)) summaries.push(readFileSync(summary, 'utf8'));
-  }
-  expect(summaries).toHaveLength(2);
-  expect(summaries[0]).toMatch(/^### (PASS|INCONCLUSIVE|TAINTED): my-service\n[\s\S]*\| list \|/);
-  expect(summaries[1]).toMatch(/^### (PASS|TAINTED): my-service compared with an earlier run\n[\s\S]*\| list p\(95\) \| \\<\+50% \|/);
-  const uploadStep = github.jobs.load.steps.find(({ with: files }) => files !== undefined);
-  expect(uploadStep?.if).toBe('always()');
-  expect(globSync(uploadStep?.with?.path ?? '', { cwd: harness.folder }).map((path) => path.split('/').at(-1))).toContain('summary.json');
-});
+function expectStepSummaries(folder: ExampleFolder): void {
+  expect(readIn(folder, 'step-1.md')).toMatch(/^### (PASS|INCONCLUSIVE|TAINTED): my-service\n[\s\S]*\| list \|/);
+  expect(readIn(folder, 'step-2.md')).toMatch(
+    /^### (FAIL|TAINTED): my-service compared with an earlier run\n[\s\S]*\| list p\(95\) \| \\<\+50% \|/,
+  );
+}
 
-it('the GitLab job fails its budget when the service has become slow, and names the request', { timeout: SWARM_TIMEOUT_MS }, async () => {
-  await setServiceTime(1000);
-  const { script, artifacts } = gitlab.load;
-  // The comparison is started separately, because the job would end before it when a busy machine taints the run.
-  const before = await bash(script.slice(0, -1).join('\n'));
-  expectPassed(before.status, readSummaryText(join(harness.folder, 'runs', 'latest')), before.shown);
-  const { status, shown } = await bash(script.at(-1) ?? '');
-  const [run = '', compared = ''] = artifacts.reports.junit;
-  const summaries = [readFileSync(join(harness.folder, 'baseline.json'), 'utf8'), readSummaryText(join(harness.folder, 'runs', 'latest'))];
-  expect(status, shown).toBe(exitCodeOverBudget(summaries, shown));
-  expect(readJunitResults(run).tests).toBe(2);
-  expect(readJunitResults(compared).failed).toContain('list p(95) <+50%');
-  expect(shown).toMatch(/(FAIL|TAINTED) .*\n[\s\S]*✗ +list p\(95\) +<\+50%/);
-  expect(artifacts.paths.flatMap((path) => globSync(path, { cwd: harness.folder })).length).toBeGreaterThan(1);
+function expectTestReports({ path }: ExampleFolder): void {
+  expect(readJunitResults(join(path, 'run.xml')).tests).toBe(2);
+  expect(readJunitResults(join(path, 'compared.xml')).failed).toContain('list p(95) <+50%');
+}
+
+describe.each([
+  ['GitHub', githubJob, expectStepSummaries],
+  ['GitLab', gitlabJob, expectTestReports],
+] as const)('the %s job', { timeout: 2 * SWARM_TIMEOUT_MS }, (_server, jobOf, expectResults) => {
+  it('saves a baseline at first, then passes an unchanged service and fails a slow one', async () => {
+    const [job, first, slow] = [jobOf(), checkOut(), checkOut()];
+    await setService(200);
+    const saved = await runJob(job, first);
+    // A tainted run is saved only by force.
+    if (JSON.parse(summaryIn(first)).verdict.exitCode === EXIT.generatorOverloaded)
+      await first.bash('quilt-swarm baseline save main --force');
+    else expect(saved.status, saved.shown).toBe(0);
+    expect(artifactsOf(job, first)).toEqual(['baselines', 'report.html']);
+
+    const unchanged = await runStep(job, first, 2);
+    expectPassed(unchanged.status, summaryIn(first), unchanged.shown);
+    expect(unchanged.shown.split('\n').length, unchanged.shown).toBeLessThan(30);
+
+    cpSync(join(first.path, BASELINE), join(slow.path, BASELINE));
+    await setService(1000);
+    const { status, shown } = await runJob(job, slow);
+    expect(status, shown).toBe(exitCodeOverBudget([summaryIn(first), summaryIn(slow)], shown));
+    expect(shown).toMatch(/✗ +list p\(95\) +<\+50%/);
+    expectResults(slow);
+    expect(readIn(slow, BASELINE)).toBe(readIn(first, BASELINE));
+  });
+
+  it('keeps the report when a threshold fails', async () => {
+    const [job, folder] = [jobOf(), checkOut()];
+    await setService(200, 0.2);
+    const { status, shown } = await installAndLoad(job, folder);
+    expectFailed(status, summaryIn(folder), 'threshold-failed', shown);
+    expect(artifactsOf(job, folder)).toEqual(['report.html']);
+    expect(readIn(folder, 'report.html')).toContain('<svg');
+  });
 });
