@@ -15,7 +15,7 @@ import { BUILTIN_METRICS, isLoadLevel, METRIC } from './builtin-metrics.ts';
 import { bucketBoundariesOf, exportedNameOf, labelsOf, type MetricLabel } from './metric-names.ts';
 
 export const FAMILY_LIMITS = {
-  /** A histogram takes 23 lines of a scrape, so the largest page is a few megabytes. */
+  /** A histogram takes up to 44 lines of a scrape, so the largest page is about 13 MB, and 44 requests of remote write. */
   seriesMax: 2_000,
   /** User programs can create any number of metric names. */
   familiesMax: 500,

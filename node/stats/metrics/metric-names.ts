@@ -38,10 +38,14 @@ export function exportedNameOf(metric: string, kind: MetricKind, unit: MetricUni
 }
 
 /**
- * Twenty boundaries in ascending order, in the exported unit, plus an implicit bucket above them. Each bucket costs one
- * series at the receiver.
+ * Boundaries in ascending order, in the exported unit, plus an implicit bucket above them. Each bucket costs one series at the
+ * receiver. Never remove a boundary, because users' queries select it by `le`. Receivers interpolate percentiles within a
+ * bucket, so the times from 10 ms to 10 s are about 25 % apart.
  */
-const BOUNDS_SECONDS = [0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 25, 50, 100, 250, 1000, 3600];
+const BOUNDS_SECONDS = [
+  0.0005, 0.001, 0.0025, 0.005, 0.01, 0.0125, 0.016, 0.02, 0.025, 0.032, 0.04, 0.05, 0.063, 0.08, 0.1, 0.125, 0.16, 0.2, 0.25, 0.32, 0.4,
+  0.5, 0.63, 0.8, 1, 1.25, 1.6, 2, 2.5, 3.2, 4, 5, 6.3, 8, 10, 25, 50, 100, 250, 1000, 3600,
+];
 const BOUNDS_MOS = [1, 1.25, 1.5, 1.75, 2, 2.25, 2.5, 2.75, 3, 3.25, 3.5, 3.6, 3.75, 3.9, 4, 4.1, 4.2, 4.3, 4.4, 4.5];
 const BOUNDS_PERCENT = [0, 0.1, 0.2, 0.5, 1, 2, 3, 5, 7.5, 10, 15, 20, 30, 40, 50, 60, 70, 80, 90, 100];
 const BOUNDS_OTHER = [0, 1, 2, 5, 10, 20, 50, 100, 200, 500, 1e3, 2e3, 5e3, 1e4, 2e4, 5e4, 1e5, 2e5, 5e5, 1e6];

@@ -43,7 +43,7 @@ export interface BatchResponse {
 
 export const isSuccess = ({ status }: BatchResponse): boolean => status >= 200 && status <= 299;
 
-const BODIES_MAX = 64;
+export const BODIES_MAX = 64;
 const BYTES_MAX = 32 * 1024 * 1024;
 const ATTEMPT_MS_MAX = 10_000;
 const backoffMs = exponentialBackoff({ firstMs: 500, maxMs: 30_000 });

@@ -5,9 +5,10 @@ import { describe, expect, it } from 'vitest';
 import { otlpMetrics, otlpRejection } from '../../../../../../node/results/present/outputs/codec/otlp-metrics.ts';
 import { prometheusText } from '../../../../../../node/results/present/outputs/codec/prometheus-text.ts';
 import { remoteWriteBodies } from '../../../../../../node/results/present/outputs/codec/remote-write.ts';
+import { BODIES_MAX } from '../../../../../../node/results/present/outputs/sender.ts';
 import { createHistogram, encodeHistogram, recordInHistogram } from '../../../../../../node/stats/histogram.ts';
 import { addWindowToFamilies, createFamilies, FAMILY_LIMITS } from '../../../../../../node/stats/metrics/metric-families.ts';
-import { exportedNameOf, labelsOf } from '../../../../../../node/stats/metrics/metric-names.ts';
+import { bucketBoundariesOf, exportedNameOf, labelsOf } from '../../../../../../node/stats/metrics/metric-names.ts';
 import type { MetricSnapshot } from '../../../../../../node/stats/metrics/metric-snapshot.ts';
 import type { MetricDeclaration, Series, Window } from '../../../../../../node/stats/stats-types.ts';
 import { cases, fc } from '../../../../../support/fast-check.ts';
@@ -84,6 +85,28 @@ describe('names', () => {
       ['tag_le', '3'],
       ['tag_node', '4'],
     ]);
+  });
+});
+
+describe('the bucket boundaries of times', () => {
+  const bounds = bucketBoundariesOf('ms');
+
+  it('include the released ones', () => {
+    const released = [0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 25, 50, 100, 250, 1000, 3600];
+    expect(bounds.filter((bound) => released.includes(bound))).toEqual(released);
+  });
+
+  it('are 25 to 28 % apart from 10 ms to 10 s', () => {
+    const fine = bounds.filter((bound) => bound >= 0.01 && bound <= 10);
+    const steps = fine.slice(1).map((bound, index) => Math.round((100 * bound) / fine[index]!) - 100);
+    expect([Math.min(...steps), Math.max(...steps)]).toEqual([25, 28]);
+  });
+
+  it('leave room for the largest snapshot in the queue of remote write', () => {
+    const timed = makeWindow({ number: 1, durations: { viewers: [5] } }).series.find(({ metric }) => metric === 'http_req_duration')!;
+    // A tenth of the series is enough for the estimate, and takes less time.
+    const many = Array.from({ length: FAMILY_LIMITS.seriesMax / 10 }, (_, index) => ({ ...timed, tags: { name: String(index) } }));
+    expect(10 * remoteWriteBodies(snapshotOf([windowWith(many)]), true).length).toBeLessThan(BODIES_MAX);
   });
 });
 
