@@ -44,7 +44,7 @@ async function render(folder: string): Promise<string> {
 }
 
 /** `runFolder` may also be the data folder of a seed. Never rejects. */
-export async function leaveReport(runFolder: string, flags: Pick<RunFlags, 'out' | 'json'>): Promise<void> {
+export async function leaveReport(runFolder: string, flags: Pick<RunFlags, 'out'> & Partial<Pick<RunFlags, 'json'>>): Promise<void> {
   const folder = resultsFolderOf(runFolder);
   const page = render(folder);
   const warnAbout = (name: string) => (error: Error) =>

@@ -95,22 +95,21 @@ describe.skipIf(chromium.isMissing)(chromium.title("the console's page in Chromi
     expect(await page.locator('.loading').count()).toBe(0);
   });
 
-  it('begins the HTML report with stacked charts, and unfolds a table without problems for printing and links', async () => {
+  it('begins the HTML report with stacked charts, and unfolds its details for printing', async () => {
     const { page, demo } = await harness.open({}, { viewport: LAPTOP });
     const analysis = analysisOf();
-    const thresholds = analysis.summary.thresholds.map((threshold) => ({ ...threshold, state: 'pass' as const }));
     const events = [{ atMs: 3000, level: 'warning', kind: 'fault', text: 'kill' } as const];
-    const body = reportPage({ ...analysis, summary: { ...analysis.summary, thresholds, events } });
+    const body = reportPage({ ...analysis, summary: { ...analysis.summary, events } });
     await page.route('**/report.html', (route) => route.fulfill({ contentType: 'text/html', body }));
     await page.goto(`${demo.url}/report.html`);
     await expectStackOnFirstScreen(page, 'svg', 4);
     expect(await page.locator('.stack path.band.bad').count()).toBe(4);
-    const isUnfolded = (): Promise<boolean> => page.locator('#thresholds table').evaluate((table) => table.checkVisibility());
+    const isUnfolded = (): Promise<boolean> => page.locator('#load table').evaluate((table) => table.checkVisibility());
     await page.emulateMedia({ media: 'print' });
     expect(await isUnfolded()).toBe(true);
     await page.emulateMedia({ media: 'screen' });
     expect(await isUnfolded()).toBe(false);
-    await page.getByRole('link', { name: 'Thresholds' }).click();
+    await page.getByRole('heading', { name: 'Load' }).click();
     expect(await isUnfolded()).toBe(true);
   });
 

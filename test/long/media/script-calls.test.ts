@@ -45,7 +45,7 @@ test('broken calls and players fail a run as they do in groups of their own type
     }
   }
   const result = await harness.run('run', writeScenario(harness, { groups }));
-  expect(result.out(), result.err()).toContain('DELIVERY');
+  expect(result.out(), result.err()).toMatch(/^ {2}(PASS|FAIL) /m);
   const summary: Summary = JSON.parse(readFileSync(join(harness.runFolder(), 'summary.json'), 'utf8'));
   const lostIn = (name: string): string[] =>
     (summary.delivery ?? []).flatMap(({ group, stream, never, stopped }) => (group === name && never + stopped > 0 ? stream : [])).sort();

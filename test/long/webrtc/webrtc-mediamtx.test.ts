@@ -2,7 +2,7 @@
 // each picture of a file must equal one of the file's own. MediaMTX requests a keyframe every two seconds.
 
 import { execFile } from 'node:child_process';
-import { readdirSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
@@ -84,7 +84,7 @@ describe.skipIf(need.isMissing)(need.title('against MediaMTX'), { timeout: SWARM
       harness.run('run', writeScenario(harness, { groups: Object.fromEntries(groups), thresholds })),
       ...(codec === 'VP8' ? Object.keys(cases).map(read) : []),
     ]);
-    expect(result.out(), result.err()).toContain('1 of 1 met');
+    expect(readFileSync(join(harness.runFolder(), 'summary.txt'), 'utf8'), result.err()).toContain('1 of 1 met');
     await server.stop();
 
     const originals = new Set((await Promise.all(files.map(picturesOf))).flat(2));

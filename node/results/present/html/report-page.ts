@@ -1,7 +1,7 @@
 // Renders the report of a run as one HTML file. The page is a pure function of the run's analysis. Its first screen has the
 // story and the charts over time. The sections of the result follow, each with the charts that only this page can draw.
 
-import { formatElapsed, plural } from '../../../stats/units.ts';
+import { formatElapsed } from '../../../stats/units.ts';
 import { targetsText } from '../../measure/sections/target-addresses.ts';
 import type { Analysis } from '../../schemas/analysis-types.ts';
 import { tableBlocks } from '../view/blocks.ts';
@@ -70,11 +70,9 @@ export function reportPage(analysis: Analysis): string {
     body: [blocksHtml(blocks, view.topics), ADDITIONS[id]?.(view), id === 'requests' && requests.panels],
   });
   const { lead = [], body = [], detail = [] } = Object.groupBy(sectionsOf(summary, requests.ids), ({ place }) => place);
-  const nodeCount = summary.nodes.filter(({ role }) => role === 'load').length;
   const facts = [
     loadText(summary),
     run.startedWallMs !== null && `${new Date(run.startedWallMs).toISOString().slice(0, 19).replace('T', ' ')} UTC`,
-    nodeCount > 1 && plural(nodeCount, 'node'),
     `run ${run.runId}`,
     ...Object.entries(run.tags).map(([name, value]) => `${name}=${value}`),
   ];

@@ -68,7 +68,9 @@ export function plannedLoadText(
   const isRamp = changing.length > 0 && changing.every(isRising);
   const amounts = [...Map.groupBy(groups, nounOf)].map(([noun, members]) => {
     const peak = sum(members.map((group) => group.peak));
-    const amount = noun.endsWith('/s') ? `${formatRate(peak)} ${noun}` : plural(Math.min(peak, totalPeak), noun);
+    const amount = noun.endsWith('/s')
+      ? `${formatRate(peak)} ${peak === 1 ? noun.replace('s/', '/') : noun}`
+      : plural(Math.min(peak, totalPeak), noun);
     if (!isRamp || !members.some((group) => changing.includes(group))) return amount;
     return `${formatRate(sum(members.map((group) => (changing.includes(group) ? group.stages[0]!.fromLevel : group.peak))))} → ${amount}`;
   });
@@ -76,8 +78,18 @@ export function plannedLoadText(
   return [load, pacingText(groups)].filter((part) => part !== null).join(', ');
 }
 
-export function loadText({ run, load, stages: staged }: Summary): string {
-  if (run.startedWallMs === null || load.groups.length === 0) return 'no load';
+/** A run on one node needs no word about it. */
+function nodesText({ nodes }: Summary): string {
+  const loadNodes = nodes.filter(({ role }) => role === 'load');
+  const lostCount = loadNodes.filter(({ state }) => state === 'lost').length;
+  return loadNodes.length < 2
+    ? ''
+    : `, on ${plural(loadNodes.length, 'node')}${lostCount === 0 ? '' : ` (${formatCount(lostCount)} lost)`}`;
+}
+
+export function loadText(summary: Summary): string {
+  const { run, load, stages: staged } = summary;
+  if (run.startedWallMs === null || load.groups.length === 0) return 'the load never started';
   const groups = load.groups.map((group) => {
     const stages = staged?.rows.filter((row) => row.group === group.group) ?? [];
     const unit = stages[0]?.unit ?? 'endpoints';
@@ -93,7 +105,7 @@ export function loadText({ run, load, stages: staged }: Summary): string {
   ];
   const time = run.end === 'completed' || ran === planned ? ran : `${ran} of ${planned}`;
   const { activePeak, activePeakPlanned } = load.total;
-  const text = plannedLoadText(groups, plannedMs, { time, totalPeak: Math.max(activePeak, activePeakPlanned) });
+  const text = plannedLoadText(groups, plannedMs, { time, totalPeak: Math.max(activePeak, activePeakPlanned) }) + nodesText(summary);
   const isShort = groups.some(
     (group) => group.unit === 'endpoints' && group.activePeak < group.peak * PEAK_FRACTION_MIN && !hasFinishedEarly(group),
   );

@@ -11,7 +11,7 @@ import {
   plural,
 } from '../../../stats/units.ts';
 import type { EventSummary, GroupSummary, Summary, ThresholdResult } from '../../schemas/summary-types.ts';
-import { longTableBlocks, type SectionContent, tableBlocks, textBlocks } from './blocks.ts';
+import { omittedText, type SectionContent, tableBlocks, textBlocks } from './blocks.ts';
 import { outcomeOf } from './outcome.ts';
 import { buildTable, type CellTone, failureCountCell, type TableCell, type TableSection } from './table.ts';
 
@@ -85,7 +85,8 @@ const startedRatio = (group: GroupSummary): TableCell => ({
  * The three peaks show where a shortfall arose. Load that was planned but not assigned had no node. Load that was
  * assigned but not active was not started by its node, or was rejected by the target.
  */
-export function loadTable({ load: { groups, total, meetingsPlanned, meetingsProvisioned }, nodes }: Summary): TableSection {
+export function loadTable(summary: Summary): TableSection {
+  const { groups, total, meetingsPlanned, meetingsProvisioned } = summary.load;
   // The sessions of a lost node restart on other nodes, so more can start than were planned.
   const restarted = total.livesDue === 0 ? 0 : total.started - total.livesDue;
   const notes = [
@@ -93,7 +94,7 @@ export function loadTable({ load: { groups, total, meetingsPlanned, meetingsProv
     ...(meetingsPlanned > 0 ? [`${formatCount(meetingsProvisioned)} of ${formatCount(meetingsPlanned)} meetings created`] : []),
   ];
   // One node is assigned all the load.
-  const onlyInSwarm = nodes.filter(({ role }) => role === 'load').length > 1 ? {} : ({ only: 'terminal' } as const);
+  const onlyInSwarm = isOneNode(summary) ? ({ only: 'terminal' } as const) : {};
   const nameCell = (row: GroupSummary): TableCell => (row === total ? { text: 'all', isBold: true } : { text: row.group, tone: 'name' });
   return {
     title: 'Load',
@@ -138,10 +139,20 @@ function chooseEvents(events: readonly EventSummary[]): EventSummary[] {
   return events.filter((event) => chosen.has(event));
 }
 
-export const eventSection = (events: readonly EventSummary[]): SectionContent => ({
-  title: 'Events',
-  blocks: longTableBlocks(eventTable(events), eventTable(chooseEvents(events)), 'event'),
-});
+const isOneNode = ({ nodes }: Summary): boolean => nodes.filter(({ role }) => role === 'load').length <= 1;
+
+/** Removes routine election and shard events, which are irrelevant for a run on one machine. */
+export const withoutRoutineSwarmEvents = <Row extends Pick<EventSummary, 'kind' | 'level'>>(rows: readonly Row[]): readonly Row[] =>
+  rows.filter(({ kind, level }) => level !== 'info' || (kind !== 'election' && kind !== 'move'));
+
+export const relevantEventsOf = (summary: Summary): readonly EventSummary[] =>
+  isOneNode(summary) ? withoutRoutineSwarmEvents(summary.events) : summary.events;
+
+export function eventSection(summary: Summary): SectionContent {
+  const shown = chooseEvents(summary.events);
+  const excerpt = { table: eventTable(shown), omitted: omittedText(summary.events.length - shown.length, 'event') };
+  return { title: 'Events', blocks: tableBlocks(eventTable(relevantEventsOf(summary)), { excerpt }) };
+}
 
 export const fileTable = ({ files }: Summary): TableSection => ({
   title: 'Files',

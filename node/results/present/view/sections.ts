@@ -124,7 +124,7 @@ const SECTIONS = {
   browsers: { place: 'detail', full: (summary) => whole(browserTable(summary)) },
   'worst-streams': { place: 'detail', full: (summary) => whole(worstStreamTable(summary)) },
   nodes: { place: 'detail', full: nodeSection },
-  events: { place: 'detail', full: ({ events }) => eventSection(events) },
+  events: { place: 'detail', full: eventSection },
   'server-logs': {
     place: 'detail',
     full: serverLogSection,

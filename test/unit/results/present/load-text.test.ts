@@ -69,7 +69,7 @@ it('states how much of the plan ran', () => {
   const stopped = { end: 'stopped', endSwarmMs: 12_300 } as const;
   expect(loadText(summaryOf([{ load: TEN }], stopped))).toBe('10 users for 12 s of 30 s');
   expect(loadText(summaryOf([{ load: RAMP, planned: 20 }], stopped))).toBe('0 → 20 users in 12 s of 50 s');
-  expect(loadText(summaryOf([{ load: TEN }], { t0SwarmMs: null, endSwarmMs: null, startedWallMs: null }))).toBe('no load');
+  expect(loadText(summaryOf([{ load: TEN }], { t0SwarmMs: null, endSwarmMs: null, startedWallMs: null }))).toBe('the load never started');
 });
 
 it('states the peak of a summary without stages', () => {

@@ -1,7 +1,7 @@
 // Derives the chart annotations from the events of a run: elections, node losses, shard moves, faults, threshold
 // breaches and operator commands. The events carry their kind and time spans (node/results/measure/notes.ts).
 
-import { bandsOf, type NoteKind, type NoteRow, type TimeBand } from '../../../../results/measure/notes.ts';
+import { bandsOf, type NoteKind, type TimeBand } from '../../../../results/measure/notes.ts';
 import type { ThresholdResult } from '../../../../results/schemas/summary-types.ts';
 import type { EventRow } from '../../../protocol.ts';
 import { displayMs } from './text.ts';
@@ -25,10 +25,6 @@ export const kindNames: Readonly<Record<NoteKind, string>> = {
   join: 'Join',
   trouble: 'Problem',
 };
-
-/** Removes routine election and shard events, which are irrelevant for a run on one machine. */
-export const withoutRoutineSwarmEvents = <Row extends NoteRow & Pick<EventRow, 'level'>>(rows: readonly Row[]): readonly Row[] =>
-  rows.filter(({ kind, level }) => level !== 'info' || (kind !== 'election' && kind !== 'move'));
 
 const drawnKinds: ReadonlySet<NoteKind> = new Set(annotationKinds);
 

@@ -3,6 +3,7 @@
 // so only one run is charted.
 
 import { pointOffsetMs } from '../../../../results/present/view/point-time.ts';
+import { relevantEventsOf } from '../../../../results/present/view/run.ts';
 import type { Summary } from '../../../../results/schemas/summary-types.ts';
 import type { RunTimeline, TimelineMessage } from '../../../protocol.ts';
 import { annotationsOf, type RunAnnotation, type ThresholdSnapshot } from './annotations.ts';
@@ -51,7 +52,7 @@ export const finalThresholdState = ({ thresholds, run }: Pick<Summary, 'threshol
 export function createStoredChartedRun(stored: RunTimeline, summary: Summary): ChartedRun {
   const run = createChartedRun();
   applyTimeline(run, { type: 'timeline', isWhole: true, ...stored });
-  run.annotations = annotationsOf(summary.events, finalThresholdState(summary));
+  run.annotations = annotationsOf(relevantEventsOf(summary), finalThresholdState(summary));
   run.summary = summary;
   return run;
 }

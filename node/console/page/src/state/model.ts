@@ -2,11 +2,12 @@
 // `useModel`. Charts subscribe to the timeline store directly, because Preact does not draw them.
 
 import { useLayoutEffect, useState } from 'preact/hooks';
+import { withoutRoutineSwarmEvents } from '../../../../results/present/view/run.ts';
 import type { Summary } from '../../../../results/schemas/summary-types.ts';
 import { isMoreComplete } from '../../../completeness.ts';
 import { EVENTS_MAX } from '../../../limits.ts';
 import type { EventRow, LiveMessage, LiveState, SessionView, StartedProcessView, UnreachableMessage } from '../../../protocol.ts';
-import { annotationsOf, withoutRoutineSwarmEvents } from './annotations.ts';
+import { annotationsOf } from './annotations.ts';
 import { applyTimeline, finalThresholdState, storedSummary, watchedRun } from './charted-run.ts';
 
 export { chartWindow, currentAnnotations, history } from './charted-run.ts';

@@ -40,7 +40,7 @@ describe('the HTML report', () => {
     };
     const page = reportPage({ ...analysis, summary });
     expect(page).toContain('Target: <b>shop.test:443</b>');
-    expect(page).toMatch(/ · 2 nodes\b/);
+    expect(page).toMatch(/, on 2 nodes\b/);
     expect(page.match(/(?<=<dt>)[^<]+/g)?.slice(0, 3)).toEqual(['Requests per second', 'p95 latency', 'Failure rate']);
   });
 
