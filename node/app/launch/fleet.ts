@@ -207,7 +207,7 @@ function launchRunInstances(
 function drive({ controlled, gate, openConsole, remoteScouts }: LaunchContext, options: DriveRunOptions): Promise<unknown> {
   if (controlled !== undefined) return controlled.drive(options).then(options.onEnded);
   const prepared = options.prepared && { ...options.prepared, enrolledHosts: remoteScouts.enrolledHosts };
-  return driveRun({ ...options, prepared, gate }, openConsole);
+  return driveRun({ ...options, prepared, gate, releaseHosts: remoteScouts.close }, openConsole);
 }
 
 /** Returns the lines about results that the teardown has fetched, which the printed summary does not include. */

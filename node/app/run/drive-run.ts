@@ -83,11 +83,13 @@ export interface DriveRunOptions {
   readonly managed: ManagedNodes | null;
   /** Called when the summary is printed and the nodes are gone, before the HTML report is written. */
   readonly onEnded?: (exit: ExitName) => void;
+  /** Frees the enrolled hosts for the next run, which must not wait for the HTML report. */
+  readonly releaseHosts?: () => Promise<void>;
 }
 
 /** Resolves to the exit of the command when the run has ended, the summary is printed and the HTML report is written. */
 export async function driveRun(
-  { seed, prepared, folder, flags, gate, runId = makeRunId(), isSubmitted = false, managed, onEnded }: DriveRunOptions,
+  { seed, prepared, folder, flags, gate, runId = makeRunId(), isSubmitted = false, managed, onEnded, releaseHosts }: DriveRunOptions,
   openConsole: OpenConsole,
 ): Promise<ExitName> {
   const { node } = seed;
@@ -172,6 +174,7 @@ export async function driveRun(
   runStopper?.markEnded();
   const commandExit = unhealed.length > 0 ? 'faultNotReverted' : concludedExit;
   onEnded?.(commandExit);
+  await releaseHosts?.();
   if (prepared !== null && summary !== null) await leaveReport(folder, flags);
   return commandExit;
 }

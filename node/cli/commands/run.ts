@@ -202,7 +202,7 @@ async function formAndDrive(checked: CheckedRun, { folder, children, artifacts, 
   children.sendTicket(seed.value.ticket);
   if (outputs?.scrape != null && !flags.quiet) err(metricsText(outputs.scrape.url, flags.metricsListen?.port === 0, folder));
   const managed = managedNodes(children, scouts, seed.value.node, join(folder, RUN_FILES.nodes, 'seed'), flags);
-  finish(await drive({ seed: seed.value, prepared, folder, flags, managed }));
+  finish(await drive({ seed: seed.value, prepared, folder, flags, managed, releaseHosts: remote.close }));
 }
 
 /**

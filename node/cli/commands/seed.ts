@@ -162,9 +162,8 @@ async function createSwarm({ flags, planned, node, gate, minNodes }: SeedStart):
   const awaited = `${plural(flags.expectNodes, 'node')}${minNodesNote}`;
   err(`swarm ${swarm.swarmId}: waiting for ${awaited}; operator key in ${join(folder, RUN_FILES.operatorKey)}`);
   const prepared = planned && { ...planned, enrolledHosts: remote.value.enrolledHosts };
-  const exit = await driveRun({ seed: seed.value, prepared, folder, flags, gate, managed: null }, openNodeConsole);
-  await remote.value.close();
-  finish(exit);
+  const releaseHosts = remote.value.close;
+  finish(await driveRun({ seed: seed.value, prepared, folder, flags, gate, managed: null, releaseHosts }, openNodeConsole));
 }
 
 /** Fails with QUILT_DATA_FOLDER. */

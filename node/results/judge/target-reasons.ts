@@ -31,7 +31,7 @@ export function interruptedText({ group, outages }: GroupVerdictFacts): string {
 }
 
 /** A run that ended early may not have produced a threshold's samples, so their absence is then not a failure. */
-export function unmetThresholds({ thresholds, end }: VerdictFacts): ThresholdResult[] {
+export function unmetThresholds({ thresholds, end }: Pick<VerdictFacts, 'thresholds' | 'end'>): ThresholdResult[] {
   return thresholds.filter(
     ({ state, isUncertain }) => (state === 'fail' && !isUncertain) || (state === 'no-samples' && end === 'completed'),
   );

@@ -42,7 +42,7 @@ const NO_RESPONSE_DIAGNOSES: Readonly<Record<string, DiagnosisText>> = {
     unresponsiveHint: HANG_HINT,
   },
   unanswered: {
-    text: 'requests were still pending when the users stopped',
+    text: 'still waiting for a response at the end',
     hint: 'repeat the run with less load, or make it longer',
     unresponsiveHint: HANG_HINT,
   },
@@ -316,8 +316,6 @@ export interface ErrorDiagnosis {
   readonly text: string;
   /** host:port; null when it is unknown or does not help. */
   readonly address: string | null;
-  /** The request that the example is from; null when it is unknown. */
-  readonly request: string | null;
   readonly hint: string | null;
   readonly unresponsiveHint: string | null;
   readonly urlHint: string | null;
@@ -357,7 +355,7 @@ export function diagnoseError(error: Pick<ErrorCount, 'cause' | 'example' | 'fie
   const { text, hint, unresponsiveHint = hint, urlHint = null } = noResponse ?? responseDiagnosis(cause, fields);
   // A status code proves that the address is right, and the example with the response body is more useful.
   const address = cause.startsWith('status-') ? null : (fields.address ?? null);
-  return { text, hint, unresponsiveHint, urlHint, address, request: fields.request ?? null, isNoResponse: noResponse !== undefined };
+  return { text, hint, unresponsiveHint, urlHint, address, isNoResponse: noResponse !== undefined };
 }
 
 /** Users who came back need no advice on reconnecting. */

@@ -21,8 +21,8 @@ const UNITS: Readonly<Record<HitUnit, { readonly format: (count: number) => stri
   processes: { format: counted('process', 'processes'), check: 'check the process in scout.yaml' },
   pods: { format: counted('pod', 'pods'), check: 'check the pod in scout.yaml' },
   endpoints: {
-    format: counted('endpoint', 'endpoints'),
-    check: 'check its groups and percentage, and that those endpoints are active at that time',
+    format: counted('user', 'users'),
+    check: 'check its groups and percentage, and that those users are active at that time',
   },
   nodes: { format: counted('node', 'nodes'), check: 'check its host selection' },
   bytes: { format: formatBytes, check: 'check that the service uses that disk or has that much memory to lose' },

@@ -7,7 +7,7 @@ import type { Analysis } from '../../schemas/analysis-types.ts';
 import { tableBlocks } from '../view/blocks.ts';
 import { loadText } from '../view/load-text.ts';
 import { eventTable } from '../view/run.ts';
-import { type Section, type SectionId, sectionsOf } from '../view/sections.ts';
+import { placedSectionsOf, type Section, type SectionId } from '../view/sections.ts';
 import { blocksHtml } from './blocks.ts';
 import { code, labeledValues, note, titled } from './components.ts';
 import { type HtmlSection, htmlDocument } from './document.ts';
@@ -69,7 +69,7 @@ export function reportPage(analysis: Analysis): string {
     isFolded: place === 'detail',
     body: [blocksHtml(blocks, view.topics), ADDITIONS[id]?.(view), id === 'requests' && requests.panels],
   });
-  const { lead = [], body = [], detail = [] } = Object.groupBy(sectionsOf(summary, requests.ids), ({ place }) => place);
+  const { lead, body, detail } = placedSectionsOf(summary, requests.ids);
   const facts = [
     loadText(summary),
     run.startedWallMs !== null && `${new Date(run.startedWallMs).toISOString().slice(0, 19).replace('T', ' ')} UTC`,

@@ -6,7 +6,7 @@ import { sanitizeLine } from '../../../base/sanitize-text.ts';
 import type { BudgetVerdict } from '../../judge/compare/evaluate.ts';
 import type { RunComparisonResult } from '../../judge/compare/runs.ts';
 import type { Summary } from '../../schemas/summary-types.ts';
-import type { Block } from '../view/blocks.ts';
+import { type Block, omittedText, textBlocks } from '../view/blocks.ts';
 import { requestComparison } from '../view/comparison.ts';
 import {
   budgetDetails,
@@ -21,7 +21,7 @@ import {
 } from '../view/differences.ts';
 import { loadText } from '../view/load-text.ts';
 import { outcomeOf } from '../view/outcome.ts';
-import { type Section, sectionsOf } from '../view/sections.ts';
+import { placedSectionsOf, type Section, type SectionId } from '../view/sections.ts';
 import { storyOf } from '../view/story.ts';
 import { documentTable, isNumeric, type Table, type TableCell } from '../view/table.ts';
 import type { OutputType } from './output.ts';
@@ -29,6 +29,8 @@ import { openSummaryFile } from './summary-file.ts';
 
 /** Maximum number of rows in a table, so that the text stays readable in a merge request. */
 const ROWS_MAX = 30;
+/** These would take several times the space of the rest. */
+const LEFT_OUT: readonly SectionId[] = ['metrics', 'events', 'files'];
 
 /** Escapes Markdown syntax, because names come from users and targets. */
 const escapeMarkdown = (text: string): string => sanitizeLine(text).replace(/[\\`*_{}[\]<>|#@~$&]/g, (found) => `\\${found}`);
@@ -53,13 +55,20 @@ const blockLines = (blocks: readonly Block[]): string[] =>
     if (block.kind === 'code') return ['', ...block.lines.map((line) => `    ${sanitizeLine(line)}`)];
     if (block.kind === 'group') return ['', `**${escapeMarkdown(block.title)}**`, ...blockLines(block.blocks)];
     if (block.kind === 'text') return ['', `${block.label ? `*${escapeMarkdown(block.label)}* ` : ''}${escapeMarkdown(block.text)}`];
-    const { table: shown, omitted } = block.excerpt ?? { table: block.table, omitted: '' };
-    return [...table(shown, Number.POSITIVE_INFINITY), ...(omitted === '' ? [] : ['', `… ${omitted}`])];
+    const { table: shown, omitted = '' } = block.excerpt ?? { table: block.table };
+    // Every threshold is listed.
+    const rowsMax = block.overflow === 'wrap' ? Number.POSITIVE_INFINITY : ROWS_MAX;
+    const rest = [omittedText(shown.rows.length - rowsMax, 'row'), omitted].filter((text) => text !== '');
+    return [...table(shown, rowsMax), ...rest.flatMap((text) => ['', `… ${text}`])];
   });
 
-function sectionLines({ title, note, blocks, place }: Section): string[] {
-  if (blocks.length === 0) return [];
-  const content = [...(note ? ['', `*${escapeMarkdown(note)}*`] : []), ...blockLines(blocks)];
+function sectionLines({ id, title, note, blocks, place }: Section): string[] {
+  if (blocks.length === 0 || LEFT_OUT.includes(id)) return [];
+  const hiddenText = omittedText(blocks.length - ROWS_MAX, 'item');
+  const content = [
+    ...(note ? ['', `*${escapeMarkdown(note)}*`] : []),
+    ...blockLines([...blocks.slice(0, ROWS_MAX), ...textBlocks([hiddenText])]),
+  ];
   return place === 'detail'
     ? ['', `<details><summary>${title}</summary>`, ...content, '', '</details>']
     : ['', `#### ${title}`, ...content];
@@ -68,7 +77,7 @@ function sectionLines({ title, note, blocks, place }: Section): string[] {
 export function markdownText(summary: Summary): string {
   const { run, verdict } = summary;
   const { alerts, result, causes, notes, advice } = storyOf(summary);
-  const { lead = [], body = [], detail = [] } = Object.groupBy(sectionsOf(summary), ({ place }) => place);
+  const { lead, body, detail } = placedSectionsOf(summary);
   const items = [...causes, ...notes].map((text) => `- ${escapeMarkdown(text)}`);
   const lines = [
     ...blockLines(alerts),

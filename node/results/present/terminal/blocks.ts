@@ -31,7 +31,7 @@ function drawTables(blocks: readonly Block[], page: TerminalPage): Map<TableBloc
 export function hangingLines(
   prefix: string,
   text: string,
-  { truncateAt }: TerminalPage,
+  { truncateAt }: Pick<TerminalPage, 'truncateAt'>,
   paint: (text: string) => string = String,
 ): string[] {
   const indent = displayWidth(prefix);

@@ -4,16 +4,21 @@
 import { diagnoseError, hintAfterReconnection, likelyJoinError } from '../../explain/errors/diagnosis.ts';
 import { TARGET_CODES } from '../../judge/facts.ts';
 import { legacyReasonCause } from '../../measure/sections/legacy-error-fields.ts';
-import type { Summary, VerdictReason } from '../../schemas/summary-types.ts';
+import type { Finding } from '../../schemas/incidents.ts';
+import type { ErrorsSummary, Summary, VerdictReason } from '../../schemas/summary-types.ts';
 import { MORE_NODES_ADVICE, TAINT_CAUSES } from '../../schemas/taint-causes.ts';
 import type { Block } from './blocks.ts';
 import { declarationBlocks } from './declarations.ts';
 import { causesOverGroups, isAllFailed } from './errors.ts';
+import { endpointNoun } from './load-text.ts';
 import { unmetThresholdsOf } from './threshold-texts.ts';
 
 const THRESHOLD_CODES: readonly string[] = ['threshold-failed', 'aborted-by-threshold', 'stop-condition'];
 /** Reasons whose root cause can be a failing target. */
 const FAILURE_CODES: readonly string[] = [...TARGET_CODES, ...THRESHOLD_CODES, 'setup-failed', 'hook-threw', 'hook-aborted'];
+
+/** The metrics that errors move. */
+const FAILURE_METRICS = /^(\w+_failed|checks|errors|fault_errors|ep_(journeys_completed|delivered|streams)|meeting_\w+)\b/;
 
 /** For a tainted run whose nodes measured no cause. */
 const SEE_GENERATOR = 'the full summary (`--summary-mode full`) shows the CPU use and delays of the load generator';
@@ -45,15 +50,29 @@ function reasonHint(reason: VerdictReason): string | null {
   return TAINT_CAUSES[cause].advice;
 }
 
-function errorHint(summary: Summary, { code }: VerdictReason): string | null {
-  const { errors, load, run, delivery = [] } = summary;
+/** Returns the errors that can have decided the verdict. A few errors do not explain a latency, nor the failures of another group. */
+function decidingErrors(summary: Summary, { code }: VerdictReason): ErrorsSummary['causes'] {
+  const { errors, requests, run, load } = summary;
   const ofTarget = errors.causes.filter(({ side }) => side === 'target');
-  const mostFrequent = causesOverGroups(ofTarget)[0]?.first;
-  const error = code === 'not-in' ? likelyJoinError(ofTarget, load.total.failed) : mostFrequent;
+  const isMostlyFailed = isAllFailed(summary) || (requests?.total !== undefined && requests.total.failed * 2 >= requests.total.count);
+  if (!THRESHOLD_CODES.includes(code) || isMostlyFailed) return ofTarget;
+  const missed = [run.stopCondition ?? [], unmetThresholdsOf(summary)].flat();
+  const selector = missed.find((each) => each.observed !== null && FAILURE_METRICS.test(each.selector))?.selector;
+  if (selector === undefined) return [];
+  const selected = load.groups.filter(({ group, type }) =>
+    /[{,]group:/.test(selector) ? selector.includes(`group:${group}`) : selector.startsWith(`${type === 'websocket' ? 'ws' : type}_`),
+  );
+  return ofTarget.filter(({ group }) => selected.length === 0 || selected.some((each) => each.group === group));
+}
+
+function errorHint(summary: Summary, reason: VerdictReason): string | null {
+  const { load, run, delivery = [] } = summary;
+  const errors = decidingErrors(summary, reason);
+  const error = reason.code === 'not-in' ? likelyJoinError(errors, load.total.failed) : causesOverGroups(errors)[0]?.first;
   if (!error) return null;
   const { hint, unresponsiveHint, urlHint } = diagnoseError(error);
-  if (run.source === 'url' && urlHint !== null) return urlHint;
-  const isUnresponsive = isAllFailed(summary) && ofTarget.every((each) => diagnoseError(each).isNoResponse);
+  if (run.source === 'url' && urlHint !== null && load.groups.every((group) => endpointNoun(group) === 'user')) return urlHint;
+  const isUnresponsive = isAllFailed(summary) && errors.every((each) => diagnoseError(each).isNoResponse);
   const connections = delivery.find(({ group, stream }) => group === error.group && stream === 'connection');
   const hasReconnected = connections !== undefined && connections.delivered > 0 && connections.stopped === 0;
   const chosen = isUnresponsive ? unresponsiveHint : hint;
@@ -61,8 +80,7 @@ function errorHint(summary: Summary, { code }: VerdictReason): string | null {
 }
 
 /** For a target that responded, but not well enough. */
-function performanceHint(summary: Summary): string | null {
-  const [finding] = summary.findings ?? [];
+function performanceHint(summary: Summary, finding: Finding | undefined): string | null {
   const unmet = unmetThresholdsOf(summary);
   const incident = finding?.incident === undefined ? undefined : summary.incidents?.[finding.incident];
   const exhausted = incident?.servers.find(({ exhaustion }) => exhaustion !== undefined);
@@ -73,28 +91,20 @@ function performanceHint(summary: Summary): string | null {
   if (finding?.kind === 'knee') return 'the target is saturated above that load; watch its servers with --scout or --source to see why';
   if (incident !== undefined) return "read the target's log for the period that the first finding names";
   if (unmet.some(({ state }) => state === 'no-samples')) return "check the threshold's metric and tags against `--summary-mode full`";
-  if (unmet.some(({ selector }) => selector.startsWith('checks'))) return SEE_ONE_USER;
-  return unmet.length === 0 ? null : 'repeat the run with less load: if the result improves, the target is overloaded';
+  if (unmet.length === 0 || unmet.some(({ selector }) => FAILURE_METRICS.test(selector))) return null;
+  if (summary.ramps?.every(({ outcome }) => outcome === 'healthy')) return 'the load is not the cause, so examine what a single user gets';
+  return 'repeat the run with less load: if the result improves, the target is overloaded';
 }
 
-/** A few errors do not explain a latency, but the failure of half of all requests does. */
-function isDecidedByErrors(summary: Summary, { code }: VerdictReason): boolean {
-  const total = summary.requests?.total;
-  const unmet = unmetThresholdsOf(summary);
-  const isOnlyLatency = THRESHOLD_CODES.includes(code) && unmet.every(({ unit, state }) => unit === 'ms' && state === 'fail');
-  return !isOnlyLatency || isAllFailed(summary) || (total !== undefined && total.failed * 2 >= total.count);
-}
-
-function hintOf(summary: Summary, reason: VerdictReason): string | null {
+function hintOf(summary: Summary, reason: VerdictReason, finding: Finding | undefined): string | null {
   if (!FAILURE_CODES.includes(reason.code)) return reasonHint(reason);
-  const ofErrors = isDecidedByErrors(summary, reason) ? errorHint(summary, reason) : null;
-  return ofErrors ?? (THRESHOLD_CODES.includes(reason.code) ? performanceHint(summary) : null);
+  return errorHint(summary, reason) ?? (THRESHOLD_CODES.includes(reason.code) ? performanceHint(summary, finding) : null);
 }
 
 const nextStep = (text: string): Block => ({ kind: 'text', label: 'Next:', text });
 
-/** A URL run and a k6 script have no scenario, so they get only the clauses of a hint that name no key. */
-export function adviceOf(summary: Summary): Block[] {
+/** `finding` is the first one that is shown. A URL run and a k6 script get only the clauses of a hint that name no scenario key. */
+export function adviceOf(summary: Summary, finding: Finding | undefined): Block[] {
   const { verdict, run, load, toleratedFailures = [] } = summary;
   const decisive = verdict.reasons.find(({ level }) => level !== 'note');
   const isUrlRun = run.source === 'url';
@@ -103,7 +113,7 @@ export function adviceOf(summary: Summary): Block[] {
     return stricter ? [nextStep(`to fail such a run, add under ${stricter.under}:`), { kind: 'code', lines: [stricter.line] }] : [];
   }
   const hasNoKeys = isUrlRun || (run.source === 'script' && load.groups.every(({ type }) => type === 'k6'));
-  const clauses = (hintOf(summary, decisive)?.split('; ') ?? []).filter((clause) => !(hasNoKeys && SCENARIO_KEY.test(clause)));
+  const clauses = (hintOf(summary, decisive, finding)?.split('; ') ?? []).filter((clause) => !(hasNoKeys && SCENARIO_KEY.test(clause)));
   if (clauses.length > 0) return [nextStep(clauses.join('; '))];
   // A threshold that allows every request to fail would make the test meaningless.
   const { declarations = [] } = verdict;

@@ -5,7 +5,7 @@ import { rolesOf } from '../../../stats/metrics/roles-by-name.ts';
 import { seriesLabel } from '../../../stats/series.ts';
 import { formatCount, formatPercent, formatRate, formatValue } from '../../../stats/units.ts';
 import { CONVERSATION_CATEGORY, qualityValues } from '../../measure/sections/quality-metrics.ts';
-import type { MetricSummary, MetricValues, Summary } from '../../schemas/summary-types.ts';
+import type { MetricSummary, MetricValues, QualityValue, Summary } from '../../schemas/summary-types.ts';
 import { type Block, groupBlocks, labeledBlocks, omittedText, type SectionContent, tableBlocks, textBlocks } from './blocks.ts';
 import { buildTable, type ColumnDefinition, EMPTY_CELL, failureCountCell, type Table, type TableCell, type TableSection } from './table.ts';
 
@@ -159,12 +159,14 @@ export function programMetricSection({ categories }: Summary): SectionContent {
   return { title: 'Metrics', blocks: [...metricBlocks(metrics.slice(0, PROGRAM_METRICS_SHOWN)), ...textBlocks([omitted], 'dim')] };
 }
 
+export const qualityText = (values: readonly QualityValue[]): string =>
+  values.map(({ label, value, unit }) => `${label} ${formatValue(value, unit)}`).join(' · ');
+
 /** Has one line for each endpoint type that measures media or messages. */
 export function qualitySection({ categories }: Summary): SectionContent {
   const lines = categories.map(({ category, metrics }): [string, string[]] => {
     const values = category === CONVERSATION_CATEGORY ? [] : qualityValues(metrics.filter(({ tags }) => Object.keys(tags).length === 0));
-    const items = values.map(({ label, value, unit }) => `${label} ${formatValue(value, unit)}`);
-    return [category, items.length === 0 ? [] : [items.join(' · ')]];
+    return [category, values.length === 0 ? [] : [qualityText(values)]];
   });
   return { title: 'Quality', blocks: labeledBlocks(lines) };
 }

@@ -74,7 +74,7 @@ const NODE_COLUMNS: readonly ColumnDefinition<NodeSummary>[] = [
   { title: 'loop delay', optional: 2, cell: ifMeasured(loopDelayCell) },
   { title: 'lateness p99', optional: 0, cell: ifMeasured(({ latenessMsP99Max }) => formatMs(latenessMsP99Max)) },
   { title: 'UDP drops', cell: ifMeasured(({ socketDrops }) => problemCell(socketDrops, 'warn')) },
-  { title: 'tainted windows', short: 'tainted', cell: ifMeasured(taintedCell) },
+  { title: 'tainted seconds', short: 'tainted', cell: ifMeasured(taintedCell) },
 ];
 
 const TROUBLE_COLUMN: ColumnDefinition<NodeSummary> = {
@@ -198,7 +198,7 @@ export function locationTable({ places = [] }: Summary): TableSection {
         optional: metrics.length - index,
         cell: (row: LocationSummary) => locationMetricCell(row, title),
       })),
-      { title: 'tainted windows', short: 'tainted', cell: taintedCell },
+      { title: 'tainted seconds', short: 'tainted', cell: taintedCell },
     ]),
   };
 }

@@ -130,7 +130,7 @@ const SECTIONS = {
     full: serverLogSection,
     brief: (summary) => (summary.serverLogs?.some(({ problems }) => problems.length > 0) ? serverLogSection(summary) : null),
   },
-  artifacts: { place: 'detail', full: artifactSection, brief: artifactSection },
+  artifacts: { place: 'detail', full: artifactSection },
   files: { place: 'detail', full: (summary) => ({ title: 'Files', blocks: tableBlocks(fileTable(summary), { overflow: 'keep' }) }) },
   reproduction: ofPages('detail', 'How to reproduce'),
 } satisfies Record<string, SectionDefinition>;
@@ -157,5 +157,11 @@ export const sectionsOf = (summary: Summary, panelIds?: RequestPanelIds): Sectio
     const isRaised = place === 'detail' && !REPEATING.includes(id) && showsProblem(content);
     return { ...content, id, place: isRaised ? 'body' : place };
   });
+
+/** Returns the sections in the order of a page. */
+export function placedSectionsOf(summary: Summary, panelIds?: RequestPanelIds): Record<Place, Section[]> {
+  const { lead = [], body = [], detail = [] } = Object.groupBy(sectionsOf(summary, panelIds), ({ place }) => place);
+  return { lead, body, detail };
+}
 
 export const briefSectionsOf = (summary: Summary): SectionContent[] => DEFINITIONS.flatMap(([, { brief }]) => brief?.(summary) ?? []);

@@ -69,11 +69,13 @@ function unmetTexts(summary: Summary): string[] {
 
 function statementsOf(summary: Summary, reasons: readonly VerdictReason[]): string[] {
   const { thresholds, verdict } = summary;
-  if (reasons.length === 0 && thresholds.length > 0) return [metThresholdsText(summary)];
-  if (reasons.length === 0)
-    return [verdict.reasons.find(({ code }) => code === 'no-thresholds')?.message ?? 'the run completed as planned'];
   const unmet = unmetTexts(summary);
-  return reasons.flatMap(({ code, message }) => (code === 'threshold-failed' && unmet.length > 0 ? unmet : message));
+  const statements = reasons.flatMap(({ code, message }) => (code === 'threshold-failed' && unmet.length > 0 ? unmet : message));
+  if (verdict.verdict !== 'pass' && statements.length > 0) return statements;
+  if (thresholds.length > 0 && thresholds.every(isMet)) return [...statements, metThresholdsText(summary)];
+  return statements.length > 0
+    ? statements
+    : [verdict.reasons.find(({ code }) => code === 'no-thresholds')?.message ?? 'the run completed as planned'];
 }
 
 /** A finding that only counts failures adds nothing if they lasted for the whole run, or if a reason says when they began. */
@@ -91,20 +93,18 @@ function hasOnlyPlannedLosses({ verdict, nodes }: Summary): boolean {
   return codes.has('lost-on-purpose') && !hasOtherLoss;
 }
 
-/** Whether each stream that fell short belongs to a group whose incident or failed requests are already shown. */
+/** Whether only responses fell short, in groups whose errors or incidents are shown. */
 function isDegradationShown({ delivery = [], incidents = [], errors }: Summary): boolean {
-  const inIncidents = incidents.flatMap(({ requests, damages }) => [...requests, ...damages]);
-  const isShown = (group: string, stream: string): boolean =>
-    [...inIncidents, ...(stream === RESPONSE_STREAM ? errors.causes : [])].some((each) => each.group === group);
-  return delivery.filter(isStreamDegraded).every(({ group, stream }) => isShown(group, stream));
+  const shownGroups = new Set([...incidents.flatMap(({ requests }) => requests), ...errors.causes].map(({ group }) => group));
+  return delivery.filter(isStreamDegraded).every(({ group, stream }) => stream === RESPONSE_STREAM && shownGroups.has(group));
 }
 
-function notesOf(summary: Summary): string[] {
-  const { verdict, findings = [], toleratedFailures = [] } = summary;
+function notesOf(summary: Summary, findings: readonly Finding[]): string[] {
+  const { verdict, load, toleratedFailures = [] } = summary;
   const repeatedCodes = [
     ...QUIET_NOTES,
     ...(hasOnlyPlannedLosses(summary) ? LOSS_CONSEQUENCES : []),
-    ...(findings.some(({ incident }) => incident !== undefined) ? ['interrupted'] : []),
+    ...(load.groups.length === 1 && findings.some(({ incident }) => incident !== undefined) ? ['interrupted'] : []),
     ...(isDegradationShown(summary) ? ['stream-degraded'] : []),
   ];
   const hasCheckRate = toleratedFailures.some(({ metric }) => metric === METRIC.checks);
@@ -117,18 +117,18 @@ function notesOf(summary: Summary): string[] {
 function withoutOnlyGroup(text: string, { load: { groups } }: Summary): string {
   if (groups.length !== 1) return text;
   const { group } = groups[0]!;
-  const mentions = [`group ${group}: `, ` of group ${group}`, ` in group ${group}`, ` (${group})`];
-  return mentions.reduce((rest, mention) => rest.replaceAll(mention, ''), text).replace(`serving group ${group}`, 'serving');
+  const mentions = [`group ${group}: `, ` of group ${group}`, ` in group ${group}`, ` group ${group}`, ` (${group})`];
+  return mentions.reduce((rest, mention) => rest.replaceAll(mention, ''), text);
 }
 
 export function storyOf(summary: Summary): Story {
-  const { findings = [], errors } = summary;
   const reasons = decidingReasons(summary);
+  const findings = (summary.findings ?? []).filter((finding) => addsEvidence(finding, summary, reasons));
   const [result = '', ...statements] = statementsOf(summary, reasons);
   const causes = [
     ...statements,
-    ...findings.filter((finding) => addsEvidence(finding, summary, reasons)).map(({ text }) => text),
-    ...(errors.targetTotal === 0 ? rampTexts(summary) : []),
+    ...findings.map(({ text }) => text),
+    ...(summary.errors.targetTotal === 0 ? rampTexts(summary) : []),
     ...disclosuresOf(summary),
     ...errorTexts(summary, reasons),
     ...failedCheckTexts(summary),
@@ -141,7 +141,7 @@ export function storyOf(summary: Summary): Story {
     ]),
     result: plain(result),
     causes: causes.map(plain),
-    notes: notesOf(summary).map(plain),
-    advice: adviceOf(summary),
+    notes: notesOf(summary, findings).map(plain),
+    advice: adviceOf(summary, findings[0]),
   };
 }

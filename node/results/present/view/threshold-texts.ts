@@ -2,6 +2,7 @@
 // only a URL has written none, and reads plain words.
 
 import { formatMeasured, formatValue } from '../../../stats/units.ts';
+import { unmetThresholds } from '../../judge/target-reasons.ts';
 import type { Summary, ThresholdResult } from '../../schemas/summary-types.ts';
 import { observedText } from './run.ts';
 
@@ -23,9 +24,7 @@ const MET_NAMED_MAX = 2;
 
 export const measuresFailures = ({ selector, state }: ThresholdResult): boolean => state === 'fail' && /^\w+_failed\b/.test(selector);
 
-/** Returns the thresholds that failed the run. One without samples does so only if the run was completed. */
-export const unmetThresholdsOf = ({ thresholds, run }: Summary): ThresholdResult[] =>
-  thresholds.filter(({ state, isUncertain }) => (state === 'fail' && !isUncertain) || (state === 'no-samples' && run.end === 'completed'));
+export const unmetThresholdsOf = ({ thresholds, run }: Summary): ThresholdResult[] => unmetThresholds({ thresholds, end: run.end });
 
 export function thresholdText(threshold: ThresholdResult, { run }: Summary): string {
   const { selector, expression, observed, limit, unit } = threshold;
@@ -40,16 +39,18 @@ export function thresholdText(threshold: ThresholdResult, { run }: Summary): str
   return `${subject} is ${observedText(threshold)} (${bound} ${limitText})`;
 }
 
-/** Returns how much of its margin a threshold has used, from 0 to 1. A rate that must be high has the margin up to 100 %. */
-function usedMargin({ expression, observed, limit, unit }: ThresholdResult): number {
-  if (observed === null || observed === limit) return 0;
-  if (!expression.includes('>')) return observed / limit;
-  return unit === 'percent' ? (1 - observed) / (1 - limit) : limit / observed;
+/** Returns how much of its margin a threshold has used, which is 1 at its limit. `rate>0.98` has a margin of 2 %, like `rate<0.02`. */
+export function usedMargin({ expression, observed, limit, unit }: ThresholdResult): number {
+  if (observed === null) return 0;
+  if (!expression.includes('>')) return observed / (Math.abs(limit) || 1);
+  return unit === 'percent' && limit < 1 ? (1 - observed) / (1 - limit) : limit / Math.max(1e-12, observed);
 }
 
 export function metThresholdsText(summary: Summary): string {
   const { thresholds } = summary;
   if (thresholds.length <= MET_NAMED_MAX) return thresholds.map((threshold) => thresholdText(threshold, summary)).join('; ');
-  const closest = thresholds.reduce((found, each) => (usedMargin(each) > usedMargin(found) ? each : found));
+  // A value that equals its limit is usually the best one possible, as with `count==0`.
+  const closeness = (threshold: ThresholdResult): number => (threshold.observed === threshold.limit ? 0 : usedMargin(threshold));
+  const closest = thresholds.reduce((found, each) => (closeness(each) > closeness(found) ? each : found));
   return `all ${thresholds.length} thresholds are met; closest: ${thresholdText(closest, summary)}`;
 }

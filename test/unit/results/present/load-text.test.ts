@@ -38,7 +38,7 @@ function summaryOf(given: readonly Group[], changes: Partial<SummaryFacts> = {})
     ...(pacing && { pacing }),
   }));
   const times = { t0SwarmMs: 0, endSwarmMs: plannedDurationMs + 40, plannedDurationMs, plannedCurve: { stepMs: 0, total: [] } };
-  const facts = sampleFacts({ ...times, groups: groupFacts, stages: stagesOfGroups(groups), ...changes });
+  const facts = sampleFacts({ nodes: [], missing: [], ...times, groups: groupFacts, stages: stagesOfGroups(groups), ...changes });
   const summary = summarize(createAggregate({ isWinner: () => true }), facts);
   const measured = summary.load.groups.map((group, index) => ({ ...group, activePeak: given[index]!.reached ?? group.activePeakPlanned }));
   const total = { ...summary.load.total, activePeak: measured.reduce((peak, group) => peak + group.activePeak, 0) };
@@ -79,4 +79,9 @@ it('states the peak of a summary without stages', () => {
 it('records what the scenario was generated from', () => {
   const sources = [{}, { isUrl: true }, { isScript: true }] as const;
   expect(sources.map((facts) => summaryOf([{ load: TEN }], facts).run.source)).toEqual([undefined, 'url', 'script']);
+});
+
+it('names the nodes only if there are several', () => {
+  const { nodes } = sampleFacts();
+  expect(loadText(summaryOf([{ load: TEN }], { nodes }))).toBe('10 users for 30 s, on 4 nodes (1 lost)');
 });

@@ -88,6 +88,29 @@ describe('the advice', () => {
     expect(storyText(asUrlRun(declared)).hint).not.toContain(line);
   });
 
+  const unmet = (selector: string, unit: 'mos' | 'percent') => [{ ...sample.thresholds[0]!, selector, unit, state: 'fail' as const }];
+  const NOT_FOUND = { ...REFUSED, group: 'viewers', cause: 'status-404', count: 1 };
+
+  it.each([
+    ['sip_mos', 'mos', 'less load'],
+    ['http_req_failed', 'percent', 'check the path'],
+    ['http_req_failed{group:speakers}', 'percent', '--once'],
+  ] as const)('on %s follows a single 404 only if that threshold counts it', (selector, unit, expected) => {
+    expect(storyText({ ...failed(NOT_MET, false, NOT_FOUND), thresholds: unmet(selector, unit) }).hint).toContain(expected);
+  });
+
+  it('follows the errors that breached a stop condition', () => {
+    const summary = failed({ ...NOT_MET, code: 'stop-condition' }, false, NOT_FOUND);
+    const stopCondition = { ...unmet('http_req_failed', 'percent')[0]!, windowMs: 1000, atMs: 1000 };
+    expect(storyText({ ...summary, run: { ...summary.run, stopCondition } }).hint).toContain('check the path');
+  });
+
+  it('offers no HTTP header for a SIP address', () => {
+    const summary = asUrlRun(failed(NOT_IN, true, { ...REFUSED, cause: 'status-403' }));
+    const groups = [{ ...summary.load.groups[0]!, type: 'sip' }];
+    expect(storyText({ ...summary, load: { ...summary.load, groups } }).hint).not.toContain('-H');
+  });
+
   it('on a latency ignores a few errors, but not the lack of any response', () => {
     const { thresholds } = summarize(sampleAggregate(), sampleFacts({ limitMs: 30 }));
     expect(storyText({ ...failed(NOT_MET, false), thresholds }).hint).toContain('less load');
@@ -96,6 +119,15 @@ describe('the advice', () => {
 });
 
 describe('the story', () => {
+  it.each([
+    ['response', false],
+    ['audio-in', true],
+  ])('keeps the note on a degraded stream %s of a group with errors: %s', (stream, isKept) => {
+    const summary = failed({ code: 'stream-degraded', level: 'note', message: 'degraded' }, false);
+    const row = { group: 'g', stream, expectedMs: 1000, deliveredMs: 800, delivered: 10, never: 0, stopped: 0, waiting: 0 };
+    expect(storyOf({ ...summary, delivery: [row] }).notes.includes('degraded')).toBe(isKept);
+  });
+
   it('of a passing run includes its warnings', () => {
     expect(storyOf(sample)).toMatchObject({
       result: 'all 3 thresholds are met; closest: http_req_duration{group:viewers} p95 is 53.6 ms (limit 60 ms)',

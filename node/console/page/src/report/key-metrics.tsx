@@ -17,10 +17,10 @@ export function TargetAddressList({ addresses = [] }: { addresses: readonly stri
   );
 }
 
-export function KeyMetrics({ metrics, isSecondary = false }: { metrics: readonly KeyMetric[]; isSecondary?: boolean }) {
+export function KeyMetrics({ metrics }: { metrics: readonly KeyMetric[] }) {
   if (metrics.length === 0) return null;
   return (
-    <dl class={`figures ${isSecondary ? 'secondary' : 'key-metrics'}`}>
+    <dl class="figures key-metrics">
       {metrics.map(({ label, value, detail, isBad }) => (
         <div class="figure" key={`${label} ${detail}`}>
           <dt>{label}</dt>

@@ -4,7 +4,7 @@ import type { ComponentChildren } from 'preact';
 import { keyMetrics } from '../../../../results/measure/sections/key-metrics.ts';
 import { loadText } from '../../../../results/present/view/load-text.ts';
 import { OUTCOME_TONES, outcomeOf } from '../../../../results/present/view/outcome.ts';
-import { type Section, sectionsOf } from '../../../../results/present/view/sections.ts';
+import { placedSectionsOf, type Section } from '../../../../results/present/view/sections.ts';
 import { storyOf } from '../../../../results/present/view/story.ts';
 import type { Summary } from '../../../../results/schemas/summary-types.ts';
 import type { RunRow } from '../../../protocol.ts';
@@ -68,7 +68,7 @@ function StoryCard({ summary, download }: { summary: Summary; download: Componen
 export function ReportView({ summary, download, hasCharts }: { summary: Summary; download: ComponentChildren; hasCharts: boolean }) {
   const { stepMs, active, planned } = summary.load.curve;
   const panelIds = requestPanelIds(summary);
-  const { lead = [], body = [], detail = [] } = Object.groupBy(sectionsOf(summary, panelIds), ({ place }) => place);
+  const { lead, body, detail } = placedSectionsOf(summary, panelIds);
   const draw = (section: Section) =>
     section.id === 'examples' ? (
       <ExamplesCard key={section.id} summary={summary} />

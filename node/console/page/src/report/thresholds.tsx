@@ -2,6 +2,7 @@
 // limit, whether that is an upper or a lower limit.
 
 import { observedText, thresholdStateOf } from '../../../../results/present/view/run.ts';
+import { usedMargin } from '../../../../results/present/view/threshold-texts.ts';
 import type { ThresholdResult } from '../../../../results/schemas/summary-types.ts';
 import { formatValue } from '../../../../stats/units.ts';
 import { Bar, Card, Chip, type Tone, UntrustedText } from '../components/components.tsx';
@@ -22,14 +23,6 @@ function marginOf(threshold: ThresholdResult): number | null {
   if (observed === null || !/[<>]/.test(expression) || (isBestValue && observed === limit)) return null;
   const scale = isRatioFloor(threshold) ? 1 - limit : Math.abs(limit) || 1;
   return (isLowerLimit(expression) ? observed - limit : limit - observed) / scale;
-}
-
-/** Returns the length of the bar, which is 1 at the limit. */
-function fillOf(threshold: ThresholdResult): number {
-  const { expression, observed, limit } = threshold;
-  if (observed === null) return 0;
-  if (isRatioFloor(threshold)) return (1 - observed) / (1 - limit);
-  return isLowerLimit(expression) ? limit / Math.max(1e-12, observed) : observed / (Math.abs(limit) || 1);
 }
 
 function toneOf(threshold: ThresholdResult): Tone {
@@ -67,7 +60,7 @@ export function Thresholds({ thresholds, isForming = false }: ThresholdsProps) {
                 <Chip tone={tone}>{thresholdStateOf(threshold).text}</Chip>
               </div>
               <Bar
-                share={fillOf(threshold) / 1.25}
+                share={usedMargin(threshold) / 1.25}
                 mark={0.8}
                 tone={tone}
                 label={`measured ${measured}, limit ${formatValue(limit, unit)}`}

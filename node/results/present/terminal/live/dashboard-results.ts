@@ -5,8 +5,9 @@ import { formatMs, formatPercent, formatRate, plural } from '../../../../stats/u
 import type { DashboardRequest, DashboardTotal } from '../../../measure/recent-requests.ts';
 import { sentPartOf } from '../../../measure/request-tally.ts';
 import { type DashboardView, RECENT_S } from '../../../schemas/summary-types.ts';
+import { qualityText } from '../../view/metrics.ts';
 import { thresholdTable } from '../../view/run.ts';
-import { qualityLines } from '../quality-lines.ts';
+import { hangingLines } from '../blocks.ts';
 import { terminalTable } from '../sections.ts';
 import type { Style } from '../style.ts';
 import { renderTable, type TerminalColumn, type TerminalRow } from '../table.ts';
@@ -108,7 +109,10 @@ export function requestSection({ requests = [] }: DashboardView, columns: number
 /** Where rows are scarce, each type keeps only its first line, and then the title is dropped. */
 export function qualitySection({ quality = [] }: DashboardView, columns: number, style: Style): DashboardSection {
   if (columns < TABLE_COLUMNS_MIN) return EMPTY;
-  const byType = qualityLines(quality, columns - 2, style).map((lines) => lines.map((line) => ` ${line}`));
+  const typeWidth = Math.max(0, ...quality.map(({ type }) => displayWidth(sanitizeLine(type))));
+  const byType = quality.map(({ type, values }) =>
+    hangingLines(` ${padRight(style.name(sanitizeLine(type)), typeWidth)}  `, qualityText(values), { truncateAt: columns }),
+  );
   const title = style.dim(` QUALITY, ${RECENT_LABEL}`);
   const firstLines = byType.map((lines) => lines[0]!);
   const allLines = [title, ...byType.flat()];

@@ -81,3 +81,11 @@ it('Markdown has the error causes, each with the identifier of its example', () 
   const text = markdownText(failed({ errors: { targetTotal: 9, generatorTotal: 0, causes: [cause] } }));
   expect(text).toContain('such as: \\<b\\>; Request ID a\\|b (example a1)\n- 2 errors with other causes');
 });
+
+it('Markdown fits a comment on a merge request, however many groups the run has', () => {
+  const summary = failed();
+  const groups = Array.from({ length: 1000 }, (_, index) => ({ ...summary.load.groups[0]!, group: `group ${index}` }));
+  const text = markdownText({ ...summary, load: { ...summary.load, groups } });
+  expect(text).toContain('971 more rows');
+  expect(text.length).toBeLessThan(20_000);
+});
