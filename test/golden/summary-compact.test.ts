@@ -100,7 +100,7 @@ describe('the compact summary of a large run', () => {
       example: 'the response had a long body '.repeat(20),
     }));
     const lines = render({ ...demo, load: { ...demo.load, groups }, errors: { targetTotal: 600, generatorTotal: 0, causes } });
-    expect(lines).toContainEqual(expect.stringContaining('• 20 errors in g0, g10, g20 and 7 more groups, such as: the response'));
+    expect(lines).toContainEqual(expect.stringContaining('• 20 errors in g0, g10, g20 and 7 more groups (status 500), such as: the'));
     expect(lines).toContain('  • 540 errors with other causes');
     expect(lines.length - render(demo).length).toBeLessThan(16);
   });

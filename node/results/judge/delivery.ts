@@ -77,15 +77,25 @@ export const CONTENT_LOSSES: ReadonlyMap<string, string> = new Map([
   [PICTURES_STREAM, 'sampled videos were black, frozen or undecodable'],
 ]);
 
+/** By stream, what it means that one never began, and that one stopped. */
+const STREAM_LOSSES = new Map(
+  Object.entries({
+    response: ['users never got a successful response', 'users stopped getting successful responses'],
+    'audio-in': ['listeners never received audio', 'listeners stopped receiving audio'],
+    'video-in': ['viewers never received video', 'viewers stopped receiving video'],
+    connection: ['connections were never established', 'connections were lost'],
+  }),
+);
+
 export function streamText(row: StreamDelivery): string {
   const { group, stream, never, stopped, waiting } = row;
   const total = formatCount(streamCount(row));
   const contentLoss = CONTENT_LOSSES.get(stream);
   if (contentLoss !== undefined && never + stopped > 0) return `group ${group}: ${formatCount(never + stopped)} of ${total} ${contentLoss}`;
-  const [neverText, stoppedText] =
-    stream === 'response'
-      ? ['users never got a successful response', 'users stopped getting successful responses']
-      : [`"${stream}" streams never became usable`, `"${stream}" streams stopped and did not recover`];
+  const [neverText, stoppedText] = STREAM_LOSSES.get(stream) ?? [
+    `"${stream}" streams never became usable`,
+    `"${stream}" streams stopped and did not recover`,
+  ];
   const losses = [
     ...(never > 0 ? [`${formatCount(never)} of ${total} ${neverText}`] : []),
     ...(stopped > 0 ? [`${formatCount(stopped)} of ${total} ${stoppedText}`] : []),

@@ -8,6 +8,6 @@ export const plainLines = (blocks: readonly Block[]): string[] =>
   blocks.flatMap((block) => (block.kind === 'text' ? block.text : block.kind === 'code' ? block.lines : []));
 
 export function storyText(summary: Summary): { text: string; hint: string | null } {
-  const { result, causes, notes, advice } = storyOf(summary);
-  return { text: [result, ...causes, ...notes].join('; '), hint: plainLines(advice).join(' ') || null };
+  const { result, causes, advice } = storyOf(summary);
+  return { text: [result, ...causes].join('; '), hint: plainLines(advice).join(' ') || null };
 }

@@ -20,6 +20,7 @@ interface DiagnosisText {
 
 const HANG_HINT = 'the target never responds; check its address and port, and whether it is hung';
 const CHECK_LOG = "check the target's log";
+const CHECK_RUNNING = 'check that the server is still running, and read its log';
 const RECONNECT = 'set `reconnect`, or allow it more `attempts`, to make users reconnect';
 const PASS_CREDENTIALS = "pass valid credentials: -H 'Authorization: Bearer TOKEN', or USER:PASSWORD@ in the address";
 const SEE_EXCHANGE = '`quilt-swarm run --once` prints the full request and response';
@@ -42,7 +43,7 @@ const NO_RESPONSE_DIAGNOSES: Readonly<Record<string, DiagnosisText>> = {
     unresponsiveHint: HANG_HINT,
   },
   unanswered: {
-    text: 'still waiting for a response at the end',
+    text: 'no response in time',
     hint: 'repeat the run with less load, or make it longer',
     unresponsiveHint: HANG_HINT,
   },
@@ -99,6 +100,7 @@ const RESPONSE_DIAGNOSES: readonly (readonly [RegExp, DiagnosisText])[] = [
   ],
   [/^status-404$/, { text: 'status 404', hint: 'check the path or address of the request' }],
   [/^status-429$/, { text: 'status 429', hint: "the target is rate limiting; lower the rate, or raise the target's limit" }],
+  [/^status-(480|486|600|603)$/, { text: 'status $1', hint: 'check that the called number is reachable and takes this many calls' }],
   [/^status-(5\d\d)$/, { text: 'status $1', hint: CHECK_LOG }],
   [/^status-(4\d\d)$/, { text: 'status $1', hint: SEE_EXCHANGE }],
   [/^status-(\d+)$/, { text: 'status $1', hint: null }],
@@ -149,8 +151,15 @@ const RESPONSE_DIAGNOSES: readonly (readonly [RegExp, DiagnosisText])[] = [
       hint: `some servers do this when the publisher leaves, so let it run longer than its viewers, or ${RECONNECT}`,
     },
   ],
-  [/^consent-expired$/, { text: 'the media server stopped responding', hint: 'check that it is still running, and read its log' }],
+  [/^consent-expired$/, { text: 'the media server stopped responding', hint: CHECK_RUNNING }],
   [/^media-stopped$/, { text: 'media stopped', hint: 'check that the server and the publisher are still running' }],
+  [
+    /^media-silent$/,
+    { text: 'no media arrived', hint: 'check that the server sends RTP to this machine, and that no NAT or firewall drops it' },
+  ],
+  [/^media-lost$/, { text: 'media stopped', hint: CHECK_RUNNING }],
+  [/^goodbye-lost$/, { text: 'the hang-up got no response', hint: CHECK_RUNNING }],
+  [/^dropped$/, { text: 'the server ended the call', hint: CHECK_LOG }],
   [/^media-declined$/, { text: 'the peer declined audio or video', hint: 'enable the offered codec on the server, or change `media`' }],
   [
     /^audio-silent$/,

@@ -42,6 +42,9 @@ export function newConnectionNotes(aggregate: Aggregate, group: string, sessions
   };
   const requests = countOf('http_req_duration');
   const firstConnections = Math.min(sessionsDue, countOf('http_req_connecting'));
+  const failures = selectMetric(aggregate, 'http_req_failed', { group });
+  // A user whose first request hangs sends no second one.
+  if (failures?.kind === 'rate' && failures.pass * 2 > failures.total) return [];
   if (requests < NEW_CONNECTIONS.countMin || firstConnections < NEW_CONNECTIONS.fractionMin * requests) return [];
   const remedy = '--reuse-connections (`connections: shared` in a scenario) avoids this, unless the target closes them';
   return [`each request opened a new connection, so its duration includes the handshake; ${remedy} (${group})`];

@@ -40,11 +40,11 @@ const keyTile = ({ label, value, detail, isBad }: KeyMetric): LabeledValue => [
 export const keyTiles = (summary: Summary): HtmlContent => tiles(keyMetrics(summary).map(keyTile));
 
 export function verdictBanner(summary: Summary): HtmlContent {
-  const { alerts, result, causes, notes, advice } = storyOf(summary);
+  const { alerts, result, causes, advice } = storyOf(summary);
   const outcome = outcomeOf(summary.verdict);
   const headline = html`${OUTCOME_WORDS[outcome]}: <span>${result}</span> <small>exit code ${summary.verdict.exitCode}</small>`;
   return [
     alerts.length > 0 && banner('bad', 'Still broken', blocksHtml(alerts)),
-    banner(OUTCOME_TONES[outcome], headline, [list([...causes, ...notes.map((text) => html`<small>${text}</small>`)]), blocksHtml(advice)]),
+    banner(OUTCOME_TONES[outcome], headline, [list(causes), blocksHtml(advice)]),
   ];
 }

@@ -76,9 +76,9 @@ function sectionLines({ id, title, note, blocks, place }: Section): string[] {
 
 export function markdownText(summary: Summary): string {
   const { run, verdict } = summary;
-  const { alerts, result, causes, notes, advice } = storyOf(summary);
+  const { alerts, result, causes, advice } = storyOf(summary);
   const { lead, body, detail } = placedSectionsOf(summary);
-  const items = [...causes, ...notes].map((text) => `- ${escapeMarkdown(text)}`);
+  const items = causes.map((text) => `- ${escapeMarkdown(text)}`);
   const lines = [
     ...blockLines(alerts),
     '',

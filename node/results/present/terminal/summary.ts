@@ -38,13 +38,12 @@ function headline(summary: Summary, page: TerminalPage): string {
   return justify(` ${badge} ${style.bold(name)}`, facts, width);
 }
 
-function storyLines(summary: Summary, { result, causes, notes, advice }: Story, page: TerminalPage): string[] {
+function storyLines(summary: Summary, { result, causes, advice }: Story, page: TerminalPage): string[] {
   const { style } = page;
   const { exitCode } = summary.verdict;
   return [
     ...hangingLines(` ${badgeOf(summary, page)} `, exitCode === 0 ? result : `${result} · exit ${exitCode}`, page, style.bold),
     ...causes.flatMap((cause) => hangingLines('  • ', cause, page)),
-    ...notes.flatMap((note) => hangingLines(`  ${style.dim('•')} `, note, page, style.dim)),
     ...blockLines(advice, page),
   ];
 }

@@ -11,6 +11,7 @@ import type { Block } from './blocks.ts';
 import { declarationBlocks } from './declarations.ts';
 import { causesOverGroups, isAllFailed } from './errors.ts';
 import { endpointNoun } from './load-text.ts';
+import { overallRequests } from './requests.ts';
 import { unmetThresholdsOf } from './threshold-texts.ts';
 
 const THRESHOLD_CODES: readonly string[] = ['threshold-failed', 'aborted-by-threshold', 'stop-condition'];
@@ -93,7 +94,9 @@ function performanceHint(summary: Summary, finding: Finding | undefined): string
   if (unmet.some(({ state }) => state === 'no-samples')) return "check the threshold's metric and tags against `--summary-mode full`";
   if (unmet.length === 0 || unmet.some(({ selector }) => FAILURE_METRICS.test(selector))) return null;
   if (summary.ramps?.every(({ outcome }) => outcome === 'healthy')) return 'the load is not the cause, so examine what a single user gets';
-  return 'repeat the run with less load: if the result improves, the target is overloaded';
+  const [slowest, second] = overallRequests(summary).toSorted((left, right) => (right.p95 ?? 0) - (left.p95 ?? 0));
+  const suspect = second !== undefined && unmet[0]?.unit === 'ms' ? `start with "${slowest?.name}", the slowest request, and ` : '';
+  return `${suspect}repeat the run with less load: if the result improves, the target is overloaded`;
 }
 
 function hintOf(summary: Summary, reason: VerdictReason, finding: Finding | undefined): string | null {

@@ -3,7 +3,7 @@
 import { type ErrorFields, hasSampledTrace, traceIdOf } from '../../../base/error-fields.ts';
 import { sum } from '../../../stats/numbers.ts';
 import { formatCount, plural, truncatedList } from '../../../stats/units.ts';
-import { diagnoseError, likelyJoinError } from '../../explain/errors/diagnosis.ts';
+import { diagnoseError } from '../../explain/errors/diagnosis.ts';
 import type { ErrorsSummary, Summary, VerdictReason } from '../../schemas/summary-types.ts';
 import { longTableBlocks, type SectionContent, textBlocks } from './blocks.ts';
 import { searchText } from './identifiers.ts';
@@ -133,25 +133,21 @@ function causeText({ first, groups, count }: MergedCause, namesGroups: boolean):
   const search = trace === '' ? searchHint(first) : `trace ID ${trace}`;
   const ending = search === '' ? '' : `; ${search}`;
   if (isNoResponse && address !== null && !isSharedCause(first)) return `${subject}: ${text} at ${address}${ending}`;
-  const isSelfExplanatory = first.cause.startsWith('status-') || quote.includes(text);
+  const isSelfExplanatory = quote.includes(text.replace(/^status /, ''));
   return `${subject}${isSelfExplanatory ? '' : ` (${text})`}${count > 1 ? ', such as' : ''}: ${quote}${ending}`;
 }
 
-/** Quotes the most frequent causes, except for those that one of `reasons` quotes itself, and counts the others. */
+/** Quotes the most frequent causes, and counts the others. Of a cause that one of `reasons` quotes, it has only the identifier. */
 export function errorTexts({ errors, load }: Summary, reasons: readonly VerdictReason[]): string[] {
-  const codes = reasons.map(({ code }) => code);
-  const causes = causesOverGroups(errors.causes);
-  const ofTarget = errors.causes.filter(({ side }) => side === 'target');
-  const joinError = codes.includes('not-in') && load.groups.length === 1 ? likelyJoinError(ofTarget, load.total.failed) : null;
   const isQuoted = ({ first }: MergedCause): boolean =>
-    first.side === 'generator' ? codes.includes('generator-errors') : first === joinError && searchHint(first) === '';
-  const shown = causes.slice(0, CAUSES_QUOTED);
+    reasons.some(({ code, message }) =>
+      first.side === 'generator' ? code === 'generator-errors' : code === 'not-in' && message.includes(diagnoseError(first).text),
+    );
+  const shown = causesOverGroups(errors.causes).slice(0, CAUSES_QUOTED);
+  const texts = shown.map((cause) => (isQuoted(cause) ? searchHint(cause.first) : causeText(cause, load.groups.length > 1)));
   // summary.json lists a limited number of causes, whereas the totals count all errors.
   const hiddenCount = errors.targetTotal + errors.generatorTotal - sum(shown.map(({ count }) => count));
-  return [
-    ...shown.filter((cause) => !isQuoted(cause)).map((cause) => causeText(cause, load.groups.length > 1)),
-    ...(hiddenCount > 0 ? [`${plural(hiddenCount, 'error')} with other causes`] : []),
-  ];
+  return [...texts, hiddenCount > 0 ? `${plural(hiddenCount, 'error')} with other causes` : ''].filter((text) => text !== '');
 }
 
 /** Names the checks that failed and are not among the errors. */

@@ -103,7 +103,9 @@ export function loadText(summary: Summary): string {
     durationText(plannedMs - ranMs < 500 ? plannedMs : Math.round(ranMs / 1000) * 1000 || ranMs),
     durationText(plannedMs),
   ];
-  const time = run.end === 'completed' || ran === planned ? ran : `${ran} of ${planned}`;
+  // A run also completes early if its users have failed.
+  const isAsPlanned = run.end === 'completed' && load.total.failed === 0;
+  const time = isAsPlanned || ran === planned ? ran : `${ran} of ${planned}`;
   const { activePeak, activePeakPlanned } = load.total;
   const text = plannedLoadText(groups, plannedMs, { time, totalPeak: Math.max(activePeak, activePeakPlanned) }) + nodesText(summary);
   const isShort = groups.some(

@@ -21,10 +21,8 @@ export interface Story {
   readonly alerts: readonly Block[];
   /** The statement that decides the verdict. */
   readonly result: string;
-  /** The other statements that decide it, and then the findings and errors. */
+  /** The other statements that decide it, the findings, the errors, and then the notes that affect how it is read. */
   readonly causes: readonly string[];
-  /** Remarks that affect how the result is read. */
-  readonly notes: readonly string[];
   readonly advice: readonly Block[];
 }
 
@@ -51,9 +49,11 @@ function decidingReasons(summary: Summary): VerdictReason[] {
   const { verdict, errors, delivery = [] } = summary;
   const leading = verdict.reasons.filter(isLeading);
   const isOneGroup = new Set(errors.causes.map(({ group }) => group)).size === 1;
-  if (!isOneGroup || !unmetThresholdsOf(summary).some(measuresFailures)) return leading;
+  const missed = unmetThresholdsOf(summary).filter(measuresFailures);
+  if (!isOneGroup || missed.length === 0) return leading;
   const lostOnlyResponses = delivery.filter(isStreamLost).every(({ stream }) => stream === RESPONSE_STREAM);
-  const repeatedCodes = [...FAILURE_COUNTS, ...(lostOnlyResponses ? ['stream-lost'] : []), ...(isAllFailed(summary) ? OUTAGES : [])];
+  const isLossRepeated = lostOnlyResponses || missed.some(({ observed, unit }) => unit === 'percent' && observed === 1);
+  const repeatedCodes = [...FAILURE_COUNTS, ...(isLossRepeated ? ['stream-lost'] : []), ...(isAllFailed(summary) ? OUTAGES : [])];
   return leading.filter(({ code }) => !repeatedCodes.includes(code));
 }
 
@@ -107,10 +107,10 @@ function notesOf(summary: Summary, findings: readonly Finding[]): string[] {
     ...(load.groups.length === 1 && findings.some(({ incident }) => incident !== undefined) ? ['interrupted'] : []),
     ...(isDegradationShown(summary) ? ['stream-degraded'] : []),
   ];
-  const hasCheckRate = toleratedFailures.some(({ metric }) => metric === METRIC.checks);
+  const areChecksStated = verdict.verdict !== 'pass' || toleratedFailures.some(({ metric }) => metric === METRIC.checks);
   const notes = verdict.reasons.filter((reason, index) => !isLeading(reason, index) && !repeatedCodes.includes(reason.code));
-  // The remarks are one message, which may state the rate of failed checks again.
-  return notes.map(({ message }) => (hasCheckRate ? message.replaceAll(UNCOVERED_CHECKS, '') : message)).filter((text) => text !== '');
+  // The remarks are one message, which may state the failed checks again.
+  return notes.map(({ message }) => (areChecksStated ? message.replaceAll(UNCOVERED_CHECKS, '') : message)).filter((text) => text !== '');
 }
 
 /** Stored messages always name their group. In a run with one group, the name says nothing, and a URL run did not choose it. */
@@ -132,6 +132,7 @@ export function storyOf(summary: Summary): Story {
     ...disclosuresOf(summary),
     ...errorTexts(summary, reasons),
     ...failedCheckTexts(summary),
+    ...notesOf(summary, findings),
   ];
   const plain = (text: string): string => withoutOnlyGroup(text, summary);
   return {
@@ -141,7 +142,6 @@ export function storyOf(summary: Summary): Story {
     ]),
     result: plain(result),
     causes: causes.map(plain),
-    notes: notesOf(summary, findings).map(plain),
     advice: adviceOf(summary, findings[0]),
   };
 }

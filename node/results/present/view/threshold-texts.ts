@@ -29,7 +29,7 @@ export const unmetThresholdsOf = ({ thresholds, run }: Summary): ThresholdResult
 export function thresholdText(threshold: ThresholdResult, { run }: Summary): string {
   const { selector, expression, observed, limit, unit } = threshold;
   const [, aggregation = '', operator = ''] = /^(.*?)\s*([<>=!]+)/.exec(expression) ?? [];
-  const statistic = aggregation === 'rate' && unit === 'percent' ? '' : aggregation.replace(/[()]/g, '');
+  const statistic = aggregation === 'rate' && unit === 'percent' && !selector.startsWith('checks') ? '' : aggregation.replace(/[()]/g, '');
   const plainName = run.source === 'url' ? PLAIN_NAMES.find(([ending]) => selector.endsWith(ending))?.[1] : undefined;
   const subject = (plainName === undefined ? `${selector} ${statistic}` : `${statistic} ${plainName}`).trim();
   if (observed === null) return `${subject} was not measured (${observedText(threshold)})`;

@@ -47,7 +47,7 @@ describe('a forgotten token in a run of one URL', () => {
 
   it('is stated once, by its measured value', () => {
     expect(summary.verdict.reasons.map(({ code }) => code)).toEqual(['not-in', 'threshold-failed']);
-    expect(storyOf(summary)).toMatchObject({ result: 'failure rate is 100 % (limit 1 %)', causes: [expect.any(String)], notes: [] });
+    expect(storyOf(summary)).toMatchObject({ result: 'failure rate is 100 % (limit 1 %)', causes: [expect.any(String)] });
     expect(textOf(summary).split('\n').length).toBeLessThanOrEqual(14);
   });
 
@@ -105,6 +105,15 @@ describe('the advice', () => {
     expect(storyText({ ...summary, run: { ...summary.run, stopCondition } }).hint).toContain('check the path');
   });
 
+  it.each([
+    ['status-486', 'this many calls'],
+    ['media-silent', 'RTP'],
+    ['goodbye-lost', 'still running'],
+    ['dropped', 'log'],
+  ])('fits the call error %s', (cause, expected) => {
+    expect(storyText(failed(NOT_IN, true, { ...REFUSED, cause })).hint).toContain(expected);
+  });
+
   it('offers no HTTP header for a SIP address', () => {
     const summary = asUrlRun(failed(NOT_IN, true, { ...REFUSED, cause: 'status-403' }));
     const groups = [{ ...summary.load.groups[0]!, type: 'sip' }];
@@ -125,13 +134,20 @@ describe('the story', () => {
   ])('keeps the note on a degraded stream %s of a group with errors: %s', (stream, isKept) => {
     const summary = failed({ code: 'stream-degraded', level: 'note', message: 'degraded' }, false);
     const row = { group: 'g', stream, expectedMs: 1000, deliveredMs: 800, delivered: 10, never: 0, stopped: 0, waiting: 0 };
-    expect(storyOf({ ...summary, delivery: [row] }).notes.includes('degraded')).toBe(isKept);
+    expect(storyOf({ ...summary, delivery: [row] }).causes.includes('degraded')).toBe(isKept);
+  });
+
+  it('names a status that the example lacks, and repeats no error that a reason quotes', () => {
+    const busy = { ...REFUSED, cause: 'status-486', example: 'Busy Here' };
+    expect(storyOf(failed(NOT_MET, true, busy)).causes).toContain('119 errors in g (status 486), such as: Busy Here');
+    const notIn = { code: 'not-in', level: 'fail', message: 'group g: 9 of 9 users failed to join: status 486' } as const;
+    expect(storyText(failed(notIn, true, busy)).text.split('status 486')).toHaveLength(2);
   });
 
   it('of a passing run includes its warnings', () => {
     expect(storyOf(sample)).toMatchObject({
       result: 'all 3 thresholds are met; closest: http_req_duration{group:viewers} p95 is 53.6 ms (limit 60 ms)',
-      notes: expect.arrayContaining(['0.20 % of the checks failed, but no threshold covers them (viewers)']),
+      causes: expect.arrayContaining(['0.20 % of the checks failed, but no threshold covers them (viewers)']),
       advice: [],
     });
     const { thresholds, ...facts } = sampleFacts();

@@ -28,7 +28,7 @@ const SENTENCE_LENGTH_MAX = 600;
 
 function StoryCard({ summary, download }: { summary: Summary; download: ComponentChildren }) {
   const { run, verdict } = summary;
-  const { alerts, result, causes, notes, advice } = storyOf(summary);
+  const { alerts, result, causes, advice } = storyOf(summary);
   const outcome = outcomeOf(verdict);
   const facts = [
     `${run.scenario}: ${loadText(summary)}`,
@@ -44,10 +44,10 @@ function StoryCard({ summary, download }: { summary: Summary; download: Componen
       <p class="result">
         <Chip tone={outcomeTone[outcome]}>{outcome}</Chip> <UntrustedText text={result} max={SENTENCE_LENGTH_MAX} />
       </p>
-      {causes.length + notes.length > 0 && (
+      {causes.length > 0 && (
         <ul aria-label="Reasons">
-          {[...causes, ...notes].map((text, index) => (
-            <li key={text} class={index < causes.length ? undefined : 'dim'}>
+          {causes.map((text) => (
+            <li key={text}>
               <UntrustedText text={text} max={SENTENCE_LENGTH_MAX} />
             </li>
           ))}
