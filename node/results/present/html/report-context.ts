@@ -8,7 +8,7 @@ import { bandsOf } from '../../measure/notes.ts';
 import type { Analysis } from '../../schemas/analysis-types.ts';
 import type { MetricSummary } from '../../schemas/summary-types.ts';
 import { type ExampleTopic, topicsOf } from '../examples/topics.ts';
-import { type PointKind, pointOffsetMs } from '../view/point-time.ts';
+import { pointOffsetMs } from '../view/point-time.ts';
 import { type Axis, timeAxis, unitAxis } from './axis.ts';
 import { CHART_COLOR_COUNT, type ChartInit, type ChartLine, type ChartValues, chart } from './chart.ts';
 import type { ChartBackground, ChartBand } from './chart-frame.ts';
@@ -22,7 +22,7 @@ export interface ReportContext extends Analysis {
   /** The overall series of each metric, without those by tag. */
   readonly metrics: readonly MetricSummary[];
   /** Converts a timeline column to a chart line. */
-  readonly line: (name: string, column: ArrayLike<number | null>, kind?: PointKind) => ChartLine;
+  readonly line: (name: string, column: ArrayLike<number | null>) => ChartLine;
 }
 
 /** Maximum number of charts of one kind. A chart takes up to 80 kB, and the page must stay under 15 MB. */
@@ -64,17 +64,16 @@ export function reportContextOf(analysis: Analysis): ReportContext {
     const isAfterGap = startMs - (atMs[index - 1] ?? startMs) > stepMs * 1.5;
     return isAfterGap ? [{ startMs: startMs - stepMs / 2, index: null }, point] : [point];
   });
-  const timesOf = (kind: PointKind): number[] => points.map(({ startMs }) => startMs + pointOffsetMs(stepMs, kind));
-  const times = { samples: timesOf('samples'), level: timesOf('level') };
+  const times = points.map(({ startMs }) => startMs + pointOffsetMs(stepMs));
   return {
     ...analysis,
     endMs,
     topics: topicsOf(analysis.examples ?? []),
     time: { x: timeAxis(endMs), ...backgroundOf(analysis, endMs) },
     metrics: analysis.summary.categories.flatMap(({ metrics }) => metrics).filter(({ tags }) => Object.keys(tags).length === 0),
-    line: (name, column, kind = 'samples') => ({
+    line: (name, column) => ({
       name,
-      x: times[kind],
+      x: times,
       y: points.map(({ index }) => (index === null || Number.isNaN(column[index]) ? null : (column[index] ?? null))),
     }),
   };

@@ -5,6 +5,7 @@ import { isConversationMetric, isMediaMetric } from '../../explain/analysis/qual
 import { RELEASED_REQUEST_SERIES } from '../../measure/request-series.ts';
 import type { MetricSummary } from '../../schemas/summary-types.ts';
 import { loadTitle, metricLabel, type RampCurve, rampCurves, requestRates, type TimelineColumns } from '../view/chart-data.ts';
+import { plannedAtPoints } from '../view/point-time.ts';
 import { unitAxis } from './axis.ts';
 import { type ChartInit, type ChartLine, chart } from './chart.ts';
 import { hoverColumns } from './chart-hover.ts';
@@ -64,14 +65,13 @@ function latencyChart(view: ReportContext): ChartInit | null {
 
 export function loadLines(view: ReportContext, groups: ReportContext['timeline']['groups']): ChartLine[] {
   const isPlanKnown = groups.every(({ planned }) => planned !== undefined);
-  const planned = view.line(
-    isPlanKnown ? 'planned' : 'assigned to nodes',
-    sumColumns(groups.map(({ planned, owned }) => planned ?? owned)),
-    'level',
-  );
+  const levels = sumColumns(groups.map(({ planned, owned }) => planned ?? owned));
+  const planned = isPlanKnown
+    ? view.line('planned', plannedAtPoints(levels, view.timeline.stepMs))
+    : view.line('assigned to nodes', levels);
   // The line ends with the load. Joining it to the zero after the end would draw a ramp-down that was never planned.
   const y = planned.y.map((value, index) => ((planned.x[index] ?? 0) < view.summary.run.durationMs ? value : null));
-  return [view.line('active', sumColumns(groups.map(({ active }) => active)), 'level'), { ...planned, y, style: 'dashed', color: 5 }];
+  return [view.line('active', sumColumns(groups.map(({ active }) => active))), { ...planned, y, style: 'dashed', color: 5 }];
 }
 
 function throughputChart(view: ReportContext, columns: TimelineColumns, groups: readonly string[]): ChartInit | null {

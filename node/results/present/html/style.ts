@@ -130,6 +130,7 @@ i.heat { width: 48px; height: 10px; background: linear-gradient(to right, var(--
 .hover b { text-align: right; }
 @media screen and (min-width: 900px) {
   .stack { display: flex; flex-direction: column; max-height: max(420px, 100vh - 370px); }
+  #conversation ~ section .stack { max-height: max(420px, 100vh - 460px); }
   .stack figure { display: flex; flex: 0 1 200px; flex-direction: column; min-height: 0; }
   .stack .plot { flex: 1; height: 0; margin-bottom: 9px; }
   .stack figure:not(:last-of-type) .x { display: none; }

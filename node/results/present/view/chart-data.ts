@@ -67,7 +67,8 @@ export function loadTitle(timeline: TimelineColumns, groups: readonly string[]):
   const setups = timeline.requests.filter(({ latency }) => latency.endsWith('_call_setup'));
   const hasCalls = (group: string): boolean =>
     setups.some(({ latency, failed = latency }) => timeline.metric(latency, group, 'perS') ?? timeline.metric(failed, group, 'perS'));
-  return groups.length > 0 && groups.every(hasCalls) ? 'Calls' : 'Users';
+  if (!groups.some(hasCalls)) return 'Users';
+  return groups.every(hasCalls) ? 'Calls' : 'Users and calls';
 }
 
 const valueAt = (column: Column, index: number): number => column?.[index] || 0;

@@ -6,6 +6,7 @@ import { timeTicks, valueTicks } from '../../../../node/console/page/src/compone
 import { addWindowToAggregate, createAggregate } from '../../../../node/results/measure/aggregate.ts';
 import { timelineReport } from '../../../../node/results/measure/sections/timeline-report.ts';
 import { reportContextOf } from '../../../../node/results/present/html/report-context.ts';
+import { loadLines } from '../../../../node/results/present/html/run-overview.ts';
 import { formatCompact, formatCount } from '../../../../node/stats/units.ts';
 import { analysisOf } from '../../../support/console/page-analysis.ts';
 import { makeWindow } from '../../../support/results/windows.ts';
@@ -30,7 +31,22 @@ it.each([10_000, 10_500, 10_999])('a window that starts at %i ms is drawn within
   const series = [{ metric: 'http_reqs', tags: { group: 'users' }, data: { kind: 'counter', sum: 1 } } as const];
   addWindowToAggregate(aggregate, 'node', { ...makeWindow({ number: 1 }), startMs, durationMs: 1000, series, load: [] });
   const { line } = reportContextOf({ ...analysisOf(), timeline: timelineReport(aggregate, 0) });
-  expect([line('requests', [1]).x, line('users', [1], 'level').x]).toEqual([[11_000], [10_500]]);
+  expect(line('requests', [1]).x).toEqual([11_000]);
+});
+
+it.each([0, 300, 900])('the active users of a ramp are drawn on the plan if windows start at %i ms', (phaseMs) => {
+  const plannedAt = (_: string, atMs: number): number => atMs / 10;
+  const aggregate = createAggregate({ isWinner: () => true });
+  for (let number = 1; number <= 6; number++) {
+    const startMs = number * 1000 + phaseMs;
+    const active = plannedAt('users', startMs + 1000);
+    const load = [{ group: 'users', owned: active, active, started: 0, finished: 0, failed: 0, claims: [] }];
+    addWindowToAggregate(aggregate, 'node', { ...makeWindow({ number }), startMs, durationMs: 1000, series: [], load });
+  }
+  const timeline = timelineReport(aggregate, 0, undefined, plannedAt);
+  const [active, planned] = loadLines(reportContextOf({ ...analysisOf(), timeline }), timeline.groups).map(({ y }) => y.slice(1, 5));
+  expect(active).toEqual([300, 400, 500, 600]);
+  expect(planned).toEqual(active);
 });
 
 it("a heat map's column starts where its samples do", () => {

@@ -2,6 +2,7 @@
 // MOS if the run has them. Metrics are classified by their names.
 
 import { loadTitle, metricLabel } from '../../../../results/present/view/chart-data.ts';
+import { plannedAtPoints } from '../../../../results/present/view/point-time.ts';
 import {
   ALL_GROUPS_KEY,
   type CauseSeries,
@@ -41,13 +42,13 @@ export function loadCharts(history: TimelineStore, group: string): Record<'users
   const joins = history.metrics.filter(({ metric, kind }) => /join/.test(metric) && kind !== 'rate');
   const joinNames = [...new Set(joins.map(({ metric }) => metric))].slice(0, 2);
   const isPlanKnown = groupsOf(history, group).every((name) => history.column(loadKey(name, 'planned')) !== null);
+  const planned = () => Float32Array.from(plannedAtPoints(sum('planned')() ?? [], history.stepMs));
   return {
     users: {
       title: loadTitle(columnsOf(history), groupsOf(history, group)),
-      pointKind: 'level',
       format: displayCount,
       lines: [
-        { label: isPlanKnown ? 'planned' : 'assigned to nodes', tone: 'dim', isDashed: true, read: sum(isPlanKnown ? 'planned' : 'owned') },
+        { label: isPlanKnown ? 'planned' : 'assigned to nodes', tone: 'dim', isDashed: true, read: isPlanKnown ? planned : sum('owned') },
         // The last line is drawn on top.
         { label: 'active', tone: 'series-1', isFilled: true, read: sum('active') },
       ],

@@ -1,7 +1,6 @@
 // The definition of a chart: its title and its lines, which read their data at draw time.
 
 import type { RampCurve } from '../../../../results/present/view/chart-data.ts';
-import type { PointKind } from '../../../../results/present/view/point-time.ts';
 
 export interface ChartSeries {
   readonly label: string;
@@ -16,7 +15,6 @@ export interface ChartSpec {
   readonly title: string;
   readonly lines: readonly ChartSeries[];
   readonly format: (value: number) => string;
-  readonly pointKind?: PointKind;
   readonly range?: readonly [number, number];
   /** A threshold, drawn as a horizontal line. */
   readonly limit?: number;

@@ -151,10 +151,10 @@ function optionsOf(
 }
 
 /** Returns the points of the visible range in uPlot's format. */
-function dataOf({ lines, pointKind, ramp }: ChartSpec, points: number): uPlot.AlignedData {
+function dataOf({ lines, ramp }: ChartSpec, points: number): uPlot.AlignedData {
   if (ramp !== undefined) return [ramp.loads, ...lines.map(({ read }) => Array.from(read() ?? [], (y) => (Number.isNaN(y) ? null : y)))];
   const { fromMs, toMs } = chartWindow.range;
-  const offsetMs = pointOffsetMs(history.stepMs, pointKind);
+  const offsetMs = pointOffsetMs(history.stepMs);
   const from = Math.max(0, history.indexAt(fromMs - offsetMs));
   const { x, columns } = downsampleColumns(
     history.times,

@@ -15,6 +15,8 @@ import { analysisOf } from '../../../../support/console/page-analysis.ts';
 function runOf(changes: Partial<Summary> = {}, metric = 'http_req_duration', points = 20): Analysis {
   const base = analysisOf({ points, metrics: 1 });
   const users = base.timeline.atMs.map((_, index) => index + 1);
+  // The plan is sampled half a second before the users are counted.
+  const planned = users.map((count) => count - 0.5);
   const perS = users.map((count) => 10 * Math.min(10, count));
   const p50 = users.map((count) => 5 * Math.max(10, count));
   const categories = base.summary.categories.map((each) => ({ ...each, metrics: each.metrics.map((entry) => ({ ...entry, metric })) }));
@@ -23,7 +25,7 @@ function runOf(changes: Partial<Summary> = {}, metric = 'http_req_duration', poi
     summary: { ...base.summary, categories, thresholds: [], ...changes },
     timeline: {
       ...base.timeline,
-      groups: [{ group: 'people', planned: users, owned: users, active: users, started: users, failed: users }],
+      groups: [{ group: 'people', planned, owned: users, active: users, started: users, failed: users }],
       metrics: [{ metric, group: 'people', kind: 'trend', perS, p50, p95: p50.map((ms) => 2 * ms) }],
       causes: [],
     },
@@ -57,7 +59,7 @@ describe('the stacked charts', () => {
   it('have the values of each second for hovering, without the throughput of a partial last second', () => {
     const texts = hoverTextsOf(runOf({ run: { ...runOf().summary.run, durationMs: 19_600 } }));
     expect(texts[2]).toBe('00:03 Users active 3 planned 3 Requests per second all 30 Latency of HTTP requests p50 50 ms p95 100 ms');
-    expect(texts.at(-1)).toMatch(/^00:20 Users active 20 planned 20 Latency/);
+    expect(texts.at(-1)).toMatch(/^00:20 Users active 20 Latency/);
   });
 
   it('have a limited number of hover columns, which show ranges in a long run', () => {
