@@ -15,7 +15,7 @@ const faultSuffix = (fault: string | undefined): string => (fault === undefined 
 
 export function stalledText(group: GroupVerdictFacts, outage: Outage | undefined): string {
   if (outage === undefined) return `group ${group.group} (${plural(group.unanswered, 'user')} stopped while waiting for a response)`;
-  return `group ${group.group} after ${formatElapsed(outage.fromMs)}${faultSuffix(outage.fault)} (${formatCount(outage.failures)} failed)`;
+  return `group ${group.group} after ${formatElapsed(outage.fromMs)}${faultSuffix(outage.fault)} (${formatCount(outage.failures)} failed since then)`;
 }
 
 /** Returns the groups with a temporary outage. */

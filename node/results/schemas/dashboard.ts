@@ -18,7 +18,7 @@ export const dashboardViewSchema = named(
     boardVersion: z.literal(1),
     scenario: text('Scenario name.'),
     targets: texts('host:port of each target, with secrets masked. Absent until the scenario is loaded.').optional(),
-    load: text('The planned load in words, such as "10 users for 30 s". Absent until the scenario is loaded.').optional(),
+    load: text('The run and its planned load in words, such as "shop: 10 users for 30 s". Absent until the scenario is loaded.').optional(),
     phase: z.enum(['forming', 'claiming', 'running', 'draining', 'sealed']).describe('Current phase. The values are in run order.'),
     elapsedMs: ms('Time since T0, or since startup until T0 is set.'),
     totalMs: nullable(ms('Planned duration. Null if not yet known.')),

@@ -28,7 +28,7 @@ import { WIND_DOWN_MS } from '../../results/measure/spending.ts';
 import type { GroupFacts, NodeFacts, SummaryFacts } from '../../results/measure/summary-facts.ts';
 import { TIMELINE_LIMITS } from '../../results/measure/timeline.ts';
 import type { DashboardFacts } from '../../results/present/live/dashboard-view.ts';
-import { peakLevelOf, plannedLoadText } from '../../results/present/view/load-text.ts';
+import { peakLevelOf, plannedLoadText, runTitle } from '../../results/present/view/load-text.ts';
 import { CURRENT_REVISION } from '../../results/schemas/revision.ts';
 import type { FileSummary, ThresholdResult } from '../../results/schemas/summary-types.ts';
 import { valueAtPercentile } from '../../stats/histogram.ts';
@@ -292,7 +292,8 @@ export function summaryFacts(init: RunFactsInit): SummaryFacts {
   };
 }
 
-function loadTextOf({ scenario, plan }: LoadedRun): string {
+function loadTextOf(run: LoadedRun): string {
+  const { scenario, plan, bundle } = run;
   const groups = scenario.groups.map(({ type, pacing, isSegmented, load: { unit, stages = [] } }) => ({
     type,
     pacing,
@@ -300,7 +301,8 @@ function loadTextOf({ scenario, plan }: LoadedRun): string {
     stages: isSegmented ? [] : stages,
     peak: peakLevelOf(stages),
   }));
-  return plannedLoadText(groups, plan.durationMs, { totalPeak: plan.activeMax });
+  const title = runTitle({ scenario: scenario.name, targets: displayedTargets(run), source: bundle.isUrl ? 'url' : undefined });
+  return `${title}: ${plannedLoadText(groups, plan.durationMs, { totalPeak: plan.activeMax })}`;
 }
 
 function scaleNote(scales: readonly ScaleCommand[]): string | null {

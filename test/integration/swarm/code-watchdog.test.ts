@@ -17,8 +17,8 @@ const LEAK = 'for (let count = 0; count < 40; count++) kept.push(Buffer.alloc(1e
 
 // An interrupt finds a loop over promises either in its own line or where its function resumes.
 it.each([
-  ['loop', 'for (;;) await kept;', [], 116, /worker-died[\s\S]*the event loop was blocked.*loop\.ts:[34]:/],
-  ['leak', LEAK, [], 116, /worker-died[\s\S]*memory grew by more than 200 MB/],
+  ['loop', 'for (;;) await kept;', [], 116, /a worker process died[\s\S]*the event loop was blocked.*loop\.ts:[34]:/],
+  ['leak', LEAK, [], 116, /a worker process died[\s\S]*memory grew by more than 200 MB/],
   ['leak-once', LEAK, ['--once'], 99, /abandoned without its teardown: memory grew by more than 200 MB/],
 ])('ends a run whose script has a %s', { timeout: 120_000 }, async (name, body, flags, exitCode, cause) => {
   const source = `export const options = { gracefulStop: '6s' };\nconst kept = [];\nexport default async function () {\n  ${body}\n}`;

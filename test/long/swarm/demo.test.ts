@@ -46,7 +46,7 @@ describe('the demo', { timeout: TIMEOUT_MS }, () => {
       const [exitCode] = await demo.ended;
       const output = demo.stderr + demo.stdout;
       expect(exitCode, output).toBe(EXIT.pass);
-      expect(output).toContain('on 3 nodes (1 lost)');
+      expect(output).toContain('on 3 nodes (1 stopped on purpose)');
       expect(output).toContain('stopped as planned');
       expect(output).toMatch(/callers +(\d+) of \1 +[\d.]+ %.*list meetings.*all 9 thresholds are met/s);
       expect(output).not.toMatch(/warning|nodes lost|crash|are missing|not running on any node/);

@@ -27,7 +27,7 @@ const METRICS_MAX = 6;
 
 const latencyMetric = (p95Ms: number | null, detail: string): KeyMetric =>
   p95Ms === null
-    ? { label: 'p95 latency', value: 'none', detail: 'no responses', isBad: true }
+    ? { label: 'p95 latency', value: 'none', detail: 'no request succeeded', isBad: true }
     : { label: 'p95 latency', value: formatMs(p95Ms), detail };
 
 /** The first statistic of each metric, so that two tiles show MOS and packet loss instead of MOS twice. */

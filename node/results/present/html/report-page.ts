@@ -1,11 +1,12 @@
 // Renders the report of a run as one HTML file. The page is a pure function of the run's analysis. Its first screen has the
 // story and the charts over time. The sections of the result follow, each with the charts that only this page can draw.
 
-import { formatElapsed } from '../../../stats/units.ts';
+import { formatElapsed, truncatedList } from '../../../stats/units.ts';
 import { targetsText } from '../../measure/sections/target-addresses.ts';
 import type { Analysis } from '../../schemas/analysis-types.ts';
 import { tableBlocks } from '../view/blocks.ts';
-import { loadText } from '../view/load-text.ts';
+import { loadText, runTitle } from '../view/load-text.ts';
+import { overallRequests } from '../view/requests.ts';
 import { eventTable } from '../view/run.ts';
 import { placedSectionsOf, type Section, type SectionId } from '../view/sections.ts';
 import { blocksHtml } from './blocks.ts';
@@ -21,6 +22,8 @@ import { groupLoadCharts, qualityCharts } from './run-metrics.ts';
 import { keyTiles, missingData, verdictBanner } from './run-outcome.ts';
 import { overviewCharts } from './run-overview.ts';
 import { requestPanels } from './run-requests.ts';
+
+const REQUESTS_NAMED = 3;
 
 function reproduction({ summary: { run }, reproduction: { command, seed, bundleHash }, timeline }: Analysis): HtmlContent {
   const storedValue = (text: string | null): HtmlContent => (text === null ? 'not stored with this copy of the run' : code(text));
@@ -71,16 +74,19 @@ export function reportPage(analysis: Analysis): string {
   });
   const { lead, body, detail } = placedSectionsOf(summary, requests.ids);
   const facts = [
+    run.source === 'url' &&
+      truncatedList(
+        overallRequests(summary).map(({ name }) => name),
+        REQUESTS_NAMED,
+      ),
     loadText(summary),
     run.startedWallMs !== null && `${new Date(run.startedWallMs).toISOString().slice(0, 19).replace('T', ' ')} UTC`,
     `run ${run.runId}`,
     ...Object.entries(run.tags).map(([name, value]) => `${name}=${value}`),
   ];
-  const target = run.targets?.length ? targetsText(run.targets) : undefined;
-  // The name of a URL run is generated from its address.
-  const names = run.source === 'url' && target !== undefined ? { title: target } : { title: run.scenario, target };
   return htmlDocument({
-    ...names,
+    title: runTitle(run),
+    target: run.source !== 'url' && run.targets?.length ? targetsText(run.targets) : undefined,
     subtitle: facts.filter(Boolean).join(' · '),
     lead: [verdictBanner(summary), missingData(view)],
     sections: [

@@ -160,7 +160,8 @@ function alarmProblems(aggregate: Aggregate, { groups, types }: DashboardFacts):
     return watched.flatMap(({ name, alarm }): DashboardAlert[] => {
       const found = alarm === undefined ? null : selectMetric(aggregate, name, { group });
       if (found?.kind !== 'gauge' || found.value <= 0) return [];
-      return [{ level: 'error', text: `${group}: ${formatCount(found.value)} ${alarm}`, causes: [`${name} ${group}`] }];
+      const scope = groups.length > 1 ? `${group}: ` : '';
+      return [{ level: 'error', text: `${scope}${formatCount(found.value)} ${alarm}`, causes: [`${name} ${group}`] }];
     });
   });
 }

@@ -19,7 +19,7 @@ import {
   verdictCounts,
   withoutBudgeted,
 } from '../view/differences.ts';
-import { loadText } from '../view/load-text.ts';
+import { loadText, runTitle } from '../view/load-text.ts';
 import { outcomeOf } from '../view/outcome.ts';
 import { placedSectionsOf, type Section, type SectionId } from '../view/sections.ts';
 import { storyOf } from '../view/story.ts';
@@ -82,7 +82,7 @@ export function markdownText(summary: Summary): string {
   const lines = [
     ...blockLines(alerts),
     '',
-    `### ${outcomeOf(verdict).toUpperCase()}: ${escapeMarkdown(run.scenario)}`,
+    `### ${outcomeOf(verdict).toUpperCase()}: ${escapeMarkdown(runTitle(run))}`,
     '',
     `**${escapeMarkdown(result)}**`,
     ...(items.length === 0 ? [] : ['', ...items]),

@@ -2,9 +2,8 @@
 // form has the load and the brief sections before it, and the full form has every section.
 
 import { sanitizeLine } from '../../../base/sanitize-text.ts';
-import { targetsText } from '../../measure/sections/target-addresses.ts';
 import type { Summary } from '../../schemas/summary-types.ts';
-import { loadText } from '../view/load-text.ts';
+import { loadText, runTitle } from '../view/load-text.ts';
 import { OUTCOME_TONES, outcomeOf, runDurationText } from '../view/outcome.ts';
 import { briefSectionsOf, sectionsOf } from '../view/sections.ts';
 import { type Story, storyOf } from '../view/story.ts';
@@ -52,12 +51,9 @@ function storyLines(summary: Summary, { result, causes, advice }: Story, page: T
 export function renderCompactSummary(summary: Summary, format: TerminalFormat): string[] {
   const page = createPage(format, COLUMNS_MAX.compact);
   const story = storyOf(summary);
-  const { scenario, source, targets } = summary.run;
-  // The name of a URL run is generated from its address.
-  const name = source === 'url' && targets?.length ? targetsText(targets) : scenario;
   return joinParts([
     blockLines(story.alerts, page),
-    hangingLines('  ', `${name}: ${loadText(summary)}`, page),
+    hangingLines('  ', `${runTitle(summary.run)}: ${loadText(summary)}`, page),
     ...briefSectionsOf(summary).map((section) => contentLines(section, page)),
     storyLines(summary, story, page),
   ]);

@@ -22,7 +22,7 @@ const FAILURE_CODES: readonly string[] = [...TARGET_CODES, ...THRESHOLD_CODES, '
 const FAILURE_METRICS = /^(\w+_failed|checks|errors|fault_errors|ep_(journeys_completed|delivered|streams)|meeting_\w+)\b/;
 
 /** For a tainted run whose nodes measured no cause. */
-const SEE_GENERATOR = 'the full summary (`--summary-mode full`) shows the CPU use and delays of the load generator';
+const SEE_GENERATOR = 'the full summary (`--summary-mode full`) shows the errors, CPU use and delays of the load generator';
 const SEE_ONE_USER = '`quilt-swarm run --once` runs one user and prints every step';
 
 const REASON_HINTS: Readonly<Record<string, string>> = {
@@ -35,6 +35,7 @@ const REASON_HINTS: Readonly<Record<string, string>> = {
   'pool-exhausted': 'give each user a connection of its own; raise `connectionsMax`, or use `connections: per-endpoint`',
   'latency-uncertain': `run on an idle machine, or ${MORE_NODES_ADVICE}`,
   tainted: SEE_GENERATOR,
+  'generator-errors': SEE_GENERATOR,
   'load-short': SEE_GENERATOR,
   'load-missing': SEE_GENERATOR,
   'capacity-never-reached': 'check the logs of the missing nodes; with `seed` or `launch`, --join-within allows them more time',
@@ -43,8 +44,10 @@ const REASON_HINTS: Readonly<Record<string, string>> = {
 /** Code in a hint is a scenario key, unless it is a command, a flag or a setting of the operating system. */
 const SCENARIO_KEY = /(?<=^|[\s(])`(?!quilt-swarm|launch|seed|ulimit|net\.|-)/;
 
-function reasonHint(reason: VerdictReason): string | null {
-  const cause = reason.cause ?? legacyReasonCause(reason);
+function reasonHint({ errors }: Summary, reason: VerdictReason): string | null {
+  const isUnexplained = REASON_HINTS[reason.code] === SEE_GENERATOR;
+  const deadWorker = isUnexplained && errors.causes.some(({ cause }) => cause === 'worker-died') ? 'worker-died' : undefined;
+  const cause = reason.cause ?? legacyReasonCause(reason) ?? deadWorker;
   if (cause === 'capacity') return MORE_NODES_ADVICE;
   // More nodes do not help when none has the endpoint type or label that a group needs.
   if (cause === undefined || cause === 'constraints') return REASON_HINTS[reason.code] ?? null;
@@ -100,7 +103,7 @@ function performanceHint(summary: Summary, finding: Finding | undefined): string
 }
 
 function hintOf(summary: Summary, reason: VerdictReason, finding: Finding | undefined): string | null {
-  if (!FAILURE_CODES.includes(reason.code)) return reasonHint(reason);
+  if (!FAILURE_CODES.includes(reason.code)) return reasonHint(summary, reason);
   return errorHint(summary, reason) ?? (THRESHOLD_CODES.includes(reason.code) ? performanceHint(summary, finding) : null);
 }
 

@@ -4,6 +4,7 @@
 import type { NamedStage, Pacing } from '../../../plan/scenario-types.ts';
 import { sum } from '../../../stats/numbers.ts';
 import { formatCount, formatRate, plural } from '../../../stats/units.ts';
+import { targetsText } from '../../measure/sections/target-addresses.ts';
 import type { Summary } from '../../schemas/summary-types.ts';
 import { hasFinishedEarly } from './run.ts';
 
@@ -79,13 +80,22 @@ export function plannedLoadText(
 }
 
 /** A run on one node needs no word about it. */
-function nodesText({ nodes }: Summary): string {
-  const loadNodes = nodes.filter(({ role }) => role === 'load');
+function nodesText(summary: Summary): string {
+  const loadNodes = summary.nodes.filter(({ role }) => role === 'load');
   const lostCount = loadNodes.filter(({ state }) => state === 'lost').length;
-  return loadNodes.length < 2
-    ? ''
-    : `, on ${plural(loadNodes.length, 'node')}${lostCount === 0 ? '' : ` (${formatCount(lostCount)} lost)`}`;
+  const losses = lostCount === 0 ? '' : ` (${formatCount(lostCount)} ${hasOnlyPlannedLosses(summary) ? 'stopped on purpose' : 'lost'})`;
+  return loadNodes.length < 2 ? '' : `, on ${plural(loadNodes.length, 'node')}${losses}`;
 }
+
+export function hasOnlyPlannedLosses({ verdict, nodes }: Summary): boolean {
+  const codes = new Set(verdict.reasons.map(({ code }) => code));
+  const hasOtherLoss = codes.has('nodes-lost') || codes.has('node-trouble') || nodes.some(({ state }) => state === 'left');
+  return codes.has('lost-on-purpose') && !hasOtherLoss;
+}
+
+/** The scenario of a URL run has a generated name, so such a run is called by its address. */
+export const runTitle = ({ scenario, source, targets }: Pick<Summary['run'], 'scenario' | 'source' | 'targets'>): string =>
+  source === 'url' && targets?.length ? targetsText(targets) : scenario;
 
 export function loadText(summary: Summary): string {
   const { run, load, stages: staged } = summary;
@@ -105,12 +115,14 @@ export function loadText(summary: Summary): string {
   ];
   // A run also completes early if its users have failed.
   const isAsPlanned = run.end === 'completed' && load.total.failed === 0;
-  const time = isAsPlanned || ran === planned ? ran : `${ran} of ${planned}`;
+  const time = isAsPlanned || ran === planned ? ran : `${ran} of the planned ${planned}`;
   const { activePeak, activePeakPlanned } = load.total;
   const text = plannedLoadText(groups, plannedMs, { time, totalPeak: Math.max(activePeak, activePeakPlanned) }) + nodesText(summary);
   const isShort = groups.some(
     (group) => group.unit === 'endpoints' && group.activePeak < group.peak * PEAK_FRACTION_MIN && !hasFinishedEarly(group),
   );
   const reached = sum(groups.filter(({ unit }) => unit === 'endpoints').map((group) => group.activePeak));
-  return isShort ? `${text}; only ${formatCount(Math.min(reached, activePeak))} at the peak` : text;
+  // If every user failed, the verdict already explains the low peak.
+  const isAllFailed = load.total.failed >= Math.max(1, load.total.started);
+  return isShort && !isAllFailed ? `${text}; only ${formatCount(Math.min(reached, activePeak))} at the peak` : text;
 }

@@ -13,6 +13,7 @@ import { type Block, textBlocks } from './blocks.ts';
 import { disclosuresOf } from './disclosures.ts';
 import { errorTexts, failedCheckTexts, isAllFailed } from './errors.ts';
 import { unhealedFaults } from './fault-texts.ts';
+import { hasOnlyPlannedLosses } from './load-text.ts';
 import { isMet } from './run.ts';
 import { measuresFailures, metThresholdsText, thresholdText, unmetThresholdsOf } from './threshold-texts.ts';
 
@@ -61,7 +62,8 @@ function decidingReasons(summary: Summary): VerdictReason[] {
 function unmetTexts(summary: Summary): string[] {
   const unmet = unmetThresholdsOf(summary);
   const isTotalFailure = isAllFailed(summary) && unmet.some(measuresFailures);
-  const texts = unmet.filter(({ state }) => !isTotalFailure || state === 'fail').map((threshold) => thresholdText(threshold, summary));
+  const shown = isTotalFailure ? unmet.filter(({ state, unit }) => state === 'fail' && unit !== 'ms') : unmet;
+  const texts = shown.map((threshold) => thresholdText(threshold, summary));
   const metCount = isTotalFailure ? 0 : summary.thresholds.filter(isMet).length;
   const others = metCount === 0 ? '' : `; ${plural(metCount, 'other threshold')} ${metCount === 1 ? 'is' : 'are'} met`;
   return texts.map((text, index) => (index === texts.length - 1 ? text + others : text));
@@ -85,12 +87,6 @@ function addsEvidence({ incident: index, hosts, resources }: Finding, summary: S
   const isOnlyFailures = incident.errors.length > 0 && incident.requests.every(({ failed }) => failed > 0);
   const isTimed = incident.atMs <= START_MS || reasons.some(({ code }) => OUTAGES.includes(code));
   return !(isOnlyFailures && incident.untilMs === null && isTimed);
-}
-
-function hasOnlyPlannedLosses({ verdict, nodes }: Summary): boolean {
-  const codes = new Set(verdict.reasons.map(({ code }) => code));
-  const hasOtherLoss = codes.has('nodes-lost') || codes.has('node-trouble') || nodes.some(({ state }) => state === 'left');
-  return codes.has('lost-on-purpose') && !hasOtherLoss;
 }
 
 /** Whether only responses fell short, in groups whose errors or incidents are shown. */

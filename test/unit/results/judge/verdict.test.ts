@@ -217,7 +217,7 @@ describe('the verdict', () => {
   it('reports the start and duration of an outage', () => {
     const messagesOf = (toMs: number | null) =>
       verdictOf({ ...CLEAN, ...groups({ outages: [{ fromMs: 5000, toMs, failures: 1234 }] }) }).reasons.map(({ message }) => message);
-    expect(messagesOf(null)).toEqual(['the target stopped serving group phones after 5 s (1,234 failed)']);
+    expect(messagesOf(null)).toEqual(['the target stopped serving group phones after 5 s (1,234 failed since then)']);
     expect(messagesOf(9000)).toEqual(['temporary outage: group phones from 5 s to 9 s']);
   });
 

@@ -5,7 +5,7 @@ import { endpointType } from '../../../../node/endpoints/http/index.ts';
 import { stagesOfGroups } from '../../../../node/plan/named-stages.ts';
 import { createAggregate } from '../../../../node/results/measure/aggregate.ts';
 import type { SummaryFacts } from '../../../../node/results/measure/summary-facts.ts';
-import { loadText, peakLevelOf } from '../../../../node/results/present/view/load-text.ts';
+import { loadText, peakLevelOf, runTitle } from '../../../../node/results/present/view/load-text.ts';
 import type { Summary } from '../../../../node/results/schemas/summary-types.ts';
 import { summarize } from '../../../../node/results/summarize.ts';
 import { NO_FILES } from '../../../../node/scenario/endpoint-kind.ts';
@@ -67,8 +67,8 @@ it.each<[string, Group[]]>([
 
 it('states how much of the plan ran', () => {
   const stopped = { end: 'stopped', endSwarmMs: 12_300 } as const;
-  expect(loadText(summaryOf([{ load: TEN }], stopped))).toBe('10 users for 12 s of 30 s');
-  expect(loadText(summaryOf([{ load: RAMP, planned: 20 }], stopped))).toBe('0 → 20 users in 12 s of 50 s');
+  expect(loadText(summaryOf([{ load: TEN }], stopped))).toBe('10 users for 12 s of the planned 30 s');
+  expect(loadText(summaryOf([{ load: RAMP, planned: 20 }], stopped))).toBe('0 → 20 users in 12 s of the planned 50 s');
   expect(loadText(summaryOf([{ load: TEN }], { t0SwarmMs: null, endSwarmMs: null, startedWallMs: null }))).toBe('the load never started');
 });
 
@@ -84,4 +84,15 @@ it('records what the scenario was generated from', () => {
 it('names the nodes only if there are several', () => {
   const { nodes } = sampleFacts();
   expect(loadText(summaryOf([{ load: TEN }], { nodes }))).toBe('10 users for 30 s, on 4 nodes (1 lost)');
+});
+
+it('tells a node that a fault stopped from one that was lost', () => {
+  const summary = summaryOf([{ load: TEN }], { nodes: sampleFacts().nodes });
+  const reasons = [{ code: 'lost-on-purpose', level: 'note', message: '' } as const];
+  expect(loadText({ ...summary, verdict: { ...summary.verdict, reasons } })).toContain('on 4 nodes (1 stopped on purpose)');
+});
+
+it('calls a run of one URL by its address', () => {
+  const run = { scenario: 'example-com', targets: ['example.com:443'] };
+  expect([runTitle(run), runTitle({ ...run, source: 'url' })]).toEqual(['example-com', 'example.com:443']);
 });

@@ -75,7 +75,7 @@ describe('the key metrics of a finished run', () => {
 
   it('show no zero for a latency or failure rate that was not measured', () => {
     expect(texts({ requests: { rows: [request({ p95: null, judged: 0 })], leftOut: 0 } }).slice(1)).toEqual([
-      'p95 latency: none (no responses)',
+      'p95 latency: none (no request succeeded)',
     ]);
     expect(texts({ load: { ...stored.load, total: { ...stored.load.total, started: 0 } } })).toEqual([]);
   });

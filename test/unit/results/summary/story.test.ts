@@ -114,6 +114,15 @@ describe('the advice', () => {
     expect(storyText(failed(NOT_IN, true, { ...REFUSED, cause })).hint).toContain(expected);
   });
 
+  it.each([
+    ['load-short', 'worker-died', 'workers.log'],
+    ['generator-errors', 'worker-died', 'workers.log'],
+    ['generator-errors', 'too-large', '--summary-mode full'],
+  ])('for %s after the generator error %s names %s', (code, cause, expected) => {
+    const summary = failed({ code, level: 'taint', message: '' }, false, { ...REFUSED, side: 'generator', cause });
+    expect(storyText(summary).hint).toContain(expected);
+  });
+
   it('offers no HTTP header for a SIP address', () => {
     const summary = asUrlRun(failed(NOT_IN, true, { ...REFUSED, cause: 'status-403' }));
     const groups = [{ ...summary.load.groups[0]!, type: 'sip' }];

@@ -2,7 +2,7 @@
 
 import type { ComponentChildren } from 'preact';
 import { keyMetrics } from '../../../../results/measure/sections/key-metrics.ts';
-import { loadText } from '../../../../results/present/view/load-text.ts';
+import { loadText, runTitle } from '../../../../results/present/view/load-text.ts';
 import { OUTCOME_TONES, outcomeOf } from '../../../../results/present/view/outcome.ts';
 import { placedSectionsOf, type Section } from '../../../../results/present/view/sections.ts';
 import { storyOf } from '../../../../results/present/view/story.ts';
@@ -31,7 +31,7 @@ function StoryCard({ summary, download }: { summary: Summary; download: Componen
   const { alerts, result, causes, advice } = storyOf(summary);
   const outcome = outcomeOf(verdict);
   const facts = [
-    `${run.scenario}: ${loadText(summary)}`,
+    `${runTitle(run)}: ${loadText(summary)}`,
     run.startedWallMs !== null && new Date(run.startedWallMs).toLocaleString(),
     `run ${run.runId}`,
     `exit code ${verdict.exitCode}`,

@@ -102,7 +102,7 @@ export function createProgress(): (view: DashboardView) => string[] {
   };
 
   return (view) => [
-    ...(view.load !== undefined && isNew('load') ? [sanitizeLine(`${view.scenario}: ${view.load}`)] : []),
+    ...(view.load !== undefined && isNew('load') ? [sanitizeLine(view.load)] : []),
     // Once the load has started, the table has a column for the cost.
     ...(view.spending !== null && isNew(`cost ${hasStarted(view) || slotOf(view)}`) ? [spendingText(view.spending)] : []),
     ...updateLines(view),

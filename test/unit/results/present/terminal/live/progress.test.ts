@@ -26,7 +26,7 @@ function printed(views: readonly Partial<DashboardView>[]): string[] {
 }
 
 it('states the load, and then has a row for the first results and for every ten seconds', () => {
-  const load = '16 users for 30 s';
+  const load = 'shop: 16 users for 30 s';
   const running = Array.from({ length: 30 }, (_, second) => ({ load, elapsedMs: second * 1000, ...(second >= 3 && { total }) }));
   const drained = { load, total, phase: 'draining', elapsedMs: 30_000, endpointsActive: 0 } as const;
   expect(printed([{ phase: 'forming', elapsedMs: 0 }, { load, phase: 'claiming', elapsedMs: 1000 }, ...running, drained])).toEqual([
