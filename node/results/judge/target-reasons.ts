@@ -1,20 +1,24 @@
 // Finds and describes the failures of the target: rejected users, outages, lost streams and unmet thresholds.
 
 import { formatCount, formatElapsed, plural, truncatedList } from '../../stats/units.ts';
+import { endpointNoun } from '../measure/endpoint-noun.ts';
 import type { Outage } from '../measure/outages.ts';
 import type { ThresholdResult } from '../schemas/summary-types.ts';
 import type { GroupVerdictFacts, VerdictFacts } from './facts.ts';
 
 export function rejectedText({ group, type, sessionsStarted, sessionsFailed, errorSummary }: GroupVerdictFacts): string {
+  const noun = endpointNoun({ type });
   // An HTTP endpoint counts as joined after its first successful request, and nothing disconnects it.
-  const outcome = type === 'http' ? 'had no successful request' : 'failed to join or were disconnected';
-  return `group ${group}: ${formatCount(sessionsFailed)} of ${plural(sessionsStarted, 'user')} ${outcome}: ${errorSummary}`;
+  const outcome =
+    type === 'http' ? 'had no successful request' : noun === 'call' ? 'failed or were dropped' : 'failed to join or were disconnected';
+  return `group ${group}: ${formatCount(sessionsFailed)} of ${plural(sessionsStarted, noun)} ${outcome}: ${errorSummary}`;
 }
 
 const faultSuffix = (fault: string | undefined): string => (fault === undefined ? '' : ` during the fault ${fault}`);
 
 export function stalledText(group: GroupVerdictFacts, outage: Outage | undefined): string {
-  if (outage === undefined) return `group ${group.group} (${plural(group.unanswered, 'user')} stopped while waiting for a response)`;
+  if (outage === undefined)
+    return `group ${group.group} (${plural(group.unanswered, endpointNoun(group))} stopped while waiting for a response)`;
   return `group ${group.group} after ${formatElapsed(outage.fromMs)}${faultSuffix(outage.fault)} (${formatCount(outage.failures)} failed since then)`;
 }
 

@@ -10,6 +10,7 @@ export const stagesSummarySchema = z.strictObject({
     kind: z.enum(['ramp', 'hold', 'step', 'spike', 'sawtooth']).describe('Kind of the stage.'),
     fromMs: ms('Start, from T0.'),
     toMs: ms('End of the stage, or of the run if that came first.'),
+    plannedToMs: ms('Planned end, to which the levels refer. Present only if the run ended before it.').optional(),
     unit: z.enum(['endpoints', 'rate']).describe('Whether the levels are concurrent endpoints or arrivals per second.'),
     fromLevel: numeric("Planned load at the start. The levels do not include an operator's scaling."),
     peakLevel: numeric('Highest planned load.'),

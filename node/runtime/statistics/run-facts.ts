@@ -297,6 +297,7 @@ function loadTextOf(run: LoadedRun): string {
   const groups = scenario.groups.map(({ type, pacing, isSegmented, load: { unit, stages = [] } }) => ({
     type,
     pacing,
+    isUrl: bundle.isUrl,
     unit,
     stages: isSegmented ? [] : stages,
     peak: peakLevelOf(stages),

@@ -109,7 +109,7 @@ describe.skipIf(chromium.isMissing)(chromium.title("the console's page in Chromi
     expect(await isUnfolded()).toBe(true);
     await page.emulateMedia({ media: 'screen' });
     expect(await isUnfolded()).toBe(false);
-    await page.getByRole('heading', { name: 'Load' }).click();
+    await page.locator('#load h2').click();
     expect(await isUnfolded()).toBe(true);
   });
 

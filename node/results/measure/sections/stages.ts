@@ -40,7 +40,7 @@ export function stagesSummary(
     .slice(0, STAGES_MAX)
     .filter(hasBegun)
     .map((planned) => {
-      const stage = { ...planned, toMs: Math.min(planned.toMs, durationMs) };
+      const stage = planned.toMs > durationMs ? { ...planned, toMs: durationMs, plannedToMs: planned.toMs } : planned;
       const activeMean = meanActive(aggregate.timeline, stage.group, t0SwarmMs + stage.fromMs, t0SwarmMs + stage.toMs);
       return { ...stage, activeMean, ...requestsOf(aggregate, stage.group, stage) };
     });

@@ -3,6 +3,7 @@
 
 import { diagnoseError, hintAfterReconnection, likelyJoinError } from '../../explain/errors/diagnosis.ts';
 import { TARGET_CODES } from '../../judge/facts.ts';
+import { endpointNoun } from '../../measure/endpoint-noun.ts';
 import { legacyReasonCause } from '../../measure/sections/legacy-error-fields.ts';
 import type { Finding } from '../../schemas/incidents.ts';
 import type { ErrorsSummary, Summary, VerdictReason } from '../../schemas/summary-types.ts';
@@ -10,13 +11,16 @@ import { MORE_NODES_ADVICE, TAINT_CAUSES } from '../../schemas/taint-causes.ts';
 import type { Block } from './blocks.ts';
 import { declarationBlocks } from './declarations.ts';
 import { causesOverGroups, isAllFailed } from './errors.ts';
-import { endpointNoun } from './load-text.ts';
 import { overallRequests } from './requests.ts';
-import { unmetThresholdsOf } from './threshold-texts.ts';
+import { tagsOf, unmetThresholdsOf } from './threshold-texts.ts';
 
 const THRESHOLD_CODES: readonly string[] = ['threshold-failed', 'aborted-by-threshold', 'stop-condition'];
 /** Reasons whose root cause can be a failing target. */
 const FAILURE_CODES: readonly string[] = [...TARGET_CODES, ...THRESHOLD_CODES, 'setup-failed', 'hook-threw', 'hook-aborted'];
+
+const IGNORING_4XX: readonly string[] = ['requests-failed', 'stopped-answering', 'downtime'];
+/** The units of the values that get worse when a target is overloaded. */
+const QUALITY_UNITS: readonly string[] = ['ms', 'mos', 'percent'];
 
 /** The metrics that errors move. */
 const FAILURE_METRICS = /^(\w+_failed|checks|errors|fault_errors|ep_(journeys_completed|delivered|streams)|meeting_\w+)\b/;
@@ -54,19 +58,39 @@ function reasonHint({ errors }: Summary, reason: VerdictReason): string | null {
   return TAINT_CAUSES[cause].advice;
 }
 
+type Errors = ErrorsSummary['causes'];
+
+/** Keeps the errors of a group and of a request, as far as any are known to belong to them. */
+function errorsIn(errors: Errors, { group, name }: Readonly<Record<string, string>> = {}): Errors {
+  const ofGroup = errors.filter((error) => group === undefined || error.group === group);
+  const ofRequest = ofGroup.flatMap((error) => {
+    const count = error.requests?.find(({ request }) => request === name)?.count;
+    return count === undefined ? [] : { ...error, count };
+  });
+  return ofRequest.length > 0 ? ofRequest : ofGroup;
+}
+
+/** The default thresholds on failure rates and outages do not count 4xx statuses. */
+function errorsOfDefaultThreshold(errors: Errors, { defaultThresholds = [] }: Summary, code: string): Errors {
+  const scoped = errorsIn(errors, defaultThresholds.find(({ state }) => state === 'fail')?.subject);
+  const counted = scoped.filter(({ cause }) => !(IGNORING_4XX.includes(code) && cause.startsWith('status-4')));
+  return [counted, scoped].find(({ length }) => length > 0) ?? errors;
+}
+
 /** Returns the errors that can have decided the verdict. A few errors do not explain a latency, nor the failures of another group. */
-function decidingErrors(summary: Summary, { code }: VerdictReason): ErrorsSummary['causes'] {
+function decidingErrors(summary: Summary, { code }: VerdictReason): Errors {
   const { errors, requests, run, load } = summary;
   const ofTarget = errors.causes.filter(({ side }) => side === 'target');
-  const isMostlyFailed = isAllFailed(summary) || (requests?.total !== undefined && requests.total.failed * 2 >= requests.total.count);
-  if (!THRESHOLD_CODES.includes(code) || isMostlyFailed) return ofTarget;
+  if (!THRESHOLD_CODES.includes(code)) return errorsOfDefaultThreshold(ofTarget, summary, code);
   const missed = [run.stopCondition ?? [], unmetThresholdsOf(summary)].flat();
-  const selector = missed.find((each) => each.observed !== null && FAILURE_METRICS.test(each.selector))?.selector;
-  if (selector === undefined) return [];
-  const selected = load.groups.filter(({ group, type }) =>
-    /[{,]group:/.test(selector) ? selector.includes(`group:${group}`) : selector.startsWith(`${type === 'websocket' ? 'ws' : type}_`),
-  );
-  return ofTarget.filter(({ group }) => selected.length === 0 || selected.some((each) => each.group === group));
+  const threshold = missed.find((each) => each.observed !== null && FAILURE_METRICS.test(each.selector));
+  const isMostlyFailed = isAllFailed(summary) || (requests?.total !== undefined && requests.total.failed * 2 >= requests.total.count);
+  if (threshold === undefined) return isMostlyFailed ? ofTarget : [];
+  const ofType = load.groups.filter(({ type }) => threshold.selector.startsWith(`${type === 'websocket' ? 'ws' : type}_`));
+  const tags = tagsOf(threshold);
+  const isSelected = ({ group }: Errors[number]): boolean =>
+    'group' in tags || ofType.length === 0 || ofType.some((each) => each.group === group);
+  return errorsIn(ofTarget.filter(isSelected), tags);
 }
 
 function errorHint(summary: Summary, reason: VerdictReason): string | null {
@@ -96,6 +120,8 @@ function performanceHint(summary: Summary, finding: Finding | undefined): string
   if (incident !== undefined) return "read the target's log for the period that the first finding names";
   if (unmet.some(({ state }) => state === 'no-samples')) return "check the threshold's metric and tags against `--summary-mode full`";
   if (unmet.length === 0 || unmet.some(({ selector }) => FAILURE_METRICS.test(selector))) return null;
+  if (!unmet.some(({ unit }) => QUALITY_UNITS.includes(unit)))
+    return 'check that the limit suits this load; `--summary-mode full` shows the metric';
   if (summary.ramps?.every(({ outcome }) => outcome === 'healthy')) return 'the load is not the cause, so examine what a single user gets';
   const [slowest, second] = overallRequests(summary).toSorted((left, right) => (right.p95 ?? 0) - (left.p95 ?? 0));
   const suspect = second !== undefined && unmet[0]?.unit === 'ms' ? `start with "${slowest?.name}", the slowest request, and ` : '';

@@ -4,6 +4,7 @@
 import type { NamedStage, Pacing } from '../../../plan/scenario-types.ts';
 import { sum } from '../../../stats/numbers.ts';
 import { formatCount, formatRate, plural } from '../../../stats/units.ts';
+import { endpointNoun } from '../../measure/endpoint-noun.ts';
 import { targetsText } from '../../measure/sections/target-addresses.ts';
 import type { Summary } from '../../schemas/summary-types.ts';
 import { hasFinishedEarly } from './run.ts';
@@ -16,18 +17,22 @@ export interface GroupLoad {
   /** In `unit`. */
   readonly peak: number;
   readonly pacing?: Pacing | undefined;
+  /** In a run of one HTTP URL, each arrival is one request. */
+  readonly isUrl?: boolean | undefined;
 }
 
-const CALL_TYPES: readonly string[] = ['sip', 'sipp', 'h323'];
 /** A load counts as constant if it is below its peak for at most this fraction of the plan. */
 const LEAD_IN_FRACTION_MAX = 1 / 3;
 /** The peak is sampled, so it can miss the last users of a ramp. */
 const PEAK_FRACTION_MIN = 0.95;
+/** A run that ends this close to its planned end ran in full. */
+const ROUNDING_MS = 500;
 
-export const endpointNoun = ({ type }: { readonly type: string }): 'call' | 'user' => (CALL_TYPES.includes(type) ? 'call' : 'user');
-
-const nounOf = (group: GroupLoad): string =>
-  group.unit === 'endpoints' ? endpointNoun(group) : endpointNoun(group) === 'call' ? 'calls/s' : 'arrivals/s';
+function nounOf(group: GroupLoad): string {
+  if (group.unit === 'endpoints') return endpointNoun(group);
+  if (group.isUrl && group.type === 'http') return 'requests/s';
+  return endpointNoun(group) === 'call' ? 'calls/s' : 'arrivals/s';
+}
 
 export const peakLevelOf = (stages: readonly NamedStage[]): number => Math.max(0, ...stages.map(({ peakLevel }) => peakLevel));
 
@@ -97,20 +102,29 @@ export function hasOnlyPlannedLosses({ verdict, nodes }: Summary): boolean {
 export const runTitle = ({ scenario, source, targets }: Pick<Summary['run'], 'scenario' | 'source' | 'targets'>): string =>
   source === 'url' && targets?.length ? targetsText(targets) : scenario;
 
+/** Returns the part of a ramp that ran. */
+function asFarAsRun(stage: NamedStage & { readonly plannedToMs?: number | undefined }): NamedStage {
+  const { kind, fromMs, toMs, plannedToMs = toMs, fromLevel } = stage;
+  if (kind !== 'ramp' || plannedToMs - toMs < ROUNDING_MS) return stage;
+  const toLevel = fromLevel + ((stage.toLevel - fromLevel) * (toMs - fromMs)) / (plannedToMs - fromMs);
+  return { ...stage, toLevel, peakLevel: Math.max(fromLevel, toLevel) };
+}
+
 export function loadText(summary: Summary): string {
   const { run, load, stages: staged } = summary;
   if (run.startedWallMs === null || load.groups.length === 0) return 'the load never started';
   const groups = load.groups.map((group) => {
-    const stages = staged?.rows.filter((row) => row.group === group.group) ?? [];
-    const unit = stages[0]?.unit ?? 'endpoints';
+    const rows = staged?.rows.filter((row) => row.group === group.group) ?? [];
+    const unit = rows[0]?.unit ?? 'endpoints';
+    const stages = rows.map(asFarAsRun);
     // A script that sets its own load has no stages, and its plan is only an upper bound.
     const endpoints = stages.length === 0 ? group.activePeak : group.activePeakPlanned;
-    return { ...group, unit, stages, peak: unit === 'rate' ? peakLevelOf(stages) : endpoints };
+    return { ...group, isUrl: run.source === 'url', unit, stages, peak: unit === 'rate' ? peakLevelOf(stages) : endpoints };
   });
   const plannedMs = run.plannedDurationMs || run.durationMs;
   const ranMs = Math.min(run.durationMs, plannedMs);
   const [ran, planned] = [
-    durationText(plannedMs - ranMs < 500 ? plannedMs : Math.round(ranMs / 1000) * 1000 || ranMs),
+    durationText(plannedMs - ranMs < ROUNDING_MS ? plannedMs : Math.round(ranMs / 1000) * 1000 || ranMs),
     durationText(plannedMs),
   ];
   // A run also completes early if its users have failed.

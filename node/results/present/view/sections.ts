@@ -81,6 +81,11 @@ function costSection(summary: Summary): SectionContent {
 
 const serverLogSection = (summary: Summary): SectionContent => ({ title: 'Server logs', blocks: textBlocks([serverLogsText(summary)]) });
 
+function missingArtifactSection(summary: Summary): SectionContent | null {
+  const section = artifactSection(summary);
+  return section.blocks.some((block) => block.kind === 'text') ? section : null;
+}
+
 const SECTIONS = {
   reasons: { place: 'detail', full: reasonSection },
   conversation: byGroup('lead', conversationTable),
@@ -130,7 +135,7 @@ const SECTIONS = {
     full: serverLogSection,
     brief: (summary) => (summary.serverLogs?.some(({ problems }) => problems.length > 0) ? serverLogSection(summary) : null),
   },
-  artifacts: { place: 'detail', full: artifactSection },
+  artifacts: { place: 'detail', full: artifactSection, brief: missingArtifactSection },
   files: { place: 'detail', full: (summary) => ({ title: 'Files', blocks: tableBlocks(fileTable(summary), { overflow: 'keep' }) }) },
   reproduction: ofPages('detail', 'How to reproduce'),
 } satisfies Record<string, SectionDefinition>;

@@ -5,7 +5,7 @@
 import { METRIC } from '../../../stats/metrics/builtin-metrics.ts';
 import { plural } from '../../../stats/units.ts';
 import { rampTexts } from '../../explain/texts.ts';
-import { isStreamDegraded, isStreamLost } from '../../judge/delivery.ts';
+import { isStreamDegraded } from '../../judge/delivery.ts';
 import type { Finding } from '../../schemas/incidents.ts';
 import type { Summary, VerdictReason } from '../../schemas/summary-types.ts';
 import { adviceOf } from './advice.ts';
@@ -15,7 +15,7 @@ import { errorTexts, failedCheckTexts, isAllFailed } from './errors.ts';
 import { unhealedFaults } from './fault-texts.ts';
 import { hasOnlyPlannedLosses } from './load-text.ts';
 import { isMet } from './run.ts';
-import { measuresFailures, metThresholdsText, thresholdText, unmetThresholdsOf } from './threshold-texts.ts';
+import { measuresFailures, metThresholdsText, tagsOf, thresholdText, unmetThresholdsOf } from './threshold-texts.ts';
 
 export interface Story {
   /** Faults that are still active, with the commands that heal them. They precede everything else. */
@@ -29,8 +29,8 @@ export interface Story {
 
 /** Notes that state what a command was run to find out. Such a note is the first reason of a run that passed. */
 const RESULT_NOTES: readonly string[] = ['capacity', 'budget-met', 'budget-inconclusive'];
-/** The default thresholds that count the same failures as a threshold on a failure rate. */
-const FAILURE_COUNTS: readonly string[] = ['not-in', 'request-lost', 'requests-failed'];
+/** The default thresholds that a failure rate of 100 % implies. */
+const FAILURE_COUNTS: readonly string[] = ['not-in', 'request-lost', 'requests-failed', 'stream-lost'];
 /** The reasons that say when requests began to fail. */
 const OUTAGES: readonly string[] = ['stopped-answering', 'request-stopped'];
 /** These notes are covered by the result or a table, or describe what is normal. */
@@ -45,16 +45,17 @@ const UNCOVERED_CHECKS = /(; )?[\d.]+ % of the checks failed, but no threshold c
 const isLeading = ({ level, code }: VerdictReason, index: number): boolean =>
   level !== 'note' || (index === 0 && RESULT_NOTES.includes(code));
 
-/** If one group had all errors, a threshold on failures states what the default thresholds would repeat. */
+/** A threshold on all failures of the only group with errors states the rate that a default threshold would repeat. */
 function decidingReasons(summary: Summary): VerdictReason[] {
-  const { verdict, errors, delivery = [] } = summary;
+  const { verdict, errors } = summary;
   const leading = verdict.reasons.filter(isLeading);
   const isOneGroup = new Set(errors.causes.map(({ group }) => group)).size === 1;
-  const missed = unmetThresholdsOf(summary).filter(measuresFailures);
+  const missed = unmetThresholdsOf(summary).filter(
+    (threshold) => measuresFailures(threshold) && Object.keys(tagsOf(threshold)).every((tag) => tag === 'group'),
+  );
   if (!isOneGroup || missed.length === 0) return leading;
-  const lostOnlyResponses = delivery.filter(isStreamLost).every(({ stream }) => stream === RESPONSE_STREAM);
-  const isLossRepeated = lostOnlyResponses || missed.some(({ observed, unit }) => unit === 'percent' && observed === 1);
-  const repeatedCodes = [...FAILURE_COUNTS, ...(isLossRepeated ? ['stream-lost'] : []), ...(isAllFailed(summary) ? OUTAGES : [])];
+  const isTotal = isAllFailed(summary) || missed.some(({ observed, unit }) => unit === 'percent' && observed === 1);
+  const repeatedCodes = isTotal ? [...FAILURE_COUNTS, ...OUTAGES] : ['requests-failed'];
   return leading.filter(({ code }) => !repeatedCodes.includes(code));
 }
 
@@ -113,31 +114,37 @@ function notesOf(summary: Summary, findings: readonly Finding[]): string[] {
 function withoutOnlyGroup(text: string, { load: { groups } }: Summary): string {
   if (groups.length !== 1) return text;
   const { group } = groups[0]!;
-  const mentions = [`group ${group}: `, ` of group ${group}`, ` in group ${group}`, ` group ${group}`, ` (${group})`];
-  return mentions.reduce((rest, mention) => rest.replaceAll(mention, ''), text);
+  // What follows such a prefix can quote the target.
+  if (text.includes(`group ${group}: `)) return text.replaceAll(`group ${group}: `, '');
+  return text.replace(/ (?:(?:of |in )?group ([\w-]+)|\(([\w-]+)\))/g, (mention, named, bracketed) =>
+    (named ?? bracketed) === group ? '' : mention,
+  );
 }
 
 export function storyOf(summary: Summary): Story {
   const reasons = decidingReasons(summary);
   const findings = (summary.findings ?? []).filter((finding) => addsEvidence(finding, summary, reasons));
   const [result = '', ...statements] = statementsOf(summary, reasons);
-  const causes = [
+  const plain = (text: string): string => withoutOnlyGroup(text, summary);
+  const explanations = [
     ...statements,
     ...findings.map(({ text }) => text),
     ...(summary.errors.targetTotal === 0 ? rampTexts(summary) : []),
+  ];
+  const causes = [
+    ...explanations.map(plain),
     ...disclosuresOf(summary),
     ...errorTexts(summary, reasons),
     ...failedCheckTexts(summary),
-    ...notesOf(summary, findings),
+    ...notesOf(summary, findings).map(plain),
   ];
-  const plain = (text: string): string => withoutOnlyGroup(text, summary);
   return {
     alerts: unhealedFaults(summary).flatMap(({ text, commands }) => [
       ...textBlocks([text], 'bad'),
       { kind: 'code', lines: commands.flatMap((command) => command.split('\n')) },
     ]),
     result: plain(result),
-    causes: causes.map(plain),
+    causes,
     advice: adviceOf(summary, findings[0]),
   };
 }

@@ -1,6 +1,7 @@
 // States a threshold by its measured value and its limit. The author of a threshold reads its selector. Someone who gave
 // only a URL has written none, and reads plain words.
 
+import { parseSelector } from '../../../stats/threshold-syntax.ts';
 import { formatMeasured, formatValue } from '../../../stats/units.ts';
 import { unmetThresholds } from '../../judge/target-reasons.ts';
 import type { Summary, ThresholdResult } from '../../schemas/summary-types.ts';
@@ -24,6 +25,11 @@ const MET_NAMED_MAX = 2;
 
 export const measuresFailures = ({ selector, state }: ThresholdResult): boolean => state === 'fail' && /^\w+_failed\b/.test(selector);
 
+export function tagsOf({ selector }: { readonly selector: string }): Readonly<Record<string, string>> {
+  const parsed = parseSelector(selector);
+  return parsed.ok ? parsed.value.tags : {};
+}
+
 export const unmetThresholdsOf = ({ thresholds, run }: Summary): ThresholdResult[] => unmetThresholds({ thresholds, end: run.end });
 
 export function thresholdText(threshold: ThresholdResult, { run }: Summary): string {
@@ -35,7 +41,8 @@ export function thresholdText(threshold: ThresholdResult, { run }: Summary): str
   if (observed === null) return `${subject} was not measured (${observedText(threshold)})`;
   const isRoundedAway = formatValue(limit, unit) === formatValue(observed, unit);
   const limitText = isRoundedAway ? formatMeasured(limit, observed, unit) : formatValue(limit, unit).replace(/\.0+\b/, '');
-  const bound = { '<': 'limit', '>': 'minimum', '=': 'expected', '!': 'must not be' }[operator.charAt(0)] ?? 'limit';
+  const strictBound = observed === limit ? { '<': 'must be below', '>': 'must be above' }[operator] : undefined;
+  const bound = strictBound ?? { '<': 'limit', '>': 'minimum', '=': 'expected', '!': 'must not be' }[operator.charAt(0)] ?? 'limit';
   return `${subject} is ${observedText(threshold)} (${bound} ${limitText})`;
 }
 

@@ -96,3 +96,13 @@ it('calls a run of one URL by its address', () => {
   const run = { scenario: 'example-com', targets: ['example.com:443'] };
   expect([runTitle(run), runTitle({ ...run, source: 'url' })]).toEqual(['example-com', 'example.com:443']);
 });
+
+it('states only the part of an arrival ramp that ran', () => {
+  const ramp = [{ load: 'rate: 1000, shape: [{ ramp: 100%, over: 200s }]' }];
+  const stopped = { end: 'stopped', endSwarmMs: 20_000 } as const;
+  expect(loadText(summaryOf(ramp, stopped))).toBe('0 → 100 arrivals/s in 20 s of the planned 3 min 20 s');
+});
+
+it('calls the arrivals at one URL requests', () => {
+  expect(loadText(summaryOf([{ load: constant('rate: 200', '30s') }], { isUrl: true }))).toBe('200 requests/s for 30 s');
+});

@@ -328,3 +328,67 @@ it.each([
     unresponsiveHint: expect.stringContaining(expectedHint),
   });
 });
+
+describe('a run with several kinds of failure', () => {
+  type Request = { name: string; index: number; second: number; user: number };
+  const web = (outcomeOf: (request: Request) => number, name = 'web', users = 10) => ({
+    name,
+    users,
+    everyMs: 200,
+    requests: ['home', 'icon', 'pay'],
+    outcomeOf,
+  });
+  const missingIcons = web(({ index }) => (index % 7 === 0 ? 404 : 200), 'web', 50);
+  const storyOfRun = (groups: ReturnType<typeof web>[], ...thresholds: string[]) =>
+    storyText(simulateUsers({ seconds: 20, groups, thresholds }));
+
+  it.each([
+    ['an outage', [web(({ second, index }) => (second > 16 ? 502 : index % 3 === 0 ? 404 : 200))], []],
+    ['a failure rate', [web(({ index }) => (index % 7 === 0 ? 500 : index % 3 === 0 ? 404 : 200))], []],
+    ['a request of another group', [missingIcons, web(({ name }) => (name === 'pay' ? 500 : 200), 'buyers', 2)], []],
+    [
+      'a group with a longer name',
+      [missingIcons, web(({ index }) => (index % 21 === 0 ? 500 : 200), 'web-admin', 5)],
+      ['http_req_failed{group:web-admin}: rate<1%'],
+    ],
+  ])('advises on %s, and not on more frequent 404s that decided nothing', (_, groups, thresholds) => {
+    expect(storyOfRun(groups, ...thresholds).hint).toBe("check the target's log");
+  });
+
+  it('advises on the errors of the request that a threshold selects', () => {
+    const groups = [web(({ name, index }) => (name === 'icon' ? 404 : index % 20 === 0 ? 500 : 200))];
+    const summary = simulateUsers({ seconds: 20, groups, thresholds: ['http_req_failed{name:pay}: rate<1%'] });
+    const causes = summary.errors.causes.map((error) => ({
+      ...error,
+      requests: [{ request: error.cause === 'status-404' ? 'icon' : 'pay', count: error.count }],
+    }));
+    const verdict = { ...summary.verdict, reasons: [NOT_MET] };
+    expect(storyText({ ...summary, verdict, errors: { ...summary.errors, causes } }).hint).toBe("check the target's log");
+  });
+
+  it('keeps a reason that a missed threshold does not imply', () => {
+    const brokenPay = web(({ name, index }) => (name === 'pay' ? 500 : index % 50 === 0 ? 503 : 200));
+    expect(storyOfRun([brokenPay], 'http_req_failed{name:home}: rate<1%').text).toContain('requests of "pay" failed');
+    const lockedOut = web(({ user }) => (user < 3 ? 401 : 200));
+    expect(storyOfRun([lockedOut], 'http_req_failed: rate<1%').text).toContain('3 of 10 users had no successful request');
+  });
+
+  it('says that a strict limit was only reached, and does not advise less load for too few requests', () => {
+    const { text, hint } = storyOfRun([web(() => 200)], 'http_reqs: count>1000');
+    expect(text).toContain('http_reqs count is 1,000 (must be above 1,000)');
+    expect(hint).toContain('check that the limit suits this load');
+  });
+
+  it("leaves the target's words alone if they contain the name of the only group", () => {
+    const example = 'returned 403: not in group g, nor in group guests (g)';
+    const summary = failed(NOT_MET, false, { ...REFUSED, cause: 'status-403', example });
+    const load = { ...summary.load, groups: [{ ...summary.load.groups[0]!, group: 'g' }] };
+    expect(storyText({ ...summary, load }).text).toContain(example);
+  });
+});
+
+it('the default summary names artifacts only if some are missing', () => {
+  const artifacts = { store: 's3://results', files: 3, bytes: 100, gaps: [], gapsLeftOut: 0, problem: null };
+  expect(textOf({ ...sample, artifacts })).not.toContain('s3://results');
+  expect(textOf({ ...sample, artifacts: { ...artifacts, problem: 'AccessDenied' } })).toContain('AccessDenied');
+});

@@ -36,7 +36,7 @@ export const LocationsSection = ({ live, events }: { live: LiveState; events: re
   </>
 );
 
-/** The last live state of a finished run, rendered only when expanded. */
+/** The last live state of a finished run, rendered only when expanded. The report has the final thresholds. */
 export function LastLiveView(props: { live: LiveState; events: readonly EventRow[]; onLog: (node: NodeRow) => void }) {
   const { live, events, onLog } = props;
   const [isOpen, setOpen] = useState(false);
@@ -46,7 +46,7 @@ export function LastLiveView(props: { live: LiveState; events: readonly EventRow
       {isOpen && (
         <>
           <Overview live={live} isOver />
-          <LoadSection live={live} />
+          <GroupTable board={live.board} />
           <NodesSection live={live} onLog={onLog} />
           <LocationsSection live={live} events={events} />
         </>

@@ -3,8 +3,8 @@
 
 import { sanitizeLine } from '../../../../base/sanitize-text.ts';
 import { formatCount, formatMs, formatRate, plural } from '../../../../stats/units.ts';
+import { endpointNoun } from '../../../measure/endpoint-noun.ts';
 import type { DashboardGroup } from '../../../schemas/summary-types.ts';
-import { endpointNoun } from '../../view/load-text.ts';
 import type { Style } from '../style.ts';
 import { displayWidth, padLeft, padRight, truncate } from '../text.ts';
 import { type DashboardHistory, SPARK_COLUMNS, sparkline } from './sparkline.ts';

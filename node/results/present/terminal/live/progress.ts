@@ -4,9 +4,9 @@
 import { sanitizeLine } from '../../../../base/sanitize-text.ts';
 import { sum } from '../../../../stats/numbers.ts';
 import { formatClock, formatCount, formatRate, truncatedList } from '../../../../stats/units.ts';
+import { endpointNoun } from '../../../measure/endpoint-noun.ts';
 import { sentPartOf } from '../../../measure/request-tally.ts';
 import type { DashboardView } from '../../../schemas/summary-types.ts';
-import { endpointNoun } from '../../view/load-text.ts';
 import { displayWidth, wrap } from '../text.ts';
 import { coordinatorText, hasStarted, phaseText, spendingText } from './dashboard.ts';
 import { failedText, p95Text } from './dashboard-results.ts';
