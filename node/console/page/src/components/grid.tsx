@@ -18,7 +18,7 @@ const capitalize = (title: string): string => (/^p\d|_/.test(title) ? title : ti
 export function TableView({ caption, table, initialRows = INITIAL_ROWS }: { caption: string; table: Table; initialRows?: number }) {
   const [showsAll, setShowsAll] = useState(false);
   const { columns, rows } = webTable(table);
-  const shownRows = showsAll ? rows : rows.slice(0, initialRows);
+  const shownCount = showsAll ? rows.length : initialRows;
   const firstTextColumn = columns.findIndex(({ kind }) => kind === 'text' || kind === 'prose');
   const nameColumn = Math.max(0, firstTextColumn);
   const nameLength = nameLengthOf(rows.map((cells) => ({ name: cells[nameColumn]?.text ?? '' })));
@@ -37,9 +37,9 @@ export function TableView({ caption, table, initialRows = INITIAL_ROWS }: { capt
           </tr>
         </thead>
         <tbody>
-          {shownRows.map((cells, row) => (
+          {rows.map((cells, row) => (
             // The rows never reorder independently of their content, so the index is a safe key.
-            <tr key={row}>
+            <tr key={row} class={row < shownCount ? undefined : 'print-only'}>
               {cells.map(({ text, note, examples, chartsId, tone = 'name' }, column) => {
                 const Cell = column === nameColumn ? 'th' : 'td';
                 const classes = `${numeric[column] ? 'number' : ''} ${TONE_CLASSES[tone]}`.trim();
@@ -64,8 +64,8 @@ export function TableView({ caption, table, initialRows = INITIAL_ROWS }: { capt
           ))}
         </tbody>
       </table>
-      {rows.length > shownRows.length && (
-        <button type="button" class="link" onClick={() => setShowsAll(true)}>
+      {rows.length > shownCount && (
+        <button type="button" class="link screen-only" onClick={() => setShowsAll(true)}>
           Show all {rows.length}
         </button>
       )}
