@@ -70,10 +70,11 @@ describe('the diagnosis', () => {
 
   it('of a hung HTTP server names the request', async () => {
     const address = await serve(() => {});
-    expect(diagnosisOf(await http(`http://${address}/`, { timeout: '1s' }))).toMatchObject({
+    const error = await http(`http://${address}/`, { timeout: '1s' });
+    expect(error.fields).toMatchObject({ request: 'home' });
+    expect(diagnosisOf(error)).toMatchObject({
       text: 'request timed out',
       address,
-      request: 'home',
       unresponsiveHint: expect.stringContaining('hung'),
     });
   });

@@ -26,5 +26,6 @@ it('ends a run whose only node lacks a program, and names both', { timeout: 2 * 
   const trouble = 'cannot run group probes: program own-probe was not found';
   expect([await seed.ended, node.code]).toEqual([100, 100]);
   expect(seed.out()).toContain(`no usable node: lab-1 ${trouble}`);
+  expect(seed.out()).not.toContain('--once');
   expect(node.err()).toContain(`warning: this node ${trouble}`);
 });

@@ -151,5 +151,7 @@ export function adviceOf(summary: Summary, finding: Finding | undefined): Block[
   const { declarations = [] } = verdict;
   const isDeclarable = !isUrlRun && declarations.length > 0 && !declarations.some(({ line }) => /<=1(00%|")|>=0(%|")/.test(line));
   if (isDeclarable) return declarationBlocks(declarations);
-  return FAILURE_CODES.includes(decisive.code) ? [nextStep(SEE_ONE_USER)] : [];
+  // If the load did not start and nothing was sent, the reason itself says what is missing.
+  const hasSent = run.startedWallMs !== null || summary.errors.targetTotal > 0;
+  return hasSent && FAILURE_CODES.includes(decisive.code) ? [nextStep(SEE_ONE_USER)] : [];
 }

@@ -121,17 +121,19 @@ export const causesOverGroups = (causes: readonly CauseSummary[]): MergedCause[]
     .map((same) => ({ first: same[0]!, groups: same.map(({ group }) => group), count: sum(same.map(({ count }) => count)) }))
     .sort((left, right) => right.count - left.count);
 
+/** The trace of a cause's own example is a sampled one if there was any. */
+const identifierOf = (error: CauseSummary): string =>
+  traceText(error.fields) === '' ? searchHint(error) : `trace ID ${traceText(error.fields)}`;
+
 /** A response is quoted. Without one, the diagnosis is clearer than the message of the operating system or of OpenSSL. */
 function causeText({ first, groups, count }: MergedCause, namesGroups: boolean): string {
   const { text, address, isNoResponse } = diagnoseError(first);
-  const trace = traceText(first.fields);
-  const message = (trace === '' && first.exampleMessage) || first.example;
+  const message = (traceText(first.fields) === '' && first.exampleMessage) || first.example;
   const quote = message.length > QUOTE_LENGTH_MAX ? `${message.slice(0, QUOTE_LENGTH_MAX).toWellFormed()}…` : message;
   const side = first.side === 'generator' ? ' of the load generator' : '';
   const scope = namesGroups ? ` in ${truncatedList(groups, GROUPS_NAMED, (rest) => ` and ${plural(rest, 'more group')}`)}` : '';
   const subject = `${plural(count, 'error')}${side}${scope}`;
-  const search = trace === '' ? searchHint(first) : `trace ID ${trace}`;
-  const ending = search === '' ? '' : `; ${search}`;
+  const ending = identifierOf(first) === '' ? '' : `; ${identifierOf(first)}`;
   if (isNoResponse && address !== null && !isSharedCause(first)) return `${subject}: ${text} at ${address}${ending}`;
   const isSelfExplanatory = quote.includes(text.replace(/^status /, ''));
   return `${subject}${isSelfExplanatory ? '' : ` (${text})`}${count > 1 ? ', such as' : ''}: ${quote}${ending}`;
@@ -144,7 +146,8 @@ export function errorTexts({ errors, load }: Summary, reasons: readonly VerdictR
       first.side === 'generator' ? code === 'generator-errors' : code === 'not-in' && message.includes(diagnoseError(first).text),
     );
   const shown = causesOverGroups(errors.causes).slice(0, CAUSES_QUOTED);
-  const texts = shown.map((cause) => (isQuoted(cause) ? searchHint(cause.first) : causeText(cause, load.groups.length > 1)));
+  const identify = ({ first }: MergedCause): string => identifierOf(first) && `${first.cause}: ${identifierOf(first)}`;
+  const texts = shown.map((cause) => (isQuoted(cause) ? identify(cause) : causeText(cause, load.groups.length > 1)));
   // summary.json lists a limited number of causes, whereas the totals count all errors.
   const hiddenCount = errors.targetTotal + errors.generatorTotal - sum(shown.map(({ count }) => count));
   return [...texts, hiddenCount > 0 ? `${plural(hiddenCount, 'error')} with other causes` : ''].filter((text) => text !== '');

@@ -39,6 +39,10 @@ const QUIET_NOTES: readonly string[] = ['no-thresholds', 'lost-on-purpose', 'som
 const LOSS_CONSEQUENCES: readonly string[] = ['restart-work', 'seconds-lost'];
 /** An incident that begins this early was there from the start. */
 const START_MS = 3000;
+/** A reason has one statement for each group. */
+const NEXT_GROUP = /; (?=group [\w-]+: )/;
+/** The mentions of a group that a sentence can do without. */
+const GROUP_MENTION = /(?: of| in|(?<=serving|outage:)) group ([\w-]+)| \(([\w-]+)\)/g;
 const RESPONSE_STREAM = 'response';
 const UNCOVERED_CHECKS = /(; )?[\d.]+ % of the checks failed, but no threshold covers them \([^)]*\)/g;
 
@@ -73,7 +77,9 @@ function unmetTexts(summary: Summary): string[] {
 function statementsOf(summary: Summary, reasons: readonly VerdictReason[]): string[] {
   const { thresholds, verdict } = summary;
   const unmet = unmetTexts(summary);
-  const statements = reasons.flatMap(({ code, message }) => (code === 'threshold-failed' && unmet.length > 0 ? unmet : message));
+  const statements = reasons.flatMap(({ code, message }) =>
+    code === 'threshold-failed' && unmet.length > 0 ? unmet : message.split(NEXT_GROUP),
+  );
   if (verdict.verdict !== 'pass' && statements.length > 0) return statements;
   if (thresholds.length > 0 && thresholds.every(isMet)) return [...statements, metThresholdsText(summary)];
   return statements.length > 0
@@ -115,10 +121,10 @@ function withoutOnlyGroup(text: string, { load: { groups } }: Summary): string {
   if (groups.length !== 1) return text;
   const { group } = groups[0]!;
   // What follows such a prefix can quote the target.
-  if (text.includes(`group ${group}: `)) return text.replaceAll(`group ${group}: `, '');
-  return text.replace(/ (?:(?:of |in )?group ([\w-]+)|\(([\w-]+)\))/g, (mention, named, bracketed) =>
-    (named ?? bracketed) === group ? '' : mention,
-  );
+  const prefix = `group ${group}: `;
+  if (text.startsWith(prefix)) return text.slice(prefix.length).replaceAll(`; ${prefix}`, '; ');
+  const withoutPrefixes = text.replaceAll(`; ${prefix}`, '; ');
+  return withoutPrefixes.replace(GROUP_MENTION, (mention, named, bracketed) => ((named ?? bracketed) === group ? '' : mention));
 }
 
 export function storyOf(summary: Summary): Story {

@@ -392,3 +392,14 @@ it('the default summary names artifacts only if some are missing', () => {
   expect(textOf({ ...sample, artifacts })).not.toContain('s3://results');
   expect(textOf({ ...sample, artifacts: { ...artifacts, problem: 'AccessDenied' } })).toContain('AccessDenied');
 });
+
+it.each([
+  ['group g: 3 of 10 users failed', '3 of 10 users failed'],
+  ['the target stopped serving group g after 5 s', 'the target stopped serving after 5 s'],
+  ['half of the users of group g were started (g)', 'half of the users were started'],
+  ['node-1 cannot run group g: no such program', 'node-1 cannot run group g: no such program'],
+  ['downtime was not judged for group g', 'downtime was not judged for group g'],
+])('with one group, "%s" reads "%s"', (message, expected) => {
+  const load = { ...sample.load, groups: [{ ...sample.load.groups[0]!, group: 'g' }] };
+  expect(storyOf({ ...failed({ code: 'downtime', level: 'fail', message }, false), load }).result).toBe(expected);
+});
