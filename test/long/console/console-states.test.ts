@@ -62,9 +62,8 @@ async function expectReport(): Promise<void> {
   expect(end).toContain(`The run is over: ${verdict.verdict}`);
   expect(await report.locator('.chip').first().textContent()).toBe(verdict.verdict);
   expect(await report.getByText(`exit code ${verdict.exitCode}`).count()).toBe(1);
-  expect(await report.locator('.figure', { hasText: 'Users started' }).first().textContent()).toContain(
-    `Users started${load.total.started} `,
-  );
+  const [, started] = await report.locator('#run-load tbody tr:last-child td').allTextContents();
+  expect(Number.parseInt(started ?? '', 10)).toBe(load.total.started);
   for (const { selector } of stored.thresholds) expect(await report.textContent()).toContain(selector);
   expect(await status()).toBe('run over');
   await expect.poll(() => page.getByRole('contentinfo').textContent()).toMatch(/· (swarm|run) \w+ · run over ·/);

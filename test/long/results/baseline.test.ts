@@ -85,7 +85,7 @@ it('compares a run with the baseline next to its scenario', SLOW, async () => {
   const page = readFileSync(join(cwd, 'runs/latest/report.html'), 'utf8');
   expect(await runProgram('report')).toEqual(outcome(0, `exit ${code}`));
   expect(readFileSync(join(cwd, 'runs/latest/report.html'), 'utf8')).toBe(page);
-  expect(page).toContain(`Exit code ${code}.`);
+  expect(page).toContain(`exit code ${code}<`);
   await quilt('baseline save slow --force');
   expect(existsSync(join(cwd, 'load/baselines/slow.json'))).toBe(true);
 });
