@@ -188,7 +188,7 @@ const needsRunFolderProblem = (name: string): Problem => ({
 
 function writeSummaryOutput(text: string, summary: Summary): void {
   const parsed = parseOut(text);
-  if (!parsed.ok || parsed.value.type.scope !== 'summary') return;
+  if (!parsed.ok || parsed.value.type.scope !== 'summary' || parsed.value.type === html) return;
   const opened = parsed.value.type.check(parsed.value.argument);
   const failWith = (message: string): void => {
     err(message);

@@ -81,8 +81,8 @@ export const CONTENT_LOSSES: ReadonlyMap<string, string> = new Map([
 const STREAM_LOSSES = new Map(
   Object.entries({
     response: ['users never got a successful response', 'users stopped getting successful responses'],
-    'audio-in': ['listeners never received audio', 'listeners stopped receiving audio'],
-    'video-in': ['viewers never received video', 'viewers stopped receiving video'],
+    'audio-in': ['listeners never had usable audio', 'listeners stopped receiving audio'],
+    'video-in': ['viewers never had usable video', 'viewers stopped receiving video'],
     connection: ['connections were never established', 'connections were lost'],
   }),
 );

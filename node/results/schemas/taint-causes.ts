@@ -49,7 +49,7 @@ export const TAINT_CAUSES = {
   'other-programs': {
     reason: 'other programs used the CPU',
     detection: 'The worker waited for a core (Linux run-queue time) while the generator used less than 75% of its cores.',
-    advice: 'stop them or run on an idle machine; if the target runs on the same machine, move it to another one',
+    advice: 'stop the other programs, or run on an idle machine; if the target runs on the same machine, move it to another one',
   },
   saturated: {
     reason: 'the generator ran out of CPU',

@@ -28,7 +28,7 @@ import { WIND_DOWN_MS } from '../../results/measure/spending.ts';
 import type { GroupFacts, NodeFacts, SummaryFacts } from '../../results/measure/summary-facts.ts';
 import { TIMELINE_LIMITS } from '../../results/measure/timeline.ts';
 import type { DashboardFacts } from '../../results/present/live/dashboard-view.ts';
-import { peakLevelOf, plannedLoadText, runTitle } from '../../results/present/view/load-text.ts';
+import { peakLevelOf, plannedLoadText, runTitle, shapeLengthMs } from '../../results/present/view/load-text.ts';
 import { CURRENT_REVISION } from '../../results/schemas/revision.ts';
 import type { FileSummary, ThresholdResult } from '../../results/schemas/summary-types.ts';
 import { valueAtPercentile } from '../../stats/histogram.ts';
@@ -303,7 +303,7 @@ function loadTextOf(run: LoadedRun): string {
     peak: peakLevelOf(stages),
   }));
   const title = runTitle({ scenario: scenario.name, targets: displayedTargets(run), source: bundle.isUrl ? 'url' : undefined });
-  return `${title}: ${plannedLoadText(groups, plan.durationMs, { totalPeak: plan.activeMax })}`;
+  return `${title}: ${plannedLoadText(groups, shapeLengthMs(groups, plan.durationMs), { totalPeak: plan.activeMax })}`;
 }
 
 function scaleNote(scales: readonly ScaleCommand[]): string | null {

@@ -65,7 +65,13 @@ describe.skipIf(chromium.isMissing)(chromium.title("the console's page in Chromi
     expect(await page.locator('.target').textContent()).toBe('Target meet.example.com:443');
     await expectStackOnFirstScreen(page, '.u-over', 5);
     const titles = (await page.locator('.chart h3').allTextContents()).slice(0, 5).map((title) => title.trim());
-    expect(titles).toEqual(['Users', 'Requests per second', 'Latency of HTTP requests', 'Errors per second', 'Quality of SIP audio']);
+    expect(titles).toEqual([
+      'Users and calls',
+      'Requests per second',
+      'Latency of HTTP requests',
+      'Errors per second',
+      'Quality of SIP audio',
+    ]);
     const activeUsers = () => page.locator('.stack .chart').first().locator('dd').last().textContent();
     await expect.poll(activeUsers).toMatch(/\d/);
     demo.finish();

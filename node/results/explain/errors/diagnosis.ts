@@ -19,6 +19,7 @@ interface DiagnosisText {
 }
 
 const HANG_HINT = 'the target never responds; check its address and port, and whether it is hung';
+const CHECK_HUNG = 'check whether the target is hung or overloaded';
 const CHECK_LOG = "check the target's log";
 const CHECK_RUNNING = 'check that the server is still running, and read its log';
 const RECONNECT = 'set `reconnect`, or allow it more `attempts`, to make users reconnect';
@@ -40,7 +41,8 @@ const NO_RESPONSE_DIAGNOSES: Readonly<Record<string, DiagnosisText>> = {
   timeout: {
     text: 'request timed out',
     hint: 'repeat the run with less load; if such waits are normal, raise `timeout`',
-    unresponsiveHint: HANG_HINT,
+    unresponsiveHint: `${CHECK_HUNG}; if it is only slow, raise \`timeout\``,
+    urlHint: `${CHECK_HUNG}; if it is only slow, raise --timeout`,
   },
   unanswered: {
     text: 'no response in time',
@@ -386,7 +388,9 @@ export function fatalPageErrors<T extends Pick<ErrorCount, 'cause' | 'count'>>(e
 export function likelyJoinError<T extends Pick<ErrorCount, 'cause' | 'count'>>(errors: readonly T[], failedSessions = 0): T | null {
   const fatal = fatalPageErrors(errors, failedSessions);
   const rejections = errors.filter(({ cause }) => LOGIN_REFUSED.test(cause));
-  return ([fatal, rejections].find(({ length }) => length > 0) ?? errors).reduce<T | null>(
+  // A call whose hang-up fails was set up.
+  const beforeHangUp = errors.filter(({ cause }) => cause !== 'goodbye-lost');
+  return ([fatal, rejections, beforeHangUp].find(({ length }) => length > 0) ?? errors).reduce<T | null>(
     (mostFrequent, error) => (mostFrequent !== null && mostFrequent.count >= error.count ? mostFrequent : error),
     null,
   );

@@ -75,6 +75,7 @@ export function reportPage(analysis: Analysis): string {
   const { lead, body, detail } = placedSectionsOf(summary, requests.ids);
   const facts = [
     run.source === 'url' &&
+      summary.load.groups[0]?.type === 'http' &&
       truncatedList(
         overallRequests(summary).map(({ name }) => name),
         REQUESTS_NAMED,

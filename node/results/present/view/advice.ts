@@ -99,7 +99,9 @@ function errorHint(summary: Summary, reason: VerdictReason): string | null {
   const error = reason.code === 'not-in' ? likelyJoinError(errors, load.total.failed) : causesOverGroups(errors)[0]?.first;
   if (!error) return null;
   const { hint, unresponsiveHint, urlHint } = diagnoseError(error);
-  if (run.source === 'url' && urlHint !== null && load.groups.every((group) => endpointNoun(group) === 'user')) return urlHint;
+  const isCall = load.groups.some((group) => group.group === error.group && endpointNoun(group) === 'call');
+  if (isCall && error.cause === 'status-404') return "check the called number and the server's dial plan";
+  if (run.source === 'url' && urlHint !== null && !isCall) return urlHint;
   const isUnresponsive = isAllFailed(summary) && errors.every((each) => diagnoseError(each).isNoResponse);
   const connections = delivery.find(({ group, stream }) => group === error.group && stream === 'connection');
   const hasReconnected = connections !== undefined && connections.delivered > 0 && connections.stopped === 0;

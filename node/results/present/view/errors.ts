@@ -141,12 +141,15 @@ function causeText({ first, groups, count }: MergedCause, namesGroups: boolean):
 
 /** Quotes the most frequent causes, and counts the others. Of a cause that one of `reasons` quotes, it has only the identifier. */
 export function errorTexts({ errors, load }: Summary, reasons: readonly VerdictReason[]): string[] {
-  const isQuoted = ({ first }: MergedCause): boolean =>
-    reasons.some(({ code, message }) =>
-      first.side === 'generator' ? code === 'generator-errors' : code === 'not-in' && message.includes(diagnoseError(first).text),
-    );
+  const isQuoted = ({ first }: MergedCause): boolean => {
+    if (first.side === 'generator') return reasons.some(({ code }) => code === 'generator-errors');
+    const { text, isNoResponse } = diagnoseError(first);
+    const quotes = isNoResponse ? [text] : [text, first.example];
+    return reasons.some(({ code, message }) => code === 'not-in' && quotes.every((quote) => message.includes(quote)));
+  };
   const shown = causesOverGroups(errors.causes).slice(0, CAUSES_QUOTED);
-  const identify = ({ first }: MergedCause): string => identifierOf(first) && `${first.cause}: ${identifierOf(first)}`;
+  const identify = ({ first }: MergedCause): string =>
+    identifierOf(first) && `${diagnoseError(first).text}: search for ${identifierOf(first)}`;
   const texts = shown.map((cause) => (isQuoted(cause) ? identify(cause) : causeText(cause, load.groups.length > 1)));
   // summary.json lists a limited number of causes, whereas the totals count all errors.
   const hiddenCount = errors.targetTotal + errors.generatorTotal - sum(shown.map(({ count }) => count));

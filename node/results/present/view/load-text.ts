@@ -64,6 +64,10 @@ function pacingText(groups: readonly GroupLoad[]): string | null {
   return new Set(texts).size === 1 ? texts[0]! : null;
 }
 
+/** The plan of an arrival rate also includes the stay of its last users, during which nobody arrives. */
+export const shapeLengthMs = (groups: readonly GroupLoad[], plannedMs: number): number =>
+  Math.min(plannedMs, Math.max(0, ...groups.map(({ unit, stages }) => (unit === 'rate' ? stages.at(-1)?.toMs : undefined) ?? plannedMs)));
+
 /** `totalPeak` limits the sum of the groups' endpoints, because they may peak at different times. */
 export function plannedLoadText(
   groups: readonly GroupLoad[],
@@ -121,7 +125,9 @@ export function loadText(summary: Summary): string {
     const endpoints = stages.length === 0 ? group.activePeak : group.activePeakPlanned;
     return { ...group, isUrl: run.source === 'url', unit, stages, peak: unit === 'rate' ? peakLevelOf(stages) : endpoints };
   });
-  const plannedMs = run.plannedDurationMs || run.durationMs;
+  const planMs = run.plannedDurationMs || run.durationMs;
+  // The stages of a run that ended early lack the rest of the plan.
+  const plannedMs = run.end === 'completed' ? shapeLengthMs(groups, planMs) : planMs;
   const ranMs = Math.min(run.durationMs, plannedMs);
   const [ran, planned] = [
     durationText(plannedMs - ranMs < ROUNDING_MS ? plannedMs : Math.round(ranMs / 1000) * 1000 || ranMs),

@@ -2,6 +2,7 @@
 // percentiles cannot be merged.
 
 import { plural } from '../../../stats/units.ts';
+import { endpointNoun } from '../../measure/endpoint-noun.ts';
 import { sentPartOf } from '../../measure/request-tally.ts';
 import type { RequestSummary, Summary } from '../../schemas/summary-types.ts';
 import { groupBlocks, omittedText, type SectionContent, tableBlocks } from './blocks.ts';
@@ -11,6 +12,7 @@ import { filterColumns } from './table.ts';
 const ROWS_SHOWN = 20;
 const BRIEF_ROWS_SHOWN = 9;
 const GROUP_ROWS_SHOWN = 20;
+const CALL_SETUPS: readonly string[] = ['INVITE', 'Setup'];
 /** A narrow terminal drops these columns of the brief table, starting with the last. It always keeps the request rate. */
 const BRIEF_OPTIONAL: readonly string[] = ['failure rate', 'p50', 'type', 'p99'];
 
@@ -42,6 +44,10 @@ function withOthers(summary: Summary, ranked: readonly RequestSummary[], rowsMax
   return hidden.length === 0 ? shown : [...shown, othersRow(hidden, summary.requests?.leftOut ?? 0)];
 }
 
+/** The row of the request that sets up a call also counts the calls that failed later, for example without audio. */
+const asCall = (row: RequestSummary): RequestSummary =>
+  endpointNoun(row) === 'call' && CALL_SETUPS.includes(row.name) ? { ...row, name: `call (${row.name})` } : row;
+
 /** Lists the requests that failed or were never reached, and then the busiest ones. The slowest one is never left out. */
 export function briefRequestSection(summary: Summary): SectionContent {
   const overall = overallRequests(summary).filter(({ type }) => type !== '');
@@ -59,7 +65,10 @@ export function briefRequestSection(summary: Summary): SectionContent {
       ? []
       : [{ ...sent, name: summary.requests?.received ? 'all sent' : 'all', type: '', group: null }];
   const hasTypes = new Set(overall.map(({ type }) => type)).size > 1;
-  const table = filterColumns(requestTable([...rows, ...total]), ({ title }) => title !== 'max' && (hasTypes || title !== 'type'));
+  const table = filterColumns(
+    requestTable([...rows.map(asCall), ...total]),
+    ({ title }) => title !== 'max' && (hasTypes || title !== 'type'),
+  );
   const columns = table.columns.map((column) => {
     const rank = BRIEF_OPTIONAL.indexOf(column.title);
     return { ...column, optional: rank < 0 ? undefined : rank };

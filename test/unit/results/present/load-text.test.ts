@@ -106,3 +106,8 @@ it('states only the part of an arrival ramp that ran', () => {
 it('calls the arrivals at one URL requests', () => {
   expect(loadText(summaryOf([{ load: constant('rate: 200', '30s') }], { isUrl: true }))).toBe('200 requests/s for 30 s');
 });
+
+it('does not count the stay of the last arrivals', () => {
+  const summary = summaryOf([{ load: constant('rate: 10', '30s') }], { plannedDurationMs: 35_000, endSwarmMs: 35_040 });
+  expect(loadText(summary)).toBe('10 arrivals/s for 30 s');
+});

@@ -125,7 +125,7 @@ describe('the advice', () => {
 
   it('offers no HTTP header for a SIP address', () => {
     const summary = asUrlRun(failed(NOT_IN, true, { ...REFUSED, cause: 'status-403' }));
-    const groups = [{ ...summary.load.groups[0]!, type: 'sip' }];
+    const groups = [{ ...summary.load.groups[0]!, group: 'g', type: 'sip' }];
     expect(storyText({ ...summary, load: { ...summary.load, groups } }).hint).not.toContain('-H');
   });
 
@@ -149,7 +149,7 @@ describe('the story', () => {
   it('names a status that the example lacks, and repeats no error that a reason quotes', () => {
     const busy = { ...REFUSED, cause: 'status-486', example: 'Busy Here' };
     expect(storyOf(failed(NOT_MET, true, busy)).causes).toContain('119 errors in g (status 486), such as: Busy Here');
-    const notIn = { code: 'not-in', level: 'fail', message: 'group g: 9 of 9 users failed to join: status 486' } as const;
+    const notIn = { code: 'not-in', level: 'fail', message: 'group g: 9 of 9 users failed to join: status 486 (Busy Here)' } as const;
     expect(storyText(failed(notIn, true, busy)).text.split('status 486')).toHaveLength(2);
   });
 
@@ -402,4 +402,31 @@ it.each([
 ])('with one group, "%s" reads "%s"', (message, expected) => {
   const load = { ...sample.load, groups: [{ ...sample.load.groups[0]!, group: 'g' }] };
   expect(storyOf({ ...failed({ code: 'downtime', level: 'fail', message }, false), load }).result).toBe(expected);
+});
+
+describe('a run of calls', () => {
+  const groups = [{ ...sample.load.groups[0]!, group: 'g', type: 'sip' }];
+  const notFound = failed(NOT_MET, true, { ...REFUSED, cause: 'status-404' });
+  const rows = [{ ...notFound.requests!.rows[0]!, name: 'INVITE', type: 'sip' }];
+  const summary = { ...notFound, load: { ...sample.load, groups }, requests: { rows, leftOut: 0 } };
+
+  it('has a row for calls, and gets advice on the number after a 404', () => {
+    expect(textOf(summary)).toContain('call (INVITE)');
+    expect(storyText(summary).hint).toContain('dial plan');
+  });
+
+  it('is not said to have failed because of its hang-ups', () => {
+    const errors = [
+      { cause: 'goodbye-lost', count: 8 },
+      { cause: 'status-503', count: 3 },
+    ];
+    expect(likelyJoinError(errors, 3)?.cause).toBe('status-503');
+  });
+});
+
+it("quotes the target's words if the reason has only the diagnosis", () => {
+  const closed = { ...REFUSED, cause: 'status-503', example: 'overload' };
+  expect(storyText(failed({ code: 'not-in', level: 'fail', message: '9 of 9 users failed: status 503' }, true, closed)).text).toContain(
+    'overload',
+  );
 });

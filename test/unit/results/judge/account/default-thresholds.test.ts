@@ -269,7 +269,7 @@ describe('a run that fills the timeline', () => {
     const summary = summaryOf(target, { facts, taken });
     expect(failureCodesOf(summary)).toEqual([]);
     expect(noteOf(summary)).toContain(`${selector} was not judged for ${subject}`);
-    expect(storyText(summary).text).toContain(noteOf(summary)?.replaceAll(/( of)? group shop/g, ''));
+    expect(storyText(summary).text).toContain(noteOf(summary)?.replaceAll(' of group shop', ''));
     const why = expect.stringContaining(`not judged for ${subject}`);
     expect(summary.defaultThresholds?.find((each) => each.selector === selector)).toMatchObject({ state: 'note', why });
   });
