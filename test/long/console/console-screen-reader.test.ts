@@ -88,9 +88,9 @@ describe.skipIf(chromium.isMissing)(chromium.title('the console page in a screen
             - list "Chart annotations":
             - group: Table of annotations
             - figure
-              - heading "Users" [level=3]
-              - group "Users; arrow keys pan, plus and minus zoom, End follows the run"
-              - group: Table of Users
+              - heading "Users and calls" [level=3]
+              - group "Users and calls; arrow keys pan, plus and minus zoom, End follows the run"
+              - group: Table of Users and calls
             - figure
               - heading "Requests per second" [level=3]
               - group "Requests per second; arrow keys pan, plus and minus zoom, End follows the run"
