@@ -292,7 +292,7 @@ export function summaryFacts(init: RunFactsInit): SummaryFacts {
   };
 }
 
-function loadTextOf(run: LoadedRun): string {
+function targetsAndLoadOf(run: LoadedRun): Pick<DashboardFacts, 'targets' | 'load'> {
   const { scenario, plan, bundle } = run;
   const groups = scenario.groups.map(({ type, pacing, isSegmented, load: { unit, stages = [] } }) => ({
     type,
@@ -302,8 +302,10 @@ function loadTextOf(run: LoadedRun): string {
     stages: isSegmented ? [] : stages,
     peak: peakLevelOf(stages),
   }));
-  const title = runTitle({ scenario: scenario.name, targets: displayedTargets(run), source: bundle.isUrl ? 'url' : undefined });
-  return `${title}: ${plannedLoadText(groups, shapeLengthMs(groups, plan.durationMs), { totalPeak: plan.activeMax })}`;
+  const targets = displayedTargets(run);
+  const title = runTitle({ scenario: scenario.name, targets, source: bundle.isUrl ? 'url' : undefined });
+  const load = plannedLoadText(groups, shapeLengthMs(groups, plan.durationMs), { totalPeak: plan.activeMax });
+  return { targets, load: `${title}: ${load}` };
 }
 
 function scaleNote(scales: readonly ScaleCommand[]): string | null {
@@ -347,7 +349,7 @@ export function dashboardFacts(
   const isOver = chain.phase === 'draining' || chain.phase === 'sealed';
   return {
     scenario: run?.scenario.name ?? chain.manifest?.scenarioName ?? '',
-    ...(run === null ? {} : { targets: displayedTargets(run), load: loadTextOf(run) }),
+    ...(run === null ? {} : targetsAndLoadOf(run)),
     phase: chain.phase,
     elapsedMs: t0Ms === null ? nowMs - state.bootedMs : Math.max(0, sinceT0Ms),
     t0SwarmMs: t0Ms,

@@ -11,7 +11,7 @@ import { MORE_NODES_ADVICE, TAINT_CAUSES } from '../../schemas/taint-causes.ts';
 import type { Block } from './blocks.ts';
 import { declarationBlocks } from './declarations.ts';
 import { causesOverGroups, isAllFailed } from './errors.ts';
-import { overallRequests } from './requests.ts';
+import { overallRequests, slowestRequest } from './requests.ts';
 import { tagsOf, unmetThresholdsOf } from './threshold-texts.ts';
 
 const THRESHOLD_CODES: readonly string[] = ['threshold-failed', 'aborted-by-threshold', 'stop-condition'];
@@ -125,8 +125,9 @@ function performanceHint(summary: Summary, finding: Finding | undefined): string
   if (!unmet.some(({ unit }) => QUALITY_UNITS.includes(unit)))
     return 'check that the limit suits this load; `--summary-mode full` shows the metric';
   if (summary.ramps?.every(({ outcome }) => outcome === 'healthy')) return 'the load is not the cause, so examine what a single user gets';
-  const [slowest, second] = overallRequests(summary).toSorted((left, right) => (right.p95 ?? 0) - (left.p95 ?? 0));
-  const suspect = second !== undefined && unmet[0]?.unit === 'ms' ? `start with "${slowest?.name}", the slowest request, and ` : '';
+  const requests = overallRequests(summary);
+  const slowest = requests.length > 1 && unmet[0]?.unit === 'ms' ? slowestRequest(requests) : undefined;
+  const suspect = slowest === undefined ? '' : `start with "${slowest.name}", the slowest request, and `;
   return `${suspect}repeat the run with less load: if the result improves, the target is overloaded`;
 }
 

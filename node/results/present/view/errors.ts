@@ -133,7 +133,8 @@ function causeText({ first, groups, count }: MergedCause, namesGroups: boolean):
   const side = first.side === 'generator' ? ' of the load generator' : '';
   const scope = namesGroups ? ` in ${truncatedList(groups, GROUPS_NAMED, (rest) => ` and ${plural(rest, 'more group')}`)}` : '';
   const subject = `${plural(count, 'error')}${side}${scope}`;
-  const ending = identifierOf(first) === '' ? '' : `; ${identifierOf(first)}`;
+  const identifier = identifierOf(first);
+  const ending = identifier === '' ? '' : `; ${identifier}`;
   if (isNoResponse && address !== null && !isSharedCause(first)) return `${subject}: ${text} at ${address}${ending}`;
   const isSelfExplanatory = quote.includes(text.replace(/^status /, ''));
   return `${subject}${isSelfExplanatory ? '' : ` (${text})`}${count > 1 ? ', such as' : ''}: ${quote}${ending}`;

@@ -125,9 +125,9 @@ export function loadText(summary: Summary): string {
     const endpoints = stages.length === 0 ? group.activePeak : group.activePeakPlanned;
     return { ...group, isUrl: run.source === 'url', unit, stages, peak: unit === 'rate' ? peakLevelOf(stages) : endpoints };
   });
-  const planMs = run.plannedDurationMs || run.durationMs;
+  const withStayMs = run.plannedDurationMs || run.durationMs;
   // The stages of a run that ended early lack the rest of the plan.
-  const plannedMs = run.end === 'completed' ? shapeLengthMs(groups, planMs) : planMs;
+  const plannedMs = run.end === 'completed' ? shapeLengthMs(groups, withStayMs) : withStayMs;
   const ranMs = Math.min(run.durationMs, plannedMs);
   const [ran, planned] = [
     durationText(plannedMs - ranMs < ROUNDING_MS ? plannedMs : Math.round(ranMs / 1000) * 1000 || ranMs),
@@ -143,6 +143,6 @@ export function loadText(summary: Summary): string {
   );
   const reached = sum(groups.filter(({ unit }) => unit === 'endpoints').map((group) => group.activePeak));
   // If every user failed, the verdict already explains the low peak.
-  const isAllFailed = load.total.failed >= Math.max(1, load.total.started);
-  return isShort && !isAllFailed ? `${text}; only ${formatCount(Math.min(reached, activePeak))} at the peak` : text;
+  const hasEveryUserFailed = load.total.failed >= Math.max(1, load.total.started);
+  return isShort && !hasEveryUserFailed ? `${text}; only ${formatCount(Math.min(reached, activePeak))} at the peak` : text;
 }

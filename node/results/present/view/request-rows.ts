@@ -6,13 +6,12 @@ import { endpointNoun } from '../../measure/endpoint-noun.ts';
 import { sentPartOf } from '../../measure/request-tally.ts';
 import type { RequestSummary, Summary } from '../../schemas/summary-types.ts';
 import { groupBlocks, omittedText, type SectionContent, tableBlocks } from './blocks.ts';
-import { overallRequests, requestTable } from './requests.ts';
+import { isCallSetup, overallRequests, requestTable, slowestRequest } from './requests.ts';
 import { filterColumns } from './table.ts';
 
 const ROWS_SHOWN = 20;
 const BRIEF_ROWS_SHOWN = 9;
 const GROUP_ROWS_SHOWN = 20;
-const CALL_SETUPS: readonly string[] = ['INVITE', 'Setup'];
 /** A narrow terminal drops these columns of the brief table, starting with the last. It always keeps the request rate. */
 const BRIEF_OPTIONAL: readonly string[] = ['failure rate', 'p50', 'type', 'p99'];
 
@@ -46,7 +45,7 @@ function withOthers(summary: Summary, ranked: readonly RequestSummary[], rowsMax
 
 /** The row of the request that sets up a call also counts the calls that failed later, for example without audio. */
 const asCall = (row: RequestSummary): RequestSummary =>
-  endpointNoun(row) === 'call' && CALL_SETUPS.includes(row.name) ? { ...row, name: `call (${row.name})` } : row;
+  endpointNoun(row) === 'call' && isCallSetup(row) ? { ...row, name: `call (${row.name})` } : row;
 
 /** Lists the requests that failed or were never reached, and then the busiest ones. The slowest one is never left out. */
 export function briefRequestSection(summary: Summary): SectionContent {
@@ -54,7 +53,7 @@ export function briefRequestSection(summary: Summary): SectionContent {
   const ranked = overall.toSorted(
     (left, right) => right.failed - left.failed || Number(right.count === 0) - Number(left.count === 0) || right.count - left.count,
   );
-  const [slowest] = ranked.toSorted((left, right) => (right.p95 ?? 0) - (left.p95 ?? 0));
+  const slowest = slowestRequest(ranked);
   const lastIndex = BRIEF_ROWS_SHOWN - 2;
   if (slowest !== undefined && ranked.indexOf(slowest) > lastIndex && ranked[lastIndex]?.failed === 0)
     ranked.splice(lastIndex, 0, ...ranked.splice(ranked.indexOf(slowest), 1));

@@ -12,12 +12,18 @@ export const failureRate = ({ failed, count, judged = count }: Pick<RequestSumma
 export const overallRequests = ({ requests }: Pick<Summary, 'requests'>): RequestSummary[] =>
   (requests?.rows ?? []).filter(({ group }) => group === null);
 
+/** Compares by p95. Of equal requests, the first one wins. */
+export const slowestRequest = (requests: readonly RequestSummary[]): RequestSummary | undefined =>
+  requests.toSorted((left, right) => (right.p95 ?? 0) - (left.p95 ?? 0))[0];
+
 export const latencyText = (ms: number | null): string => (ms === null ? EMPTY_CELL : formatMs(ms));
 
 /** The errors of these types belong to a call and name no request, so a row offers all of them. */
 const CALL_TYPES = ['sip', 'h323', 'webrtc', 'sipp'];
 /** The examples of all call protocols use the same names for these requests. */
 const CALL_PHASES = new Map(Object.entries({ INVITE: 'call setup', Setup: 'call setup', REGISTER: 'registration', RRQ: 'registration' }));
+
+export const isCallSetup = ({ name }: RequestSummary): boolean => CALL_PHASES.get(name) === 'call setup';
 
 export function requestExamples(
   kind: 'error' | 'slow',
