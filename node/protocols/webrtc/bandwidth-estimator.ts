@@ -4,7 +4,7 @@
 // 20 seconds, so stalls of a busy generator, which delay only some packets, do not trigger it. The estimate starts at
 // the maximum, which a browser's probing reaches within seconds.
 
-import { FLOAT_ZERO } from './float-zero.ts';
+import { FLOAT_ZERO } from '../media/float-zero.ts';
 
 const INTERVAL_MS = 250;
 const BASE_DELAY_WINDOW_MS = 10_000;

@@ -6,13 +6,13 @@ import { mergeTotals, NOTHING_RECEIVED, type ReceivedTotals } from '../clients/c
 import type { ReportBlock, SenderReport } from '../media/codec/rtcp.ts';
 import { rtpPayloadEnd, rtpPayloadStart } from '../media/codec/rtp.ts';
 import { extensionText } from '../media/codec/rtp-extensions.ts';
+import { ONGOING_FREEZE_MS_MIN } from '../media/pictures/video-playback.ts';
 import { CongestionFeedback } from './congestion-feedback.ts';
 import { type ReceiveParameters, receivedCodecs } from './negotiation.ts';
 import type { RtcpSender } from './rtcp-sender.ts';
 import type { PeerSeries } from './series.ts';
 import { RemoteTrack, type TrackNetworkState } from './track.ts';
 import type { PairQuality, PeerInit, RtcMediaKind } from './types.ts';
-import { ONGOING_FREEZE_MS_MIN } from './video-playback.ts';
 
 /** A track keeps its SSRC unless it has been silent for this long, which exceeds the pauses of DTX. */
 const SSRC_HOLD_MS = 500;

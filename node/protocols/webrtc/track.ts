@@ -9,20 +9,11 @@ import type { ReportBlock, SenderReport } from '../media/codec/rtcp.ts';
 import { writeFir, writeNacks, writePli } from '../media/codec/rtcp-feedback.ts';
 import { RECEIVED_VIDEO_FORMATS } from '../media/codec/video/formats.ts';
 import { outageMos, PACKETS_ONLY } from '../media/emodel.ts';
+import { FLOAT_ZERO } from '../media/float-zero.ts';
 import type { MediaHistory } from '../media/history/media-history.ts';
 import { type AudioListener, AudioTap } from '../media/marks/audio-tap.ts';
 import type { PictureCheck } from '../media/pictures/picture-check.ts';
 import type { SampleVideo } from '../media/pictures/picture-sample.ts';
-import type { WatchedVideo, WatchVideo } from '../media/pictures/watched-video.ts';
-import { RtcpSession } from '../media/rtcp-session.ts';
-import type { RtcCodec } from '../media/sdp/sdp-webrtc.ts';
-import { NO_DELAY, type SendStamps } from '../media/send-stamp.ts';
-import { FLOAT_ZERO } from './float-zero.ts';
-import { NackTracker, NOT_NEW } from './nack-tracker.ts';
-import type { ReceiveParameters } from './negotiation.ts';
-import { PlayoutPace } from './playout-pace.ts';
-import type { RtcpSender } from './rtcp-sender.ts';
-import { addRatio, type PeerKindSeries, type PeerSeries } from './series.ts';
 import {
   BLANK_HEIGHT_MAX,
   NO_PAYLOAD,
@@ -30,7 +21,16 @@ import {
   type PlaybackStats,
   VideoPlayback,
   type VideoPlaybackListener,
-} from './video-playback.ts';
+} from '../media/pictures/video-playback.ts';
+import type { WatchedVideo, WatchVideo } from '../media/pictures/watched-video.ts';
+import { RtcpSession } from '../media/rtcp-session.ts';
+import type { RtcCodec } from '../media/sdp/sdp-webrtc.ts';
+import { NO_DELAY, type SendStamps } from '../media/send-stamp.ts';
+import { NackTracker, NOT_NEW } from './nack-tracker.ts';
+import type { ReceiveParameters } from './negotiation.ts';
+import { PlayoutPace } from './playout-pace.ts';
+import type { RtcpSender } from './rtcp-sender.ts';
+import { addRatio, type PeerKindSeries, type PeerSeries } from './series.ts';
 import { videoScore } from './video-score.ts';
 
 /** How long to wait for a missing packet, with and without retransmission. */

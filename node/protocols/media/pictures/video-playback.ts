@@ -3,7 +3,7 @@
 // until the next keyframe. As in W3C's `freezeCount`, a freeze is a frame interval at least three times the expected
 // one, and at least 150 ms longer.
 
-import { FLOAT_ZERO } from './float-zero.ts';
+import { FLOAT_ZERO } from '../float-zero.ts';
 
 const TICKS_PER_MS = 90;
 const FREEZE_MS_MIN = 150;
