@@ -49,7 +49,12 @@ import { withoutUnusedTcpLinks } from './validate/tcp-links.ts';
 import { checkThresholds, type GroupMetrics, type ScenarioMetrics } from './validate/thresholds.ts';
 import { traceContextWarnings } from './validate/trace-context.ts';
 import { withVerificationCost } from './validate/verification-cost.ts';
-import { checkUnverifiedThresholds, checkVerifiedMeetings, validMeetingsOf } from './validate/verified-meetings.ts';
+import {
+  checkUnverifiedThresholds,
+  checkVerifiedMeetings,
+  validMeetingsOf,
+  withoutMeetingThresholds,
+} from './validate/verified-meetings.ts';
 import { pathKey, type ResolvedVariables, resolveTargets, resolveVariables, type SubstitutedTree, substituteTree } from './variables.ts';
 
 export interface ParseOptions {
@@ -150,7 +155,7 @@ function criteriaOf(
   groups: ValidScenario['groups'],
   metrics: ScenarioMetrics,
   kinds: readonly EndpointKind[],
-): Pick<ValidScenario, 'thresholds' | 'defaultThresholds'> {
+): Pick<ValidScenario, 'defaultThresholds'> & { thresholds: ValidScenario['thresholds'] } {
   const thresholds = [...ownThresholds(groups, kinds), ...checkThresholds(state, state.tree.thresholds, metrics)];
   const defaultThresholds = checkDefaultThresholds(state, state.tree.defaultThresholds, { metrics, groups, thresholds });
   return { thresholds, ...(defaultThresholds.length > 0 && { defaultThresholds }) };
@@ -211,6 +216,7 @@ function assemble(state: ParseState, inputs: ParseInputs): ValidScenario | null 
   const faults = readRawFaults(state, state.tree.faults);
   const metrics: ScenarioMetrics = { ...emitted, faults: faults.map((fault) => fault.name) };
   const criteria = criteriaOf(state, groups, metrics, inputs.kinds);
+  if (rawSection?.verify === null) criteria.thresholds = withoutMeetingThresholds(criteria.thresholds, state);
   if (state.findings.length === 0 && rawSection?.verify) checkVerifiedMeetings(rawSection.verify, criteria.thresholds, groups, state);
   else if (state.findings.length === 0) checkUnverifiedThresholds(criteria.thresholds, groups, state);
   checkOwnTotal(groups, total ?? {}, state.findings);

@@ -139,11 +139,23 @@ const hookSchema = z.union([
   }),
 ]);
 
+const switchableVerifySchema = verifySchema.extend({
+  enabled: z
+    .boolean()
+    .optional()
+    .describe('`false` switches verification off, together with the thresholds on `meeting_` metrics. Set it from a variable.'),
+});
+
 export const meetingsSchema = z.strictObject({
   count: z.int().min(1).max(1_000_000).describe('Number of meetings. They are numbered from 0.'),
   verify: z
-    .union([z.boolean(), verifySchema])
-    .transform((value) => (value === true ? verifySchema.parse({}) : value))
+    .union([z.boolean(), switchableVerifySchema])
+    .transform((value) => {
+      if (typeof value === 'boolean') return value && verifySchema.parse({});
+      const { enabled = true, ...options } = value;
+      // Unlike `false`, null also switches off the thresholds that need verification.
+      return enabled ? options : null;
+    })
     .optional()
     .describe(
       'Verifies who hears whom, and how late. The `sip`, `h323` and `webrtc` members of each meeting ' +

@@ -31,7 +31,9 @@ const REJECTIONS: Record<MeetingError, { status: number; message: string }> = {
 const text = (minLength: number, maxLength: number) => ({ type: 'string', minLength, maxLength }) as const;
 const object = (properties: object, required: string[]) => ({ type: 'object', properties, required }) as const;
 
-const MEETING_BODY = object({ title: text(1, 200), passcode: text(1, 32), mix: { type: 'boolean' } }, ['title']);
+const MEETING_BODY = object({ title: text(1, 200), passcode: text(1, 32), mix: { type: 'boolean' }, switchVideo: { type: 'boolean' } }, [
+  'title',
+]);
 const PARTICIPANT_BODY = object({ name: text(1, 200), passcode: text(1, 32) }, ['name', 'passcode']);
 const LOGIN_BODY = object({ user: text(1, 200), password: text(1, 200) }, ['user', 'password']);
 const PAGE_QUERY = object(
@@ -61,6 +63,7 @@ interface MeetingBody {
   readonly title: string;
   readonly passcode?: string;
   readonly mix?: boolean;
+  readonly switchVideo?: boolean;
 }
 
 function addMeetingRoutes(scope: FastifyInstance, service: TargetService): void {
@@ -69,6 +72,7 @@ function addMeetingRoutes(scope: FastifyInstance, service: TargetService): void 
     if (!created.ok) return reject(reply, created.error);
     countStart(service.counters.meetings);
     created.value.wantsMix = request.body.mix === true;
+    created.value.switchesVideo = request.body.switchVideo === true;
     const { id, title, passcode } = created.value;
     const joinUrl = `http://${request.host}/api/meetings/${id}/participants`;
     const sipUri = meetingUri(service, 'sip', id, request.hostname);

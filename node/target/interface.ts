@@ -19,7 +19,7 @@ export const TARGET_INTERFACE: readonly InterfaceSection[] = [
         rows: [
           ['`GET /`', "200 `{meetings, echo, stream}`, the service's entry points", ''],
           [
-            '`POST /api/meetings` `{title, passcode?, mix?}`',
+            '`POST /api/meetings` `{title, passcode?, mix?, switchVideo?}`',
             '201 `{id, title, passcode, joinUrl, roomUrl, sipUri, h323Uri}`. The last two are present if their protocol is enabled.',
             '409 `too_many_meetings`',
           ],
@@ -183,7 +183,9 @@ export const TARGET_INTERFACE: readonly InterfaceSection[] = [
     description:
       '`--sip-media mix` mixes all meetings. By default, only those that were created with `mix: true` are mixed. SIP and H.323 ' +
       'callers and the participants of `ws://HOST/sfu/MEETING` then hear the three loudest speakers in one narrowband stream. ' +
-      'The mixer supports G.711, Opus and, over H.323, G.722. Callers get their video and any other audio codec echoed.',
+      'The mixer supports G.711, Opus and, over H.323, G.722. Any other audio codec is echoed. So is video, unless the meeting was ' +
+      'created with `switchVideo: true`. Each caller then sees the previous caller that sends video in the same codec. Video does ' +
+      'not pass between callers and WebRTC participants. A PLI or FIR goes to the sender of the video.',
     tables: [
       {
         columns: ['`--mix-fault`', 'What the participants hear'],

@@ -17,6 +17,8 @@ export interface TargetMeeting {
   passcode: string;
   /** The meeting was created with `mix: true`. */
   wantsMix?: boolean;
+  /** The meeting was created with `switchVideo: true`. */
+  switchesVideo?: boolean;
   participants: Map<string, TargetParticipant>;
 }
 

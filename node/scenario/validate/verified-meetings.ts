@@ -102,3 +102,11 @@ export function checkUnverifiedThresholds(thresholds: readonly Threshold[], grou
     if (thresholds.some(({ metric }) => metric === name))
       findings.push(findingAt(['thresholds'], `${name} is measured only in verified meetings`, 'add verify: true under meetings'));
 }
+
+/** Returns the thresholds that remain with `verify: { enabled: false }`, and warns of the others. */
+export function withoutMeetingThresholds(thresholds: readonly Threshold[], { warnings }: Findings): readonly Threshold[] {
+  const skipped = MEETING_METRICS.map(({ name }) => name).filter((name) => thresholds.some(({ metric }) => metric === name));
+  const message = `verification is switched off, so the thresholds on ${skipped.join(', ')} are skipped`;
+  if (skipped.length > 0) warnings.push(findingAt(['meetings', 'verify', 'enabled'], message, 'set it to true to apply them'));
+  return thresholds.filter(({ metric }) => !skipped.includes(metric));
+}

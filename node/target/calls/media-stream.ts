@@ -45,12 +45,12 @@ export interface TargetMediaStream {
   readonly reception: Reception;
   /** RTP timestamp of the last telephone event, which all packets of the event share (RFC 4733, 2.5.1.2). */
   eventTimestamp: number;
-  /** The bridge's SSRC, for its own audio and for reports. */
+  /** The bridge's SSRC, for its own audio, for switched video and for reports. */
   readonly ssrc: number;
   /** The tone's start time and next packet number. Null before the first packet. */
   tone: { readonly sinceMs: number; next: number } | null;
   /** What has been sent under `ssrc`, for sender reports. Null before the first packet. */
-  ownAudio: { readonly sinceMs: number; ticksPerMs: number; packets: number; octets: number } | null;
+  ownRtp: { readonly sinceMs: number; ticksPerMs: number; packets: number; octets: number } | null;
   /** Null unless the stream is part of a mix. */
   mixerChannel: MixerChannel | null;
 }
@@ -69,7 +69,7 @@ export function createStream(seed: number, index: number, plan: StreamPlan, owne
     eventTimestamp: -1,
     ssrc: bitsAt(seed, RANDOM_STREAMS.ssrc, index),
     tone: null,
-    ownAudio: null,
+    ownRtp: null,
     mixerChannel: null,
   };
 }

@@ -1,6 +1,6 @@
-// The bridge's media hub. Incoming RTP is validated, counted, scanned for DTMF digits, and echoed, forwarded or mixed.
-// RTCP gets a report in response, so that the caller can measure the round-trip time. Packets from an address that no
-// caller announced are counted as `stranger`.
+// The bridge's media hub. Incoming RTP is validated, counted, scanned for DTMF digits, and echoed, forwarded, switched or
+// mixed. RTCP gets a report in response, so that the caller can measure the round-trip time, and a request for a keyframe
+// is passed on to the video's sender. Packets from an address that no caller announced are counted as `stranger`.
 
 import type { NetAddress, UdpNetwork } from '../../protocols/media/udp/udp.ts';
 import { incrementCount } from '../counters.ts';
@@ -12,8 +12,9 @@ import { createStream, formatsOutOf, type StreamOwner, type StreamPlan, type Tar
 import { createMeetingMedia, leaveMeeting, type MeetingMedia, payloadTypeFor, tryAcquireSpeakerSlot } from './meeting-media.ts';
 import { ownAudioPacket } from './own-audio.ts';
 import { recordPacket } from './reception.ts';
-import { respondToRtcp } from './rtcp-response.ts';
+import { keyframeRequestTo, readCompound, respondToRtcp } from './rtcp-response.ts';
 import { createTonePlayer } from './tone-player.ts';
+import { VideoRing } from './video-ring.ts';
 
 export interface MediaHub {
   /** Opens a stream, or returns null if no port is available. Rejects with the system error if a socket cannot be opened. */
@@ -96,9 +97,10 @@ class Hub implements MediaHub {
 
   join(stream: TargetMediaStream): void {
     stream.isJoined = true;
-    const meeting = this.#meetings.get(stream.owner.meetingId) ?? createMeetingMedia();
+    const meeting = this.#meetings.get(stream.owner.meetingId) ?? createMeetingMedia(this.#newRing(stream.owner.meetingId));
     this.#meetings.set(stream.owner.meetingId, meeting);
     meeting.streams.add(stream);
+    if (stream.plan.kind === 'video') meeting.ring?.add(stream);
     this.#tones.add(stream);
     this.#updateMixing(stream);
   }
@@ -120,6 +122,11 @@ class Hub implements MediaHub {
     this.#tones.stop();
     this.#sender.close();
     this.#ports.close();
+  }
+
+  #newRing(meetingId: string): VideoRing | null {
+    if (!this.#service.meetings.byId.get(meetingId)?.switchesVideo) return null;
+    return new VideoRing({ relay: this.#relay.bind(this), requestKeyframe: this.#requestKeyframe.bind(this) });
   }
 
   #receive(pair: PortPair<TargetMediaStream>, isRtcpPort: boolean, bytes: Uint8Array, from: NetAddress): void {
@@ -150,7 +157,7 @@ class Hub implements MediaHub {
     }
     if (!stream.isJoined) return;
     this.#updateMixing(stream);
-    if (stream.mixerChannel === null) this.#route(stream, bytes, nowMs);
+    if (stream.mixerChannel === null) this.#route(stream, bytes, headerBytes, nowMs);
     else if (format.name !== 'TELEPHONE-EVENT') stream.mixerChannel.receive(bytes.subarray(headerBytes), uint32At(bytes, 4), nowMs);
   }
 
@@ -177,9 +184,11 @@ class Hub implements MediaHub {
     stream.mixerChannel = null;
   }
 
-  /** Forwards or echoes a packet that is not mixed. */
-  #route(stream: TargetMediaStream, bytes: Uint8Array, nowMs: number): void {
+  /** Switches, forwards or echoes a packet that is not mixed. */
+  #route(stream: TargetMediaStream, bytes: Uint8Array, headerBytes: number, nowMs: number): void {
     const { sipMedia } = this.#service.settings;
+    const ring = stream.plan.kind === 'video' && sipMedia !== 'none' ? this.#meetings.get(stream.owner.meetingId)?.ring : null;
+    if (ring) return ring.forward(stream, bytes, headerBytes, nowMs);
     const isForOthers = stream.plan.kind === 'content' ? sipMedia !== 'none' : sipMedia === 'forward';
     if (isForOthers) this.#forward(stream, bytes, nowMs);
     else if (sipMedia === 'echo' || sipMedia === 'mix') this.#relay(stream, stream, bytes);
@@ -206,12 +215,30 @@ class Hub implements MediaHub {
   #receiveRtcp(stream: TargetMediaStream, isRtcpPort: boolean, bytes: Uint8Array): void {
     const { pair, remote } = stream;
     if (pair === null || remote === null || isRtcpPort !== (remote.rtcp !== null)) return this.#reject(stream, 'rtcp-port');
-    const answer = respondToRtcp(stream, bytes, this.#service.clock.nowMs());
-    if (answer === null) return this.#reject(stream, 'rtcp');
+    const compound = readCompound(bytes);
+    if (compound === null) return this.#reject(stream, 'rtcp');
     stream.owner.stats.rtp.rtcpIn += 1;
-    if (answer.length === 0) return;
-    stream.owner.stats.rtp.rtcpOut += 1;
-    (isRtcpPort ? pair.rtcp : pair.rtp).send(answer, remote.rtcp ?? remote.rtp);
+    this.#sendRtcp(stream, respondToRtcp(stream, compound, this.#service.clock.nowMs()));
+    const sender = compound.keyframeSsrc === undefined ? undefined : this.#senderOf(stream, compound.keyframeSsrc);
+    if (sender !== undefined) this.#requestKeyframe(sender);
+  }
+
+  /** Returns the sender of the video that a viewer receives under this SSRC. */
+  #senderOf(viewer: TargetMediaStream, ssrc: number): TargetMediaStream | undefined {
+    const meeting = this.#meetings.get(viewer.owner.meetingId);
+    if (ssrc === viewer.ssrc) return meeting?.ring?.sourceOf(viewer);
+    if (ssrc === viewer.reception.ssrc) return viewer;
+    return meeting?.speakers[viewer.plan.kind].find(({ stream }) => stream.reception.ssrc === ssrc)?.stream;
+  }
+
+  #requestKeyframe(sender: TargetMediaStream): void {
+    this.#sendRtcp(sender, keyframeRequestTo(sender, this.#service.clock.nowMs()));
+  }
+
+  #sendRtcp({ pair, remote, owner }: TargetMediaStream, bytes: Uint8Array): void {
+    if (pair === null || remote === null || bytes.length === 0) return;
+    owner.stats.rtp.rtcpOut += 1;
+    (remote.rtcp === null ? pair.rtp : pair.rtcp).send(bytes, remote.rtcp ?? remote.rtp);
   }
 
   #remoteOf({ remote }: StreamPlan): RemotePair | null {

@@ -3,6 +3,7 @@
 // its slot until it falls silent, so the cost of a meeting is linear in its size.
 
 import { formatsOutOf, type StreamPlan, type TargetMediaStream } from './media-stream.ts';
+import type { VideoRing } from './video-ring.ts';
 
 const SPEAKERS_MAX = 3;
 const SILENCE_MS = 400;
@@ -15,12 +16,19 @@ interface Speaker {
 export interface MeetingMedia {
   readonly streams: Set<TargetMediaStream>;
   readonly speakers: Record<StreamPlan['kind'], Speaker[]>;
+  /** Null unless the meeting switches video. */
+  readonly ring: VideoRing | null;
 }
 
-export const createMeetingMedia = (): MeetingMedia => ({ streams: new Set(), speakers: { audio: [], video: [], content: [] } });
+export const createMeetingMedia = (ring: VideoRing | null): MeetingMedia => ({
+  streams: new Set(),
+  speakers: { audio: [], video: [], content: [] },
+  ring,
+});
 
 export function leaveMeeting(meeting: MeetingMedia, stream: TargetMediaStream): void {
   meeting.streams.delete(stream);
+  meeting.ring?.remove(stream);
   const { kind } = stream.plan;
   meeting.speakers[kind] = meeting.speakers[kind].filter((speaker) => speaker.stream !== stream);
 }

@@ -8,8 +8,8 @@ const packet = Buffer.alloc(1_500);
 /** Returns the stream's next packet, which is valid until the next call. `frameMs` is the nominal time of its first sample. */
 export function ownAudioPacket(stream: TargetMediaStream, payload: Uint8Array, frameMs: number): Uint8Array {
   const [payloadType, { clockRateHz }] = formatsOutOf(stream).entries().next().value!;
-  stream.ownAudio ??= { sinceMs: frameMs, ticksPerMs: 0, packets: 0, octets: 0 };
-  const sent = stream.ownAudio;
+  stream.ownRtp ??= { sinceMs: frameMs, ticksPerMs: 0, packets: 0, octets: 0 };
+  const sent = stream.ownRtp;
   sent.ticksPerMs = clockRateHz / 1000;
   packet[0] = 0x80;
   packet[1] = (sent.packets === 0 ? 0x80 : 0) | payloadType;

@@ -20,7 +20,7 @@ export interface TargetTestClock extends TargetClock {
 }
 
 const settle = async (): Promise<void> => {
-  for (let turn = 0; turn < 20; turn += 1) await Promise.resolve();
+  for (let turn = 0; turn < 40; turn += 1) await Promise.resolve();
 };
 
 export function createTargetTestClock(): TargetTestClock {

@@ -18,6 +18,18 @@ it('leaves no trace in a scenario when it is off', () => {
   expect(parseMeetings('{ count: 2, verify: false }')).toEqual(parseMeetings('{ count: 2 }'));
 });
 
+it('skips its thresholds only when it is switched off with enabled', () => {
+  const thresholds = 'thresholds: { meeting_heard: rate>95%, sip_mos: p(5)>4 }';
+  const parse = (verify: string) => parseMeetings(`{ count: 2, verify: ${verify} }`, undefined, undefined, thresholds);
+  expect(parse('{ enabled: true }')).toEqual(parse('true'));
+  expect(parse('false').ok).toBe(false);
+  const off = parse('{ enabled: false, video: 1 }');
+  expect(off).toMatchObject({
+    value: { thresholds: [{ metric: 'sip_mos' }], notes: [{ message: expect.stringContaining('meeting_heard') }] },
+  });
+  expect(off).not.toHaveProperty('value.meetings.verify');
+});
+
 it('names a codec that cannot be verified', () => {
   expect(messagesOf(VERIFIED)).toBe('');
   expect(messagesOf(VERIFIED, undefined, '{ audio: { accept: [G729] } }')).toMatch(/warning: .*G729 .* unverified/);
