@@ -9,9 +9,9 @@ export function tableSharesOf({ data, dataRowFirst, otherTables = [] }: ValidGro
 }
 
 /** Returns -1 if there is no table, each iteration takes its own row, or a `scale` command has exhausted the unique rows. */
-export function dataRowOf({ data, dataRowFirst }: Pick<ValidGroup, keyof TableShare>, slot: number): number {
+export function dataRowOf({ data, dataRowFirst }: Pick<ValidGroup, keyof TableShare>, slot: number, meeting = 0): number {
   if (data === null || data.rows.length === 0 || data.perIteration !== undefined) return -1;
-  if (!data.unique) return slot % data.rows.length;
+  if (!data.unique) return (data.isRoomList ? meeting : slot) % data.rows.length;
   const row = dataRowFirst + slot;
   return row < data.rows.length ? row : -1;
 }
@@ -19,5 +19,5 @@ export function dataRowOf({ data, dataRowFirst }: Pick<ValidGroup, keyof TableSh
 /** Adds the rows of the group's other tables to a session. */
 export function withOtherRows({ otherTables }: ValidGroup, session: PlannedSession): PlannedSession {
   if (otherTables === undefined) return session;
-  return { ...session, otherRows: otherTables.map((share) => dataRowOf(share, session.endpointIndex)) };
+  return { ...session, otherRows: otherTables.map((share) => dataRowOf(share, session.endpointIndex, session.meetingIndex)) };
 }

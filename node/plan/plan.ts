@@ -172,12 +172,13 @@ export function* expandShard(
   const order = Uint32Array.from(starts.keys()).sort((a, b) => starts[a]! - starts[b]! || slots[a]! - slots[b]!);
   for (const at of order) {
     const endpointIndex = slots[at]!;
+    const meetingIndex = meetingOf(scenario, group, endpointIndex);
     yield withOtherRows(group, {
       groupIndex: group.index,
       endpointIndex,
       sessionIndex: sessions[at]!,
-      meetingIndex: meetingOf(scenario, group, endpointIndex),
-      dataRow: dataRowOf(group, endpointIndex),
+      meetingIndex,
+      dataRow: dataRowOf(group, endpointIndex, meetingIndex),
       startMs: starts[at]!,
       stopMs: stops[at]!,
     });
@@ -189,6 +190,12 @@ export function meetingOf(scenario: ValidScenario, group: ValidGroup, slot: numb
   const count = scenario.meetings?.count ?? 0;
   if (group.meetings === null || count === 0) return -1;
   return group.meetings === 'fill' ? Math.floor(slot / group.perMeeting) % count : slot % count;
+}
+
+/** Returns the number of meetings that have a member of the group while `endpoints` of them are active. */
+export function occupiedMeetings(scenario: ValidScenario, group: ValidGroup, endpoints: number): number {
+  if (group.meetings === null) return 0;
+  return Math.min(scenario.meetings?.count ?? 0, group.meetings === 'fill' ? Math.ceil(endpoints / group.perMeeting) : endpoints);
 }
 
 function sessionsOf(scenario: ValidScenario, group: ValidGroup): GroupSessions {

@@ -57,6 +57,8 @@ export interface DataTable {
   readonly perIteration?: 'sequential' | 'random';
   /** Makes a random order independent of that of other tables. Omitted if no group combines the table with another. */
   readonly randomKey?: number;
+  /** Set if all members of a meeting get the row with its index. */
+  readonly isRoomList?: true;
   readonly columns: readonly string[];
   readonly rows: DataRows;
 }

@@ -14,15 +14,24 @@ export interface ConstantLoad {
   readonly factor: number;
   readonly rampMs: number;
   readonly holdMs: number;
+  /** For a search by meetings: how many exist, and how many of them are occupied. It replaces `factor`. */
+  readonly meetings?: { readonly count: number; readonly occupied: number } | undefined;
   /** If omitted, the scenario's own setting is kept. */
   readonly shardEndpoints?: number | undefined;
 }
 
-function loadOf({ load, perMeeting }: ValidGroup, { factor, rampMs, holdMs }: ConstantLoad): object {
-  const level = curvePeak(load.segments) * factor;
+function levelOf({ load, perMeeting }: ValidGroup, { factor, meetings }: ConstantLoad): number | string {
+  if (meetings === undefined) return curvePeak(load.segments) * factor;
+  return perMeeting > 0 ? `${(100 * meetings.occupied) / meetings.count}%` : curvePeak(load.segments);
+}
+
+function loadOf(group: ValidGroup, constantLoad: ConstantLoad): object {
+  const { load, perMeeting } = group;
+  const { rampMs, holdMs } = constantLoad;
+  const level = levelOf(group, constantLoad);
   const shape = [{ ramp: level, over: `${rampMs}ms` }, { hold: `${holdMs}ms` }];
   if (load.unit === 'rate') return { rate: level, arrivals: load.arrivals, shape };
-  return perMeeting > 0 ? { shape } : { endpoints: Math.ceil(level), shape };
+  return perMeeting > 0 ? { shape } : { endpoints: Math.ceil(Number(level)), shape };
 }
 
 /** `scenario` is the parsed form of `text`. */
@@ -36,6 +45,10 @@ export function writeConstantLoadScenario(text: string, scenario: ValidScenario,
   if (level.shardEndpoints !== undefined) document.setIn(['shards', 'endpoints'], level.shardEndpoints);
   for (const group of scenario.groups)
     document.setIn(['groups', group.name, 'load'], document.createNode(loadOf(group, level), { flow: true }));
+  if (level.meetings !== undefined) {
+    document.set('total', document.createNode({ meetings: level.meetings.count }));
+    for (const { name, perMeeting } of scenario.groups) if (perMeeting > 0) document.setIn(['groups', name, 'meetings'], 'fill');
+  }
   for (const { metric, selectorText, stage } of scenario.thresholds)
     if (stage !== undefined || FAULT_METRICS.some(({ name }) => name === metric)) document.deleteIn(['thresholds', selectorText]);
   const thresholds = document.get('thresholds');

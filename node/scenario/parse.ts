@@ -16,6 +16,7 @@ import { stagesOfGroups } from '../plan/named-stages.ts';
 import type { ValidGroup, ValidPolicies, ValidScenario } from '../plan/scenario-types.ts';
 import { derivedFilesOf } from './derived-files.ts';
 import { type EndpointKind, NO_FILES, type ScenarioFiles } from './endpoint-kind.ts';
+import { withMeetingTotal } from './meeting-total.ts';
 import { markReleasedImports } from './released-imports.ts';
 import { groupSchema, isName, scalarSections, scenarioSchema } from './schema.ts';
 import { type FoundSecrets, findSecrets, redactProblems, withSecrets } from './secrets.ts';
@@ -221,8 +222,9 @@ function assemble(state: ParseState, inputs: ParseInputs): ValidScenario | null 
   else if (state.findings.length === 0) checkUnverifiedThresholds(criteria.thresholds, groups, state);
   checkOwnTotal(groups, total ?? {}, state.findings);
   const iteratingTypes = context.kinds.flatMap(({ type, iterates }) => (iterates ? type : []));
+  const resized = withMeetingTotal(groups, total ?? {}, { written: rawSection?.count ?? 0, tree: state.tree }, state.findings);
   const run = checkRun(
-    withTotal(withVerificationCost(groups, (rawSection?.verify || undefined)?.sample), total ?? {}, state.findings),
+    withTotal(withVerificationCost(resized, (rawSection?.verify || undefined)?.sample), total ?? {}, state),
     { deadlineMs: deadline ?? null, setupMsMax: setupMsMax ?? 0, gracefulStopMs: gracefulStopMs ?? 0, teardown, iteratingTypes },
     state.findings,
   );
@@ -239,7 +241,7 @@ function assemble(state: ParseState, inputs: ParseInputs): ValidScenario | null 
     variables: inputs.resolved.variables,
     targets: inputs.targets,
     ...(Object.keys(named.values).length > 0 && { values: named.values }),
-    meetings: rawSection === undefined ? null : validMeetingsOf(rawSection),
+    meetings: rawSection === undefined ? null : validMeetingsOf({ ...rawSection, count: total?.meetings ?? rawSection.count }),
     ...(setup && { setup }),
     ...(teardown && { teardown }),
     groups: withoutUnusedTcpLinks(run.groups, faults),

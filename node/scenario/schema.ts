@@ -545,6 +545,7 @@ export const scalarSections = {
   total: z
     .strictObject({
       endpoints: z.int().min(1).max(10_000_000).optional().describe('Peak number of concurrent endpoints across all groups (--users).'),
+      meetings: meetingsSchema.shape.count.optional().describe('Replaces `meetings.count`. Each meeting keeps its members (--meetings).'),
       rate: z.number().positive().max(1_000_000).optional().describe('Peak arrivals per second across all groups (--rate).'),
       for: positiveDurationSchema.optional().describe('Duration of the load (--for).'),
     })

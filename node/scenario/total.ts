@@ -1,5 +1,5 @@
 // Scales the load as a whole, from `total:` in a scenario or from --users, --rate and --for. Groups keep their
-// proportions and shapes. Levels and times are scaled before any other validation uses them.
+// proportions and shapes. Levels and times are scaled before any other validation uses them. meeting-total.ts applies --meetings.
 
 import { isMap, parseDocument } from 'yaml';
 import type { ScenarioFinding } from '../base/yaml/schema-problems.ts';
@@ -9,6 +9,8 @@ import type { ValidGroup } from '../plan/scenario-types.ts';
 export interface LoadTotal {
   /** Peak number of concurrent endpoints. */
   readonly endpoints?: number | undefined;
+  /** Number of meetings. */
+  readonly meetings?: number | undefined;
   /** Peak arrivals per second. */
   readonly rate?: number | undefined;
   /** Duration from the start of the first group to the end of the last, in milliseconds. */
@@ -38,7 +40,31 @@ function apportion(peaks: readonly number[], total: number, isWhole: boolean): n
   return counts;
 }
 
-export function withTotal(groups: readonly ValidGroup[], total: LoadTotal, findings: ScenarioFinding[]): readonly ValidGroup[] {
+export function scaledGroup(group: ValidGroup, levelScale: number, timeScale = 1): ValidGroup {
+  const segments = group.load.segments.map(({ fromMs, toMs, fromLevel, toLevel }) => ({
+    fromMs: fromMs * timeScale,
+    toMs: toMs * timeScale,
+    fromLevel: fromLevel * levelScale,
+    toLevel: toLevel * levelScale,
+  }));
+  // Stages are displayed, so their levels must not show the error of the multiplication.
+  const levelOf = (level: number): number => Number((level * levelScale).toPrecision(12));
+  const stages = group.load.stages?.map((stage) => ({
+    ...stage,
+    fromMs: stage.fromMs * timeScale,
+    toMs: stage.toMs * timeScale,
+    fromLevel: levelOf(stage.fromLevel),
+    peakLevel: levelOf(stage.peakLevel),
+    toLevel: levelOf(stage.toLevel),
+  }));
+  return { ...group, load: { ...group.load, segments, ...(stages && { stages }) } };
+}
+
+export function withTotal(
+  groups: readonly ValidGroup[],
+  total: LoadTotal,
+  { findings, warnings }: { readonly findings: ScenarioFinding[]; readonly warnings: ScenarioFinding[] },
+): readonly ValidGroup[] {
   const levels = new Map<ValidGroup, number>();
   const scale = (key: 'endpoints' | 'rate', unit: Unit): void => {
     const targetTotal = total[key];
@@ -56,24 +82,26 @@ export function withTotal(groups: readonly ValidGroup[], total: LoadTotal, findi
   };
   scale('endpoints', 'endpoints');
   scale('rate', 'rate');
+  if (total.endpoints !== undefined && groups.some((group) => group.meetings !== null && (levels.get(group) ?? 1) !== 1)) {
+    const message = 'the number of users changes the size of the meetings, not their number';
+    warnings.push({
+      path: ['total'],
+      part: 'key',
+      code: 'QUILT_TOTAL',
+      message,
+      hint: 'to keep their size, use --meetings in place of --users',
+    });
+  }
   const endMs = Math.max(0, ...groups.map(({ load }) => curveEndMs(load.segments)));
   const timeScale = total.for === undefined || endMs === 0 ? 1 : total.for / endMs;
-  return groups.map((group) => {
-    const levelScale = levels.get(group) ?? 1;
-    const segments = group.load.segments.map(({ fromMs, toMs, fromLevel, toLevel }) => ({
-      fromMs: fromMs * timeScale,
-      toMs: toMs * timeScale,
-      fromLevel: fromLevel * levelScale,
-      toLevel: toLevel * levelScale,
-    }));
-    return { ...group, load: { ...group.load, segments } };
-  });
+  return groups.map((group) => scaledGroup(group, levels.get(group) ?? 1, timeScale));
 }
 
 /** Returns the scenario text with this total added, so that every node reads the same values. Existing lines keep their numbers. */
-export function writeTotal(text: string, { endpoints, rate, for: forMs }: LoadTotal): string {
+export function writeTotal(text: string, { endpoints, meetings, rate, for: forMs }: LoadTotal): string {
   const fields = {
     ...(endpoints === undefined ? {} : { endpoints }),
+    ...(meetings === undefined ? {} : { meetings }),
     ...(rate === undefined ? {} : { rate }),
     ...(forMs === undefined ? {} : { for: `${forMs}ms` }),
   };

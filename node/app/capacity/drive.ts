@@ -14,7 +14,7 @@ import { makeManifest, makeRunId, signOperatorCommand } from '../control/operato
 import type { DriveRunOptions } from '../run/drive-run.ts';
 import { timeLimitMs } from '../run/submit-run.ts';
 import { onSignals } from '../signals.ts';
-import { type PreparedSearch, RAMP_MS } from './prepare.ts';
+import { type PreparedSearch, RAMP_MS, searchedGroups } from './prepare.ts';
 
 export interface SearchOutcome {
   readonly steps: readonly SearchStep[];
@@ -36,7 +36,7 @@ const EARLY_END_MESSAGES: Readonly<Partial<Record<SearchEndReason, string>>> = {
 };
 
 function searchPlanOf({ run, rules, criteria, reading, lengthMs }: PreparedSearch): SearchPlan {
-  const groups = run.scenario.groups.map(({ name, type, load }) => ({
+  const groups = searchedGroups(run.scenario, rules).map(({ name, type, load }) => ({
     name,
     type,
     share: curvePeak(load.segments) / rules.from,
@@ -112,6 +112,7 @@ export async function driveSearch(init: DriveRunOptions, prepared: PreparedSearc
   hasLeft = true;
   ending ??= nodeExit.exit === 'stoppedByOperator' ? 'interrupted' : 'swarm-failed';
   await managed?.end({ phase: node.status().phase, interrupts });
-  const split = hasSeveralTypes(searchPlan) ? (progress.split ?? { why: EARLY_END_MESSAGES[ending] ?? 'the run ended early' }) : null;
+  const why = unit === 'meetings' ? 'the members of a meeting join together' : (EARLY_END_MESSAGES[ending] ?? 'the run ended early');
+  const split = hasSeveralTypes(searchPlan) ? (progress.split ?? { why }) : null;
   return { steps: progress.steps, ending: progress.searchEnding ?? ending, split, nodeExit };
 }

@@ -12,7 +12,7 @@ import { sum } from '../../stats/numbers.ts';
 import type { LaunchedPlan } from '../launch/cost.ts';
 import { formatOnFlags, selectInstances } from '../launch/instance-mix.ts';
 import { currentPrices } from '../launch/price-tables.ts';
-import type { PreparedSearch } from './prepare.ts';
+import { type PreparedSearch, searchedGroups } from './prepare.ts';
 
 /** Returns the first region of each provider. */
 const defaultRegions = (): string[] =>
@@ -20,14 +20,15 @@ const defaultRegions = (): string[] =>
     isOwn || !first ? [] : [`${provider}:${first.region}`],
   );
 
-/** Returns the plan with `factor` times the endpoints, at their planned costs before rounding. */
-export function scaledPlan({ scenario, plan }: LaunchedPlan, factor: number): LaunchedPlan {
+/** Returns the plan with `factor` times the endpoints in `groups`, at their planned costs before rounding. */
+export function scaledPlan({ scenario, plan }: LaunchedPlan, factor: number, groups = scenario.groups): LaunchedPlan {
   const shards = plan.shards
     .filter(({ kind }) => kind === 'endpoints')
     .map((shard) => {
       const group = scenario.groups[shard.groupIndex]!;
       const unrounded = unroundedMillicores(shard, group);
-      return { ...shard, activeMax: Math.ceil(shard.activeMax * factor), costMillicores: unrounded * factor };
+      const groupFactor = groups.includes(group) ? factor : 1;
+      return { ...shard, activeMax: Math.ceil(shard.activeMax * groupFactor), costMillicores: unrounded * groupFactor };
     });
   return { scenario, plan: { ...plan, shards, activeMax: Math.ceil(plan.activeMax * factor) } };
 }
@@ -46,7 +47,7 @@ export async function generatorSize(
 ): Promise<GeneratorSize | null> {
   const cores = generatorCores(steps, load);
   if (cores === null) return null;
-  const { scenario, plan } = scaledPlan(run, load / rules.from);
+  const { scenario, plan } = scaledPlan(run, load / rules.from, searchedGroups(run.scenario, rules));
   const types: GeneratorSize['types'][number][] = [];
   const costFactors = new Map<string, number>();
   // The shards of all plug-ins have one type, whereas the measured shares have each plug-in's own.

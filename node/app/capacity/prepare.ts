@@ -6,13 +6,15 @@ import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import { meanDurationOf } from '../../plan/arrivals.ts';
 import { curvePeak } from '../../plan/load-profile.ts';
 import type { Plan, Shard } from '../../plan/plan-types.ts';
-import type { ValidScenario } from '../../plan/scenario-types.ts';
+import type { ValidGroup, ValidScenario } from '../../plan/scenario-types.ts';
 import { roundLoad } from '../../results/explain/capacity/search.ts';
 import { type CapacityCriteria, isCapacityThreshold, type SecondAggregationConfig } from '../../results/explain/capacity/seconds.ts';
 import type { SearchConfig, Sizing } from '../../results/explain/capacity/types.ts';
 import { requestRules } from '../../results/measure/request-tally.ts';
+import type { ScenarioWithTypes } from '../../runtime/load-run.ts';
 import { impairmentFactsOf } from '../../runtime/statistics/fault-reach.ts';
 import { writeConstantLoadScenario } from '../../scenario/constant-load.ts';
+import { NO_MEETINGS } from '../../scenario/meeting-total.ts';
 import { isAddress } from '../../scenario/quick.ts';
 import { BUILTIN_METRICS } from '../../stats/metrics/builtin-metrics.ts';
 import { sum } from '../../stats/numbers.ts';
@@ -25,8 +27,9 @@ export interface SearchFlags extends Pick<ScenarioFlags, 'variable' | 'tag' | 't
   readonly upTo: number;
   readonly from?: number;
   readonly precision: number;
-  readonly hold: number;
-  readonly for: number;
+  readonly by?: 'users' | 'meetings' | undefined;
+  readonly hold?: number | undefined;
+  readonly for?: number | undefined;
 }
 
 export interface PreparedSearch {
@@ -51,6 +54,11 @@ const FACTOR_MAX = 100;
 /** A shorter hold cannot show drift. The maximum exists because a step's windows are kept in memory. */
 const HOLD_S_MIN = 4;
 const HOLD_S_MAX = 300;
+const HOLD_S_DEFAULT = 10;
+/** Few members of a larger meeting speak, so it needs no longer hold. */
+const MEETING_HOLD_S_MAX = 30;
+/** The default time limit, which is 15 minutes at the default hold. */
+const LENGTH_HOLDS = 90;
 const STEP_TIMEOUT_HOLDS = 6;
 /** Shards are sized at the starting load and only grow. With fewer, nodes and workers would be loaded unevenly. */
 const SHARDS_PER_NODE = 16;
@@ -64,7 +72,29 @@ function smallerShardSize({ scenario, plan }: PreparedRun, nodes: number): numbe
   return Math.max(1, Math.min(...sizes, Math.floor(plan.activeMax / (nodes * SHARDS_PER_NODE))));
 }
 
-function problemsOf({ from, upTo, holdS, isWhole }: SearchConfig, { thresholds }: CapacityCriteria, lengthMs: number): Problem[] {
+/** Returns the groups whose load a search changes. */
+export const searchedGroups = ({ groups }: ValidScenario, { meetingSize }: SearchConfig): readonly ValidGroup[] =>
+  meetingSize === undefined ? groups : groups.filter(({ meetings }) => meetings !== null);
+
+/** Returns the members of each meeting, for a search by meetings. */
+function meetingSizeOf({ groups }: ValidScenario): Result<number> {
+  const members = groups.filter(({ meetings }) => meetings !== null);
+  if (members.length === 0) return fail(NO_MEETINGS);
+  const unsized = members.find(({ perMeeting }) => perMeeting === 0);
+  if (unsized === undefined) return ok(sum(members.map(({ perMeeting }) => perMeeting)));
+  const message = `a search by meetings adds whole meetings, but group ${unsized.name} has no fixed number of members in each`;
+  return fail({ code: 'QUILT_SIZE', message, hint: 'give it perMeeting in place of load.endpoints or load.rate' });
+}
+
+/** A verified meeting has one speaker mark per second, and a step should measure each member's. */
+const defaultHoldS = ({ meetings }: ValidScenario, meetingSize = 0): number =>
+  meetings?.verify === undefined ? HOLD_S_DEFAULT : Math.max(HOLD_S_DEFAULT, Math.min(MEETING_HOLD_S_MAX, meetingSize));
+
+function problemsOf(
+  { from, upTo, holdS, isWhole, meetingSize }: SearchConfig,
+  { thresholds }: CapacityCriteria,
+  lengthMs: number,
+): Problem[] {
   const problems: Problem[] = [];
   const addProblem = (message: string, hint: string): number => problems.push({ code: 'QUILT_SIZE', message, hint });
   if (thresholds.length === 0)
@@ -74,13 +104,15 @@ function problemsOf({ from, upTo, holdS, isWhole }: SearchConfig, { thresholds }
     );
   if (from > upTo || from * FACTOR_MAX < upTo)
     addProblem(`--from ${from} is out of range for --up-to ${upTo}`, `use ${upTo / FACTOR_MAX} to ${upTo}`);
-  if (isWhole && !(Number.isInteger(from) && Number.isInteger(upTo))) addProblem('this load is counted in users', 'use whole numbers');
+  if (isWhole && !(Number.isInteger(from) && Number.isInteger(upTo)))
+    addProblem(`this load is counted in ${meetingSize === undefined ? 'users' : 'meetings'}`, 'use whole numbers');
   if (holdS < HOLD_S_MIN || holdS > HOLD_S_MAX) addProblem(`--hold ${holdS}s is out of range`, `use ${HOLD_S_MIN}s to ${HOLD_S_MAX}s`);
   if (lengthMs < 2000 * holdS) addProblem('--for leaves no time for a step', 'a search takes about forty times --hold');
   return problems;
 }
 
-function notesOf({ thresholds, faultSchedule, meetings, groups }: ValidScenario, criteria: CapacityCriteria): string[] {
+function notesOf(scenario: ValidScenario, criteria: CapacityCriteria, rules: SearchConfig): string[] {
+  const { thresholds, faultSchedule, meetings, groups } = scenario;
   const notes = thresholds
     .filter((each) => !criteria.thresholds.includes(each))
     .map(({ selectorText, expressionText, nodeLabels, stage }) => {
@@ -90,10 +122,31 @@ function notesOf({ thresholds, faultSchedule, meetings, groups }: ValidScenario,
   if (thresholds.some(({ abortOnFail }) => abortOnFail)) notes.push('abortOnFail is ignored: a failed threshold lowers the load instead.');
   if ((faultSchedule?.faults.length ?? 0) > 0) notes.push("The scenario's faults are not injected.");
   if (faultSchedule?.stop !== undefined) notes.push('stopConditions is ignored: a failed threshold lowers the load instead.');
-  if (meetings !== null) notes.push(`The number of meetings stays at ${meetings.count}: more load makes them larger.`);
+  if (rules.meetingSize !== undefined) {
+    const others = groups.filter((group) => group.meetings === null).map(({ name }) => name);
+    return others.length === 0 ? notes : [...notes, `The groups that join no meeting stay at their peak: ${others.join(', ')}.`];
+  }
+  if (meetings !== null)
+    notes.push(`The number of meetings stays at ${meetings.count}: more load makes them larger. To keep their size, use --by meetings.`);
   if (new Set(groups.map(({ load }) => load.unit)).size > 1)
     notes.push('Groups with a rate are not counted as users; they grow in proportion.');
   return notes;
+}
+
+function criteriaOf(scenario: ValidScenario, types: ScenarioWithTypes['types']): CapacityCriteria {
+  const metrics = [...types.flatMap((type) => type.metrics), ...BUILTIN_METRICS];
+  return {
+    metrics,
+    groups: scenario.groups.map((group) => ({
+      group: group.name,
+      type: group.type,
+      activePeakPlanned: 0,
+      streams: group.streams,
+      ...impairmentFactsOf(group),
+    })),
+    defaultThresholds: scenario.defaultThresholds,
+    thresholds: scenario.thresholds.filter((each) => (each.nodeLabels ?? each.stage) === undefined && isCapacityThreshold(each, metrics)),
+  };
 }
 
 /**
@@ -111,26 +164,26 @@ export async function prepareSearch(file: string, flags: SearchFlags, extras: Ex
     const message = `a search cannot change the load of group ${fixed.name}, because its script sets it`;
     return fail({ code: 'QUILT_SIZE', message, hint: 'ramp the load up in the script, with a threshold that has abortOnFail' });
   }
+  const sized = flags.by === 'meetings' ? meetingSizeOf(scenario) : ok(undefined);
+  if (!sized.ok) return sized;
+  const meetingSize = sized.value;
   const isWhole = groups.some(({ load }) => load.unit === 'endpoints');
   const unit = isWhole ? 'endpoints' : 'rate';
-  const metrics = [...types.flatMap((type) => type.metrics), ...BUILTIN_METRICS];
-  const criteria = {
-    metrics,
-    groups: groups.map((group) => ({
-      group: group.name,
-      type: group.type,
-      activePeakPlanned: 0,
-      streams: group.streams,
-      ...impairmentFactsOf(group),
-    })),
-    defaultThresholds: scenario.defaultThresholds,
-    thresholds: scenario.thresholds.filter((each) => (each.nodeLabels ?? each.stage) === undefined && isCapacityThreshold(each, metrics)),
-  };
-  const { upTo, from = isWhole ? Math.ceil(upTo * FROM_FRACTION) : roundLoad(upTo * FROM_FRACTION, false), for: lengthMs } = flags;
-  const holdS = Math.round(flags.hold / 1000);
+  const criteria = criteriaOf(scenario, types);
+  const { upTo, from = isWhole ? Math.ceil(upTo * FROM_FRACTION) : roundLoad(upTo * FROM_FRACTION, false) } = flags;
+  const holdS = flags.hold === undefined ? defaultHoldS(scenario, meetingSize) : Math.round(flags.hold / 1000);
+  const lengthMs = flags.for ?? LENGTH_HOLDS * 1000 * defaultHoldS(scenario, meetingSize);
   // Arrivals accumulate for as long as they stay.
   const stayS = Math.max(...groups.map(({ load, stay }) => (load.unit === 'rate' && stay !== null ? meanDurationOf(stay) / 1000 : 0)));
-  const rules = { from, upTo, isWhole, precision: flags.precision / 100, holdS, patienceS: STEP_TIMEOUT_HOLDS * holdS + 2 * stayS };
+  const rules = {
+    from,
+    upTo,
+    isWhole,
+    meetingSize,
+    precision: flags.precision / 100,
+    holdS,
+    patienceS: STEP_TIMEOUT_HOLDS * holdS + 2 * stayS,
+  };
   const problems = problemsOf(rules, criteria, lengthMs);
   if (problems.length > 0) return fail(...problems);
 
@@ -138,6 +191,7 @@ export async function prepareSearch(file: string, flags: SearchFlags, extras: Ex
   const readAt = async (load: number, shardEndpoints?: number) => {
     const text = writeConstantLoadScenario(scenarioFile.value.text, scenario, {
       factor: load / peak,
+      meetings: meetingSize === undefined ? undefined : { count: upTo, occupied: load },
       rampMs: RAMP_MS,
       holdMs: lengthMs,
       shardEndpoints,
@@ -176,11 +230,11 @@ export async function prepareSearch(file: string, flags: SearchFlags, extras: Ex
   return ok({
     run: run.value,
     highest: highest.value.scenario,
-    unit,
+    unit: meetingSize === undefined ? unit : 'meetings',
     rules,
     criteria,
     reading,
     lengthMs,
-    notes: notesOf(scenario, criteria),
+    notes: notesOf(scenario, criteria, rules),
   });
 }

@@ -1,7 +1,7 @@
 // Records the result of a capacity search in the summary of its run. A search overloads the target on purpose and then
 // stops its run, so neither the run's verdict nor its thresholds over all steps say whether the search succeeded.
 
-import { isStepConfirmed, sizingExitOf } from '../../results/explain/capacity/results.ts';
+import { capacityOf, isStepConfirmed, sizingExitOf } from '../../results/explain/capacity/results.ts';
 import type { Sizing } from '../../results/explain/capacity/types.ts';
 import {
   bottleneckLines,
@@ -28,7 +28,7 @@ export function withSizing(summary: Summary, sizing: Sizing): Summary {
     ...scope,
     ...sizing.notes,
   ].map((text): VerdictReason => ({ code: 'capacity-note', message: text, level: 'note' }));
-  const capacity = { unit, load: carries?.load ?? null, isConfirmed: carries !== null && isStepConfirmed(carries) };
+  const capacity = { ...capacityOf(sizing), isConfirmed: carries !== null && isStepConfirmed(carries) };
   return {
     ...withCommandResult(summary, verdictFor(exit, { code: 'capacity', message }, notes), { capacity, runThresholds: summary.thresholds }),
     thresholds: (step?.thresholds ?? []).map(({ samples: _samples, isRare: _isRare, ...result }) => result),

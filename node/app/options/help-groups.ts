@@ -10,7 +10,7 @@ type Group = readonly [heading: string, names?: string];
 const OTHER_HEADING = 'Other options:';
 
 const RUN_GROUPS: readonly Group[] = [
-  ['Load options:', 'users viewers rate for only max-run-time'],
+  ['Load options:', 'users viewers meetings rate for only max-run-time'],
   ['Request options for a URL:'],
   ['Scenario options:', 'scenario variable variable-file env-file target with extras'],
   ['Debugging options:', 'once show-secrets'],
@@ -47,12 +47,12 @@ const COMMAND_GROUPS: Readonly<Record<string, readonly Group[]>> = {
   seed: runGroupsStartingWith('Node options:', 'Joining options:'),
   join: runGroupsStartingWith('Node options:', 'Joining options:'),
   launch: runGroupsStartingWith('Cloud options:', 'Cost options:'),
-  size: [['Search options:', 'up-to from need precision hold for'], ...RUN_GROUPS],
+  size: [['Search options:', 'up-to by from need precision hold for'], ...RUN_GROUPS],
   target: TARGET_GROUPS,
 };
 
 const COMMON_FLAGS: Readonly<Record<string, string>> = {
-  run: 'users rate for think header method data-raw variable once tag quiet json out baseline max-worse nodes scout console help',
+  run: 'users meetings rate for think header method data-raw variable once tag quiet json out baseline max-worse nodes scout console help',
 };
 
 const HELP_COLUMNS = 80;

@@ -12,6 +12,7 @@ import { RUNS_FOLDER } from '../control/control-client.ts';
 import { nameValue, wholeNumber } from '../finish.ts';
 
 export const NODES_MAX = 200;
+const MEETINGS_MAX = 1_000_000;
 export const USERS_MAX = 10_000_000;
 
 export function durationArgument(text: string): number {
@@ -74,6 +75,10 @@ export const usersOption = (): Option =>
 /** An alias of --users, for streaming tests. */
 export const viewersOption = (): Option =>
   Object.assign(new Option('--viewers <count>', 'alias for --users').argParser(usersArgument), { attributeName: () => 'users' });
+export const meetingsOption = (): Option =>
+  new Option('--meetings <count>', 'number of meetings, each with the members that the scenario gives it').argParser((text) =>
+    wholeNumber(1, MEETINGS_MAX)(String(parseLenientNumber(text) ?? text)),
+  );
 export const rateOption = (): Option =>
   new Option('--rate <per second>', 'number of new virtual users per second across all groups').argParser((text) => {
     const rate = Number(text);

@@ -13,7 +13,7 @@ import { type ArtifactFlags, artifactOptions } from './artifact-store.ts';
 import { type ConsoleFlags, consoleOptions, consoleProblems } from './console-flags.ts';
 import { type Extras, openExtras, withArchives, withOption } from './extras.ts';
 import { addK6Flags, type K6Flags } from './k6-flags.ts';
-import { durationArgument, lengthOption, rateOption, usersOption, viewersOption } from './node-options.ts';
+import { durationArgument, lengthOption, meetingsOption, rateOption, usersOption, viewersOption } from './node-options.ts';
 import { addRequestFlags, type RequestFlags } from './request-flags.ts';
 import { targetOption } from './scenario-argument.ts';
 import { envFileOption, variableFileOption, variableOption } from './variable-sources.ts';
@@ -36,6 +36,7 @@ export const runFlags = () => ({
   envFile: flag<readonly string[] | undefined>(envFileOption()),
   target: flag<readonly string[] | undefined>(targetOption()),
   users: flag<number | undefined>(usersOption()),
+  meetings: flag<number | undefined>(meetingsOption()),
   rate: flag<number | undefined>(rateOption()),
   for: flag<number | undefined>(lengthOption()),
   only: flag<'audio' | 'video' | undefined>(

@@ -3,12 +3,16 @@
 
 import { formatDuration } from '../../base/duration.ts';
 import { sanitizeLine } from '../../base/sanitize-text.ts';
+import { curvePeak, wantedSlots } from '../../plan/load-profile.ts';
 import { overloadWarning } from '../../plan/overload.ts';
+import { occupiedMeetings } from '../../plan/plan.ts';
 import type { Hook, Plan } from '../../plan/plan-types.ts';
 import { plannedCurve } from '../../plan/planned-load.ts';
 import type { ValidScenario } from '../../plan/scenario-types.ts';
+import { meetingsText } from '../../results/present/view/load-text.ts';
 import { type DefaultThreshold, defaultThresholdsOf } from '../../stats/default-thresholds.ts';
 import { CONVERSATION_STREAMS, SPEAKERS_STREAM } from '../../stats/metrics/meeting-metrics.ts';
+import { sum } from '../../stats/numbers.ts';
 import { formatCores, plural } from '../../stats/units.ts';
 
 export interface NodeAllocation {
@@ -37,12 +41,19 @@ const NODE_ROWS_EACH_END = 5;
 /** Strips control characters, because names, targets and thresholds are untrusted text. */
 export const renderPlan = (view: TerminalPlanView): string[] => linesOf(view).map(sanitizeLine);
 
+function plannedMeetingsText(scenario: ValidScenario): string {
+  const members = scenario.groups.filter(({ meetings }) => meetings !== null);
+  if (members.length === 0 || members.some(({ load }) => load.unit === 'rate')) return plural(scenario.meetings?.count ?? 0, 'meeting');
+  const peaks = members.map(({ load }) => wantedSlots(curvePeak(load.segments)));
+  return meetingsText(Math.max(...members.map((group, at) => occupiedMeetings(scenario, group, peaks[at]!))), sum(peaks));
+}
+
 function linesOf(view: TerminalPlanView): string[] {
   const { scenario, plan } = view;
   const counts = [
     `${plan.endpointCount} endpoint sessions`,
     `at most ${plan.activeMax} concurrent`,
-    ...(scenario.meetings === null ? [] : [`${scenario.meetings.count} meetings`]),
+    ...(scenario.meetings === null ? [] : [plannedMeetingsText(scenario)]),
     plural(plan.shards.length, 'shard'),
   ];
   return [
@@ -100,15 +111,14 @@ export const section = (title: string, lines: readonly string[]): string[] =>
 function groupTable({ scenario, plan }: TerminalPlanView): string[] {
   const rows = scenario.groups.map((group) => {
     const shards = plan.shards.filter((shard) => shard.groupIndex === group.index);
-    const sum = (value: (shard: Plan['shards'][number]) => number): number => shards.reduce((total, shard) => total + value(shard), 0);
     return [
       group.name,
       group.type,
-      String(sum(({ count }) => count)),
-      String(sum(({ activeMax }) => activeMax)),
+      String(sum(shards.map(({ count }) => count))),
+      String(sum(shards.map(({ activeMax }) => activeMax))),
       formatDuration(Math.min(...shards.map(({ startMs }) => startMs))),
       formatDuration(Math.max(...shards.map(({ stopMs }) => stopMs))),
-      formatCores(sum(({ costMillicores }) => costMillicores)),
+      formatCores(sum(shards.map(({ costMillicores }) => costMillicores))),
     ];
   });
   return planTable(['group', 'type', 'sessions', 'peak', 'from', 'to', 'cores'], rows);

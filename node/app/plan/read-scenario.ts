@@ -23,6 +23,7 @@ import { encodingGuessNote } from '../../scenario/data/read-table.ts';
 import { type Builder, derivedFilesOf, NO_DERIVED_FILES } from '../../scenario/derived-files.ts';
 import { NO_FILES, type ScenarioFiles } from '../../scenario/endpoint-kind.ts';
 import { isK6Script } from '../../scenario/import/other-tools.ts';
+import { NO_MEETINGS } from '../../scenario/meeting-total.ts';
 import { parseScenario } from '../../scenario/parse.ts';
 import { isAddress, type QuickInit, quickRun } from '../../scenario/quick.ts';
 import { BODY_FILE } from '../../scenario/quick-request.ts';
@@ -240,6 +241,7 @@ export async function readScenarioFile(
     return fail({ code: 'QUILT_SCENARIO_FILE', message: '--only applies only to a whep:// or wheps:// URL', hint });
   }
   if (flags.target !== undefined && (isAddress(path) || !isScriptPath(path))) return fail(TARGET_WITHOUT_SCRIPT);
+  if (total.meetings !== undefined && isAddress(path)) return fail(NO_MEETINGS);
   const load = totalWithK6Flags(total, flags);
   if (isAddress(path)) return load.ok ? readAddress(path, flags, extrasFolder, load.value) : load;
   const requestProblems = requestFlagsWithoutUrl(flags);
@@ -251,13 +253,18 @@ export async function readScenarioFile(
   const { guess } = decoded.value;
   const isScript = isScriptPath(path);
   const isK6 = isScript && (await isK6Entry(path, decoded.value.text));
+  if (total.meetings !== undefined && isK6) return fail(NO_MEETINGS);
   const run = { path, targets: flags.target ?? [], variables: await givenVariableNames(flags) };
   const written = isK6
     ? await (await import('./script-k6.ts')).scenarioOfK6Script(run, flags, extrasFolder, total)
     : await scenarioWithTotal(run, decoded.value.text, extrasFolder, load);
   if (!written.ok) return written;
+  const lineCount = decoded.value.text.trimEnd().split('\n').length;
+  // The flags that set the load append a line, which the file does not have.
+  const withinFile = (problem: Problem): Problem =>
+    problem.key?.startsWith('total') && (problem.line ?? 0) > lineCount ? withoutGeneratedPosition(problem) : problem;
   const located = (problems: readonly Problem[]): readonly Problem[] =>
-    isScript ? problems.map(isK6 ? withoutGeneratedPosition : atOptionsKey) : problems;
+    problems.map(isK6 ? withoutGeneratedPosition : isScript ? atOptionsKey : withinFile);
   const { text } = written.value;
   const given = await readVariables(flags, text);
   if (!given.ok) return given;

@@ -14,7 +14,7 @@ import { readStartRecord, rerunArgs, type StartRecord } from './start-record.ts'
 
 const HIDDEN = '...';
 const PUBLIC_FLAGS =
-  /^(-[nXm]|--(method|request|timeout|max-time|nodes|workers|users|viewers|rate|for|on|mix|seed-on|spot-(percent|share)|machines-max|max-(cost|run-time|wall)|on-(node|coordinator)-loss|scout))$/;
+  /^(-[nXm]|--(method|request|timeout|max-time|nodes|workers|users|viewers|meetings|rate|for|on|mix|seed-on|spot-(percent|share)|machines-max|max-(cost|run-time|wall)|on-(node|coordinator)-loss|scout))$/;
 const NAME_VALUE_FLAGS = /^(-e|--(variable(-file)?|tag|label|out))$/;
 const VALUELESS_FLAGS = /^(-k|--(reserve-addresses|insecure|reuse-connections))$/;
 /** Matches both name and value, because a bare number could be a PIN or a meeting ID. */

@@ -130,7 +130,7 @@ export function rerunArgs({ verb, nodes, words }: StartRecord): readonly string[
 }
 
 const FORM_FLAGS =
-  /^(-e|--variable|--env|-n|--nodes|--users|--viewers|--rate|--for|--tag|--on|--mix|--spot-percent|--spot-share|--host|--max-cost)(=|$)/;
+  /^(-e|--variable|--env|-n|--nodes|--users|--viewers|--meetings|--rate|--for|--tag|--on|--mix|--spot-percent|--spot-share|--host|--max-cost)(=|$)/;
 const FORM_FLAGS_JOINED = /^-[en]./;
 
 /** Returns the arguments for which Catapult's form has no field. */

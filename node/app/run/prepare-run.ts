@@ -49,14 +49,15 @@ export interface ScenarioFlags extends VariableFlags, K6Flags, LoadLocation {
   readonly strictTaint?: true | undefined;
   readonly target?: readonly string[] | undefined;
   readonly users?: number | undefined;
+  readonly meetings?: number | undefined;
   readonly rate?: number | undefined;
   readonly for?: number | undefined;
   readonly only?: QuickInit['only'];
 }
 
 export async function prepareRun(file: string, flags: ScenarioFlags, extras: Extras | null = null): Promise<Result<PreparedRun>> {
-  const { tag: tags, users: endpoints, rate, for: forMs, only } = flags;
-  const parsed = await readScenarioFile(file, flags, extras?.folder ?? null, { endpoints, rate, for: forMs, only });
+  const { tag: tags, users: endpoints, meetings, rate, for: forMs, only } = flags;
+  const parsed = await readScenarioFile(file, flags, extras?.folder ?? null, { endpoints, meetings, rate, for: forMs, only });
   return parsed.ok ? prepareParsedRun(file, parsed.value, tags, extras, flags) : parsed;
 }
 

@@ -33,7 +33,7 @@ async function runAgainst(target: TargetProcess, given: Flags, extras: Extras, a
   const defaultSizes = sizes.filter(([name]) => !Object.hasOwn(givenVariables.value, name));
   const variable = { target: target.url, sip: target.sipAddress, ...Object.fromEntries(defaultSizes), ...given.variable };
   // The default load is light, so more workers would only slow the start.
-  const isDefaultLoad = defaultSizes.length === sizes.length && (given.users ?? given.rate) === undefined;
+  const isDefaultLoad = defaultSizes.length === sizes.length && (given.users ?? given.meetings ?? given.rate) === undefined;
   const workers = given.workers ?? (isDefaultLoad ? 1 : undefined);
   // `readVariables` remembers what it read from a pipe by this object, so it must stay the same.
   const flags = Object.assign(given, { workers, variable, isDemo: true });

@@ -26,6 +26,7 @@ import {
   joinWithinOption,
   lengthOption,
   maxCostOption,
+  meetingsOption,
   nodesFor,
   rateOption,
   usersOption,
@@ -54,6 +55,7 @@ interface Flags extends InstanceFlags, LayoutFlags, RequestFlags, VariableFlags 
   readonly scout: readonly string[];
   readonly with: readonly string[];
   readonly users?: number;
+  readonly meetings?: number;
   readonly rate?: number;
   readonly for?: number;
   readonly json?: boolean;
@@ -71,6 +73,7 @@ async function plan(file: string, flags: Flags): Promise<void> {
   const usesCloud = flags.on.length + flags.mix.length > 0;
   const read = await readScenarioFile(file, { ...flags, isLoadRemote: usesCloud }, extras.value.folder, {
     endpoints: flags.users,
+    meetings: flags.meetings,
     rate: flags.rate,
     for: flags.for,
   });
@@ -138,6 +141,7 @@ export function command(): Command {
     .addOption(envFileOption())
     .addOption(usersOption())
     .addOption(viewersOption())
+    .addOption(meetingsOption())
     .addOption(rateOption())
     .addOption(lengthOption())
     .addOption(targetOption())

@@ -11,7 +11,7 @@ import { findBottleneck } from '../../app/capacity/bottleneck.ts';
 import { driveSearch, type SearchOutcome } from '../../app/capacity/drive.ts';
 import { generatorSize, instancesInRegions, scaledPlan } from '../../app/capacity/instances.ts';
 import { type JoinedFlags, runJoined } from '../../app/capacity/joined-nodes.ts';
-import { type PreparedSearch, prepareSearch, type SearchFlags } from '../../app/capacity/prepare.ts';
+import { type PreparedSearch, prepareSearch, type SearchFlags, searchedGroups } from '../../app/capacity/prepare.ts';
 import { withSizing } from '../../app/capacity/search-verdict.ts';
 import { finishWithProblems, runCommand, wholeNumber, wholePercent } from '../../app/finish.ts';
 import type { RawLaunchFlags as LaunchFlags } from '../../app/launch/types.ts';
@@ -74,6 +74,7 @@ async function reportResult(
     sizingVersion: 1,
     scenario: search.run.scenario.name,
     unit: search.unit,
+    meetingSize: search.rules.meetingSize,
     upTo: flags.upTo,
     ending,
     ...searchResults,
@@ -112,6 +113,7 @@ async function size(file: string, flags: Flags, extras: Extras): Promise<void> {
   const priced = flags.mix.length === 0 ? null : await instancesInRegions(search.run, flags.mix);
   if (priced?.ok === false) return finishWithProblems(priced.problems);
   const print = (text: string): void => (flags.quiet ? undefined : err(text));
+  for (const note of search.notes) print(`note: ${note}`);
   // Repeating the run from this folder uses the scenario as written.
   const argv = [
     file,
@@ -129,7 +131,7 @@ async function size(file: string, flags: Flags, extras: Extras): Promise<void> {
   };
   const planned = { file, argv, extras, prepared: search.run, drive };
   if (flags.expectNodes !== undefined) return runJoined(planned, flags.expectNodes, flags);
-  const { plan } = scaledPlan(search.run, rules.upTo / rules.from);
+  const { plan } = scaledPlan(search.run, rules.upTo / rules.from, searchedGroups(search.run.scenario, rules));
   if (flags.on.length === 0) return runPrepared({ ...planned, raisesLoad: true }, { ...flags, nodes: flags.nodes ?? nodesFor(plan) });
   // Here --mix only selects the regions for the estimate. The instances are useless without the search in this process,
   // so there is no committee.
@@ -200,8 +202,14 @@ export function command(): Command {
     .addArgument(new PathArgument('<scenario>', 'scenario file or target URL').argParser(scenarioArgument))
     .requiredOption(
       '--up-to <load>',
-      'maximum load to test, in virtual users (or new users per second if every group has a rate)',
+      'maximum load to test, in virtual users or meetings (or new users per second if every group has a rate)',
       loadArgument,
+    )
+    .addOption(
+      new Option('--by <unit>', 'what the load counts; a search by meetings adds whole meetings (default: users)').choices([
+        'users',
+        'meetings',
+      ]),
     )
     .option('--from <load>', 'starting load (default: 1/16 of --up-to)', loadArgument)
     .option('--need <load>', 'required load: estimate the target and generator capacity for it, and exit 99 unless it passes', loadArgument)
@@ -211,8 +219,8 @@ export function command(): Command {
       wholePercent(1, 100),
       5,
     )
-    .addOption(new Option('--hold <duration>', 'time to measure at each load level').argParser(durationArgument).default(10_000, '10s'))
-    .addOption(new Option('--for <duration>', 'time limit for the whole search').argParser(durationArgument).default(900_000, '15m'))
+    .option('--hold <duration>', 'time to measure at each load level (default: 10s, and up to 30s with --by meetings)', durationArgument)
+    .option('--for <duration>', 'time limit for the whole search (default: 15m, and up to 45m with --by meetings)', durationArgument)
     .addOption(
       new Option('--mix <cloud:region>', 'cloud region for the estimate of load generator instances; repeatable')
         .argParser(collect)

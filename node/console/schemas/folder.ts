@@ -39,6 +39,7 @@ const forMs = z.int().min(1).max(DURATION_MS_MAX);
 export const totalLoadRequestSchema = z
   .strictObject({
     endpoints: endpoints.optional().describe('Concurrent endpoints (virtual users) across all groups, as with --users.'),
+    meetings: z.int().min(1).max(1_000_000).optional().describe('Number of meetings, which keep their members, as with --meetings.'),
     rate: z.number().positive().max(1_000_000).optional().describe('Arrivals per second across all groups, as with --rate.'),
     forMs: forMs.optional().describe('Duration of the load in milliseconds, as with --for.'),
   })
@@ -198,6 +199,7 @@ export const planViewSchema = named(
       total: z
         .strictObject({
           endpoints: nullable(numeric('Concurrent endpoints at the peak of the load shapes. Null if all groups use an arrival rate.')),
+          meetings: count('Number of meetings. Omitted if no group joins one.').optional(),
           rate: nullable(numeric('Arrivals per second at the peak of the load shapes. Null if no group uses an arrival rate.')),
           forMs: ms('Duration of the load.'),
         })
@@ -246,6 +248,7 @@ export const runRowSchema = named(
       .strictObject({
         unit: z.enum(['endpoints', 'rate']).describe('Concurrent endpoints, or arrivals per second.'),
         load: nullable(numeric('The highest load that held. Null if none did.')),
+        meetings: count('For a search by meetings: the number of meetings at that load.').optional(),
       })
       .optional()
       .describe('The result of a capacity search.'),

@@ -55,6 +55,7 @@ export async function buildPlanView({ scenario, types, declared, nodes, machines
     ...(plan.setup && { setup: hookLines(scenario, 'setup'), teardown: hookLines(scenario, 'teardown') }),
     total: {
       endpoints: peakLoadOf(scenario, 'endpoints'),
+      ...(scenario.meetings && scenario.groups.some(({ meetings }) => meetings !== null) && { meetings: scenario.meetings.count }),
       rate: peakLoadOf(scenario, 'rate'),
       forMs: Math.max(0, ...scenario.groups.map(({ load }) => curveEndMs(load.segments))),
     },

@@ -11,6 +11,7 @@ import { readStartRecord, type StartRecord } from '../../app/report/start-record
 import { examplesOf, isRunInProgress, lostRunFolder, storedReportFolder } from '../../app/report/stored-run.ts';
 import { EXIT, fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import { redactStrings } from '../../base/redactor.ts';
+import { capacityOf } from '../../results/explain/capacity/results.ts';
 import { leadingP95Ms } from '../../results/measure/sections/key-metrics.ts';
 import { createRunRedactor } from '../../results/measure/sections/secrets.ts';
 import type { Summary } from '../../results/schemas/summary-types.ts';
@@ -158,7 +159,7 @@ function runRow(id: string, folder: string, record: StartRecord | null): RunRow 
       tags: tagsOf(summary, folder),
       usersPeak: load.total.activePeak,
       p95Ms: leadingP95Ms(summary),
-      ...(sizing && { capacity: { unit: sizing.unit, load: sizing.carries?.load ?? null } }),
+      ...(sizing && { capacity: capacityOf(sizing) }),
     };
   } catch {
     return defaultRow;

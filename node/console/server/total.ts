@@ -4,12 +4,13 @@ import { formatDuration, parseDuration } from '../../base/duration.ts';
 import type { LoadTotal } from '../../scenario/total.ts';
 import type { TotalLoadRequest } from '../protocol.ts';
 
-export const totalOf = ({ endpoints, rate, forMs }: TotalLoadRequest = {}): LoadTotal => ({ endpoints, rate, for: forMs });
+export const totalOf = ({ forMs, ...levels }: TotalLoadRequest = {}): LoadTotal => ({ ...levels, for: forMs });
 
 const option = (flag: string, value: string | number | undefined): readonly string[] => (value === undefined ? [] : [flag, String(value)]);
 
-export const totalLoadArgs = ({ endpoints, rate, forMs }: TotalLoadRequest = {}): readonly string[] => [
+export const totalLoadArgs = ({ endpoints, meetings, rate, forMs }: TotalLoadRequest = {}): readonly string[] => [
   ...option('--users', endpoints),
+  ...option('--meetings', meetings),
   ...option('--rate', rate),
   ...option('--for', forMs === undefined ? undefined : formatDuration(forMs)),
 ];
@@ -20,10 +21,11 @@ export function parseTotalLoadArgs(args: readonly string[]): TotalLoadRequest | 
     const index = args.findLastIndex((arg) => arg === flag || arg.startsWith(`${flag}=`));
     return index < 0 ? undefined : args[index] === flag ? args[index + 1] : args[index]?.slice(flag.length + 1);
   };
-  const [users, rate, duration] = [textAfter('--users'), textAfter('--rate'), textAfter('--for')];
+  const [users, meetings, rate, duration] = ['--users', '--meetings', '--rate', '--for'].map(textAfter);
   const forMs = parseDuration(duration ?? '');
   const total = {
     ...(users === undefined ? {} : { endpoints: Number(users) }),
+    ...(meetings === undefined ? {} : { meetings: Number(meetings) }),
     ...(rate === undefined ? {} : { rate: Number(rate) }),
     ...(forMs === null ? {} : { forMs }),
   };

@@ -38,6 +38,8 @@ export interface GroupFacts {
   readonly activePeakPlanned: number;
   /** The requests that the scenario lists. Absent if code makes them, and in runs of older versions. */
   readonly requestNames?: readonly string[];
+  /** The meetings that the planned peak occupies. Absent if the group joins none. */
+  readonly meetings?: number;
   readonly pacing?: Pacing;
   readonly streams?: StreamPolicies;
   readonly isImpaired?: true;

@@ -2,7 +2,7 @@
 // capacity that a search found.
 
 import * as z from 'zod';
-import { flag, named, nullable, numeric, rows, text } from './builders.ts';
+import { count, flag, named, nullable, numeric, rows, text } from './builders.ts';
 import { metricUnitSchema } from './metrics.ts';
 
 export const gateSummarySchema = named(
@@ -29,6 +29,7 @@ export const capacitySummarySchema = named(
   z.strictObject({
     unit: z.enum(['endpoints', 'rate']).describe('Whether a load counts concurrent endpoints or arrivals per second.'),
     load: nullable(numeric('The highest load that held. Null if none did.')),
+    meetings: count('For a search by meetings: the number of meetings at that load.').optional(),
     isConfirmed: flag('Whether that load held for the full confirmation time, with enough samples.'),
   }),
 );

@@ -156,6 +156,7 @@ const groupSummarySchema = named(
     activePeakPlanned: count('Planned peak of concurrent endpoints.'),
     ownedPeak: count('Peak of endpoints claimed by nodes.'),
     activePeak: count('Actual peak of concurrent endpoints. In the second in which a shard moves, it can count on both nodes.'),
+    meetings: count('The meetings that the planned peak occupies. Omitted in the total, and if the group joins none.').optional(),
     pacing: z
       .strictObject({
         thinkMs: ms('Mean think time after a request, according to the scenario.'),

@@ -29,6 +29,7 @@ export interface SearchPlan {
   readonly rules: SearchConfig;
   readonly criteria: CapacityCriteria;
   readonly reading: SecondAggregationConfig;
+  /** The groups whose load the search changes. */
   readonly groups: readonly (ProfiledGroup & { readonly name: string })[];
   /** Ramp-up time after a step up. */
   readonly rampMs: number;
@@ -74,12 +75,15 @@ export const hasSeveralTypes = ({ groups }: SearchPlan): boolean =>
 function createLoadController({ groups: plannedGroups, rules, rampMs }: SearchPlan, submit: (scale: ScaleCommand) => void) {
   let requestedLoad = rules.from;
   let count = 0;
+  const isByMeetings = rules.meetingSize !== undefined;
   const scaleGroups = (groups: readonly string[], load: number, sinceT0Ms: number): LoadChange => {
     const beginMs = sinceT0Ms + COMMAND_LEAD_MS;
     const batches = rules.isWhole && load > requestedLoad ? Math.min(BATCHES, Math.ceil(load - requestedLoad)) : 1;
     const timeOf = (batch: number): number => Math.round(beginMs + ((batch - 1) * rampMs) / BATCHES);
     for (let batch = 1; batch <= batches; batch++) {
-      const factor = (requestedLoad + ((load - requestedLoad) * batch) / batches) / rules.from;
+      const batchLoad = requestedLoad + ((load - requestedLoad) * batch) / batches;
+      // The members of a meeting join in the same batch.
+      const factor = (isByMeetings ? Math.ceil(batchLoad) : batchLoad) / rules.from;
       for (const group of groups) submit({ group, factor, atMs: timeOf(batch) });
     }
     count += batches * groups.length;
@@ -89,7 +93,7 @@ function createLoadController({ groups: plannedGroups, rules, rampMs }: SearchPl
   return {
     count: () => count,
     order(load: number, sinceT0Ms: number): LoadChange {
-      const change = scaleGroups(['*'], load, sinceT0Ms);
+      const change = scaleGroups(isByMeetings ? plannedGroups.map(({ name }) => name) : ['*'], load, sinceT0Ms);
       requestedLoad = load;
       return change;
     },
@@ -160,7 +164,9 @@ export class CapacitySearch {
       const search = this.#search;
       advanceSearch(search, this.#atS, second, ports);
       const { carries } = bracketOf(search.steps);
-      if (search.ending !== 'done' || carries === null || !hasSeveralTypes(this.#plan)) return search.ending;
+      // Raising one type at a time would leave its callers without the other members of their meetings.
+      if (search.ending !== 'done' || carries === null || rules.meetingSize !== undefined || !hasSeveralTypes(this.#plan))
+        return search.ending;
       const activeGroups = groups.filter(({ share }) => share > 0);
       this.#profiling = startCpuProfiling(rules, activeGroups, carries.load, ports);
     } else advanceCpuProfiling(this.#profiling, this.#atS, second, ports);

@@ -16,6 +16,7 @@ import { injectionsOf } from '../../faults/scheduler/injections.ts';
 import type { MonitoredRun } from '../../faults/scheduler/stop-conditions.ts';
 import { forEachSession, WHOLE_GROUP } from '../../plan/endpoint-sessions.ts';
 import { stagesOfGroups } from '../../plan/named-stages.ts';
+import { occupiedMeetings } from '../../plan/plan.ts';
 import type { Plan, ScaleCommand } from '../../plan/plan-types.ts';
 import { plannedActive, plannedCurve } from '../../plan/planned-load.ts';
 import type { ValidGroup } from '../../plan/scenario-types.ts';
@@ -113,7 +114,9 @@ function groupFacts(
   }
   const redacted = new Map(scenario.secrets.tagValues);
   const requestNames = group.requestNames?.flatMap((name) => redacted.get(name) ?? []);
-  return { group: group.name, type: group.type, sessionsDue, sessionsUnseen, activePeakPlanned, ...(requestNames && { requestNames }) };
+  const meetings = occupiedMeetings(scenario, group, activePeakPlanned);
+  const optional = { ...(meetings > 0 && { meetings }), ...(requestNames && { requestNames }) };
+  return { group: group.name, type: group.type, sessionsDue, sessionsUnseen, activePeakPlanned, ...optional };
 }
 
 /** A live node delivers a window every second until it is done. */
@@ -294,14 +297,13 @@ export function summaryFacts(init: RunFactsInit): SummaryFacts {
 
 function targetsAndLoadOf(run: LoadedRun): Pick<DashboardFacts, 'targets' | 'load'> {
   const { scenario, plan, bundle } = run;
-  const groups = scenario.groups.map(({ type, pacing, isSegmented, load: { unit, stages = [] } }) => ({
-    type,
-    pacing,
-    isUrl: bundle.isUrl,
-    unit,
-    stages: isSegmented ? [] : stages,
-    peak: peakLevelOf(stages),
-  }));
+  const groups = scenario.groups.map((group) => {
+    const { type, pacing, isSegmented } = group;
+    const { unit, stages = [] } = group.load;
+    const peak = peakLevelOf(stages);
+    const meetings = occupiedMeetings(scenario, group, Math.ceil(peak));
+    return { type, pacing, isUrl: bundle.isUrl, unit, stages: isSegmented ? [] : stages, peak, meetings };
+  });
   const targets = displayedTargets(run);
   const title = runTitle({ scenario: scenario.name, targets, source: bundle.isUrl ? 'url' : undefined });
   const load = plannedLoadText(groups, shapeLengthMs(groups, plan.durationMs), { totalPeak: plan.activeMax });

@@ -61,3 +61,14 @@ it('reports all invalid flags together', async () => {
   const problems = ['--from 500.5 is out of range for --up-to 320', 'this load is counted in users', '--hold 1s is out of range'];
   expect(await prepare('demo', { from: 500.5, hold: 1000 })).toMatchObject({ problems: problems.map((message) => ({ message })) });
 });
+
+it('provisions the upper limit of a search by meetings, and starts with whole meetings', async () => {
+  const search = await prepare('conference', { by: 'meetings', upTo: 48, hold: undefined });
+  if (!search.ok) throw new Error(JSON.stringify(search.problems));
+  expect(search.value.run.plan).toMatchObject({ meetingCount: 48, activeMax: 30 });
+  expect(search.value).toMatchObject({ unit: 'meetings', rules: { from: 3, meetingSize: 10, holdS: 10 } });
+});
+
+it('refuses a search by meetings in a scenario without any', async () => {
+  expect(await prepare('spike', { by: 'meetings' })).toMatchObject({ problems: [{ message: expect.stringContaining('no group joins') }] });
+});

@@ -150,6 +150,7 @@ const TAGS_SHOWN = 6;
 function loadText({ capacity, usersPeak }: RunRow): string {
   if (capacity === undefined) return usersPeak === undefined ? NONE : plural(usersPeak, 'user');
   if (capacity.load === null) return 'none held';
+  if (capacity.meetings !== undefined) return plural(capacity.meetings, 'meeting');
   return capacity.unit === 'rate' ? `${displayCount(capacity.load)} arrivals/s` : plural(capacity.load, 'user');
 }
 

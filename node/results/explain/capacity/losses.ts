@@ -13,6 +13,8 @@ import type { RequestRules } from '../../measure/request-tally.ts';
 import type { CapacityCriteria } from './seconds.ts';
 import type { StepLosses } from './types.ts';
 
+const CAUSES_MAX = 5;
+
 /** A connection or call counts as successful only at its start or end, so an interval between those has only failures. */
 function requestProblemsOf(judge: Judge, group: MeasuredGroup): string[] {
   const measures = [...requestsThatNeverWorked(group).filter(({ code }) => code === 'request-lost'), ...failedRequests(group)];
@@ -50,6 +52,10 @@ export function stepLossesOf(recent: Aggregate, sinceChange: () => Aggregate, cr
       return { streams: Math.max(streams, allowed), time: Math.max(time, allowed) };
     },
     userLimit: Math.min(1, ...judge.groups.map(({ account }) => limitOn({ group: account.name }))),
+    errorCauses() {
+      const errors = [...sinceChange().errors.values()].filter(({ side }) => side === 'target');
+      return [...new Set(errors.sort((a, b) => b.count - a.count).map(({ cause }) => cause))].slice(0, CAUSES_MAX);
+    },
     allowsFailedUsers(load) {
       const step = judgeOf(sinceChange());
       const failed = sum(step.groups.map(({ account }) => account.users.failed));

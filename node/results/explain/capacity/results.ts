@@ -63,6 +63,18 @@ export function generatorCores(steps: readonly SearchStep[], requiredLoad: numbe
   return idle >= 0 && slope * carries.load > idle ? idle + slope * requiredLoad : (carries.cpuCores * requiredLoad) / carries.load;
 }
 
+/** Returns the capacity for the summary and the API, whose load counts the endpoints of the meetings. */
+export function capacityOf({ unit, carries, meetingSize = 1 }: Sizing): {
+  unit: 'endpoints' | 'rate';
+  load: number | null;
+  meetings?: number;
+} {
+  if (unit !== 'meetings') return { unit, load: carries?.load ?? null };
+  return carries === null
+    ? { unit: 'endpoints', load: null }
+    : { unit: 'endpoints', load: carries.load * meetingSize, meetings: carries.load };
+}
+
 export function sizingExitOf({ ending, carries, limit, need }: Sizing): ExitName {
   if (ending === 'interrupted') return 'stoppedByOperator';
   if (ending === 'swarm-failed') return 'abortedBySwarm';

@@ -136,7 +136,8 @@ function isTainted({ interval, counted, sinceS, rules }: Trial): boolean {
 
 /** Returns the current problem with this load, whether it is transient or not. */
 function findProblem(trial: Trial, { thresholds, losses }: Evaluation, isFinal: boolean): Verdict {
-  const { interval, taints, load } = trial;
+  const { interval, taints } = trial;
+  const users = trial.load * (trial.rules.meetingSize ?? 1);
   const failed = thresholds.filter((threshold) => isCertainMiss(threshold) && (isFinal || !needsMoreSamples(threshold)));
   const persistent = failed.find(({ isRare }) => !isRare);
   const shortfall = deliveryShortfall(interval, losses) ?? losses?.failingRequests ?? null;
@@ -146,9 +147,9 @@ function findProblem(trial: Trial, { thresholds, losses }: Evaluation, isFinal: 
   if (recentTaints.length > 0 && (mayBreak || isTainted(trial))) return generatorVerdict(recentTaints);
   if (persistent !== undefined) return ['broke', formatEvaluatedThreshold(persistent)];
   if (isTargetSilent(trial)) return ['broke', 'no request succeeds'];
-  const failedUsersMax = (losses?.userLimit ?? LOST_SESSIONS_LIMIT) * load;
+  const failedUsersMax = (losses?.userLimit ?? LOST_SESSIONS_LIMIT) * users;
   const hasFailedUsers = trial.failedUsers > failedUsersMax;
-  const allowed = hasFailedUsers && losses?.allowsFailedUsers(load) ? Math.round(trial.failedUsers) : 0;
+  const allowed = hasFailedUsers && losses?.allowsFailedUsers(users) ? Math.round(trial.failedUsers) : 0;
   const absent = absentUserCount(trial) - allowed;
   const lost = Math.min(absent, Math.round(trial.failedUsers) - allowed);
   if (failed.length > 0 || lost > failedUsersMax) {
@@ -160,7 +161,7 @@ function findProblem(trial: Trial, { thresholds, losses }: Evaluation, isFinal: 
   if (uncertain !== undefined) return ['generator', `${formatEvaluatedThreshold(uncertain)}, but ${UNCERTAIN_MISS}`];
   const empty = thresholds.find(({ state }) => state === 'no-samples');
   if (empty !== undefined) return ['unjudged', formatEvaluatedThreshold(empty)];
-  return absent > Math.max(1, VERDICT_LIMITS.missingLoadFractionMax * load)
+  return absent > Math.max(1, VERDICT_LIMITS.missingLoadFractionMax * users)
     ? ['unsettled', `${absent} users had failed or finished`]
     : null;
 }
@@ -220,10 +221,12 @@ export function tryConcludeTrial(trial: Trial, untilS: number, ports: SearchPort
   if (verdict === null) return null;
   const [outcome, why] = verdict;
   const latencies = interval.flatMap(({ latencyMs }) => latencyMs ?? []);
+  const causes = outcome === 'broke' ? (evaluation.losses?.errorCauses?.() ?? []) : [];
   return {
     load,
     outcome,
     why,
+    ...(causes.length > 0 && { causes }),
     isConfirmation: trial.mustConfirm,
     fromS: sinceS ?? untilS - rules.holdS,
     untilS,

@@ -1,5 +1,5 @@
 // Data types of a capacity search: the steps and the results derived from them. `Sizing` is the format of size.json. A
-// load is a number of concurrent endpoints, or of arrivals per second if all groups have a rate. Throughput is
+// load is a number of concurrent endpoints or meetings, or of arrivals per second if all groups have a rate. Throughput is
 // successful requests per second.
 
 import type { MetricUnit, Tags } from '../../../stats/stats-types.ts';
@@ -9,8 +9,10 @@ import type { StreamDelivery, ThresholdResult } from '../../schemas/summary-type
 export interface SearchConfig {
   readonly from: number;
   readonly upTo: number;
-  /** True if the load is a number of endpoints, false if it is a rate. */
+  /** True if the load is a number of endpoints or meetings, false if it is a rate. */
   readonly isWhole: boolean;
+  /** The members of each meeting, if the load is a number of meetings. */
+  readonly meetingSize?: number | undefined;
   /** The search ends when the remaining gap is this fraction of the load that held. */
   readonly precision: number;
   /** `holdS` is the length of the evaluated interval. `patienceS` is the maximum time to wait for a usable interval at one load. */
@@ -27,6 +29,8 @@ export interface StepLosses {
   /** The lowest fraction of a group's users that may fail. */
   readonly userLimit: number;
   allowsFailedUsers(load: number): boolean;
+  /** Returns the causes of the target's errors since the load changed, the most frequent first. */
+  errorCauses?(): readonly string[];
 }
 
 export interface SearchPorts {
@@ -85,6 +89,8 @@ export interface SearchStep {
   readonly outcome: SearchStepOutcome;
   /** The reason for the outcome. For a step that held: its caveats, if any. */
   readonly why: string;
+  /** For a step that broke: the causes of the target's errors, the most frequent first. */
+  readonly causes?: readonly string[];
   /** The step had to hold for the full confirmation time. Of two steps at the same load, the later one counts. */
   readonly isConfirmation: boolean;
   /** The evaluated range, in seconds after T0. Throughput, latency and CPU usage describe its last interval. */
@@ -167,7 +173,9 @@ export interface Bottleneck {
 export interface Sizing {
   readonly sizingVersion: 1;
   readonly scenario: string;
-  readonly unit: 'endpoints' | 'rate';
+  readonly unit: 'endpoints' | 'rate' | 'meetings';
+  /** The members of each meeting, if the unit is `meetings`. */
+  readonly meetingSize?: number | undefined;
   readonly upTo: number;
   readonly ending: SearchEndReason;
   /** `carries` is the highest load that held, and `limit` the lowest load that did not. */

@@ -16,7 +16,7 @@ function peak(aggregate: Aggregate, metric: string, group?: string): number {
   return selected?.kind === 'gauge' ? selected.max : 0;
 }
 
-function groupSummary(aggregate: Aggregate, { group, type, sessionsDue, activePeakPlanned, pacing }: GroupFacts): GroupSummary {
+function groupSummary(aggregate: Aggregate, { group, type, sessionsDue, activePeakPlanned, meetings, pacing }: GroupFacts): GroupSummary {
   const counted = aggregate.groups.get(group) ?? { started: 0, finished: 0, failed: 0 };
   return {
     group,
@@ -28,6 +28,7 @@ function groupSummary(aggregate: Aggregate, { group, type, sessionsDue, activePe
     failed: counted.failed,
     ownedPeak: peak(aggregate, METRIC.planned, group),
     activePeak: peak(aggregate, METRIC.active, group),
+    ...(meetings !== undefined && { meetings }),
     ...(pacing && { pacing }),
   };
 }

@@ -7,8 +7,9 @@ import { refutedSteps } from '../../explain/capacity/search.ts';
 import { formatEvaluatedThreshold, hasTooFewSamples } from '../../explain/capacity/trial.ts';
 import type { Estimate, SearchEndReason, SearchStep, SearchStepOutcome, Sizing } from '../../explain/capacity/types.ts';
 import { FIT_POINTS_MIN } from '../../explain/capacity/usl.ts';
+import { overloadText } from './capacity-symptom.ts';
 
-export const LOAD_UNIT_LABELS = { endpoints: 'users', rate: 'arrivals/s' } as const;
+export const LOAD_UNIT_LABELS = { endpoints: 'users', rate: 'arrivals/s', meetings: 'meetings' } as const;
 const OUTCOME_LABELS: Readonly<Record<SearchStepOutcome, string>> = {
   held: 'held',
   broke: 'broke',
@@ -23,7 +24,8 @@ const END_REASON_MESSAGES: Readonly<Record<Exclude<SearchEndReason, 'done'>, str
   'swarm-failed': 'The generator failed before the search finished. These are the results so far.',
 };
 
-export const formatSearchLoad = (load: number, unit: Sizing['unit']): string => `${formatNumber(load)} ${LOAD_UNIT_LABELS[unit]}`;
+export const formatSearchLoad = (load: number, unit: Sizing['unit']): string =>
+  unit === 'meetings' ? plural(load, 'meeting') : `${formatNumber(load)} ${LOAD_UNIT_LABELS[unit]}`;
 const formatShort = (value: number): string => (value > 0 && value < 0.001 ? value.toExponential(1) : String(Number(value.toPrecision(3))));
 const formatEstimate = ({ value, low, high }: Estimate): string => `${formatShort(value)} (${formatShort(low)} to ${formatShort(high)})`;
 const formatFractionEstimate = ({ value, low, high }: Estimate): string =>
@@ -39,11 +41,13 @@ export function formatSearchStep(step: SearchStep, unit: Sizing['unit']): string
   return `${formatSearchLoad(load, unit).padStart(18)}  ${stepOutcomeLabel(step).padEnd(11)}${statistics}  ${why}`.trimEnd();
 }
 
-export function sizingHeadline({ carries, limit, unit }: Sizing): string {
+export function sizingHeadline({ carries, limit, unit, meetingSize, bottleneck }: Sizing): string {
   if (carries === null) return limit?.outcome === 'broke' ? 'The thresholds did not hold at any tested load' : 'The capacity is unknown';
-  if (!isStepConfirmed(carries)) return `The target may sustain ${formatSearchLoad(carries.load, unit)} (not confirmed)`;
-  if (limit?.outcome === 'broke') return `The target sustains ${formatSearchLoad(carries.load, unit)}, but not ${formatNumber(limit.load)}`;
-  return `The target sustains at least ${formatSearchLoad(carries.load, unit)}`;
+  const load = `${formatSearchLoad(carries.load, unit)}${meetingSize === undefined ? '' : ` of ${formatNumber(meetingSize)}`}`;
+  if (!isStepConfirmed(carries)) return `The target may sustain ${load} (not confirmed)`;
+  if (limit?.outcome !== 'broke') return `The target sustains at least ${load}`;
+  if (unit === 'meetings') return `The target sustains ${load}; above that, ${overloadText(limit, bottleneck)}`;
+  return `The target sustains ${load}, but not ${formatNumber(limit.load)}`;
 }
 
 function formatLimitStep({ load, outcome, why }: SearchStep, unit: Sizing['unit']): string {

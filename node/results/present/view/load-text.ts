@@ -16,6 +16,8 @@ export interface GroupLoad {
   readonly stages: readonly NamedStage[];
   /** In `unit`. */
   readonly peak: number;
+  /** The meetings that the peak occupies. */
+  readonly meetings?: number | undefined;
   readonly pacing?: Pacing | undefined;
   /** In a run of one HTTP URL, each arrival is one request. */
   readonly isUrl?: boolean | undefined;
@@ -68,6 +70,13 @@ function pacingText(groups: readonly GroupLoad[]): string | null {
 export const shapeLengthMs = (groups: readonly GroupLoad[], plannedMs: number): number =>
   Math.min(plannedMs, Math.max(0, ...groups.map(({ unit, stages }) => (unit === 'rate' ? stages.at(-1)?.toMs : undefined) ?? plannedMs)));
 
+/** Returns a text such as "2 meetings of 3". */
+export function meetingsText(meetings: number, members: number): string {
+  return `${plural(meetings, 'meeting')} of ${members % meetings === 0 ? '' : 'about '}${formatCount(Math.round(members / meetings))}`;
+}
+
+const IN_MEETINGS = 'member';
+
 /** `totalPeak` limits the sum of the groups' endpoints, because they may peak at different times. */
 export function plannedLoadText(
   groups: readonly GroupLoad[],
@@ -76,13 +85,21 @@ export function plannedLoadText(
 ): string {
   const changing = groups.filter((group) => !isConstant(group, plannedMs));
   const isRamp = changing.length > 0 && changing.every(isRising);
-  const amounts = [...Map.groupBy(groups, nounOf)].map(([noun, members]) => {
+  const amountOf = (noun: string, members: readonly GroupLoad[]): string => {
     const peak = sum(members.map((group) => group.peak));
     const amount = noun.endsWith('/s')
       ? `${formatRate(peak)} ${peak === 1 ? noun.replace('s/', '/') : noun}`
       : plural(Math.min(peak, totalPeak), noun);
     if (!isRamp || !members.some((group) => changing.includes(group))) return amount;
     return `${formatRate(sum(members.map((group) => (changing.includes(group) ? group.stages[0]!.fromLevel : group.peak))))} → ${amount}`;
+  };
+  const parts = Map.groupBy(groups, (group) => (group.unit === 'endpoints' && group.meetings ? IN_MEETINGS : nounOf(group)));
+  const amounts = [...parts].map(([noun, members]) => {
+    if (noun !== IN_MEETINGS) return amountOf(noun, members);
+    const meetings = Math.max(...members.map((group) => group.meetings ?? 0));
+    const memberCount = Math.min(totalPeak, sum(members.map(({ peak }) => peak)));
+    const memberNoun = members.every((group) => nounOf(group) === 'call') ? 'call' : 'user';
+    return `${meetingsText(meetings, memberCount)} (${amountOf(memberNoun, members)})`;
   });
   const load = `${changing.length === 0 || isRamp ? '' : 'up to '}${[amounts.slice(0, -1).join(', '), amounts.at(-1)].filter(Boolean).join(' and ')} ${isRamp ? 'in' : 'for'} ${time}`;
   return [load, pacingText(groups)].filter((part) => part !== null).join(', ');

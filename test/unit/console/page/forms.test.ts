@@ -46,15 +46,18 @@ describe('the total load', () => {
     [['50', null, null], { endpoints: 50 }],
     [[null, '2.5', '1h30m'], { rate: 2.5, forMs: 5_400_000 }],
     [['', ' ', '2'], { forMs: 120_000 }],
-  ])('round-trips between form, request and arguments: %j', ([endpoints = null, rate = null, length = null], total) => {
-    expect(parseLoadForm({ endpoints, rate, length })).toEqual({ total, invalidFields: [] });
+    [[null, null, null, '46'], { meetings: 46 }],
+  ])('round-trips between form, request and arguments: %j', ([endpoints = null, rate = null, length = null, meetings = null], total) => {
+    expect(parseLoadForm({ endpoints, meetings, rate, length })).toEqual({ total, invalidFields: [] });
     expect(parseLoadForm(toLoadForm(total))).toEqual({ total, invalidFields: [] });
     expect(parseTotalLoadArgs(['a.yaml', ...totalLoadArgs(total)])).toEqual(total);
   });
 
   it('overrides nothing if the form is empty, and reports invalid values', () => {
     expect(parseLoadForm(toLoadForm())).toEqual({ invalidFields: [] });
-    expect(parseLoadForm({ endpoints: '0', rate: 'x', length: '-1' })).toEqual({ invalidFields: ['endpoints', 'rate', 'length'] });
+    expect(parseLoadForm({ endpoints: '0', meetings: '1.5', rate: 'x', length: '-1' })).toEqual({
+      invalidFields: ['endpoints', 'meetings', 'rate', 'length'],
+    });
     expect(parseTotalLoadArgs(['a.yaml', '--users=7'])).toEqual({ endpoints: 7 });
     expect(parseTotalLoadArgs(['a.yaml', '-n', '2'])).toBeUndefined();
   });

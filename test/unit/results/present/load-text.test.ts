@@ -20,6 +20,7 @@ interface Group {
   /** Replace the peak of the shape. */
   readonly planned?: number;
   readonly reached?: number;
+  readonly meetings?: number;
 }
 
 function summaryOf(given: readonly Group[], changes: Partial<SummaryFacts> = {}): Summary {
@@ -35,6 +36,7 @@ function summaryOf(given: readonly Group[], changes: Partial<SummaryFacts> = {})
     type: given[index]!.type ?? 'http',
     sessionsDue: 1,
     activePeakPlanned: given[index]!.planned ?? peakLevelOf(load.stages!),
+    meetings: given[index]!.meetings ?? 0,
     ...(pacing && { pacing }),
   }));
   const times = { t0SwarmMs: 0, endSwarmMs: plannedDurationMs + 40, plannedDurationMs, plannedCurve: { stepMs: 0, total: [] } };
@@ -110,4 +112,12 @@ it('calls the arrivals at one URL requests', () => {
 it('does not count the stay of the last arrivals', () => {
   const summary = summaryOf([{ load: constant('rate: 10', '30s') }], { plannedDurationMs: 35_000, endSwarmMs: 35_040 });
   expect(loadText(summary)).toBe('10 arrivals/s for 30 s');
+});
+
+it('counts the members of meetings in meetings', () => {
+  const members = { load: constant('endpoints: 6', '30s'), type: 'sip', meetings: 2 };
+  expect(loadText(summaryOf([members]))).toBe('2 meetings of 3 (6 calls) for 30 s');
+  expect(loadText(summaryOf([members, { ...members, type: 'h323', meetings: 5 }, { load: constant('endpoints: 4', '30s') }]))).toBe(
+    '5 meetings of about 2 (12 calls) and 4 users for 30 s',
+  );
 });

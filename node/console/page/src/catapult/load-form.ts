@@ -5,15 +5,17 @@ import type { PlanView, TotalLoadRequest } from '../../../protocol.ts';
 
 export interface LoadForm {
   readonly endpoints: string | null;
+  readonly meetings: string | null;
   readonly rate: string | null;
   readonly length: string | null;
 }
 
 export type PlannedTotal = Extract<PlanView, { ok: true }>['total'];
 
-export const emptyLoadForm: LoadForm = { endpoints: null, rate: null, length: null };
+export const emptyLoadForm: LoadForm = { endpoints: null, meetings: null, rate: null, length: null };
 
 const ENDPOINTS_MAX = 10_000_000;
+const MEETINGS_MAX = 1_000_000;
 const RATE_MAX = 1_000_000;
 export const MINUTE_MS = 60_000;
 
@@ -46,10 +48,12 @@ export function parseLoadForm(form: LoadForm): ParsedLoadForm {
     return value ?? undefined;
   };
   const endpoints = read('endpoints', parseUserCount);
+  const meetings = read('meetings', (text) => (Number(text) <= MEETINGS_MAX ? parseUserCount(text) : null));
   const rate = read('rate', (text) => (Number(text) > 0 && Number(text) <= RATE_MAX ? Number(text) : null));
   const forMs = read('length', parseDurationField);
   const total = {
     ...(endpoints === undefined ? {} : { endpoints }),
+    ...(meetings === undefined ? {} : { meetings }),
     ...(rate === undefined ? {} : { rate }),
     ...(forMs === undefined ? {} : { forMs }),
   };
@@ -57,8 +61,9 @@ export function parseLoadForm(form: LoadForm): ParsedLoadForm {
 }
 
 /** Converts a request to form values. */
-export const toLoadForm = ({ endpoints, rate, forMs }: TotalLoadRequest = {}): LoadForm => ({
+export const toLoadForm = ({ endpoints, meetings, rate, forMs }: TotalLoadRequest = {}): LoadForm => ({
   endpoints: endpoints === undefined ? null : String(endpoints),
+  meetings: meetings === undefined ? null : String(meetings),
   rate: rate === undefined ? null : String(rate),
   length: forMs === undefined ? null : formatDuration(forMs),
 });
@@ -66,8 +71,9 @@ export const toLoadForm = ({ endpoints, rate, forMs }: TotalLoadRequest = {}): L
 const formatRounded = (value: number): string => String(Number(value.toPrecision(6)));
 
 /** Returns the default text of each field, or null if the scenario has no such load. */
-export const toPlannedLoadForm = ({ endpoints, rate, forMs }: PlannedTotal): LoadForm => ({
+export const toPlannedLoadForm = ({ endpoints, meetings, rate, forMs }: PlannedTotal): LoadForm => ({
   endpoints: endpoints === null ? null : formatRounded(endpoints),
+  meetings: meetings === undefined ? null : String(meetings),
   rate: rate === null ? null : formatRounded(rate),
   length: forMs === 0 ? null : formatDuration(forMs),
 });

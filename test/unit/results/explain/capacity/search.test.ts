@@ -314,3 +314,22 @@ describe('the USL fit', () => {
     expect(covering.length).toBeGreaterThanOrEqual(8);
   });
 });
+
+describe('the answer of a search by meetings', () => {
+  const sizing: Sizing = { ...runSearch(300), unit: 'meetings', meetingSize: 10 };
+  const answerOf = (changes: Partial<Sizing>): string => formatSizing({ ...sizing, ...changes }).split('\n')[0]!;
+  const limit = { ...sizing.limit!, causes: ['reset', 'audio-choppy'] };
+  const capacity = `The target sustains ${sizing.carries?.load} meetings of 10; above that,`;
+
+  it('names the symptom and the exhausted resource', () => {
+    const cpu = { resource: 'cpu', host: 'bridge-1', metric: 'host_cpu', tags: {}, unit: 'percent', value: 1, text: 'Full.' } as const;
+    const bottleneck = { load: limit.load, isMeasured: true, resources: [cpu], leftOut: 0 };
+    expect(answerOf({ limit, bottleneck })).toBe(`${capacity} audio became choppy, and the CPU of bridge-1 was full`);
+  });
+
+  it('prefers the threshold that failed, and quotes one that it cannot describe', () => {
+    const thresholds = limit.thresholds.map((each) => ({ ...each, selector: 'meeting_delay{group:phones}' }));
+    expect(answerOf({ limit: { ...limit, thresholds } })).toBe(`${capacity} audio arrived late`);
+    expect(answerOf({})).toContain('wait max<200');
+  });
+});
