@@ -292,12 +292,7 @@ export const spreadSchema = z
 export const groupSchema = z.strictObject({
   type: z.string().min(1).describe('The endpoint type, such as `http` or `sip`, or the path or package of a plug-in.'),
   description: z.string().default('').describe('Free text for readers of the scenario.'),
-  perMeeting: z
-    .int()
-    .min(1)
-    .max(100_000)
-    .optional()
-    .describe("Endpoints per meeting. The group's size is this number times meetings.count."),
+  perMeeting: z.int().min(1).max(100_000).optional().describe("Endpoints per meeting. The number of meetings then sets the group's size."),
   meetings: z
     .enum(['round-robin', 'fill', 'none'])
     .optional()
