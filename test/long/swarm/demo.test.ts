@@ -48,7 +48,7 @@ describe('the demo', { timeout: TIMEOUT_MS }, () => {
       expect(exitCode, output).toBe(EXIT.pass);
       expect(output).toContain('on 3 nodes (1 stopped on purpose)');
       expect(output).toContain('stopped as planned');
-      expect(output).toMatch(/callers +(\d+) of \1 +[\d.]+ %.*list meetings.*all 9 thresholds are met/s);
+      expect(output).toMatch(/callers +(\d+) of \1 +[\d.]+ %.*list meetings.*all 12 thresholds are met/s);
       expect(output).not.toMatch(/warning|nodes lost|crash|are missing|not running on any node/);
       const longLines = demo.stderr.split('\n').filter((line) => line.length > 140 && !line.includes(demo.folder));
       expect(longLines).toEqual([]);
