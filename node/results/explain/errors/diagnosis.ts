@@ -101,6 +101,10 @@ const RESPONSE_DIAGNOSES: readonly (readonly [RegExp, DiagnosisText])[] = [
     },
   ],
   [/^status-404$/, { text: 'status 404', hint: 'check the path or address of the request' }],
+  [
+    /^status-405$/,
+    { text: 'status 405', hint: SEE_EXCHANGE, urlHint: 'set the method with -X; for a WHIP or WHEP endpoint, write whip:// or whep://' },
+  ],
   [/^status-429$/, { text: 'status 429', hint: "the target is rate limiting; lower the rate, or raise the target's limit" }],
   [/^status-(480|486|600|603)$/, { text: 'status $1', hint: 'check that the called number is reachable and takes this many calls' }],
   [/^status-(5\d\d)$/, { text: 'status $1', hint: CHECK_LOG }],

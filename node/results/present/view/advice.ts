@@ -9,7 +9,7 @@ import type { Finding } from '../../schemas/incidents.ts';
 import type { ErrorsSummary, Summary, VerdictReason } from '../../schemas/summary-types.ts';
 import { MORE_NODES_ADVICE, TAINT_CAUSES } from '../../schemas/taint-causes.ts';
 import type { Block } from './blocks.ts';
-import { declarationBlocks } from './declarations.ts';
+import { advisableDeclarations, declarationBlocks } from './declarations.ts';
 import { causesOverGroups, isAllFailed } from './errors.ts';
 import { overallRequests, slowestRequest } from './requests.ts';
 import { tagsOf, unmetThresholdsOf } from './threshold-texts.ts';
@@ -93,6 +93,15 @@ function decidingErrors(summary: Summary, { code }: VerdictReason): Errors {
   return errorsIn(ofTarget.filter(isSelected), tags);
 }
 
+/** Janus closes a WebSocket that lacks its subprotocol without a response, so only its default ports identify it. */
+function janusHint({ load, run }: Summary, { cause, group }: Errors[number]): string | undefined {
+  const isWebSocket = load.groups.some((each) => each.group === group && each.type === 'websocket');
+  const address = run.targets?.find((target) => /:(8188|8989)$/.test(target));
+  if (cause !== 'reset' || !isWebSocket || address === undefined) return undefined;
+  const url = `${address.endsWith('8989') ? 'wss' : 'ws'}://${address}`;
+  return `if this is Janus, it needs the subprotocol janus-protocol; to join a room, run \`quilt-swarm new --type webrtc ${url}\``;
+}
+
 function errorHint(summary: Summary, reason: VerdictReason): string | null {
   const { load, run, delivery = [] } = summary;
   const errors = decidingErrors(summary, reason);
@@ -105,7 +114,7 @@ function errorHint(summary: Summary, reason: VerdictReason): string | null {
   const isUnresponsive = isAllFailed(summary) && errors.every((each) => diagnoseError(each).isNoResponse);
   const connections = delivery.find(({ group, stream }) => group === error.group && stream === 'connection');
   const hasReconnected = connections !== undefined && connections.delivered > 0 && connections.stopped === 0;
-  const chosen = isUnresponsive ? unresponsiveHint : hint;
+  const chosen = isUnresponsive ? (janusHint(summary, error) ?? unresponsiveHint) : hint;
   return hasReconnected ? hintAfterReconnection(chosen) : chosen;
 }
 
@@ -151,7 +160,7 @@ export function adviceOf(summary: Summary, finding: Finding | undefined): Block[
   const clauses = (hintOf(summary, decisive, finding)?.split('; ') ?? []).filter((clause) => !(hasNoKeys && SCENARIO_KEY.test(clause)));
   if (clauses.length > 0) return [nextStep(clauses.join('; '))];
   // A threshold that allows every request to fail would make the test meaningless.
-  const { declarations = [] } = verdict;
+  const declarations = advisableDeclarations(verdict);
   const isDeclarable = !isUrlRun && declarations.length > 0 && !declarations.some(({ line }) => /<=1(00%|")|>=0(%|")/.test(line));
   if (isDeclarable) return declarationBlocks(declarations);
   // If the load did not start and nothing was sent, the reason itself says what is missing.

@@ -1,4 +1,5 @@
-// What a verdict alone would hide: how many journeys were completed, and the frequent failures of a run that passed.
+// What a verdict alone would hide: how many journeys were completed, the frequent failures of a run that passed, and
+// calls whose audio was not verified.
 
 import { METRIC } from '../../../stats/metrics/builtin-metrics.ts';
 import { sum } from '../../../stats/numbers.ts';
@@ -33,7 +34,20 @@ function failureText(failure: ToleratedFailure, namesGroup: boolean): string {
   return `${fact}, ${advice === undefined ? 'which the thresholds allow' : 'but no threshold limits that'}`;
 }
 
-export function disclosuresOf({ verdict, command, load, journeys = [], toleratedFailures = [] }: Summary): string[] {
+/** A caller in a PIN menu receives perfect audio. The WebRTC users of a URL run only watch or publish a stream. */
+function unverifiedAudioTexts({ conversation, delivery = [], load, run }: Summary): string[] {
+  const isUrlRun = run.source === 'url';
+  const callTypes = ['sip', 'h323', ...(isUrlRun ? [] : ['webrtc'])];
+  const isOfCalls = (name: string): boolean => load.groups.some(({ group, type = '' }) => group === name && callTypes.includes(type));
+  const hasHeard = delivery.some(({ group, stream, delivered }) => stream === 'audio-in' && delivered > 0 && isOfCalls(group));
+  if (conversation || !hasHeard) return [];
+  return [
+    `nobody checked what the calls heard; set \`meetings.verify\`${isUrlRun ? ' in a scenario (`quilt-swarm new URL`)' : ' to check it'}`,
+  ];
+}
+
+export function disclosuresOf(summary: Summary): string[] {
+  const { verdict, command, load, journeys = [], toleratedFailures = [] } = summary;
   // A capacity search overloads the target on purpose.
   if (command?.capacity !== undefined) return [];
   const hasUnfinished = journeys.some(({ completed, total = 0 }) => completed < total);
@@ -44,5 +58,6 @@ export function disclosuresOf({ verdict, command, load, journeys = [], tolerated
     ...(isJourneyRelevant ? [journeysText(journeys)] : []),
     ...failures.slice(0, FAILURES_NAMED_MAX).map((failure) => failureText(failure, load.groups.length > 1)),
     ...(unnamedCount > 0 ? [`summary.json has ${plural(unnamedCount, 'more failure rate')} under toleratedFailures`] : []),
+    ...unverifiedAudioTexts(summary),
   ];
 }

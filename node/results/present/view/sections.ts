@@ -7,7 +7,7 @@ import type { RequestSummary, Summary } from '../../schemas/summary-types.ts';
 import { backendTable, differingBackends } from './backends.ts';
 import { longTableBlocks, type SectionContent, tableBlocks, textBlocks } from './blocks.ts';
 import { conversationProblemTable, conversationTable, conversationVideoTable } from './conversation.ts';
-import { declarationBlocks } from './declarations.ts';
+import { advisableDeclarations, declarationBlocks } from './declarations.ts';
 import { defaultThresholdTable } from './default-thresholds.ts';
 import { deliveryTable } from './delivery.ts';
 import { errorSection } from './errors.ts';
@@ -64,7 +64,7 @@ const reasonSection = (summary: Summary): SectionContent => ({
   blocks: [
     ...summary.verdict.reasons.flatMap(({ level, message }) => textBlocks([message], REASON_TONES[level])),
     ...textBlocks(findingTexts(summary)),
-    ...declarationBlocks(summary.verdict.declarations),
+    ...declarationBlocks(advisableDeclarations(summary.verdict)),
   ],
 });
 

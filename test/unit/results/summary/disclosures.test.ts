@@ -92,3 +92,37 @@ describe('a request that was never reached', () => {
     expect(isAllFailed(refused)).toBe(true);
   });
 });
+
+describe('a run with calls', () => {
+  const base = summaryOf([shop(0)]);
+  const withType = (summary: Summary, type: string): Summary => ({
+    ...summary,
+    load: { ...summary.load, groups: summary.load.groups.map((group) => ({ ...group, type })) },
+  });
+  const withAudio = (type: string, changes: Partial<Summary> = {}): Summary => ({
+    ...withType(base, type),
+    delivery: base.delivery?.map((row) => ({ ...row, stream: 'audio-in' })),
+    ...changes,
+  });
+
+  it.each<[string, Summary, boolean]>([
+    ['sip callers', withAudio('sip'), true],
+    ['h323 callers', withAudio('h323'), true],
+    ['webrtc participants', withAudio('webrtc'), true],
+    ['verified callers', withAudio('sip', { conversation: { clockUncertaintyMs: null, groups: [] } }), false],
+    ['phones that receive no audio', withType(base, 'sip'), false],
+    ['the viewers of a WHEP URL', withAudio('webrtc', { run: { ...base.run, source: 'url' } }), false],
+  ])('says of %s whether nobody checked what they heard', (_, summary, isDisclosed) => {
+    expect(lineOf(summary).includes('nobody checked')).toBe(isDisclosed);
+  });
+
+  it.each([
+    ['10.0.0.5:8188', 'new --type webrtc ws://10.0.0.5:8188'],
+    ['10.0.0.5:443', 'wss://; otherwise'],
+  ])('explains why %s closes every WebSocket during the handshake', (address, advice) => {
+    const failed = withType(summaryOf([shop(100)], { thresholds: ['http_req_failed: rate<1%'] }), 'websocket');
+    const causes = [{ side: 'target', group: 'shop', cause: 'reset', count: 10, example: '', fields: {} } as const];
+    const summary = { ...failed, run: { ...failed.run, targets: [address] }, errors: { ...failed.errors, causes } };
+    expect(storyText(summary).hint).toContain(advice);
+  });
+});

@@ -5,11 +5,12 @@ import { describe, expect, it } from 'vitest';
 import { hashInts } from '../../../../../node/base/rng.ts';
 import type { SummaryFacts } from '../../../../../node/results/measure/summary-facts.ts';
 import { declarationBlocks } from '../../../../../node/results/present/view/declarations.ts';
+import { sectionsOf } from '../../../../../node/results/present/view/sections.ts';
 import type { Summary } from '../../../../../node/results/schemas/summary-types.ts';
 import type { DefaultThresholdName } from '../../../../../node/stats/default-thresholds.ts';
 import { type RunScript, recordRequests, scriptedRun, thresholdOf } from '../../../../support/results/scripted-run.ts';
 import { failureCodesOf, type SimulatedGroup, simulateUsers } from '../../../../support/results/simulated-users.ts';
-import { plainLines } from '../../../../support/results/story-text.ts';
+import { plainLines, storyText } from '../../../../support/results/story-text.ts';
 
 const linesOf = ({ verdict }: Summary, place?: string): string[] =>
   (verdict.declarations ?? []).flatMap(({ under, line }) => (under === (place ?? under) ? line : []));
@@ -137,6 +138,14 @@ describe('the advice on slow requests', () => {
       'and under the request "mail" of group users:',
       "overdueAfter: '23s'",
     ]);
+  });
+
+  it('is not printed for a tainted run, whose losses the generator may have caused', () => {
+    const { summary } = scriptedRun(slow(['chat']));
+    const reasons = [{ code: 'tainted', level: 'taint', message: 'media was sent late' } as const, ...summary.verdict.reasons];
+    const tainted: Summary = { ...summary, verdict: { ...summary.verdict, verdict: 'tainted', reasons } };
+    const isAdvised = (each: Summary): boolean => JSON.stringify([sectionsOf(each), storyText(each)]).includes('if this is intended');
+    expect([summary, tainted].map(isAdvised)).toEqual([true, false]);
   });
 
   it('takes many slow requests for a target that stalled', () => {
