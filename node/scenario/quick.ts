@@ -1,5 +1,5 @@
-// Generates a complete scenario from a single address, so that a first run takes one command. The URL scheme selects
-// the endpoint type. The result is ordinary scenario text that is saved in the run folder as a starting point.
+// Generates a complete scenario from a single address, so that a first run takes one command. The URL's scheme and
+// path select the endpoint type. The result is ordinary scenario text that is saved in the run folder as a starting point.
 
 import { formatDuration } from '../base/duration.ts';
 import { slugify } from '../base/slug.ts';
@@ -32,7 +32,7 @@ export interface QuickInit {
 }
 
 const escapeText = (text: string): string => text.replaceAll("'", "''").replaceAll('${', () => '$${');
-const quote = (text: string): string => `'${escapeText(text)}'`;
+export const quote = (text: string): string => `'${escapeText(text)}'`;
 
 /** The parts of a scenario as unindented lines, which the caller assembles. */
 export interface QuickParts {
@@ -50,8 +50,20 @@ export interface QuickParts {
   readonly variables: readonly QuickVariable[];
 }
 
+/**
+ * Returns the scheme in lower case. An HTTP URL whose path ends in /whip or /whep has the scheme of that protocol, unless
+ * the request has an option that only plain HTTP takes.
+ */
+export function schemeOf(address: string, { method, thinkMs, sharesConnections }: QuickRequest = {}): string {
+  const scheme = address.slice(0, address.indexOf(':')).toLowerCase();
+  const isPlainHttp = method !== undefined || thinkMs !== undefined || sharesConnections === true;
+  const { path } = partsOf(address);
+  const protocol = /^[^?#]*\/(wh[ie]p)\/?([?#]|$)/.exec(path)?.[1];
+  return protocol === undefined || isPlainHttp || isStream(path) ? scheme : scheme.replace(/^http/, protocol);
+}
+
 export function quickParts(input: string, init: QuickInit): QuickParts {
-  const scheme = input.slice(0, input.indexOf(':')).toLowerCase();
+  const scheme = schemeOf(input, init.request);
   // A stream has only one publisher.
   const { endpoints = scheme.startsWith('whip') ? 1 : QUICK_USERS, rate, for: lengthMs = QUICK_MS, request = {} } = init;
   const address = input.replace(/^wh[ie]ps?/i, scheme.endsWith('s') ? 'https' : 'http');

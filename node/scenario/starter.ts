@@ -2,7 +2,7 @@
 // settings near the top, and a test parses all of them. The starter for an endpoint type runs unchanged against the
 // embedded target if that supports the protocol. The starter for an address runs against the service at that address.
 
-import { quickParts } from './quick.ts';
+import { quickParts, quote } from './quick.ts';
 import { type QuickRequest, variablesSection } from './quick-request.ts';
 
 export const STARTER_TYPES = ['http', 'websocket', 'hls', 'viewer', 'webrtc', 'sip', 'h323', 'rtp', 'sipp', 'exec'] as const;
@@ -42,6 +42,8 @@ export default async function (user: User): Promise<void> {
 }
 `;
 
+const PIN_SUGGESTION = "# pin: { digits: '1234#', after: 2s }   # keys pressed after the answer";
+
 /** Commented suggestions that follow the behavior, by endpoint type. */
 const SUGGESTIONS: Readonly<Record<string, readonly string[]>> = {
   http: [
@@ -60,13 +62,22 @@ const SUGGESTIONS: Readonly<Record<string, readonly string[]>> = {
     '# verify: true              # a sample of the viewers validates the segments',
   ],
   webrtc: ['  # token: secret', '# Media that comes from another address needs a line under targets, as media: 10.0.0.21:*'],
-  sip: ['# auth: { user: alice, password: secret }', '# register: { expires: 10m }'],
-  h323: ['# register: { gatekeeper: 10.0.0.10 }', '# media: { video: video-150k }'],
+  sip: [PIN_SUGGESTION, '# auth: { user: alice, password: secret }', '# register: { expires: 10m }'],
+  h323: [PIN_SUGGESTION, '# register: { gatekeeper: 10.0.0.10 }', '# media: { video: video-150k }'],
 };
+
+/** Verification is off at first, because the address may be an echo service or a menu, which would fail it. */
+const CALL_MEETINGS = `
+meetings:
+  count: 1                     # for more rooms, put \${meeting.index} into the called number, and run with --meetings N
+  verify: false                # in a conference room, set true; otherwise callers that never leave the PIN prompt pass too
+`;
 
 /** Returns a starter for the user's own service, with one request, connection or call that only needs a response. */
 export function addressStarter(address: string, request: QuickRequest = {}): string {
   const { name, target, type, load, settings, behavior, thresholds, variables } = quickParts(address, { request });
+  const isCall = type === 'sip' || type === 'h323';
+  const groupLines = isCall ? ['meetings: round-robin', ...settings] : settings;
   return `# A quilt-swarm scenario. Check it with \`quilt-swarm validate\`, preview it with \`quilt-swarm plan\`, and run it with
 # \`quilt-swarm run\`. For more users or a longer test: \`quilt-swarm run FILE --users 200 --for 10m\`
 
@@ -75,13 +86,13 @@ ${variablesSection(variables)}
 # Load goes only to the targets listed here.
 targets:
   service: ${target}
-
+${isCall ? CALL_MEETINGS : ''}
 groups:
   people:
     type: ${type}
     # endpoints is the number of concurrent virtual users across all machines; it is 100% in the shape.
     load: ${load}
-${settings.map((line) => `    ${line}\n`).join('')}    behavior:
+${groupLines.map((line) => `    ${line}\n`).join('')}    behavior:
 ${[...behavior, ...(SUGGESTIONS[type] ?? [])].map((line) => `      ${line}`).join('\n')}
 
 # The run passes only if every threshold is met. Syntax: metric{tag:value}: aggregation operator number
@@ -89,6 +100,25 @@ thresholds:
 ${thresholds.map((line) => `  ${line}`).join('\n')}
 `;
 }
+
+/** Returns a starter for a room that exists in Janus's VideoRoom plugin, which needs no admin API. */
+export const janusStarter = (
+  address: string,
+): string => `# Four participants join an existing Janus room, and must hear and see each other. Run it with \`quilt-swarm run\`.
+# For several existing rooms, write room: '100\${meeting.index}', and run with --meetings N.
+# Media that comes from another address needs an entry under targets, as media: '10.0.0.21:*'.
+
+name: janus-room
+targets: { janus: ${quote(address)} }
+meetings: { count: 1, verify: { video: all } }
+groups:
+  people:
+    type: webrtc
+    perMeeting: 4
+    load: { shape: [{ ramp: 100%, over: 5s }, { hold: 25s }] }
+    behavior: { janus: { url: '\${targets.janus}', plugin: videoroom, room: 1234 } }
+thresholds: { webrtc_join_failed: rate<1%, meeting_heard: rate>95%, meeting_seen: rate>95% }
+`;
 
 const header = (
   name: string,
@@ -117,7 +147,7 @@ const meetingsSection = (
   { isVerified = false } = {},
 ): string => `# Meetings are created before the load starts and deleted after it. Captured values are available as \${meeting.NAME}.
 meetings:
-  count: 4${isVerified ? VERIFY_LINE : ''}
+  count: 4                     # for more meetings of the same size: quilt-swarm run FILE --meetings N${isVerified ? VERIFY_LINE : ''}
   provision:
     method: POST
     url: \${targets.api}/api/meetings
@@ -233,7 +263,7 @@ const BODIES: Readonly<Record<StarterType, string>> = {
         reconnect: { attempts: 20, wait: 1s, max: 30s, jitter: 0.5, resets: true }
 `,
   webrtc: `meetings:
-  count: 2                     # streams${VERIFY_LINE}
+  count: 2                     # streams; for more: quilt-swarm run FILE --meetings N${VERIFY_LINE}
 
 groups:
   presenters:
@@ -404,8 +434,8 @@ const thresholds: Readonly<Record<StarterType, readonly string[]>> = {
   hls: ['hls_first_frame: p(95)<3000', 'hls_stalled: rate<1%', 'hls_req_failed: rate<1%'],
   viewer: ['hls_first_frame: p(95)<3000', 'hls_stalled: rate<1%', 'ws_connect_failed: rate<1%'],
   webrtc: ['webrtc_join_failed: rate<1%', 'webrtc_first_key_frame: p(95)<2000', 'webrtc_frozen: rate<1%', 'webrtc_mos: p(5)>4.0'],
-  sip: ['sip_call_failed: rate<0.01', 'sip_call_setup: p(95)<1000', 'sip_mos: p(5)>4.0'],
-  h323: ['h323_call_failed: rate<0.01', 'h323_call_setup: p(95)<1000', 'h323_mos: p(5)>4.0'],
+  sip: ['sip_call_failed: rate<0.01', 'sip_call_setup: p(95)<1000', 'sip_mos: p(5)>4.0', 'meeting_heard: rate>95%'],
+  h323: ['h323_call_failed: rate<0.01', 'h323_call_setup: p(95)<1000', 'h323_mos: p(5)>4.0', 'meeting_heard: rate>95%'],
   rtp: ['rtp_lost: rate<0.005', 'rtp_mos: p(5)>4.0'],
   sipp: ['sipp_calls_failed: count==0', 'sipp_response_time: p(95)<1000'],
   exec: ['call_duration: p(95)<500', 'ep_failed: count==0'],

@@ -53,6 +53,14 @@ it('writes the secrets of a recording to a file of their own, which it never ove
   expect(output + textOf('login.yaml')).not.toContain('MARKER');
 });
 
+it('takes --type webrtc with the address of Janus or of a stream', async () => {
+  expect((await newInProcess('--type', 'webrtc', 'ws://127.0.0.1:8188', 'janus.yaml')).code).toBe(0);
+  expect((await newInProcess('--type', 'webrtc', 'http://127.0.0.1:1/cam/whep', 'whep.yaml')).code).toBe(0);
+  expect([textOf('janus.yaml'), textOf('whep.yaml')]).toEqual([expect.stringContaining('videoroom'), expect.stringContaining('whep:')]);
+  expect((await newInProcess('--type', 'webrtc', 'http://127.0.0.1:1/', 'page.yaml')).code).toBe(104);
+  expect((await newInProcess('--type', 'webrtc', 'ws://127.0.0.1:8188', 'header.yaml', '-H', 'A: b')).code).toBe(104);
+});
+
 it('never overwrites a file, and writes nothing if the input is missing', async () => {
   writeFileSync(join(folder, 'there.yaml'), 'mine');
   const codeOf = async (...args: string[]): Promise<number> => (await newInProcess(...args)).code;

@@ -10,7 +10,7 @@ import { isAddress } from '../../scenario/quick.ts';
 /** A host name needs a port, to distinguish it from a file name. */
 const HOST = /^((localhost|\d+\.\d+\.\d+\.\d+)(:\d{1,5})?|(\[[\da-f:.]+\]|[\w-]+(\.[\w-]+)*):\d{1,5})([/?]\S*)?$/i;
 const ANY_SCHEME = /^[a-z][\w+.-]*:\/\//i;
-export const SCHEMES_HINT = 'an address begins with http, https, ws, wss, sip, sips or h323';
+export const SCHEMES_HINT = 'an address begins with http, https, ws, wss, sip, sips, h323, whip, whips, whep or wheps';
 
 export function scenarioArgument(text: string): string {
   if (isAddress(text) && /\s/.test(text))

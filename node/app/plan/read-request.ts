@@ -45,8 +45,17 @@ export const requestFlagsWithoutUrl = (flags: RequestFlags): Problem[] =>
     problem(`${name} applies only to a URL`, `in a scenario file, set ${SCENARIO_KEYS[name]} in the group's behavior`),
   );
 
+/** Returns the part of the request that needs no file. */
+export const requestOptionsOf = (flags: RequestFlags): QuickRequest => ({
+  method: flags.method ?? (flags.body?.length ? 'POST' : undefined),
+  timeoutMs: flags.timeout,
+  thinkMs: flags.think,
+  insecureTls: flags.insecure,
+  sharesConnections: flags.reuseConnections,
+});
+
 function unsupportedFlags(address: string, flags: RequestFlags): Problem[] {
-  const kind = URL_KINDS[quickParts(address, {}).type] ?? CALL_KIND;
+  const kind = URL_KINDS[quickParts(address, { request: requestOptionsOf(flags) }).type] ?? CALL_KIND;
   const accepted = kind.flags.length === 0 ? 'no request options' : `only ${kind.flags.join(', ')}`;
   const hint = `it takes ${accepted}; for other settings, create a scenario with quilt-swarm new URL`;
   const unsupported = givenNames(flags).filter((name) => !kind.flags.includes(name));
@@ -121,14 +130,5 @@ export async function readRequest(address: string, flags: RequestFlags): Promise
   const headers = combineHeaders(valuesOf(headerResults));
   const body = joinBody(valuesOf(bodyResults));
   if (body !== undefined && !headers.has('content-type')) headers.set('content-type', DEFAULT_CONTENT_TYPE);
-  const method = flags.method ?? (body === undefined ? undefined : 'POST');
-  return ok({
-    headers,
-    method,
-    body,
-    timeoutMs: flags.timeout,
-    thinkMs: flags.think,
-    insecureTls: flags.insecure,
-    sharesConnections: flags.reuseConnections,
-  });
+  return ok({ ...requestOptionsOf(flags), headers, body });
 }

@@ -25,7 +25,7 @@ import { NO_FILES, type ScenarioFiles } from '../../scenario/endpoint-kind.ts';
 import { isK6Script } from '../../scenario/import/other-tools.ts';
 import { NO_MEETINGS } from '../../scenario/meeting-total.ts';
 import { parseScenario } from '../../scenario/parse.ts';
-import { isAddress, type QuickInit, quickRun } from '../../scenario/quick.ts';
+import { isAddress, type QuickInit, quickRun, schemeOf } from '../../scenario/quick.ts';
 import { BODY_FILE } from '../../scenario/quick-request.ts';
 import { redactProblems } from '../../scenario/secrets.ts';
 import { type LoadTotal, writeTotal } from '../../scenario/total.ts';
@@ -42,7 +42,7 @@ import { type K6Flags, totalWithK6Flags } from '../options/k6-flags.ts';
 import type { RequestFlags } from '../options/request-flags.ts';
 import { missingScenarioHint } from '../options/scenario-argument.ts';
 import { givenVariableNames, readVariables, type VariableFlags } from '../options/variable-sources.ts';
-import { readRequest, requestFlagsWithoutUrl } from './read-request.ts';
+import { readRequest, requestFlagsWithoutUrl, requestOptionsOf } from './read-request.ts';
 import {
   atOptionsKey,
   type GeneratedScenario,
@@ -236,9 +236,9 @@ export async function readScenarioFile(
   extrasFolder: string | null = null,
   total: LoadTotal & Pick<QuickInit, 'only'> = {},
 ) {
-  if (total.only !== undefined && !/^wheps?:/i.test(path)) {
+  if (total.only !== undefined && !(isAddress(path) && schemeOf(path, requestOptionsOf(flags)).startsWith('whep'))) {
     const hint = `in a scenario file, set subscribe: { only: ${total.only} } in the behavior of a webrtc group`;
-    return fail({ code: 'QUILT_SCENARIO_FILE', message: '--only applies only to a whep:// or wheps:// URL', hint });
+    return fail({ code: 'QUILT_SCENARIO_FILE', message: '--only applies only to a WHEP URL', hint });
   }
   if (flags.target !== undefined && (isAddress(path) || !isScriptPath(path))) return fail(TARGET_WITHOUT_SCRIPT);
   if (total.meetings !== undefined && isAddress(path)) return fail(NO_MEETINGS);

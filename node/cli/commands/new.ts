@@ -8,18 +8,18 @@ import { Command, Option } from 'commander';
 import { err, out } from '../../adapters/terminal.ts';
 import { finishWithProblems, runCommand } from '../../app/finish.ts';
 import { PathArgument } from '../../app/options/path-argument.ts';
-import { addRequestFlags, type RequestFlags } from '../../app/options/request-flags.ts';
+import { addRequestFlags, givenRequestFlags, type RequestFlags } from '../../app/options/request-flags.ts';
 import { outputPathProblems } from '../../app/output-paths.ts';
 import { readImportSource, STANDARD_INPUT } from '../../app/plan/import-source.ts';
-import { readRequest, requestFlagsWithoutUrl } from '../../app/plan/read-request.ts';
+import { readRequest, requestFlagsWithoutUrl, requestOptionsOf } from '../../app/plan/read-request.ts';
 import { secretsNote, writeSecretsFile } from '../../app/plan/secrets-file.ts';
 import { DISK_FULL, fail, isDiskFull, ok, type Result } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/sanitize-text.ts';
 import { shellJoin } from '../../base/shell-quote.ts';
 import { foreignFileProblem, importScenario } from '../../scenario/import/import-scenario.ts';
-import { isAddress, quickParts } from '../../scenario/quick.ts';
+import { isAddress, quickParts, schemeOf } from '../../scenario/quick.ts';
 import { variableValues } from '../../scenario/quick-request.ts';
-import { addressStarter, SCRIPT_STARTER, STARTER_TYPES, type StarterType, starterText } from '../../scenario/starter.ts';
+import { addressStarter, janusStarter, SCRIPT_STARTER, STARTER_TYPES, type StarterType, starterText } from '../../scenario/starter.ts';
 
 interface Flags extends RequestFlags {
   readonly type?: StarterType | 'script';
@@ -62,9 +62,16 @@ async function scenarioForUrl(file: string, url: string, flags: Flags): Promise<
   return ok({ text, notes: [`the request body is copied to ${bodyFile}`], secrets, body: request.body });
 }
 
+function scenarioForJanus(url: string, flags: Flags): Result<Scenario> {
+  const [name] = givenRequestFlags(flags)[0] ?? [];
+  const hint = 'remove it, and edit the behavior in the new file';
+  if (name !== undefined) return fail({ code: 'QUILT_REQUEST_FLAG', message: `${name} does not apply to a Janus room`, hint });
+  return ok({ text: janusStarter(url), notes: ["the scenario joins Janus's demo room 1234; set room to use another one"] });
+}
+
 async function scenarioFor(file: string, flags: Flags): Promise<Result<Scenario>> {
   const { type = 'http', url, from, keep = [] } = flags;
-  if (url !== undefined) return scenarioForUrl(file, url, flags);
+  if (url !== undefined) return type === 'webrtc' && /^ws/i.test(url) ? scenarioForJanus(url, flags) : scenarioForUrl(file, url, flags);
   const requestProblems = requestFlagsWithoutUrl(flags);
   if (requestProblems.length > 0) return fail(...requestProblems);
   if (from !== undefined) {
@@ -81,9 +88,11 @@ async function writeScenario(first: string | undefined, second: string | undefin
   const url = isFirstAddress ? first : flags.url;
   if (!isFirstAddress && second !== undefined) command.error(`error: ${first} is not a target URL, and only one file can be written`);
   if (url !== undefined && !isAddress(url))
-    command.error(`error: ${url} is not a target URL: it must start with http://, ws://, sip: or h323:`);
-  if (url !== undefined && (flags.from ?? flags.type ?? (isFirstAddress ? flags.url : undefined)) !== undefined)
-    command.error('error: an address cannot be combined with --url, --type or --from');
+    command.error(`error: ${url} is not a target URL: it must start with http://, ws://, sip:, h323:, whip:// or whep://`);
+  const isWebRtcAddress = flags.type === 'webrtc' && url !== undefined && /^w[sh]/.test(schemeOf(url, requestOptionsOf(flags)));
+  const otherSource = flags.from ?? (isWebRtcAddress ? undefined : flags.type) ?? (isFirstAddress ? flags.url : undefined);
+  if (url !== undefined && otherSource !== undefined)
+    command.error('error: an address cannot be combined with --url, --type or --from, but --type webrtc takes a Janus, WHIP or WHEP URL');
   const file = (isFirstAddress ? second : first) ?? defaultFileFor(flags);
   if (/\.har$/i.test(file)) command.error(`error: the file to create cannot be a HAR file; to import it: quilt-swarm new --from ${file}`);
   const type = flags.type ?? ((url ?? flags.from) === undefined && /\.m?ts$/i.test(file) ? 'script' : undefined);
@@ -120,7 +129,7 @@ const collect = (text: string, previous: readonly string[] = []): readonly strin
 export function command(): Command {
   const cli = new Command('new')
     .description('create a scenario file from a template, a target URL or a recording')
-    .argument('[address]', 'target URL (http, ws, sip or h323)')
+    .argument('[address]', 'target URL (http, ws, sip, h323, whip or whep)')
     .addArgument(new PathArgument('[file]', 'file to create (default: scenario.yaml, or test.ts for a script)'))
     .option('--from <SOURCE>', 'import a HAR file, a file of curl commands or a SIPp XML scenario; - reads standard input')
     .option(
@@ -129,7 +138,12 @@ export function command(): Command {
       collect,
     )
     .option('--url <URL>', 'target URL, as an alternative to the address argument')
-    .addOption(new Option('--type <TYPE>', 'endpoint type of the template (default: http)').choices([...STARTER_TYPES, 'script']))
+    .addOption(
+      new Option('--type <TYPE>', 'endpoint type of the template (default: http); webrtc with a ws:// address joins a Janus room').choices([
+        ...STARTER_TYPES,
+        'script',
+      ]),
+    )
     .option('--force', 'overwrite an existing file')
     .action(writeScenario);
   return addRequestFlags(cli);

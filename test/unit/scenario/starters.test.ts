@@ -7,7 +7,7 @@ import { makePlan } from '../../../node/plan/plan.ts';
 import { loadEndpointTypes } from '../../../node/runtime/registry/endpoint-registry.ts';
 import { NO_FILES } from '../../../node/scenario/endpoint-kind.ts';
 import { parseScenario } from '../../../node/scenario/parse.ts';
-import { addressStarter } from '../../../node/scenario/starter.ts';
+import { addressStarter, janusStarter } from '../../../node/scenario/starter.ts';
 
 const endpointTypes = [...(await loadEndpointTypes()).values()];
 
@@ -34,5 +34,18 @@ describe.each([
     const uncommented = text.replace(/^( {6} *)# (.*[^.:])$/gm, '$1$2');
     expect(uncommented).not.toBe(text);
     scenarioOf(uncommented);
+  });
+});
+
+it.each(['sip:8000@10.0.0.5', 'h323:8000@10.0.0.5'])('puts the callers of %s into a verified meeting once verify is true', (address) => {
+  const { meetings, groups } = scenarioOf(addressStarter(address).replace('verify: false', 'verify: true').replace('# pin:', 'pin:'));
+  expect(meetings?.verify).toBeDefined();
+  expect(groups).toMatchObject([{ meetings: expect.anything(), behavior: { pin: expect.anything() } }]);
+});
+
+it('joins an existing Janus room without provisioning, and verifies audio and video', () => {
+  expect(scenarioOf(janusStarter('ws://10.0.0.5:8188'))).toMatchObject({
+    meetings: { provision: null, verify: { video: 'all' } },
+    groups: [{ type: 'webrtc', behavior: { janus: { url: 'ws://10.0.0.5:8188', plugin: 'videoroom' } } }],
   });
 });

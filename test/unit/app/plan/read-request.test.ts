@@ -32,6 +32,25 @@ it.each([
   expect(result).not.toContain('MARKER');
 });
 
+it.each<[string, string[], object]>([
+  ['http://127.0.0.1/cam/whep', [], { behavior: { whep: { url: 'http://127.0.0.1/cam/whep' } } }],
+  ['https://127.0.0.1/v1/whip/?stream=a', ['-k'], { behavior: { whip: { url: 'https://127.0.0.1/v1/whip/?stream=a' } } }],
+  ['http://127.0.0.1/cam/whep', ['-X', 'OPTIONS'], { type: 'http' }],
+  ['http://127.0.0.1/cam/whip', ['--data-raw', 'v=0'], { type: 'http' }],
+  ['http://127.0.0.1/cam/whep', ['--think', '0'], { type: 'http' }],
+  ['http://127.0.0.1/cam/whep', ['--reuse-connections'], { type: 'http' }],
+  ['http://127.0.0.1/whip/healthcheck', [], { type: 'http' }],
+  ['http://127.0.0.1/login?next=/whep', [], { type: 'http' }],
+  ['ws://127.0.0.1/whep', [], { type: 'websocket' }],
+])('chooses the protocol of %s %j', async (address, words, group) => {
+  expect(await readScenarioFile(address, flagsOf(...words))).toMatchObject({ value: { scenario: { groups: [group] } } });
+});
+
+it('takes --only with a WHEP URL, unless that is loaded over plain HTTP', async () => {
+  const read = (...words: string[]) => readScenarioFile('http://127.0.0.1/cam/whep', flagsOf(...words), null, { only: 'video' });
+  expect([(await read()).ok, (await read('-X', 'GET')).ok]).toEqual([true, false]);
+});
+
 it.each([
   ['ws://127.0.0.1/', ['-X', 'PUT'], '--method does not apply to a WebSocket URL'],
   ['http://127.0.0.1/a.m3u8', ['--data-raw', 'a'], '--data-raw does not apply to an HLS URL'],
