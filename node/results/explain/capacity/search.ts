@@ -39,9 +39,12 @@ export const latestStepPerLoad = (steps: readonly SearchStep[]): SearchStep[] =>
   ...new Map(steps.map((step) => [step.load, step])).values(),
 ];
 
-/** Returns the steps that held at a load that later failed. */
+/** Returns the steps that held at a load that later failed. A limit of the generator says nothing about the target. */
 export const refutedSteps = (steps: readonly SearchStep[]): SearchStep[] =>
-  steps.filter(({ load, outcome }) => outcome === 'held' && steps.some((other) => other.load === load && other.outcome !== 'held'));
+  steps.filter(
+    ({ load, outcome }) =>
+      outcome === 'held' && steps.some((other) => other.load === load && other.outcome !== 'held' && other.outcome !== 'generator'),
+  );
 
 export function bracketOf(steps: readonly SearchStep[]): { carries: SearchStep | null; limit: SearchStep | null } {
   const sorted = latestStepPerLoad(steps).sort((a, b) => a.load - b.load);

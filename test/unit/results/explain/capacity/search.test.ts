@@ -333,3 +333,11 @@ describe('the answer of a search by meetings', () => {
     expect(answerOf({})).toContain('wait max<200');
   });
 });
+
+it('calls the target intermittent only if the target failed a repeated step', () => {
+  const sizing = runSearch(300);
+  const textAfter = (outcome: 'broke' | 'generator'): string =>
+    formatSizing({ ...sizing, steps: [sizing.steps[0]!, { ...sizing.steps[0]!, outcome }] });
+  expect(textAfter('broke')).toContain('the target fails intermittently');
+  expect(textAfter('generator')).not.toContain('the target fails intermittently');
+});

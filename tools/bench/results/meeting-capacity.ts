@@ -1,0 +1,144 @@
+// meeting-capacity: measures whether `size --by meetings` gives a repeatable and correct answer on real bridges. Asterisk
+// ConfBridge mixes G.711 for SIP callers, and Janus AudioBridge mixes Opus for WebRTC participants. A cgroup limits the
+// bridge's CPU, so that the generator is not the limit. Each search and each run gets a newly started bridge. The median
+// of three searches is checked by two ordinary runs, at 80 % and at 130 % of it.
+
+import { readFileSync, rmdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { out } from '../../../node/adapters/terminal.ts';
+import { EXIT } from '../../../node/base/errors.ts';
+import type { Sizing } from '../../../node/results/explain/capacity/types.ts';
+import { type BenchOptions, type BenchResult, publish, quantile } from '../../bench-helpers.ts';
+import { createCpuLimit } from '../../lab/cpu-limit.ts';
+import { ADMIN_SECRET } from '../../lab/janus/configuration.ts';
+import { startJanus } from '../../lab/janus/janus.ts';
+import { CONFBRIDGE_MODES, startConfBridge } from '../../lab/mixers/confbridge.ts';
+import { type SwarmHarness, withSwarmHarness } from '../../lab/swarm-harness.ts';
+
+export const about = 'spread of the meetings that `size` finds on Asterisk and Janus with a CPU limit, checked by runs below and above';
+export const minutesMax = 45;
+
+interface RunningBridge {
+  readonly pid: number;
+  readonly meetings?: object;
+  readonly targets?: object;
+  readonly members: object;
+  stop(): Promise<void>;
+}
+
+interface Bridge {
+  readonly title: string;
+  readonly cores: number;
+  start(): Promise<RunningBridge>;
+}
+
+const MEETING_SIZE = 3;
+const SEARCH_FLAGS = ['--by', 'meetings', '--from', '8', '--up-to', '64', '--hold', '6s'];
+const SEARCH_COUNT = 3;
+const SPREAD_PERCENT_MAX = 15;
+/** Ten times the default, so that the generator does not take the CPU time that the limit allows. */
+const CPU_SHARES = 10_240;
+
+async function startAsterisk(): Promise<RunningBridge> {
+  const { pid, sipPort, stop } = await startConfBridge();
+  const call = `sip:${CONFBRIDGE_MODES.healthy.prefix}\${meeting.index}@127.0.0.1`;
+  return { pid, stop, members: { type: 'sip', behavior: { server: `sip:127.0.0.1:${sipPort}`, call } } };
+}
+
+async function startAudioBridge(): Promise<RunningBridge> {
+  const { pid, url, adminUrl, host, stop } = await startJanus();
+  const adminCall = (request: object): object => ({
+    method: 'POST',
+    url: adminUrl,
+    json: { janus: 'message_plugin', transaction: 't', admin_secret: ADMIN_SECRET, plugin: 'janus.plugin.audiobridge', request },
+  });
+  const meetings = {
+    provision: { ...adminCall({ request: 'create' }), captures: { room: '$.response.room' } },
+    teardown: adminCall({ request: 'destroy', room: '${meeting.room | json}' }),
+  };
+  const behavior = { janus: { url, plugin: 'audiobridge', room: '${meeting.room}' } };
+  return { pid, stop, meetings, targets: { media: `${host}:*` }, members: { type: 'webrtc', behavior } };
+}
+
+const BRIDGES: Readonly<Record<string, Bridge>> = {
+  asterisk: { title: 'Asterisk ConfBridge', cores: 0.25, start: startAsterisk },
+  janus: { title: 'Janus AudioBridge', cores: 0.4, start: startAudioBridge },
+};
+
+function scenarioOf({ meetings, targets, members }: RunningBridge): object {
+  return {
+    name: 'meeting-capacity',
+    targets,
+    meetings: { count: 1, verify: true, ...meetings },
+    groups: { members: { ...members, perMeeting: MEETING_SIZE, load: { shape: [{ ramp: '100%', over: '6s' }, { hold: '30s' }] } } },
+    thresholds: { meeting_heard: 'rate>90%', meeting_delay: 'p(95)<300' },
+  };
+}
+
+/** Runs a command of the program against a new bridge, and returns its exit code. */
+async function runAgainst(
+  harness: SwarmHarness,
+  { cores, start }: Bridge,
+  command: string,
+  flags: readonly string[],
+): Promise<number | null> {
+  const cgroup = createCpuLimit(`quilt-bridge-${process.pid}`, cores);
+  if (cgroup === null) throw new Error("the bridge's CPU limit needs cgroup v1");
+  let bridge: RunningBridge | undefined;
+  try {
+    bridge = await start();
+    writeFileSync(join(cgroup, 'cpu.shares'), String(CPU_SHARES));
+    writeFileSync(join(cgroup, 'cgroup.procs'), String(bridge.pid));
+    const scenario = harness.writeScenario(JSON.stringify(scenarioOf(bridge)));
+    const program = harness.start([command, scenario, ...flags, '--nodes', '1', '--run-folder', join(harness.folder, 'runs')]);
+    await program.ended;
+    for (const line of program.text().split('\n')) out(line);
+    return program.exitCode();
+  } finally {
+    await bridge?.stop();
+    rmdirSync(cgroup);
+  }
+}
+
+async function search(harness: SwarmHarness, bridge: Bridge): Promise<number> {
+  const exitCode = await runAgainst(harness, bridge, 'size', SEARCH_FLAGS);
+  if (exitCode !== EXIT.pass) throw new Error(`the search on ${bridge.title} exited with ${exitCode}`);
+  const { carries, limit }: Sizing = JSON.parse(readFileSync(join(harness.folder, 'runs/latest/size.json'), 'utf8'));
+  if (carries === null || limit?.outcome !== 'broke') throw new Error(`the search did not find the limit of ${bridge.title}`);
+  return carries.load;
+}
+
+const verdictText = (exitCode: number | null): string =>
+  exitCode === EXIT.pass ? 'passes' : exitCode === EXIT.thresholdFailed ? 'fails' : `has no verdict (exit ${exitCode})`;
+
+/** Returns the spread of the answers in percent, or 100 if a run contradicts them. */
+async function measure(harness: SwarmHarness, bridge: Bridge, searchCount: number): Promise<number> {
+  const answers: number[] = [];
+  while (answers.length < searchCount) answers.push(await search(harness, bridge));
+  const spread = 100 * (Math.max(...answers) / Math.min(...answers) - 1);
+  publish(
+    `Meetings of ${MEETING_SIZE} on ${bridge.title} with ${bridge.cores} cores`,
+    `${answers.join(', ')}; ${spread.toFixed(0)} % apart`,
+  );
+  const runAt = async (percent: number): Promise<number | null> => {
+    const meetings = Math.round((quantile(answers, 0.5) * percent) / 100);
+    const exitCode = await runAgainst(harness, bridge, 'run', ['--meetings', String(meetings), '--quiet']);
+    publish(`A run on ${bridge.title} at ${percent} % of the median`, `${verdictText(exitCode)} with ${meetings} meetings`);
+    return exitCode;
+  };
+  const [below, above] = [await runAt(80), await runAt(130)];
+  return below === EXIT.pass && above === EXIT.thresholdFailed ? spread : 100;
+}
+
+export async function bench({ quick, rows = Object.keys(BRIDGES).join(), rounds = SEARCH_COUNT }: BenchOptions): Promise<BenchResult> {
+  if (quick) throw new Error('a search has no quick form; use --rows asterisk --rounds 1');
+  const bridges = rows.split(',').map((name) => {
+    if (!Object.hasOwn(BRIDGES, name)) throw new Error(`there is no row ${name}; use ${Object.keys(BRIDGES).join(' or ')}`);
+    return BRIDGES[name]!;
+  });
+  const spreads: number[] = [];
+  await withSwarmHarness(async (harness) => {
+    for (const bridge of bridges) spreads.push(await measure(harness, bridge, rounds));
+  });
+  return { figure: Math.max(...spreads), unit: '%', baseline: null, reach: SPREAD_PERCENT_MAX, better: 'lower' };
+}
