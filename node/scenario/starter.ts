@@ -101,15 +101,16 @@ ${thresholds.map((line) => `  ${line}`).join('\n')}
 `;
 }
 
-/** Returns a starter for a room that exists in Janus's VideoRoom plugin, which needs no admin API. */
+/** Returns a starter for an existing room of Janus's VideoRoom plugin. `mediaHost` sends the media, if the address does not. */
 export const janusStarter = (
   address: string,
+  mediaHost?: string,
 ): string => `# Four participants join an existing Janus room, and must hear and see each other. Run it with \`quilt-swarm run\`.
 # For several existing rooms, write room: '100\${meeting.index}', and run with --meetings N.
-# Media that comes from another address needs an entry under targets, as media: '10.0.0.21:*'.
+# Each other address that sends media needs an entry under targets, as media: '10.0.0.21:*'.
 
 name: janus-room
-targets: { janus: ${quote(address)} }
+targets: { janus: ${quote(address)}${mediaHost === undefined ? '' : `, media: '${mediaHost}:*'`} }
 meetings: { count: 1, verify: { video: all } }
 groups:
   people:

@@ -3,6 +3,7 @@
 // commands or another tool's file. An existing file is overwritten only with --force.
 
 import { existsSync, writeFileSync } from 'node:fs';
+import { networkInterfaces } from 'node:os';
 import { basename, extname } from 'node:path';
 import { Command, Option } from 'commander';
 import { err, out } from '../../adapters/terminal.ts';
@@ -66,7 +67,11 @@ function scenarioForJanus(url: string, flags: Flags): Result<Scenario> {
   const [name] = givenRequestFlags(flags)[0] ?? [];
   const hint = 'remove it, and edit the behavior in the new file';
   if (name !== undefined) return fail({ code: 'QUILT_REQUEST_FLAG', message: `${name} does not apply to a Janus room`, hint });
-  return ok({ text: janusStarter(url), notes: ["the scenario joins Janus's demo room 1234; set room to use another one"] });
+  // Janus offers no loopback address for media, so one on this machine uses an address of its network interfaces.
+  const isLocal = /^wss?:\/\/(localhost|127\.[\d.]+|\[::1\])([:/]|$)/i.test(url);
+  const interfaces = isLocal ? Object.values(networkInterfaces()).flat() : [];
+  const mediaHost = interfaces.find((each) => each?.family === 'IPv4' && !each.internal)?.address;
+  return ok({ text: janusStarter(url, mediaHost), notes: ["the scenario joins Janus's demo room 1234; set room to use another one"] });
 }
 
 async function scenarioFor(file: string, flags: Flags): Promise<Result<Scenario>> {

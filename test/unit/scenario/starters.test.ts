@@ -43,6 +43,10 @@ it.each(['sip:8000@10.0.0.5', 'h323:8000@10.0.0.5'])('puts the callers of %s int
   expect(groups).toMatchObject([{ meetings: expect.anything(), behavior: { pin: expect.anything() } }]);
 });
 
+it('allows the media of a local Janus from another address', () => {
+  expect(JSON.stringify(scenarioOf(janusStarter('ws://127.0.0.1:8188', '10.0.0.7')).targets)).toContain('10.0.0.7');
+});
+
 it('joins an existing Janus room without provisioning, and verifies audio and video', () => {
   expect(scenarioOf(janusStarter('ws://10.0.0.5:8188'))).toMatchObject({
     meetings: { provision: null, verify: { video: 'all' } },

@@ -27,6 +27,7 @@ const FAILURE_METRICS = /^(\w+_failed|checks|errors|fault_errors|ep_(journeys_co
 
 /** For a tainted run whose nodes measured no cause. */
 const SEE_GENERATOR = 'the full summary (`--summary-mode full`) shows the errors, CPU use and delays of the load generator';
+const MEDIA_OF_URL = 'the media comes from another address; create a scenario with `quilt-swarm new URL`, and add it to the targets';
 const SEE_ONE_USER = '`quilt-swarm run --once` runs one user and prints every step';
 
 const REASON_HINTS: Readonly<Record<string, string>> = {
@@ -48,8 +49,11 @@ const REASON_HINTS: Readonly<Record<string, string>> = {
 /** Code in a hint is a scenario key, unless it is a command, a flag or a setting of the operating system. */
 const SCENARIO_KEY = /(?<=^|[\s(])`(?!quilt-swarm|launch|seed|ulimit|net\.|-)/;
 
-function reasonHint({ errors }: Summary, reason: VerdictReason): string | null {
+function reasonHint({ errors, run }: Summary, reason: VerdictReason): string | null {
   const isUnexplained = REASON_HINTS[reason.code] === SEE_GENERATOR;
+  // The example names the address to add to the targets, which only a scenario has.
+  const refusal = isUnexplained ? errors.causes.find(({ cause }) => cause === 'ice-not-admitted') : undefined;
+  if (refusal !== undefined) return run.source === 'url' ? MEDIA_OF_URL : refusal.example;
   const deadWorker = isUnexplained && errors.causes.some(({ cause }) => cause === 'worker-died') ? 'worker-died' : undefined;
   const cause = reason.cause ?? legacyReasonCause(reason) ?? deadWorker;
   if (cause === 'capacity') return MORE_NODES_ADVICE;

@@ -116,6 +116,13 @@ describe('a run with calls', () => {
     expect(lineOf(summary).includes('nobody checked')).toBe(isDisclosed);
   });
 
+  it('names the media address that the targets lack', () => {
+    const causes = [{ side: 'generator', group: 'shop', cause: 'ice-not-admitted', count: 4, example: 'add "10.0.0.7:*"' } as const];
+    const reasons = [{ code: 'generator-errors', level: 'taint', message: '4 errors' } as const];
+    const verdict = { ...base.verdict, verdict: 'tainted', reasons } as const;
+    expect(storyText({ ...base, verdict, errors: { ...base.errors, causes } }).hint).toContain('10.0.0.7:*');
+  });
+
   it.each([
     ['10.0.0.5:8188', 'new --type webrtc ws://10.0.0.5:8188'],
     ['10.0.0.5:443', 'wss://; otherwise'],
