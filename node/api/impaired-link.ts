@@ -4,7 +4,7 @@
 
 import type { Clock } from '../base/clock.ts';
 import { hashInts } from '../base/rng.ts';
-import { type Impairment, type LinkConditions, WAIT_MS_MAX } from '../plan/impairment.ts';
+import { directionsOf, type Impairment, type LinkConditions, WAIT_MS_MAX } from '../plan/impairment.ts';
 import { ImpairedDirection } from './impaired-direction.ts';
 
 export interface ImpairedLinkWatcher {
@@ -20,6 +20,8 @@ export class ImpairedLink {
   down: ImpairedDirection | null = null;
   /** True while the endpoint's connections are being cut. Anything that closes then skips its graceful teardown. */
   isCut = false;
+  /** Whether it now loses or reorders packets, however few. */
+  isLossy = false;
   readonly clock: Clock;
   readonly #seed: number;
   #watchers: readonly ImpairedLinkWatcher[] = [];
@@ -33,6 +35,9 @@ export class ImpairedLink {
   /** Replaces the active impairments. */
   set(impairments: readonly Impairment[]): void {
     const generation = ++this.#generation;
+    this.isLossy = directionsOf(impairments).some(
+      ({ loss, bursts, rateBps, reorder }) => loss + reorder > 0 || (bursts ?? rateBps) !== null,
+    );
     for (const [index, direction] of DIRECTIONS.entries()) {
       const activeConditions = impairments.flatMap((impairment) => impairment[direction] ?? []);
       if (activeConditions.length === 0) this.#clear(direction, generation);

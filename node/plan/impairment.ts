@@ -35,6 +35,14 @@ export interface ImpairmentMixPart extends Impairment {
   readonly share: number;
 }
 
+/** Returns the conditions of all impaired directions. */
+export const directionsOf = (impairments: readonly Impairment[]): LinkConditions[] =>
+  impairments.flatMap(({ up, down }) => [up, down]).filter((conditions) => conditions !== null);
+
+// Retransmission and concealment hide mild conditions, which therefore fail no request and interrupt no stream.
+export const hasMildLoss = ({ loss, bursts, rateBps }: LinkConditions): boolean => loss < 0.01 && bursts === null && rateBps === null;
+export const hasMildDelay = ({ delayMs }: LinkConditions): boolean => delayMs < 100;
+
 export const NETWORK_TAG = 'network';
 /** The tag value for the unimpaired remainder of a group. */
 const UNIMPAIRED_NETWORK = 'clean';

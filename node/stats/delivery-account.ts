@@ -73,7 +73,7 @@ export interface ExpectationOwner {
   /** The clock time at which the endpoint was asked to leave, or infinity. Nothing is expected after it. */
   readonly leftAtMs: number;
   /** How the scenario itself impairs the endpoint's link now. The target is not blamed for that. */
-  readonly impairment: 'none' | 'degraded' | 'offline';
+  readonly impairment: 'none' | 'mild' | 'degraded' | 'offline';
 }
 
 /** The totals of one stream name: its times since the last flush, and the counters of its outcomes. */

@@ -17,6 +17,7 @@ export interface Tile {
   readonly sender: SimulatedCaller;
   readonly delayMs?: number;
   readonly isFrozen?: boolean;
+  readonly isUndecodable?: (frame: number) => boolean;
 }
 
 export interface VideoOptions extends MeetingOptions {
@@ -81,7 +82,11 @@ export function simulateVideo(seed: number, options: VideoOptions): MeetingSimul
     }
     for (const [line, tile] of tiles.entries()) {
       const stamp = sourceOf(tile)?.stamp;
-      if (stamp !== undefined && !tile.isFrozen) videoOf(viewer, line).readStamp(stamps, stamp, 0, STAMP_BYTES, nowMs);
+      if (stamp === undefined || tile.isFrozen) continue;
+      const video = videoOf(viewer, line);
+      video.readStamp(stamps, stamp, 0, STAMP_BYTES, frame, nowMs);
+      if (tile.isUndecodable?.(frame)) video.undecodableMs += FRAME_MS;
+      else video.showFrame(frame, true);
     }
   }
 

@@ -13,6 +13,7 @@ export function meetingCallOf(
   dialedMs: number,
   peers: readonly Peer[],
   isHeld: () => boolean,
+  countRoomPublishers: () => number | null,
 ): MeetingCall {
   const { subscription, capabilities } = webrtcBehaviorOf(options);
   const requested = receiveCountsOf(subscription).audio;
@@ -38,6 +39,7 @@ export function meetingCallOf(
     isPublisher: publishedKindsOf(sends).length > 0,
     subscriptions,
     sendsVideo,
+    countRoomPublishers,
     takesTurns: options.turns !== undefined,
   };
 }

@@ -14,6 +14,11 @@ export class RoomRoster<Member> {
     return [...this.#members.values()];
   }
 
+  /** A full roster stands for any number of publishers. */
+  get size(): number {
+    return this.#members.size < MEMBERS_MAX ? this.#members.size : Number.POSITIVE_INFINITY;
+  }
+
   get chosen(): Member[] {
     return [...this.#chosen].map((id) => this.#members.get(id) as Member);
   }

@@ -142,6 +142,8 @@ export interface SignalingHost {
   readonly kept: Map<string, string>;
   /** Null if the participant talks continuously. */
   readonly turns: SpeakerTurns | null;
+  /** The other publishers of the room. A session sets it if its server lists them. */
+  roster?: { readonly size: number };
   openPeer(options: OpenPeerOptions): Peer;
   /** A muted participant sends silence, and its meeting does not expect to hear it. */
   setMuted(isMuted: boolean): void;

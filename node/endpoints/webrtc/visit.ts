@@ -76,6 +76,7 @@ export class Visit implements SignalingHost {
   readonly client: SignalingClient;
   readonly kept: Map<string, string>;
   readonly turns: SpeakerTurns | null;
+  roster?: { readonly size: number };
   readonly #group: WebrtcGroup;
   readonly #init: VisitInit;
   readonly #messages: DataMessages | null;
@@ -125,10 +126,9 @@ export class Visit implements SignalingHost {
     this.#messages =
       options.data === undefined ? null : new DataMessages({ ...options.data, ...group.dataSenders }, visitContext, init.controls);
     this.#session = group.createSession(this);
-    this.#member = attendMeeting(
-      context,
-      meetingCallOf(group, init.dueMs, this.#peers, () => this.#callState === 'held'),
-    );
+    const isHeld = (): boolean => this.#callState === 'held';
+    const countRoomPublishers = (): number | null => this.roster?.size ?? null;
+    this.#member = attendMeeting(context, meetingCallOf(group, init.dueMs, this.#peers, isHeld, countRoomPublishers));
   }
 
   run(): Promise<VisitEnd> {

@@ -468,8 +468,7 @@ export class CallStreams implements CallMedia {
       ...(kind === 'audio' && this.#member && { voice: this.#member.voice, judge: this.#member }),
       listener: kind === 'audio' ? audioListenerOf(this.#owner, this.#member) : undefined,
       stamps: new SendStamps(this.#group.runId, runStartMs),
-      sampleVideo: kind === 'video' ? this.#withFastUpdate(negotiated, this.#group.pictures?.of(this.#owner)) : undefined,
-      watchVideo: camera && this.#withFastUpdate(negotiated, this.#member?.viewer?.watchVideo),
+      ...(kind === 'video' && this.#videoHooks(negotiated)),
       camera,
       onUsable: (direction, ratio) => {
         if (direction === 'out' || !this.#isForwarded(kind)) this.#onUsable(kind, direction, ratio);
@@ -490,14 +489,20 @@ export class CallStreams implements CallMedia {
     });
   }
 
-  /** A peer that has not agreed to PLI is also asked through signaling. It still gets the PLI, which some follow regardless. */
-  #withFastUpdate<Tap>({ acceptsPli }: NegotiatedStream, open?: (codecName: string, requestKeyframe: () => void) => Tap): typeof open {
-    if (open === undefined || acceptsPli) return open;
-    return (codecName, sendPli) =>
-      open(codecName, () => {
-        sendPli();
-        this.requestFastUpdate?.();
-      });
+  #videoHooks({ acceptsPli }: NegotiatedStream): Partial<MediaStreamInit> {
+    const { pictures } = this.#group;
+    const viewer = this.#member?.viewer;
+    const frameRule = {
+      isExcused: () => this.#owner.impairedLink?.isLossy === true || viewer?.hasLossySender === true,
+      onIncomplete: (detail: string) => this.#requires('video') && this.#owner.fail('video-incomplete', detail),
+    };
+    return {
+      sampleVideo: pictures?.of(this.#owner),
+      watchVideo: viewer?.watchVideo,
+      frameRule: pictures?.isRequired || viewer?.hasView ? frameRule : undefined,
+      // A peer that has not agreed to PLI still gets it, because some follow it regardless.
+      requestFastUpdate: acceptsPli ? undefined : () => this.requestFastUpdate?.(),
+    };
   }
 
   #onUsable(kind: MediaKind, direction: StreamDirection, ratio: number | null): void {

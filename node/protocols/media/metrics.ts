@@ -4,6 +4,7 @@
 
 import type { MetricDeclaration, Recorder } from '../../stats/stats-types.ts';
 import type { MediaSeries } from './engine/engine-types.ts';
+import { createFrameSeries, frameMetrics } from './pictures/frame-metrics.ts';
 
 const MEDIA = ['media'];
 
@@ -110,7 +111,7 @@ export function mediaMetrics(prefix: string): MetricDeclaration[] {
     tags: [...MEDIA, 'kind'],
   };
   const tagValues = { media: ['audio', 'video', 'content'] };
-  return [...metrics, rejected].map((metric) => ({ tags: MEDIA, tagValues, ...metric }));
+  return [...[...metrics, rejected].map((metric) => ({ tags: MEDIA, tagValues, ...metric })), ...frameMetrics(prefix)];
 }
 
 export function createMediaSeries(recorder: Recorder, prefix: string, media: 'audio' | 'video' | 'content'): MediaSeries {
@@ -135,6 +136,7 @@ export function createMediaSeries(recorder: Recorder, prefix: string, media: 'au
     sendLatenessMs: recorder.trend(`${rtp}_send_lateness`, tags),
     reordered: recorder.counter(`${rtp}_reordered`, tags),
     duplicates: recorder.counter(`${rtp}_duplicates`, tags),
+    frames: media === 'video' ? createFrameSeries(recorder, prefix) : undefined,
     // Created on first use, because most streams are audio.
     keyframeRequests: { add: (count) => recorder.counter(`${rtp}_keyframe_requests`, tags).add(count) },
     rejected(kind, count) {

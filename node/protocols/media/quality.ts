@@ -9,6 +9,7 @@
 import type { IntervalQuality } from '../../base/trace/session-history.ts';
 import { type AudioJudge, outageMos, PACKETS_ONLY, PLAYOUT_MS_MAX, QUALITY_INTERVAL_MS } from './emodel.ts';
 import type { MediaPause, MediaSeries } from './engine/engine-types.ts';
+import type { PacketInterval } from './engine/video-receiver.ts';
 import { WIRE_OVERHEAD_BYTES } from './packet-script.ts';
 import type { ReceiveTable } from './receive-stats.ts';
 import { STAMP_INTERVAL_MS } from './send-stamp.ts';
@@ -41,6 +42,8 @@ export interface QualityInit {
   readonly onQuality: ((interval: IntervalQuality) => void) | undefined;
   /** Called with the usable fraction of each interval, or with null if the interval says nothing about the peer. */
   readonly onUsable: (ratio: number | null) => void;
+  /** For video, it measures the frames of each interval, and returns the usable fraction in place of that of the packets. */
+  readonly endFrames?: ((packets: PacketInterval) => number | null) | undefined;
 }
 
 export interface IntervalInputs {
@@ -215,15 +218,19 @@ export class QualityMeter {
   }
 
   /** Records the interval that ends now, and starts the next. */
-  end(inputs: IntervalInputs, isShort = false): void {
-    if (inputs.atMs <= this.#startMs) return;
-    this.#record(inputs, isShort);
+  end(inputs: IntervalInputs, isEnd = false): void {
+    const { atMs } = inputs;
+    const { endFrames, onUsable } = this.#init;
+    if (atMs <= this.#startMs) return;
+    const usableRatio = this.#record(inputs, isEnd && atMs - this.#startMs < PARTIAL_INTERVAL_MS_MIN);
+    const isInOutage = usableRatio !== null && this.#silenceMs > 0 && this.pause === null;
+    onUsable(endFrames === undefined ? usableRatio : endFrames({ atMs, usableRatio, isInOutage, isEnd }));
     this.#startInterval(inputs);
   }
 
   /** Records the last interval before a hold or the end of the stream. */
   finish(inputs: IntervalInputs): void {
-    this.end(inputs, inputs.atMs - this.#startMs < PARTIAL_INTERVAL_MS_MIN);
+    this.end(inputs, true);
     const isStartUp = this.#sourceMs === NEVER && this.#silenceMs < QUALITY_INTERVAL_MS;
     this.#settle(!isStartUp && this.#evidence(this.#lastPacketMs()) !== 'pause');
   }
@@ -257,7 +264,8 @@ export class QualityMeter {
     return table.isValid(row) ? Math.max(table.lastArrivalMs(row), this.#untimedMs) : NEVER;
   }
 
-  #record({ atMs, bytes, socketDrops, roundTripMs, rtcpOverdueMs }: IntervalInputs, isShort: boolean): void {
+  /** Returns the usable fraction of the interval. */
+  #record({ atMs, bytes, socketDrops, roundTripMs, rtcpOverdueMs }: IntervalInputs, isShort: boolean): number | null {
     const { table, row, series } = this.#init;
     const elapsedMs = atMs - this.#startMs;
     const expected = table.expected(row) - this.#expected;
@@ -275,7 +283,7 @@ export class QualityMeter {
     if (socketDrops !== this.#socketDrops) {
       if (hasPackets) this.#settle(false);
       if (hasPackets) this.#endSilence();
-      return this.#init.onUsable(null);
+      return null;
     }
     // Late packets from an earlier interval offset the loss in this one.
     let lost = Math.max(0, expected - received);
@@ -292,12 +300,12 @@ export class QualityMeter {
     const untilMs = Math.min(atMs, this.#expectedUntilMs);
     const silenceMs = untilMs - Math.max(lastMs, this.#expectedFromMs);
     const silentMs = silenceMs < SILENCE_MS_MIN ? 0 : Math.max(0, Math.min(silenceMs, untilMs - this.#startMs));
-    if (!hasPackets && silentMs === 0) return this.#init.onUsable(null);
+    if (!hasPackets && silentMs === 0) return null;
     const delayMs = atMs - this.#delayAtMs <= DELAY_AGE_MS_MAX ? this.#delayMs : (roundTripMs ?? 0) / 2;
     const interval = { endMs: atMs, elapsedMs, isShort, received: hasPackets ? received : 0, lost, silentMs, lagMs, jitterMs, delayMs };
     if (silentMs === 0) {
       this.#score(interval, 0, 0);
-      return this.#reportUsable(interval, 0);
+      return this.#judgeUsable(interval, 0);
     }
     this.#silenceMs = silenceMs;
     this.#undecided.push(interval);
@@ -308,7 +316,7 @@ export class QualityMeter {
     if (evidence === 'outage') this.markLost();
     // A stream that has not begun is not delivered, whatever the reason.
     const isPaused = evidence === 'pause' && this.#sourceMs !== NEVER;
-    this.#reportUsable(interval, isPaused ? 0 : hasPackets ? silentMs : elapsedMs);
+    return this.#judgeUsable(interval, isPaused ? 0 : hasPackets ? silentMs : elapsedMs);
   }
 
   /** Returns what is known about the silence since `lastMs`. */
@@ -381,11 +389,11 @@ export class QualityMeter {
     return received === 0 ? outageMos(codec) : (this.#init.judge ?? PACKETS_ONLY).mosOf(input);
   }
 
-  #reportUsable(interval: Interval, outageMs: number): void {
+  #judgeUsable(interval: Interval, outageMs: number): number | null {
     const ratio = usableRatioOf(interval, outageMs);
     // A short interval is too short to show a recovery.
     this.#usableRatio = interval.isShort ? Math.min(ratio, this.#usableRatio ?? 1) : ratio;
-    this.#init.onUsable((this.#init.judge ?? PACKETS_ONLY).usableRatio(this.#usableRatio));
+    return (this.#init.judge ?? PACKETS_ONLY).usableRatio(this.#usableRatio);
   }
 
   #recordBitrate(bytes: number, packets: number, elapsedMs: number): void {

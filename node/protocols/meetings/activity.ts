@@ -25,6 +25,12 @@ export const ACTIVITY = {
   takesTurns: 4,
   hasLeft: 8,
   sendsVideo: 16,
+  /** It certainly sent no sound. */
+  wasSilent: 32,
+  /** Its server lists the publishers of its room, and has had time to list it. */
+  isListed: 64,
+  /** The scenario makes its link lose packets. */
+  isLossy: 128,
   /** It may send video. The next two flags confirm that its video carried its identity during the whole slot. */
   hasCamera: 256,
   stampsVideo: 512,
@@ -63,6 +69,10 @@ const reportSchema = z.object({
   videoSuspects: integersSchema.optional(),
   /** The speakers whose tones do not reach one of the worker's listeners. */
   toneless: integersSchema.optional(),
+  /** The listeners that ask their meeting to pause, because they receive a steady sound. */
+  pauseRequests: integersSchema.optional(),
+  /** Each list is a member with limited subscriptions, followed by the members that it receives. */
+  links: z.array(integersSchema).optional(),
   /** Triples of a listener, a speaker, and the percentage of the speaker's marks that the listener has heard so far. */
   hearing: integersSchema.optional(),
   /** The same for viewers and the senders of video. */

@@ -1,6 +1,6 @@
 // Describes what a listener has found, as the example of its error.
 
-import { formatDecibels, formatPercent, truncatedList } from '../../stats/units.ts';
+import { decibelsOf, formatDecibels, formatPercent, truncatedList } from '../../stats/units.ts';
 import { MEETING_CODES } from '../media/marks/format.ts';
 import type { MemberId } from './activity.ts';
 import type { Finding } from './ledger.ts';
@@ -13,7 +13,10 @@ function describeMeetingCode(code: number, meetingCount: number): string {
   return code + MEETING_CODES < meetingCount ? `another meeting, whose index is ${code} modulo ${MEETING_CODES}` : `meeting ${code}`;
 }
 
-export function describeFinding({ cause, speakers = [], likelySpeakers = [], value = 0 }: Finding, membership: Membership): string {
+export function describeFinding(
+  { cause, speakers = [], likelySpeakers = [], value = 0, isSteady }: Finding,
+  membership: Membership,
+): string {
   const { id, meeting, meetingCount, nameOf } = membership;
   const listOf = (members: readonly MemberId[]): string =>
     truncatedList(members.map(nameOf), SPEAKERS_NAMED, (rest) => ` and ${rest} more`);
@@ -28,7 +31,9 @@ export function describeFinding({ cause, speakers = [], likelySpeakers = [], val
     'audio-late': `hears ${names} ${Math.round(value)} ms late`,
     'audio-choppy': `hears ${names} with ${formatPercent(value)} of the audio missing`,
     'audio-quiet': `hears ${names} ${Math.round(value)} dB too quietly`,
-    'audio-noisy': `hears ${names} with noise at ${formatDecibels(value)} relative to the marks`,
+    'audio-noisy': isSteady
+      ? `receives a steady sound, such as hum, that is ${Math.round(decibelsOf(value))} dB louder than a speaker`
+      : `hears ${names} with noise at ${formatDecibels(value)} relative to the marks`,
     'audio-clipped': `hears ${names} with ${formatPercent(value)} of the samples near full scale`,
   };
   return `meeting ${meeting}: ${nameOf(id)} ${predicates[cause]}`;

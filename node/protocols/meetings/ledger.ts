@@ -5,9 +5,11 @@ import type { MeetingCause } from '../../stats/metrics/meeting-metrics.ts';
 import { decibelsOf } from '../../stats/units.ts';
 import type { MarkCondition } from '../media/marks/format.ts';
 import type { MemberId, SentMark } from './activity.ts';
+import { DropoutEvidence } from './dropout-evidence.ts';
 import { MarkQuality } from './mark-quality.ts';
 import { MissedMarks } from './missed-marks.ts';
 import { type MeetingSlot, SLOT_MS } from './schedule.ts';
+import { SteadySoundWatch } from './steady-sound-watch.ts';
 
 /** A mark with more than this missing is choppy. One lost packet is less. */
 const DROPOUT_RATIO_MAX = 0.06;
@@ -31,14 +33,18 @@ export interface HeardMark extends MarkCondition {
   readonly isSpoken?: boolean;
 }
 
+export type ListenerCause = Exclude<MeetingCause, 'meeting-split'>;
+
 export interface Finding {
-  readonly cause: MeetingCause;
+  readonly cause: ListenerCause;
   /** The speakers that it concerns, if not all. */
   readonly speakers?: readonly MemberId[];
   /** Further speakers that show the same fault, but not yet for long enough. */
   readonly likelySpeakers?: readonly MemberId[];
   /** The measurement that exceeds its limit, or the code of the foreign meeting. */
   readonly value?: number;
+  /** The noise continues while all members pause. `value` is its level relative to a speaker. */
+  readonly isSteady?: boolean;
 }
 
 export interface LedgerEvents {
@@ -63,19 +69,24 @@ export interface ListenerState {
   /** False if the listener was not listening then, or may have lost packets itself. */
   readonly isExpecting: boolean;
   readonly isJoining: boolean;
+  /** The scenario impaired its link then, so the marks are counted but not judged. */
+  readonly isImpaired: boolean;
   /** The number of the meeting's publishers that it subscribes to. */
   readonly publishersMax: number;
+  readonly hasUnreportedPublishers: boolean;
 }
 
 export class ListenerLedger {
+  readonly steadySound = new SteadySoundWatch();
   readonly #init: LedgerInit;
   readonly #missed = new MissedMarks();
   readonly #delay: MarkQuality;
-  readonly #dropouts = new MarkQuality(DROPOUT_RATIO_MAX);
+  readonly #dropoutEvidence = new DropoutEvidence();
+  readonly #dropouts = new MarkQuality(DROPOUT_RATIO_MAX, undefined, this.#dropoutEvidence);
   readonly #attenuation = new MarkQuality(ATTENUATION_DB_MAX, QUIET_MARKS);
   readonly #noise = new MarkQuality(NOISE_RATIO_MAX);
   readonly #clipping = new MarkQuality(CLIPPED_RATIO_MAX);
-  readonly #qualities: readonly (readonly [MeetingCause, MarkQuality])[];
+  readonly #qualities: readonly (readonly [ListenerCause, MarkQuality])[];
   /** The speakers whose tones were missed, but whose spoken mark then arrived. Their tones are not expected. */
   readonly #toneless = new Set<MemberId>();
   /** The marks whose reports are still on their way. */
@@ -136,8 +147,7 @@ export class ListenerLedger {
   }
 
   /** Other sound hides a spoken mark more easily than tones, so it is expected only where those have failed. */
-  #isExpected({ speaker, isSpoken, isImpaired }: SentMark, slot: number): boolean {
-    if (isImpaired) return false;
+  #isExpected({ speaker, isSpoken }: SentMark, slot: number): boolean {
     if (this.#toneless.has(speaker)) return isSpoken === true;
     return !isSpoken || this.#missed.hasMissedBefore(speaker, slot);
   }
@@ -164,13 +174,24 @@ export class ListenerLedger {
     const isHeard = sent !== undefined && this.#unmatched.some((mark) => mark.slot === slot && isSameKind(mark, sent));
     if (sent?.speaker === self) this.#marksSinceEcho++;
     else if (sent !== undefined && !isHeard && state.isExpecting && this.#isExpected(sent, slot))
-      this.#missed.expect(sent, slot, !sent.isJoining && !state.isJoining);
+      this.#missed.expect(sent, slot, !sent.isJoining && !state.isJoining, sent.isImpaired || state.isImpaired);
+    if (state.isImpaired) this.#missed.excusePending();
     for (const mark of this.#unmatched) if (mark.slot <= slot) this.#match(mark, state);
     this.#unmatched = this.#unmatched.filter((mark) => mark.slot > slot);
     this.#missed.dueSlot = Math.floor((nowMs - Math.max(delayMsMax, this.#delay.value)) / SLOT_MS) - 1;
     if (this.#marksSinceEcho > UNWANTED_MARKS) this.#echoes = 0;
     for (const [code, { lastMs }] of this.#foreign) if (nowMs - lastMs > CROSSTALK_MS) this.#foreign.delete(code);
     this.#updateMembers(slotAt(slot), state);
+    this.#watchSteadySound(slot, state);
+  }
+
+  #watchSteadySound(slot: number, { isExpecting, hasUnreportedPublishers }: ListenerState): void {
+    const { self, slotAt } = this.#init;
+    const { publishers, sounding, silent } = slotAt(slot);
+    const isSilent = (member: MemberId): boolean => member === self || silent.includes(member);
+    const isPause = isExpecting && !hasUnreportedPublishers && silent.length > 0 && publishers.every(isSilent);
+    const voices = sounding.length - Number(sounding.includes(self));
+    this.steadySound.advance({ slot, voices, isPause, gain: 10 ** (-this.#attenuation.value / 20), delayMs: this.#delay.value });
   }
 
   /** Counts the marks that are now overdue, and returns the faults. At the end of a call, no further mark can be awaited. */
@@ -182,7 +203,12 @@ export class ListenerLedger {
     // Foreign marks jam those of the meeting, whose speakers are audible nevertheless.
     if (absence !== null && foreignCode === undefined) findings.push(absence);
     if (this.#echoes >= UNWANTED_MARKS) findings.push({ cause: 'own-echo' });
-    return [...findings, ...this.#qualities.flatMap(([cause, quality]) => findingOf(cause, quality))];
+    findings.push(...this.#qualities.flatMap(([cause, quality]) => findingOf(cause, quality)));
+    // Music, another meeting and late members also go on through a pause, and have causes of their own.
+    const { fault } = this.steadySound;
+    if (fault !== null && findings.length === 0 && this.#heardSpeakers.size > 0)
+      findings.push({ cause: 'audio-noisy', value: fault, isSteady: true });
+    return findings;
   }
 
   #foreignCode(): number | undefined {
@@ -209,7 +235,7 @@ export class ListenerLedger {
     return marks.length === 1 && marks[0]?.isIntact ? marks[0] : undefined;
   }
 
-  #match(mark: HeardMark, { isExpecting }: ListenerState): void {
+  #match(mark: HeardMark, { isExpecting, isImpaired }: ListenerState): void {
     const { self, events } = this.#init;
     const sent = this.#soleMarkIn(mark.slot);
     if (sent === undefined || !isSameKind(mark, sent) || mark.slot === this.#lastMatchedSlot) return;
@@ -228,7 +254,7 @@ export class ListenerLedger {
     if (this.#unsubscribed === 0) events.missed(Array(lostMarks).fill(sent.speaker));
     events.heard(mark, sent.speaker);
     this.#heardSpeakers.add(sent.speaker);
-    if (!sent.isImpaired && isExpecting) this.#measure(sent.speaker, mark);
+    if (!sent.isImpaired && !isImpaired && isExpecting) this.#measure(sent.speaker, mark);
   }
 
   #measure(speaker: MemberId, mark: HeardMark): void {
@@ -263,6 +289,7 @@ export class ListenerLedger {
     this.#missed.forget(({ speaker }) => !isPresent(speaker));
     for (const speaker of this.#missed.suspects) if (!isActive(speaker)) this.#missed.setAside(speaker);
     for (const [, quality] of this.#qualities) quality.retain(isActive);
+    this.#dropoutEvidence.retain(isPresent);
     for (const speaker of this.#toneless) if (!isPresent(speaker)) this.#toneless.delete(speaker);
     if (this.#echoes > 0 && !isActive(this.#init.self)) this.#echoes = 0;
   }
@@ -273,4 +300,4 @@ const isSameKind = (one: HeardMark, other: HeardMark | SentMark): boolean => Boo
 /** The first unwanted marks are counted together with the one that confirms them. */
 const newlyConfirmed = (marks: number): number => (marks === UNWANTED_MARKS ? marks : 1);
 
-const findingOf = (cause: MeetingCause, { fault }: MarkQuality): Finding[] => (fault === null ? [] : [{ cause, ...fault }]);
+const findingOf = (cause: ListenerCause, { fault }: MarkQuality): Finding[] => (fault === null ? [] : [{ cause, ...fault }]);

@@ -12,7 +12,7 @@ import { type Finding, type LedgerEvents, ListenerLedger } from './ledger.ts';
 import { SLOT_MS } from './schedule.ts';
 import type { MeetingSeries } from './series.ts';
 import { SilenceWatch } from './silence-watch.ts';
-import type { Membership } from './types.ts';
+import { isImpaired, type Membership } from './types.ts';
 
 /** Packet statistics cannot rate the following faults. At this rating, "nearly all users are dissatisfied" (G.107, Annex B). */
 const UNUSABLE_MOS = mosOfRFactor(50);
@@ -46,6 +46,8 @@ export class MeetingListener implements AudioJudge {
   suspects: readonly MemberId[] = [];
   /** The speakers that should send spoken marks. */
   tonelessSpeakers: readonly MemberId[] = [];
+  /** It asks all members to pause in the idle slots. */
+  wantsPause = false;
   /** Takes the delay of each mark that is measured. */
   onDelay: ((speaker: MemberId, delayMs: number) => void) | undefined;
   readonly #membership: Membership;
@@ -53,7 +55,7 @@ export class MeetingListener implements AudioJudge {
   readonly #silence: SilenceWatch;
   /** Earlier slots are not judged. */
   #firstSlot = Number.POSITIVE_INFINITY;
-  /** The same for marks, which a degraded link can destroy without causing silence. */
+  /** Earlier marks accuse nobody, because an impaired link can destroy them without causing silence. */
   #firstMarkSlot = 0;
   #causes: readonly MeetingCause[] = [];
   /** The absences whose errors wait, because a long delay may yet explain them. They count as faults nevertheless. */
@@ -88,13 +90,14 @@ export class MeetingListener implements AudioJudge {
   }
 
   advance({ slot, isJoining, obstacle }: ListeningSlot): void {
-    const { id, call, session, nowMs, slotAt } = this.#membership;
+    const { id, call, session, nowMs, slotAt, unreportedPublishers } = this.#membership;
     const { ledger } = this;
-    const { impairment } = session;
+    const isExcused = isImpaired(session);
     const subscriptions = call.subscriptions(ledger !== null);
-    const publishersMax = subscriptions - this.#membership.unreportedPublishers;
+    const publishersMax = subscriptions - unreportedPublishers;
+    this.wantsPause = false;
     if (!this.#mayHearLate()) this.#explainAbsence();
-    if (subscriptions === 0 || impairment === 'offline') {
+    if (subscriptions === 0 || session.impairment === 'offline') {
       this.restart();
       this.#expectation?.suspend();
       this.suspects = [];
@@ -102,7 +105,7 @@ export class MeetingListener implements AudioJudge {
       return;
     }
     if (slot >= this.#firstSlot) this.#watchSilence(slot, publishersMax);
-    if (this.#outcome !== 'verified') this.#outcome = obstacle ?? (impairment === 'none' ? 'no-speaker' : 'impaired');
+    if (this.#outcome !== 'verified') this.#outcome = obstacle ?? (isExcused ? 'impaired' : 'no-speaker');
     if (ledger === null || obstacle !== null) {
       // The codec is known only from the first packet on.
       this.#closeExpectation();
@@ -111,22 +114,25 @@ export class MeetingListener implements AudioJudge {
       this.tonelessSpeakers = this.#silence.isInDoubt ? slotAt(slot).speakers.filter((speaker) => speaker !== id) : [];
       return this.#report([]);
     }
-    if (impairment !== 'none') {
-      this.#firstMarkSlot = Math.ceil(nowMs() / SLOT_MS) + 1;
-      ledger.interrupt();
-    }
-    const isExpecting = slot >= Math.max(this.#firstSlot, this.#firstMarkSlot);
-    ledger.advance(slot, nowMs(), { isExpecting, isJoining, publishersMax });
+    if (isExcused) this.#firstMarkSlot = Math.ceil(nowMs() / SLOT_MS) + 1;
+    ledger.advance(slot, nowMs(), {
+      isExpecting: slot >= this.#firstSlot,
+      isImpaired: slot < this.#firstMarkSlot,
+      isJoining,
+      publishersMax,
+      hasUnreportedPublishers: unreportedPublishers > 0,
+    });
     this.#report(this.#judgeActiveSpeakers(ledger, slot));
     this.suspects = ledger.suspects;
     this.tonelessSpeakers = ledger.tonelessSpeakers;
-    if (impairment === 'none') this.#account(false);
-    else this.#expectation?.suspend();
+    this.wantsPause = ledger.steadySound.wantsPause;
+    if (isExcused) this.#expectation?.suspend();
+    else this.#account(false);
   }
 
   close(): void {
     const { verify, call, session } = this.#membership;
-    if (this.ledger !== null && this.#expectation !== null && call.subscriptions(true) > 0 && session.impairment === 'none') {
+    if (this.ledger !== null && this.#expectation !== null && call.subscriptions(true) > 0 && !isImpaired(session)) {
       this.#report(this.ledger.judge(true));
       this.#account(true);
     }
@@ -264,10 +270,10 @@ export class MeetingListener implements AudioJudge {
         const firstHeardMs = session.runStartMs + (this.firstOnsetMs ?? onsetMs);
         if (!this.hasHeard) series.timeToHearMs.record(Math.max(0, firstHeardMs - call.dialedMs - this.#aloneMs));
         this.#lastHeardMs = nowMs();
+        // The generator itself may have delayed or dropped the packets of an earlier mark, so no miss would have counted either.
+        if (slot < this.#firstSlot) return;
         series.countMark(speaker, true);
         hearing?.count(speaker, true);
-        // The generator itself may have delayed or dropped the packets of an earlier mark.
-        if (slot < this.#firstSlot) return;
         series.delayMs.record(delayMs);
         this.onDelay?.(speaker, delayMs);
         mediaHistoryOf(session)?.addDelay('audio', delayMs);

@@ -2,6 +2,7 @@
 // all speakers together reveal a fault of the whole mix sooner, which matters in a large meeting.
 
 import type { MemberId } from './activity.ts';
+import type { DropoutEvidence } from './dropout-evidence.ts';
 
 /** Consecutive bad marks that establish a fault, of one speaker and of all. */
 const SPEAKER_MARKS = 3;
@@ -16,6 +17,12 @@ interface RecentMark {
   isStale: boolean;
 }
 
+interface QualityFault {
+  /** Empty if the fault affects the whole mix. */
+  readonly speakers: readonly MemberId[];
+  readonly value: number;
+}
+
 const lowerMedian = (values: readonly number[]): number => values.toSorted((left, right) => left - right)[(values.length - 1) >> 1] ?? 0;
 
 export class MarkQuality {
@@ -25,8 +32,12 @@ export class MarkQuality {
   /** The speakers whose last mark was bad, or who have had only one good mark since a fault. */
   readonly #streaks = new Map<MemberId, { badMarks: number; value: number; isRecovering: boolean }>();
   #mix: 'good' | 'intermittent' | 'bad' = 'good';
+  readonly #evidence: DropoutEvidence | undefined;
+  #isConfirmed = false;
 
-  constructor(limit: number, speakerMarks = SPEAKER_MARKS) {
+  /** With `evidence`, a fault begins only once that is sufficient. */
+  constructor(limit: number, speakerMarks = SPEAKER_MARKS, evidence?: DropoutEvidence) {
+    this.#evidence = evidence;
     this.#speakerMarks = speakerMarks;
     this.#limit = limit;
   }
@@ -45,8 +56,11 @@ export class MarkQuality {
     return this.fault?.value ?? (this.#recent.length < MIX_MARKS ? 0 : Math.min(...this.#lastValues()));
   }
 
-  /** `speakers` is empty if the fault affects the whole mix. */
-  get fault(): { readonly speakers: readonly MemberId[]; readonly value: number } | null {
+  get fault(): QualityFault | null {
+    return this.#isConfirmed ? this.#findFault() : null;
+  }
+
+  #findFault(): QualityFault | null {
     if (this.#mix !== 'bad')
       for (const [speaker, { badMarks, value }] of this.#streaks) if (badMarks >= this.#speakerMarks) return { speakers: [speaker], value };
     if (this.#mix === 'good') return null;
@@ -63,6 +77,8 @@ export class MarkQuality {
 
     if (this.#recent.push({ speaker, value, isStale: false }) > WINDOW_MARKS) this.#recent.shift();
     this.#judgeMix();
+    this.#evidence?.add(speaker, value);
+    this.#isConfirmed = this.#findFault() !== null && (this.#isConfirmed || (this.#evidence?.isSufficient ?? true));
   }
 
   /** Forgets the speakers who have no chance to show a recovery. */

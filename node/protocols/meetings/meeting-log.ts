@@ -13,6 +13,8 @@ export class MeetingLog {
   localMembers = 0;
   hearing: HearingTable | undefined;
   seeing: HearingTable | undefined;
+  /** By member with limited subscriptions, those that it receives. */
+  readonly links = new Map<MemberId, readonly MemberId[]>();
   readonly #slots = new Map<number, MeetingSlot>();
   /** By current member, the last completed slot in which it was reported. */
   readonly #lastSlots = new Map<MemberId, number>();
@@ -27,11 +29,14 @@ export class MeetingLog {
   }
 
   addMember(slot: number, member: MemberId, flags: number): void {
-    const { publishers, speakers, sounding, turnTakers, videoSenders, cameras, leavers } = this.open(slot);
+    const { publishers, speakers, sounding, silent, listed, turnTakers, videoSenders, cameras, leavers } = this.open(slot);
     (flags & ACTIVITY.hasLeft ? leavers : publishers).push(member);
     this.hearing?.addMember(member, (flags & ACTIVITY.hasLeft) !== 0);
     if (flags & ACTIVITY.speaks) speakers.push(member);
     if (flags & ACTIVITY.sentSound) sounding.push(member);
+    if (flags & ACTIVITY.wasSilent) silent.push(member);
+    if (flags & ACTIVITY.isListed) listed.push(member);
+    if (flags & ACTIVITY.hasLeft) this.links.delete(member);
     if (flags & ACTIVITY.takesTurns) turnTakers.push(member);
     if (flags & ACTIVITY.sendsVideo) videoSenders.push(member);
     if (flags & ACTIVITY.hasCamera) cameras.set(member, flags);
@@ -50,7 +55,7 @@ export class MeetingLog {
     for (const member of leavers) this.#lastSlots.delete(member);
     for (const member of publishers) this.#lastSlots.set(member, slot);
     if (this.#lastSlots.size > publishers.length) {
-      this.#slots.set(slot, { ...this.#previous, marks: [], sounding: [], videoSenders: [], cameras: new Map() });
+      this.#slots.set(slot, { ...this.#previous, marks: [], sounding: [], silent: [], listed: [], videoSenders: [], cameras: new Map() });
       for (const [member, lastSlot] of this.#lastSlots) if (slot - lastSlot >= VANISHED_SLOTS) this.#lastSlots.delete(member);
     }
     this.#previous = this.slotAt(slot);

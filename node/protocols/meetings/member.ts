@@ -7,9 +7,11 @@ import type { QualityInput } from '../media/emodel.ts';
 import type { AudioListener } from '../media/marks/audio-tap.ts';
 import { DecodeBatch } from '../media/marks/decode-batch.ts';
 import { type HeardMark, isMarkCodec, MARK_MS, MEETING_CODES, SLOT_CODES, SYLLABLE_CODES } from '../media/marks/format.ts';
+import type { SoundLevel } from '../media/marks/level.ts';
 import type { Voice } from '../media/marks/voice.ts';
 import { ACTIVITY, type ActivityReport, type SentMark } from './activity.ts';
 import { type ListeningSlot, MeetingListener } from './listener.ts';
+import { RoomWatch } from './room-watch.ts';
 import {
   hasTurn,
   isDoubtedMarkDue,
@@ -23,7 +25,7 @@ import {
   SLOT_MS,
 } from './schedule.ts';
 import { SILENT_MS } from './silence-watch.ts';
-import type { MeetingCall, Membership } from './types.ts';
+import { isImpaired, type MeetingCall, type Membership } from './types.ts';
 import { MeetingViewer } from './viewer.ts';
 
 /** A mark begins this long after its slot, so that a timer that is a little late does not cut it off. */
@@ -78,6 +80,8 @@ export class MeetingMember implements AudioListener {
   readonly viewer: MeetingViewer | undefined;
   readonly #membership: Membership;
   readonly #listener: MeetingListener;
+  /** Null unless the meeting is verified. */
+  readonly #room: RoomWatch | null;
   readonly #onClose: (unreportedMark: SentMark | null) => void;
   #state: 'dialing' | 'entered' | 'closed' = 'dialing';
   #enteredMs = 0;
@@ -90,18 +94,25 @@ export class MeetingMember implements AudioListener {
   readonly #markedSlots: number[] = [];
   #sentMarks: MarkHistory = { count: 0, wasSpoken: false, isAsked: false };
   #isYielding = false;
+  /** It has been pausing since the start of the slot. */
+  #isSilent = false;
 
   constructor(membership: Membership, voice: Voice, onClose: (unreportedMark: SentMark | null) => void) {
     this.voice = voice;
     this.#membership = membership;
+    this.#room = membership.verify && new RoomWatch(membership);
     this.#listener = new MeetingListener(membership);
     this.#onClose = onClose;
     const { id, video, session, nowMs } = membership;
+    this.#listener.onDelay = (speaker, delayMs) => {
+      this.#room?.addSource(speaker);
+      this.viewer?.account.noteAudioDelay(speaker, delayMs);
+    };
     if (video === undefined) return;
     const { stampIntervalMs, addsFiller } = video;
     this.camera = new Camera({ sender: id, stampIntervalMs, addsFiller, runStartMs: session.runStartMs, nowMs });
     this.viewer = new MeetingViewer(membership, video);
-    this.#listener.onDelay = (speaker, delayMs) => this.viewer?.account.noteAudioDelay(speaker, delayMs);
+    this.viewer.account.onSeen = this.#room?.addSource;
   }
 
   /** The call has done what it takes to get into the meeting. Call it again after each further step through a menu. */
@@ -126,6 +137,7 @@ export class MeetingMember implements AudioListener {
     decodeBatch.flush();
     if (this.#state === 'entered') this.#listener.close();
     this.viewer?.close();
+    this.#room?.close();
     this.#state = 'closed';
     this.#onClose(this.#mark);
   }
@@ -153,9 +165,10 @@ export class MeetingMember implements AudioListener {
       this.#listener.advance({ slot: knownSlot, isJoining: this.#isJoiningIn(knownSlot), obstacle: this.#obstacle });
       this.viewer?.advance({ slot: start.slot, knownSlot, isExcused: isDisturbed || this.#isJoiningIn(start.slot) });
       if (verify !== null) this.#addDoubts(report);
+      if (!this.#isJoiningIn(knownSlot) && !isImpaired(this.#membership.session)) this.#room?.advance(knownSlot, report);
       if (call.isPublisher) this.#addActivity(report);
     }
-    this.#isYielding = false;
+    [this.#isYielding, this.#isSilent] = [false, false];
     this.#sentMarks.isAsked ||= verify !== null && slotAt(knownSlot).toneless.includes(id);
     if (verify !== null && this.voice.canMark) this.#speak(start, !isLate && this.#state === 'entered');
   }
@@ -174,6 +187,10 @@ export class MeetingMember implements AudioListener {
 
   onSound(atMs: number): void {
     this.#listener.lastSoundMs = atMs - this.#membership.session.runStartMs;
+  }
+
+  onLevel(level: SoundLevel, atMs: number): void {
+    this.#listener.ledger?.steadySound.add(level, atMs - this.#membership.session.runStartMs);
   }
 
   onMark(mark: HeardMark): void {
@@ -208,7 +225,8 @@ export class MeetingMember implements AudioListener {
   }
 
   #addDoubts(report: ActivityReport): void {
-    const { suspects, tonelessSpeakers } = this.#listener;
+    const { suspects, tonelessSpeakers, wantsPause } = this.#listener;
+    if (wantsPause) report.pauseRequests = append(report.pauseRequests, [this.#membership.id]);
     report.suspects.push(...suspects);
     if (tonelessSpeakers.length > 0) report.toneless = append(report.toneless, tonelessSpeakers);
     const videoSuspects = this.viewer?.account.suspects ?? [];
@@ -217,18 +235,28 @@ export class MeetingMember implements AudioListener {
 
   #addActivity(report: ActivityReport): void {
     const { id, call, session } = this.#membership;
-    const { impairment } = session;
+    const isOffline = session.impairment === 'offline';
     const mark = this.#mark;
     const hasSentSound = (this.voice.takeSentSoundMs() >= SOUND_MS_MIN && !this.#isYielding) || mark?.isIntact === true;
     const flags =
       (this.voice.canMark ? ACTIVITY.speaks : 0) |
       (hasSentSound && !this.#isMenuAudio(report.slot) ? ACTIVITY.sentSound : 0) |
       (call.sendsVideo?.() && !this.#isJoiningIn(report.slot) ? ACTIVITY.sendsVideo : 0) |
-      (call.takesTurns ? ACTIVITY.takesTurns : 0);
+      (call.takesTurns ? ACTIVITY.takesTurns : 0) |
+      (this.#wasSilent() ? ACTIVITY.wasSilent : 0) |
+      ((call.countRoomPublishers?.() ?? null) !== null && !this.#isJoiningIn(report.slot) ? ACTIVITY.isListed : 0);
+    const isLossy = session.impairment !== 'none' && session.impairedLink?.isLossy === true;
     report.members.push(id);
-    report.flags.push((impairment === 'offline' ? 0 : flags) | this.#cameraFlags(report.slot));
-    if (mark !== null) report.marks.push({ ...mark, isImpaired: mark.isImpaired || impairment !== 'none' });
+    report.flags.push((isOffline ? 0 : flags) | (isLossy ? ACTIVITY.isLossy : 0) | this.#cameraFlags(report.slot));
+    if (mark !== null)
+      report.marks.push({ ...mark, isIntact: mark.isIntact && !isOffline, isImpaired: mark.isImpaired || isImpaired(session) });
     this.#mark = null;
+  }
+
+  /** The audio of an impaired link can arrive at any time. */
+  #wasSilent(): boolean {
+    const { verify, session } = this.#membership;
+    return verify !== null && !isImpaired(session) && (this.#isSilent || !this.voice.isOpen);
   }
 
   #cameraFlags(slot: number): number {
@@ -236,7 +264,7 @@ export class MeetingMember implements AudioListener {
     const { video, session } = this.#membership;
     if (camera === undefined || !video?.call.hasCamera) return 0;
     // Viewers expect a sender only from the slot after its first report.
-    if (session.impairment !== 'none' || this.#isJoiningIn(slot + 1)) return ACTIVITY.hasCamera;
+    if (isImpaired(session) || this.#isJoiningIn(slot + 1)) return ACTIVITY.hasCamera;
     const stamps = camera.isStamping ? ACTIVITY.stampsVideo : 0;
     const marks = camera.hasMarkedSince(slot * SLOT_MS) ? ACTIVITY.marksVideo : 0;
     return ACTIVITY.hasCamera | stamps | marks;
@@ -257,19 +285,21 @@ export class MeetingMember implements AudioListener {
     return mustYield(id, slot, known) || isDoubtedMarkDue(meeting, slot, known);
   }
 
-  #speak({ slot, knownSlot }: SlotStart, mayMark: boolean): void {
+  #speak({ slot, knownSlot, isLate }: SlotStart, mayMark: boolean): void {
     const { id, meeting, session, slotAt } = this.#membership;
     const known = slotAt(knownSlot);
     const atMs = session.runStartMs + slot * SLOT_MS + MARK_OFFSET_MS;
     const areReportsSlow = slot - knownSlot > PROMPT_LAG_SLOTS;
     if (!mayMark || !isMarkDue(id, meeting, slot, known)) {
-      this.#isYielding = this.#mustPause(slot, areReportsSlow, known);
+      const isPauseRequested = known.pauseRequests.length > 0 && isIdleSlot(meeting, slot);
+      this.#isYielding = isPauseRequested || this.#mustPause(slot, areReportsSlow, known);
+      this.#isSilent = isPauseRequested && !isLate;
       // Two pauses cover the whole slot, because the members' audio reaches the mixer with different delays.
       if (this.#isYielding) for (const offsetMs of [0, SLOT_MS - MARK_MS]) this.voice.yieldTo(atMs - MARK_OFFSET_MS + offsetMs);
       return;
     }
     const isSpoken = isMarkSpoken(id, this.#sentMarks, areReportsSlow, known);
-    const mark = { speaker: id, isSpoken, isIntact: false, isJoining: this.#isJoiningIn(slot), isImpaired: session.impairment !== 'none' };
+    const mark = { speaker: id, isSpoken, isIntact: false, isJoining: this.#isJoiningIn(slot), isImpaired: isImpaired(session) };
     this.#mark = mark;
     this.#markedSlots[slot % SLOT_CODES] = slot;
     this.voice.sendMark({ meeting: meeting % MEETING_CODES, slot: slot % SLOT_CODES, isSpoken }, atMs, (latenessMs) => {

@@ -16,6 +16,8 @@ interface ExpectedMark {
   readonly slot: number;
   /** Neither side was still joining. */
   readonly isFirm: boolean;
+  /** The scenario impairs one side, so a miss is counted but accuses nobody. */
+  isExcused: boolean;
   readonly isSpoken: boolean;
   isCounted: boolean;
 }
@@ -48,8 +50,8 @@ export class MissedMarks {
     return (this.#unheard.get(speaker) ?? this.#dormant.get(speaker) ?? []).some((mark) => mark.slot < slot);
   }
 
-  expect({ speaker, isSpoken = false }: SentMark, slot: number, isFirm: boolean): void {
-    const mark = { speaker, slot, isFirm, isSpoken, isCounted: false };
+  expect({ speaker, isSpoken = false }: SentMark, slot: number, isFirm: boolean, isExcused: boolean): void {
+    const mark = { speaker, slot, isFirm, isExcused, isSpoken, isCounted: false };
     const earlier = this.#unheard.get(speaker) ?? this.#dormant.get(speaker) ?? [];
     this.#dormant.delete(speaker);
     this.#unheard.set(speaker, [...earlier, mark].slice(-MARKS_MAX));
@@ -71,12 +73,17 @@ export class MissedMarks {
     return earlier.filter(({ isFirm, isCounted }) => isFirm && !isCounted).length;
   }
 
-  forget(isExcused: (mark: ExpectedMark) => boolean): void {
+  /** Excuses the marks that are still on their way. */
+  excusePending(): void {
+    for (const marks of this.#unheard.values()) for (const mark of marks) mark.isExcused ||= mark.slot > this.dueSlot;
+  }
+
+  forget(isIrrelevant: (mark: ExpectedMark) => boolean): void {
     if (this.#unheard.size + this.#dormant.size === 0) return;
-    this.#streak = this.#streak.filter((mark) => !isExcused(mark));
+    this.#streak = this.#streak.filter((mark) => !isIrrelevant(mark));
     for (const bySpeaker of [this.#unheard, this.#dormant])
       for (const [speaker, marks] of bySpeaker) {
-        const kept = marks.filter((mark) => !isExcused(mark));
+        const kept = marks.filter((mark) => !isIrrelevant(mark));
         if (kept.length === 0) bySpeaker.delete(speaker);
         else bySpeaker.set(speaker, kept);
       }
@@ -91,9 +98,9 @@ export class MissedMarks {
 
   /** Returns the speaker of each missed mark that has not been counted yet. Those of the joining time count only for `missing` speakers. */
   takeMisses(missing: readonly MemberId[]): MemberId[] {
-    const misses = this.#overdue([...this.#unheard.values()].flat()).filter(
-      ({ speaker, isFirm, isCounted }) => !isCounted && (isFirm || missing.includes(speaker)),
-    );
+    const misses = [...this.#unheard.values()]
+      .flat()
+      .filter(({ speaker, slot, isFirm, isCounted }) => slot <= this.dueSlot && !isCounted && (isFirm || missing.includes(speaker)));
     for (const mark of misses) mark.isCounted = true;
     return misses.map(({ speaker }) => speaker);
   }
@@ -119,7 +126,8 @@ export class MissedMarks {
     return new Set(misses.map(({ speaker }) => speaker)).size >= Math.min(speakerCount, MEETING_MISSES);
   }
 
+  /** Returns those of the marks that count against the bridge. */
   #overdue(marks: readonly ExpectedMark[]): ExpectedMark[] {
-    return marks.filter(({ slot }) => slot <= this.dueSlot);
+    return marks.filter(({ slot, isExcused }) => slot <= this.dueSlot && !isExcused);
   }
 }

@@ -18,6 +18,8 @@ export interface MeetingSlot {
   readonly publishers: MemberId[];
   readonly speakers: MemberId[];
   readonly sounding: MemberId[];
+  readonly silent: MemberId[];
+  readonly listed: MemberId[];
   readonly turnTakers: MemberId[];
   readonly videoSenders: MemberId[];
   /** The `ACTIVITY` of the members that may send video. */
@@ -25,6 +27,7 @@ export interface MeetingSlot {
   readonly leavers: MemberId[];
   readonly suspects: MemberId[];
   readonly toneless: MemberId[];
+  readonly pauseRequests: MemberId[];
   readonly marks: SentMark[];
 }
 
@@ -32,12 +35,15 @@ export const emptySlot = (): MeetingSlot => ({
   publishers: [],
   speakers: [],
   sounding: [],
+  silent: [],
+  listed: [],
   turnTakers: [],
   videoSenders: [],
   cameras: new Map(),
   leavers: [],
   suspects: [],
   toneless: [],
+  pauseRequests: [],
   marks: [],
 });
 

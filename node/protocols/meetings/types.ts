@@ -20,6 +20,8 @@ export interface MeetingCall {
   /** Returns the number of publishers whose audio should arrive now: infinity for a mix, and 0 on hold. */
   readonly subscriptions: (isVerified: boolean) => number;
   readonly takesTurns: boolean;
+  /** Returns the number of other publishers that the server lists for its room, or null if the server has no such list. */
+  readonly countRoomPublishers?: () => number | null;
   /** Whether it now sends video that a forwarding bridge should offer to the others. */
   readonly sendsVideo?: () => boolean;
   /** Undefined if it neither sends nor receives video. */
@@ -60,9 +62,13 @@ interface CulpritHost {
 }
 
 export type MemberSession = Pick<EndpointContext, 'runStartMs' | 'fail' | 'expect' | 'streamPolicy'> &
+  Partial<Pick<EndpointContext, 'impairedLink'>> &
   ExpectationOwner &
   MediaHistoryHost &
   CulpritHost;
+
+/** Whether the scenario impairs a member's link so much that its bridge cannot be blamed for what is lost. */
+export const isImpaired = ({ impairment }: MemberSession): boolean => impairment === 'degraded' || impairment === 'offline';
 
 /** A member's place in its meeting. */
 export interface Membership {
@@ -82,6 +88,8 @@ export interface Membership {
   /** Returns the time from the start of the run. */
   readonly nowMs: () => number;
   readonly slotAt: (slot: number) => MeetingSlot;
+  /** What `RoomWatch` has reported for each member. */
+  readonly links: ReadonlyMap<MemberId, readonly MemberId[]>;
   readonly nameOf: (member: MemberId) => string;
   readonly identifierOf?: (member: MemberId) => Identifier | undefined;
 }

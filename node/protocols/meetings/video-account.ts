@@ -23,6 +23,7 @@ function describe({ cause, senders, value }: VideoFinding, { id, meeting, nameOf
   const predicates: Record<VideoCause, string> = {
     'participant-missing': isEachRequired ? `does not see ${names}` : `sees ${plural(value, 'member')} too few, and none of ${names}`,
     'participant-frozen': `sees a frozen picture of ${isEachRequired ? names : `${value} of ${names}`}`,
+    'speaker-unseen': `did not see ${names} while that member had the turn`,
     'video-foreign': `sees ${names} of meeting ${value}`,
     'video-late': `sees ${names} ${Math.round(value)} ms late`,
   };
@@ -32,6 +33,7 @@ function describe({ cause, senders, value }: VideoFinding, { id, meeting, nameOf
 export class VideoAccount {
   hasSeen = false;
   suspects: readonly MemberId[] = [];
+  onSeen: ((sender: MemberId) => void) | undefined;
   readonly #membership: Membership;
   readonly #verification: VideoVerification;
   readonly #ledger: VideoLedger;
@@ -75,6 +77,7 @@ export class VideoAccount {
     const { state, findings } = judgment;
     this.suspects = judgment.suspects.slice(0, CULPRITS_MAX);
     this.hasSeen ||= observation.delaysMs.size > 0;
+    for (const sender of observation.delaysMs.keys()) this.onSeen?.(sender);
     this.#record(observation, judgment);
     const isBlank = state === 'unknown' && observation.expected.length > 0 && observation.delaysMs.size === 0;
     this.#blankStreak = isBlank && this.#verification.view === 'speaker' ? this.#blankStreak + 1 : 0;

@@ -21,6 +21,8 @@ export interface Observation {
   readonly places: number;
   /** How many of the places cannot have been taken by video that is not identifiable. */
   readonly certainPlaces: number;
+  /** The expected members are speakers that the viewer has not seen in their turn. */
+  readonly isAboutTurns?: boolean;
   readonly isFrozen: (member: MemberId) => boolean;
 }
 
@@ -95,6 +97,7 @@ export class VideoLedger {
     const earlier = this.#incompleteStreak < INCOMPLETE_OBSERVATIONS ? this.#incomplete : observation;
     const { unseen, emptyPlaces } = absenceIn(observation, earlier);
     if (emptyPlaces === 0) return null;
+    if (observation.isAboutTurns) return { cause: 'speaker-unseen', senders: unseen, value: emptyPlaces };
     const frozen = unseen.filter(observation.isFrozen);
     if (frozen.length >= emptyPlaces) return { cause: 'participant-frozen', senders: frozen, value: emptyPlaces };
     return { cause: 'participant-missing', senders: unseen, value: emptyPlaces };

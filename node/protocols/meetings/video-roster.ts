@@ -10,8 +10,7 @@ export interface Period {
   readonly toMs: number;
 }
 
-export interface VideoRoster {
-  readonly fromMs: number;
+export interface VideoRoster extends Period {
   /** The other members whose video was identifiable all the time. */
   readonly expected: MemberId[];
   /** The other members that may have sent any video. */
@@ -35,6 +34,7 @@ export function videoRosterOf(membership: Membership, period: Period, identity: 
   const otherPublishers = Math.max(...slots.map(({ publishers }) => publishers.length - Number(publishers.includes(id))));
   return {
     fromMs: period.fromMs,
+    toMs: period.toMs,
     expected,
     cameras,
     unexpectedCameras: cameras.length - expected.length + unreportedPublishers,

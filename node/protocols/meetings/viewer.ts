@@ -5,13 +5,14 @@
 import { allowsSilence } from '../../stats/delivery-account.ts';
 import { PARTICIPANTS_STREAM, type ViewerOutcome } from '../../stats/metrics/meeting-video-metrics.ts';
 import { isDecodableCodec } from '../media/codec/video/depacketize.ts';
+import { QUALITY_INTERVAL_MS } from '../media/emodel.ts';
 import { readMarks } from '../media/pictures/mark-reader.ts';
 import { WatchedVideo, type WatchVideo } from '../media/pictures/watched-video.ts';
 import { ACTIVITY, type MemberId } from './activity.ts';
 import { FloorWatch } from './floor-watch.ts';
 import { type MarkSample, MarkSampler } from './mark-sampler.ts';
 import { SLOT_MS } from './schedule.ts';
-import type { Membership, VideoVerification } from './types.ts';
+import { isImpaired, type Membership, type VideoVerification } from './types.ts';
 import { VideoAccount } from './video-account.ts';
 import type { Observation } from './video-ledger.ts';
 import { lastSlotOf, type Period, type VideoRoster, videoRosterOf } from './video-roster.ts';
@@ -23,7 +24,7 @@ interface StampPeriod extends Period {
   readonly delaysMs: ReadonlyMap<MemberId, number>;
   /** The number of videos that arrived without stamps. */
   readonly anonymousVideos: number;
-  /** The last senders of the videos that have stopped. */
+  /** The last senders of the videos that have stopped, or whose frames cannot be decoded. */
   readonly frozen: readonly (MemberId | null)[];
   readonly subscriptions: number;
 }
@@ -44,10 +45,11 @@ export class MeetingViewer {
   readonly #floor: FloorWatch | null;
   #videos: WatchedVideo[] = [];
   /** The current period. Null while nothing is observed. */
-  #period: { readonly fromMs: number; readonly delaysMs: Map<MemberId, number>; subscriptions: number } | null = null;
+  #period: { readonly fromMs: number; subscriptions: number } | null = null;
   /** The periods whose reports are still on their way. */
   readonly #unjudged: StampPeriod[] = [];
   #sampler: MarkSampler | null = null;
+  #lossySenderMs = Number.NEGATIVE_INFINITY;
 
   constructor(membership: Membership, verification: VideoVerification) {
     this.account = new VideoAccount(membership, verification);
@@ -56,9 +58,20 @@ export class MeetingViewer {
     this.#floor = verification.view === 'speaker' ? new FloorWatch(membership.id) : null;
   }
 
+  /** Whether the scenario says whom it should see. */
+  get hasView(): boolean {
+    return this.#verification.view !== undefined;
+  }
+
+  /** Whether the scenario has recently made the link of a sender lose packets. */
+  get hasLossySender(): boolean {
+    return this.#membership.nowMs() - this.#lossySenderMs < 2 * QUALITY_INTERVAL_MS;
+  }
+
   readonly watchVideo: WatchVideo = (codecName, requestKeyframe) => {
-    const video = new WatchedVideo(codecName, requestKeyframe, (sender, delayMs) => this.#period?.delaysMs.set(sender, delayMs));
-    this.#videos = [...this.#videos.filter(({ isClosed }) => !isClosed), video];
+    const video = new WatchedVideo(codecName, requestKeyframe);
+    // A video that has closed still has its place in the current period.
+    this.#videos = [...this.#videos.filter(({ isClosed }) => !isClosed || this.#period !== null), video];
     return video;
   };
 
@@ -66,12 +79,12 @@ export class MeetingViewer {
     const { id, session, slotAt } = this.#membership;
     const { cameras } = slotAt(knownSlot);
     this.#floor?.add(knownSlot, slotAt(knownSlot));
+    if (cameras.values().some((flags) => flags & ACTIVITY.isLossy)) this.#lossySenderMs = slot * SLOT_MS;
     const hasVideo = this.#videos.length > 0 || cameras.size > Number(cameras.has(id));
     const subscriptions = hasVideo ? this.#verification.call.subscriptions() : 0;
     if (subscriptions === 0) return this.#pause();
-    const isImpaired = session.impairment !== 'none';
-    this.account.explain(isImpaired ? 'impaired' : 'no-sender');
-    if (isExcused || isImpaired) return this.#pause();
+    this.account.explain(isImpaired(session) ? 'impaired' : 'no-sender');
+    if (isExcused || isImpaired(session)) return this.#pause();
     this.account.resume();
     this.#advancePeriod(slot * SLOT_MS, subscriptions);
     this.#updateSampler(slot * SLOT_MS, knownSlot);
@@ -109,14 +122,15 @@ export class MeetingViewer {
 
   #advancePeriod(nowMs: number, subscriptions: number): void {
     const period = this.#period;
-    if (period !== null) {
-      period.subscriptions = Math.min(period.subscriptions, subscriptions);
-      if (nowMs - period.fromMs < PERIOD_MS) return;
-      const { anonymous = [], stopped = [] } = this.#videosSince(period.fromMs);
-      const frozen = stopped.map(({ lastSender }) => lastSender);
-      if (this.#sampler === null) this.#unjudged.push({ ...period, toMs: nowMs, anonymousVideos: anonymous.length, frozen });
-    }
-    this.#period = { fromMs: nowMs, delaysMs: new Map(), subscriptions };
+    if (period !== null) period.subscriptions = Math.min(period.subscriptions, subscriptions);
+    if (period !== null && nowMs - period.fromMs < PERIOD_MS) return;
+    const delaysMs = new Map(this.#videos.flatMap((video) => [...video.takeSenders(PERIOD_MS)]));
+    this.#videos = this.#videos.filter(({ isClosed }) => !isClosed);
+    this.#period = { fromMs: nowMs, subscriptions };
+    if (period === null || this.#sampler !== null) return;
+    const { anonymous = [], stopped = [], stamped = [] } = this.#videosSince(period.fromMs);
+    const frozen = [...stopped, ...stamped].map(({ lastSender }) => lastSender);
+    this.#unjudged.push({ ...period, toMs: nowMs, delaysMs, anonymousVideos: anonymous.length, frozen });
   }
 
   /** A bridge can change between forwarding and composing, for example when a third member joins. */
@@ -166,11 +180,12 @@ export class MeetingViewer {
 
   #observationOf(
     seen: ReadonlyMap<MemberId, number>,
-    { fromMs, expected, unexpectedCameras, unexpectedPublishers }: VideoRoster,
+    roster: VideoRoster,
     subscriptions: number,
     mayShowAnybody: boolean,
   ): Omit<Observation, 'isFrozen'> {
-    const { id, meeting, session } = this.#membership;
+    const { fromMs, expected, unexpectedCameras, unexpectedPublishers } = roster;
+    const { id, meeting, session, unreportedPublishers } = this.#membership;
     const { view = 0, meetingOf } = this.#verification;
     const delaysMs = new Map<MemberId, number>();
     const strangers = new Map<number, MemberId>();
@@ -185,6 +200,11 @@ export class MeetingViewer {
     const rivals = this.#floor?.hasCameraSince(fromMs) ? unexpectedCameras : unexpectedPublishers;
     const isShownAsSpeaker = this.#floor !== null && (seen.has(id) || this.#floor.hadOwnTurnSince(fromMs));
     const isOptional = ['video-in', PARTICIPANTS_STREAM].some((name) => allowsSilence(session.streamPolicy?.(name), this.account.hasSeen));
+    // A viewer that sees nobody at all has another fault, and a member that sends no reports may have taken the floor.
+    const mustFollowTurns = seen.size > 0 && !mayShowAnybody && !isOptional && unreportedPublishers === 0;
+    const unseen = (mustFollowTurns && this.#floor?.unseenSpeakers(roster, seen, this.#sampler !== null)) || [];
+    if (unseen.length > 0)
+      return { delaysMs, strangers, expected: unseen, places: unseen.length, certainPlaces: unseen.length, isAboutTurns: true };
     const mayLackAnybody = mayShowAnybody || isShownAsSpeaker || isOptional;
     const certainPlaces = mayLackAnybody ? 0 : Math.min(tiles - unexpectedCameras, publishers - rivals);
     return { delaysMs, strangers, expected, places: Math.min(tiles, publishers), certainPlaces };

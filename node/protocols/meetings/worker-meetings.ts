@@ -46,7 +46,7 @@ const UNREPORTED_TYPES: readonly string[] = ['browser', 'sipp', 'exec'];
 const GRIDS = ['hearing', 'seeing'] as const;
 type GridName = (typeof GRIDS)[number];
 /** The lists of a report in which several members can name the same one. */
-const DOUBTS = ['suspects', 'toneless', 'videoSuspects'] as const;
+const DOUBTS = ['suspects', 'toneless', 'videoSuspects', 'pauseRequests'] as const;
 
 export interface WorkerMeetingsInit {
   readonly scenario: ValidScenario;
@@ -115,6 +115,7 @@ export class WorkerMeetings {
       unreportedPublishers: this.#unreportedPublishers,
       nowMs: this.#nowMs,
       slotAt: meeting.slotAt,
+      links: meeting.links,
       nameOf: this.#nameOf,
       identifierOf: this.#calls.identifierOf,
     };
@@ -148,7 +149,9 @@ export class WorkerMeetings {
     for (const [index, member] of members.entries()) this.#logOf(member)?.addMember(slot, member, flags[index] ?? 0);
     for (const mark of marks) this.#logOf(mark.speaker)?.open(slot).marks.push(mark);
     for (const suspect of suspects) this.#logOf(suspect)?.open(slot).suspects.push(suspect);
-    for (const speaker of report.toneless ?? []) this.#logOf(speaker)?.open(slot).toneless.push(speaker);
+    for (const list of ['toneless', 'pauseRequests'] as const)
+      for (const member of report[list] ?? []) this.#logOf(member)?.open(slot)[list].push(member);
+    for (const [member = -1, ...sources] of report.links ?? []) this.#logOf(member)?.links.set(member, sources);
   }
 
   /** The kernel has dropped packets at one of the worker's sockets. */

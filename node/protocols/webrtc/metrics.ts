@@ -2,6 +2,7 @@
 // per stream and five-second interval. Ratios are recorded from 0 to 1.
 
 import type { MetricDeclaration } from '../../stats/stats-types.ts';
+import { frameMetrics } from '../media/pictures/frame-metrics.ts';
 
 const metric =
   (kind: MetricDeclaration['kind']) =>
@@ -23,17 +24,13 @@ export const peerMetrics: readonly MetricDeclaration[] = [
   trend('ice', 'ms', 'time from the offer/answer exchange until a candidate pair worked'),
   trend('dtls', 'ms', 'time from ICE connectivity until the DTLS handshake completed'),
   trend('first_packet', 'ms', 'time from when a stream could start until its first packet', 'media'),
-  trend('first_key_frame', 'ms', 'time from when a video could start until its first complete keyframe'),
   counter('paths', 'count', 'selected paths, by local candidate type: host, srflx, relay', 'kind'),
   { ...trend('mos', 'mos', 'audio mean opinion score from the E-model (G.107)'), quality: 'mos' },
   {
     ...trend('video_score', 'mos', 'video quality from 1 to 5, based on resolution, bitrate, frame rate and freezes'),
     quality: 'video-score',
   },
-  { ...rate('frozen', 'percent', 'fraction of time that video was frozen'), measures: 'freezes', quality: 'frozen' },
-  trend('freeze_duration', 'ms', 'duration of each video freeze'),
-  trend('frame_rate', 'count', 'displayable frames per second'),
-  trend('frame_height', 'count', 'height of received frames, which shows the layer that the server chose'),
+  ...frameMetrics('webrtc'),
   { ...rate('lost', 'percent', 'rate of packets lost, before retransmission', 'media'), measures: 'loss', quality: 'packet-loss' },
   rate('unrepaired', 'percent', 'rate of packets lost, even after retransmission', 'media'),
   { ...trend('sent_loss', 'percent', "loss of sent packets since the peer's previous report", 'media'), quality: 'sent-loss' },

@@ -2,6 +2,7 @@
 
 import { ICE_TRANSPORT_TAG } from '../../stats/series.ts';
 import type { Recorder } from '../../stats/stats-types.ts';
+import { createFrameSeries } from '../media/pictures/frame-metrics.ts';
 import type { IceTransport } from './link/candidate.ts';
 import type { RtcMediaKind } from './types.ts';
 
@@ -33,11 +34,7 @@ export function createPeerSeries(recorder: Recorder) {
     signalingMs: recorder.trend('webrtc_signalling'),
     iceMs: recorder.trend('webrtc_ice'),
     dtlsMs: recorder.trend('webrtc_dtls'),
-    firstKeyFrameMs: recorder.trend('webrtc_first_key_frame'),
-    frozen: recorder.rate('webrtc_frozen'),
-    freezeMs: recorder.trend('webrtc_freeze_duration'),
-    frameRate: recorder.trend('webrtc_frame_rate'),
-    frameHeight: recorder.trend('webrtc_frame_height'),
+    ...createFrameSeries(recorder, 'webrtc'),
     roundTripMs: recorder.trend('webrtc_rtt'),
     grantedRatio: recorder.trend('webrtc_bandwidth_granted'),
     sendLatenessMs: recorder.trend('webrtc_send_lateness'),

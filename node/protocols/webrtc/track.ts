@@ -12,13 +12,16 @@ import { outageMos, PACKETS_ONLY } from '../media/emodel.ts';
 import { FLOAT_ZERO } from '../media/float-zero.ts';
 import type { MediaHistory } from '../media/history/media-history.ts';
 import { type AudioListener, AudioTap } from '../media/marks/audio-tap.ts';
+import { recordFrames } from '../media/pictures/frame-metrics.ts';
 import type { PictureCheck } from '../media/pictures/picture-check.ts';
 import type { SampleVideo } from '../media/pictures/picture-sample.ts';
 import {
   BLANK_HEIGHT_MAX,
+  KEY_REQUEST_INTERVAL_MS,
   NO_PAYLOAD,
   NOT_KEY_FRAME,
   type PlaybackStats,
+  REORDER_MS,
   VideoPlayback,
   type VideoPlaybackListener,
 } from '../media/pictures/video-playback.ts';
@@ -33,10 +36,8 @@ import type { RtcpSender } from './rtcp-sender.ts';
 import { addRatio, type PeerKindSeries, type PeerSeries } from './series.ts';
 import { videoScore } from './video-score.ts';
 
-/** How long to wait for a missing packet, with and without retransmission. */
+/** How long to wait for a missing packet that can be retransmitted. */
 const REPAIR_MS = 1_000;
-const REORDER_MS = 200;
-const KEY_REQUEST_INTERVAL_MS = 500;
 /** Shorter intervals give no meaningful rates. */
 const SPAN_MS_MIN = 1_000;
 /** DTX sends a packet every 400 ms, so a longer silence is missing audio. */
@@ -186,15 +187,17 @@ export class RemoteTrack implements VideoPlaybackListener {
     if (isMedia && !isRepair && sequence === this.nackTracker.highest) this.#updateJitter(timestamp, atMs);
     if (this.playback === null) return;
     const keyHeight = isMedia ? this.#readKeyHeight(bytes, payloadAt, to) : NO_PAYLOAD;
-    this.playback.onPacket(sequence, timestamp, markerAndType >= 0x80, keyHeight, atMs);
-    this.#pictureCheck()?.onPacket(sequence, timestamp, bytes.subarray(payloadAt, isMedia ? to : payloadAt), atMs);
-    if (this.#watched !== undefined) this.#watch(bytes, payloadAt, isMedia ? to : payloadAt, sequence, timestamp);
+    const end = isMedia ? to : payloadAt;
+    this.#pictureCheck()?.onPacket(sequence, timestamp, bytes.subarray(payloadAt, end), atMs);
+    if (this.#watched !== undefined) this.#watch(bytes, payloadAt, end, sequence, timestamp);
+    const undecodableMs = this.playback.onPacket(sequence, timestamp, markerAndType >= 0x80, keyHeight, atMs);
+    if (this.#watched !== undefined) this.#watched.undecodableMs += undecodableMs;
   }
 
   /** A phone may stamp any packet of a frame. */
   #watch(bytes: Uint8Array, from: number, to: number, sequence: number, timestamp: number): void {
     const watched = this.#watched as WatchedVideo;
-    watched.readStamp(this.#network.stamps as SendStamps, bytes, from, to, this.lastMs);
+    watched.readStamp(this.#network.stamps as SendStamps, bytes, from, to, timestamp, this.lastMs);
     if (watched.excerpt !== null) watched.record(sequence, timestamp, bytes.subarray(from, to), this.lastMs);
   }
 
@@ -434,18 +437,14 @@ export class RemoteTrack implements VideoPlaybackListener {
   /** `shown` is null if no frame was ever shown. `rateBps` counts only bits that carry a usable picture. */
   #scoreVideo(shown: PlaybackStats | null, spanMs: number, rateBps: number): number | null {
     if (shown === null && !this.isOverdue) return null;
-    const stats = shown ?? { spanMs, frames: 0, meanHeight: 0, frozenMs: spanMs };
-    addRatio(this.#series.frozen, Math.round(stats.frozenMs), Math.round(stats.spanMs));
-    if (spanMs < SPAN_MS_MIN || stats.spanMs < SPAN_MS_MIN / 2) return null;
-    const framesPerSecond = (stats.frames * 1000) / stats.spanMs;
-    this.#series.frameRate.record(framesPerSecond);
-    if (this.playback?.height) this.#series.frameHeight.record(this.playback.height);
-    return videoScore({
-      height: stats.meanHeight,
-      framesPerSecond,
-      rateBps,
-      frozenRatio: stats.frozenMs / stats.spanMs,
-    });
+    const framesPerSecond = recordFrames(this.#series, shown, spanMs, this.playback?.height ?? 0);
+    if (framesPerSecond === null) return null;
+    const frozenRatio = shown === null ? 1 : shown.frozenMs / shown.spanMs;
+    return videoScore({ height: shown?.meanHeight ?? 0, framesPerSecond, rateBps, frozenRatio });
+  }
+
+  frame(timestamp: number, isKey: boolean): void {
+    this.#watched?.showFrame(timestamp, isKey);
   }
 
   firstFrame(atMs: number): void {

@@ -2,21 +2,18 @@
 
 import { affectedGroups, clientFaultOf } from '../../plan/client-fault.ts';
 import { type Fault, RECOVER_MS_DEFAULT } from '../../plan/fault-types.ts';
-import type { Impairment } from '../../plan/impairment.ts';
+import { directionsOf, hasMildDelay, hasMildLoss, type Impairment } from '../../plan/impairment.ts';
 import type { ValidGroup, ValidScenario } from '../../plan/scenario-types.ts';
 import type { FaultReach, GroupFacts } from '../../results/measure/summary-facts.ts';
-
-/** Retransmission and concealment hide milder conditions, which therefore fail no request and interrupt no stream. */
-const LOSSY = { lossMin: 0.01, delayMsMin: 100 } as const;
 
 /** Allows for the handshakes of TCP, a proxy and TLS, and for redirects. */
 const ROUND_TRIPS_PER_REQUEST = 10;
 
-function isLossy({ up, down }: Impairment, { harmlessWaitMs = 0 }: ValidGroup): boolean {
-  const links = [up, down].filter((link) => link !== null);
-  if (links.some(({ loss, bursts, rateBps }) => loss >= LOSSY.lossMin || bursts !== null || rateBps !== null)) return true;
+function isLossy(impairment: Impairment, { harmlessWaitMs = 0 }: ValidGroup): boolean {
+  const links = directionsOf([impairment]);
+  if (!links.every(hasMildLoss)) return true;
   const roundTripMs = links.reduce((total, { delayMs, jitterMs }) => total + delayMs + jitterMs, 0);
-  return links.some(({ delayMs }) => delayMs >= LOSSY.delayMsMin) && roundTripMs * ROUND_TRIPS_PER_REQUEST >= harmlessWaitMs;
+  return !links.every(hasMildDelay) && roundTripMs * ROUND_TRIPS_PER_REQUEST >= harmlessWaitMs;
 }
 
 export function impairmentFactsOf(group: ValidGroup): Pick<GroupFacts, 'isImpaired' | 'lossyNetworks'> {

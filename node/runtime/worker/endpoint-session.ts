@@ -11,7 +11,7 @@ import type { Redactor, SecretHolder } from '../../base/redactor.ts';
 import { hashInts, keyedRng, type Rng } from '../../base/rng.ts';
 import { isOrdinaryValue } from '../../base/secrets.ts';
 import { type Culprit, callIdentifierOf, type HistorySource, type Identifier } from '../../base/trace/session-history.ts';
-import type { Impairment } from '../../plan/impairment.ts';
+import { directionsOf, hasMildDelay, hasMildLoss, type Impairment } from '../../plan/impairment.ts';
 import type { PlannedSession } from '../../plan/plan-types.ts';
 import { type TemplateValues, VALUE_SOURCE } from '../../plan/template.ts';
 import type { ClientHost, ClientSession, ClientStart } from '../../protocols/clients/types.ts';
@@ -197,8 +197,10 @@ class EndpointSession implements RunningSession, ClientHost, MeetingHost, MediaH
   }
   get impairment(): ExpectationOwner['impairment'] {
     if (this.#link === null) return 'none';
-    const directions = this.#impairments.flatMap(({ up, down }) => [up, down]).filter((conditions) => conditions !== null);
-    return directions.length === 0 ? 'none' : directions.some(({ loss }) => loss === 1) ? 'offline' : 'degraded';
+    const directions = directionsOf(this.#impairments);
+    if (directions.length === 0) return 'none';
+    if (directions.some(({ loss }) => loss === 1)) return 'offline';
+    return directions.every(hasMildLoss) && directions.every(hasMildDelay) ? 'mild' : 'degraded';
   }
   get #impairments(): Impairment[] {
     return [this.#part.impairment, ...this.#scope.impairmentsOf(this.planned)];

@@ -28,6 +28,7 @@ export const MEETING_CAUSES = [
   'audio-silent',
   'meeting-unheard',
   'speaker-missing',
+  'meeting-split',
   'crosstalk',
   'own-echo',
   'audio-late',

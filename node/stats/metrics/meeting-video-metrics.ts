@@ -13,7 +13,7 @@ export const VIDEO_METRIC = {
 /** The stream that is delivered while a viewer sees its meeting without any of the `VIDEO_CAUSES`. */
 export const PARTICIPANTS_STREAM = 'participants';
 
-export const VIDEO_CAUSES = ['participant-missing', 'participant-frozen', 'video-foreign', 'video-late'] as const;
+export const VIDEO_CAUSES = ['participant-missing', 'participant-frozen', 'speaker-unseen', 'video-foreign', 'video-late'] as const;
 export type VideoCause = (typeof VIDEO_CAUSES)[number];
 
 /** Each outcome but the first is a reason why a viewer was not verified. An earlier one has come closer to it. */

@@ -39,6 +39,17 @@ export function h263Payloads(frame: H263Frame, packetBytesMax: number): Uint8Arr
   }).flat();
 }
 
+/** By the source format of PTYPE: sub-QCIF, QCIF, CIF, 4CIF and 16CIF. */
+const HEIGHTS = [0, 96, 144, 288, 576, 1152];
+
+/** Returns -1 unless a payload in mode A begins with the header of an intra picture (H.263, 5.1), and otherwise its height. */
+export function h263KeyHeight(bytes: Uint8Array, start: number, end: number): number {
+  const at = start + MODE_A_BYTES;
+  const hasPictureHeader = at + 4 < end && bytes[at] === 0 && bytes[at + 1] === 0 && (bytes[at + 2] as number) >> 2 === 0x20;
+  const pictureType = bytes[at + 4] as number;
+  return hasPictureHeader && (pictureType & 0x02) === 0 ? (HEIGHTS[(pictureType >> 2) & 7] ?? 0) : -1;
+}
+
 /** The MCBPC code for stuffing, which follows a COD bit in an inter picture (H.263, 5.3.2). */
 const stuffingBits = (isKeyframe: boolean): number => (isKeyframe ? 9 : 10);
 

@@ -132,7 +132,7 @@ export class EngineStream implements MediaStream {
     };
     this.#voice = init.voice !== undefined && init.script?.kind === 'audio' ? new EngineVoice(init.voice, id, init.script, shared) : null;
     this.tap = init.listener !== undefined && receive?.codec ? new EngineTap(init.listener, receive) : null;
-    if (init.sampleVideo && receive) this.tap = new VideoTap(init.sampleVideo, receive, () => this.#requestKeyframe(), init.watchVideo);
+    if (receive?.videoCodec !== undefined) this.tap = new VideoTap(init, receive, () => this.#requestKeyframe());
     this.#peerReports = new SentDelivery(init);
     this.#start(compiled, countsIndex);
   }
@@ -152,6 +152,7 @@ export class EngineStream implements MediaStream {
       onQuality,
       judge: this.init.judge,
       onUsable: (ratio) => onUsable?.('in', ratio),
+      endFrames: this.tap instanceof VideoTap ? this.tap.endInterval : undefined,
     });
     meter.setExpecting(this.#isExpecting, this.#shared.nowMs());
     return meter;
@@ -312,7 +313,6 @@ export class EngineStream implements MediaStream {
   receiveStamp(bytes: Uint8Array, start: number, end: number, atMs: number): void {
     const delayMs = this.init.stamps?.delayMs(bytes, start, end, atMs) ?? NO_DELAY;
     if (delayMs !== NO_DELAY) this.#quality?.onDelay(delayMs, atMs);
-    if (this.tap instanceof VideoTap && this.init.stamps) this.tap.watched?.readStamp(this.init.stamps, bytes, start, end, atMs);
   }
 
   receiveComfortNoise(atMs: number): void {

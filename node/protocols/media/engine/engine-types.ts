@@ -11,11 +11,13 @@ import type { AudioListener } from '../marks/audio-tap.ts';
 import type { Voice } from '../marks/voice.ts';
 import type { PacketNetwork } from '../packet-batch.ts';
 import type { PacketScript } from '../packet-script.ts';
+import type { FrameSeries } from '../pictures/frame-metrics.ts';
 import type { SampleVideo } from '../pictures/picture-sample.ts';
 import type { WatchVideo } from '../pictures/watched-video.ts';
 import type { SendStamps } from '../send-stamp.ts';
 import type { NetAddress } from '../udp/udp.ts';
 import type { SilenceMode } from './silence.ts';
+import type { FrameRule } from './video-receiver.ts';
 
 export type { SrtpKey } from '../codec/srtp.ts';
 
@@ -94,9 +96,13 @@ export interface MediaStreamInit {
   readonly stamps?: SendStamps | undefined;
   /** Offers the received video for decoding. It needs `receive.videoCodec`. */
   readonly sampleVideo?: SampleVideo | undefined;
-  /** Connect the video to a member of a verified meeting. `watchVideo` needs `sampleVideo` and `stamps`. */
+  /** Connect the video to a member of a verified meeting. `watchVideo` needs `stamps`. */
   readonly camera?: Camera | undefined;
   readonly watchVideo?: WatchVideo | undefined;
+  /** Lets the decodable frames decide how much of the received video is usable. Otherwise its packets do. */
+  readonly frameRule?: Omit<FrameRule, 'requestKeyframe'> | undefined;
+  /** Asks for a keyframe through signaling, in addition to each PLI. */
+  readonly requestFastUpdate?: (() => void) | undefined;
   readonly judge?: AudioJudge | undefined;
   /** Inserts speaker marks into the sent audio, and tells how much sound was sent. */
   readonly voice?: Voice | undefined;
@@ -204,6 +210,8 @@ export interface MediaSeries {
   readonly reordered: Counter;
   readonly duplicates: Counter;
   readonly keyframeRequests: Counter;
+  /** Only for the main video. */
+  readonly frames?: FrameSeries | undefined;
   /** Counts unusable packets by kind: version, truncated, stranger, payload-type, ssrc, auth, rtcp and others. */
   readonly rejected: (kind: string, count: number) => void;
 }

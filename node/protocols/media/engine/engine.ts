@@ -354,7 +354,9 @@ class Engine implements MediaEngine, PacketSink {
       if (this.#table.gapMs > 0) counts.series.gapMs.record(this.#table.gapMs);
     } else this.#streams[id]?.receiveOther(outcome, atMs, wireBytes);
     if (outcome === DUPLICATE) return;
-    if (row[at + PACKETS_TO_TAP] !== 0 && !isDigit && !isUnexpectedType) this.#tap(id, bytes, offset, payloadStart, payloadEnd, atMs);
+    // The frames of a video would otherwise lack the sequence number of a packet of another type.
+    const isForTap = !isDigit && (!isUnexpectedType || this.#streams[id]?.init.receive?.videoCodec !== undefined);
+    if (row[at + PACKETS_TO_TAP] !== 0 && isForTap) this.#tap(id, bytes, offset, payloadStart, payloadEnd, atMs);
     if (isDigit) this.#streams[id]?.receiveDigit(bytes.subarray(payloadStart, payloadEnd), timestamp, atMs);
     else if (payloadType === COMFORT_NOISE || payloadEnd - payloadStart <= SILENCE_FRAME_BYTES_MAX)
       this.#streams[id]?.receiveComfortNoise(atMs);

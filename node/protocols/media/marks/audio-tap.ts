@@ -6,7 +6,7 @@ import { G722LowBand } from '../codec/g722.ts';
 import type { DecodeBatch, PacketPlayer } from './decode-batch.ts';
 import { MarkDetector } from './detector.ts';
 import { type HeardMark, type MarkCodec, markCodecOf, SAMPLES_PER_MS } from './format.ts';
-import { payloadLevel, sampleLevel } from './level.ts';
+import { payloadLevel, type SoundLevel, sampleLevel, soundLevelOf } from './level.ts';
 import { type OpusStreamDecoder, openOpusDecoder } from './opus-decoders.ts';
 
 export interface AudioListener {
@@ -17,6 +17,8 @@ export interface AudioListener {
   /** Called a few times a second while there is sound, or while the codec does not reveal the level. */
   onSound(atMs: number): void;
   onMark(mark: HeardMark): void;
+  /** Called about ten times a second while the audio is decoded. */
+  onLevel?(level: SoundLevel, atMs: number): void;
   /** No Opus decoder is available, so marks go unnoticed. */
   onUndecodable?(): void;
   /** Asked for each source in a codec that can be decoded. */
@@ -43,6 +45,7 @@ interface HeldPacket {
 const SOUND_SKIP_PACKETS = 11;
 /** The same after silence. More could miss a word. */
 const SILENCE_SKIP_PACKETS = 2;
+const LEVEL_INTERVAL_SAMPLES = 100 * SAMPLES_PER_MS;
 /** How long packets wait for an earlier one, as in a playout buffer. */
 const REORDER_MS = 60;
 const HELD_PACKETS_MAX = 16;
@@ -73,6 +76,7 @@ export class AudioTap {
   #opus: OpusDecoder | null | undefined;
   #silentPackets = IDLE_PACKETS;
   #packetsToLevel = 0;
+  #samplesSinceLevel = 0;
   /** The last packet that was played, and the timestamp that continues it. */
   #sequence = -1;
   #nextTimestamp = 0;
@@ -170,6 +174,11 @@ export class AudioTap {
     else if (sampleLevel(samples, count) !== 'silent') {
       this.#packetsToLevel = SOUND_SKIP_PACKETS;
       this.#listener.onSound(atMs);
+    }
+    this.#samplesSinceLevel += count;
+    if (this.#samplesSinceLevel >= LEVEL_INTERVAL_SAMPLES) {
+      this.#samplesSinceLevel = 0;
+      this.#listener.onLevel?.(soundLevelOf(samples, count), atMs);
     }
     if (gap > 0) this.#sink?.push(SILENCE, gap, atMs - gap / SAMPLES_PER_MS);
     this.#sink?.push(samples, count, atMs);

@@ -61,6 +61,37 @@ export function amplitudeBesideTone(samples: Int16Array, start: number, count: n
   return sum / probeCount;
 }
 
+/** The RMS levels of a stretch of audio: at the frequency of the default tone, and at all others. */
+export interface SoundLevel {
+  readonly toneRms: number;
+  readonly otherRms: number;
+}
+
+const TONE_WAVES = [Math.cos, Math.sin].map((wave) =>
+  Float64Array.from({ length: DEFAULT_TONE_PERIOD }, (_, at) => wave((2 * Math.PI * at) / DEFAULT_TONE_PERIOD)),
+) as [Float64Array, Float64Array];
+
+/** `count` must cover at least one period of the default tone. A constant offset is inaudible, and is left out. */
+export function soundLevelOf(samples: Int16Array, count: number): SoundLevel {
+  const [cosine, sine] = TONE_WAVES;
+  const length = count - (count % DEFAULT_TONE_PERIOD);
+  let [sum, squares, real, imaginary] = [0, 0, 0, 0];
+  for (let phase = 0; phase < DEFAULT_TONE_PERIOD; phase++) {
+    let folded = 0;
+    for (let at = phase; at < length; at += DEFAULT_TONE_PERIOD) {
+      const sample = samples[at] as number;
+      folded += sample;
+      squares += sample * sample;
+    }
+    sum += folded;
+    real += folded * (cosine[phase] as number);
+    imaginary += folded * (sine[phase] as number);
+  }
+  const tonePower = (2 * (real * real + imaginary * imaginary)) / length ** 2;
+  const otherPower = squares / length - (sum / length) ** 2 - tonePower;
+  return { toneRms: Math.sqrt(tonePower), otherRms: Math.sqrt(Math.max(0, otherPower)) };
+}
+
 /** A new decoder begins with its smallest step and no prediction, so its output is far below the true level. */
 const G722_LIMITS = { silent: 12, loud: 32 };
 

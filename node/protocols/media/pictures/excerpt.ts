@@ -28,14 +28,6 @@ interface Packet {
   readonly payload: Uint8Array;
 }
 
-function startsKeyframe(codec: DecodableCodec, payload: Uint8Array): boolean {
-  const format = RECEIVED_VIDEO_FORMATS[codec];
-  if (format !== undefined) return format.keyHeight(payload, 0, payload.length) >= 0;
-  // H.263 in mode A: a picture start code, and the coding type in PTYPE (H.263, 5.1).
-  const hasPictureHeader = payload[4] === 0 && payload[5] === 0 && (payload[6] ?? 0) >> 2 === 0x20;
-  return hasPictureHeader && ((payload[8] ?? 0) & 0x02) === 0;
-}
-
 export class Excerpt {
   readonly codec: DecodableCodec;
   /** By 16-bit sequence number. */
@@ -62,7 +54,8 @@ export class Excerpt {
         this.#packets.clear();
         this.#firstSequence = sequence & 0xffff;
       }
-      if (payload.length > 0 && startsKeyframe(this.codec, payload)) this.#keyframeMs = atMs;
+      if (payload.length > 0 && (RECEIVED_VIDEO_FORMATS[this.codec]?.keyHeight(payload, 0, payload.length) ?? -1) >= 0)
+        this.#keyframeMs = atMs;
     }
     this.#packets.set(sequence & 0xffff, { atMs, timestamp, payload: Buffer.from(payload) });
     return this.#keyframeMs !== null && (atMs - this.#keyframeMs >= lengthMs || this.#packets.size >= packetsMax);

@@ -40,6 +40,11 @@ export class PictureSample {
     this.#queue = queue;
   }
 
+  /** Whether the scenario says what the video must show. */
+  get isRequired(): boolean {
+    return Boolean(this.#required);
+  }
+
   of(viewer: PictureViewer): SampleVideo {
     return (codecName, requestKeyframe) => this.#sample(viewer, codecName.toUpperCase(), requestKeyframe);
   }

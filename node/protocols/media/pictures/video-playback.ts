@@ -10,6 +10,9 @@ const FREEZE_MS_MIN = 150;
 /** An ongoing freeze counts only after this long, because the publisher may have left and the notification may still be in flight. */
 export const ONGOING_FREEZE_MS_MIN = 1_000;
 const BUFFERED_PACKETS_MAX = 2_000;
+/** How long a receiver waits for a missing packet that it cannot request. */
+export const REORDER_MS = 200;
+export const KEY_REQUEST_INTERVAL_MS = 500;
 /** LiveKit ends a video with black keyframes of 8 or 2 lines, which do not reflect its resolution. */
 export const BLANK_HEIGHT_MAX = 16;
 
@@ -19,6 +22,7 @@ export const NO_PAYLOAD = -2;
 
 export interface VideoPlaybackListener {
   firstFrame(atMs: number): void;
+  frame(timestamp: number, isKey: boolean): void;
   freeze(durationMs: number): void;
   isAwaited(sequence: number): boolean;
 }
@@ -45,6 +49,8 @@ export class VideoPlayback {
   #nextSequence = -1;
   #timestamp = 0;
   #isInFrame = false;
+  #isInKeyFrame = false;
+  #packetMs = Number.NaN;
   /** NaN before the first frame. `#frameIntervalMs` is NaN before the second. */
   #shownMs = Number.NaN;
   #shownTimestamp = 0;
@@ -65,9 +71,15 @@ export class VideoPlayback {
     return !Number.isNaN(this.#shownMs);
   }
 
-  /** Accepts each packet once, in any order. */
-  onPacket(sequence: number, timestamp: number, isLast: boolean, keyHeight: number, atMs: number): void {
-    if (sequence < this.#nextSequence) return;
+  /**
+   * Accepts each packet once, in any order. Returns the time since the previous one if the video was undecodable in it, because
+   * it waited for a keyframe or a repair, and otherwise 0. Unlike a freeze, that is never caused by a late sender.
+   */
+  onPacket(sequence: number, timestamp: number, isLast: boolean, keyHeight: number, atMs: number): number {
+    if (sequence < this.#nextSequence) return 0;
+    const pauseMs = atMs - this.#packetMs;
+    this.#packetMs = atMs;
+    const isUndecodable = (this.needsKeyFrame || this.#hasBuffered) && pauseMs > 0;
     if (sequence === this.#nextSequence) this.#decode(timestamp, isLast, keyHeight, atMs);
     else {
       // A keyframe does not depend on earlier packets, except for its own first packets.
@@ -77,6 +89,7 @@ export class VideoPlayback {
       this.#hasBuffered = true;
     }
     this.drain(atMs);
+    return isUndecodable ? Math.min(pauseMs, ONGOING_FREEZE_MS_MIN) : 0;
   }
 
   /** Decodes held packets up to the next awaited one. Must be called after giving up on a packet. */
@@ -101,6 +114,7 @@ export class VideoPlayback {
   /** Restarts for a new SSRC. */
   restart(): void {
     this.#buffered.clear();
+    this.#packetMs = Number.NaN;
     this.#skipTo(-1);
   }
 
@@ -116,7 +130,7 @@ export class VideoPlayback {
     if (keyHeight === NO_PAYLOAD) return;
     // A server that drops upper layers may drop the marker bit with them.
     if (this.#isInFrame && timestamp !== this.#timestamp) this.#show(atMs);
-    if (keyHeight >= 0) this.needsKeyFrame = false;
+    if (keyHeight >= 0) [this.needsKeyFrame, this.#isInKeyFrame] = [false, true];
     if (keyHeight > (this.height === 0 ? 0 : BLANK_HEIGHT_MAX)) this.height = keyHeight;
     this.#timestamp = timestamp;
     this.#isInFrame = !isLast;
@@ -125,6 +139,8 @@ export class VideoPlayback {
 
   #show(atMs: number): void {
     if (this.needsKeyFrame) return;
+    this.#listener.frame(this.#timestamp, this.#isInKeyFrame);
+    this.#isInKeyFrame = false;
     if (this.hasShownFrame) {
       const stepMs = ((this.#timestamp - this.#shownTimestamp) | 0) / TICKS_PER_MS;
       if (stepMs === 0) return;

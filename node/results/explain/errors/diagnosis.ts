@@ -189,6 +189,13 @@ const RESPONSE_DIAGNOSES: readonly (readonly [RegExp, DiagnosisText])[] = [
     },
   ],
   [
+    /^meeting-split$/,
+    {
+      text: 'a meeting was split into separate rooms',
+      hint: 'check that all members name the same room, and that a load balancer sends them to the same server',
+    },
+  ],
+  [
     /^crosstalk$/,
     {
       text: 'listeners heard another meeting',
@@ -225,7 +232,24 @@ const RESPONSE_DIAGNOSES: readonly (readonly [RegExp, DiagnosisText])[] = [
   ],
   [
     /^participant-frozen$/,
-    { text: "a participant's video was frozen", hint: 'check whether the bridge still receives and decodes the sender in the example' },
+    {
+      text: "a participant's video was frozen",
+      hint: 'check the packet loss, and whether the bridge still receives the sender in the example and passes on keyframe requests',
+    },
+  ],
+  [
+    /^speaker-unseen$/,
+    {
+      text: 'the picture did not follow the speaker',
+      hint: "check the bridge's video mode; if it needs more than 3 s or real speech to switch, lengthen `turns` or send `file: builtin` as audio",
+    },
+  ],
+  [
+    /^video-incomplete$/,
+    {
+      text: 'video frames were incomplete',
+      hint: 'check the packet loss and the MTU, and whether the bridge passes on keyframe requests',
+    },
   ],
   [
     /^video-foreign$/,

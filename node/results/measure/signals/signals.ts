@@ -73,6 +73,8 @@ const CONCLUSIVE_SAMPLES_MIN = 5;
 /** A request that took this long was pending for a whole window. */
 const PENDING_MS_MIN = 1000;
 const LOSS: readonly (MeasuredQuantity | undefined)[] = ['loss', 'freezes', 'stalls'];
+/** A call that requests no keyframes stays frozen after the target has recovered. The delivery of `video-in` covers the others. */
+const CALL_FREEZES = /^(sip|h323|rtp)_frozen$/;
 const MEETING_RULES = new Map<string, Source['rule']>([
   [VIDEO_METRIC.seen, NORMAL_RANGE_RULES.heard],
   [VIDEO_METRIC.delay, NORMAL_RANGE_RULES.mouthToEar],
@@ -175,7 +177,9 @@ function qualityMetricsOf({ types }: SummaryFacts): (MetricDeclaration & { reado
     const meetingRule = MEETING_RULES.get(name);
     if (meetingRule !== undefined) return [{ ...metric, is: { kind: 'media', rule: meetingRule } }];
     if (metric.kind === 'rate')
-      return LOSS.includes(metric.measures) ? [{ ...metric, is: { kind: 'media', rule: NORMAL_RANGE_RULES.loss } }] : [];
+      return LOSS.includes(metric.measures) && !CALL_FREEZES.test(name)
+        ? [{ ...metric, is: { kind: 'media', rule: NORMAL_RANGE_RULES.loss } }]
+        : [];
     if (metric.unit === 'mos') return [{ ...metric, is: { kind: 'media', rule: NORMAL_RANGE_RULES.score } }];
     const isLatency = metric.kind === 'trend' && (metric.requests !== undefined || main.has(name) || metric.measures === 'round-trips');
     return isLatency ? [{ ...metric, is: { kind: 'latency', rule: NORMAL_RANGE_RULES.latency } }] : [];

@@ -19,7 +19,16 @@ async function missedVideos(senders: (s: number) => number, offered: (s: number)
   const log = new MeetingLog();
   const nowS = (): number => clock.nowMs() / 1000;
   const session = { runStartMs: 0, impairment: 'none' } as MemberSession;
-  const shared = { meeting: 0, meetingCount: 1, session, verify: null, unreportedPublishers: 0, nowMs: clock.nowMs, slotAt: log.slotAt };
+  const shared = {
+    meeting: 0,
+    meetingCount: 1,
+    session,
+    verify: null,
+    unreportedPublishers: 0,
+    links: log.links,
+    nowMs: clock.nowMs,
+    slotAt: log.slotAt,
+  };
   const members = Array.from({ length: MEMBERS }, (_, id) => {
     const call = { dialedMs: 0, isPublisher: true, subscriptions: () => 0, takesTurns: false, sendsVideo: () => id < senders(nowS()) };
     return new MeetingMember({ ...shared, id, call, nameOf: String }, new Voice({ sendsMarks: false }), () => {});

@@ -39,6 +39,7 @@ class VideoRoom {
 
   constructor(init: JanusPluginInit) {
     this.#init = init;
+    init.host.roster = this.#publishers;
     this.#publisherHandle = new JanusHandle(init, { isSending: true });
     this.#isPublishing = publishedKindsOf(init.group.sends).length > 0 || init.group.data === 'sends';
     this.#expectData = this.#isPublishing ? null : init.host.deferData();

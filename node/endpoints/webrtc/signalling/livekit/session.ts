@@ -176,6 +176,7 @@ export class LivekitSession implements SignalingSession {
       turns.name = participant.identity;
       turns.talkers = () => this.#publishers.members.filter(({ tracks }) => tracks.some(isAudio)).map(({ identity }) => identity);
     }
+    this.#host.roster = this.#publishers;
     this.#updateParticipants(otherParticipants);
   }
 
