@@ -3,9 +3,12 @@
 import type { Verdict } from '../../schemas/summary-types.ts';
 import { type Block, textBlocks } from './blocks.ts';
 
-/** The losses of a tainted run may be the generator's, and must not be declared as intended. */
+/** The reasons that say that the generator was late or failed. Missing measurements cause no losses. */
+const GENERATOR_TROUBLE: readonly string[] = ['tainted', 'generator-errors'];
+
+/** Losses that the generator may have caused must not be declared as intended. */
 export const advisableDeclarations = ({ reasons, declarations = [] }: Verdict): NonNullable<Verdict['declarations']> =>
-  reasons.some(({ level }) => level === 'taint') ? [] : declarations;
+  reasons.some(({ code }) => GENERATOR_TROUBLE.includes(code)) ? [] : declarations;
 
 /** The run passes only with all lines, so their headings form one sentence. */
 export const declarationBlocks = (declarations: Verdict['declarations'] = []): Block[] =>
