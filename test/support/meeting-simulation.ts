@@ -10,8 +10,10 @@ import { endpointType } from '../../node/endpoints/sip/index.ts';
 import { takeTurns } from '../../node/protocols/calls/call-turns.ts';
 import { MediaHistory } from '../../node/protocols/media/history/media-history.ts';
 import { MARK_MS, type Mark, type MarkCondition, SYLLABLE_CODES } from '../../node/protocols/media/marks/format.ts';
+import type { SoundLevel } from '../../node/protocols/media/marks/level.ts';
 import type { VoiceContent } from '../../node/protocols/media/marks/recording.ts';
 import { Voice } from '../../node/protocols/media/marks/voice.ts';
+import { TONE_AMPLITUDE } from '../../node/protocols/media/sources.ts';
 import type { MeetingMember } from '../../node/protocols/meetings/member.ts';
 import { SLOT_MS } from '../../node/protocols/meetings/schedule.ts';
 import type { MemberSession } from '../../node/protocols/meetings/types.ts';
@@ -35,20 +37,25 @@ export class SimulatedCaller extends Voice {
   hasSound = true;
   playing: VoiceContent = 'tone';
   pauses = 0;
+  pausedUntilMs = 0;
   latenessMs = 0;
   impairment: MemberSession['impairment'] = 'none';
   member!: MeetingMember;
   leave: () => void = () => {};
   transmit: Voice['sendMark'] = () => {};
 
+  override get isOpen(): boolean {
+    return !this.isMuted;
+  }
   override get canMark(): boolean {
     return !this.isMuted;
   }
   override get content(): VoiceContent {
     return this.playing;
   }
-  override yieldTo(): void {
+  override yieldTo(atMs: number): void {
     this.pauses++;
+    this.pausedUntilMs = atMs + MARK_MS;
   }
   override takeSentSoundMs(): number {
     return this.hasSound && !this.isMuted ? SLOT_MS : 0;
@@ -87,6 +94,10 @@ export interface MeetingOptions {
   /** Added to the transit of the reports between the first worker and the others. */
   readonly slowLinkMs?: number;
   readonly subscriptions?: number;
+  /** The server lists the callers of each room, and this says whether two share one. */
+  readonly isListedFor?: typeof mixMinus;
+  /** Returns the levels that a listener receives besides the default tones of the others. */
+  readonly addedSound?: (talkers: number, nowMs: number) => Partial<SoundLevel>;
   readonly turnMs?: number;
   readonly codec?: string;
   readonly streams?: StreamPolicies;
@@ -216,7 +227,14 @@ export class MeetingSimulation {
     const seat = Math.floor(index / this.#meetings);
     const hasCamera = this.#options.hasCamera?.(seat) ?? true;
     const video = this.#options.findVideoDecoder && { hasCamera, mayDecode: true, subscriptions: () => subscriptions };
-    const member = this.workers[index % WORKERS]?.attend(planned, session, this.#recorder, { ...call, video }) as MeetingMember;
+    const { isListedFor } = this.#options;
+    const countRoomPublishers = (): number | null =>
+      isListedFor ? [...this.callers].filter((each) => isListedFor(each, caller)).length : null;
+    const member = this.workers[index % WORKERS]?.attend(planned, session, this.#recorder, {
+      ...call,
+      video,
+      countRoomPublishers,
+    }) as MeetingMember;
     const caller: SimulatedCaller = member.voice as SimulatedCaller;
     Object.assign(caller, { index, meeting, member, seat, joinedMs: clock.nowMs() });
     const setTalking = (isTalking: boolean): void => void Object.assign(caller, { isMuted: !isTalking });
@@ -239,6 +257,7 @@ export class MeetingSimulation {
 
   async run(seconds: number): Promise<this> {
     const { route = mixMinus, hasMusic, hasOnlyTones, act } = this.#options;
+    if (this.#options.addedSound !== undefined) this.#measureLevels();
     while (this.clock.nowMs() < seconds * 1000) {
       await this.clock.advance(SLOT_MS);
       const nowMs = this.clock.nowMs();
@@ -256,6 +275,17 @@ export class MeetingSimulation {
     for (const caller of this.callers) caller.leave();
     this.#account.flush();
     return this;
+  }
+
+  /** The default tones are in phase, which makes them as loud as they can be. */
+  #measureLevels(): void {
+    const nowMs = this.clock.nowMs();
+    for (const listener of this.callers) {
+      const talkers = [...this.callers].filter((each) => mixMinus(each, listener) && !each.isMuted && each.pausedUntilMs <= nowMs).length;
+      const { toneRms = 0, otherRms = 0 } = this.#options.addedSound?.(talkers, nowMs) ?? {};
+      listener.member.onLevel({ toneRms: toneRms + (talkers * TONE_AMPLITUDE) / Math.SQRT2, otherRms }, nowMs);
+    }
+    this.clock.at(nowMs + 100, () => this.#measureLevels());
   }
 
   #mix(speaker: SimulatedCaller, mark: Mark, atMs: number, onSent: (latenessMs: number) => void): void {

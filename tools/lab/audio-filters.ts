@@ -1,4 +1,4 @@
-// Filters for 20 ms frames at 8 kHz that the lab's servers lack: the current RNNoise model, and static.
+// Filters for 20 ms frames at 8 kHz that the lab's servers lack: the current RNNoise model, static and hum.
 
 import { createRng } from '../../node/base/rng.ts';
 
@@ -52,4 +52,10 @@ export async function createRnnoise(): Promise<FrameFilter> {
 export function createStatic(peak = 12_000): FrameFilter {
   const rng = createRng(1);
   return (frame) => frame.map((sample) => clip(sample + rng.below(2 * peak) - peak));
+}
+
+/** A sawtooth of 60 Hz at half of full scale. */
+export function createHum(): FrameFilter {
+  let time = 0;
+  return (frame) => frame.map((sample) => clip(sample + 0x8000 * ((((time++ * 60) / 8000) % 1) - 0.5)));
 }

@@ -1,10 +1,9 @@
-// mixer-faults: runs meetings of three on two nodes against Asterisk ConfBridge and Janus AudioBridge, once in each
-// broken and healthy state. RNNoise and static are applied by a SIP bridge of the lab.
-// The scenarios have `verify: true` and no thresholds. A broken run must exit
-// with 99 and report the cause of its state. A healthy run must exit with 0 and no error, with every listener verified.
-// The video states run once each, on Janus VideoRoom, on ConfBridge, and on a SIP bridge that switches video or composes a live 3 by 3
-// mosaic with ffmpeg. `--rows` selects `audio`, `video` or video states by name.
-// It needs root.
+// mixer-faults: runs meetings on two nodes, once in each broken and healthy state. The scenarios have `meetings.verify` and no
+// thresholds. A broken run must exit with 99 and report the cause of its state, and a healthy run must exit with 0 and no error.
+// The audio states use Asterisk ConfBridge, Janus AudioBridge, and a SIP bridge of the lab that adds RNNoise or static. The video
+// states use Janus VideoRoom, ConfBridge, and a SIP bridge that switches video or composes a live mosaic with ffmpeg. The remaining
+// states add packet loss, split rooms, hum, stalled processes and unusual members. Only wrong verdicts are listed by name.
+// `--rows` selects `audio`, `video`, `meetings`, or states of the last two by name. It needs root.
 
 import { out } from '../../../node/adapters/terminal.ts';
 import { EXIT } from '../../../node/base/errors.ts';
@@ -15,10 +14,11 @@ import { startMixerLab } from '../../lab/mixers/lab.ts';
 import { BROKEN_STATES, HEALTHY_STATES, type MixerState, SEPARATE_STATES } from '../../lab/mixers/states.ts';
 import { withSwarmHarness } from '../../lab/swarm-harness.ts';
 import { runOnTwoNodes } from '../shared/run-scenario.ts';
+import { runMeetingTrials } from './meetings/trials.ts';
 import { runVideoTrials } from './video/faults.ts';
 
 export const about = 'correct verdicts on healthy and broken meetings in Asterisk ConfBridge and Janus AudioBridge';
-export const minutesMax = 50;
+export const minutesMax = 40;
 
 /** On two cores, swarms that run side by side taint each other. */
 const CONCURRENT_RUNS = 1;
@@ -79,16 +79,17 @@ async function runAudioTrials({ quick, concurrency = CONCURRENT_RUNS }: BenchOpt
   const broken = trials.slice(0, brokenStates.length);
   const healthy = trials.slice(brokenStates.length);
   const score = (some: readonly Trial[]): string => `${some.filter(isCorrect).length} of ${some.length}`;
-  publish('Broken states that fail with the right cause', score(broken));
-  publish('Healthy runs that pass', score(healthy));
-  for (const { state, summary } of broken) publish(`${state.mixer}: ${state.title}`, outcomeOf(summary));
+  publish('Broken audio states that fail with the right cause', score(broken));
+  publish('Healthy audio states that pass', score(healthy));
+  for (const { state, summary } of trials.filter((trial) => !isCorrect(trial)))
+    publish(`Wrong: ${state.mixer}, ${state.title}`, outcomeOf(summary));
   return trials.map(isCorrect);
 }
 
 export async function bench(options: BenchOptions): Promise<BenchResult> {
-  const rows = options.rows?.split(',') ?? (options.quick ? ['audio'] : ['audio', 'video']);
+  const rows = options.rows?.split(',') ?? (options.quick ? ['audio'] : ['audio', 'video', 'meetings']);
   const audioVerdicts = await runAudioTrials(options, rows);
-  const verdicts = [...audioVerdicts, ...(await runVideoTrials(rows))];
+  const verdicts = [...audioVerdicts, ...(await runVideoTrials(rows)), ...(await runMeetingTrials(rows))];
   if (verdicts.length === 0) throw new Error(`there is no row ${options.rows}`);
   return { figure: verdicts.filter(Boolean).length, unit: 'correct verdicts', baseline: null, reach: verdicts.length, better: 'higher' };
 }

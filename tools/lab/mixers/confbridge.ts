@@ -29,6 +29,10 @@ export const CONFBRIDGE_MODES = {
   menu: { prefix: '19', steps: ['Read(PIN,conf-getpin,20,,1,5)', `GotoIf($["\${PIN}" != "${CONFBRIDGE_PIN}"]?3)`, join()] },
   videoOfTalker: { prefix: '20', steps: [join('', 'talker')] },
   videoForwarded: { prefix: '23', steps: [join('', 'sfu')] },
+  videoOfFirst: { prefix: '21', steps: [join('marked', 'marked')] },
+  defaults: { prefix: '22', steps: [join('loud')] },
+  small: { prefix: '24', steps: [join('', 'small')] },
+  deaf: { prefix: '25', steps: ['Set(MUTEAUDIO(out)=on)', join()] },
   late200: { prefix: '26', steps: delayed(200) },
   // The # after a PIN ends the first Echo.
   echo: { prefix: '27', steps: ['Echo()', 'Echo()'] },
@@ -64,7 +68,7 @@ const MODULES = [
   'codec_g722 codec_gsm codec_opus_open_source codec_resample codec_speex format_gsm func_speex func_jitterbuffer func_channel',
   'res_http_websocket res_pjsip_transport_websocket res_srtp res_pjsip_registrar res_pjsip_authenticator_digest',
   'res_pjsip_endpoint_identifier_user',
-  'app_confbridge bridge_softmix bridge_simple res_musiconhold app_read app_echo app_dial app_playback func_volume',
+  'app_confbridge bridge_softmix bridge_simple res_musiconhold app_read app_echo app_dial app_playback func_volume res_mutestream',
 ];
 const VOICE = 'en_US_f_Allison';
 
@@ -73,7 +77,12 @@ const userProfile = (name: string, ...settings: string[]): string[] => [`[${name
 const PROFILES = [
   ['[talker]', 'type=bridge', 'video_mode=follow_talker'],
   ['[sfu]', 'type=bridge', 'video_mode=sfu'],
+  ['[marked]', 'type=bridge', 'video_mode=first_marked'],
+  ['[small]', 'type=bridge', 'max_members=3'],
+  // Asterisk's own defaults announce every member.
+  ['[loud]', 'type=user'],
   userProfile('default_user'),
+  userProfile('marked', 'marked=yes'),
   userProfile('pin', `pin=${CONFBRIDGE_PIN}`),
   userProfile('muted', 'startmuted=yes'),
   userProfile('guest', 'wait_marked=yes', 'music_on_hold_when_empty=yes'),

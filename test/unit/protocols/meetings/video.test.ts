@@ -34,6 +34,7 @@ const HEALTHY: Record<string, VideoOptions> = {
   'the scenario does not say how many are shown': { view: undefined, layout: onlyOne },
   'video is a little late, and the scenario has no view': { view: undefined, layout: withFirst({ delayMs: 1_500 }) },
   'a camera is turned off and on': { isCameraOn: ({ seat }, nowMs) => seat !== 0 || nowMs % 24_000 < 12_000 },
+  'the links are mildly impaired': { act: (caller) => (caller.impairment = 'mild') },
   'a member leaves': { act: (caller, { clock }) => caller.seat === 0 && clock.nowMs() > 20_000 && caller.leave() },
   'the video is interrupted briefly': { layout: (others, { nowMs }) => (nowMs > 8_000 && nowMs < 11_000 ? [] : others) },
   'the bridge begins to compose': { isComposed: (nowMs) => nowMs > 12_000 },
@@ -131,6 +132,48 @@ describe('a bridge that follows the speaker, with a member that has no camera', 
   it('is unverified if its video stops while that member keeps talking', async () => {
     const simulation = await run({ layout: stopping });
     expect(simulation.total('meeting_viewers', 'no-sender')).toBe(4);
+  });
+});
+
+it.each<[string, (frame: number) => boolean, boolean]>([
+  ['never', () => true, false],
+  ['for a third of the time', (frame) => frame % 24 >= 8, false],
+  ['for most of the time', (frame) => frame % 24 >= 20, true],
+])('decides whether a member is seen whose frames can be decoded %s', async (_, isUndecodable, isSeen) => {
+  const simulation = await simulateVideo(SEED, { view: 'all', layout: withFirst({ isUndecodable }) }).run(24);
+  expect([simulation.causes, simulation.lostStreams]).toEqual(isSeen ? [[], 0] : [['participant-frozen'], VIEWERS]);
+});
+
+describe('a viewer of the speaker, with turns', () => {
+  /** The bridge switches to a member once that has talked for the given time. */
+  function following(afterMs: number): Layout {
+    const mutedMs = new Map<object, number>();
+    const shown = new Map<object, Tile[]>();
+    return (others, { viewer, nowMs }) => {
+      for (const { sender } of others) if (sender.isMuted) mutedMs.set(sender, nowMs);
+      const talking = others.filter(({ sender }) => nowMs - (mutedMs.get(sender) ?? 0) > afterMs);
+      if (talking.length === 1 || !shown.get(viewer)?.length) shown.set(viewer, [...talking, ...others].slice(0, 1));
+      return shown.get(viewer) ?? [];
+    };
+  }
+  const run = (options: VideoOptions, seconds = 32) => simulateVideo(SEED, { view: 'speaker', ...options }).run(seconds);
+
+  it.each([
+    [5_000, 3_000, false],
+    [4_000, 1_000, false],
+    [2_000, 3_000, false],
+    [12_000, 2_000, true],
+  ])('passes with turns of %d ms if the bridge switches after %d ms (composed: %s)', async (turnMs, afterMs, isComposed) => {
+    expect((await run({ turnMs, layout: following(afterMs), isComposed: () => isComposed })).errors).toEqual([]);
+  });
+
+  it('fails if the picture stays on one member', async () => {
+    const simulation = await run({ turnMs: 5_000, layout: onlyOne });
+    expect([simulation.causes, simulation.lostStreams]).toEqual([['speaker-unseen'], VIEWERS]);
+  });
+
+  it('fails if a composed picture stays on one member', async () => {
+    expect((await run({ turnMs: 20_000, layout: onlyOne, isComposed: () => true }, 70)).causes).toEqual(['speaker-unseen']);
   });
 });
 

@@ -35,7 +35,7 @@ export async function runVideoTrials(rows: readonly string[]): Promise<boolean[]
       const { isCorrect, outcome } = judge(state, summary);
       out(`${isCorrect ? 'correct' : 'WRONG  '} ${state.name}: ${outcome}`);
       if (!isCorrect) for (const { message } of summary.verdict.reasons) out(`        ${message}`);
-      publish(`Video, ${state.cause === null ? 'healthy' : 'broken'}: ${state.name}`, outcome);
+      if (!isCorrect) publish(`Wrong: ${state.name}`, outcome);
       verdicts.push(isCorrect);
     }
     publish('Video states with the right verdict and cause', `${verdicts.filter(Boolean).length} of ${verdicts.length}`);

@@ -1,0 +1,129 @@
+// Runs the states of states.ts for the benchmark `mixer-faults`, each on two nodes and against a bridge of its own.
+
+import { readFileSync } from 'node:fs';
+import { out } from '../../../../node/adapters/terminal.ts';
+import { EXIT } from '../../../../node/base/errors.ts';
+import type { Summary } from '../../../../node/results/schemas/summary-types.ts';
+import { sum } from '../../../../node/stats/numbers.ts';
+import { publish } from '../../../bench-helpers.ts';
+import { createHum } from '../../../lab/audio-filters.ts';
+import { startJanus } from '../../../lab/janus/janus.ts';
+import { CONFBRIDGE_MODES, CONFBRIDGE_RTP_PORTS, startConfBridge } from '../../../lab/mixers/confbridge.ts';
+import { dropDatagrams } from '../../../lab/nft-loss.ts';
+import { startSipBridge } from '../../../lab/sip-bridge/sip-bridge.ts';
+import { kill, type SwarmHarness, sleep, withSwarmHarness } from '../../../lab/swarm-harness.ts';
+import { runOnTwoNodes } from '../../shared/run-scenario.ts';
+import { MEETING_STATES, type MeetingState, type Members } from './states.ts';
+
+const CALL_SECONDS = 24;
+const ROOM = 4_000;
+/** The calls have been running for some seconds by then. */
+const DISTURBANCE_DELAY_MS = 12_000;
+const STALL_INTERVAL_MS = 2_000;
+const STALLS_MS = { 'bridge stalls': [400], 'worker stalls': [200, 300, 500, 800] };
+
+interface Bridge {
+  readonly pid?: number;
+  readonly targets?: object;
+  groupOf(members: Members, room: number): { type: string; behavior: object };
+  stop(): Promise<void>;
+}
+
+const sipGroup = (port: number, number: string | number): ReturnType<Bridge['groupOf']> => ({
+  type: 'sip',
+  behavior: { server: `sip:127.0.0.1:${port}`, call: `sip:${number}@127.0.0.1` },
+});
+
+async function startBridge({ to, count }: Members): Promise<Bridge> {
+  if (to === 'humming bridge') {
+    const bridge = await startSipBridge();
+    bridge.addRoom(ROOM, { codec: 'VP8', size: count, filter: createHum() });
+    return { groupOf: () => sipGroup(bridge.port, ROOM), stop: bridge.stop };
+  }
+  if (to === 'VideoRoom') {
+    const { url, host, admin, stop } = await startJanus();
+    for (const room of [ROOM, ROOM + 1])
+      await admin({ janus: 'message_plugin', plugin: 'janus.plugin.videoroom', request: { request: 'create', room, publishers: 20 } });
+    const groupOf: Bridge['groupOf'] = (_, room) => ({ type: 'webrtc', behavior: { janus: { url, plugin: 'videoroom', room } } });
+    return { targets: { janus: `${host}:*` }, groupOf, stop };
+  }
+  const { pid, sipPort, stop } = await startConfBridge();
+  const prefixOf = ({ to: mode }: Members): string => CONFBRIDGE_MODES[mode as keyof typeof CONFBRIDGE_MODES].prefix;
+  return { pid, groupOf: (members, room) => sipGroup(sipPort, `${prefixOf(members)}${room}`), stop };
+}
+
+function scenarioOf({ name, groups, verify = true, seconds = CALL_SECONDS }: MeetingState, bridge: Bridge): object {
+  const load = { shape: [{ ramp: '100%', over: '2s' }, { hold: `${seconds}s` }] };
+  const entries = groups.map((members, index) => {
+    const { type, behavior } = bridge.groupOf(members, ROOM + Number(members.isAstray === true));
+    return [`members${index}`, { type, perMeeting: members.count, load, behavior: { ...behavior, ...members.behavior }, ...members.group }];
+  });
+  return { name, targets: bridge.targets, meetings: { count: 1, verify }, groups: Object.fromEntries(entries) };
+}
+
+const isWorker = (pid: number): boolean => readFileSync(`/proc/${pid}/cmdline`, 'utf8').includes('worker.mjs');
+
+async function disturb({ disturbance }: MeetingState, bridge: Bridge, harness: SwarmHarness, ended: AbortSignal): Promise<void> {
+  if (disturbance === undefined) return;
+  await sleep(DISTURBANCE_DELAY_MS);
+  const pid = disturbance === 'worker stalls' ? harness.pids().find(isWorker) : bridge.pid;
+  if (pid === undefined) throw new Error(`there is no process for "${disturbance}"`);
+  if (disturbance === 'bridge crashes') return kill(pid);
+  const stallsMs = STALLS_MS[disturbance];
+  for (let index = 0; !ended.aborted; index++) {
+    const stallMs = stallsMs[index % stallsMs.length] as number;
+    kill(pid, 'SIGSTOP');
+    await sleep(stallMs);
+    kill(pid, 'SIGCONT');
+    await sleep(STALL_INTERVAL_MS - stallMs);
+  }
+}
+
+async function runState(state: MeetingState, harness: SwarmHarness): Promise<Summary> {
+  const bridge = await startBridge(state.groups[0] as Members);
+  const ended = new AbortController();
+  const losses = (state.loss ?? []).map(({ percent, end, match }) => dropDatagrams(CONFBRIDGE_RTP_PORTS.join('-'), percent, end, match));
+  try {
+    const run = runOnTwoNodes(harness, scenarioOf(state, bridge)).finally(() => ended.abort());
+    const [summary] = await Promise.all([run, disturb(state, bridge, harness, ended.signal)]);
+    return summary;
+  } finally {
+    for (const loss of losses) loss.stop();
+    await bridge.stop();
+  }
+}
+
+function judge({ cause, disturbance, groups }: MeetingState, summary: Summary): { isCorrect: boolean; outcome: string } {
+  const { verdict, errors, conversation } = summary;
+  const causes = [...new Set(errors.causes.map((error) => error.cause))];
+  const verified = sum(conversation?.groups.map((row) => row.verified) ?? []);
+  const outcome = `exit ${verdict.exitCode}: ${causes.join(', ') || 'no errors'}; ${verified} listeners verified`;
+  if (cause !== null) return { isCorrect: verdict.exitCode === EXIT.thresholdFailed && causes.includes(cause), outcome };
+  // A stalled generator taints the run, which must be the only reason that it gives.
+  const hasPassed = disturbance === undefined ? verdict.exitCode === EXIT.pass : verdict.reasons.every(({ level }) => level !== 'fail');
+  // A single member has nobody to hear.
+  const hasEvidence = verified > 0 || sum(groups.map(({ count }) => count)) === 1;
+  return { isCorrect: hasPassed && hasEvidence && causes.length === 0, outcome };
+}
+
+/** Returns whether each verdict was correct. `rows` selects states by name, or all of them with `meetings`. */
+export async function runMeetingTrials(rows: readonly string[]): Promise<boolean[]> {
+  const states = MEETING_STATES.filter(({ name }) => rows.includes('meetings') || rows.includes(name));
+  if (states.length === 0) return [];
+  return withSwarmHarness(async (harness) => {
+    const verdicts: boolean[] = [];
+    for (const state of states) {
+      const summary = await runState(state, harness);
+      const { isCorrect, outcome } = judge(state, summary);
+      out(`${isCorrect ? 'correct' : 'WRONG  '} ${state.name}: ${outcome}`);
+      if (!isCorrect) for (const { message } of summary.verdict.reasons) out(`        ${message}`);
+      if (!isCorrect) publish(`Wrong: ${state.name}`, outcome);
+      verdicts.push(isCorrect);
+    }
+    publish(
+      'Networks, rooms, stalls and unusual members with the right verdict and cause',
+      `${verdicts.filter(Boolean).length} of ${verdicts.length}`,
+    );
+    return verdicts;
+  });
+}
