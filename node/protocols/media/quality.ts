@@ -9,7 +9,6 @@
 import type { IntervalQuality } from '../../base/trace/session-history.ts';
 import { type AudioJudge, outageMos, PACKETS_ONLY, PLAYOUT_MS_MAX, QUALITY_INTERVAL_MS } from './emodel.ts';
 import type { MediaPause, MediaSeries } from './engine/engine-types.ts';
-import type { PacketInterval } from './engine/video-receiver.ts';
 import { WIRE_OVERHEAD_BYTES } from './packet-script.ts';
 import type { ReceiveTable } from './receive-stats.ts';
 import { STAMP_INTERVAL_MS } from './send-stamp.ts';
@@ -44,6 +43,17 @@ export interface QualityInit {
   readonly onUsable: (ratio: number | null) => void;
   /** For video, it measures the frames of each interval, and returns the usable fraction in place of that of the packets. */
   readonly endFrames?: ((packets: PacketInterval) => number | null) | undefined;
+}
+
+/** What the stream's packet statistics say about an interval that has ended. */
+export interface PacketInterval {
+  readonly atMs: number;
+  /** Null if the interval says nothing about the peer. */
+  readonly usableRatio: number | null;
+  /** The stream has fallen silent, without any evidence of a pause. */
+  readonly isInOutage: boolean;
+  /** No further packet is measured, at least until a hold ends. */
+  readonly isEnd: boolean;
 }
 
 export interface IntervalInputs {

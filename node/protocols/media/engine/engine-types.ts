@@ -17,7 +17,6 @@ import type { WatchVideo } from '../pictures/watched-video.ts';
 import type { SendStamps } from '../send-stamp.ts';
 import type { NetAddress } from '../udp/udp.ts';
 import type { SilenceMode } from './silence.ts';
-import type { FrameRule } from './video-receiver.ts';
 
 export type { SrtpKey } from '../codec/srtp.ts';
 
@@ -51,6 +50,13 @@ export interface RemoteMedia {
 }
 
 export type StreamDirection = 'in' | 'out';
+
+export interface FrameRule {
+  /** Whether the scenario itself may have damaged the video, so that only its packets are judged. */
+  readonly isExcused: () => boolean;
+  /** Called once, when the video has been unusable for a while although its packets arrive. */
+  readonly onIncomplete: (detail: string) => void;
+}
 
 export interface MediaStreamInit {
   /**
@@ -100,7 +106,7 @@ export interface MediaStreamInit {
   readonly camera?: Camera | undefined;
   readonly watchVideo?: WatchVideo | undefined;
   /** Lets the decodable frames decide how much of the received video is usable. Otherwise its packets do. */
-  readonly frameRule?: Omit<FrameRule, 'requestKeyframe'> | undefined;
+  readonly frameRule?: FrameRule | undefined;
   /** Asks for a keyframe through signaling, in addition to each PLI. */
   readonly requestFastUpdate?: (() => void) | undefined;
   readonly judge?: AudioJudge | undefined;

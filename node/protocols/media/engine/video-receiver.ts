@@ -8,8 +8,9 @@ import { FLOAT_ZERO } from '../float-zero.ts';
 import { type FrameSeries, recordFrames } from '../pictures/frame-metrics.ts';
 import { KEY_REQUEST_INTERVAL_MS, NO_PAYLOAD, REORDER_MS, VideoPlayback, type VideoPlaybackListener } from '../pictures/video-playback.ts';
 import type { WatchedVideo } from '../pictures/watched-video.ts';
-import { SILENCE_MS_MIN } from '../quality.ts';
+import { type PacketInterval, SILENCE_MS_MIN } from '../quality.ts';
 import { DROPOUT_MAX, MISORDER_MAX } from '../receive-stats.ts';
+import type { FrameRule } from './engine-types.ts';
 
 const TICKS_PER_MS = 90;
 /** A video that is joined between two keyframes may take this long to show its first frame. */
@@ -17,30 +18,12 @@ const FIRST_FRAME_MS_MAX = 3_000;
 /** One unusable interval can be a single outage, which has a cause of its own. */
 const CONFIRMING_INTERVALS = 2;
 
-export interface FrameRule {
-  readonly requestKeyframe: () => void;
-  /** Whether the scenario itself may have damaged the video, so that only its packets are judged. */
-  readonly isExcused: () => boolean;
-  /** Called once, when the video has been unusable for a while although its packets arrive. */
-  readonly onIncomplete: (detail: string) => void;
-}
-
 export interface VideoReceiverInit {
   readonly format: Pick<VideoPayloadFormat, 'keyHeight'>;
   readonly series: FrameSeries;
   readonly watched: WatchedVideo | undefined;
   readonly rule: FrameRule | undefined;
-}
-
-/** What the stream's packet statistics say about an interval that has ended. */
-export interface PacketInterval {
-  readonly atMs: number;
-  /** Null if the interval says nothing about the peer. */
-  readonly usableRatio: number | null;
-  /** The stream has fallen silent, without any evidence of a pause. */
-  readonly isInOutage: boolean;
-  /** No further packet is measured, at least until a hold ends. */
-  readonly isEnd: boolean;
+  readonly requestKeyframe: () => void;
 }
 
 const keySize: PictureWidth = { width: 0 };
@@ -87,7 +70,7 @@ export class VideoReceiver implements VideoPlaybackListener {
     // The packet by which a keyframe is recognized can follow others of the same frame, such as an H.264 delimiter.
     if (!header.isLast && atMs - this.#firstMs < REORDER_MS) return;
     this.#requestedMs = atMs;
-    rule.requestKeyframe();
+    this.#init.requestKeyframe();
   }
 
   /** Returns the extended sequence number of a packet, and notes what is missing before it. */

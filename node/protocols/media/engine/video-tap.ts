@@ -5,8 +5,9 @@ import { read16, read32 } from '../../../base/binary/big-endian.ts';
 import { RECEIVED_VIDEO_FORMATS } from '../codec/video/formats.ts';
 import type { PictureCheck } from '../pictures/picture-check.ts';
 import type { WatchedVideo } from '../pictures/watched-video.ts';
+import type { PacketInterval } from '../quality.ts';
 import type { MediaStreamInit } from './engine-types.ts';
-import { type PacketInterval, type RtpHeader, VideoReceiver } from './video-receiver.ts';
+import { type RtpHeader, VideoReceiver } from './video-receiver.ts';
 
 type ReceiveFormat = NonNullable<MediaStreamInit['receive']>;
 
@@ -65,8 +66,8 @@ export class VideoTap {
     const format = RECEIVED_VIDEO_FORMATS[videoCodec.toUpperCase()];
     this.#check = sampleVideo?.(videoCodec, requestKeyframe) ?? null;
     this.#watched = watchVideo?.(videoCodec, requestKeyframe);
-    const rule = frameRule && { ...frameRule, requestKeyframe };
-    this.#receiver = format && series.frames && new VideoReceiver({ format, series: series.frames, watched: this.#watched, rule }, atMs);
+    const shared = { watched: this.#watched, rule: frameRule, requestKeyframe };
+    this.#receiver = format && series.frames && new VideoReceiver({ format, series: series.frames, ...shared }, atMs);
   }
 
   setFormat(format: ReceiveFormat): void {
