@@ -29,11 +29,12 @@ interface RunningBridge {
 interface Bridge {
   readonly title: string;
   readonly cores: number;
+  /** The bridge must carry about 15 meetings, so that one more or less is well within the allowed spread. */
+  readonly meetingSize: number;
   start(): Promise<RunningBridge>;
 }
 
-const MEETING_SIZE = 3;
-const SEARCH_FLAGS = ['--by', 'meetings', '--from', '8', '--up-to', '64', '--hold', '6s'];
+const SEARCH_FLAGS = ['--by', 'meetings', '--from', '8', '--up-to', '48', '--hold', '6s'];
 const SEARCH_COUNT = 3;
 const SPREAD_PERCENT_MAX = 15;
 /** Ten times the default, so that the generator does not take the CPU time that the limit allows. */
@@ -61,16 +62,16 @@ async function startAudioBridge(): Promise<RunningBridge> {
 }
 
 const BRIDGES: Readonly<Record<string, Bridge>> = {
-  asterisk: { title: 'Asterisk ConfBridge', cores: 0.25, start: startAsterisk },
-  janus: { title: 'Janus AudioBridge', cores: 0.4, start: startAudioBridge },
+  asterisk: { title: 'Asterisk ConfBridge', cores: 0.25, meetingSize: 3, start: startAsterisk },
+  janus: { title: 'Janus AudioBridge', cores: 0.8, meetingSize: 2, start: startAudioBridge },
 };
 
-function scenarioOf({ meetings, targets, members }: RunningBridge): object {
+function scenarioOf({ meetings, targets, members }: RunningBridge, perMeeting: number): object {
   return {
     name: 'meeting-capacity',
     targets,
     meetings: { count: 1, verify: true, ...meetings },
-    groups: { members: { ...members, perMeeting: MEETING_SIZE, load: { shape: [{ ramp: '100%', over: '6s' }, { hold: '30s' }] } } },
+    groups: { members: { ...members, perMeeting, load: { shape: [{ ramp: '100%', over: '6s' }, { hold: '30s' }] } } },
     thresholds: { meeting_heard: 'rate>90%', meeting_delay: 'p(95)<300' },
   };
 }
@@ -78,7 +79,7 @@ function scenarioOf({ meetings, targets, members }: RunningBridge): object {
 /** Runs a command of the program against a new bridge, and returns its exit code. */
 async function runAgainst(
   harness: SwarmHarness,
-  { cores, start }: Bridge,
+  { cores, meetingSize, start }: Bridge,
   command: string,
   flags: readonly string[],
 ): Promise<number | null> {
@@ -89,7 +90,7 @@ async function runAgainst(
     bridge = await start();
     writeFileSync(join(cgroup, 'cpu.shares'), String(CPU_SHARES));
     writeFileSync(join(cgroup, 'cgroup.procs'), String(bridge.pid));
-    const scenario = harness.writeScenario(JSON.stringify(scenarioOf(bridge)));
+    const scenario = harness.writeScenario(JSON.stringify(scenarioOf(bridge, meetingSize)));
     const program = harness.start([command, scenario, ...flags, '--nodes', '1', '--run-folder', join(harness.folder, 'runs')]);
     await program.ended;
     for (const line of program.text().split('\n')) out(line);
@@ -117,7 +118,7 @@ async function measure(harness: SwarmHarness, bridge: Bridge, searchCount: numbe
   while (answers.length < searchCount) answers.push(await search(harness, bridge));
   const spread = 100 * (Math.max(...answers) / Math.min(...answers) - 1);
   publish(
-    `Meetings of ${MEETING_SIZE} on ${bridge.title} with ${bridge.cores} cores`,
+    `Meetings of ${bridge.meetingSize} on ${bridge.title} with ${bridge.cores} cores`,
     `${answers.join(', ')}; ${spread.toFixed(0)} % apart`,
   );
   const runAt = async (percent: number): Promise<number | null> => {

@@ -142,7 +142,7 @@ export function generatorLines({ generator, carries, unit }: Sizing): string[] {
   const shares = types.flatMap(({ type, share }) => (share === undefined ? [] : `${type} ${formatFractionEstimate(share)}`));
   const basis = `${load > carries.load ? 'extrapolated from' : 'measured'} ${formatShort(carries.cpuCores)} at ${formatNumber(carries.load)}`;
   return [
-    `${formatSearchLoad(load, unit)} need ${formatShort(cores)} CPU cores of the kind used in this search (${parts}); ${basis}.`,
+    `${formatSearchLoad(load, unit)} ${unit === 'meetings' && load === 1 ? 'needs' : 'need'} ${formatShort(cores)} CPU cores of the kind used in this search (${parts}); ${basis}.`,
     ...(shares.length === 0 ? [] : [`Measured one type at a time: ${shares.join(', ')}; 95% confidence intervals.`]),
     ...(whyDeclared === undefined
       ? []
