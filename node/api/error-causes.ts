@@ -32,7 +32,8 @@ export const COMMON_CAUSES: ErrorCauses = {
   crosstalk: 'A listener repeatedly heard the speakers of another meeting.',
   'own-echo': 'A member of a meeting repeatedly heard itself.',
   'audio-late': 'Most of the recent marks of one speaker, or of all, took longer than `meetings.verify.maxDelay`.',
-  'audio-choppy': 'Most of the recent marks of one speaker, or of all, had more dropouts than 2 % of random packet loss explains.',
+  'audio-choppy':
+    'Most of the recent marks of one speaker, or of all, had more dropouts than 2 % of random loss explains, or the mix stalled repeatedly.',
   'audio-quiet': 'Most of the recent marks of one speaker, or of all, arrived more than 30 dB too quietly.',
   'audio-noisy':
     'Most of the recent marks of one speaker, or of all, were less than 10 dB above the noise, or a steady sound was louder than a speaker.',

@@ -40,6 +40,9 @@ export function writeConstantLoadScenario(text: string, scenario: ValidScenario,
   // Expand aliases first, because an anchor may be in a part that is replaced.
   expandAliases(parsed);
   const document = parsed.clone();
+  // The levels below already include the effect of `total`.
+  if (level.meetings === undefined && document.hasIn(['total', 'meetings']))
+    document.setIn(['meetings', 'count'], scenario.meetings?.count);
   for (const key of ['total', 'deadline', 'warmUp', 'faults', 'steady', 'steadyOver', 'steadyWindow', 'stopConditions', 'stopWindow'])
     document.delete(key);
   if (level.shardEndpoints !== undefined) document.setIn(['shards', 'endpoints'], level.shardEndpoints);

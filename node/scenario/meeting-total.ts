@@ -17,11 +17,27 @@ export const NO_MEETINGS = {
 /** The code of these types can read the meeting's index, which the scenario does not show. */
 const TYPES_WITH_CODE: readonly string[] = ['script', 'exec', 'browser'];
 
+/** The options that say where a call goes. Others, such as the caller's account, do not give it a room. */
+const ADDRESS_KEYS: readonly string[] = ['call', 'room', 'server', 'url'];
+const ROOM_TYPES: readonly string[] = ['sip', 'h323', 'webrtc'];
+
+function addressesIn(options: unknown): unknown[] {
+  return Object.entries(mappingOf(options)).flatMap(([key, value]) => (ADDRESS_KEYS.includes(key) ? [value] : addressesIn(value)));
+}
+
+/** Returns the part of the scenario that can select a group's room. A captured or computed value can depend on any option. */
+function roomTextOf({ name, type }: ValidGroup, tree: Readonly<Record<string, unknown>>): string {
+  const group = mappingOf(mappingOf(tree.groups)[name]);
+  const addresses = JSON.stringify(addressesIn(group.behavior));
+  const isPlain = ROOM_TYPES.includes(type) && !/\b(captured|values)\./.test(addresses) && mappingOf(group.behavior).custom === undefined;
+  return isPlain ? addresses : JSON.stringify([tree.values, group]);
+}
+
 /** Whether each further meeting gets its own room, because it is provisioned or because its members use its index. */
 function hasRoomPerMeeting(members: readonly ValidGroup[], tree: Readonly<Record<string, unknown>>): boolean {
   if (mappingOf(tree.meetings).provision !== undefined) return true;
   if (members.some(({ type, isPlugin }) => isPlugin || TYPES_WITH_CODE.includes(type))) return true;
-  return /\$\{[^}]*\bmeeting\./.test(JSON.stringify([tree.values, members.map(({ name }) => mappingOf(tree.groups)[name])]));
+  return members.some((group) => /\$\{[^}]*\bmeeting\./.test(roomTextOf(group, tree)));
 }
 
 /** A list of rooms has fewer rows than any table with a row for each member. */
@@ -67,9 +83,10 @@ export function withMeetingTotal(
   if (endpoints !== undefined)
     return refuse({ message: 'cannot be combined with endpoints (--users), which would resize the meetings', hint: 'remove one of them' });
   const hasFixedRooms = !hasRoomPerMeeting(members, tree);
-  const problem = hasFixedRooms ? fixedRoomsProblem(members, written, wanted) : null;
+  const listReaders = hasFixedRooms ? members.filter((group) => /\$\{[^}]*\bdata\./.test(roomTextOf(group, tree))) : [];
+  const problem = hasFixedRooms ? fixedRoomsProblem(listReaders, written, wanted) : null;
   if (problem !== null) return refuse(problem);
   return groups.map((group) =>
-    members.includes(group) ? scaledGroup(hasFixedRooms ? withRoomList(group) : group, wanted / written) : group,
+    members.includes(group) ? scaledGroup(listReaders.includes(group) ? withRoomList(group) : group, wanted / written) : group,
   );
 }

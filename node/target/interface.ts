@@ -185,7 +185,7 @@ export const TARGET_INTERFACE: readonly InterfaceSection[] = [
       'callers and the participants of `ws://HOST/sfu/MEETING` then hear the three loudest speakers in one narrowband stream. ' +
       'The mixer supports G.711, Opus and, over H.323, G.722. Any other audio codec is echoed. So is video, unless the meeting was ' +
       'created with `switchVideo: true`. Each caller then sees the previous caller that sends video in the same codec. Video does ' +
-      'not pass between callers and WebRTC participants. A PLI or FIR goes to the sender of the video.',
+      'not pass between callers and WebRTC participants, so a member that is the only one of its kind sees itself. A PLI or FIR goes to the sender of the video.',
     tables: [
       {
         columns: ['`--mix-fault`', 'What the participants hear'],

@@ -8,7 +8,8 @@ import type { MemberId, SentMark } from './activity.ts';
 import { DropoutEvidence } from './dropout-evidence.ts';
 import { MarkQuality } from './mark-quality.ts';
 import { MissedMarks } from './missed-marks.ts';
-import { type MeetingSlot, SLOT_MS } from './schedule.ts';
+import { MARK_OFFSET_MS, type MeetingSlot, SLOT_MS } from './schedule.ts';
+import { StallWatch } from './stall-watch.ts';
 import { SteadySoundWatch } from './steady-sound-watch.ts';
 
 /** A mark with more than this missing is choppy. One lost packet is less. */
@@ -78,6 +79,7 @@ export interface ListenerState {
 
 export class ListenerLedger {
   readonly steadySound = new SteadySoundWatch();
+  readonly stalls = new StallWatch();
   readonly #init: LedgerInit;
   readonly #missed = new MissedMarks();
   readonly #delay: MarkQuality;
@@ -121,7 +123,7 @@ export class ListenerLedger {
 
   /** One lost packet is 4 % of a mark, so occasional dropouts would overstate the loss. */
   get dropoutRatio(): number {
-    return this.#dropouts.sustainedValue;
+    return Math.max(this.#dropouts.sustainedValue, this.stalls.fault ?? 0);
   }
 
   /** The speakers whose next mark will confirm a fault or end it. */
@@ -165,6 +167,7 @@ export class ListenerLedger {
   /** The listener may lose the marks that are on their way. */
   interrupt(): void {
     this.#missed.forget(({ slot }) => slot > this.#missed.dueSlot);
+    this.stalls.interrupt();
   }
 
   /** Takes the next slot whose reports have arrived. */
@@ -183,15 +186,18 @@ export class ListenerLedger {
     for (const [code, { lastMs }] of this.#foreign) if (nowMs - lastMs > CROSSTALK_MS) this.#foreign.delete(code);
     this.#updateMembers(slotAt(slot), state);
     this.#watchSteadySound(slot, state);
+    // One of several tracks also has gaps when its own sender is late.
+    const isMix = state.publishersMax === Number.POSITIVE_INFINITY || this.#receivesMix;
+    const isDue = isMix && sent !== undefined && sent.speaker !== self && state.isExpecting && !sent.isImpaired && !state.isImpaired;
+    this.stalls.advance(nowMs, isDue ? slot * SLOT_MS + MARK_OFFSET_MS + this.#delay.value : null);
   }
 
   #watchSteadySound(slot: number, { isExpecting, hasUnreportedPublishers }: ListenerState): void {
     const { self, slotAt } = this.#init;
-    const { publishers, sounding, silent } = slotAt(slot);
+    const { publishers, silent } = slotAt(slot);
     const isSilent = (member: MemberId): boolean => member === self || silent.includes(member);
     const isPause = isExpecting && !hasUnreportedPublishers && silent.length > 0 && publishers.every(isSilent);
-    const voices = sounding.length - Number(sounding.includes(self));
-    this.steadySound.advance({ slot, voices, isPause, gain: 10 ** (-this.#attenuation.value / 20), delayMs: this.#delay.value });
+    this.steadySound.advance({ slot, isPause, gain: 10 ** (-this.#attenuation.value / 20), delayMs: this.#delay.value });
   }
 
   /** Counts the marks that are now overdue, and returns the faults. At the end of a call, no further mark can be awaited. */
@@ -200,10 +206,13 @@ export class ListenerLedger {
     const absence = this.#judgeAbsence(isEnd);
     const foreignCode = this.#foreignCode();
     if (foreignCode !== undefined) findings.push({ cause: 'crosstalk', value: foreignCode });
-    // Foreign marks jam those of the meeting, whose speakers are audible nevertheless.
-    if (absence !== null && foreignCode === undefined) findings.push(absence);
+    // Foreign marks jam those of the meeting, and stalls cut them. Their speakers are audible nevertheless.
+    const isCutOff =
+      absence?.cause === 'speaker-missing' && this.stalls.isSuspect && absence.speakers?.every((each) => this.#heardSpeakers.has(each));
+    if (absence !== null && foreignCode === undefined && !isCutOff) findings.push(absence);
     if (this.#echoes >= UNWANTED_MARKS) findings.push({ cause: 'own-echo' });
     findings.push(...this.#qualities.flatMap(([cause, quality]) => findingOf(cause, quality)));
+    if (this.stalls.fault !== null && this.#dropouts.fault === null) findings.push({ cause: 'audio-choppy', value: this.stalls.fault });
     // Music, another meeting and late members also go on through a pause, and have causes of their own.
     const { fault } = this.steadySound;
     if (fault !== null && findings.length === 0 && this.#heardSpeakers.size > 0)

@@ -18,6 +18,7 @@ import {
   isIdleSlot,
   isMarkDue,
   isMarkSpoken,
+  MARK_OFFSET_MS,
   type MarkHistory,
   type MeetingSlot,
   mayPlayRecording,
@@ -28,8 +29,6 @@ import { SILENT_MS } from './silence-watch.ts';
 import { isImpaired, type MeetingCall, type Membership } from './types.ts';
 import { MeetingViewer } from './viewer.ts';
 
-/** A mark begins this long after its slot, so that a timer that is a little late does not cut it off. */
-export const MARK_OFFSET_MS = 100;
 /** A packet that leaves later than this causes a dropout in a healthy mixer. */
 const PACKET_LATE_MS_MAX = 30;
 /** A noise gate may remove a shorter sound. */
@@ -62,6 +61,8 @@ export interface SlotStart {
   readonly isLate: boolean;
   /** The generator may have lost received audio. */
   readonly isDisturbed: boolean;
+  /** The worker has stalled, which looks like a gap where packets have no kernel timestamps. */
+  readonly hasStalled: boolean;
 }
 
 function append(list: number[] | undefined, items: readonly number[]): number[] {
@@ -161,11 +162,12 @@ export class MeetingMember implements AudioListener {
     this.#knownSlot = knownSlot;
     if (this.#state === 'entered') {
       if (isDisturbed) this.#listener.restart();
+      if (start.hasStalled) this.#listener.ledger?.stalls.interrupt();
       if (isDisturbed && this.#mark !== null) this.#mark.isIntact = false;
       this.#listener.advance({ slot: knownSlot, isJoining: this.#isJoiningIn(knownSlot), obstacle: this.#obstacle });
       this.viewer?.advance({ slot: start.slot, knownSlot, isExcused: isDisturbed || this.#isJoiningIn(start.slot) });
       if (verify !== null) this.#addDoubts(report);
-      if (!this.#isJoiningIn(knownSlot) && !isImpaired(this.#membership.session)) this.#room?.advance(knownSlot, report);
+      if (!this.#isJoiningIn(knownSlot)) this.#room?.advance(knownSlot, report);
       if (call.isPublisher) this.#addActivity(report);
     }
     [this.#isYielding, this.#isSilent] = [false, false];
@@ -191,6 +193,11 @@ export class MeetingMember implements AudioListener {
 
   onLevel(level: SoundLevel, atMs: number): void {
     this.#listener.ledger?.steadySound.add(level, atMs - this.#membership.session.runStartMs);
+  }
+
+  onGap(fromMs: number, toMs: number): void {
+    const { runStartMs } = this.#membership.session;
+    if (this.#state === 'entered') this.#listener.ledger?.stalls.add(fromMs - runStartMs, toMs - runStartMs);
   }
 
   onMark(mark: HeardMark): void {

@@ -7,7 +7,7 @@ import { SPEAKERS_STREAM } from '../../stats/metrics/meeting-metrics.ts';
 import { formatCount, plural } from '../../stats/units.ts';
 import type { ActivityReport, MemberId } from './activity.ts';
 import { SLOT_MS } from './schedule.ts';
-import type { Membership } from './types.ts';
+import { isImpaired, type Membership } from './types.ts';
 
 /** The slots from one check to the next. */
 const CHECK_SLOTS = 4;
@@ -58,7 +58,7 @@ export class RoomWatch {
     if (slot % CHECK_SLOTS !== 0) return;
     const { id, meeting, session, nameOf } = this.#membership;
     const room = this.#measureRoom(slot, report);
-    if (room === null || allowsSilence(session.streamPolicy?.(SPEAKERS_STREAM), true)) return;
+    if (room === null || isImpaired(session) || allowsSilence(session.streamPolicy?.(SPEAKERS_STREAM), true)) return;
     this.#failedChecks = room.others < room.expected ? this.#failedChecks + 1 : 0;
     // Members that leave, as in a ramp-down, do not mend the meeting.
     if (this.#failedChecks === 0 && room.others >= this.#expected) this.#expectation?.set(true);

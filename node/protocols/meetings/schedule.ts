@@ -6,6 +6,8 @@ import { endpointIndexOf, groupIndexOf, type MemberId, type SentMark } from './a
 
 /** A mark, and the time by which the delays of two speakers can differ before their marks overlap. */
 export const SLOT_MS = 750;
+/** A mark begins this long after its slot, so that a timer that is a little late does not cut it off. */
+export const MARK_OFFSET_MS = 100;
 /** One slot of each block stays idle. Two meetings that share a room jam each other's marks in all other slots. */
 const BLOCK_SLOTS = 4;
 /** Even a sole speaker sends its own audio most of the time. */

@@ -12,8 +12,6 @@ const VOICE_RMS = TONE_AMPLITUDE / Math.SQRT2;
 const MARGIN = 1.15;
 /** A sound below -38 dBov is no fault, however quiet the speakers are. */
 const LOUD_RMS_MIN = 400;
-/** More default tones add up only if they are in phase, which is too rare to let them hide a sound of their frequency. */
-const VOICES_MAX = 4;
 /** So many consecutive slots include an idle one, in which no mark raises the level. */
 const DOUBT_SLOTS = 4;
 const PAUSES_MIN = 2;
@@ -25,8 +23,6 @@ const SILENCE: SoundLevel = { toneRms: 0, otherRms: 0 };
 
 export interface SlotAudio {
   readonly slot: number;
-  /** The other members that sent sound. */
-  readonly voices: number;
   /** All other members certainly sent silence. */
   readonly isPause: boolean;
   /** What the path has done to the recent marks. */
@@ -47,6 +43,8 @@ export class SteadySoundWatch {
   #unexplainedSlots = 0;
   /** The levels that a pause has shown to come from the members. */
   #explained = SILENCE;
+  /** The quiet moment that has ended the last doubt. Later reports show whether a pause has caused it. */
+  #quietMoment: { readonly atMs: number; readonly level: SoundLevel } | null = null;
   #doubt: { readonly sinceMs: number; readonly level: SoundLevel; readonly pauseEndsMs: number[] } | null = null;
 
   get wantsPause(): boolean {
@@ -64,14 +62,21 @@ export class SteadySoundWatch {
   }
 
   /** Takes the next slot whose reports have arrived. */
-  advance({ slot, voices, isPause, gain, delayMs }: SlotAudio): void {
+  advance({ slot, isPause, gain, delayMs }: SlotAudio): void {
     const voiceRms = VOICE_RMS * gain;
     this.#loudRms = Math.max(LOUD_RMS_MIN, MARGIN * voiceRms);
     const doubt = this.#doubt;
-    if (doubt === null) return this.#lookForDoubt(voiceRms * Math.min(voices, VOICES_MAX));
-    const hasQuietMoment = this.#loudSinceMs > doubt.sinceMs || this.#lastMs < slot * SLOT_MS;
-    if (hasQuietMoment || (this.fault === null && this.#lastMs - doubt.sinceMs > DOUBT_MS_MAX)) {
-      this.#explained = this.fault === null ? doubt.level : SILENCE;
+    const hasQuietMoment = doubt !== null && (this.#loudSinceMs > doubt.sinceMs || this.#lastMs < slot * SLOT_MS);
+    if (hasQuietMoment)
+      this.#quietMoment = { atMs: this.#loudSinceMs > doubt.sinceMs ? this.#loudSinceMs : this.#lastMs, level: doubt.level };
+    const quietMoment = this.#quietMoment;
+    const isDuringPause = isPause && quietMoment !== null && Math.abs(quietMoment.atMs - delayMs - (slot + 0.5) * SLOT_MS) < SLOT_MS;
+    if (isDuringPause && this.fault === null) this.#explained = quietMoment.level;
+    if (doubt === null) return this.#lookForDoubt();
+    const hasExpired = this.fault === null && this.#lastMs - doubt.sinceMs > DOUBT_MS_MAX;
+    if (hasExpired) this.#explained = doubt.level;
+    if (this.fault !== null) this.#quietMoment = null;
+    if (hasQuietMoment || hasExpired) {
       [this.#doubt, this.fault, this.#lowest] = [null, null, null];
       return;
     }
@@ -80,12 +85,12 @@ export class SteadySoundWatch {
     if (heardPauses === PAUSES_MIN) this.fault = this.#floorRms / voiceRms;
   }
 
-  /** `tonesRms` is what the default tones of the members can add up to. */
-  #lookForDoubt(tonesRms: number): void {
+  /** The default tones are measured apart, so that they hide no other sound that begins later. */
+  #lookForDoubt(): void {
     const level = this.#lowest ?? SILENCE;
     const explained = this.#explained;
     const exceeds = (rms: number, explainedRms: number): boolean => rms > Math.max(this.#loudRms, MARGIN * explainedRms);
-    const isUnexplained = exceeds(level.otherRms, explained.otherRms) || exceeds(level.toneRms, Math.max(explained.toneRms, tonesRms));
+    const isUnexplained = exceeds(level.otherRms, explained.otherRms) || exceeds(level.toneRms, explained.toneRms);
     this.#unexplainedSlots = isUnexplained ? this.#unexplainedSlots + 1 : 0;
     if (isUnexplained && this.#unexplainedSlots < DOUBT_SLOTS) return;
     if (isUnexplained && this.#lastMs - this.#loudSinceMs >= (DOUBT_SLOTS - 1) * SLOT_MS)

@@ -19,6 +19,8 @@ import { lastSlotOf, type Period, type VideoRoster, videoRosterOf } from './vide
 
 /** An observation of stamps has several of each sender, so that a lost packet or a switch of layer hides nobody. */
 const PERIOD_MS = 4 * SLOT_MS;
+/** A video that cannot be decoded for longer shows nobody, despite a few good frames, unless the scenario has caused the loss. */
+const UNDECODABLE_MS_MAX = PERIOD_MS / 2;
 
 interface StampPeriod extends Period {
   readonly delaysMs: ReadonlyMap<MemberId, number>;
@@ -124,7 +126,9 @@ export class MeetingViewer {
     const period = this.#period;
     if (period !== null) period.subscriptions = Math.min(period.subscriptions, subscriptions);
     if (period !== null && nowMs - period.fromMs < PERIOD_MS) return;
-    const delaysMs = new Map(this.#videos.flatMap((video) => [...video.takeSenders(PERIOD_MS)]));
+    const isLossy = this.hasLossySender || this.#membership.session.impairedLink?.isLossy === true;
+    const undecodableMsMax = isLossy ? Number.POSITIVE_INFINITY : UNDECODABLE_MS_MAX;
+    const delaysMs = new Map(this.#videos.flatMap((video) => [...video.takeSenders(undecodableMsMax)]));
     this.#videos = this.#videos.filter(({ isClosed }) => !isClosed);
     this.#period = { fromMs: nowMs, subscriptions };
     if (period === null || this.#sampler !== null) return;

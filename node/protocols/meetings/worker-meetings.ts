@@ -26,9 +26,9 @@ import {
 import { CallDirectory } from './call-directory.ts';
 import { Hearing, HearingTable } from './hearing.ts';
 import { MeetingLog } from './meeting-log.ts';
-import { MARK_OFFSET_MS, MeetingMember } from './member.ts';
+import { MeetingMember } from './member.ts';
 import { isInOpusSample } from './opus-sample.ts';
-import { SLOT_MS } from './schedule.ts';
+import { MARK_OFFSET_MS, SLOT_MS } from './schedule.ts';
 import { createMeetingSeries, type MeetingSeries } from './series.ts';
 import type { MeetingCall, MemberSession, Membership } from './types.ts';
 import { WorkerVideo } from './worker-video.ts';
@@ -81,6 +81,7 @@ export class WorkerMeetings {
   /** The current slot, or null while the worker has no members. */
   #slot: number | null = null;
   #hasDroppedPackets = false;
+  #hasStalled = false;
   /** The latest series of slots in which reports came too late. */
   #lateSlots = { first: 0, last: Number.NEGATIVE_INFINITY };
 
@@ -159,6 +160,10 @@ export class WorkerMeetings {
     this.#hasDroppedPackets = true;
   }
 
+  noteLoopDelay(delayMs: number): void {
+    this.#hasStalled ||= delayMs >= MARK_OFFSET_MS;
+  }
+
   readonly #nowMs = (): number => this.#init.clock.nowMs() - this.#runStartMs;
 
   readonly #nameOf = (member: MemberId): string => `${this.#init.scenario.groups[groupIndexOf(member)]?.name}-${endpointIndexOf(member)}`;
@@ -219,7 +224,8 @@ export class WorkerMeetings {
     const knownSlot = slot - this.#lagSlots;
     const isLate = lateMs >= MARK_OFFSET_MS;
     const isDisturbed = this.#hasDroppedPackets || lateMs >= SLOT_MS;
-    this.#hasDroppedPackets = false;
+    const hasStalled = this.#hasStalled || isLate;
+    [this.#hasDroppedPackets, this.#hasStalled] = [false, false];
     this.#beginSlot(slot);
     const isVerified = this.#init.scenario.meetings?.verify !== undefined;
     const keptSlots = isVerified ? KEPT_SLOTS : 0;
@@ -233,7 +239,7 @@ export class WorkerMeetings {
       marks: this.#marksOfLeavers.splice(0),
       suspects: [],
     };
-    for (const member of this.#members.values()) member.advance({ slot, knownSlot, isLate, isDisturbed }, report);
+    for (const member of this.#members.values()) member.advance({ slot, knownSlot, isLate, isDisturbed, hasStalled }, report);
     for (const list of DOUBTS) if (list in report) report[list] = [...new Set(report[list])];
     const reportsPerBatch = Math.ceil(this.#init.batchMs / SLOT_MS);
     this.#calls.announce(report, reportsPerBatch);

@@ -103,7 +103,10 @@ class WorkerHostImpl implements WorkerHost {
       onFired: this.#health.noteLateMs,
       onError: (error) => this.fault(error),
       monitorsStalls: true,
-      onLoopDelay: this.#health.noteLoopDelay,
+      onLoopDelay: (delayMs, nowMs) => {
+        this.#health.noteLoopDelay(delayMs, nowMs);
+        this.#ready?.meetings?.noteLoopDelay(delayMs);
+      },
     });
     this.#restarts = createRestartLimiter(init.nowMs);
     this.#checkpoints = new CheckpointReporter(this.#timers, init.send);

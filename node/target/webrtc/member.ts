@@ -23,6 +23,8 @@ export interface SfuClient {
   readonly others: number;
   /** The meeting whose mix it joins, or null if audio is forwarded. */
   readonly mixedMeetingId: string | null;
+  /** It receives itself while there is no other publisher. */
+  readonly hasSelfView: boolean;
 }
 
 export interface MemberRoom {
@@ -123,11 +125,13 @@ export class SfuMember implements PeerConnectionOwner {
 
   #reassignSlots(): boolean {
     const { publishers } = this.#room;
-    const unassigned = [...publishers].filter((each) => each !== this && !this.#slots.some((slot) => slot?.publisher === each));
+    const isShown = (each: SfuMember): boolean =>
+      publishers.has(each) && (each !== this || (this.#client.hasSelfView && publishers.size === 1));
+    const unassigned = [...publishers].filter((each) => isShown(each) && !this.#slots.some((slot) => slot?.publisher === each));
     let hasChanged = false;
     for (let index = 0; index < this.#client.others; index++) {
       const slot = this.#slots[index];
-      if (slot ? publishers.has(slot.publisher) : unassigned.length === 0) continue;
+      if (slot ? isShown(slot.publisher) : unassigned.length === 0) continue;
       for (const stream of slot?.streams ?? []) this.connection.stopSending(stream);
       const publisher = unassigned.shift();
       this.#slots[index] = publisher === undefined ? null : this.#fillSlot(index, publisher);

@@ -54,7 +54,8 @@ export function startWebrtc(service: TargetService): WebrtcServer {
     rooms.set(pathname, room);
     const meetingId = pathname.slice('/sfu/'.length);
     const mixedMeetingId = isMixed(service, meetingId) ? meetingId : null;
-    const member = new SfuMember(service, links, room, { socket, address, name, others, mixedMeetingId });
+    const hasSelfView = mixedMeetingId !== null && service.meetings.byId.get(meetingId)?.switchesVideo === true;
+    const member = new SfuMember(service, links, room, { socket, address, name, others, mixedMeetingId, hasSelfView });
     room.members.add(member);
     void member.open();
   }

@@ -4,6 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { ok } from '../../../node/base/errors.ts';
 import { renderProblems } from '../../../node/base/yaml/problems.ts';
 import { endpointType } from '../../../node/endpoints/http/index.ts';
+import { endpointType as sipType } from '../../../node/endpoints/sip/index.ts';
 import { expandShard, makePlan } from '../../../node/plan/plan.ts';
 import type { ScaleCommand } from '../../../node/plan/plan-types.ts';
 import type { ValidScenario } from '../../../node/plan/scenario-types.ts';
@@ -16,7 +17,7 @@ import { unwrap } from '../../support/unwrap.ts';
 const ROOMS = new TextEncoder().encode('room\na\nb\nc\nd\ne\n');
 const files = { ...NO_FILES, fileExists: () => true, read: () => ok(ROOMS) };
 const parse = (text: string, total: LoadTotal = {}) =>
-  parseScenario(writeTotal(text, total), 'x.yaml', { endpointTypes: [endpointType], files });
+  parseScenario(writeTotal(text, total), 'x.yaml', { endpointTypes: [endpointType, sipType], files });
 
 function problemsOf(text: string, total: LoadTotal): string {
   const parsed = parse(text, total);
@@ -71,6 +72,16 @@ describe('a number of meetings', () => {
   ])('refuses %s', (_name, text, total, message) => {
     expect(problemsOf(text, total)).toContain(message);
   });
+});
+
+it.each([
+  ['a table of accounts', 'sip:100@127.0.0.1', '${data.room}', 'has fixed rooms for 2 meetings'],
+  ["the meeting's index in the caller", 'sip:${data.room}@127.0.0.1', '${meeting.index}', 'rooms.csv lists 5'],
+])('does not take %s for further rooms', (_name, call, from, message) => {
+  const behavior = { server: 'sip:127.0.0.1', call, from: `sip:${from}@127.0.0.1` };
+  const phones = `{ type: sip, data: rooms, perMeeting: 3, load: { ${SHAPE} }, behavior: ${JSON.stringify(behavior)} }`;
+  const text = `name: x\nmeetings: { count: 2 }\ndata: { rooms: { file: rooms.csv } }\ngroups:\n  phones: ${phones}\n`;
+  expect(problemsOf(text, { meetings: 6 })).toContain(message);
 });
 
 it('notes that a number of users resizes the meetings', () => {

@@ -3,7 +3,7 @@
 
 import { DELIVERY_LIMITS } from '../../../stats/delivery-account.ts';
 import { formatPercent } from '../../../stats/units.ts';
-import type { PictureWidth, VideoPayloadFormat } from '../codec/video/types.ts';
+import { CONTINUES, IS_CONTINUED, type PictureWidth, type VideoPayloadFormat } from '../codec/video/types.ts';
 import { FLOAT_ZERO } from '../float-zero.ts';
 import { type FrameSeries, recordFrames } from '../pictures/frame-metrics.ts';
 import { KEY_REQUEST_INTERVAL_MS, NO_PAYLOAD, REORDER_MS, VideoPlayback, type VideoPlaybackListener } from '../pictures/video-playback.ts';
@@ -19,7 +19,7 @@ const FIRST_FRAME_MS_MAX = 3_000;
 const CONFIRMING_INTERVALS = 2;
 
 export interface VideoReceiverInit {
-  readonly format: Pick<VideoPayloadFormat, 'keyHeight'>;
+  readonly format: Pick<VideoPayloadFormat, 'keyHeight' | 'fragmentOf'>;
   readonly series: FrameSeries;
   readonly watched: WatchedVideo | undefined;
   readonly rule: FrameRule | undefined;
@@ -37,6 +37,8 @@ export class VideoReceiver implements VideoPlaybackListener {
   #sequence = 0;
   #timestamp = 0;
   #lastMs: number;
+  /** The newest payload needs the next packet. */
+  #isContinued = false;
   /** The missing packets that may yet arrive out of order, the oldest first. */
   readonly #gaps: { readonly from: number; readonly to: number; readonly atMs: number }[] = [];
   /** The current silence has been counted as a freeze. */
@@ -60,7 +62,16 @@ export class VideoReceiver implements VideoPlaybackListener {
   onPacket(header: RtpHeader, bytes: Uint8Array, start: number, end: number, atMs: number): void {
     const playback = this.#playback;
     const { format, watched, rule } = this.#init;
+    const isNext = header.sequence === ((this.#sequence + 1) & 0xffff) && this.#gaps.length === 0;
+    const isSameFrame = header.timestamp === this.#timestamp;
     const sequence = this.#place(header, atMs);
+    if (start < end && format.fragmentOf !== undefined && sequence === this.#sequence) {
+      // A bridge that numbers packets itself hides the losses before it, but the fragments that remain do not fit together.
+      const fragment = format.fragmentOf(bytes, start, header.isLast);
+      const fits = fragment & CONTINUES ? this.#isContinued && isSameFrame : !this.#isContinued;
+      if (isNext && !fits) playback.discardFrame();
+      this.#isContinued = (fragment & IS_CONTINUED) !== 0;
+    }
     const keyHeight = start < end ? format.keyHeight(bytes, start, end, keySize) : NO_PAYLOAD;
     const isStarting = !playback.hasShownFrame && atMs - this.#firstMs < FIRST_FRAME_MS_MAX;
     const undecodableMs = playback.onPacket(sequence, header.timestamp, header.isLast, keyHeight, atMs);

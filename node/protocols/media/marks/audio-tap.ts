@@ -19,6 +19,8 @@ export interface AudioListener {
   onMark(mark: HeardMark): void;
   /** Called about ten times a second while the audio is decoded. */
   onLevel?(level: SoundLevel, atMs: number): void;
+  /** No packet arrived for a while, although the audio before and after that was loud. */
+  onGap?(fromMs: number, toMs: number): void;
   /** No Opus decoder is available, so marks go unnoticed. */
   onUndecodable?(): void;
   /** Asked for each source in a codec that can be decoded. */
@@ -46,6 +48,8 @@ const SOUND_SKIP_PACKETS = 11;
 /** The same after silence. More could miss a word. */
 const SILENCE_SKIP_PACKETS = 2;
 const LEVEL_INTERVAL_SAMPLES = 100 * SAMPLES_PER_MS;
+/** A shorter gap can be jitter, and a longer one is an outage or a pause. */
+const GAP_MS = { min: 250, max: 1_000 };
 /** How long packets wait for an earlier one, as in a playout buffer. */
 const REORDER_MS = 60;
 const HELD_PACKETS_MAX = 16;
@@ -77,6 +81,7 @@ export class AudioTap {
   #silentPackets = IDLE_PACKETS;
   #packetsToLevel = 0;
   #samplesSinceLevel = 0;
+  #wasLoud = false;
   /** The last packet that was played, and the timestamp that continues it. */
   #sequence = -1;
   #nextTimestamp = 0;
@@ -169,6 +174,9 @@ export class AudioTap {
   readonly #play: PacketPlayer = (bytes, start, end, timestamp, atMs) => {
     const count = this.#decode(bytes, start, end);
     if (count === 0) return;
+    const pauseMs = atMs - this.#playedMs;
+    if (pauseMs >= GAP_MS.min && pauseMs <= GAP_MS.max && this.#wasLoud && sampleLevel(samples, count) === 'loud')
+      this.#listener.onGap?.(this.#playedMs, atMs);
     const gap = this.#advanceTimeline(timestamp, count, atMs);
     if (this.#packetsToLevel > 0) this.#packetsToLevel--;
     else if (sampleLevel(samples, count) !== 'silent') {
@@ -178,6 +186,7 @@ export class AudioTap {
     this.#samplesSinceLevel += count;
     if (this.#samplesSinceLevel >= LEVEL_INTERVAL_SAMPLES) {
       this.#samplesSinceLevel = 0;
+      this.#wasLoud = sampleLevel(samples, count) === 'loud';
       this.#listener.onLevel?.(soundLevelOf(samples, count), atMs);
     }
     if (gap > 0) this.#sink?.push(SILENCE, gap, atMs - gap / SAMPLES_PER_MS);

@@ -111,6 +111,12 @@ export class VideoPlayback {
     this.#spanStartMs += pauseMs;
   }
 
+  /** The frame in progress lacks a part, although no sequence number is missing. */
+  discardFrame(): void {
+    this.#isInFrame = false;
+    this.needsKeyFrame = true;
+  }
+
   /** Restarts for a new SSRC. */
   restart(): void {
     this.#buffered.clear();
@@ -121,8 +127,7 @@ export class VideoPlayback {
   #skipTo(sequence: number): void {
     for (const each of this.#buffered.keys()) if (each < sequence) this.#buffered.delete(each);
     this.#nextSequence = sequence;
-    this.#isInFrame = false;
-    this.needsKeyFrame = true;
+    this.discardFrame();
   }
 
   #decode(timestamp: number, isLast: boolean, keyHeight: number, atMs: number): void {

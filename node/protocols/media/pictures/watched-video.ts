@@ -10,8 +10,6 @@ export type WatchVideo = (codecName: string, requestKeyframe: () => void) => Wat
 
 /** Enough stamps for the frames that wait for a retransmission. */
 const WAITING_STAMPS_MAX = 4;
-/** A video that cannot be decoded for more than this fraction of a period shows nobody, despite a few good frames. */
-const UNDECODABLE_RATIO_MAX = 0.5;
 
 export class WatchedVideo {
   readonly codec: string;
@@ -58,10 +56,10 @@ export class WatchedVideo {
     if (stamp.sender === this.#decodedSender) this.#delaysMs.set(stamp.sender, stamp.delayMs);
   }
 
-  /** Returns the senders that were seen in the `periodMs` since the last call, each with its latest delay. */
-  takeSenders(periodMs: number): ReadonlyMap<number, number> {
+  /** Returns the senders that were seen since the last call, each with its latest delay, or none if too much was undecodable. */
+  takeSenders(undecodableMsMax: number): ReadonlyMap<number, number> {
     const delaysMs = this.#delaysMs;
-    if (this.undecodableMs > UNDECODABLE_RATIO_MAX * periodMs) delaysMs.clear();
+    if (this.undecodableMs > undecodableMsMax) delaysMs.clear();
     this.#delaysMs = new Map();
     this.undecodableMs = 0;
     return delaysMs;

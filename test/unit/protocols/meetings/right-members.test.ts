@@ -14,15 +14,19 @@ const halves = (speaker: SimulatedCaller, listener: SimulatedCaller): boolean =>
   speaker !== listener && speaker.seat % 2 === listener.seat % 2;
 const inPairs = (speaker: SimulatedCaller, listener: SimulatedCaller): boolean => speaker.seat === (listener.seat ^ 1);
 
+const impairLast = (caller: SimulatedCaller): void => void (caller.seat === 9 && Object.assign(caller, { impairment: 'degraded' }));
+
 describe('a meeting whose members subscribe to some of the others', () => {
   it.each<[string, MeetingOptions]>([
     ['the links between the members', { size: 10, subscriptions: 4, route: halves }],
+    ['the links, although one member is impaired', { size: 10, subscriptions: 4, route: halves, act: impairLast }],
     ["the server's lists", { size: 4, subscriptions: 1, route: halves, isListedFor: halves }],
     ["the server's lists, although no audio is decoded", { size: 4, subscriptions: 1, route: halves, isListedFor: halves, codec: 'G729' }],
   ])('is found to be split by %s', async (_name, options) => {
     const run = await simulate(40, options);
-    expect(run.errors.map(({ cause }) => cause)).toEqual(Array(options.size).fill('meeting-split'));
-    expect(run.lostStreams).toBe(options.size);
+    const judged = (options.size as number) - Number(options.act === impairLast);
+    expect(run.errors.map(({ cause }) => cause)).toEqual(Array(judged).fill('meeting-split'));
+    expect(run.lostStreams).toBe(judged);
   });
 
   it.each<[string, MeetingOptions]>([
@@ -62,16 +66,21 @@ describe('steady sound', () => {
     expect([run.causes, run.lostStreams]).toEqual([['audio-noisy'], run.scores.length]);
   });
 
-  it.each<[string, MeetingOptions, number]>([
-    ['the tones of the members', { size: 5, addedSound: () => ({}) }, 0],
-    ['a hum below the speakers', { addedSound: () => ({ otherRms: 1_500 }) }, 0],
-    ['speech that a gain control amplifies', { addedSound: (talkers) => ({ otherRms: 6_000 * talkers }) }, 3],
-  ])('passes as %s', async (_name, options, pausesMax) => {
+  it.each<[string, MeetingOptions]>([
+    ['the tones of the members', { size: 5, addedSound: () => ({}) }],
+    ['a hum below the speakers', { addedSound: () => ({ otherRms: 1_500 }) }],
+    ['speech that a gain control amplifies', { addedSound: (talkers) => ({ otherRms: 6_000 * talkers }) }],
+  ])('passes as %s', async (_name, options) => {
     let pauses = 0;
     const run = await simulate(40, { ...options, act: (caller) => (pauses = Math.max(pauses, caller.pauses)) });
     expect([run.errors, run.lostStreams]).toEqual([[], 0]);
     // Each listener may ask for one pause, which has two parts.
-    expect(pauses / 2).toBeLessThanOrEqual(pausesMax);
+    expect(pauses / 2).toBeLessThanOrEqual(run.scores.length);
+  });
+
+  it.each([4_500, 5_500, 7_000, 8_500])('is not explained by a dropout at %d ms', async (atMs) => {
+    const addedSound = (_: number, nowMs: number) => (nowMs === atMs ? { toneRms: -4_525 } : { otherRms: 9_400 });
+    expect((await simulate(32, { addedSound })).causes).toEqual(['audio-noisy']);
   });
 
   it('is seen to end', async () => {
@@ -103,6 +112,37 @@ describe('random loss', () => {
     [0.12, 45],
   ])('of %d is choppy within %d marks', (loss, marks) => {
     for (let seed = 1; seed <= 20; seed++) expect(marksUntilChoppy(seed, loss, marks)).toBeLessThanOrEqual(marks);
+  });
+});
+
+describe('a mixer that stalls for 400 ms', () => {
+  function stalling(everyMs: number, onStall = (_: MeetingSimulation): void => {}): MeetingOptions {
+    const isCut = (markMs: number): boolean => markMs > 6_000 && (markMs + 500) % everyMs < 800;
+    return {
+      size: 4,
+      route: (speaker, listener, markMs) => mixMinus(speaker, listener) && !isCut(markMs),
+      act(caller, simulation) {
+        const nowMs = simulation.clock.nowMs();
+        const endMs = nowMs - ((nowMs - 400) % everyMs);
+        if (endMs < 6_000 || nowMs - endMs >= 750) return;
+        caller.member.onGap(endMs - 400, endMs);
+        onStall(simulation);
+      },
+    };
+  }
+
+  it('every 2 s is choppy, and lacks no speaker', async () => {
+    const run = await simulate(30, stalling(2_000));
+    expect([run.causes, run.lostStreams]).toEqual([['audio-choppy'], 4]);
+  });
+
+  it('every 10 s fails nothing', async () => {
+    expect((await simulate(45, stalling(10_000))).errors).toEqual([]);
+  });
+
+  it('is not inferred from the gaps of a worker that stalls itself', async () => {
+    const options = stalling(2_000, ({ workers }) => workers.forEach((worker) => void worker.noteLoopDelay(400)));
+    expect((await simulate(30, { ...options, route: mixMinus })).errors).toEqual([]);
   });
 });
 

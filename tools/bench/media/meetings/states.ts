@@ -73,7 +73,8 @@ export const MEETING_STATES: readonly MeetingState[] = [
     ...everyone,
   },
   { name: 'hum', cause: 'audio-noisy', groups: [{ to: 'humming bridge', count: 3 }] },
-  { name: 'deaf-caller', cause: 'audio-silent', groups: [phones(2), phones(1, { to: 'deaf' })] },
+  // Asterisk sends a deaf caller no packets at all.
+  { name: 'deaf-caller', cause: 'media-silent', groups: [phones(2), phones(1, { to: 'deaf' })] },
   { name: 'full-room', cause: 'dropped', groups: [{ to: 'small', count: 6 }] },
   { name: 'stalling-bridge', cause: 'audio-choppy', groups: [phones(4)], disturbance: 'bridge stalls', seconds: 30 },
   { name: 'crash', cause: 'media-lost', groups: [phones(3)], disturbance: 'bridge crashes' },

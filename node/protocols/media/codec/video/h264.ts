@@ -6,7 +6,15 @@
 import { keySlice, PICTURE_PARAMETERS, repeatSlice, SLICE_CYCLE, sequenceHeight, sequenceParameters } from './h264-units.ts';
 import { aggregate, fragments } from './packetize-h264.ts';
 import { byHeight, copyBytes } from './payload-helpers.ts';
-import { type FrameHeight, type PictureWidth, VIDEO_PAYLOAD_BYTES, type VideoFrameInfo, type VideoPayloadFormat } from './types.ts';
+import {
+  CONTINUES,
+  type FrameHeight,
+  IS_CONTINUED,
+  type PictureWidth,
+  VIDEO_PAYLOAD_BYTES,
+  type VideoFrameInfo,
+  type VideoPayloadFormat,
+} from './types.ts';
 
 const NAL_TYPE_MASK = 0x1f;
 const SPS = 7;
@@ -14,6 +22,7 @@ const FILLER = 12;
 const STAP_A = 24;
 const FU_A = 28;
 const FU_START = 0x80;
+const FU_END = 0x40;
 const LENGTH_BYTES = 2;
 const FILLER_BYTES_MIN = 3;
 
@@ -99,9 +108,16 @@ function keyHeight(bytes: Uint8Array, start: number, end: number, size?: Picture
   return -1;
 }
 
+function fragmentOf(bytes: Uint8Array, start: number): number {
+  if (((bytes[start] as number) & NAL_TYPE_MASK) !== FU_A) return 0;
+  const header = bytes[start + 1] as number;
+  return (header & FU_START ? 0 : CONTINUES) | (header & FU_END ? 0 : IS_CONTINUED);
+}
+
 export const h264: VideoPayloadFormat = {
   fmtp: 'level-asymmetry-allowed=1;packetization-mode=1;profile-level-id=42e01f',
   packetCount,
   write,
   keyHeight,
+  fragmentOf,
 };

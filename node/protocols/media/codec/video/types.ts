@@ -39,7 +39,12 @@ export interface VideoPayloadFormat {
    * (of the highest spatial layer), or 0 if that is unspecified. With a height, it sets `size.width`. Never throws.
    */
   keyHeight(bytes: Uint8Array, start: number, end: number, size?: PictureWidth): number;
+  /** Returns `CONTINUES` if the payload needs the packet before it, plus `IS_CONTINUED` if it needs the next. `isLast` is the marker bit. */
+  fragmentOf?(bytes: Uint8Array, start: number, isLast: boolean): number;
 }
+
+export const CONTINUES = 1;
+export const IS_CONTINUED = 2;
 
 /** What a peer has signaled about the video that it receives. An absent value is no limit. */
 export interface ReceiverLimits {

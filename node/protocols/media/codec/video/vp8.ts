@@ -10,7 +10,7 @@ import {
   temporalLayer,
   writePictureId,
 } from './payload-helpers.ts';
-import type { FrameHeight, PictureWidth, VideoPayloadFormat } from './types.ts';
+import { CONTINUES, type FrameHeight, IS_CONTINUED, type PictureWidth, type VideoPayloadFormat } from './types.ts';
 
 // Flags of the descriptor's first byte, its extension byte and its layer byte.
 const EXTENDED = 0x80;
@@ -76,4 +76,6 @@ export const vp8: VideoPayloadFormat = {
     },
   }),
   keyHeight,
+  fragmentOf: (bytes, start, isLast) =>
+    (((bytes[start] as number) & (START | PARTITION)) === START ? 0 : CONTINUES) | (isLast ? 0 : IS_CONTINUED),
 };

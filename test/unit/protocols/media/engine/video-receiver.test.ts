@@ -3,9 +3,12 @@
 import { describe, expect, it } from 'vitest';
 import { WatchedVideo } from '../../../../../node/protocols/media/pictures/watched-video.ts';
 import { videoScript } from '../../../../../node/protocols/media/sources.ts';
+import { clipScript } from '../../../../../node/protocols/media/sources-clips.ts';
 import { sum } from '../../../../../node/stats/numbers.ts';
+import { clipFolder } from '../../../../support/media/clip-files.ts';
 import { packetsOf, receiveVideo, type VideoPacket } from '../../../../support/media/received-video.ts';
 
+const { load } = clipFolder();
 const KEY_TICKS = 180_000;
 
 describe.each(['VP8', 'VP9', 'H264', 'H263'] as const)('%s', (codec) => {
@@ -72,6 +75,19 @@ describe.each(['VP8', 'VP9', 'H264', 'H263'] as const)('%s', (codec) => {
     });
     expect(receiveVideo(codec, withFec, 'required').shown).toHaveLength(240);
   });
+});
+
+it.each(['VP8', 'H264'] as const)('finds a lost fragment of %s although the bridge has renumbered the packets', (codec) => {
+  const sent = packetsOf(clipScript(load('builtin', { codecs: [codec], height: 360 }))!, 10);
+  const renumbered = sent
+    .filter(({ bytes }) => bytes.length <= 1_000)
+    .map((packet, index) => {
+      const bytes = Buffer.from(packet.bytes);
+      bytes.writeUInt16BE(index, 2);
+      return { ...packet, bytes };
+    });
+  expect(receiveVideo(codec, sent, 'required').ratios).toEqual([1, 1, 1]);
+  expect(receiveVideo(codec, renumbered, 'required').errors).toHaveLength(1);
 });
 
 it('sees a sender only in a frame that is shown, and only after a keyframe of its own', () => {
