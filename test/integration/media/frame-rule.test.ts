@@ -1,7 +1,7 @@
 // Checks the rule for usable video against ffmpeg, which depacketizes and decodes the same RTP packets after the same losses.
 
 import { createSocket } from 'node:dgram';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, type TestContext } from 'vitest';
 import { createRng } from '../../../node/base/rng.ts';
 import { clipScript } from '../../../node/protocols/media/sources-clips.ts';
 import { startDaemon, whenReady } from '../../../tools/lab/daemon.ts';
@@ -16,7 +16,7 @@ const LOOPS = 12;
 const RTCP_BYE = Uint8Array.of(0x81, 203, 0, 1, 0, 0, 0, 1);
 
 /** Returns the hash of each picture that ffmpeg outputs, by its RTP timestamp. */
-async function decodeWithFfmpeg(codec: string, packets: readonly Uint8Array[], test): Promise<Map<number, string>> {
+async function decodeWithFfmpeg(codec: string, packets: readonly Uint8Array[], test: TestContext): Promise<Map<number, string>> {
   const port = await freePort();
   const media = [`m=video ${port} RTP/AVP 96`, `a=rtpmap:96 ${codec}/90000`, 'a=fmtp:96 packetization-mode=1'];
   const sdp = write(`${port}.sdp`, ['v=0', `o=- 1 1 IN IP4 ${HOST}`, 's=-', `c=IN IP4 ${HOST}`, 't=0 0', ...media, ''].join('\r\n'));
@@ -24,7 +24,8 @@ async function decodeWithFfmpeg(codec: string, packets: readonly Uint8Array[], t
   const output = '-copyts -fps_mode passthrough -enc_time_base 1:90000 -f framemd5 -';
   const ffmpeg = startDaemon('ffmpeg', `-nostdin -v quiet -max_error_rate 1 -threads 1 ${input} ${output}`.split(' '), folder);
   const socket = createSocket('udp4');
-  test.onTestFinished(() => Promise.all([ffmpeg.stop(), socket.close()]));
+  test.onTestFinished(ffmpeg.stop);
+  test.onTestFinished(() => void socket.close());
   await whenReady(ffmpeg, () => isUdpPortTaken(port));
   // ffmpeg takes a first timestamp of 0 for none.
   const shifted = packets.map((packet) => Buffer.from(packet));

@@ -30,14 +30,14 @@ export function receiveVideo(codec: string, packets: readonly VideoPacket[], rul
   const samples: Record<string, number[]> = {};
   const listOf = (name: string): number[] => (samples[name] ??= []);
   const recorder = {
-    trend: (name) => ({ record: (value) => listOf(name).push(value) }),
-    rate: (name) => ({ add: (isTrue, count) => listOf(`${name} ${isTrue}`).push(count) }),
+    trend: (name: string) => ({ record: (value: number) => listOf(name).push(value) }),
+    rate: (name: string) => ({ add: (isTrue: boolean, count: number) => listOf(`${name} ${isTrue}`).push(count) }),
   };
   const result = { samples, shown: [] as number[], ratios: [] as (number | null)[], errors: [] as string[], keyframeRequests: 0 };
   const init = {
     series: { frames: createFrameSeries(recorder as never, 'sip') },
-    watchVideo: () => ({ showFrame: (timestamp) => result.shown.push(timestamp), undecodableMs: 0 }),
-    frameRule: rule && { isExcused: () => rule === 'excused', onIncomplete: (detail) => result.errors.push(detail) },
+    watchVideo: () => ({ showFrame: (timestamp: number) => result.shown.push(timestamp), undecodableMs: 0 }),
+    frameRule: rule && { isExcused: () => rule === 'excused', onIncomplete: (detail: string) => result.errors.push(detail) },
   };
   const tap = new VideoTap(init as never, { payloadTypes: [96], videoCodec: codec } as never, () => result.keyframeRequests++);
   let endMs = INTERVAL_MS;

@@ -45,7 +45,8 @@ async function missedVideos(senders: (s: number) => number, offered: (s: number)
   for (let slot = 1; nowS() < 60; slot++) {
     await clock.advance(SLOT_MS);
     const report: ActivityReport = { slot: slot - 1, members: [], flags: [], marks: [], suspects: [] };
-    for (const member of members) member.advance({ slot, knownSlot: slot - LAG_SLOTS, isLate: false, isDisturbed: false }, report);
+    for (const member of members)
+      member.advance({ slot, knownSlot: slot - LAG_SLOTS, isLate: false, isDisturbed: false, hasStalled: false }, report);
     for (const [index, id] of report.members.entries()) log.addMember(report.slot, id, report.flags[index]!);
   }
   return missed.map((isMissing) => isMissing());
