@@ -87,5 +87,5 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   const medians = await alternate([...contendersOf(seconds), ...subscribers], 1, 'per core');
   const [figure, baseline] = medians as [number, number];
   if (!quick) publish(`Subscribers to 1.4 Mbit/s per core (${SUBSCRIBER_LOAD.count} ran)`, amount(medians.at(-1)!));
-  return { figure, unit: 'participants/core', baseline, reach: 2.6, reachIs: 'ratio', better: 'higher' };
+  return { figure, unit: 'participants/core', baseline, reach: 3, reachIs: 'ratio', better: 'higher' };
 }

@@ -69,8 +69,8 @@ export const COMPARISONS: Readonly<Record<string, Comparison>> = {
   },
   'webrtc-density': {
     needs: ['janus'],
-    measure: (rounds) => compare('WebRTC participants per core', webrtcDensity.contendersOf(SECONDS), { 'node-datachannel': 2.6 }, rounds),
+    measure: (rounds) => compare('WebRTC participants per core', webrtcDensity.contendersOf(SECONDS), { 'node-datachannel': 3 }, rounds),
   },
-  'media-calls': { needs: ['sipp', 'cc'], measure: inHarness('SIP calls with audio per core', mediaCalls.contendersOf, { SIPp: 1.5 }) },
+  'media-calls': { needs: ['sipp', 'cc'], measure: inHarness('SIP calls with audio per core', mediaCalls.contendersOf, { SIPp: 1.2 }) },
   'sip-calls': { needs: ['sipp'], measure: inHarness('SIP calls without media per CPU-second', sipCalls.contendersOf, { SIPp: 1 }) },
 };

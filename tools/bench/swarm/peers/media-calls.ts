@@ -17,8 +17,8 @@ const UAC_PORT = 5_071;
 const ECHO_PORT = 21_000;
 const RAMP_S = 4;
 const PACKET_MS = 20;
-/** Time for the calls to settle after the ramp. */
-const SETTLE_MS = 1_500;
+/** As in the other media rows, it leaves out what a worker does only once, such as compiling the hot paths. */
+const WARM_UP_MS = 20_000;
 const CALLS = 1_000;
 
 /** One generator's measurement at steady state. */
@@ -68,7 +68,7 @@ async function measureWorker(harness: BenchHarness, calls: number, seconds: numb
     mediaPorts: [ECHO_PORT],
     rampS: RAMP_S,
   });
-  await sleep(RAMP_S * 1000 + SETTLE_MS);
+  await sleep(RAMP_S * 1000 + WARM_UP_MS);
   await peer.readCounters();
   const span = await measureDeltas(program, seconds);
   const echoed = await peer.readCounters();
@@ -86,7 +86,7 @@ async function measureWorker(harness: BenchHarness, calls: number, seconds: numb
 }
 
 function startSipp(harness: BenchHarness, calls: number, seconds: number): BenchProcess {
-  const holdMs = RAMP_S * 1000 + SETTLE_MS + seconds * 1000 + 30_000;
+  const holdMs = RAMP_S * 1000 + WARM_UP_MS + seconds * 1000 + 30_000;
   return startUacWithAudio(harness, { uasPort: UAS_PORT, port: UAC_PORT, rate: calls / RAMP_S, calls, holdMs });
 }
 
@@ -103,7 +103,7 @@ const startAudioOnly = (harness: BenchHarness, calls: number): BenchProcess =>
 async function measureProgram(harness: BenchHarness, calls: number, seconds: number, start: typeof startSipp): Promise<SteadyResult> {
   const peer = await startPeer(harness);
   const uac = start(harness, calls, seconds);
-  await sleep(RAMP_S * 1000 + SETTLE_MS);
+  await sleep(RAMP_S * 1000 + WARM_UP_MS);
   await peer.readCounters();
   const startMs = performance.now();
   const startCpu = uac.cpuSeconds();
