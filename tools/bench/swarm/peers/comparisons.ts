@@ -51,6 +51,11 @@ function overHttps(title: string, work: HttpsWork, goal: number | null): Compari
   };
 }
 
+const withAudio = (title: string, calls: number): Comparison => ({
+  needs: ['sipp', 'cc'],
+  measure: inHarness(title, (harness, seconds) => mediaCalls.contendersOf(harness, calls, seconds), { SIPp: 1.2 }),
+});
+
 export const COMPARISONS: Readonly<Record<string, Comparison>> = {
   journey: { needs: ['nginx', 'k6'], measure: journeyRows },
   'journey-users': { needs: ['nginx'], measure: journeyUsersRows },
@@ -71,6 +76,7 @@ export const COMPARISONS: Readonly<Record<string, Comparison>> = {
     needs: ['janus'],
     measure: (rounds) => compare('WebRTC participants per core', webrtcDensity.contendersOf(SECONDS), { 'node-datachannel': 3 }, rounds),
   },
-  'media-calls': { needs: ['sipp', 'cc'], measure: inHarness('SIP calls with audio per core', mediaCalls.contendersOf, { SIPp: 1.2 }) },
+  'media-calls': withAudio('SIP calls with audio per core', 1_000),
+  'media-calls-busy': withAudio('SIP calls with audio per core, at 2,500 calls', 2_500),
   'sip-calls': { needs: ['sipp'], measure: inHarness('SIP calls without media per CPU-second', sipCalls.contendersOf, { SIPp: 1 }) },
 };

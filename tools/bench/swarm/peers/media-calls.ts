@@ -19,7 +19,6 @@ const RAMP_S = 4;
 const PACKET_MS = 20;
 /** As in the other media rows, it leaves out what a worker does only once, such as compiling the hot paths. */
 const WARM_UP_MS = 20_000;
-const CALLS = 1_000;
 
 /** One generator's measurement at steady state. */
 interface SteadyResult {
@@ -117,18 +116,18 @@ async function measureProgram(harness: BenchHarness, calls: number, seconds: num
   return { cores, words: `${calls} calls at ${cores.toFixed(3)} core; ${describeEcho(echoed, elapsedMs / 1000)}` };
 }
 
-function contender(name: string, measure: () => Promise<SteadyResult>): Contender {
+function contender(name: string, calls: number, measure: () => Promise<SteadyResult>): Contender {
   return {
     name,
     async run() {
       const { cores, words: details } = await measure();
-      return { figure: CALLS / cores, words: details };
+      return { figure: calls / cores, words: details };
     },
   };
 }
 
-export const contendersOf = (harness: BenchHarness, seconds: number): Contender[] => [
-  contender('quilt sip', () => measureWorker(harness, CALLS, seconds)),
-  contender('SIPp', () => measureProgram(harness, CALLS, seconds, startSipp)),
-  contender(UPPER_BOUND, () => measureProgram(harness, CALLS, seconds, startAudioOnly)),
+export const contendersOf = (harness: BenchHarness, calls: number, seconds: number): Contender[] => [
+  contender('quilt sip', calls, () => measureWorker(harness, calls, seconds)),
+  contender('SIPp', calls, () => measureProgram(harness, calls, seconds, startSipp)),
+  contender(UPPER_BOUND, calls, () => measureProgram(harness, calls, seconds, startAudioOnly)),
 ];
