@@ -23,7 +23,7 @@ export interface BenchOptions {
   fault?: string;
   service?: string;
   interrupt?: string;
-  /** For `conference-20k`: the size of the share, in place of a search for it. */
+  /** For `conference-20k`: the size of the larger share, in place of a search for it. */
   meetings?: number;
   /** For `peers`: whether to install missing peers. */
   install?: boolean;

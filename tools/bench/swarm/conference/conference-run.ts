@@ -13,22 +13,28 @@ import { HOST, pinnedTo } from '../../media/harness/harness.ts';
 
 export const ENDPOINTS_PER_MEETING = 10;
 const JOINS_PER_S = 10;
-/** Time for the program to start, and for the calls to settle. */
-const SETTLE_S = 10;
+/** Time for the program to start, for the calls to settle, and for V8 to compile the hot paths. */
+const SETTLE_S = 20;
 
-export interface Share {
+export interface Load {
   readonly meetings: number;
+  /** Replaces the default sample of Opus listeners. */
+  readonly decodesAll?: boolean;
+}
+
+export interface Share extends Load {
   /** The mean CPU use during the hold. */
   readonly cores: number;
   readonly targetCores: number;
   readonly summary: Summary;
 }
 
-/** Returns the arguments that name the scenario. The target forwards video only between WebRTC participants, and echoes that of callers. */
-export function scenarioArguments(harness: SwarmHarness, variables: Readonly<Record<string, string | number>>): string[] {
+/** Returns the arguments that name the scenario and set its variables. */
+export function scenarioArguments(harness: SwarmHarness, { meetings, decodesAll }: Load, variables: Record<string, string>): string[] {
   const scenario = parse(readFileSync(join(rootPath, 'scenarios/conference.yaml'), 'utf8'));
-  scenario.meetings.verify = { video: { browsers: 1 } };
-  return [harness.writeScenario(stringify(scenario)), ...Object.entries(variables).flatMap(([name, value]) => ['-e', `${name}=${value}`])];
+  if (decodesAll) scenario.meetings.verify = { ...scenario.meetings.verify, sample: '100%' };
+  const flags = Object.entries({ ...variables, meetings }).flatMap(([name, value]) => ['-e', `${name}=${value}`]);
+  return [harness.writeScenario(stringify(scenario)), ...flags];
 }
 
 export async function addressesOf(target: HarnessProcess): Promise<Record<string, string>> {
@@ -37,11 +43,11 @@ export async function addressesOf(target: HarnessProcess): Promise<Record<string
   return { api: new URL(url).host, sip: `${HOST}:${sipPort}`, h323: `${HOST}:${h323Port}` };
 }
 
-export async function runShare(harness: SwarmHarness, meetings: number, seconds: number): Promise<Share> {
+export async function runShare(harness: SwarmHarness, load: Load, seconds: number): Promise<Share> {
   const target = harness.start(['target', '--port', '0', '--sip-port', '0', '--h323-port', '0'], { inside: pinnedTo('peer') });
-  const rampS = (meetings * ENDPOINTS_PER_MEETING) / JOINS_PER_S;
-  const variables = { ...(await addressesOf(target)), meetings, ramp: `${rampS}s`, hold: `${seconds + SETTLE_S}s` };
-  const run = harness.start(['run', ...scenarioArguments(harness, variables), '--quiet', '--nodes', '1', '--workers', '1'], {
+  const rampS = (load.meetings * ENDPOINTS_PER_MEETING) / JOINS_PER_S;
+  const variables = { ...(await addressesOf(target)), ramp: `${rampS}s`, hold: `${seconds + SETTLE_S}s` };
+  const run = harness.start(['run', ...scenarioArguments(harness, load, variables), '--quiet', '--nodes', '1', '--workers', '1'], {
     inside: pinnedTo('generator'),
   });
   async function readAfter(waitS: number) {
@@ -59,7 +65,7 @@ export async function runShare(harness: SwarmHarness, meetings: number, seconds:
   await target.ended;
   const coresOf = (side: 'generator' | 'target'): number => (after[side] - before[side]) / (after.atS - before.atS);
   const summary: Summary = JSON.parse(readFileSync(join(harness.folder, 'runs/latest/summary.json'), 'utf8'));
-  return { meetings, cores: coresOf('generator'), targetCores: coresOf('target'), summary };
+  return { ...load, cores: coresOf('generator'), targetCores: coresOf('target'), summary };
 }
 
 export function describeOutcome(summary: Summary): string {
