@@ -176,7 +176,7 @@ export interface Pacing {
   readonly everyMs?: number | undefined;
 }
 
-/** What an endpoint is expected to use, where that is less than it declares. */
+/** What an endpoint is expected to use, where that differs from what it declares. */
 export interface ExpectedUse {
   readonly millicores: number;
   readonly uplinkBps?: number;

@@ -1,39 +1,52 @@
-// Adds the CPU cost of `meetings.verify` to the estimates of the groups. `npm run bench -- mixer-density` measures it.
+// Adds the CPU cost of `meetings.verify` to the estimates of the groups. `npm run bench -- mixer-density` measures it for each codec,
+// and `conference-20k` for the reference load.
 
 import type { ValidGroup } from '../../plan/scenario-types.ts';
 import type { CallStreamOptions } from '../../protocols/calls/media-options.ts';
 import { sum } from '../../stats/numbers.ts';
 
-/** For one member's marks and records, and the detector. */
-const MEMBER_MILLICORES = 0.15;
-/** For decoding one stream. */
-const G722_MILLICORES = 0.5;
-const OPUS_MILLICORES = 2.5;
+/**
+ * Millicores for one member's marks and records, and for listening to one stream in each codec. Declared costs are part of the plan
+ * hash, so new measurements change only the expected ones.
+ */
+const DECLARED = { member: 0.15, g711: 0, g722: 0.5, opus: 2.5 };
+const EXPECTED = { member: 0.25, g711: 0.3, g722: 0.8, opus: 2.5 };
 /** Silent tracks are not decoded, and at most this many members of a verified meeting are audible at once. */
 const AUDIBLE_TRACKS_MAX = 6;
 
-function millicoresOf({ type, behavior }: Pick<ValidGroup, 'type' | 'behavior'>, sample: number, otherMembers: number): number {
+interface WebrtcBehavior {
+  readonly janus?: { readonly plugin: string };
+  readonly subscribe?: number | { readonly publishers?: number };
+}
+
+function millicoresOf({ type, behavior }: Pick<ValidGroup, 'type' | 'behavior'>, costs: typeof DECLARED, sample: number, tracks: number) {
   if (type === 'webrtc') {
-    const isMixed = (behavior as { readonly janus?: { readonly plugin: string } }).janus?.plugin === 'audiobridge';
-    return MEMBER_MILLICORES + sample * OPUS_MILLICORES * (isMixed ? 1 : Math.min(AUDIBLE_TRACKS_MAX, otherMembers));
+    const isMixed = (behavior as WebrtcBehavior).janus?.plugin === 'audiobridge';
+    return costs.member + sample * costs.opus * (isMixed ? 1 : tracks);
   }
   if (type !== 'sip' && type !== 'h323') return 0;
   const { audio } = (behavior as { readonly media: CallStreamOptions }).media;
   const codec = typeof audio === 'object' ? audio.codec : undefined;
-  return MEMBER_MILLICORES + (codec === 'opus' ? sample * OPUS_MILLICORES : codec === 'G722' ? G722_MILLICORES : 0);
+  return costs.member + (codec === 'opus' ? sample * costs.opus : codec === 'G722' ? costs.g722 : costs.g711);
+}
+
+function subscribedTracksOf({ subscribe }: WebrtcBehavior): number {
+  return (typeof subscribe === 'object' ? subscribe.publishers : subscribe) ?? Number.POSITIVE_INFINITY;
 }
 
 /** `sample` is the fraction of Opus listeners that are decoded, or undefined without verification. */
 export function withVerificationCost(groups: readonly ValidGroup[], sample: number | undefined): ValidGroup[] {
   const otherMembers = Math.max(1, sum(groups.map(({ perMeeting }) => perMeeting)) - 1);
+  const audibleTracks = Math.min(AUDIBLE_TRACKS_MAX, otherMembers);
   return groups.map((group) => {
     if (sample === undefined || group.meetings === null) return group;
     const { costMillicores, expectedUse, clients = [] } = group;
-    const added = sum([group, ...clients].map((each) => millicoresOf(each, sample, otherMembers)));
-    return {
-      ...group,
-      costMillicores: costMillicores + added,
-      ...(expectedUse && { expectedUse: { ...expectedUse, millicores: expectedUse.millicores + added } }),
-    };
+    const members = [group, ...clients];
+    const declared = sum(members.map((each) => millicoresOf(each, DECLARED, sample, audibleTracks)));
+    if (declared === 0) return group;
+    const receivedTracksOf = (behavior: unknown): number => Math.min(audibleTracks, subscribedTracksOf(behavior as WebrtcBehavior));
+    const expected = sum(members.map((each) => millicoresOf(each, EXPECTED, sample, receivedTracksOf(each.behavior))));
+    const millicores = (expectedUse?.millicores ?? costMillicores) + expected;
+    return { ...group, costMillicores: costMillicores + declared, expectedUse: { ...expectedUse, millicores } };
   });
 }

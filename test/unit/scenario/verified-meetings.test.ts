@@ -3,6 +3,7 @@
 import { expect, it } from 'vitest';
 import type { DeriveContext, DerivedFiles } from '../../../node/api/user-code.ts';
 import { fail } from '../../../node/base/errors.ts';
+import { withVerificationCost } from '../../../node/scenario/validate/verification-cost.ts';
 import { parseMeetings } from '../../support/meeting-simulation.ts';
 
 const VERIFIED = '{ count: 2, verify: true }';
@@ -64,4 +65,16 @@ it('adds the cost of listening to the estimate of a member, according to the sam
   });
   expect(costs[1]).toBeGreaterThan(costs[0]!);
   expect(costs[2]).toBeGreaterThan(2 * costs[1]!);
+});
+
+it('expects a WebRTC member to decode only the tracks that it subscribes to', () => {
+  const parsed = parseMeetings('{ count: 2 }', 'perMeeting: 10');
+  if (!parsed.ok) throw new Error('expected a valid scenario');
+  const [one, three, unknown] = [1, { publishers: 3 }, undefined].map(
+    (subscribe) => withVerificationCost([{ ...parsed.value.groups[0]!, type: 'webrtc', behavior: { subscribe } }], 1)[0]!,
+  );
+  expect(three!.expectedUse!.millicores).toBeGreaterThan(2 * one!.expectedUse!.millicores);
+  expect(unknown!.expectedUse!.millicores).toBeGreaterThan(three!.expectedUse!.millicores);
+  // The declared cost is part of the plan hash.
+  expect(one!.costMillicores).toBe(unknown!.costMillicores);
 });
