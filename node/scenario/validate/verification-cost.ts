@@ -10,7 +10,7 @@ import { sum } from '../../stats/numbers.ts';
  * hash, so new measurements change only the expected ones.
  */
 const DECLARED = { member: 0.15, g711: 0, g722: 0.5, opus: 2.5 };
-const EXPECTED = { member: 0.25, g711: 0.3, g722: 0.8, opus: 2.5 };
+const EXPECTED = { member: 0.25, g711: 0.3, g722: 0.8, opus: 3.5 };
 /** Silent tracks are not decoded, and at most this many members of a verified meeting are audible at once. */
 const AUDIBLE_TRACKS_MAX = 6;
 
