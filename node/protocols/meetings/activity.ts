@@ -43,6 +43,8 @@ const sentMarkSchema = z.object({
   isIntact: z.boolean(),
   /** The speaker may still be listening to a prompt. */
   isJoining: z.boolean(),
+  /** The speaker has heard nobody yet, as while a bridge announces the members before it one by one. */
+  isWaiting: z.boolean().optional(),
   /** The scenario impairs the speaker's link. */
   isImpaired: z.boolean(),
   isSpoken: z.boolean().optional(),

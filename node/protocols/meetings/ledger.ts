@@ -176,8 +176,7 @@ export class ListenerLedger {
     const sent = this.#soleMarkIn(slot);
     const isHeard = sent !== undefined && this.#unmatched.some((mark) => mark.slot === slot && isSameKind(mark, sent));
     if (sent?.speaker === self) this.#marksSinceEcho++;
-    else if (sent !== undefined && !isHeard && state.isExpecting && this.#isExpected(sent, slot))
-      this.#missed.expect(sent, slot, !sent.isJoining && !state.isJoining, sent.isImpaired || state.isImpaired);
+    else if (sent !== undefined && !isHeard && state.isExpecting && this.#isExpected(sent, slot)) this.#expect(sent, slot, state);
     if (state.isImpaired) this.#missed.excusePending();
     for (const mark of this.#unmatched) if (mark.slot <= slot) this.#match(mark, state);
     this.#unmatched = this.#unmatched.filter((mark) => mark.slot > slot);
@@ -190,6 +189,14 @@ export class ListenerLedger {
     const isMix = state.publishersMax === Number.POSITIVE_INFINITY || this.#receivesMix;
     const isDue = isMix && sent !== undefined && sent.speaker !== self && state.isExpecting && !sent.isImpaired && !state.isImpaired;
     this.stalls.advance(nowMs, isDue ? slot * SLOT_MS + MARK_OFFSET_MS + this.#delay.value : null);
+  }
+
+  #expect(sent: SentMark, slot: number, { isJoining, isImpaired }: ListenerState): void {
+    const isFirm = !sent.isJoining && !isJoining;
+    const isExcused = sent.isImpaired || isImpaired;
+    // An excused mark never makes its speaker missing, so it would not be counted later either.
+    const isSettled = isFirm && (isExcused || (sent.isWaiting !== true && this.#heardSpeakers.size > 0));
+    this.#missed.expect(sent, slot, { isFirm, isSettled, isExcused });
   }
 
   #watchSteadySound(slot: number, { isExpecting, hasUnreportedPublishers }: ListenerState): void {

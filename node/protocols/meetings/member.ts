@@ -306,7 +306,15 @@ export class MeetingMember implements AudioListener {
       return;
     }
     const isSpoken = isMarkSpoken(id, this.#sentMarks, areReportsSlow, known);
-    const mark = { speaker: id, isSpoken, isIntact: false, isJoining: this.#isJoiningIn(slot), isImpaired: isImpaired(session) };
+    const isWaiting = this.#obstacle === null && this.#listener.firstOnsetMs === null && slot * SLOT_MS - this.#enteredMs < GREETING_MS_MAX;
+    const mark = {
+      speaker: id,
+      isSpoken,
+      isIntact: false,
+      isJoining: this.#isJoiningIn(slot),
+      isImpaired: isImpaired(session),
+      ...(isWaiting && { isWaiting }),
+    };
     this.#mark = mark;
     this.#markedSlots[slot % SLOT_CODES] = slot;
     this.voice.sendMark({ meeting: meeting % MEETING_CODES, slot: slot % SLOT_CODES, isSpoken }, atMs, (latenessMs) => {

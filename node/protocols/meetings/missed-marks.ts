@@ -16,6 +16,8 @@ interface ExpectedMark {
   readonly slot: number;
   /** Neither side was still joining. */
   readonly isFirm: boolean;
+  /** Neither side may still have been waiting for its announcement, so a miss counts even if it is the only one. */
+  readonly isSettled: boolean;
   /** The scenario impairs one side, so a miss is counted but accuses nobody. */
   isExcused: boolean;
   readonly isSpoken: boolean;
@@ -50,8 +52,8 @@ export class MissedMarks {
     return (this.#unheard.get(speaker) ?? this.#dormant.get(speaker) ?? []).some((mark) => mark.slot < slot);
   }
 
-  expect({ speaker, isSpoken = false }: SentMark, slot: number, isFirm: boolean, isExcused: boolean): void {
-    const mark = { speaker, slot, isFirm, isExcused, isSpoken, isCounted: false };
+  expect({ speaker, isSpoken = false }: SentMark, slot: number, weight: Pick<ExpectedMark, 'isFirm' | 'isSettled' | 'isExcused'>): void {
+    const mark = { speaker, slot, ...weight, isSpoken, isCounted: false };
     const earlier = this.#unheard.get(speaker) ?? this.#dormant.get(speaker) ?? [];
     this.#dormant.delete(speaker);
     this.#unheard.set(speaker, [...earlier, mark].slice(-MARKS_MAX));
@@ -70,7 +72,7 @@ export class MissedMarks {
     // The end of an outage would otherwise show only after every speaker has marked again.
     const hasOutageEnded = earlier.some(isInOutage);
     this.forget((mark) => (mark.speaker === speaker && mark.slot <= slot) || (hasOutageEnded && isInOutage(mark)));
-    return earlier.filter(({ isFirm, isCounted }) => isFirm && !isCounted).length;
+    return earlier.filter(({ isSettled, isCounted }) => isSettled && !isCounted).length;
   }
 
   /** Excuses the marks that are still on their way. */
@@ -100,7 +102,7 @@ export class MissedMarks {
   takeMisses(missing: readonly MemberId[]): MemberId[] {
     const misses = [...this.#unheard.values()]
       .flat()
-      .filter(({ speaker, slot, isFirm, isCounted }) => slot <= this.dueSlot && !isCounted && (isFirm || missing.includes(speaker)));
+      .filter(({ speaker, slot, isSettled, isCounted }) => slot <= this.dueSlot && !isCounted && (isSettled || missing.includes(speaker)));
     for (const mark of misses) mark.isCounted = true;
     return misses.map(({ speaker }) => speaker);
   }

@@ -146,6 +146,12 @@ describe('a mixer that stalls for 400 ms', () => {
   });
 });
 
+it('misses no mark of 25 members that the bridge lets in one by one', async () => {
+  const isInside = ({ seat }: SimulatedCaller, nowMs: number): boolean => nowMs > 350 * seat;
+  const run = await simulate(20, { size: 25, route: (from, to, nowMs) => from !== to && isInside(from, nowMs) && isInside(to, nowMs) });
+  expect([run.lostStreams, run.total('meeting_heard', 'false')]).toEqual([0, 0]);
+});
+
 describe('an impaired link', () => {
   const impair =
     (impairment: SimulatedCaller['impairment'], isAffected = (_: SimulatedCaller) => true): MeetingOptions['act'] =>

@@ -36,6 +36,7 @@ const publishers = (count: number, behavior: object = {}, isAstray = false): Mem
   isAstray,
   behavior: { publish: { audio: { file: 'builtin' }, video: { file: 'builtin', height: 180 } }, ...behavior },
 });
+const rampOver = (over: string, hold: string): object => ({ load: { shape: [{ ramp: '100%', over }, { hold }] } });
 const atHome = { impairment: [{ percentage: '100%', name: 'home', delay: '20ms' }] };
 const speaker = { verify: { video: 'speaker' }, seconds: 30 };
 const everyone = { verify: { video: 'all' } };
@@ -88,10 +89,11 @@ export const MEETING_STATES: readonly MeetingState[] = [
       { end: 'from', percent: 2 },
     ],
   },
-  { name: 'twenty-five', cause: null, groups: [phones(25, { to: 'defaults' })], seconds: 40 },
+  // ConfBridge announces about three members a second, and keeps the others waiting in silence.
+  { name: 'twenty-five', cause: null, groups: [phones(25, { to: 'defaults', group: rampOver('8s', '32s') })] },
   { name: 'at-home', cause: null, groups: [{ ...talkers(), group: atHome }], ...speaker },
   { name: 'churn', cause: null, groups: [phones(3), phones(2, { group: { stay: '11s' } })] },
-  { name: 'slow-ramp', cause: null, groups: [phones(4, { group: { load: { shape: [{ ramp: '100%', over: '12s' }, { hold: '14s' }] } } })] },
+  { name: 'slow-ramp', cause: null, groups: [phones(4, { group: rampOver('12s', '14s') })] },
   { name: 'single-member', cause: null, groups: [phones(1)], seconds: 12 },
   { name: 'no-camera', cause: null, groups: [talkers(2), talkers(1, { media: {} })], ...speaker },
   { name: 'mute', cause: null, groups: [talkers(2), talkers(1, { do: [{ talk: '9s' }, { mute: '12s' }] })], ...speaker },
