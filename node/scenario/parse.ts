@@ -222,7 +222,7 @@ function assemble(state: ParseState, inputs: ParseInputs): ValidScenario | null 
   else if (state.findings.length === 0) checkUnverifiedThresholds(criteria.thresholds, groups, state);
   checkOwnTotal(groups, total ?? {}, state.findings);
   const iteratingTypes = context.kinds.flatMap(({ type, iterates }) => (iterates ? type : []));
-  const resized = withMeetingTotal(groups, total ?? {}, { written: rawSection?.count ?? 0, tree: state.tree }, state.findings);
+  const resized = withMeetingTotal(groups, total ?? {}, rawSection?.count ?? 0, state);
   const run = checkRun(
     withTotal(withVerificationCost(resized, (rawSection?.verify || undefined)?.sample), total ?? {}, state),
     { deadlineMs: deadline ?? null, setupMsMax: setupMsMax ?? 0, gracefulStopMs: gracefulStopMs ?? 0, teardown, iteratingTypes },

@@ -106,7 +106,7 @@ export const janusStarter = (
   address: string,
   mediaHost?: string,
 ): string => `# Four participants join an existing Janus room, and must hear and see each other. Run it with \`quilt-swarm run\`.
-# For several existing rooms, write room: '100\${meeting.index}', and run with --meetings N.
+# For the existing rooms 1000 to 1009, write room: '100\${meeting.index}', and run with --meetings 10.
 # Each other address that sends media needs an entry under targets, as media: '10.0.0.21:*'.
 
 name: janus-room

@@ -97,7 +97,9 @@ async function writeScenario(first: string | undefined, second: string | undefin
   const isWebRtcAddress = flags.type === 'webrtc' && url !== undefined && /^w[sh]/.test(schemeOf(url, requestOptionsOf(flags)));
   const otherSource = flags.from ?? (isWebRtcAddress ? undefined : flags.type) ?? (isFirstAddress ? flags.url : undefined);
   if (url !== undefined && otherSource !== undefined)
-    command.error('error: an address cannot be combined with --url, --type or --from, but --type webrtc takes a Janus, WHIP or WHEP URL');
+    command.error(
+      'error: an address cannot be combined with --url, --type or --from, but --type webrtc takes a WHIP or WHEP URL, or the WebSocket URL of Janus, such as ws://HOST:8188',
+    );
   const file = (isFirstAddress ? second : first) ?? defaultFileFor(flags);
   if (/\.har$/i.test(file)) command.error(`error: the file to create cannot be a HAR file; to import it: quilt-swarm new --from ${file}`);
   const type = flags.type ?? ((url ?? flags.from) === undefined && /\.m?ts$/i.test(file) ? 'script' : undefined);

@@ -265,7 +265,7 @@ export class ListenerLedger {
     }
     if (!mark.isSpoken) this.#toneless.delete(sent.speaker);
     else if (this.#toneless.has(sent.speaker)) events.heardWithoutTones();
-    else if (this.#missed.hasMissedBefore(sent.speaker, mark.slot)) this.#toneless.add(sent.speaker);
+    else if (this.#missed.hasMissedBefore(sent.speaker, mark.slot) && !this.stalls.isSuspect) this.#toneless.add(sent.speaker);
     const lostMarks = this.#missed.hear(sent.speaker, mark.slot);
     if (this.#unsubscribed === 0) events.missed(Array(lostMarks).fill(sent.speaker));
     events.heard(mark, sent.speaker);

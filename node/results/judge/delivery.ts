@@ -82,7 +82,7 @@ const STREAM_LOSSES = new Map(
   Object.entries({
     response: ['users never got a successful response', 'users stopped getting successful responses'],
     'audio-in': ['listeners never had usable audio', 'listeners stopped receiving audio'],
-    'video-in': ['viewers never had usable video', 'viewers stopped receiving video'],
+    'video-in': ['received videos never became usable', 'received videos stopped'],
     connection: ['connections were never established', 'connections were lost'],
   }),
 );

@@ -68,7 +68,7 @@ describe('a number of meetings', () => {
     ['more meetings than a list has', LISTED, { meetings: 6 }, '6 meetings need 6 rooms, but rooms.csv lists 5'],
     ['more meetings than a constant address has', scenarioOf('room'), { meetings: 3 }, 'has fixed rooms for 2 meetings'],
     ['a scenario without meetings', `name: x\ngroups:\n${OUTSIDERS}`, { meetings: 3 }, 'no group joins one'],
-    ['a number of users as well', NUMBERED, { meetings: 3, endpoints: 50 }, 'cannot be combined with endpoints (--users)'],
+    ['a number of users as well', NUMBERED, { meetings: 3, endpoints: 50 }, '--meetings cannot be combined with --users'],
   ])('refuses %s', (_name, text, total, message) => {
     expect(problemsOf(text, total)).toContain(message);
   });
@@ -82,6 +82,17 @@ it.each([
   const phones = `{ type: sip, data: rooms, perMeeting: 3, load: { ${SHAPE} }, behavior: ${JSON.stringify(behavior)} }`;
   const text = `name: x\nmeetings: { count: 2 }\ndata: { rooms: { file: rooms.csv } }\ngroups:\n  phones: ${phones}\n`;
   expect(problemsOf(text, { meetings: 6 })).toContain(message);
+});
+
+it.each([
+  [2, 1],
+  [5, 0],
+])('warns if a list of five rooms would scatter the members of %d verified meetings', (count, warnings) => {
+  const behavior = "{ server: 'sip:127.0.0.1', call: 'sip:${data.room}@127.0.0.1' }";
+  const phones = `{ type: sip, data: rooms, perMeeting: 3, load: { ${SHAPE} }, behavior: ${behavior} }`;
+  const text = `name: x\nmeetings: { count: ${count}, verify: true }\ndata: { rooms: { file: rooms.csv } }\ngroups:\n  phones: ${phones}\n`;
+  const countOf = (total: LoadTotal): number => unwrap(parse(text, total)).notes.filter(({ code }) => code === 'QUILT_TOTAL').length;
+  expect([countOf({}), countOf({ meetings: 2 })]).toEqual([warnings, 0]);
 });
 
 it('notes that a number of users resizes the meetings', () => {

@@ -16,7 +16,7 @@ import { CONFBRIDGE_MODES, startConfBridge } from '../../lab/mixers/confbridge.t
 import { type SwarmHarness, withSwarmHarness } from '../../lab/swarm-harness.ts';
 
 export const about = 'spread of the meetings that `size` finds on Asterisk and Janus with a CPU limit, checked by runs below and above';
-export const minutesMax = 45;
+export const minutesMax = 40;
 
 interface RunningBridge {
   readonly pid: number;

@@ -6,7 +6,7 @@ import type { PlanView } from '../../../protocol.ts';
 import { emptyLoadForm, type LoadForm, parseLoadForm, toPlannedLoadForm } from './load-form.ts';
 
 const fields: ReadonlyArray<readonly [keyof LoadForm, string, string]> = [
-  ['meetings', 'Meetings', 'Enter a whole number from 1 to 1,000,000'],
+  ['meetings', 'Meetings', 'Enter a whole number from 1 to 1000000'],
   ['endpoints', 'Virtual users', 'Enter a whole number of at least 1'],
   ['rate', 'Arrivals per second', 'Enter a number above 0'],
   ['length', 'Duration', 'Enter a duration such as 30s, 10m or 2h, at most 7 days'],

@@ -15,7 +15,7 @@ export function WhyNotStarted({
   areTagsInvalid: boolean;
 }) {
   if (areTagsInvalid) return <span class="bad">Cannot start: a tag is not written as NAME=VALUE.</span>;
-  if (isLoadInvalid) return <span class="bad">Cannot start: the number of virtual users, the rate or the duration is invalid.</span>;
+  if (isLoadInvalid) return <span class="bad">Cannot start: the number of meetings or users, the rate or the duration is invalid.</span>;
   if (plan === null || (plan.ok && plan.unplaceable.length === 0)) return null;
   return <span class="bad">Cannot start: {plan.ok ? 'some of the load cannot be placed; see the plan' : describeProblems(plan)}.</span>;
 }
