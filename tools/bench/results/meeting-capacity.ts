@@ -1,9 +1,12 @@
 // meeting-capacity: measures whether `size --by meetings` gives a repeatable and correct answer on real bridges. Asterisk
 // ConfBridge mixes G.711 for SIP callers, and Janus AudioBridge mixes Opus for WebRTC participants. A cgroup limits the
-// bridge's CPU, so that the generator is not the limit. Each search and each run gets a newly started bridge. The median
-// of three searches is checked by two ordinary runs, at 80 % and at 130 % of it.
+// bridge's CPU, and the generator has other cores, so that it is not the limit.
+// Each search and each run gets a newly started bridge. The median of three searches is checked by two ordinary runs, at 80 % and
+// at 130 % of it. A search that ends at a limit of the generator has only a lower bound, which fails the benchmark.
 
+import { execFileSync } from 'node:child_process';
 import { readFileSync, rmdirSync, writeFileSync } from 'node:fs';
+import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { out } from '../../../node/adapters/terminal.ts';
 import { EXIT } from '../../../node/base/errors.ts';
@@ -37,8 +40,8 @@ interface Bridge {
 const SEARCH_FLAGS = ['--by', 'meetings', '--from', '8', '--up-to', '48', '--hold', '6s'];
 const SEARCH_COUNT = 3;
 const SPREAD_PERCENT_MAX = 15;
-/** Ten times the default, so that the generator does not take the CPU time that the limit allows. */
-const CPU_SHARES = 10_240;
+/** A bridge with many threads would spend its limit in bursts on all cores, which makes the generator late. */
+const CORES = { bridge: '0', generator: `1-${availableParallelism() - 1}` };
 
 async function startAsterisk(): Promise<RunningBridge> {
   const { pid, sipPort, stop } = await startConfBridge();
@@ -63,7 +66,7 @@ async function startAudioBridge(): Promise<RunningBridge> {
 
 const BRIDGES: Readonly<Record<string, Bridge>> = {
   asterisk: { title: 'Asterisk ConfBridge', cores: 0.25, meetingSize: 3, start: startAsterisk },
-  janus: { title: 'Janus AudioBridge', cores: 0.8, meetingSize: 2, start: startAudioBridge },
+  janus: { title: 'Janus AudioBridge', cores: 0.75, meetingSize: 2, start: startAudioBridge },
 };
 
 function scenarioOf({ meetings, targets, members }: RunningBridge, perMeeting: number): object {
@@ -88,10 +91,11 @@ async function runAgainst(
   let bridge: RunningBridge | undefined;
   try {
     bridge = await start();
-    writeFileSync(join(cgroup, 'cpu.shares'), String(CPU_SHARES));
+    execFileSync('taskset', ['--all-tasks', '--cpu-list', '--pid', CORES.bridge, String(bridge.pid)]);
     writeFileSync(join(cgroup, 'cgroup.procs'), String(bridge.pid));
     const scenario = harness.writeScenario(JSON.stringify(scenarioOf(bridge, meetingSize)));
-    const program = harness.start([command, scenario, ...flags, '--nodes', '1', '--run-folder', join(harness.folder, 'runs')]);
+    const args = [command, scenario, ...flags, '--nodes', '1', '--run-folder', join(harness.folder, 'runs')];
+    const program = harness.start(args, { inside: ['taskset', '--cpu-list', CORES.generator] });
     await program.ended;
     for (const line of program.text().split('\n')) out(line);
     return program.exitCode();
@@ -101,12 +105,10 @@ async function runAgainst(
   }
 }
 
-async function search(harness: SwarmHarness, bridge: Bridge): Promise<number> {
+async function search(harness: SwarmHarness, bridge: Bridge): Promise<{ readonly meetings: number; readonly isLimit: boolean }> {
   const exitCode = await runAgainst(harness, bridge, 'size', SEARCH_FLAGS);
-  if (exitCode !== EXIT.pass) throw new Error(`the search on ${bridge.title} exited with ${exitCode}`);
   const { carries, limit }: Sizing = JSON.parse(readFileSync(join(harness.folder, 'runs/latest/size.json'), 'utf8'));
-  if (carries === null || limit?.outcome !== 'broke') throw new Error(`the search did not find the limit of ${bridge.title}`);
-  return carries.load;
+  return { meetings: carries?.load ?? 0, isLimit: exitCode === EXIT.pass && limit?.outcome === 'broke' };
 }
 
 const verdictText = (exitCode: number | null): string =>
@@ -114,12 +116,14 @@ const verdictText = (exitCode: number | null): string =>
 
 /** Returns the spread of the answers in percent, or 100 if a run contradicts them. */
 async function measure(harness: SwarmHarness, bridge: Bridge, searchCount: number): Promise<number> {
-  const answers: number[] = [];
-  while (answers.length < searchCount) answers.push(await search(harness, bridge));
+  const searches = [];
+  while (searches.length < searchCount) searches.push(await search(harness, bridge));
+  const answers = searches.map(({ meetings }) => meetings);
+  const texts = searches.map(({ meetings, isLimit }) => (isLimit ? meetings : `at least ${meetings}`));
   const spread = 100 * (Math.max(...answers) / Math.min(...answers) - 1);
   publish(
     `Meetings of ${bridge.meetingSize} on ${bridge.title} with ${bridge.cores} cores`,
-    `${answers.join(', ')}; ${spread.toFixed(0)} % apart`,
+    `${texts.join(', ')}; ${spread.toFixed(0)} % apart`,
   );
   const runAt = async (percent: number): Promise<number | null> => {
     const meetings = Math.round((quantile(answers, 0.5) * percent) / 100);
@@ -128,7 +132,7 @@ async function measure(harness: SwarmHarness, bridge: Bridge, searchCount: numbe
     return exitCode;
   };
   const [below, above] = [await runAt(80), await runAt(130)];
-  return below === EXIT.pass && above === EXIT.thresholdFailed ? spread : 100;
+  return searches.every(({ isLimit }) => isLimit) && below === EXIT.pass && above === EXIT.thresholdFailed ? spread : 100;
 }
 
 export async function bench({ quick, rows = Object.keys(BRIDGES).join(), rounds = SEARCH_COUNT }: BenchOptions): Promise<BenchResult> {

@@ -70,6 +70,12 @@ function untriedLoad({ steps, rules: { from, upTo, isWhole: isEndpointCount, pre
 const hadLateFailure = ({ steps, rules }: SearchState): boolean =>
   steps.some(({ outcome, isConfirmation, fromS, untilS }) => outcome === 'broke' && (isConfirmation || untilS - fromS > rules.holdS));
 
+/** Whether the generator fell behind for the first time at a load, although it has kept up with a higher one. */
+function wasGeneratorDisturbed({ steps }: SearchState, { load, outcome }: SearchStep): boolean {
+  const isFirstTime = steps.filter((step) => step.load === load && step.outcome === 'generator').length === 1;
+  return outcome === 'generator' && isFirstTime && steps.some((step) => step.load > load && step.outcome === 'broke');
+}
+
 function nextLoad(search: SearchState): number | null {
   const { carries } = bracketOf(search.steps);
   const unconfirmed = carries?.isConfirmation === false ? carries.load : null;
@@ -121,7 +127,7 @@ export function advanceSearch(search: SearchState, atS: number, second: SwarmSec
   const step = tryConcludeTrial(search.trial, atS + 1, ports);
   if (step === null) return null;
   search.steps.push(step);
-  const next = nextLoad(search);
+  const next = wasGeneratorDisturbed(search, step) ? step.load : nextLoad(search);
   if (next === null) search.ending = 'done';
   else {
     const recovery = recoveryLoad(search, step, next);
