@@ -51,9 +51,9 @@ function overHttps(title: string, work: HttpsWork, goal: number | null): Compari
   };
 }
 
-const withAudio = (title: string, calls: number): Comparison => ({
+const withAudio = (title: string, load: mediaCalls.CallLoad): Comparison => ({
   needs: ['sipp', 'cc'],
-  measure: inHarness(title, (harness, seconds) => mediaCalls.contendersOf(harness, calls, seconds), { SIPp: 1.2 }),
+  measure: inHarness(title, (harness, seconds) => mediaCalls.contendersOf(harness, load, seconds), { SIPp: 1.2 }),
 });
 
 export const COMPARISONS: Readonly<Record<string, Comparison>> = {
@@ -76,7 +76,7 @@ export const COMPARISONS: Readonly<Record<string, Comparison>> = {
     needs: ['janus'],
     measure: (rounds) => compare('WebRTC participants per core', webrtcDensity.contendersOf(SECONDS), { 'node-datachannel': 3 }, rounds),
   },
-  'media-calls': withAudio('SIP calls with audio per core', 1_000),
-  'media-calls-busy': withAudio('SIP calls with audio per core, at 2,500 calls', 2_500),
+  'media-calls': withAudio('SIP calls with audio per core', { calls: 1_000, warmUpMs: 1_500 }),
+  'media-calls-busy': withAudio('SIP calls with audio per core, at 2,500 calls', { calls: 2_500, warmUpMs: 20_000 }),
   'sip-calls': { needs: ['sipp'], measure: inHarness('SIP calls without media per CPU-second', sipCalls.contendersOf, { SIPp: 1 }) },
 };

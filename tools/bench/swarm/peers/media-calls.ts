@@ -17,8 +17,6 @@ const UAC_PORT = 5_071;
 const ECHO_PORT = 21_000;
 const RAMP_S = 4;
 const PACKET_MS = 20;
-/** As in the other media rows, it leaves out what a worker does only once, such as compiling the hot paths. */
-const WARM_UP_MS = 20_000;
 
 /** One generator's measurement at steady state. */
 interface SteadyResult {
@@ -53,13 +51,19 @@ const describeEcho = (
 ): string =>
   `echo saw ${(packets / seconds).toFixed(0)} packets/s, behind their grid p50 ${latenessMsP50} p99 ${latenessMsP99} ms, ${dropsEver} dropped`;
 
+export interface CallLoad {
+  readonly calls: number;
+  /** The time from the end of the ramp to the measurement. */
+  readonly warmUpMs: number;
+}
+
 /** With fewer packets at the echo, the measured load would not be the stated one. */
 function requireAudio(packets: number, calls: number, elapsedMs: number): void {
   const due = (calls * elapsedMs) / PACKET_MS;
   if (packets < 0.95 * due) throw new Error(`the echo saw only ${packets} of ${Math.round(due)} packets`);
 }
 
-async function measureWorker(harness: BenchHarness, calls: number, seconds: number): Promise<SteadyResult> {
+async function measureWorker(harness: BenchHarness, { calls, warmUpMs }: CallLoad, seconds: number): Promise<SteadyResult> {
   const peer = await startPeer(harness);
   const program = await startSipWorker(harness, {
     calls,
@@ -67,7 +71,7 @@ async function measureWorker(harness: BenchHarness, calls: number, seconds: numb
     mediaPorts: [ECHO_PORT],
     rampS: RAMP_S,
   });
-  await sleep(RAMP_S * 1000 + WARM_UP_MS);
+  await sleep(RAMP_S * 1000 + warmUpMs);
   await peer.readCounters();
   const span = await measureDeltas(program, seconds);
   const echoed = await peer.readCounters();
@@ -84,12 +88,12 @@ async function measureWorker(harness: BenchHarness, calls: number, seconds: numb
   return { cores, words: details };
 }
 
-function startSipp(harness: BenchHarness, calls: number, seconds: number): BenchProcess {
-  const holdMs = RAMP_S * 1000 + WARM_UP_MS + seconds * 1000 + 30_000;
+function startSipp(harness: BenchHarness, { calls, warmUpMs }: CallLoad, seconds: number): BenchProcess {
+  const holdMs = RAMP_S * 1000 + warmUpMs + seconds * 1000 + 30_000;
   return startUacWithAudio(harness, { uasPort: UAS_PORT, port: UAC_PORT, rate: calls / RAMP_S, calls, holdMs });
 }
 
-const startAudioOnly = (harness: BenchHarness, calls: number): BenchProcess =>
+const startAudioOnly = (harness: BenchHarness, { calls }: CallLoad): BenchProcess =>
   harness.start('generator', process.execPath, [
     ...workerFlags(),
     join(root, 'tools/bench/media/harness/audio-only.ts'),
@@ -99,10 +103,11 @@ const startAudioOnly = (harness: BenchHarness, calls: number): BenchProcess =>
   ]);
 
 /** Measures a generator that reports no statistics. */
-async function measureProgram(harness: BenchHarness, calls: number, seconds: number, start: typeof startSipp): Promise<SteadyResult> {
+async function measureProgram(harness: BenchHarness, load: CallLoad, seconds: number, start: typeof startSipp): Promise<SteadyResult> {
+  const { calls, warmUpMs } = load;
   const peer = await startPeer(harness);
-  const uac = start(harness, calls, seconds);
-  await sleep(RAMP_S * 1000 + WARM_UP_MS);
+  const uac = start(harness, load, seconds);
+  await sleep(RAMP_S * 1000 + warmUpMs);
   await peer.readCounters();
   const startMs = performance.now();
   const startCpu = uac.cpuSeconds();
@@ -126,8 +131,8 @@ function contender(name: string, calls: number, measure: () => Promise<SteadyRes
   };
 }
 
-export const contendersOf = (harness: BenchHarness, calls: number, seconds: number): Contender[] => [
-  contender('quilt sip', calls, () => measureWorker(harness, calls, seconds)),
-  contender('SIPp', calls, () => measureProgram(harness, calls, seconds, startSipp)),
-  contender(UPPER_BOUND, calls, () => measureProgram(harness, calls, seconds, startAudioOnly)),
+export const contendersOf = (harness: BenchHarness, load: CallLoad, seconds: number): Contender[] => [
+  contender('quilt sip', load.calls, () => measureWorker(harness, load, seconds)),
+  contender('SIPp', load.calls, () => measureProgram(harness, load, seconds, startSipp)),
+  contender(UPPER_BOUND, load.calls, () => measureProgram(harness, load, seconds, startAudioOnly)),
 ];

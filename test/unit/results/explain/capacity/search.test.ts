@@ -195,6 +195,13 @@ describe('the search', () => {
     expect(sizingExitOf(sizing)).toBe('generatorOverloaded');
   });
 
+  it('repeats a step that a passing delay of the generator has tainted, if a higher load has broken the target', () => {
+    let taintedSeconds = 0;
+    const sizing = runSearch(333, (load) => (load === 300 && taintedSeconds++ < 20 ? { tainted: ['media sent late'] } : {}));
+    expect(sizing.steps.filter(({ load }) => load === 300).map(({ outcome }) => outcome)).toEqual(['generator', 'held']);
+    expect(sizing.limit?.outcome).toBe('broke');
+  });
+
   it('does not count absent users as sustained', () => {
     const sizing = runSearch(5000, (load) => ({ absent: load > 300 ? 100 : 0 }));
     expect(sizing).toMatchObject({ carries: { load: 300 }, limit: { why: '100 users had failed or finished' } });
