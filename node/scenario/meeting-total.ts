@@ -76,6 +76,7 @@ function warnOfScatteredMembers({ file, rows }: DataTable, written: number, warn
   if (rows.length === written) return;
   warnings.push({
     path: ['meetings', 'count'],
+    part: 'value',
     code: 'QUILT_TOTAL',
     message: `${file} has ${plural(rows.length, 'row')} for ${plural(written, 'meeting')}, so the members of a meeting get different rows`,
     hint: 'if each row is a room, set meetings.count to the number of rows, and run fewer meetings with --meetings',
