@@ -8,7 +8,8 @@ export default defineConfig({
   root: fileURLToPath(new URL('page', import.meta.url)),
   base: '/',
   publicDir: false,
-  oxc: { jsx: { runtime: 'automatic', importSource: 'preact' } },
+  // By default, NODE_ENV selects a development build, which contains the path of each source file.
+  oxc: { jsx: { runtime: 'automatic', importSource: 'preact', development: false } },
   build: {
     outDir: fileURLToPath(new URL('../../dist/console', import.meta.url)),
     emptyOutDir: true,

@@ -549,6 +549,7 @@ describe.skipIf(chromium.isMissing)(chromium.title("the console's page in Chromi
     const files = readdirSync(harness.folder, { recursive: true, withFileTypes: true }).filter((entry) => entry.isFile());
     const gzipSizes = new Map(files.map(({ name, parentPath }) => [name, gzipSync(readFileSync(join(parentPath, name))).length]));
     expect([...gzipSizes.values()].reduce((sum, bytes) => sum + bytes, 0)).toBeLessThan(BUNDLE_BYTES_MAX);
+    expect(files.filter(({ name, parentPath }) => readFileSync(join(parentPath, name), 'utf8').includes('/page/src/'))).toEqual([]);
     expect([...gzipSizes.keys()].filter((name) => name.startsWith('editor-'))).toHaveLength(1);
     expect(readFileSync(join(harness.folder, 'index.html'), 'utf8')).not.toMatch(
       /<script(?![^>]*\bsrc=)|<style|\bstyle=|https?:\/\/(?!www\.w3\.org)/,

@@ -24,11 +24,10 @@
 // which checks a sample of the pictures with at most 5 % of a core.
 //
 // For **SIP with audio**, 1,000 calls in a worker exchange 50 packets per second in each direction with one port of an echo
-// program. The shared port allows UDP segmentation offload, which a server with a port for each call
-// prevents. SIPp never reads the returned audio. The worker wakes every 2 ms at any load, and dividing by its CPU use multiplies that
-// fixed cost, so a second row has 2,500 calls, which is nearer to a full core, and a warm-up of 20 s.
-// **Without media**, the SIP stack alone makes 2,000
-// calls per second after a warm-up of 12 s, whereas SIPp's time includes its startup.
+// program. The shared port allows UDP segmentation offload, which a server with a port for each call prevents. SIPp never reads the
+// returned audio. The worker wakes every 2 ms at any load, and dividing by its CPU use multiplies that fixed cost, so a second row
+// has 2,500 calls, which is nearer to a full core, and a warm-up of 20 s. **Without media**, the SIP stack alone makes 2,000 calls per
+// second after a warm-up of 12 s, whereas SIPp's time includes its startup.
 
 // `--rows NAME,NAME` selects comparisons, `--rounds N` sets their rounds, and `--install` installs missing peers. With `--rows`,
 // `--save` adds to the stored table, which must be from the same product source and machine. The result is the number of rows that
