@@ -7,6 +7,9 @@ import { type Application, PASSWORD, USER, untilAnswered } from './application.t
 
 export const FLOW_NAME = 'night-report';
 
+/** The editor takes two clicks within this time for a double click, even on the tabs of different dialogs. */
+const DOUBLE_CLICK_MS = 400;
+
 const SETTINGS = `
 const account = { username: '${USER}', permissions: '*' };
 module.exports = {
@@ -54,6 +57,7 @@ export const nodeRed: Application = {
     await untilAnswered(page, 'POST', new RegExp(FLOW_NAME), () => page.click('#red-ui-clipboard-dialog-export'));
     await page.click('#red-ui-header-button-sidemenu');
     await page.click('#menu-item-import');
+    await page.waitForTimeout(DOUBLE_CLICK_MS);
     await page.locator('#red-ui-clipboard-dialog-import-tabs').getByText('Local').click();
     await page.locator('#red-ui-clipboard-dialog').getByText(FLOW_NAME).click();
     await untilAnswered(page, 'GET', new RegExp(FLOW_NAME), () => page.click('#red-ui-clipboard-dialog-ok'));
