@@ -43,7 +43,7 @@ export function table(header: readonly string[], rows: readonly (readonly string
 const LINE_LENGTH = 140;
 
 /** Wraps a paragraph, but not within a code span, and not before a word that would begin a list or a heading. */
-function wrap(paragraph: string): string {
+export function wrap(paragraph: string): string {
   const lines: string[] = [];
   for (const word of paragraph.match(/(?:`[^`]*`|\S)+/g) ?? []) {
     const last = lines.at(-1);
