@@ -5,6 +5,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import type { Browser, BrowserContext, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { freePort } from '../../../tools/lab/ports.ts';
+import { chooseScenario } from '../../support/console/page-harness.ts';
 import { needs } from '../../support/prerequisites.ts';
 import {
   createSwarmHarness,
@@ -149,7 +150,7 @@ describe.skipIf(need.isMissing)(need.title('the console in Chromium, with a swar
     await page.getByRole('tab', { name: 'New test' }).click();
     await page.getByText('<img src=x').first().waitFor();
     expect(await page.locator('#app img').count(), 'names are rendered as text').toBe(0);
-    await page.getByRole('button', { name: /mine/ }).click();
+    await chooseScenario(page, 'mine.yaml');
     await page.getByLabel('Nodes').fill('2');
     await page.getByRole('button', { name: 'Start the run' }).click();
     await expect

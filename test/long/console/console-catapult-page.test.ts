@@ -1,7 +1,7 @@
 import type { Page, Request } from 'playwright-core';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { scenarioEtag } from '../../../node/console/server/scenario-folder.ts';
-import { DESKTOP, horizontalOverflow, type PageHarness, usePageHarness } from '../../support/console/page-harness.ts';
+import { chooseScenario, DESKTOP, horizontalOverflow, type PageHarness, usePageHarness } from '../../support/console/page-harness.ts';
 import { demoScenarioText } from '../../support/console-demo/catapult.ts';
 import { createDemoFeed } from '../../support/console-demo/feed.ts';
 import type { DemoServer, DemoServerInit } from '../../support/console-demo/server.ts';
@@ -228,7 +228,7 @@ describe.skipIf(need.isMissing)(need.title('starting and controlling runs on the
       base64: Buffer.from(command).toString('base64'),
     });
     await page.getByRole('heading', { name: 'spike.yaml' }).waitFor();
-    await page.getByRole('button', { name: /bridge\.yaml/ }).click();
+    await chooseScenario(page, 'bridge.yaml');
     await page.locator('.cm-content').getByText('# mine').waitFor();
   });
 

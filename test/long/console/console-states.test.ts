@@ -7,6 +7,7 @@ import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { storedReport } from '../../../node/app/report/stored-run.ts';
 import type { Summary } from '../../../node/results/schemas/summary-types.ts';
+import { chooseScenario } from '../../support/console/page-harness.ts';
 import { needs } from '../../support/prerequisites.ts';
 import { createSwarmHarness, SWARM_TIMEOUT_MS, type SwarmHarness, seedFolder } from '../../support/swarm/swarm-harness.ts';
 import { until } from '../../support/until.ts';
@@ -43,7 +44,7 @@ const text = (): Promise<string> => page.evaluate('document.getElementById("app"
 async function start(scenario: string): Promise<void> {
   const previousFolder = harness.runFolder();
   await page.getByRole('tab', { name: 'New test' }).click();
-  await page.getByRole('button', { name: new RegExp(scenario) }).click();
+  await chooseScenario(page, `${scenario}.yaml`);
   await page.getByLabel('Nodes').fill('2');
   await page.getByRole('button', { name: 'Start the run' }).click();
   await page.getByRole('status').filter({ hasText: 'forming' }).waitFor();

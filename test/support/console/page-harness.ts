@@ -228,3 +228,8 @@ export async function openLogin(page: Page, demo: DemoServer): Promise<void> {
   await page.goto(`${demo.url}/login`);
   await page.getByLabel('Code').waitFor();
 }
+
+/** Searches only the scenario list, because the copy buttons of a loaded plan have the file's name in their labels too. */
+export async function chooseScenario(page: Page, file: string): Promise<void> {
+  await page.locator('#scenario-list').getByRole('button', { name: file }).click();
+}
