@@ -137,7 +137,10 @@ const partSchema = z.union([
   z.strictObject({
     text: z.string().describe('Text to send instead of a file.'),
     type: z.string().min(1).describe('With `text`, it is the type of that text.'),
-    name: z.string().min(1).optional().describe('With `text`, it makes the part a file.'),
+    name: z
+      .string()
+      .optional()
+      .describe('With `text`, it makes the part a file. A browser sends an empty name for a file field left empty.'),
   }),
 ]);
 
