@@ -60,14 +60,20 @@ export class AddressRotation {
     // The users of a server that fails are spread over the others.
     const shift = this.#spareTurn++ % Math.max(1, siblings.length);
     const addresses = [...new Set([own, ...siblings.slice(shift), ...siblings, ...working, ...others])];
-    return { addresses, attemptMsMax: siblings.length > 0 ? this.#attemptMsMax : Infinity };
+    // A user has its address before it has connected, so the route to that family may still turn out to be dead.
+    const isLastResort = this.#provenFamily === null && familyOf(own) !== familyOf(all[0] as string);
+    const alternatives = this.#isReachable(own) || isLastResort ? siblings : working;
+    return { addresses, attemptMsMax: alternatives.length > 0 ? this.#attemptMsMax : Infinity };
+  }
+
+  #isReachable(address: string): boolean {
+    return familyOf(address) === this.#provenFamily || address === '::1' || address.startsWith('127.');
   }
 
   /** Where one family is known to work, a slow connection must not be given up for the other, on which nothing may listen. */
   #withoutSpareFamily(addresses: readonly string[]): readonly string[] {
     const first = addresses[0] as string;
-    const isReachable = familyOf(first) === this.#provenFamily || first === '::1' || first.startsWith('127.');
-    return isReachable ? addresses.filter((address) => familyOf(address) === familyOf(first)) : addresses;
+    return this.#isReachable(first) ? addresses.filter((address) => familyOf(address) === familyOf(first)) : addresses;
   }
 
   recordFailure(address: string, kind: AddressFailure): void {

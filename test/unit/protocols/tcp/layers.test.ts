@@ -99,6 +99,47 @@ describe('a name with two servers', () => {
   });
 });
 
+describe('a name with both families', () => {
+  const [IPV6, IPV4] = ['2001:db8::1', '192.0.2.1'];
+
+  async function createUser(serverAddresses: Record<string, string> = {}) {
+    const clock = new ManualClock(0);
+    await resolverOf(clock, async () => [IPV6, IPV4]).addressesOf('shop');
+    const hosts: string[] = [];
+    const backEnd = ({ host }: TcpInit) => {
+      hosts.push(host);
+      return { destroy() {}, timing: new StreamTiming(clock.nowMs()) } as never;
+    };
+    const init = { host: 'shop', port: 80, clock, user: { serverAddresses }, from: { host: '::', port: 0 } };
+    const hostsAfterSilence = async (): Promise<string[]> => {
+      await clock.advance(60_000);
+      await setImmediate().then(() => setImmediate());
+      return hosts;
+    };
+    return { connect: () => new AddressLayer(backEnd, init, listenerOf([])), hostsAfterSilence };
+  }
+
+  it('moves all parallel connections of a user to IPv4 if IPv6 drops packets', async () => {
+    const { connect, hostsAfterSilence } = await createUser();
+    connect();
+    connect();
+    expect(await hostsAfterSilence()).toEqual([IPV6, IPV6, IPV4, IPV4]);
+  });
+
+  it('waits for a slow connection once its family has connected', async () => {
+    const { connect, hostsAfterSilence } = await createUser();
+    connect().onOpen();
+    connect();
+    expect(await hostsAfterSilence()).toEqual([IPV6, IPV6]);
+  });
+
+  it('does not return to IPv6 for another port after the user has fallen back to IPv4', async () => {
+    const { connect, hostsAfterSilence } = await createUser({ shop: IPV4 });
+    connect();
+    expect(await hostsAfterSilence()).toEqual([IPV4]);
+  });
+});
+
 it.each<[string, (string | null)[], string[]]>([
   ['a split 200', ['HTTP/1.1 200 OK\r\n\r', '\nfirst', 'second', null], ['early', 'open', 'first', 'second', 'end']],
   ['an interim response', ['HTTP/1.1 100 Continue\r\n\r\n', 'HTTP/1.0 204 OK\r\n\r\n'], ['early', 'open']],
