@@ -5,6 +5,7 @@ import type { KernelTimestamps } from '../native/kernel-timestamps.ts';
 import { type LinuxCalls, socketError } from '../native/linux-calls.ts';
 import * as layout from '../native/linux-layout.ts';
 import type { TcpInit } from './dial-init.ts';
+import { KEEP_ALIVE_MS } from './keep-alive.ts';
 import { readSocketAddress, socketFamilyOf, writeSocketAddress } from './socket-address.ts';
 import type { SocketAddress, StreamData } from './stream.ts';
 
@@ -48,7 +49,7 @@ export class LinuxSockets {
     writePointer(words, HEADER_AT / 4 + layout.MSG_CONTROL, addressOf(CONTROL_AT));
     writePointer(words, IOVEC_AT / 4, this.#inAddress);
     // The kernel takes timestamps only while some socket asks for them, and needs milliseconds to turn them on again.
-    this.#enable(calls.socket(layout.AF_INET, layout.SOCK_DGRAM | layout.SOCK_CLOEXEC, 0), layout.SOL_SOCKET, layout.SO_TIMESTAMPNS);
+    this.#setOption(calls.socket(layout.AF_INET, layout.SOCK_DGRAM | layout.SOCK_CLOEXEC, 0), layout.SOL_SOCKET, layout.SO_TIMESTAMPNS);
   }
 
   /** Starts to connect, and returns the descriptor. */
@@ -57,16 +58,23 @@ export class LinuxSockets {
     const addressAt = this.#arena.addressOf(0);
     const fd = calls.socket(socketFamilyOf(host), layout.SOCK_STREAM | layout.SOCK_NONBLOCK | layout.SOCK_CLOEXEC, 0);
     if (fd < 0) return socketError(calls, 'connect', host, port);
-    this.#enable(fd, layout.IPPROTO_TCP, layout.TCP_NODELAY);
-    this.#enable(fd, layout.SOL_SOCKET, layout.SO_TIMESTAMPNS);
-    if (from?.port === 0) this.#enable(fd, layout.IPPROTO_IP, layout.IP_BIND_ADDRESS_NO_PORT);
-    else if (from !== undefined) this.#enable(fd, layout.SOL_SOCKET, layout.SO_REUSEADDR);
+    this.#setOption(fd, layout.IPPROTO_TCP, layout.TCP_NODELAY);
+    this.#setOption(fd, layout.SOL_SOCKET, layout.SO_TIMESTAMPNS);
+    if (from?.port === 0) this.#setOption(fd, layout.IPPROTO_IP, layout.IP_BIND_ADDRESS_NO_PORT);
+    else if (from !== undefined) this.#setOption(fd, layout.SOL_SOCKET, layout.SO_REUSEADDR);
     const isBound = from === undefined || calls.bind(fd, addressAt, writeSocketAddress(this.#arena, from.host, from.port)) === 0;
     const isConnected = isBound && calls.connect(fd, addressAt, writeSocketAddress(this.#arena, host, port)) === 0;
     if (isConnected || (isBound && calls.errnoName() === 'EINPROGRESS')) return fd;
     const error = isBound ? socketError(calls, 'connect', host, port) : socketError(calls, 'bind', from.host, from.port);
     calls.close(fd);
     return error;
+  }
+
+  /** In this order, the kernel counts the time for which the connection has been idle already. */
+  startKeepAlive(fd: number): void {
+    this.#setOption(fd, layout.SOL_SOCKET, layout.SO_KEEPALIVE);
+    this.#setOption(fd, layout.IPPROTO_TCP, layout.TCP_KEEPIDLE, KEEP_ALIVE_MS / 1000);
+    this.#setOption(fd, layout.IPPROTO_TCP, layout.TCP_KEEPINTVL, KEEP_ALIVE_MS / 1000);
   }
 
   isConnected(fd: number): boolean {
@@ -129,8 +137,8 @@ export class LinuxSockets {
     return Object.assign(new Error(`${syscall} ${code}`), { code, syscall });
   }
 
-  #enable(fd: number, level: number, option: number): void {
-    this.#arena.view.setInt32(VALUE_AT, 1, true);
+  #setOption(fd: number, level: number, option: number, value = 1): void {
+    this.#arena.view.setInt32(VALUE_AT, value, true);
     this.calls.setsockopt(fd, level, option, this.#arena.addressOf(VALUE_AT), 4);
   }
 

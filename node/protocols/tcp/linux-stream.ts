@@ -1,9 +1,11 @@
 // The Linux back end: one TCP socket on direct system calls. An idle one costs only this object outside the kernel, and bytes
 // that nobody needs are discarded in the kernel (MSG_TRUNC in tcp(7)).
 
+import type { TimerEntry } from '../../base/clock.ts';
 import { type LinuxCalls, socketError } from '../native/linux-calls.ts';
 import { EPOLLIN, EPOLLOUT, EPOLLRDHUP, MSG_PEEK, MSG_TRUNC, SHUT_WR } from '../native/linux-layout.ts';
 import type { TcpInit } from './dial-init.ts';
+import { KEEP_ALIVE_START_MS } from './keep-alive.ts';
 import { type LinuxLoop, loopFor, type PolledSocket } from './linux-loop.ts';
 import { COPIED_BYTES_MAX, LinuxSockets, READ_BYTES_MAX } from './linux-sockets.ts';
 import type { ByteStream, SocketAddress, StreamData, StreamListener } from './stream.ts';
@@ -45,6 +47,7 @@ export class LinuxStream implements ByteStream, PolledSocket {
   #wasHeldBack = false;
   #reorderedCount = 0;
   #backlog: Backlog | null = null;
+  #keepAliveTimer: TimerEntry | null = null;
   #isDestroyed = false;
 
   constructor(calls: LinuxCalls, init: TcpInit, listener: StreamListener) {
@@ -119,6 +122,7 @@ export class LinuxStream implements ByteStream, PolledSocket {
   destroy(): void {
     this.#isDestroyed = true;
     this.#backlog = null;
+    if (this.#keepAliveTimer !== null) this.#loop.clock.cancel(this.#keepAliveTimer);
     if (this.#fd < 0) return;
     this.#loop.forget(this.#fd);
     sockets.calls.close(this.#fd);
@@ -146,9 +150,15 @@ export class LinuxStream implements ByteStream, PolledSocket {
       const handshakeMs = sockets.handshakeMs(this.#fd);
       timing.noteArrival(Math.min(this.#loop.clock.nowMs(), timing.writtenMs + (handshakeMs ?? Infinity)), handshakeMs !== null);
       this.#destination = null;
+      this.#keepAliveTimer = this.#loop.clock.at(timing.writtenMs + KEEP_ALIVE_START_MS, () => this.#startKeepAlive());
       this.#updateEvents();
       this.#listener.onOpen?.('');
     } else if (sockets.lastError('connect') !== null) this.#listener.onEnd(socketError(sockets.calls, 'connect', host, port));
+  }
+
+  #startKeepAlive(): void {
+    this.#keepAliveTimer = null;
+    sockets.startKeepAlive(this.#fd);
   }
 
   /** Returns true if more data is likely to be waiting. */

@@ -2,8 +2,10 @@
 
 import { readSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
+import type { TimerEntry } from '../../base/clock.ts';
 import { descriptorOf } from '../../base/fast-paths/socket-handle.ts';
 import type { TcpInit } from './dial-init.ts';
+import { KEEP_ALIVE_MS, KEEP_ALIVE_PROBES_MAX, KEEP_ALIVE_START_MS } from './keep-alive.ts';
 import type { ByteStream, SocketAddress, StreamData, StreamListener } from './stream.ts';
 import { StreamTiming } from './stream-timing.ts';
 
@@ -29,6 +31,7 @@ export class NodeStream implements ByteStream {
   local: SocketAddress | undefined;
   readonly #clock: TcpInit['clock'];
   readonly #listener: StreamListener;
+  #keepAliveTimer: TimerEntry | null = null;
   #isOver = false;
   #pendingWrites = 0;
   #onDrained: (() => void) | null = null;
@@ -87,6 +90,7 @@ export class NodeStream implements ByteStream {
 
   destroy(): void {
     this.#isOver = true;
+    if (this.#keepAliveTimer !== null) this.#clock.cancel(this.#keepAliveTimer);
     this.nodeSocket.destroy();
   }
 
@@ -94,6 +98,13 @@ export class NodeStream implements ByteStream {
     const { localAddress: host, localPort: port } = this.nodeSocket;
     this.isConnected = true;
     if (host !== undefined && port !== undefined) this.local = { host, port };
+    this.#keepAliveTimer = this.#clock.at(this.#clock.nowMs() + KEEP_ALIVE_START_MS, () => this.#startKeepAlive());
+  }
+
+  /** By default, Node repeats a probe every second, so that an outage of ten seconds would end the connection. */
+  #startKeepAlive(): void {
+    this.#keepAliveTimer = null;
+    this.nodeSocket.setKeepAlive(true, KEEP_ALIVE_MS, KEEP_ALIVE_MS, KEEP_ALIVE_PROBES_MAX);
   }
 
   readonly #onWritten = (error?: Error | null): void => {

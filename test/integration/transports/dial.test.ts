@@ -2,6 +2,7 @@
 
 import { hash, randomBytes } from 'node:crypto';
 import { once } from 'node:events';
+import { readFileSync } from 'node:fs';
 import { type AddressInfo, connect, createServer, type Server, type Socket } from 'node:net';
 import { setImmediate } from 'node:timers/promises';
 import { createServer as createTlsServer } from 'node:tls';
@@ -16,6 +17,7 @@ import { createKernelTimestamps } from '../../../node/protocols/native/kernel-ti
 import { type LinuxCalls, linuxCalls, systemCallsFastPath } from '../../../node/protocols/native/linux-calls.ts';
 import { dial } from '../../../node/protocols/tcp/dial.ts';
 import type { DialInit, TcpInit } from '../../../node/protocols/tcp/dial-init.ts';
+import { KEEP_ALIVE_START_MS } from '../../../node/protocols/tcp/keep-alive.ts';
 import { LinuxSockets } from '../../../node/protocols/tcp/linux-sockets.ts';
 import { Source, SourceAddresses } from '../../../node/protocols/tcp/source-addresses.ts';
 import type { StreamListener } from '../../../node/protocols/tcp/stream.ts';
@@ -94,6 +96,14 @@ function open(init: Omit<DialInit, 'clock'>, overrides: Partial<StreamListener> 
   return { stream, ends, connected, ended, received: () => Buffer.concat(chunks) };
 }
 
+/** Returns the seconds until the kernel probes the connection from this port, or null if it never will. */
+function secondsUntilProbe(localPort = 0): number | null {
+  const port = localPort.toString(16).toUpperCase().padStart(4, '0');
+  const establishedWithTimer = new RegExp(`^ *\\d+: \\w+:${port} \\S+ 01 \\S+ 02:(\\w+)`, 'm');
+  const ticks = establishedWithTimer.exec(readFileSync('/proc/net/tcp', 'latin1'))?.[1];
+  return ticks === undefined ? null : Number.parseInt(ticks, 16) / 100;
+}
+
 const STACKS = ['plain', 'timestamped', 'name', 'tls', 'impaired', 'proxy', 'name tls impaired proxy', 'tls secure-proxy'];
 
 describe.each(systemCalls.isMissing ? ['portable'] : ['portable', 'Linux'])('the %s back end', (backEnd) => {
@@ -148,6 +158,17 @@ describe.each(systemCalls.isMissing ? ['portable'] : ['portable', 'Linux'])('the
       expect(await ended()).toBeNull();
       const sent = Buffer.concat(parts.map((part) => (typeof part === 'string' ? Buffer.from(part, 'latin1') : part)));
       expect(hash('sha1', received())).toBe(hash('sha1', sent));
+    });
+
+    it.skipIf(linux.isMissing)(linux.title('turns on keep-alive probes once the connection has lasted'), async () => {
+      const at = vi.spyOn(clock, 'at');
+      const startMs = clock.nowMs();
+      const { stream, connected } = await openTo(() => {});
+      await connected();
+      expect(secondsUntilProbe(stream.local?.port)).toBeNull();
+      for (const [atMs, callback] of at.mock.calls) if (atMs >= startMs + KEEP_ALIVE_START_MS) callback();
+      await until('the kernel has a probe pending', () => secondsUntilProbe(stream.local?.port) !== null);
+      expect(secondsUntilProbe(stream.local?.port)).toBeLessThanOrEqual(45);
     });
 
     it('buffers what the peer does not read, and reports when it has drained', async () => {
