@@ -135,7 +135,6 @@ export interface RunInstancesInput extends DryRun {
     readonly DeleteOnTermination: boolean;
     readonly Groups?: readonly string[];
     readonly SubnetId?: string;
-    readonly ConnectionTrackingSpecification?: { readonly TcpEstablishedTimeout: number };
   }[];
   readonly TagSpecifications: readonly TagSpecification[];
   readonly Placement?: { readonly AvailabilityZone: string };
