@@ -20,7 +20,17 @@ import {
   thinkSchema,
 } from './option-schemas.ts';
 
-const CHECK_KINDS = ['status', 'header', 'json', 'bodyContains', 'bodyMatches', 'durationBelow', 'urlContains', 'urlMatches'] as const;
+const CHECK_KINDS = [
+  'status',
+  'header',
+  'json',
+  'bodyContains',
+  'bodyNotContains',
+  'bodyMatches',
+  'durationBelow',
+  'urlContains',
+  'urlMatches',
+] as const;
 
 const presentKeys = (input: object, kinds: readonly string[]): string[] => kinds.filter((kind) => kind in input);
 
@@ -30,6 +40,7 @@ const checkFields = {
   header: headerNameSchema.optional().describe('Response header to check. Without a comparison, it must exist.'),
   json: jsonPathSchema.optional().describe('JSON path of the value to check. Without a comparison, it must exist.'),
   bodyContains: z.string().min(1).optional().describe('Substring that the body must contain.'),
+  bodyNotContains: z.string().min(1).optional().describe('Substring that the body must not contain. A body that was not read fails.'),
   bodyMatches: regexSchema.optional().describe('Pattern that the body must match.'),
   durationBelow: durationSchema.optional().describe('Upper limit for the duration of the request.'),
   ...comparisonFields,
@@ -315,7 +326,7 @@ export const callFields = {
     .max(50)
     .optional()
     .describe(
-      'Assertions on the response. Each has exactly one of `status`, `header`, `json`, `bodyContains`, ' +
+      'Assertions on the response. Each has exactly one of `status`, `header`, `json`, `bodyContains`, `bodyNotContains`, ' +
         '`bodyMatches`, `urlContains`, `urlMatches` and `durationBelow`. A failed check is counted but does not end a journey.',
     ),
   captures: capturesSchema

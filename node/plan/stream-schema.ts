@@ -86,7 +86,8 @@ export function validateStream(
       params: { hint },
     });
   for (const [index, check] of checks.entries())
-    if ((check.json ?? check.bodyContains ?? check.bodyMatches) !== undefined) refuse('checks', 'move it to stream.checks', index);
+    if ((check.json ?? check.bodyContains ?? check.bodyNotContains ?? check.bodyMatches) !== undefined)
+      refuse('checks', 'move it to stream.checks', index);
   for (const [name, capture] of Object.entries(save ?? captures))
     if (typeof capture === 'string' || capture.header === undefined) refuse(save ? 'save' : 'captures', 'move it to stream.captures', name);
 }

@@ -21,6 +21,8 @@ export interface CheckedResponse {
   readonly headers: () => Readonly<Record<string, string | string[] | undefined>>;
   /** Empty unless a check or capture of the request needs it. */
   readonly text: string;
+  /** For a chunk of a stream, the end of the earlier chunks, in which a text may have begun. */
+  readonly precedingText?: string;
   /** The body as JSON, parsed on first use. */
   readonly json: () => unknown;
   /** Set if `json` parses exactly `text`, so that one value can be found without it. A message may have a prefix. */
@@ -37,6 +39,8 @@ export interface CheckedResponse {
 export interface ResponseCheck {
   readonly name: string;
   readonly needsBody: boolean;
+  /** It asserts that a text is absent, which a part of the body cannot show. */
+  readonly needsWholeBody: boolean;
   /** It judges the response's duration, not its content. */
   readonly isTiming: boolean;
   /** Its failure does not make an HTTP response wrong. */
@@ -103,7 +107,8 @@ export function compileCheck(options: CheckOptions, recorder: Recorder | undefin
   const isInformational = options.informational ?? (isTiming || options.header !== undefined);
   const series = recorder?.rate('checks', { check: name });
   const lacksNeededJson = options.json === undefined ? () => false : lacksJson;
-  return { name, passes, lacksJson: lacksNeededJson, needsBody, isTiming, isInformational, ...sourceOf(options), series };
+  const needsWholeBody = options.bodyNotContains !== undefined;
+  return { name, passes, lacksJson: lacksNeededJson, needsBody, needsWholeBody, isTiming, isInformational, ...sourceOf(options), series };
 }
 
 function sourceOf({ status, header, json, durationBelow, urlContains, urlMatches }: CheckOptions): Pick<ResponseCheck, 'source' | 'find'> {
@@ -119,7 +124,7 @@ function sourceOf({ status, header, json, durationBelow, urlContains, urlMatches
 }
 
 function predicateOf(options: CheckOptions): Predicate {
-  const { status, header, json, bodyContains, bodyMatches, urlContains, urlMatches, durationBelow } = options;
+  const { status, header, json, bodyContains, bodyNotContains, bodyMatches, urlContains, urlMatches, durationBelow } = options;
   if (status !== undefined) {
     const description = `status is ${status.map(([from, to]) => (from === to ? from : `${from}-${to}`)).join(' or ')}`;
     return { description, needsBody: false, passes: (response) => isStatusIn(response.status, status) };
@@ -145,6 +150,14 @@ function predicateOf(options: CheckOptions): Predicate {
   if (bodyContains !== undefined || bodyMatches !== undefined) {
     const compare = compileComparison({ contains: bodyContains, matches: bodyMatches }, CHECK_RULES);
     return { description: `body ${compare.description}`, needsBody: true, passes: (response) => compare.holds(response.text, response) };
+  }
+  if (bodyNotContains !== undefined) {
+    const unwanted = compileTemplate(bodyNotContains);
+    const passes = ({ text, precedingText = '', render }: CheckedResponse): boolean => {
+      const rendered = render(unwanted);
+      return rendered !== undefined && !(precedingText + text).includes(rendered);
+    };
+    return { description: `body does not contain ${bodyNotContains}`, needsBody: true, passes };
   }
   if (urlContains !== undefined || urlMatches !== undefined) {
     const compare = compileComparison({ contains: urlContains, matches: urlMatches }, CHECK_RULES);

@@ -519,8 +519,9 @@ export class HttpSession implements RequestObserver, CookieSource {
       render: (template) => template.constant ?? template.render(this.#context.values, this.#captured),
     };
     let isRight = true;
+    const isBodyRead = problem === null && response.request.method !== 'HEAD';
     for (const check of checks) {
-      const passed = check.passes(checked);
+      const passed = check.passes(checked) && (isBodyRead || !check.needsWholeBody);
       isRight &&= passed || check.isInformational;
       this.#recordCheck(check, passed, checked, response);
       if (passed || (check.needsBody && problem !== null)) continue;
@@ -565,6 +566,8 @@ export class HttpSession implements RequestObserver, CookieSource {
   #reportEventChecks({ name }: CompiledRequest, response: HttpResponse): boolean {
     let isRight = true;
     for (const [check, { passed, event }] of this.#stream?.checked ?? []) {
+      // The rest of a stream that failed is unknown.
+      if (passed && check.needsWholeBody && !this.#isExpected) continue;
       isRight &&= passed;
       this.#recordCheck(check, passed, event, response);
       if (passed) continue;

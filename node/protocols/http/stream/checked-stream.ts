@@ -36,6 +36,9 @@ function mayEventLackJson(format: StreamSettings['format'], data: string): boole
   return format === 'chunks' || !JSON_START.test(data);
 }
 
+/** A text of up to this length is found even if it is split between chunks. */
+const CHUNK_OVERLAP_LENGTH = 1024;
+
 function compileEventCondition(condition: EventCondition | undefined): EventMatcher | null {
   if (condition === undefined) return null;
   const matches = compileCondition(condition);
@@ -98,12 +101,15 @@ export class CheckedStream implements StreamListener {
 
   selects({ type, data, id }: StreamEvent): boolean {
     const { values, captured, random } = this.#init;
+    const { settings, checks } = this.#compiled;
+    const previous = settings.format === 'chunks' && checks.some((check) => check.needsWholeBody) ? this.#view : null;
     this.#view = {
       status: 0,
       headers: () => ({ event: type, id: id || undefined }),
       text: data,
+      precedingText: previous === null ? '' : `${previous.precedingText}${previous.text}`.slice(-CHUNK_OVERLAP_LENGTH),
       json: lazyJson(data),
-      mayLackJson: mayEventLackJson(this.#compiled.settings.format, data),
+      mayLackJson: mayEventLackJson(settings.format, data),
       durationMs: 0,
       random,
       render: (template) => template.constant ?? template.render(values, captured),
