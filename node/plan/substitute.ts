@@ -4,10 +4,11 @@
 // before the run, and the environment is not accessible.
 
 import { nearest } from '../base/suggest.ts';
+import { tableSharesOf } from './data-rows.ts';
 import { GENERATED_NAMES } from './generated-values.ts';
 import type { MeetingFacts, PlannedSession } from './plan-types.ts';
 import type { DataTable, ValidScenario } from './scenario-types.ts';
-import { compileTemplate, EXPRESSION_PATTERN, REFERENCE, type TemplateEscape } from './template.ts';
+import { COLUMNS_OF, compileTemplate, EXPRESSION_PATTERN, REFERENCE, type TemplateEscape } from './template.ts';
 import { filters } from './template-filters.ts';
 
 export type Scalar = string | number | boolean;
@@ -77,11 +78,13 @@ export function valuesFor(session: PlannedSession, scenario: ValidScenario, meet
   values['endpoint.life'] = String(session.sessionIndex);
   if (session.meetingIndex >= 0) values['meeting.index'] = String(session.meetingIndex);
   if (meeting !== null) for (const [name, value] of Object.entries(meeting.values)) values[`meeting.${name}`] = value;
+  if (group.data === null) return values;
   addDataRow(values, group.data, session.dataRow);
   group.otherTables?.forEach(({ data }, at) => {
     addDataRow(values, data, session.otherRows?.[at] ?? -1);
   });
-  return values;
+  const columnsOf = (table: string) => tableSharesOf(group).find(({ data }) => data.name === table)?.data.columns;
+  return Object.defineProperty(values, COLUMNS_OF, { value: columnsOf });
 }
 
 /** Returns the values that provisioning and teardown templates can reference. Teardown also gets the captured values. */

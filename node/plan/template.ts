@@ -16,6 +16,8 @@ export const REQUEST_VALUES = Symbol('request values');
 export const COOKIE_SOURCE = Symbol('cookie source');
 /** Holds, among the local values of one HTTP request, the URL that decides between cookies of the same name. */
 export const COOKIE_URL = Symbol('cookie URL');
+/** Holds, among an endpoint's values, a function that returns the columns of one of its group's tables. */
+export const COLUMNS_OF = Symbol('columns of a table');
 
 export const COOKIE_PREFIX = 'cookie.';
 export const isCookieName = (name: string): boolean => name.startsWith(COOKIE_PREFIX);
@@ -27,6 +29,7 @@ export interface CookieSource {
 export interface TemplateValues {
   readonly [name: string]: string;
   readonly [VALUE_SOURCE]?: ValueSource;
+  readonly [COLUMNS_OF]?: (table: string) => readonly string[] | undefined;
   readonly [REQUEST_VALUES]?: Map<string, string>;
   readonly [COOKIE_SOURCE]?: CookieSource;
   readonly [COOKIE_URL]?: { readonly origin: string; readonly path: string } | undefined;
@@ -97,6 +100,9 @@ function split(source: string, escapeAt: TemplateEscape | undefined): Parts {
   return { literals, names, filters: nameFilters };
 }
 
+/** Returns `data.COLUMN` for `data.TABLE.COLUMN`, and any other name unchanged. */
+export const withoutTableName = (name: string): string => name.replace(/^data\.[^.]+\.(?=.)/, 'data.');
+
 type Generate = (values: TemplateValues, local: TemplateValues | undefined) => string | undefined;
 
 function generatorOf(name: string): Generate | undefined {
@@ -105,12 +111,16 @@ function generatorOf(name: string): Generate | undefined {
     const cookie = name.slice(COOKIE_PREFIX.length);
     return (values, local) => (local?.[COOKIE_SOURCE] ?? values[COOKIE_SOURCE])?.cookieValue(cookie, local?.[COOKIE_URL]);
   }
+  // A column that only one of the group's tables has is stored without the table's name, which validation has checked.
+  const column = withoutTableName(name);
+  if (column !== name) return (values) => values[column];
   const generated = compileGenerated(name);
   if (typeof generated !== 'object') return undefined;
   const { generate, listName } = generated;
+  const listColumn = withoutTableName(listName ?? '');
   return (values, local) => {
     const source = values[VALUE_SOURCE];
-    return source && generate(source, listName && (local?.[listName] ?? values[listName]));
+    return source && generate(source, listName && (local?.[listName] ?? values[listName] ?? values[listColumn]));
   };
 }
 

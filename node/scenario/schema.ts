@@ -316,7 +316,7 @@ export const groupSchema = z.strictObject({
     .optional()
     .describe(
       'Name of a table under data:, or a list of names. The columns are available as ${data.COLUMN}. ' +
-        'A column that several of the tables have is ${data.TABLE.COLUMN}.',
+        '${data.TABLE.COLUMN} works too, and is required for a column that several of the tables have.',
     ),
   gracefulStop: durationSchema.optional().describe("Overrides the scenario's `gracefulStop`."),
   streams: z

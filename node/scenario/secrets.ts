@@ -18,11 +18,11 @@ import {
 import { targetsOf } from '../plan/allowed-targets.ts';
 import type { DataTable, ScenarioSecrets, ValidScenario } from '../plan/scenario-types.ts';
 import { namesIn } from '../plan/substitute.ts';
-import { isCookieName } from '../plan/template.ts';
+import { isCookieName, withoutTableName } from '../plan/template.ts';
 import { paramsIn } from '../protocols/clients/params.ts';
 import { createTagRedactor, redactTags } from '../stats/redact-tags.ts';
 import type { Threshold } from '../stats/threshold-syntax.ts';
-import { selectedTables } from './data/group-tables.ts';
+import { columnReferences, selectedTables } from './data/group-tables.ts';
 import { forEachSteps, itemNameOf } from './validate/dynamic-names.ts';
 import { namesBelow } from './validate/named-values.ts';
 import { isMapping, type Mapping, mappingOf } from './validate/schema.ts';
@@ -111,9 +111,13 @@ const namedValuesIn = (root: Mapping): Declared[] =>
     mappingOf(value).jwt === undefined ? { name, mark: markOf(value) } : [],
   );
 
+/** Whether a reference, in either spelling of a column, is one of the names under which values are stored. */
+export const isAmong = (reference: string, names: readonly string[] = []): boolean =>
+  names.includes(reference) || names.includes(withoutTableName(reference));
+
 /** Returns the items and their fields that the rounds of a `forEach` step use. They inherit a secret from their list. */
 function itemsIn(step: Mapping, secretLists: readonly string[]): Declared[] {
-  const isListSecret = namesBelow(step.forEach).some((name) => secretLists.includes(name));
+  const isListSecret = namesBelow(step.forEach).some((name) => isAmong(name, secretLists));
   const used = namesBelow(step).filter((name) => name.split('.')[0] === itemNameOf(step));
   return used.map((name) => ({ name, mark: isListSecret || undefined }));
 }
@@ -180,7 +184,13 @@ export function findSecrets(
     const marks = columnMarks(mappingOf(root.data)[table]);
     return columns.flatMap((column) => {
       const name = column.slice(column.indexOf('.') + 1);
-      return secretReferences(name === column ? 'data' : `data.${table}`, [{ name, mark: marks.get(name) }]);
+      const spellings = columnReferences(table, column);
+      const found = spellings.flatMap((spelling) =>
+        secretReferences(spelling.slice(0, -name.length - 1), [{ name, mark: marks.get(name) }]),
+      );
+      // A use as a credential under one spelling makes the column secret under both.
+      if (spellings.some((spelling) => certain.has(spelling))) certain.add(`data.${column}`);
+      return found.length > 0 ? `data.${column}` : [];
     });
   };
   const referencesOf = ({ data, ...group }: Mapping): string[] => {

@@ -28,10 +28,8 @@ export interface LoadedTables {
 }
 
 function isUsedAsCredential(root: Mapping, table: string, column: string): boolean {
-  // The other tables have not all been read, so either name may be the column's.
-  const columns = [column, `${table}.${column}`];
-  const { references } = findSecrets(root, {}, new Map([[table, { columns }]]));
-  return Object.values(references).some((names) => columns.some((each) => names.includes(`data.${each}`)));
+  const { references } = findSecrets(root, {}, new Map([[table, { columns: [column] }]]));
+  return Object.values(references).some((names) => names.includes(`data.${column}`));
 }
 
 export function loadTables(root: Mapping, resolved: ResolvedVariables, files: ScenarioFiles): LoadedTables {

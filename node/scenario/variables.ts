@@ -235,11 +235,11 @@ const REQUEST_NAMES = ['request.method', 'request.path', 'request.body'];
 const BEFORE_HINT =
   '`before` runs before the first iteration, so it has no iteration number, and a data row only from a table with per: endpoint';
 
-/** Returns null unless the name lacks its table, or has one that it does not need. */
+/** Returns null unless the name lacks a table that it needs, or has the wrong one. */
 function sharedColumnHint(name: string, columns: readonly string[]): string | null {
   const ending = name.slice(name.lastIndexOf('.'));
   const spellings = columns.filter((column) => column.endsWith(ending)).map((column) => `\${${column}}`);
-  return spellings.length === 0 ? null : `write ${spellings.join(' or ')}: only a column that several tables have takes its table's name`;
+  return spellings.length === 0 ? null : `write ${spellings.join(' or ')}`;
 }
 
 function hintForReference(name: string, path: readonly PropertyKey[], local: readonly string[], known: readonly string[]): string {

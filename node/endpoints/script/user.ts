@@ -1,6 +1,7 @@
 // The user object that a script receives. Its methods are on the prototype and only delegate, and its members are
 // created on first use, so that an idle user costs little memory.
 
+import { COLUMNS_OF, type TemplateValues } from '../../plan/template.ts';
 import { check } from './checks.ts';
 import { fetchResponse, openStream } from './http/fetch.ts';
 import { measure } from './measure.ts';
@@ -16,20 +17,26 @@ type Values = Readonly<Record<string, string>>;
 
 const CLEANUPS_MAX = 1000;
 
-/** The prototype of a data row. It finds a column in another letter case if only one matches, and costs an exact name nothing. */
-const ANY_CASE: object = new Proxy(
+/** Returns the column with this name, in another letter case if only one matches. */
+function columnNamed(name: string, columns: readonly string[] = []): string | undefined {
+  const matches = columns.filter((column) => column.toLowerCase() === name.toLowerCase());
+  return matches.length === 1 ? matches[0] : matches.find((column) => column === name);
+}
+
+/** The prototype of a data row. It finds a column in another letter case or as TABLE.COLUMN, and costs an exact name nothing. */
+const OTHER_SPELLINGS: object = new Proxy(
   {},
   {
-    get(plain, name, row: Values) {
+    get(plain, name, row: TemplateValues) {
       if (typeof name !== 'string' || name in plain) return Reflect.get(plain, name, row);
-      const [column, other] = Object.keys(row).filter((each) => each.toLowerCase() === name.toLowerCase());
-      return column === undefined || other !== undefined ? undefined : row[column];
+      const [, table = '', columnName = ''] = /^([^.]+)\.(.+)$/.exec(name) ?? [];
+      const column = columnNamed(name, Object.keys(row)) ?? columnNamed(columnName, row[COLUMNS_OF]?.(table));
+      return column !== undefined && Object.hasOwn(row, column) ? row[column] : undefined;
     },
   },
 );
 
-function valuesUnder(prefix: string, values: Values, prototype: object = Object.prototype): Values {
-  const found: Record<string, string> = {};
+function valuesUnder(prefix: string, values: Values, found: Record<string, string> = {}, prototype: object = Object.prototype): Values {
   for (const name in values) if (name.startsWith(prefix)) found[name.slice(prefix.length)] = values[name] as string;
   return Object.freeze(Object.setPrototypeOf(found, prototype));
 }
@@ -94,7 +101,9 @@ export class ScriptUser implements User {
   }
 
   get data(): Values {
-    return valuesUnder('data.', this.#session.context.values, ANY_CASE);
+    const values: TemplateValues = this.#session.context.values;
+    const row = Object.defineProperty({}, COLUMNS_OF, { value: values[COLUMNS_OF] });
+    return valuesUnder('data.', values, row, OTHER_SPELLINGS);
   }
 
   get meeting(): Values {

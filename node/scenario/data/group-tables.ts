@@ -1,5 +1,5 @@
-// Finds the tables that a group selects, and the names of their columns in that group. A column is `${data.COLUMN}`, unless
-// several of the group's tables have it. Each of those is `${data.TABLE.COLUMN}`.
+// Finds the tables that a group selects, and the names of their columns in that group. Every column is
+// `${data.TABLE.COLUMN}`. One that only one of the group's tables has is also `${data.COLUMN}`, and is stored under that name.
 
 import type { DataTable } from '../../plan/scenario-types.ts';
 
@@ -28,3 +28,7 @@ export function selectedTables<Table extends Pick<DataTable, 'columns'>>(
     columns: table.columns.map((column) => (isShared(column) ? `${table.name}.${column}` : column)),
   }));
 }
+
+/** Returns the names by which a scenario can refer to a column of a selected table. The first is the one under which it is stored. */
+export const columnReferences = (table: string, column: string): string[] =>
+  column.includes('.') ? [`data.${column}`] : [`data.${column}`, `data.${table}.${column}`];

@@ -5,7 +5,7 @@ import type { ScenarioFinding } from '../../base/yaml/schema-problems.ts';
 import type { ValidGroup } from '../../plan/scenario-types.ts';
 import { namesIn } from '../../plan/substitute.ts';
 import type { EndpointKind } from '../endpoint-kind.ts';
-import type { FoundSecrets } from '../secrets.ts';
+import { type FoundSecrets, isAmong } from '../secrets.ts';
 
 export function commandLineWarnings(
   groups: readonly ValidGroup[],
@@ -17,7 +17,7 @@ export function commandLineWarnings(
     if (commandLine === undefined) return [];
     const redact = createRedactor(secrets.values).values;
     const holdsSecret = (text: string): boolean =>
-      redact(text) !== text || namesIn(text).some((reference) => secrets.references[name]?.includes(reference));
+      redact(text) !== text || namesIn(text).some((reference) => isAmong(reference, secrets.references[name]));
     return commandLine.args
       .filter(({ text }) => holdsSecret(text))
       .map(

@@ -4,7 +4,7 @@
 
 import type { DataTable } from '../../plan/scenario-types.ts';
 import { PARAMS_PREFIX } from '../../protocols/clients/params.ts';
-import { selectedTableNames, selectedTables } from '../data/group-tables.ts';
+import { columnReferences, selectedTableNames, selectedTables } from '../data/group-tables.ts';
 import type { EndpointKind } from '../endpoint-kind.ts';
 import type { LoadedTables } from '../sections.ts';
 import type { NameSet, NamesAt } from '../variables.ts';
@@ -49,7 +49,7 @@ function groupNamesAt(group: Mapping, { meetingNames, setupNames, tables, quotab
   // The columns of an unreadable table are unknown, so any name is accepted.
   const hasUnreadableTable = selectedTableNames(group.data).some((name) => !tables.has(name));
   const namesWith = (available: readonly DataTable[]): NameSet[] => {
-    const columns = available.flatMap((table) => table.columns.map((column) => `data.${column}`));
+    const columns = available.flatMap((table) => table.columns.flatMap((column) => columnReferences(table.name, column)));
     return [...(hasMeetings ? [meetingNames] : []), new Set(hasUnreadableTable ? ['data.'] : columns), ENDPOINT_NAMES, setupNames];
   };
   const selected = selectedTables(group.data, quotable, tables);
