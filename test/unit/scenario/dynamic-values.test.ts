@@ -192,7 +192,7 @@ describe('a group with several tables', () => {
 
   it.each([
     [['a', 'b'], url('/${data.row}'), 'write ${data.a.row} or ${data.b.row}'],
-    [['a'], url('/${data.a.row}'), 'write ${data.row}'],
+    [['a'], url('/${data.a.row}/${data.b.row}'), 'write ${data.row} or ${data.a.row}'],
     [['a', 'b'], { before: [{ url: '/${data.b.row}' }] }, 'only from a table with per: endpoint'],
     [['a', 'c'], {}, 'there is no data named c'],
     [['a', 'a'], {}, 'a is listed twice'],
