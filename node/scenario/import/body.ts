@@ -9,6 +9,10 @@ import type { ValueLocation } from './value-shapes.ts';
 
 /** Deeper JSON is sent as text, because its indentation would fill the scenario. */
 const YAML_DEPTH_MAX = 32;
+/** The scenario's limit on the values of one field. */
+export const FIELD_VALUES_MAX = 100;
+/** Where texts are templates, decoding this would form a placeholder. */
+const ENCODED_PLACEHOLDER = /(%24|\\u0024)\{|(\$|%24|\\u0024)(%7B|\\u007B)/i;
 
 export const isJsonType = (contentType: string): boolean => /^[\w.-]+\/([\w.-]+\+)?json\s*(;|$)/i.test(contentType);
 const isFormType = (contentType: string): boolean => /^application\/x-www-form-urlencoded/i.test(contentType);
@@ -18,6 +22,7 @@ export function bodyKeys(body: RecordedBody, contentType: string, values: ValueC
   if ('path' in body) return { file: body.path };
   if ('parts' in body) return { multipart: multipartOf(body.parts, values) };
   const { text } = body;
+  if (values.hasTemplates && ENCODED_PLACEHOLDER.test(text)) return { text: values.writeText(text) };
   // `fetch` labels JSON as plain text unless the page sets a type.
   const isUnlabeledJson = /^text\/plain/i.test(contentType) && /^\[?\{"/.test(text);
   if ((isJsonType(contentType) || isUnlabeledJson) && !isNestedDeeper(text, YAML_DEPTH_MAX)) {
@@ -72,7 +77,8 @@ function formOf(text: string, values: ValueCorrelator): Readonly<Record<string, 
   const isInOrder = [...grouped.values()].flat().every((field, index) => field === fields[index]);
   // Rejects bytes of other encodings, and a % that does not start an escape.
   const isReadable = !/%(?![\da-f]{2})/i.test(text) && !fields.flat().some((part) => part.includes('\ufffd'));
-  if (!FORM.test(text) || !isInOrder || !isReadable || ![...grouped.keys()].every(isSafeKey)) return undefined;
+  const fitsSchema = [...grouped].every(([name, items]) => isSafeKey(name) && items.length <= FIELD_VALUES_MAX);
+  if (!FORM.test(text) || !isInOrder || !isReadable || !fitsSchema) return undefined;
   return Object.fromEntries(
     [...grouped].map(([name, items]) => [name, oneOrMany(items.map(([, value]) => values.write(value, { in: 'form', name })))]),
   );
@@ -83,7 +89,7 @@ const oneOrMany = <Value>(items: Value[]): Value | Value[] => (items.length === 
 function multipartOf(parts: readonly RecordedPart[], values: ValueCorrelator): Readonly<Record<string, unknown>> {
   const converted = new Map<string, unknown[]>();
   for (const { name, text, file, type, path } of parts) {
-    const attributes = { ...(file === undefined ? {} : { name: values.literal(file) }), ...(type === undefined ? {} : { type }) };
+    const attributes = { ...(file === undefined ? {} : { name: values.literal(file) }), ...(type ? { type: values.literal(type) } : {}) };
     const value = values.write(text, { in: 'form', name });
     const part =
       path !== undefined

@@ -10,6 +10,9 @@ import type { Sender } from './value-origins.ts';
 import { decodeOrKeep, escapeRegex, isCredentialField, isNameField, isPasswordField } from './value-shapes.ts';
 import { flowNode } from './yaml-text.ts';
 
+/** A scenario cannot expect a higher status. */
+const STATUS_MAX = 599;
+
 /** Call this after all requests are written, when it is known which parts of an address vary. */
 export function outcomeKeys({ method, response }: RecordedRequest, values: ValueCorrelator): ImportedStep {
   if (response === null) return {};
@@ -18,7 +21,7 @@ export function outcomeKeys({ method, response }: RecordedRequest, values: Value
   const destination = path?.startsWith('/') ? { endsAt: pathPatternOf(path, values) } : {};
   if (status >= 300 && status < 400 && status !== 304) return { redirects: 0, expect: '3xx', ...destination };
   return {
-    ...(status >= 300 ? { expect: `2xx, ${status}` } : {}),
+    ...(status >= 300 && status <= STATUS_MAX ? { expect: `2xx, ${status}` } : {}),
     ...(url !== undefined && method !== 'GET' ? { redirected: true } : {}),
     ...destination,
   };

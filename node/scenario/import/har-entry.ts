@@ -4,6 +4,7 @@
 import * as z from 'zod';
 import { headerValueOf } from './headers.ts';
 import type { RecordedBody, RecordedHeader, RecordedPart, RecordedResponse, RecordedSocket } from './recording.ts';
+import { isHeaderName } from './unsupported-requests.ts';
 
 /** Chromium writes epoch seconds, and Playwright milliseconds. */
 const EPOCH_S_MAX = 1e11;
@@ -110,13 +111,17 @@ function parseJsonOrNull(rawText: string): unknown {
   }
 }
 
+/** Omits what is not a header, such as the `:path` of HTTP/2. */
+const headersOf = (recorded: z.output<typeof fields>): RecordedHeader[] =>
+  recorded.filter(({ name }) => isHeaderName(name)).map(({ name, value }) => [name, value]);
+
 /** Returns null if the text is not a valid entry. */
 export function parseHarEntry(rawText: string): HarEntry | null {
   const parsed = entrySchema.safeParse(parseJsonOrNull(rawText));
   if (!parsed.success) return null;
   const { startedDateTime, time, _resourceType, _webSocketMessages: messages, request, response } = parsed.data;
-  const headers = request.headers.map(({ name, value }): RecordedHeader => [name, value]);
-  const responseHeaders = (response?.headers ?? []).map(({ name, value }): RecordedHeader => [name, value]);
+  const headers = headersOf(request.headers);
+  const responseHeaders = headersOf(response?.headers ?? []);
   const startMs = Date.parse(startedDateTime);
   const content = response?.content;
   const kind = _resourceType.toLowerCase();

@@ -121,7 +121,8 @@ function scenarioOf({ name, text }: ImportSource, recording: HarRecording, { kee
 /** Returns notes on data that the scenario needs but the recording lacks. */
 function missingDataNotes(entries: readonly HarEntry[], { cookie, isSanitized }: { cookie: string; isSanitized: boolean }): string[] {
   const parts = entries.flatMap(({ body }) => (body !== null && 'parts' in body ? body.parts : []));
-  const uploads = new Map(parts.flatMap(({ name, file, text }) => (file !== undefined && isContentLost(text) ? [[file, name]] : [])));
+  // A file field that was left empty has the file name ''.
+  const uploads = new Map(parts.flatMap(({ name, file, text }) => (file && isContentLost(text) ? [[file, name]] : [])));
   const [files, fields] = [[...uploads.keys()], [...uploads].map(([file, name]) => `${name}: { file: './${file}' }`)];
   const bodiless = entries.filter((entry) => entry.body === null && entry.hasBody);
   const unanswered = entries.filter((entry) => entry.method === 'POST' && isResponseLost(entry));

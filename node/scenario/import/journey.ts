@@ -12,12 +12,13 @@ import { checksOf, outcomeKeys } from './expectations.ts';
 import { contentTypeOf, IDEMPOTENCY_HEADER, meaningfulHeaders, omittedHeaderNotes, pageCookieText } from './headers.ts';
 import type { ImportedScenario } from './importer.ts';
 import { chosenIdsOf, STORED_NAME, storedNamesOf } from './literal-values.ts';
-import { rpcOperationOf } from './operations.ts';
 import type { RecordedRequest, RecordedResponse, RequestRecording } from './recording.ts';
+import { withRequestNames } from './request-names.ts';
 import { createSocketSetup } from './socket-setup.ts';
 import { importSocket, socketNotes } from './sockets.ts';
 import { compactSteps, type ImportedStep, takeCommonHeaders, waitsForServer } from './steps.ts';
-import { importedRequestName, splitRecordedUrl, targetNames, urlText } from './urls.ts';
+import { unsupportedRequestProblems } from './unsupported-requests.ts';
+import { splitRecordedUrl, targetNames, urlText } from './urls.ts';
 import { ValueCorrelator } from './value-correlator.ts';
 import type { Captures } from './value-origins.ts';
 import { flowNode, withComment, yamlText } from './yaml-text.ts';
@@ -33,6 +34,8 @@ const FAILED_ITERATIONS_PERCENT_MAX = 25;
 const failedPercentMax = (count: number): number => Math.min(1, Number((FAILED_ITERATIONS_PERCENT_MAX / count).toPrecision(1)));
 
 export function journeyScenario(recording: RequestRecording): Result<ImportedScenario> {
+  const problems = unsupportedRequestProblems(recording);
+  if (problems.length > 0) return fail(...problems);
   const { requests } = recording;
   let count = requests.length;
   do {
@@ -85,7 +88,9 @@ function journeyText({
   const { typedNames } = firstPass.values.sent;
   for (const stored of storedNamesOf(requests)) if (!typedNames.has(stored)) typedNames.set(stored, STORED_NAME);
   for (const [id, field] of chosenIdsOf(requests, senders)) if (!typedNames.has(id)) typedNames.set(id, field);
-  const { values, written, connections } = hasResponses ? buildSteps(new ValueCorrelator(variables, firstPass.values.sent)) : firstPass;
+  const lastPass = hasResponses ? buildSteps(new ValueCorrelator(variables, firstPass.values.sent)) : firstPass;
+  const { values, connections } = lastPass;
+  const written = withRequestNames(lastPass.written, values.isVariable);
   for (const { request, sender, step } of written) {
     const checks = checksOf(request, sender, step);
     Object.assign(step, outcomeKeys(request, values), request.requestOptions, checks.length === 0 ? {} : { checks });
@@ -168,13 +173,10 @@ function stepOf(request: RecordedRequest, { values, targets, mainOrigin }: StepC
     const preexisting = headers.flatMap(([name, value]) => (name === 'cookie' ? value : []));
     headers.push(['cookie', [...preexisting, pageCookieText(pageCookies, values)].join('; ')]);
   }
-  const operation = rpcOperationOf(bodyFields.json);
-  const name = importedRequestName(method, address, url, operation?.name);
   // With an empty password, the user name is an API key.
   const user = login?.password === '' ? values.write(login.user, { in: 'form', name: 'api_key' }) : values.literal(login?.user ?? '');
   const password = login === undefined ? '' : values.write(login.password, { in: 'form', name: 'password' });
   return {
-    ...(name === undefined ? {} : { name }),
     // A GET with a body needs an explicit method.
     ...(method === 'GET' && body === null ? {} : { method }),
     url: address,

@@ -129,8 +129,10 @@ export class LiteralValues {
 
   #noteId(text: string, location: ValueLocation): void {
     const isId = /^[1-9]\d{0,19}$/.test(text) || isGeneratedId(text, location);
+    // Names such as `userid` have no word boundary.
+    const isIdName = isIdField(location.name) || location.name.endsWith('id');
     if (location.in === 'path' && (isId || this.isSlug(text))) this.#ids.add(`${isToken(location.name) ? '' : location.name}/${text}`);
-    else if (isId && isIdField(location.name) && !CONSTANT_FIELD.test(location.name)) this.#ids.add(`${location.name}=${text}`);
+    else if (isId && isIdName && !CONSTANT_FIELD.test(location.name)) this.#ids.add(`${location.name}=${text}`);
   }
 
   /** Returns the scenario's `values`. `literal` escapes recorded text. */

@@ -3,11 +3,15 @@
 
 import { filters } from '../../plan/template-filters.ts';
 import { urlValuesOf } from './url-values.ts';
-import { type CaptureContext, escapeRegex, isIdField, type ResponseValue, subjectOf } from './value-shapes.ts';
+import { type CaptureContext, escapeRegex, isIdField, isToken, type ResponseValue, subjectOf } from './value-shapes.ts';
 
 const FIELD = /<(?:input|meta|button)\b[^<>]{0,20000}>/gi;
 const LINK = /[\s-](href|(?:form)?action|src|url|link|hx-\w{3,6})=(["'])([^"'<>\s]{1,2000})\2/gi;
 const ASSIGNMENT = /(?<![\w-])([\w-]{2,80})["']?\s{0,5}[:=]\s{0,5}(?:(["'])([^"'\\<>\s]{1,4000})\2|(\d{1,20})\b)/g;
+const QUOTED_WORD = /(["'])([\w.~+/=-]{8,4000})\1/g;
+/** The last word before a quoted one, with the punctuation between them. */
+const LEAD_IN = /(?<![\w-])[A-Za-z_][\w-]{1,63}\W{1,16}$/;
+const LEAD_IN_LENGTH_MAX = 80;
 const TOKEN_NAME = /csrf|xsrf|token|nonce|sess|secret|api_?key/i;
 /** The largest distance between an ID and the name of its item. */
 const ROW_LENGTH_MAX = 2000;
@@ -47,6 +51,17 @@ export function* pageValuesOf(page: string): Generator<ResponseValue> {
       ownCapture: (context) => (isTokenName ? undefined : rowCapture({ match, pattern, written: value }, context, search)),
     };
   }
+  for (const match of page.matchAll(QUOTED_WORD)) yield* quotedTokens(match, search);
+}
+
+/** A script can receive a token without a telling name, for example as the argument of a call. */
+function* quotedTokens({ 1: quote = '', 2: value = '', index, input }: RegExpExecArray, search: Search): Generator<ResponseValue> {
+  if (!isToken(value)) return;
+  const capture = (): unknown => {
+    const leadIn = LEAD_IN.exec(input.slice(Math.max(0, index - LEAD_IN_LENGTH_MAX), index))?.[0];
+    return leadIn && search([`${escapeRegex(leadIn).replace(/\s+/g, '\\s*')}${quote}([^${quote}]+)`], value);
+  };
+  yield { value, name: 'token', subject: '', source: 'string', isContent: true, capture };
 }
 
 /** Yields the name of each field of a page, and whether it takes a password. */

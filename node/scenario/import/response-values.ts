@@ -67,6 +67,8 @@ function* jsonValues(json: unknown, place: JsonPlace): Generator<ResponseValue> 
     }
   } else if (isContainer(json)) {
     for (const [key, inner] of Object.entries(json)) {
+      // In a path, this would be a placeholder.
+      if (key.includes('${')) continue;
       const step = isPlainKey(key) ? `.${key}` : `[${JSON.stringify(key)}]`;
       yield* jsonValues(inner, { ...place, path: path + step, name: key, parent: WRAPPER.test(name) ? parent : name });
     }

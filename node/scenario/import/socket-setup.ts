@@ -4,7 +4,7 @@
 import { cookiesOf, splitCookie } from './har-cookies.ts';
 import type { RecordedRequest } from './recording.ts';
 import type { ImportedSocket } from './sockets.ts';
-import type { ImportedStep } from './steps.ts';
+import { type ImportedStep, stepText } from './steps.ts';
 import type { Captures, Sender } from './value-origins.ts';
 
 /** The endpoint type's limit on `before` requests. */
@@ -18,10 +18,7 @@ export interface WrittenRequest {
   readonly captures: Captures;
 }
 
-function placeholdersOf(value: unknown): string[] {
-  const source = JSON.stringify(value, (_, each) => (typeof each === 'bigint' ? '' : each));
-  return source.match(/(?<=(?<!\$)\$\{)(captured|values|cookie)\.[\w.-]+/g) ?? [];
-}
+const placeholdersOf = (value: unknown): string[] => stepText(value).match(/(?<=(?<!\$)\$\{)(captured|values|cookie)\.[\w.-]+/g) ?? [];
 
 const cookiePlaceholders = (cookies: readonly string[] = []): string[] => cookies.map((cookie) => `cookie.${splitCookie(cookie)[0]}`);
 

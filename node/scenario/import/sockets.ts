@@ -78,7 +78,7 @@ function addressOf(
   targets: ReadonlyMap<string, string>,
 ): string {
   const { url } = socket;
-  const link = values.captured(url, { in: 'path', name: '' });
+  const link = values.capturedLink(url);
   if (link !== undefined) return link;
   // Remove Socket.IO's own query parameters: the client adds them again, and a session ID cannot be reused.
   const own = protocol === 'socket.io' ? withoutParameters(url, /^(EIO|transport|sid|t|b64)=/) : url;

@@ -7,6 +7,9 @@ export type ImportedStep = Record<string, unknown>;
 /** Maximum requests per list. A longer journey is split into nested lists. */
 const STEPS_MAX = 200;
 
+/** Serializes steps or their parts for a comparison or a search. JSON has no bigint, so that becomes a string. */
+export const stepText = (part: unknown): string => JSON.stringify(part, (_, value) => (typeof value === 'bigint' ? String(value) : value));
+
 /** Removes the headers that all steps share and returns them, or undefined if there are none. */
 export function takeCommonHeaders(steps: readonly ImportedStep[]): Readonly<Record<string, string>> | undefined {
   const headersOf = (step: ImportedStep): Record<string, string> => (step.headers ?? {}) as Record<string, string>;
@@ -25,8 +28,7 @@ export function takeCommonHeaders(steps: readonly ImportedStep[]): Readonly<Reco
 function mergeRepeats(steps: readonly ImportedStep[]): ImportedStep[] {
   const counted: { readonly step: ImportedStep; readonly text: string; count: number }[] = [];
   for (const step of steps) {
-    // JSON cannot serialize a bigint, so it is compared as a string.
-    const text = JSON.stringify(step, (_, value) => (typeof value === 'bigint' ? String(value) : value));
+    const text = stepText(step);
     const last = counted.at(-1);
     if (last?.text === text) last.count += 1;
     else counted.push({ step, text, count: 1 });

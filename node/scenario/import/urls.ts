@@ -13,7 +13,10 @@ export interface RecordedUrl {
 
 export function splitRecordedUrl(url: string): RecordedUrl {
   const [, origin = '', rest = ''] = /^(https?:\/\/[^/?#\\]+)([^#]*)/i.exec(url) ?? [];
-  return { origin: origin.replace(/^[^:]+:\/\/(?:[^@]*@)?/, (start) => start.slice(0, start.indexOf('//') + 2).toLowerCase()), rest };
+  const written = origin.replace(/^[^:]+:\/\/(?:[^@]*@)?/, (start) => start.slice(0, start.indexOf('//') + 2).toLowerCase());
+  // A target cannot have an international host name or an empty port.
+  const needsParser = /[^ -~]|:$/.test(written);
+  return { origin: (needsParser && URL.parse(written)?.origin) || written, rest };
 }
 
 /** Removes the query parameters whose NAME=VALUE matches the pattern. */
@@ -58,13 +61,17 @@ export function urlText(url: string, values: ValueCorrelator, prefixOf: (address
   const address = splitRecordedUrl(url);
   const rest = address.rest.startsWith('/') ? address.rest : `/${address.rest}`;
   for (const link of [url, rest]) {
-    const captured = values.captured(link, { in: 'path', name: '' });
+    const captured = values.capturedLink(link);
     if (captured !== undefined) return captured;
   }
   /** A part keeps its original encoding unless it becomes a reference. */
   const part = (raw: string, location: ValueLocation): string => {
     const plain = location.in === 'query' ? decodeOrKeep(raw.replaceAll('+', ' ')) : decodeOrKeep(raw);
-    const rendered = values.write(plain, location, location.in === 'path' && encodeURIComponent(plain) !== plain ? URL_FILTER : '');
+    const rendered = values.write(
+      plain,
+      location,
+      location.in === 'path' && encodeURIComponent(plain.toWellFormed()) !== plain ? URL_FILTER : '',
+    );
     return rendered === values.literal(plain) ? values.literal(raw) : rendered;
   };
   const [path = '', ...queries] = rest.split('?');
@@ -84,24 +91,4 @@ export function urlText(url: string, values: ValueCorrelator, prefixOf: (address
     return `${values.literal(name)}=${part(field.slice(equals + 1), { in: 'query', name: decodeOrKeep(name) })}`;
   });
   return `${prefixOf(address)}${renderedPath}?${query.join('&')}`;
-}
-
-const NAME_LENGTH_MAX = 80;
-/** Longer URLs get a name, because they would fill a table row. */
-const PLAIN_LENGTH_MAX = 50;
-
-/**
- * Returns a request name for tables and thresholds where the method and URL are unsuitable. It omits the query and
- * shows IDs as {id}. `sent` is the recorded URL, used if `url` is a captured link. `operation` is the GraphQL or
- * JSON-RPC operation.
- */
-export function importedRequestName(method: string, url: string, sent: string, operation: string | undefined): string | undefined {
-  const isPlain = !/[?$]/.test(url) && url.length <= PLAIN_LENGTH_MAX;
-  if (isPlain && operation === undefined) return undefined;
-  const path = (url.startsWith('${captured.') ? splitRecordedUrl(sent).rest : url)
-    .replace(/\?.*$/s, '')
-    .replace(/^\$\{targets\.[\w-]+\}/, '')
-    .replace(/\$\{(?:captured|vars|values|cookie)\.([\w-]+)[^}]*\}/g, '{$1}');
-  const fullName = `${method} ${path}${operation === undefined ? '' : ` ${operation}`}`.replace(/\$+\{/g, '{');
-  return fullName.length <= NAME_LENGTH_MAX ? fullName : `${fullName.slice(0, NAME_LENGTH_MAX - 3)}...`;
 }

@@ -14,6 +14,7 @@ import {
   decodeOrKeep,
   isCredentialField,
   isNameField,
+  isPasswordField,
   isPlainWord,
   isShortId,
   isToken,
@@ -29,6 +30,8 @@ const WORD_PATTERNS = [/[\w.~+/=%-]+/g, /[\w.~+/%-]+(?:=+(?![\w.~+/%=-]))?/g, /[
 /** The name before a word, as in `rooms/`, `id=` or `"id": "`. */
 const PRECEDING_NAME = /(?<![\w-])([\w-]*)(?:(\/)|\\?["']? ?[:=] ?\\?["']?)$/;
 const PRECEDING_LENGTH_MAX = 48;
+/** In seconds or milliseconds. Two things that happen at once have the same time without being related. */
+const UNIX_TIME = /^[12]\d{9}(\d{3})?$/;
 /** A longer text cannot be part of a scenario anyway. */
 const SEARCHED_LENGTH_MAX = 1024 * 1024;
 
@@ -49,7 +52,8 @@ function hasSecretName(text: string, { in: place, name }: ValueLocation): boolea
   // `?key=title` sorts a list, and `"remember_password": "true"` is a setting.
   if ((place === 'query' && /^((sort_?)?key|token)=[a-z_]{1,16}$/.test(`${name}=${text}`)) || /^(true|false|null)$/.test(text))
     return false;
-  if (place === 'path' || !isSecretName(name)) return false;
+  const isFlag = (place === 'form' || place === 'json') && /^[01]$/.test(text) && !isPasswordField(name);
+  if (place === 'path' || isFlag || !isSecretName(name)) return false;
   const isOrdinary = isOrdinaryValue(name, text) || /^[a-z]{1,12}(_[a-z]{1,12})+$/.test(text);
   return place === 'header' || !(isAmbiguousName(name) && isOrdinary);
 }
@@ -74,7 +78,8 @@ export class ValueCorrelator {
   readonly secrets = new Map<string, string | number>();
   readonly sent: SentValues = { texts: new Set(), typedNames: new Map() };
   readonly literals: LiteralValues;
-  readonly #hasTemplates: boolean;
+  /** True if the recorded texts already refer to variables, and have a literal `${` escaped. */
+  readonly hasTemplates: boolean;
   readonly #origins: ValueOrigins | undefined;
   readonly #cookies = new Map<string, string>();
   readonly #cookieNames = new Map<string, string>();
@@ -91,7 +96,7 @@ export class ValueCorrelator {
   constructor(variables?: Readonly<Record<string, string>>, firstPass?: SentValues) {
     this.#origins = firstPass && new ValueOrigins(firstPass.texts);
     this.literals = new LiteralValues(firstPass?.typedNames ?? new Map());
-    this.#hasTemplates = variables !== undefined;
+    this.hasTemplates = variables !== undefined;
     this.literal = variables === undefined ? (text) => text.replaceAll('${', () => '$${') : (text) => text;
     this.#nameVariable = createNamer(Object.keys(variables ?? {}));
   }
@@ -170,6 +175,14 @@ export class ValueCorrelator {
     return placeholder;
   }
 
+  /** Returns a placeholder for a whole URL. One that is part of another URL, as in `?back=%2Fa`, is encoded and serves another purpose. */
+  capturedLink(url: string): string | undefined {
+    this.sent.texts.add(url);
+    const location: ValueLocation = { in: 'path', name: '' };
+    const origins = this.#origins?.find(url, location, this.#sender).filter(({ encoding }) => encoding !== 'url');
+    return this.#fromResponse(origins ?? [], location, '');
+  }
+
   /** Replaces the credentials within a text by variables, and keeps all other text as it is. */
   withoutCredentials(text: string): string {
     let output = '';
@@ -210,7 +223,7 @@ export class ValueCorrelator {
   /** Finds the values within a text, the longest first. The text before each one gives its location. */
   #replacementsIn(text: string, outer: ValueLocation): Replacement[] {
     const replacements: Replacement[] = [];
-    if (this.#hasTemplates || text.length > SEARCHED_LENGTH_MAX || isPlainWord(text)) return replacements;
+    if (this.hasTemplates || text.length > SEARCHED_LENGTH_MAX || isPlainWord(text)) return replacements;
     const credentialMask = new Uint8Array(text.length);
     for (const { start, end } of credentialSpans(text)) credentialMask.fill(1, start, end);
     const search = (part: string, offset: number, level: number): void => {
@@ -264,7 +277,7 @@ export class ValueCorrelator {
     const name = this.#cookieNames.get(text);
     if (name === undefined) return undefined;
     const current = this.#cookies.get(name) ?? '';
-    const isCopy = isToken(text) || (isCredentialField(name) && isCredentialField(location.name));
+    const isCopy = (isToken(text) && !UNIX_TIME.test(text)) || (isCredentialField(name) && isCredentialField(location.name));
     if (!isCopy || (current !== text && decodeOrKeep(current) !== text)) return undefined;
     // Whether a token needs escapes is a matter of chance, so it is decoded unless the page sent it with them.
     return `\${cookie.${name}${filterFor(text.includes('%') && current === text ? undefined : 'url', text, location, filter)}}`;
@@ -299,7 +312,7 @@ export class ValueCorrelator {
 
   /** Returns the value that a text stands for, or null if it has a reference, which a variable cannot contain. */
   #constantOf(text: string): string | null {
-    if (!this.#hasTemplates) return text;
+    if (!this.hasTemplates) return text;
     return /(?<!\$)\$\{/.test(text) ? null : text.replaceAll('$${', () => '${');
   }
 

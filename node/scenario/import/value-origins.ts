@@ -92,7 +92,7 @@ export class ValueOrigins {
       if (!this.#wanted.has(value)) continue;
       const subject = found.subject || routeSubject;
       const key = keyOf(value, subject);
-      keys.push(key);
+      if (source !== 'string') keys.push(key);
       if (isRouteWord(found) && !isInput(value)) continue;
       const isRedirected = response.url !== undefined && source === 'segment' && !isPlainWord(value);
       const isResult = !isContent && !isInList && (sender.action !== 'read' || isRedirected);
@@ -143,7 +143,7 @@ export class ValueOrigins {
     const subject = sentSubjectOf(location, sender);
     this.#lastUsers.set(keyOf(value, subject), sender);
     const use = { location, subject, sender };
-    const matchOf = isToken(value) ? () => MATCH.certain : isShortId(value) ? matchOfId : matchOfWord;
+    const matchOf = isToken(value) ? matchOfToken : isShortId(value) ? matchOfId : matchOfWord;
     return all
       .filter((origin) => origin.sender.action !== 'socket' || origin.sender === sender)
       .map((origin) => ({ origin, match: matchOf(origin, use) }))
@@ -183,6 +183,9 @@ interface Use {
   readonly subject: string;
   readonly sender: Sender;
 }
+
+const matchOfToken = ({ source }: Origin, { location }: Use): number =>
+  source !== 'string' || isCredentialField(location.name) ? MATCH.certain : MATCH.none;
 
 function matchOfId(origin: Origin, { location, subject, sender }: Use): number {
   const { value, name, source, isResult } = origin;

@@ -25,7 +25,8 @@ export interface ResponseValue {
   readonly name: string;
   /** The kind of object that it names, or '' if that is the subject of the request. */
   readonly subject: string;
-  readonly source: 'member' | 'field' | 'header' | 'segment' | 'parameter';
+  /** A `string` is quoted text in a page, whose meaning is unknown. */
+  readonly source: 'member' | 'field' | 'header' | 'segment' | 'parameter' | 'string';
   /** How the captured text encodes the value. */
   readonly encoding?: 'html' | 'url';
   /** True for what a page displays, which is mostly the same for all users. */

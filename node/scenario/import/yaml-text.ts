@@ -10,6 +10,7 @@ const UNSAFE_CHARACTERS = /[\u007f-\u00a0\u00ad\u2000-\u200f\u2028-\u202f\u205f-
 const TYPOGRAPHIC_QUOTE = /^[\u201c\u201e\u2018\u201a\u00ab]/;
 /** Whitespace that a block scalar would lose or hide. */
 const INVISIBLE_WHITESPACE = /[\t\r ]\n|[\n\t ]$|^[\n\t ]/;
+const MERGE_KEY = '<<';
 
 const unicodeEscape = (character: string): string => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
 
@@ -32,7 +33,7 @@ export function yamlText(tree: object, headerComments: readonly string[]): strin
     Scalar(_, node) {
       if (typeof node.value !== 'string') return;
       if (node.value.search(UNSAFE_CHARACTERS) >= 0 || INVISIBLE_WHITESPACE.test(node.value)) node.type = 'QUOTE_DOUBLE';
-      else if (TYPOGRAPHIC_QUOTE.test(node.value)) node.type = 'QUOTE_SINGLE';
+      else if (TYPOGRAPHIC_QUOTE.test(node.value) || node.value === MERGE_KEY) node.type = 'QUOTE_SINGLE';
     },
   });
   return document.toString({ lineWidth: 0, singleQuote: true, doubleQuotedAsJSON: true }).replace(UNSAFE_CHARACTERS, unicodeEscape);

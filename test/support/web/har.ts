@@ -1,6 +1,8 @@
 // Builds HAR files from short request descriptions, as a browser would export them. Each request starts `afterMs` after
 // the previous one ends.
 
+import type { RecordedPart } from '../../../node/scenario/import/recording.ts';
+
 export interface HarExchange {
   readonly url: string;
   readonly method?: string;
@@ -21,6 +23,15 @@ export interface HarExchange {
   readonly sentMessages?: readonly string[];
   /** JSON messages in both directions, without pauses. */
   readonly conversation?: readonly (readonly ['send' | 'receive', object])[];
+}
+
+/** Returns the body and the content type of a multipart form. */
+export function multipartPost(parts: readonly RecordedPart[]): Pick<HarExchange, 'post' | 'headers'> {
+  const texts = parts.map(({ name, text, file, type }) => {
+    const disposition = `Content-Disposition: form-data; name="${name}"${file === undefined ? '' : `; filename="${file}"`}`;
+    return `--B\r\n${disposition}${type === undefined ? '' : `\r\nContent-Type: ${type}`}\r\n\r\n${text}\r\n`;
+  });
+  return { post: `${texts.join('')}--B--\r\n`, headers: { 'content-type': 'multipart/form-data; boundary=B' } };
 }
 
 const toNameValuePairs = (fields: readonly (readonly [string, string])[]): object[] => fields.map(([name, value]) => ({ name, value }));

@@ -1,7 +1,7 @@
-// Imports visits to sites that render their forms on the server, modeled on DokuWiki and Shaarli.
+// Imports visits to sites that render their forms on the server, modeled on DokuWiki, MediaWiki, Redmine, Shaarli and WordPress.
 
 import { expect, it } from 'vitest';
-import { type HarExchange, harOf } from '../../../support/web/har.ts';
+import { type HarExchange, harOf, multipartPost } from '../../../support/web/har.ts';
 import { imported, requestsOf } from '../../../support/web/imported-scenario.ts';
 
 const SITE = 'http://127.0.0.1:8080';
@@ -47,4 +47,50 @@ it('sends the referer where the server leads back to it', () => {
     { url: referer, headers },
   );
   expect(requestsOf(visit).map((request) => request.headers.referer)).toEqual([undefined, referer, referer]);
+});
+
+it('sends a file field that was left empty as the browser did, and asks for no file', () => {
+  const emptyField = { name: 'attachment', text: '', file: '', type: 'application/octet-stream' };
+  const visit = importOf({ url: `${SITE}/notes`, ...multipartPost([emptyField]) });
+  expect(requestsOf(visit)[0]?.body).toContain('name="attachment"; filename=""\r\ncontent-type: application/octet-stream\r\n\r\n\r\n--');
+  expect(visit.notes).toEqual([]);
+});
+
+it.each([
+  ['a link', { response: '<h3>Broken printer</h3><a href="/watchers/new?back=%2Ftickets%2F70001">Watch</a>' }],
+  ['a cookie', { responseHeaders: [['set-cookie', 'back=%2Ftickets%2F70001']] }],
+] as const)('does not take a whole address from %s that has it encoded', (_, page) => {
+  const visit = importOf(
+    { url: `${SITE}/tickets`, post: 'subject=Broken+printer', status: 302, responseHeaders: [['location', '/tickets/70001']] },
+    { url: `${SITE}/tickets/70001`, ...page },
+    { url: `${SITE}/tickets/70001`, post: 'note=Hello' },
+  );
+  expect(visit.options.requests[1]?.url).toBe('/tickets/${captured.tickets_id}');
+});
+
+it('captures a credential that a script receives as an argument, but no other quoted word', () => {
+  const pageOf = (nonce: string): string => `<script>load("editor2024"); client.use( guard( "${nonce}" ) );</script>`;
+  const visit = importOf(
+    { url: `${SITE}/editor`, response: pageOf('3fa81c07be') },
+    { url: `${SITE}/posts?theme=editor2024`, headers: { 'x-nonce': '3fa81c07be' } },
+  );
+  const capture = visit.options.requests[0]?.captures.token as { regex: string };
+  expect(new RegExp(capture.regex).exec(pageOf('77c0de12aa'))?.[1]).toBe('77c0de12aa');
+  expect(requestsOf(visit, { token: 'own' })[1]).toMatchObject({ path: '/posts?theme=editor2024', headers: { 'x-nonce': 'own' } });
+});
+
+it('does not take a time from a cookie that was set in the same second', () => {
+  const visit = importOf(
+    { url: `${SITE}/`, responseHeaders: [['set-cookie', 'seen-by-2=1767225600']] },
+    { url: `${SITE}/unlock`, post: 'lock=1767225600' },
+  );
+  expect(visit.options.requests[1]?.form).toEqual({ lock: '1767225600' });
+});
+
+it('does not take a flag for a secret, unless it is a password', () => {
+  expect(importOf({ url: `${SITE}/login`, post: 'password=0&testcookie=1' }).secrets).toEqual({ password: '0' });
+});
+
+it('lists a recorded ID whose field is written as one word', () => {
+  expect(importOf({ url: `${SITE}/draft`, post: 'versionid=12' }).notes).toEqual([expect.stringContaining('the recorded versionid=12:')]);
 });
