@@ -40,8 +40,17 @@ it('creates a scenario from a file and the table next to it', async () => {
 
 it('creates a scenario from standard input', async () => {
   const { code, output } = await quilt(['new', '--from', '-', 'typed.yaml'], "curl 'http://127.0.0.1:1/a' -d x=1");
-  expect([code, output]).toEqual([0, expect.stringContaining('wrote typed.yaml\nnext:')]);
+  expect([code, output]).toEqual([0, expect.stringContaining('wrote typed.yaml\nnext: quilt-swarm run typed.yaml --once,')]);
   expect(textOf('typed.yaml')).toContain('url: /a\n');
+});
+
+it('validates an import, and says what it still needs', async () => {
+  writeFileSync(join(folder, 'upload.sh'), 'curl http://127.0.0.1:1/ -F photo=@absent.png');
+  const { code, output } = await newInProcess('--from', 'upload.sh');
+  expect([code, output]).toEqual([
+    0,
+    expect.stringMatching(/upload\.yaml:\d+.*absent\.png does not exist.*\nnote: upload\.yaml is not valid/),
+  ]);
 });
 
 it('writes the secrets of a recording to a file of their own, which it never overwrites', async () => {

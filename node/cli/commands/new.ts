@@ -4,7 +4,7 @@
 
 import { existsSync, writeFileSync } from 'node:fs';
 import { networkInterfaces } from 'node:os';
-import { basename, extname } from 'node:path';
+import { basename, dirname, extname } from 'node:path';
 import { Command, Option } from 'commander';
 import { err, out } from '../../adapters/terminal.ts';
 import { finishWithProblems, runCommand } from '../../app/finish.ts';
@@ -13,10 +13,12 @@ import { addRequestFlags, givenRequestFlags, type RequestFlags } from '../../app
 import { outputPathProblems } from '../../app/output-paths.ts';
 import { readImportSource, STANDARD_INPUT } from '../../app/plan/import-source.ts';
 import { readRequest, requestFlagsWithoutUrl, requestOptionsOf } from '../../app/plan/read-request.ts';
+import { readScenario } from '../../app/plan/read-scenario.ts';
 import { secretsNote, writeSecretsFile } from '../../app/plan/secrets-file.ts';
 import { DISK_FULL, fail, isDiskFull, ok, type Result } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/sanitize-text.ts';
 import { shellJoin } from '../../base/shell-quote.ts';
+import { renderNote } from '../../base/yaml/problems.ts';
 import { foreignFileProblem, importScenario } from '../../scenario/import/import-scenario.ts';
 import { isAddress, quickParts, schemeOf } from '../../scenario/quick.ts';
 import { variableValues } from '../../scenario/quick-request.ts';
@@ -127,8 +129,18 @@ async function writeScenario(first: string | undefined, second: string | undefin
   const saved = names.length === 0 ? null : writeSecretsFile(file, secrets);
   if (saved?.ok === false) return finishWithProblems(saved.problems);
   for (const note of [...(saved === null ? [] : [secretsNote(file, saved.value, names)]), ...notes]) err(`note: ${sanitizeLine(note)}`);
-  const args = saved === null ? file : `${file} ${shellJoin('--env-file', saved.value)}`;
-  err(`next: quilt-swarm validate ${args}, quilt-swarm plan ${args}, quilt-swarm run ${args}`);
+  const args = shellJoin(file, ...(saved === null ? [] : ['--env-file', saved.value]));
+  const firstCommand = flags.from === undefined ? `validate ${args}` : `run ${args} --once`;
+  if (flags.from !== undefined) await reportImportProblems(file, scenario.value);
+  err(`next: quilt-swarm ${firstCommand}, quilt-swarm plan ${args}, quilt-swarm run ${args}`);
+}
+
+/** Validates an import. Its problems are only notes, because it may refer to files and variables that the user has yet to supply. */
+async function reportImportProblems(file: string, { text, secrets = {} }: Scenario): Promise<void> {
+  const read = await readScenario({ text, file, folder: dirname(file), variables: secrets });
+  if (read.ok) return;
+  for (const problem of read.problems) err(renderNote(problem));
+  err(`note: ${file} is not valid until this is corrected`);
 }
 
 const collect = (text: string, previous: readonly string[] = []): readonly string[] => [...previous, text];
