@@ -13,7 +13,8 @@ import type { Rng } from '../base/rng.ts';
 import type { SessionHistory } from '../base/trace/session-history.ts';
 import type { Trace } from '../base/trace/trace.ts';
 import type { LivePlan } from '../plan/live-plan.ts';
-import type { ClientFaultKind, ExpectedUse, HeldConnections, Pacing, TraceContextOptions } from '../plan/scenario-types.ts';
+import type { RunSettings } from '../plan/run-settings.ts';
+import type { ClientFaultKind, ExpectedUse, HeldConnections, Pacing } from '../plan/scenario-types.ts';
 import type { AttemptReporter } from '../stats/attempt-rows.ts';
 import type { Expectation, ExpectationOptions, StreamPolicy } from '../stats/delivery-account.ts';
 import type { ScoredMedia } from '../stats/session-rows.ts';
@@ -114,7 +115,7 @@ export interface EndpointType<Options = unknown> {
   readonly iterates?: boolean;
   /** Requires that the endpoints also call `context.iterations.end`. */
   readonly iterationPlan?: (options: Options) => IterationPlan;
-  /** True if the type passes `GroupContext.traceContext` to its clients. */
+  /** True if the type passes the setting `traceContext` to its clients. */
   readonly sendsTraceContext?: boolean;
   /** True if a session may be a task that ends by itself. A handover then gives it time to do so. */
   readonly mayEndItself?: boolean;
@@ -216,8 +217,8 @@ export interface GroupContext<Options> {
   readonly log?: ((text: string) => void) | undefined;
   /** Present only in `run --once`. Pass it to the shared clients, or report your own exchanges to it. */
   readonly trace?: Trace | undefined;
-  /** Present if requests carry a `traceparent` header. Pass it to `loadConnectionSettings`. */
-  readonly traceContext?: TraceContextOptions | undefined;
+  /** The settings of the run. Those that concern connections take effect through `connectionSettingsOf`. */
+  readonly settings?: RunSettings | undefined;
   readonly isInVerifiedMeeting?: boolean;
 }
 

@@ -6,7 +6,6 @@
 import type { Problem } from '../base/errors.ts';
 import type { DefaultThreshold } from '../stats/default-thresholds.ts';
 import type { StreamPolicies } from '../stats/delivery-account.ts';
-import type { ExampleOptions } from '../stats/examples/example-types.ts';
 import type { MetricDeclaration } from '../stats/stats-types.ts';
 import type { Threshold } from '../stats/threshold-syntax.ts';
 import type { FaultSchedule } from './fault-types.ts';
@@ -15,6 +14,7 @@ import type { ImpairmentMixPart } from './impairment.ts';
 import type { NamedValueOptions } from './named-values.ts';
 import type { DurationDistribution } from './option-schemas.ts';
 import type { NodeLossPolicy } from './plan-types.ts';
+import type { ScenarioSettings } from './run-settings.ts';
 
 /** One segment of a piecewise linear curve, over [fromMs, toMs). Segments are contiguous in time, but the level may jump between them. */
 export interface LoadSegment {
@@ -257,7 +257,7 @@ export interface ScenarioSecrets {
   readonly unredacted: Partial<Omit<ValidScenario, 'secrets'>>;
 }
 
-export interface ValidScenario {
+export interface ValidScenario extends ScenarioSettings {
   readonly name: string;
   readonly description: string;
   readonly seed: number;
@@ -276,12 +276,6 @@ export interface ValidScenario {
   readonly warmUpMs?: number;
   /** The replacements that the scenario sets. Absent without any, for the same reason. */
   readonly defaultThresholds?: readonly DefaultThreshold[];
-  /** Absent unless the scenario sets it, for the same reason. */
-  readonly traceContext?: TraceContextOptions;
-  /** Absent if the usual headers name the backends, for the same reason. */
-  readonly backendHeader?: string | false;
-  /** Absent for the defaults. The plan hash does not depend on this field. */
-  readonly examples?: ExampleOptions | false;
   /** The fault schedule. Omitted if the scenario has no faults, scouts, steady state or stop conditions. */
   readonly faultSchedule?: FaultSchedule;
   readonly policies: ValidPolicies;

@@ -9,17 +9,14 @@ import { basename, dirname, isAbsolute, join, normalize, sep } from 'node:path';
 import { decode, encode } from '@ipld/dag-cbor';
 import { PRIVATE_FILE_PREFIX } from '../api/endpoint.ts';
 import { fail, ok, type Problem, type Result } from '../base/errors.ts';
+import { type CommandSettings, commandSettingsOf } from '../plan/run-settings.ts';
 
-export interface Bundle {
+export interface Bundle extends CommandSettings {
   readonly scenarioFile: string;
   readonly scenarioText: string;
   readonly variables: Readonly<Record<string, string>>;
   /** Tags of the run (--tag). The final coordinator writes them to the summary. */
   readonly tags: Readonly<Record<string, string>>;
-  /** Set by --strict-taint, for whichever node decides the verdict. */
-  readonly isTaintStrict?: true;
-  /** The scenario was generated from a URL. */
-  readonly isUrl?: true;
   readonly files: readonly BundleFile[];
   /** The folders of --with that nodes can fetch from their peers (shared-extras.ts). */
   readonly extras?: readonly ExtraArchive[];
@@ -142,7 +139,7 @@ export function decodeBundle(bytes: Uint8Array): Result<Bundle> {
   } catch (error) {
     return invalid((error as Error).message);
   }
-  const { scenarioFile, scenarioText, variables, tags, isTaintStrict, isUrl, files, extras } = value ?? {};
+  const { scenarioFile, scenarioText, variables, tags, files, extras } = value ?? {};
   if (typeof scenarioFile !== 'string' || basename(scenarioFile) !== scenarioFile || normalizeRelativePath(scenarioFile) === undefined) {
     return invalid('its scenario file name is invalid');
   }
@@ -159,8 +156,7 @@ export function decodeBundle(bytes: Uint8Array): Result<Bundle> {
     scenarioText,
     variables,
     tags,
-    ...(isTaintStrict === true && { isTaintStrict }),
-    ...(isUrl === true && { isUrl }),
+    ...commandSettingsOf(value),
     files,
     ...(extras && { extras }),
   });

@@ -2,6 +2,7 @@
 
 import { connectionsOf } from '../plan/held-connections.ts';
 import { levelAt } from '../plan/load-profile.ts';
+import { commandSettingsOf } from '../plan/run-settings.ts';
 import { type LoadSegment, usedTypeNames, type ValidScenario } from '../plan/scenario-types.ts';
 import { sum } from '../stats/numbers.ts';
 import { activityBatchMs } from './activity-relay.ts';
@@ -39,6 +40,7 @@ export function workerSetupOf(run: LoadedRun, { config, dataFolder, workerCount 
     scenarioFile: bundle.scenarioFile,
     scenarioFolder: folder,
     variables: bundle.variables,
+    settings: commandSettingsOf(bundle),
     targets: manifest.targets,
     runId: manifest.runId,
     workFolder: `${dataFolder}/work`,

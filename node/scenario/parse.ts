@@ -13,6 +13,7 @@ import { parseYamlSource, type YamlSource } from '../base/yaml/source-map.ts';
 import type { FaultRegistry } from '../faults/fault.ts';
 import { withUnimpairedRemainder } from '../plan/impairment.ts';
 import { stagesOfGroups } from '../plan/named-stages.ts';
+import { collectSettings, scenarioSettingFields } from '../plan/run-settings.ts';
 import type { ValidGroup, ValidPolicies, ValidScenario } from '../plan/scenario-types.ts';
 import { derivedFilesOf } from './derived-files.ts';
 import { type EndpointKind, NO_FILES, type ScenarioFiles } from './endpoint-kind.ts';
@@ -166,18 +167,6 @@ function criteriaOf(
 const sectionOf = <T>(state: ParseState, name: string, schema: ZodType<T>): T | undefined =>
   checkValue(state, schema, state.tree[name] ?? undefined, [name]);
 
-/** Returns the options that help to explain results, without those that have their default. */
-function diagnosticsOf(state: ParseState): Pick<ValidScenario, 'traceContext' | 'backendHeader' | 'examples'> {
-  const traceContext = sectionOf(state, 'traceContext', scalarSections.traceContext);
-  const backendHeader = sectionOf(state, 'backendHeader', scalarSections.backendHeader) ?? true;
-  const examples = sectionOf(state, 'examples', scalarSections.examples) ?? true;
-  return {
-    ...(traceContext && { traceContext }),
-    ...(backendHeader !== true && { backendHeader }),
-    ...(examples !== true && { examples }),
-  };
-}
-
 function assemble(state: ParseState, inputs: ParseInputs): ValidScenario | null {
   const section = <T>(name: string, schema: ZodType<T>): T | undefined => sectionOf(state, name, schema);
   const name = section('name', scalarSections.name);
@@ -212,8 +201,8 @@ function assemble(state: ParseState, inputs: ParseInputs): ValidScenario | null 
   const [setup, teardown] = (['setup', 'teardown'] as const).map((hook) => checkHook(state, hook, state.tree[hook], context));
   const { groups, emitted } = groupsOf(state, context);
   state.warnings.push(...commandLineWarnings(groups, inputs.kinds, inputs.secrets));
-  const diagnostics = diagnosticsOf(state);
-  if (diagnostics.traceContext && state.findings.length === 0) state.warnings.push(...traceContextWarnings(groups, inputs.kinds));
+  const settings = collectSettings(scenarioSettingFields, section);
+  if (settings.traceContext && state.findings.length === 0) state.warnings.push(...traceContextWarnings(groups, inputs.kinds));
   const faults = readRawFaults(state, state.tree.faults);
   const metrics: ScenarioMetrics = { ...emitted, faults: faults.map((fault) => fault.name) };
   const criteria = criteriaOf(state, groups, metrics, inputs.kinds);
@@ -247,7 +236,7 @@ function assemble(state: ParseState, inputs: ParseInputs): ValidScenario | null 
     groups: withoutUnusedTcpLinks(run.groups, faults),
     ...criteria,
     ...(warmUpMs ? { warmUpMs } : {}),
-    ...diagnostics,
+    ...settings,
     ...(faultSchedule ? { faultSchedule } : {}),
     policies,
     deadlineMs: run.deadlineMs,

@@ -4,8 +4,6 @@
 
 import * as z from 'zod';
 import { isEncoding } from '../base/decode-text.ts';
-import { backendHeaderSchema } from '../plan/backend-header-schema.ts';
-import { examplesSchema } from '../plan/examples-schema.ts';
 import type { HostPick } from '../plan/fault-types.ts';
 import { absoluteUrlSchema, callFields, linkFields, methodSchema, validateCall } from '../plan/http-call-schema.ts';
 import { impairmentMixSchema } from '../plan/impairment.ts';
@@ -14,12 +12,12 @@ import {
   type DurationDistribution,
   durationSchema,
   headersSchema,
-  percentageSchema,
   positiveDurationSchema,
   secretSchema,
   statusesSchema,
   thinkSchema,
 } from '../plan/option-schemas.ts';
+import { scenarioSettingFields } from '../plan/run-settings.ts';
 import { verifySchema } from '../plan/verify-schema.ts';
 import { STREAM_POLICIES } from '../stats/delivery-account.ts';
 
@@ -495,17 +493,7 @@ export const scalarSections = {
     .describe('Random seed. The same seed and file produce the same arrivals, session lengths, pauses, think times and random values.'),
   policies: policiesSchema.prefault({}).describe('How the run reacts when a node fails.'),
   tags: labelsSchema.default({}).describe('Tags added to every sample of the run and to its summary.'),
-  traceContext: z
-    .strictObject({
-      sampling: percentageSchema.describe('Percentage of the requests that ask the target to record their trace, such as `1%`.'),
-    })
-    .optional()
-    .describe('Sends a W3C `traceparent` header with every HTTP request and WebSocket handshake of the built-in clients.'),
-  backendHeader: backendHeaderSchema,
-  examples: z
-    .union([z.boolean(), examplesSchema])
-    .optional()
-    .describe('What the example sessions of the report contain. By default they have no bodies or media, and `false` keeps none.'),
+  ...scenarioSettingFields,
   shards: z
     .strictObject({
       endpoints: z

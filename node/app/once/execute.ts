@@ -62,7 +62,6 @@ export async function executeOnce(init: OnceExecutionOptions): Promise<OnceOutco
     wallNowMs,
     health,
     onGeneratorError: () => {},
-    samplesEveryTrace: true,
   });
   if (!ready.ok) return { exit: 'setupFailed', text: `Setup failed: ${ready.problems.map(({ message }) => message).join('; ')}` };
   const { scenario, groups, admitTarget, runValues, setupData } = ready.value;

@@ -11,6 +11,7 @@ import { EXIT } from '../../base/errors.ts';
 import { createRedactor, NO_REDACTION } from '../../base/redactor.ts';
 import { TRACE_MASK } from '../../base/secrets.ts';
 import { targetsOf } from '../../plan/allowed-targets.ts';
+import { commandSettingsOf } from '../../plan/run-settings.ts';
 import type { ValidScenario } from '../../plan/scenario-types.ts';
 import { createStyle } from '../../results/present/terminal/style.ts';
 import { linkExtras } from '../../runtime/load-run.ts';
@@ -75,7 +76,9 @@ export async function runOnce(file: string, flags: RunFlags & OnceFlags, extras:
     const scenarioFolder = unpackBundle(bundle.value, 'scenario', workFolder);
     if (extras.folder !== null) linkExtras(extras.folder, scenarioFolder);
     const targets = targetsOf(scenario);
-    const setup = { type: 'setup', scenarioText, scenarioFile, scenarioFolder, variables, targets, workFolder, workerIndex: 0 } as const;
+    const settings = { ...commandSettingsOf(bundle.value), ...(scenario.traceContext && { traceContext: { sampling: 1 } }) };
+    const source = { scenarioText, scenarioFile, scenarioFolder, variables, settings };
+    const setup = { type: 'setup', ...source, targets, workFolder, workerIndex: 0 } as const;
     const stayMs = flags.for ?? STAY_MS_DEFAULT;
     const limitMs = flags.maxRunTime ?? stayMs + LIMIT_MS_DEFAULT;
     const outcome = await Promise.race([executeOnce({ setup, timers, log, redactor, runs, stayMs, limitMs, interruption }), abandoned]);

@@ -18,6 +18,9 @@ export const OLDER_FLAGS: ReadonlyMap<string, string> = new Map([
   ['QUILT_MAX_RUN_TIME', 'QUILT_MAX_WALL'],
 ]);
 
+/** Stores the value of an option under a name other than its own. */
+export const storedAs = (name: string, option: Option): Option => Object.assign(option, { attributeName: () => name });
+
 export const isOlderFlag = ({ long = '' }: Option): boolean => [...OLDER_FLAGS.values()].includes(long);
 
 /** Adds a hidden option for each older name. Using both names of a flag, or of a variable, is a usage error. */

@@ -10,6 +10,7 @@ import { WORKERS_MAX } from '../../plan/held-connections.ts';
 import type { Plan } from '../../plan/plan-types.ts';
 import { RUNS_FOLDER } from '../control/control-client.ts';
 import { nameValue, wholeNumber } from '../finish.ts';
+import { storedAs } from './flag-aliases.ts';
 
 export const NODES_MAX = 200;
 const MEETINGS_MAX = 1_000_000;
@@ -73,8 +74,7 @@ export const usersOption = (): Option =>
     usersArgument,
   );
 /** An alias of --users, for streaming tests. */
-export const viewersOption = (): Option =>
-  Object.assign(new Option('--viewers <count>', 'alias for --users').argParser(usersArgument), { attributeName: () => 'users' });
+export const viewersOption = (): Option => storedAs('users', new Option('--viewers <count>', 'alias for --users').argParser(usersArgument));
 export const meetingsOption = (): Option =>
   new Option('--meetings <count>', 'number of meetings, each with the members that the scenario gives it').argParser((text) =>
     wholeNumber(1, MEETINGS_MAX)(String(parseLenientNumber(text) ?? text)),

@@ -1,6 +1,7 @@
 // The flags shared by the commands that start a run: `run`, `seed` and `launch`. To add one, add an entry to
-// `runFlags`; all three commands then accept it, and it appears in `RunFlags`. Precedence, from lowest to highest:
-// defaults, the scenario, the environment, flags. Commander handles the last two.
+// `runFlags`; all three commands then accept it, and it appears in `RunFlags`. A flag that is stored under the name of a
+// setting (plan/run-settings.ts) reaches every node and worker. Precedence, from lowest to highest: defaults, the
+// scenario, the environment, flags. Commander handles the last two.
 
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { environmentVariable } from '../../adapters/environment.ts';
@@ -12,6 +13,7 @@ import { type SummaryMode, summaryModeOption } from '../run-report.ts';
 import { type ArtifactFlags, artifactOptions } from './artifact-store.ts';
 import { type ConsoleFlags, consoleOptions, consoleProblems } from './console-flags.ts';
 import { type Extras, openExtras, withArchives, withOption } from './extras.ts';
+import { storedAs } from './flag-aliases.ts';
 import { addK6Flags, type K6Flags } from './k6-flags.ts';
 import { durationArgument, lengthOption, meetingsOption, rateOption, usersOption, viewersOption } from './node-options.ts';
 import { addRequestFlags, type RequestFlags } from './request-flags.ts';
@@ -57,7 +59,7 @@ export const runFlags = () => ({
       .choices(['terminate', 'reelect'])
       .env('QUILT_ON_COORDINATOR_LOSS'),
   ),
-  strictTaint: flag<true | undefined>(strictTaintOption()),
+  isTaintStrict: flag<true | undefined>(storedAs('isTaintStrict', strictTaintOption())),
   maxRunTime: flag<number | undefined>(maxRunTimeOption()),
   with: flag<readonly string[]>(withOption()),
   quiet: flag<true | undefined>(new Option('-q, --quiet', 'hide the live view and print only the summary')),

@@ -11,6 +11,7 @@ import type { EnrolledHosts } from '../../core/messages.ts';
 import { targetsOf } from '../../plan/allowed-targets.ts';
 import { makePlan, withoutRows } from '../../plan/plan.ts';
 import type { Plan } from '../../plan/plan-types.ts';
+import { type CommandSettings, commandSettingsOf } from '../../plan/run-settings.ts';
 import type { ValidScenario } from '../../plan/scenario-types.ts';
 import type { ScenarioWithTypes } from '../../runtime/load-run.ts';
 import { encodeBundle, packBundle } from '../../runtime/scenario-bundle.ts';
@@ -44,9 +45,8 @@ export interface PreparedRun {
 type StringRecord = Readonly<Record<string, string>>;
 
 /** The flags that modify the scenario. */
-export interface ScenarioFlags extends VariableFlags, K6Flags, LoadLocation {
+export interface ScenarioFlags extends VariableFlags, K6Flags, LoadLocation, CommandSettings {
   readonly tag: StringRecord;
-  readonly strictTaint?: true | undefined;
   readonly target?: readonly string[] | undefined;
   readonly users?: number | undefined;
   readonly meetings?: number | undefined;
@@ -72,7 +72,7 @@ export async function prepareParsedRun(
   parsed: ParsedScenarioFile,
   tags: StringRecord,
   extras: Extras | null,
-  { isLoadRemote = false, strictTaint }: LoadLocation & Pick<ScenarioFlags, 'strictTaint'> = {},
+  flags: LoadLocation & CommandSettings = {},
 ): Promise<Result<PreparedRun>> {
   const { scenario, text, name, variables } = parsed;
   hideSecretArguments(scenario.secrets);
@@ -86,7 +86,7 @@ export async function prepareParsedRun(
       hint: 'correct it, or set another target with -e',
     }),
   );
-  const problems = isLoadRemote ? [] : lookupProblems;
+  const problems = flags.isLoadRemote ? [] : lookupProblems;
   const bundle = packBundle({
     scenarioPath: isAddress(file) ? name : file,
     scenarioText: text,
@@ -105,8 +105,7 @@ export async function prepareParsedRun(
   if (!summaries.ok) return summaries;
   let bytes: Uint8Array | null = encodeBundle({
     ...bundle.value,
-    ...(strictTaint && { isTaintStrict: true }),
-    ...(isAddress(file) && { isUrl: true }),
+    ...commandSettingsOf({ ...flags, isUrl: isAddress(file) || undefined }),
     ...(extras?.archives && { extras: extras.archives }),
   });
   const takeBundle = (): Uint8Array => {

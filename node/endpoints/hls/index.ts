@@ -16,7 +16,7 @@ import { Login, loginGraceMs } from '../../protocols/http/login.ts';
 import { requestFilesOf } from '../../protocols/http/request-body.ts';
 import type { RequestStep } from '../../protocols/http/request-steps.ts';
 import { compileSetupRequests } from '../../protocols/http/setup-requests.ts';
-import { connectionSettingsProblems, loadConnectionSettings, missingFiles } from '../../protocols/http/transport/connection-settings.ts';
+import { connectionSettingsOf, connectionSettingsProblems, missingFiles } from '../../protocols/http/transport/connection-settings.ts';
 import { type HlsOptions, optionsSchema } from './options.ts';
 
 /** Millicores per viewer of a 1 Mbit/s stream with 2 s segments, measured with tools/bench/web/hls-density.ts. */
@@ -99,16 +99,8 @@ class Viewer implements ClientEndpoint<PlayerControls> {
   }
 }
 
-async function prepare({
-  options,
-  recorder,
-  clock,
-  wallNowMs,
-  admitTarget,
-  scenarioFolder,
-  trace,
-  traceContext,
-}: GroupContext<HlsOptions>): Promise<ClientFactory<PlayerControls>> {
+async function prepare(groupContext: GroupContext<HlsOptions>): Promise<ClientFactory<PlayerControls>> {
+  const { options, recorder, clock, wallNowMs, admitTarget, scenarioFolder, trace } = groupContext;
   const readFile = (path: string): Buffer => readFileSync(join(scenarioFolder, path));
   for (const target of targetsOf(options)) if (hostPortOf(target) !== null && !target.includes('${')) admitTarget(target);
   const viewerGroup = new HlsViewerGroup({
@@ -119,7 +111,7 @@ async function prepare({
     wallNowMs,
     admitTarget,
     trace,
-    link: loadConnectionSettings(options, readFile, { traceContext, recorder, trace }),
+    link: connectionSettingsOf(groupContext, options),
   });
   const before = compileSetupRequests(options.before, recorder, 'hls_http_req_duration', readFile);
   return {

@@ -14,8 +14,8 @@ import { createSocketMetrics, httpMetrics } from '../../protocols/http/metrics.t
 import { OVERDUE_MS_MIN, RecentMaxLatency } from '../../protocols/http/recent-max-latency.ts';
 import { requestFilesOf } from '../../protocols/http/request-body.ts';
 import {
+  connectionSettingsOf,
   connectionSettingsProblems,
-  loadConnectionSettings,
   missingFiles,
   type ScenarioFileAccess,
 } from '../../protocols/http/transport/connection-settings.ts';
@@ -70,16 +70,8 @@ function harmlessWaitMs(options: HttpOptions): number {
   return Math.min(OVERDUE_MS_MIN, options.timeout, ...allRequestsOf(options).flatMap(({ request }) => request.timeout ?? []));
 }
 
-async function prepare({
-  options,
-  recorder,
-  clock,
-  health,
-  admitTarget,
-  scenarioFolder,
-  trace,
-  traceContext,
-}: GroupContext<HttpOptions>): Promise<EndpointFactory> {
+async function prepare(groupContext: GroupContext<HttpOptions>): Promise<EndpointFactory> {
+  const { options, recorder, clock, health, admitTarget, scenarioFolder, trace } = groupContext;
   const readFile = (path: string): Buffer => readFileSync(join(scenarioFolder, path));
   const journey = compileJourney(options, recorder, readFile);
   const hookRequests = [...journey.before, ...journey.after].map(({ call }) => call);
@@ -88,7 +80,7 @@ async function prepare({
   if (options.proxy !== undefined) admitTarget(options.proxy);
   const { connections, connectionsMax, keepAlive, timeout: timeoutMs } = options;
   const socketMetrics = createSocketMetrics(recorder);
-  const connectionSettings = loadConnectionSettings(options, readFile, { traceContext, recorder, trace });
+  const connectionSettings = connectionSettingsOf(groupContext, options);
   const transport = createHttpTransport({
     clock,
     admitTarget,

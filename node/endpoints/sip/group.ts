@@ -1,16 +1,14 @@
 // Resources shared by a group's SIP participants in one worker: the SIP stack and its sockets, the packet engine with
 // the group's media, and the templates. They are created before the run and closed after it.
 
-import { readFileSync } from 'node:fs';
 import { isIP } from 'node:net';
-import { join } from 'node:path';
 import type { GroupContext } from '../../api/endpoint.ts';
 import { uriHost } from '../../base/host-port.ts';
 import type { CallGroup } from '../../protocols/calls/conversation.ts';
 import { type MediaGroup, prepareMedia } from '../../protocols/calls/media-group.ts';
 import { recordStackCount } from '../../protocols/calls/metrics.ts';
 import { admitUnderNames, NamedServer } from '../../protocols/calls/named-server.ts';
-import { loadConnectionSettings } from '../../protocols/http/transport/connection-settings.ts';
+import { connectionSettingsOf } from '../../protocols/http/transport/connection-settings.ts';
 import { fastestCipher } from '../../protocols/media/openssl-ciphers.ts';
 import { createSipSeries, type SipSeries } from '../../protocols/sip/endpoint/metrics.ts';
 import { createSipStack } from '../../protocols/sip/stack.ts';
@@ -32,8 +30,8 @@ export interface SipGroup extends CallGroup<SipCallAdapter> {
   readonly close: () => Promise<void>;
 }
 
-function loadTls({ options, recorder, trace, scenarioFolder }: GroupContext<SipOptions>, host: string): SipTls {
-  const settings = loadConnectionSettings(options, (path) => readFileSync(join(scenarioFolder, path)), { recorder, trace });
+function loadTls(context: GroupContext<SipOptions>, host: string): SipTls {
+  const settings = connectionSettingsOf(context, context.options);
   return { ...settings, serverName: settings.serverName ?? (isIP(host) === 0 ? host : '') };
 }
 

@@ -12,7 +12,7 @@ import { createHlsSeries, hlsMetrics } from '../../protocols/hls/metrics.ts';
 import { HlsViewerGroup } from '../../protocols/hls/playback-session.ts';
 import { requestFilesOf } from '../../protocols/http/request-body.ts';
 import { compileSetupRequests } from '../../protocols/http/setup-requests.ts';
-import { connectionSettingsProblems, loadConnectionSettings, missingFiles } from '../../protocols/http/transport/connection-settings.ts';
+import { connectionSettingsOf, connectionSettingsProblems, missingFiles } from '../../protocols/http/transport/connection-settings.ts';
 import { MESSAGE_NAMES } from '../../protocols/websocket/compile.ts';
 import { websocketMetrics } from '../../protocols/websocket/metrics.ts';
 import { sessionOnce } from '../../protocols/websocket/once.ts';
@@ -74,17 +74,8 @@ function once({ before, after, stream, socket }: ViewerOptions, stayMs: number):
   };
 }
 
-async function prepare({
-  options,
-  recorder,
-  clock,
-  wallNowMs,
-  admitTarget,
-  scenarioFolder,
-  trace,
-  traceContext,
-  plan,
-}: GroupContext<ViewerOptions>): Promise<EndpointFactory> {
+async function prepare(groupContext: GroupContext<ViewerOptions>): Promise<EndpointFactory> {
+  const { options, recorder, clock, wallNowMs, admitTarget, scenarioFolder, trace, plan } = groupContext;
   const readFile = (path: string): Buffer => readFileSync(join(scenarioFolder, path));
   for (const target of targetsOf(options)) if (hostPortOf(target) !== null && !target.includes('${')) admitTarget(target);
   const { stream, socket } = options;
@@ -93,14 +84,12 @@ async function prepare({
     ...shared,
     options: stream,
     series: createHlsSeries(recorder),
-    link: loadConnectionSettings(stream, readFile, { traceContext, recorder, trace }),
+    link: connectionSettingsOf(groupContext, stream),
   });
   const group: ViewerGroup = {
     hlsGroup,
     socketGroup:
-      socket === undefined
-        ? null
-        : createSocketGroup(socket, { ...shared, plan, link: loadConnectionSettings(socket, readFile, { traceContext, recorder, trace }) }),
+      socket === undefined ? null : createSocketGroup(socket, { ...shared, plan, link: connectionSettingsOf(groupContext, socket) }),
     before: compileSetupRequests(options.before, recorder, 'hls_http_req_duration', readFile),
     after: compileSetupRequests(options.after, recorder, 'hls_http_req_duration', readFile),
   };

@@ -11,7 +11,7 @@ import { isClient } from '../../protocols/clients/types.ts';
 import { type CompiledRequest, compileRequest, type RequestMetrics } from '../../protocols/http/compile-request.ts';
 import type { RequestStep } from '../../protocols/http/request-steps.ts';
 import type { SetupRequestOptions } from '../../protocols/http/setup-requests.ts';
-import { loadConnectionSettings } from '../../protocols/http/transport/connection-settings.ts';
+import { connectionSettingsOf } from '../../protocols/http/transport/connection-settings.ts';
 import { createHttpTransport } from '../../protocols/http/transport/transport.ts';
 import { PictureSample } from '../../protocols/media/pictures/picture-sample.ts';
 import { type IceTransport, isRelayTransport } from '../../protocols/webrtc/link/candidate.ts';
@@ -59,13 +59,14 @@ export async function prepareWebrtcGroup(
   context: GroupContext<WebrtcOptions>,
   onPair: (quality: PairQuality) => void,
 ): Promise<WebrtcGroup> {
-  const { options, recorder, clock, health, admitTarget, wallNowMs, scenarioFolder, trace, traceContext } = context;
+  const { options, recorder, clock, health, admitTarget, wallNowMs, scenarioFolder, trace } = context;
   const { signaling, signalingOptions, capabilities, subscription } = webrtcBehaviorOf(options);
   const sends = loadPublishProfile(options, scenarioFolder);
   const { ice, data, timeout: timeoutMs } = options;
   for (const target of webrtcTargetsOf(options)) if (hostPortOf(target) !== null) admitTarget(target);
   const readFile = (path: string): Buffer => readFileSync(join(scenarioFolder, path));
-  const link = loadConnectionSettings(options, readFile, { traceContext, recorder, trace });
+  const { headers, socket } = signalingOptions as { readonly headers?: object; readonly socket?: { readonly headers?: object } };
+  const link = connectionSettingsOf(context, { ...options, headers: headers ?? socket?.headers });
   const metricsOf = (name: string): RequestMetrics => ({
     add({ ended, latencyMs }, isExpected) {
       if (ended !== 'interrupted') series.request(name, ended === 'answered' ? latencyMs : null, isExpected === false, latencyMs);

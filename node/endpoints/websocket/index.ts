@@ -11,7 +11,7 @@ import { withoutThinkTimes } from '../../plan/short-waits.ts';
 import { requestNameOf } from '../../protocols/http/compile-request.ts';
 import { requestFilesOf } from '../../protocols/http/request-body.ts';
 import { compileSetupRequests } from '../../protocols/http/setup-requests.ts';
-import { connectionSettingsProblems, loadConnectionSettings, missingFiles } from '../../protocols/http/transport/connection-settings.ts';
+import { connectionSettingsOf, connectionSettingsProblems, missingFiles } from '../../protocols/http/transport/connection-settings.ts';
 import { createHttpTransport } from '../../protocols/http/transport/transport.ts';
 import { MESSAGE_NAMES } from '../../protocols/websocket/compile.ts';
 import { websocketMetrics } from '../../protocols/websocket/metrics.ts';
@@ -44,19 +44,10 @@ function targetsOf(options: WebsocketOptions): string[] {
   return [...new Set([url, ...[...before, ...after].map((request) => request.url), ...(proxy === undefined ? [] : [proxy])])];
 }
 
-async function prepare({
-  options,
-  recorder,
-  clock,
-  wallNowMs,
-  admitTarget,
-  scenarioFolder,
-  trace,
-  traceContext,
-  plan,
-}: GroupContext<WebsocketOptions>): Promise<EndpointFactory> {
+async function prepare(groupContext: GroupContext<WebsocketOptions>): Promise<EndpointFactory> {
+  const { options, recorder, clock, wallNowMs, admitTarget, scenarioFolder, trace, plan } = groupContext;
   const readFile = (path: string): Buffer => readFileSync(join(scenarioFolder, path));
-  const link = loadConnectionSettings(options, readFile, { traceContext, recorder, trace });
+  const link = connectionSettingsOf(groupContext, options);
   for (const target of targetsOf(options)) if (hostPortOf(target) !== null && !target.includes('${')) admitTarget(target);
   const transport = createHttpTransport({
     clock,

@@ -30,7 +30,9 @@ export function dialInitOf(group: WebSocketConnectionGroup, init: WebSocketConne
 }
 
 /** Throws for an invalid WebSocket URL or invalid headers. */
-export function upgradeRequestFor({ url, headers }: WebSocketConnectionInit, subprotocols: readonly string[]): UpgradeRequest {
+export function upgradeRequestFor(group: WebSocketConnectionGroup, init: WebSocketConnectionInit): UpgradeRequest {
+  const { url, headers, link = group.link } = init;
+  const { subprotocols } = group;
   const httpUrl = url.replace(/^ws/i, 'http');
   const target = /^wss?:/i.test(url) ? splitUrl(httpUrl) : undefined;
   if (target === undefined) throw new SyntaxError(`Invalid URL: ${url}`);
@@ -39,7 +41,7 @@ export function upgradeRequestFor({ url, headers }: WebSocketConnectionInit, sub
   const upgradeFields = ['sec-websocket-version', '13', 'sec-websocket-key', key, 'connection', 'Upgrade', 'upgrade', 'websocket'];
   const protocolFields = subprotocols.length === 0 ? [] : ['sec-websocket-protocol', subprotocols.join(',')];
   const fields = [...upgradeFields, ...(withUrlCredentials(headers, httpUrl) ?? []), ...protocolFields];
-  const head = requestHead({ method: 'GET', path: target.path, host, fields, bodyBytes: null });
+  const head = requestHead({ method: 'GET', path: target.path, host, fields, spellings: link.spellings, bodyBytes: null });
   if (head === null) throw new TypeError(`invalid character in a header or in the path of ${url}`);
   return {
     origin,

@@ -112,7 +112,7 @@ export class ThinConnection implements WebSocketConnection, StreamListener, Dial
     this.#listener = listener;
     this.#link = init.network?.tcpLink;
     const startMs = group.clock.nowMs();
-    const { host, head, accept, origin } = upgradeRequestFor(init, group.subprotocols);
+    const { host, head, accept, origin } = upgradeRequestFor(group, init);
     const { clock, options } = group;
     this.#host = internHost(host);
     this.#timer = new TargetTimeout(clock, clock.nowMs() + options.connectTimeout, () =>

@@ -62,7 +62,11 @@ export class WsConnection implements WebSocketConnection {
     const startMs = clock.nowMs();
     const { connectTimeout, messageBytesMax, compression = false } = options;
     const fields: Record<string, string> = {};
-    for (let index = 0; index < headers.length; index += 2) fields[headers[index] as string] = headers[index + 1] as string;
+    const { spellings } = init.link ?? group.link;
+    for (let index = 0; index < headers.length; index += 2) {
+      const name = headers[index] as string;
+      fields[spellings?.get(name) ?? name] = headers[index + 1] as string;
+    }
     const createConnection = (_options: unknown, onCreated: OnCreated): void => this.#dial(init, onCreated);
     this.#socket = new WebSocket(url, [...subprotocols], {
       headers: fields,

@@ -6,6 +6,7 @@ import type { Injection, StopBreach } from '../../core/fault-injection.ts';
 import type { EndReason, NodeId } from '../../core/messages.ts';
 import type { GroupStages } from '../../plan/named-stages.ts';
 import type { NodeLossPolicy, ScaleCommand } from '../../plan/plan-types.ts';
+import type { CommandSettings } from '../../plan/run-settings.ts';
 import type { Pacing } from '../../plan/scenario-types.ts';
 import type { DefaultThreshold } from '../../stats/default-thresholds.ts';
 import type { StreamPolicies } from '../../stats/delivery-account.ts';
@@ -88,7 +89,7 @@ export interface EventFacts extends Pick<Note, 'level' | 'text'>, Partial<Pick<N
   readonly atSwarmMs: number;
 }
 
-export interface SummaryFacts {
+export interface SummaryFacts extends CommandSettings {
   readonly runId: string;
   readonly scenario: string;
   /** host:port of the targets, with secrets masked. Absent in runs of older versions. */
@@ -98,10 +99,6 @@ export interface SummaryFacts {
   readonly revision?: number;
   /** The scenario was generated from the `options` of a script. */
   readonly isScript?: true;
-  /** The scenario was generated from a URL. Absent in runs of older versions. */
-  readonly isUrl?: true;
-  /** Set by `--strict-taint`. */
-  readonly isTaintStrict?: true;
   readonly planHash: string;
   readonly tags: Tags;
   readonly startedWallMs: number | null;

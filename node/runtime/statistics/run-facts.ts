@@ -19,6 +19,7 @@ import { stagesOfGroups } from '../../plan/named-stages.ts';
 import { occupiedMeetings } from '../../plan/plan.ts';
 import type { Plan, ScaleCommand } from '../../plan/plan-types.ts';
 import { plannedActive, plannedCurve } from '../../plan/planned-load.ts';
+import { commandSettingsOf } from '../../plan/run-settings.ts';
 import type { ValidGroup } from '../../plan/scenario-types.ts';
 import { plannedLossesOf } from '../../results/judge/fault-reasons.ts';
 import type { Aggregate } from '../../results/measure/aggregate.ts';
@@ -248,8 +249,7 @@ export function summaryFacts(init: RunFactsInit): SummaryFacts {
     version: init.version,
     revision: CURRENT_REVISION,
     ...(/\.[cm]?[jt]s$/i.test(run.bundle.scenarioFile) && { isScript: true }),
-    ...(run.bundle.isUrl && { isUrl: true }),
-    ...(run.bundle.isTaintStrict && { isTaintStrict: true }),
+    ...commandSettingsOf(run.bundle),
     ...(scenario.examples !== false && { keepsExamples: true }),
     planHash: plan.hash,
     tags: { ...scenario.tags, ...run.bundle.tags },

@@ -100,8 +100,7 @@ export interface GroupInit extends Pick<WorkerGroup, 'redactor' | 'secretNames' 
   readonly admitTarget: TargetAllowlist;
   readonly log?: GroupContext<unknown>['log'];
   readonly runId?: string | undefined;
-  readonly traceContext?: GroupContext<unknown>['traceContext'];
-  readonly backendHeader?: string | false | undefined;
+  readonly settings?: GroupContext<unknown>['settings'];
   readonly areMeetingsVerified?: boolean;
   readonly plan?: GroupContext<unknown>['plan'];
   readonly selectors?: GroupContext<unknown>['selectors'];
@@ -157,7 +156,7 @@ export async function prepareGroup(init: GroupInit): Promise<WorkerGroup> {
     ambiguousNames: init.ambiguousNames,
     sessions: createSessionCounters(group.name, recorder),
     attempts: new AttemptCounters(group.name, init.redactor, group.data?.rows.length),
-    backends: new BackendCounters(group.name, init.redactor, init.backendHeader),
+    backends: new BackendCounters(group.name, init.redactor, init.settings?.backendHeader),
     sampler: init.sampler,
     workCounters: new WorkCounters(recorder, work.iterates),
     failingRows: tableSharesOf(group).some(({ data }) => data.perIteration === undefined) ? new FailingRows(recorder) : null,
@@ -197,7 +196,7 @@ async function preparePart(init: GroupInit, part: ImpairmentMixPart | null): Pro
     health,
     log: init.log,
     runId: init.runId,
-    traceContext: init.traceContext,
+    settings: init.settings,
     isInVerifiedMeeting: init.areMeetingsVerified === true && group.meetings !== null,
     plan: init.plan,
     selectors: init.selectors,

@@ -57,9 +57,8 @@ export function createMeetingRegistry({ scenario, setupData, send, ...shared }: 
     const valuesOf = (meeting: number) =>
       Object.assign(meetingValues(scenario, meeting, isCreating ? null : (known.get(meeting) ?? null)), setupData?.values);
     const onUnanswered = isCreating ? warnOfDuplicate : undefined;
-    const { traceContext, secrets } = scenario;
     return createProvisioner(
-      { ...shared, calls, valuesOf, onUnanswered, traceContext, secretCaptures: secrets.meeting, signal: stopping.signal },
+      { ...shared, calls, valuesOf, onUnanswered, settings: scenario, secretCaptures: scenario.secrets.meeting, signal: stopping.signal },
       isCreating,
     );
   };

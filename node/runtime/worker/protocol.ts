@@ -5,6 +5,7 @@
 import type { Checkpoint } from '../../plan/checkpoint.ts';
 import type { ClientFault } from '../../plan/client-fault.ts';
 import type { Hook, MeetingFacts, ScaleCommand, Shard } from '../../plan/plan-types.ts';
+import type { RunSettings } from '../../plan/run-settings.ts';
 import type { Example } from '../../stats/examples/example-types.ts';
 import type { ErrorCount, GroupLoad, Series } from '../../stats/stats-types.ts';
 
@@ -30,6 +31,8 @@ export type ToWorker =
       /** Folder holding the bundle's files (data, scripts). */
       readonly scenarioFolder: string;
       readonly variables: Readonly<Record<string, string>>;
+      /** The settings of the command. They are added to those of the scenario, and take precedence. */
+      readonly settings?: RunSettings;
       readonly targets: readonly string[];
       readonly runId?: string;
       readonly workFolder: string;

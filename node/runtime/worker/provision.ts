@@ -11,7 +11,8 @@ import type { Redactor } from '../../base/redactor.ts';
 import { createRng } from '../../base/rng.ts';
 import type { Trace } from '../../base/trace/trace.ts';
 import type { MeetingFacts } from '../../plan/plan-types.ts';
-import type { MeetingCall, TraceContextOptions } from '../../plan/scenario-types.ts';
+import type { RunSettings } from '../../plan/run-settings.ts';
+import type { MeetingCall } from '../../plan/scenario-types.ts';
 import { isCookieName, type TemplateValues } from '../../plan/template.ts';
 import { type CompiledRequest, compileRequest } from '../../protocols/http/compile-request.ts';
 import { type CookieJar, createCookieJar } from '../../protocols/http/cookies.ts';
@@ -36,7 +37,7 @@ export interface ProvisionInit {
   readonly signal: AbortSignal;
   readonly readFile: FileReader;
   readonly trace?: Trace | undefined;
-  readonly traceContext?: TraceContextOptions | undefined;
+  readonly settings: RunSettings;
   /** A request was sent but not answered, so the target may have carried it out. */
   readonly onUnanswered?: ((meeting: number, problem: string) => void) | undefined;
 }
@@ -148,7 +149,7 @@ function createCaller(init: ProvisionInit, options: MeetingCall): Caller {
   // An empty `json:` means no body here.
   const call = compileRequest({ ...options, json: json ?? undefined }, { method, timeoutMs, expect, keepsBodyStart: true, readFile });
   const connectionsMax = CONCURRENT_MAX;
-  const link = loadConnectionSettings(options, readFile, { traceContext: init.traceContext });
+  const link = loadConnectionSettings(options, readFile, { settings: init.settings });
   const shared = { connections: 'shared', connectionsMax, keepAlive: true, link } as const;
   const transport = createHttpTransport({ ...shared, clock, admitTarget, timeoutMs, metrics: null, trace: init.trace });
   let nextAtMs = 0;

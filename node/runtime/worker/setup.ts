@@ -13,6 +13,7 @@ import type { Redactor } from '../../base/redactor.ts';
 import { slotCountOf } from '../../plan/endpoint-sessions.ts';
 import { createLivePlan } from '../../plan/live-plan.ts';
 import type { ScaleCommand } from '../../plan/plan-types.ts';
+import { runSettingsOf } from '../../plan/run-settings.ts';
 import { runnerTypeOf, type ValidGroup, type ValidScenario } from '../../plan/scenario-types.ts';
 import { parseScenario } from '../../scenario/parse.ts';
 import { DEFAULT_EXAMPLE_OPTIONS } from '../../stats/examples/example-types.ts';
@@ -40,8 +41,6 @@ export interface WorkerSetupDependencies {
   /** Absent outside a swarm. */
   readonly examples?: ExampleQueue;
   readonly log?: (text: string) => void;
-  /** Overrides the sampling rate of a scenario with `traceContext`. */
-  readonly samplesEveryTrace?: boolean;
   readonly onGeneratorError: (cause: string) => void;
 }
 
@@ -64,8 +63,8 @@ export async function setUpWorker(
   const files = createBundleFiles(scenarioFolder);
   const parsed = parseScenario(scenarioText, scenarioFile, { variables, endpointTypes: [...dependencies.types.values()], files });
   if (!parsed.ok) return parsed;
-  const overridesSampling = dependencies.samplesEveryTrace && parsed.value.traceContext !== undefined;
-  const scenario = overridesSampling ? { ...parsed.value, traceContext: { sampling: 1 } } : parsed.value;
+  const settings = runSettingsOf(parsed.value, message.settings);
+  const scenario = { ...parsed.value, ...settings };
   dependencies.statistics.protect(selectorsOf(scenario));
   const { redactor } = dependencies;
   const { secrets } = scenario;
@@ -99,8 +98,7 @@ export async function setUpWorker(
     plan,
     log: dependencies.log,
     runId,
-    traceContext: scenario.traceContext,
-    backendHeader: scenario.backendHeader,
+    settings,
     areMeetingsVerified: scenario.meetings?.verify !== undefined,
     sampler: samplerOf(group, scenario, redactTag, dependencies),
     selectors: selectorsOf({ ...scenario, ...secrets.unredacted }),

@@ -1,15 +1,13 @@
 // The HTTP state that the users of a group share: the transport, the defaults of requests, and the routes.
 
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import type { EndpointContext } from '../../../api/endpoint.ts';
 import { compileTemplate, missingNames, type Template } from '../../../plan/template.ts';
 import { absoluteUrl, type RequestMetrics } from '../../../protocols/http/compile-request.ts';
-import { type HeaderSpellings, spellingsOf } from '../../../protocols/http/header-spellings.ts';
+import type { HeaderSpellings } from '../../../protocols/http/header-spellings.ts';
 import { createRequestMetrics, createSocketMetrics } from '../../../protocols/http/metrics.ts';
 import { RecentMaxLatency } from '../../../protocols/http/recent-max-latency.ts';
 import { ResponseDescriptions } from '../../../protocols/http/request-error.ts';
-import { loadConnectionSettings } from '../../../protocols/http/transport/connection-settings.ts';
+import { connectionSettingsOf } from '../../../protocols/http/transport/connection-settings.ts';
 import { createHttpTransport, type HttpTransport } from '../../../protocols/http/transport/transport.ts';
 import type { Recorder } from '../../../stats/stats-types.ts';
 import type { ScriptGroup } from '../group.ts';
@@ -44,10 +42,10 @@ export class HttpService {
   readonly #constantFields: readonly string[] | undefined;
 
   constructor(group: ScriptGroup) {
-    const { options, recorder, clock, admitTarget, scenarioFolder, trace, traceContext } = group.context;
+    const { options, recorder, clock, admitTarget, trace } = group.context;
     const { connections, connectionsMax, keepAlive, timeout: timeoutMs } = options;
     if (options.proxy !== undefined) admitTarget(options.proxy);
-    const link = loadConnectionSettings(options, (path) => readFileSync(join(scenarioFolder, path)), { traceContext, recorder, trace });
+    const link = connectionSettingsOf(group.context, options);
     const metrics = createSocketMetrics(recorder);
     this.transport = createHttpTransport({ clock, admitTarget, connections, connectionsMax, keepAlive, link, timeoutMs, metrics, trace });
     this.routes = new Routes(group, (tagged, name, method) => ({
@@ -59,7 +57,7 @@ export class HttpService {
       descriptions: new ResponseDescriptions(),
     }));
     const headers = { 'user-agent': 'quilt-swarm', ...options.headers, ...(!keepAlive && { connection: 'close' }) };
-    this.spellings = spellingsOf(Object.keys(headers));
+    this.spellings = link.spellings;
     this.#baseUrl = options.baseUrl === undefined ? undefined : compileTemplate(options.baseUrl);
     this.#headers = [...new Map(Object.entries(headers).map(([name, value]) => [name.toLowerCase(), compileTemplate(value)]))];
     const fields = this.#headers.flatMap(([name, { constant }]) => [name, constant]);

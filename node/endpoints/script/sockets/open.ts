@@ -1,9 +1,8 @@
 // Implements `user.websocket`: checks the arguments and the target allowlist, and opens a socket with the user's cookies.
 
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { spellingsOf } from '../../../protocols/http/header-spellings.ts';
 import { requestHeaders } from '../../../protocols/http/trace.ts';
-import { loadConnectionSettings, settingsFor } from '../../../protocols/http/transport/connection-settings.ts';
+import { connectionSettingsOf, settingsFor } from '../../../protocols/http/transport/connection-settings.ts';
 import { connectorFor } from '../../../protocols/websocket/connect.ts';
 import { createWebsocketSeries, websocketMetrics } from '../../../protocols/websocket/metrics.ts';
 import { transportsSchema } from '../../../protocols/websocket/options.ts';
@@ -31,9 +30,9 @@ const MESSAGE_BYTES_MAX = 16 * 1024 * 1024;
 /** More are a sign that each iteration opens a socket and none closes it. */
 const OPEN_SOCKETS_MAX = 100;
 
-const createSocketService = ({ context: { recorder, options, scenarioFolder, trace, traceContext } }: ScriptGroup) => ({
-  series: createWebsocketSeries(recorder),
-  link: loadConnectionSettings(options, (path) => readFileSync(join(scenarioFolder, path)), { traceContext, recorder, trace }),
+const createSocketService = ({ context }: ScriptGroup) => ({
+  series: createWebsocketSeries(context.recorder),
+  link: connectionSettingsOf(context, context.options),
   users: new WeakMap<ScriptSession, UserSockets>(),
 });
 
@@ -101,8 +100,10 @@ export async function openSocket(session: ScriptSession, address: string | URL, 
   const { cookies, context } = session;
   const transports = selection === null ? undefined : transportsOf(selection, context.endpointIndex);
   const socket = new ScriptSocket({ session, series, user, options, timeoutMs, url, route: { link, clock } });
+  const spellings = spellingsOf(Object.keys(options.headers ?? {}), link.spellings);
+  const userLink = settingsFor(spellings === link.spellings ? link : { ...link, spellings }, context);
   await socket.open((listener) =>
-    connect({ url, headers, cookies, transports, link: settingsFor(link, context), network: context, history: socket.history }, listener),
+    connect({ url, headers, cookies, transports, link: userLink, network: context, history: socket.history }, listener),
   );
   return socket.facade;
 }

@@ -1,14 +1,15 @@
-// Loads the connection settings of a scenario: trusted and client certificates, the proxy, and the HTTP version. They
-// are loaded once for all endpoints of a group.
+// Loads the connection settings of a scenario: trusted and client certificates, the proxy, the HTTP version and the
+// spelling of header names. They are loaded once for all endpoints of a group, and every client reads them.
 
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { getCiphers } from 'node:tls';
+import type { GroupContext } from '../../../api/endpoint.ts';
 import type { Problem, Result } from '../../../base/errors.ts';
 import type { FileReader } from '../../../base/file-reader.ts';
-import type { Trace } from '../../../base/trace/trace.ts';
 import type { LinkOptions } from '../../../plan/http-call-schema.ts';
 import type { TraceContextOptions } from '../../../plan/scenario-types.ts';
 import type { TemplateValues } from '../../../plan/template.ts';
-import type { Recorder } from '../../../stats/stats-types.ts';
 import type { ProxyInit, TlsSettings } from '../../tcp/dial-init.ts';
 import {
   checkTlsOptions,
@@ -19,6 +20,7 @@ import {
   type TlsContext,
 } from '../../tls/secure-context.ts';
 import { HAS_OPENSSL_3_5, isHybridGroup, isTls13Cipher, isTls13Group, type TlsOptions } from '../../tls/tls-offer.ts';
+import { type HeaderSpellings, spellingsOf } from '../header-spellings.ts';
 import { handshakeCounter } from './tls-handshakes.ts';
 
 export interface ConnectionSettings extends TlsSettings {
@@ -31,6 +33,8 @@ export interface ConnectionSettings extends TlsSettings {
   readonly userContextOf?: (values: TemplateValues) => TlsContext | null;
   /** Present if requests and WebSocket handshakes carry a `traceparent` header. */
   readonly traceContext?: TraceContextOptions | undefined;
+  /** How the group spells its header names. A request may have spellings of its own. */
+  readonly spellings?: HeaderSpellings | undefined;
 }
 
 export interface CertificateOwner {
@@ -70,21 +74,28 @@ function userContexts(tls: TlsOptions, readFile: FileReader): NonNullable<Connec
   };
 }
 
-interface Instrumentation extends Pick<ConnectionSettings, 'traceContext'> {
-  /** Without it, handshakes are not reported. */
-  readonly recorder?: Recorder;
-  readonly trace?: Trace | undefined;
+interface ConnectionOptions extends LinkOptions {
+  readonly http2?: ConnectionSettings['http2'] | undefined;
+  readonly headers?: object | undefined;
 }
 
+/** Without a recorder, handshakes are not reported. */
+type ConnectionContext = Partial<Pick<GroupContext<unknown>, 'settings' | 'recorder' | 'trace'>>;
+
+/** Builds the connection settings of a group from the run's settings and from its options, or a part of them. */
+export const connectionSettingsOf = (context: GroupContext<unknown>, options: ConnectionOptions): ConnectionSettings =>
+  loadConnectionSettings(options, (path) => readFileSync(join(context.scenarioFolder, path)), context);
+
 export function loadConnectionSettings(
-  { insecureTls = false, tls = {}, proxy, http2 = false }: LinkOptions & { readonly http2?: ConnectionSettings['http2'] | undefined },
+  { insecureTls = false, tls = {}, proxy, http2 = false, headers = {} }: ConnectionOptions,
   readFile: FileReader,
-  { traceContext, recorder, trace }: Instrumentation = {},
+  { settings, recorder, trace }: ConnectionContext = {},
 ): ConnectionSettings {
   const trust = { isVerified: !insecureTls, secureContext: secureContextOf(sharedTlsOptions(tls), readFile) };
   return {
     ...trust,
-    traceContext,
+    traceContext: settings?.traceContext,
+    spellings: spellingsOf(Object.keys(headers)),
     onHandshake: recorder && handshakeCounter(recorder, trace),
     resumesSessions: tls.resumption ?? true,
     ...(hasUserCertificates(tls) && { userContextOf: userContexts(tls, readFile) }),

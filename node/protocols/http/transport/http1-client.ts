@@ -131,7 +131,7 @@ export class Http1Client implements RequestDispatcher, AbortableTransfer, Respon
       method,
       path: this.#prefix + path,
       host: this.#host,
-      spellings,
+      spellings: spellings ?? this.#path.link.spellings,
       fields: authorization === undefined ? fields : [...fields, 'proxy-authorization', authorization],
       bodyBytes: body === undefined ? null : bodyBytes(body),
       keepAlive: this.#path.keepAlive,

@@ -12,6 +12,6 @@ it.each([
   ['false', undefined],
 ])('reads QUILT_STRICT_TAINT=%s', (value, expected) => {
   vi.stubEnv('QUILT_STRICT_TAINT', value);
-  const command = new Command().addOption(runFlags().strictTaint.option).parse([], { from: 'user' });
-  expect(command.opts().strictTaint).toBe(expected);
+  const command = new Command().addOption(runFlags().isTaintStrict.option).parse([], { from: 'user' });
+  expect(command.opts().isTaintStrict).toBe(expected);
 });
