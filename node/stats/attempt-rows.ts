@@ -57,8 +57,9 @@ export interface AttemptRoute {
 
 type ResponseHeaders = Readonly<Record<string, string | string[] | undefined>>;
 
-/** The part of an HTTP response that the results by backend need. */
+/** The part of an HTTP response that the results by backend and `run --once` need. */
 export interface AttemptResponse {
+  readonly request?: { readonly origin: string; readonly path: string };
   readonly status: number;
   /** The text of an HTTP/1 head, or a function that returns the headers. */
   readonly head: string | (() => ResponseHeaders);

@@ -4,7 +4,7 @@
 import type { Clock } from '../../base/clock.ts';
 import type { Redactor } from '../../base/redactor.ts';
 import { learnCredentials, roundMs } from '../../runtime/worker/examples/sanitize-trace.ts';
-import type { OnceEvent, PrintedEvent } from './events.ts';
+import type { LoggedEvent, OnceEvent } from './events.ts';
 import { sanitize } from './sanitize.ts';
 
 export interface OnceEventLog {
@@ -15,13 +15,14 @@ export interface OnceEventLog {
 
 /** A target that floods its endpoint must not fill a CI log. Events beyond the limit still count toward the result. */
 const EVENTS_PER_GROUP_MAX = 2000;
+const UNLIMITED_KINDS = new Set<OnceEvent['kind']>(['result', 'verdict', 'endpoint', 'request-end']);
 
-export function createOnceEventLog(clock: Clock, redactor: Redactor, print: (event: PrintedEvent) => void): OnceEventLog {
+export function createOnceEventLog(clock: Clock, redactor: Redactor, print: (events: LoggedEvent[]) => void): OnceEventLog {
   const startMs = clock.nowMs();
   const counts = new Map<string | null, number>();
   const waiting: { readonly atMs: number; readonly group: string | null; readonly event: OnceEvent }[] = [];
   const flush = (): void => {
-    for (const { atMs, group, event } of waiting.splice(0)) print({ atMs, group, ...sanitize(event, redactor) });
+    print(waiting.splice(0).map(({ atMs, group, event }) => ({ atMs, group, ...sanitize(event, redactor) })));
   };
   const enqueue = (group: string | null, event: OnceEvent): void => {
     const nowMs = clock.nowMs();
@@ -29,7 +30,7 @@ export function createOnceEventLog(clock: Clock, redactor: Redactor, print: (eve
   };
   return {
     add(group, event) {
-      if (event.kind === 'result' || event.kind === 'verdict' || event.kind === 'endpoint') return enqueue(group, event);
+      if (UNLIMITED_KINDS.has(event.kind)) return enqueue(group, event);
       const count = (counts.get(group) ?? 0) + 1;
       counts.set(group, count);
       if (count === EVENTS_PER_GROUP_MAX + 1)

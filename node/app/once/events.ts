@@ -18,11 +18,26 @@ export interface GroupResult {
 export type RunEvent =
   | { readonly kind: 'note'; readonly text: string }
   | { readonly kind: 'endpoint'; readonly state: 'started' | 'joined' | 'leaving' | 'ended' }
-  | { readonly kind: 'error'; readonly side: 'target' | 'generator'; readonly cause: string; readonly text: string }
+  /** `request` is the name of the request that has failed. */
+  | {
+      readonly kind: 'error';
+      readonly side: 'target' | 'generator';
+      readonly cause: string;
+      readonly text: string;
+      readonly request?: string;
+    }
   | GroupResult
   | { readonly kind: 'verdict'; readonly passed: boolean; readonly exitCode: number; readonly text: string };
 
-export type OnceEvent = TraceEvent | RunEvent;
+/** Tells the view of the steps what a request is called in the scenario. It is not printed. */
+export interface RequestEnd {
+  readonly kind: 'request-end';
+  readonly name: string;
+  /** The last URL, after any redirects. */
+  readonly url: string;
+}
+
+export type OnceEvent = TraceEvent | RunEvent | RequestEnd;
 
 export interface PrintedMessage extends Omit<TraceMessage, 'body'> {
   /** The start of a text body. */
@@ -32,9 +47,11 @@ export interface PrintedMessage extends Omit<TraceMessage, 'body'> {
   readonly bodyHex?: string;
 }
 
-export type PrintedEvent = (PrintedMessage | Exclude<OnceEvent, TraceMessage>) & {
+export type LoggedEvent = (PrintedMessage | Exclude<OnceEvent, TraceMessage>) & {
   /** The time since the start of the run. */
   readonly atMs: number;
   /** The group, `(setup)`, `(provision)`, `(teardown)`, or null for the run as a whole. */
   readonly group: string | null;
 };
+
+export type PrintedEvent = Exclude<LoggedEvent, RequestEnd>;

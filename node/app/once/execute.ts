@@ -4,7 +4,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { wallNowMs } from '../../adapters/clock.ts';
-import type { EndpointType } from '../../api/endpoint.ts';
+import type { EndpointFactory, EndpointType } from '../../api/endpoint.ts';
 import { assert } from '../../base/assert.ts';
 import type { ExitName } from '../../base/errors.ts';
 import type { Redactor } from '../../base/redactor.ts';
@@ -47,6 +47,13 @@ export interface OnceOutcome {
 const FLUSH_MS = 1000;
 /** A scenario's `gracefulStop` is sized for the full load, and can be minutes. */
 const GRACE_MS = 5000;
+/** Stands in for a group that cannot run on this machine, so that the others are still tried. */
+const UNPREPARED: EndpointFactory = {
+  create() {
+    throw new Error('an unprepared group is never started');
+  },
+  close: async () => {},
+};
 
 export async function executeOnce(init: OnceExecutionOptions): Promise<OnceOutcome> {
   const { setup, timers, log, redactor, interruption, runs } = init;
@@ -81,6 +88,7 @@ export async function executeOnce(init: OnceExecutionOptions): Promise<OnceOutco
     return message && `${message.replace(/^the/, 'The')}.`;
   };
 
+  const preparedRuns = [...runs.values()].filter(({ prepareFailure }) => prepareFailure === null);
   const isStarted = !interruption.aborted;
   const setupFailure = isStarted ? await runHook('setup') : null;
   let provisionFailure: string | null = null;
@@ -89,7 +97,7 @@ export async function executeOnce(init: OnceExecutionOptions): Promise<OnceOutco
     if (setupFailure === null && !interruption.aborted && scenario.groups.some((group) => meetingOf(scenario, group, 0) >= 0))
       provisionFailure = await meeting.provision();
     if (setupFailure === null && provisionFailure === null && !interruption.aborted)
-      await runEndpoints([...runs.values()], ready.value, meeting, init);
+      await runEndpoints(preparedRuns, ready.value, meeting, init);
   } finally {
     timers.cancel(nextFlush);
     if (!(await meeting.tearDown())) teardownFailure = 'Teardown failed, so the meeting may still exist on the target.';
@@ -110,6 +118,8 @@ export async function executeOnce(init: OnceExecutionOptions): Promise<OnceOutco
   if (setupFailure !== null) return { exit: 'setupFailed', text: setupFailure };
   if (provisionFailure !== null) return { exit: 'setupFailed', text: `Provisioning failed: ${provisionFailure}` };
   const totalText = `of ${runs.size} ${runs.size === 1 ? 'group' : 'groups'}`;
+  if (preparedRuns.length < runs.size)
+    return { exit: 'setupFailed', text: `${runs.size - preparedRuns.length} ${totalText} could not be tried.` };
   return failed > 0
     ? { exit: 'thresholdFailed', text: `${failed} ${totalText} failed.` }
     : { exit: 'pass', text: `${runs.size} ${totalText} passed.` };
@@ -119,7 +129,9 @@ export async function executeOnce(init: OnceExecutionOptions): Promise<OnceOutco
 function typeForOnce(type: EndpointType, runs: Map<string, GroupRun>, { log, stayMs }: OnceExecutionOptions): EndpointType {
   return {
     ...type,
-    prepare(context) {
+    // The worker counts iterations by the scenario's options, and would wait for the endpoints that share them.
+    ...(type.iterationPlan && { iterationPlan: () => ({ perSession: 1 }) }),
+    async prepare(context) {
       const { group, options } = context;
       // A client keeps its options, because its user decides how long a session lasts.
       if (isClient(context)) return type.prepare({ ...context, trace: runs.get(group)?.trace });
@@ -127,7 +139,12 @@ function typeForOnce(type: EndpointType, runs: Map<string, GroupRun>, { log, sta
       const run =
         runs.get(group) ?? new GroupRun(group, type, type.once?.(options, stayMs) ?? { options }, (event) => log.add(group, event));
       runs.set(group, run);
-      return type.prepare({ ...context, options: run.plan.options, trace: run.trace });
+      try {
+        return await type.prepare({ ...context, options: run.plan.options, trace: run.trace });
+      } catch (error) {
+        run.prepareFailure = (error as Error).message;
+        return UNPREPARED;
+      }
     },
   };
 }

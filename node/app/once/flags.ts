@@ -8,17 +8,20 @@ import { REQUEST_HEADING } from '../options/request-flags.ts';
 
 export interface OnceFlags {
   readonly once?: true;
+  readonly verbose?: true;
   readonly showSecrets?: true;
 }
 
 export const onceOptions = (): Option[] => [
-  new Option('--once', 'debug the scenario: run one endpoint of each group one time and print every exchange'),
+  new Option('--once', 'debug the scenario: run one endpoint of each group one time and print its steps'),
+  new Option('--verbose', 'with --once: print every exchange in full on a terminal too, not only the first failure'),
   new Option('--show-secrets', 'with --once: print credentials, cookies and keys instead of masking them'),
 ];
 
 /** Every other flag concerns load, the swarm or the report. */
 const SUPPORTED_FLAGS = [
   '--once',
+  '--verbose',
   '--show-secrets',
   '--variable',
   '--variable-file',
@@ -36,9 +39,10 @@ const K6_LOAD_AND_REPORT_FLAG = /^--(vus|duration|iterations|stage|summary-.*)$/
 
 /** Settings from the environment are meant for load runs, so they are ignored instead of rejected. */
 export function onceFlagProblems(command: Command): Problem[] {
-  const { once, showSecrets, for: stayMs } = command.opts<OnceFlags & { for?: number }>();
+  const { once, verbose, showSecrets, for: stayMs } = command.opts<OnceFlags & { for?: number }>();
   const problem = (message: string, hint: string): Problem => ({ code: 'QUILT_ONCE_FLAG', message, hint });
-  if (once !== true) return showSecrets === true ? [problem('--show-secrets requires --once', 'add --once, or remove the flag')] : [];
+  const dependentFlags = [...(verbose ? ['--verbose'] : []), ...(showSecrets ? ['--show-secrets'] : [])];
+  if (once !== true) return dependentFlags.map((flag) => problem(`${flag} requires --once`, 'add --once, or remove the flag'));
   const passedOptions = command.options.filter(
     (option) => !isOlderFlag(option) && command.getOptionValueSource(option.attributeName()) === 'cli',
   );

@@ -1,6 +1,7 @@
 // Runs the one endpoint of a group in `run --once`, and decides from what the endpoint reports whether it succeeded.
 
 import type { EndpointType, OncePlan } from '../../api/endpoint.ts';
+import type { ErrorFields } from '../../base/error-fields.ts';
 import type { TraceEvent } from '../../base/trace/trace.ts';
 import type { PlannedSession } from '../../plan/plan-types.ts';
 import { type RunningSession, type SessionScope, startSession } from '../../runtime/worker/endpoint-session.ts';
@@ -11,6 +12,8 @@ import type { GroupResult, OnceEvent } from './events.ts';
 export class GroupRun {
   readonly name: string;
   readonly plan: OncePlan<unknown>;
+  /** The reason why the group cannot run on this machine. */
+  prepareFailure: string | null = null;
   readonly #type: string;
   readonly #report: (event: OnceEvent) => void;
   readonly #settled = Promise.withResolvers<void>();
@@ -53,7 +56,8 @@ export class GroupRun {
   start(scope: SessionScope, session: PlannedSession): void {
     this.#group = scope.group;
     this.#report({ kind: 'endpoint', state: 'started' });
-    this.#running = startSession({ ...scope, group: this.#observed(scope.group) }, session, scope.timers.nowMs(), () => {
+    const onRequestEnd = (name: string, url: string): void => this.#report({ kind: 'request-end', name, url });
+    this.#running = startSession({ ...scope, group: this.#observed(scope.group), onRequestEnd }, session, scope.timers.nowMs(), () => {
       this.#running = null;
       this.#report({ kind: 'endpoint', state: 'ended' });
       this.#settled.resolve();
@@ -86,6 +90,7 @@ export class GroupRun {
 
   #failure(series: readonly Series[]): string | null {
     const { notJoined = 'the endpoint did not join', requires } = this.plan;
+    if (this.prepareFailure !== null) return `it cannot be tried on this machine: ${this.prepareFailure}`;
     if (this.#group === null) return 'the endpoint was not started';
     if (this.#firstFailure !== null) return this.#firstFailure;
     if (!this.#hasJoined) return notJoined;
@@ -101,10 +106,10 @@ export class GroupRun {
   #observed(group: WorkerGroup): WorkerGroup {
     const onError =
       (side: 'target' | 'generator') =>
-      (cause: string, text: string): void => {
+      (cause: string, text: string, { request }: ErrorFields = {}): void => {
         this.#counts.errors++;
         this.#firstFailure ??= `${cause}: ${text}`;
-        this.#report({ kind: 'error', side, cause, text });
+        this.#report({ kind: 'error', side, cause, text, request });
         this.#settled.resolve();
       };
     const onJoined = (): void => {
@@ -112,11 +117,13 @@ export class GroupRun {
       this.#report({ kind: 'endpoint', state: 'joined' });
       this.#settled.resolve();
     };
+    // By its index, the endpoint could fall into a small part of the group that is offline.
+    const largestPart = group.parts.reduce((largest, part) => (part.share > largest.share ? part : largest));
     return {
       ...group,
       reportTargetError: onError('target'),
       reportGeneratorError: onError('generator'),
-      partOf: (index) => ({ ...group.partOf(index), joinDuration: { record: onJoined } }),
+      partOf: () => ({ ...largestPart, joinDuration: { record: onJoined } }),
     };
   }
 }

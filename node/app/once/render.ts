@@ -19,7 +19,7 @@ const INDENT = ' '.repeat(10);
 /** A value of a decoded message stays on one line up to this length. */
 const INLINE_CHARACTERS_MAX = 110;
 
-const countText = (count: number, noun: string): string => `${count.toLocaleString('en-US')} ${noun}${count === 1 ? '' : 's'}`;
+export const countText = (count: number, noun: string): string => `${count.toLocaleString('en-US')} ${noun}${count === 1 ? '' : 's'}`;
 const isNested = (value: unknown): value is object => typeof value === 'object' && value !== null;
 
 function inline(value: unknown): string {
@@ -69,7 +69,7 @@ function resultLine(group: string, result: GroupResult, style: Style): string {
   return `${sign} ${group}  ${type}: ${outcome}${counts.length > 0 ? ` (${counts.join(', ')})` : ''}${reason === null ? '' : `: ${reason}`}`;
 }
 
-function eventLines(event: Exclude<PrintedEvent, { kind: 'result' | 'verdict' }>, style: Style): string[] {
+export function eventLines(event: PrintedEvent, style: Style): string[] {
   switch (event.kind) {
     case 'message':
       return messageLines(event, style);
@@ -84,6 +84,8 @@ function eventLines(event: Exclude<PrintedEvent, { kind: 'result' | 'verdict' }>
       return [`${style.bad(`✗ ${event.side === 'generator' ? 'generator ' : ''}error ${event.cause}:`)} ${event.text}`];
     case 'endpoint':
       return [style.dim(`* endpoint ${event.state}`)];
+    case 'result':
+      return [resultLine(event.group ?? '', event, style)];
     default:
       return [`* ${event.text}`];
   }

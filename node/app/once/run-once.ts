@@ -1,12 +1,12 @@
 // Implements `run --once`: validates and unpacks the scenario as a load run does, executes it in this process, and
-// prints every event. It writes no run folder. The manual describes it under "Debug a scenario".
+// prints its events. It writes no run folder. The manual describes it under "Debug a scenario".
 
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { monotonicNowMs } from '../../adapters/clock.ts';
 import { environmentVariable, isColorDisabled } from '../../adapters/environment.ts';
-import { isTty, out } from '../../adapters/terminal.ts';
+import { columns, isTty, out } from '../../adapters/terminal.ts';
 import { EXIT } from '../../base/errors.ts';
 import { createRedactor, NO_REDACTION } from '../../base/redactor.ts';
 import { TRACE_MASK } from '../../base/secrets.ts';
@@ -25,12 +25,13 @@ import type { RunFlags } from '../options/run-flags.ts';
 import { prepareRun } from '../run/prepare-run.ts';
 import { onSignals } from '../signals.ts';
 import { createOnceEventLog, type OnceEventLog } from './event-log.ts';
-import type { PrintedEvent } from './events.ts';
+import type { LoggedEvent, PrintedEvent } from './events.ts';
 import { executeOnce, type OnceOutcome } from './execute.ts';
 import type { OnceFlags } from './flags.ts';
 import type { GroupRun } from './group-run.ts';
 import { PROVISION } from './meeting.ts';
 import { createRenderer } from './render.ts';
+import { createStepRenderer } from './render-steps.ts';
 
 /** Time that an endpoint without a natural end stays, unless --for is given. */
 const STAY_MS_DEFAULT = 3000;
@@ -54,11 +55,14 @@ export async function runOnce(file: string, flags: RunFlags & OnceFlags, extras:
     log.add(null, { kind: 'error', side: 'generator', cause: 'contract-broken', text: (error as Error)?.stack ?? String(error) });
   };
   const timers = createTimers({ nowMs: monotonicNowMs, onFired: () => {}, onError: onInternalError });
-  const log = createOnceEventLog(timers, redactor, printerFor(scenario, flags));
+  const isSingleRequest = isAddress(file) && scenario.groups.every(({ type }) => type === 'http');
+  const showsSteps = isTty() && flags.json !== true && flags.verbose !== true && !isSingleRequest;
+  const log = createOnceEventLog(timers, redactor, printerFor(scenario, flags, showsSteps));
   // An exception in endpoint code must not prevent the teardown.
   process.on('uncaughtException', onInternalError).on('unhandledRejection', onInternalError);
   const { interruption, abandoned } = watchSignals(log);
   for (const text of introNotes(scenario, file, flags)) log.add(null, { kind: 'note', text });
+  if (showsSteps) log.add(null, { kind: 'note', text: 'Use --verbose to print every exchange in full.' });
 
   const workFolder = mkdtempSync(join(tmpdir(), 'quilt-once-'));
   watchUserCode({
@@ -93,12 +97,19 @@ export async function runOnce(file: string, flags: RunFlags & OnceFlags, extras:
   }
 }
 
-function printerFor({ groups, meetings, setup, teardown }: ValidScenario, { json, color }: RunFlags): (event: PrintedEvent) => void {
-  if (json === true) return (event) => out(JSON.stringify(event));
+function printerFor(scenario: ValidScenario, { json, color }: RunFlags, showsSteps: boolean): (events: LoggedEvent[]) => void {
+  const { groups, meetings, setup, teardown } = scenario;
   const hasPhases = meetings !== null || setup !== undefined || teardown !== undefined || groups.some((group) => group.hasSetupOrTeardown);
   const groupWidth = Math.max(hasPhases ? PROVISION.length : 0, ...groups.map(({ name }) => name.length));
-  const render = createRenderer(createStyle(color && isTty() && !isColorDisabled()), groupWidth);
-  return (event) => out(render(event).join('\n'));
+  const style = createStyle(color && isTty() && !isColorDisabled());
+  const renderEvent = json === true ? (event: PrintedEvent) => [JSON.stringify(event)] : createRenderer(style, groupWidth);
+  const render = showsSteps
+    ? createStepRenderer(style, groupWidth, columns())
+    : (events: LoggedEvent[]) => events.filter((event) => event.kind !== 'request-end').flatMap(renderEvent);
+  return (events) => {
+    const lines = render(events);
+    if (lines.length > 0) out(lines.join('\n'));
+  };
 }
 
 function introNotes({ name, thresholds, faultSchedule }: ValidScenario, file: string, { showSecrets }: OnceFlags): string[] {

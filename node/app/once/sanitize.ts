@@ -9,7 +9,9 @@ export function sanitize(event: OnceEvent, redactor: Redactor): PrintedMessage |
   const line = (text: string): string => maskLine(text, redactor);
   switch (event.kind) {
     case 'error':
-      return { ...event, cause: line(event.cause), text: line(event.text) };
+      return { ...event, cause: line(event.cause), text: line(event.text), request: event.request && line(event.request) };
+    case 'request-end':
+      return { ...event, name: line(event.name), url: line(event.url) };
     case 'result':
       return { ...event, reason: event.reason && line(event.reason) };
     case 'endpoint':

@@ -2,7 +2,7 @@
 // participants. This file holds the validation and the state that all sessions of a worker share. The scenario options
 // are in options.ts, and one session is in browser-endpoint.ts, or in selenium/ if it runs a Selenium script.
 
-import type { EndpointFactory, EndpointType, GroupContext, ValidationEnvironment } from '../../api/endpoint.ts';
+import type { EndpointFactory, EndpointType, GroupContext, OncePlan, ValidationEnvironment } from '../../api/endpoint.ts';
 import { programArguments, programWarnings } from '../../api/program-options.ts';
 import type { Problem } from '../../base/errors.ts';
 import { missingFiles } from '../../protocols/http/transport/connection-settings.ts';
@@ -52,6 +52,12 @@ async function prepare(group: GroupContext<BrowserOptions>): Promise<EndpointFac
   };
 }
 
+function once(options: BrowserOptions, stayMs: number): OncePlan<BrowserOptions> {
+  if (options.command !== undefined) return { options: { ...options, idleMsMax: stayMs }, endsItself: true };
+  const steps = options.steps.map((step) => ({ ...step, pause: step.pause && Math.min(step.pause, stayMs) }));
+  return { options: { ...options, steps } };
+}
+
 export const endpointType: EndpointType<BrowserOptions> = {
   type: 'browser',
   summary: 'a real Chromium on your page: runs steps, Playwright or Selenium, and measures WebRTC statistics, page errors and Web Vitals',
@@ -63,7 +69,6 @@ export const endpointType: EndpointType<BrowserOptions> = {
   metrics: browserMetrics,
   tagValues: (options) => ({ name: stepNames(options) }),
   costMillicores: ({ costMillicores }) => costMillicores,
-  once: (options, stayMs) =>
-    options.command === undefined ? { options } : { options: { ...options, idleMsMax: stayMs }, endsItself: true },
+  once,
   prepare,
 };

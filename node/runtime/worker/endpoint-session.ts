@@ -74,6 +74,8 @@ export interface SessionScope {
   readonly userAddresses?: Record<string, string> | undefined;
   /** Receives each value that the session captures from an HTTP response with an expected status. */
   readonly onCapture?: ((name: string, value: string) => void) | undefined;
+  /** Receives the name and the last URL of each HTTP request that has ended. */
+  readonly onRequestEnd?: (name: string, url: string) => void;
 }
 
 /**
@@ -372,6 +374,7 @@ class EndpointSession implements RunningSession, ClientHost, MeetingHost, MediaH
   }
 
   countAttempt(unit: AttemptUnit, hasFailed: boolean, route?: AttemptRoute, response?: AttemptResponse, request = ''): void {
+    if (response?.request !== undefined) this.#scope.onRequestEnd?.(request, response.request.origin + response.request.path);
     if (response !== undefined) this.#scope.group.backends.count(this.planned.endpointIndex, request, hasFailed, response);
     this.#scope.group.attempts.count(this.planned, unit, hasFailed, route, this.#iterations?.dataRow ?? this.planned.dataRow);
   }

@@ -188,6 +188,7 @@ test('fails an endpoint that outlasts --max-run-time', async () => {
 test.each([
   [['--once', '--users', '5', '--nodes', '2'], /--nodes, --users\S* cannot be used with --once/],
   [['--show-secrets'], /--show-secrets requires --once/],
+  [['--verbose'], /--verbose requires --once/],
 ])('rejects %j before sending anything', async (flags, message) => {
   const { url, requests } = await startServer();
   const result = await harness.runInProcess('run', url, ...flags);

@@ -123,7 +123,7 @@ describe('untrusted text', () => {
   test('cannot flood the output', () => {
     const timers = createTimers({ nowMs: () => 0, onFired: () => {}, onError: () => {} });
     const events: PrintedEvent[] = [];
-    const log = createOnceEventLog(timers, NO_REDACTION, (event) => events.push(event));
+    const log = createOnceEventLog(timers, NO_REDACTION, (batch) => events.push(...(batch as PrintedEvent[])));
     for (let count = 0; count < 3000; count++) log.add('g', message({}));
     log.add('g', { kind: 'endpoint', state: 'ended' });
     log.flush();
