@@ -30,6 +30,8 @@ const STEP_MS = 200;
 const EXPECTED = { expect: '2xx', redirected: withComment(false, 'a request without endsAt fails if it is redirected') };
 /** A failure ends its iteration, so in a long journey, a limit of 1 % of the requests would let every iteration fail. */
 const FAILED_ITERATIONS_PERCENT_MAX = 25;
+const NO_NAMES_NOTE =
+  'all users submit the recorded forms: if one creates a named object, move that name to values (see "Make recorded names unique" in the manual)';
 
 const failedPercentMax = (count: number): number => Math.min(1, Number((FAILED_ITERATIONS_PERCENT_MAX / count).toPrecision(1)));
 
@@ -144,7 +146,9 @@ function journeyText({
     `Imported from ${sourceFile.replace(/^.*\//s, '')}: one user's journey, repeated by ${QUICK_USERS} concurrent virtual users.`,
     'For more users and a longer run: quilt-swarm run FILE --users 200 --for 10m',
   ];
-  const ownNotes = [...values.notes(), ...idempotencyNotes(requests), ...socketNotes(socketGroups)];
+  const savesForm = written.some(({ action, request }) => action === 'change' && request.response?.url !== undefined);
+  const nameNotes = savesForm && Object.keys(named).length === 0 ? [NO_NAMES_NOTE] : [];
+  const ownNotes = [...nameNotes, ...values.notes(), ...idempotencyNotes(requests), ...socketNotes(socketGroups)];
   const secretValues = Object.fromEntries(secrets.map(([name, value]) => [name, String(value)]));
   return { text: yamlText(tree, headerComment), notes: [...ownNotes, ...notes, ...omittedHeaderNotes(requests)], secrets: secretValues };
 }

@@ -17,7 +17,7 @@ const DETAIL_LENGTH_MAX = 56;
 /** More requests that differ only in their values are a series, such as polls or pages, which belongs in one row. */
 const NUMBERED_MAX = 10;
 /** The customary names of a field that selects what an address does. */
-const ACTION_FIELD = /(^|[_.-])(action|do|cmd|command|op|operation|method|mode|view|task|route|controller|module)$/i;
+const ACTION_FIELD = /(^|[_.-])(action|do|cmd|command|op|operation|method|mode|view|route|controller|module)$/i;
 
 type Field = readonly [name: string, value: unknown];
 type IsVariable = (segment: string) => boolean;

@@ -94,3 +94,11 @@ it('does not take a flag for a secret, unless it is a password', () => {
 it('lists a recorded ID whose field is written as one word', () => {
   expect(importOf({ url: `${SITE}/draft`, post: 'versionid=12' }).notes).toEqual([expect.stringContaining('the recorded versionid=12:')]);
 });
+
+it('points to the manual if a form is saved and no name is listed', () => {
+  const notesFor = (post: string): readonly string[] =>
+    importOf({ url: `${SITE}/?at=Duty_rota`, post, status: 302, responseHeaders: [['location', '/saved']] }, { url: `${SITE}/saved` })
+      .notes;
+  expect(notesFor('text=one')).toEqual([expect.stringContaining('move that name to values')]);
+  expect(notesFor('title=Rota')).toEqual([expect.stringContaining('all users send the same title')]);
+});
