@@ -135,16 +135,33 @@ export const absoluteUrlSchema = z
 /** Scenario files are written as ./relative/paths, and are included in the bundle. */
 const fileSchema = z.string().regex(/^\.{1,2}\/./, 'expected ./file, relative to the scenario');
 
+const uploadFields = {
+  file: z.string().regex(/^\.{1,2}\/.|^\$\{\s*data\./, 'expected ./file, relative to the scenario'),
+  template: z
+    .boolean()
+    .optional()
+    .describe(
+      'With `true`, placeholders in `file` are replaced as in `json` (a .json file) or `text` (any other). ' +
+        '`false` silences the warning about a file that looks like a template.',
+    ),
+};
+
+/** The parser reads a template into `json` or `text` (scenario/body-templates.ts), but not if a variable or a word says so. */
+const UNREAD_TEMPLATE = { path: ['template'], message: 'must be written as true or false, next to file' };
+
 /** Query or form fields. A list repeats the field. */
 const formSchema = z.record(z.string(), z.union([z.string(), z.array(z.string()).max(100)]));
 
 const partSchema = z.union([
   z.string(),
-  z.strictObject({
-    file: fileSchema.describe('File to send, relative to the scenario.'),
-    name: z.string().min(1).optional().describe('File name to send. Default: the name of the file. May contain ${...}.'),
-    type: z.string().min(1).optional().describe('Content type. Default: derived from the file extension.'),
-  }),
+  z
+    .strictObject({
+      ...uploadFields,
+      file: uploadFields.file.describe('File to send, relative to the scenario. A data row can choose it: `./photos/${data.photo}`.'),
+      name: z.string().min(1).optional().describe('File name to send. Default: the name of the file. May contain ${...}.'),
+      type: z.string().min(1).optional().describe('Content type. Default: derived from the file extension.'),
+    })
+    .refine(({ template }) => template !== true, { ...UNREAD_TEMPLATE }),
   z.strictObject({
     text: z.string().describe('Text to send instead of a file.'),
     type: z.string().min(1).describe('With `text`, it is the type of that text.'),
@@ -152,6 +169,11 @@ const partSchema = z.union([
       .string()
       .optional()
       .describe('With `text`, it makes the part a file. A browser sends an empty name for a file field left empty.'),
+  }),
+  z.strictObject({
+    json: jsonSchema.describe('JSON to send instead of a file.'),
+    type: z.string().min(1).optional().describe('With `json`, the default is application/json.'),
+    name: z.string().optional().describe('With `json`, it makes the part a file.'),
   }),
 ]);
 
@@ -282,10 +304,11 @@ export const callFields = {
     .record(z.string(), z.union([partSchema, z.array(partSchema).max(100)]))
     .optional()
     .describe(
-      'Multipart form body. Each field is a string, `{ file: ./a.pdf }` or `{ text }` ' +
-        '(both with optional `type` and `name`), or a list of these.',
+      'Multipart form body. Each field is a string, `{ file: ./a.pdf }`, `{ text }` or `{ json }` ' +
+        '(each with optional `type` and `name`), or a list of these.',
     ),
-  file: fileSchema.optional().describe('File to send as the body.'),
+  file: uploadFields.file.optional().describe('File to send as the body. A data row can choose it: `./photos/${data.photo}`.'),
+  template: uploadFields.template,
   auth: authSchema.optional().describe('Credentials for this request.'),
   retries: z
     .int()
@@ -346,11 +369,15 @@ export const stepFields = {
 
 export const BODY_KEYS = ['json', 'text', 'form', 'multipart', 'file'] as const;
 
-type CallBodyFields = { readonly [key in (typeof BODY_KEYS)[number] | 'save']?: unknown } & { readonly captures: object };
+type CallBodyFields = { readonly [key in (typeof BODY_KEYS)[number] | 'save' | 'template']?: unknown } & { readonly captures: object };
 
 /** The `superRefine` callback for every schema that is built from `callFields`. */
 export function validateCall(call: CallBodyFields, context: z.RefinementCtx): void {
-  if (BODY_KEYS.filter((body) => call[body] !== undefined).length > 1)
+  const isTemplate = call.template === true;
+  const bodyCount = BODY_KEYS.filter((body) => call[body] !== undefined).length;
+  if (call.template !== undefined && (call.file === undefined || (isTemplate && bodyCount === 1)))
+    context.addIssue({ code: 'custom', ...UNREAD_TEMPLATE });
+  if (bodyCount > (isTemplate ? 2 : 1))
     context.addIssue({ code: 'custom', message: `a request can have only one of: ${BODY_KEYS.join(', ')}` });
   if (call.save !== undefined && Object.keys(call.captures).length > 0) {
     const params = { hint: 'put all names under captures' };

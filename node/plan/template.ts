@@ -64,6 +64,9 @@ export const REFERENCE = new RegExp(
   'gu',
 );
 
+/** Returns a template that renders as this text. */
+export const escapeReferences = (text: string): string => text.replaceAll('${', () => '$${');
+
 interface Parts {
   readonly literals: readonly string[];
   readonly names: readonly string[];

@@ -58,7 +58,10 @@ export interface EndpointKind {
 }
 
 /** Paths are relative to the scenario file. */
-export type ScenarioFiles = ValidationEnvironment;
+export interface ScenarioFiles extends ValidationEnvironment {
+  /** Returns the absolute path without symbolic links, or undefined if nothing exists there. A bundle has no links, and omits it. */
+  realPath?(path: string): string | undefined;
+}
 
 export const NO_FILES: ScenarioFiles = {
   read: (path) => fail({ code: 'QUILT_FILE', message: `file ${path} does not exist` }),

@@ -15,6 +15,8 @@ import { withUnimpairedRemainder } from '../plan/impairment.ts';
 import { stagesOfGroups } from '../plan/named-stages.ts';
 import { collectSettings, scenarioSettingFields } from '../plan/run-settings.ts';
 import type { ValidGroup, ValidPolicies, ValidScenario } from '../plan/scenario-types.ts';
+import { BodyTemplates } from './body-templates.ts';
+import { selectedTableNames, selectedTables } from './data/group-tables.ts';
 import { derivedFilesOf } from './derived-files.ts';
 import { type EndpointKind, NO_FILES, type ScenarioFiles } from './endpoint-kind.ts';
 import { withMeetingTotal } from './meeting-total.ts';
@@ -45,8 +47,9 @@ import { checkNamedValues } from './validate/named-values.ts';
 import { namesAt } from './validate/names-at.ts';
 import { checkOwnTotal, ownThresholds, withOwnLoad } from './validate/own-test.ts';
 import { metricConflictsOf } from './validate/plugins.ts';
+import { checkRequestFiles } from './validate/request-files.ts';
 import { checkRun, checkWarmUp } from './validate/run.ts';
-import { checkValue, type Mapping, mappingOf, type ValidationContext } from './validate/schema.ts';
+import { checkValue, isMapping, type Mapping, mappingOf, type ValidationContext } from './validate/schema.ts';
 import { withoutUnusedTcpLinks } from './validate/tcp-links.ts';
 import { checkThresholds, type GroupMetrics, type ScenarioMetrics } from './validate/thresholds.ts';
 import { traceContextWarnings } from './validate/trace-context.ts';
@@ -80,42 +83,51 @@ interface ParseState extends ValidationContext {
 export function parseScenario(text: string, fileName: string, options: ParseOptions): Result<ValidScenario> {
   const source = parseYamlSource(text, fileName);
   if (!source.ok) return source;
-  const root = source.value.value;
-  if (typeof root !== 'object' || root === null || Array.isArray(root)) {
+  const written = source.value.value;
+  if (!isMapping(written)) {
     const hint = 'start with name: and groups:; quilt-swarm new creates a starter scenario';
     return fail({ code: 'QUILT_SCENARIO_TYPE', file: fileName, line: 1, column: 1, message: 'a scenario must be a map of keys', hint });
   }
   const usedFiles = new Set<string>();
   const files = recordingFileUse(options.files ?? NO_FILES, usedFiles);
-  const resolved = resolveVariables(mappingOf(root).variables, options.variables ?? {}, source.value.spellingOf);
-  const targets = resolveTargets(resolved, mappingOf(root).targets);
-  const loaded = loadTables(mappingOf(root), resolved, files);
+  const resolved = resolveVariables(written.variables, options.variables ?? {}, source.value.spellingOf);
+  const targets = resolveTargets(resolved, written.targets);
+  const templates = new BodyTemplates(fileName, files, resolved.known);
+  const root = templates.inlineInto(written, options.endpointTypes);
+  const loaded = loadTables(root, resolved, files);
   const stateOf = (variables: ResolvedVariables): ParseState => {
-    const declaredNamesAt = namesAt(mappingOf(root), loaded, options.endpointTypes);
-    const substituted = substituteTree(root, variables, withDynamicNames(declaredNamesAt, mappingOf(root), options.endpointTypes));
-    const findings = [...variables.findings, ...loaded.findings];
+    const declaredNamesAt = namesAt(root, loaded, options.endpointTypes);
+    const substituted = substituteTree(root, variables, withDynamicNames(declaredNamesAt, root, options.endpointTypes));
+    const findings = [...variables.findings, ...loaded.findings, ...templates.findings];
     return {
       tree: mappingOf(withSchemaKeys(scenarioSchema, substituted.value, [], findings)),
       substituted,
       findings,
-      warnings: [],
+      warnings: [...templates.warnings],
       isFromVariable: (path) => substituted.replaced.has(pathKey(pathAsWritten(root, path))),
     };
   };
   const stateWith = (changes: Readonly<Record<string, string>>): ParseState => {
-    const changed = resolveVariables(mappingOf(root).variables, { ...options.variables, ...changes }, source.value.spellingOf);
-    resolveTargets(changed, mappingOf(root).targets);
+    const changed = resolveVariables(root.variables, { ...options.variables, ...changes }, source.value.spellingOf);
+    resolveTargets(changed, root.targets);
     return stateOf(changed);
   };
   const state = stateOf(resolved);
   checkTopLevel(state);
-  checkTargets(mappingOf(root).targets, targets, resolved, state.findings);
+  checkTargets(root.targets, targets, resolved, state.findings);
   const secrets = findSecrets(root, options.variables, loaded.tables);
   const { endpointTypes: kinds, faultTypes, derived = derivedFilesOf(options.files ?? NO_FILES) } = options;
   const scenario = assemble(state, { resolved, targets, loaded, files, derived, secrets, kinds, faultTypes, stateWith });
-  const problems = [...source.value.problems, ...locateFindings(state, state.findings, source.value, fileName)];
+  const locate = (findings: readonly ScenarioFinding[]): Problem[] =>
+    locateFindings(
+      state,
+      findings.map((finding) => templates.locate(finding)),
+      source.value,
+      fileName,
+    );
+  const problems = [...source.value.problems, ...locate(state.findings)];
   if (problems.length > 0 || scenario === null) return fail(...redactProblems(problems, secrets.values));
-  const notes = [...source.value.notes, ...scenario.notes, ...locateFindings(state, state.warnings, source.value, fileName)];
+  const notes = [...source.value.notes, ...scenario.notes, ...locate(state.warnings)];
   return ok({
     ...scenario,
     groups: markReleasedImports(scenario.groups, text, source.value),
@@ -184,15 +196,15 @@ function assemble(state: ParseState, inputs: ParseInputs): ValidScenario | null 
   const findingCount = state.findings.length;
   const rawSection = section('meetings', scalarSections.meetings);
   for (const name of ['provision', 'teardown'] as const)
-    if (rawSection?.[name] !== undefined) checkMeetingCalls(rawSection[name], ['meetings', name], inputs.files, state.findings);
-  const hasInvalidMeetings = state.findings.length > findingCount;
+    if (rawSection?.[name] !== undefined) checkMeetingCalls(rawSection[name], ['meetings', name], inputs.files, state);
   const context: GroupCheckContext = {
     kinds: inputs.kinds,
-    meetingCount: hasInvalidMeetings ? null : (rawSection?.count ?? 0),
+    meetingCount: state.findings.length > findingCount ? null : (rawSection?.count ?? 0),
     areMeetingsVerified: Boolean(rawSection?.verify),
     tables: inputs.loaded.tables,
     tableNames: inputs.loaded.names,
     machine: inputs.files,
+    secretReferences: inputs.secrets.references,
     derived: inputs.derived,
     gracefulStopMs: gracefulStopMs ?? 0,
     deadlineMs: deadline ?? null,
@@ -285,7 +297,10 @@ function groupsOf(state: ParseState, context: GroupCheckContext): { groups: Vali
     const kind = kindOfGroup(raw.type, path, context, state.findings);
     const hasMeetings = raw.meetings === undefined ? raw.perMeeting !== undefined : raw.meetings !== 'none';
     const machine = { ...context.machine, isInVerifiedMeeting: hasMeetings && context.areMeetingsVerified };
-    const behavior = kind === null ? null : behaviorOfGroup(state, kind, raw, path, { ...context, machine });
+    const hasTables = raw.data !== undefined && selectedTableNames(raw.data).every((table) => context.tables.has(table));
+    const groupTables = hasTables ? selectedTables(raw.data, context.tables) : undefined;
+    const groupContext = { ...context, machine, groupTables, secretNames: context.secretReferences[name] };
+    const behavior = kind === null ? null : behaviorOfGroup(state, kind, raw, path, groupContext);
     isIncomplete ||= kind === null || (behavior === null && kind.metricsOf !== undefined);
     const { behaviour: _, ...rest } = raw;
     const written = typeof raw.behaviour === 'object' ? rest : mappingOf(rawSection)[name];
@@ -302,7 +317,7 @@ function groupsOf(state: ParseState, context: GroupCheckContext): { groups: Vali
         networks: group?.impairment === undefined ? [] : withUnimpairedRemainder(group.impairment).map((part) => part.name),
         tagValues: behavior === null ? {} : (kind.tagValues?.(behavior.options) ?? {}),
       });
-    const valid = group === undefined ? null : checkGroup(name, index, group, behavior, context, state.findings);
+    const valid = group === undefined ? null : checkGroup(name, index, group, behavior, context, state);
     if (valid !== null) groups.push(valid);
   }
   for (const each of groupMetrics)
@@ -358,6 +373,7 @@ function behaviorOf(
   }
   const behavior = { kind, options: resolved.value };
   checkBehavior(behavior, path, context.machine, state.findings);
+  if (!kind.isPlugin) checkRequestFiles(options, path, context, state);
   collectBehaviorWarnings(behavior, raw, path, context.machine, state.warnings);
   return behavior;
 }
@@ -396,6 +412,7 @@ function recordingFileUse(files: ScenarioFiles, used: Set<string>): ScenarioFile
     read: (path) => recordRead(path, files.read(path)),
     open: (path) => recordRead(path, (files.open ?? files.read)(path)),
     fileExists: (path) => recordUse(path, files.fileExists(path)),
+    realPath: (path) => files.realPath?.(path),
     commandExists: (name) => files.commandExists(name),
   };
 }

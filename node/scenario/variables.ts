@@ -202,13 +202,14 @@ function checkReferences(
   namedValues: Readonly<Record<string, unknown>>,
 ): boolean {
   const findingCount = resolved.findings.length;
-  const report = (code: ScenarioFinding['code'], message: string, hint: string | undefined): void =>
-    void resolved.findings.push({ path, part: 'value', code, message, ...(hint !== undefined && { hint }) });
+  const report = (code: ScenarioFinding['code'], reference: string, message: string, hint: string | undefined): void =>
+    void resolved.findings.push({ path, part: 'value', code, reference, message, ...(hint !== undefined && { hint }) });
   // The arguments of a generated value may be variables.
   const text = malformedReference(written) === null ? written : String(substituteKnown(written, resolved.known));
   const malformed = malformedReference(text);
   const syntaxHint = 'write ${vars.NAME}, or ${vars.NAME | url} or | base64; a literal ${ is written $${';
-  if (malformed !== null) report('QUILT_REFERENCE', `'${malformed}' is not a valid reference`, syntaxHint);
+  if (malformed !== null)
+    report('QUILT_REFERENCE', malformed.replace(/[\s"].*/s, ''), `'${malformed}' is not a valid reference`, syntaxHint);
   const scope = namesAt(path);
   const isDefined = (name: string): boolean => resolved.known.has(name) || isInScope(name, scope);
   const hintFor = (name: string): string | undefined => {
@@ -219,13 +220,13 @@ function checkReferences(
   const isInHeader = path.includes('headers') || path.includes('auth');
   for (const name of namesIn(text)) {
     const generated = compileGenerated(name);
-    if (typeof generated === 'string') report('QUILT_REFERENCE', `\${${name}} is not valid`, generated);
+    if (typeof generated === 'string') report('QUILT_REFERENCE', name, `\${${name}} is not valid`, generated);
     else if (path[0] === 'values' && !name.startsWith('vars.')) continue;
-    else if (!isDefined(name)) report('QUILT_REFERENCE_UNKNOWN', `\${${name}} is not defined here`, hintFor(name));
+    else if (!isDefined(name)) report('QUILT_REFERENCE_UNKNOWN', name, `\${${name}} is not defined here`, hintFor(name));
     const listName = typeof generated === 'object' ? generated.listName : undefined;
     for (const used of listName === undefined ? dependenciesOf(name, namedValues) : [listName]) {
       if (used.startsWith('vars.') || isDefined(used) || (isInHeader && REQUEST_NAMES.includes(used))) continue;
-      report('QUILT_REFERENCE_UNKNOWN', `\${${name}} uses \${${used}}, which is not defined here`, hintFor(used));
+      report('QUILT_REFERENCE_UNKNOWN', name, `\${${name}} uses \${${used}}, which is not defined here`, hintFor(used));
     }
   }
   return resolved.findings.length === findingCount;

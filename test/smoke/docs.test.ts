@@ -110,6 +110,8 @@ const K6_DESCRIPTION = { test: { vusMax: 1, durationMs: 1000, gracefulStopMs: 0,
 const contents: readonly (readonly [ending: string, text: string])[] = [
   ['/users.csv', `SEQUENTIAL\n${csv.replace(/^.*\n/, '')}`],
   ['terms.csv', 'term\nboots\n'],
+  ['photos.csv', 'photo\ncat.png\n'],
+  ['order.json', '{ "id": "${uuid}" }'],
   ['.csv', csv],
   ['.xml', '<scenario/>'],
   ['.tar.json', JSON.stringify(K6_DESCRIPTION)],
@@ -118,7 +120,9 @@ const contents: readonly (readonly [ending: string, text: string])[] = [
 const files = {
   read: (path: string) => ok(Buffer.from(contents.find(([ending]) => path.endsWith(ending))?.[1] ?? '')),
   fileExists: (path: string) =>
-    /\.(csv|pem)$/.test(path) || existsSync(join(root, 'node/endpoints/examples', path)) || ['./my-call.xml', './join.py'].includes(path),
+    /\.(csv|pem|png)$/.test(path) ||
+    existsSync(join(root, 'node/endpoints/examples', path)) ||
+    ['./my-call.xml', './join.py'].includes(path),
   commandExists: () => true,
 };
 /** Every script of the manual compiles, and declares nothing. Its examples send the built-in clip. */

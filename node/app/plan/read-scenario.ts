@@ -1,7 +1,7 @@
 // Reads a scenario from its text and folder: connects the pure parser (node/scenario/parse.ts) to the file system and the
 // registry of endpoint types. The commands and every node use it, so they report the same errors.
 
-import { accessSync, constants, existsSync, statSync } from 'node:fs';
+import { accessSync, constants, existsSync, realpathSync, statSync } from 'node:fs';
 import { basename, delimiter, dirname, isAbsolute, join, normalize } from 'node:path';
 import { environmentVariable } from '../../adapters/environment.ts';
 import { unresolvedHosts } from '../../adapters/name-lookup.ts';
@@ -52,8 +52,9 @@ import {
   withoutGeneratedPosition,
 } from './script-scenario.ts';
 
+/** A path from a data row can be any text, for which `existsSync` returns false where `statSync` would throw. */
 function isInputFile(path: string): boolean {
-  const isFile = statSync(path, { throwIfNoEntry: false })?.isFile() === true;
+  const isFile = existsSync(path) && statSync(path).isFile();
   if (isFile) noteInput(path);
   return isFile;
 }
@@ -105,6 +106,7 @@ export function scenarioFiles(folder: string, extrasFolder: string | null = null
     read: (path) => readWholeFile(resolvePath(path), path, ...limitOf(path)),
     open: (path) => openFileRanges(resolvePath(path), path, ...limitOf(path)),
     fileExists: (path) => isInputFile(resolvePath(path)),
+    realPath: (path) => (existsSync(resolvePath(path)) ? realpathSync.native(resolvePath(path)) : undefined),
     commandExists: (name) =>
       name.includes('/') ? isExecutable(resolvePath(name)) : searchPath.some((part) => isExecutable(join(part, name))),
   };

@@ -13,6 +13,8 @@ export interface ScenarioFinding {
   readonly code: `QUILT_${string}`;
   readonly message: string;
   readonly hint?: string;
+  /** The name or text in the value that the finding is about. */
+  readonly reference?: string;
   /** Set if the problem is in another file, such as a script that the value names. */
   readonly position?: { readonly file: string; readonly line: number; readonly column: number };
 }

@@ -13,10 +13,9 @@ import { expectPlayback, HlsViewerGroup, NOTHING_PLAYED, PlaybackSession } from 
 import { type CookieJar, createCookieJar } from '../../protocols/http/cookies.ts';
 import { HttpSession } from '../../protocols/http/http-session.ts';
 import { Login, loginGraceMs } from '../../protocols/http/login.ts';
-import { requestFilesOf } from '../../protocols/http/request-body.ts';
 import type { RequestStep } from '../../protocols/http/request-steps.ts';
 import { compileSetupRequests } from '../../protocols/http/setup-requests.ts';
-import { connectionSettingsOf, connectionSettingsProblems, missingFiles } from '../../protocols/http/transport/connection-settings.ts';
+import { connectionSettingsOf, connectionSettingsProblems } from '../../protocols/http/transport/connection-settings.ts';
 import { type HlsOptions, optionsSchema } from './options.ts';
 
 /** Millicores per viewer of a 1 Mbit/s stream with 2 s segments, measured with tools/bench/web/hls-density.ts. */
@@ -27,10 +26,7 @@ const CONNECTIONS = 2;
 const UPLINK_BPS = 8 * 800;
 
 function check(options: HlsOptions, environment: ValidationEnvironment): Problem[] {
-  const files = options.before.flatMap((request, index) =>
-    requestFilesOf(request).map(({ key, path }) => ({ key: `before[${index}].${key}`, path })),
-  );
-  const problems = [...missingFiles(files, environment), ...connectionSettingsProblems(options, environment)];
+  const problems = connectionSettingsProblems(options, environment);
   if (!options.url.includes('${') && !/^https?:\/\//.test(options.url)) {
     problems.push({ code: 'QUILT_HLS_URL', message: `not an http(s) URL: ${options.url}`, key: 'url' });
   }

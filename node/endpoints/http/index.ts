@@ -12,11 +12,9 @@ import { contradictionErrors, contradictionWarnings } from '../../protocols/http
 import { iterationPlanOf, iterationProblems } from '../../protocols/http/iteration-options.ts';
 import { createSocketMetrics, httpMetrics } from '../../protocols/http/metrics.ts';
 import { OVERDUE_MS_MIN, RecentMaxLatency } from '../../protocols/http/recent-max-latency.ts';
-import { requestFilesOf } from '../../protocols/http/request-body.ts';
 import {
   connectionSettingsOf,
   connectionSettingsProblems,
-  missingFiles,
   type ScenarioFileAccess,
 } from '../../protocols/http/transport/connection-settings.ts';
 import { createHttpTransport } from '../../protocols/http/transport/transport.ts';
@@ -42,9 +40,8 @@ function check(options: HttpOptions, fileAccess: ScenarioFileAccess): Problem[] 
         : 'use the form http://host:port/path';
     return [{ code: 'QUILT_HTTP_URL', message: `not an http(s) URL: ${url}`, hint, key: `${key}.url` }];
   });
-  const files = requests.flatMap(({ request, key }) => requestFilesOf(request).map((file) => ({ ...file, key: `${key}.${file.key}` })));
   problems.push(...iterationProblems(options), ...contradictionErrors(options, requests));
-  return [...problems, ...missingFiles(files, fileAccess), ...connectionSettingsProblems(options, fileAccess)];
+  return [...problems, ...connectionSettingsProblems(options, fileAccess)];
 }
 
 function warnings(options: HttpOptions, rawOptions: unknown): Problem[] {

@@ -10,9 +10,8 @@ import type { HeldConnectionsByUrl } from '../../plan/held-connections.ts';
 import { withoutThinkTimes } from '../../plan/short-waits.ts';
 import { createHlsSeries, hlsMetrics } from '../../protocols/hls/metrics.ts';
 import { HlsViewerGroup } from '../../protocols/hls/playback-session.ts';
-import { requestFilesOf } from '../../protocols/http/request-body.ts';
 import { compileSetupRequests } from '../../protocols/http/setup-requests.ts';
-import { connectionSettingsOf, connectionSettingsProblems, missingFiles } from '../../protocols/http/transport/connection-settings.ts';
+import { connectionSettingsOf, connectionSettingsProblems } from '../../protocols/http/transport/connection-settings.ts';
 import { MESSAGE_NAMES } from '../../protocols/websocket/compile.ts';
 import { websocketMetrics } from '../../protocols/websocket/metrics.ts';
 import { sessionOnce } from '../../protocols/websocket/once.ts';
@@ -30,11 +29,8 @@ const UPLINK_BPS = 8 * 900;
 const prefixKeys = (key: string, problems: readonly Problem[]): Problem[] =>
   problems.map((problem) => ({ ...problem, key: problem.key === undefined ? key : `${key}.${problem.key}` }));
 
-function check({ before, after, stream, socket }: ViewerOptions, environment: ValidationEnvironment): Problem[] {
-  const files = Object.entries({ before, after }).flatMap(([list, requests]) =>
-    requests.flatMap((request, index) => requestFilesOf(request).map(({ key, path }) => ({ key: `${list}[${index}].${key}`, path }))),
-  );
-  const problems = [...missingFiles(files, environment), ...prefixKeys('stream', connectionSettingsProblems(stream, environment))];
+function check({ stream, socket }: ViewerOptions, environment: ValidationEnvironment): Problem[] {
+  const problems = prefixKeys('stream', connectionSettingsProblems(stream, environment));
   if (!stream.url.includes('${') && !/^https?:\/\//.test(stream.url)) {
     problems.push({ code: 'QUILT_HLS_URL', message: `not an http(s) URL: ${stream.url}`, key: 'stream.url' });
   }

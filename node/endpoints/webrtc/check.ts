@@ -3,8 +3,7 @@
 
 import type { ValidationEnvironment } from '../../api/endpoint.ts';
 import type { Problem } from '../../base/errors.ts';
-import { requestFilesOf } from '../../protocols/http/request-body.ts';
-import { connectionSettingsProblems, missingFiles } from '../../protocols/http/transport/connection-settings.ts';
+import { connectionSettingsProblems } from '../../protocols/http/transport/connection-settings.ts';
 import { servesTransport } from '../../protocols/webrtc/link/address-gate.ts';
 import { isRelayTransport } from '../../protocols/webrtc/link/candidate.ts';
 import { type WebrtcOptions, webrtcBehaviorOf } from './options.ts';
@@ -14,11 +13,7 @@ import { transportSharesOf } from './transports.ts';
 
 export function checkWebrtcOptions(options: WebrtcOptions, environment: ValidationEnvironment): Problem[] {
   const { signaling, signalingOptions } = webrtcBehaviorOf(options);
-  const files = (['before', 'after'] as const).flatMap((list) =>
-    options[list].flatMap((request, index) => requestFilesOf(request).map(({ key, path }) => ({ key: `${list}[${index}].${key}`, path }))),
-  );
   return [
-    ...missingFiles(files, environment),
     ...connectionSettingsProblems(options, environment),
     ...(signaling.check?.(signalingOptions) ?? []).map((problem) => ({ ...problem, key: `${signaling.name}.${problem.key}` })),
     ...capabilityProblems(options),

@@ -9,9 +9,8 @@ import type { Problem } from '../../base/errors.ts';
 import { hostPortOf } from '../../base/host-port.ts';
 import { withoutThinkTimes } from '../../plan/short-waits.ts';
 import { requestNameOf } from '../../protocols/http/compile-request.ts';
-import { requestFilesOf } from '../../protocols/http/request-body.ts';
 import { compileSetupRequests } from '../../protocols/http/setup-requests.ts';
-import { connectionSettingsOf, connectionSettingsProblems, missingFiles } from '../../protocols/http/transport/connection-settings.ts';
+import { connectionSettingsOf, connectionSettingsProblems } from '../../protocols/http/transport/connection-settings.ts';
 import { createHttpTransport } from '../../protocols/http/transport/transport.ts';
 import { MESSAGE_NAMES } from '../../protocols/websocket/compile.ts';
 import { websocketMetrics } from '../../protocols/websocket/metrics.ts';
@@ -33,10 +32,7 @@ const MILLICORES_LIGHTWEIGHT = 0.005;
 const CONNECTIONS_MAX = 64;
 
 function check(options: WebsocketOptions, environment: ValidationEnvironment): Problem[] {
-  const files = (['before', 'after'] as const).flatMap((list) =>
-    options[list].flatMap((request, index) => requestFilesOf(request).map(({ key, path }) => ({ key: `${list}[${index}].${key}`, path }))),
-  );
-  return [...missingFiles(files, environment), ...connectionSettingsProblems(options, environment), ...socketProblems(options)];
+  return [...connectionSettingsProblems(options, environment), ...socketProblems(options)];
 }
 
 function targetsOf(options: WebsocketOptions): string[] {

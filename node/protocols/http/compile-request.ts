@@ -10,7 +10,7 @@ import { urlEscape } from '../../plan/template-filters.ts';
 import type { FailedCheck } from '../../stats/metrics/excused-requests.ts';
 import type { Recorder } from '../../stats/stats-types.ts';
 import { authorizationOf, type DigestLogin, digestLoginOf } from './auth.ts';
-import { type BodyEncoder, bodyEncoderOf } from './body-charset.ts';
+import { type BodyEncoder, bodyEncoderOf, XML_ENCODING } from './body-charset.ts';
 import { compileCapture, compileCheck, type ResponseCapture, type ResponseCheck } from './checks.ts';
 import { compileDestination, type Destination, defaultRedirectsMax } from './destination.ts';
 import { type HeaderSpellings, spellingsOf } from './header-spellings.ts';
@@ -197,10 +197,10 @@ function compileHeaders(
   source: HttpCallOptions,
   defaults: Readonly<Record<string, string>>,
   auth: AuthOptions | undefined,
-  contentType: string | undefined,
+  contentType: Template | undefined,
 ): CompiledRequest['headers'] {
   const fields = new Map<string, Template>([['user-agent', compileTemplate('quilt-swarm')]]);
-  if (contentType !== undefined) fields.set('content-type', compileTemplate(contentType));
+  if (contentType !== undefined) fields.set('content-type', contentType);
   const authorization = auth === undefined ? undefined : authorizationOf(auth);
   if (authorization !== undefined) fields.set('authorization', authorization);
   for (const [name, value] of [...Object.entries(defaults), ...Object.entries(source.headers)])
@@ -211,7 +211,9 @@ function compileHeaders(
 function compileEncoder(source: HttpCallOptions, headers: CompiledRequest['headers']): BodyEncoder | undefined {
   const kind = (['json', 'form', 'text'] as const).find((key) => source[key] !== undefined);
   const contentType = headers.find(([name]) => name === 'content-type')?.[1];
-  return kind && contentType && bodyEncoderOf(contentType.source, kind);
+  // An XML template is sent in the encoding that it declares, unless the header names another.
+  const declared = source.template ? XML_ENCODING.exec(source.text ?? '')?.[0] : undefined;
+  return kind && contentType && bodyEncoderOf(declared ? `${contentType.source}; charset=${declared}` : contentType.source, kind);
 }
 
 function constantFields(headers: CompiledRequest['headers']): string[] | undefined {

@@ -1,39 +1,29 @@
-// Compiles the request bodies of a scenario: JSON, text, URL-encoded forms and multipart forms. A file is read once for
-// all endpoints and sent without a copy per request.
+// Compiles the request bodies of a scenario: JSON, text, URL-encoded forms and multipart forms. A file is sent without
+// a copy per request.
 
 import { randomBytes } from 'node:crypto';
 import { basename, extname } from 'node:path';
 import type { FileReader } from '../../base/file-reader.ts';
 import type { FormOptions, HttpCallOptions, PartOptions } from '../../plan/http-call-schema.ts';
-import { compileJsonTemplate, compileTemplate, joinTemplates, type Template } from '../../plan/template.ts';
+import { compileJsonTemplate, compileTemplate, escapeReferences, joinTemplates, type Template } from '../../plan/template.ts';
 import type { RequestBody } from './types.ts';
+import { compileUploadFile } from './upload-file.ts';
 
 export interface CompiledBody {
   readonly body: Template<RequestBody>;
   /** The default Content-Type. A header can override it. */
-  readonly contentType: string | undefined;
+  readonly contentType: Template | undefined;
 }
 
+/** A template file has both `file` and its content as `json` or `text`. */
 export function compileBody({ json, text, form, multipart, file }: HttpCallOptions, readFile: FileReader): CompiledBody | undefined {
-  if (json !== undefined) return { body: compileJsonTemplate(json), contentType: 'application/json' };
-  if (text !== undefined) return { body: compileTemplate(text), contentType: undefined };
-  if (form !== undefined) return { body: compileForm(form), contentType: 'application/x-www-form-urlencoded' };
+  if (json !== undefined) return { body: compileJsonTemplate(json), contentType: literal('application/json') };
+  if (text !== undefined) return { body: compileTemplate(text), contentType: file === undefined ? undefined : literal(mediaTypeOf(file)) };
+  if (form !== undefined) return { body: compileForm(form), contentType: literal('application/x-www-form-urlencoded') };
   if (multipart !== undefined) return compileMultipart(multipart, readFile);
   if (file === undefined) return undefined;
-  const bytes = readFile(file);
-  return { body: { source: file, names: [], constant: bytes, render: () => bytes }, contentType: mediaTypeOf(file) };
-}
-
-/** Returns the files that a request sends, with their keys in its options. */
-export function requestFilesOf({
-  file,
-  multipart = {},
-}: Pick<HttpCallOptions, 'file' | 'multipart'>): { readonly key: string; readonly path: string }[] {
-  const parts = Object.entries(multipart).flatMap(([field, values]) => [values].flat().map((part) => [field, part] as const));
-  const partFiles = parts.flatMap(([field, part]) =>
-    typeof part === 'string' || 'text' in part ? [] : [{ key: `multipart.${field}`, path: part.file }],
-  );
-  return file === undefined ? partFiles : [{ key: 'file', path: file }, ...partFiles];
+  const { path, read } = compileUploadFile(file, readFile);
+  return { body: mapTemplate(path, read), contentType: mapTemplate(path, mediaTypeOf) };
 }
 
 /** Compiles application/x-www-form-urlencoded data, for a body or a query string. */
@@ -49,51 +39,59 @@ export function compileForm(options: FormOptions): Template {
 function compileMultipart(options: NonNullable<HttpCallOptions['multipart']>, readFile: FileReader): CompiledBody {
   const boundary = `----quilt-swarm-${randomBytes(12).toString('hex')}`;
   const texts: Template[] = [];
-  /** For each text, the file that follows it, if any. */
-  const files: (Buffer | null)[] = [];
+  /** The readers of the texts that are the paths of files, by index. */
+  const readers = new Map<number, FileReader>();
   const parts = Object.entries(options).flatMap(([field, values]) => [values].flat().map((part) => [field, part] as const));
   for (const [field, part] of parts) {
-    const { head, content } = compilePart(field, part);
-    texts.push(compileTemplate(`--${boundary}\r\n`), head, compileTemplate('\r\n\r\n'));
-    files.push(null, null, typeof content === 'string' ? readFile(content) : null);
-    if (typeof content !== 'string') {
-      texts.push(content);
-      files.push(null);
-    }
-    texts.push(compileTemplate('\r\n'));
-    files.push(null);
+    const { head, content, read } = compilePart(field, part, readFile);
+    texts.push(literal(`--${boundary}\r\n`), head, literal('\r\n\r\n'));
+    if (read !== undefined) readers.set(texts.length, read);
+    texts.push(content, literal('\r\n'));
   }
-  texts.push(compileTemplate(`--${boundary}--\r\n`));
+  texts.push(literal(`--${boundary}--\r\n`));
   const body = joinTemplates(texts, (rendered): readonly Buffer[] => {
     const chunks: Buffer[] = [];
     let text = '';
     rendered.forEach((each, index) => {
-      text += each;
-      const file = files[index];
-      if (file === null || file === undefined) return;
-      chunks.push(Buffer.from(text, 'utf8'), file);
-      text = '';
+      const read = readers.get(index);
+      if (read !== undefined) chunks.push(Buffer.from(text, 'utf8'), read(each));
+      text = read === undefined ? text + each : '';
     });
     return [...chunks, Buffer.from(text, 'utf8')];
   });
-  return { body, contentType: `multipart/form-data; boundary=${boundary}` };
+  return { body, contentType: literal(`multipart/form-data; boundary=${boundary}`) };
 }
 
-/** `content` is a text template or the path of a file. */
-function compilePart(field: string, part: PartOptions): { readonly head: Template; readonly content: Template | string } {
-  const name = `content-disposition: form-data; name="${escapeQuoted(field)}"`;
-  if (typeof part === 'string') return { head: literal(name), content: compileTemplate(part) };
-  const headOf = (fileName: Template, type: string): Template =>
-    joinTemplates([fileName], ([text = '']) => `${name}; filename="${escapeQuoted(text)}"\r\ncontent-type: ${type}`);
-  if ('text' in part) {
-    const head = part.name === undefined ? literal(`${name}\r\ncontent-type: ${part.type}`) : headOf(compileTemplate(part.name), part.type);
-    return { head, content: compileTemplate(part.text) };
+interface CompiledPart {
+  readonly head: Template;
+  /** With `read`, it is the path of a file. */
+  readonly content: Template;
+  readonly read?: FileReader;
+}
+
+function compilePart(field: string, part: PartOptions, readFile: FileReader): CompiledPart {
+  const disposition = `content-disposition: form-data; name="${escapeQuoted(field)}"`;
+  if (typeof part === 'string') return { head: literal(disposition), content: compileTemplate(part) };
+  const headOf = (fileName: Template, type: Template): Template =>
+    joinTemplates(
+      [fileName, type],
+      ([name = '', typeText]) => `${disposition}; filename="${escapeQuoted(name)}"\r\ncontent-type: ${typeText}`,
+    );
+  const givenName = part.name === undefined ? undefined : compileTemplate(part.name);
+  if ('file' in part) {
+    const { path, read } = compileUploadFile(part.file, readFile);
+    const type = part.type === undefined ? mapTemplate(path, mediaTypeOf) : literal(part.type);
+    return { head: headOf(givenName ?? mapTemplate(path, basename), type), content: path, read };
   }
-  const { file, type = mediaTypeOf(file) } = part;
-  return { head: headOf(part.name === undefined ? literal(basename(file)) : compileTemplate(part.name), type), content: file };
+  const { type = 'application/json' } = part;
+  const head = givenName === undefined ? literal(`${disposition}\r\ncontent-type: ${type}`) : headOf(givenName, literal(type));
+  return { head, content: 'text' in part ? compileTemplate(part.text) : compileJsonTemplate(part.json) };
 }
 
-const literal = (text: string): Template => compileTemplate(text.replaceAll('${', () => '$${'));
+const literal = (text: string): Template => compileTemplate(escapeReferences(text));
+
+const mapTemplate = <Rendered>(template: Template, convert: (text: string) => Rendered): Template<Rendered> =>
+  joinTemplates([template], ([text = '']) => convert(text));
 
 const escapeQuoted = (text: string): string => text.replace(/["\r\n]/g, encodeURIComponent);
 
@@ -117,7 +115,7 @@ const MEDIA_TYPES: Readonly<Record<string, string>> = {
   '.xml': 'text/xml',
   '.zip': 'application/zip',
 };
-const mediaTypeOf = (path: string): string => MEDIA_TYPES[extname(path).toLowerCase()] ?? 'application/octet-stream';
+export const mediaTypeOf = (path: string): string => MEDIA_TYPES[extname(path).toLowerCase()] ?? 'application/octet-stream';
 
 export const bodyBytes = (body: RequestBody): number =>
   typeof body === 'string'

@@ -17,8 +17,7 @@ import {
   type PluginBehavior,
   type ValidGroup,
 } from '../../plan/scenario-types.ts';
-import { requestFilesOf } from '../../protocols/http/request-body.ts';
-import { connectionSettingsProblems, missingFiles } from '../../protocols/http/transport/connection-settings.ts';
+import { connectionSettingsProblems } from '../../protocols/http/transport/connection-settings.ts';
 import { BUILTIN_METRICS, METRIC } from '../../stats/metrics/builtin-metrics.ts';
 import type { MetricDeclaration } from '../../stats/stats-types.ts';
 import { selectedTables } from '../data/group-tables.ts';
@@ -27,13 +26,15 @@ import type { groupSchema } from '../schema.ts';
 import { demandOf } from './demand.ts';
 import { checkLoad } from './load.ts';
 import { namesPlugin, pluginKindOf } from './plugins.ts';
+import { checkRequestFiles, type RequestFileContext } from './request-files.ts';
+import type { ValidationContext } from './schema.ts';
 import { userCertificateProblems } from './user-certificates.ts';
 
 export const UNKNOWN_TYPE = 'QUILT_ENDPOINT_TYPE';
 
 export type RawGroup = z.output<typeof groupSchema>;
 
-export interface GroupCheckContext {
+export interface GroupCheckContext extends RequestFileContext {
   readonly kinds: readonly EndpointKind[];
   /** meetings.count: 0 without meetings, or null if the section is invalid. */
   readonly meetingCount: number | null;
@@ -41,7 +42,8 @@ export interface GroupCheckContext {
   readonly tables: ReadonlyMap<string, DataTable>;
   /** The names under `data:`, including tables that could not be read. */
   readonly tableNames: readonly string[];
-  readonly machine: ValidationEnvironment;
+  /** By group, the names of the secret columns and captures. */
+  readonly secretReferences: Readonly<Record<string, readonly string[]>>;
   readonly derived: DerivedFiles;
   readonly gracefulStopMs: number;
   readonly deadlineMs: number | null;
@@ -110,10 +112,17 @@ function warnOfForeignPlaceholders(value: unknown, path: readonly PropertyKey[],
     for (const [key, inner] of Object.entries(value))
       warnOfForeignPlaceholders(inner, [...path, Array.isArray(value) ? Number(key) : key], warnings);
   }
-  const [text, name] = (typeof value === 'string' && /\{\{ *\$?([a-z_][\w.-]*)(?:\([^(){}]*\))? *\}\}/i.exec(value)) || [];
+  const [text = '', name] = (typeof value === 'string' && /\{\{ *\$?([a-z_][\w.-]*)(?:\([^(){}]*\))? *\}\}/i.exec(value)) || [];
   if (name === undefined) return;
   const hint = `write \${captured.${name}} for a capture, \${data.${name}} for a column, or \${vars.${name}} for a variable`;
-  warnings.push({ path, part: 'value', code: 'QUILT_ODD_VALUE', message: `${text} is not a placeholder, and is sent as written`, hint });
+  warnings.push({
+    path,
+    part: 'value',
+    code: 'QUILT_ODD_VALUE',
+    message: `${text} is not a placeholder, and is sent as written`,
+    hint,
+    reference: text,
+  });
 }
 
 /** Validates the files that the requests for provisioning or tearing down a meeting refer to. */
@@ -121,12 +130,11 @@ export function checkMeetingCalls(
   calls: MeetingCall | readonly MeetingCall[],
   path: readonly PropertyKey[],
   machine: ValidationEnvironment,
-  findings: ScenarioFinding[],
+  state: Pick<ValidationContext, 'findings' | 'warnings'>,
 ): void {
-  for (const [index, call] of meetingCalls(calls).entries()) {
-    const problems = [...missingFiles(requestFilesOf(call), machine), ...connectionSettingsProblems(call, machine)];
-    addProblems(problems, Array.isArray(calls) ? [...path, index] : path, findings);
-  }
+  checkRequestFiles(calls, path, { machine }, state);
+  for (const [index, call] of meetingCalls(calls).entries())
+    addProblems(connectionSettingsProblems(call, machine), Array.isArray(calls) ? [...path, index] : path, state.findings);
 }
 
 export function addProblems(problems: readonly Problem[], path: readonly PropertyKey[], findings: ScenarioFinding[]): void {
@@ -169,7 +177,7 @@ export function checkGroup(
   raw: RawGroup,
   behavior: ParsedBehavior | null,
   context: GroupCheckContext,
-  findings: ScenarioFinding[],
+  { findings, warnings }: Pick<ValidationContext, 'findings' | 'warnings'>,
 ): ValidGroup | null {
   const findingCount = findings.length;
   const path = ['groups', name];
@@ -182,8 +190,11 @@ export function checkGroup(
   const gracefulStopMs = raw.gracefulStop ?? context.gracefulStopMs;
   if (behavior !== null) checkImpairment(raw, clientFaultsOf(behavior), path, context, findings);
   if (behavior !== null) checkStreams(raw, behavior, path, findings);
-  if (behavior !== null && !behavior.kind.isPlugin)
-    addProblems(userCertificateProblems(raw.type, behavior.options, tables, context.machine), [...path, 'behavior'], findings);
+  if (behavior !== null && !behavior.kind.isPlugin) {
+    const notes: Problem[] = [];
+    addProblems(userCertificateProblems(raw.type, behavior.options, tables, context.machine, notes), [...path, 'behavior'], findings);
+    addProblems(notes, [...path, 'behavior'], warnings);
+  }
   if (load === null || behavior === null || findings.length > findingCount) return null;
   return {
     name,

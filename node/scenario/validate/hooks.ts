@@ -7,6 +7,7 @@ import type { HookCalls } from '../../plan/scenario-types.ts';
 import { scalarSections } from '../schema.ts';
 import { checkBehavior, collectBehaviorWarnings, type GroupCheckContext, kindOfGroup } from './groups.ts';
 import { setupCaptures } from './names-at.ts';
+import { checkRequestFiles } from './request-files.ts';
 import { checkValue, type KeyPath, mappingOf, type ValidationContext } from './schema.ts';
 
 const SHARED_OPTIONS = { repeat: 1, cookies: true, retryDelay: '0s' };
@@ -27,6 +28,7 @@ export function checkHook(validation: ValidationContext, hook: Hook, raw: unknow
   const options = checkValue(inner, kind.options, rawOptions, []);
   if (options !== undefined) {
     checkBehavior({ kind, options }, [], context.machine, inner.findings);
+    checkRequestFiles(options, [], context, inner);
     collectBehaviorWarnings({ kind, options }, rawOptions, [], context.machine, inner.warnings);
   }
   const located = (finding: ScenarioFinding): ScenarioFinding => ({ ...finding, path: asWritten(finding.path) });

@@ -1,12 +1,14 @@
-// Validates client certificates that come from a group's data rows. Looking for each file also adds it to the bundle. A
-// cell may hold a private key, so messages name the row and not its content.
+// Validates client certificates that come from a group's data rows. A cell may hold a private key, so messages name the
+// row and not its content.
 
 import type { Problem } from '../../base/errors.ts';
 import type { DataTable } from '../../plan/scenario-types.ts';
-import { type ScenarioFileAccess, tlsFileProblems } from '../../protocols/http/transport/connection-settings.ts';
+import { tlsFileProblems } from '../../protocols/http/transport/connection-settings.ts';
 import { compileUserCertificate, hasUserCertificates, isPemText } from '../../protocols/tls/secure-context.ts';
 import type { TlsOptions } from '../../protocols/tls/tls-offer.ts';
+import type { ScenarioFiles } from '../endpoint-kind.ts';
 import { namesBelow } from './named-values.ts';
+import { ESCAPE_HINT, escapeOf, rowsOf, tableWith } from './row-files.ts';
 import { mappingOf } from './schema.ts';
 
 /** Every worker validates the scenario again, and parsing a key takes about a millisecond. Later rows are parsed on first use. */
@@ -20,42 +22,46 @@ function userTlsOf(options: unknown): TlsOptions | null {
   return hasUserCertificates({ cert: String(cert), key: String(key), pfx: String(pfx) }) ? (mappingOf(options).tls as TlsOptions) : null;
 }
 
-/** The keys of the problems are relative to the behavior. */
+/** The keys of the problems, and of those that are added to `warnings`, are relative to the behavior. */
 export function userCertificateProblems(
   type: string,
   behavior: unknown,
   tables: readonly DataTable[],
-  files: ScenarioFileAccess,
+  files: ScenarioFiles,
+  warnings: Problem[],
 ): Problem[] {
   const { connections, stream, socket, clients } = mappingOf(behavior);
   const tls = userTlsOf(behavior);
   const isNested = [stream, socket, ...Object.values(mappingOf(clients))].some(userTlsOf);
   if (isNested || (tls !== null && !SUPPORTED_TYPES.includes(type)))
     return problem('', `a certificate for each user works only in behavior.tls of ${SUPPORTED_TYPES.join(', ')}`, 'name one file instead');
-  const usedNames = namesBelow(tls);
-  const data = tables.find(({ columns }) => columns.some((column) => usedNames.includes(`data.${column}`))) ?? tables[0];
+  const usedColumns = namesBelow(tls).filter((name) => name.startsWith('data.'));
+  const data = tableWith(usedColumns, tables) ?? tables[0];
   // Without a table, the placeholders are reported as unknown.
   if (tls === null || data === undefined) return [];
   if (connections === 'shared') return problem('connections', 'users with their own certificates cannot share connections', 'remove it');
   if (data.perIteration !== undefined)
     return problem('tls', `a user keeps its certificate, but each iteration takes a new row of ${data.name}`, 'give each user one row');
-  return rowProblems(tls, data, files);
+  return rowProblems(tls, data, files, warnings);
 }
 
-function rowProblems(tls: TlsOptions, { rows, columns, file }: DataTable, files: ScenarioFileAccess): Problem[] {
+function rowProblems(tls: TlsOptions, table: DataTable, files: ScenarioFiles, warnings: Problem[]): Problem[] {
   const certificateOf = compileUserCertificate(tls);
-  let rowNumber = 0;
-  for (const row of rows) {
-    const where = `data row ${++rowNumber} of ${file}`;
-    const certificate = certificateOf(Object.fromEntries(columns.map((column, at) => [`data.${column}`, row[at] ?? ''])));
+  let rowCount = 0;
+  for (const { values, where } of rowsOf(table)) {
+    const certificate = certificateOf(values);
     if (certificate === null)
-      return problem('tls', `uses a placeholder that is not a column of ${file}`, 'write a path such as ./certs/${data.user}.pem');
+      return problem('tls', `uses a placeholder that is not a column of ${table.file}`, 'write a path such as ./certs/${data.user}.pem');
     for (const name of ['cert', 'key', 'pfx'] as const) {
-      const source = certificate[name];
-      if (source === undefined || (name !== 'pfx' && isPemText(source)) || files.fileExists(source)) continue;
-      return problem(`tls.${name}`, `${where} gives neither an existing file nor PEM text`, 'paths are relative to the scenario');
+      const [source, written = ''] = [certificate[name], tls[name]];
+      if (source === undefined || (name !== 'pfx' && isPemText(source))) continue;
+      if (!files.fileExists(source))
+        return problem(`tls.${name}`, `${where} gives neither an existing file nor PEM text`, 'paths are relative to the scenario');
+      // Released versions follow links to certificates, so this is only a warning. The bundle refuses other paths outside the folder.
+      const way = warnings.length === 0 && source !== written ? escapeOf(source, written, files) : null;
+      if (way !== null) warnings.push(...problem(`tls.${name}`, `the path in ${where} ${way}`, ESCAPE_HINT));
     }
-    const [invalid] = rowNumber <= PARSED_ROWS_MAX ? tlsFileProblems(certificate, files) : [];
+    const [invalid] = ++rowCount <= PARSED_ROWS_MAX ? tlsFileProblems(certificate, files) : [];
     if (invalid !== undefined) return [{ ...invalid, message: `${where} ${invalid.message}` }];
   }
   return [];
