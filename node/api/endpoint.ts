@@ -121,6 +121,11 @@ export interface EndpointType<Options = unknown> {
   readonly mayEndItself?: boolean;
   /** Measured CPU use of one active endpoint, in millicores. Fractions are allowed. */
   readonly costMillicores: (options: Options) => number;
+  /**
+   * Returns the time limit of an arrival whose group has no `stay`, or undefined if the session does not end by itself.
+   * It is part of the plan hash.
+   */
+  readonly arrivalStayMs?: (options: Options) => number | undefined;
   /** Refines the estimates without changing the plan hash. `isArrival` is true in the open model. */
   readonly expectedUse?: (options: Options, isArrival: boolean) => ExpectedUse | undefined;
   /**

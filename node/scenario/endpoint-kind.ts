@@ -39,6 +39,8 @@ export interface EndpointKind {
   harmlessWaitMs?(options: any): number;
   // biome-ignore lint/suspicious/noExplicitAny: as above.
   pacing?(options: any): Pacing;
+  // biome-ignore lint/suspicious/noExplicitAny: as above.
+  arrivalStayMs?(options: any): number | undefined;
   readonly iterates?: boolean;
   readonly sendsTraceContext?: boolean;
   // biome-ignore lint/suspicious/noExplicitAny: as above.

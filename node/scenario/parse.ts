@@ -41,6 +41,7 @@ import {
   metricsOfBehavior,
   type ParsedBehavior,
   type RawGroup,
+  withArrivalRepeat,
 } from './validate/groups.ts';
 import { checkHook } from './validate/hooks.ts';
 import { checkNamedValues } from './validate/named-values.ts';
@@ -335,7 +336,7 @@ function behaviorOfGroup(
 ): ParsedBehavior | null {
   // Accepts the British spelling.
   const key = raw.behavior === undefined && raw.behaviour !== undefined ? 'behaviour' : 'behavior';
-  const behavior = behaviorOf(state, kind, raw[key], [...path, key], context);
+  const behavior = behaviorOf(state, kind, withArrivalRepeat(raw[key], raw, kind), [...path, key], context);
   const clientOnly = behavior && kind.clientOnlyKey?.(behavior.options);
   if (clientOnly) {
     const hint = 'declare this behavior under the clients of a script or a plug-in';

@@ -251,7 +251,9 @@ export const loadSchema = z.strictObject({
     .min(0)
     .max(100_000)
     .optional()
-    .describe('Arrivals per second (open model) at 100% of the shape. Each session lasts for `stay`.'),
+    .describe(
+      'Arrivals per second (open model) at 100% of the shape. Each session lasts for `stay`. Without it, `http` and `script` run their journey once.',
+    ),
   arrivals: z
     .enum(['even', 'poisson'])
     .default('even')

@@ -1,8 +1,9 @@
-// Estimates the CPU time and traffic of an `http` endpoint from its options, for the plan.
+// Estimates the CPU time, traffic and duration of an `http` endpoint from its options, for the plan.
 
 import type { ThinkTime } from '../../plan/option-schemas.ts';
 import type { ExpectedUse, Pacing } from '../../plan/scenario-types.ts';
 import { isSecureUrl, TLS_CPU_MS } from '../../plan/tls-cost.ts';
+import { ARRIVAL_MARGIN_MS, arrivalIterationsOf } from '../../protocols/http/iteration-options.ts';
 import { allRequestsOf } from './compile.ts';
 import type { HttpOptions, JourneyStepOptions } from './options.ts';
 
@@ -34,6 +35,9 @@ function meanMs(think: ThinkTime | undefined): number {
   }
 }
 
+const itemCountOf = (forEach: NonNullable<JourneyStepOptions['forEach']>): number =>
+  typeof forEach === 'number' ? forEach : typeof forEach === 'string' ? CAPTURED_ITEMS_ASSUMED : forEach.length;
+
 interface Work {
   readonly requests: number;
   readonly thinkMs: number;
@@ -61,7 +65,7 @@ function estimateWork(steps: readonly JourneyStepOptions[], think: ThinkTime | u
     for (const { weight, requests } of step.choose ?? []) round = add(round, estimateWork(requests, think), weight / weights);
     round = add(round, estimateWork(step.parallel ?? [], undefined));
     const { forEach = 1, concurrency = 1 } = step;
-    const items = typeof forEach === 'number' ? forEach : typeof forEach === 'string' ? CAPTURED_ITEMS_ASSUMED : forEach.length;
+    const items = itemCountOf(forEach);
     total = add(total, { requests: round.requests * items, thinkMs: round.thinkMs * (concurrency > 1 ? 1 : items) }, step.repeat);
   }
   return total;
@@ -119,4 +123,33 @@ export function iterationIntervalMsMin({ requests: [first], think: defaultThink,
   const think = first.think ?? defaultThink;
   if (think === undefined || think.distribution === 'normal') return 0;
   return think.distribution === 'fixed' ? think.ms : think.minMs;
+}
+
+/** The time that an arrival without a `stay` has for each response, in addition to its margin. */
+const RESPONSE_MS_ALLOWED = 1000;
+
+const longestMs = (think: ThinkTime | undefined): number =>
+  think === undefined ? 0 : think.distribution === 'fixed' ? think.ms : think.maxMs;
+
+/** Returns the duration of the longest path through the steps, with the longest think times. */
+function longestPathMs(steps: readonly Partial<JourneyStepOptions>[], think: ThinkTime | undefined): number {
+  let totalMs = 0;
+  for (const { url, parallel, forEach = 1, repeat = 1, choose = [], stream, overdueAfter = RESPONSE_MS_ALLOWED, ...step } of steps) {
+    const branches = [step.requests, step.else, parallel, ...choose.map(({ requests }) => requests)];
+    const nestedMs = Math.max(...branches.map((branch) => longestPathMs(branch ?? [], think)));
+    const responseMs = url === undefined ? 0 : overdueAfter + (stream?.duration ?? 0);
+    const thinkMs = longestMs(step.think ?? ((url ?? parallel) === undefined ? undefined : think));
+    totalMs += repeat * itemCountOf(forEach) * (nestedMs + responseMs + thinkMs);
+  }
+  return totalMs;
+}
+
+/** The limit leaves room for a slow target, so that it does not lose the last steps of its journeys. */
+export function arrivalStayMs(options: HttpOptions): number | undefined {
+  const iterations = arrivalIterationsOf(options);
+  if (iterations === undefined) return undefined;
+  const { requests, think, start, every = 0, timeout, before = [], after = [] } = options;
+  const marginMs = Math.max(ARRIVAL_MARGIN_MS, timeout, ...allRequestsOf(options).map(({ request }) => request.timeout ?? 0));
+  const iterationMs = Math.max(every, longestPathMs(requests, think));
+  return marginMs + longestMs(start) + longestPathMs([...before, ...after], undefined) + iterations * iterationMs;
 }

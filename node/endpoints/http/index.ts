@@ -22,7 +22,7 @@ import { splitUrl } from '../../protocols/http/url.ts';
 import { createIterationDelays } from '../../stats/metrics/generator-delay.ts';
 import { EMPTY_LISTS, JOURNEYS_COMPLETED } from '../../stats/metrics/journey-metrics.ts';
 import { allRequestsOf, compileJourney, tagValuesOf } from './compile.ts';
-import { costMillicores, expectedUse, iterationIntervalMsMin, pacing, uplinkBps } from './estimate.ts';
+import { arrivalStayMs, costMillicores, expectedUse, iterationIntervalMsMin, pacing, uplinkBps } from './estimate.ts';
 import { JourneyEndpoint, type JourneyGroup } from './journey.ts';
 import { journeyOnce } from './once.ts';
 import { type HttpOptions, optionsSchema } from './options.ts';
@@ -145,6 +145,7 @@ export const endpointType: EndpointType<HttpOptions> = {
   uplinkBps,
   expectedUse,
   connections: ({ connections, requests }) => ({ each: connections === 'per-endpoint' ? concurrencyOf(requests) : 0, areSpread: true }),
+  arrivalStayMs,
   iterates: true,
   iterationPlan: (options) => ({ ...iterationPlanOf(options), intervalMsMin: iterationIntervalMsMin(options) }),
   once: journeyOnce,

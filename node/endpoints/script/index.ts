@@ -8,7 +8,7 @@ import { assert } from '../../base/assert.ts';
 import { ok, type Problem } from '../../base/errors.ts';
 import type { ExpectedUse } from '../../plan/scenario-types.ts';
 import { contradictionErrors, contradictionWarnings } from '../../protocols/http/contradictions.ts';
-import { iterationPlanOf, iterationProblems } from '../../protocols/http/iteration-options.ts';
+import { ARRIVAL_MARGIN_MS, arrivalIterationsOf, iterationPlanOf, iterationProblems } from '../../protocols/http/iteration-options.ts';
 import { httpMetrics } from '../../protocols/http/metrics.ts';
 import { RecentMaxLatency } from '../../protocols/http/recent-max-latency.ts';
 import { connectionSettingsProblems } from '../../protocols/http/transport/connection-settings.ts';
@@ -151,6 +151,12 @@ function expectedUse({ costMillicores, repeat, every = 0 }: ScriptOptions, isArr
   return { millicores: costMillicores, busyMs: repeat * Math.max(every, ITERATION_MS_ASSUMED) };
 }
 
+/** The waits of a script are unknown, so each iteration gets the margin. */
+function arrivalStayMs(options: ScriptOptions): number | undefined {
+  const iterations = arrivalIterationsOf(options);
+  return iterations && iterations * Math.max(options.every ?? 0, ARRIVAL_MARGIN_MS);
+}
+
 export const endpointType: EndpointType<ScriptOptions> & { readonly clients: (options: ScriptOptions) => ScriptOptions['clients'] } = {
   type: 'script',
   summary: 'a TypeScript or JavaScript function for each user, with requests, sockets, calls and its own metrics',
@@ -173,6 +179,7 @@ export const endpointType: EndpointType<ScriptOptions> & { readonly clients: (op
   metricsOf,
   clients: ({ clients }) => clients,
   clientFaults: ['cut', 'tcp-impairment'],
+  arrivalStayMs,
   iterates: true,
   iterationPlan: iterationPlanOf,
   hasSetupOrTeardown: ({ module }) => module?.exports.some((name) => name === 'setup' || name === 'teardown') === true,

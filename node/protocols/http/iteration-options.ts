@@ -20,3 +20,12 @@ export function iterationProblems(options: IterationOptions): Problem[] {
   const hint = '`iterations` is the total of the group, and `repeat` the number for each endpoint; remove one of them';
   return [{ code: 'QUILT_HTTP_ITERATIONS', message: 'cannot be combined with repeat', hint, key: 'iterations' }];
 }
+
+/** The time that an arrival without a `stay` has beyond its own waits. It is the default timeout of a request. */
+export const ARRIVAL_MARGIN_MS = 30_000;
+
+/** Returns the number of iterations that an arrival's time limit must cover, or undefined if it loops until it leaves. */
+export function arrivalIterationsOf({ iterations, repeat }: IterationOptions): number | undefined {
+  if (repeat !== 'until leave') return repeat;
+  return iterations === undefined ? undefined : 1;
+}

@@ -9,6 +9,7 @@ import type { Problem } from '../../base/errors.ts';
 import { nearest, suggestion } from '../../base/suggest.ts';
 import type { ScenarioFinding } from '../../base/yaml/schema-problems.ts';
 import { NETWORK_TAG } from '../../plan/impairment.ts';
+import type { DurationDistribution } from '../../plan/option-schemas.ts';
 import {
   type ClientFaultKind,
   type DataTable,
@@ -27,7 +28,7 @@ import { demandOf } from './demand.ts';
 import { checkLoad } from './load.ts';
 import { namesPlugin, pluginKindOf } from './plugins.ts';
 import { checkRequestFiles, type RequestFileContext } from './request-files.ts';
-import type { ValidationContext } from './schema.ts';
+import { isMapping, type Mapping, mappingOf, type ValidationContext } from './schema.ts';
 import { userCertificateProblems } from './user-certificates.ts';
 
 export const UNKNOWN_TYPE = 'QUILT_ENDPOINT_TYPE';
@@ -170,6 +171,20 @@ export const clientFaultsOf = ({ kind, options, clients = [] }: ParsedBehavior):
   return [...kinds];
 };
 
+/** An arrival without a `stay` runs its journey once, unless the behavior says how often. Both arguments are as written. */
+export function withArrivalRepeat(behavior: unknown, { load, stay }: Mapping, kind: EndpointKind): unknown {
+  const isOpenEnded = kind.iterates === true && mappingOf(load).rate !== undefined && stay === undefined;
+  return isOpenEnded && isMapping(behavior) && behavior.iterations === undefined ? { repeat: 1, ...behavior } : behavior;
+}
+
+/** The plan needs an end for every session, so arrivals that end by themselves get a time limit from their type. */
+function arrivalStayOf({ load }: RawGroup, behavior: ParsedBehavior | null): DurationDistribution | null {
+  if (load.rate === undefined) return null;
+  // Whether an invalid behavior needs a `stay` is unknown, and its group is discarded anyway.
+  const ms = behavior === null ? 1 : behavior.kind.arrivalStayMs?.(behavior.options);
+  return ms === undefined ? null : { distribution: 'fixed', ms };
+}
+
 /** Returns the group, or null after adding findings. The caller allocates the data rows, which depend on the other groups. */
 export function checkGroup(
   name: string,
@@ -184,7 +199,7 @@ export function checkGroup(
   const meetings = meetingsOf(raw, path, context, findings);
   const tables = tablesOf(raw, path, context, findings);
   const endpointsFromMeetings = raw.perMeeting === undefined ? null : raw.perMeeting * Math.max(1, context.meetingCount ?? 1);
-  const stay = raw.stay ?? null;
+  const stay = raw.stay ?? arrivalStayOf(raw, behavior);
   const pause = raw.pause ?? null;
   const load = checkLoad(raw.load, { endpointsFromMeetings, stay, pause, path }, context.deadlineMs, findings);
   const gracefulStopMs = raw.gracefulStop ?? context.gracefulStopMs;
