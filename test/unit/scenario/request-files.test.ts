@@ -15,6 +15,7 @@ import { bodyBuffer } from '../../../node/protocols/http/request-body.ts';
 import { compileUploadFile } from '../../../node/protocols/http/upload-file.ts';
 import { parseScenario } from '../../../node/scenario/parse.ts';
 import { createStatistics } from '../../../node/stats/stats.ts';
+import { selfSigned } from '../../../tools/self-signed.ts';
 
 const parent = mkdtempSync(join(tmpdir(), 'request-files-'));
 afterAll(() => rmSync(parent, { recursive: true }));
@@ -163,6 +164,15 @@ describe('a file that a row chooses', () => {
   it.each(['captured.name', 'values.name', 'endpoint.index'])('cannot be chosen by %s', (name) => {
     const { problems } = parse({ file: `./\${${name}}`, captures: { name: '$.name' } }, {}, { values: { name: '${captured.name}' } });
     expect(problems).toMatchObject([{ message: `\${${name}} cannot choose a file` }]);
+  });
+
+  it('causes only a warning if it is a linked certificate, which released versions accept', () => {
+    const behavior = { tls: { cert: './${data.name}.pem', key: './${data.name}.key' }, requests: [{ url: 'https://a/' }] };
+    const { cert, key } = selfSigned();
+    writeFileSync(join(parent, 'ann.key'), key);
+    const groups = { users: { type: 'http', data: 'rows', load: LOAD, behavior } };
+    const { scenario } = parse({}, { 'ann.pem': cert, 'ann.key': { link: '../ann.key' } }, { groups });
+    expect(scenario?.notes).toMatchObject([{ key: 'groups.users.behavior.tls.key', message: expect.stringContaining('symbolic link') }]);
   });
 
   it('is read once for all requests of a group', () => {
