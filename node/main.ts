@@ -22,6 +22,7 @@ const commands: Readonly<Record<string, CommandEntry>> = {
 const EXAMPLES = `
 Examples:
   quilt-swarm http://localhost:8080/ --users 50 --for 30s
+  quilt-swarm curl http://localhost:8080/orders -d item=7 --rate 20
   quilt-swarm new http://localhost:8080/
   quilt-swarm run scenario.yaml
 
@@ -60,7 +61,7 @@ function runTopLevel(argv: readonly string[]): number {
 
 /** Word processors replace two hyphens with a dash. No flag begins with a dash, so it is safe to convert back, except in a body. */
 const withHyphens = (argument: string, index: number, argv: readonly string[]): string =>
-  /^--data-(raw|binary)$/.test(argv[index - 1] ?? '') ? argument : argument.replace(/^[\u2013\u2014](?=[a-z])/, '--');
+  /^(-d|--data(-\w+)?)$/.test(argv[index - 1] ?? '') ? argument : argument.replace(/^[\u2013\u2014](?=[a-z])/, '--');
 
 async function main(argv: readonly string[]): Promise<number> {
   // `quilt-swarm http://my-service/` is shorthand for `quilt-swarm run http://my-service/`.

@@ -38,7 +38,7 @@ export const usageErrorWriter = (argv: readonly string[]) => (text: string) => {
 };
 
 /** Flag names of other load testing tools, and their equivalents here. */
-const OTHER_TOOL_FLAGS: Readonly<Record<string, string>> = {
+export const OTHER_TOOL_FLAGS: Readonly<Record<string, string>> = {
   '--vus': '--users',
   '--virtual-users': '--users',
   '--concurrency': '--users',
@@ -51,11 +51,12 @@ const OTHER_TOOL_FLAGS: Readonly<Record<string, string>> = {
   '--time': '--for',
   '-d': '--for',
   '-t': '--for',
+  '-z': '--for',
+  '--requests': '--iterations',
   '--rps': '--rate',
   '--arrival-rate': '--rate',
   '-r': '--rate',
   '--http-debug': '--once',
-  '--data': '--data-binary',
   '--body': '--data-raw',
   '--body-file': '--data-binary',
   '-D': '--data-binary',

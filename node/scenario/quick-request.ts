@@ -1,22 +1,24 @@
 // Writes the request of a URL run as the keys of a behavior. The user's text is never expanded as a template, and the
 // credentials in it become variables, so that the scenario can be stored and shown.
 
-import { credentialsInScenario, credentialsOfHeader, headerCredentialSpans } from '../base/secrets.ts';
+import { credentialsInScenario, credentialsOfHeader, headerCredentialSpans, isSecretName } from '../base/secrets.ts';
 
 export interface QuickRequest {
-  /** The names are in lower case. */
+  /** Even the URL of a stream is requested like any other. */
+  readonly isPlainHttp?: boolean | undefined;
+  /** A flag was given that only plain HTTP takes. */
+  readonly hasHttpFlag?: boolean;
   readonly headers?: ReadonlyMap<string, string>;
-  readonly method?: string | undefined;
-  /** Bytes are sent from the file `bodyFile`, which the caller provides beside the scenario. */
-  readonly body?: string | Uint8Array | undefined;
-  readonly bodyFile?: string;
+  /** Keys of the behavior and of its request, whose texts are not templates. Undefined values are left out. */
+  readonly behaviorKeys?: Readonly<Record<string, unknown>>;
+  readonly requestKeys?: Readonly<Record<string, unknown>>;
   readonly timeoutMs?: number | undefined;
   readonly thinkMs?: number | undefined;
-  readonly insecureTls?: boolean | undefined;
   readonly sharesConnections?: boolean | undefined;
 }
 
-export const BODY_FILE = 'request.body';
+/** The names of the files that a URL run sends begin with this. */
+export const FILE_STEM = 'request';
 /** Arrivals must not queue in the generator when the target slows down, as they soon would in a pool of the default size. */
 const SHARED_CONNECTIONS_MAX = 1000;
 /** Half of the default `gracefulStop`. */
@@ -56,7 +58,8 @@ const quote = (text: string): string =>
 const textTemplate = (variables: QuickVariable[], stem: string, text: string): string =>
   credentialsInScenario(text).length > 0 ? declare(variables, stem, text, 'textWithCredentials') : literal(text);
 
-function headerTemplate(variables: QuickVariable[], name: string, value: string): string {
+function headerTemplate(variables: QuickVariable[], spelledName: string, value: string): string {
+  const name = spelledName.toLowerCase();
   const stem = `header_${name}`;
   const spans = headerCredentialSpans(name, value).filter(({ start, end }) => end > start);
   if (spans.length === 0) return textTemplate(variables, stem, value);
@@ -71,11 +74,35 @@ function headerTemplate(variables: QuickVariable[], name: string, value: string)
   return template + literal(value.slice(copiedTo));
 }
 
+/** Writes a value in YAML's flow style. A text is a credential if its key has a secret name. */
+function flowText(variables: QuickVariable[], key: string, value: unknown): string {
+  if (typeof value === 'string') {
+    const isCredential = value !== '' && isSecretName(key);
+    return quote(isCredential ? declare(variables, key, value, 'credential') : textTemplate(variables, key, value));
+  }
+  if (Array.isArray(value)) return `[${value.map((item) => flowText(variables, key, item)).join(', ')}]`;
+  if (typeof value !== 'object' || value === null) return String(value);
+  const members = Object.entries(value).filter(([, member]) => member !== undefined);
+  return `{ ${members.map(([name, member]) => `${quote(name)}: ${flowText(variables, stemOf(name, value), member)}`).join(', ')} }`;
+}
+
+/** Returns the key by which a member is named and judged. With an empty password, the user name is an API key. */
+function stemOf(name: string, parent: object): string {
+  if (name === 'user' && 'password' in parent && parent.password === '') return 'api_key';
+  if (name === 'password' && 'user' in parent) return 'auth_password';
+  return /^[A-Za-z]/.test(name) ? name : `field_${name}`;
+}
+
+const keyLines = (variables: QuickVariable[], keys: Readonly<Record<string, unknown>>): string[] =>
+  Object.entries(keys).flatMap(([key, value]) =>
+    value === undefined ? [] : `${key}: ${flowText(variables, key === 'text' ? 'body' : key, value)}`,
+  );
+
 /** Adds the request to the lines of a behavior. Those of `http` end with its request, and those of `webrtc` with its signaling. */
 export function withRequest(
   type: string,
   preset: readonly string[],
-  { headers = new Map(), method, body, bodyFile = BODY_FILE, timeoutMs, insecureTls, sharesConnections }: QuickRequest,
+  { headers = new Map(), behaviorKeys = {}, requestKeys = {}, timeoutMs, sharesConnections }: QuickRequest,
 ): { readonly behavior: readonly string[]; readonly variables: readonly QuickVariable[] } {
   const variables: QuickVariable[] = [];
   const before: string[] = [];
@@ -85,11 +112,9 @@ export function withRequest(
   if (type === 'webrtc') after.push(...headerLines.map((line) => `  ${line}`));
   else before.push(...headerLines);
   if (timeoutMs !== undefined) before.push(`${type === 'websocket' ? 'connectTimeout' : 'timeout'}: ${timeoutMs}ms`);
-  if (insecureTls) before.push('insecureTls: true');
+  before.push(...keyLines(variables, behaviorKeys));
   if (sharesConnections) before.push('connections: shared', `connectionsMax: ${SHARED_CONNECTIONS_MAX}`);
-  if (method !== undefined) after.push(`    method: ${quote(method)}`);
-  if (typeof body === 'string') after.push(`    text: ${quote(textTemplate(variables, 'body', body))}`);
-  else if (body !== undefined) after.push(`    file: ${quote(literal(`./${bodyFile}`))}   # the content of --data-binary`);
+  after.push(...keyLines(variables, requestKeys).map((line) => `    ${line}`));
   return { behavior: [...before, ...preset, ...after], variables };
 }
 

@@ -24,6 +24,8 @@ export interface QuickInit {
   readonly endpoints?: number | undefined;
   readonly rate?: number | undefined;
   readonly for?: number | undefined;
+  /** The number of requests of an HTTP run. `for` is then a limit, and must not be set together with `rate`. */
+  readonly iterations?: number | undefined;
   /** A one-line run keeps no cookies, so that its plan stays comparable with stored runs of the same command. */
   readonly isOneLine?: boolean;
   /** The only kind of media that a WHEP viewer subscribes to. */
@@ -54,29 +56,45 @@ export interface QuickParts {
  * Returns the scheme in lower case. An HTTP URL whose path ends in /whip or /whep has the scheme of that protocol, unless
  * the request has an option that only plain HTTP takes.
  */
-export function schemeOf(address: string, { method, thinkMs, sharesConnections }: QuickRequest = {}): string {
+export function schemeOf(address: string, { isPlainHttp, hasHttpFlag }: QuickRequest = {}): string {
   const scheme = address.slice(0, address.indexOf(':')).toLowerCase();
-  const isPlainHttp = method !== undefined || thinkMs !== undefined || sharesConnections === true;
   const { path } = partsOf(address);
   const protocol = /^[^?#]*\/(wh[ie]p)\/?([?#]|$)/.exec(path)?.[1];
-  return protocol === undefined || isPlainHttp || isStream(path) ? scheme : scheme.replace(/^http/, protocol);
+  return protocol === undefined || isPlainHttp || hasHttpFlag || isStream(path) ? scheme : scheme.replace(/^http/, protocol);
+}
+
+/** The time that a run with `iterations` may take besides its pauses, as `maxDuration` in k6. */
+const ITERATIONS_MS_MAX = 600_000;
+const THINK_MS = 1000;
+
+function loadOf({ endpoints, rate, iterations, for: lengthMs, request }: QuickInit, usersByDefault: number): string {
+  const users = endpoints ?? Math.min(usersByDefault, iterations ?? usersByDefault);
+  const level = rate === undefined ? `endpoints: ${users}` : `rate: ${rate}`;
+  if (iterations === undefined) {
+    const { ramp, hold } = quickStages(lengthMs ?? QUICK_MS);
+    return `{ ${level}, shape: [{ ramp: 100%, over: ${ramp} }, { hold: ${hold} }] }`;
+  }
+  const pausesMs = Math.ceil(iterations / users) * (request?.thinkMs ?? THINK_MS);
+  const stepMs = rate === undefined ? (lengthMs ?? ITERATIONS_MS_MAX + pausesMs) : Math.ceil((1000 * iterations) / rate);
+  return `{ ${level}, shape: [{ step: 100%, for: ${formatDuration(stepMs)} }] }`;
 }
 
 export function quickParts(input: string, init: QuickInit): QuickParts {
   const scheme = schemeOf(input, init.request);
-  // A stream has only one publisher.
-  const { endpoints = scheme.startsWith('whip') ? 1 : QUICK_USERS, rate, for: lengthMs = QUICK_MS, request = {} } = init;
+  const { rate, request = {} } = init;
+  // Each arrival sends one request, so their duration sets the number.
+  const iterations = rate === undefined ? init.iterations : undefined;
   const address = input.replace(/^wh[ie]ps?/i, scheme.endsWith('s') ? 'https' : 'http');
   const { host, origin, path } = partsOf(address);
-  const { ramp, hold } = quickStages(lengthMs);
-  const [type, preset, thresholds] = presetFor(scheme, { address, path, isArrival: rate !== undefined, thinkMs: request.thinkMs });
+  const [type, preset, thresholds] = presetFor(scheme, { address, path, isArrival: rate !== undefined, iterations, request });
   const plainBehavior = type === 'http' && init.isOneLine !== true ? preset.toSpliced(1, 0, 'cookies: true') : preset;
   const { behavior, variables } = withRequest(type, plainBehavior, request);
   return {
     name: slugify(host) || 'target',
     target: quote(origin),
     type,
-    load: `{ ${rate === undefined ? `endpoints: ${endpoints}` : `rate: ${rate}`}, shape: [{ ramp: 100%, over: ${ramp} }, { hold: ${hold} }] }`,
+    // A stream has only one publisher.
+    load: loadOf(init, scheme.startsWith('whip') ? 1 : QUICK_USERS),
     stay: rate === undefined ? null : '5s',
     settings: type === 'http' ? gracefulStopFor(request) : [],
     behavior: init.only === undefined ? behavior : [...behavior, `subscribe: { only: ${init.only} }`],
@@ -137,17 +155,18 @@ interface PresetInit {
   readonly address: string;
   readonly path: string;
   readonly isArrival: boolean;
-  readonly thinkMs: number | undefined;
+  readonly iterations: number | undefined;
+  readonly request: QuickRequest;
 }
 
-function presetFor(scheme: string, { address, path, isArrival, thinkMs }: PresetInit): Preset {
+function presetFor(scheme: string, { address, path, isArrival, iterations, request: { thinkMs, isPlainHttp } }: PresetInit): Preset {
   if (scheme.startsWith('wh')) {
     const name = scheme.slice(0, 4);
     // `webrtc_frozen` would fail an audio-only stream for lack of samples.
     const quality = name === 'whip' ? ['webrtc_dropped: rate<1%'] : ['webrtc_unrepaired: rate<1%', 'webrtc_bitrate: p(5)>0'];
     return ['webrtc', [`${name}:`, `  url: ${quote(address)}`], ['webrtc_join_failed: rate<1%', 'webrtc_join: p(95)<5000', ...quality]];
   }
-  if (scheme.startsWith('http') && isStream(path)) {
+  if (scheme.startsWith('http') && isStream(path) && !isPlainHttp) {
     const repeat = isArrival ? [] : ['repeat: true              # an on-demand stream may be shorter than the run'];
     return [
       'hls',
@@ -160,8 +179,14 @@ function presetFor(scheme: string, { address, path, isArrival, thinkMs }: Preset
     const pace = isArrival ? 'repeat: 1' : `${think.padEnd(25)} # between the requests of one virtual user`;
     return [
       'http',
-      ['baseUrl: ${targets.service}', pace, 'requests:', `  - url: ${quote(path)}`],
-      ['http_req_failed: rate<1%', 'http_req_duration: p(95)<2000'],
+      [
+        'baseUrl: ${targets.service}',
+        pace,
+        ...(iterations === undefined ? [] : [`iterations: ${iterations}`]),
+        'requests:',
+        `  - url: ${quote(path)}`,
+      ],
+      ['http_req_failed: rate<1%', 'http_req_duration: p(95)<2000', ...(iterations === undefined ? [] : ['iterations_left: value==0'])],
     ];
   }
   if (scheme.startsWith('ws')) {

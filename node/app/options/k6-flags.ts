@@ -1,8 +1,9 @@
 // Accepts the flags of `k6 run`. A k6 script gets them as they are. For any other scenario, --vus and --duration mean
-// --users and --for, and the others are refused with what to write instead.
+// --users and --for. A URL run also takes --iterations. The others are refused with what to write instead.
 
 import { type Command, Option } from 'commander';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
+import { parseLenientNumber } from '../../base/yaml/coerce.ts';
 import { K6_FLAGS } from '../../endpoints/k6/flags.ts';
 import type { LoadTotal } from '../../scenario/total.ts';
 import { wholeNumber } from '../finish.ts';
@@ -68,4 +69,22 @@ export function totalWithK6Flags<Total extends LoadTotal>(total: Total, { vus, d
   });
   if (vus === 0) problems.push({ code: 'QUILT_K6_FLAG', message: '--vus must be at least 1' });
   return problems.length > 0 ? fail(...problems) : ok({ ...total, endpoints: vus ?? total.endpoints, for: duration ?? total.for });
+}
+
+const ITERATIONS_FLAG = '--iterations=';
+const ITERATIONS_MAX = 1_000_000_000;
+
+/** Like `totalWithK6Flags`, for a URL. */
+export function urlLoadWithK6Flags<Total extends LoadTotal>(
+  total: Total,
+  flags: K6Flags,
+): Result<Total & { readonly iterations?: number }> {
+  const { own = [], others = [] } = Object.groupBy(flags.k6Flags ?? [], (word) => (word.startsWith(ITERATIONS_FLAG) ? 'own' : 'others'));
+  const load = totalWithK6Flags(total, { ...flags, k6Flags: others });
+  const text = own.at(-1)?.slice(ITERATIONS_FLAG.length);
+  if (!load.ok || text === undefined) return load;
+  const iterations = Number(parseLenientNumber(text) ?? text);
+  if (Number.isInteger(iterations) && iterations >= 1 && iterations <= ITERATIONS_MAX) return ok({ ...load.value, iterations });
+  const hint = "in a pasted curl command, -i means something else: put the word curl before curl's options";
+  return fail({ code: 'QUILT_K6_FLAG', message: `--iterations must be a whole number from 1 to ${ITERATIONS_MAX}`, hint });
 }

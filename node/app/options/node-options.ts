@@ -1,9 +1,8 @@
 // Flags shared by several commands that run nodes, their QUILT_* environment variables, and the default numbers of
 // nodes and workers. The flags of all commands that start a run are in run-flags.ts.
 
-import { type Command, InvalidArgumentError, Option } from 'commander';
+import { InvalidArgumentError, Option } from 'commander';
 import { parseDuration } from '../../base/duration.ts';
-import type { Problem } from '../../base/errors.ts';
 import { parseLenientNumber } from '../../base/yaml/coerce.ts';
 import type { FaultSchedule } from '../../plan/fault-types.ts';
 import { WORKERS_MAX } from '../../plan/held-connections.ts';
@@ -28,24 +27,6 @@ export const nodesOption = (): Option =>
   new Option('-n, --nodes <count>', `number of load generator nodes (default: one per CPU core needed, up to ${DEFAULT_NODES_MAX})`)
     .argParser(wholeNumber(1, NODES_MAX))
     .env('QUILT_NODES');
-
-/** Far more nodes than a test can use on one machine, so that no working command is refused. */
-const PLAUSIBLE_NODES = { max: 48, perCoreMax: 6 } as const;
-
-/** In ab and oha, -n is the number of requests. Here it would start that many processes. */
-export function requestCountProblems(command: Command, argv: readonly string[], cores: number): Problem[] {
-  const { nodes = 0 } = command.opts<{ nodes?: number }>();
-  const isShortFlag = command.getOptionValueSource('nodes') === 'cli' && !argv.some((argument) => /^--nodes(=|$)/.test(argument));
-  if (!isShortFlag || nodes <= Math.max(PLAUSIBLE_NODES.max, PLAUSIBLE_NODES.perCoreMax * cores)) return [];
-  const message = `-n ${nodes} would start ${nodes} load generator processes; it is not the number of requests`;
-  return [
-    {
-      code: 'QUILT_NODES_FLAG',
-      message,
-      hint: `set the load with --users or --rate, and --for; to start that many processes, write --nodes ${nodes}`,
-    },
-  ];
-}
 
 /** Returns the default number of local nodes for a plan. */
 export function nodesFor({ shards }: Plan, schedule?: FaultSchedule | null): number {

@@ -23,11 +23,11 @@ export const targetOption = (): Option =>
     (text, previous: readonly string[] = []) => [...previous, text],
   );
 
-const isService = (word: string): boolean => isAddress(word) || isAddress(scenarioArgument(word));
+export const isService = (word: string): boolean => isAddress(word) || isAddress(scenarioArgument(word));
 
 /** Whether a command line without a command means `run`. Flags may precede the address. */
 export const beginsWithAddress = ([first = '', ...rest]: readonly string[]): boolean =>
-  isService(first) || (first.startsWith('-') && rest.some(isService));
+  /^curl(\.exe)?$/.test(first) || isService(first) || (first.startsWith('-') && rest.some(isService));
 
 /** Returns a hint for a scenario file that does not exist. */
 export function missingScenarioHint(path: string): string {

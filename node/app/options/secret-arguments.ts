@@ -5,6 +5,8 @@ import { err } from '../../adapters/terminal.ts';
 import { createRedactor, type Redactor } from '../../base/redactor.ts';
 import { MASK } from '../../base/secrets.ts';
 import type { ValidScenario } from '../../plan/scenario-types.ts';
+import { isDataArgument } from '../../scenario/import/curl-body.ts';
+import { type CurlArgument, isOption, readCurlOption } from '../../scenario/import/curl-options.ts';
 import { isAddress } from '../../scenario/quick.ts';
 
 export type KnownSecrets = Pick<ValidScenario['secrets'], 'values' | 'variables'>;
@@ -28,18 +30,33 @@ function groupArguments(words: readonly string[]): { readonly words: readonly st
 export const withoutVariables = (words: readonly string[], names: readonly string[]): string[] =>
   groupArguments(words).flatMap((group) => (group.name !== undefined && names.includes(group.name) ? [] : group.words));
 
-/** Both match the flag at the start of a word. -H may follow other short flags, as in -kH. */
-const HEADER_FLAG = /^(?:-[kqw]*H|--header(?:=|$))/;
-const BODY_FLAG = /^--data-(?:raw|binary)(?:=|$)/;
+/** Without the word `curl`, these are our own flags. */
+const OWN_FLAG = /^(-[deimsuwc]|--(json|proxy)(=|$))/;
 
-/** Masks the values of a flag, which are either the rest of its word or the next word. */
-function maskValuesOf(flag: RegExp, words: readonly string[], mask: (value: string) => string): string[] {
-  return words.map((word, index) => {
-    const previous = words[index - 1] ?? '';
-    if (flag.exec(previous)?.[0] === previous) return mask(word);
-    const [prefix] = flag.exec(word) ?? [];
-    return prefix === undefined ? word : prefix + mask(word.slice(prefix.length));
-  });
+function maskCurlValue({ name, value = '' }: CurlArgument, redactor: Redactor): string {
+  if (name === 'header') return maskHeader(value, redactor);
+  if (name === 'cookie') return value.includes('=') ? redactor.field('cookie', value) : value;
+  if (name === 'pass' || name === 'oauth2-bearer') return MASK;
+  // With an empty password, the user name is an API key.
+  if (name === 'user' || name === 'proxy-user') return value.replace(/^[^:]+(?=:$)|(?<=^[^:]*:).+/s, MASK);
+  if (name === 'cert') return value.replace(/(?<=^[^:]{2,}:).+/s, MASK);
+  return isDataArgument({ name }) || /^(form|url|referer|proxy)/.test(name) ? redactor.text(value) : value;
+}
+
+/** Masks the values of curl's options, which are either the rest of their word or the next word. */
+function maskCurlOptions(words: readonly string[], redactor: Redactor): string[] {
+  const masked = [...words];
+  let isWholeCommand = false;
+  for (let at = 0; at < words.length; at++) {
+    const word = words[at] as string;
+    isWholeCommand ||= /^curl(\.exe)?$/.test(word);
+    const option = isOption(word) && (isWholeCommand || !OWN_FLAG.test(word)) ? readCurlOption(word, words[at + 1]) : undefined;
+    const argument = option?.ok ? option.value.curlArguments.at(-1) : undefined;
+    if (!option?.ok || !argument?.value) continue;
+    at += option.value.wordCount - 1;
+    masked[at] = (words[at] as string).slice(0, -argument.value.length) + maskCurlValue(argument, redactor);
+  }
+  return masked;
 }
 
 function maskHeader(header: string, redactor: Redactor): string {
@@ -50,9 +67,7 @@ function maskHeader(header: string, redactor: Redactor): string {
 /** Paths and other settings keep their text, even if a password happens to be a part of it. */
 export function maskArguments(words: readonly string[], secrets: KnownSecrets): string[] {
   const [byValue, bySyntax] = [createRedactor(secrets.values), createRedactor()];
-  const withMaskedHeaders = maskValuesOf(HEADER_FLAG, words, (header) => maskHeader(header, byValue));
-  const withMaskedRequest = maskValuesOf(BODY_FLAG, withMaskedHeaders, byValue.text);
-  const masked = groupArguments(withMaskedRequest).flatMap(({ words: group, name }) =>
+  const masked = groupArguments(maskCurlOptions(words, byValue)).flatMap(({ words: group, name }) =>
     name !== undefined && secrets.variables.includes(name)
       ? group.map((word) => word.replace(/^((?:--(?:variable|env)=|(?!--(?:variable|env)=))[^=]*=).+/s, `$1${MASK}`))
       : group,
@@ -68,7 +83,7 @@ export function hideSecretArguments(secrets: KnownSecrets): void {
   const masked = maskArguments(words, secrets);
   if (masked.every((word, index) => word === words[index])) return;
   process.title = ['quilt-swarm', ...masked].join(' ');
-  const hasRequestFlag = words.some((word) => HEADER_FLAG.test(word) || BODY_FLAG.test(word));
+  const hasRequestFlag = maskCurlOptions(words, createRedactor(secrets.values)).some((word, index) => word !== words[index]);
   const saferFlags = hasRequestFlag ? '--header @FILE or --data-binary @FILE' : '--env-file FILE or -e NAME';
   err(`note: a secret on the command line can be read from the process list and the shell history: use ${saferFlags}`);
 }

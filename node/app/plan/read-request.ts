@@ -1,20 +1,17 @@
-// Checks the request flags against the kind of URL, and reads their headers and body as curl does. No problem quotes a
-// header, because a malformed one may hold a credential anywhere.
+// Reads the request of a URL run: checks the flags against the kind of URL, passes them to the reader of curl's
+// arguments, and loads the files that they name.
 
+import { basename } from 'node:path';
+import { err } from '../../adapters/terminal.ts';
 import { readFileOrPipe } from '../../adapters/whole-file.ts';
-import { decodeText } from '../../base/decode-text.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
-import { headerNameSchema } from '../../plan/option-schemas.ts';
+import { sanitizeLine } from '../../base/sanitize-text.ts';
 import { BUNDLE_BYTES_MAX } from '../../runtime/scenario-bundle.ts';
-import { quickParts } from '../../scenario/quick.ts';
-import type { QuickRequest } from '../../scenario/quick-request.ts';
-import { type BodyArgument, givenRequestFlags, type RequestFlags } from '../options/request-flags.ts';
-
-/** Servers refuse far smaller request heads. */
-const HEADER_FILE_BYTES_MAX = 1024 * 1024;
-const DEFAULT_CONTENT_TYPE = 'application/x-www-form-urlencoded';
-/** The client adds these headers itself, and a scenario cannot remove them. */
-const AUTOMATIC_HEADERS = ['host', 'user-agent', 'connection', 'content-length', 'content-type'];
+import { type CurlCommand, expectedStatusesOf, readCurl, TLS_FILE_KEYS } from '../../scenario/import/curl-command.ts';
+import { type CurlArgument, curlProblem, unsupportedOption } from '../../scenario/import/curl-options.ts';
+import { type QuickInit, quickParts } from '../../scenario/quick.ts';
+import { FILE_STEM, type QuickRequest } from '../../scenario/quick-request.ts';
+import { givenRequestFlags, type RequestFlags } from '../options/request-flags.ts';
 
 const SCENARIO_KEYS: Readonly<Record<string, string>> = {
   '--header': 'headers',
@@ -28,107 +25,174 @@ const SCENARIO_KEYS: Readonly<Record<string, string>> = {
 };
 
 const CONNECTION_FLAGS = ['--header', '--timeout', '--insecure'];
-const URL_KINDS: Readonly<Record<string, { readonly label: string; readonly flags: readonly string[] }>> = {
-  http: { label: 'an HTTP URL', flags: Object.keys(SCENARIO_KEYS) },
-  websocket: { label: 'a WebSocket URL', flags: CONNECTION_FLAGS },
-  hls: { label: 'an HLS URL', flags: CONNECTION_FLAGS },
-  webrtc: { label: 'a WHIP or WHEP URL', flags: CONNECTION_FLAGS },
-};
-const CALL_KIND = { label: 'a SIP or H.323 address', flags: [] as readonly string[] };
+/** Other names for those, and what a browser adds to a copied command. */
+const CURL_CONNECTION_FLAGS = ['--cookie', '--referer', '--oauth2-bearer', '--user-agent', '--max-time', '--globoff', '--compressed'];
+const URL_KINDS: Readonly<Record<string, string>> = { websocket: 'a WebSocket URL', hls: 'an HLS URL', webrtc: 'a WHIP or WHEP URL' };
+/** A browser's copy of a WebSocket handshake has these headers, which the client generates. */
+const HANDSHAKE_HEADER = /^(accept|connection|upgrade|sec-websocket-(key|version|extensions))$/i;
+const IMPORT_HINT = 'to test several requests as a journey, paste the command into quilt-swarm new --from -';
 
-const problem = (message: string, hint: string): Problem => ({ code: 'QUILT_REQUEST_FLAG', message, hint });
-const givenNames = (flags: RequestFlags): string[] => [...new Set(givenRequestFlags(flags).map(([name]) => name))];
+const givenNames = (flags: RequestFlags): string[] =>
+  [...new Set(givenRequestFlags(flags).map(([name]) => name))].filter((name) => name.startsWith('-'));
 
 /** Refuses the request flags of a command that has no URL. */
 export const requestFlagsWithoutUrl = (flags: RequestFlags): Problem[] =>
   givenNames(flags).map((name) =>
-    problem(`${name} applies only to a URL`, `in a scenario file, set ${SCENARIO_KEYS[name]} in the group's behavior`),
+    curlProblem(
+      `${name} applies only to a URL`,
+      `in a scenario file, set ${SCENARIO_KEYS[name] ?? 'its equivalent'} in the group's behavior`,
+    ),
   );
 
 /** Returns the part of the request that needs no file. */
 export const requestOptionsOf = (flags: RequestFlags): QuickRequest => ({
-  method: flags.method ?? (flags.body?.length ? 'POST' : undefined),
+  isPlainHttp: flags.isCurlCommand,
+  hasHttpFlag: givenNames(flags).some((name) => !CONNECTION_FLAGS.includes(name) && !CURL_CONNECTION_FLAGS.includes(name)),
   timeoutMs: flags.timeout,
   thinkMs: flags.think,
-  insecureTls: flags.insecure,
   sharesConnections: flags.reuseConnections,
 });
 
-function unsupportedFlags(address: string, flags: RequestFlags): Problem[] {
-  const kind = URL_KINDS[quickParts(address, { request: requestOptionsOf(flags) }).type] ?? CALL_KIND;
-  const accepted = kind.flags.length === 0 ? 'no request options' : `only ${kind.flags.join(', ')}`;
-  const hint = `it takes ${accepted}; for other settings, create a scenario with quilt-swarm new URL`;
-  const unsupported = givenNames(flags).filter((name) => !kind.flags.includes(name));
-  return unsupported.map((name) => problem(`${name} does not apply to ${kind.label}`, hint));
-}
-
-/** Reads the file of an argument `@FILE`, or standard input for `@-`. */
-async function readArgumentFile(flag: string, argument: string, bytesMax: number): Promise<Result<Uint8Array>> {
-  const bytes = await readFileOrPipe(argument === '@-' ? '/dev/stdin' : argument.slice(1), bytesMax);
-  if (bytes.ok) return bytes;
-  const hint = 'the text after @ names a file, relative to the current folder';
-  return fail(...bytes.problems.map(({ code, message }) => ({ code, message: `${flag}: ${message}`, hint })));
-}
-
-/** Is null for `Name:`, which asks not to send the header. `Name;` sends an empty one. */
-type Header = readonly [name: string, value: string] | null;
-
-function parseHeader(line: string, place: string): Result<Header> {
-  const invalid = (reason: string) => fail(problem(`${place} ${reason}`, "write it in quotes, as in -H 'Accept: application/json'"));
-  const [, writtenName, writtenValue] = /^([^:]*)(?::(.*)|;)$/s.exec(line) ?? [];
-  if (writtenName === undefined) return invalid('has no colon after its name');
-  if (!headerNameSchema.safeParse(writtenName).success) return invalid('has no valid header name before its colon');
-  const name = writtenName.toLowerCase();
-  if (writtenValue === undefined) return ok([name, '']);
-  if (/(?!\t)\p{Cc}/u.test(writtenValue)) return invalid('contains a line break or another control character');
-  const value = writtenValue.replace(/^[ \t]+|[ \t]+$/g, '');
-  if (value !== '') return ok([name, value]);
-  if (!AUTOMATIC_HEADERS.includes(name)) return ok(null);
-  return fail(problem(`${place} would remove ${name}, which is not supported`, 'give the header a value'));
-}
-
-async function readHeaders(argument: string, index: number): Promise<Result<Header>[]> {
-  if (!argument.startsWith('@')) return [parseHeader(argument, `--header number ${index + 1}`)];
-  const bytes = await readArgumentFile('--header', argument, HEADER_FILE_BYTES_MAX);
-  const decoded = bytes.ok ? decodeText(bytes.value) : bytes;
-  if (!decoded.ok) return [decoded];
-  const lines = decoded.value.text.split(/\r?\n/);
-  return lines.flatMap((line, lineIndex) => (line.trim() === '' ? [] : parseHeader(line, `line ${lineIndex + 1} of --header ${argument}`)));
-}
-
-/** A scenario has one value for each name, so repeated headers become a list (RFC 9110, 5.3; RFC 6265, 5.4). */
-function combineHeaders(headers: readonly Header[]): Map<string, string> {
-  const combined = new Map<string, string>();
-  for (const [name, value] of headers.filter((header) => header !== null)) {
-    const separator = name === 'cookie' ? '; ' : ', ';
-    combined.set(name, combined.has(name) ? `${combined.get(name)}${separator}${value}` : value);
+/** Refuses the flags for the load that contradict each other or the kind of URL. */
+export function urlLoadProblems(address: string, flags: RequestFlags, { rate, iterations, for: lengthMs }: QuickInit): Problem[] {
+  const problems: Problem[] = [];
+  if (flags.think !== undefined && rate !== undefined) {
+    const hint = 'remove --think, or use --users in place of --rate';
+    problems.push(curlProblem('--think does not apply with --rate, because each arrival sends one request', hint));
   }
-  return combined;
+  if (iterations === undefined) return problems;
+  if (quickParts(address, { request: requestOptionsOf(flags) }).type !== 'http')
+    problems.push(curlProblem('--iterations applies only to the URL of an HTTP request', 'set the duration with --for'));
+  else if (rate !== undefined && lengthMs !== undefined)
+    problems.push(curlProblem('--iterations and --rate already set the duration', 'remove --for or --iterations'));
+  return problems;
 }
 
-const readBodyPart = async ({ flag, value }: BodyArgument): Promise<Result<string | Uint8Array>> =>
-  flag === '--data-binary' && value.startsWith('@') ? readArgumentFile(flag, value, BUNDLE_BYTES_MAX) : ok(value);
-
-/** Several parts are the fields of a form. */
-function joinBody(parts: readonly (string | Uint8Array)[]): QuickRequest['body'] {
-  if (parts.length <= 1) return parts[0];
-  if (parts.every((part) => typeof part === 'string')) return parts.join('&');
-  const separated = parts.flatMap((part) => [Buffer.from('&'), Buffer.from(part)]).slice(1);
-  return Buffer.concat(separated);
+function inapplicableFlags(type: string, flags: RequestFlags): Problem[] {
+  if (type === 'http') return [];
+  const label = URL_KINDS[type];
+  const accepted = label === undefined ? [] : [...CONNECTION_FLAGS, ...CURL_CONNECTION_FLAGS];
+  const acceptedText = label === undefined ? 'no request options' : `only ${CONNECTION_FLAGS.join(', ')}`;
+  const hint = `it takes ${acceptedText}; for other settings, create a scenario with quilt-swarm new URL`;
+  const names = givenNames(flags).filter((name) => !accepted.includes(name));
+  return names.map((name) => curlProblem(`${name} does not apply to ${label ?? 'a SIP or H.323 address'}`, hint));
 }
 
-const valuesOf = <Value>(results: readonly Result<Value>[]): Value[] => results.flatMap((result) => (result.ok ? [result.value] : []));
+const curlArgumentsOf = (address: string, { header = [], method, insecure, curlArguments = [] }: RequestFlags): CurlArgument[] => [
+  { name: 'url', value: address },
+  ...header.map((value) => ({ name: 'header', value }) as const),
+  ...(method === undefined ? [] : [{ name: 'request', value: method } as const]),
+  ...(insecure ? [{ name: 'insecure' } as const] : []),
+  ...curlArguments,
+];
 
-/** Fails with QUILT_REQUEST_FLAG, or with the problem of a file that cannot be read. */
-export async function readRequest(address: string, flags: RequestFlags): Promise<Result<QuickRequest>> {
-  const unsupported = unsupportedFlags(address, flags);
-  if (unsupported.length > 0) return fail(...unsupported);
-  const headerResults = (await Promise.all((flags.header ?? []).map(readHeaders))).flat();
-  const bodyResults = await Promise.all((flags.body ?? []).map(readBodyPart));
-  const problems = [...headerResults, ...bodyResults].flatMap((result) => (result.ok ? [] : result.problems));
+/** Refuses what makes sense for curl or for an import, but not for one request under load. */
+function singleRequestProblems({ urls, hasUrlPattern }: CurlCommand, { curlArguments = [], isCurlCommand }: RequestFlags): Problem[] {
+  const has = (test: (argument: CurlArgument) => boolean): boolean => curlArguments.some(test);
+  const problems: Problem[] = [];
+  if (urls.length > 1 || has(({ name }) => name === 'next'))
+    problems.push(curlProblem('the command has more than one URL', `put quotes around a value that contains spaces; ${IMPORT_HINT}`));
+  if (hasUrlPattern && isCurlCommand)
+    problems.push(curlProblem('curl would expand the {...} or [...] in the URL', 'add --globoff to send the URL as it is written'));
+  if (has(({ name, value = '' }) => name === 'cookie' && value !== '' && !value.includes('=')))
+    problems.push(unsupportedOption('--cookie with a file', "give the cookies themselves, as in -b 'name=value'"));
+  if (has(({ name, value = '' }) => name === 'user' && !value.includes(':')))
+    problems.push(curlProblem('--user has no password', 'write --user NAME:PASSWORD; the number of virtual users is --users'));
+  return problems;
+}
+
+/** Reads each file once, because it may be a pipe. The path `-` is standard input. */
+async function readFiles(flagsByPath: ReadonlyMap<string, string>): Promise<Result<Map<string, Uint8Array>>> {
+  const contents = new Map<string, Uint8Array>();
+  const problems: Problem[] = [];
+  for (const [path, flag] of flagsByPath) {
+    const bytes = await readFileOrPipe(path === '-' ? '/dev/stdin' : path, BUNDLE_BYTES_MAX);
+    const hint = 'the option names a file, relative to the current folder';
+    if (bytes.ok) contents.set(path, bytes.value);
+    else problems.push(...bytes.problems.map(({ code, message }) => ({ code, message: `${flag}: ${message}`, hint })));
+  }
+  return problems.length > 0 ? fail(...problems) : ok(contents);
+}
+
+/** The files that the scenario itself refers to, each with its flag. */
+function attachedFiles({ body, tls }: CurlCommand): (readonly [path: string, flag: string])[] {
+  const parts = body !== null && 'parts' in body ? body.parts : [];
+  return [
+    ...(body !== null && 'path' in body ? [[body.path, '--upload-file'] as const] : []),
+    ...parts.flatMap(({ path }) => (path === undefined ? [] : [[path, '--form'] as const])),
+    ...TLS_FILE_KEYS.flatMap((key) => (tls[key] === undefined ? [] : [[tls[key], key === 'ca' ? '--cacert' : '--cert'] as const])),
+  ];
+}
+
+/** Returns the keys of the body. `attach` adds a file to the scenario, and returns its path there. */
+function bodyKeysOf({ body }: CurlCommand, read: (path: string) => Uint8Array, attach: (suffix: string, bytes: Uint8Array) => string) {
+  if (body === null) return {};
+  if ('text' in body) return body;
+  if (!('parts' in body)) return { file: attach('body', 'bytes' in body ? body.bytes : read(body.path)) };
+  const fields = body.parts.map(({ name, text, path, file, type }, index) => {
+    if (path !== undefined) return { name, part: { file: attach(`part${index + 1}`, read(path)), name: file ?? basename(path), type } };
+    return { name, part: type === undefined && file === undefined ? text : { text, name: file, type: type ?? 'text/plain' } };
+  });
+  const byName = [...Map.groupBy(fields, ({ name }) => name)];
+  return { multipart: Object.fromEntries(byName.map(([name, repeated]) => [name, repeated.map(({ part }) => part)])) };
+}
+
+export interface UrlRequest extends QuickRequest {
+  /** The URL that curl would request. */
+  readonly address: string;
+  /** The files to put beside the scenario, by their names. */
+  readonly files: ReadonlyMap<string, Uint8Array>;
+}
+
+/** Fails with QUILT_REQUEST_FLAG, or with the problem of a file that cannot be read. The names of the files begin with `fileStem`. */
+export async function readRequest(address: string, flags: RequestFlags, fileStem = FILE_STEM): Promise<Result<UrlRequest>> {
+  const { isCurlCommand = false } = flags;
+  const { type } = quickParts(address, { request: requestOptionsOf(flags) });
+  const inapplicable = inapplicableFlags(type, flags);
+  if (inapplicable.length > 0) return fail(...inapplicable);
+  const files = new Map<string, Uint8Array>();
+  if (type === 'sip' || type === 'h323') return ok({ address, files });
+  // The reader cannot wait for a file, so a first pass finds those that it needs.
+  const curlArguments = curlArgumentsOf(address, flags);
+  const flagsByPath = new Map<string, string>();
+  const noteFile = (path: string, flag: string): Uint8Array => {
+    flagsByPath.set(path, flag);
+    return new Uint8Array();
+  };
+  const draft = readCurl(curlArguments, { readFile: noteFile }, isCurlCommand);
+  if (!draft.ok) return draft;
+  const problems = singleRequestProblems(draft.value, flags);
   if (problems.length > 0) return fail(...problems);
-  const headers = combineHeaders(valuesOf(headerResults));
-  const body = joinBody(valuesOf(bodyResults));
-  if (body !== undefined && !headers.has('content-type')) headers.set('content-type', DEFAULT_CONTENT_TYPE);
-  return ok({ ...requestOptionsOf(flags), headers, body });
+  const contents = await readFiles(new Map([...flagsByPath, ...attachedFiles(draft.value)]));
+  if (!contents.ok) return contents;
+  const readFile = (path: string): Uint8Array => contents.value.get(path) ?? new Uint8Array();
+  const read = readCurl(curlArguments, { readFile }, isCurlCommand);
+  if (!read.ok) return read;
+  const command = read.value;
+  for (const note of command.notes) err(`note: ${sanitizeLine(note)}`);
+  const attach = (suffix: string, bytes: Uint8Array): string => {
+    files.set(`${fileStem}.${suffix}`, bytes);
+    return `./${fileStem}.${suffix}`;
+  };
+  const tls: Record<string, string> = { ...command.tls };
+  for (const key of TLS_FILE_KEYS) if (tls[key] !== undefined) tls[key] = attach(key, readFile(tls[key]));
+  const { timeoutMs = flags.timeout, ...limits } = command.limits;
+  const { method, login } = command;
+  const isHandshake = isCurlCommand && type === 'websocket';
+  const stopsAtRedirect = isCurlCommand && type === 'http' && !command.followsRedirects;
+  return ok({
+    ...requestOptionsOf(flags),
+    address: command.urls[0] ?? address,
+    files,
+    timeoutMs,
+    headers: new Map(command.headers.filter(([name]) => !(isHandshake && HANDSHAKE_HEADER.test(name)))),
+    behaviorKeys: {
+      ...command.options,
+      ...limits,
+      ...(Object.keys(tls).length > 0 && { tls }),
+      ...(login && { auth: { [login.kind]: { user: login.user, password: login.password } } }),
+      ...(stopsAtRedirect && { redirects: 0, expect: expectedStatusesOf(command) }),
+    },
+    requestKeys: { method, ...bodyKeysOf(command, readFile, attach) },
+  });
 }

@@ -26,7 +26,6 @@ import { isK6Script } from '../../scenario/import/other-tools.ts';
 import { NO_MEETINGS } from '../../scenario/meeting-total.ts';
 import { parseScenario } from '../../scenario/parse.ts';
 import { isAddress, type QuickInit, quickRun, schemeOf } from '../../scenario/quick.ts';
-import { BODY_FILE } from '../../scenario/quick-request.ts';
 import { redactProblems } from '../../scenario/secrets.ts';
 import { type LoadTotal, writeTotal } from '../../scenario/total.ts';
 import { UNKNOWN_TYPE } from '../../scenario/validate/groups.ts';
@@ -38,11 +37,11 @@ import { compileModule } from '../compile/compile-module.ts';
 import { convertWithFfmpeg } from '../media/convert-file.ts';
 import { importClip } from '../media/import-clip.ts';
 import { importSpeech } from '../media/import-speech.ts';
-import { type K6Flags, totalWithK6Flags } from '../options/k6-flags.ts';
+import { type K6Flags, totalWithK6Flags, urlLoadWithK6Flags } from '../options/k6-flags.ts';
 import type { RequestFlags } from '../options/request-flags.ts';
 import { missingScenarioHint } from '../options/scenario-argument.ts';
 import { givenVariableNames, readVariables, type VariableFlags } from '../options/variable-sources.ts';
-import { readRequest, requestFlagsWithoutUrl, requestOptionsOf } from './read-request.ts';
+import { readRequest, requestFlagsWithoutUrl, requestOptionsOf, urlLoadProblems } from './read-request.ts';
 import {
   atOptionsKey,
   type GeneratedScenario,
@@ -122,7 +121,11 @@ export const readScenario = async (source: ScenarioSource): ReturnType<ReadScena
   const localFiles = folder === null ? NO_FILES : scenarioFiles(folder, extrasFolder);
   const isInMemory = (path: string): boolean => source.built?.has(normalize(path)) === true;
   const fileExists = (path: string): boolean => isInMemory(path) || localFiles.fileExists(path);
-  const files = { ...localFiles, fileExists, ...(source.assumesPrograms && { commandExists: () => true }) };
+  const read = (path: string): Result<Uint8Array> => {
+    const bytes = source.built?.get(normalize(path));
+    return bytes === undefined ? localFiles.read(path) : ok(bytes);
+  };
+  const files = { ...localFiles, fileExists, read, ...(source.assumesPrograms && { commandExists: () => true }) };
   const builder = folder === null || source.isUnpacked ? undefined : builderIn(folder, extrasFolder);
   for (const [path, bytes] of source.built ?? []) builder?.built.set(path, bytes);
   const derived = mayRunCode ? derivedFilesOf(files, builder) : NO_DERIVED_FILES;
@@ -189,23 +192,19 @@ function addressProblems(address: string, problems: readonly Problem[]): Problem
   return redactStrings([...problems], createRedactor().name);
 }
 
-/** Generates the scenario of a URL run. Its body file may be anywhere, or a pipe, so it enters the bundle as a built file. */
+/** Generates the scenario of a URL run. Its files may be anywhere, or pipes, so they enter the bundle as built files. */
 async function readAddress(address: string, flags: VariableFlags & RequestFlags, extrasFolder: string | null, load: QuickInit) {
-  if (flags.think !== undefined && load.rate !== undefined) {
-    const message = '--think does not apply with --rate, because each arrival sends one request';
-    return fail({ code: 'QUILT_REQUEST_FLAG', message, hint: 'remove --think, or use --users in place of --rate' });
-  }
+  const loadProblems = urlLoadProblems(address, flags, load);
+  if (loadProblems.length > 0) return fail(...loadProblems);
   const request = await readRequest(address, flags);
   if (!request.ok) return request;
-  const { text, variables: credentials } = quickRun(address, { ...load, request: request.value });
+  const { text, variables: credentials } = quickRun(request.value.address, { ...load, request: request.value });
   const given = await readVariables(flags, text);
   if (!given.ok) return given;
   // The request flags override the environment. The password in a URL may be a placeholder for a variable.
   const { password: _password, ...requestCredentials } = credentials;
   const variables = { ...credentials, ...given.value, ...requestCredentials };
-  const { body } = request.value;
-  const built = new Map(body instanceof Uint8Array ? [[BODY_FILE, body]] : []);
-  const read = await readScenario({ text, file: address, folder: '.', variables, extrasFolder, built });
+  const read = await readScenario({ text, file: address, folder: '.', variables, extrasFolder, built: request.value.files });
   return read.ok ? ok({ ...read.value, text, variables, name: GENERATED_SCENARIO_NAME }) : fail(...addressProblems(address, read.problems));
 }
 
@@ -244,8 +243,11 @@ export async function readScenarioFile(
   }
   if (flags.target !== undefined && (isAddress(path) || !isScriptPath(path))) return fail(TARGET_WITHOUT_SCRIPT);
   if (total.meetings !== undefined && isAddress(path)) return fail(NO_MEETINGS);
+  if (isAddress(path)) {
+    const urlLoad = urlLoadWithK6Flags(total, flags);
+    return urlLoad.ok ? readAddress(path, flags, extrasFolder, urlLoad.value) : urlLoad;
+  }
   const load = totalWithK6Flags(total, flags);
-  if (isAddress(path)) return load.ok ? readAddress(path, flags, extrasFolder, load.value) : load;
   const requestProblems = requestFlagsWithoutUrl(flags);
   if (requestProblems.length > 0) return fail(...requestProblems);
   const bytes = await readFileOrPipe(path, isScriptPath(path) ? BUNDLE_BYTES_MAX : SCENARIO_FILE_BYTES_MAX);

@@ -10,6 +10,7 @@ import { err } from '../../adapters/terminal.ts';
 import { DISK_FULL, EXIT, fail, isDiskFull, ok, type Result } from '../../base/errors.ts';
 import type { ValidScenario } from '../../plan/scenario-types.ts';
 import { createRunFolder, dropRunFolder, isIncompleteRunFolder, RUN_FILES } from '../../runtime/run-folder.ts';
+import { CURL_WORD } from '../options/curl-arguments.ts';
 import { maskArguments } from '../options/secret-arguments.ts';
 import type { VariableFlags } from '../options/variable-sources.ts';
 
@@ -124,9 +125,17 @@ const PRESENTATION_FLAGS = new Set(['-q', '--quiet', '--json', '--no-color', '--
 
 /** Returns the arguments that repeat the run, starting with the command. The cost must be confirmed again. */
 export function rerunArgs({ verb, nodes, words }: StartRecord): readonly string[] {
-  const kept = words.filter((word) => !PRESENTATION_FLAGS.has(word));
-  const hasNodes = kept.some((word) => /^(-n\d*|--nodes(=.*)?)$/.test(word));
-  return [verb, ...kept, ...(verb === 'run' && !hasNodes ? ['-n', String(nodes)] : [])];
+  const [own, curlCommand] = splitAtCurl(words);
+  const kept = own.filter((word) => !PRESENTATION_FLAGS.has(word));
+  const hasNodes = [...kept, ...curlCommand].some((word) => /^(-n\d*|--nodes(=.*)?)$/.test(word));
+  const keptOfCurl = curlCommand.filter((word) => word === '--json' || !PRESENTATION_FLAGS.has(word));
+  return [verb, ...kept, ...(verb === 'run' && !hasNodes ? ['-n', String(nodes)] : []), ...keptOfCurl];
+}
+
+/** After the word `curl`, the short flags and --json are not ours. */
+function splitAtCurl(words: readonly string[]): readonly [own: readonly string[], curlCommand: readonly string[]] {
+  const at = words.indexOf(CURL_WORD);
+  return at < 0 ? [words, []] : [words.slice(0, at), words.slice(at)];
 }
 
 const FORM_FLAGS =
@@ -137,9 +146,14 @@ const FORM_FLAGS_JOINED = /^-[en]./;
 export function argsBeyondForm(record: StartRecord): readonly string[] {
   const extraArgs: string[] = [];
   let isValue = false;
+  let isInCurlCommand = false;
   for (const word of rerunArgs(record).slice(1)) {
-    const isForm: boolean = !isValue && (FORM_FLAGS.test(word) || FORM_FLAGS_JOINED.test(word));
-    if (!isForm && !isValue && word !== record.scenario) extraArgs.push(word);
+    isInCurlCommand ||= word === CURL_WORD;
+    const mayBeOwn = !isInCurlCommand || word.startsWith('--');
+    const isForm: boolean = !isValue && mayBeOwn && (FORM_FLAGS.test(word) || FORM_FLAGS_JOINED.test(word));
+    const isScenario = word === record.scenario && !isInCurlCommand;
+    if (isScenario && extraArgs.at(-1) === '--url') extraArgs.pop();
+    if (!isForm && !isValue && !isScenario) extraArgs.push(word);
     isValue = isForm && FORM_FLAGS.test(word) && !word.includes('=');
   }
   return extraArgs;

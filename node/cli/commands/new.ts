@@ -4,7 +4,7 @@
 
 import { existsSync, writeFileSync } from 'node:fs';
 import { networkInterfaces } from 'node:os';
-import { basename, dirname, extname } from 'node:path';
+import { basename, dirname, extname, join } from 'node:path';
 import { Command, Option } from 'commander';
 import { err, out } from '../../adapters/terminal.ts';
 import { finishWithProblems, runCommand } from '../../app/finish.ts';
@@ -36,8 +36,8 @@ interface Scenario {
   readonly text: string;
   readonly notes: readonly string[];
   readonly secrets?: Readonly<Record<string, string>>;
-  /** The content of the file that the scenario sends as its request body. */
-  readonly body?: Uint8Array;
+  /** The files that its request sends, by their paths. */
+  readonly files?: ReadonlyMap<string, Uint8Array>;
 }
 
 const baseOf = (file: string): string => basename(file, extname(file));
@@ -50,19 +50,19 @@ const defaultFileFor = ({ from, type }: Flags): string =>
       ? 'scenario.yaml'
       : `${baseOf(from)}.yaml`;
 
-const bodyFileOf = (file: string): string => `${file.replace(/\.ya?ml$/i, '')}.body`;
-
 async function scenarioForUrl(file: string, url: string, flags: Flags): Promise<Result<Scenario>> {
-  const read = await readRequest(url, flags);
+  const read = await readRequest(url, flags, basename(file).replace(/\.ya?ml$/i, ''));
   if (!read.ok) return read;
-  const bodyFile = bodyFileOf(file);
-  const request = { ...read.value, bodyFile: basename(bodyFile) };
-  const text = addressStarter(url, request);
-  const secrets = variableValues(quickParts(url, { request }).variables);
-  if (!(request.body instanceof Uint8Array)) return ok({ text, notes: [], secrets });
-  if (existsSync(bodyFile) && !flags.force)
-    return fail({ code: 'QUILT_FILE', file: bodyFile, message: 'already exists', hint: 'use --force to overwrite it' });
-  return ok({ text, notes: [`the request body is copied to ${bodyFile}`], secrets, body: request.body });
+  const request = read.value;
+  const files = new Map([...request.files].map(([name, bytes]) => [join(dirname(file), name), bytes]));
+  const existing = flags.force ? undefined : [...files.keys()].find((path) => existsSync(path));
+  if (existing !== undefined)
+    return fail({ code: 'QUILT_FILE', file: existing, message: 'already exists', hint: 'use --force to overwrite it' });
+  const notes = [...files.keys()].map(
+    (path) => `${path.endsWith('.body') ? 'the request body' : 'a file of the request'} is copied to ${path}`,
+  );
+  const secrets = variableValues(quickParts(request.address, { request }).variables);
+  return ok({ text: addressStarter(request.address, request), notes, secrets, files });
 }
 
 function scenarioForJanus(url: string, flags: Flags): Result<Scenario> {
@@ -113,7 +113,7 @@ async function writeScenario(first: string | undefined, second: string | undefin
   try {
     // 'wx' fails if the file exists, which avoids a race between checking and writing.
     writeFileSync(file, scenario.value.text, { flag: flags.force ? 'w' : 'wx' });
-    if (scenario.value.body !== undefined) writeFileSync(bodyFileOf(file), scenario.value.body, { mode: 0o600 });
+    for (const [path, bytes] of scenario.value.files ?? []) writeFileSync(path, bytes, { mode: 0o600 });
   } catch (error) {
     const exists = (error as NodeJS.ErrnoException).code === 'EEXIST';
     const message = exists ? 'already exists' : `cannot be written: ${(error as Error).message}`;

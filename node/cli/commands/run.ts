@@ -22,7 +22,7 @@ import { type OnceFlags, onceFlagProblems, onceOptions } from '../../app/once/fl
 import { artifactArgs, openVerifiedStore } from '../../app/options/artifact-store.ts';
 import { withConsoleDefault } from '../../app/options/console-flags.ts';
 import type { Extras } from '../../app/options/extras.ts';
-import { nodesFor, nodesOption, requestCountProblems, runFolderOption, workersOption } from '../../app/options/node-options.ts';
+import { nodesFor, nodesOption, runFolderOption, workersOption } from '../../app/options/node-options.ts';
 import { PathArgument } from '../../app/options/path-argument.ts';
 import { addRunFlags, type RunFlags, startWith } from '../../app/options/run-flags.ts';
 import { scenarioArgument } from '../../app/options/scenario-argument.ts';
@@ -312,7 +312,7 @@ export function command(argv: readonly string[] = []): Command {
     .addArgument(
       new PathArgument(
         '<scenario>',
-        'scenario file (create one with quilt-swarm new), a script, or a target URL (http, ws, sip or h323)',
+        'scenario file (create one with quilt-swarm new), a script, a target URL (http, ws, sip or h323), or a curl command',
       ).argParser(scenarioArgument),
     )
     .addOption(nodesOption())
@@ -328,7 +328,7 @@ export function command(argv: readonly string[] = []): Command {
     .addOption(proxyOption())
     .addOption(hostsOption())
     .action((file: string, flags: RawRunFlags & OnceFlags, parsed: Command) => {
-      const problems = [...onceFlagProblems(parsed), ...(isAddress(file) ? requestCountProblems(parsed, argv, machineCores()) : [])];
+      const problems = onceFlagProblems(parsed);
       if (problems.length > 0) return finishWithProblems(problems);
       return startWith(
         flags,

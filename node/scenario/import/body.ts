@@ -17,8 +17,13 @@ const ENCODED_PLACEHOLDER = /(%24|\\u0024)\{|(\$|%24|\\u0024)(%7B|\\u007B)/i;
 export const isJsonType = (contentType: string): boolean => /^[\w.-]+\/([\w.-]+\+)?json\s*(;|$)/i.test(contentType);
 const isFormType = (contentType: string): boolean => /^application\/x-www-form-urlencoded/i.test(contentType);
 
-/** Returns the body keys of a request. With `text`, the caller must set the content type. */
-export function bodyKeys(body: RecordedBody, contentType: string, values: ValueCorrelator): Readonly<Record<string, unknown>> {
+/** Returns the body keys of a request. With `text`, the caller must set the content type. `isExact` keeps spaces and escapes. */
+export function bodyKeys(
+  body: RecordedBody,
+  contentType: string,
+  values: ValueCorrelator,
+  isExact = false,
+): Readonly<Record<string, unknown>> {
   if ('path' in body) return { file: body.path };
   if ('parts' in body) return { multipart: multipartOf(body.parts, values) };
   const { text } = body;
@@ -27,10 +32,11 @@ export function bodyKeys(body: RecordedBody, contentType: string, values: ValueC
   const isUnlabeledJson = /^text\/plain/i.test(contentType) && /^\[?\{"/.test(text);
   if ((isJsonType(contentType) || isUnlabeledJson) && !isNestedDeeper(text, YAML_DEPTH_MAX)) {
     const json = parseJson(text);
-    const keepsSpacing = !isUnlabeledJson || JSON.stringify(json) === text;
+    const keepsSpacing = !(isUnlabeledJson || isExact) || JSON.stringify(json) === text;
     if (json !== undefined && keepsSpacing && roundTrips(text, json)) return { json: jsonOf(json, { in: 'json', name: '' }, values) };
   }
-  const form = isFormType(contentType) ? formOf(text, values) : undefined;
+  const keepsEscapes = !isExact || new URLSearchParams(text).toString() === text;
+  const form = isFormType(contentType) && keepsEscapes ? formOf(text, values) : undefined;
   return form === undefined ? { text: values.writeText(text) } : { form };
 }
 

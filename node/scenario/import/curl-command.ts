@@ -1,332 +1,276 @@
-// Converts the arguments of one curl command to requests, following curl's manual: long and short options with their
-// values, and several URLs that share the same options. Options that a scenario cannot express produce a note. Options
-// that only affect terminal output (-s, -o, -w) are ignored.
+// Converts the arguments of one curl command to the request that curl sends. URL runs and the import both use it. No
+// problem quotes a header, because a malformed one may hold a credential anywhere.
 
-import { fail, ok, type Result } from '../../base/errors.ts';
-import type { RecordedBody, RecordedHeader, RecordedPart, RecordedRequest } from './recording.ts';
+import { decodeText } from '../../base/decode-text.ts';
+import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
+import { headerNameSchema } from '../../plan/option-schemas.ts';
+import { type CurlBody, type CurlSource, dataBody, dropsLineBreaks, formPart, isDataArgument, urlEncodedField } from './curl-body.ts';
+import { type CurlArgument, type CurlOptionName, curlProblem, unsupportedOption, withScheme } from './curl-options.ts';
+import { IDEMPOTENCY_HEADER, type RecordedHeader, type RecordedRequest } from './recording.ts';
+import { decodeOrKeep } from './value-shapes.ts';
+
+/** The keys of `tls` that name a file. */
+export const TLS_FILE_KEYS = ['ca', 'cert', 'key', 'pfx'] as const;
 
 export interface CurlCommand {
-  readonly requests: readonly RecordedRequest[];
-  /** Behavior keys that configure connections. */
+  readonly urls: readonly string[];
+  /** Set if curl would expand a pattern, such as {a,b} or [1-9], in one of the URLs. */
+  readonly hasUrlPattern: boolean;
+  /** Undefined if nothing asks for a method other than GET. */
+  readonly method: string | undefined;
+  /** The names are spelled as given, and each occurs once. */
+  readonly headers: readonly RecordedHeader[];
+  readonly body: CurlBody | null;
+  readonly login: RecordedRequest['login'];
+  /** Behavior keys that configure connections, besides `tls`. */
   readonly options: Readonly<Record<string, unknown>>;
+  /** The keys of `tls`, with paths as the user wrote them. */
+  readonly tls: Readonly<Record<string, string>>;
+  readonly limits: { readonly timeoutMs?: number; readonly retries?: number; readonly redirects?: number };
   readonly followsRedirects: boolean;
   readonly notes: readonly string[];
 }
 
-const SHORT_OPTIONS: Readonly<Record<string, string>> = {
-  A: 'user-agent',
-  b: 'cookie',
-  c: 'cookie-jar',
-  d: 'data',
-  E: 'cert',
-  e: 'referer',
-  F: 'form',
-  G: 'get',
-  H: 'header',
-  I: 'head',
-  k: 'insecure',
-  L: 'location',
-  m: 'max-time',
-  r: 'range',
-  T: 'upload-file',
-  u: 'user',
-  U: 'proxy-user',
-  X: 'request',
-  x: 'proxy',
-};
+/** The client adds these headers itself, and a scenario cannot remove them. */
+const AUTOMATIC_HEADERS = ['host', 'user-agent', 'connection', 'content-length', 'content-type'];
+const FORM_TYPE = 'application/x-www-form-urlencoded';
+/** The limit of `retries` and `redirects` in a scenario. */
+const REPETITIONS_MAX = 20;
 
-const wordList = (text: string): ReadonlySet<string> => new Set(text.split(/\s+/));
-
-/** Other options that take a value, which must not be mistaken for a URL. */
-const IGNORED_VALUE_OPTIONS = wordList(`C D h K o P Q t w Y y z
-  abstract-unix-socket alt-svc aws-sigv4 capath cert-type ciphers config connect-timeout connect-to continue-at create-file-mode
-  crlfile curves delegation dns-interface dns-ipv4-addr dns-ipv6-addr dns-servers doh-url dump-header egd-file engine etag-compare
-  etag-save expect100-timeout happy-eyeballs-timeout-ms haproxy-clientip hostpubmd5 hostpubsha256 hsts interface ip-tos
-  keepalive-cnt keepalive-time key-type krb libcurl limit-rate local-port login-options max-filesize max-redirs netrc-file noproxy
-  output output-dir parallel-max pinnedpubkey preproxy proto proto-default proto-redir proxy-cacert proxy-capath proxy-cert
-  proxy-cert-type proxy-ciphers proxy-crlfile proxy-header proxy-key proxy-key-type proxy-pass proxy-pinnedpubkey
-  proxy-service-name proxy-tls13-ciphers proxy-tlsauthtype proxy-tlspassword proxy-tlsuser proxy1.0 pubkey quote random-file
-  rate request-target resolve retry-delay retry-max-time sasl-authzid service-name socks4 socks4a socks5 socks5-gssapi-service
-  socks5-hostname speed-limit speed-time stderr time-cond tls-max tls13-ciphers tlsauthtype tlspassword tlsuser trace trace-ascii
-  trace-config unix-socket variable write-out`);
-/** Options that change the request or its destination, and have no equivalent in a scenario. */
-const UNSUPPORTED =
-  wordList(`C K z continue-at etag-compare limit-rate proxy-header abstract-unix-socket aws-sigv4 config connect-to preproxy proxy1.0 request-target resolve socks4 socks4a
-  socks5 socks5-hostname time-cond unix-socket ntlm negotiate anyauth`);
-
-/** The file name that replaces standard input. */
-const STDIN_FILE = './body.txt';
-
-/** The accumulated options of one command. */
-class CurlOptions {
-  readonly urls: string[] = [];
-  readonly headers: RecordedHeader[] = [];
-  readonly data: string[] = [];
-  readonly parts: RecordedPart[] = [];
-  readonly options: Record<string, unknown> = {};
-  readonly requestOptions: Record<string, unknown> = {};
-  readonly tls: Record<string, string> = {};
+/** Looks up the arguments of a command, and collects what is wrong with them. */
+class CurlReader {
+  readonly problems: Problem[] = [];
   readonly notes: string[] = [];
-  readonly query: string[] = [];
-  file: string | null = null;
-  method: string | null = null;
-  login: string | null = null;
-  isDigest = false;
-  isJson = false;
-  isInQuery = false;
-  isHead = false;
-  isUpload = false;
-  isGlobbing = true;
-  followsRedirects = false;
-  proxyUser: string | null = null;
+  readonly all: readonly CurlArgument[];
+  readonly source: CurlSource;
 
-  /** Returns the scenario-relative path for a file of the user, and adds a note about it. */
-  scenarioPathOf(path: string): string {
-    if (path === '-') {
-      this.notes.push(`data from standard input (@-) cannot be imported: save it as ${STDIN_FILE.slice(2)} next to the scenario`);
-      return STDIN_FILE;
-    }
-    const isOutsideFolder = /^([/~]|[A-Za-z]:|[\w-]+:\/\/)/.test(path);
-    const localPath = isOutsideFolder ? path.replace(/^.*[/\\]/s, '') : path.replace(/^\.\//, '');
-    this.notes.push(isOutsideFolder ? `copy ${path} next to the scenario` : `${localPath} must be next to the scenario`);
-    return localPath.startsWith('../') ? localPath : `./${localPath}`;
+  constructor(curlArguments: readonly CurlArgument[], source: CurlSource) {
+    this.all = curlArguments;
+    this.source = source;
   }
 
-  hasHeader(headerName: string): boolean {
-    return this.headers.some(([name]) => name.toLowerCase() === headerName);
+  named(...names: CurlOptionName[]): CurlArgument[] {
+    return this.all.filter(({ name }) => names.includes(name));
+  }
+
+  has(name: CurlOptionName): boolean {
+    return this.named(name).length > 0;
+  }
+
+  /** The last of repeated options applies. */
+  last(name: CurlOptionName): string | undefined {
+    return this.named(name).at(-1)?.value;
+  }
+
+  /** Returns no value for a failure. */
+  take<Value>(result: Result<Value>): Value[] {
+    if (result.ok) return [result.value];
+    this.problems.push(...result.problems);
+    return [];
+  }
+
+  number(name: CurlOptionName): number | undefined {
+    const text = this.last(name);
+    if (text === undefined) return undefined;
+    if (/^-?\d*\.?\d+$/.test(text)) return Number(text);
+    this.problems.push(curlProblem(`the value of --${name} is not a number`, `write it as in --${name} 5`));
+    return undefined;
   }
 }
 
-/** `-d @file` names a file. Only one of several data options can be a file. */
-function addData(command: CurlOptions, value: string, mayBeFile: boolean): void {
-  if (mayBeFile && value.startsWith('@')) command.file = command.scenarioPathOf(value.slice(1));
-  else command.data.push(value);
+/** The value is null for `Name:`, which asks not to send the header. `Name;` sends an empty one. */
+type Header = readonly [name: string, value: string | null];
+
+function parseHeader(line: string, place: string): Result<Header> {
+  const invalid = (reason: string) => fail(curlProblem(`${place} ${reason}`, "write it in quotes, as in -H 'Accept: application/json'"));
+  const [, name, writtenValue] = /^([^:]*)(?::(.*)|;)$/s.exec(line) ?? [];
+  if (name === undefined) return invalid('has no colon after its name');
+  if (!headerNameSchema.safeParse(name).success) return invalid('has no valid header name before its colon');
+  if (writtenValue === undefined) return ok([name, '']);
+  if (/(?!\t)\p{Cc}/u.test(writtenValue)) return invalid('contains a line break or another control character');
+  const value = writtenValue.replace(/^[ \t]+|[ \t]+$/g, '');
+  if (value !== '') return ok([name, value]);
+  if (!AUTOMATIC_HEADERS.includes(name.toLowerCase())) return ok([name, null]);
+  return fail(curlProblem(`${place} would remove ${name.toLowerCase()}, which is not supported`, 'give the header a value'));
 }
 
-/** Handles the --data-urlencode forms: content, =content, name=content, @file, name@file. */
-function encodedData(value: string): string {
-  const [, name = '', content = ''] = /^([^=@]*=)?([\s\S]*)$/.exec(value) ?? [];
-  return (name === '=' ? '' : name) + encodeURIComponent(content.toWellFormed());
+function headersInFile(path: string, reader: CurlReader): Header[] {
+  const { readFile } = reader.source;
+  if (readFile === undefined) reader.notes.push(`the headers in ${path} were not imported`);
+  const text = reader.take(decodeText(readFile?.(path, '--header') ?? new Uint8Array()))[0]?.text ?? '';
+  if (readFile !== undefined && text.trim() === '') reader.notes.push(`--header @${path} has no headers, because the file is empty`);
+  return text
+    .split(/\r?\n/)
+    .flatMap((line, index) => (line.trim() === '' ? [] : reader.take(parseHeader(line, `line ${index + 1} of --header @${path}`))));
 }
 
-function formPart(command: CurlOptions, rawText: string, isPlain: boolean): RecordedPart {
-  const at = rawText.indexOf('=');
-  const name = rawText.slice(0, at);
-  const value = rawText.slice(at + 1);
-  if (isPlain) return { name, text: value };
-  // Postman also quotes file names.
-  const [, prefix, content = '', attributes = ''] =
-    /^([@<]?)("(?:[^"\\]|\\.)*"|.*?)(;\s*(?:type|filename|headers|encoder)=.*)?$/s.exec(value) ?? [];
-  const text =
-    content.startsWith('"') && content.endsWith('"') && content.length > 1 ? content.slice(1, -1).replace(/\\(.)/g, '$1') : content;
-  const type = /;\s*type=(.*?)(?=;\s*(?:filename|headers|encoder)=|$)/.exec(attributes)?.[1];
-  const file = /;\s*filename="?([^";]*)/.exec(attributes)?.[1];
-  return prefix === '' ? { name, text, type, file } : { name, text: '', path: command.scenarioPathOf(text), type, file };
-}
-
-function addHeader(command: CurlOptions, line: string): void {
-  if (line.startsWith('@')) command.notes.push(`the headers in ${line.slice(1)} were not imported`);
-  const [, name, end, rawText = ''] = /^([^:;]+)([:;])([\s\S]*)$/.exec(line) ?? [];
-  const value = rawText.trim();
-  // `Name:` removes curl's default header, and `Name;` sends an empty one.
-  if (name !== undefined && (value !== '' || end === ';')) command.headers.push([name.trim(), value]);
-}
-
-type Handler = (command: CurlOptions, value: string) => void;
-
-const valueHandlers: Readonly<Record<string, Handler>> = {
-  url: (command, value) => void command.urls.push(value),
-  'url-query': (command, value) => void command.query.push(value.startsWith('+') ? value.slice(1) : encodedData(value)),
-  request: (command, value) => {
-    command.method = value.toUpperCase();
-  },
-  header: addHeader,
-  data: (command, value) => addData(command, value, true),
-  'data-ascii': (command, value) => addData(command, value, true),
-  'data-binary': (command, value) => addData(command, value, true),
-  'data-raw': (command, value) => addData(command, value, false),
-  'data-urlencode': (command, value) => void command.data.push(encodedData(value)),
-  json: (command, value) => {
-    command.isJson = true;
-    addData(command, value, true);
-  },
-  form: (command, value) => void command.parts.push(formPart(command, value, false)),
-  'form-string': (command, value) => void command.parts.push(formPart(command, value, true)),
-  'upload-file': (command, value) => {
-    command.isUpload = true;
-    command.file = command.scenarioPathOf(value);
-  },
-  user: (command, value) => {
-    command.login = value;
-  },
-  'oauth2-bearer': (command, value) => void command.headers.push(['authorization', `Bearer ${value}`]),
-  'user-agent': (command, value) => void command.headers.push(['user-agent', value]),
-  referer: (command, value) => void command.headers.push(['referer', value.replace(/;auto$/, '')]),
-  range: (command, value) => void command.headers.push(['range', `bytes=${value.includes('-') ? value : `${value}-`}`]),
-  cookie: (command, value) => {
-    if (value.includes('=')) command.headers.push(['cookie', value]);
-  },
-  // Imported scenarios always keep cookies.
-  'cookie-jar': () => {},
-  'max-time': (command, value) => {
-    if (Number(value) > 0) command.requestOptions.timeout = `${Number(value)}s`;
-  },
-  retry: (command, value) => {
-    command.requestOptions.retries = Math.min(20, Math.max(0, Math.trunc(Number(value)) || 0));
-  },
-  proxy: (command, value) => {
-    if (/^(https?:\/\/)?[^:/]/.test(value) && !/^socks/.test(value))
-      command.options.proxy = value.includes('://') ? value : `http://${value}`;
-    else command.notes.push(`not imported, because a scenario has no equivalent: --proxy ${value}`);
-  },
-  'proxy-user': (command, value) => {
-    command.proxyUser = value;
-  },
-  cacert: (command, value) => {
-    command.tls.ca = command.scenarioPathOf(value);
-  },
-  cert: (command, value) => {
-    const [, file = value, pass] = /^([^:]*(?:^[A-Za-z]:[^:]*)?)(?::(.*))?$/.exec(value) ?? [];
-    command.tls[/\.(p12|pfx)$/i.test(file) ? 'pfx' : 'cert'] = command.scenarioPathOf(file);
-    if (pass !== undefined) command.tls.passphrase = pass;
-  },
-  key: (command, value) => {
-    command.tls.key = command.scenarioPathOf(value);
-  },
-  pass: (command, value) => {
-    command.tls.passphrase = value;
-  },
-};
-
-const switches: Readonly<Record<string, (command: CurlOptions) => void>> = {
-  get: (command) => {
-    command.isInQuery = true;
-  },
-  head: (command) => {
-    command.isHead = true;
-  },
-  insecure: (command) => {
-    command.options.insecureTls = true;
-  },
-  location: (command) => {
-    command.followsRedirects = true;
-  },
-  'location-trusted': (command) => {
-    command.followsRedirects = true;
-  },
-  globoff: (command) => {
-    command.isGlobbing = false;
-  },
-  digest: (command) => {
-    command.isDigest = true;
-  },
-  http2: (command) => {
-    command.options.http2 = true;
-  },
-  'http2-prior-knowledge': (command) => {
-    command.options.http2 = 'prior-knowledge';
-  },
-  compressed: (command) => {
-    if (!command.hasHeader('accept-encoding')) command.headers.push(['accept-encoding', 'gzip, deflate, br']);
-  },
-};
-
-/** Returns the index of curl in a command, where it may follow sudo, time or variable assignments. */
-export function curlAt(wordList: readonly string[]): number | null {
-  const at = wordList.findIndex((word) => /(^|[/\\])curl(\.exe)?$/.test(word));
-  return at < 0 || at > 4 ? null : at;
-}
-
-/** `args` holds the arguments after `curl`. */
-export function readCurl(args: readonly string[]): Result<readonly CurlCommand[]> {
-  const commands: CurlCommand[] = [];
-  let command = new CurlOptions();
-  const end = (): void => {
-    if (command.urls.length > 0) commands.push(toCurlCommand(command));
-    command = new CurlOptions();
+/** Returns the headers that other options imply. A header of the same name replaces them. */
+function impliedHeaders(reader: CurlReader, hasFormData: boolean, isWholeCommand: boolean): Record<string, string | undefined> {
+  const cookies = reader.named('cookie').flatMap(({ value = '' }) => (value.includes('=') ? value : []));
+  const [range, bearerToken] = [reader.last('range'), reader.last('oauth2-bearer')];
+  const jsonType = reader.has('json') ? 'application/json' : undefined;
+  return {
+    authorization: bearerToken && `Bearer ${bearerToken}`,
+    range: range && `bytes=${range.includes('-') ? range : `${range}-`}`,
+    'user-agent': reader.last('user-agent'),
+    accept: jsonType ?? (isWholeCommand ? '*/*' : undefined),
+    'accept-encoding': reader.has('compressed') ? 'deflate, gzip, br, zstd' : undefined,
+    referer: reader.last('referer')?.replace(/;auto$/, ''),
+    cookie: cookies.join('; '),
+    'content-type': jsonType ?? (hasFormData ? FORM_TYPE : undefined),
   };
-  const applyOption = (option: string, value: string | undefined): boolean => {
-    const name = option.length === 1 ? (SHORT_OPTIONS[option] ?? option) : option;
-    const handler = Object.hasOwn(valueHandlers, name) ? valueHandlers[name] : undefined;
-    if (UNSUPPORTED.has(name))
-      command.notes.push(`not imported, because a scenario has no equivalent: ${option.length === 1 ? '-' : '--'}${option}`);
-    if (handler !== undefined && value !== undefined) handler(command, value);
-    if (handler !== undefined || IGNORED_VALUE_OPTIONS.has(name)) return true;
-    if (Object.hasOwn(switches, name)) switches[name]?.(command);
-    return false;
-  };
-  for (let at = 0; at < args.length; at++) {
-    const word = args[at] as string;
-    if (word === '--next' || word === '-:') end();
-    else if (word.startsWith('--') && word.length > 2) {
-      if (applyOption(word.slice(2), args[at + 1])) at++;
-    } else if (/^-./.test(word)) {
-      // Combined short options. The last one takes its value from the rest of the argument or from the next one:
-      // -sSXPOST, -sd '{}'.
-      for (let index = 1; index < word.length; index++) {
-        const rest = word.slice(index + 1);
-        if (!applyOption(word[index] as string, rest === '' ? args[at + 1] : rest)) continue;
-        if (rest === '') at++;
-        break;
-      }
-    } else if (word !== '--') command.urls.push(word);
-  }
-  end();
-  const unresolved = commands.flatMap(({ requests }) => requests).find(({ url }) => !/^https?:\/\/[^/?#$\s{]+/i.test(url));
-  if (unresolved === undefined) return ok(commands);
-  const isVariable = unresolved.url.includes('${vars.');
-  const hint = isVariable
-    ? 'define the variable on an earlier line: HOST=example.com'
-    : unresolved.url.includes('{{')
-      ? 'replace {{...}} with its value, which is defined only in Postman or Insomnia'
-      : 'only http and https URLs can be imported';
-  return fail({ code: 'QUILT_IMPORT', message: `cannot determine the target of this URL: ${unresolved.url.slice(0, 100)}`, hint });
 }
 
-function toCurlCommand(command: CurlOptions): CurlCommand {
-  const { urls, method, data, isJson, isInQuery, isHead, login, options, requestOptions, tls, notes, proxyUser } = command;
-  const body = isInQuery ? null : bodyOf(command);
-  if (body !== null && command.hasHeader('range')) notes.push('with a body, curl sends --range as Content-Range; check the header range');
-  if (isJson) {
-    if (!command.hasHeader('content-type')) command.headers.push(['content-type', 'application/json']);
-    if (!command.hasHeader('accept')) command.headers.push(['accept', 'application/json']);
-  } else if (body !== null && !('parts' in body) && !command.isUpload && !command.hasHeader('content-type'))
-    command.headers.push(['content-type', 'application/x-www-form-urlencoded']);
-  if (command.isGlobbing && urls.some((url) => /[{[][^\]}{[]*[,-][^\]}{[]*[\]}]/.test(url.replace(/\$\{[^}]*\}|^\w+:\/\/\[[^\]]*\]/g, ''))))
-    notes.push('curl expands {a,b} and [1-9] in a URL to several URLs; the scenario uses them literally');
-  if (proxyUser !== null && typeof options.proxy === 'string') options.proxy = options.proxy.replace('://', `://${proxyUser}@`);
-  const query = [...command.query, ...(isInQuery ? data.map(readableInUrl) : [])];
-  const defaultMethod = isHead ? 'HEAD' : command.isUpload ? 'PUT' : body === null ? 'GET' : 'POST';
-  const requests = urls.map((rawText): RecordedRequest => {
-    const absoluteUrl = /^[a-z][a-z\d+.-]*:\/\//i.test(rawText) ? rawText : `http://${rawText}`;
-    const [, start = '', inUrl, rest = ''] = /^(\w+:\/\/)(?:([^/?#@]*)@)?([\s\S]*)$/.exec(absoluteUrl.replace(/#.*$/s, '')) ?? [];
-    const [, user = '', password = ''] = /^([^:]*):?([\s\S]*)$/.exec(login ?? inUrl ?? '') ?? [];
-    const url = start + rest + (query.length === 0 ? '' : `${rest.includes('?') ? '&' : '?'}${query.join('&')}`);
-    return {
-      method: method ?? defaultMethod,
-      url,
-      headers: command.headers,
-      keepsBrowserHeaders: true,
-      body,
-      response: null,
-      thinkMs: 0,
-      requestOptions,
-      login: (login ?? inUrl) === undefined ? undefined : { kind: command.isDigest ? 'digest' : 'basic', user, password },
-    };
+/** A scenario has one value for each name, so repeated headers become a list (RFC 9110, 5.3; RFC 6265, 5.4). */
+function headersOf(reader: CurlReader, implied: Record<string, string | undefined>): RecordedHeader[] {
+  const given = reader
+    .named('header')
+    .flatMap(({ value = '' }, index) =>
+      value.startsWith('@') ? headersInFile(value.slice(1), reader) : reader.take(parseHeader(value, `--header number ${index + 1}`)),
+    );
+  const byName = Map.groupBy(given, ([name]) => name.toLowerCase());
+  const combined = [...byName].flatMap(([lowercase, headers]): RecordedHeader[] => {
+    const values = headers.flatMap(([, value]) => value ?? []);
+    return values.length === 0 ? [] : [[headers[0]?.[0] ?? lowercase, values.join(lowercase === 'cookie' ? '; ' : ', ')]];
   });
-  const tlsOptions = Object.keys(tls).length === 0 ? {} : { tls };
-  return { requests, options: { ...options, ...tlsOptions }, followsRedirects: command.followsRedirects, notes };
+  const defaults = Object.entries(implied).flatMap(([name, value]): RecordedHeader[] => {
+    if (!value || byName.has(name)) return [];
+    return reader.take(parseHeader(`${name}: ${value}`, `the ${name} header`)).map(() => [name, value]);
+  });
+  return [...combined, ...defaults];
 }
 
-/** Restores scenario references that were percent-encoded. */
-const readableInUrl = (text: string): string =>
-  text.replace(/%24%7B((?:vars|captured)\.\w+)%7D/g, '${$1}').replaceAll('%24%24%7B', '%24%7B');
+function bodyOf(reader: CurlReader): CurlBody | null {
+  const data = reader.all.filter(isDataArgument);
+  const fields = reader.named('form', 'form-string');
+  const uploads = reader.named('upload-file');
+  if ([data, fields, uploads].filter(({ length }) => length > 0).length > 1 || uploads.length > 1)
+    reader.problems.push(curlProblem('the command has more than one body', 'use either --data, --form or one --upload-file'));
+  if (fields.length > 0) return { parts: fields.flatMap((field) => reader.take(formPart(field, reader.source))) };
+  if (uploads[0]?.value !== undefined) return { path: uploads[0].value };
+  if (data.length === 0) return null;
+  const [body = null] = reader.take(dataBody(data, reader.source));
+  if (body !== null && 'path' in body && data.some(dropsLineBreaks))
+    reader.notes.push(`--data removes the line breaks of ${body.path}, but the scenario sends the file unchanged`);
+  return body;
+}
 
-function bodyOf({ file, parts, data, isJson, notes }: CurlOptions): RecordedBody | null {
-  if (parts.length > 0) return { parts };
-  if (file !== null) {
-    if (data.length > 0) notes.push('a body consists of both a file and text; only the file was imported');
-    return { path: file };
-  }
-  return data.length === 0 ? null : { text: data.join(isJson ? '' : '&') };
+/** With --get, the data is the query. */
+function queryOf(reader: CurlReader, body: CurlBody | null): string[] {
+  const fields = reader
+    .named('url-query')
+    .flatMap((field) => (field.value?.startsWith('+') ? field.value.slice(1) : reader.take(urlEncodedField(field, reader.source))));
+  if (body === null) return fields;
+  if ('text' in body) return [body.text, ...fields];
+  if ('bytes' in body) return [Buffer.from(body.bytes).toString(), ...fields];
+  reader.problems.push(unsupportedOption('--get with a file or a form', 'write the query into the URL'));
+  return fields;
+}
+
+const URL_PATTERN = /(?<!\\)(\{[^{}]*\}|\[\w+-\w+(:\d+)?\])/;
+/** References, Postman's placeholders and IPv6 addresses only look like patterns. */
+const NOT_A_PATTERN = /\$\{[^}]*\}|\{\{[\w.-]+\}\}|^\w+:\/\/\[[^\]]*\]/g;
+
+function urlOf(reader: CurlReader, written: string, query: readonly string[]): string {
+  const url = withScheme(written).replace(/#.*$/s, '');
+  // Browsers escape brackets and braces, so that curl does not take them for a pattern.
+  const literal = reader.has('globoff') ? url : url.replace(/\\([[\]{}])/g, '$1');
+  const uploadName = reader.last('upload-file')?.replace(/^(.*[/\\]|-$)/s, '');
+  const withFolder = uploadName ? literal.replace(/^\w+:\/\/[^/?]*$/, '$&/') : literal;
+  const named = uploadName && /^[^?]*\/$/.test(withFolder) ? withFolder + encodeURIComponent(uploadName.toWellFormed()) : withFolder;
+  return query.length === 0 ? named : `${named}${named.includes('?') ? '&' : '?'}${query.join('&')}`;
+}
+
+function loginOf(reader: CurlReader): CurlCommand['login'] {
+  // A scenario sends the login of a URL with basic authentication.
+  const digestLoginInUrl = reader.has('digest') ? /^\w+:\/\/([^/?#@]*)@/.exec(reader.last('url') ?? '')?.[1] : undefined;
+  const login = reader.last('user') ?? decodeOrKeep(digestLoginInUrl ?? '');
+  const [, user, password = ''] = /^([^:]+|(?=:)):?(.*)$/s.exec(login) ?? [];
+  return user === undefined ? undefined : { kind: reader.has('digest') ? 'digest' : 'basic', user, password };
+}
+
+function proxyOf(reader: CurlReader): string | undefined {
+  const [written, login] = [reader.last('proxy'), reader.last('proxy-user')];
+  if (!written) return undefined;
+  const url = withScheme(written);
+  if (!/^https?:/i.test(url)) reader.problems.push(unsupportedOption('--proxy with SOCKS', 'use an HTTP or HTTPS proxy'));
+  const withPort = /^http:\/\/([^@/]*@)?[^:/@]+\/?$/i.test(url) ? url.replace(/\/?$/, ':1080') : url;
+  const encodedLogin = login?.replace(/[@/?#]/g, encodeURIComponent);
+  return encodedLogin === undefined ? withPort : withPort.replace('://', () => `://${encodedLogin}@`);
+}
+
+function tlsOf(reader: CurlReader): Record<string, string> {
+  const [, certificate, password] = /^((?:[A-Za-z]:[\\/])?[^:]+)(?::(.*))?$/s.exec(reader.last('cert') ?? '') ?? [];
+  const isPkcs12 = /\.(p12|pfx)$/i.test(certificate ?? '');
+  const maxVersion = reader.last('tls-max');
+  const tls = {
+    ca: reader.last('cacert'),
+    ...(isPkcs12 ? { pfx: certificate } : { cert: certificate, key: certificate && (reader.last('key') ?? certificate) }),
+    passphrase: reader.last('pass') ?? password,
+    minVersion: reader.named('tlsv1.2', 'tlsv1.3').at(-1)?.name.replace('tls', 'TLS'),
+    maxVersion: maxVersion === 'default' ? undefined : maxVersion && `TLSv${maxVersion.replace(/\.0$/, '')}`,
+  };
+  return withoutUndefined(tls);
+}
+
+const withoutUndefined = <Value>(record: Record<string, Value | undefined>): Record<string, Value> =>
+  Object.fromEntries(Object.entries(record).filter((entry): entry is [string, Value] => entry[1] !== undefined));
+
+function limitsOf(reader: CurlReader): CurlCommand['limits'] {
+  const [seconds = 0, retries, redirects] = (['max-time', 'retry', 'max-redirs'] as const).map((name) => reader.number(name));
+  // For curl, -1 is no limit.
+  const limited = (count: number | undefined) => count && (count < 0 ? REPETITIONS_MAX : Math.min(REPETITIONS_MAX, Math.trunc(count)));
+  return withoutUndefined({
+    timeoutMs: seconds > 0 ? Math.max(1, Math.round(seconds * 1000)) : undefined,
+    retries: limited(retries),
+    redirects: reader.has('location') ? limited(redirects) : undefined,
+  });
+}
+
+function methodOf(reader: CurlReader, body: CurlBody | null): string | undefined {
+  const given = reader.last('request');
+  if (given !== undefined && !/^[a-z]{1,20}$/i.test(given))
+    reader.problems.push(curlProblem('the value of --request is not a method', 'write one such as POST or DELETE'));
+  if (given !== undefined) return given.toUpperCase();
+  if (reader.has('head')) return 'HEAD';
+  if (body === null) return undefined;
+  return reader.has('upload-file') ? 'PUT' : 'POST';
+}
+
+/**
+ * Returns the statuses that count as success if redirects are not followed. A redirect usually leads to a login page,
+ * except after a form. A conditional request is answered with 304.
+ */
+export function expectedStatusesOf({ method = 'GET', headers, body }: Pick<CurlCommand, 'method' | 'headers' | 'body'>): string {
+  const hasHeader = (pattern: RegExp): boolean => headers.some((header) => pattern.test(header.join(': ')));
+  const hasFormBody = body !== null && ('parts' in body || hasHeader(/^content-type: (application\/x-www-form|multipart\/form-data)/i));
+  if (method !== 'GET' && hasFormBody) return '2xx, 3xx';
+  return hasHeader(/^if-(none-match|modified-since):/i) ? '2xx, 304' : '2xx';
+}
+
+/** `isWholeCommand` adds curl's default `Accept` header, which the flags of a URL run have never implied. */
+export function readCurl(curlArguments: readonly CurlArgument[], source: CurlSource, isWholeCommand: boolean): Result<CurlCommand> {
+  const reader = new CurlReader(curlArguments, source);
+  const data = bodyOf(reader);
+  const body = reader.has('get') ? null : data;
+  const query = queryOf(reader, reader.has('get') ? data : null);
+  if (body !== null && reader.has('range')) reader.problems.push(unsupportedOption('--range with a body', "write -H 'Content-Range: ...'"));
+  if (reader.named('header').some(({ value = '' }) => IDEMPOTENCY_HEADER.test(value.replace(/:.*/s, ''))))
+    reader.notes.push('every request has the same idempotency key, so the server may process only the first; in a scenario, use ${uuid}');
+  const writtenUrls = reader.named('url').map(({ value = '' }) => value);
+  const http2 = reader.has('http2-prior-knowledge') ? 'prior-knowledge' : reader.has('http2') || undefined;
+  const command: CurlCommand = {
+    urls: writtenUrls.map((url) => urlOf(reader, url, query)),
+    hasUrlPattern: !reader.has('globoff') && writtenUrls.some((url) => URL_PATTERN.test(url.replace(NOT_A_PATTERN, ''))),
+    method: methodOf(reader, body),
+    headers: headersOf(reader, impliedHeaders(reader, body !== null && reader.all.some(isDataArgument), isWholeCommand)),
+    body,
+    login: loginOf(reader),
+    options: withoutUndefined<unknown>({ insecureTls: reader.has('insecure') || undefined, http2, proxy: proxyOf(reader) }),
+    tls: tlsOf(reader),
+    limits: limitsOf(reader),
+    followsRedirects: reader.has('location'),
+    notes: reader.notes,
+  };
+  return reader.problems.length > 0 ? fail(...reader.problems) : ok(command);
 }

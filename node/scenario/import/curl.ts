@@ -1,11 +1,11 @@
 // Imports curl commands, as typed or as produced by a browser's "Copy as cURL" for any shell. A sequence of commands
 // becomes a journey. Options for terminal output (-s, -o) are ignored.
 
-import { fail, ok, type Result } from '../../base/errors.ts';
+import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import { stemOf } from '../../base/slug.ts';
 import { cmdCommands, isForCmd } from './cmd-commands.ts';
-import { type CurlCommand, curlAt, readCurl } from './curl-command.ts';
-import { contentTypeOf } from './headers.ts';
+import { curlAt } from './curl-options.ts';
+import { type ImportedCommand, importedCommands } from './curl-requests.ts';
 import type { ImportedScenario, Importer, ImportSource } from './importer.ts';
 import { journeyScenario } from './journey.ts';
 import type { RecordedRequest, RequestRecording } from './recording.ts';
@@ -29,14 +29,14 @@ function read({ name, text }: ImportSource): Result<ImportedScenario> {
     return importError('is a PowerShell command', 'use "Copy as cURL" in the browser instead');
   const script = scriptOf(text);
   if (!script.ok) return fail(...script.problems.map((problem) => ({ ...problem, file: name })));
-  const commands: CurlCommand[] = [];
+  const commands: ImportedCommand[] = [];
   const captureByRequest = new Map<RecordedRequest, ShellCapture>();
   for (const words of script.value.commands) {
     const curlIndex = curlAt(words);
     // Other commands only process the responses: jq, echo, sleep.
     if (curlIndex === null) continue;
-    const read = readCurl(words.slice(curlIndex + 1));
-    if (!read.ok) return fail(...read.problems.map((problem) => ({ ...problem, file: name })));
+    const read = importedCommands(words.slice(curlIndex + 1));
+    if (!read.ok) return fail(...read.problems.map((problem): Problem => ({ ...problem, code: 'QUILT_IMPORT', file: name })));
     commands.push(...read.value);
     const capture = script.value.captures.get(words);
     const lastRequest = read.value.at(-1)?.requests.at(-1);
@@ -76,9 +76,9 @@ function read({ name, text }: ImportSource): Result<ImportedScenario> {
 const CONNECTION_OPTIONS = { http2: '--http2', insecureTls: '-k', tls: '--cert, --cacert', proxy: '--proxy' } as const;
 
 /** All requests of a journey share the connection settings and the redirect policy. */
-function sharedOptionsOf(commands: readonly CurlCommand[]): Pick<RequestRecording, 'options' | 'notes'> {
+function sharedOptionsOf(commands: readonly ImportedCommand[]): Pick<RequestRecording, 'options' | 'notes'> {
   const options = Object.assign({}, ...commands.map((command) => command.options));
-  const differs = (select: (command: CurlCommand) => unknown): boolean =>
+  const differs = (select: (command: ImportedCommand) => unknown): boolean =>
     new Set(commands.map((item) => JSON.stringify(select(item)))).size > 1;
   const mixed = [
     ...Object.entries(CONNECTION_OPTIONS).flatMap(([key, flagText]) => (differs((command) => command.options[key]) ? [flagText] : [])),
@@ -91,26 +91,23 @@ function sharedOptionsOf(commands: readonly CurlCommand[]): Pick<RequestRecordin
 }
 
 const EXPECTED = withComment('2xx', 'a redirect, for example to a login page, counts as a failure');
-/** A form submission is usually answered with a redirect to the next page. */
-const isForm = ({ method, headers, body }: RecordedRequest): boolean =>
-  method !== 'GET' && body !== null && ('parts' in body || /^application\/x-www-form/i.test(contentTypeOf({ headers })));
-
 /** Moves options that all requests share to the behavior. */
 function hoistSharedOptions(
   requests: readonly RecordedRequest[],
   options: RequestRecording['options'],
 ): Pick<RequestRecording, 'requests' | 'options'> {
-  const hasSameOptions = new Set(requests.map(({ requestOptions }) => JSON.stringify(requestOptions))).size === 1;
+  const limitsOf = ({ requestOptions: { expect: _, ...limits } = {} }: RecordedRequest) => limits;
+  const hasSameOptions = new Set(requests.map((request) => JSON.stringify(limitsOf(request)))).size === 1;
   const isFollowing = options.redirects === undefined;
   return {
     requests: requests.map((request) => ({
       ...request,
       requestOptions: {
-        ...(hasSameOptions ? {} : request.requestOptions),
-        ...(isFollowing || !isForm(request) ? {} : { expect: '2xx, 3xx' }),
+        ...(hasSameOptions ? {} : limitsOf(request)),
+        ...(isFollowing || request.requestOptions?.expect === '2xx' ? {} : { expect: request.requestOptions?.expect }),
       },
     })),
-    options: { ...options, ...(hasSameOptions ? requests[0]?.requestOptions : {}), ...(isFollowing ? {} : { expect: EXPECTED }) },
+    options: { ...options, ...(hasSameOptions ? requests.map(limitsOf)[0] : {}), ...(isFollowing ? {} : { expect: EXPECTED }) },
   };
 }
 

@@ -1,10 +1,11 @@
 // Selects the headers of a recording that belong in a scenario. Browsers add about thirty headers to a page's requests,
-// of which a load test needs only those that an application reads. The headers of a program or a curl command are kept.
+// of which a load test needs only those that an application reads. The headers of a program are kept, and those of
+// a curl command keep their spelling too.
 
 import { isSecretName, occursByChance } from '../../base/secrets.ts';
 import { isJsonType } from './body.ts';
 import { splitCookie } from './har-cookies.ts';
-import type { RecordedHeader, RecordedRequest } from './recording.ts';
+import { IDEMPOTENCY_HEADER, type RecordedHeader, type RecordedRequest } from './recording.ts';
 import { URL_FILTER, type ValueCorrelator } from './value-correlator.ts';
 import { decodeOrKeep } from './value-shapes.ts';
 
@@ -15,8 +16,6 @@ const CACHE_VALIDATORS = /^(if-none-match|if-modified-since)$/;
 /** Headers that browsers send on any page. */
 const BROWSER_HEADERS =
   /^(sec-.*|user-agent|upgrade-insecure-requests|priority|dnt|pragma|cache-control|x-client-data|save-data|device-memory|downlink|ect|rtt|viewport-width)$/;
-/** A server executes a request with this key only once, and replays the response to later requests with the same key. */
-export const IDEMPOTENCY_HEADER = /^(x-)?idempotency-key$/i;
 const PAGE_TYPES = /^text\/html,application\/xhtml\+xml/;
 
 /** Returns '' if the header is absent. */
@@ -37,11 +36,18 @@ function returnsTo(referer: string, url: string, response: HeaderSource['respons
   return isInField || response.url === referer;
 }
 
+const IMPLIED_TYPES: Readonly<Record<string, string>> = { json: 'application/json', form: 'application/x-www-form-urlencoded' };
+
+/** Whether the client sends this very header without being told to. */
+const isGenerated = (name: string, value: string, bodyKey = ''): boolean =>
+  name === 'content-length' || (name === 'content-type' && (bodyKey === 'multipart' || value === IMPLIED_TYPES[bodyKey]));
+
 /** `bodyKey` is the scenario key of the body, which implies a content type. */
 export function meaningfulHeaders(
-  { method, url, headers, keepsBrowserHeaders, response }: HeaderSource,
+  { method, url, headers, isExact, response }: HeaderSource,
   bodyKey: string | undefined,
 ): RecordedHeader[] {
+  if (isExact) return headers.filter(([name, value]) => !isGenerated(name.toLowerCase(), value, bodyKey));
   const isBrowserRequest = isFromBrowser(headers);
   const changesState = method !== 'GET' && method !== 'HEAD';
   return headers.flatMap(([rawName, value]): RecordedHeader[] => {
@@ -50,7 +56,7 @@ export function meaningfulHeaders(
     if (name === 'accept' && value === '*/*') return [];
     if (name === 'content-type' && isImplied(value, bodyKey)) return [];
     if (isBrowserRequest && !changesState && CACHE_VALIDATORS.test(name)) return [];
-    if (!isBrowserRequest || keepsBrowserHeaders) return [[name, value]];
+    if (!isBrowserRequest) return [[name, value]];
     if (BROWSER_HEADERS.test(name)) return [];
     if (name === 'referer' && returnsTo(value, url, response)) return [[name, value]];
     // CSRF protection checks Origin or Referer on requests that change state.
@@ -63,7 +69,7 @@ export function meaningfulHeaders(
 /** Names the omitted headers on which a server's response commonly depends. */
 export function omittedHeaderNotes(requests: readonly RecordedRequest[]): string[] {
   const omitted = requests.flatMap((request) => {
-    const kept = new Set(meaningfulHeaders(request, undefined).map(([name]) => name));
+    const kept = new Set(meaningfulHeaders(request, undefined).map(([name]) => name.toLowerCase()));
     return request.headers.map(([name]) => name.toLowerCase()).filter((name) => !kept.has(name));
   });
   const notable = [...new Set(omitted)].filter((name) => CACHE_VALIDATORS.test(name) || /^(user-agent|referer|origin)$/.test(name));

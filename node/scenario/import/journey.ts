@@ -9,10 +9,10 @@ import { QUICK_MS, QUICK_USERS, quickStages } from '../quick.ts';
 import { sendersOf } from './actions.ts';
 import { bodyKeys } from './body.ts';
 import { checksOf, outcomeKeys } from './expectations.ts';
-import { contentTypeOf, IDEMPOTENCY_HEADER, meaningfulHeaders, omittedHeaderNotes, pageCookieText } from './headers.ts';
+import { contentTypeOf, meaningfulHeaders, omittedHeaderNotes, pageCookieText } from './headers.ts';
 import type { ImportedScenario } from './importer.ts';
 import { chosenIdsOf, STORED_NAME, storedNamesOf } from './literal-values.ts';
-import type { RecordedRequest, RecordedResponse, RequestRecording } from './recording.ts';
+import { IDEMPOTENCY_HEADER, type RecordedRequest, type RecordedResponse, type RequestRecording } from './recording.ts';
 import { withRequestNames } from './request-names.ts';
 import { createSocketSetup } from './socket-setup.ts';
 import { importSocket, socketNotes } from './sockets.ts';
@@ -167,11 +167,14 @@ interface StepContext {
 function stepOf(request: RecordedRequest, { values, targets, mainOrigin }: StepContext): ImportedStep {
   const { method, url, body, login, pageCookies = [] } = request;
   const address = urlText(url, values, ({ origin }) => (origin === mainOrigin ? '' : `\${targets.${targets.get(origin)}}`));
-  const bodyFields = body === null ? {} : bodyKeys(body, contentTypeOf(request), values);
+  const bodyFields = body === null ? {} : bodyKeys(body, contentTypeOf(request), values, request.isExact);
   const headers = meaningfulHeaders(request, Object.keys(bodyFields)[0]).map(([name, value]) => {
     const { origin, rest } = splitRecordedUrl(value);
-    const target = name === 'origin' || name === 'referer' ? targets.get(origin) : undefined;
-    return [name, target === undefined ? values.writeHeader(name, value) : `\${targets.${target}}${values.writeText(rest)}`] as const;
+    const target = /^(origin|referer)$/i.test(name) ? targets.get(origin) : undefined;
+    return [
+      name,
+      target === undefined ? values.writeHeader(name.toLowerCase(), value) : `\${targets.${target}}${values.writeText(rest)}`,
+    ] as const;
   });
   if (pageCookies.length > 0) {
     const preexisting = headers.flatMap(([name, value]) => (name === 'cookie' ? value : []));
@@ -193,7 +196,7 @@ function stepOf(request: RecordedRequest, { values, targets, mainOrigin }: StepC
 const hasStatus = (response: RecordedResponse | null): boolean => response !== null && response.status > 0;
 
 function idempotencyNotes(requests: readonly RecordedRequest[]): string[] {
-  const name = requests.flatMap(({ headers }) => headers).find(([name]) => IDEMPOTENCY_HEADER.test(name))?.[0];
+  const name = requests.flatMap(({ headers, isExact }) => (isExact ? [] : headers)).find(([name]) => IDEMPOTENCY_HEADER.test(name))?.[0];
   return name === undefined
     ? []
     : [`not imported: ${name}, because the server would process the request once and then only replay its response`];

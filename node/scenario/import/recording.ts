@@ -4,6 +4,9 @@
 
 export type RecordedHeader = readonly [name: string, value: string];
 
+/** A server executes a request with this key only once, and replays the response to later requests with the same key. */
+export const IDEMPOTENCY_HEADER = /^(x-)?idempotency-key$/i;
+
 export interface RecordedPart {
   readonly name: string;
   readonly text: string;
@@ -48,7 +51,7 @@ export interface RecordedRequest {
   /** Think time before the next request, or 0. */
   readonly thinkMs: number;
   /** Set for a request that the user chose singly, and expects to be sent as it is. */
-  readonly keepsBrowserHeaders?: boolean;
+  readonly isExact?: boolean;
   /** Captures that later requests already refer to, in scenario syntax. */
   readonly captures?: Readonly<Record<string, unknown>>;
   /** Scenario keys for this request only: timeout, retries, expect. */

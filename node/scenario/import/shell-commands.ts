@@ -3,7 +3,7 @@
 // it. An unquoted URL is kept whole, even though a shell would split it at `&`.
 
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
-import { curlAt } from './curl-command.ts';
+import { curlAt } from './curl-options.ts';
 import { hereDocument, pipedOutputOf } from './shell-input.ts';
 import { captureOfPipeline, replaceSubstitutions, type ShellSubstitution } from './shell-substitutions.ts';
 

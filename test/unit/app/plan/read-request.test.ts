@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Command } from 'commander';
 import { expect, it } from 'vitest';
-import { nodesOption, requestCountProblems } from '../../../../node/app/options/node-options.ts';
+import { requestCountAdvice } from '../../../../node/app/options/request-count.ts';
 import { addRequestFlags, givenRequestFlags, type RequestFlags } from '../../../../node/app/options/request-flags.ts';
 import { maskArguments } from '../../../../node/app/options/secret-arguments.ts';
 import { readRequest } from '../../../../node/app/plan/read-request.ts';
@@ -66,8 +66,9 @@ it.each([
 it('joins repeated headers and body parts, from flags and files', async () => {
   const headerFile = fileWith('a: 2\r\n\r\nCookie: b=1\r\nCookie: c=2\r\nExpect:\r\nContent-Type: text/plain\r\n');
   const flags = flagsOf('-H', 'A: 1', '-H', headerFile, '--data-raw', 'x=1', '--data-binary', fileWith('y=2\n'));
-  const headers = new Map(Object.entries({ a: '1, 2', cookie: 'b=1; c=2', 'content-type': 'text/plain' }));
-  expect(await readRequest(ADDRESS, flags)).toEqual({ ok: true, value: { headers, method: 'POST', body: Buffer.from('x=1&y=2\n') } });
+  const headers = new Map(Object.entries({ A: '1, 2', Cookie: 'b=1; c=2', 'Content-Type': 'text/plain' }));
+  const files = new Map([['request.body', Buffer.from('x=1&y=2\n')]]);
+  expect(await readRequest(ADDRESS, flags)).toMatchObject({ value: { headers, requestKeys: { method: 'POST' }, files } });
 });
 
 it('lets a user who leaves wait for the whole timeout', async () => {
@@ -90,21 +91,30 @@ it('refuses a pause for arrivals', async () => {
 });
 
 it.each([
-  ['-n 100', 2, 1],
-  ['-n100', 2, 1],
-  ['-n 100', 64, 0],
-  ['-n 48', 1, 0],
-  ['--nodes 100', 2, 0],
-  ['--nodes=100', 2, 0],
-])('takes %s on %i cores for a number of requests: %i', (line, cores, count) => {
-  const argv = line.split(' ');
-  expect(requestCountProblems(new Command().addOption(nodesOption()).parse(argv, { from: 'user' }), argv, cores)).toHaveLength(count);
+  ['run -n 100', 2, 'refused'],
+  ['run -n100', 2, 'refused'],
+  ['run -n 1000', 512, 'refused'],
+  ['run -n 20 -c 5', 2, 'refused'],
+  ['run -n 100', 64, 'noted'],
+  ['run -n 48', 1, 'noted'],
+  ['run -n 48 --users 48', 1, 'accepted'],
+  ['run -n 20 --rate 5000', 64, 'accepted'],
+  ['run -n 4', 2, 'accepted'],
+  ['run --nodes 100', 2, 'accepted'],
+  ['run --nodes=100', 2, 'accepted'],
+  ['plan -n 1000', 2, 'noted'],
+  ['plan -n 1000 --users=1000000', 2, 'accepted'],
+  ['size -n 1000', 2, 'refused'],
+])('%s on %i cores is %s', (line, cores, outcome) => {
+  const [name = '', ...words] = line.split(' ');
+  const advice = requestCountAdvice(name, words, cores);
+  expect(advice === undefined ? 'accepted' : advice.isRefused ? 'refused' : 'noted').toBe(outcome);
 });
 
 it('prefers a header flag to a variable of the same name', async () => {
   const envFile = [fileWith('HEADER_X_TOKEN=stale').slice(1)];
   const read = await readScenarioFile(ADDRESS, { ...flagsOf('-H', 'X-Token: fresh'), envFile });
-  expect(read.ok && read.value.scenario.groups[0]?.behavior).toMatchObject({ headers: { 'x-token': 'fresh' } });
+  expect(read.ok && read.value.scenario.groups[0]?.behavior).toMatchObject({ headers: { 'X-Token': 'fresh' } });
 });
 
 it('records flags that repeat the request', () => {
