@@ -41,6 +41,8 @@ export interface MetricDeclaration {
   readonly percentScale?: 'factor' | 'unknown';
   /** For a trend in ms: defines the rows that it contributes to the per-request table. */
   readonly requests?: RequestRows;
+  /** Like `requests`, for rows that span several requests. They are listed, but are part of no total. */
+  readonly blocks?: RequestRows;
   /** For a metric of failures. One that `requests` names has the role `{ records: 'requests' }` unless it declares another. */
   readonly role?: FailureRole;
   /** Tells the fault impact (results/measure/signals/signals.ts), change detection and the tables how to read the metric. */

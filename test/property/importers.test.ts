@@ -80,7 +80,11 @@ it.each(Object.keys(shells))('preserves text from a curl command with %s', (shel
     fc.property(anyAddress, anyField, anyArgument, (url, field, argument) => {
       // The Windows command line turns every line ending into a line feed.
       const text = isWindows ? argument.replace(/\r\n?/g, '\n') : argument;
-      const header = field.toWellFormed().replaceAll('\r', '');
+      // HTTP cannot carry a control character in a header, so the import refuses one.
+      const header = field
+        .toWellFormed()
+        .replace(/(?![\t\x80-\x9f])\p{Cc}/gu, '')
+        .trim();
       const args = ['curl', quoted(url), '-H', quoted(`x-a: ${header}`), '-H', quoted('content-type: text/x'), '--data-raw', quoted(text)];
       const [request] = requestsOf(imported(args.join(' ')));
       expect([`${request?.origin}${request?.path}`, request?.headers['x-a'] ?? '', request?.body ?? '']).toEqual([url, header, text]);

@@ -14,9 +14,11 @@ import { STREAM_CAUSES } from '../../protocols/http/request-error.ts';
 import type { RequestStep } from '../../protocols/http/request-steps.ts';
 import { BODY_TRUNCATED } from '../../protocols/http/truncation-check.ts';
 import { UNANSWERED } from '../../stats/metrics/builtin-metrics.ts';
+import { BLOCK_METRICS } from '../../stats/metrics/operation-metrics.ts';
 import type { Recorder } from '../../stats/stats-types.ts';
+import { createBlockTimer } from './block-timer.ts';
 import { DECLINES_COOKIES, type HttpOptions, type JourneyStepOptions } from './options.ts';
-import { compileJourneyProgram, type JourneyProgram, listRequestSteps } from './program.ts';
+import { compileJourneyProgram, isNamedBlock, type JourneyProgram, listSteps } from './program.ts';
 import { createLoginTracker, impliedRedirected } from './redirect-rules.ts';
 
 export interface CompiledJourney {
@@ -35,7 +37,7 @@ export function allRequestsOf(
 ): { readonly request: HookRequestOptions | JourneyStepOptions; readonly key: string; readonly url: string }[] {
   const steps = LISTS.flatMap((list): { step: HookRequestOptions | JourneyStepOptions; key: string }[] =>
     list === 'requests'
-      ? listRequestSteps(options.requests, list)
+      ? listSteps(options.requests, list).filter(({ step }) => step.url !== undefined)
       : (options[list] ?? []).map((step, index) => ({ step, key: `${list}[${index}]` })),
   );
   return steps.map(({ step, key }) => ({ request: step, key, url: absoluteUrl(options.baseUrl, step.url ?? '') }));
@@ -51,7 +53,10 @@ const CAUSES = [
   ...DESTINATION_CAUSES,
 ];
 
-/** Returns the values that each tag can have, for the validation of thresholds. */
+export const blockNamesOf = ({ requests }: HttpOptions): string[] =>
+  listSteps(requests, '').flatMap(({ step }) => (isNamedBlock(step) ? (step.name ?? []) : []));
+
+/** Returns the values that each tag can have, for the validation of thresholds. A key `METRIC.TAG` applies to one metric. */
 export function tagValuesOf(options: HttpOptions): Record<string, readonly string[]> {
   const requests = allRequestsOf(options).map(({ request }) => request);
   const streams = requests.flatMap((request) => ('stream' in request ? (request.stream ?? []) : []));
@@ -73,6 +78,7 @@ export function tagValuesOf(options: HttpOptions): Record<string, readonly strin
       ...captures.map((name) => `capture-failed:${name}`),
     ],
     stream: ['response'],
+    ...Object.fromEntries(BLOCK_METRICS.map(({ name }) => [`${name}.name`, blockNamesOf(options)])),
   };
 }
 
@@ -108,7 +114,11 @@ export function compileJourney(options: HttpOptions, recorder: Recorder, readFil
   const compileStep = ({ url = '', ...step }: JourneyStepOptions) => compile({ ...step, url }, 'requests', step.overdueAfter);
   return {
     before: compileHooks('before'),
-    program: compileJourneyProgram(options.requests, compileStep, options.think),
+    program: compileJourneyProgram(
+      options.requests,
+      { request: compileStep, blockTimer: (name) => createBlockTimer(recorder, name) },
+      options.think,
+    ),
     after: compileHooks('after'),
   };
 }

@@ -21,7 +21,8 @@ import { createHttpTransport } from '../../protocols/http/transport/transport.ts
 import { splitUrl } from '../../protocols/http/url.ts';
 import { createIterationDelays } from '../../stats/metrics/generator-delay.ts';
 import { EMPTY_LISTS, JOURNEYS_COMPLETED } from '../../stats/metrics/journey-metrics.ts';
-import { allRequestsOf, compileJourney, tagValuesOf } from './compile.ts';
+import { BLOCK_METRICS } from '../../stats/metrics/operation-metrics.ts';
+import { allRequestsOf, blockNamesOf, compileJourney, tagValuesOf } from './compile.ts';
 import { arrivalStayMs, costMillicores, expectedUse, iterationIntervalMsMin, pacing, uplinkBps } from './estimate.ts';
 import { JourneyEndpoint, type JourneyGroup } from './journey.ts';
 import { journeyOnce } from './once.ts';
@@ -140,6 +141,7 @@ export const endpointType: EndpointType<HttpOptions> = {
     ...new Set([...allRequestsOf(options).map(({ url }) => url), ...(options.proxy === undefined ? [] : [options.proxy])]),
   ],
   metrics: httpMetrics,
+  metricsOf: (options) => (blockNamesOf(options).length > 0 ? BLOCK_METRICS : []),
   tagValues: tagValuesOf,
   costMillicores,
   uplinkBps,

@@ -6,7 +6,6 @@ import * as z from 'zod';
 import { forEachFields } from '../../plan/for-each.ts';
 import {
   authSchema,
-  BODY_KEYS,
   callFields,
   type EXPECTS_RECORDED_REDIRECTS,
   linkFields,
@@ -25,6 +24,10 @@ const url = callFields.url.describe('An absolute URL, or a path relative to base
 const requestFields = {
   ...callFields,
   ...stepFields,
+  name: callFields.name.describe(
+    "Value of the `name` tag on the request's samples. The default is the method and the path as written. Set it if the path " +
+      'contains `${...}`. A step with `requests`, `parallel` or `choose` that has a name is timed as one, in `operation_duration`.',
+  ),
   url: url.optional().describe('Absolute URL, or a path relative to `baseUrl`.'),
   method: methodSchema.default('GET').describe('HTTP method. A request with a body needs an explicit method.'),
   checks: callFields.checks.default([]),
@@ -98,22 +101,9 @@ const stepSchema = z
   .superRefine(validateStream)
   .superRefine(validateStep);
 
-/** Keys that are valid only on a request. The other request keys have defaults and are ignored on other steps. */
-const REQUEST_ONLY_KEYS = [
-  ...BODY_KEYS,
-  'name',
-  'query',
-  'timeout',
-  'overdueAfter',
-  'stream',
-  'expect',
-  'save',
-  'auth',
-  'retries',
-  'redirects',
-  'redirected',
-  'endsAt',
-] as const;
+/** Request keys that other steps may have too. All but `name` have defaults, and are ignored there. */
+const SHARED_KEYS: readonly string[] = ['name', 'method', 'headers', 'checks', 'captures'];
+const REQUEST_ONLY_KEYS = [...Object.keys(callFields), 'overdueAfter', 'stream'].filter((key) => !SHARED_KEYS.includes(key));
 
 function validateStep(step: JourneyStepOptions, context: z.RefinementCtx): void {
   const reportError = (message: string, key?: string): void =>
@@ -128,7 +118,10 @@ function validateStep(step: JourneyStepOptions, context: z.RefinementCtx): void 
       reportError('requires forEach or parallel in the same step', 'concurrency');
   }
   if (step.url !== undefined) return;
-  for (const key of REQUEST_ONLY_KEYS) if (step[key] !== undefined) reportError('applies only to a request, but this step has no url', key);
+  if (kinds.length === 0 && step.name !== undefined)
+    reportError('names a request or a block of requests, but this step is only a pause', 'name');
+  const givenKeys = Object.entries(step).flatMap(([key, value]) => (value === undefined ? [] : key));
+  for (const key of givenKeys) if (REQUEST_ONLY_KEYS.includes(key)) reportError('applies only to a request, but this step has no url', key);
 }
 
 /** A request in `before` or `after`. As in the other endpoint types, the method defaults to POST if there is a body. */

@@ -1,11 +1,12 @@
 // Compiles a journey to a flat list of instructions. Conditions, loops and choices become jumps, so execution is a
-// simple loop however deeply the steps are nested. Only `forEach` and `parallel` have programs of their own. The module is pure: the caller supplies the values and the random
-// numbers.
+// simple loop however deeply the steps are nested. Only `forEach`, `parallel` and named blocks have programs of their
+// own. The module is pure: the caller supplies the values and the random numbers.
 
 import { compileItemList, type ItemList } from '../../plan/for-each.ts';
 import type { ThinkTime } from '../../plan/option-schemas.ts';
 import { compileJsonTemplate, type Template, type TemplateValues } from '../../plan/template.ts';
 import type { CompiledRequest } from '../../protocols/http/compile-request.ts';
+import type { BlockTimer } from './block-timer.ts';
 import { compileCondition, type JourneyCondition } from './condition.ts';
 import type { JourneyStepOptions } from './options.ts';
 
@@ -31,8 +32,21 @@ interface CollectedList {
 /** As many as a browser has connections to one host. */
 const PARALLEL_CONCURRENCY_DEFAULT = 6;
 
+/** Runs a program, and times it as one. */
+export interface NamedBlock {
+  readonly op: 'block';
+  readonly program: JourneyProgram;
+  readonly record: BlockTimer;
+}
+
+export interface StepCompiler {
+  readonly request: (step: JourneyStepOptions) => CompiledRequest;
+  readonly blockTimer: (name: string) => BlockTimer;
+}
+
 export type JourneyInstruction =
   | FanOut
+  | NamedBlock
   | { readonly op: 'request'; readonly call: CompiledRequest; readonly think: ThinkTime | undefined; readonly repeat: number }
   | { readonly op: 'think'; readonly think: ThinkTime }
   /** Continues with the next instruction if the condition is true, otherwise jumps to `otherwise`. */
@@ -55,12 +69,12 @@ export type JourneyProgram = readonly JourneyInstruction[];
 /** `loops` numbers the loops of nested programs too, because one cursor runs them all. */
 export function compileJourneyProgram(
   steps: readonly JourneyStepOptions[],
-  compileRequestStep: (step: JourneyStepOptions) => CompiledRequest,
+  compiler: StepCompiler,
   think: ThinkTime | undefined,
   loops = { count: 0 },
 ): JourneyProgram {
   const program: JourneyInstruction[] = [];
-  const compileNested: CompileNested = (step, nestedThink) => compileJourneyProgram([step], compileRequestStep, nestedThink, loops);
+  const compileNested: CompileNested = (step, nestedThink) => compileJourneyProgram([step], compiler, nestedThink, loops);
   const createJump = (): { op: 'jump'; to: number } => ({ op: 'jump', to: 0 });
 
   const add = (step: JourneyStepOptions): void => {
@@ -78,7 +92,9 @@ export function compileJourneyProgram(
   const addRounds = (step: JourneyStepOptions): void => {
     const { url, repeat, until } = step;
     if (url !== undefined && until === undefined)
-      return void program.push({ op: 'request', call: compileRequestStep(step), think: step.think ?? think, repeat });
+      return void program.push({ op: 'request', call: compiler.request(step), think: step.think ?? think, repeat });
+    // The rounds of `until` are one wait, whereas those of `repeat` are each a run of the block.
+    if (isNamedBlock(step) && until !== undefined) return addBlock(step);
     if (until === undefined && repeat === 1) return addRound(step);
     const loop = loops.count++;
     program.push({ op: 'loop-start', loop });
@@ -90,7 +106,14 @@ export function compileJourneyProgram(
   };
   const addRound = (step: JourneyStepOptions): void => {
     if (step.url !== undefined)
-      return void program.push({ op: 'request', call: compileRequestStep(step), think: step.think ?? think, repeat: 1 });
+      return void program.push({ op: 'request', call: compiler.request(step), think: step.think ?? think, repeat: 1 });
+    if (isNamedBlock(step)) {
+      // The think time of `parallel` is not waited for within the step. Any other would keep the block open.
+      const hasOwnThink = step.parallel !== undefined;
+      addBlock({ ...step, repeat: 1, think: hasOwnThink ? step.think : undefined });
+      if (!hasOwnThink && step.think !== undefined) program.push({ op: 'think', think: step.think });
+      return;
+    }
     if (step.parallel !== undefined) {
       const programs = step.parallel.map((branch) => compileNested(branch, undefined));
       const { concurrency = PARALLEL_CONCURRENCY_DEFAULT } = step;
@@ -99,6 +122,9 @@ export function compileJourneyProgram(
     if (step.choose !== undefined) addChoice(step.choose);
     step.requests?.forEach(add);
     if (step.think !== undefined) program.push({ op: 'think', think: step.think });
+  };
+  const addBlock = ({ name = '', if: _condition, ...content }: JourneyStepOptions): void => {
+    program.push({ op: 'block', program: compileNested(content, think), record: compiler.blockTimer(name) });
   };
   const addChoice = (choices: NonNullable<JourneyStepOptions['choose']>): void => {
     const totalWeight = choices.reduce((sum, { weight }) => sum + weight, 0);
@@ -119,6 +145,8 @@ export function compileJourneyProgram(
   steps.forEach(add);
   return program;
 }
+
+export const isNamedBlock = ({ name, url }: JourneyStepOptions): boolean => Boolean(name) && url === undefined;
 
 type CompileNested = (step: JourneyStepOptions, think: ThinkTime | undefined) => JourneyProgram;
 
@@ -143,6 +171,7 @@ function compileForEach(step: JourneyStepOptions, list: ItemList, think: ThinkTi
 
 function capturedKeysOf(program: JourneyProgram): string[] {
   return program.flatMap((step) => {
+    if (step.op === 'block') return capturedKeysOf(step.program);
     if (step.op === 'fan-out') return [...step.collect.map(({ key }) => key), ...step.programs.flatMap(capturedKeysOf)];
     return step.op === 'request' ? [...step.call.captures, ...(step.call.stream?.captures ?? [])].map(({ key }) => key) : [];
   });
@@ -171,7 +200,7 @@ export class JourneyCursor {
 
   /** Executes a control-flow instruction and returns the index of the next instruction. */
   execute(
-    instruction: Exclude<JourneyInstruction, { op: 'request' | 'think' | 'fan-out' }>,
+    instruction: Exclude<JourneyInstruction, { op: 'request' | 'think' | 'fan-out' | 'block' }>,
     at: number,
     values: TemplateValues,
     captured: TemplateValues,
@@ -205,28 +234,22 @@ export class JourneyCursor {
 }
 
 export const listCompiledRequests = (program: JourneyProgram): CompiledRequest[] =>
-  program.flatMap((instruction) =>
-    instruction.op === 'request'
-      ? [instruction.call]
-      : instruction.op === 'fan-out'
-        ? instruction.programs.flatMap(listCompiledRequests)
-        : [],
-  );
+  program.flatMap((instruction) => {
+    if (instruction.op === 'block') return listCompiledRequests(instruction.program);
+    if (instruction.op === 'fan-out') return instruction.programs.flatMap(listCompiledRequests);
+    return instruction.op === 'request' ? [instruction.call] : [];
+  });
 
-/** Returns all requests of a journey, at any depth, with their keys in the options. */
-export function listRequestSteps(
-  steps: readonly JourneyStepOptions[],
-  at: string,
-): { readonly step: JourneyStepOptions; readonly key: string }[] {
+/** Returns all steps of a journey, at any depth, with their keys in the options. */
+export function listSteps(steps: readonly JourneyStepOptions[], at: string): { readonly step: JourneyStepOptions; readonly key: string }[] {
   return steps.flatMap((step, index) => {
     const key = `${at}[${index}]`;
-    const choices = (step.choose ?? []).flatMap(({ requests }, branch) => listRequestSteps(requests, `${key}.choose[${branch}].requests`));
-    const inner = [
-      ...listRequestSteps(step.requests ?? [], `${key}.requests`),
-      ...listRequestSteps(step.else ?? [], `${key}.else`),
-      ...listRequestSteps(step.parallel ?? [], `${key}.parallel`),
-      ...choices,
+    return [
+      { step, key },
+      ...listSteps(step.requests ?? [], `${key}.requests`),
+      ...listSteps(step.else ?? [], `${key}.else`),
+      ...listSteps(step.parallel ?? [], `${key}.parallel`),
+      ...(step.choose ?? []).flatMap(({ requests }, branch) => listSteps(requests, `${key}.choose[${branch}].requests`)),
     ];
-    return step.url === undefined ? inner : [{ step, key }, ...inner];
   });
 }

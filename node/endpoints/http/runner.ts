@@ -10,7 +10,14 @@ import type { TemplateValues } from '../../plan/template.ts';
 import type { HttpSession } from '../../protocols/http/http-session.ts';
 import { capturedItemKey, isFromCapturedItem } from '../../protocols/http/render.ts';
 import type { HttpOptions } from './options.ts';
-import { type FanOut, JourneyCursor, type JourneyInstruction, type JourneyProgram, listCompiledRequests } from './program.ts';
+import {
+  type FanOut,
+  JourneyCursor,
+  type JourneyInstruction,
+  type JourneyProgram,
+  listCompiledRequests,
+  type NamedBlock,
+} from './program.ts';
 
 /** Minimum pause after a failure, so that a journey that cannot send does not block the event loop. */
 export const RETRY_PAUSE_MS_MIN = 5;
@@ -51,6 +58,9 @@ export class JourneyRunner {
   readonly #cursor = new JourneyCursor();
   /** Counts control-flow instructions, in order to yield to the event loop periodically. */
   #instructionCount = 0;
+  /** The requests that have ended and the steps that have failed, from which a block learns its outcome. */
+  #requestCount = 0;
+  #failureCount = 0;
   /** Idle runners for parallel steps. They are kept, so that their connections are reused. */
   #spares: JourneyRunner[] | null = null;
 
@@ -74,14 +84,15 @@ export class JourneyRunner {
       if (instruction.op !== 'request') {
         if (this.#mustYield() && (await clock.until(clock.nowMs() + 1, signal)) === 'aborted') return 'session-ended';
         let end: ProgramEnd = 'complete';
-        if (instruction.op === 'think' || instruction.op === 'fan-out') {
-          end = await (instruction.op === 'think' ? this.pause(this.thinkMs(instruction.think)) : this.#fanOut(instruction));
+        if (instruction.op === 'think' || instruction.op === 'fan-out' || instruction.op === 'block') {
+          end = await this.#runStep(instruction);
           position++;
         } else {
           position = this.#cursor.execute(instruction, position, values, session.captured, rng.float);
           const { unmetCondition } = this.#cursor;
           if (unmetCondition === null) continue;
           context.fail('until-unmet', `the loop ended without meeting its condition: ${unmetCondition.description}`);
+          this.#failureCount++;
           end = this.#endAfterFailure();
         }
         if (end === 'complete') continue;
@@ -98,6 +109,8 @@ export class JourneyRunner {
         this.backlogMs = 0;
         if (outcome === 'left') return 'session-ended';
         this.#owner.onRequest(outcome === 'ok');
+        this.#requestCount++;
+        if (outcome !== 'ok' || session.hasLastFailed) this.#failureCount++;
         // Without this pause, a journey with no think times would flood an unreachable target.
         const pauseMs = outcome === 'no-answer' ? Math.max(RETRY_PAUSE_MS_MIN, options.retryDelay) : 0;
         this.dueMs = session.lastEndMs + Math.max(pauseMs, this.thinkMs(think));
@@ -105,6 +118,30 @@ export class JourneyRunner {
       }
     }
     return 'complete';
+  }
+
+  #runStep(step: Extract<JourneyInstruction, { op: 'think' | 'fan-out' | 'block' }>): Promise<ProgramEnd> {
+    if (step.op === 'think') return this.pause(this.thinkMs(step.think));
+    return step.op === 'block' ? this.#runBlock(step) : this.#fanOut(step);
+  }
+
+  async #runBlock({ program, record }: NamedBlock): Promise<ProgramEnd> {
+    const session = this.#session;
+    const { generatorDelayMs, uncertaintyMs } = session;
+    const [startMs, requestCount, failureCount] = [this.dueMs, this.#requestCount, this.#failureCount];
+    const end = await this.run(program);
+    const hasFailed = this.#failureCount > failureCount;
+    // A block whose conditions skipped every request, or that its user never began, says nothing about the target.
+    const hasBegun = hasFailed || this.#requestCount > requestCount || session.lastEndMs > startMs;
+    if (!hasBegun) return end;
+    record({
+      isComplete: end === 'complete',
+      hasFailed,
+      durationMs: Math.max(0, session.lastEndMs - startMs - (session.generatorDelayMs - generatorDelayMs)),
+      uncertaintyMs: session.uncertaintyMs - uncertaintyMs,
+      endMs: session.lastEndMs,
+    });
+    return end;
   }
 
   thinkMs(think: ThinkTime | undefined): number {
@@ -132,7 +169,10 @@ export class JourneyRunner {
   /** Runs the tasks of a step, up to `concurrency` at a time. After a failure that ends the iteration, no further task starts. */
   async #fanOut(step: FanOut): Promise<ProgramEnd> {
     const tasks = this.#tasksOf(step);
-    if (tasks === null) return this.#endAfterFailure();
+    if (tasks === null) {
+      this.#failureCount++;
+      return this.#endAfterFailure();
+    }
     const session = this.#session;
     const { captured: before, newCaptures: outerCaptures } = session;
     const merged = { ...before };
@@ -197,6 +237,8 @@ export class JourneyRunner {
 
   #takeSpare(): JourneyRunner {
     const spare = this.#spares?.pop() ?? new JourneyRunner(this.#owner, this.#session.fork(), 0);
+    spare.#requestCount = 0;
+    spare.#failureCount = 0;
     spare.dueMs = this.dueMs;
     spare.backlogMs = this.backlogMs;
     spare.#session.generatorDelayMs = this.#session.generatorDelayMs;
@@ -215,6 +257,8 @@ export class JourneyRunner {
     session.generatorDelayMs = this.dueMs - undelayedMs;
     session.uncertaintyMs = Math.max(session.uncertaintyMs, other.uncertaintyMs);
     session.lastEndMs = Math.max(session.lastEndMs, other.lastEndMs);
+    this.#requestCount += helper.#requestCount;
+    this.#failureCount += helper.#failureCount;
     this.#spares ??= [];
     this.#spares.push(helper);
   }

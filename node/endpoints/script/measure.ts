@@ -9,6 +9,7 @@ import type { PathPoint, TimedWait } from '../../protocols/clients/critical-path
 import { RecentMaxLatency } from '../../protocols/http/recent-max-latency.ts';
 import { UNANSWERED } from '../../stats/metrics/builtin-metrics.ts';
 import { createDelaySeries } from '../../stats/metrics/generator-delay.ts';
+import { createOperationSeries } from '../../stats/metrics/operation-metrics.ts';
 import type { Recorder } from '../../stats/stats-types.ts';
 import type { ScriptGroup } from './group.ts';
 import { type MeasureOptions, TargetError } from './public.ts';
@@ -17,11 +18,8 @@ import { durationMs, isCounted, OVERDUE_MS_MIN, type Resource, type ScriptSessio
 
 const createRoute = (recorder: Recorder, name: string) => ({
   name,
-  duration: recorder.trend('operation_duration', { name }),
+  ...createOperationSeries(recorder, { name }),
   delays: createDelaySeries(recorder, 'operation_duration', name),
-  count: recorder.counter('operations', { name }),
-  failed: recorder.rate('operation_failed', { name }),
-  interrupted: recorder.counter('operations_interrupted', { name }),
   recentMaxLatency: new RecentMaxLatency(),
 });
 type OperationRoute = ReturnType<typeof createRoute>;

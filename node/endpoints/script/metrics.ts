@@ -3,29 +3,12 @@
 import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
 import { RATED_FAILURES } from '../../stats/metrics/excused-requests.ts';
 import { SCRIPT_METRIC, SCRIPT_MISTAKES } from '../../stats/metrics/journey-metrics.ts';
+import { SCRIPT_OPERATION_METRICS } from '../../stats/metrics/operation-metrics.ts';
 import type { MetricDeclaration, MetricKind, Recorder, Tags } from '../../stats/stats-types.ts';
 import { countRatedFailure, trackUsers } from './rated-failures.ts';
 
 export const scriptMetrics: readonly MetricDeclaration[] = [
-  {
-    name: 'operation_duration',
-    kind: 'trend',
-    unit: 'ms',
-    help: 'time from the start of an operation of `user.measure` to its end or its timeout',
-    details:
-      'With `every`, waiting for earlier iterations counts. A stall of the generator during the operation is recorded as uncertainty.',
-    tags: ['name'],
-    requests: { by: 'name', count: 'operations', failed: 'operation_failed' },
-  },
-  { name: 'operations', kind: 'counter', unit: 'count', help: 'operations of `user.measure` that ended', tags: ['name'] },
-  {
-    name: 'operations_interrupted',
-    kind: 'counter',
-    unit: 'count',
-    help: 'operations canceled because their user left, before they had succeeded or failed',
-    tags: ['name'],
-  },
-  { name: 'operation_failed', kind: 'rate', unit: 'percent', help: 'fraction of operations that failed or timed out', tags: ['name'] },
+  ...SCRIPT_OPERATION_METRICS,
   {
     name: SCRIPT_METRIC.exceptions,
     kind: 'counter',

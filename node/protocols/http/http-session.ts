@@ -83,7 +83,7 @@ export class HttpSession implements RequestObserver, CookieSource {
   #cookieChecksLeft = COOKIE_CHECKS_MAX;
   /** Receives the outcome of each request, if the endpoint type accounts for them. */
   readonly #expectation: RequestExpectation | null;
-  #hasLastFailed = false;
+  hasLastFailed = false;
   readonly #client: HttpClient;
   /** The request in progress. */
   #current: CompiledRequest | null = null;
@@ -202,7 +202,7 @@ export class HttpSession implements RequestObserver, CookieSource {
     const reader = this.#stream?.reader.isOpen === true ? this.#stream.reader : null;
     if (reader?.isFlowing(nowMs) ?? isStreaming(compiled, this.#client.progress, nowMs, OVERDUE_MS_MIN)) {
       // After a failure, only a complete response shows that the target has recovered.
-      if (!this.#hasLastFailed) this.#expectation?.set(true);
+      if (!this.hasLastFailed) this.#expectation?.set(true);
       return 'streaming';
     }
     if (!(reader?.isOverdue(nowMs) ?? nowMs - this.#waitingSinceMs > compiled.recentMaxLatency.overdueAfterMs(OVERDUE_MS_MIN))) return null;
@@ -329,7 +329,7 @@ export class HttpSession implements RequestObserver, CookieSource {
     const content = this.#runChecksAndCaptures(compiled, response);
     if (this.#isExpected && hasChecksOrCaptures(compiled)) compiled.metrics?.addContent?.(content === 'right', response.latencyMs);
     this.#account(this.#isExpected && content === 'right', this.#isExpected ? 0 : response.status);
-    this.#context.countAttempt?.('request', this.#hasLastFailed, response.route, response, compiled.name);
+    this.#context.countAttempt?.('request', this.hasLastFailed, response.route, response, compiled.name);
     // This follows the captures, so that an example masks the secret ones.
     if (this.#stream === null) this.#client.reportDuration(this.#context, compiled.name, response.latencyMs);
     if (compiled.sendOptions.body !== 'count' || !this.#isExpected) this.#client.releaseBody();
@@ -347,13 +347,13 @@ export class HttpSession implements RequestObserver, CookieSource {
   }
 
   #account(isOk: boolean, unexpectedStatus = 0): void {
-    this.#hasLastFailed = !isOk;
+    this.hasLastFailed = !isOk;
     this.#expectation?.attempt(isOk, this.#current?.name, unexpectedStatus);
   }
 
   /** The target owes no response to a request that the generator could not make, unless its own failure led to that. */
   #reportGeneratorError(cause: string, example: string): void {
-    if (!this.#hasLastFailed) this.#expectation?.suspend();
+    if (!this.hasLastFailed) this.#expectation?.suspend();
     this.#context.reportGeneratorError(cause, example);
   }
 

@@ -18,14 +18,14 @@ export interface RequestRule {
 /** Rules by metric name. One metric may contribute to several kinds of rows. */
 export type RequestRules = ReadonlyMap<string, readonly RequestRule[]>;
 
-export function requestRules(types: readonly TypeMetrics[]): RequestRules {
+export function requestRules(types: readonly TypeMetrics[], kind: 'requests' | 'blocks' = 'requests'): RequestRules {
   const rules = new Map<string, RequestRule[]>();
   const add = (metric: string | undefined, rule: RequestRule): void => {
     if (metric !== undefined) rules.set(metric, [...(rules.get(metric) ?? []), rule]);
   };
   // Scripts record the metrics of several protocols, whose own types describe a shared row better.
   for (const { type, metrics } of types.toSorted((a, b) => Number(a.type === 'script') - Number(b.type === 'script'))) {
-    const latencies = new Map(metrics.flatMap(({ name, requests }) => (requests === undefined ? [] : [[name, requests] as const])));
+    const latencies = new Map(metrics.flatMap(({ name, [kind]: rows }) => (rows === undefined ? [] : [[name, rows] as const])));
     for (const [metric, rows] of latencies) {
       // Groups and types may share a metric (`viewer` has the metrics of `hls`). Its requests are counted once, for the
       // first type.

@@ -260,6 +260,12 @@ export const requestsSummarySchema = z
         'Each request over all groups, then requests that several groups made, by group. Both parts are sorted by failures, then by count, and end with an "N others" row if they exceed the row limit. A request of an http group that was never reached has the count 0.',
       ),
     leftOut: count('Requests that appear only in the "N others" row.'),
+    blocks: z
+      .array(requestSummarySchema)
+      .optional()
+      .describe(
+        'The named blocks of journeys, whose counts are runs of the block. They are not part of `total`. Absent if there are none.',
+      ),
     total: requestSummarySchema.optional().describe('Total over all requests. Absent in runs of earlier releases.'),
     received: requestSummarySchema
       .optional()

@@ -43,10 +43,12 @@ class CurlReader {
   readonly notes: string[] = [];
   readonly all: readonly CurlArgument[];
   readonly source: CurlSource;
+  readonly #lastByName: ReadonlyMap<CurlOptionName, CurlArgument>;
 
   constructor(curlArguments: readonly CurlArgument[], source: CurlSource) {
     this.all = curlArguments;
     this.source = source;
+    this.#lastByName = new Map(curlArguments.map((argument) => [argument.name, argument]));
   }
 
   named(...names: CurlOptionName[]): CurlArgument[] {
@@ -54,12 +56,12 @@ class CurlReader {
   }
 
   has(name: CurlOptionName): boolean {
-    return this.named(name).length > 0;
+    return this.#lastByName.has(name);
   }
 
   /** The last of repeated options applies. */
   last(name: CurlOptionName): string | undefined {
-    return this.named(name).at(-1)?.value;
+    return this.#lastByName.get(name)?.value;
   }
 
   /** Returns no value for a failure. */
@@ -87,7 +89,7 @@ function parseHeader(line: string, place: string): Result<Header> {
   if (name === undefined) return invalid('has no colon after its name');
   if (!headerNameSchema.safeParse(name).success) return invalid('has no valid header name before its colon');
   if (writtenValue === undefined) return ok([name, '']);
-  if (/(?!\t)\p{Cc}/u.test(writtenValue)) return invalid('contains a line break or another control character');
+  if (/(?![\t\x80-\x9f])\p{Cc}/u.test(writtenValue)) return invalid('contains a line break or another control character');
   const value = writtenValue.replace(/^[ \t]+|[ \t]+$/g, '');
   if (value !== '') return ok([name, value]);
   if (!AUTOMATIC_HEADERS.includes(name.toLowerCase())) return ok([name, null]);
@@ -150,7 +152,7 @@ function bodyOf(reader: CurlReader): CurlBody | null {
   if (uploads[0]?.value !== undefined) return { path: uploads[0].value };
   if (data.length === 0) return null;
   const [body = null] = reader.take(dataBody(data, reader.source));
-  if (body !== null && 'path' in body && data.some(dropsLineBreaks))
+  if (body !== null && 'path' in body && body.path !== '-' && data.some(dropsLineBreaks))
     reader.notes.push(`--data removes the line breaks of ${body.path}, but the scenario sends the file unchanged`);
   return body;
 }
@@ -169,7 +171,7 @@ function queryOf(reader: CurlReader, body: CurlBody | null): string[] {
 
 const URL_PATTERN = /(?<!\\)(\{[^{}]*\}|\[\w+-\w+(:\d+)?\])/;
 /** References, Postman's placeholders and IPv6 addresses only look like patterns. */
-const NOT_A_PATTERN = /\$\{[^}]*\}|\{\{[\w.-]+\}\}|^\w+:\/\/\[[^\]]*\]/g;
+const NOT_A_PATTERN = /\$\{[^{}]*\}|\{\{[\w.-]+\}\}|^\w+:\/\/\[[^\]]*\]/g;
 
 function urlOf(reader: CurlReader, written: string, query: readonly string[]): string {
   const url = withScheme(written).replace(/#.*$/s, '');

@@ -44,7 +44,7 @@ function importedCommand(command: CurlCommand): ImportedCommand {
   const { timeoutMs, ...limits } = command.limits;
   const requestOptions = { ...(timeoutMs && { timeout: formatDuration(timeoutMs) }), ...limits, expect: expectedStatusesOf(command) };
   const requests = command.urls.map((written): RecordedRequest => {
-    const [, scheme = '', user, password = '', rest = ''] = /^(\w+:\/\/)(?:([^/?#@:]*):?([^/?#@]*)@)?(.*)$/s.exec(written) ?? [];
+    const [, scheme = '', user, password = '', rest = ''] = /^(\w+:\/\/)(?:([^/?#@:]*)(?::([^/?#@]*))?@)?(.*)$/s.exec(written) ?? [];
     const loginInUrl =
       user === undefined ? undefined : ({ kind: 'basic', user: decodeOrKeep(user), password: decodeOrKeep(password) } as const);
     const login = command.login ?? loginInUrl;

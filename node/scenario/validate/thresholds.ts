@@ -261,7 +261,7 @@ function checkUngrouped(
 
 /** Returns null if neither a group's type nor the metric lists the tag's values. */
 function valuesOf(tag: string, declaration: MetricDeclaration, emitters: readonly GroupMetrics[]): readonly string[] | null {
-  const lists = emitters.map(({ tagValues }) => tagValues[tag] ?? declaration.tagValues?.[tag]);
+  const lists = emitters.map(({ tagValues }) => tagValues[`${declaration.name}.${tag}`] ?? tagValues[tag] ?? declaration.tagValues?.[tag]);
   return lists.length === 0 || lists.includes(undefined) ? null : [...new Set(lists.flatMap((list) => list ?? []))];
 }
 

@@ -10,7 +10,7 @@ export interface DelaySeries {
 }
 
 /** The scopes of uncertainties that repeat those of whole requests. Any other scope is the name of a latency. */
-export const PARTIAL_SCOPES: readonly string[] = ['phase', 'sequence'];
+export const PARTIAL_SCOPES: readonly string[] = ['phase', 'sequence', 'block'];
 
 const SEQUENCES = ['iteration_duration', METRIC.joinDuration];
 const HTTP_PARTS = ['http_req_service', 'http_req_waiting', 'http_req_blocked', 'http_req_connecting', 'http_redirect_duration'];
@@ -18,6 +18,7 @@ const HTTP_PARTS = ['http_req_service', 'http_req_waiting', 'http_req_blocked', 
 /** The metrics that share time with a scope. Without an entry, those are the sequences. */
 const OVERLAPS_BY_SCOPE: ReadonlyMap<string, readonly string[]> = new Map([
   ['phase', ['http_req_waiting', 'http_req_blocked']],
+  ['block', ['operation_duration']],
   ['http_req_duration', [...SEQUENCES, ...HTTP_PARTS, 'http_stream_first_event']],
   ['hls_req_duration', [...SEQUENCES, 'hls_connecting']],
   ['http_stream_first_event', []],

@@ -2,6 +2,7 @@
 // metrics declare their roles, so nothing here knows a protocol.
 
 import { INACCESSIBLE } from '../../../stats/metrics/excused-requests.ts';
+import { BLOCK_TAG } from '../../../stats/metrics/operation-metrics.ts';
 import { sum } from '../../../stats/numbers.ts';
 import { matchesTags } from '../../../stats/series.ts';
 import type { FailureRole, MetricDeclaration, Tags } from '../../../stats/stats-types.ts';
@@ -64,6 +65,7 @@ export function requestOf({ rule, by }: FailureMetric, tags: Tags): string | nul
 export const requestTagsOf = (tags: Tags, by = ''): Tags => (tags[by] === undefined ? {} : { [by]: tags[by] });
 
 function partOf(metric: FailureMetric, { metric: recorded, tags }: SeriesTotals): OutcomeSeries['part'] | null {
+  if (tags[BLOCK_TAG] !== undefined) return null;
   if (recorded === metric.name) return 'outcomes';
   if (recorded === metric.intended) return 'intended';
   if (recorded === metric.retried) return 'retried';

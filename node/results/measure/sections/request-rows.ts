@@ -3,12 +3,22 @@
 // remaining requests are combined into one row, whose percentiles also come from merged histograms.
 
 import { createHistogram, type Histogram, mergeHistograms, UNITS_PER_VALUE, valueAtPercentile } from '../../../stats/histogram.ts';
-import type { TypeMetrics } from '../../../stats/stats-types.ts';
+import { BLOCK_TAG } from '../../../stats/metrics/operation-metrics.ts';
+import type { Tags, TypeMetrics } from '../../../stats/stats-types.ts';
 import { plural } from '../../../stats/units.ts';
 import type { RequestSummary, RequestsSummary } from '../../schemas/summary-types.ts';
 import type { Aggregate } from '../aggregate.ts';
 import { mergeSeriesTotals } from '../aggregate-query.ts';
-import { addSums, type RequestRule, type RequestSums, requestCount, requestName, requestRules, splitTotal } from '../request-tally.ts';
+import {
+  addSums,
+  type RequestRule,
+  type RequestRules,
+  type RequestSums,
+  requestCount,
+  requestName,
+  requestRules,
+  splitTotal,
+} from '../request-tally.ts';
 import type { GroupFacts } from '../summary-facts.ts';
 
 /** Maximum number of rows in each part of the table, excluding the combined row. */
@@ -57,13 +67,12 @@ function countsOf(rows: readonly RowAccumulator[]): Map<RowAccumulator, number> 
   return counts;
 }
 
-function collectRows(aggregate: Aggregate, types: readonly TypeMetrics[]): RequestTotals[] {
-  const rules = requestRules(types);
+function collectRows(aggregate: Aggregate, rules: RequestRules, isIncluded = (_tags: Tags) => true): RequestTotals[] {
   const found = new Map<string, RowAccumulator>();
   for (const series of aggregate.series.values()) {
     for (const rule of rules.get(series.metric) ?? []) {
       const name = requestName(rule, series.tags);
-      if (name === null || series.kind === 'gauge') continue;
+      if (name === null || series.kind === 'gauge' || !isIncluded(series.tags)) continue;
       const group = series.tags.group ?? '';
       const key = `${rule.type}\u001f${name}\u001f${group}`;
       const row = found.get(key) ?? { rule, name, group, latencies: [], counted: 0, judged: 0, failed: 0 };
@@ -145,6 +154,16 @@ function unreachedRows(
   });
 }
 
+/** Returns a row for each named block, over all groups. */
+function blockRows(aggregate: Aggregate, types: readonly TypeMetrics[]): RequestTotals[] {
+  const rows = collectRows(aggregate, requestRules(types, 'blocks'), (tags) => tags[BLOCK_TAG] !== undefined);
+  const byName = [...Map.groupBy(rows, ({ name }) => name)];
+  return limitRows(
+    byName.map(([name, ofGroups]) => combineRows(ofGroups, { name, type: ofGroups[0]!.type, group: null })),
+    null,
+  );
+}
+
 /** Returns null if there were no requests. */
 export function summarizeRequests(
   aggregate: Aggregate,
@@ -152,7 +171,7 @@ export function summarizeRequests(
   durationMs: number,
   groups: readonly GroupFacts[] = [],
 ): RequestsSummary | null {
-  const reached = collectRows(aggregate, types).filter(({ count }) => count > 0);
+  const reached = collectRows(aggregate, requestRules(types)).filter(({ count }) => count > 0);
   if (reached.length === 0) return null;
   const httpType = requestRules(types).get('http_req_duration')?.[0]?.type ?? 'http';
   const requests = new Map<string, RequestTotals[]>();
@@ -164,7 +183,9 @@ export function summarizeRequests(
   }
   const overall = [...requests.values()].map((rows) => combineRows(rows, { name: rows[0]!.name, type: rows[0]!.type, group: null }));
   const byGroup = [...requests.values()].flatMap((rows) => (rows.length > 1 ? rows : []));
+  const blocks = blockRows(aggregate, types).map((row) => summaryOf(row, durationMs));
   return {
+    ...(blocks.length > 0 && { blocks }),
     rows: [...limitRows(overall, null), ...limitRows(byGroup, 'others')].map((row) => summaryOf(row, durationMs)),
     leftOut: Math.max(0, overall.length - REQUESTS_MAX),
     ...splitTotal([...requests.values()].flat(), (rows) =>

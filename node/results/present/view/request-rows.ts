@@ -47,6 +47,10 @@ function withOthers(summary: Summary, ranked: readonly RequestSummary[], rowsMax
 const asCall = (row: RequestSummary): RequestSummary =>
   endpointNoun(row) === 'call' && isCallSetup(row) ? { ...row, name: `call (${row.name})` } : row;
 
+/** The rows of blocks follow those of the requests, and of their total. */
+const blockRowsOf = ({ requests }: Summary): RequestSummary[] =>
+  (requests?.blocks ?? []).map((row) => ({ ...row, name: `${row.name} (block)` }));
+
 /** Lists the requests that failed or were never reached, and then the busiest ones. The slowest one is never left out. */
 export function briefRequestSection(summary: Summary): SectionContent {
   const overall = overallRequests(summary).filter(({ type }) => type !== '');
@@ -65,7 +69,7 @@ export function briefRequestSection(summary: Summary): SectionContent {
       : [{ ...sent, name: summary.requests?.received ? 'all sent' : 'all', type: '', group: null }];
   const hasTypes = new Set(overall.map(({ type }) => type)).size > 1;
   const table = filterColumns(
-    requestTable([...rows.map(asCall), ...total]),
+    requestTable([...rows.map(asCall), ...total, ...blockRowsOf(summary).slice(0, BRIEF_ROWS_SHOWN)]),
     ({ title }) => title !== 'max' && (hasTypes || title !== 'type'),
   );
   const columns = table.columns.map((column) => {
@@ -77,7 +81,8 @@ export function briefRequestSection(summary: Summary): SectionContent {
 
 export function requestSection(summary: Summary, panelIds?: ReadonlyMap<RequestSummary, string>): SectionContent {
   const overall = overallRequests(summary);
-  const excerpt = { table: requestTable(withOthers(summary, overall, ROWS_SHOWN)), omitted: '' };
+  const blockRows = blockRowsOf(summary);
+  const excerpt = { table: requestTable([...withOthers(summary, overall, ROWS_SHOWN), ...blockRows]), omitted: '' };
   const byGroup = summary.requests?.rows.filter(({ group }) => group !== null) ?? [];
   const groupExcerpt = {
     table: requestTable(byGroup.slice(0, GROUP_ROWS_SHOWN)),
@@ -87,7 +92,7 @@ export function requestSection(summary: Summary, panelIds?: ReadonlyMap<RequestS
     title: 'Requests',
     note: overall.length > 1 ? 'most failures first, then the most frequent' : '',
     blocks: [
-      ...tableBlocks(requestTable(overall, panelIds), { excerpt }),
+      ...tableBlocks(requestTable([...overall, ...blockRows], panelIds), { excerpt }),
       ...groupBlocks('By group', tableBlocks(requestTable(byGroup), { excerpt: groupExcerpt })),
     ],
   };

@@ -5,11 +5,14 @@ import { describe, expect, it } from 'vitest';
 import { importScenario } from '../../../../node/scenario/import/import-scenario.ts';
 import { imported, type RenderedImportRequest, requestsOf } from '../../../support/web/imported-scenario.ts';
 
+/** test/integration/web/curl-parity.test.ts compares these with curl's too. */
+const DEFAULT_HEADERS = ['user-agent: quilt-swarm', 'accept: */*'];
+
 /** Describes a request as its method and URL, its headers as `name: value`, and finally its body. */
 const describeRequest = ({ method, origin, path, headers, body }: RenderedImportRequest): string[] => [
   `${method} ${origin}${path}`,
   ...Object.entries(headers)
-    .filter(([name]) => name !== 'user-agent' || headers[name] !== 'quilt-swarm')
+    .filter(([name]) => !DEFAULT_HEADERS.includes(`${name}: ${headers[name]}`))
     .map(([name, value]) => `${name}: ${value}`),
   ...(body === undefined ? [] : [body]),
 ];
@@ -31,16 +34,16 @@ describe('a hand-written command', () => {
     ['curl -I http://h/', 'HEAD http://h/'],
     ["curl http://h/ -d 'a=1' -d b=2", 'POST http://h/', FORM, 'a=1&b=2'],
     ['curl http://h/ --data-raw @x', 'POST http://h/', FORM, '@x'],
-    ["curl http://h/ --data-urlencode 'a=x y&z' --data-urlencode '=é'", 'POST http://h/', FORM, 'a=x%20y%26z&%C3%A9'],
+    ["curl http://h/ --data-urlencode 'a=x y&z' --data-urlencode '=é'", 'POST http://h/', FORM, 'a=x+y%26z&%C3%A9'],
     ["curl -G http://h/s?x=1 -d a=b --data-urlencode 'q=R&D'", 'GET http://h/s?x=1&a=b&q=R%26D'],
     [`curl --json '{"a":[1,"b"]}' http://h/`, 'POST http://h/', JSON_TYPE, 'accept: application/json', '{"a":[1,"b"]}'],
-    [`curl http://h/ -H 'content-type: application/json' -d '{ "a": 1 }'`, 'POST http://h/', JSON_TYPE, '{"a":1}'],
+    [`curl http://h/ -H 'content-type: application/json' -d '{ "a": 1 }'`, 'POST http://h/', JSON_TYPE, '{ "a": 1 }'],
     [`curl http://h/ -H 'content-type: application/json' -d '{ "a": 1.10 }'`, 'POST http://h/', JSON_TYPE, '{ "a": 1.10 }'],
     [
       `curl http://h/ -H 'content-type: application/json' -d '{"a": 9007199254740993}'`,
       'POST http://h/',
       JSON_TYPE,
-      '{"a":9007199254740993}',
+      '{"a": 9007199254740993}',
     ],
     ['curl -u ann:one:two http://h/', 'GET http://h/', `authorization: Basic ${btoa('ann:one:two')}`],
     ['curl http://ann:one@h/x', 'GET http://h/x', `authorization: Basic ${btoa('ann:one')}`],
@@ -83,15 +86,11 @@ it('an API key in place of a user name becomes a variable', () => {
 it('several commands become one journey with shared options', () => {
   const { options, notes } = imported(`
     curl -k -L --http2 -m 5 --retry 2 -c jar.txt https://h/login -d user=ann -d password=pass
-    sleep 1; curl -b jar.txt https://h/a https://h/b --next -X POST https://api.h/c -H "authorization: Bearer $TOKEN" --resolve h:443:1.2.3.4`);
+    sleep 1; curl -b jar.txt https://h/a https://h/b --next -X POST https://api.h/c -H "authorization: Bearer $TOKEN"`);
   expect(options.requests.map(({ url }) => url)).toEqual(['/login', '/a', '/b', 'https://api.h/c']);
   expect(options).toMatchObject({ insecureTls: true, http2: true, cookies: true, redirects: 10 });
   expect(options.requests.map(({ timeout, retries }) => [timeout, retries])).toEqual([[5000, 2], ...Array(3).fill([undefined, undefined])]);
-  expect(notes).toEqual([
-    expect.stringContaining('$TOKEN'),
-    'not imported, because a scenario has no equivalent: --resolve',
-    '--http2, -k, -L: used in only some commands, but applied to all requests',
-  ]);
+  expect(notes).toEqual([expect.stringContaining('$TOKEN'), '--http2, -k, -L: used in only some commands, but applied to all requests']);
 });
 
 it('an option that all commands share is written once', () => {
@@ -142,8 +141,8 @@ it.each([
 describe('standard input', () => {
   const send = "curl http://h/ -H 'content-type: application/json' -d @-";
   it.each<[string, string, string]>([
-    ['lines', `ID=7; ${send} <<EOF\n{"a": $ID, "b": "it's"}\nEOF\ncurl http://h/next`, `{"a":7,"b":"it's"}`],
-    ['a quoted here-document', `${send} <<'EOF' | jq .\n{"a": "$ID"}\nEOF\ncurl http://h/next`, '{"a":"$ID"}'],
+    ['lines', `ID=7; ${send} <<EOF\n{"a": $ID, "b": "it's"}\nEOF\ncurl http://h/next`, `{"a": 7, "b": "it's"}`],
+    ['a quoted here-document', `${send} <<'EOF' | jq .\n{"a": "$ID"}\nEOF\ncurl http://h/next`, '{"a": "$ID"}'],
     ['a here-string', `${send} <<< '{"a":1}'; curl http://h/next`, '{"a":1}'],
     ['an echo', `echo -n '{"a":1}' | ${send}; curl http://h/next`, '{"a":1}'],
     ['a file', `cat a.json | ${send}; curl http://h/next`, 'a file'],
@@ -165,7 +164,7 @@ it('imports Postman output, with quoted file names and placeholders', () => {
   const { options, notes } = imported(
     `curl --location 'http://h/{{id}}' --form 'a="b"' --form 'c=@"/C:/pictures/my photo.png"' --form 'd="@e"'`,
   );
-  expect(options.requests[0]?.multipart).toEqual({ a: 'b', c: { file: './my photo.png' }, d: '@e' });
+  expect(options.requests[0]?.multipart).toEqual({ a: 'b', c: { file: './my photo.png', type: 'image/png' }, d: '@e' });
   expect(notes).toEqual([expect.stringMatching(/^\{\{id\}\}: fill in the values/), 'copy /C:/pictures/my photo.png next to the scenario']);
 });
 
@@ -188,7 +187,7 @@ describe('a value that a script extracts from a response', () => {
     const { options, notes } = imported(`BASE=http://h\n${line}\ncurl -H "Authorization: Bearer $TOKEN" $BASE/me`);
     expect(options.requests).toMatchObject([
       { method: 'POST', url: '/token', form: { a: 'b' }, captures: { TOKEN: capture } },
-      { url: '/me', headers: { authorization: 'Bearer ${captured.TOKEN}' } },
+      { url: '/me', headers: { Authorization: 'Bearer ${captured.TOKEN}' } },
     ]);
     expect(notes).toEqual(program === 'sed' ? [expect.stringMatching(/^TOKEN is the whole response of http:\/\/h\/token/)] : []);
   });
@@ -232,7 +231,7 @@ describe('a command copied from a browser', () => {
     [
       'older Chromium for Windows',
       `curl "https://h/" ^\n  -H "content-type: application/x-www-form-urlencoded" ^\n  --data-raw "a="%"22"%"5C&b=100"%"25" ^\n  --compressed`,
-      [...form.slice(0, 1), FORM, 'accept-encoding: gzip, deflate, br', ...form.slice(2)],
+      [...form.slice(0, 1), FORM, 'accept-encoding: deflate, gzip, br, zstd', ...form.slice(2)],
     ],
     [
       'Firefox for bash',
@@ -275,6 +274,9 @@ it.each([
   ["curl '{{base_url}}/a'", 'cannot determine the target of this URL: http://{{base_url}}/a'],
   ['curl ftp://h/a', 'cannot determine the target of this URL: ftp://h/a'],
   ['Invoke-WebRequest -Uri "http://h/"', 'is a PowerShell command'],
+  ['curl http://h/ --resolve h:80:10.0.0.1', 'the curl option --resolve is not supported'],
+  ['curl -sSn http://h/', 'the curl option -n is not supported'],
+  ["curl http://h/ --data-urlencode 'a@b.txt'", 'the curl option --data-urlencode with the file b.txt is not supported'],
   ['hello', 'is not in a recognized format'],
 ])('rejects %s', (text, message) => {
   expect(importScenario({ name: 'x', text })).toMatchObject({ ok: false, problems: [{ code: 'QUILT_IMPORT', file: 'x', message }] });
