@@ -3,7 +3,8 @@
 
 import { statSync } from 'node:fs';
 import type { Command } from 'commander';
-import { ok, type Result } from '../../base/errors.ts';
+import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
+import { nearest } from '../../base/suggest.ts';
 import { type CurlArgument, isOption, readCurlOption, withScheme } from '../../scenario/import/curl-options.ts';
 import { isAddress } from '../../scenario/quick.ts';
 import { OTHER_TOOL_FLAGS } from '../finish.ts';
@@ -19,6 +20,8 @@ export interface SplitArguments {
 
 /** These are declared for the help text, but their order among curl's other data options matters. */
 const BODY_FLAGS = ['--data-raw', '--data-binary'];
+
+const LOAD_FLAGS = ['--users', '--rate', '--for', '--think', '--iterations', '--once'];
 
 /** Returns how many words one of our options takes up, or 0 if the word is not one. */
 function ownWordCount({ options }: Command, word: string): number {
@@ -41,6 +44,12 @@ const isCurlWord = (word: string): boolean =>
 function isBorrowed(word: string, curlArguments: readonly CurlArgument[], isOwn: boolean): boolean {
   const flag = word.startsWith('--') ? word.replace(/=.*/s, '') : word.slice(0, 2);
   return BODY_FLAGS.includes(flag) || (!isOwn && curlArguments.length > 0 && !Object.hasOwn(OTHER_TOOL_FLAGS, flag));
+}
+
+/** An option that curl's reader does not know may be a mistyped flag of ours. */
+function withSuggestion(problem: Problem, word: string, { options }: Command): Problem {
+  const closest = word.startsWith('--') ? nearest(word.replace(/=.*/s, ''), LOAD_FLAGS) : null;
+  return options.some(({ long }) => long === closest) ? { ...problem, hint: `did you mean ${closest}?` } : problem;
 }
 
 /** Fails for an option of a curl command that is not supported. */
@@ -68,7 +77,8 @@ export function splitArguments(command: Command, argv: readonly string[]): Resul
     const option = readCurlOption(word, argv[at + 1]);
     const mayBeOwn = !isWholeCommand || word.startsWith('--') || word === '-h';
     const ownCount = mayBeOwn ? ownWordCount(command, word) : 0;
-    if (!option.ok && isWholeCommand && ownCount === 0) return option;
+    if (!option.ok && isWholeCommand && ownCount === 0)
+      return fail(...option.problems.map((problem) => withSuggestion(problem, word, command)));
     if (option.ok && (isWholeCommand || isBorrowed(word, option.value.curlArguments, ownCount > 0))) {
       for (const argument of option.value.curlArguments) {
         if (argument.name === 'url') addUrl(withScheme(argument.value ?? ''));

@@ -52,7 +52,7 @@ const COMMAND_GROUPS: Readonly<Record<string, readonly Group[]>> = {
 };
 
 const COMMON_FLAGS: Readonly<Record<string, string>> = {
-  run: 'users meetings rate for think header method data-raw variable once tag quiet json out baseline max-worse nodes scout console help',
+  run: 'users meetings rate for iterations think header method data-raw variable once tag quiet json out baseline max-worse nodes scout console help',
 };
 
 const HELP_COLUMNS = 80;

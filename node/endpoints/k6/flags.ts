@@ -5,7 +5,7 @@
 export const K6_FLAGS: Readonly<Record<string, string>> = {
   '-u, --vus <count>': 'number of virtual users; the same as --users',
   '-d, --duration <duration>': 'test duration; the same as --for',
-  '-i, --iterations <count>': 'total number of iterations among all virtual users; with a URL, of requests',
+  '-i, --iterations <count>': 'total number of requests to a URL, or of iterations of a k6 script',
   '-s, --stage <duration:target>': 'add a stage that ramps to a number of virtual users; repeatable',
   '-c, --config <file>': 'JSON file with k6 options',
   '--summary-export <file>': "write the merged results to a JSON file in k6's format",

@@ -83,7 +83,7 @@ export class HttpSession implements RequestObserver, CookieSource {
   #cookieChecksLeft = COOKIE_CHECKS_MAX;
   /** Receives the outcome of each request, if the endpoint type accounts for them. */
   readonly #expectation: RequestExpectation | null;
-  hasLastFailed = false;
+  hasLastFailed = false; // Unlike a request's outcome, this includes its failed checks.
   readonly #client: HttpClient;
   /** The request in progress. */
   #current: CompiledRequest | null = null;

@@ -176,7 +176,8 @@ const NOT_A_PATTERN = /\$\{[^{}]*\}|\{\{[\w.-]+\}\}|^\w+:\/\/\[[^\]]*\]/g;
 function urlOf(reader: CurlReader, written: string, query: readonly string[]): string {
   const url = withScheme(written).replace(/#.*$/s, '');
   // Browsers escape brackets and braces, so that curl does not take them for a pattern.
-  const literal = reader.has('globoff') ? url : url.replace(/\\([[\]{}])/g, '$1');
+  const withoutReferences = reader.source.hasTemplates ? url.replaceAll('$\\{', () => '$$\\{') : url;
+  const literal = reader.has('globoff') ? url : withoutReferences.replace(/\\([[\]{}])/g, '$1');
   const uploadName = reader.last('upload-file')?.replace(/^(.*[/\\]|-$)/s, '');
   const withFolder = uploadName ? literal.replace(/^\w+:\/\/[^/?]*$/, '$&/') : literal;
   const named = uploadName && /^[^?]*\/$/.test(withFolder) ? withFolder + encodeURIComponent(uploadName.toWellFormed()) : withFolder;

@@ -1,0 +1,101 @@
+// Tests the operations that named blocks of a journey record, and their place in the results.
+
+import { execFile } from 'node:child_process';
+import { mkdtempSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { expect, it, onTestFinished } from 'vitest';
+import { builtProgram } from '../../support/shared-build.ts';
+import { counterOf, rateOf, startWorkerHarness, trendOf } from '../../support/swarm/worker-harness.ts';
+import { startRecordingServer } from '../../support/web/script-harness.ts';
+
+const main = await builtProgram();
+
+/** A job is done at its third poll, and /broken fails. */
+function startServer() {
+  let polls = 0;
+  return startRecordingServer(({ url }, response) => {
+    const state = url === '/job' && ++polls % 3 === 0 ? 'done' : 'busy';
+    if (url !== '/hang') response.writeHead(url === '/broken' ? 500 : 200).end(JSON.stringify({ state }));
+  });
+}
+
+async function run(step: object, behavior: object = {}, stay = '50s') {
+  const server = await startServer();
+  const load = { endpoints: 1, shape: [{ step: 1, for: stay }] };
+  const requests = [{ name: 'block', ...step }];
+  const users = { type: 'http', load, gracefulStop: '100ms', behavior: { baseUrl: server.url, repeat: 1, requests, ...behavior } };
+  const worker = await startWorkerHarness({ scenario: JSON.stringify({ name: 'lab', groups: { users } }), targets: [server.address] });
+  onTestFinished(() => worker.close());
+  await worker.runAll();
+  const duration = trendOf(worker.metric('operation_duration'));
+  const counts = {
+    ended: counterOf(worker.metric('operations')),
+    failed: rateOf(worker.metric('operation_failed')).pass,
+    timed: duration.count,
+    interrupted: counterOf(worker.metric('operations_interrupted')),
+  };
+  return { counts, duration, requestCount: server.requests.length };
+}
+
+const poll = { url: '/job', captures: { state: '$.state' } };
+const until = { value: '${captured.state}', equals: 'done' };
+const [page, broken] = [{ url: '/' }, { url: '/broken' }];
+
+it.each<[string, object, number, [ended: number, failed: number, timed: number], object?]>([
+  ['a list', { requests: [page, page] }, 2, [1, 0, 1]],
+  ['each round of repeat', { requests: [page], repeat: 3 }, 3, [3, 0, 3]],
+  ['each round of forEach', { requests: [page], forEach: 4, concurrency: 2 }, 4, [4, 0, 4]],
+  ['all rounds of until', { requests: [poll], until }, 3, [1, 0, 1]],
+  ['an until that is not met', { requests: [poll], until, repeat: 2 }, 2, [1, 1, 0]],
+  ['a choice', { choose: [{ requests: [page] }] }, 1, [1, 0, 1]],
+  ['a failure in another branch', { parallel: [page, broken] }, 2, [1, 1, 0]],
+  ['a failure that ends the iteration', { requests: [broken, page] }, 1, [1, 1, 0]],
+  ['a failure that does not', { requests: [broken, page] }, 2, [1, 1, 1], { onFailure: 'continue' }],
+  ['a failed check', { requests: [{ ...page, checks: [{ bodyContains: 'done' }] }] }, 1, [1, 1, 1]],
+  ['nested blocks', { requests: [page, { name: 'inner', requests: [page] }] }, 2, [2, 0, 2]],
+  ['a block that sends nothing', { requests: [{ ...page, if: { value: 'a', equals: 'b' } }] }, 0, [0, 0, 0], { retryDelay: '1ms' }],
+])('records %s', async (_, step, requestCount, [ended, failed, timed], behavior = {}) => {
+  expect(await run(step, behavior)).toMatchObject({ requestCount, counts: { ended, failed, timed, interrupted: 0 } });
+});
+
+it('includes the pauses between its requests, but not the one after them', async () => {
+  const { counts, duration } = await run(
+    {
+      requests: [
+        { ...page, think: '100ms' },
+        { ...page, think: '1h' },
+      ],
+      think: '1h',
+    },
+    {},
+    '1500ms',
+  );
+  expect(counts).toEqual({ ended: 1, failed: 0, timed: 1, interrupted: 0 });
+  expect(duration.min).toBeGreaterThanOrEqual(100);
+});
+
+it('is interrupted if its user leaves', async () => {
+  const { counts } = await run({ requests: [{ ...page, think: '1h' }, page] }, {}, '1s');
+  expect(counts).toEqual({ ended: 0, failed: 0, timed: 0, interrupted: 1 });
+});
+
+it('has a row and thresholds, and counts no request twice beside the operations of a script', async () => {
+  const server = await startServer();
+  const cwd = mkdtempSync(join(tmpdir(), 'quilt-blocks-'));
+  const load = { endpoints: 1, shape: [{ step: 1, for: '30s' }] };
+  const requests = [{ name: 'checkout', requests: [page, broken] }];
+  const groups = {
+    users: { type: 'http', load, behavior: { baseUrl: server.url, repeat: 3, requests } },
+    clients: { type: 'script', load, behavior: { file: './client.js', repeat: 2 } },
+  };
+  const thresholds = { http_req_failed: 'rate<=50%', 'operation_failed{name:checkout}': 'rate==100%' };
+  writeFileSync(join(cwd, 'client.js'), `export default (user) => user.measure('ping', { target: '${server.address}' }, () => 1);`);
+  writeFileSync(join(cwd, 'test.yaml'), JSON.stringify({ name: 'blocks', targets: { api: server.url }, groups, thresholds }));
+  const finished = await promisify(execFile)(process.execPath, [main, 'run', 'test.yaml', '--json'], { cwd }).catch((error) => error);
+  const summary = JSON.parse(finished.stdout);
+  expect(summary.requests).toMatchObject({ total: { count: 8, failed: 3 }, blocks: [{ name: 'checkout', count: 3, failed: 3 }] });
+  expect(summary.requests.rows.map(({ name }: { name: string }) => name).sort()).toEqual(['GET /', 'GET /broken', 'ping']);
+  expect(summary.thresholds).toMatchObject([{ passed: true }, { passed: true }]);
+});
