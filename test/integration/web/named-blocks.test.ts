@@ -97,5 +97,6 @@ it('has a row and thresholds, and counts no request twice beside the operations 
   const summary = JSON.parse(finished.stdout);
   expect(summary.requests).toMatchObject({ total: { count: 8, failed: 3 }, blocks: [{ name: 'checkout', count: 3, failed: 3 }] });
   expect(summary.requests.rows.map(({ name }: { name: string }) => name).sort()).toEqual(['GET /', 'GET /broken', 'ping']);
-  expect(summary.thresholds).toMatchObject([{ passed: true }, { passed: true }]);
+  expect(summary.thresholds).toMatchObject([{ state: 'pass' }, { state: 'pass' }]);
+  expect(finished.code ?? 0).toBe(0);
 });
