@@ -66,7 +66,7 @@ const withHyphens = (argument: string, index: number, argv: readonly string[]): 
 async function main(argv: readonly string[]): Promise<number> {
   // `quilt-swarm http://my-service/` is shorthand for `quilt-swarm run http://my-service/`.
   if (beginsWithAddress(argv)) return main(['run', ...argv]);
-  const topic = argv[0] === 'help' ? (argv[1] ?? '') : '';
+  const topic = argv[0] === 'help' ? (argv[1] ?? '').replace(/^curl$/, 'run') : '';
   if (Object.hasOwn(commands, topic)) return main([topic, FULL_HELP]);
   if (topic === 'exit-codes') {
     for (const line of (await import('./cli/exit-help.ts')).exitCodesHelp()) out(line);

@@ -1,4 +1,4 @@
-// Marks integers that are too large for a double, so that their digits pass unchanged from YAML into a JSON body.
+// Marks numbers that a double would round or write differently, so that their text passes unchanged into a JSON body.
 
 /** Marks a string in a JSON value as the digits of a number that JavaScript would round. */
 export const EXACT_NUMBER_PREFIX = '\ue000';

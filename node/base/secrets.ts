@@ -20,7 +20,7 @@ const DESCRIBING_LAST =
 const PUBLIC_HEADER = /^(?:sec-websocket-key|(?:www|proxy)-authenticate|access-control-.*)$/i;
 
 /** Every secret name has one of these. Most other names have none, and need not be split into words. */
-const SECRET_HINT = /token|secret|pass|pw|jwt|credential|cookie|bearer|sig|hmac|auth|sess|key|pin|psk|otp|sid|access|security/i;
+const SECRET_HINT = /token|secret|pass|pw|jwt|credential|cookie|bearer|sig|hmac|auth|sess|key|pin|psk|otp|sid|access|security|nonce/i;
 
 export function isSecretName(name: string): boolean {
   if (!SECRET_HINT.test(name)) return false;
@@ -28,7 +28,7 @@ export function isSecretName(name: string): boolean {
   if (PUBLIC_HEADER.test(name) || DESCRIBING_FIRST.test(words[0] ?? '')) return false;
   if (DESCRIBING_LAST.test(words.at(-1) ?? '') && !words.includes('secret')) return false;
   const isSecretWord = (word: string): boolean => SECRET_STEM.test(word) || (SECRET_WORD.test(word) && !ORDINARY_WORD.test(word));
-  return words.some(isSecretWord) || /(?:access|security)code$/.test(words.join(''));
+  return words.some(isSecretWord) || /(?:access|security)code$|wpnonce$/.test(words.join(''));
 }
 
 /** These words make a key or a session a credential. */

@@ -174,6 +174,8 @@ export interface Pacing {
   readonly thinkMs: number;
   /** The fixed interval at which an endpoint starts its iterations. */
   readonly everyMs?: number | undefined;
+  /** The total at which the group ends. */
+  readonly iterations?: number | undefined;
 }
 
 /** What an endpoint is expected to use, where that differs from what it declares. */

@@ -8,7 +8,7 @@ import { tableSharesOf } from './data-rows.ts';
 import { GENERATED_NAMES } from './generated-values.ts';
 import type { MeetingFacts, PlannedSession } from './plan-types.ts';
 import type { DataTable, ValidScenario } from './scenario-types.ts';
-import { COLUMNS_OF, compileTemplate, EXPRESSION_PATTERN, REFERENCE, type TemplateEscape } from './template.ts';
+import { COLUMNS_OF, compileTemplate, EXPRESSION_PATTERN, escapeReferences, REFERENCE, type TemplateEscape } from './template.ts';
 import { filters } from './template-filters.ts';
 
 export type Scalar = string | number | boolean;
@@ -43,7 +43,7 @@ export function substituteKnown(text: string, known: ReadonlyMap<string, Scalar>
     const escaped = escapeAt?.(text.slice(0, at), filter)?.(value) ?? value;
     // Avoid a double slash when joining `http://host/` and `/users`.
     const hasDoubleSlash = name?.startsWith('targets.') && escaped.endsWith('/') && text[at + reference.length] === '/';
-    return (hasDoubleSlash ? escaped.slice(0, -1) : escaped).replaceAll('${', () => '$${');
+    return escapeReferences(hasDoubleSlash ? escaped.slice(0, -1) : escaped);
   });
 }
 

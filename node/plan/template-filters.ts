@@ -10,6 +10,7 @@ export const filters: Readonly<Record<string, Filter>> = {
   base64: (value) => Buffer.from(value, 'utf8').toString('base64'),
   /** Decodes the HTML entities in an attribute or text, as a browser does. */
   html: (value) => value.replace(ENTITY, decodeEntity),
+  xml: (value) => value.replace(/[&<>"']/g, (character) => `&#${character.charCodeAt(0)};`),
   /** Formats the value as JSON: valid JSON such as a number stays as it is, and other text is quoted. */
   json: (value) => (isJson(value) ? value : JSON.stringify(value)),
   /** Keeps a generated number a string in JSON. */

@@ -167,7 +167,7 @@ export function missingNames(template: Pick<Template, 'names'>, values: Template
   return template.names.filter((name) => (local[name] ?? values[name] ?? generatorOf(name)?.(values, local)) === undefined);
 }
 
-const EXACT_NUMBER = new RegExp(`"${EXACT_NUMBER_PREFIX}(-?)\\+?0*(\\d+)"`, 'g');
+const EXACT_NUMBER = new RegExp(`"${EXACT_NUMBER_PREFIX}(-?)\\+?0*(\\d+(?:\\.\\d+)?(?:[eE][-+]?\\d+)?)"`, 'g');
 
 /**
  * Compiles a JSON value whose strings are templates, with substituted values JSON-escaped and `before` as a prefix. A
@@ -175,7 +175,7 @@ const EXACT_NUMBER = new RegExp(`"${EXACT_NUMBER_PREFIX}(-?)\\+?0*(\\d+)"`, 'g')
  * servers distinguish numbers from strings. So does a generated number. Other numbers need the `json` filter.
  */
 export function compileJsonTemplate(json: unknown, numericNames: readonly string[] = [], before = ''): Template {
-  let source = before.replaceAll('${', () => '$${') + JSON.stringify(json);
+  let source = escapeReferences(before) + JSON.stringify(json);
   for (const name of numericNames) source = source.replaceAll(`"\${${name}}"`, `\${${name}}`);
   source = source.replace(WHOLE_VALUE, (quoted, name: string) => (isGeneratedNumber(name) ? quoted.slice(1, -1) : quoted));
   source = source.replace(WHOLE_JSON, '$1').replace(EXACT_NUMBER, '$1$2');

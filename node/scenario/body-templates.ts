@@ -34,13 +34,13 @@ function quotePlaceholder(token: string): string {
   return name === undefined || name.startsWith('vars.') ? `"${token}"` : `"\${${name} | json}"`;
 }
 
-function keepLongIntegers(_key: string, value: unknown, { source = '' }: { readonly source?: string } = {}): unknown {
-  return /^-?\d+$/.test(source) && !Number.isSafeInteger(value) ? exactNumber(source) : value;
+function keepNumberText(_key: string, value: unknown, { source = '' }: { readonly source?: string } = {}): unknown {
+  return typeof value === 'number' && String(value) !== source ? exactNumber(source) : value;
 }
 
 function parseJsonTemplate(text: string): Result<unknown> {
   try {
-    return ok(JSON.parse(text.replace(STRING_OR_PLACEHOLDER, quotePlaceholder), keepLongIntegers));
+    return ok(JSON.parse(text.replace(STRING_OR_PLACEHOLDER, quotePlaceholder), keepNumberText));
   } catch (error) {
     // The parser's message can quote a secret.
     const line = /\(line (\d+) column \d+\)$/.exec((error as Error).message)?.[1];
@@ -121,7 +121,7 @@ export class BodyTemplates {
     const bytes = this.#files.read(file);
     if (!bytes.ok) return bytes;
     if (bytes.value.length > TEMPLATE_BYTES_MAX)
-      return refuse(`is larger than the ${TEMPLATE_BYTES_MAX >> 20} MiB that a template may have`, 'shorten it, or remove template');
+      return refuse(`exceeds the limit of ${TEMPLATE_BYTES_MAX >> 20} MiB for a template`, 'shorten it, or remove template');
     const declared = XML_ENCODING.exec(String.fromCharCode(...bytes.value.subarray(0, 200)))?.[0] ?? '';
     // A declaration that can be read as ASCII is not in UTF-16, whatever it says.
     const decoded = decodeText(bytes.value, isEncoding(declared) && !/^utf/i.test(declared) ? declared : undefined);

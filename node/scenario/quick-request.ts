@@ -2,6 +2,8 @@
 // credentials in it become variables, so that the scenario can be stored and shown.
 
 import { credentialsInScenario, credentialsOfHeader, headerCredentialSpans, isSecretName } from '../base/secrets.ts';
+import { escapeReferences } from '../plan/template.ts';
+import { decodeOrKeep } from './import/value-shapes.ts';
 
 export interface QuickRequest {
   /** Even the URL of a stream is requested like any other. */
@@ -49,14 +51,12 @@ function declare(variables: QuickVariable[], stem: string, value: string, kind: 
   return `\${vars.${name}}`;
 }
 
-const literal = (text: string): string => text.replaceAll('${', () => '$${');
-
 /** Also escapes invisible characters, which the scenario parser takes for mistakes. */
 const quote = (text: string): string =>
   JSON.stringify(text).replace(/(?! )[\p{C}\p{Z}\ufffd]/gu, (character) => `\\U${character.codePointAt(0)?.toString(16).padStart(8, '0')}`);
 
 const textTemplate = (variables: QuickVariable[], stem: string, text: string): string =>
-  credentialsInScenario(text).length > 0 ? declare(variables, stem, text, 'textWithCredentials') : literal(text);
+  credentialsInScenario(text).length > 0 ? declare(variables, stem, text, 'textWithCredentials') : escapeReferences(text);
 
 function headerTemplate(variables: QuickVariable[], spelledName: string, value: string): string {
   const name = spelledName.toLowerCase();
@@ -66,12 +66,26 @@ function headerTemplate(variables: QuickVariable[], spelledName: string, value: 
   let template = '';
   let copiedTo = 0;
   for (const { start, end } of spans) {
-    template += literal(value.slice(copiedTo, start)) + declare(variables, stem, value.slice(start, end), 'credential');
+    template += escapeReferences(value.slice(copiedTo, start)) + declare(variables, stem, value.slice(start, end), 'credential');
     copiedTo = end;
   }
   const decodedCredentials = credentialsOfHeader(name, value).slice(spans.length);
   for (const credential of decodedCredentials) declare(variables, `${stem}_decoded`, credential, 'decodedCredential');
-  return template + literal(value.slice(copiedTo));
+  return template + escapeReferences(value.slice(copiedTo));
+}
+
+/** Returns a path as quoted YAML, with a variable for each credential in its query. A URL encodes the value of a variable. */
+export function pathTemplate(variables: QuickVariable[], path: string): string {
+  const pieces = path.split(/(?<=[?&])([\w.-]+)=([^&#]+)/);
+  const written = pieces.map((piece, index) => {
+    if (index % 3 === 1) return `${piece}=`;
+    const name = pieces[index - 1] ?? '';
+    const isCredential = index % 3 === 2 && credentialsInScenario(`/?${name}=${piece}`).length > 0;
+    return isCredential
+      ? declare(variables, stemOf(name, {}), decodeOrKeep(piece.replaceAll('+', ' ')), 'credential')
+      : escapeReferences(piece);
+  });
+  return `'${written.join('').replaceAll("'", "''")}'`;
 }
 
 /** Writes a value in YAML's flow style. A text is a credential if its key has a secret name. */
@@ -103,8 +117,8 @@ export function withRequest(
   type: string,
   preset: readonly string[],
   { headers = new Map(), behaviorKeys = {}, requestKeys = {}, timeoutMs, sharesConnections }: QuickRequest,
+  variables: QuickVariable[],
 ): { readonly behavior: readonly string[]; readonly variables: readonly QuickVariable[] } {
-  const variables: QuickVariable[] = [];
   const before: string[] = [];
   const after: string[] = [];
   const fields = [...headers].map(([name, value]) => `  ${quote(name)}: ${quote(headerTemplate(variables, name, value))}`);

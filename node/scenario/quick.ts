@@ -3,7 +3,16 @@
 
 import { formatDuration } from '../base/duration.ts';
 import { slugify } from '../base/slug.ts';
-import { gracefulStopFor, type QuickRequest, type QuickVariable, variablesSection, variableValues, withRequest } from './quick-request.ts';
+import { escapeReferences } from '../plan/template.ts';
+import {
+  gracefulStopFor,
+  pathTemplate,
+  type QuickRequest,
+  type QuickVariable,
+  variablesSection,
+  variableValues,
+  withRequest,
+} from './quick-request.ts';
 
 /** Returns true for an address that can be run in place of a scenario file. */
 export const isAddress = (text: string): boolean => /^(https?|wss?|sips?|h323|wh[ie]ps?):/i.test(text);
@@ -33,7 +42,7 @@ export interface QuickInit {
   readonly request?: QuickRequest;
 }
 
-const escapeText = (text: string): string => text.replaceAll("'", "''").replaceAll('${', () => '$${');
+const escapeText = (text: string): string => escapeReferences(text.replaceAll("'", "''"));
 export const quote = (text: string): string => `'${escapeText(text)}'`;
 
 /** The parts of a scenario as unindented lines, which the caller assembles. */
@@ -56,11 +65,13 @@ export interface QuickParts {
  * Returns the scheme in lower case. An HTTP URL whose path ends in /whip or /whep has the scheme of that protocol, unless
  * the request has an option that only plain HTTP takes.
  */
-export function schemeOf(address: string, { isPlainHttp, hasHttpFlag }: QuickRequest = {}): string {
+export function schemeOf(address: string, request: QuickRequest = {}): string {
   const scheme = address.slice(0, address.indexOf(':')).toLowerCase();
   const { path } = partsOf(address);
   const protocol = /^[^?#]*\/(wh[ie]p)\/?([?#]|$)/.exec(path)?.[1];
-  return protocol === undefined || isPlainHttp || hasHttpFlag || isStream(path) ? scheme : scheme.replace(/^http/, protocol);
+  return protocol === undefined || request.isPlainHttp || request.hasHttpFlag || isStream(path)
+    ? scheme
+    : scheme.replace(/^http/, protocol);
 }
 
 /** The time that a run with `iterations` may take besides its pauses, as `maxDuration` in k6. */
@@ -68,15 +79,23 @@ const ITERATIONS_MS_MAX = 600_000;
 const THINK_MS = 1000;
 
 function loadOf({ endpoints, rate, iterations, for: lengthMs, request }: QuickInit, usersByDefault: number): string {
-  const users = endpoints ?? Math.min(usersByDefault, iterations ?? usersByDefault);
-  const level = rate === undefined ? `endpoints: ${users}` : `rate: ${rate}`;
+  const users = Math.min(endpoints ?? usersByDefault, iterations ?? Number.POSITIVE_INFINITY);
   if (iterations === undefined) {
+    const level = rate === undefined ? `endpoints: ${users}` : `rate: ${rate}`;
     const { ramp, hold } = quickStages(lengthMs ?? QUICK_MS);
     return `{ ${level}, shape: [{ ramp: 100%, over: ${ramp} }, { hold: ${hold} }] }`;
   }
-  const pausesMs = Math.ceil(iterations / users) * (request?.thinkMs ?? THINK_MS);
-  const stepMs = rate === undefined ? (lengthMs ?? ITERATIONS_MS_MAX + pausesMs) : Math.ceil((1000 * iterations) / rate);
-  return `{ ${level}, shape: [{ step: 100%, for: ${formatDuration(stepMs)} }] }`;
+  const stepFor = (ms: number): string => `shape: [{ step: 100%, for: ${ms % 1000 === 0 ? formatDuration(ms) : `${ms}ms`} }]`;
+  if (rate === undefined) {
+    const pausesS = Math.ceil(((iterations / users) * (request?.thinkMs ?? THINK_MS)) / 1000);
+    return `{ endpoints: ${users}, ${stepFor(lengthMs ?? ITERATIONS_MS_MAX + 1000 * pausesS)} }`;
+  }
+  // The first user arrives at once, and the load ends halfway to the one after the last, where rounding cannot change the count.
+  const intervals = iterations - 0.5;
+  const arrivalsMs = Math.ceil((1000 * intervals) / rate);
+  // A duration has whole milliseconds, so the rate gives way a little.
+  const exactRate = Number(((1000 * intervals) / arrivalsMs).toPrecision(12));
+  return `{ rate: ${exactRate}, ${stepFor(arrivalsMs)} }`;
 }
 
 export function quickParts(input: string, init: QuickInit): QuickParts {
@@ -86,9 +105,12 @@ export function quickParts(input: string, init: QuickInit): QuickParts {
   const iterations = rate === undefined ? init.iterations : undefined;
   const address = input.replace(/^wh[ie]ps?/i, scheme.endsWith('s') ? 'https' : 'http');
   const { host, origin, path } = partsOf(address);
-  const [type, preset, thresholds] = presetFor(scheme, { address, path, isArrival: rate !== undefined, iterations, request });
+  const urlVariables: QuickVariable[] = [];
+  // The scenario of a run is masked when it is stored, whereas a new file is the user's to share.
+  const quotedPath = init.isOneLine === true || !isPlainHttp(scheme, path, request) ? quote(path) : pathTemplate(urlVariables, path);
+  const [type, preset, thresholds] = presetFor(scheme, { address, path, quotedPath, isArrival: rate !== undefined, iterations, request });
   const plainBehavior = type === 'http' && init.isOneLine !== true ? preset.toSpliced(1, 0, 'cookies: true') : preset;
-  const { behavior, variables } = withRequest(type, plainBehavior, request);
+  const { behavior, variables } = withRequest(type, plainBehavior, request, urlVariables);
   return {
     name: slugify(host) || 'target',
     target: quote(origin),
@@ -149,24 +171,29 @@ function partsOf(address: string): AddressParts {
 /** Includes DASH, so that viewers report it as unsupported. Testing the manifest as a plain page would pass misleadingly. */
 const isStream = (path: string): boolean => /\.(m3u8?|mpd)([?#;]|$)|\bformat=(m3u8|mpd)/i.test(path);
 
+const isPlainHttp = (scheme: string, path: string, request: QuickRequest): boolean =>
+  scheme.startsWith('http') && (request.isPlainHttp === true || !isStream(path));
+
 type Preset = readonly [type: string, behavior: readonly string[], thresholds: readonly string[]];
 
 interface PresetInit {
   readonly address: string;
   readonly path: string;
+  readonly quotedPath: string;
   readonly isArrival: boolean;
   readonly iterations: number | undefined;
   readonly request: QuickRequest;
 }
 
-function presetFor(scheme: string, { address, path, isArrival, iterations, request: { thinkMs, isPlainHttp } }: PresetInit): Preset {
+function presetFor(scheme: string, { address, path, quotedPath, isArrival, iterations, request }: PresetInit): Preset {
+  const { thinkMs } = request;
   if (scheme.startsWith('wh')) {
     const name = scheme.slice(0, 4);
     // `webrtc_frozen` would fail an audio-only stream for lack of samples.
     const quality = name === 'whip' ? ['webrtc_dropped: rate<1%'] : ['webrtc_unrepaired: rate<1%', 'webrtc_bitrate: p(5)>0'];
     return ['webrtc', [`${name}:`, `  url: ${quote(address)}`], ['webrtc_join_failed: rate<1%', 'webrtc_join: p(95)<5000', ...quality]];
   }
-  if (scheme.startsWith('http') && isStream(path) && !isPlainHttp) {
+  if (scheme.startsWith('http') && !isPlainHttp(scheme, path, request)) {
     const repeat = isArrival ? [] : ['repeat: true              # an on-demand stream may be shorter than the run'];
     return [
       'hls',
@@ -184,7 +211,7 @@ function presetFor(scheme: string, { address, path, isArrival, iterations, reque
         pace,
         ...(iterations === undefined ? [] : [`iterations: ${iterations}`]),
         'requests:',
-        `  - url: ${quote(path)}`,
+        `  - url: ${quotedPath}`,
       ],
       ['http_req_failed: rate<1%', 'http_req_duration: p(95)<2000', ...(iterations === undefined ? [] : ['iterations_left: value==0'])],
     ];

@@ -166,6 +166,8 @@ export interface RequestRows {
   readonly where?: Tags;
   /** Series with this tag are steps of another request, and do not count. */
   readonly except?: string;
+  /** Only series with this tag count. */
+  readonly only?: string;
   /** The rows count messages that arrive without a request. Headlines show them apart from the requests. */
   readonly isReceived?: boolean;
 }

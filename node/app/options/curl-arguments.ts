@@ -5,17 +5,17 @@ import { statSync } from 'node:fs';
 import type { Command } from 'commander';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import { nearest } from '../../base/suggest.ts';
-import { type CurlArgument, isOption, readCurlOption, withScheme } from '../../scenario/import/curl-options.ts';
+import { type CurlArgument, isCurlWord, isOption, readCurlOption, withScheme } from '../../scenario/import/curl-options.ts';
 import { isAddress } from '../../scenario/quick.ts';
 import { OTHER_TOOL_FLAGS } from '../finish.ts';
-
-export const CURL_WORD = 'curl';
 
 export interface SplitArguments {
   /** The words for Commander. They include the first URL. */
   readonly own: readonly string[];
   readonly curlArguments: readonly CurlArgument[];
   readonly isWholeCommand: boolean;
+  /** The words that are neither an option nor the value of one. */
+  readonly operands: readonly string[];
 }
 
 /** These are declared for the help text, but their order among curl's other data options matters. */
@@ -37,8 +37,8 @@ function ownWordCount({ options }: Command, word: string): number {
   return found.findIndex((option) => option?.required) === combined.length - 1 ? 2 : 1;
 }
 
-const isCurlWord = (word: string): boolean =>
-  (word === CURL_WORD || word === 'curl.exe') && statSync(word, { throwIfNoEntry: false })?.isFile() !== true;
+/** A scenario file may have that name. */
+const beginsCurlCommand = (word: string): boolean => isCurlWord(word) && statSync(word, { throwIfNoEntry: false })?.isFile() !== true;
 
 /** A command that is not curl's takes only those of its options that have an effect, and that mean nothing else to our users. */
 function isBorrowed(word: string, curlArguments: readonly CurlArgument[], isOwn: boolean): boolean {
@@ -49,28 +49,32 @@ function isBorrowed(word: string, curlArguments: readonly CurlArgument[], isOwn:
 /** An option that curl's reader does not know may be a mistyped flag of ours. */
 function withSuggestion(problem: Problem, word: string, { options }: Command): Problem {
   const closest = word.startsWith('--') ? nearest(word.replace(/=.*/s, ''), LOAD_FLAGS) : null;
-  return options.some(({ long }) => long === closest) ? { ...problem, hint: `did you mean ${closest}?` } : problem;
+  if (closest === null) return problem;
+  if (options.some(({ long }) => long === closest)) return { ...problem, hint: `did you mean ${closest}?` };
+  return closest === word ? { ...problem, message: `${word} does not apply to this command`, hint: 'give it to quilt-swarm run' } : problem;
 }
 
 /** Fails for an option of a curl command that is not supported. */
 export function splitArguments(command: Command, argv: readonly string[]): Result<SplitArguments> {
   const own: string[] = [];
   const curlArguments: CurlArgument[] = [];
+  const operands: string[] = [];
   let isWholeCommand = false;
   let address: string | undefined;
   const addUrl = (url: string): void => {
     if (address === undefined) own.push(url);
     else if (url !== address) curlArguments.push({ name: 'url', value: url });
     address ??= url;
+    operands.push(url);
   };
   for (let at = 0; at < argv.length; ) {
     const word = argv[at] as string;
-    if (word === '--' && !isWholeCommand) return ok({ own: [...own, ...argv.slice(at)], curlArguments, isWholeCommand });
+    if (word === '--' && !isWholeCommand) return ok({ own: [...own, ...argv.slice(at)], curlArguments, isWholeCommand, operands });
     if (!isOption(word)) {
-      if (!isWholeCommand && isCurlWord(word)) isWholeCommand = true;
+      if (!isWholeCommand && beginsCurlCommand(word)) isWholeCommand = true;
       else if (isWholeCommand && word !== '--') addUrl(withScheme(word));
       else if (address === undefined && isAddress(word)) addUrl(word);
-      else if (!isWholeCommand) own.push(word);
+      else if (!isWholeCommand) for (const list of [own, operands]) list.push(word);
       at += 1;
       continue;
     }
@@ -93,5 +97,5 @@ export function splitArguments(command: Command, argv: readonly string[]): Resul
     own.push(...argv.slice(at, at + count));
     at += count;
   }
-  return ok({ own, curlArguments, isWholeCommand });
+  return ok({ own, curlArguments, isWholeCommand, operands });
 }

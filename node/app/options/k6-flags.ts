@@ -81,12 +81,13 @@ export function urlLoadWithK6Flags<Total extends LoadTotal>(
 ): Result<Total & { readonly iterations?: number }> {
   const { own = [], others = [] } = Object.groupBy(flags.k6Flags ?? [], (word) => (word.startsWith(ITERATIONS_FLAG) ? 'own' : 'others'));
   const load = totalWithK6Flags(total, { ...flags, k6Flags: others });
-  const hint = "if this is a curl command, begin it with the word curl, which gives -i, -s and -u curl's meanings";
-  if (others.some((word) => /^--(stage=\D|throw)/.test(word)))
-    return fail({ code: 'QUILT_K6_FLAG', message: '-s and -w apply only to a k6 script', hint });
   const text = own.at(-1)?.slice(ITERATIONS_FLAG.length);
   if (!load.ok || text === undefined) return load;
   const iterations = Number(parseLenientNumber(text) ?? text);
   if (Number.isInteger(iterations) && iterations >= 1 && iterations <= ITERATIONS_MAX) return ok({ ...load.value, iterations });
-  return fail({ code: 'QUILT_K6_FLAG', message: `--iterations must be a whole number from 1 to ${ITERATIONS_MAX}`, hint });
+  return fail({
+    code: 'QUILT_K6_FLAG',
+    message: `--iterations must be a whole number from 1 to ${ITERATIONS_MAX}`,
+    hint: "for curl's -i, put the word curl before the URL",
+  });
 }

@@ -8,7 +8,7 @@ import { err } from '../../adapters/terminal.ts';
 import { parseDuration } from '../../base/duration.ts';
 import type { Problem } from '../../base/errors.ts';
 import type { CurlArgument } from '../../scenario/import/curl-options.ts';
-import { CURL_WORD, splitArguments } from './curl-arguments.ts';
+import { splitArguments } from './curl-arguments.ts';
 import { storedAs } from './flag-aliases.ts';
 import { durationArgument } from './node-options.ts';
 import { requestCountAdvice } from './request-count.ts';
@@ -51,8 +51,16 @@ function takeCurlArguments(command: Command): void {
     const split = splitArguments(command, argv);
     const refuse = ({ message, hint }: Pick<Problem, 'message' | 'hint'>): never => command.error(`error: ${message}\n(${hint})`);
     if (!split.ok) return refuse(split.problems[0] as Problem);
-    const { own, curlArguments, isWholeCommand } = split.value;
-    const takesNodes = own.some(isService) && command.options.some(({ short }) => short === '-n');
+    const { own, curlArguments, isWholeCommand, operands } = split.value;
+    const hasUrl = operands.some(isService);
+    const isPlainUrl = !isWholeCommand && hasUrl;
+    if (isPlainUrl)
+      command.showHelpAfterError(
+        `(see quilt-swarm ${command.name()} --help; for curl's meaning of an option, put the word curl before the URL)`,
+      );
+    if (isPlainUrl && own.some((word) => /^-s[a-z]*$/i.test(word)))
+      command.error('error: -s sets a stage of a k6 script, and does not apply to a URL');
+    const takesNodes = hasUrl && command.options.some(({ short }) => short === '-n');
     const advice = takesNodes ? requestCountAdvice(command.name(), own, availableParallelism()) : undefined;
     if (advice?.isRefused) refuse(advice);
     if (advice !== undefined) err(`note: ${advice.message}; ${advice.hint}`);
@@ -93,7 +101,7 @@ export function givenRequestFlags(flags: RequestFlags): (readonly [name: string,
     ...(think === undefined ? [] : [['--think', `${think}ms`] as const]),
     ...(insecure ? [['--insecure'] as const] : []),
     ...(reuseConnections ? [['--reuse-connections'] as const] : []),
-    ...(isCurlCommand ? [[CURL_WORD] as const] : []),
+    ...(isCurlCommand ? [['curl'] as const] : []),
     ...curlArguments.map(({ name, value }) => [`--${name}`, ...(value === undefined ? [] : [value])] as const),
   ];
 }

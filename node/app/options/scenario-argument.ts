@@ -5,6 +5,7 @@ import { existsSync, readdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { InvalidArgumentError, Option } from 'commander';
 import { nearest } from '../../base/suggest.ts';
+import { isCurlWord } from '../../scenario/import/curl-options.ts';
 import { isAddress } from '../../scenario/quick.ts';
 
 /** A host name needs a port, to distinguish it from a file name. */
@@ -27,7 +28,7 @@ export const isService = (word: string): boolean => isAddress(word) || isAddress
 
 /** Whether a command line without a command means `run`. Flags may precede the address. */
 export const beginsWithAddress = ([first = '', ...rest]: readonly string[]): boolean =>
-  /^curl(\.exe)?$/.test(first) || isService(first) || (first.startsWith('-') && rest.some(isService));
+  isCurlWord(first) || isService(first) || (first.startsWith('-') && rest.some(isService));
 
 /** Returns a hint for a scenario file that does not exist. */
 export function missingScenarioHint(path: string): string {

@@ -6,7 +6,7 @@ import { createRedactor, type Redactor } from '../../base/redactor.ts';
 import { MASK } from '../../base/secrets.ts';
 import type { ValidScenario } from '../../plan/scenario-types.ts';
 import { isDataArgument } from '../../scenario/import/curl-body.ts';
-import { type CurlArgument, isOption, readCurlOption } from '../../scenario/import/curl-options.ts';
+import { type CurlArgument, isCurlWord, isOption, readCurlOption, withScheme } from '../../scenario/import/curl-options.ts';
 import { isAddress } from '../../scenario/quick.ts';
 
 export type KnownSecrets = Pick<ValidScenario['secrets'], 'values' | 'variables'>;
@@ -33,14 +33,21 @@ export const withoutVariables = (words: readonly string[], names: readonly strin
 /** Without the word `curl`, these are our own flags. */
 const OWN_FLAG = /^(-[deimsuwc]|--(json|proxy)(=|$))/;
 
+/** The scheme is optional for curl. A word that is not a URL stays as it is. */
+function maskUrl(word: string, redactor: Redactor): string {
+  const url = withScheme(word);
+  return /[@?]/.test(word) ? redactor.name(url).slice(url.length - word.length) : word;
+}
+
 function maskCurlValue({ name, value = '' }: CurlArgument, redactor: Redactor): string {
   if (name === 'header') return maskHeader(value, redactor);
   if (name === 'cookie') return value.includes('=') ? redactor.field('cookie', value) : value;
+  if (name === 'url' || name === 'proxy') return maskUrl(value, redactor);
   if (name === 'pass' || name === 'oauth2-bearer') return MASK;
   // With an empty password, the user name is an API key.
   if (name === 'user' || name === 'proxy-user') return value.replace(/^[^:]+(?=:$)|(?<=^[^:]*:).+/s, MASK);
   if (name === 'cert') return value.replace(/(?<=^[^:]{2,}:).+/s, MASK);
-  return isDataArgument({ name }) || /^(form|url|referer|proxy)/.test(name) ? redactor.text(value) : value;
+  return isDataArgument({ name }) || /^(form|url-query|referer)/.test(name) ? redactor.text(value) : value;
 }
 
 /** Masks the values of curl's options, which are either the rest of their word or the next word. */
@@ -49,7 +56,8 @@ function maskCurlOptions(words: readonly string[], redactor: Redactor): string[]
   let isWholeCommand = false;
   for (let at = 0; at < words.length; at++) {
     const word = words[at] as string;
-    isWholeCommand ||= /^curl(\.exe)?$/.test(word);
+    isWholeCommand ||= isCurlWord(word);
+    if (isWholeCommand && !isOption(word)) masked[at] = maskUrl(word, redactor);
     const option = isOption(word) && (isWholeCommand || !OWN_FLAG.test(word)) ? readCurlOption(word, words[at + 1]) : undefined;
     const argument = option?.ok ? option.value.curlArguments.at(-1) : undefined;
     if (!option?.ok || !argument?.value) continue;

@@ -8,7 +8,7 @@ import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/sanitize-text.ts';
 import { BUNDLE_BYTES_MAX } from '../../runtime/scenario-bundle.ts';
 import { type CurlCommand, expectedStatusesOf, readCurl, TLS_FILE_KEYS } from '../../scenario/import/curl-command.ts';
-import { type CurlArgument, curlProblem, unsupportedOption } from '../../scenario/import/curl-options.ts';
+import { type CurlArgument, curlProblem } from '../../scenario/import/curl-options.ts';
 import { type QuickInit, quickParts } from '../../scenario/quick.ts';
 import { FILE_STEM, type QuickRequest } from '../../scenario/quick-request.ts';
 import { givenRequestFlags, type RequestFlags } from '../options/request-flags.ts';
@@ -88,16 +88,14 @@ const curlArgumentsOf = (address: string, { header = [], method, insecure, curlA
 
 /** Refuses what makes sense for curl or for an import, but not for one request under load. */
 function singleRequestProblems({ urls, hasUrlPattern }: CurlCommand, { curlArguments = [], isCurlCommand }: RequestFlags): Problem[] {
-  const has = (test: (argument: CurlArgument) => boolean): boolean => curlArguments.some(test);
   const problems: Problem[] = [];
-  if (urls.length > 1 || has(({ name }) => name === 'next'))
+  if (urls.length > 1 || curlArguments.some(({ name }) => name === 'next'))
     problems.push(curlProblem('the command has more than one URL', `put quotes around a value that contains spaces; ${IMPORT_HINT}`));
   if (hasUrlPattern && isCurlCommand)
     problems.push(curlProblem('curl would expand the {...} or [...] in the URL', 'add --globoff to send the URL as it is written'));
-  if (has(({ name, value = '' }) => name === 'cookie' && value !== '' && !value.includes('=')))
-    problems.push(unsupportedOption('--cookie with a file', "give the cookies themselves, as in -b 'name=value'"));
-  if (has(({ name, value = '' }) => name === 'user' && !value.includes(':')))
-    problems.push(curlProblem('--user has no password', 'write --user NAME:PASSWORD; the number of virtual users is --users'));
+  // Node replaces the bytes of an argument that are not UTF-8.
+  if (isCurlCommand && curlArguments.some(({ value }) => value?.includes('\ufffd')))
+    problems.push(curlProblem('an argument contains bytes that are not UTF-8', 'save the body in a file, and write --data-binary @FILE'));
   return problems;
 }
 
@@ -160,11 +158,9 @@ export async function readRequest(address: string, flags: RequestFlags, fileStem
     return new Uint8Array();
   };
   const draft = readCurl(curlArguments, { readFile: noteFile }, isCurlCommand);
-  if (!draft.ok) return draft;
-  const problems = singleRequestProblems(draft.value, flags);
-  if (problems.length > 0) return fail(...problems);
-  const contents = await readFiles(new Map([...flagsByPath, ...attachedFiles(draft.value)]));
-  if (!contents.ok) return contents;
+  const contents = await readFiles(new Map([...flagsByPath, ...(draft.ok ? attachedFiles(draft.value) : [])]));
+  const problems = [...(draft.ok ? singleRequestProblems(draft.value, flags) : draft.problems), ...(contents.ok ? [] : contents.problems)];
+  if (problems.length > 0 || !contents.ok) return fail(...problems);
   const readFile = (path: string): Uint8Array => contents.value.get(path) ?? new Uint8Array();
   const read = readCurl(curlArguments, { readFile }, isCurlCommand);
   if (!read.ok) return read;

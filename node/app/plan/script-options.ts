@@ -10,11 +10,12 @@ import { nearest } from '../../base/suggest.ts';
 import { standardKey } from '../../base/yaml/key-aliases.ts';
 import { descriptionOf } from '../../endpoints/script/description.ts';
 import { optionsSchema } from '../../endpoints/script/options.ts';
+import { escapeReferences } from '../../plan/template.ts';
 import { QUICK_MS, QUICK_USERS, quickStages } from '../../scenario/quick.ts';
 import { groupSchema, scenarioSchema } from '../../scenario/schema.ts';
 import type { LoadTotal } from '../../scenario/total.ts';
 import { isMapping, type Mapping, mappingOf } from '../../scenario/validate/schema.ts';
-import { literal, SCRIPT_GROUP, SCRIPT_TABLE, type ScriptRun, targetProblems } from './script-scenario.ts';
+import { SCRIPT_GROUP, SCRIPT_TABLE, type ScriptRun, targetProblems } from './script-scenario.ts';
 
 /** A key of several levels belongs to the first. */
 const LEVELS = { scenario: scenarioSchema.shape, group: groupSchema.shape, behavior: optionsSchema.shape };
@@ -43,7 +44,7 @@ function unknownKeyProblem(file: string, key: string): Problem {
 function targetsWith(declared: unknown, given: readonly string[]): unknown {
   if (given.length === 0 || (declared !== undefined && !isMapping(declared))) return declared;
   const names = Object.keys(mappingOf(declared));
-  const entries = given.map((target, at) => [names[at] ?? (at === 0 ? 'service' : `service${at + 1}`), literal(target)]);
+  const entries = given.map((target, at) => [names[at] ?? (at === 0 ? 'service' : `service${at + 1}`), escapeReferences(target)]);
   return { ...mappingOf(declared), ...Object.fromEntries(entries) };
 }
 
@@ -84,7 +85,7 @@ export function scriptScenario(run: ScriptRun, derived: DerivedFiles, total: Loa
     ...keysOf('group'),
     load,
     behavior: {
-      file: literal(file),
+      file: escapeReferences(file),
       ...(isArrival && { repeat: options.iterations === undefined ? 1 : undefined }),
       ...keysOf('behavior'),
     },

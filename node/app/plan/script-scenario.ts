@@ -5,6 +5,7 @@ import { stringify } from 'yaml';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import { targetPatternOf } from '../../base/host-port.ts';
 import { slugify } from '../../base/slug.ts';
+import { escapeReferences } from '../../plan/template.ts';
 
 export const isScriptPath = (path: string): boolean => /\.[cm]?[jt]s$/i.test(path);
 
@@ -24,7 +25,6 @@ export interface GeneratedScenario {
 }
 
 /** Escapes what a scenario would read as a reference. */
-export const literal = (text: string): string => text.replaceAll('${', () => '$${');
 
 export const TARGET_WITHOUT_SCRIPT: Problem = {
   code: 'QUILT_SCENARIO_FILE',
@@ -48,10 +48,10 @@ export function k6Scenario(run: ScriptRun, flags: readonly string[] = [], setupT
   const byVariable = (entryOf: (name: string) => unknown): object | undefined =>
     variables.length === 0 ? undefined : Object.fromEntries(variables.map((name) => [name, entryOf(name)]));
   const behavior = {
-    script: `./${literal(basename(path))}`,
+    script: `./${escapeReferences(basename(path))}`,
     targets: targets.map(targetPatternOf),
     environment: byVariable((name) => `\${vars.${name}}`),
-    flags: flags.length === 0 ? undefined : flags.map(literal),
+    flags: flags.length === 0 ? undefined : flags.map(escapeReferences),
   };
   const name = slugify(basename(path).replace(/\.\w+$/, '')) || 'k6';
   const setupTimeout = setupTimeoutMs && `${setupTimeoutMs}ms`;

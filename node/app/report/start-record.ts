@@ -10,7 +10,7 @@ import { err } from '../../adapters/terminal.ts';
 import { DISK_FULL, EXIT, fail, isDiskFull, ok, type Result } from '../../base/errors.ts';
 import type { ValidScenario } from '../../plan/scenario-types.ts';
 import { createRunFolder, dropRunFolder, isIncompleteRunFolder, RUN_FILES } from '../../runtime/run-folder.ts';
-import { CURL_WORD } from '../options/curl-arguments.ts';
+import { isCurlWord } from '../../scenario/import/curl-options.ts';
 import { maskArguments } from '../options/secret-arguments.ts';
 import type { VariableFlags } from '../options/variable-sources.ts';
 
@@ -134,7 +134,7 @@ export function rerunArgs({ verb, nodes, words }: StartRecord): readonly string[
 
 /** After the word `curl`, the short flags and --json are not ours. */
 function splitAtCurl(words: readonly string[]): readonly [own: readonly string[], curlCommand: readonly string[]] {
-  const at = words.indexOf(CURL_WORD);
+  const at = words.findIndex(isCurlWord);
   return at < 0 ? [words, []] : [words.slice(0, at), words.slice(at)];
 }
 
@@ -148,7 +148,7 @@ export function argsBeyondForm(record: StartRecord): readonly string[] {
   let isValue = false;
   let isInCurlCommand = false;
   for (const word of rerunArgs(record).slice(1)) {
-    isInCurlCommand ||= word === CURL_WORD;
+    isInCurlCommand ||= isCurlWord(word);
     const mayBeOwn = !isInCurlCommand || word.startsWith('--');
     const isForm: boolean = !isValue && mayBeOwn && (FORM_FLAGS.test(word) || FORM_FLAGS_JOINED.test(word));
     const isScenario = word === record.scenario && !isInCurlCommand;

@@ -91,6 +91,9 @@ async function scenarioFor(file: string, flags: Flags): Promise<Result<Scenario>
 }
 
 async function writeScenario(first: string | undefined, second: string | undefined, flags: Flags, command: Command): Promise<void> {
+  // The URL of a curl command ends the line, so the file precedes it.
+  if (flags.isCurlCommand && second !== undefined && isAddress(second) && !isAddress(first ?? ''))
+    return writeScenario(second, first, flags, command);
   const isFirstAddress = first !== undefined && isAddress(first);
   const url = isFirstAddress ? first : flags.url;
   if (!isFirstAddress && second !== undefined) command.error(`error: ${first} is not a target URL, and only one file can be written`);
@@ -130,7 +133,7 @@ async function writeScenario(first: string | undefined, second: string | undefin
   if (saved?.ok === false) return finishWithProblems(saved.problems);
   for (const note of [...(saved === null ? [] : [secretsNote(file, saved.value, names)]), ...notes]) err(`note: ${sanitizeLine(note)}`);
   const args = shellJoin(file, ...(saved === null ? [] : ['--env-file', saved.value]));
-  const firstCommand = flags.from === undefined ? `validate ${args}` : `run ${args} --once`;
+  const firstCommand = flags.from === undefined && !flags.isCurlCommand ? `validate ${args}` : `run ${args} --once`;
   if (flags.from !== undefined) await reportImportProblems(file, scenario.value);
   err(`next: quilt-swarm ${firstCommand}, quilt-swarm plan ${args}, quilt-swarm run ${args}`);
 }

@@ -4,6 +4,7 @@
 
 import type { FileReader } from '../../base/file-reader.ts';
 import { NETWORK_CAUSES } from '../../base/network-cause.ts';
+import type { Trace } from '../../base/trace/trace.ts';
 import { EMPTY_SETUP_LIST } from '../../plan/for-each.ts';
 import { BODY_KEYS, type HttpCallOptions } from '../../plan/http-call-schema.ts';
 import { compileCheck } from '../../protocols/http/checks.ts';
@@ -82,7 +83,7 @@ export function tagValuesOf(options: HttpOptions): Record<string, readonly strin
   };
 }
 
-export function compileJourney(options: HttpOptions, recorder: Recorder, readFile: FileReader): CompiledJourney {
+export function compileJourney(options: HttpOptions, recorder: Recorder, readFile: FileReader, trace?: Trace): CompiledJourney {
   const trackLogin = createLoginTracker();
   const compile = (request: HttpCallOptions, list: (typeof LISTS)[number], overdueAfterMs?: number): CompiledRequest => {
     const isHook = list !== 'requests';
@@ -116,7 +117,7 @@ export function compileJourney(options: HttpOptions, recorder: Recorder, readFil
     before: compileHooks('before'),
     program: compileJourneyProgram(
       options.requests,
-      { request: compileStep, blockTimer: (name) => createBlockTimer(recorder, name) },
+      { request: compileStep, blockTimer: (name) => createBlockTimer(recorder, name, trace) },
       options.think,
     ),
     after: compileHooks('after'),

@@ -6,6 +6,7 @@ import { isSecureUrl, TLS_CPU_MS } from '../../plan/tls-cost.ts';
 import { ARRIVAL_MARGIN_MS, arrivalIterationsOf } from '../../protocols/http/iteration-options.ts';
 import { allRequestsOf } from './compile.ts';
 import type { HttpOptions, JourneyStepOptions } from './options.ts';
+import { listSteps } from './program.ts';
 
 /** Millicores per request per second, and for an idle endpoint. The benchmark `tls-plan` compares them with measurements. */
 const MILLICORES_PER_REQUEST = 0.02;
@@ -77,9 +78,13 @@ function requestsPerSecond(options: HttpOptions, unpaced = REQUESTS_PER_S_UNPACE
   return periodMs === 0 ? unpaced : Math.min(REQUESTS_PER_S_UNPACED, (requests * 1000) / periodMs);
 }
 
-export function pacing({ requests, think, every }: HttpOptions): Pacing {
+export function pacing({ requests, think, every, iterations }: HttpOptions): Pacing {
   const work = estimateWork(requests, think);
-  return { thinkMs: Math.round(work.thinkMs / (work.requests || 1)), ...(every !== undefined && { everyMs: every }) };
+  return {
+    thinkMs: Math.round(work.thinkMs / (work.requests || 1)),
+    ...(every !== undefined && { everyMs: every }),
+    ...(iterations && { iterations }),
+  };
 }
 
 export const costMillicores = (options: HttpOptions): number => MILLICORES_IDLE + requestsPerSecond(options) * MILLICORES_PER_REQUEST;
@@ -144,10 +149,11 @@ function longestPathMs(steps: readonly Partial<JourneyStepOptions>[], think: Thi
   return totalMs;
 }
 
-/** The limit leaves room for a slow target, so that it does not lose the last steps of its journeys. */
+/** The limit leaves room for a slow target, so that it does not lose the last steps of its journeys. An endless loop has none. */
 export function arrivalStayMs(options: HttpOptions): number | undefined {
   const iterations = arrivalIterationsOf(options);
-  if (iterations === undefined) return undefined;
+  const pollsWithoutLimit = listSteps(options.requests, '').some(({ step }) => step.until !== undefined && step.repeat === 1);
+  if (iterations === undefined || pollsWithoutLimit) return undefined;
   const { requests, think, start, every = 0, timeout, before = [], after = [] } = options;
   const marginMs = Math.max(ARRIVAL_MARGIN_MS, timeout, ...allRequestsOf(options).map(({ request }) => request.timeout ?? 0));
   const iterationMs = Math.max(every, longestPathMs(requests, think));

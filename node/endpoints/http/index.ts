@@ -71,7 +71,7 @@ function harmlessWaitMs(options: HttpOptions): number {
 async function prepare(groupContext: GroupContext<HttpOptions>): Promise<EndpointFactory> {
   const { options, recorder, clock, health, admitTarget, scenarioFolder, trace } = groupContext;
   const readFile = (path: string): Buffer => readFileSync(join(scenarioFolder, path));
-  const journey = compileJourney(options, recorder, readFile);
+  const journey = compileJourney(options, recorder, readFile, trace);
   const hookRequests = [...journey.before, ...journey.after].map(({ call }) => call);
   for (const { parsedUrl } of [...hookRequests, ...listCompiledRequests(journey.program)])
     if (parsedUrl !== undefined) admitTarget(parsedUrl.origin);

@@ -197,6 +197,7 @@ export class JourneyCursor {
   readonly #rounds: number[] = [];
   /** After `execute`: the `until` condition of a loop that ran out of rounds, or null. */
   unmetCondition: JourneyCondition | null = null;
+  unmetRounds = 0;
 
   /** Executes a control-flow instruction and returns the index of the next instruction. */
   execute(
@@ -227,6 +228,7 @@ export class JourneyCursor {
         if (until?.holds(values, captured) === true) return at + 1;
         if (rounds < times) return to;
         this.unmetCondition = until;
+        this.unmetRounds = rounds;
         return at + 1;
       }
     }

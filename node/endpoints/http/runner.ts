@@ -9,6 +9,7 @@ import { drawThinkMs, type ThinkTime } from '../../plan/option-schemas.ts';
 import type { TemplateValues } from '../../plan/template.ts';
 import type { HttpSession } from '../../protocols/http/http-session.ts';
 import { capturedItemKey, isFromCapturedItem } from '../../protocols/http/render.ts';
+import { plural } from '../../stats/units.ts';
 import type { HttpOptions } from './options.ts';
 import {
   type FanOut,
@@ -91,7 +92,10 @@ export class JourneyRunner {
           position = this.#cursor.execute(instruction, position, values, session.captured, rng.float);
           const { unmetCondition } = this.#cursor;
           if (unmetCondition === null) continue;
-          context.fail('until-unmet', `the loop ended without meeting its condition: ${unmetCondition.description}`);
+          context.fail(
+            'until-unmet',
+            `the loop ended without meeting its condition: ${unmetCondition.description}, after ${plural(this.#cursor.unmetRounds, 'round')}`,
+          );
           this.#failureCount++;
           end = this.#endAfterFailure();
         }

@@ -205,6 +205,11 @@ function compileHeaders(
   if (authorization !== undefined) fields.set('authorization', authorization);
   for (const [name, value] of [...Object.entries(defaults), ...Object.entries(source.headers)])
     fields.set(name.toLowerCase(), compileTemplate(value));
+  // A header may choose the subtype of a multipart body, but the boundary must be the real one.
+  const boundary = source.multipart && /; boundary=.*/.exec(contentType?.source ?? '')?.[0];
+  const chosenType = fields.get('content-type')?.source ?? '';
+  if (boundary && /^multipart\//i.test(chosenType))
+    fields.set('content-type', compileTemplate(chosenType.replace(/\s*;\s*boundary=[^;]*/i, '') + boundary));
   return [...fields];
 }
 

@@ -68,7 +68,7 @@ function requestWarnings(group: GroupOptions, { request, key, url }: ListedReque
     warn('headers', 'Transfer-Encoding is not sent over HTTP/2', 'remove the header or http2');
   if (auth !== undefined && auth.digest === undefined && headerOf(headers, 'authorization') !== undefined)
     warn('auth', 'has no effect, because an Authorization header replaces it', 'remove one of them');
-  if (multipart !== undefined && headerOf(headers, 'content-type') !== undefined)
+  if (multipart !== undefined && !/^multipart\//i.test(headerOf(headers, 'content-type') ?? 'multipart/'))
     warn('multipart', 'a Content-Type header replaces the one that names the boundary of the parts', 'remove the header');
   if (overdueAfter > timeout)
     warn('overdueAfter', `is longer than the timeout of ${formatDuration(timeout)}, at which the request fails`, 'raise timeout');

@@ -76,7 +76,7 @@ export function isCutOff(bytes: Buffer, coding: string): boolean {
 
 export function bodyText(bytes: Buffer, headers: IncomingHttpHeaders): BodyText {
   const body = decompressedBody(bytes, headers);
-  return typeof body === 'string' ? { text: '', problem: body } : { text: decoderFor(headers['content-type']).decode(body), problem: null };
+  return typeof body === 'string' ? { text: '', problem: body } : { text: decodeBody(body, headers), problem: null };
 }
 
 /** These flush modes make a decoder return what it has when the input is cut off. */
@@ -97,7 +97,7 @@ export function bodyStart(bytes: Uint8Array, headers: IncomingHttpHeaders, bytes
   } catch {
     return '';
   }
-  return decoderFor(headers['content-type']).decode(body.subarray(0, bytesMax));
+  return decodeBody(body.subarray(0, bytesMax), headers);
 }
 
 /** Returns the content codings in decoding order. */
@@ -114,8 +114,22 @@ const decoders = new Map<string, TextDecoder>();
 /** There are about forty charsets, so this limits the cache when a server sends made-up names. Those are decoded as UTF-8. */
 const CHARSETS_MAX = 50;
 
-function decoderFor(contentType: string | undefined): TextDecoder {
-  const charset = /;\s*charset="?([\w:.+-]+)/i.exec(contentType ?? '')?.[1]?.toLowerCase();
+/** Browsers look this far for a declaration (HTML standard, "prescan a byte stream"). */
+const DECLARATION_BYTES_MAX = 1024;
+const DECLARED_CHARSET = /<(?:meta[^>]{1,200}charset|\?xml[^>]{1,80}encoding)\s?=\s?["']?([\w:.-]+)/i;
+
+/** Without a charset in Content-Type, a body that is not UTF-8 may name its own, or begin with a byte order mark. */
+function decodeBody(body: Buffer, headers: IncomingHttpHeaders): string {
+  const charset = /;\s*charset="?([\w:.+-]+)/i.exec(headers['content-type'] ?? '')?.[1];
+  const text = decoderFor(charset?.toLowerCase()).decode(body);
+  if (charset !== undefined || !text.includes('\ufffd')) return text;
+  const start = body.toString('latin1', 0, DECLARATION_BYTES_MAX);
+  const marked = start.startsWith('\xff\xfe') ? 'utf-16le' : start.startsWith('\xfe\xff') ? 'utf-16be' : undefined;
+  const ownCharset = marked ?? DECLARED_CHARSET.exec(start)?.[1]?.toLowerCase();
+  return ownCharset === undefined ? text : decoderFor(ownCharset).decode(body);
+}
+
+function decoderFor(charset: string | undefined): TextDecoder {
   if (charset === undefined || charset === 'utf-8') return utf8;
   let decoder = decoders.get(charset);
   if (decoder === undefined) {

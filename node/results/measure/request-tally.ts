@@ -18,6 +18,9 @@ export interface RequestRule {
 /** Rules by metric name. One metric may contribute to several kinds of rows. */
 export type RequestRules = ReadonlyMap<string, readonly RequestRule[]>;
 
+/** Stands in place of the endpoint type in the rows of named blocks. */
+export const BLOCK_TYPE = 'block';
+
 export function requestRules(types: readonly TypeMetrics[], kind: 'requests' | 'blocks' = 'requests'): RequestRules {
   const rules = new Map<string, RequestRule[]>();
   const add = (metric: string | undefined, rule: RequestRule): void => {
@@ -31,7 +34,7 @@ export function requestRules(types: readonly TypeMetrics[], kind: 'requests' | '
       // first type.
       if (rules.get(metric)?.some(({ part }) => part === 'latency')) continue;
       const hasAllOutcomes = metrics.some(({ name, kind }) => name === rows.failed && kind === 'counter');
-      const base = { type, latency: metric, rows, isEachJudged: hasAllOutcomes };
+      const base = { type: kind === 'blocks' ? BLOCK_TYPE : type, latency: metric, rows, isEachJudged: hasAllOutcomes };
       add(metric, { ...base, part: 'latency' });
       add(rows.count, { ...base, part: 'count' });
       add(rows.failed, { ...base, part: 'failed' });
@@ -40,6 +43,16 @@ export function requestRules(types: readonly TypeMetrics[], kind: 'requests' | '
   }
   return rules;
 }
+
+/** Returns the rules of one metric for requests and for blocks. */
+export const rulesWithBlocks = (types: readonly TypeMetrics[]): ((metric: string) => RequestRule[]) => {
+  const all = [requestRules(types), requestRules(types, 'blocks')];
+  return (metric) => all.flatMap((rules) => rules.get(metric) ?? []);
+};
+
+export const rowsWithBlocks = <Row>(
+  requests: { readonly rows: readonly Row[]; readonly blocks?: readonly Row[] | undefined } | undefined,
+): Row[] => [...(requests?.rows ?? []), ...(requests?.blocks ?? [])];
 
 const rulesByTypes = new WeakMap<readonly TypeMetrics[], RequestRules>();
 
@@ -51,7 +64,8 @@ export function cachedRequestRules(types: readonly TypeMetrics[]): RequestRules 
 
 /** Returns the name of the row for a series with these tags, or null if the series belongs to no row. */
 export function requestName({ rows, part }: RequestRule, tags: Tags): string | null {
-  const { by, name = 'other', where = {}, except, split } = rows;
+  const { by, name = 'other', where = {}, except, only, split } = rows;
+  if (only !== undefined && tags[only] === undefined) return null;
   if (except !== undefined && tags[except] !== undefined) return null;
   if (part !== 'latency' && Object.keys(where).some((tag) => tags[tag] !== where[tag])) return null;
   const rowName = (by === undefined ? undefined : tags[by]) ?? name;

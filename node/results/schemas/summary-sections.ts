@@ -264,7 +264,7 @@ export const requestsSummarySchema = z
       .array(requestSummarySchema)
       .optional()
       .describe(
-        'The named blocks of journeys, whose counts are runs of the block. They are not part of `total`. Absent if there are none.',
+        'The named blocks of journeys, with the type `block`. Their counts are runs of the block. They are not part of `total`. Absent if there are none.',
       ),
     total: requestSummarySchema.optional().describe('Total over all requests. Absent in runs of earlier releases.'),
     received: requestSummarySchema

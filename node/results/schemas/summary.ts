@@ -161,6 +161,7 @@ const groupSummarySchema = named(
       .strictObject({
         thinkMs: ms('Mean think time after a request, according to the scenario.'),
         everyMs: ms('The fixed interval at which an endpoint starts its iterations, if there is one.').optional(),
+        iterations: count('The total number of iterations at which the group ends, if there is one.').optional(),
       })
       .optional()
       .describe('The pauses between the requests of an http group. Omitted in the total, and in runs of earlier releases.'),

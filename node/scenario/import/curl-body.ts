@@ -10,6 +10,8 @@ export interface CurlSource {
   readonly readFile?: ((path: string, flag: string) => Uint8Array) | undefined;
   /** The values are scenario text, in which `${vars.NAME}` stands for a shell variable. */
   readonly hasTemplates?: boolean;
+  /** A command of the same script writes a cookie file, so a journey's own cookies can stand in for one. */
+  readonly hasCookieJar?: boolean;
 }
 
 /** Paths are as the user wrote them, and `-` is standard input. */
@@ -39,7 +41,7 @@ function percentEncodeTemplate(text: string): string {
   return pieces.map((piece, index) => (index % 2 === 1 ? `${piece} | url}` : percentEncode(piece.replaceAll('$${', () => '${')))).join('');
 }
 
-function contentOf(path: string, flag: string, { readFile }: CurlSource): Result<Uint8Array> {
+export function contentOf(path: string, flag: string, { readFile }: CurlSource): Result<Uint8Array> {
   if (readFile !== undefined) return ok(readFile(path, flag));
   return fail(unsupportedOption(`${flag} with the file ${path}`, "an import cannot read it, so write the file's content in its place"));
 }
@@ -85,8 +87,16 @@ export function dataBody(curlArguments: readonly CurlArgument[], source: CurlSou
 
 /** The only types that curl derives from a file name. */
 const PART_TYPES: Readonly<Record<string, string>> = {
-  ...{ gif: 'image/gif', jpg: 'image/jpeg', jpeg: 'image/jpeg', png: 'image/png', svg: 'image/svg+xml', txt: 'text/plain' },
-  ...{ htm: 'text/html', html: 'text/html', pdf: 'application/pdf', xml: 'application/xml' },
+  gif: 'image/gif',
+  jpg: 'image/jpeg',
+  jpeg: 'image/jpeg',
+  png: 'image/png',
+  svg: 'image/svg+xml',
+  txt: 'text/plain',
+  htm: 'text/html',
+  html: 'text/html',
+  pdf: 'application/pdf',
+  xml: 'application/xml',
 };
 
 const partTypeOf = (fileName = ''): string | undefined => {
@@ -94,7 +104,7 @@ const partTypeOf = (fileName = ''): string | undefined => {
   return Object.hasOwn(PART_TYPES, extension) ? PART_TYPES[extension] : undefined;
 };
 
-const FORM_VALUE = /^([@<]?)("(?:[^"\\]|\\.)*"|.*?)(;\s*(?:type|filename|headers|encoder)=.*)?$/s;
+const FORM_VALUE = /^([@<]?)\s*("(?:[^"\\]|\\.)*"|[^;]*)(.*)$/s;
 
 export function formPart({ name: option, value: field = '' }: CurlArgument, source: CurlSource): Result<RecordedPart> {
   const [, name, value = ''] = /^([^=]*)=(.*)$/s.exec(field) ?? [];
@@ -103,7 +113,7 @@ export function formPart({ name: option, value: field = '' }: CurlArgument, sour
   const [, prefix, content = '', attributes = ''] = FORM_VALUE.exec(value) ?? [];
   const unsupported = /;\s*(headers|encoder)=/.exec(attributes)?.[1];
   if (unsupported !== undefined) return fail(unsupportedOption(`--form with ;${unsupported}=`));
-  const text = /^".*"$/s.test(content) ? content.slice(1, -1).replace(/\\(["\\])/g, '$1') : content;
+  const text = /^".*"$/s.test(content) ? content.slice(1, -1).replace(/\\(["\\])/g, '$1') : content.trimEnd();
   const givenType = /;\s*type=(.*?)(?=;\s*filename=|$)/.exec(attributes)?.[1];
   const file = /;\s*filename="?([^";]*)/.exec(attributes)?.[1];
   const type = givenType ?? partTypeOf(file);

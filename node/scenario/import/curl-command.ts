@@ -4,7 +4,16 @@
 import { decodeText } from '../../base/decode-text.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import { headerNameSchema } from '../../plan/option-schemas.ts';
-import { type CurlBody, type CurlSource, dataBody, dropsLineBreaks, formPart, isDataArgument, urlEncodedField } from './curl-body.ts';
+import {
+  type CurlBody,
+  type CurlSource,
+  contentOf,
+  dataBody,
+  dropsLineBreaks,
+  formPart,
+  isDataArgument,
+  urlEncodedField,
+} from './curl-body.ts';
 import { type CurlArgument, type CurlOptionName, curlProblem, unsupportedOption, withScheme } from './curl-options.ts';
 import { IDEMPOTENCY_HEADER, type RecordedHeader, type RecordedRequest } from './recording.ts';
 import { decodeOrKeep } from './value-shapes.ts';
@@ -36,6 +45,21 @@ const AUTOMATIC_HEADERS = ['host', 'user-agent', 'connection', 'content-length',
 const FORM_TYPE = 'application/x-www-form-urlencoded';
 /** The limit of `retries` and `redirects` in a scenario. */
 const REPETITIONS_MAX = 20;
+
+/** These change how curl connects, but neither the request nor the host that it goes to. */
+const UNAPPLIED_OPTIONS = [
+  'limit-rate',
+  'capath',
+  'crlfile',
+  'pinnedpubkey',
+  'ciphers',
+  'tls13-ciphers',
+  'curves',
+  'interface',
+  'local-port',
+  'ipv4',
+  'ipv6',
+] as const;
 
 /** Looks up the arguments of a command, and collects what is wrong with them. */
 class CurlReader {
@@ -97,10 +121,10 @@ function parseHeader(line: string, place: string): Result<Header> {
 }
 
 function headersInFile(path: string, reader: CurlReader): Header[] {
-  const { readFile } = reader.source;
-  if (readFile === undefined) reader.notes.push(`the headers in ${path} were not imported`);
-  const text = reader.take(decodeText(readFile?.(path, '--header') ?? new Uint8Array()))[0]?.text ?? '';
-  if (readFile !== undefined && text.trim() === '') reader.notes.push(`--header @${path} has no headers, because the file is empty`);
+  const [content] = reader.take(contentOf(path, '--header', reader.source));
+  if (content === undefined) return [];
+  const text = reader.take(decodeText(content))[0]?.text ?? '';
+  if (text.trim() === '') reader.notes.push(`--header @${path} has no headers, because the file is empty`);
   return text
     .split(/\r?\n/)
     .flatMap((line, index) => (line.trim() === '' ? [] : reader.take(parseHeader(line, `line ${index + 1} of --header @${path}`))));
@@ -108,7 +132,7 @@ function headersInFile(path: string, reader: CurlReader): Header[] {
 
 /** Returns the headers that other options imply. A header of the same name replaces them. */
 function impliedHeaders(reader: CurlReader, hasFormData: boolean, isWholeCommand: boolean): Record<string, string | undefined> {
-  const cookies = reader.named('cookie').flatMap(({ value = '' }) => (value.includes('=') ? value : []));
+  const cookies = reader.named('cookie').flatMap(({ value = '' }) => (/=|^\$\{/.test(value) ? value : []));
   const [range, bearerToken] = [reader.last('range'), reader.last('oauth2-bearer')];
   const jsonType = reader.has('json') ? 'application/json' : undefined;
   return {
@@ -174,7 +198,7 @@ const URL_PATTERN = /(?<!\\)(\{[^{}]*\}|\[\w+-\w+(:\d+)?\])/;
 const NOT_A_PATTERN = /\$\{[^{}]*\}|\{\{[\w.-]+\}\}|^\w+:\/\/\[[^\]]*\]/g;
 
 function urlOf(reader: CurlReader, written: string, query: readonly string[]): string {
-  const url = withScheme(written).replace(/#.*$/s, '');
+  const url = query.length > 0 ? withScheme(written).replace(/\??(#.*)?$/s, '') : withScheme(written);
   // Browsers escape brackets and braces, so that curl does not take them for a pattern.
   const withoutReferences = reader.source.hasTemplates ? url.replaceAll('$\\{', () => '$$\\{') : url;
   const literal = reader.has('globoff') ? url : withoutReferences.replace(/\\([[\]{}])/g, '$1');
@@ -194,7 +218,10 @@ function loginOf(reader: CurlReader): CurlCommand['login'] {
 
 function proxyOf(reader: CurlReader): string | undefined {
   const [written, login] = [reader.last('proxy'), reader.last('proxy-user')];
-  if (!written) return undefined;
+  const hosts = reader.named('url').map(({ value = '' }) => `.${URL.parse(withScheme(value))?.hostname}`);
+  const exceptions = (reader.last('noproxy') ?? '').toLowerCase().split(/[\s,]+/);
+  const isExcepted = (host: string): boolean => exceptions.some((name) => name === '*' || host.endsWith(name.replace(/^\.?/, '.')));
+  if (!written || hosts.every(isExcepted)) return undefined;
   const url = withScheme(written);
   if (!/^https?:/i.test(url)) reader.problems.push(unsupportedOption('--proxy with SOCKS', 'use an HTTP or HTTPS proxy'));
   const withPort = /^http:\/\/([^@/]*@)?[^:/@]+\/?$/i.test(url) ? url.replace(/\/?$/, ':1080') : url;
@@ -251,17 +278,36 @@ export function expectedStatusesOf({ method = 'GET', headers, body }: Pick<CurlC
   return hasHeader(/^if-(none-match|modified-since):/i) ? '2xx, 304' : '2xx';
 }
 
+/** Refuses the uses of supported options that a scenario cannot reproduce, and notes those with a different effect. */
+function checkOptions(reader: CurlReader, body: CurlBody | null): void {
+  const { problems, notes, source } = reader;
+  const hasValue = (name: CurlOptionName, pattern: RegExp): boolean => reader.named(name).some(({ value = '' }) => pattern.test(value));
+  if (body !== null && reader.has('range')) problems.push(unsupportedOption('--range with a body', "write -H 'Content-Range: ...'"));
+  if (reader.last('user-agent') === '') problems.push(unsupportedOption('--user-agent without a text', 'give the header a value'));
+  // A reference may stand for the whole value.
+  if (hasValue('cookie', /^(?!\$\{)[^=]+$/) && !source.hasCookieJar)
+    problems.push(unsupportedOption('--cookie with a file', "give the cookies themselves, as in -b 'name=value'"));
+  if (hasValue('user', /^(?!\$\{)[^:]+$/))
+    problems.push(curlProblem('--user has no password', 'write --user NAME:PASSWORD; the number of virtual users is --users'));
+  for (const name of UNAPPLIED_OPTIONS) if (reader.has(name)) notes.push(`the curl option --${name} is not applied`);
+  if (reader.named('header').some(({ value = '' }) => IDEMPOTENCY_HEADER.test(value.replace(/:.*/s, ''))))
+    notes.push('every request has the same idempotency key, so the server may process only the first; in a scenario, use ${uuid}');
+  const names = body !== null && 'parts' in body ? body.parts.map(({ name }) => name) : [];
+  const sentNames = Object.values(Object.groupBy(names, (name) => name)).flat();
+  if (names.some((name, index) => name !== sentNames[index]))
+    notes.push('the fields of --form are sent in another order: numbers come first, and a repeated name follows its first use');
+}
+
 /** `isWholeCommand` adds curl's default `Accept` header, which the flags of a URL run have never implied. */
 export function readCurl(curlArguments: readonly CurlArgument[], source: CurlSource, isWholeCommand: boolean): Result<CurlCommand> {
   const reader = new CurlReader(curlArguments, source);
   const data = bodyOf(reader);
   const body = reader.has('get') ? null : data;
   const query = queryOf(reader, reader.has('get') ? data : null);
-  if (body !== null && reader.has('range')) reader.problems.push(unsupportedOption('--range with a body', "write -H 'Content-Range: ...'"));
-  if (reader.named('header').some(({ value = '' }) => IDEMPOTENCY_HEADER.test(value.replace(/:.*/s, ''))))
-    reader.notes.push('every request has the same idempotency key, so the server may process only the first; in a scenario, use ${uuid}');
+  checkOptions(reader, body);
   const writtenUrls = reader.named('url').map(({ value = '' }) => value);
-  const http2 = reader.has('http2-prior-knowledge') ? 'prior-knowledge' : reader.has('http2') || undefined;
+  const version = reader.named('http1.1', 'http2', 'http2-prior-knowledge').at(-1)?.name;
+  const http2 = version === 'http2-prior-knowledge' ? 'prior-knowledge' : version === 'http2' || undefined;
   const command: CurlCommand = {
     urls: writtenUrls.map((url) => urlOf(reader, url, query)),
     hasUrlPattern: !reader.has('globoff') && writtenUrls.some((url) => URL_PATTERN.test(url.replace(NOT_A_PATTERN, ''))),

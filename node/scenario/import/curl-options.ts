@@ -12,15 +12,63 @@ export interface CurlArgument {
 
 /** Each option has its short name, or '' if it has none. */
 const VALUE_OPTIONS = {
-  ...{ url: '', 'url-query': '', request: 'X', header: 'H', 'user-agent': 'A', referer: 'e', range: 'r', cookie: 'b' },
-  ...{ data: 'd', 'data-ascii': '', 'data-binary': '', 'data-raw': '', 'data-urlencode': '', json: '' },
-  ...{ form: 'F', 'form-string': '', 'upload-file': 'T', user: 'u', 'oauth2-bearer': '', proxy: 'x', 'proxy-user': 'U' },
-  ...{ cacert: '', cert: 'E', key: '', pass: '', 'tls-max': '', 'max-time': 'm', 'max-redirs': '', retry: '' },
+  url: '',
+  'url-query': '',
+  request: 'X',
+  header: 'H',
+  'user-agent': 'A',
+  referer: 'e',
+  range: 'r',
+  cookie: 'b',
+  data: 'd',
+  'data-ascii': '',
+  'data-binary': '',
+  'data-raw': '',
+  'data-urlencode': '',
+  json: '',
+  form: 'F',
+  'form-string': '',
+  'upload-file': 'T',
+  user: 'u',
+  'oauth2-bearer': '',
+  proxy: 'x',
+  'proxy-user': 'U',
+  cacert: '',
+  cert: 'E',
+  key: '',
+  pass: '',
+  'tls-max': '',
+  'max-time': 'm',
+  'max-redirs': '',
+  retry: '',
+  noproxy: '',
+  'limit-rate': '',
+  capath: '',
+  crlfile: '',
+  pinnedpubkey: '',
+  ciphers: '',
+  'tls13-ciphers': '',
+  curves: '',
+  interface: '',
+  'local-port': '',
 } as const;
 
 const SWITCHES = {
-  ...{ get: 'G', head: 'I', insecure: 'k', location: 'L', globoff: 'g', digest: '', compressed: '', next: ':' },
-  ...{ http2: '', 'http2-prior-knowledge': '', 'tlsv1.2': '', 'tlsv1.3': '' },
+  get: 'G',
+  head: 'I',
+  insecure: 'k',
+  location: 'L',
+  globoff: 'g',
+  digest: '',
+  compressed: '',
+  next: ':',
+  'http1.1': '',
+  ipv4: '4',
+  ipv6: '6',
+  http2: '',
+  'http2-prior-knowledge': '',
+  'tlsv1.2': '',
+  'tlsv1.3': '',
 } as const;
 
 export type CurlOptionName = keyof typeof VALUE_OPTIONS | keyof typeof SWITCHES;
@@ -28,11 +76,11 @@ export type CurlOptionName = keyof typeof VALUE_OPTIONS | keyof typeof SWITCHES;
 const wordSet = (text: string): ReadonlySet<string> => new Set(text.split(/\s+/));
 
 const IGNORED_VALUE_OPTIONS = wordSet(`c D o w Y y cert-type connect-timeout cookie-jar create-file-mode dump-header etag-save
-  expect100-timeout happy-eyeballs-timeout-ms keepalive-cnt keepalive-time key-type libcurl max-filesize noproxy output output-dir
+  expect100-timeout happy-eyeballs-timeout-ms keepalive-cnt keepalive-time key-type libcurl max-filesize output output-dir
   parallel-max proto proto-redir retry-delay retry-max-time speed-limit speed-time stderr trace trace-ascii trace-config write-out`);
 
-const IGNORED_SWITCHES = wordSet(`# 1 4 6 f i J j N O q R S s v Z basic ca-native clobber create-dirs disable fail fail-early
-  fail-with-body http1.1 include ipv4 ipv6 junk-session-cookies location-trusted no-buffer no-clobber no-keepalive no-progress-meter
+const IGNORED_SWITCHES = wordSet(`# 1 f i J j N O q R S s v Z basic ca-native clobber create-dirs disable fail fail-early
+  fail-with-body include junk-session-cookies location-trusted no-alpn no-buffer no-clobber no-keepalive no-progress-meter
   no-styled-output parallel parallel-immediate progress-bar proxytunnel p raw remote-header-name remote-name remote-name-all
   remote-time remove-on-error retry-all-errors retry-connrefused show-error show-headers silent ssl-no-revoke ssl-revoke-best-effort
   styled-output tcp-fastopen tcp-nodelay tlsv1 tlsv1.0 tlsv1.1 trace-ids trace-time verbose`);
@@ -110,6 +158,8 @@ export function splitCurlCommand(words: readonly string[]): Result<CurlArgument[
 
 /** As in curl, a URL without a scheme is an HTTP URL. */
 export const withScheme = (url: string): string => (/^[a-z][a-z\d+.-]*:\/\//i.test(url) ? url : `http://${url}`);
+
+export const isCurlWord = (word: string): boolean => /^curl(\.exe)?$/.test(word);
 
 /** Returns the index of curl in a command, where it may follow sudo, time or variable assignments. */
 export function curlAt(words: readonly string[]): number | null {

@@ -1,6 +1,5 @@
 // Converts a curl command to the requests of a recording. The files that it names become paths next to the scenario.
 
-import { formatDuration } from '../../base/duration.ts';
 import { fail, ok, type Result } from '../../base/errors.ts';
 import type { CurlBody } from './curl-body.ts';
 import { type CurlCommand, expectedStatusesOf, readCurl, TLS_FILE_KEYS } from './curl-command.ts';
@@ -42,7 +41,7 @@ function importedCommand(command: CurlCommand): ImportedCommand {
   for (const key of TLS_FILE_KEYS) if (tls[key] !== undefined) tls[key] = scenarioPathOf(tls[key], notes);
   const body = recordedBodyOf(command.body, notes);
   const { timeoutMs, ...limits } = command.limits;
-  const requestOptions = { ...(timeoutMs && { timeout: formatDuration(timeoutMs) }), ...limits, expect: expectedStatusesOf(command) };
+  const requestOptions = { ...(timeoutMs && { timeout: `${timeoutMs / 1000}s` }), ...limits, expect: expectedStatusesOf(command) };
   const requests = command.urls.map((written): RecordedRequest => {
     const [, scheme = '', user, password = '', rest = ''] = /^(\w+:\/\/)(?:([^/?#@:]*)(?::([^/?#@]*))?@)?(.*)$/s.exec(written) ?? [];
     const loginInUrl =
@@ -60,12 +59,12 @@ function targetHint(url: string): string {
 }
 
 /** `words` holds the words after `curl`, as scenario text. */
-export function importedCommands(words: readonly string[]): Result<ImportedCommand[]> {
+export function importedCommands(words: readonly string[], hasCookieJar: boolean): Result<ImportedCommand[]> {
   const split = splitCurlCommand(words);
   if (!split.ok) return split;
   const commands: ImportedCommand[] = [];
   for (const curlArguments of split.value.filter((each) => each.some(({ name }) => name === 'url'))) {
-    const command = readCurl(curlArguments, { hasTemplates: true }, true);
+    const command = readCurl(curlArguments, { hasTemplates: true, hasCookieJar }, true);
     if (!command.ok) return command;
     commands.push(importedCommand(command.value));
   }

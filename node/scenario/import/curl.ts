@@ -3,6 +3,7 @@
 
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import { stemOf } from '../../base/slug.ts';
+import { escapeReferences } from '../../plan/template.ts';
 import { cmdCommands, isForCmd } from './cmd-commands.ts';
 import { curlAt } from './curl-options.ts';
 import { type ImportedCommand, importedCommands } from './curl-requests.ts';
@@ -31,11 +32,12 @@ function read({ name, text }: ImportSource): Result<ImportedScenario> {
   if (!script.ok) return fail(...script.problems.map((problem) => ({ ...problem, file: name })));
   const commands: ImportedCommand[] = [];
   const captureByRequest = new Map<RecordedRequest, ShellCapture>();
+  const hasCookieJar = script.value.commands.flat().some((word) => /^(-[sSLkv]*c|--cookie-jar)/.test(word));
   for (const words of script.value.commands) {
     const curlIndex = curlAt(words);
     // Other commands only process the responses: jq, echo, sleep.
     if (curlIndex === null) continue;
-    const read = importedCommands(words.slice(curlIndex + 1));
+    const read = importedCommands(words.slice(curlIndex + 1), hasCookieJar);
     if (!read.ok) return fail(...read.problems.map((problem): Problem => ({ ...problem, code: 'QUILT_IMPORT', file: name })));
     commands.push(...read.value);
     const capture = script.value.captures.get(words);
@@ -113,6 +115,6 @@ function hoistSharedOptions(
 
 function scriptOf(text: string): Result<ShellScript> {
   if (!isForCmd(text)) return shellCommands(isByFirefox(text) ? text.replace(/\^([&|])/g, '$1') : text);
-  const commands = cmdCommands(text).map((words) => words.map((word) => word.replaceAll('${', () => '$${')));
+  const commands = cmdCommands(text).map((words) => words.map(escapeReferences));
   return ok({ commands, unset: [], captures: new Map() });
 }

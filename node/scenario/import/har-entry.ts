@@ -62,8 +62,11 @@ const STATIC_TYPES =
 const STATIC_PATHS = /\.(css|m?js|map|png|jpe?g|gif|svg|webp|avif|ico|woff2?|ttf|otf|eot|mp[34]|webm|ogg)$/i;
 
 /** Returns true for a static asset, which is the same for all users and is cached by browsers. */
-export const isStaticAsset = ({ kind, contentType, url }: HarEntry): boolean =>
-  STATIC_KINDS.has(kind) || STATIC_TYPES.test(contentType) || STATIC_PATHS.test(url.replace(/\?.*$/s, ''));
+export function isStaticAsset({ kind, method, contentType, url }: HarEntry): boolean {
+  // An application can answer a form or a call with a script or an image.
+  if (method !== 'GET' && method !== 'HEAD') return false;
+  return STATIC_KINDS.has(kind) || STATIC_TYPES.test(contentType) || STATIC_PATHS.test(url.replace(/\?.*$/s, ''));
+}
 
 export const isSocket = ({ kind, url, status }: HarEntry): boolean => kind === 'websocket' || status === 101 || /^wss?:/i.test(url);
 

@@ -36,11 +36,15 @@ function returnsTo(referer: string, url: string, response: HeaderSource['respons
   return isInField || response.url === referer;
 }
 
-const IMPLIED_TYPES: Readonly<Record<string, string>> = { json: 'application/json', form: 'application/x-www-form-urlencoded' };
+const IMPLIED_TYPES: Readonly<Record<string, string>> = {
+  json: 'application/json',
+  form: 'application/x-www-form-urlencoded',
+  multipart: 'multipart/form-data',
+};
 
 /** Whether the client sends this very header without being told to. */
 const isGenerated = (name: string, value: string, bodyKey = ''): boolean =>
-  name === 'content-length' || (name === 'content-type' && (bodyKey === 'multipart' || value === IMPLIED_TYPES[bodyKey]));
+  name === 'content-length' || (name === 'content-type' && value === IMPLIED_TYPES[bodyKey]);
 
 /** `bodyKey` is the scenario key of the body, which implies a content type. */
 export function meaningfulHeaders(

@@ -3,6 +3,7 @@
 // `values` (literal-values.ts). All other text is written literally, with `${` escaped.
 
 import { credentialSpans, credentialsIn, isAmbiguousName, isOrdinaryValue, isSecretName } from '../../base/secrets.ts';
+import { escapeReferences } from '../../plan/template.ts';
 import { splitCookie } from './har-cookies.ts';
 import { isTypedName, LiteralValues } from './literal-values.ts';
 import type { RecordedResponse } from './recording.ts';
@@ -97,7 +98,7 @@ export class ValueCorrelator {
     this.#origins = firstPass && new ValueOrigins(firstPass.texts);
     this.literals = new LiteralValues(firstPass?.typedNames ?? new Map());
     this.hasTemplates = variables !== undefined;
-    this.literal = variables === undefined ? (text) => text.replaceAll('${', () => '$${') : (text) => text;
+    this.literal = variables === undefined ? escapeReferences : (text) => text;
     this.#nameVariable = createNamer(Object.keys(variables ?? {}));
   }
 

@@ -5,6 +5,7 @@ import { isUtf8 } from 'node:buffer';
 import { isGeneratedNumber } from '../../plan/generated-values.ts';
 import { compileNamedValue, type NamedValueOptions, namedValueSchema } from '../../plan/named-values.ts';
 import { namesIn, type Scalar, SOLE_REFERENCE, substituteKnown } from '../../plan/substitute.ts';
+import { escapeReferences } from '../../plan/template.ts';
 import type { ScenarioFiles } from '../endpoint-kind.ts';
 import { isName } from '../schema.ts';
 import { checkValue, isMapping, type Mapping, mappingOf, type ValidationContext } from './schema.ts';
@@ -54,7 +55,7 @@ export function checkNamedValues(context: ValidationContext, raw: unknown, files
       if (signing !== undefined && /^\.{1,2}\//.test(signing.key)) {
         const key = readKey(signing.key, files);
         secrets.push(key);
-        signing.key = key.replaceAll('${', () => '$${');
+        signing.key = escapeReferences(key);
       }
       compileNamedValue(options);
       values[name] = options;

@@ -30,7 +30,7 @@ const declareOperations = (rows: Pick<MetricDeclaration, 'requests' | 'blocks'>,
 ];
 
 export const SCRIPT_OPERATION_METRICS = declareOperations({ requests: { ...ROWS, except: BLOCK_TAG } }, ['name']);
-export const BLOCK_METRICS = declareOperations({ blocks: ROWS }, ['name', BLOCK_TAG]);
+export const BLOCK_METRICS = declareOperations({ blocks: { ...ROWS, only: BLOCK_TAG } }, ['name', BLOCK_TAG]);
 
 export const createOperationSeries = (recorder: Recorder, tags: Tags) => ({
   duration: recorder.trend('operation_duration', tags),

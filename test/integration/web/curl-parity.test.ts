@@ -107,6 +107,10 @@ describe.skipIf(curl.isMissing)(curl.title('the server receives what curl sends'
     "--oauth2-bearer MARKER1 URL/a -A first -H 'User-Agent: second' -H 'Host: shop.test'",
     "-g 'URL/a?b[1-2]={c,d}'",
     '-I URL/a',
+    "URL/a -H 'Content-Type: multipart/form-data' -F 'a=x;y' -F 'b= t '",
+    "URL/a -H 'Content-Type: multipart/form-data; charset=utf-8' -F a=1",
+    "URL/a -x 127.0.0.1:1 --noproxy '*' --http2-prior-knowledge --http1.1",
+    "'URL/a?access_token=MARKER%2F1&b=c'",
     'URL/a --data-binary @photo.png',
     "URL/a -F title=Größe -F photo=@photo.png -F 'order=@order.json;filename=o.json' -F 'meta={};type=application/json' -F password=MARKER1",
   ])('for curl %s', async (line) => {

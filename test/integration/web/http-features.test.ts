@@ -107,7 +107,7 @@ it('chooses by weight, and reports a loop that ends without meeting its conditio
   expect(often + seldom).toBeLessThan(450);
   expect(seen.get('/job')).toBe(4);
   expect(harness.errors().map(({ cause, example }) => `${cause}: ${example}`)).toEqual([
-    'until-unmet: the loop ended without meeting its condition: ${captured.state} equals done',
+    'until-unmet: the loop ended without meeting its condition: ${captured.state} equals done, after 4 rounds',
   ]);
 });
 

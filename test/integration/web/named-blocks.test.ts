@@ -6,18 +6,20 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, it, onTestFinished } from 'vitest';
+import { runInProcess } from '../../support/run-command.ts';
 import { builtProgram } from '../../support/shared-build.ts';
 import { counterOf, rateOf, startWorkerHarness, trendOf } from '../../support/swarm/worker-harness.ts';
 import { startRecordingServer } from '../../support/web/script-harness.ts';
 
 const main = await builtProgram();
 
-/** A job is done at its third poll, and /broken fails. */
+/** A job is done at its third poll, /broken fails, and /flaky fails every second time. */
 function startServer() {
-  let polls = 0;
+  let [polls, attempts] = [0, 0];
   return startRecordingServer(({ url }, response) => {
     const state = url === '/job' && ++polls % 3 === 0 ? 'done' : 'busy';
-    if (url !== '/hang') response.writeHead(url === '/broken' ? 500 : 200).end(JSON.stringify({ state }));
+    const fails = url === '/broken' || (url === '/flaky' && ++attempts % 2 === 1);
+    response.writeHead(fails ? 500 : 200).end(JSON.stringify({ state }));
   });
 }
 
@@ -81,22 +83,31 @@ it('is interrupted if its user leaves', async () => {
   expect(counts).toEqual({ ended: 0, failed: 0, timed: 0, interrupted: 1 });
 });
 
+it('fails if it is long overdue when its user leaves', async () => {
+  const state = { value: '${endpoint.iteration}', equals: '0' };
+  const { counts } = await run({ requests: [{ ...page, think: '50ms' }], until: state }, { repeat: 2 }, '3s');
+  expect(counts).toEqual({ ended: 2, failed: 1, timed: 2, interrupted: 0 });
+});
+
 it('has a row and thresholds, and counts no request twice beside the operations of a script', async () => {
   const server = await startServer();
   const cwd = mkdtempSync(join(tmpdir(), 'quilt-blocks-'));
   const load = { endpoints: 1, shape: [{ step: 1, for: '30s' }] };
-  const requests = [{ name: 'checkout', requests: [page, broken] }];
+  const requests = [{ name: 'checkout', requests: [page, { url: '/flaky' }] }];
   const groups = {
-    users: { type: 'http', load, behavior: { baseUrl: server.url, repeat: 3, requests } },
+    users: { type: 'http', load, behavior: { baseUrl: server.url, repeat: 4, requests } },
     clients: { type: 'script', load, behavior: { file: './client.js', repeat: 2 } },
   };
-  const thresholds = { http_req_failed: 'rate<=50%', 'operation_failed{name:checkout}': 'rate==100%' };
+  const thresholds = { http_req_failed: 'rate<=25%', 'operation_failed{name:checkout}': 'rate==50%' };
   writeFileSync(join(cwd, 'client.js'), `export default (user) => user.measure('ping', { target: '${server.address}' }, () => 1);`);
   writeFileSync(join(cwd, 'test.yaml'), JSON.stringify({ name: 'blocks', targets: { api: server.url }, groups, thresholds }));
   const finished = await promisify(execFile)(process.execPath, [main, 'run', 'test.yaml', '--json'], { cwd }).catch((error) => error);
   const summary = JSON.parse(finished.stdout);
-  expect(summary.requests).toMatchObject({ total: { count: 8, failed: 3 }, blocks: [{ name: 'checkout', count: 3, failed: 3 }] });
-  expect(summary.requests.rows.map(({ name }: { name: string }) => name).sort()).toEqual(['GET /', 'GET /broken', 'ping']);
+  expect(summary.requests).toMatchObject({ total: { count: 10, failed: 2 }, blocks: [{ name: 'checkout', count: 4, failed: 2 }] });
+  expect(summary.requests.rows.map(({ name }: { name: string }) => name).sort()).toEqual(['GET /', 'GET /flaky', 'ping']);
   expect(summary.thresholds).toMatchObject([{ state: 'pass' }, { state: 'pass' }]);
   expect(finished.code ?? 0).toBe(0);
+  const budget = ['--budget', 'operation_failed{name:checkout}: rate<+1000%', '--json'];
+  const compared = await runInProcess(['compare', 'runs/latest', 'runs/latest', ...budget], { cwd });
+  expect(compared).toMatchObject({ status: 0, stdout: expect.stringContaining('checkout (block)') });
 });

@@ -51,7 +51,7 @@ async function cliErrors(root: string, words: readonly string[], mode: Mode): Pr
   const [commandName = '', ...argv] = words;
   const line = `quilt-swarm ${words.join(' ')}`;
   if (commandName === '--help' || commandName === '--version') return [];
-  if (isAddress(commandName)) return cliErrors(root, ['run', ...words], mode);
+  if (isAddress(commandName) || commandName === 'curl') return cliErrors(root, ['run', ...words], mode);
   // Each command is defined in a file with its name, which test/smoke/completion.test.ts verifies.
   if (!/^[a-z]+$/.test(commandName) || !existsSync(join(root, `node/cli/commands/${commandName}.ts`)))
     return [`${line}: unknown command ${commandName}`];

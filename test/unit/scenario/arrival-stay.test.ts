@@ -33,6 +33,7 @@ it('still repeats the journey for the length of a stay', () => {
 
 it.each([
   [{ requests: [request], repeat: 'until leave' }, 'http'],
+  [{ requests: [{ url, captures: { job: '$.state' }, until: '${captured.job}' }] }, 'http'],
   [{ url: 'ws://a/' }, 'websocket'],
 ])('needs a stay for %j, which does not end by itself', (behavior, type) => {
   expect(parse(behavior, { type })).toMatchObject({ problems: [{ message: 'needs a session duration' }] });

@@ -70,6 +70,17 @@ describe('a template file', () => {
     expect(scenario?.files).toContain(`./${name}`);
   });
 
+  it.each([
+    ['a.json', '[10.50,1e3,-0.0,0.12345678901234567890,9007199254740993]', '[10.50,1e3,-0.0,0.12345678901234567890,9007199254740993]'],
+    ['a.xml', '<a b="${data.name | xml}"/>', '<a b="Zoë &#34;Z&#34;"/>'],
+  ])('sends %s with the text %s', (name, content, body) => {
+    expect(
+      parse({ file: `./${name}`, template: true }, { [name]: content })
+        .send(values)
+        .body.toString(),
+    ).toBe(body);
+  });
+
   it('can be a part', () => {
     const { body } = parse({ multipart: { order: { file: './a.json', template: true } } }, { 'a.json': json }).send(values);
     expect(body.toString()).toContain(`filename="a.json"\r\ncontent-type: application/json\r\n\r\n${rendered}\r\n`);

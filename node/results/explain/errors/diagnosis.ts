@@ -365,7 +365,9 @@ export interface ErrorDiagnosis {
 function tlsDiagnosis({ code, tlsError = code }: ErrorFields): DiagnosisText {
   const { text, hint } = TLS_DIAGNOSES.find(({ codes }) => codes.test(code ?? '')) ?? UNTRUSTED;
   const isAboutCertificate = text === UNTRUSTED.text || new RegExp(TLS_CODES.wrongName).test(code ?? '');
-  const urlHint = isAboutCertificate ? `${hint}; -k accepts any certificate of an HTTPS or WSS URL` : undefined;
+  const urlHint = isAboutCertificate
+    ? `${hint}; --cacert FILE trusts a CA for an HTTPS URL, and -k accepts any certificate of an HTTPS or WSS URL`
+    : undefined;
   return { text: tlsError === undefined ? text : `${text} (${tlsError})`, hint, urlHint };
 }
 

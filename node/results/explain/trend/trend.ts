@@ -20,6 +20,7 @@ import {
 } from '../../judge/compare/meaning.ts';
 import { serverLabel } from '../../judge/compare/server-selection.ts';
 import type { ServerSeries } from '../../judge/compare/server-series.ts';
+import { rowsWithBlocks } from '../../measure/request-tally.ts';
 import { measuredMsOf, withoutWarmUp } from '../../measure/sections/warm-up.ts';
 import type { Summary } from '../../schemas/summary-types.ts';
 import { fitTrendModel, Z_95 } from './drift.ts';
@@ -121,7 +122,7 @@ function* metricReadings(summary: Summary): Generator<MetricSample> {
 }
 
 function* requestReadings({ requests }: Summary): Generator<MetricSample> {
-  const rows = (requests?.rows ?? []).filter(({ group, type, count }) => group === null && type !== '' && count > 0);
+  const rows = rowsWithBlocks(requests).filter(({ group, type, count }) => group === null && type !== '' && count > 0);
   for (const row of rows) {
     const name = rows.some((other) => other !== row && other.name === row.name) ? `${row.name} (${row.type})` : row.name;
     for (const key of ['p50', 'p95'] as const)

@@ -131,20 +131,23 @@ function onTimeTablesOf(
 ): OnTimeTables {
   const { categories, requests } = withoutWarmUp(summary);
   const byMetric = Map.groupBy(samples.series.values(), ({ metric }) => metric);
-  const latencyRules = [...requestRules(types)].flatMap(([metric, rules]) =>
+  const latencyRules = [...requestRules(types), ...requestRules(types, 'blocks')].flatMap(([metric, rules]) =>
     rules.flatMap((rule) => (rule.part === 'latency' ? { metric, rule } : [])),
   );
   const latenciesOf = ({ type, name }: RequestSummary): TrendTotals[] =>
     latencyRules.flatMap(({ metric, rule }) =>
       (byMetric.get(metric) ?? []).filter(({ tags }) => rule.type === type && requestName(rule, tags) === name),
     );
+  const onTimeRow = (row: RequestSummary): RequestSummary => onTimeRequest(row, latenciesOf(row), delayMs);
   return {
     leftOutS: samples.lateSeconds.size,
     categories: categories.map(({ category, metrics }) => ({
       category,
       metrics: metrics.map((metric) => onTimeMetric(metric, byMetric.get(metric.metric) ?? [], delayMs)),
     })),
-    ...(requests && { requests: { ...requests, rows: requests.rows.map((row) => onTimeRequest(row, latenciesOf(row), delayMs)) } }),
+    ...(requests && {
+      requests: { ...requests, rows: requests.rows.map(onTimeRow), ...(requests.blocks && { blocks: requests.blocks.map(onTimeRow) }) },
+    }),
   };
 }
 

@@ -16,7 +16,15 @@ import { METRIC } from '../../../stats/metrics/builtin-metrics.ts';
 import { sum } from '../../../stats/numbers.ts';
 import { seriesLabel } from '../../../stats/series.ts';
 import type { Series, SeriesData, TypeMetrics, Window } from '../../../stats/stats-types.ts';
-import { addSums, createRequestTally, type RequestTally, requestCount, requestName, requestRules } from '../../measure/request-tally.ts';
+import {
+  addSums,
+  createRequestTally,
+  type RequestTally,
+  requestCount,
+  requestName,
+  requestRules,
+  rowsWithBlocks,
+} from '../../measure/request-tally.ts';
 import { measuredMsOf, withoutWarmUp } from '../../measure/sections/warm-up.ts';
 import {
   addCell,
@@ -211,7 +219,7 @@ function profileOf(summary: Summary, blocks: Blocks, loaded: Blocks, stepS: numb
       ]);
     }
   }
-  for (const row of requests?.rows.filter(({ group, count }) => group === null && count > 0) ?? []) {
+  for (const row of rowsWithBlocks(requests).filter(({ group, count }) => group === null && count > 0)) {
     const subject = requestSubject(row);
     const tallies = talliesOf(subject);
     const countOf = (tally: BlockTally): number => requestCount(tally.latency.count + tally.lateCount, tally);
@@ -270,7 +278,7 @@ export function createProfiler(
 ): Profiler {
   const { timeline, samples } = state;
   // Endpoint types can share a metric, and only the summary records which type its requests belong to.
-  const rules = types.map((type) => requestRules([type]));
+  const rules = [...types.map((type) => requestRules([type])), requestRules(types, 'blocks')];
   const addPart = (startMs: number, subject: string, part: string, data: SeriesData, isLate: boolean): void => {
     const key = rollupKey(subject, part);
     if (data.kind !== 'gauge' && admitRollup(timeline, key)) addCell(pointAt(timeline, startMs), isLate ? lateKey(key) : key, data);

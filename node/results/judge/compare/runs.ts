@@ -221,9 +221,11 @@ function measureRun(comparedRun: ComparedRun, other: ComparedRun): Map<string, M
   };
   const seconds = Math.max(measuredMsOf(comparedRun.summary), 1) / 1000;
   const rows = requests?.rows.filter(({ group, type, count }) => group === null && type !== '' && count > 0) ?? [];
+  const blocks = requests?.blocks?.filter(({ type, count }) => type !== '' && count > 0) ?? [];
   const nameOf = ({ name, type }: RequestSummary): string => (rows.some((other) => other.type !== type) ? `${name} (${type})` : name);
   const all = [
     ...rows.flatMap((row) => measureRequest(row, nameOf(row), seconds)),
+    ...blocks.flatMap((row) => measureRequest(row, `${row.name} (${row.type})`, seconds)),
     ...measureStreams(comparedRun.summary, other.summary),
     ...measureSessions(comparedRun.summary),
     ...categories.flatMap(({ category, metrics }) => {

@@ -15,7 +15,7 @@ import type { MetricDeclaration, TypeMetrics } from '../../../stats/stats-types.
 import { type Aggregation, checkExpression, type MetricSelector } from '../../../stats/threshold-syntax.ts';
 import type { Aggregate } from '../../measure/aggregate.ts';
 import { selectMetric } from '../../measure/aggregate-query.ts';
-import { requestRules } from '../../measure/request-tally.ts';
+import { rowsWithBlocks, rulesWithBlocks } from '../../measure/request-tally.ts';
 import { metricValuesOf, UNCATEGORIZED_METRICS } from '../../measure/sections/metrics.ts';
 import { measuredMsOf } from '../../measure/sections/warm-up.ts';
 import type { MetricValues, RequestSummary, Summary } from '../../schemas/summary-types.ts';
@@ -139,12 +139,9 @@ function findRequest(
 ): SummaryEntry | null | undefined {
   const { group = null, ...others } = tags;
   const [[by, name] = [], ...extraTags] = Object.entries(others);
-  const rules =
-    requestRules(types)
-      .get(metric)
-      ?.filter(({ rows }) => rows.by === by) ?? [];
+  const rules = rulesWithBlocks(types)(metric).filter(({ rows }) => rows.by === by);
   if (rules.length === 0 || extraTags.length > 0) return undefined;
-  const rowsWithName = requests?.rows.filter((entry) => entry.name === name && entry.count > 0) ?? [];
+  const rowsWithName = rowsWithBlocks(requests).filter((entry) => entry.name === name && entry.count > 0);
   for (const { type, part } of rules) {
     const row = rowsWithName.find((entry) => entry.type === type && entry.group === group);
     if (row !== undefined) return { row, part: part === 'latency' || part === 'count' ? part : 'share' };

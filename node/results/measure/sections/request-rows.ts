@@ -3,8 +3,7 @@
 // remaining requests are combined into one row, whose percentiles also come from merged histograms.
 
 import { createHistogram, type Histogram, mergeHistograms, UNITS_PER_VALUE, valueAtPercentile } from '../../../stats/histogram.ts';
-import { BLOCK_TAG } from '../../../stats/metrics/operation-metrics.ts';
-import type { Tags, TypeMetrics } from '../../../stats/stats-types.ts';
+import type { TypeMetrics } from '../../../stats/stats-types.ts';
 import { plural } from '../../../stats/units.ts';
 import type { RequestSummary, RequestsSummary } from '../../schemas/summary-types.ts';
 import type { Aggregate } from '../aggregate.ts';
@@ -67,12 +66,12 @@ function countsOf(rows: readonly RowAccumulator[]): Map<RowAccumulator, number> 
   return counts;
 }
 
-function collectRows(aggregate: Aggregate, rules: RequestRules, isIncluded = (_tags: Tags) => true): RequestTotals[] {
+function collectRows(aggregate: Aggregate, rules: RequestRules): RequestTotals[] {
   const found = new Map<string, RowAccumulator>();
   for (const series of aggregate.series.values()) {
     for (const rule of rules.get(series.metric) ?? []) {
       const name = requestName(rule, series.tags);
-      if (name === null || series.kind === 'gauge' || !isIncluded(series.tags)) continue;
+      if (name === null || series.kind === 'gauge') continue;
       const group = series.tags.group ?? '';
       const key = `${rule.type}\u001f${name}\u001f${group}`;
       const row = found.get(key) ?? { rule, name, group, latencies: [], counted: 0, judged: 0, failed: 0 };
@@ -156,7 +155,7 @@ function unreachedRows(
 
 /** Returns a row for each named block, over all groups. */
 function blockRows(aggregate: Aggregate, types: readonly TypeMetrics[]): RequestTotals[] {
-  const rows = collectRows(aggregate, requestRules(types, 'blocks'), (tags) => tags[BLOCK_TAG] !== undefined);
+  const rows = collectRows(aggregate, requestRules(types, 'blocks'));
   const byName = [...Map.groupBy(rows, ({ name }) => name)];
   return limitRows(
     byName.map(([name, ofGroups]) => combineRows(ofGroups, { name, type: ofGroups[0]!.type, group: null })),

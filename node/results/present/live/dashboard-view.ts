@@ -5,6 +5,7 @@
 import type { NodeId } from '../../../core/messages.ts';
 import { valueAtPercentile } from '../../../stats/histogram.ts';
 import { METRIC } from '../../../stats/metrics/builtin-metrics.ts';
+import { ITERATIONS_LEFT } from '../../../stats/metrics/journey-metrics.ts';
 import { mean } from '../../../stats/numbers.ts';
 import type { TypeMetrics } from '../../../stats/stats-types.ts';
 import { troubleSentences } from '../../../stats/trouble-sentences.ts';
@@ -222,7 +223,7 @@ function problemsOf(aggregate: Aggregate, facts: DashboardFacts): DashboardAlert
     ...taintProblems(aggregate, facts),
     ...inCommon,
   );
-  for (const { selector, expression, state } of facts.thresholds) {
+  for (const { selector, expression, state } of liveThresholds(facts)) {
     if (isUnderLoad(facts) && state === 'fail')
       problems.push({ kind: 'threshold', level: 'warning', text: `threshold not met: ${selector} ${expression}` });
   }
@@ -275,6 +276,11 @@ export function dashboardView(aggregate: Aggregate, facts: DashboardFacts, spend
     spending: spending === null || facts.leftMs === null ? spending : withProjectedCost(spending, facts.leftMs),
     ...requestsOf(aggregate, facts),
     ...(quality.length === 0 ? {} : { quality }),
-    ...(isUnderLoad(facts) && facts.thresholds.length > 0 ? { thresholds: facts.thresholds } : {}),
+    ...(isUnderLoad(facts) && liveThresholds(facts).length > 0 ? { thresholds: liveThresholds(facts) } : {}),
   };
+}
+
+/** Iterations are left until the end of a healthy run, so a threshold on them says nothing before it. */
+function liveThresholds({ thresholds }: DashboardFacts): ThresholdResult[] {
+  return thresholds.filter(({ selector, state }) => state !== 'fail' || !selector.startsWith(ITERATIONS_LEFT));
 }

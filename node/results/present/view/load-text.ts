@@ -75,13 +75,19 @@ export function meetingsText(meetings: number, members: number): string {
   return `${plural(meetings, 'meeting')} of ${members % meetings === 0 ? '' : 'about '}${formatCount(Math.round(members / meetings))}`;
 }
 
+/** The planned duration of a URL run with --iterations is only its time limit. */
+function requestTotalText([group]: readonly GroupLoad[]): string | undefined {
+  const total = group?.isUrl ? group.pacing?.iterations : undefined;
+  return total === undefined ? undefined : plural(total, 'request');
+}
+
 const IN_MEETINGS = 'member';
 
 /** `totalPeak` limits the sum of the groups' endpoints, because they may peak at different times. */
 export function plannedLoadText(
   groups: readonly GroupLoad[],
   plannedMs: number,
-  { time = durationText(plannedMs), totalPeak = Number.POSITIVE_INFINITY } = {},
+  { time = requestTotalText(groups) ?? durationText(plannedMs), totalPeak = Number.POSITIVE_INFINITY } = {},
 ): string {
   const changing = groups.filter((group) => !isConstant(group, plannedMs));
   const isRamp = changing.length > 0 && changing.every(isRising);
@@ -152,7 +158,9 @@ export function loadText(summary: Summary): string {
   ];
   // A run also completes early if its users have failed.
   const isAsPlanned = run.end === 'completed' && load.total.failed === 0;
-  const time = isAsPlanned || ran === planned ? ran : `${ran} of the planned ${planned}`;
+  const duration = isAsPlanned || ran === planned ? ran : `${ran} of the planned ${planned}`;
+  const requestTotal = run.end === 'completed' && ran !== planned ? requestTotalText(groups) : undefined;
+  const time = requestTotal === undefined ? duration : `${requestTotal} in ${ran}`;
   const { activePeak, activePeakPlanned } = load.total;
   const text = plannedLoadText(groups, plannedMs, { time, totalPeak: Math.max(activePeak, activePeakPlanned) }) + nodesText(summary);
   const isShort = groups.some(

@@ -69,7 +69,7 @@ export function briefRequestSection(summary: Summary): SectionContent {
       : [{ ...sent, name: summary.requests?.received ? 'all sent' : 'all', type: '', group: null }];
   const hasTypes = new Set(overall.map(({ type }) => type)).size > 1;
   const table = filterColumns(
-    requestTable([...rows.map(asCall), ...total, ...blockRowsOf(summary).slice(0, BRIEF_ROWS_SHOWN)]),
+    requestTable([...rows.map(asCall), ...total, ...blockRowsOf(summary)]),
     ({ title }) => title !== 'max' && (hasTypes || title !== 'type'),
   );
   const columns = table.columns.map((column) => {

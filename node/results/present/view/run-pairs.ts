@@ -2,6 +2,7 @@
 // runs.
 
 import { formatElapsed } from '../../../stats/units.ts';
+import { rowsWithBlocks } from '../../measure/request-tally.ts';
 import { planIdentityOf } from '../../schemas/plan-identity.ts';
 import type { RequestSummary, Summary } from '../../schemas/summary-types.ts';
 
@@ -12,7 +13,7 @@ const keyOf = ({ type, name }: RequestSummary): string => `${type}\u001f${name}`
 
 /** Returns the rows over all groups, without the "others" row, which covers different requests in each run. */
 const namedRows = ({ requests }: Summary): RequestSummary[] =>
-  (requests?.rows ?? []).filter(({ group, type, count }) => group === null && type !== '' && count > 0);
+  rowsWithBlocks(requests).filter(({ group, type, count }) => group === null && type !== '' && count > 0);
 
 /** Returns the pairs in the order of the second run. Summaries of older versions have no requests. */
 export function requestPairs(first: Summary, second: Summary): RequestPair[] {

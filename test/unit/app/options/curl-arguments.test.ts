@@ -6,6 +6,8 @@ import { maskArguments } from '../../../../node/app/options/secret-arguments.ts'
 import { readScenarioFile } from '../../../../node/app/plan/read-scenario.ts';
 import { argsBeyondForm, rerunArgs } from '../../../../node/app/report/start-record.ts';
 import { command } from '../../../../node/cli/commands/run.ts';
+import { makePlan } from '../../../../node/plan/plan.ts';
+import { addressStarter } from '../../../../node/scenario/starter.ts';
 
 const URL = 'http://127.0.0.1/';
 const wordsOf = (line: string): string[] => line.replaceAll('URL', URL).split(' ');
@@ -45,6 +47,8 @@ it.each([
   ['curl URL[1-9]', 'curl would expand'],
   ['curl URL -b jar.txt', '--cookie with a file'],
   ['URL --user 50', '--user has no password'],
+  ['curl URL -A ', '--user-agent without a text'],
+  ['curl URL -d a\ufffd', 'not UTF-8'],
   ['curl URL -d a -F b=c', 'more than one body'],
   ['curl URL -x socks5://127.0.0.1', '--proxy with SOCKS'],
   ['curl URL -m soon', '--max-time is not a number'],
@@ -64,9 +68,43 @@ it.each<[string, object]>([
   ['curl ws://127.0.0.1/ -H Upgrade:websocket -H Origin:a', { type: 'websocket', behavior: { headers: { Origin: 'a' } } }],
   ['URL --iterations 1k', { behavior: { iterations: 1000 } }],
   ['URL -i 3', { load: { segments: [{ toLevel: 3 }] } }],
-  ['URL -i 7 --rate 2', { behavior: { repeat: 1 }, load: { segments: [{ toMs: 3500 }] } }],
+  ['URL -i 3 --users 10', { load: { segments: [{ toLevel: 3 }] } }],
 ])('reads %s', async (line, group) => {
   expect(await read(line)).toMatchObject({ value: { scenario: { groups: [group] } } });
+});
+
+it.each([
+  [7, 2],
+  [1000, 300],
+  [100, 7],
+  [7, 100],
+  [333, 300],
+  [1001, 5000],
+  [1, 0.3],
+  [29, 9999],
+  [12_345, 1234.5],
+])('plans exactly %i arrivals at the rate %f', async (count, rate) => {
+  const result = await read(`URL --iterations ${count} --rate ${rate}`);
+  expect(result.ok && makePlan(result.value.scenario).endpointCount).toBe(count);
+});
+
+it('leaves the stages of a k6 script alone, although its target is a URL', () => {
+  const flags = command()
+    .exitOverride()
+    .action(() => {})
+    .parse(wordsOf('test.js --target URL -s 5s:1 -n 20 -c a.json'), { from: 'user' });
+  expect(flags.opts()).toMatchObject({ nodes: 20, k6Flags: ['--stage=5s:1', '--config=a.json'] });
+});
+
+it('masks the password of a URL without a scheme', () => {
+  const words = wordsOf('curl ann:MARKER1@shop.test/a -x bob:MARKER2@proxy.test');
+  expect(maskArguments(words, { values: [], variables: [] }).join(' ')).toMatch(/^curl [\w.:]+@shop.test\/a -x [\w.:]+@proxy.test$/);
+  expect(maskArguments(words, { values: [], variables: [] }).join(' ')).not.toContain('MARKER');
+});
+
+it('keeps a token in the query out of a new scenario', () => {
+  const text = addressStarter(`${URL}?token=MARKER1&page=2`);
+  expect(text).toContain("url: '/?token=${vars.token}&page=2'");
 });
 
 it('masks the credentials in the options of curl', () => {

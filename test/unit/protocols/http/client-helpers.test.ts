@@ -28,7 +28,7 @@ it('applies the filter after the pipe to a value', () => {
   expect(compileTemplate('${x | html}').render({ x: 'a&#43;b&#x3d;&amp;lt;&quot;&nope;' })).toBe('a+b=&lt;"&nope;');
   const json = compileJsonTemplate({ n: '${n | json}', t: '${t | json}', s: 'no. ${n}' });
   expect(json.render({ n: '12', t: 'a "b"' })).toBe('{"n":12,"t":"a \\"b\\"","s":"no. 12"}');
-  expect(Object.keys(filters)).toEqual(['url', 'urldecode', 'base64', 'html', 'json', 'string']);
+  expect(Object.keys(filters)).toEqual(['url', 'urldecode', 'base64', 'html', 'xml', 'json', 'string']);
   expect(compileTemplate('${x | rot13}').names).toEqual([]);
 });
 

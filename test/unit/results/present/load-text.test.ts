@@ -5,7 +5,7 @@ import { endpointType } from '../../../../node/endpoints/http/index.ts';
 import { stagesOfGroups } from '../../../../node/plan/named-stages.ts';
 import { createAggregate } from '../../../../node/results/measure/aggregate.ts';
 import type { SummaryFacts } from '../../../../node/results/measure/summary-facts.ts';
-import { loadText, peakLevelOf, runTitle } from '../../../../node/results/present/view/load-text.ts';
+import { loadText, peakLevelOf, plannedLoadText, runTitle } from '../../../../node/results/present/view/load-text.ts';
 import type { Summary } from '../../../../node/results/schemas/summary-types.ts';
 import { summarize } from '../../../../node/results/summarize.ts';
 import { NO_FILES } from '../../../../node/scenario/endpoint-kind.ts';
@@ -120,4 +120,10 @@ it('counts the members of meetings in meetings', () => {
   expect(loadText(summaryOf([members, { ...members, type: 'h323', meetings: 5 }, { load: constant('endpoints: 4', '30s') }]))).toBe(
     '5 meetings of about 2 (12 calls) and 4 users for 30 s',
   );
+});
+
+it('states the requests of a URL run in place of its time limit', () => {
+  const stages = [{ kind: 'step', fromMs: 0, toMs: 600_000, fromLevel: 3, toLevel: 3, peakLevel: 3 }] as never;
+  const group = { type: 'http', unit: 'endpoints', stages, peak: 3, isUrl: true, pacing: { thinkMs: 0, iterations: 30 } } as const;
+  expect(plannedLoadText([group], 600_000)).toBe('3 users for 30 requests');
 });

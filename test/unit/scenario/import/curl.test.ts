@@ -277,6 +277,8 @@ it.each([
   ['curl http://h/ --resolve h:80:10.0.0.1', 'the curl option --resolve is not supported'],
   ['curl -sSn http://h/', 'the curl option -n is not supported'],
   ["curl http://h/ --data-urlencode 'a@b.txt'", 'the curl option --data-urlencode with the file b.txt is not supported'],
+  ['curl http://h/ -b jar.txt', 'the curl option --cookie with a file is not supported'],
+  ['curl http://h/ -H @headers.txt', 'the curl option --header with the file headers.txt is not supported'],
   ['hello', 'is not in a recognized format'],
 ])('rejects %s', (text, message) => {
   expect(importScenario({ name: 'x', text })).toMatchObject({ ok: false, problems: [{ code: 'QUILT_IMPORT', file: 'x', message }] });

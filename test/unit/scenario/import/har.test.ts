@@ -542,3 +542,8 @@ describe('files', () => {
     expect(problemOf(harOf([{ url: `${SITE}/a.css` }]))).toEqual(['has no requests that a load test would make']);
   });
 });
+
+it('keeps a POST that is answered with a script', () => {
+  const { options } = imported(harOf([{ url: 'http://h/' }, { url: 'http://h/uploads.js', post: 'a=1', type: 'text/javascript' }]));
+  expect(options.requests.map(({ url }) => url)).toEqual(['/', '/uploads.js']);
+});
