@@ -61,6 +61,8 @@ function maskCurlOptions(words: readonly string[], redactor: Redactor): string[]
     const option = isOption(word) && (isWholeCommand || !OWN_FLAG.test(word)) ? readCurlOption(word, words[at + 1]) : undefined;
     const argument = option?.ok ? option.value.curlArguments.at(-1) : undefined;
     if (!option?.ok || !argument?.value) continue;
+    // For `seed`, --data names a folder.
+    if (!isWholeCommand && argument.name === 'data' && !/[=:<]/.test(argument.value)) continue;
     at += option.value.wordCount - 1;
     masked[at] = (words[at] as string).slice(0, -argument.value.length) + maskCurlValue(argument, redactor);
   }

@@ -36,6 +36,7 @@ async function followManager({ port, user, secret }: ManagerAccount, onEvent: (e
     message = {};
   };
   createInterface({ input: socket, crlfDelay: Infinity }).on('line', readLine).on('error', login.reject);
+  socket.on('close', () => login.reject(new Error('Asterisk closed the manager connection before the login')));
   socket.write(`Action: Login\r\nUsername: ${user}\r\nSecret: ${secret}\r\n\r\n`);
   await login.promise;
   return () => void socket.destroy();
