@@ -3,10 +3,11 @@
 /** A plus sign and malformed escapes stay as they are. */
 export const percentDecode = (text: string): string => text.replace(/(?:%[\da-f]{2})+/gi, decodeOrKeep);
 
-function decodeOrKeep(escapes: string): string {
+/** Returns the whole text unchanged if one of its escapes is malformed. */
+export function decodeOrKeep(text: string): string {
   try {
-    return decodeURIComponent(escapes);
+    return decodeURIComponent(text);
   } catch {
-    return escapes;
+    return text;
   }
 }

@@ -1,9 +1,9 @@
 // Writes the request of a URL run as the keys of a behavior. The user's text is never expanded as a template, and the
 // credentials in it become variables, so that the scenario can be stored and shown.
 
+import { decodeOrKeep } from '../base/percent-decode.ts';
 import { credentialsInScenario, credentialsOfHeader, headerCredentialSpans, isSecretName } from '../base/secrets.ts';
 import { escapeReferences } from '../plan/template.ts';
-import { decodeOrKeep } from './import/value-shapes.ts';
 
 export interface QuickRequest {
   /** Even the URL of a stream is requested like any other. */

@@ -202,7 +202,7 @@ function presetFor(scheme: string, { address, path, quotedPath, isArrival, itera
     ];
   }
   if (scheme.startsWith('http')) {
-    const think = `think: ${thinkMs === undefined ? '1s' : `${thinkMs}ms`}`;
+    const think = `think: ${thinkMs === undefined ? formatDuration(THINK_MS) : `${thinkMs}ms`}`;
     const pace = isArrival ? 'repeat: 1' : `${think.padEnd(25)} # between the requests of one virtual user`;
     return [
       'http',

@@ -8,6 +8,7 @@ import { type IncomingMessage, type Server, STATUS_CODES } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { type WebSocket, WebSocketServer } from 'ws';
+import { decodeOrKeep } from '../base/percent-decode.ts';
 import { Board } from './board.ts';
 import { endRequest } from './counters.ts';
 import { findMeeting, participantOfToken } from './meetings.ts';
@@ -80,20 +81,12 @@ function echo({ options }: TargetService, webSocket: WebSocket): void {
   });
 }
 
-/** The API decodes IDs, so socket URLs must be decoded too. Text that cannot be decoded is used as it is. */
-function decodeOrKeep(text: string): string {
-  try {
-    return decodeURIComponent(text);
-  } catch {
-    return text;
-  }
-}
-
 /** Viewers are numerous and mostly receive, so their sockets bypass the `ws` package. */
 function upgradeViewer(pending: PendingUpgrade): void {
   const { service, request, socket, head } = pending;
   const { pathname, searchParams } = new URL(request.url ?? '/', 'http://target');
   const status = service.webcasts?.enter(
+    // The API decodes IDs, so socket URLs must be decoded too.
     decodeOrKeep(pathname.slice('/webcasts/'.length)),
     searchParams.get('token'),
     request,

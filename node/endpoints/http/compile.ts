@@ -66,6 +66,7 @@ export function tagValuesOf(options: HttpOptions): Record<string, readonly strin
     ...requests.map((request) => request.save ?? request.captures),
     ...streams.map((stream) => stream.captures ?? {}),
   ].flatMap(Object.keys);
+  const blockNames = blockNamesOf(options);
   return {
     name: requests.map((request) => requestNameOf({ ...request, url: request.url ?? '' }, methodOf(request))),
     // A redirect can turn any request into a GET.
@@ -79,7 +80,7 @@ export function tagValuesOf(options: HttpOptions): Record<string, readonly strin
       ...captures.map((name) => `capture-failed:${name}`),
     ],
     stream: ['response'],
-    ...Object.fromEntries(BLOCK_METRICS.map(({ name }) => [`${name}.name`, blockNamesOf(options)])),
+    ...Object.fromEntries(BLOCK_METRICS.map(({ name }) => [`${name}.name`, blockNames])),
   };
 }
 

@@ -1,6 +1,7 @@
 // Splits a URL into its origin and request target. `new URL` takes one or two microseconds, a tenth of the cost of a
 // request, so simple URLs are split by hand and only unusual ones go to the full parser.
 
+import { decodeOrKeep } from '../../base/percent-decode.ts';
 import type { SplitUrl } from './types.ts';
 
 /** Matches URLs that a browser would not normalize. */
@@ -35,14 +36,6 @@ function basicAuthOf(url: string): string | undefined {
   const parsed = URL.parse(url);
   if (parsed === null) return undefined;
   return `Basic ${Buffer.from(`${decodeOrKeep(parsed.username)}:${decodeOrKeep(parsed.password)}`, 'utf8').toString('base64')}`;
-}
-
-function decodeOrKeep(part: string): string {
-  try {
-    return decodeURIComponent(part);
-  } catch {
-    return part;
-  }
 }
 
 /** Resolves a Location header, or a reference in a body, against the URL of the request. */

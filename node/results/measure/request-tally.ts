@@ -19,7 +19,7 @@ export interface RequestRule {
 export type RequestRules = ReadonlyMap<string, readonly RequestRule[]>;
 
 /** Stands in place of the endpoint type in the rows of named blocks. */
-export const BLOCK_TYPE = 'block';
+const BLOCK_TYPE = 'block';
 
 export function requestRules(types: readonly TypeMetrics[], kind: 'requests' | 'blocks' = 'requests'): RequestRules {
   const rules = new Map<string, RequestRule[]>();
@@ -45,10 +45,8 @@ export function requestRules(types: readonly TypeMetrics[], kind: 'requests' | '
 }
 
 /** Returns the rules of one metric for requests and for blocks. */
-export const rulesWithBlocks = (types: readonly TypeMetrics[]): ((metric: string) => RequestRule[]) => {
-  const all = [requestRules(types), requestRules(types, 'blocks')];
-  return (metric) => all.flatMap((rules) => rules.get(metric) ?? []);
-};
+export const rulesWithBlocks = (types: readonly TypeMetrics[], metric: string): RequestRule[] =>
+  [requestRules(types), requestRules(types, 'blocks')].flatMap((rules) => rules.get(metric) ?? []);
 
 export const rowsWithBlocks = <Row>(
   requests: { readonly rows: readonly Row[]; readonly blocks?: readonly Row[] | undefined } | undefined,

@@ -3,6 +3,8 @@
 
 import { decodeText } from '../../base/decode-text.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
+import { decodeOrKeep } from '../../base/percent-decode.ts';
+import { methodSchema } from '../../plan/http-call-schema.ts';
 import { headerNameSchema } from '../../plan/option-schemas.ts';
 import {
   type CurlBody,
@@ -16,7 +18,6 @@ import {
 } from './curl-body.ts';
 import { type CurlArgument, type CurlOptionName, curlProblem, unsupportedOption, withScheme } from './curl-options.ts';
 import { IDEMPOTENCY_HEADER, type RecordedHeader, type RecordedRequest } from './recording.ts';
-import { decodeOrKeep } from './value-shapes.ts';
 
 /** The keys of `tls` that name a file. */
 export const TLS_FILE_KEYS = ['ca', 'cert', 'key', 'pfx'] as const;
@@ -259,7 +260,7 @@ function limitsOf(reader: CurlReader): CurlCommand['limits'] {
 
 function methodOf(reader: CurlReader, body: CurlBody | null): string | undefined {
   const given = reader.last('request');
-  if (given !== undefined && !/^[a-z]{1,20}$/i.test(given))
+  if (given !== undefined && !methodSchema.safeParse(given).success)
     reader.problems.push(curlProblem('the value of --request is not a method', 'write one such as POST or DELETE'));
   if (given !== undefined) return given.toUpperCase();
   if (reader.has('head')) return 'HEAD';

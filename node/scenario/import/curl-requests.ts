@@ -1,11 +1,11 @@
 // Converts a curl command to the requests of a recording. The files that it names become paths next to the scenario.
 
 import { fail, ok, type Result } from '../../base/errors.ts';
+import { decodeOrKeep } from '../../base/percent-decode.ts';
 import type { CurlBody } from './curl-body.ts';
 import { type CurlCommand, expectedStatusesOf, readCurl, TLS_FILE_KEYS } from './curl-command.ts';
 import { splitCurlCommand } from './curl-options.ts';
 import type { RecordedBody, RecordedRequest } from './recording.ts';
-import { decodeOrKeep } from './value-shapes.ts';
 
 export interface ImportedCommand extends Pick<CurlCommand, 'options' | 'followsRedirects' | 'notes'> {
   readonly requests: readonly RecordedRequest[];

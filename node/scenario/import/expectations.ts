@@ -2,12 +2,13 @@
 // status 200, so a request must also end at the recorded place and show the recorded signs of success.
 
 import { parseJson } from '../../base/json-path.ts';
+import { decodeOrKeep } from '../../base/percent-decode.ts';
 import { rpcOperationOf } from './operations.ts';
 import type { RecordedRequest } from './recording.ts';
 import type { ImportedStep } from './steps.ts';
 import type { ValueCorrelator } from './value-correlator.ts';
 import type { Sender } from './value-origins.ts';
-import { decodeOrKeep, escapeRegex, isCredentialField, isNameField, isPasswordField } from './value-shapes.ts';
+import { escapeRegex, isCredentialField, isNameField, isPasswordField } from './value-shapes.ts';
 import { flowNode } from './yaml-text.ts';
 
 /** A scenario cannot expect a higher status. */

@@ -2,9 +2,10 @@
 // automatically, so a chain is merged into its first request. Its hops stay separate if it leaves the imported requests,
 // or if a later request needs a value that only one of its intermediate addresses contains.
 
+import { decodeOrKeep } from '../../base/percent-decode.ts';
 import { bodyTextOf, type HarEntry, redirectTargetOf } from './har-entry.ts';
 import { urlValuesOf } from './url-values.ts';
-import { decodeOrKeep, isToken } from './value-shapes.ts';
+import { isToken } from './value-shapes.ts';
 
 /** The number of redirects that a client follows by default. */
 const REDIRECTS_MAX = 10;

@@ -2,12 +2,12 @@
 // of which a load test needs only those that an application reads. The headers of a program are kept, and those of
 // a curl command keep their spelling too.
 
+import { decodeOrKeep } from '../../base/percent-decode.ts';
 import { isSecretName, occursByChance } from '../../base/secrets.ts';
 import { isJsonType } from './body.ts';
 import { splitCookie } from './har-cookies.ts';
 import { IDEMPOTENCY_HEADER, type RecordedHeader, type RecordedRequest } from './recording.ts';
 import { URL_FILTER, type ValueCorrelator } from './value-correlator.ts';
-import { decodeOrKeep } from './value-shapes.ts';
 
 /** Hop-by-hop and framing headers, which the client generates for each request. */
 const CONNECTION_HEADERS = /^(:.*|content-length|connection|proxy-connection|keep-alive|transfer-encoding|te|trailer|expect|upgrade)$/;

@@ -2,10 +2,11 @@
 // typed and an ID that the page generated are written once, under `values`, so that one edit changes all their uses.
 // The short IDs of existing objects stay in place. The import lists both kinds.
 
+import { decodeOrKeep } from '../../base/percent-decode.ts';
 import type { RecordedRequest } from './recording.ts';
 import { formatShortList } from './short-list.ts';
 import type { Sender } from './value-origins.ts';
-import { createNamer, decodeOrKeep, isIdField, isNameField, isPageFile, isPlainWord, isToken, type ValueLocation } from './value-shapes.ts';
+import { createNamer, isIdField, isNameField, isPageFile, isPlainWord, isToken, type ValueLocation } from './value-shapes.ts';
 import { withComment } from './yaml-text.ts';
 
 const NAME_LENGTH_MAX = 200;

@@ -2,12 +2,13 @@
 // Requests that share these but differ in their query or body are told apart by their action, then by the name of a
 // field, and then by a number. Only the value of an action is shown, because other values may be a user's or secret.
 
+import { decodeOrKeep } from '../../base/percent-decode.ts';
 import { BODY_KEYS } from '../../plan/http-call-schema.ts';
 import { rpcOperationOf } from './operations.ts';
 import type { RecordedRequest } from './recording.ts';
 import { type ImportedStep, stepText } from './steps.ts';
 import { splitRecordedUrl } from './urls.ts';
-import { decodeOrKeep, isToken } from './value-shapes.ts';
+import { isToken } from './value-shapes.ts';
 
 const NAME_LENGTH_MAX = 80;
 /** Longer URLs get a name, because they would fill a table row. */

@@ -1,7 +1,8 @@
 // Finds the values inside a URL that a response contains: the segments of its path, and the parameters of its query and
 // fragment. Each comes with a regular expression that finds its counterpart in a replay.
 
-import { decodeOrKeep, escapeRegex, subjectOf } from './value-shapes.ts';
+import { decodeOrKeep } from '../../base/percent-decode.ts';
+import { escapeRegex, subjectOf } from './value-shapes.ts';
 
 export interface UrlValue {
   readonly value: string;

@@ -1,8 +1,9 @@
 // Converts the URLs of a recording to scenario syntax: hosts become targets, paths become relative, and values from
 // earlier responses become references. URLs are split by hand, because the URL parser would normalize some of them.
 
+import { decodeOrKeep } from '../../base/percent-decode.ts';
 import { URL_FILTER, type ValueCorrelator } from './value-correlator.ts';
-import { decodeOrKeep, type ValueLocation } from './value-shapes.ts';
+import type { ValueLocation } from './value-shapes.ts';
 
 export interface RecordedUrl {
   /** https://host:port, or ''. */

@@ -2,6 +2,7 @@
 // becomes a placeholder, a secret (base/secrets.ts) becomes a variable, and a name that may have to be unique goes under
 // `values` (literal-values.ts). All other text is written literally, with `${` escaped.
 
+import { decodeOrKeep } from '../../base/percent-decode.ts';
 import { credentialSpans, credentialsIn, isAmbiguousName, isOrdinaryValue, isSecretName } from '../../base/secrets.ts';
 import { escapeReferences } from '../../plan/template.ts';
 import { splitCookie } from './har-cookies.ts';
@@ -12,7 +13,6 @@ import { type Captures, type Origin, type Sender, ValueOrigins } from './value-o
 import {
   type CaptureContext,
   createNamer,
-  decodeOrKeep,
   isCredentialField,
   isNameField,
   isPasswordField,

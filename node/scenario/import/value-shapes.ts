@@ -95,14 +95,6 @@ export const routeOf = (url: string): string =>
 
 export const escapeRegex = (text: string): string => text.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&');
 
-export function decodeOrKeep(text: string): string {
-  try {
-    return decodeURIComponent(text);
-  } catch {
-    return text;
-  }
-}
-
 /** Returns a function that turns any text into a scenario identifier which it has not returned before. */
 export function createNamer(reserved: readonly string[] = []): (text: string) => string {
   const taken = new Set(reserved);

@@ -139,7 +139,7 @@ function findRequest(
 ): SummaryEntry | null | undefined {
   const { group = null, ...others } = tags;
   const [[by, name] = [], ...extraTags] = Object.entries(others);
-  const rules = rulesWithBlocks(types)(metric).filter(({ rows }) => rows.by === by);
+  const rules = rulesWithBlocks(types, metric).filter(({ rows }) => rows.by === by);
   if (rules.length === 0 || extraTags.length > 0) return undefined;
   const rowsWithName = rowsWithBlocks(requests).filter((entry) => entry.name === name && entry.count > 0);
   for (const { type, part } of rules) {
