@@ -154,9 +154,10 @@ export function createHealthMonitor(
 }
 
 function mergeWorst(previous: WorkerHealth, latest: WorkerHealth): WorkerHealth {
+  const knownWaits = [previous, latest].flatMap(({ cpuWaitCores }) => cpuWaitCores ?? []);
   return {
     cpuCores: Math.max(previous.cpuCores, latest.cpuCores),
-    cpuWaitCores: Math.max(previous.cpuWaitCores ?? 0, latest.cpuWaitCores ?? 0),
+    cpuWaitCores: knownWaits.length === 0 ? undefined : Math.max(...knownWaits),
     memoryMb: latest.memoryMb,
     loopDelayMsMax: Math.max(previous.loopDelayMsMax, latest.loopDelayMsMax),
     latenessMsP99: Math.max(previous.latenessMsP99, latest.latenessMsP99),

@@ -41,8 +41,11 @@ export function taintCauseOf({ workers, durationMs, utilization, steal, turnover
   const { cpuCores, cpuWaitCores = 0 } = worst;
   const hasSteal = steal.fraction >= STEAL_FRACTION;
   const halfStallMs = worst.loopDelayMsMax / 2;
+  const wasNotRunning = (cpuCores + cpuWaitCores) * durationMs < halfStallMs;
   // The kernel counts stolen time neither as a running process's CPU time nor as its waiting time, so it looks like a pause.
-  if ((cpuCores + cpuWaitCores) * durationMs < halfStallMs) return hasSteal && steal.totalMs >= halfStallMs ? 'cpu-steal' : 'paused';
+  if (wasNotRunning && hasSteal && steal.totalMs >= halfStallMs) return 'cpu-steal';
+  // Only Linux reports the wait for a core, without which a pause cannot be told from a busy machine.
+  if (wasNotRunning && worst.cpuWaitCores !== undefined) return 'paused';
   const isSaturated = utilization >= SATURATED_UTILIZATION || workers.some((worker) => worker.cpuCores >= SATURATED_UTILIZATION);
   const isBurst = turnover >= Math.max(BURST_MIN, turnoverBefore * BURST_FACTOR);
   const waitFraction = cpuWaitCores / Math.max(cpuCores + cpuWaitCores, Number.EPSILON);

@@ -37,7 +37,7 @@ const FIRST_MS = 0.05;
 /** Maximum number of reasons per second. They are a few fixed strings. */
 const REASONS_MAX = 10;
 
-export function createHealthMeter(startMs: number): HealthMeter {
+export function createHealthMeter(startMs: number, readWaitMs = runQueueWaitMs): HealthMeter {
   let loopDelayMsMax = 0;
   const buckets = new Uint32Array(BUCKETS);
   let lastMs = startMs;
@@ -46,7 +46,7 @@ export function createHealthMeter(startMs: number): HealthMeter {
   let socketDrops = 0;
   const tainted = new Set<string>();
   let last: WorkerHealth = { cpuCores: 0, memoryMb: 0, loopDelayMsMax: 0, latenessMsP99: 0, socketDrops: 0, tainted: [] };
-  let lastWaitMs = runQueueWaitMs();
+  let lastWaitMs = readWaitMs();
   const peek = (tickLateMs = 0): WorkerHealth => ({
     ...last,
     loopDelayMsMax: Math.max(tickLateMs, loopDelayMsMax),
@@ -73,11 +73,11 @@ export function createHealthMeter(startMs: number): HealthMeter {
       const cpu = process.cpuUsage(lastCpu);
       const elapsedMs = Math.max(periodMsMin, nowMs - lastMs);
       periodMsMin = 1;
-      const waitMs = runQueueWaitMs();
+      const waitMs = readWaitMs();
       last = {
         ...peek(tickLateMs),
         cpuCores: (cpu.user + cpu.system) / 1000 / elapsedMs,
-        cpuWaitCores: (waitMs - lastWaitMs) / elapsedMs || 0,
+        cpuWaitCores: Number.isNaN(waitMs - lastWaitMs) ? undefined : (waitMs - lastWaitMs) / elapsedMs,
         memoryMb: residentMb() ?? last.memoryMb,
       };
       lastWaitMs = waitMs;
@@ -91,7 +91,7 @@ export function createHealthMeter(startMs: number): HealthMeter {
     },
     peek,
     reset(nowMs) {
-      last = { ...this.take(nowMs, 0), cpuCores: 0, cpuWaitCores: 0 };
+      last = { ...this.take(nowMs, 0), cpuCores: 0, cpuWaitCores: undefined };
       periodMsMin = FIRST_PERIOD_MS_MIN;
     },
   };

@@ -129,7 +129,7 @@ export type FromWorker =
 export interface WorkerHealth {
   readonly cpuCores: number;
   /** The fraction of the time in which the worker could have run but waited for a core. Linux only. */
-  readonly cpuWaitCores?: number;
+  readonly cpuWaitCores?: number | undefined;
   readonly memoryMb: number;
   readonly loopDelayMsMax: number;
   readonly latenessMsP99: number;

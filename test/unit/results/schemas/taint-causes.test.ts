@@ -5,7 +5,15 @@ import { mostFrequentTaintCause, TAINT_CAUSES, type TaintCause } from '../../../
 import { createHealthMonitor } from '../../../../node/runtime/telemetry/health.ts';
 import type { WorkerHealth } from '../../../../node/runtime/worker/protocol.ts';
 
-const STALLED: WorkerHealth = { cpuCores: 0.3, memoryMb: 80, loopDelayMsMax: 340, latenessMsP99: 300, socketDrops: 0, tainted: [] };
+const STALLED: WorkerHealth = {
+  cpuCores: 0.3,
+  cpuWaitCores: 0,
+  memoryMb: 80,
+  loopDelayMsMax: 340,
+  latenessMsP99: 300,
+  socketDrops: 0,
+  tainted: [],
+};
 const NO_SOCKET = { loopDelayMsMax: 2, latenessMsP99: 1, tainted: [TAINT_CAUSES.sockets.reason] };
 const started = (count: number) => [{ group: 'g', owned: count, active: count, started: count, finished: 0, failed: 0, claims: [] }];
 
@@ -26,6 +34,8 @@ describe('the cause of a tainted window', () => {
     ['the same on a machine that others keep busy', 'other-programs', { cpuCores: 0.15, cpuWaitCores: 0.7 }, [0, 2000]],
     ['a steady arrival rate that fills a core', 'saturated', { cpuCores: 0.98 }, [2000, 2000]],
     ['a stall without CPU use or waiting', 'paused', { cpuCores: 0.01, loopDelayMsMax: 900 }],
+    ['the same where the wait for a core is unknown', undefined, { cpuCores: 0.01, cpuWaitCores: undefined, loopDelayMsMax: 900 }],
+    ['a burst where that wait is unknown', 'burst', { cpuCores: 0.01, cpuWaitCores: undefined, loopDelayMsMax: 900 }, [0, 2000]],
     ['packets dropped while the CPU is free', 'socket-drops', { loopDelayMsMax: 2, latenessMsP99: 1, socketDrops: 5 }],
     ['no socket left in a burst', 'sockets', NO_SOCKET, [0, 2000]],
     ['no socket left while the worker waits for a core', 'sockets', { ...NO_SOCKET, cpuWaitCores: 0.5 }],
