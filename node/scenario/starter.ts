@@ -353,7 +353,7 @@ groups:
           audio: audio-80k     # PCMU, 20 ms
           # receive: false     # only send: nothing comes back
 `,
-  sipp: `${meetingsSection('id: $.id')}# The target takes calls with --sip-port 5060. SIPp must be on every machine: apt-get install sip-tester
+  sipp: `${meetingsSection('id: $.id')}# The target takes calls with --sip-port 5060. SIPp must be on every machine: apt-get install sip-tester, or brew install sipp
 groups:
   callers:
     type: sipp

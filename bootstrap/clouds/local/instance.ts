@@ -58,12 +58,10 @@ wait "$script"
 while kill -0 "$script" 2>/dev/null; do wait "$script"; done
 kill -9 "-$$"`;
 
-export function startLocalInstance(
-  stateFolder: string,
-  id: string,
-  request: CloudLaunchRequest,
-  systemPath = '/usr/local/bin:/usr/bin:/bin',
-): LocalInstance {
+/** On a Mac with an Arm CPU, Homebrew has a folder of its own. */
+export const SYSTEM_PATH = `${process.platform === 'darwin' ? '/opt/homebrew/bin:' : ''}/usr/local/bin:/usr/bin:/bin`;
+
+export function startLocalInstance(stateFolder: string, id: string, request: CloudLaunchRequest, systemPath = SYSTEM_PATH): LocalInstance {
   const folder = resolve(stateFolder, id);
   const bin = join(folder, 'bin');
   mkdirSync(bin, { recursive: true, mode: 0o700 });

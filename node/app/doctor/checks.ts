@@ -12,6 +12,7 @@ import { systemPath } from '../../adapters/environment.ts';
 import { openFilesMax } from '../../adapters/open-files.ts';
 import { probeStore } from '../../adapters/store-probe.ts';
 import { findExecutable } from '../../base/programs/find-executable.ts';
+import { CHROMEDRIVER, CHROMIUM, type ExternalProgram, FFMPEG, SIPP } from '../../base/programs/known-programs.ts';
 import { probeSetpriv } from '../../base/programs/setpriv.ts';
 import { probeDriver } from '../../endpoints/browser/selenium/versions.ts';
 import { connectionsPerWorker } from '../../plan/held-connections.ts';
@@ -25,13 +26,10 @@ export interface ProbeResult {
   detail: string;
 }
 
-export interface DoctorCheck {
-  name: string;
+export interface DoctorCheck extends Omit<ExternalProgram, 'commands'> {
   isRequired: boolean;
   /** The impact on the user if the component is missing. */
   cost: string;
-  /** One or more package names, separated by spaces. */
-  debianPackage?: string;
   /** A conda-forge package with a program of the same name, for one that Debian lacks. */
   condaPackage?: string;
   /** Hint for a component that no package provides. */
@@ -41,14 +39,7 @@ export interface DoctorCheck {
   probe: () => ProbeResult | Promise<ProbeResult>;
 }
 
-export interface DoctorFinding extends ProbeResult {
-  name: string;
-  isRequired: boolean;
-  cost: string;
-  debianPackage?: string;
-  condaPackage?: string;
-  remedy?: string;
-}
+export type DoctorFinding = ProbeResult & Omit<DoctorCheck, 'probe' | 'isForTests'>;
 
 const TESTED_NODE_MAJOR = 24;
 /** Below this, a worker hits EMFILE before its core saturates at a few thousand connections. */
@@ -63,9 +54,7 @@ const ADMIN_PATH = '/usr/local/sbin:/usr/sbin:/sbin';
 
 export { findExecutable };
 
-/** Prefers the headless shell, which uses half the CPU. */
-export const chromiumProgram = (): string =>
-  findExecutable('chromium-headless-shell') === undefined ? 'chromium' : 'chromium-headless-shell';
+export const chromiumProgram = (): string => CHROMIUM.commands.find((command) => findExecutable(command) !== undefined) ?? 'chromium';
 
 /** Checks that a program exists and prints a version. The exit code is ignored, because SIPp exits with 99 after `-v`. */
 function probeProgram(name: string, versionFlag: string): ProbeResult {
@@ -156,6 +145,8 @@ function probeClock(): ProbeResult {
   return { isOk, detail: new Date(wallNowMs()).toISOString() };
 }
 
+const packagesOf = ({ commands: _, ...packages }: ExternalProgram): Omit<ExternalProgram, 'commands'> => packages;
+
 export const doctorChecks: readonly DoctorCheck[] = [
   { name: 'runtime', isRequired: true, cost: 'nothing runs', remedy: 'npm ci installs the pinned Node', probe: probeRuntime },
   {
@@ -203,17 +194,15 @@ export const doctorChecks: readonly DoctorCheck[] = [
     probe: probeParentDeathSignal,
   },
   {
-    name: 'sipp',
+    ...packagesOf(SIPP),
     isRequired: false,
     cost: 'scenarios that supervise SIPp do not run, and their tests are skipped',
-    debianPackage: 'sip-tester',
     probe: () => probeProgram('sipp', '-v'),
   },
   {
-    name: 'ffmpeg',
+    ...packagesOf(FFMPEG),
     isRequired: false,
     cost: 'received pictures are not checked, media files are not converted, and the tests of real streams are skipped',
-    debianPackage: 'ffmpeg',
     probe: () => probeProgram('ffmpeg', '-version'),
   },
   {
@@ -235,6 +224,7 @@ export const doctorChecks: readonly DoctorCheck[] = [
     isRequired: false,
     cost: 'the tests that verify calls with an independent decoder are skipped',
     debianPackage: 'tshark',
+    macInstallation: 'brew install wireshark',
     probe: () => probeProgram('tshark', '--version'),
   },
   {
@@ -242,13 +232,13 @@ export const doctorChecks: readonly DoctorCheck[] = [
     isRequired: false,
     cost: 'the example endpoint in Python does not run, and its test is skipped',
     debianPackage: 'python3',
+    macInstallation: 'brew install python',
     probe: () => probeProgram('python3', '--version'),
   },
   {
-    name: 'chromedriver',
+    ...packagesOf(CHROMEDRIVER),
     isRequired: false,
     cost: 'Selenium scripts do not run, and their tests are skipped',
-    debianPackage: 'chromium-driver chromium-headless-shell',
     probe: probeChromeDriver,
   },
   {

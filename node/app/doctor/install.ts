@@ -15,6 +15,13 @@ const INSTALL_MINUTES_MAX = 10;
 export const INSTALL_FOLDER = '/usr/local/lib/quilt-swarm-tests';
 const PROGRAM_FOLDER = '/usr/local/bin';
 
+/** Returns what to do about a missing component. */
+export function remedyOf({ debianPackage, macInstallation, remedy = '' }: Omit<DoctorCheck, 'probe'>, platform = process.platform): string {
+  if (debianPackage === undefined) return remedy;
+  if (platform === 'darwin') return macInstallation ?? 'use Linux for this feature';
+  return `quilt-swarm doctor --install (Debian package ${debianPackage})`;
+}
+
 function aptGet(...args: string[]): boolean {
   // On a fresh machine, another package manager may hold the lock for minutes, so wait for it.
   const aptArgs = ['-o', 'DPkg::Lock::Timeout=600', '-y', '-q', ...args];

@@ -10,7 +10,7 @@ import { isCi } from '../../adapters/environment.ts';
 import { out, print } from '../../adapters/terminal.ts';
 import { type DoctorFinding, runDoctorChecks } from '../../app/doctor/checks.ts';
 import { checkClouds, hasFailedCheck, minimumPermissionsText, printCloudReports } from '../../app/doctor/clouds.ts';
-import { installPackages } from '../../app/doctor/install.ts';
+import { installPackages, remedyOf } from '../../app/doctor/install.ts';
 import { finish, finishWithProblems, runCommand } from '../../app/finish.ts';
 import { type ArtifactFlags, artifactsOption, openVerifiedStore, s3Options } from '../../app/options/artifact-store.ts';
 import { type SourceFlags, sourceOptions } from '../../app/options/source-flags.ts';
@@ -20,17 +20,13 @@ function stateOf({ isOk, isRequired }: DoctorFinding): string {
   return isRequired ? 'BROKEN' : 'missing';
 }
 
-function hintOf({ debianPackage, remedy }: DoctorFinding): string {
-  return debianPackage === undefined ? (remedy ?? '') : `quilt-swarm doctor --install (Debian package ${debianPackage})`;
-}
-
 function printFindings(findings: readonly DoctorFinding[]): void {
   const nameWidth = Math.max(...findings.map(({ name }) => name.length)) + 2;
   for (const finding of findings) {
     print(`${stateOf(finding).padEnd(8)}${finding.name.padEnd(nameWidth)}${finding.detail}`);
     if (finding.isOk) continue;
     print(`${''.padEnd(8 + nameWidth)}impact: ${finding.cost}`);
-    print(`${''.padEnd(8 + nameWidth)}fix:    ${hintOf(finding)}`);
+    print(`${''.padEnd(8 + nameWidth)}fix:    ${remedyOf(finding)}`);
   }
   const broken = findings.filter(({ isOk, isRequired }) => !isOk && isRequired);
   const missing = findings.filter(({ isOk, isRequired }) => !isOk && !isRequired);

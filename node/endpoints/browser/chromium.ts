@@ -7,17 +7,16 @@ import { createRequire } from 'node:module';
 import { join, resolve } from 'node:path';
 import type { Browser, BrowserType } from 'playwright-core';
 import type { GroupContext } from '../../api/endpoint.ts';
+import { CHROMIUM, type ExternalProgram, installationOf } from '../../base/programs/known-programs.ts';
 import { type Program, startProgram } from '../../base/programs/program.ts';
 import { startAllowlistProxy } from './allowlist-proxy.ts';
 import { DevToolsPipe } from './devtools-pipe.ts';
 import type { BrowserOptions } from './options.ts';
 
-/** The headless shell comes first because it uses half as much CPU. */
-const PROGRAMS = ['chromium-headless-shell', 'chrome-headless-shell', 'chromium', 'chromium-browser', 'google-chrome'];
-export const INSTALL_HINT = 'apt-get install chromium-headless-shell, or set the executable with `chromium`';
+export const INSTALL_HINT = `${installationOf(CHROMIUM)}, or set the executable with \`chromium\``;
 
-export const chromiumCandidates = ({ chromium }: Pick<BrowserOptions, 'chromium'>): readonly string[] =>
-  chromium === undefined ? PROGRAMS : [chromium];
+export const chromiumOf = ({ chromium }: Pick<BrowserOptions, 'chromium'>): ExternalProgram =>
+  chromium === undefined ? CHROMIUM : { name: chromium, commands: [chromium] };
 
 const EXIT_CODE_NOT_FOUND = 127;
 /** Runs the first installed program listed in $0 (one per line), with the pipes on the file descriptors that Chromium expects. */
@@ -31,6 +30,8 @@ const FLAGS = [
   '--no-startup-window',
   '--no-first-run',
   '--password-store=basic',
+  // On macOS, Chrome would ask for the password of the Keychain.
+  '--use-mock-keychain',
   '--disable-gpu',
   '--disable-dev-shm-usage',
   '--disable-breakpad',
@@ -85,7 +86,7 @@ export interface ChromiumProcess {
 export function startChromium(group: GroupContext<BrowserOptions>, { profile, proxyUrl, flags }: ChromiumInit): ChromiumProcess {
   const logPath = join(group.workFolder, `${group.group}-chromium-${process.pid}.log`);
   const instanceFlags = [`--user-data-dir=${profile}`, `--proxy-server=${proxyUrl}`, `--proxy-bypass-list=${NO_BYPASS}`];
-  const command = ['/bin/sh', '-c', LAUNCHER, chromiumCandidates(group.options).join('\n'), ...flags, ...flagsOf(group), ...instanceFlags];
+  const command = ['/bin/sh', '-c', LAUNCHER, chromiumOf(group.options).commands.join('\n'), ...flags, ...flagsOf(group), ...instanceFlags];
   const program = startProgram({ command, folder: group.scenarioFolder, logPath, logBytesMax: LOG_BYTES_MAX, redactor: group.redactor });
   const pipe = new DevToolsPipe(program);
   const connect = async (): Promise<Browser> => {

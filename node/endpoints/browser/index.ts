@@ -8,7 +8,7 @@ import type { Problem } from '../../base/errors.ts';
 import { missingFiles } from '../../protocols/http/transport/connection-settings.ts';
 import { createWorstPairs } from '../../protocols/webrtc/worst-pairs.ts';
 import { BrowserEndpoint } from './browser-endpoint.ts';
-import { chromiumCandidates, INSTALL_HINT, prepareChromium } from './chromium.ts';
+import { chromiumOf, INSTALL_HINT, prepareChromium } from './chromium.ts';
 import { browserMetrics } from './metrics.ts';
 import { type BrowserOptions, optionsSchema } from './options.ts';
 import { prepareSelenium, seleniumProblems } from './selenium/group.ts';
@@ -29,12 +29,9 @@ function check(options: BrowserOptions, environment: ValidationEnvironment): Pro
   for (const { key, url } of urlsOf(options)) {
     if (!url.includes('${') && !isWebUrl(url)) problems.push({ code: 'QUILT_BROWSER_URL', message: `not an http(s) URL: ${url}`, key });
   }
-  if (!chromiumCandidates(options).some((name) => environment.commandExists(name))) {
-    problems.push({
-      code: 'QUILT_BROWSER_MISSING',
-      message: `${options.chromium ?? 'Chromium'} was not found on this machine`,
-      hint: INSTALL_HINT,
-    });
+  const chromium = chromiumOf(options);
+  if (!chromium.commands.some((name) => environment.commandExists(name))) {
+    problems.push({ code: 'QUILT_BROWSER_MISSING', message: `${chromium.name} was not found on this machine`, hint: INSTALL_HINT });
   }
   return [...problems, ...seleniumProblems(options, environment)];
 }

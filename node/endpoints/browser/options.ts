@@ -78,7 +78,9 @@ export const optionsSchema = z.strictObject({
   insecureTls: z.boolean().default(false).describe('Skips certificate verification.'),
   chromium: text
     .optional()
-    .describe('Name or absolute path of the browser executable. By default, Chromium or Chrome is located on `PATH`.'),
+    .describe(
+      'Name or absolute path of the browser executable. By default, Chromium or Chrome is located on `PATH`, and on macOS also in `/Applications` and `~/Applications`.',
+    ),
   chromedriver: text
     .optional()
     .describe(

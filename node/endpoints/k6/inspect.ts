@@ -10,6 +10,7 @@ import { canonicalJson } from '../../base/canonical-json.ts';
 import { parseDuration } from '../../base/duration.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import { SURVIVES_HANGUP } from '../../base/programs/hangup.ts';
+import { installationOf, K6 } from '../../base/programs/known-programs.ts';
 import type { MetricKind } from '../../stats/stats-types.ts';
 import {
   type ArchiveOptions,
@@ -52,7 +53,7 @@ type Description = Required<Pick<K6Options, 'test' | 'details'>>;
 export const MISSING_K6: Problem = {
   code: 'QUILT_K6_MISSING',
   message: 'k6 is not installed on this machine',
-  hint: 'put k6 on the PATH, or pass the folder that contains it with --with k6=FOLDER',
+  hint: `${installationOf(K6)}, or pass the folder that contains it with --with k6=FOLDER`,
 };
 
 const scriptProblem = (message: string, hint?: string): Problem => ({

@@ -4,6 +4,7 @@
 
 import type { EndpointContext, EndpointFactory, EndpointType, GroupContext, ValidationEnvironment } from '../../api/endpoint.ts';
 import type { Problem } from '../../base/errors.ts';
+import { installationOf, SIPP } from '../../base/programs/known-programs.ts';
 import { mediaProblems, sippRequirementsOf } from '../../base/programs/sipp-scenario.ts';
 import { isSecretName } from '../../base/secrets.ts';
 import { compileDestination, parseSippServer, reservedFlagReason } from './command.ts';
@@ -19,8 +20,7 @@ function check(options: SippOptions, environment: ValidationEnvironment): Proble
   const problems: Problem[] = [];
   const { server, scenario, inject, args } = options;
   if (!environment.commandExists('sipp')) {
-    const hint = 'apt-get install sip-tester, or quilt-swarm doctor --install';
-    problems.push({ code: 'QUILT_SIPP_MISSING', message: 'sipp is not installed on this machine', hint });
+    problems.push({ code: 'QUILT_SIPP_MISSING', message: 'sipp is not installed on this machine', hint: installationOf(SIPP) });
   }
   if (!server.includes('${') && parseSippServer(server) === null) {
     problems.push({

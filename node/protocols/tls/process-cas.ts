@@ -45,14 +45,19 @@ const SYSTEM_FILES = [
   '/etc/ssl/cert.pem',
 ];
 
+/**
+ * Returns the certificates of the system's store and of `SSL_CERT_FILE`, which curl and k6 trust too. The file of macOS lacks
+ * what users and companies add to the Keychain. Reading that can take seconds (nodejs/node, 63313), so it can be switched off.
+ */
+export function readSystemCas(platform = process.platform, readKeychain = () => getCACertificates('system')): string[] {
+  const files = new Set([SYSTEM_FILES.find(existsSync), process.env.SSL_CERT_FILE]);
+  const usesKeychain = platform === 'darwin' && process.env.NODE_USE_SYSTEM_CA !== '0';
+  return [...[...files].flatMap((path) => (path ? certificatesIn(path) : [])), ...(usesKeychain ? readKeychain() : [])];
+}
+
 let systemCertificates: string[] | undefined;
 
-/** Returns the certificates of the system's store and of `SSL_CERT_FILE`, which curl and k6 trust too. */
-function systemCas(): string[] {
-  const files = (): Set<string | undefined> => new Set([SYSTEM_FILES.find(existsSync), process.env.SSL_CERT_FILE]);
-  systemCertificates ??= [...files()].flatMap((path) => (path ? certificatesIn(path) : []));
-  return systemCertificates;
-}
+const systemCas = (): string[] => (systemCertificates ??= readSystemCas());
 
 let defaults: { readonly ofNode: readonly string[]; readonly all: readonly string[] } | undefined;
 

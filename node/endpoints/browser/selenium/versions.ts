@@ -2,10 +2,11 @@
 
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
-import { chromiumCandidates } from '../chromium.ts';
+import { CHROMEDRIVER, installationOf } from '../../../base/programs/known-programs.ts';
+import { chromiumOf } from '../chromium.ts';
 import type { BrowserOptions } from '../options.ts';
 
-export const DRIVER_HINT = 'apt-get install chromium-driver chromium-headless-shell, or set the executable with `chromedriver`';
+export const DRIVER_HINT = `${installationOf(CHROMEDRIVER)}, or set the executable with \`chromedriver\``;
 const PROBE_MS_MAX = 30_000;
 
 type Executables = Pick<BrowserOptions, 'chromium' | 'chromedriver'>;
@@ -29,7 +30,7 @@ async function findVersion(programs: readonly string[], cwd: string | undefined)
 
 export async function probeDriver(executables: Executables, folder?: string): Promise<DriverStatus> {
   const program = driverProgram(executables);
-  const [browser, driver] = await Promise.all([findVersion(chromiumCandidates(executables), folder), findVersion([program], folder)]);
+  const [browser, driver] = await Promise.all([findVersion(chromiumOf(executables).commands, folder), findVersion([program], folder)]);
   if (browser === undefined) return { state: 'no-browser', detail: 'Chromium was not found' };
   if (driver === undefined) return { state: 'no-driver', detail: `${program} was not found, or prints no version` };
   return Number.parseInt(browser, 10) === Number.parseInt(driver, 10)
