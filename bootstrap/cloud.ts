@@ -270,6 +270,8 @@ export interface Cloud {
   readonly probeLauncher?: (region: string, probe: LauncherProbe) => Promise<ReadonlyMap<string, boolean>>;
   /** Returns the architectures of the hosts that the request may use. Absent if no host exists before a launch. */
   readonly hostArchitectures?: (request: CloudLaunchRequest) => Promise<readonly Architecture[]>;
+  /** Returns those of the commands that a node finds, by the name of each host. Absent if no host exists before a launch. */
+  readonly findCommands?: (request: CloudLaunchRequest, commands: readonly string[]) => Promise<ReadonlyMap<string, readonly string[]>>;
   /** Returns the account or project that is billed, as the provider names it. Absent if nothing is billed. */
   readonly account?: (region: string) => Promise<Result<string>>;
   /** Returns how far the local clock is ahead of the provider's, based on the last response, or null before the first. */

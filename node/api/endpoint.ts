@@ -21,6 +21,7 @@ import type { ScoredMedia } from '../stats/session-rows.ts';
 import type { MetricDeclaration, Recorder, Series, Tags } from '../stats/stats-types.ts';
 import type { MetricSelector, Threshold } from '../stats/threshold-syntax.ts';
 import type { ImpairedLink } from './impaired-link.ts';
+import type { MachineNeeds } from './machine-needs.ts';
 import type { DerivedFiles } from './user-code.ts';
 
 /** Read-only access to the machine for validation. Paths are relative to the scenario. */
@@ -75,6 +76,8 @@ export interface EndpointType<Options = unknown> {
   readonly resolve?: (options: Options, environment: ValidationEnvironment & DerivedFiles) => Result<Options>;
   /** Lets validation warn of a secret on a command line. */
   readonly commandLine?: (options: Options) => CommandLine;
+  /** The programs and the user's code that its nodes run, so that a launch can warn of what they would lack. */
+  readonly needs?: (options: Options, environment: ValidationEnvironment) => MachineNeeds;
   /** Validation beyond the schema, such as a missing program. The `key` of a problem is relative to `behavior`. */
   readonly check?: (options: Options, environment: ValidationEnvironment) => Problem[];
   /**

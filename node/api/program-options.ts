@@ -4,6 +4,7 @@
 import * as z from 'zod';
 import type { Problem } from '../base/errors.ts';
 import type { CommandLine, ValidationEnvironment } from './endpoint.ts';
+import type { MachineNeeds, UserCode } from './machine-needs.ts';
 
 export const commandSchema = z.array(z.string().min(1)).min(1).max(100);
 export const environmentSchema = z.record(z.string().regex(/^[A-Za-z_]\w*$/), z.string());
@@ -75,3 +76,15 @@ export function programProblems(options: ProgramOptions, environment: Validation
 
 export const programArguments = ({ command = [] }: ProgramOptions): CommandLine['args'] =>
   command.map((text, index) => ({ path: ['command', index], text }));
+
+/** `paths` are the files with the program's code. */
+export function programNeeds({ command = [], environment = {} }: ProgramOptions, paths: readonly string[]): Required<MachineNeeds> {
+  const [program = ''] = command;
+  const code: UserCode = {
+    paths,
+    isProgram: true,
+    isGiven: (name) => Object.hasOwn(environment, name),
+    variableHint: (name) => `set environment: { ${name}: '\${vars.${name}}' } in the behavior`,
+  };
+  return { programs: [{ name: program, commands: [program] }], code };
+}

@@ -329,6 +329,12 @@ describe.skipIf(sshd.isMissing)(sshd.title('over sshd'), { timeout: 60_000 }, ()
       expect(await cloud.validate(launchRequest({ expiresWallMs: 1, mayBePartial: true }))).toEqual([]);
     }));
 
+  it('tells which programs a node would find on each host', async () => {
+    const cloud = await openCloud(mkdtempSync(join(folder, 'machines-')), configWith('config'), HOSTS.slice(0, 2));
+    const found = await cloud.findCommands?.(launchRequest(), ['tar', '/bin/sh', "it's missing; echo tar", '/opt/missing']);
+    expect([...(found?.values() ?? [])]).toEqual(Array(2).fill(['tar', '/bin/sh']));
+  });
+
   it('chooses by cores and label', () =>
     withCloud(async (cloud) => {
       expect(await cloud.validate(launchRequest({ machineTypes: ['c3'], count: 3 }))).toMatchObject([{ code: 'QUILT_SSH_ORDER' }]);

@@ -6,11 +6,19 @@
 import { cpSync, existsSync, readFileSync, statfsSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { fail, ok } from '../../../node/base/errors.ts';
+import { findExecutable } from '../../../node/base/programs/find-executable.ts';
 import { plural } from '../../../node/stats/units.ts';
 import type { Cloud, CloudComponents, CloudError, CloudLaunchRequest, CloudType, Instance } from '../../cloud.ts';
 import { REPORT_PATH } from '../../cloud-init.ts';
 import { createNotePrinter, refuseUnlessIgnored } from '../../validation-notes.ts';
-import { deleteProgramFiles, type LocalInstance, readLocalInstances, signalLocalInstance, startLocalInstance } from './instance.ts';
+import {
+  deleteProgramFiles,
+  type LocalInstance,
+  readLocalInstances,
+  SYSTEM_PATH,
+  signalLocalInstance,
+  startLocalInstance,
+} from './instance.ts';
 
 const FOLDER_VARIABLE = 'QUILT_LOCAL_MACHINES';
 const STATE_FOLDER = '.quilt/machines';
@@ -55,6 +63,10 @@ function createLocalCloud({ environment, sleep, onProgress }: CloudComponents): 
       } catch (error) {
         return fail({ code: 'QUILT_LOCAL_STATE', message: `cannot read ${folder}: ${(error as Error).message}` });
       }
+    },
+    async findCommands(_request, commands) {
+      const searchPath = environment('QUILT_SYSTEM_PATH') ?? SYSTEM_PATH;
+      return new Map([['the PATH of local instances', commands.filter((command) => findExecutable(command, searchPath) !== undefined)]]);
     },
     async bootLog({ id }) {
       const paths = ['output.log', 'machine/boot.log'].map((name) => resolve(folder, id, name)).filter(existsSync);

@@ -112,6 +112,8 @@ const MOCK_COMMANDS = {
   sync: 'exit 0',
 };
 
+export const NODE_SEARCH_PATH = '/usr/local/bin:/usr/bin:/bin';
+
 const writeFile = (path: string, text: string): string => `printf %s ${shellQuote(text)} >${path}`;
 
 /**
@@ -142,7 +144,7 @@ export function startInstanceScript(host: HostFolder, tags: SshInstanceTags, use
   ${writeFile('power.sh', supervisorScript(folderName, killAfterS))} || exit 73
   ${writeFile('boot.sh', userData)} || exit 73
   echo ${tags.expiresWallMs} ${shellQuote(tags.machineType)} >marks || exit 73
-  env -i PATH="$PWD/bin:/usr/local/bin:/usr/bin:/bin" HOME="$PWD" LANG=C.UTF-8 \\
+  env -i PATH="$PWD/bin:${NODE_SEARCH_PATH}" HOME="$PWD" LANG=C.UTF-8 \\
     QUILT_NODE_NAME="$hostName" QUILT_PROGRAM_CACHE="$base/.programs" setsid /bin/sh ./power.sh </dev/null >>output.log 2>&1 9>&- &
   tries=0
   while [ ! -f process ] && [ "$tries" -lt 50 ]; do sleep 0.1; tries=$((tries + 1)); done

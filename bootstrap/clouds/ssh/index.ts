@@ -23,6 +23,7 @@ import type {
 import { createNotePrinter, type PrintNote } from '../../validation-notes.ts';
 import { skippingDeadHosts } from './dead-hosts.ts';
 import { callHost, type HostCall, type HostResult, sessionsWith } from './host-call.ts';
+import { findCommands } from './host-commands.ts';
 import { checkDisk } from './host-disk.ts';
 import { downloadFiles } from './host-download.ts';
 import { createHostForwards, type HostForwards } from './host-forwards.ts';
@@ -162,6 +163,7 @@ export function createSshCloud(inventory: Inventory, call: HostCall, sessions?: 
         ]),
       };
     },
+    findCommands: async (request, commands) => findCommands([...(await findUsableHosts(request)).keys()], call, commands),
     async hostArchitectures(request) {
       const candidates = await findUsableHosts(request);
       return Promise.all([...candidates.keys()].map(async (host) => (await checkPlatform(host, request.arch)).architecture));

@@ -6,6 +6,7 @@ import type { ExitName } from '../../base/errors.ts';
 import { dropRunFolder } from '../../runtime/run-folder.ts';
 import { plural } from '../../stats/units.ts';
 import { finish, finishWithProblems } from '../finish.ts';
+import { printNeeds } from '../needs/warnings.ts';
 import type { Extras } from '../options/extras.ts';
 import { listenOf, warnOfLoopbackTicket } from '../options/listen-option.ts';
 import type { RunFlags } from '../options/run-flags.ts';
@@ -36,6 +37,7 @@ export async function runJoined(
   expectNodes: number,
   flags: JoinedFlags,
 ): Promise<void> {
+  printNeeds(prepared.needs);
   const { deadlineMs } = prepared.scenario;
   const isInterrupted = holdSignals();
   const startRecord = { scenario: file, words: argv, nodes: 1, with: [...flags.with] };

@@ -17,6 +17,7 @@ import type { ScenarioWithTypes } from '../../runtime/load-run.ts';
 import { encodeBundle, packBundle } from '../../runtime/scenario-bundle.ts';
 import { isAddress, type QuickInit } from '../../scenario/quick.ts';
 import { redactProblems } from '../../scenario/secrets.ts';
+import type { ScenarioNeeds } from '../needs/types.ts';
 import type { Extras } from '../options/extras.ts';
 import type { K6Flags } from '../options/k6-flags.ts';
 import { hideSecretArguments } from '../options/secret-arguments.ts';
@@ -39,6 +40,8 @@ export interface PreparedRun {
    * because it may contain all of the scenario's data.
    */
   readonly takeBundle: () => Uint8Array;
+  /** Set if other machines generate the load. */
+  readonly needs?: ScenarioNeeds | undefined;
   readonly writeK6Summaries?: WriteK6Summaries | undefined;
 }
 
@@ -103,6 +106,8 @@ export async function prepareParsedRun(
   const hasK6Group = scenario.groups.some(({ type }) => type === 'k6');
   const summaries = hasK6Group ? (await import('./k6-summaries.ts')).openK6Summaries(parsed, extras?.folder ?? null) : ok(undefined);
   if (!summaries.ok) return summaries;
+  const collector = flags.isLoadRemote ? await import('../needs/scenario-needs.ts') : undefined;
+  const needs = await collector?.scenarioNeeds(file, parsed, extras?.folder ?? null);
   let bytes: Uint8Array | null = encodeBundle({
     ...bundle.value,
     ...commandSettingsOf({ ...flags, isUrl: isAddress(file) || undefined }),
@@ -121,6 +126,7 @@ export async function prepareParsedRun(
     unresolvedTargets: hosts.flatMap((host, index) => (unresolved.has(host) ? index : [])),
     givenVariables: Object.keys(variables),
     takeBundle,
+    needs,
     writeK6Summaries: summaries.value,
   });
 }

@@ -51,7 +51,6 @@ import {
   loadRequestsOf,
   planLayout,
 } from '../../app/launch/layout.ts';
-import { missingInstancePrograms } from '../../app/launch/missing-programs.ts';
 import { joinAddressOf } from '../../app/launch/network-layout.ts';
 import { checkInstancePlatforms, platformsOfLaunch } from '../../app/launch/platform-check.ts';
 import { BUNDLE_PORT, serveProgram } from '../../app/launch/ports.ts';
@@ -62,6 +61,8 @@ import { fleetPartsOf, type LaunchRequestContext, LOOPBACK, toCloudLaunchRequest
 import { findReturnPath, type ReturnPath, seedRoutesOf } from '../../app/launch/return-path.ts';
 import { createLaunchTeardown, terminateAndRethrow } from '../../app/launch/teardown.ts';
 import type { ControlledRun, LaunchContext, LaunchFlags, RawLaunchFlags } from '../../app/launch/types.ts';
+import { unmetNeeds } from '../../app/launch/unmet-needs.ts';
+import { printWarnings } from '../../app/needs/warnings.ts';
 import { artifactArgs, openVerifiedStore, resolveArtifactFlags } from '../../app/options/artifact-store.ts';
 import { withConsoleDefault } from '../../app/options/console-flags.ts';
 import type { Extras } from '../../app/options/extras.ts';
@@ -100,10 +101,7 @@ export async function launch(
   const requested = layout?.ok ? layout.value.requests : load.ok ? load.value : [];
   const cloudNames = requested.map(({ cloud }) => cloud);
   const clouds = await openClouds(cloudNames, { places: requested });
-  const platformProblems = [
-    ...(await checkInstancePlatforms(requested)),
-    ...(prepared.ok ? missingInstancePrograms(prepared.value.scenario, extras.folder) : []),
-  ];
+  const platformProblems = await checkInstancePlatforms(requested);
   const outputProblems = outFileProblems(rawFlags);
   if (outputProblems.length > 0) return finishWithProblems(outputProblems);
   const problems = [
@@ -133,6 +131,8 @@ export async function launch(
   const drafts = draftParts(requests, flags, Math.max(flags.joinWithin, cost.lifeMs));
   const providerProblems = [...(await checkParts(clouds.value.fleet, drafts)), ...(await proxyProblems(requests, flags))];
   if (providerProblems.length > 0) return finishWithProblems(providerProblems);
+  const unmet = await unmetNeeds(prepared.value.needs, clouds.value, draftParts(loadRequestsOf(requests), flags, cost.lifeMs));
+  if (unmet.refusals.length > 0) return finishWithProblems(unmet.refusals);
   const runtimes = await obtainRuntimes(await platformsOfLaunch(clouds.value, drafts), err, !isRemote);
   if (!runtimes.ok) return finishWithProblems(runtimes.problems);
   const remoteScouts = await openRemoteScoutsBesideTicket(flags, prepared.value.scenario, file);
@@ -143,6 +143,7 @@ export async function launch(
   if (controlled === undefined) for (const line of layoutLines(layout.value)) err(line);
   if (hasCommittee && flags.host !== undefined) err('--host is not used: with a committee, no instance connects to this machine');
   if (!controlled && isReelecting(flags, prepared.value)) for (const line of reportLossWarnings(clouds.value, requests, flags)) err(line);
+  printWarnings(unmet.warnings);
   const costProblems = await confirmCost(cost, flags);
   if (costProblems.length > 0) return finishWithProblems(costProblems);
   const outputs = await openOutputs(flags, { keepsRun: true });

@@ -19,6 +19,8 @@ import {
   unsizedTypes,
 } from '../../app/launch/layout.ts';
 import { checkInstancePlatforms } from '../../app/launch/platform-check.ts';
+import { scenarioNeeds } from '../../app/needs/scenario-needs.ts';
+import { printNeeds } from '../../app/needs/warnings.ts';
 import { artifactsOption } from '../../app/options/artifact-store.ts';
 import { openExtras, withOption } from '../../app/options/extras.ts';
 import { addK6Flags } from '../../app/options/k6-flags.ts';
@@ -77,6 +79,7 @@ async function plan(file: string, flags: Flags): Promise<void> {
     rate: flags.rate,
     for: flags.for,
   });
+  if (read.ok && usesCloud) printNeeds(await scenarioNeeds(file, read.value, extras.value.folder));
   extras.value.close();
   if (!read.ok) return finishWithProblems(read.problems);
   const hosts = await readHosts(flags.scout);

@@ -15,6 +15,7 @@ import { type GateFlags, gateOptions } from '../../app/history/gate-flags.ts';
 import { runGateOf } from '../../app/history/run-gate.ts';
 import { BUNDLE_PORT } from '../../app/launch/ports.ts';
 import { offerDuringRun, offerProgram } from '../../app/launch/program-offer.ts';
+import { printNeeds } from '../../app/needs/warnings.ts';
 import { type ArchFlag, archOption } from '../../app/options/arch-option.ts';
 import { openVerifiedStore } from '../../app/options/artifact-store.ts';
 import { withConsoleDefault } from '../../app/options/console-flags.ts';
@@ -65,6 +66,7 @@ async function serve(flags: Flags, extras: Extras): Promise<void> {
   if (requestProblems.length > 0) return finishWithProblems(requestProblems);
   const prepared = flags.scenario === undefined ? ok(null) : await prepareRun(flags.scenario, { ...flags, isLoadRemote: true }, extras);
   if (!prepared.ok) return finishWithProblems(prepared.problems);
+  printNeeds(prepared.value?.needs);
   const planned = prepared.value && shardForNodes(prepared.value, flags.expectNodes);
   const gate = await runGateOf(flags.scenario, flags, planned?.scenario.secrets.values);
   if (!gate.ok) return finishWithProblems(gate.problems);

@@ -5,6 +5,8 @@
 import { Command } from 'commander';
 import { err, out, write } from '../../adapters/terminal.ts';
 import { finish, finishWithProblems, runCommand } from '../../app/finish.ts';
+import { scenarioNeeds } from '../../app/needs/scenario-needs.ts';
+import { codeWarnings } from '../../app/needs/warnings.ts';
 import { openExtras, withOption } from '../../app/options/extras.ts';
 import { addK6Flags } from '../../app/options/k6-flags.ts';
 import { PathArgument } from '../../app/options/path-argument.ts';
@@ -14,6 +16,7 @@ import { planFaults, readHosts, scoutOption } from '../../app/plan/fault-plan.ts
 import { renderFaultPlan } from '../../app/plan/fault-plan-view.ts';
 import { readScenarioFile } from '../../app/plan/read-scenario.ts';
 import type { Problem } from '../../base/errors.ts';
+import { renderNote } from '../../base/yaml/problems.ts';
 import { loadEndpointTypes } from '../../runtime/registry/endpoint-registry.ts';
 import { loadFaultTypes } from '../../runtime/registry/fault-registry.ts';
 import { editorSchemaText } from '../../scenario/json-schema.ts';
@@ -40,6 +43,8 @@ async function validate(files: readonly string[], flags: Flags, command: Command
       continue;
     }
     const { scenario, text } = loaded.value;
+    const needs = await scenarioNeeds(file, loaded.value, extras.value.folder);
+    for (const note of needs.groups.flatMap((group) => codeWarnings(group))) err(renderNote({ ...note, file }));
     const faults = scenario.faultSchedule && (await planFaults(scenario.faultSchedule, hosts.ok ? hosts.value : [], { text, file }));
     problems.push(...(faults?.problems ?? []));
     if (flags.json) continue;

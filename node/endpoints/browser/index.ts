@@ -3,6 +3,7 @@
 // are in options.ts, and one session is in browser-endpoint.ts, or in selenium/ if it runs a Selenium script.
 
 import type { EndpointFactory, EndpointType, GroupContext, OncePlan, ValidationEnvironment } from '../../api/endpoint.ts';
+import type { MachineNeeds } from '../../api/machine-needs.ts';
 import { programArguments, programWarnings } from '../../api/program-options.ts';
 import type { Problem } from '../../base/errors.ts';
 import { missingFiles } from '../../protocols/http/transport/connection-settings.ts';
@@ -11,7 +12,7 @@ import { BrowserEndpoint } from './browser-endpoint.ts';
 import { chromiumOf, INSTALL_HINT, prepareChromium } from './chromium.ts';
 import { browserMetrics } from './metrics.ts';
 import { type BrowserOptions, optionsSchema } from './options.ts';
-import { prepareSelenium, seleniumProblems } from './selenium/group.ts';
+import { prepareSelenium, seleniumNeeds, seleniumProblems } from './selenium/group.ts';
 import { isWebUrl, loadSteps, stepNames } from './steps.ts';
 
 function urlsOf({ url, steps }: BrowserOptions): { key: string; url: string }[] {
@@ -34,6 +35,18 @@ function check(options: BrowserOptions, environment: ValidationEnvironment): Pro
     problems.push({ code: 'QUILT_BROWSER_MISSING', message: `${chromium.name} was not found on this machine`, hint: INSTALL_HINT });
   }
   return [...problems, ...seleniumProblems(options, environment)];
+}
+
+function needs(options: BrowserOptions, environment: ValidationEnvironment): MachineNeeds {
+  if (options.command !== undefined) {
+    const { programs, code } = seleniumNeeds(options, environment);
+    return { programs: [chromiumOf(options), ...programs], code };
+  }
+  const paths = options.script === undefined ? [] : [options.script];
+  return {
+    programs: [chromiumOf(options)],
+    code: { paths, variableHint: (name) => `read values['vars.${name}'] of the script's argument instead` },
+  };
 }
 
 async function prepare(group: GroupContext<BrowserOptions>): Promise<EndpointFactory> {
@@ -60,6 +73,7 @@ export const endpointType: EndpointType<BrowserOptions> = {
   summary: 'a real Chromium on your page: runs steps, Playwright or Selenium, and measures WebRTC statistics, page errors and Web Vitals',
   options: optionsSchema,
   check,
+  needs,
   warnings: programWarnings,
   commandLine: (options) => ({ args: programArguments(options), hint: 'pass it in environment' }),
   targets: (options) => urlsOf(options).map(({ url }) => url),

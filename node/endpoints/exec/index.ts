@@ -3,7 +3,7 @@
 // manages one process.
 
 import type { Endpoint, EndpointContext, EndpointFactory, EndpointType, GroupContext, ValidationEnvironment } from '../../api/endpoint.ts';
-import { programArguments, programFiles, programProblems, programWarnings } from '../../api/program-options.ts';
+import { programArguments, programFiles, programNeeds, programProblems, programWarnings } from '../../api/program-options.ts';
 import type { Problem } from '../../base/errors.ts';
 import { mediaProblems, sippRequirementsOf } from '../../base/programs/sipp-scenario.ts';
 import type { MetricDeclaration } from '../../stats/stats-types.ts';
@@ -86,6 +86,11 @@ export const endpointType: EndpointType<ExecOptions> = {
   summary: 'endpoints implemented by any program that exchanges JSON lines over standard input and output',
   options: optionsSchema,
   check,
+  needs: (options) =>
+    programNeeds(
+      options,
+      programFiles({ command: options.command }).map(({ path }) => path),
+    ),
   warnings: programWarnings,
   commandLine: (options) => ({ args: programArguments(options), hint: 'pass it in environment or settings' }),
   targets: ({ targets }) => targets,

@@ -10,6 +10,7 @@ import { callMediaWarnings, callMillicores, callUplinkBps, checkCallMedia, resol
 import { callMetrics, registerMetrics, requestMetrics } from '../../protocols/calls/metrics.ts';
 import { callOnce } from '../../protocols/calls/once.ts';
 import { mediaMetrics } from '../../protocols/media/metrics.ts';
+import { decoderNeeds } from '../../protocols/media/pictures/needs.ts';
 import { streamBitsPerSecond } from '../../protocols/media/stream-scripts.ts';
 import { MEETING_METRICS } from '../../stats/metrics/meeting-metrics.ts';
 import { PICTURE_METRICS } from '../../stats/metrics/picture-metrics.ts';
@@ -97,6 +98,7 @@ export const endpointType: EndpointType<H323Options> = {
   once: (options, stayMs) => callOnce(options, stayMs, 'h323'),
   resolve: (options, environment) => resolveCallMedia(options, environment, { codecs: ['H264'], isBaselineOnly: true }),
   check,
+  needs: ({ media }) => decoderNeeds(media),
   warnings: (options, _rawOptions, files) => [...bandwidthWarnings(options), ...callMediaWarnings(options.media, files)],
   connections,
   targets: targetsOf,

@@ -11,8 +11,10 @@ import type {
   GroupContext,
   ValidationEnvironment,
 } from '../../api/endpoint.ts';
+import type { MachineNeeds } from '../../api/machine-needs.ts';
 import type { Problem } from '../../base/errors.ts';
 import { targetPatternOf } from '../../base/host-port.ts';
+import { K6 } from '../../base/programs/known-programs.ts';
 import type { Series } from '../../stats/stats-types.ts';
 import { SENT_K6 } from './command.ts';
 import { runHook } from './hooks.ts';
@@ -32,6 +34,12 @@ function check({ targets }: K6Options, environment: ValidationEnvironment): Prob
       : [];
   });
   return environment.commandExists(SENT_K6) || environment.commandExists('k6') ? problems : [...problems, MISSING_K6];
+}
+
+/** The script sees the same variables on every machine (command.ts), so only the program can be missing. */
+function needs({ preinstalled }: K6Options): MachineNeeds {
+  const hint = 'send yours with --with k6=FOLDER, a folder that contains only k6; to launch anyway, set preinstalled: true in the behavior';
+  return { programs: [{ ...K6, commands: [SENT_K6, ...K6.commands], ...(!preinstalled && { refusal: { code: MISSING_K6.code, hint } }) }] };
 }
 
 function warnings({ details, environment }: K6Options): Problem[] {
@@ -83,6 +91,7 @@ export const endpointType: EndpointType<K6Options> = {
   options: optionsSchema,
   resolve: resolveTest,
   check,
+  needs,
   warnings,
   targets: ({ targets }) => targets,
   metrics: [],

@@ -22,7 +22,7 @@ export const optionsSchema = z.strictObject({
     .describe(
       'Flags of k6 run, such as --vus=10, which override the options of the script. The path of --config is relative to the script.',
     ),
-  preinstalled: z.boolean().default(false).describe('The instances of a launch have k6 on their PATH, so --with need not send it.'),
+  preinstalled: z.boolean().default(false).describe('Lets a launch proceed although its check finds no k6 on the instances.'),
   costMillicores: z
     .number()
     .positive()

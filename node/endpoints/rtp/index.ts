@@ -11,6 +11,7 @@ import type { MediaPort } from '../../protocols/media/engine/engine-types.ts';
 import { acquireEngine } from '../../protocols/media/engine/shared-engine.ts';
 import { createMediaSeries, mediaMetrics } from '../../protocols/media/metrics.ts';
 import { fastestCipher } from '../../protocols/media/openssl-ciphers.ts';
+import { decoderNeeds } from '../../protocols/media/pictures/needs.ts';
 import { PictureSample } from '../../protocols/media/pictures/picture-sample.ts';
 import { resolveStream, streamWarnings } from '../../protocols/media/resolve-stream.ts';
 import {
@@ -138,6 +139,7 @@ export const endpointType: EndpointType<RtpOptions> = {
   once: (options) => ({ options: { ...options, joinedWhen: 'media' }, notJoined: 'no media arrived' }),
   resolve: resolveFiles,
   check,
+  needs: decoderNeeds,
   warnings: ({ streams }, _rawOptions, files) =>
     streams.flatMap((stream, index) => streamWarnings(configuredMediaOf(stream), `streams[${index}].${kindOf(stream)}`, files)),
   targets: ({ streams }) => streams.map(({ to }) => to),

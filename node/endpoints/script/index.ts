@@ -3,7 +3,7 @@
 
 import type { EndpointContext, EndpointFactory, EndpointType, GroupContext } from '../../api/endpoint.ts';
 import * as mediasoup from '../../api/mediasoup.ts';
-import { type CompiledModule, importCompiled, mayComeFrom } from '../../api/user-code.ts';
+import { type CompiledModule, derivedPath, importCompiled, mayComeFrom } from '../../api/user-code.ts';
 import { assert } from '../../base/assert.ts';
 import { ok, type Problem } from '../../base/errors.ts';
 import type { ExpectedUse } from '../../plan/scenario-types.ts';
@@ -173,6 +173,9 @@ export const endpointType: EndpointType<ScriptOptions> & { readonly clients: (op
     ...contradictionErrors(options, []),
     ...connectionSettingsProblems(options, environment),
   ],
+  needs: ({ module }) => ({
+    code: { paths: module === undefined ? [] : [derivedPath(module.name)], variableHint: (name) => `read user.vars.${name} instead` },
+  }),
   warnings: (options) => contradictionWarnings(options, [], options.baseUrl === undefined ? [] : [options.baseUrl]),
   targets: ({ baseUrl, proxy }) => [baseUrl ?? [], proxy ?? []].flat(),
   metrics: METRICS,

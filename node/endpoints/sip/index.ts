@@ -12,6 +12,7 @@ import { CallParticipant } from '../../protocols/calls/participant.ts';
 import type { ClientFactory, PhoneControls } from '../../protocols/clients/types.ts';
 import { connectionSettingsProblems } from '../../protocols/http/transport/connection-settings.ts';
 import { mediaMetrics } from '../../protocols/media/metrics.ts';
+import { decoderNeeds } from '../../protocols/media/pictures/needs.ts';
 import { codecsOf } from '../../protocols/media/stream-scripts.ts';
 import { uriProblems } from '../../protocols/sip/endpoint/account.ts';
 import { sipSignalingMetrics } from '../../protocols/sip/endpoint/metrics.ts';
@@ -92,6 +93,7 @@ export const endpointType: EndpointType<SipOptions> = {
   once: (options, stayMs) => callOnce({ ...options, reject: undefined, expectRejections: undefined }, stayMs, 'sip'),
   resolve: resolveCallMedia,
   check,
+  needs: ({ media }) => decoderNeeds(media),
   warnings: ({ media }, _rawOptions, files) => callMediaWarnings(media, files),
   targets: targetsOf,
   metrics: [...sipSignalingMetrics, ...mediaMetrics('sip'), ...MEETING_METRICS, ...PICTURE_METRICS],

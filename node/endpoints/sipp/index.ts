@@ -139,6 +139,7 @@ export const endpointType: EndpointType<SippOptions> = {
   summary: "SIPp calls from your XML scenario and injection files, with SIPp's statistics as metrics",
   options: optionsSchema,
   check,
+  needs: () => ({ programs: [SIPP] }),
   commandLine: ({ user = '', keys, args }) => ({
     args: [
       { path: ['user'], text: user },

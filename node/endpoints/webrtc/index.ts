@@ -5,6 +5,7 @@
 import type { EndpointType, GroupContext, OncePlan } from '../../api/endpoint.ts';
 import { withoutThinkTimes } from '../../plan/short-waits.ts';
 import type { ClientFactory } from '../../protocols/clients/types.ts';
+import { decoderNeeds } from '../../protocols/media/pictures/needs.ts';
 import type { IceTransport } from '../../protocols/webrtc/link/candidate.ts';
 import { peerMetrics } from '../../protocols/webrtc/metrics.ts';
 import { createWorstPairs } from '../../protocols/webrtc/worst-pairs.ts';
@@ -89,6 +90,7 @@ export const endpointType: EndpointType<WebrtcOptions> = {
   once,
   resolve: resolvePublishedFiles,
   check: checkWebrtcOptions,
+  needs: decoderNeeds,
   clientOnlyKey: ({ ortc }) => (ortc === undefined ? undefined : 'ortc'),
   warnings: publishedFileWarnings,
   targets: webrtcTargetsOf,

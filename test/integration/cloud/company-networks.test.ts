@@ -1,6 +1,8 @@
 // Tests the network and policy settings of `--on` against the mock of each provider: what is refused before anything is
 // created, what the instances get, and that the operator's own firewalls outlive the run unchanged.
 
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import type { Cloud, CloudLaunchRequest } from '../../../bootstrap/cloud.ts';
 import { cloudType as aws } from '../../../bootstrap/clouds/aws/index.ts';
@@ -109,6 +111,20 @@ describe('AWS', () => {
     expect([code, ec2.account.instances.size, ec2.account.groups.size]).toEqual([104, 0, 0]);
     const overridden = await harness.run(...launch, '--ignore-checks');
     expect(overridden.err()).toMatch(/warning: aws .* has no route to --host.*no terminal to confirm/s);
+  });
+
+  it('warns of a variable and of a program that the instances would lack before it asks about the cost', async () => {
+    const harness = await createSwarmHarness();
+    onTestFinished(() => harness.close());
+    ec2.fake.dateBy(wallNowMs);
+    const login = { AWS_ACCESS_KEY_ID: KEY_ID, AWS_SECRET_ACCESS_KEY: 'not-a-secret', AWS_EC2_METADATA_DISABLED: 'true' };
+    Object.assign(harness.environment, login, { AWS_ENDPOINT_URL: ec2.fake.url, TENANT: 'acme' });
+    const script = join(harness.folder, 'tenant.ts');
+    writeFileSync(script, "import { execSync } from 'node:child_process';\nexport default () => execSync('jq .' + process.env.TENANT);");
+    const on = ['--on', `aws:${LAB_REGION}:${LAB_TYPE}=1`, '--host', '127.0.0.1'];
+    const { err } = await harness.run('launch', script, '--target', 'http://127.0.0.1:9', ...on);
+    expect(err()).toMatch(/warning: group users reads TENANT .*warning: group users needs jq.*--image.*no terminal to confirm/s);
+    expect(err()).not.toContain('acme');
   });
 
   it('warns of a public committee in a private subnet', async () => {

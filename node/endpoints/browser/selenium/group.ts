@@ -2,8 +2,10 @@
 
 import { setMaxListeners } from 'node:events';
 import type { EndpointFactory, GroupContext, ValidationEnvironment } from '../../../api/endpoint.ts';
-import { programProblems } from '../../../api/program-options.ts';
+import type { MachineNeeds } from '../../../api/machine-needs.ts';
+import { programNeeds, programProblems } from '../../../api/program-options.ts';
 import type { Problem } from '../../../base/errors.ts';
+import { CHROMEDRIVER } from '../../../base/programs/known-programs.ts';
 import { createWorstPairs } from '../../../protocols/webrtc/worst-pairs.ts';
 import { loadPlaywright } from '../chromium.ts';
 import type { BrowserOptions } from '../options.ts';
@@ -35,6 +37,18 @@ export function seleniumProblems(options: BrowserOptions, environment: Validatio
   if (!environment.commandExists(driver))
     problems.push({ code: 'QUILT_BROWSER_MISSING', message: `${driver} was not found on this machine`, hint: DRIVER_HINT });
   return problems;
+}
+
+/** Each session sets these (script-process.ts). */
+const SESSION_VARIABLES = /^(SELENIUM_REMOTE_URL|QUILT_(URL|(ENDPOINT|GROUP|MEETING|DATA)_\w+))$/;
+
+export function seleniumNeeds(options: BrowserOptions, environment: ValidationEnvironment): Required<MachineNeeds> {
+  const { programs, code } = programNeeds(options, registerScriptFiles(options.command ?? [], environment));
+  const driver = { ...CHROMEDRIVER, commands: [driverProgram(options)] };
+  return {
+    programs: [driver, ...programs],
+    code: { ...code, isGiven: (name) => SESSION_VARIABLES.test(name) || code.isGiven?.(name) === true },
+  };
 }
 
 export async function prepareSelenium(group: GroupContext<BrowserOptions>): Promise<EndpointFactory> {

@@ -33,8 +33,8 @@ function* namesIn(text: string, isPython: boolean): Generator<string> {
 
 const foldersAbove = (path: string): string[] => (path === '.' ? [] : [posix.dirname(path), ...foldersAbove(posix.dirname(path))]);
 
-/** Reads each of those files, which registers it to be sent to the nodes. */
-export function registerScriptFiles(command: readonly string[], environment: Pick<ValidationEnvironment, 'read'>): void {
+/** Reads each of those files, which registers it to be sent to the nodes. Returns the paths that it has tried. */
+export function registerScriptFiles(command: readonly string[], environment: Pick<ValidationEnvironment, 'read'>): string[] {
   const [program = ''] = command;
   // The loop also visits the paths that it adds.
   const paths = new Set([program, ...namesIn(command.join(' '), false)].map(posix.normalize));
@@ -46,4 +46,5 @@ export function registerScriptFiles(command: readonly string[], environment: Pic
     for (const name of namesIn(new TextDecoder().decode(bytes.value), path.endsWith('.py')))
       for (const folder of foldersAbove(path)) paths.add(posix.join(folder, name));
   }
+  return [...paths].filter((path) => !posix.isAbsolute(path));
 }

@@ -2,7 +2,9 @@
 
 import { BlockList } from 'node:net';
 import { expect, it } from 'vitest';
-import { missingInstancePrograms } from '../../../../node/app/launch/missing-programs.ts';
+import type { Cloud, CloudLaunchRequest } from '../../../../bootstrap/cloud.ts';
+import { unmetNeeds } from '../../../../node/app/launch/unmet-needs.ts';
+import { scenarioNeeds } from '../../../../node/app/needs/scenario-needs.ts';
 import { k6Scenario } from '../../../../node/app/plan/script-scenario.ts';
 import { ok } from '../../../../node/base/errors.ts';
 import { withoutValues, withValues } from '../../../../node/endpoints/k6/archive.ts';
@@ -53,9 +55,15 @@ it.each([
   expect(parse(text, hasK6)).toMatchObject({ ok: false, problems: [{ code }] });
 });
 
-it('refuses a launch whose instances would have no k6', () => {
-  expect(missingInstancePrograms(scenarioOf(scenarioText()), null)).toMatchObject([{ code: 'QUILT_K6_MISSING' }]);
-  expect(missingInstancePrograms(scenarioOf(scenarioText('', 'preinstalled: true')), null)).toEqual([]);
+it('refuses a launch whose instances would have no k6', async () => {
+  const unmetOn = async (image: string | null, text: string) => {
+    const part = { cloud: 'aws', request: { region: 'us-east-1', image } as CloudLaunchRequest };
+    return unmetNeeds(await scenarioNeeds('a.yaml', { scenario: scenarioOf(text) }, null), { cloudOf: () => ({}) as Cloud }, [part]);
+  };
+  expect(await unmetOn(null, scenarioText())).toMatchObject({ refusals: [{ code: 'QUILT_K6_MISSING' }] });
+  const preinstalled = scenarioText('', 'preinstalled: true');
+  expect(await unmetOn(null, preinstalled)).toMatchObject({ refusals: [], warnings: [{ code: 'QUILT_PROGRAM_MISSING' }] });
+  expect(await unmetOn('ami-1', preinstalled)).toEqual({ refusals: [], warnings: [] });
 });
 
 it('needs a valid --target, and keeps only its address', () => {

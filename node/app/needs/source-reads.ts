@@ -1,0 +1,143 @@
+// Finds in the text of a user's program what it takes from its machine: environment variables, and in JavaScript also the
+// files and programs that it names. It matches patterns, so it misses what is computed, and its results only warn.
+
+export interface SourceRead {
+  readonly kind: 'variable' | 'file' | 'program';
+  /** Null if the name is computed, or if the environment is used as a whole. */
+  readonly name: string | null;
+  readonly offset: number;
+}
+
+const COMMENT = /\/\/.*|\/\*[\s\S]*?\*\//;
+const STRING = /"(?:\\[\s\S]|[^"\\\n])*"|'(?:\\[\s\S]|[^'\\\n])*'/;
+/** A slash after an operand is a division. */
+const REGULAR_EXPRESSION = /\/(?<=(?:[(,=:[!&|?;{>]|\breturn|^) *\/)(?:\\.|\[(?:\\.|[^\]\\\n])*\]|[^/\\\n[])+\//;
+const TOKEN = new RegExp([COMMENT, STRING, REGULAR_EXPRESSION, /[`{}]/].map(({ source }) => source).join('|'), 'gm');
+/** From a backtick or a closing brace to the next substitution, or to the end of the template. */
+const TEMPLATE_TEXT = /[`}](?:\\[\s\S]|\$(?!\{)|[^`\\$])*(?:`|\$\{|$)/y;
+const QUOTED_NAME = /^(["'`])[\w:]+\1$/;
+
+const blank = (text: string): string => text.replace(/[^\n]/g, ' ');
+
+/** Replaces comments and literals with spaces, except for strings that hold a single name. All offsets stay valid. */
+function withoutText(source: string): string {
+  const pieces: string[] = [];
+  const isBraceOfTemplate: boolean[] = [];
+  let end = 0;
+  TOKEN.lastIndex = 0;
+  for (let match = TOKEN.exec(source); match !== null; match = TOKEN.exec(source)) {
+    let [text] = match;
+    if (text === '{') isBraceOfTemplate.push(false);
+    if (text === '`' || (text === '}' && isBraceOfTemplate.pop())) {
+      TEMPLATE_TEXT.lastIndex = match.index;
+      text = TEMPLATE_TEXT.exec(source)?.[0] ?? text;
+      if (text.endsWith('${')) isBraceOfTemplate.push(true);
+    }
+    pieces.push(source.slice(end, match.index), text.length === 1 || QUOTED_NAME.test(text) ? text : blank(text));
+    end = match.index + text.length;
+    TOKEN.lastIndex = end;
+  }
+  return pieces.join('') + source.slice(end);
+}
+
+const PROCESS_MODULE = `["'](?:node:)?process["']`;
+const OPTIONAL_MEMBER = String.raw`\s*!?\??\.\s*`;
+const ENV_MEMBER = String.raw`(?:${OPTIONAL_MEMBER}env\b|(?:\?\.)?\[["']env["']\])`;
+const NAMED_MEMBER = new RegExp(String.raw`^(?:${OPTIONAL_MEMBER}(\w+)\b(?!\()|(?:\?\.)?\[\s*["'\x60](\w+)["'\x60]\s*\])(\s*=(?!=))?`);
+/** The text around one use of the environment is searched up to this length. */
+const CONTEXT_LENGTH = 2000;
+
+const anyOf = (names: readonly string[]): string =>
+  names.map((name) => String.raw`(?<![\w$]|[^.]\.)${name.replaceAll('$', '\\$')}(?![\w$])`).join('|');
+
+/** Returns a pattern for the expressions that stand for `process.env`, and the code without the declarations of its aliases. */
+function resolveAliases(source: string, isOwn: (offset: number) => boolean): { readonly pattern: RegExp; readonly code: string } {
+  let code = source;
+  const takeNames = (pattern: string): string[] => {
+    const matches = [...code.matchAll(new RegExp(pattern, 'g'))].filter(({ index }) => isOwn(index));
+    for (const { 0: text, index } of matches) code = code.slice(0, index) + blank(text) + code.slice(index + text.length);
+    return matches.map(([, name = 'env']) => name);
+  };
+  const processNames = [
+    'process',
+    ...takeNames(String.raw`\bimport\s+(?:\*\s*as\s+)?([\w$]+)\s+from\s*${PROCESS_MODULE}`),
+    ...takeNames(String.raw`\b([\w$]+)\s*=\s*\w*require\(${PROCESS_MODULE}\)(?!\.)`),
+  ];
+  const processObject = String.raw`(?:\bglobal(?:This)?${OPTIONAL_MEMBER}process|\b_*require\(${PROCESS_MODULE}\)|${anyOf(processNames)})`;
+  const aliases = [
+    ...takeNames(
+      String.raw`\{[^{}]*?\benv\b(?:\s*(?:as|:)\s*([\w$]+))?[^{}]*\}\s*(?:from\s*${PROCESS_MODULE}|=\s*${processObject}(?![.?[]))`,
+    ),
+    ...takeNames(String.raw`(?<![.\w$])([\w$]+)\s*=\s*${processObject}${ENV_MEMBER}(?= *(?:[;,)\n]|as\b))`),
+  ];
+  const expressions = [processObject + ENV_MEMBER, ...aliases.map((alias) => `${anyOf([alias])}(?!:)`)];
+  return { pattern: new RegExp(expressions.join('|'), 'g'), code };
+}
+
+/** Returns the names that one use of the environment reads, given the code before and after it. */
+function namesRead(before: string, after: string): (string | null)[] {
+  const [, member, key] = NAMED_MEMBER.exec(after) ?? [];
+  const name = member ?? key ?? /["'](\w+)["']\s+in\s+$/.exec(before)?.[1];
+  if (name !== undefined) return /\bdelete\s+$/.test(before) ? [] : [name];
+  const destructured = /\{([^{}]*)\}\s*=\s*$/.exec(before)?.[1];
+  if (destructured === undefined || /^[.?[]/.test(after)) return [null];
+  const entries = destructured.replace(/\([^()]*\)/g, '').split(',');
+  return entries.filter((entry) => entry.trim() !== '').map((entry) => /^\s*["']?(\w+)/.exec(entry)?.[1] ?? null);
+}
+
+function variableReads(source: string, isOwn: (offset: number) => boolean): SourceRead[] {
+  const { pattern, code } = resolveAliases(source, isOwn);
+  const assigned = new Set<string | null | undefined>();
+  const reads = [...code.matchAll(pattern)].flatMap(({ 0: text, index: offset }): SourceRead[] => {
+    if (!isOwn(offset)) return [];
+    const after = code.slice(offset + text.length, offset + CONTEXT_LENGTH);
+    const [, member, key, assignment] = NAMED_MEMBER.exec(after) ?? [];
+    // A default, as in `env.A = env.A || 'a'`, still depends on the machine.
+    if (assignment !== undefined && !/^[^;]*\|\||^[^;]*\?\?/.test(after)) assigned.add(member ?? key);
+    return namesRead(code.slice(Math.max(0, offset - CONTEXT_LENGTH), offset), after).map((name) => ({ kind: 'variable', name, offset }));
+  });
+  return reads.filter(({ name }) => !assigned.has(name));
+}
+
+/** The bundler appends a number to a name that two files use. `exec` alone is also a method of regular expressions. */
+const CALLS = {
+  file: { module: /["'](node:)?fs["'/]/, call: /\b(?:readFile|readFileSync|createReadStream)\d*\(/g },
+  program: {
+    module: /["'](node:)?child_process["']/,
+    call: /(?:\b(?:spawn|spawnSync|execFile|execFileSync|execSync)|(?<![.\w])exec)\d*\(/g,
+  },
+} as const;
+
+/** The first literal of a call, which may be an argument of `join` or `resolve`. */
+const FIRST_LITERAL = /^(?:[\w.]+\((?:process\.cwd\(\), *)?)?["'`]([^"'`\n]+)/;
+
+function callReads(kind: keyof typeof CALLS, source: string, code: string): SourceRead[] {
+  if (!CALLS[kind].module.test(source)) return [];
+  return [...code.matchAll(CALLS[kind].call)].flatMap(({ 0: text, index: offset }) => {
+    const literal = FIRST_LITERAL.exec(source.slice(offset + text.length, offset + CONTEXT_LENGTH))?.[1];
+    const name = kind === 'program' ? literal?.split(' ')[0] : literal;
+    return name === undefined || name.includes('${') ? [] : [{ kind, name, offset }];
+  });
+}
+
+/** `isOwn` tells the author's code from that of the packages in a bundle. */
+export function readsOfJavaScript(source: string, isOwn: (offset: number) => boolean = () => true): SourceRead[] {
+  const code = withoutText(source);
+  const calls = [...callReads('file', source, code), ...callReads('program', source, code)];
+  return [...variableReads(code, isOwn), ...calls.filter(({ offset }) => isOwn(offset))];
+}
+
+/** The functions and tables of Python, Ruby, PHP, Perl, Go and Java. */
+const LOOKUP = /\b(?:environ(?:\.get)?|[gG]etenv|LookupEnv|ENV(?:\.fetch)?)[([{]\s*(?:["'](\w+)["'])?/g;
+/** By convention, only the names of environment variables are in upper case. */
+const SHELL_EXPANSION = /(?<!\\)\$\{?([A-Z][A-Z\d_]*)\b/g;
+const SHELL_OWN_NAMES = /^(BASH\w*|RANDOM|SECONDS|LINENO|IFS|OPTARG|OPTIND|PPID|E?UID|REPLY|PIPESTATUS)$/;
+
+export function readsOfOtherLanguage(source: string, isShell: boolean): SourceRead[] {
+  const code = source.replace(/(?:^|[ \t])(?:#|\/\/ ).*|"""[\s\S]*?"""/gm, blank);
+  const isSetByShell = (name: string): boolean =>
+    SHELL_OWN_NAMES.test(name) || new RegExp(String.raw`\b${name}=(?!.*\$\{?${name}\b)|\b(?:for|read)\b[\w -]* ${name}\b`).test(code);
+  return [...code.matchAll(isShell ? SHELL_EXPANSION : LOOKUP)].flatMap(({ 1: name, index: offset }): SourceRead[] =>
+    isShell && isSetByShell(name ?? '') ? [] : [{ kind: 'variable', name: name ?? null, offset }],
+  );
+}
