@@ -9,15 +9,21 @@ export interface SourceRead {
 }
 
 const COMMENT = /\/\/.*|\/\*[\s\S]*?\*\//;
-const STRING = /"(?:\\[\s\S]|[^"\\\n])*"|'(?:\\[\s\S]|[^'\\\n])*'/;
 /** A slash after an operand is a division. */
 const REGULAR_EXPRESSION = /\/(?<=(?:[(,=:[!&|?;{>]|\breturn|^) *\/)(?:\\.|\[(?:\\.|[^\]\\\n])*\]|[^/\\\n[])+\//;
-const TOKEN = new RegExp([COMMENT, STRING, REGULAR_EXPRESSION, /[`{}]/].map(({ source }) => source).join('|'), 'gm');
-/** From a backtick or a closing brace to the next substitution, or to the end of the template. */
-const TEMPLATE_TEXT = /[`}](?:\\[\s\S]|\$(?!\{)|[^`\\$])*(?:`|\$\{|$)/y;
-const QUOTED_NAME = /^(["'`])[\w:]+\1$/;
+const TOKEN = new RegExp([COMMENT, REGULAR_EXPRESSION, /["'`{}]/].map(({ source }) => source).join('|'), 'gm');
+const ESCAPE_OR_DELIMITER = /\\[\s\S]|["'`\n]|\$\{/g;
+const QUOTED_NAME = /^(["'`])[\w:]{1,200}\1$/;
 
-const blank = (text: string): string => text.replace(/[^\n]/g, ' ');
+const blank = (text: string): string => ' '.repeat(text.length);
+
+/** One pattern for a whole literal would overflow the stack on the text of a large imported file. */
+function literalAt(source: string, start: number, delimiters: readonly string[]): string {
+  ESCAPE_OR_DELIMITER.lastIndex = start + 1;
+  for (let match = ESCAPE_OR_DELIMITER.exec(source); match !== null; match = ESCAPE_OR_DELIMITER.exec(source))
+    if (delimiters.includes(match[0])) return source.slice(start, ESCAPE_OR_DELIMITER.lastIndex);
+  return source.slice(start);
+}
 
 /** Replaces comments and literals with spaces, except for strings that hold a single name. All offsets stay valid. */
 function withoutText(source: string): string {
@@ -27,10 +33,10 @@ function withoutText(source: string): string {
   TOKEN.lastIndex = 0;
   for (let match = TOKEN.exec(source); match !== null; match = TOKEN.exec(source)) {
     let [text] = match;
+    if (text === '"' || text === "'") text = literalAt(source, match.index, [text, '\n']);
     if (text === '{') isBraceOfTemplate.push(false);
     if (text === '`' || (text === '}' && isBraceOfTemplate.pop())) {
-      TEMPLATE_TEXT.lastIndex = match.index;
-      text = TEMPLATE_TEXT.exec(source)?.[0] ?? text;
+      text = literalAt(source, match.index, ['`', '${']);
       if (text.endsWith('${')) isBraceOfTemplate.push(true);
     }
     pieces.push(source.slice(end, match.index), text.length === 1 || QUOTED_NAME.test(text) ? text : blank(text));

@@ -43,6 +43,12 @@ it.each<[string, boolean, (string | null)[]]>([
   expect(readsOfOtherLanguage(source, isShell).map(({ name }) => name)).toEqual(names);
 });
 
+it('reads past the literals that a large imported file becomes', () => {
+  const rows = 'a,"b"\n'.repeat(100_000);
+  const source = `const csv = ${JSON.stringify(rows)}, text = \`${rows}\`, bytes = "${'A'.repeat(20_000_000)}";\nf(process.env.A);`;
+  expect(readsOfJavaScript(source).map(({ name }) => name)).toEqual(['A']);
+});
+
 it('finds the interpreter of a script', () => {
   const lines = ['#!/usr/bin/env node', '#! /usr/bin/env -S A=1 ruby -w', '#!/bin/sh -e', '\x7fELF'];
   expect(lines.map(interpreterOf)).toEqual(['node', 'ruby', '/bin/sh', undefined]);

@@ -1,6 +1,6 @@
 // What a launch says about the needs of real scenario files, on each kind of machine.
 
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, expect, it, onTestFinished } from 'vitest';
@@ -110,6 +110,12 @@ export default () => [readFileSync('${join(folder, 'config.ts')}'), readFileSync
   expect(warnings).toContain('reads REGION (config.ts:3, not set on this machine), TENANT (test.ts:5, set on this machine) from');
   expect(warnings).toMatch(/user\.vars\.REGION.*-e REGION.*\n.*config\.ts at run time \(test.ts:6\)[^\n]*$/);
   expect(warnings).not.toContain('acme');
+});
+
+it('names what a plug-in reads', async () => {
+  write({ 'plugin.ts': `${readFileSync('scenarios/plugins/tcp-connect.ts', 'utf8')}\nconsole.log(process.env.TENANT);` });
+  const warnings = await warningsOf("type: ./plugin.ts, behavior: { target: 'h.test:1' }");
+  expect(warnings).toMatch(/reads TENANT \(plugin.ts:\d+.*give the plug-in an option/);
 });
 
 it('finds the targets that only a hosts file defines', () => {
