@@ -47,11 +47,9 @@ import { hasNothingToReplay, removeSpools } from './spool-removal.ts';
 import { NodeDelivery } from './statistics/node-delivery.ts';
 import { NodeStatistics } from './statistics/statistics.ts';
 import { reportHandoverOf, reportKeepers } from './surviving-report.ts';
-import { createHealthMonitor } from './telemetry/health.ts';
-import { createStealMeter, createThrottlingMeter } from './telemetry/machine-limits.ts';
-import { monitorAllowances } from './telemetry/network-allowances.ts';
+import { createGeneratorMeters } from './telemetry/generator-meters.ts';
+import type { HealthMonitor } from './telemetry/health.ts';
 import { createNodeOutputs, type NodeOutputs, OUTPUTS_MS_MAX } from './telemetry/node-outputs.ts';
-import { createSwarmTimeMeter, measuresBetweenNodes } from './telemetry/swarm-time-meter.ts';
 import { createWindowCloser } from './telemetry/window-closer.ts';
 import { TroubleReporter } from './trouble/trouble-reporter.ts';
 import { createValueCipher, type ValueCipher } from './value-cipher.ts';
@@ -150,23 +148,16 @@ class RunningNode {
     const run = (): LoadedRun | null => this.#run;
     this.#leftovers = new Leftovers({ state: this.#state, clock, cipher: this.#cipher, run }, init);
     const note = (level: Note['level'], text: string): void => this.#notes.add({ kind: 'trouble', level, text });
-    const allowances = config.role === 'load' ? monitorAllowances({ warn: (text) => init.log.warn({ part: 'health' }, text) }) : null;
-    this.#health = createHealthMonitor(clock.nowMs(), {
-      watchesLoop: config.role === 'load',
-      cores: config.capabilities.cores,
-      allowances,
-      onPause: (message) => this.#troubles.incident(message),
-      throttling: config.role === 'load' ? createThrottlingMeter() : null,
-      steal: config.role === 'load' ? createStealMeter() : null,
-    });
+    const onPause = (message: string): void => this.#troubles.incident(message);
+    const meters = createGeneratorMeters({ state: this.#state, run, log: init.log, nowMs: clock.nowMs(), onPause });
+    this.#health = meters.health;
     this.#outputs = createNodeOutputs(init, { state: this.#state, run, status: () => this.#status(), note });
-    const swarmTime = createSwarmTimeMeter(() => this.#state.clock.errorMs);
     this.#windows = createWindowCloser({
       clock,
       health: this.#health,
       numberLast: init.restored.windowLast,
       toSwarmMs: (nowMs) => nowMs + this.#state.clock.offsetMs,
-      nodeSeries: (durationMs) => [...this.#ownSeries(durationMs), ...(measuresBetweenNodes(config.role, this.#run) ? swarmTime() : [])],
+      nodeSeries: (durationMs) => [...this.#ownSeries(durationMs), ...meters.takeSeries()],
       spool: async (frame, window) => {
         await store.putWindows(config.self, [frame]);
         this.#delivery.closed(frame);

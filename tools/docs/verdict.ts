@@ -9,7 +9,7 @@ const TAINTED_WINDOWS = [
   ['Lateness', "Endpoints started more than 250 ms late (p99), or a worker's event loop stalled for more than 250 ms."],
   ['CPU', "A worker used more than 95% of a core, or a container's limit throttled the node in more than 25% of the scheduler's periods."],
   ['Media', 'More than 5% of the media packets were sent over 20 ms late, or media could not be sent.'],
-  ['Network', 'Packets were dropped at a local socket or by EC2, or the node ran out of sockets.'],
+  ['Network', 'Packets were dropped at a local socket, EC2 queued or dropped more than a few, or the node ran out of sockets.'],
 ];
 
 export function verdictPage(): Page {

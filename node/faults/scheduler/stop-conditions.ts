@@ -105,7 +105,7 @@ function breachOf(evaluation: Evaluation, condition: Threshold): StopBreach | nu
   const { run, aggregate, t0Ms, fromMs, untilMs } = evaluation;
   const { metric, tags, aggregation } = condition;
   const windowMs = untilMs - fromMs;
-  const { selector, expression, unit, observed, limit, state, isUncertain } = evaluateThresholds(aggregate, [condition], {
+  const { selector, expression, unit, observed, limit, state, isUncertain, why } = evaluateThresholds(aggregate, [condition], {
     elapsedMs: windowMs,
     metrics: run.metrics,
   })[0]!;
@@ -118,6 +118,7 @@ function breachOf(evaluation: Evaluation, condition: Threshold): StopBreach | nu
     windowMs,
     atMs: Math.round(untilMs - t0Ms),
     ...(isUncertain && { isUncertain }),
+    ...(isUncertain && why !== undefined && { why }),
   };
   const withoutSamples = (why: string): StopBreach => ({ ...breach, observed: null, why });
   if (HOST_METRICS.some(({ name }) => name === metric)) {

@@ -33,19 +33,23 @@ export function noteMetAfterTakeover(results: readonly ThresholdResult[]): Note[
 const measuredOf = ({ selector, expression, observed, limit, unit }: ThresholdResult): string =>
   `${selector} ${expression}, measured ${formatMeasured(observed ?? 0, limit, unit)}`;
 
-export function stopBreachText({ selector, expression, observed, why, limit, unit, windowMs, atMs }: StopBreach): string {
+export function stopBreachText({ selector, expression, observed, why, limit, unit, windowMs, atMs, isUncertain }: StopBreach): string {
   const found = observed === null ? 'no samples' : `measured ${formatMeasured(observed, limit, unit)}`;
-  const detail = `${found} in the last ${formatElapsed(windowMs)}${why === undefined ? '' : `, and ${why}`}`;
+  const detail = `${found} in the last ${formatElapsed(windowMs)}${why === undefined || isUncertain ? '' : `, and ${why}`}`;
   return `the stop condition ${selector} ${expression} stopped the run at ${formatElapsed(atMs)}: ${detail}`;
 }
 
-export const UNCERTAIN_MISS = 'the generator was too busy to time some responses exactly, which can explain the excess';
+/** Takes a threshold or stop condition whose miss is uncertain. It has a reason of its own only if a network allowance explains it. */
+export const whyUncertain = ({ why }: { readonly why?: string | undefined }): string =>
+  why ?? 'the generator was too busy to time some responses exactly, which can explain the excess';
 
 /** Describes the stop condition and the thresholds whose miss is uncertain, or returns an empty string. */
 export function uncertainMissesText(thresholds: readonly ThresholdResult[], stopCondition: StopBreach | undefined): string {
-  const misses = thresholds.filter(({ isUncertain }) => isUncertain).map(measuredOf);
-  if (stopCondition?.isUncertain) misses.unshift(stopBreachText(stopCondition));
-  return misses.length === 0 ? '' : `inconclusive: ${truncatedList(misses, 3)}; ${UNCERTAIN_MISS}`;
+  const missed = thresholds.filter(({ isUncertain }) => isUncertain);
+  const stops = stopCondition?.isUncertain ? [stopCondition] : [];
+  const misses = [...stops.map(stopBreachText), ...missed.map(measuredOf)];
+  const reasons = new Set([...stops, ...missed].map(whyUncertain));
+  return misses.length === 0 ? '' : `inconclusive: ${truncatedList(misses, 3)}; ${[...reasons].join('; ')}`;
 }
 
 /** Returns the events for the changes in this evaluation. */

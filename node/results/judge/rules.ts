@@ -231,12 +231,16 @@ export const VERDICT_TABLE: readonly VerdictRule[] = [
   // This row comes last, so that it hides no certain failure.
   {
     code: 'latency-uncertain',
-    description: 'A threshold or stop condition on a latency was missed, but could hold with `ep_latency_uncertainty` subtracted.',
+    description:
+      'A threshold or stop condition on a latency was missed, but could hold with `ep_latency_uncertainty` subtracted. So could one on a latency or on packet loss without the packets of `net_allowance_exceeded`.',
     when: ({ thresholds, stopCondition }) => uncertainMissesText(thresholds, stopCondition) !== '',
     level: 'taint',
     exit: 'generatorOverloaded',
     message: ({ thresholds, stopCondition }) => uncertainMissesText(thresholds, stopCondition),
-    cause: ({ taintCause }) => taintCause,
+    cause: ({ thresholds, stopCondition, taintCause }) => {
+      const isAboveAllowance = [stopCondition, ...thresholds].some((miss) => miss?.isUncertain && miss.why !== undefined);
+      return isAboveAllowance ? 'network-allowance' : taintCause;
+    },
   },
   ...NOTE_RULES,
 ];

@@ -19,6 +19,7 @@ import { plannedLossesOf } from './fault-reasons.ts';
 import { wasOnlyBrieflyLate } from './lateness.ts';
 import { VERDICT_LIMITS } from './limits.ts';
 import { hasDiedUnderLoad, returnedNodesOf } from './missing-load.ts';
+import { allowanceNotes } from './network-allowance.ts';
 import { listenerNotes } from './notes/listener-notes.ts';
 import { lookupNotes } from './notes/lookup-notes.ts';
 import { runNotesOf } from './notes/run-notes.ts';
@@ -90,6 +91,7 @@ export const notesOf = (aggregate: Aggregate, facts: SummaryFacts, webrtc: Retur
   ...browserNotes(webrtc),
   ...listenerNotes(aggregate),
   ...lookupNotes(aggregate),
+  ...allowanceNotes(aggregate),
   ...tlsNotes(tlsSummary(aggregate, facts.nodes)),
   ...runNotesOf(aggregate, facts.groups, facts.types, facts.thresholds),
 ];

@@ -25,6 +25,7 @@ import { stageTime } from '../measure/stages.ts';
 import { isCertainMiss, isMissUncertain, seriesOf } from '../measure/uncertainty.ts';
 import { partAfterWarmUp } from '../measure/warm-up.ts';
 import type { ThresholdResult } from '../schemas/summary-types.ts';
+import { allowanceExplanation } from './network-allowance.ts';
 
 export interface ThresholdContext {
   /** Time for which the load has run since T0. */
@@ -180,6 +181,10 @@ function evaluateOne(aggregate: Aggregate, threshold: Threshold, context: Thresh
     : withPerNodeRule(plain, threshold, found);
   if (result.state === 'fail' && found?.kind === 'trend' && isMissUncertain(aggregate, threshold, found.histogram, names))
     return { ...result, isUncertain: true };
+  if (result.state === 'fail' && found !== null && declared !== undefined) {
+    const explanation = allowanceExplanation(aggregate, { ...threshold, limit: result.limit }, declared, found);
+    if (explanation !== null) return { ...result, isUncertain: true, why: explanation };
+  }
   if (result.state === 'fail' || !mayLackSamples(aggregate, recordedNames(metric, context.metrics), tags)) return result;
   return { ...result, observed: null, state: 'no-samples', why: 'unknown, because samples lost their tags to a cardinality limit' };
 }

@@ -65,6 +65,10 @@ function holdsWithGain({ aggregation, operator, limit }: Threshold, samples: His
   return withinLimit > 0 && withinLimit * 100 >= percentile * samples.count;
 }
 
+/** Whether an upper limit would hold if a number of samples were shorter by up to the same time each. */
+export const holdsWithoutDelays = (threshold: Threshold, samples: Histogram, delays: Bucket): boolean =>
+  holdsWithGain(threshold, samples, gainOf(threshold, bucketsOf(samples), [delays]));
+
 /** A series that lacks one of these tags can belong to any of its values. */
 const mayBeSameRequest = (left: Tags, right: Tags): boolean =>
   ['group', 'name'].every((tag) => left[tag] === undefined || right[tag] === undefined || left[tag] === right[tag]);

@@ -38,7 +38,9 @@ export const thresholdResultSchema = named(
     observed: nullable(numeric('Measured value in `unit`; rates are fractions from 0 to 1. Null if there are no samples.')),
     limit: numeric('The limit, in `unit`.'),
     state: z.enum(['pass', 'fail', 'no-samples']).describe('Current state.'),
-    isUncertain: flag('Set if the limit was missed, but the recorded uncertainty of the latencies can explain that.').optional(),
+    isUncertain: flag(
+      'Set if the limit was missed, but the recorded uncertainty of the latencies, or what `why` names, can explain that.',
+    ).optional(),
     abortOnFail: flag('Whether the run ends when the threshold fails.'),
     nearestRank: numeric(
       'For a percentile of a k6 script, which is interpolated as in k6: the value by the method of the tables.',
@@ -46,7 +48,9 @@ export const thresholdResultSchema = named(
     swarmValue: numeric(
       'For a threshold on a swarm-wide gauge that holds only for one group on one node: the value of the whole swarm.',
     ).optional(),
-    why: text('For a threshold on faults or node labels, the reason why no value was observed, such as "never recovered".').optional(),
+    why: text(
+      'The reason why no value was observed, such as "never recovered", or why a network allowance makes a miss uncertain.',
+    ).optional(),
   }),
 );
 

@@ -6,6 +6,14 @@ import { LOST_PART } from './lost-parts.ts';
 /** A worker whose event loop stalled this long no longer generated its load as planned. */
 export const WORKER_LOOP_DELAY_MS_MAX = 250;
 
+/** A second is tainted if the packets above one network allowance of EC2 exceed both limits. */
+export const ALLOWANCE_LIMITS = {
+  /** Of all packets. More loss than this slows TCP and degrades media, so the target no longer gets its load. */
+  packetFractionMax: 0.01,
+  /** One initial congestion window (RFC 6928). Under a light load, a single burst would otherwise exceed the fraction. */
+  packetsMax: 10,
+} as const;
+
 /** The reasons of a window in which the generator was late, but lost nothing. Stored runs hold these texts. */
 export const LATENESS = {
   endpoints: 'endpoints started late',
@@ -79,8 +87,9 @@ export const TAINT_CAUSES = {
   'network-allowance': {
     reason: "EC2 dropped or queued packets above the instance's network allowance",
     detection:
-      'On EC2, an `*_allowance_exceeded` counter of the ENA driver increased. `ethtool -S` ' +
-      'is read once a second, and the following second is marked.',
+      `On EC2, an \`*_allowance_exceeded\` counter of the ENA driver rose by more than ${ALLOWANCE_LIMITS.packetsMax} in a second, and by ` +
+      `more than ${ALLOWANCE_LIMITS.packetFractionMax * 100}% of all packets unless it is \`conntrack\` or \`linklocal\`. ` +
+      'The following second is marked. Fewer packets give a note, unless they can explain a missed threshold.',
     advice: 'use more instances, or a larger or network-optimized type such as c6in; the full summary names the exceeded allowance',
   },
   'cpu-steal': {

@@ -33,6 +33,7 @@ export const METRIC = {
   cost: 'cost_usd',
   costPerHour: 'cost_usd_per_hour',
   swarmTimeError: 'swarm_time_error',
+  allowanceExceeded: 'net_allowance_exceeded',
   /** Derived from GroupLoad. */
   active: 'ep_active',
   planned: 'ep_planned',
@@ -49,6 +50,7 @@ export const GENERATOR_METRICS: readonly string[] = [
   METRIC.generatorDelay,
   METRIC.latencyUncertainty,
   METRIC.swarmTimeError,
+  METRIC.allowanceExceeded,
 ];
 
 /** A worker stops counting `ep_failing_rows` here, because it must remember each endpoint. */
@@ -231,6 +233,13 @@ export const BUILTIN_METRICS: readonly MetricDeclaration[] = [
     kind: 'trend',
     unit: 'ms',
     help: "error of the nodes' swarm time, for endpoint types that measure times between nodes",
+  },
+  {
+    name: METRIC.allowanceExceeded,
+    kind: 'counter',
+    unit: 'count',
+    help: "packets that EC2 queued or dropped under load, because they exceeded a network allowance of a node's instance",
+    tags: ['allowance'],
   },
   {
     name: METRIC.seriesOverflow,

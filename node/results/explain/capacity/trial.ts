@@ -6,7 +6,7 @@
 import { LOST_SESSIONS_LIMIT } from '../../../stats/default-thresholds.ts';
 import { mean, sum } from '../../../stats/numbers.ts';
 import { formatMeasured, formatNumber } from '../../../stats/units.ts';
-import { UNCERTAIN_MISS } from '../../judge/breaches.ts';
+import { whyUncertain } from '../../judge/breaches.ts';
 import { proportionEstimate } from '../../judge/compare/sampling-error.ts';
 import { VERDICT_LIMITS } from '../../judge/limits.ts';
 import { isCertainMiss } from '../../measure/uncertainty.ts';
@@ -158,7 +158,7 @@ function findProblem(trial: Trial, { thresholds, losses }: Evaluation, isFinal: 
   }
   if (shortfall !== null) return ['broke', shortfall];
   const uncertain = thresholds.find(({ isUncertain }) => isUncertain);
-  if (uncertain !== undefined) return ['generator', `${formatEvaluatedThreshold(uncertain)}, but ${UNCERTAIN_MISS}`];
+  if (uncertain !== undefined) return ['generator', `${formatEvaluatedThreshold(uncertain)}, but ${whyUncertain(uncertain)}`];
   const empty = thresholds.find(({ state }) => state === 'no-samples');
   if (empty !== undefined) return ['unjudged', formatEvaluatedThreshold(empty)];
   return absent > Math.max(1, VERDICT_LIMITS.missingLoadFractionMax * users)

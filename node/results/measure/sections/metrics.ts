@@ -35,6 +35,7 @@ export const UNCATEGORIZED_METRICS: readonly string[] = [
   METRIC.seriesOverflow,
   METRIC.errorOverflow,
   METRIC.outOfRange,
+  METRIC.allowanceExceeded,
   METRIC.generatorDelay,
   METRIC.latencyUncertainty,
   METRIC.cost,

@@ -4,7 +4,7 @@
 
 import { ok } from '../../../base/errors.ts';
 import { formatMeasured, formatValue } from '../../../stats/units.ts';
-import { stopBreachText, UNCERTAIN_MISS } from '../../judge/breaches.ts';
+import { stopBreachText, whyUncertain } from '../../judge/breaches.ts';
 import type { BudgetResult, BudgetVerdict } from '../../judge/compare/evaluate.ts';
 import type { GateBudget, Summary, ThresholdResult } from '../../schemas/summary-types.ts';
 import { budgetChange, undecidedSentence } from '../view/differences.ts';
@@ -50,8 +50,8 @@ const failureOf = ({ state, observed, limit, unit, why = 'no samples' }: Thresho
   state === 'pass' ? null : observed === null ? why : `measured ${formatMeasured(observed, limit, unit)}`;
 
 /** An uncertain miss taints the run, which the test case of the run reports. */
-const outcomeOf = (failure: string | null, isUncertain = false): Omit<TestCase, 'name'> =>
-  isUncertain ? { failure: null, skipped: `inconclusive: ${failure}, but ${UNCERTAIN_MISS}` } : { failure };
+const outcomeOf = (failure: string | null, miss: Pick<ThresholdResult, 'isUncertain' | 'why'>): Omit<TestCase, 'name'> =>
+  miss.isUncertain ? { failure: null, skipped: `inconclusive: ${failure}, but ${whyUncertain(miss)}` } : { failure };
 
 /** If one of these decides the verdict, the test cases of the budgets report the failure. */
 const BUDGET_REASONS: ReadonlySet<string | undefined> = new Set(['budget-failed', 'budget-inconclusive']);
@@ -67,15 +67,13 @@ export function junitText(summary: Summary): string {
   const seconds = run.durationMs / 1000;
   const thresholdCases = thresholds.map((result) => ({
     name: `${result.selector} ${result.expression}`,
-    ...(verdict.isPartial === true ? UNDECIDED : outcomeOf(failureOf(result), result.isUncertain)),
+    ...(verdict.isPartial === true ? UNDECIDED : outcomeOf(failureOf(result), result)),
   }));
   const reasons = verdict.reasons.filter(({ level, code }) => level !== 'note' || code === 'one-node').map(({ message }) => message);
   const unhealedCases = unhealedFaults(summary).map(({ text, commands }) => ({ name: 'healed', failure: [text, ...commands].join('\n') }));
   const stop = run.stopCondition;
   const stopCases =
-    stop === undefined
-      ? []
-      : [{ name: `stop condition ${stop.selector} ${stop.expression}`, ...outcomeOf(stopBreachText(stop), stop.isUncertain) }];
+    stop === undefined ? [] : [{ name: `stop condition ${stop.selector} ${stop.expression}`, ...outcomeOf(stopBreachText(stop), stop) }];
   const gateCases = (summary.command?.gate?.budgets ?? []).map((budget) => gateCase(budget, verdict.exit === 'inconclusive'));
   // Faults can fail a run for reasons that no threshold covers.
   const isExplainedByThreshold =

@@ -8,7 +8,7 @@ import { mostFrequentTaintCause } from '../../../../node/results/schemas/taint-c
 import { createHealthMonitor } from '../../../../node/runtime/telemetry/health.ts';
 import { monitorAllowances } from '../../../../node/runtime/telemetry/network-allowances.ts';
 
-const statistics = (bandwidthIn: number, conntrack: number): string => `NIC statistics:
+const statistics = (bandwidthIn: number, conntrack: number, packets = 0): string => `NIC statistics:
      tx_timeout: 0
      bw_in_allowance_exceeded: ${bandwidthIn}
      bw_out_allowance_exceeded: 0
@@ -16,7 +16,9 @@ const statistics = (bandwidthIn: number, conntrack: number): string => `NIC stat
      conntrack_allowance_exceeded: ${conntrack}
      linklocal_allowance_exceeded: 0
      conntrack_allowance_available: ${136_812 + bandwidthIn}
-     queue_0_tx_cnt: ${1000 + bandwidthIn}
+     queue_0_tx_cnt: ${1000 + packets / 2}
+     queue_0_tx_bytes: ${packets * 700}
+     queue_1_rx_cnt: ${packets / 2}
 `;
 
 /** The mock ethtool prints one of `readings` per call, and fails for null and after the last one. */
@@ -39,9 +41,10 @@ function machineWith(driver: string, readings: readonly (string | null)[]) {
   return { allowances, warnings, calls: () => readFileSync(calls, 'utf8').split('\n').slice(0, -1) };
 }
 
-it('taints one window for each reading in which a counter grew', async () => {
-  // The counters start above zero, one reading fails, and a driver reset clears them.
-  const readings = [statistics(90, 0), statistics(90, 0), statistics(95, 0), null, statistics(95, 3), statistics(0, 0)];
+const CAUSE = "EC2 dropped or queued packets above the instance's network allowance";
+
+/** Returns the reasons of the tainted windows, and the packets counted for each allowance. */
+async function monitor(readings: readonly (string | null)[]) {
   const { allowances, calls } = machineWith('ena', readings);
   const health = createHealthMonitor(0, { watchesLoop: false, cores: 2, allowances });
   const tainted: (readonly string[])[] = [];
@@ -53,13 +56,34 @@ it('taints one window for each reading in which a counter grew', async () => {
     },
     { interval: 20, timeout: 20_000 },
   );
-  const cause = "EC2 dropped or queued packets above the instance's network allowance";
-  expect(tainted.filter((reasons) => reasons.length > 0)).toEqual([
-    ['bw_in_allowance_exceeded', cause],
-    ['conntrack_allowance_exceeded', cause],
-  ]);
-  expect(mostFrequentTaintCause({ [cause]: 2 })).toBe('network-allowance');
   expect(new Set(calls())).toEqual(new Set(['-S ens5']));
+  const counted = Object.fromEntries(allowances.takeSeries().map(({ tags, data }) => [tags.allowance, data.sum]));
+  return { tainted: tainted.filter((reasons) => reasons.length > 0), counted };
+}
+
+it('taints one window for each reading in which a counter grew by more than a few packets', async () => {
+  // The counters start above zero, one reading fails, and a driver reset clears them.
+  const readings = [statistics(90, 0), statistics(90, 0), statistics(140, 0, 1000), null, statistics(140, 30, 1000), statistics(0, 0)];
+  expect(await monitor(readings)).toEqual({
+    tainted: [
+      ['bw_in_allowance_exceeded', CAUSE],
+      ['conntrack_allowance_exceeded', CAUSE],
+    ],
+    counted: { bw_in: 50, conntrack: 30 },
+  });
+  expect(mostFrequentTaintCause({ [CAUSE]: 2 })).toBe('network-allowance');
+});
+
+it.each([
+  ['one packet of 40', statistics(1, 0, 40), { bw_in: 1 }, false],
+  ['a microburst under heavy load', statistics(900, 0, 100_000), { bw_in: 900 }, false],
+  ['a steady excess under heavy load', statistics(1100, 0, 100_000), { bw_in: 1100 }, true],
+  ['three dropped connection attempts', statistics(0, 3, 100_000), { conntrack: 3 }, false],
+  ['a full connection table under heavy load', statistics(0, 200, 100_000), { conntrack: 200 }, true],
+  ['many packets of an unknown total', statistics(50, 0), { bw_in: 50 }, true],
+])('counts %s', async (_, reading, counted, isTainted) => {
+  const result = await monitor([statistics(0, 0), reading]);
+  expect([result.counted, result.tainted.length > 0]).toEqual([counted, isTainted]);
 });
 
 it('warns once when the counters cannot be read', () => {

@@ -67,7 +67,8 @@ export function Thresholds({ thresholds, isForming = false }: ThresholdsProps) {
               />
               <div class="threshold-foot dim">
                 <span>
-                  {threshold.why ?? `now ${measured}`} · limit {formatValue(limit, unit)}
+                  {threshold.why === undefined || threshold.isUncertain ? `now ${measured}` : threshold.why} · limit{' '}
+                  {formatValue(limit, unit)}
                   {abortOnFail ? ' · ends the run' : ''}
                 </span>
                 <span>{margin === null ? '' : `${displayPercent(Math.abs(margin))} ${margin >= 0 ? 'margin' : 'over'}`}</span>
