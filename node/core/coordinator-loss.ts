@@ -3,11 +3,13 @@
 // RETURN_MARGIN_MS; otherwise it is lost, and a run with the policy `terminate` ends. Each term has a separate
 // deadline, which later terms do not extend.
 
+import { formatElapsed } from '../stats/units.ts';
 import { append } from './append.ts';
 import type { Effects } from './events.ts';
 import { type EndReason, type NodeId, RELEASED_SHARDS } from './messages.ts';
 import { isSoleVoter } from './quorum.ts';
 import type { NodeState } from './state.ts';
+import { nodeName } from './view.ts';
 
 /** Allowance for a returning coordinator to learn of its successor, and for its entry to propagate. */
 const RETURN_MARGIN_MS = 2000;
@@ -65,17 +67,25 @@ export function isWithinCoordinatorTimeout({ chain, config, coordinators, nowMs,
   return supersededMs.entries().some(([term, sinceMs]) => coordinators.get(term)?.node === node && nowMs - sinceMs <= limitMs);
 }
 
-export const coordinatorLossEnd = (term: number): { reason: EndReason; message: string } => ({
-  reason: 'coordinator-lost',
-  message: `the coordinator of term ${term} was lost`,
-});
+const machineName = (state: NodeState, node: NodeId): string =>
+  node === state.config.founder ? "the operator's machine" : nodeName(state, node);
+
+/** Takes a term that `lostTerm` returned. */
+export function coordinatorLossEnd(state: NodeState, term: number): { reason: EndReason; message: string } {
+  const { config, coordinators } = state;
+  const name = machineName(state, coordinators.get(term)!.node);
+  const event = `${name} was out of contact with the other nodes for more than ${formatElapsed(returnWithinMs(config))}`;
+  return { reason: 'coordinator-lost', message: `${event}; --on-coordinator-loss reelect lets a run continue without it` };
+}
 
 /**
  * A sole voter has no successor to detect its absence, so it checks its own stall. Seed-led runs are exempt, because
  * their nodes share the machine and stalled with it.
  */
-export function noteOwnStall({ chain, config, leader }: NodeState, stalledMs: number): void {
+export function noteOwnStall(state: NodeState, stalledMs: number): void {
+  const { chain, config, leader } = state;
   if (leader === null || config.isLedBySeed === true || !isSoleVoter(chain.committee, config.self) || chain.phase !== 'running') return;
-  if (chain.manifest?.onCoordinatorLoss === 'terminate' && stalledMs > returnWithinMs(config))
-    leader.abort ??= coordinatorLossEnd(leader.term);
+  if (chain.manifest?.onCoordinatorLoss !== 'terminate' || stalledMs <= returnWithinMs(config)) return;
+  const event = `${machineName(state, config.self)} was suspended or stalled for ${formatElapsed(stalledMs)}`;
+  leader.abort ??= { reason: 'coordinator-lost', message: `${event}; a longer --coordinator-timeout lets a run wait for it` };
 }

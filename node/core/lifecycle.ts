@@ -212,7 +212,7 @@ function admitJoiners(state: NodeState, effects: Effects, leader: LeaderState): 
 function advanceRunning(state: NodeState, effects: Effects, leader: LeaderState): void {
   const { chain, plan } = state;
   const lost = lostTerm(state);
-  const endCondition = lost === null ? commonEndCondition(state, leader) : coordinatorLossEnd(lost);
+  const endCondition = lost === null ? commonEndCondition(state, leader) : coordinatorLossEnd(state, lost);
   if (endCondition !== null) return endRun(state, effects, leader, endCondition.reason, endCondition.message);
   // A coordinator that cannot load the plan resigns, and must not move T0 before it does.
   if (plan === null || chain.t0SwarmMs === null) return;
@@ -243,7 +243,7 @@ function advanceDraining(state: NodeState, effects: Effects, leader: LeaderState
   // A coordinator that disappeared shortly before the planned end still gets its full timeout to return.
   if (reason === 'completed' && leader.evaluation === 'no' && absentTerms(state).length > 0) {
     const lost = lostTerm(state);
-    if (lost !== null) endRun(state, effects, leader, 'coordinator-lost', coordinatorLossEnd(lost).message);
+    if (lost !== null) endRun(state, effects, leader, 'coordinator-lost', coordinatorLossEnd(state, lost).message);
     return;
   }
   if (leader.evaluation === 'no') {

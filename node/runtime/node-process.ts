@@ -48,7 +48,6 @@ import { NodeDelivery } from './statistics/node-delivery.ts';
 import { NodeStatistics } from './statistics/statistics.ts';
 import { reportHandoverOf, reportKeepers } from './surviving-report.ts';
 import { createGeneratorMeters } from './telemetry/generator-meters.ts';
-import type { HealthMonitor } from './telemetry/health.ts';
 import { createNodeOutputs, type NodeOutputs, OUTPUTS_MS_MAX } from './telemetry/node-outputs.ts';
 import { createWindowCloser } from './telemetry/window-closer.ts';
 import { TroubleReporter } from './trouble/trouble-reporter.ts';

@@ -34,6 +34,8 @@ const STEADY_TICKS = 10;
 /** After a wake-up, some hosts may be reachable before others. This many queries outlast the provider's memory of dead hosts. */
 const DOUBTFUL_QUERIES_MAX = 4;
 const INCOMPLETE_OUTPUTS = 'the outputs of --out that receive samples lack those of the time when this machine was out of contact';
+const WAITING_WITH_FULL_DISK =
+  "this machine's disk is full, and the run continues without it; free some space for the report, or press Ctrl-C to end the run";
 
 type RunEnd = NodeExit & { readonly summary?: Summary };
 
@@ -162,19 +164,24 @@ class Absence implements AbsenceWatch {
     this.#hasNodeExited = true;
     if (this.#isCancelled || holdsSwarmReport(runFolder)) return nodeEnd;
     const isCutOff = ['quorumLost', 'budgetReached'].includes(nodeEnd.exit) && nodeEnd.hasSurvivingReport !== true;
-    const needed = role === 'voter' && isCutOff ? votersNeeded(this.#init) : null;
-    if (needed !== null) await Promise.race([this.#awaitRunEnd(needed), this.#cancelled.promise]);
-    if (this.#isCancelled) return { exit: 'stoppedByOperator', message: 'interrupted while this machine was out of contact with the run' };
     const isBilled = record.places.some(({ cloud }) => cloudOf(fleet, cloud).reports === undefined);
+    // A node with a full disk hands over under either policy. Hosts keep the report until it can be fetched.
+    const isUnderWay = !['forming', 'sealed'].includes(seed.node.status().phase);
+    const hasHandedOver = nodeEnd.exit === 'storageFailed' && isUnderWay && role !== 'observer' && !isBilled;
+    const needed = (role === 'voter' && isCutOff) || hasHandedOver ? votersNeeded(this.#init) : null;
+    const waitingText = hasHandedOver ? WAITING_WITH_FULL_DISK : WAITING_OUT_OF_CONTACT;
+    if (needed !== null) await Promise.race([this.#awaitRunEnd(needed, waitingText), this.#cancelled.promise]);
+    if (this.#isCancelled) return { exit: 'stoppedByOperator', message: 'interrupted while this machine was out of contact with the run' };
     await Promise.race([this.#fetchFromDisks(), this.#cancelled.promise, ...(isBilled ? [fleet.sleep(SWARM_COLLECTION_MS_MAX)] : [])]);
     const own = seed.node.report()?.summary;
     const isOwnComplete = own !== undefined && own.run.madeAloneBy === undefined;
     const fetched = adoptSwarmReport(runFolder) ?? (needed === null ? null : readSwarmSummary(runFolder));
     if (isOwnComplete || nodeEnd.summary !== undefined) return nodeEnd;
     if (fetched !== null) {
-      err(`${ENDED_OUT_OF_CONTACT}; the report is from its instances`);
+      const message = hasHandedOver ? 'the run ended without this machine, whose disk was full' : ENDED_OUT_OF_CONTACT;
+      err(`${message}; the report is from its instances`);
       const summary = withOutputFailures(fetched, this.#init.hasSampleOutputs ? [INCOMPLETE_OUTPUTS] : []);
-      return { exit: fetched.verdict.exit, message: ENDED_OUT_OF_CONTACT, summary };
+      return { exit: fetched.verdict.exit, message, summary };
     }
     const mayHaveContinued = (needed !== null || role === 'observer') && (!this.#hasSeenSurvivors || this.#init.isOverdue());
     // An observer may hold a surviving voter's report instead of its own.
@@ -184,7 +191,7 @@ class Absence implements AbsenceWatch {
   }
 
   /** Resolves when too few instances are left for the run, its report has arrived, or it is overdue. Until then, silence proves nothing. */
-  async #awaitRunEnd(needed: number): Promise<void> {
+  async #awaitRunEnd(needed: number, waitingText: string): Promise<void> {
     const { fleet, record, runFolder, isOverdue } = this.#init;
     const hasLostQuorum = createQuorumLossCheck(needed);
     const isOver = (): boolean => this.#isCancelled || fleet.wallNowMs() >= record.expiresWallMs;
@@ -192,7 +199,7 @@ class Absence implements AbsenceWatch {
     for await (const census of pollCensus(fleet, record, { pollMs: QUERY_MS, isOver })) {
       const areTooFewLeft = hasLostQuorum(countOf(census));
       if (areTooFewLeft && areAllGone(census)) return;
-      if (!isAnnounced) err(WAITING_OUT_OF_CONTACT);
+      if (!isAnnounced) err(waitingText);
       isAnnounced = true;
       const reached = await reachSwarm(this.#init);
       if (reached.ok) {

@@ -1,7 +1,7 @@
 // Saves the boot logs of a launch that has failed, because the teardown destroys them, and picks the lines that explain
 // the failure. Instances are billed in the meantime, so the number of logs and the time for them are limited.
 
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
 import { BOOT_LOG_LINES_MAX, isAlive } from '../../../bootstrap/cloud.ts';
@@ -44,6 +44,8 @@ export interface BootLogOptions {
   readonly isEndedOnly?: boolean;
   readonly signal?: AbortSignal;
 }
+
+export const hasBootLogs = (runFolder: string): boolean => existsSync(join(runFolder, FOLDER));
 
 type BootLogContext = Pick<LaunchContext, 'clouds' | 'runFolder' | 'prepared'>;
 

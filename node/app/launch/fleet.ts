@@ -17,8 +17,7 @@ import { plural } from '../../stats/units.ts';
 import { finish, finishWithProblems } from '../finish.ts';
 import type { Seed } from '../run/compose-seed.ts';
 import { type DriveRunOptions, driveRun, type ManagedNodes } from '../run/drive-run.ts';
-import type { PreparedRun } from '../run/prepare-run.ts';
-import { timeLimitMs } from '../run/submit-run.ts';
+import { isReelecting, timeLimitMs } from '../run/submit-run.ts';
 import { watchAbsence } from './absence.ts';
 import { saveBootLogs } from './boot-logs.ts';
 import { capacityShortfall } from './capacity.ts';
@@ -35,7 +34,7 @@ import { FORWARDING_LINE } from './return-path.ts';
 import { createTakeover, type Takeover } from './takeover.ts';
 import { createLaunchTeardown, exitAfterTeardown, terminateAndRethrow, unconfirmedTeardown } from './teardown.ts';
 import { type TerminationWatchOptions, watchTerminations } from './terminated-instances.ts';
-import type { LaunchContext, LaunchFlags } from './types.ts';
+import type { LaunchContext } from './types.ts';
 
 /** Time for remote nodes to deliver their last windows after "stop now". Later data is lost. */
 const STOP_MS_MAX = 20_000;
@@ -115,11 +114,14 @@ function toNotRecordedFailure(error: Error): Result<never> {
 
 /** Ends a launch that did not reach its run. Problems found before anything was requested count as bad configuration. */
 export async function abandonLaunch(seed: Seed | null, problems: readonly Problem[]): Promise<void> {
-  seed?.node.signal('now');
-  await seed?.exited;
   const codes = new Set<string>(problems.map(({ code }) => code));
-  const exit: ExitName = codes.has('QUILT_LAUNCH_SHORT') ? 'capacityNeverReached' : 'badConfiguration';
-  finishWithProblems(problems, codes.has('QUILT_LAUNCH_INTERRUPTED') ? 'stoppedByOperator' : exit);
+  const failure: ExitName = codes.has('QUILT_LAUNCH_SHORT') ? 'capacityNeverReached' : 'badConfiguration';
+  const exit = codes.has('QUILT_LAUNCH_INTERRUPTED') ? 'stoppedByOperator' : failure;
+  // The seed's report, which is kept beside boot logs, would otherwise blame a lost coordinator.
+  const reportedExit = exit === 'stoppedByOperator' ? exit : 'capacityNeverReached';
+  seed?.node.signal('now', { exit: reportedExit, reason: 'the launch ended before its instances had joined', graceMsMax: 0 });
+  await seed?.exited;
+  finishWithProblems(problems, exit);
 }
 
 export interface FleetRunOptions {
@@ -235,9 +237,6 @@ const shortfallAdvice = ({ minNodes, requests }: LaunchContext): string =>
 const interruptedTeardownLine = (interrupts: number, runId: string): string =>
   interrupts > 2 ? 'leaving' : `terminating the instances now; a third interrupt leaves them to quilt-swarm reap ${runId}`;
 
-export const isReelecting = (flags: LaunchFlags, prepared: PreparedRun): boolean =>
-  (flags.onCoordinatorLoss ?? prepared.scenario.policies.onCoordinatorLoss) === 'reelect';
-
 async function watchTakeover(
   takeover: Takeover,
   { node }: Seed,
@@ -282,6 +281,7 @@ export async function runOnFleet(context: LaunchContext, options: FleetRunOption
   const launched = await launchRunInstances(context, { ...clouds.fleet, journal: takeover.journal }, options);
   if (!launched.ok) return abandonLaunch(seed, launched.problems);
   launchInterrupts.release();
+  context.onRunBegins();
   const { record, open } = launched.value;
   const delivered = open?.completed ?? Promise.resolve(launched.value);
   printStarting(launched.value);

@@ -65,6 +65,8 @@ export interface LaunchContext extends LaunchLayout, Pick<LaunchCost, 'lifeMs' |
   readonly extras: Extras;
   readonly gate: RunGate | undefined;
   readonly remoteScouts: RemoteScouts;
+  /** Called once the instances exist. A launch that ends before that leaves no run. */
+  readonly onRunBegins: () => void;
   readonly openConsole: OpenConsole;
   readonly controlled: ControlledRun | undefined;
   readonly artifacts: ArtifactsOptions | undefined;

@@ -27,11 +27,12 @@ import { summaryText } from '../run-report.ts';
 import { leaveOnSignals, onSignals } from '../signals.ts';
 import type { Seed } from './compose-seed.ts';
 import { concludeRun, type RunGate } from './conclude-run.ts';
+import { watchContactGaps } from './contact-gap.ts';
 import { leaveReport } from './leave-report.ts';
 import { startLiveDashboard, wantsColor } from './live-dashboard.ts';
 import type { PreparedRun } from './prepare-run.ts';
 import { listenToRunKeys } from './run-keys.ts';
-import { type ManifestFlags, submitCommand, submitRun } from './submit-run.ts';
+import { isReelecting, type ManifestFlags, submitCommand, submitRun } from './submit-run.ts';
 
 export const STILL_UPLOADING = 'the run is over and its artifacts are being uploaded; press Ctrl-C again to skip the rest';
 
@@ -72,7 +73,7 @@ export interface DriveRunOptions {
   readonly prepared: PreparedRun | null;
   /** Folder that holds the operator's key. */
   readonly folder: string;
-  readonly flags: RunFlags & ManifestFlags;
+  readonly flags: RunFlags & ManifestFlags & { readonly coordinatorTimeout?: number | undefined };
   /** Absent if the run is not compared with a baseline. */
   readonly gate?: RunGate | undefined;
   /** Set if instances are already tagged with the run ID. */
@@ -126,7 +127,9 @@ export async function driveRun(
       : listenToRunKeys({ runId, sendCommand, status: () => node.status(), interrupt: runStopper.interrupt, print });
   const closeConsole = await openConsole(flags, { folder, canSteer: true, print });
 
+  const contactGaps = watchContactGaps({ clock, status: () => node.status(), coordinatorTimeoutMs: flags.coordinatorTimeout });
   const nodeExit = await seed.exited;
+  contactGaps.stop();
   runStopper?.markLeft();
   dashboard?.stop();
   stopKeys?.();
@@ -166,6 +169,7 @@ export async function driveRun(
     const commandExit = await concludeRun({ folder, exit, summary, message, flags, gate, nodesGone, teardownProblems }).finally(
       closeConsole,
     );
+    for (const line of contactGaps.explain(summary?.run.end, isReelecting(flags, prepared))) err(line);
     if (managed === null) for (const line of reportLocationLines(folder)) err(line);
     if (!areK6FilesFirst) await writeK6Summaries();
     return commandExit;

@@ -47,3 +47,6 @@ export function submitRun(seed: Seed, { runId, prepared, flags, shareBundle }: S
   for (const fault of scenario.faultSchedule?.faults ?? []) submitCommand(seed, { order: 'fault', runId, fault: permitCommandOf(fault) });
   submitCommand(seed, { order: 'manifest', manifest });
 }
+
+export const isReelecting = (flags: ManifestFlags, prepared: PreparedRun): boolean =>
+  (flags.onCoordinatorLoss ?? prepared.scenario.policies.onCoordinatorLoss) === 'reelect';

@@ -25,7 +25,7 @@ import { finishWithProblems, runCommand, wholeNumber } from '../../app/finish.ts
 import { gateOptions } from '../../app/history/gate-flags.ts';
 import { runGateOf } from '../../app/history/run-gate.ts';
 import { missingRoles } from '../../app/launch/artifact-role.ts';
-import { saveBootLogs } from '../../app/launch/boot-logs.ts';
+import { hasBootLogs, saveBootLogs } from '../../app/launch/boot-logs.ts';
 import { tooSmallProblem } from '../../app/launch/capacity.ts';
 import { type OpenClouds, openClouds, withCollector } from '../../app/launch/clouds.ts';
 import {
@@ -38,7 +38,7 @@ import {
 } from '../../app/launch/committee.ts';
 import { confirmCost, costOfLaunch, limitsOf } from '../../app/launch/cost.ts';
 import { extraCas } from '../../app/launch/extra-cas.ts';
-import { abandonLaunch, isReelecting, launchCommittee, reportEndedInstances, runOnFleet } from '../../app/launch/fleet.ts';
+import { abandonLaunch, launchCommittee, reportEndedInstances, runOnFleet } from '../../app/launch/fleet.ts';
 import { hostArgument, loopbackTargetWarnings, loopbackWarning } from '../../app/launch/host.ts';
 import { instanceOptions, selectInstances } from '../../app/launch/instance-mix.ts';
 import { handleLaunchInterrupts } from '../../app/launch/interrupts.ts';
@@ -75,6 +75,7 @@ import { programVersion } from '../../app/program-version.ts';
 import { type StartInit, startRunFolder } from '../../app/report/start-record.ts';
 import { composeSeed, type Seed, type SeedInit, saveTicket } from '../../app/run/compose-seed.ts';
 import { prepareRun } from '../../app/run/prepare-run.ts';
+import { isReelecting } from '../../app/run/submit-run.ts';
 import { holdSignals, leaveEarly } from '../../app/signals.ts';
 import { ok, type Problem, type Result } from '../../base/errors.ts';
 import { openNodeConsole } from '../../console/node-console.ts';
@@ -162,7 +163,7 @@ export async function launch(
     artifacts: artifacts.value,
     outputs: outputs.value,
   };
-  await packAndLaunch(
+  await launchInFolder(
     {
       ...values,
       flags: { ...flags, ...(await resolveArtifactFlags(flags)) },
@@ -175,6 +176,16 @@ export async function launch(
     },
     isInterrupted,
   ).finally(remoteScouts.value.close);
+}
+
+/** A launch that started nothing leaves no folder, which would be `runs/latest` and hide the last real run. */
+async function launchInFolder(launchContext: Omit<LaunchContext, 'onRunBegins'>, isInterrupted: () => boolean): Promise<void> {
+  let hasRun = false;
+  const onRunBegins = (): void => {
+    hasRun = true;
+  };
+  await packAndLaunch({ ...launchContext, onRunBegins }, isInterrupted);
+  if (!hasRun && !hasBootLogs(launchContext.runFolder)) dropRunFolder(launchContext.runFolder);
 }
 
 function newRunIn(runFolder: string, clouds: OpenClouds): Pick<LaunchContext, 'runId' | 'runFolder' | 'clouds'> {
@@ -249,10 +260,7 @@ async function packAndLaunch(launchContext: LaunchContext, isInterrupted: () => 
     ? await packProgram({ distFolder: built.value, runtimes, isForInstances: true, extras: extras.parts, extraCas: extraCas(), outPath })
     : built;
   if (!packed.ok) return finishWithProblems(packed.problems);
-  if (isInterrupted()) {
-    dropRunFolder(launchContext.runFolder);
-    return leaveEarly(null, launchContext.flags);
-  }
+  if (isInterrupted()) return leaveEarly(null, launchContext.flags);
   const isInterruptedSince = holdSignals();
   const version = built.ok ? programVersion(built.value) : '';
   // The archive contains the build.
@@ -270,7 +278,7 @@ const makeToken = (): string => randomBytes(16).toString('hex');
 
 /** Instances download the program from this machine and join through it. */
 async function launchWithLocalSeed(baseContext: LaunchContext, program: Program, isInterrupted: () => boolean): Promise<void> {
-  const { requests, rawFlags, runFolder } = baseContext;
+  const { requests, rawFlags } = baseContext;
   const { host } = baseContext.flags;
   const served = await serveProgram(
     { bundle: program, host: host?.listenHost ?? LOOPBACK, token: makeToken(), machines: instanceCountOf(requests) },
@@ -289,10 +297,7 @@ async function launchWithLocalSeed(baseContext: LaunchContext, program: Program,
       waitsLongerForCoordinator: host !== undefined,
     });
     if (!seed.ok) return finishWithProblems(seed.problems);
-    if (isInterrupted()) {
-      await leaveEarly(seed.value, launchContext.flags);
-      return dropRunFolder(runFolder);
-    }
+    if (isInterrupted()) return await leaveEarly(seed.value, launchContext.flags);
     const parts = fleetPartsOf({
       ...requestContext(launchContext, program),
       requests,
@@ -327,10 +332,7 @@ async function launchWithCommittee(launchContext: LaunchContext, program: Progra
     waitMs,
   });
   if (!members.ok) return finishWithProblems(members.problems);
-  if (isInterrupted()) {
-    dropRunFolder(launchContext.runFolder);
-    return leaveEarly(null, flags);
-  }
+  if (isInterrupted()) return leaveEarly(null, flags);
   const launchInterrupts = handleLaunchInterrupts(clouds.fleet.sleep);
   const size = members.value.length;
   err(`launching the committee of ${size}; if this process dies, clean up with: quilt-swarm reap ${launchContext.runId}`);

@@ -2,7 +2,7 @@
 // the launcher is killed, argument validation, and the kill timer.
 
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
-import { existsSync, globSync, mkdtempSync, readdirSync, readFileSync, readlinkSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, globSync, mkdtempSync, readdirSync, readFileSync, readlinkSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -16,6 +16,7 @@ import { readSwarmSummary } from '../../../node/app/control/report-location.ts';
 import { holdsSwarmReport } from '../../../node/app/launch/report-collector.ts';
 import { isProcessAlive } from '../../../node/base/programs/process-status.ts';
 import type { Summary } from '../../../node/results/schemas/summary-types.ts';
+import { createRunFolder } from '../../../node/runtime/run-folder.ts';
 import { thinRuntimeEnvironment } from '../../support/clouds/thin-runtime.ts';
 import { needs, needsCapability } from '../../support/prerequisites.ts';
 import { PROGRESS_ROW } from '../../support/progress.ts';
@@ -351,6 +352,16 @@ describe.skipIf(need.isMissing)(need.title('launch'), { timeout: START_MS_MAX + 
     const log = readFileSync(join(logFolder, readdirSync(logFolder)[0] ?? ''), 'utf8');
     expect(log).toContain('No space left');
     expect(log + stderr).not.toMatch(/[0-9a-f]{64}/);
+  });
+
+  it('leaves the last real run as the latest if it starts nothing', async () => {
+    writeFileSync(join(folder, 'short.yaml'), scenario(1));
+    const earlier = createRunFolder(join(folder, 'runs'), 'earlier', 0);
+    const busyPort = String((target.address() as AddressInfo).port);
+    const { code, stderr } = await start('launch', 'short.yaml', '--on', 'local:eu:c1=1', '--bundle-port', busyPort).ended;
+    expect([code, stderr]).toEqual([104, expect.stringContaining(busyPort)]);
+    expect(realpathSync(join(folder, 'runs', 'latest'))).toBe(realpathSync(earlier));
+    expect(readdirSync(join(folder, 'runs')).filter((name) => /^\d/.test(name))).toHaveLength(1);
   });
 
   it('reports invalid arguments before starting anything', async () => {

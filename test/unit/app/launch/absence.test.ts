@@ -202,6 +202,19 @@ describe('a launcher without a coordinator', () => {
     expect(holdsSwarmReport(runFolder)).toBe(true);
   });
 
+  it('waits for the run that it handed over with a full disk, and ends with its report', async () => {
+    const { clock, world, absence, runFolder } = createLauncher('indispensable', true);
+    const seeds = [`/ip4/127.0.0.1/tcp/1/p2p/${identityFromSeed(new Uint8Array(32)).nodeId}`];
+    rememberSwarm(runFolder, ['a'], { seeds, isLedBySeed: true });
+    world.state = 'running';
+    const resolving = absence.resolveEnd({ exit: 'storageFailed', message: 'the disk is full' });
+    await clock.advance(60_000);
+    expect(holdsSwarmReport(runFolder)).toBe(false);
+    world.state = 'gone';
+    await clock.advance(30_000);
+    expect(await resolving).toMatchObject({ exit: sealed.verdict.exit, message: expect.stringContaining('disk was full') });
+  });
+
   it('keeps the losses that the swarm declared in its partial report, and blames no node for its own absence', async () => {
     const { clock, absence, runFolder } = createLauncher('observer', false);
     const saved = readJson(runFolder, 'facts.json');

@@ -3,14 +3,14 @@
 import { expect, it } from 'vitest';
 import { httpMetrics } from '../../../../node/protocols/http/metrics.ts';
 import { junitText } from '../../../../node/results/present/outputs/junit.ts';
-import { recordRequests, scriptedRun, thresholdOf } from '../../../support/results/scripted-run.ts';
+import { type RunScript, recordRequests, scriptedRun, thresholdOf } from '../../../support/results/scripted-run.ts';
 
-const LOST = { name: 'rtp_lost', kind: 'rate', unit: 'percent', help: 'lost packets', quality: 'packet-loss' };
+const LOST = { name: 'rtp_lost', kind: 'rate', unit: 'percent', help: 'lost packets', quality: 'packet-loss' } as const;
 
 /** Each count is a number of seconds with one such packet or request. */
-function summaryOf(threshold, { queued = 3, slow = 0, slowMs = 1050, failed = 0, lost = 0 }) {
-  const script = (recorder, second, fail) => {
-    const [slowNow, failedNow, lostNow] = [slow, failed, lost].map((seconds) => Number(second < seconds));
+function summaryOf(threshold: string, { queued = 3, slow = 0, slowMs = 1050, failed = 0, lost = 0 }) {
+  const script: RunScript = (recorder, second, fail) => {
+    const [slowNow, failedNow, lostNow] = [Number(second < slow), Number(second < failed), Number(second < lost)];
     recordRequests(recorder, 'page', 10 - slowNow - failedNow, failedNow);
     recordRequests(recorder, 'page', slowNow, 0, slowMs);
     if (failedNow) fail('status-500');
@@ -21,7 +21,7 @@ function summaryOf(threshold, { queued = 3, slow = 0, slowMs = 1050, failed = 0,
   return scriptedRun(script, { thresholds: [thresholdOf(threshold)], types: [{ type: 'http', metrics: [...httpMetrics, LOST] }] }).summary;
 }
 
-it.each([
+it.each<[string, string, Parameters<typeof summaryOf>[1], number]>([
   ['a healthy run', 'http_req_duration: p(95)<200', {}, 0],
   ['a healthy run with a packet in every second', 'http_req_duration: p(95)<200', { queued: 30 }, 0],
   ['more slow requests than packets', 'http_req_duration: p(95)<200', { slow: 19 }, 99],

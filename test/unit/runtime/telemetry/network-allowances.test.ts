@@ -57,7 +57,7 @@ async function monitor(readings: readonly (string | null)[]) {
     { interval: 20, timeout: 20_000 },
   );
   expect(new Set(calls())).toEqual(new Set(['-S ens5']));
-  const counted = Object.fromEntries(allowances.takeSeries().map(({ tags, data }) => [tags.allowance, data.sum]));
+  const counted = Object.fromEntries(allowances!.takeSeries().map(({ tags, data }) => [tags.allowance, 'sum' in data && data.sum]));
   return { tainted: tainted.filter((reasons) => reasons.length > 0), counted };
 }
 

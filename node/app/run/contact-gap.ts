@@ -1,0 +1,69 @@
+// Measures the longest time for which the operator's machine was out of contact with its run. If the run then ends for
+// the loss of its coordinator, the other nodes know only that their patience ran out, and this machine adds what happened.
+
+import { COORDINATOR_TIMEOUT_MS } from '../../core/config.ts';
+import type { EndReason } from '../../core/messages.ts';
+import type { StatusView } from '../../runtime/control-handler.ts';
+import type { RuntimeClock } from '../../runtime/dependencies.ts';
+import { formatElapsed } from '../../stats/units.ts';
+
+const TICK_MS = 1000;
+/** The other nodes need this long beyond the timeout to elect a successor, which a shorter gap therefore cannot have outlasted. */
+const ELECTION_MS = 2000;
+const RECONNECT_S = 5;
+const LOSS_REASONS: readonly (EndReason | undefined)[] = ['coordinator-lost', 'quorum-lost'];
+
+export interface ContactGapInit {
+  readonly clock: Pick<RuntimeClock, 'after' | 'wallMs'>;
+  readonly status: () => Pick<StatusView, 'phase' | 'silentMs' | 'node' | 'nodes'>;
+  readonly coordinatorTimeoutMs?: number | undefined;
+}
+
+export interface ContactGapWatch {
+  /** Call it when this machine's node has exited. */
+  stop(): void;
+  /** Returns the lines that explain an end for this reason, if a gap can have caused it. */
+  explain(end: EndReason | undefined, isReelecting: boolean): string[];
+}
+
+export function watchContactGaps({
+  clock,
+  status,
+  coordinatorTimeoutMs = COORDINATOR_TIMEOUT_MS.default,
+}: ContactGapInit): ContactGapWatch {
+  // Only the wall clock advances while a machine sleeps.
+  let tickWallMs = clock.wallMs();
+  let wasInRun = false;
+  let longestMs = 0;
+  const measure = (): void => {
+    const { phase, silentMs = 0, node, nodes } = status();
+    const suspendedMs = clock.wallMs() - tickWallMs - TICK_MS;
+    tickWallMs = clock.wallMs();
+    if (wasInRun) longestMs = Math.max(longestMs, suspendedMs, silentMs);
+    // A run with a committee does not need this machine.
+    const isVoter = nodes.some((each) => each.node === node && each.voter);
+    wasInRun = phase !== 'forming' && phase !== 'sealed' && (wasInRun || isVoter);
+  };
+  const tick = (): void => {
+    measure();
+    cancel = clock.after(TICK_MS, tick);
+  };
+  let cancel = clock.after(TICK_MS, tick);
+  return {
+    stop() {
+      cancel();
+      measure();
+    },
+    explain(end, isReelecting) {
+      if (!LOSS_REASONS.includes(end) || longestMs < coordinatorTimeoutMs + ELECTION_MS) return [];
+      const gapS = Math.round(longestMs / 1000);
+      const timeoutS = Math.ceil((gapS + RECONNECT_S) / 10) * 10;
+      const remedies = [
+        ...(isReelecting ? [] : ['--on-coordinator-loss reelect lets two or more nodes continue without it']),
+        ...(timeoutS * 1000 > COORDINATOR_TIMEOUT_MS.max ? [] : [`--coordinator-timeout ${timeoutS}s allows such a gap`]),
+      ];
+      const event = `this machine was out of contact with most of the other nodes for at least ${formatElapsed(gapS * 1000)}`;
+      return remedies.length === 0 ? [event] : [event, `if it slept or went offline, ${remedies.join(', and ')}`];
+    },
+  };
+}
