@@ -46,7 +46,7 @@ function startRun(overrides: Partial<ManagedNodes>, plays: readonly object[] = [
     submitCommand: vi.fn(),
     onReport() {},
     signal: (...[mode, reason]: Parameters<typeof exitOfSignal>) => exited.resolve(exitOfSignal(mode, reason)),
-    status: () => ({ phase: 'running', plays }),
+    status: () => ({ nodes: [], phase: 'running', plays }),
     report: () => null,
   };
   const interrupts: string[] = [];
