@@ -12,6 +12,7 @@ import { GB_BYTES } from '../node/results/measure/spending.ts';
 import { plural } from '../node/stats/units.ts';
 import type { Market } from './cloud.ts';
 import type { PriceTable } from './prices/table.ts';
+import { offeredTypes, quoteRegion } from './prices/upper-bound.ts';
 import { addressUsd, diskUsdPerHour, egressBytes, hoursUsd } from './prices.ts';
 
 export interface MixOffer {
@@ -69,32 +70,23 @@ export interface OfferInit {
   readonly egressBps?: number;
   /** Whether each instance has a public address. */
   readonly hasAddress: boolean;
-  /** Fraction of the advertised network bandwidth that endpoints may use, from 0 to 1. */
-  readonly networkUtilizationMax: number;
 }
 
 export function buildMixOffers(tables: ReadonlyMap<string, PriceTable>, init: OfferInit): readonly MixOffer[] {
-  const { runS, endpointsPerCore, egressBps = UPLINK_BPS_DEFAULT, hasAddress, networkUtilizationMax } = init;
+  const { runS, endpointsPerCore, egressBps = UPLINK_BPS_DEFAULT, hasAddress } = init;
   const offers: MixOffer[] = [];
-  for (const table of tables.values()) {
-    for (const regionPrices of table.regions) {
-      const { region, egressUsdPerGB } = regionPrices;
-      if (!init.regions.includes(`${table.provider}:${region}`)) continue;
-      for (const typePrices of table.machines.filter((each) => each.region === region && !each.isShared && !each.isNamedOnly)) {
-        const { machineType, vcpus, networkGbitS = 0, onDemandUsdPerHour, spotUsdPerHour } = typePrices;
-        const common = {
-          cloud: table.provider,
-          region,
-          machineType,
-          cores: vcpus,
-          endpointsMax: Math.floor(Math.min(endpointsPerCore * vcpus, (networkGbitS * 1e9 * networkUtilizationMax) / egressBps)),
-          usdPerEndpoint: (egressBytes(1, runS, egressBps) / GB_BYTES) * egressUsdPerGB,
-        };
-        const diskAndAddressUsd = hoursUsd(diskUsdPerHour(table, regionPrices), runS) + (hasAddress ? addressUsd(regionPrices, runS) : 0);
-        const usdOf = (usdPerHour: number): number => hoursUsd(usdPerHour, runS) + diskAndAddressUsd;
-        offers.push({ ...common, market: 'on-demand', usdPerMachine: usdOf(onDemandUsdPerHour) });
-        if (spotUsdPerHour !== undefined) offers.push({ ...common, market: 'spot', usdPerMachine: usdOf(spotUsdPerHour) });
-      }
+  for (const location of new Set(init.regions)) {
+    const [cloud = '', region = ''] = location.split(':');
+    const table = tables.get(cloud);
+    const regionPrices = table && quoteRegion(table, region)?.price;
+    if (table === undefined || regionPrices === undefined) continue;
+    const usdPerEndpoint = (egressBytes(1, runS, egressBps) / GB_BYTES) * regionPrices.egressUsdPerGB;
+    const diskAndAddressUsd = hoursUsd(diskUsdPerHour(table, regionPrices), runS) + (hasAddress ? addressUsd(regionPrices, runS) : 0);
+    const usdOf = (usdPerHour: number): number => hoursUsd(usdPerHour, runS) + diskAndAddressUsd;
+    for (const { machineType, vcpus, onDemandUsdPerHour, spotUsdPerHour } of offeredTypes(table, region)) {
+      const common = { cloud, region, machineType, cores: vcpus, endpointsMax: Math.floor(endpointsPerCore * vcpus), usdPerEndpoint };
+      offers.push({ ...common, market: 'on-demand', usdPerMachine: usdOf(onDemandUsdPerHour) });
+      if (spotUsdPerHour !== undefined) offers.push({ ...common, market: 'spot', usdPerMachine: usdOf(spotUsdPerHour) });
     }
   }
   return offers;

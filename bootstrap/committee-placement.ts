@@ -37,12 +37,13 @@ export function placeCommittee({ load, size, vcpusMin, tables }: PlacementInit):
   for (let seat = 0; seat < size; seat++) regions.reduce((best, each) => (rankOf(each) < rankOf(best) ? each : best)).seats += 1;
   return regions
     .filter(({ seats }) => seats > 0)
-    .map(({ request, seats }) => ({
-      ...request,
-      machineTypes: [typeFor(request, vcpusMin, tables)],
-      count: seats,
-      markets: ['on-demand'],
-    }));
+    .map(({ request, seats }) => {
+      const type = typeFor(request, vcpusMin, tables);
+      // A stated price or size is that of the load's type.
+      const { stated, ...otherSettings } = request.settings ?? {};
+      const isOtherType = stated !== undefined && type !== request.machineTypes[0];
+      return { ...request, ...(isOtherType && { settings: otherSettings }), machineTypes: [type], count: seats, markets: ['on-demand'] };
+    });
 }
 
 /** As in the compute-optimized families. */

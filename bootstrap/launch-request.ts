@@ -59,7 +59,8 @@ const MARKETS: Readonly<Record<string, readonly Market[]>> = {
 
 /** Fails with QUILT_LAUNCH_REQUEST, naming the invalid part. */
 export function parseLaunchRequest(text: string): Result<LaunchRequest> {
-  const [, instancesText = text, settingsText] = /^(ssh:[^=]*),(arch=.*)$/.exec(text) ?? /^([^=]*=\d+(?:@[^,]*)?),(.*)$/.exec(text) ?? [];
+  const [, instancesText = text, settingsText] =
+    /^(ssh:[^=]*),((?:arch|cores|memory|bandwidth)=.*)$/.exec(text) ?? /^([^=]*=\d+(?:@[^,]*)?),(.*)$/.exec(text) ?? [];
   const request = parseInstances(instancesText);
   if (!request.ok || settingsText === undefined) return request;
   const settings = parseRequestSettings(request.value.cloud, settingsText);

@@ -3,9 +3,9 @@
 // bitrates. node/results/measure/spending.ts tracks the cost during a run.
 //
 // Every value is an upper bound: the most expensive fallback type, the on-demand price where no spot price is known,
-// and the first egress tier. The worst case and cost limits count spot instances at the on-demand price. A missing
-// price is never guessed or treated as zero: the estimate names it, its totals are null, and a cost limit rejects the
-// launch.
+// and the first egress tier. The worst case and cost limits count spot instances at the on-demand price. Where the
+// table has no price, its stated upper bound applies. A price that has no bound either is never treated as zero: the
+// estimate names it, its totals are null, and a cost limit rejects the launch.
 
 import type { Problem } from '../node/base/errors.ts';
 import { UPLINK_BPS_DEFAULT } from '../node/plan/scenario-types.ts';
@@ -15,6 +15,8 @@ import type { CloudLaunchRequest, Market } from './cloud.ts';
 import { bootDiskGB } from './disk-size.ts';
 import { isPodRequest } from './pod-request.ts';
 import type { InstancePrice, PriceTable, RegionPrice } from './prices/table.ts';
+import { boundText, exactPriceHint, quoteInstance, quoteRegion } from './prices/upper-bound.ts';
+import type { RequestSettings } from './request-settings.ts';
 
 const HOUR_S = 3600;
 const HOURS_PER_MONTH = 730;
@@ -25,6 +27,7 @@ export interface CostInput {
   readonly cloud: string;
   readonly request: Pick<CloudLaunchRequest, 'region' | 'machineTypes' | 'count' | 'markets' | 'address' | 'dataGB'> & {
     readonly isCommittee?: boolean;
+    readonly settings?: RequestSettings | undefined;
   };
   /** Expected lifetime of each instance, in seconds. */
   readonly runS: number;
@@ -49,6 +52,8 @@ export interface CostLine {
   readonly count: number;
   /** Absent for all other instances. */
   readonly isCommittee?: true;
+  /** Present if a price is missing, so that the line uses the provider's upper bound. */
+  readonly isUpperBound?: true;
   readonly machinesUsd: number;
   readonly disksUsd: number;
   readonly addressesUsd: number;
@@ -141,8 +146,7 @@ function priceOf(table: PriceTable | undefined, input: CostInput, wallNowMs: num
     const excluded = isPodRequest(input) ? ["the cluster's machines and traffic, because pods have no price"] : [];
     return { ...UNPRICED, excluded, line: { ...common, machineType: machineTypes[0] ?? '', ...free, asOf: table.asOf } };
   }
-  const regionPrice = table.regions.find((each) => each.region === region);
-  const found = machineTypes.map((type) => findInstancePrice(table, region, type));
+  const { regionPrice, found, isBound } = quotesOf(table, request);
   const missing = machineTypes
     .filter((_type, index) => found[index] === undefined)
     .map((type) => `no price for ${cloud} ${region} ${type}`);
@@ -150,22 +154,25 @@ function priceOf(table: PriceTable | undefined, input: CostInput, wallNowMs: num
   const prices = found.filter((each) => each !== undefined);
   const [first] = prices;
   if (first === undefined || regionPrice === undefined || missing.length > 0) {
-    const hint = `to fetch the current ${cloud} prices: quilt-swarm prices --refresh ${cloud}:${region}`;
-    return { ...UNPRICED, missing, notes: table.hasPublicList ? [hint] : [] };
+    const hint = `the upper bound of ${cloud} does not cover this; check the names, or ${exactPriceHint(table, region)}`;
+    return { ...UNPRICED, missing, notes: [hint] };
   }
+  const { billingPeriodS = 1 } = table;
+  const usdFor = (usdPerHour: number, durationS: number): number =>
+    count * hoursUsd(usdPerHour, Math.ceil(durationS / billingPeriodS) * billingPeriodS);
   const costliest = prices.reduce((highest, each) => (hourlyUsd(each, markets) > hourlyUsd(highest, markets) ? each : highest), first);
-  const machinesUsd = count * hoursUsd(hourlyUsd(costliest, markets), runS);
+  const machinesUsd = usdFor(hourlyUsd(costliest, markets), runS);
   const ceilingUsd = Math.max(...prices.map(({ onDemandUsdPerHour }) => onDemandUsdPerHour));
-  const machinesUsdMax = (durationS: number): number => count * hoursUsd(ceilingUsd, durationS);
-  const disksUsd = (durationS: number): number => count * hoursUsd(diskUsdPerHour(table, regionPrice, request.dataGB), durationS);
+  const disksUsd = (durationS: number): number => usdFor(diskUsdPerHour(table, regionPrice, request.dataGB), durationS);
   const addressesUsd = (durationS: number): number => (address === 'none' ? 0 : count * addressUsd(regionPrice, durationS));
   const egressUsd = (egressBytes(endpoints, sendS, egressBps) / GB_BYTES) * regionPrice.egressUsdPerGB;
   const totalUsdMax = (durationS: number): number =>
-    roundUsd(machinesUsdMax(durationS) + disksUsd(durationS) + addressesUsd(durationS) + egressUsd);
+    roundUsd(usdFor(ceilingUsd, durationS) + disksUsd(durationS) + addressesUsd(durationS) + egressUsd);
   const asOf = regionPrice.asOf ?? table.asOf;
   const line = {
     ...common,
     machineType: costliest.machineType,
+    ...(isBound && { isUpperBound: true as const }),
     machinesUsd: roundUsd(machinesUsd),
     disksUsd: roundUsd(disksUsd(runS)),
     addressesUsd: roundUsd(addressesUsd(runS)),
@@ -173,7 +180,7 @@ function priceOf(table: PriceTable | undefined, input: CostInput, wallNowMs: num
     worstUsd: totalUsdMax(lifetimeS + extraS),
     asOf,
   };
-  const notes = [ageNote(table, region, asOf, wallNowMs)];
+  const notes = isBound ? boundNotes(table, costliest) : [ageNote(table, region, asOf, wallNowMs)];
   if (markets.includes('spot'))
     notes.push(
       hourlyUsd(costliest, markets) < costliest.onDemandUsdPerHour
@@ -187,9 +194,15 @@ function priceOf(table: PriceTable | undefined, input: CostInput, wallNowMs: num
     );
   const excluded = regionPrice.diskUsdPerGBMonth === undefined ? [`disks of ${cloud} ${region}`] : [];
   const unpriced = (table.diskGB ?? 0) > 0 ? excluded : [];
-  if (unpriced.length > 0 && table.hasPublicList)
-    notes.push(`${unpriced.join()}: fetch the price with quilt-swarm prices --refresh ${cloud}:${region}`);
   return { line, lateUsd: totalUsdMax(lateS + extraS), missing, excluded, unpriced, notes };
+}
+
+function boundNotes(table: PriceTable, { region, machineType, vcpus, memoryGiB }: InstancePrice): string[] {
+  const place = `${table.provider} ${region}`;
+  return [
+    `missing prices of ${table.provider} are replaced by an upper bound: ${boundText(table.upperBound!)}`,
+    `${place} ${machineType} counts as ${plural(vcpus, 'vCPU')} and ${memoryGiB} GiB; for the exact price, ${exactPriceHint(table, region)}`,
+  ];
 }
 
 /** Returns the number of whole months since a date. */
@@ -236,18 +249,17 @@ export function lifetimeWithinBudgetS(
 export function instanceRate(
   tables: ReadonlyMap<string, PriceTable>,
   { cloud, request }: Pick<CostInput, 'cloud' | 'request'>,
-): { readonly usdPerHour: number; readonly usdPerHourMax: number; readonly usdPerGB: number; readonly vcpus: number } | null {
+): { readonly usdPerHour: number; readonly usdPerHourMax: number; readonly usdPerGB: number; readonly isBound: boolean } | null {
   const table = tables.get(cloud);
-  const regionPrice = table?.regions.find(({ region }) => region === request.region);
-  if (table === undefined || table.isOwn || regionPrice === undefined) return null;
-  const prices = request.machineTypes.map((type) => findInstancePrice(table, request.region, type));
-  const known = prices.filter((price) => price !== undefined);
-  if (known.length === 0 || known.length < prices.length) return null;
+  if (table === undefined || table.isOwn) return null;
+  const { regionPrice, found, isBound } = quotesOf(table, request);
+  const known = found.filter((price) => price !== undefined);
+  if (regionPrice === undefined || known.length === 0 || known.length < found.length) return null;
   const diskAndAddressUsd =
     diskUsdPerHour(table, regionPrice, request.dataGB) + (request.address === 'none' ? 0 : regionPrice.addressUsdPerHour);
   const usdPerHour = Math.max(...known.map((price) => hourlyUsd(price, request.markets))) + diskAndAddressUsd;
   const usdPerHourMax = Math.max(...known.map(({ onDemandUsdPerHour }) => onDemandUsdPerHour)) + diskAndAddressUsd;
-  return { usdPerHour, usdPerHourMax, usdPerGB: regionPrice.egressUsdPerGB, vcpus: Math.min(...known.map(({ vcpus }) => vcpus)) };
+  return { usdPerHour, usdPerHourMax, usdPerGB: regionPrice.egressUsdPerGB, isBound };
 }
 
 /**
@@ -267,13 +279,21 @@ const creditsUsdPerHour = ({ creditUsdPerVcpuHour = {} }: PriceTable, { machineT
   (creditUsdPerVcpuHour[machineType.replace(/\..*/, '')] ?? 0) * vcpus;
 
 /** Includes CPU credits, because generating load keeps the cores busy. */
-function findInstancePrice(table: PriceTable, region: string, type: string): InstancePrice | undefined {
-  const price = table.machines.find((each) => each.region === region && each.machineType === type);
-  if (price === undefined) return undefined;
+function withCredits(table: PriceTable, price: InstancePrice): InstancePrice {
   const creditsUsd = creditsUsdPerHour(table, price);
   const { onDemandUsdPerHour, spotUsdPerHour } = price;
   const spot = spotUsdPerHour === undefined ? {} : { spotUsdPerHour: spotUsdPerHour + creditsUsd };
   return { ...price, onDemandUsdPerHour: onDemandUsdPerHour + creditsUsd, ...spot };
+}
+
+function quotesOf(table: PriceTable, { region, machineTypes, settings }: CostInput['request']) {
+  const regionQuote = quoteRegion(table, region, settings?.stated);
+  const quotes = machineTypes.map((type) => quoteInstance(table, region, type, settings?.stated));
+  return {
+    regionPrice: regionQuote?.price,
+    found: quotes.map((quote) => quote && withCredits(table, quote.price)),
+    isBound: [regionQuote, ...quotes].some((quote) => quote?.isBound),
+  };
 }
 
 /** Returns the highest hourly price among the allowed markets. */
@@ -291,7 +311,7 @@ export function checkCostLimit({ totalUsd, lateUsd, missing, unpriced }: CostEst
     (message): Problem => ({
       code: 'QUILT_PRICE_MISSING',
       message,
-      hint: 'fetch the prices (quilt-swarm prices --refresh CLOUD:REGION), choose a region and type that have prices, or omit --max-cost',
+      hint: 'check the names, append ,price=DOLLARS (per instance and hour) to --on, choose an ordinary type, or omit --max-cost',
     }),
   );
   if (lateUsd <= costUsdMax) return missingPriceProblems;

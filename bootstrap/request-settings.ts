@@ -2,11 +2,23 @@
 // They adapt one request to a company's network and policies. A setting that the provider would ignore is an error.
 
 import { isIPv4 } from 'node:net';
+import * as z from 'zod';
 import { suggestion } from '../node/base/suggest.ts';
+import { bitrateSchema, sizeSchema } from '../node/plan/option-schemas.ts';
 import { type CloudLaunchRequest, type InstancePolicy, NO_FIREWALL } from './cloud.ts';
 import { TAG_RULES } from './custom-tags.ts';
 
+/** What the user knows about the instances, in place of the provider's table or an assumption. Only estimates use it. */
+export interface StatedValues {
+  readonly cores?: number;
+  readonly memoryBytes?: number;
+  readonly bandwidthBps?: number;
+  readonly usdPerHour?: number;
+  readonly egressUsdPerGB?: number;
+}
+
 export interface RequestSettings extends InstancePolicy {
+  readonly stated?: StatedValues;
   /** Overrides --reserve-addresses. */
   readonly address?: CloudLaunchRequest['address'];
   /** Overrides --image. */
@@ -35,6 +47,24 @@ const FIREWALL_NAMES: Readonly<Record<string, { readonly pattern: RegExp; readon
 };
 
 const including = (values: readonly string[] | undefined, value: string): string[] => [...new Set([...(values ?? []), value])];
+
+const statedSetting = (key: keyof StatedValues, schema: z.ZodType<number, string>, hint: string, clouds?: readonly string[]): Setting => ({
+  ...(clouds && { clouds }),
+  hint: () => hint,
+  parse(text, { stated }) {
+    const { data } = schema.safeParse(text);
+    return data === undefined ? null : { stated: { ...stated, [key]: data } };
+  },
+});
+
+const coresSchema = z
+  .string()
+  .regex(/^[1-9]\d{0,3}$/)
+  .transform(Number);
+const usdSchema = z
+  .string()
+  .regex(/^\d{1,5}(\.\d+)?$/)
+  .transform(Number);
 
 const SETTINGS: Readonly<Record<string, Setting>> = {
   address: {
@@ -93,6 +123,20 @@ const SETTINGS: Readonly<Record<string, Setting>> = {
     hint: () => 'use arch=x64 or arch=arm64',
     parse: (value) => (['x64', 'amd64', 'arm64'].includes(value) ? { arch: value === 'arm64' ? value : 'amd64' } : null),
   },
+  cores: statedSetting('cores', coresSchema, 'use the number of vCPUs, as in cores=8'),
+  memory: statedSetting(
+    'memoryBytes',
+    sizeSchema.refine((bytes) => bytes > 0),
+    'use a size, as in memory=16GiB',
+  ),
+  bandwidth: statedSetting('bandwidthBps', bitrateSchema, 'use the sustained rate in each direction, as in bandwidth=10Gbit'),
+  price: statedSetting('usdPerHour', usdSchema, 'use the USD for an hour of one instance, as in price=0.25', VM_CLOUDS),
+  'egress-price': statedSetting(
+    'egressUsdPerGB',
+    usdSchema,
+    'use the USD for a GB of outbound traffic, as in egress-price=0.09',
+    VM_CLOUDS,
+  ),
 };
 
 const tagRulesOf = (cloud: string) => TAG_RULES[cloud === 'aws' || cloud === 'gce' ? cloud : 'openstack'];
@@ -130,6 +174,7 @@ export function parseRequestSettings(cloud: string, text: string): RequestSettin
 
 /** Returns the text that follows the count, in which each setting begins with a comma. */
 export function formatRequestSettings(settings: RequestSettings = {}): string {
+  const { cores, memoryBytes, bandwidthBps, usdPerHour, egressUsdPerGB } = settings.stated ?? {};
   const valuesByName = {
     address: settings.existingAddresses ?? settings.address,
     firewall: settings.firewalls,
@@ -139,6 +184,11 @@ export function formatRequestSettings(settings: RequestSettings = {}): string {
     'network-tag': settings.networkTags,
     'secure-boot': settings.hasSecureBoot,
     arch: settings.arch,
+    cores,
+    memory: memoryBytes && `${memoryBytes / 2 ** 30}GiB`,
+    bandwidth: bandwidthBps && `${bandwidthBps / 1e6}Mbit`,
+    price: usdPerHour,
+    'egress-price': egressUsdPerGB,
   };
   return Object.entries(valuesByName)
     .flatMap(([name, values = []]) => [values].flat().map((value) => `,${name}=${value}`))

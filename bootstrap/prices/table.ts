@@ -1,6 +1,6 @@
 // The schema of a price table: a provider's prices for instances, disks, addresses and egress, by region and with their
 // date. The bundled tables are next to this file, one per provider, and public price lists are converted to the same
-// rows. A price without a source is omitted, and estimates report it as missing.
+// rows. A price without a source is omitted, and estimates use the table's upper bound instead (upper-bound.ts).
 
 import * as z from 'zod';
 import { fail, ok, type Problem, type Result } from '../../node/base/errors.ts';
@@ -8,6 +8,7 @@ import awsTable from './aws.json' with { type: 'json' };
 import gceTable from './gce.json' with { type: 'json' };
 import k8sTable from './k8s.json' with { type: 'json' };
 import localTable from './local.json' with { type: 'json' };
+import openstackTable from './openstack.json' with { type: 'json' };
 import sshTable from './ssh.json' with { type: 'json' };
 
 const usd = z.number().nonnegative().max(100_000);
@@ -16,7 +17,7 @@ export const instancePriceSchema = z.strictObject({
   machineType: z.string().min(1),
   vcpus: z.number().positive(),
   memoryGiB: z.number().positive(),
-  /** Advertised bandwidth, which small types reach only in bursts. Absent if the provider publishes none. */
+  /** Advertised bandwidth, which small types reach only in bursts. Planning uses the table's `network` instead. */
   networkGbitS: z.number().positive().optional(),
   onDemandUsdPerHour: usd,
   spotUsdPerHour: usd.optional(),
@@ -34,6 +35,31 @@ const regionPriceSchema = z.strictObject({
   /** Price of the disk type that a launch requests. */
   diskUsdPerGBMonth: usd.optional(),
 });
+const networkSchema = z.strictObject({
+  source: z.string().min(1),
+  /** The bandwidth that each type sustains in each direction. */
+  baselineGbitS: z.record(z.string().min(1), z.number().positive()),
+  unlistedGbitSPerVcpu: z.number().positive(),
+  /** The caps on one instance's traffic with the internet. */
+  internetSentGbitS: z.number().positive(),
+  internetReceivedGbitS: z.number().positive(),
+});
+const upperBoundSchema = z.strictObject({
+  /** The prices that the bound was derived from, and the reasoning. */
+  source: z.string().min(1),
+  /** Patterns for the regions and types that it covers. */
+  regions: z.string(),
+  types: z.string(),
+  usdPerVcpuHour: usd,
+  usdPerGiBHour: usd,
+  egressUsdPerGB: usd,
+  addressUsdPerHour: usd,
+  diskUsdPerGBMonth: usd,
+  /** The most vCPUs that a type of unknown size is assumed to have. Without it, such a type has no bound. */
+  unsizedVcpus: z.number().positive().optional(),
+  /** The prefix of the types that --mix chooses from in a region without prices. */
+  mixFamily: z.string().optional(),
+});
 const priceTableSchema = z.strictObject({
   /** Provider name, as in `--on`. */
   provider: z.string().regex(/^[a-z][a-z0-9-]*$/),
@@ -50,12 +76,17 @@ const priceTableSchema = z.strictObject({
   diskGB: z.number().nonnegative().optional(),
   /** CPU credit price of burstable types, by family (the part of the name before the size). */
   creditUsdPerVcpuHour: z.record(z.string().min(1), usd).optional(),
+  /** Set if the provider may bill each started period of this length in full. */
+  billingPeriodS: z.number().positive().optional(),
+  network: networkSchema.optional(),
+  upperBound: upperBoundSchema.optional(),
   regions: z.array(regionPriceSchema).max(500),
   machines: z.array(instancePriceSchema).max(20_000),
 });
 
 export type InstancePrice = z.infer<typeof instancePriceSchema>;
 export type RegionPrice = z.infer<typeof regionPriceSchema>;
+export type UpperBound = z.infer<typeof upperBoundSchema>;
 export type PriceTable = z.infer<typeof priceTableSchema>;
 
 /** One region of a provider's public price list. Missing prices are omitted. */
@@ -90,11 +121,13 @@ const invalidTable = (message: string, key: string): Problem => ({
 
 /** Returns the bundled tables by provider. Throws for an invalid table, which is a programming error. */
 export function bundledPriceTables(): ReadonlyMap<string, PriceTable> {
-  const tables = [awsTable, gceTable, k8sTable, localTable, sshTable].map((table) => {
-    const parsed = parsePriceTable(table);
-    if (!parsed.ok) throw new Error(`price table ${table.provider}: ${parsed.problems.map(({ message }) => message).join('; ')}`);
-    return [parsed.value.provider, parsed.value] as const;
-  });
+  const tables = [awsTable, gceTable, k8sTable, localTable, openstackTable, { ...openstackTable, provider: 'rackspace' }, sshTable].map(
+    (table) => {
+      const parsed = parsePriceTable(table);
+      if (!parsed.ok) throw new Error(`price table ${table.provider}: ${parsed.problems.map(({ message }) => message).join('; ')}`);
+      return [parsed.value.provider, parsed.value] as const;
+    },
+  );
   return new Map(tables);
 }
 

@@ -15,6 +15,7 @@ import type { Trace } from '../base/trace/trace.ts';
 import type { LivePlan } from '../plan/live-plan.ts';
 import type { RunSettings } from '../plan/run-settings.ts';
 import type { ClientFaultKind, ExpectedUse, HeldConnections, Pacing } from '../plan/scenario-types.ts';
+import type { Traffic, TrafficContext } from '../plan/traffic.ts';
 import type { AttemptReporter } from '../stats/attempt-rows.ts';
 import type { Expectation, ExpectationOptions, StreamPolicy } from '../stats/delivery-account.ts';
 import type { ScoredMedia } from '../stats/session-rows.ts';
@@ -131,11 +132,8 @@ export interface EndpointType<Options = unknown> {
   readonly arrivalStayMs?: (options: Options) => number | undefined;
   /** Refines the estimates without changing the plan hash. `isArrival` is true in the open model. */
   readonly expectedUse?: (options: Options, isArrival: boolean) => ExpectedUse | undefined;
-  /**
-   * Bits per second that one active endpoint sends, including headers. Used to estimate traffic cost. If omitted, the
-   * estimate states that the traffic is unknown.
-   */
-  readonly uplinkBps?: (options: Options) => number;
+  /** Estimates the bandwidth of one active endpoint. If omitted, the plan assumes a default, and states that the cost is unknown. */
+  readonly traffic?: (options: Options, context: TrafficContext) => Traffic;
   /**
    * Connections that one active endpoint keeps open for its whole session. A worker has a connection limit, so nodes
    * start more workers as needed. Omit it if the type holds only a few connections at a time.

@@ -123,6 +123,12 @@ export function drawThinkMs(think: ThinkTime, uniform01: () => number): number {
   }
 }
 
+export function meanThinkMs(think: ThinkTime | undefined): number {
+  if (think === undefined) return 0;
+  if (think.distribution === 'fixed') return think.ms;
+  return think.distribution === 'uniform' ? (think.minMs + think.maxMs) / 2 : think.meanMs;
+}
+
 /** HTTP statuses: 200, '2xx', or '200-204'. Output: [from, to] inclusive. */
 export const statusSchema = z
   .union([

@@ -47,7 +47,7 @@ function hashedGroup(group: ValidGroup): object {
     ...(group.isSegmented && { behavior: hashedK6Behavior(group.behavior as K6Behavior) }),
     load: { ...group.load, stages: undefined },
     description: undefined,
-    uplinkBps: undefined,
+    assume: undefined,
     connections: undefined,
     expectedUse: undefined,
     clientFaults: undefined,

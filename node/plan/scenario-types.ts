@@ -8,6 +8,7 @@ import type { DefaultThreshold } from '../stats/default-thresholds.ts';
 import type { StreamPolicies } from '../stats/delivery-account.ts';
 import type { MetricDeclaration } from '../stats/stats-types.ts';
 import type { Threshold } from '../stats/threshold-syntax.ts';
+import type { Assumptions } from './assumptions.ts';
 import type { FaultSchedule } from './fault-types.ts';
 import type { HttpCallOptions, LinkOptions } from './http-call-schema.ts';
 import type { ImpairmentMixPart } from './impairment.ts';
@@ -69,7 +70,7 @@ export interface TableShare {
   readonly dataRowFirst: number;
 }
 
-/** Assumed uplink rate of an endpoint that declares none: an audio and video call at 230 kbit/s. */
+/** Assumed rate, in each direction, of an endpoint that declares none: an audio and video call at 230 kbit/s. */
 export const UPLINK_BPS_DEFAULT = 230_000;
 
 /** The connections that one endpoint holds for its whole session. */
@@ -157,10 +158,9 @@ export interface ValidGroup {
   readonly gracefulStopMs: number;
   /** Declared cost of one active endpoint, thousandths of a core. */
   readonly costMillicores: number;
-  /** Omitted if the declared cost and bandwidth apply for the whole session. */
+  /** Omitted if the declared cost applies for the whole session. */
   readonly expectedUse?: ExpectedUse;
-  /** Declared bits per second that one active endpoint sends. Null if its type has no estimate. */
-  readonly uplinkBps: number | null;
+  readonly assume?: Assumptions;
   /** Null if there are too few to need counting. */
   readonly connections: HeldConnections | null;
   /** URLs or host:port addresses that the behavior sends load to. May contain templates. */
@@ -181,7 +181,6 @@ export interface Pacing {
 /** What an endpoint is expected to use, where that differs from what it declares. */
 export interface ExpectedUse {
   readonly millicores: number;
-  readonly uplinkBps?: number;
   /** The endpoint has done its work after this time, however long it may stay. */
   readonly busyMs?: number;
   /** Further CPU time that each arrival needs once. The default is that of the handshakes of its secure connections. */

@@ -48,8 +48,6 @@ export interface EndpointKind {
   // biome-ignore lint/suspicious/noExplicitAny: as above.
   expectedUse?(options: any, isArrival: boolean): ExpectedUse | undefined;
   // biome-ignore lint/suspicious/noExplicitAny: as above.
-  uplinkBps?(options: any): number;
-  // biome-ignore lint/suspicious/noExplicitAny: as above.
   connections?(options: any): HeldConnections;
   /** Returns the key of an option that only a client can have, because it needs a script or a plug-in. */
   // biome-ignore lint/suspicious/noExplicitAny: each type has its own options

@@ -4,6 +4,7 @@
 
 import * as z from 'zod';
 import { isEncoding } from '../base/decode-text.ts';
+import { assumptionsSchema } from '../plan/assumptions.ts';
 import type { HostPick } from '../plan/fault-types.ts';
 import { absoluteUrlSchema, callFields, linkFields, methodSchema, validateCall } from '../plan/http-call-schema.ts';
 import { impairmentMixSchema } from '../plan/impairment.ts';
@@ -319,6 +320,7 @@ export const groupSchema = z.strictObject({
         '${data.TABLE.COLUMN} works too, and is required for a column that several of the tables have.',
     ),
   gracefulStop: durationSchema.optional().describe("Overrides the scenario's `gracefulStop`."),
+  assume: assumptionsSchema.optional().describe('Sizes and rates for planning the instances. They do not change the load.'),
   streams: z
     .record(z.string(), z.enum(STREAM_POLICIES))
     .optional()

@@ -139,7 +139,6 @@ describe('the cheapest mix', () => {
       runS: 3600,
       endpointsPerCore: 100,
       hasAddress: true,
-      networkUtilizationMax: 0.5,
     };
     const offers = buildMixOffers(bundledPriceTables(), init);
     expect(new Set(offers.map(({ cloud, region }) => `${cloud}:${region}`))).toEqual(new Set(init.regions));

@@ -6,8 +6,9 @@ import { faultPlanJson } from '../../node/app/plan/fault-plan-json.ts';
 import { writeCanonicalJson } from '../../node/base/canonical-json.ts';
 import { otherNameOf, standardKey } from '../../node/base/yaml/key-aliases.ts';
 import { makePlan } from '../../node/plan/plan.ts';
-import { type MeetingCall, UPLINK_BPS_DEFAULT, type ValidMeetings, type ValidScenario } from '../../node/plan/scenario-types.ts';
+import type { MeetingCall, ValidMeetings, ValidScenario } from '../../node/plan/scenario-types.ts';
 import { isMapping } from '../../node/scenario/validate/schema.ts';
+import { releasedUplinkBps } from './released-uplink.ts';
 
 /** A script's `clients` stay as they were written. */
 function withOlderKeys(value: unknown): unknown {
@@ -34,7 +35,7 @@ export function releasedPlanHash(valid: ValidScenario): string {
     // The details of a k6 script follow from its sources, whose hash is in the behavior.
     ...(group.isSegmented && { behavior: { ...(group.behavior as object), details: undefined } }),
     load: { ...group.load, stages: undefined },
-    uplinkBps: group.uplinkBps ?? UPLINK_BPS_DEFAULT,
+    uplinkBps: releasedUplinkBps(group),
     connections: undefined,
     expectedUse: undefined,
     clientFaults: undefined,

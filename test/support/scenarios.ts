@@ -76,7 +76,6 @@ export function scenarioOf(group: Partial<ValidGroup> & Pick<ValidGroup, 'load'>
     clientFaults: [],
     gracefulStopMs: 0,
     costMillicores: 1,
-    uplinkBps: 0,
     connections: null,
     targets: [],
     ...group,

@@ -3,13 +3,13 @@
 // launch.
 
 import { INSTANCES_MAX } from '../../../bootstrap/launch-request.ts';
-import { unroundedMillicores } from '../../plan/plan.ts';
+import { SHARDS_MAX, unroundedMillicores } from '../../plan/plan.ts';
 import type { Shard } from '../../plan/plan-types.ts';
 import { PLUGIN_TYPE } from '../../plan/scenario-types.ts';
 import { generatorCores } from '../../results/explain/capacity/results.ts';
 import type { CpuSplit, GeneratorSize, SearchStep } from '../../results/explain/capacity/types.ts';
 import { sum } from '../../stats/numbers.ts';
-import type { LaunchedPlan } from '../launch/cost.ts';
+import type { LaunchedPlan } from '../launch/demand.ts';
 import { formatOnFlags, selectInstances } from '../launch/instance-mix.ts';
 import { currentPrices } from '../launch/price-tables.ts';
 import { type PreparedSearch, searchedGroups } from './prepare.ts';
@@ -22,15 +22,33 @@ const defaultRegions = (): string[] =>
 
 /** Returns the plan with `factor` times the endpoints in `groups`, at their planned costs before rounding. */
 export function scaledPlan({ scenario, plan }: LaunchedPlan, factor: number, groups = scenario.groups): LaunchedPlan {
+  const loadFactors = scenario.groups.map((group) => (groups.includes(group) ? factor : 1));
   const shards = plan.shards
     .filter(({ kind }) => kind === 'endpoints')
     .map((shard) => {
       const group = scenario.groups[shard.groupIndex]!;
       const unrounded = unroundedMillicores(shard, group);
-      const groupFactor = groups.includes(group) ? factor : 1;
-      return { ...shard, activeMax: Math.ceil(shard.activeMax * groupFactor), costMillicores: unrounded * groupFactor };
+      const groupFactor = loadFactors[group.index]!;
+      return {
+        ...shard,
+        count: shard.count * groupFactor,
+        activeMax: Math.ceil(shard.activeMax * groupFactor),
+        costMillicores: unrounded * groupFactor,
+      };
     });
-  return { scenario, plan: { ...plan, shards, activeMax: Math.ceil(plan.activeMax * factor) } };
+  return { scenario, plan: { ...plan, shards, activeMax: Math.ceil(plan.activeMax * factor) }, loadFactors };
+}
+
+/** Splits shards into equal parts, because the scenario's own load is too small to be split for the instances. */
+function finelySplit(shards: readonly Shard[]): Shard[] {
+  const parts = Math.floor(SHARDS_MAX / shards.length);
+  const partOf = ({ count, activeMax, costMillicores, ...shard }: Shard): Shard => ({
+    ...shard,
+    count: count / parts,
+    activeMax: activeMax / parts,
+    costMillicores: costMillicores / parts,
+  });
+  return shards.flatMap((shard) => Array<Shard>(parts).fill(partOf(shard))).map((shard, id) => ({ ...shard, id }));
 }
 
 const costOf = (shards: readonly Shard[]): number => sum(shards.map(({ costMillicores }) => costMillicores));
@@ -47,7 +65,7 @@ export async function generatorSize(
 ): Promise<GeneratorSize | null> {
   const cores = generatorCores(steps, load);
   if (cores === null) return null;
-  const { scenario, plan } = scaledPlan(run, load / rules.from, searchedGroups(run.scenario, rules));
+  const { scenario, plan, loadFactors } = scaledPlan(run, load / rules.from, searchedGroups(run.scenario, rules));
   const types: GeneratorSize['types'][number][] = [];
   const costFactors = new Map<string, number>();
   // The shards of all plug-ins have one type, whereas the measured shares have each plug-in's own.
@@ -59,7 +77,8 @@ export async function generatorSize(
     costFactors.set(type, (typeCores * 1000) / costOf(typeShards));
   }
   const shards = plan.shards.map((shard) => ({ ...shard, costMillicores: shard.costMillicores * costFactors.get(typeOf(shard))! }));
-  const planned = { scenario, plan: { ...plan, shards } };
+  // A shard size keeps these shards from being computed again.
+  const planned = { scenario: { ...scenario, shardEndpoints: 1 }, plan: { ...plan, shards: finelySplit(shards) }, loadFactors };
   const machines: GeneratorSize['machines'][number][] = [];
   for (const regions of mix.length > 0 ? [mix] : defaultRegions().map((place) => [place])) {
     const place = regions.join(', ');

@@ -18,12 +18,13 @@ import { NO_MEETINGS } from '../../scenario/meeting-total.ts';
 import { isAddress } from '../../scenario/quick.ts';
 import { BUILTIN_METRICS } from '../../stats/metrics/builtin-metrics.ts';
 import { sum } from '../../stats/numbers.ts';
+import { withAssumptions } from '../options/assume-option.ts';
 import type { Extras } from '../options/extras.ts';
 import type { RequestFlags } from '../options/request-flags.ts';
 import { readScenario, readScenarioFile } from '../plan/read-scenario.ts';
 import { type PreparedRun, prepareParsedRun, type ScenarioFlags } from '../run/prepare-run.ts';
 
-export interface SearchFlags extends Pick<ScenarioFlags, 'variable' | 'tag' | 'target'>, RequestFlags {
+export interface SearchFlags extends Pick<ScenarioFlags, 'variable' | 'tag' | 'target' | 'assume'>, RequestFlags {
   readonly upTo: number;
   readonly from?: number;
   readonly precision: number;
@@ -204,7 +205,7 @@ export async function prepareSearch(file: string, flags: SearchFlags, extras: Ex
       extrasFolder: extras.folder,
       built: isAddress(file) ? scenarioFile.value.built : undefined,
     });
-    if (constantLoad.ok) return ok({ ...scenarioFile.value, ...constantLoad.value, text });
+    if (constantLoad.ok) return withAssumptions({ ...scenarioFile.value, ...constantLoad.value, text }, flags);
     // Omit source positions, because they refer to generated text.
     const loadContext = `at a load of ${load} for ${formatDuration(lengthMs)} (--up-to, --for)`;
     return fail(

@@ -1,6 +1,6 @@
 // Decides whether a load clearly cannot fit on the instances of a launch, or on a part of them: before the launch, and
 // during it when a provider delivers fewer instances or some fail to boot. Only instances that cost money are refused,
-// and only if the most favorable estimate says so too. Otherwise the launch gets a warning.
+// and only if the most favorable estimate says so too. Otherwise the launch gets a warning (utilization.ts).
 
 import type { LaunchRequest } from '../../../bootstrap/launch-request.ts';
 import type { PriceTable } from '../../../bootstrap/prices/table.ts';
@@ -9,7 +9,7 @@ import { canonicalJson } from '../../base/canonical-json.ts';
 import type { Problem } from '../../base/errors.ts';
 import type { Plan } from '../../plan/plan-types.ts';
 import { plural } from '../../stats/units.ts';
-import type { LaunchedPlan } from './cost.ts';
+import type { LaunchedPlan } from './demand.ts';
 import { currentPrices } from './price-tables.ts';
 
 /** The CPU that the shards with the same constraints need. */
@@ -110,19 +110,16 @@ export function capacityShortfall(planned: LaunchedPlan, load: readonly LaunchRe
   return typeof needed === 'number' ? null : describe(needed);
 }
 
-function tooSmallMessage({ plan, supplies }: Estimate): string | null {
+/** Returns QUILT_TOO_SMALL if not even all instances together have enough cores. */
+export function tooSmallProblem(planned: LaunchedPlan, load: readonly LaunchRequest[], flags: CapacityFlags): Problem | null {
+  const { plan, supplies } = favorableEstimate(planned, load, flags);
   const needed = instancesNeeded({ plan, supplies });
   // Nodes have more labels than their provider and region, so only the swarm can tell that a constraint is not met.
   const unlimited = supplies.map(({ labels }) => ({ labels, millicores: Number.POSITIVE_INFINITY }));
   const hasUnknownLabel = typeof instancesNeeded({ plan, supplies: unlimited }) !== 'number';
   if (typeof needed === 'number' || hasUnknownLabel) return null;
-  return `the instances are too small: ${describe(needed)}, which is more than ${ESTIMATE_TOLERANCE} times what they have`;
-}
-
-/** Returns QUILT_TOO_SMALL if not even all instances together have enough cores. */
-export function tooSmallProblem(planned: LaunchedPlan, load: readonly LaunchRequest[], flags: CapacityFlags): Problem | null {
-  const message = tooSmallMessage(favorableEstimate(planned, load, flags));
-  return message === null ? null : { code: 'QUILT_TOO_SMALL', message, hint: `add instances with --on, or ${OVERRIDE_HINT}` };
+  const message = `the instances are too small: ${describe(needed)}, which is more than ${ESTIMATE_TOLERANCE} times what they have`;
+  return { code: 'QUILT_TOO_SMALL', message, hint: `add instances with --on, or ${OVERRIDE_HINT}` };
 }
 
 function tooFewMessage(plan: Plan, minNodes: number, needed: number): string {
@@ -152,10 +149,8 @@ export function minNodesProblem(
 }
 
 /** Returns a warning if the expected load needs more than `minNodes` of the instances. */
-export function overloadWarning({ plan }: LaunchedPlan, load: readonly LaunchRequest[], minNodes: number): string | null {
-  const expected = { plan, supplies: suppliesOf(load, (prices) => prices) };
-  const needed = instancesNeeded(expected);
-  const tooFew = typeof needed === 'number' && needed > minNodes ? tooFewMessage(plan, minNodes, needed) : null;
-  const message = tooSmallMessage(expected) ?? tooFew;
-  return message === null ? null : `warning: ${message}; if this estimate is right, the run will be tainted`;
+export function minNodesWarning({ plan }: LaunchedPlan, load: readonly LaunchRequest[], minNodes: number): string | null {
+  const needed = instancesNeeded({ plan, supplies: suppliesOf(load, (prices) => prices) });
+  if (typeof needed !== 'number' || needed <= minNodes) return null;
+  return `warning: ${tooFewMessage(plan, minNodes, needed)}; if this estimate is right, the run will be tainted`;
 }

@@ -6,10 +6,12 @@
 // set so that the worst case stays within it, and the coordinator ends the run when the nodes' measured spending
 // approaches it (node/results/measure/spending.ts).
 
+import { instanceSizeOf } from '../../../bootstrap/instance-size.ts';
 import { addressModeOf, type InstanceRequest } from '../../../bootstrap/launch-request.ts';
 import {
   type CostEstimate,
   type CostInput,
+  type CostLine,
   checkCostLimit,
   egressBytes,
   estimateCost,
@@ -23,19 +25,13 @@ import type { Problem } from '../../base/errors.ts';
 import { targetPatternOf } from '../../base/host-port.ts';
 import { DEFAULT_TIMING } from '../../core/config.ts';
 import { targetsOf } from '../../plan/allowed-targets.ts';
-import { meanDurationOf } from '../../plan/arrivals.ts';
-import type { Plan } from '../../plan/plan-types.ts';
-import { plannedCurve } from '../../plan/planned-load.ts';
-import { UPLINK_BPS_DEFAULT, type ValidGroup, type ValidScenario } from '../../plan/scenario-types.ts';
+import type { ValidGroup, ValidScenario } from '../../plan/scenario-types.ts';
+import { sum } from '../../stats/numbers.ts';
 import { formatBytes, formatElapsed, formatUsd } from '../../stats/units.ts';
 import { JOIN_WITHIN_MS_DEFAULT } from '../options/node-options.ts';
+import { groupDemandsOf, type LaunchedPlan } from './demand.ts';
 import { isLoopbackTarget } from './host.ts';
 import { currentPrices } from './price-tables.ts';
-
-export interface LaunchedPlan {
-  readonly scenario: ValidScenario;
-  readonly plan: Plan;
-}
 
 /** Limits on the instances' lifetime. Each defaults to the value that `launch` uses. */
 export interface LaunchLimits {
@@ -66,7 +62,11 @@ export interface LaunchCost {
   readonly committeeExtraMs: number;
   /** Hourly cost of all instances, with spot instances at the on-demand price, their maximum. */
   readonly usdPerHour: number;
-  /** Mean egress of an endpoint over the plan. Where it is unknown, a video call is assumed. */
+  /** The reasons why --max-cost rejects the launch. */
+  readonly limitProblems: readonly Problem[];
+  /** True if --max-cost accepts the launch, but does not cover all of the estimated traffic. */
+  readonly mayStopEarly: boolean;
+  /** Mean egress over the plan, divided by the peak number of endpoints. */
   readonly egressBps: number;
   /** The predictable traffic from all instances to the targets. */
   readonly trafficBytes: number;
@@ -79,23 +79,15 @@ const SHUTDOWN_MS = 90_000;
 const END_SLACK_MS = 10 * 60_000;
 /** Billed time outside the kill timer: booting before it is armed, and powering off. */
 const BILLED_OUTSIDE_TIMER_MS = 120_000;
-const CURVE_SAMPLES = 241;
+/** Traffic is an estimate, so only this fraction of it can get a launch rejected, and none that rests on a default. */
+const CERTAIN_TRAFFIC_FRACTION = 0.5;
 
+/** Means over the whole plan, of the groups that send to other machines. */
 interface MeanTraffic {
-  /** Mean number of endpoints with known egress over the plan, and their mean egress. */
-  readonly endpoints: number;
-  readonly egressBps: number;
-  /** Mean egress of all endpoints, with a default for the unknown ones. */
-  readonly guessedBps: number;
+  readonly sentBps: number;
+  readonly certainBps: number;
   /** Groups with unknown egress. */
   readonly unknown: readonly string[];
-}
-
-/** Averages over the stay, for most of which an arrival that has done its work sends nothing. */
-function meanUplinkBps({ uplinkBps, expectedUse, stay }: ValidGroup): number | null {
-  if (expectedUse?.uplinkBps === undefined) return uplinkBps;
-  const busyFraction = stay === null || expectedUse.busyMs === undefined ? 1 : Math.min(1, expectedUse.busyMs / meanDurationOf(stay));
-  return expectedUse.uplinkBps * busyFraction;
 }
 
 /** A group can also reach the scenario's `targets`, such as a media server that its signaling names. */
@@ -104,25 +96,14 @@ function staysOnLoopback(scenario: ValidScenario, group: ValidGroup): boolean {
   return hasOnlyLiteralTargets && targetsOf({ ...scenario, groups: [group] }).every(isLoopbackTarget);
 }
 
-function meanTraffic({ scenario, plan }: LaunchedPlan): MeanTraffic {
-  const groups = plannedCurve(scenario, plan.durationMs, CURVE_SAMPLES).groups.map(({ active }, index) => ({
-    mean: active.reduce((sum, count) => sum + count, 0) / Math.max(1, active.length),
-    bps: meanUplinkBps(scenario.groups[index]!),
-    name: scenario.groups[index]?.name ?? '',
-    isBilled: !staysOnLoopback(scenario, scenario.groups[index]!),
-  }));
-  const billed = groups.filter(({ isBilled }) => isBilled);
-  const known = billed.filter(({ bps }) => bps !== null);
-  const endpointsOf = (subset: typeof groups): number => subset.reduce((sum, { mean }) => sum + mean, 0);
-  const bpsOf = (subset: typeof groups): number => {
-    const total = subset.reduce((sum, { mean, bps }) => sum + mean * (bps ?? UPLINK_BPS_DEFAULT), 0);
-    return total === 0 ? 0 : total / endpointsOf(subset);
-  };
+function meanTraffic(planned: LaunchedPlan): MeanTraffic {
+  const { scenario } = planned;
+  const billed = groupDemandsOf(planned).filter((_, index) => !staysOnLoopback(scenario, scenario.groups[index]!));
+  const bpsOf = (groups: typeof billed): number => sum(groups.map(({ meanSentBps }) => meanSentBps ?? 0));
   return {
-    endpoints: endpointsOf(known),
-    egressBps: bpsOf(known),
-    guessedBps: bpsOf(groups),
-    unknown: billed.filter(({ bps }) => bps === null).map(({ name }) => name),
+    sentBps: bpsOf(billed),
+    certainBps: CERTAIN_TRAFFIC_FRACTION * bpsOf(billed.filter(({ defaults }) => defaults.every((name) => name === 'memory'))),
+    unknown: billed.filter(({ meanSentBps }) => meanSentBps === null).map(({ group }) => group),
   };
 }
 
@@ -133,7 +114,9 @@ export function costOfLaunch(
   { joinWithinMs = JOIN_WITHIN_MS_DEFAULT, wallMsMax = planned.scenario.deadlineMs, maxCostUsd }: LaunchLimits = {},
 ): LaunchCost {
   const tables = currentPrices();
-  const { endpoints, egressBps, guessedBps, unknown } = meanTraffic(planned);
+  const { sentBps, certainBps, unknown } = meanTraffic(planned);
+  const endpoints = Math.max(1, planned.plan.activeMax);
+  const egressBps = sentBps / endpoints;
   const { durationMs, gracefulStopMs } = planned.plan;
   const loadMs = Math.min(durationMs + gracefulStopMs, wallMsMax);
   const runMs = STARTUP_MS + loadMs + SHUTDOWN_MS;
@@ -146,8 +129,10 @@ export function costOfLaunch(
   }));
   const rates = parts.map((part) => instanceRate(tables, part));
   // Load is distributed by cores. An instance of unknown size counts as one core.
-  const weights = parts.map(({ request }, index) => (request.isSeed ? 0 : request.count * (rates[index]?.vcpus ?? 1)));
-  const totalWeight = weights.reduce((sum, weight) => sum + weight, 0);
+  const weights = parts.map(({ cloud, request }) =>
+    request.isSeed ? 0 : request.count * instanceSizeOf(tables.get(cloud), request, 1).cores,
+  );
+  const totalWeight = sum(weights);
   const sendS = Math.min(durationMs, wallMsMax) / 1000;
   const inputs = parts.map(
     (part, index): CostInput => ({
@@ -161,34 +146,42 @@ export function costOfLaunch(
     }),
   );
   const billedSMax = (lifetimeMsMax + BILLED_OUTSIDE_TIMER_MS) / 1000;
-  const affordableS =
-    maxCostUsd === undefined ? billedSMax : lifetimeWithinBudgetS(tables, inputs, { usdMax: maxCostUsd, lifetimeSMax: billedSMax });
+  const certainInputs = inputs.map((input) => ({ ...input, egressBps: certainBps / endpoints }));
+  const affordableS = (priced: readonly CostInput[]): number =>
+    maxCostUsd === undefined ? billedSMax : lifetimeWithinBudgetS(tables, priced, { usdMax: maxCostUsd, lifetimeSMax: billedSMax });
   // A limit that does not even cover the run is rejected later, and does not shorten the lifetime.
-  const billedS = affordableS < lateS ? billedSMax : affordableS;
+  const billedS = [inputs, certainInputs].map(affordableS).find((lifetimeS) => lifetimeS >= lateS) ?? billedSMax;
   const estimate = estimateCost(
     tables,
     inputs.map((input) => ({ ...input, lifetimeS: billedS })),
     wallNowMs(),
   );
+  const isRejected = maxCostUsd !== undefined && checkCostLimit(estimateCost(tables, certainInputs), maxCostUsd).length > 0;
   const unknownTraffic = unknown.length === 0 ? [] : [`traffic of ${unknown.join(', ')}, which cannot be predicted`];
   return {
     estimate: { ...estimate, excluded: [...estimate.excluded, ...(isFree(estimate) ? [] : unknownTraffic)] },
     runMs,
     lifeMs: Math.max(0, billedS * 1000 - BILLED_OUTSIDE_TIMER_MS),
     committeeExtraMs,
-    egressBps: guessedBps,
+    egressBps,
+    limitProblems: isRejected ? checkCostLimit(estimate, maxCostUsd) : [],
+    mayStopEarly: maxCostUsd !== undefined && !isRejected && estimate.lateUsd > maxCostUsd,
     trafficBytes: egressBytes(endpoints, sendS, egressBps),
-    usdPerHour: parts.reduce((sum, { request }, index) => sum + request.count * (rates[index]?.usdPerHourMax ?? 0), 0),
+    usdPerHour: sum(parts.map(({ request }, index) => request.count * (rates[index]?.usdPerHourMax ?? 0))),
   };
 }
 
-/** Returns the `join` arguments that give a node the price of its instance. */
-export function priceFlags(request: InstanceRequest, hasReserved: boolean, paidSinceWallMs: number): string[] {
+/** Returns the `join` arguments that give a node the price of its instance. An upper bound serves only to enforce --max-cost. */
+export function priceFlags(
+  request: InstanceRequest,
+  { reserveAddresses, maxCost }: LimitFlags & { readonly reserveAddresses?: boolean },
+  paidSinceWallMs: number,
+): string[] {
   const rate = instanceRate(currentPrices(), {
     cloud: request.cloud,
-    request: { ...request, address: addressModeOf(request, hasReserved) },
+    request: { ...request, address: addressModeOf(request, reserveAddresses) },
   });
-  if (rate === null) return [];
+  if (rate === null || (rate.isBound && maxCost === undefined)) return [];
   const flags = [
     ['--usd-per-hour', rate.usdPerHour],
     ['--usd-per-gb', rate.usdPerGB],
@@ -200,7 +193,7 @@ export function priceFlags(request: InstanceRequest, hasReserved: boolean, paidS
 /** Never shows a positive amount as zero. */
 const formatCostPart = (usd: number): string => (usd > 0 && usd < 0.01 ? 'under 0.01 USD' : formatUsd(usd));
 
-export function costLines({ estimate, runMs, lifeMs, committeeExtraMs, usdPerHour, trafficBytes }: LaunchCost): string[] {
+export function costLines({ estimate, runMs, lifeMs, committeeExtraMs, usdPerHour, trafficBytes, mayStopEarly }: LaunchCost): string[] {
   const { lines, totalUsd, expectedUsd, worstUsd, missing, excluded, notes } = estimate;
   if (isFree(estimate))
     return [
@@ -211,12 +204,12 @@ export function costLines({ estimate, runMs, lifeMs, committeeExtraMs, usdPerHou
   // Instances that differ only in their disks are requested separately but share a row.
   const byKind = Map.groupBy(lines, (line) => `${line.cloud} ${line.region} ${line.machineType}${line.isCommittee ? ' (committee)' : ''}`);
   const rows = [...byKind].map(([kind, kindLines]) => {
-    const sum = (field: 'count' | `${'machines' | 'disks' | 'addresses' | 'egress'}Usd`): number =>
+    const sumOf = (field: 'count' | `${'machines' | 'disks' | 'addresses' | 'egress'}Usd`): number =>
       kindLines.reduce((total, line) => total + line[field], 0);
-    const parts = `instances ${formatCostPart(sum('machinesUsd'))}, disks ${formatCostPart(sum('disksUsd'))}, public IPs ${formatCostPart(sum('addressesUsd'))}`;
-    return `  ${sum('count')} x ${kind}: ${parts}, traffic ${formatCostPart(sum('egressUsd'))}`;
+    const parts = `instances ${formatCostPart(sumOf('machinesUsd'))}, disks ${formatCostPart(sumOf('disksUsd'))}, public IPs ${formatCostPart(sumOf('addressesUsd'))}`;
+    return `  ${sumOf('count')} x ${kind}${kindLines.some(isBound) ? ', at the upper bound' : ''}: ${parts}, traffic ${formatCostPart(sumOf('egressUsd'))}`;
   });
-  const time = `in total (each instance runs for ${formatElapsed(runMs)})`;
+  const time = `in total${lines.some(isBound) ? ', with an upper bound for missing prices' : ''} (each instance runs for ${formatElapsed(runMs)})`;
   const rate = `${formatUsd(usdPerHour)} per hour plus traffic`;
   const total =
     expectedUsd === null || worstUsd === null
@@ -238,9 +231,14 @@ export function costLines({ estimate, runMs, lifeMs, committeeExtraMs, usdPerHou
     ...(trafficBytes > 0 ? [`  traffic: about ${formatBytes(trafficBytes)} sent to the targets, priced as internet egress`] : []),
     `  not included: ${[...excluded, ...ALWAYS_EXCLUDED].join('; ')}`,
     ...notes.map((note) => `  ${note}`),
+    ...(mayStopEarly ? [EARLY_STOP_WARNING] : []),
   ];
 }
 
+const isBound = ({ isUpperBound }: CostLine): boolean => isUpperBound === true;
+
+const EARLY_STOP_WARNING =
+  'warning: with the estimated traffic, the launch exceeds --max-cost; if the estimate is right, the run is stopped early';
 const ALWAYS_EXCLUDED = ['traffic between nodes', 'artifact storage', 'taxes and discounts'];
 
 /** Self-hosted machines are free, so no confirmation is needed. */
@@ -248,17 +246,11 @@ const isFree = ({ lines, totalUsd, missing }: CostEstimate): boolean =>
   totalUsd === 0 && missing.length === 0 && lines.every(({ worstUsd }) => worstUsd === 0);
 
 /** Shows the estimate and prompts for confirmation. Returns the reasons why the launch must not start. */
-export async function confirmCost(
-  cost: LaunchCost,
-  flags: { readonly yes?: boolean; readonly maxCost?: number },
-): Promise<readonly Problem[]> {
-  const { estimate } = cost;
-  if (flags.maxCost !== undefined) {
-    const limitProblems = checkCostLimit(estimate, flags.maxCost);
-    if (limitProblems.length > 0) {
-      if (estimate.expectedUsd !== null) for (const line of costLines(cost)) err(line);
-      return limitProblems;
-    }
+export async function confirmCost(cost: LaunchCost, flags: { readonly yes?: boolean }): Promise<readonly Problem[]> {
+  const { estimate, limitProblems } = cost;
+  if (limitProblems.length > 0) {
+    for (const line of costLines(cost)) err(line);
+    return limitProblems;
   }
   if (isFree(estimate) && estimate.excluded.length === 0) return [];
   for (const line of costLines(cost)) err(line);

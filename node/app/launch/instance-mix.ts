@@ -1,20 +1,27 @@
 // Selects the instances of a launch: those in --on, or the cheapest mix that can generate the load in the --mix
-// regions, found by an integer program over the price tables (bootstrap/cheapest-mix.ts). Groups with a `vendor` or
-// region constraint get capacity there. The choice is printed as equivalent --on flags, so that it can be repeated or
-// edited.
+// regions, found by an integer program over the price tables (bootstrap/cheapest-mix.ts) and checked by utilization.ts.
+// Groups with a `vendor` or region constraint get capacity there. The choice is printed as equivalent --on flags, so
+// that it can be repeated or edited.
 
 import { Option } from 'commander';
-import { buildMixOffers, cheapestMix, type Mix, type MixArea } from '../../../bootstrap/cheapest-mix.ts';
+import { buildMixOffers, cheapestMix, type Mix, type MixArea, type MixOffer } from '../../../bootstrap/cheapest-mix.ts';
 import { isHostList } from '../../../bootstrap/host-list.ts';
+import { type InstanceSize, instanceSizeOf } from '../../../bootstrap/instance-size.ts';
 import { INSTANCES_MAX, type LaunchRequest, parseLaunchRequests } from '../../../bootstrap/launch-request.ts';
-import { vcpusOf } from '../../../bootstrap/prices.ts';
+import { offeredTypes } from '../../../bootstrap/prices/upper-bound.ts';
 import { formatRequestSettings } from '../../../bootstrap/request-settings.ts';
 import { solveIntegerProgram } from '../../adapters/integer-program.ts';
+import { err } from '../../adapters/terminal.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
-import type { RosterMember } from '../../core/messages.ts';
+import type { Shard } from '../../plan/plan-types.ts';
+import { sum } from '../../stats/numbers.ts';
 import { wholeNumber, wholePercent } from '../finish.ts';
-import { costOfLaunch, type LaunchedPlan } from './cost.ts';
+import { assumeOption } from '../options/assume-option.ts';
+import { costOfLaunch, type LimitFlags, limitsOf } from './cost.ts';
+import { groupDemandsOf, type LaunchedPlan, RESOURCES, type Resources, shardDemands } from './demand.ts';
+import { type LayoutFlags, planLayout } from './layout.ts';
 import { currentPrices } from './price-tables.ts';
+import { instanceFitOf, ratioOf, usableOf } from './utilization.ts';
 
 export interface InstanceFlags {
   readonly on: readonly string[];
@@ -22,11 +29,15 @@ export interface InstanceFlags {
   readonly spotPercent: number;
   readonly machinesMax: number;
   readonly reserveAddresses?: boolean;
+  /** Set after a provider has rejected the instances that memory and bandwidth need. */
+  readonly isSizedByCpu?: boolean;
 }
 
-/** Target CPU utilization. Declared costs are averages, and a saturated worker falls behind schedule. */
-const CPU_UTILIZATION = 0.7;
-const NETWORK_UTILIZATION = 0.5;
+type SelectionFlags = InstanceFlags & LayoutFlags & LimitFlags;
+
+/** Declared costs are averages, and a saturated worker falls behind schedule. The other estimates may be 20 % too low. */
+const UTILIZATION_PLANNED: Resources = { cores: 0.7, memoryBytes: 0.8, sentBps: 0.8, receivedBps: 0.8 };
+const MARGINS = [1, 1.03, 1.1, 1.25, 1.5, 2, 4];
 const PERCENT_MAX = 100;
 
 const collect = (text: string, all: readonly string[]): readonly string[] => [...all, text];
@@ -47,10 +58,11 @@ export const instanceOptions = (): Option[] => [
   new Option('--machines-max <count>', 'with --mix, maximum number of instances')
     .argParser(wholeNumber(1, INSTANCES_MAX))
     .default(INSTANCES_MAX),
+  assumeOption(),
 ];
 
 /** Fails with QUILT_LAUNCH_REQUEST or QUILT_MIX_*. */
-export async function selectInstances(planned: LaunchedPlan, flags: InstanceFlags): Promise<Result<readonly LaunchRequest[]>> {
+export async function selectInstances(planned: LaunchedPlan, flags: SelectionFlags): Promise<Result<readonly LaunchRequest[]>> {
   if (flags.mix.length === 0) return parseLaunchRequests(flags.on);
   if (flags.on.length > 0)
     return fail({
@@ -61,20 +73,21 @@ export async function selectInstances(planned: LaunchedPlan, flags: InstanceFlag
   const invalid = flags.mix.find((location) => !/^[a-z][a-z0-9-]*:[A-Za-z0-9][A-Za-z0-9._-]*$/.test(location));
   if (invalid !== undefined)
     return fail({ code: 'QUILT_MIX_NEED', message: `invalid --mix ${invalid}`, hint: 'use CLOUD:REGION, for example aws:us-east-1' });
-  const unpriced = flags.mix.filter((location) => !isPriced(location));
+  const unpriced = flags.mix.filter((location) => !hasOffers(location));
   if (unpriced.length > 0)
     return fail({
       code: 'QUILT_MIX_NONE',
       message: `no prices for ${unpriced.join(', ')}`,
-      hint: `prices are available for ${pricedRegions().join(', ')}`,
+      hint: '--mix takes a region of aws or gce, such as aws:us-east-2; name other instances with --on',
     });
-  const mix = await findCheapestMix(planned, flags);
-  return mix.ok ? ok(mix.value.parts.map(requestOf)) : mix;
+  return chooseMix(planned, flags);
 }
 
-const pricedRegions = (): string[] =>
-  [...currentPrices().values()].flatMap(({ provider, regions }) => regions.map(({ region }) => `${provider}:${region}`));
-const isPriced = (location: string): boolean => pricedRegions().includes(location);
+function hasOffers(location: string): boolean {
+  const [cloud = '', region = ''] = location.split(':');
+  const table = currentPrices().get(cloud);
+  return table !== undefined && offeredTypes(table, region).length > 0;
+}
 
 const requestOf = ({ offer: { cloud, region, machineType, market }, machines }: Mix['parts'][number]): LaunchRequest => ({
   cloud,
@@ -97,22 +110,28 @@ export const formatOnFlags = (requests: readonly LaunchRequest[]): string =>
     })
     .join(' ');
 
-async function findCheapestMix(planned: LaunchedPlan, flags: InstanceFlags): Promise<Result<Mix>> {
+/** Returns the cores of a type that the demand needs. A swarm divides its load by cores, so the scarcest resource per core decides. */
+const coresNeeded = (demand: Resources, size: InstanceSize): number =>
+  Math.max(...RESOURCES.map((resource) => (demand[resource] * size.cores) / usableOf(size, resource) / UTILIZATION_PLANNED[resource]));
+
+const isSufficient = (planned: LaunchedPlan, requests: readonly LaunchRequest[]): boolean =>
+  instanceFitOf(planned, requests).utilizations.every(
+    (each) => ratioOf(each) <= (each.resource === 'cores' ? 1 : UTILIZATION_PLANNED[each.resource]),
+  );
+
+/** Solves for instances that have `coresOf(shards)` cores wherever these shards may run. */
+async function solveMix(
+  planned: LaunchedPlan,
+  flags: InstanceFlags,
+  coresOf: (shards: readonly Shard[]) => number,
+  isEligible = (_offer: MixOffer): boolean => true,
+): Promise<Result<Mix>> {
   const { shards, activeMax } = planned.plan;
-  const coresOf = (all: typeof shards): number =>
-    Math.max(1, Math.ceil(all.reduce((sum, { costMillicores }) => sum + costMillicores, 0) / 1000 / CPU_UTILIZATION));
-  const areas = areasOf(planned, flags.mix, coresOf);
+  const wholeCoresOf = (subset: readonly Shard[]): number => Math.max(1, Math.ceil(coresOf(subset)));
+  const areas = areasOf(planned, flags.mix, wholeCoresOf);
   if (!areas.ok) return areas;
-  const cores = coresOf(shards);
-  const { runMs, egressBps } = costOfLaunch(planned, [], false);
-  const offers = buildMixOffers(currentPrices(), {
-    regions: flags.mix,
-    runS: runMs / 1000,
-    endpointsPerCore: Math.max(1, Math.ceil(activeMax / cores)),
-    egressBps,
-    hasAddress: true,
-    networkUtilizationMax: NETWORK_UTILIZATION,
-  });
+  const cores = wholeCoresOf(shards);
+  const offers = offersFor(planned, flags, Math.max(1, Math.ceil(activeMax / cores))).filter(isEligible);
   const requirements = {
     cores,
     endpoints: activeMax,
@@ -121,6 +140,73 @@ async function findCheapestMix(planned: LaunchedPlan, flags: InstanceFlags): Pro
     machinesMax: flags.machinesMax,
   };
   return cheapestMix(offers, requirements, solveIntegerProgram);
+}
+
+function offersFor(planned: LaunchedPlan, { mix }: InstanceFlags, endpointsPerCore: number): readonly MixOffer[] {
+  const { runMs, egressBps } = costOfLaunch(planned, [], false);
+  return buildMixOffers(currentPrices(), { regions: mix, runS: runMs / 1000, endpointsPerCore, egressBps, hasAddress: true });
+}
+
+/**
+ * Returns the cheapest mix in which every instance sustains its share, or null. The type that needs the most cores sets the number for
+ * the whole mix, so each such number is tried with the types that need no more. A margin makes up for shards that divide unevenly.
+ */
+async function cheapestSufficientMix(planned: LaunchedPlan, flags: InstanceFlags): Promise<LaunchRequest[] | null> {
+  const tables = currentPrices();
+  const demandOf = shardDemands(planned.plan, groupDemandsOf(planned));
+  const total = demandOf(planned.plan.shards);
+  const sizeOf = ({ cloud, machineType, cores }: MixOffer): InstanceSize =>
+    instanceSizeOf(tables.get(cloud), { machineTypes: [machineType] }, cores);
+  const totalCoresOf = (offer: MixOffer): number => Math.ceil(coresNeeded(total, sizeOf(offer)));
+  const limiting = new Map(offersFor(planned, flags, 1).map((offer) => [totalCoresOf(offer), sizeOf(offer)]));
+  let best: Mix | null = null;
+  for (const [totalCores, size] of [...limiting].sort(([one], [other]) => one - other)) {
+    for (const margin of MARGINS) {
+      const coresOf = (shards: readonly Shard[]): number => margin * coresNeeded(demandOf(shards), size);
+      const mix = await solveMix(planned, flags, coresOf, (offer) => totalCoresOf(offer) <= totalCores);
+      if (!mix.ok || (best !== null && mix.value.totalUsd >= best.totalUsd)) break;
+      if (!isSufficient(planned, mix.value.parts.map(requestOf))) continue;
+      best = mix.value;
+      break;
+    }
+  }
+  return best?.parts.map(requestOf) ?? null;
+}
+
+function isAccepted(planned: LaunchedPlan, requests: readonly LaunchRequest[], flags: SelectionFlags): boolean {
+  const layout = planLayout(planned, requests, flags);
+  return (
+    layout.ok && costOfLaunch(planned, layout.value.requests, flags.reserveAddresses === true, limitsOf(flags)).limitProblems.length === 0
+  );
+}
+
+/** Memory and bandwidth rest on assumptions, so they never get a launch rejected: it then gets the instances for its CPU, and a warning. */
+async function chooseMix(planned: LaunchedPlan, flags: SelectionFlags): Promise<Result<readonly LaunchRequest[]>> {
+  const cpuMix = await solveMix(
+    planned,
+    flags,
+    (shards) => sum(shards.map(({ costMillicores }) => costMillicores)) / 1000 / UTILIZATION_PLANNED.cores,
+  );
+  if (!cpuMix.ok) return cpuMix;
+  const forCpu = cpuMix.value.parts.map(requestOf);
+  if (flags.isSizedByCpu || isSufficient(planned, forCpu)) return ok(forCpu);
+  const sufficient = await cheapestSufficientMix(planned, flags);
+  const fallsBack = sufficient === null || (!isAccepted(planned, sufficient, flags) && isAccepted(planned, forCpu, flags));
+  return ok(fallsBack ? forCpu : sufficient);
+}
+
+/** Returns true, and says so, if a provider has rejected instances that --mix chose for memory or bandwidth. */
+export async function triesSmallerMix(
+  problems: readonly Problem[],
+  planned: LaunchedPlan,
+  load: readonly LaunchRequest[],
+  flags: SelectionFlags,
+): Promise<boolean> {
+  if (problems.length === 0 || flags.mix.length === 0) return false;
+  const forCpu = await chooseMix(planned, { ...flags, isSizedByCpu: true });
+  if (!forCpu.ok || formatOnFlags(forCpu.value) === formatOnFlags(load)) return false;
+  for (const { message } of problems) err(`trying fewer instances: ${message}`);
+  return true;
 }
 
 /** Returns one area per set of constraints. Only the vendor and region labels can be satisfied by a provider. */
@@ -147,26 +233,8 @@ function areasOf({ plan }: LaunchedPlan, locations: readonly string[], coresOf: 
       return (requiredLabels.get('vendor') ?? cloud) === cloud && (requiredLabels.get('region') ?? region) === region;
     };
     const name = [...requiredLabels].map(([label, value]) => `${label} ${value}`).join(', ');
-    const endpoints = shards.reduce((sum, { kind, activeMax }) => sum + (kind === 'endpoints' ? activeMax : 0), 0);
+    const endpoints = Math.round(sum(shards.map(({ kind, activeMax }) => (kind === 'endpoints' ? activeMax : 0))));
     areas.push({ name, regions: locations.filter(fits), cores: coresOf(shards), endpoints });
   }
   return problems.length > 0 ? fail(...problems) : ok(areas);
-}
-
-/** Returns the instances as swarm members, for shard placement. `defaultCores` applies to types of unknown size. */
-export function plannedMembersOf(requests: readonly LaunchRequest[], types: readonly string[], defaultCores: number): RosterMember[] {
-  const counts = new Map<string, number>();
-  return requests.flatMap((request) => {
-    // Several requests can name the same region, and the assignment tells nodes apart by name.
-    const place = `${request.cloud} ${request.region}`;
-    const before = counts.get(place) ?? 0;
-    counts.set(place, before + request.count);
-    const cores = vcpusOf(currentPrices().get(request.cloud), request.machineTypes) ?? defaultCores;
-    const labels = { vendor: request.cloud, region: request.region };
-    const capabilities = { types, cores, memoryMb: 0, capacityMillicores: Math.floor(cores * 1000), labels };
-    return Array.from({ length: request.count }, (_, index) => {
-      const node = `${place} ${before + index + 1}`;
-      return { node, voter: true, role: 'load', capabilities };
-    });
-  });
 }

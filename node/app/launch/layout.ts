@@ -19,8 +19,8 @@ import { fail, ok, type Result } from '../../base/errors.ts';
 import { estimateDiskBytes } from '../../results/measure/disk-estimate.ts';
 import { plural } from '../../stats/units.ts';
 import { type MinNodes, minNodesOption, resolveMinNodes } from '../options/swarm-options.ts';
-import { type CapacityFlags, minNodesProblem, overloadWarning, tooSmallProblem } from './capacity.ts';
-import type { LaunchedPlan } from './cost.ts';
+import { type CapacityFlags, minNodesProblem, minNodesWarning } from './capacity.ts';
+import { type GroupDemand, groupDemandsOf, type LaunchedPlan } from './demand.ts';
 import {
   preferPublicRequests,
   sharedAddressProblems,
@@ -30,12 +30,16 @@ import {
   withoutExistingAddresses,
 } from './network-layout.ts';
 import { currentPrices } from './price-tables.ts';
+import { type InstanceFit, instanceFitOf } from './utilization.ts';
+import { demandLines, fitLines, shortageWarning } from './utilization-lines.ts';
 
 export interface LayoutFlags extends CapacityFlags {
   readonly committee?: number;
   readonly seedOn?: readonly string[];
   readonly minNodes?: MinNodes;
   readonly maxRunTime?: number;
+  /** The cores of an instance whose size is unknown. */
+  readonly cores?: number;
   /** For these two, only presence matters. */
   readonly host?: unknown;
   readonly artifacts?: unknown;
@@ -48,6 +52,8 @@ export interface LaunchLayout {
   readonly requests: readonly InstanceRequest[];
   /** Counts load instances only. */
   readonly minNodes: number;
+  readonly demands: readonly GroupDemand[];
+  readonly fit: InstanceFit;
   /** Predicted failures that do not refuse the launch. */
   readonly warnings: readonly string[];
 }
@@ -89,7 +95,11 @@ export const layoutOptions = (): Option[] => [
 ];
 
 /** Fails with QUILT_LAUNCH_REQUEST, QUILT_LAUNCH_ADDRESS, QUILT_LAUNCH_NETWORK, QUILT_COMMITTEE or QUILT_MIN_NODES. */
-export function planLayout(planned: LaunchedPlan, load: readonly LaunchRequest[], flags: LayoutFlags): Result<LaunchLayout> {
+export function planLayout(
+  planned: LaunchedPlan,
+  load: readonly LaunchRequest[],
+  flags: LayoutFlags & { readonly mix?: readonly string[] },
+): Result<LaunchLayout> {
   const { seedOn = [] } = flags;
   const seedOnRequests = seedOn.length === 0 ? ok([]) : parseLaunchRequests(seedOn);
   const seeds = seedOnRequests.ok ? seedsFor(load, seedOnRequests.value, flags) : seedOnRequests;
@@ -108,15 +118,17 @@ export function planLayout(planned: LaunchedPlan, load: readonly LaunchRequest[]
     ...refuseUnlessIgnored({ ignoresChecks: flags.ignoreChecks }, sourceRangeProblems(requests), (warning) => warnings.push(warning)),
   ];
   if (networkProblems.length > 0) return fail(...networkProblems);
-  const overload = tooSmallProblem(planned, load, flags) === null ? overloadWarning(planned, load, minNodes.value) : null;
-  if (overload !== null) warnings.push(overload);
+  const fit = instanceFitOf(planned, load, flags.cores);
+  // Local instances share this machine, whose overload the swarm reports.
+  const shortage = hasRemoteInstances(load) ? shortageWarning(fit, (flags.mix ?? []).length > 0) : null;
+  warnings.push(...[shortage, minNodesWarning(planned, load, minNodes.value)].filter((warning) => warning !== null));
   // The launcher's node is a member too.
   if (instanceCountOf(committeeOf(requests)) > 0 && instanceCountOf(requests) >= INSTANCES_MAX)
     return committeePlacementFailure(
       `a swarm has at most ${INSTANCES_MAX} nodes, including the committee and this machine`,
       'use fewer, larger instances',
     );
-  return ok({ requests: withDisks(planned, requests, flags), minNodes: minNodes.value, warnings });
+  return ok({ requests: withDisks(planned, requests, flags), minNodes: minNodes.value, demands: groupDemandsOf(planned), fit, warnings });
 }
 
 const committeePlacementFailure = (reason: string, hint: string): Result<never> =>
@@ -228,14 +240,17 @@ function diskLine(requests: readonly InstanceRequest[]): string[] {
 }
 
 /** Returns the instance types whose core count is unknown before they boot. */
-export function unsizedTypes(requests: readonly LaunchRequest[]): string[] {
+function unsizedTypes(requests: readonly LaunchRequest[]): string[] {
   const names = requests.flatMap(({ cloud, machineTypes }) =>
     machineTypes.filter((type) => vcpusOf(currentPrices().get(cloud), [type]) === null).map((type) => `${cloud} ${type}`),
   );
   return [...new Set(names)];
 }
 
-export const unsizedText = (types: readonly string[]): string => `the number of cores of ${types.join(', ')} is unknown`;
+const unsizedText = (types: readonly string[]): string => `the number of cores of ${types.join(', ')} is unknown`;
+
+/** Returns the lines on the demand and on what the instances sustain. */
+export const sizingLines = ({ demands, fit }: LaunchLayout): string[] => [...demandLines(demands), ...fitLines(fit)];
 
 /** Returns the lines that `plan` and `launch` print about the layout, above the cost. */
 export function layoutLines({ requests, minNodes, warnings }: LaunchLayout): string[] {

@@ -117,7 +117,7 @@ export function commonBoot(context: LaunchRequestContext, request: InstanceReque
     joinFlags: [
       ...type.joinFlags(machineTypes[0] as string),
       ...(listen === null ? [] : ['--listen', listen]),
-      ...priceFlags(request, flags.reserveAddresses === true, wallNowMs()),
+      ...priceFlags(request, flags, wallNowMs()),
       ...(isSeed ? ['--as-seed'] : []),
       // A provider can reclaim many spot instances at once, and a majority of the voters with them.
       ...((isSpot && !isSeed) || request.isSpare ? ['--non-voter'] : []),

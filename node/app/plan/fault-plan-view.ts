@@ -6,8 +6,8 @@ import { sanitizeLine } from '../../base/sanitize-text.ts';
 import type { FaultScope } from '../../faults/fault.ts';
 import { conditionText, labelsText, scheduledFaultText, searchText, stopConditionTexts, whereText } from '../../plan/fault-format.ts';
 import type { Labels } from '../../plan/fault-types.ts';
+import { section } from '../section.ts';
 import type { FaultPlan, FaultPlanRow, HostFaultVerdict } from './fault-plan.ts';
-import { section } from './plan-view.ts';
 
 /** A port range can have thousands of entries. */
 const AFFECTED_SHOWN = 8;

@@ -10,9 +10,11 @@ import { runnerTypeOf, type ValidScenario } from '../../plan/scenario-types.ts';
 import { shardForNodes } from '../../plan/shard-for-nodes.ts';
 import { machineCores } from '../../runtime/telemetry/machine-limits.ts';
 import { tooSmallProblem } from '../launch/capacity.ts';
-import { costOfLaunch, type LaunchCost, type LaunchedPlan, type LimitFlags, limitsOf } from '../launch/cost.ts';
-import { type InstanceFlags, plannedMembersOf, selectInstances } from '../launch/instance-mix.ts';
+import { costOfLaunch, type LaunchCost, type LimitFlags, limitsOf } from '../launch/cost.ts';
+import type { LaunchedPlan } from '../launch/demand.ts';
+import { type InstanceFlags, selectInstances } from '../launch/instance-mix.ts';
 import { type LaunchLayout, type LayoutFlags, planLayout } from '../launch/layout.ts';
+import { plannedMembersOf } from '../launch/utilization.ts';
 import { type MinNodes, resolveMinNodes } from '../options/swarm-options.ts';
 import type { NodeAllocation } from './plan-view.ts';
 
@@ -58,17 +60,16 @@ export function placeWithMinNodes(planned: LaunchedPlan, equalNodes: EqualNodes,
 }
 
 /**
- * Places the plan on the instances of a launch. `defaultCores` applies to types of unknown size. Fails with QUILT_MIX_*
+ * Places the plan on the instances of a launch. Fails with QUILT_MIX_*
  * or the problems of `planLayout`.
  */
 export async function placeOnInstances(
   planned: LaunchedPlan,
   flags: InstanceFlags & LayoutFlags & LimitFlags,
-  defaultCores?: number,
 ): Promise<Result<PlacedPlan>> {
   const requests = await selectInstances(planned, flags);
   if (!requests.ok) return requests;
-  const members = plannedMembersOf(requests.value, typesOf(planned.scenario), defaultCores ?? machineCores());
+  const members = plannedMembersOf(requests.value, typesOf(planned.scenario), flags.cores ?? machineCores());
   const layout = planLayout(planned, requests.value, flags);
   if (!layout.ok) return layout;
   const cost = costOfLaunch(planned, layout.value.requests, flags.reserveAddresses === true, limitsOf(flags));

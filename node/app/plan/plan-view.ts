@@ -14,6 +14,7 @@ import { type DefaultThreshold, defaultThresholdsOf } from '../../stats/default-
 import { CONVERSATION_STREAMS, SPEAKERS_STREAM } from '../../stats/metrics/meeting-metrics.ts';
 import { sum } from '../../stats/numbers.ts';
 import { formatCores, plural } from '../../stats/units.ts';
+import { section } from '../section.ts';
 
 export interface NodeAllocation {
   readonly node: string;
@@ -104,9 +105,6 @@ export function defaultThresholdsOfScenario({ defaultThresholds, meetings }: Val
 
 const defaultThresholdText = ({ selectorText, expressionText, isReplaced }: DefaultThreshold): string =>
   `${selectorText}  ${expressionText}${isReplaced ? '  set by the scenario' : ''}`;
-
-export const section = (title: string, lines: readonly string[]): string[] =>
-  lines.map((line, index) => `${(index === 0 ? title : '').padEnd(12)}${line}`);
 
 function groupTable({ scenario, plan }: TerminalPlanView): string[] {
   const rows = scenario.groups.map((group) => {

@@ -18,6 +18,7 @@ import { encodeBundle, packBundle } from '../../runtime/scenario-bundle.ts';
 import { isAddress, type QuickInit } from '../../scenario/quick.ts';
 import { redactProblems } from '../../scenario/secrets.ts';
 import type { ScenarioNeeds } from '../needs/types.ts';
+import { type AssumeFlags, withAssumptions } from '../options/assume-option.ts';
 import type { Extras } from '../options/extras.ts';
 import type { K6Flags } from '../options/k6-flags.ts';
 import { hideSecretArguments } from '../options/secret-arguments.ts';
@@ -48,7 +49,7 @@ export interface PreparedRun {
 type StringRecord = Readonly<Record<string, string>>;
 
 /** The flags that modify the scenario. */
-export interface ScenarioFlags extends VariableFlags, K6Flags, LoadLocation, CommandSettings {
+export interface ScenarioFlags extends AssumeFlags, VariableFlags, K6Flags, LoadLocation, CommandSettings {
   readonly tag: StringRecord;
   readonly target?: readonly string[] | undefined;
   readonly users?: number | undefined;
@@ -60,7 +61,8 @@ export interface ScenarioFlags extends VariableFlags, K6Flags, LoadLocation, Com
 
 export async function prepareRun(file: string, flags: ScenarioFlags, extras: Extras | null = null): Promise<Result<PreparedRun>> {
   const { tag: tags, users: endpoints, meetings, rate, for: forMs, only } = flags;
-  const parsed = await readScenarioFile(file, flags, extras?.folder ?? null, { endpoints, meetings, rate, for: forMs, only });
+  const read = await readScenarioFile(file, flags, extras?.folder ?? null, { endpoints, meetings, rate, for: forMs, only });
+  const parsed = read.ok ? withAssumptions(read.value, flags) : read;
   return parsed.ok ? prepareParsedRun(file, parsed.value, tags, extras, flags) : parsed;
 }
 

@@ -40,16 +40,18 @@ import { confirmCost, costOfLaunch, limitsOf } from '../../app/launch/cost.ts';
 import { extraCas } from '../../app/launch/extra-cas.ts';
 import { abandonLaunch, launchCommittee, reportEndedInstances, runOnFleet } from '../../app/launch/fleet.ts';
 import { hostArgument, loopbackTargetWarnings, loopbackWarning } from '../../app/launch/host.ts';
-import { instanceOptions, selectInstances } from '../../app/launch/instance-mix.ts';
+import { instanceOptions, selectInstances, triesSmallerMix } from '../../app/launch/instance-mix.ts';
 import { handleLaunchInterrupts } from '../../app/launch/interrupts.ts';
 import {
   committeeOf,
   hasRemoteInstances,
   instanceCountOf,
+  type LaunchLayout,
   layoutLines,
   layoutOptions,
   loadRequestsOf,
   planLayout,
+  sizingLines,
 } from '../../app/launch/layout.ts';
 import { joinAddressOf } from '../../app/launch/network-layout.ts';
 import { checkInstancePlatforms, platformsOfLaunch } from '../../app/launch/platform-check.ts';
@@ -74,7 +76,7 @@ import { coordinatorTimeoutOption } from '../../app/options/swarm-options.ts';
 import { programVersion } from '../../app/program-version.ts';
 import { type StartInit, startRunFolder } from '../../app/report/start-record.ts';
 import { composeSeed, type Seed, type SeedInit, saveTicket } from '../../app/run/compose-seed.ts';
-import { prepareRun } from '../../app/run/prepare-run.ts';
+import { type PreparedRun, prepareRun } from '../../app/run/prepare-run.ts';
 import { isReelecting } from '../../app/run/submit-run.ts';
 import { holdSignals, leaveEarly } from '../../app/signals.ts';
 import { ok, type Problem, type Result } from '../../base/errors.ts';
@@ -119,9 +121,8 @@ export async function launch(
   const returnPath = lacksHost ? await findReturnPath(clouds.value, requests, rawFlags) : ok({ host: rawFlags.host });
   if (!returnPath.ok) return finishWithProblems(returnPath.problems);
   const flags = withNetworkDefaults(rawFlags, returnPath.value, isRemote);
-  if (isRemote && hasCommittee && !hasTwoPorts(flags)) return finishWithProblems([COMMITTEE_PORTS]);
-  if (isRemote && flags.artifacts?.startsWith('dir:')) return finishWithProblems([REMOTE_ARTIFACTS_FOLDER]);
-  if (sharesPort(requests, flags)) return finishWithProblems([SHARED_PORT]);
+  const flagProblem = flagProblemOf(requests, flags);
+  if (flagProblem !== null) return finishWithProblems([flagProblem]);
   const gate = await runGateOf(file, flags, prepared.value.scenario.secrets.values);
   if (!gate.ok) return finishWithProblems(gate.problems);
   const roles = await missingRoles(clouds.value, requests, flags);
@@ -131,6 +132,8 @@ export async function launch(
   const cost = costOfLaunch(controlled?.peak ?? prepared.value, requests, flags.reserveAddresses === true, limitsOf(flags));
   const drafts = draftParts(requests, flags, Math.max(flags.joinWithin, cost.lifeMs));
   const providerProblems = [...(await checkParts(clouds.value.fleet, drafts)), ...(await proxyProblems(requests, flags))];
+  if (load.ok && (await triesSmallerMix(providerProblems, prepared.value, load.value, rawFlags)))
+    return launch(file, { ...rawFlags, isSizedByCpu: true }, extras, argv, controlled);
   if (providerProblems.length > 0) return finishWithProblems(providerProblems);
   const unmet = await unmetNeeds(prepared.value.needs, clouds.value, draftParts(loadRequestsOf(requests), flags, cost.lifeMs));
   if (unmet.refusals.length > 0) return finishWithProblems(unmet.refusals);
@@ -140,9 +143,7 @@ export async function launch(
   if (!remoteScouts.ok) return finishWithProblems(remoteScouts.problems);
   for (const note of roles.notes) err(note);
   if (flags.host?.isLoopback && hasCloudInstances(clouds.value, requests) && !hasCommittee) err(loopbackWarning(flags.host));
-  if (isRemote) for (const warning of loopbackTargetWarnings(targetsOf(prepared.value.scenario))) err(warning);
-  if (controlled === undefined) for (const line of layoutLines(layout.value)) err(line);
-  if (hasCommittee && flags.host !== undefined) err('--host is not used: with a committee, no instance connects to this machine');
+  printLayout(layout.value, prepared.value, flags, controlled !== undefined);
   if (!controlled && isReelecting(flags, prepared.value)) for (const line of reportLossWarnings(clouds.value, requests, flags)) err(line);
   printWarnings(unmet.warnings);
   const costProblems = await confirmCost(cost, flags);
@@ -186,6 +187,21 @@ async function launchInFolder(launchContext: Omit<LaunchContext, 'onRunBegins'>,
   };
   await packAndLaunch({ ...launchContext, onRunBegins }, isInterrupted);
   if (!hasRun && !hasBootLogs(launchContext.runFolder)) dropRunFolder(launchContext.runFolder);
+}
+
+function flagProblemOf(requests: readonly InstanceRequest[], flags: LaunchFlags): Problem | null {
+  const isRemote = hasRemoteInstances(requests);
+  if (isRemote && committeeOf(requests).length > 0 && !hasTwoPorts(flags)) return COMMITTEE_PORTS;
+  if (isRemote && flags.artifacts?.startsWith('dir:')) return REMOTE_ARTIFACTS_FOLDER;
+  return sharesPort(requests, flags) ? SHARED_PORT : null;
+}
+
+function printLayout(layout: LaunchLayout, { scenario }: PreparedRun, { host }: LaunchFlags, isControlled: boolean): void {
+  const { requests, warnings } = layout;
+  if (hasRemoteInstances(requests)) for (const line of [...loopbackTargetWarnings(targetsOf(scenario)), ...sizingLines(layout)]) err(line);
+  for (const line of isControlled ? warnings : layoutLines(layout)) err(line);
+  if (committeeOf(requests).length > 0 && host !== undefined)
+    err('--host is not used: with a committee, no instance connects to this machine');
 }
 
 function newRunIn(runFolder: string, clouds: OpenClouds): Pick<LaunchContext, 'runId' | 'runFolder' | 'clouds'> {

@@ -7,21 +7,16 @@ import { openFilesMax } from '../../adapters/open-files.ts';
 import { columns, err, out, print } from '../../adapters/terminal.ts';
 import { finish, finishWithProblems, nameValue, runCommand, wholeNumber } from '../../app/finish.ts';
 import { costLines } from '../../app/launch/cost.ts';
+import { groupDemandsOf } from '../../app/launch/demand.ts';
 import { hostArgument, loopbackTargetWarnings } from '../../app/launch/host.ts';
 import { formatOnFlags, type InstanceFlags, instanceOptions } from '../../app/launch/instance-mix.ts';
-import {
-  committeeOf,
-  hasRemoteInstances,
-  type LayoutFlags,
-  layoutLines,
-  layoutOptions,
-  unsizedText,
-  unsizedTypes,
-} from '../../app/launch/layout.ts';
+import { committeeOf, hasRemoteInstances, type LayoutFlags, layoutLines, layoutOptions, sizingLines } from '../../app/launch/layout.ts';
 import { checkInstancePlatforms } from '../../app/launch/platform-check.ts';
+import { demandLines } from '../../app/launch/utilization-lines.ts';
 import { scenarioNeeds } from '../../app/needs/scenario-needs.ts';
 import { printNeeds } from '../../app/needs/warnings.ts';
 import { artifactsOption } from '../../app/options/artifact-store.ts';
+import { type AssumeFlags, withAssumptions } from '../../app/options/assume-option.ts';
 import { openExtras, withOption } from '../../app/options/extras.ts';
 import { addK6Flags } from '../../app/options/k6-flags.ts';
 import {
@@ -50,7 +45,7 @@ import type { Problem } from '../../base/errors.ts';
 import { targetsOf } from '../../plan/allowed-targets.ts';
 import { makePlan } from '../../plan/plan.ts';
 
-interface Flags extends InstanceFlags, LayoutFlags, RequestFlags, VariableFlags {
+interface Flags extends AssumeFlags, InstanceFlags, LayoutFlags, RequestFlags, VariableFlags {
   readonly nodes?: number;
   readonly cores?: number;
   readonly label: Readonly<Record<string, string>>;
@@ -84,7 +79,9 @@ async function plan(file: string, flags: Flags): Promise<void> {
   if (!read.ok) return finishWithProblems(read.problems);
   const hosts = await readHosts(flags.scout);
   if (!hosts.ok) return finishWithProblems(hosts.problems);
-  const { scenario, text } = read.value;
+  const assumed = withAssumptions(read.value, flags);
+  if (!assumed.ok) return finishWithProblems(assumed.problems);
+  const { scenario, text } = assumed.value;
   const { faultSchedule } = scenario;
   const located = faultSchedule === undefined ? [] : hosts.value.map((host) => withLocation(host, targetsOf(scenario), faultSchedule));
   const faults = faultSchedule && (await planFaults(faultSchedule, located, { text, file }));
@@ -92,14 +89,13 @@ async function plan(file: string, flags: Flags): Promise<void> {
   const localNodes = flags.nodes ?? nodesFor(initialPlan.plan, scenario.faultSchedule);
   if (!usesCloud && (flags.committee !== undefined || (flags.seedOn ?? []).length > 0)) return finishWithProblems([NO_INSTANCES]);
   const placed = usesCloud
-    ? await placeOnInstances(initialPlan, flags, flags.cores)
+    ? await placeOnInstances(initialPlan, flags)
     : placeWithMinNodes(initialPlan, { nodes: localNodes, cores: flags.cores, labels: flags.label }, flags.minNodes);
   if (!placed.ok) return finishWithProblems(placed.problems);
   const planned = { scenario, plan: placed.value.plan };
   const { nodes, unplaceable, owners, machines, layout, cost } = placed.value;
   for (const { message } of await checkInstancePlatforms(layout?.requests ?? [])) err(`a launch would fail: ${message}`);
-  const unsized = flags.cores === undefined ? unsizedTypes(machines) : [];
-  if (unsized.length > 0) err(`${unsizedText(unsized)}, so this plan assumes as many as this machine has; set it with --cores`);
+  const demands = groupDemandsOf(initialPlan);
   const targets = targetsOf(scenario);
   if (hasRemoteInstances(machines)) for (const warning of loopbackTargetWarnings(targets)) err(warning);
   const isLocal = !usesCloud && flags.cores === undefined;
@@ -116,6 +112,8 @@ async function plan(file: string, flags: Flags): Promise<void> {
         thresholds: scenario.thresholds,
         defaultThresholds: defaultThresholdsOfScenario(scenario),
         timetable: faults && faultPlanJson(faults.plan),
+        demand: demands,
+        ...(layout === null ? {} : { sustains: layout.fit.sizes, utilization: layout.fit.utilizations, warnings: layout.warnings }),
         ...(held === null ? {} : { held }),
         ...(cost === null ? {} : { machines, cost: cost.estimate }),
         ...(layout === null ? {} : { committee: committeeOf(layout.requests), minNodes: layout.minNodes }),
@@ -123,10 +121,12 @@ async function plan(file: string, flags: Flags): Promise<void> {
     );
   else {
     for (const line of renderPlan({ ...planned, nodes, unplaceable, targets, columns: columns() })) print(line);
+    if (layout === null) for (const line of ['', ...demandLines(demands)]) print(line);
     if (faults !== undefined) for (const line of ['', ...renderFaultPlan(faults.plan)]) print(line);
     if (held !== null) for (const line of ['', ...connectionsPlanLines(held)]) print(line);
     if (cost !== null && layout !== null)
-      for (const line of ['', `instances   ${formatOnFlags(machines)}`, ...layoutLines(layout), ...costLines(cost)]) print(line);
+      for (const line of ['', `instances   ${formatOnFlags(machines)}`, ...sizingLines(layout), ...layoutLines(layout), ...costLines(cost)])
+        print(line);
   }
   if (faults !== undefined && faults.problems.length > 0) finishWithProblems(faults.problems);
   else if (unplaceable.length > 0) finish('capacityNeverReached');

@@ -5,6 +5,7 @@
 import { Command } from 'commander';
 import { loadCloudType } from '../../../bootstrap/cloud-registry.ts';
 import type { PriceTable, RegionPrice } from '../../../bootstrap/prices/table.ts';
+import { boundText, exactPriceHint } from '../../../bootstrap/prices/upper-bound.ts';
 import { formatAgeMonths, monthsSince } from '../../../bootstrap/prices.ts';
 import { wallNowMs } from '../../adapters/clock.ts';
 import { environmentVariable } from '../../adapters/environment.ts';
@@ -36,6 +37,7 @@ async function prices({ refresh, json }: Flags): Promise<void> {
     print(`${table.provider}, prices as of ${ageOf(table.asOf)}. ${table.note}`);
     print(`  from ${table.source}`);
     for (const location of table.regions) printRegion(table, location, spotDays);
+    if (table.upperBound) print(`  upper bound for missing prices: ${boundText(table.upperBound)}. ${table.upperBound.source}`);
   }
 }
 
@@ -72,7 +74,7 @@ async function refreshRegion(text: string): Promise<readonly Problem[]> {
   const { publicPrices } = type.value;
   if (publicPrices === undefined) {
     const message = `${cloud} publishes no price list that can be read without an account`;
-    return [regionProblem(message, `its table is bundled with the program and dates from ${table.asOf}`)];
+    return [regionProblem(message, exactPriceHint(table, region))];
   }
   const proxies = await useProxies(environmentVariable, err);
   if (!proxies.ok) return proxies.problems;

@@ -15,6 +15,7 @@ import { type PreparedSearch, prepareSearch, type SearchFlags, searchedGroups } 
 import { withSizing } from '../../app/capacity/search-verdict.ts';
 import { finishWithProblems, runCommand, wholeNumber, wholePercent } from '../../app/finish.ts';
 import type { RawLaunchFlags as LaunchFlags } from '../../app/launch/types.ts';
+import { assumeOption } from '../../app/options/assume-option.ts';
 import type { Extras } from '../../app/options/extras.ts';
 import { listenOption } from '../../app/options/listen-option.ts';
 import {
@@ -226,6 +227,7 @@ export function command(): Command {
         .argParser(collect)
         .default([], 'one region per cloud provider'),
     )
+    .addOption(assumeOption())
     .option('--scout <file>', 'start a local scout (monitoring and fault agent) with this scout.yaml; repeatable', collect, [])
     .addOption(shared.target.option)
     .addOption(shared.variable.option)

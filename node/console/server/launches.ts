@@ -5,10 +5,10 @@
 import { cloudFiles, loadCloudType } from '../../../bootstrap/cloud-registry.ts';
 import { isHostList, SSH } from '../../../bootstrap/host-list.ts';
 import { INSTANCES_MAX } from '../../../bootstrap/launch-request.ts';
-import { checkCostLimit } from '../../../bootstrap/prices.ts';
 import { monotonicNowMs } from '../../adapters/clock.ts';
 import { openClouds } from '../../app/launch/clouds.ts';
-import { costLines, costOfLaunch, type LaunchCost, type LaunchedPlan } from '../../app/launch/cost.ts';
+import { costLines, costOfLaunch, type LaunchCost, type LimitFlags } from '../../app/launch/cost.ts';
+import type { LaunchedPlan } from '../../app/launch/demand.ts';
 import { formatOnFlags, type InstanceFlags } from '../../app/launch/instance-mix.ts';
 import { committeeOf, hasRemoteInstances, type LayoutFlags } from '../../app/launch/layout.ts';
 import { currentPrices } from '../../app/launch/price-tables.ts';
@@ -77,9 +77,10 @@ function parseCommitteeSize(args: readonly string[]): number | undefined {
 }
 
 const flagsOf = (
-  { on, mix, spotSharePercent, host }: InstancesRequest,
+  { on, mix, spotSharePercent, host, maxCostUsd }: InstancesRequest,
   { machinesMax, reserveAddresses, seedOn, words: args }: ExtraLaunchOptions,
-): InstanceFlags & LayoutFlags => ({
+): InstanceFlags & LayoutFlags & LimitFlags => ({
+  maxCost: maxCostUsd ?? undefined,
   committee: parseCommitteeSize(args),
   seedOn,
   host: host ?? undefined,
@@ -135,7 +136,7 @@ export async function planOnInstances(
   const problems = (await Promise.all([...configuredClouds].map(checkCloud))).flat();
   const needsHost = hasRemoteInstances(requests.filter(({ cloud }) => cloud !== SSH));
   if (needsHost && machines.host === null && committeeOf(requests).length === 0) problems.push(NO_HOST);
-  if (machines.maxCostUsd !== null) problems.push(...checkCostLimit(cost.estimate, machines.maxCostUsd));
+  problems.push(...cost.limitProblems);
   const on = placed.value.machines.map((request) => formatOnFlags([request]).replace(/^--on /, ''));
   return { placed: placed.value, machines: { on, cost: costView(cost), problems: problems.map(problemView) } };
 }

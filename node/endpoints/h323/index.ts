@@ -6,9 +6,10 @@ import type { EndpointType, ValidationEnvironment } from '../../api/endpoint.ts'
 import type { Problem } from '../../base/errors.ts';
 import { uriHost } from '../../base/host-port.ts';
 import type { HeldConnectionsByUrl } from '../../plan/held-connections.ts';
-import { callMediaWarnings, callMillicores, callUplinkBps, checkCallMedia, resolveCallMedia } from '../../protocols/calls/media-options.ts';
+import { callMediaWarnings, callMillicores, checkCallMedia, resolveCallMedia } from '../../protocols/calls/media-options.ts';
 import { callMetrics, registerMetrics, requestMetrics } from '../../protocols/calls/metrics.ts';
 import { callOnce } from '../../protocols/calls/once.ts';
+import { callTraffic } from '../../protocols/calls/traffic.ts';
 import { mediaMetrics } from '../../protocols/media/metrics.ts';
 import { decoderNeeds } from '../../protocols/media/pictures/needs.ts';
 import { streamBitsPerSecond } from '../../protocols/media/stream-scripts.ts';
@@ -113,6 +114,6 @@ export const endpointType: EndpointType<H323Options> = {
     ...PICTURE_METRICS,
   ],
   costMillicores: (options) => callMillicores(h323StreamsOf(options)),
-  uplinkBps: (options) => callUplinkBps(h323StreamsOf(options)),
+  traffic: (options, context) => callTraffic(options, h323StreamsOf(options), context),
   prepare: async (context) => (await import('./group.ts')).prepareH323(context),
 };

@@ -7,9 +7,11 @@ import type { EndpointContext, EndpointType, GroupContext, ValidationEnvironment
 import type { Problem } from '../../base/errors.ts';
 import { hostPortOf } from '../../base/host-port.ts';
 import { withoutThinkTimes } from '../../plan/short-waits.ts';
+import { sessionRequests, totalTraffic } from '../../plan/traffic.ts';
 import type { ClientEndpoint, ClientFactory, PlayerControls } from '../../protocols/clients/types.ts';
 import { createHlsSeries, hlsMetrics } from '../../protocols/hls/metrics.ts';
 import { expectPlayback, HlsViewerGroup, NOTHING_PLAYED, PlaybackSession } from '../../protocols/hls/playback-session.ts';
+import { PLAYER_CONNECTIONS, playerTraffic } from '../../protocols/hls/traffic.ts';
 import { type CookieJar, createCookieJar } from '../../protocols/http/cookies.ts';
 import { HttpSession } from '../../protocols/http/http-session.ts';
 import { Login, loginGraceMs } from '../../protocols/http/login.ts';
@@ -20,10 +22,6 @@ import { type HlsOptions, optionsSchema } from './options.ts';
 
 /** Millicores per viewer of a 1 Mbit/s stream with 2 s segments, measured with tools/bench/web/hls-density.ts. */
 const MILLICORES = 0.2;
-/** One for playlists and one for segments. An alternate audio rendition uses additional connections. */
-const CONNECTIONS = 2;
-/** Two requests every two seconds. */
-const UPLINK_BPS = 8 * 800;
 
 function check(options: HlsOptions, environment: ValidationEnvironment): Problem[] {
   const problems = connectionSettingsProblems(options, environment);
@@ -127,8 +125,8 @@ export const endpointType: EndpointType<HlsOptions> = {
   targets: targetsOf,
   metrics: hlsMetrics,
   costMillicores: () => MILLICORES,
-  uplinkBps: () => UPLINK_BPS,
-  connections: () => ({ each: CONNECTIONS, areSpread: true }),
+  traffic: (options, context) => totalTraffic(playerTraffic(options, context), sessionRequests(options.before, context)),
+  connections: () => ({ each: PLAYER_CONNECTIONS, areSpread: true }),
   once: (options) => ({
     options: { ...options, before: withoutThinkTimes(options.before), repeat: false },
     notJoined: 'playback did not start',

@@ -1,9 +1,20 @@
 // Estimates the CPU time, traffic and duration of an `http` endpoint from its options, for the plan.
 
-import type { ThinkTime } from '../../plan/option-schemas.ts';
+import { meanThinkMs, type ThinkTime } from '../../plan/option-schemas.ts';
 import type { ExpectedUse, Pacing } from '../../plan/scenario-types.ts';
 import { isSecureUrl, TLS_CPU_MS } from '../../plan/tls-cost.ts';
+import {
+  requestBytes,
+  responseBytes,
+  sessionRequests,
+  type Traffic,
+  type TrafficContext,
+  tcpConnections,
+  tcpExchanges,
+  totalTraffic,
+} from '../../plan/traffic.ts';
 import { ARRIVAL_MARGIN_MS, arrivalIterationsOf } from '../../protocols/http/iteration-options.ts';
+import { sum } from '../../stats/numbers.ts';
 import { allRequestsOf } from './compile.ts';
 import type { HttpOptions, JourneyStepOptions } from './options.ts';
 import { listSteps } from './program.ts';
@@ -17,24 +28,11 @@ const REQUESTS_PER_S_UNPACED = 100;
 const HANDSHAKES_PER_S_UNPACED = 20;
 /** Assumed length of a list that is known only during the run. */
 const CAPTURED_ITEMS_ASSUMED = 5;
-/** Size of the request line, header fields and TCP/IP headers, for the traffic cost estimate. Request bodies are not included. */
-const REQUEST_BITS = 8 * 800;
 /** The cost of starting a session with its connection. */
-const SESSION = { cpuMs: 0.25, bits: 8 * 300 } as const;
-const TLS_HANDSHAKE_BITS = 8 * 2000;
+const SESSION_CPU_MS = 0.25;
+/** Assumed duration of a streamed response, and the size of an event with its framing. */
+const STREAM_ASSUMED = { durationMs: 1000, eventBytes: 100 };
 const BUSY_MS_MIN = 1000;
-
-function meanMs(think: ThinkTime | undefined): number {
-  if (think === undefined) return 0;
-  switch (think.distribution) {
-    case 'fixed':
-      return think.ms;
-    case 'uniform':
-      return (think.minMs + think.maxMs) / 2;
-    default:
-      return think.meanMs;
-  }
-}
 
 const itemCountOf = (forEach: NonNullable<JourneyStepOptions['forEach']>): number =>
   typeof forEach === 'number' ? forEach : typeof forEach === 'string' ? CAPTURED_ITEMS_ASSUMED : forEach.length;
@@ -55,7 +53,7 @@ function estimateWork(steps: readonly JourneyStepOptions[], think: ThinkTime | u
   });
   let total: Work = { requests: 0, thinkMs: 0 };
   for (const step of steps) {
-    const thinkMs = meanMs(step.think ?? ((step.url ?? step.parallel) === undefined ? undefined : think));
+    const thinkMs = meanThinkMs(step.think ?? ((step.url ?? step.parallel) === undefined ? undefined : think));
     let round: Work = { requests: step.url === undefined ? 0 : 1, thinkMs };
     const inner = [step.requests ?? [], step.else ?? []].map((each) => estimateWork(each, think));
     round = add(
@@ -72,9 +70,9 @@ function estimateWork(steps: readonly JourneyStepOptions[], think: ThinkTime | u
   return total;
 }
 
-function requestsPerSecond(options: HttpOptions, unpaced = REQUESTS_PER_S_UNPACED): number {
+export function requestsPerSecond(options: HttpOptions, unpaced = REQUESTS_PER_S_UNPACED, streamMs = 0): number {
   const { requests, thinkMs } = estimateWork(options.requests, options.think);
-  const periodMs = Math.max(thinkMs, options.every ?? 0);
+  const periodMs = Math.max(thinkMs + streamMs, options.every ?? 0);
   return periodMs === 0 ? unpaced : Math.min(REQUESTS_PER_S_UNPACED, (requests * 1000) / periodMs);
 }
 
@@ -89,34 +87,52 @@ export function pacing({ requests, think, every, iterations }: HttpOptions): Pac
 
 export const costMillicores = (options: HttpOptions): number => MILLICORES_IDLE + requestsPerSecond(options) * MILLICORES_PER_REQUEST;
 
-export const uplinkBps = (options: HttpOptions): number => requestsPerSecond(options) * REQUEST_BITS;
+export function httpTraffic(options: HttpOptions, context: TrafficContext): Traffic {
+  const { repeat, keepAlive, connections, headers, auth, before = [], after = [] } = options;
+  const steps = listSteps(options.requests, '').flatMap(({ step }) => (step.url === undefined ? [] : [step]));
+  const url = allRequestsOf(options).find((request) => isSecureUrl(request.url))?.url;
+  const { requests } = estimateWork(options.requests, options.think);
+  const streamMs = sum(steps.map(({ stream }) => (stream === undefined ? 0 : (stream.duration ?? STREAM_ASSUMED.durationMs))));
+  const unpacedPerS = url !== undefined && !keepAlive ? HANDSHAKES_PER_S_UNPACED : REQUESTS_PER_S_UNPACED;
+  const pacedPerS = requestsPerSecond(options, unpacedPerS, streamMs);
+  const perS = typeof repeat === 'number' && context.isArrival ? Math.min(pacedPerS, (repeat * requests) / context.sessionS) : pacedPerS;
+  const perStepS = perS / Math.max(1, steps.length);
+  const exchanges = steps.map((step) => {
+    const sentBytes = requestBytes({ auth, ...step, headers: { ...headers, ...step.headers } });
+    if (step.stream === undefined) return tcpExchanges(perStepS, sentBytes, responseBytes(context), url);
+    const eventBytes = context.assume('message', STREAM_ASSUMED.eventBytes);
+    const events = responseBytes(context) / Math.max(1, eventBytes);
+    return totalTraffic(tcpExchanges(perStepS, sentBytes, 0, url), tcpExchanges(perStepS * events, 0, eventBytes, url));
+  });
+  const keptPerS = connections === 'per-endpoint' ? 1 / context.sessionS : 0;
+  return totalTraffic(...exchanges, tcpConnections(keepAlive ? keptPerS : perS, url), sessionRequests([...before, ...after], context));
+}
 
-/** Returns the cost of one request. Without keep-alive, that of a secure one includes its connection. */
-function requestCostOf({ keepAlive, http2 }: HttpOptions, isSecure: boolean): { cpuMs: number; bits: number } {
-  if (!isSecure) return { cpuMs: MILLICORES_PER_REQUEST, bits: REQUEST_BITS };
+/** Returns the CPU time of one request. Without keep-alive, that of a secure one includes its connection. */
+function requestCpuMsOf({ keepAlive, http2 }: HttpOptions, isSecure: boolean): number {
+  if (!isSecure) return MILLICORES_PER_REQUEST;
   const cpuMs = http2 ? TLS_CPU_MS.http2Request : TLS_CPU_MS.http1Request;
-  return keepAlive ? { cpuMs, bits: REQUEST_BITS } : { cpuMs: cpuMs + TLS_CPU_MS.connection, bits: REQUEST_BITS + TLS_HANDSHAKE_BITS };
+  return keepAlive ? cpuMs : cpuMs + TLS_CPU_MS.connection;
 }
 
 /** An arrival with a fixed number of iterations does the same work, however long it may stay. */
 export function expectedUse(options: HttpOptions, isArrival: boolean): ExpectedUse | undefined {
   const { repeat, keepAlive, every = 0, before = [], after = [] } = options;
   const isSecure = allRequestsOf(options).some(({ url }) => isSecureUrl(url));
-  const request = requestCostOf(options, isSecure);
+  const requestCpuMs = requestCpuMsOf(options, isSecure);
   const handshakes = isSecure && keepAlive && options.connections === 'per-endpoint' ? 1 : 0;
   const startCpuMs = isArrival ? handshakes * TLS_CPU_MS.connection : 0;
   if (!isArrival || repeat === 'until leave') {
     if (!isSecure) return undefined;
     const perSecond = requestsPerSecond(options, keepAlive ? REQUESTS_PER_S_UNPACED : HANDSHAKES_PER_S_UNPACED);
-    return { startCpuMs, millicores: MILLICORES_IDLE + perSecond * request.cpuMs, uplinkBps: perSecond * request.bits };
+    return { startCpuMs, millicores: MILLICORES_IDLE + perSecond * requestCpuMs };
   }
   const journey = estimateWork(options.requests, options.think);
   const requests = before.length + repeat * journey.requests + after.length;
-  const waitMs = meanMs(options.start) + repeat * Math.max(journey.thinkMs, every);
+  const waitMs = meanThinkMs(options.start) + repeat * Math.max(journey.thinkMs, every);
   const busyMs = Math.max(BUSY_MS_MIN, waitMs + (requests * 1000) / REQUESTS_PER_S_UNPACED);
-  const cpuMs = SESSION.cpuMs + requests * request.cpuMs;
-  const bits = SESSION.bits + handshakes * TLS_HANDSHAKE_BITS + requests * request.bits;
-  return { startCpuMs, millicores: (cpuMs * 1000) / busyMs, uplinkBps: (bits * 1000) / busyMs, busyMs };
+  const cpuMs = SESSION_CPU_MS + requests * requestCpuMs;
+  return { startCpuMs, millicores: (cpuMs * 1000) / busyMs, busyMs };
 }
 
 /**

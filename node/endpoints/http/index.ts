@@ -23,7 +23,7 @@ import { createIterationDelays } from '../../stats/metrics/generator-delay.ts';
 import { EMPTY_LISTS, JOURNEYS_COMPLETED } from '../../stats/metrics/journey-metrics.ts';
 import { BLOCK_METRICS } from '../../stats/metrics/operation-metrics.ts';
 import { allRequestsOf, blockNamesOf, compileJourney, tagValuesOf } from './compile.ts';
-import { arrivalStayMs, costMillicores, expectedUse, iterationIntervalMsMin, pacing, uplinkBps } from './estimate.ts';
+import { arrivalStayMs, costMillicores, expectedUse, httpTraffic, iterationIntervalMsMin, pacing } from './estimate.ts';
 import { JourneyEndpoint, type JourneyGroup } from './journey.ts';
 import { journeyOnce } from './once.ts';
 import { type HttpOptions, optionsSchema } from './options.ts';
@@ -144,7 +144,7 @@ export const endpointType: EndpointType<HttpOptions> = {
   metricsOf: (options) => (blockNamesOf(options).length > 0 ? BLOCK_METRICS : []),
   tagValues: tagValuesOf,
   costMillicores,
-  uplinkBps,
+  traffic: httpTraffic,
   expectedUse,
   connections: ({ connections, requests }) => ({ each: connections === 'per-endpoint' ? concurrencyOf(requests) : 0, areSpread: true }),
   arrivalStayMs,

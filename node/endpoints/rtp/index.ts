@@ -19,10 +19,11 @@ import {
   codecsOf,
   loadScripts,
   type MediaFileAccess,
-  streamBitsPerSecond,
   streamPacketsPerSecond,
+  streamWireBps,
 } from '../../protocols/media/stream-scripts.ts';
 import { PICTURE_METRICS } from '../../stats/metrics/picture-metrics.ts';
+import { sum } from '../../stats/numbers.ts';
 import { optionsSchema, type RtpOptions, type RtpStreamOptions } from './options.ts';
 import { type CompiledStream, type RtpGroup, RtpParticipant } from './participant.ts';
 
@@ -150,6 +151,9 @@ export const endpointType: EndpointType<RtpOptions> = {
   ],
   costMillicores: ({ streams }) =>
     MILLICORES_IDLE + streams.reduce((sum, stream) => sum + streamPacketsPerSecond(configuredMediaOf(stream)), 0) * MILLICORES_PER_PACKET,
-  uplinkBps: ({ streams }) => streams.reduce((sum, stream) => sum + streamBitsPerSecond(configuredMediaOf(stream)), 0),
+  traffic({ streams }) {
+    const bpsOf = (subset: typeof streams): number => sum(subset.map((stream) => streamWireBps(configuredMediaOf(stream))));
+    return { sentBps: bpsOf(streams), receivedBps: bpsOf(streams.filter(({ receive }) => receive)) };
+  },
   prepare,
 };

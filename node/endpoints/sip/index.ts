@@ -6,9 +6,10 @@ import type { EndpointType, GroupContext, ValidationEnvironment } from '../../ap
 import type { Problem } from '../../base/errors.ts';
 import { uriHost } from '../../base/host-port.ts';
 import { ControlledPhone } from '../../protocols/calls/controlled-phone.ts';
-import { callMediaWarnings, callMillicores, callUplinkBps, checkCallMedia, resolveCallMedia } from '../../protocols/calls/media-options.ts';
+import { callMediaWarnings, callMillicores, checkCallMedia, resolveCallMedia } from '../../protocols/calls/media-options.ts';
 import { callOnce } from '../../protocols/calls/once.ts';
 import { CallParticipant } from '../../protocols/calls/participant.ts';
+import { callTraffic } from '../../protocols/calls/traffic.ts';
 import type { ClientFactory, PhoneControls } from '../../protocols/clients/types.ts';
 import { connectionSettingsProblems } from '../../protocols/http/transport/connection-settings.ts';
 import { mediaMetrics } from '../../protocols/media/metrics.ts';
@@ -98,6 +99,6 @@ export const endpointType: EndpointType<SipOptions> = {
   targets: targetsOf,
   metrics: [...sipSignalingMetrics, ...mediaMetrics('sip'), ...MEETING_METRICS, ...PICTURE_METRICS],
   costMillicores: ({ media }) => callMillicores(media),
-  uplinkBps: ({ media }) => callUplinkBps(media),
+  traffic: (options, context) => callTraffic(options, options.media, context),
   prepare,
 };

@@ -8,14 +8,16 @@ import type { Problem } from '../../base/errors.ts';
 import { hostPortOf } from '../../base/host-port.ts';
 import type { HeldConnectionsByUrl } from '../../plan/held-connections.ts';
 import { withoutThinkTimes } from '../../plan/short-waits.ts';
+import { NO_TRAFFIC, sessionRequests, totalTraffic } from '../../plan/traffic.ts';
 import { createHlsSeries, hlsMetrics } from '../../protocols/hls/metrics.ts';
 import { HlsViewerGroup } from '../../protocols/hls/playback-session.ts';
+import { PLAYER_CONNECTIONS, playerTraffic } from '../../protocols/hls/traffic.ts';
 import { compileSetupRequests } from '../../protocols/http/setup-requests.ts';
 import { connectionSettingsOf, connectionSettingsProblems } from '../../protocols/http/transport/connection-settings.ts';
 import { MESSAGE_NAMES } from '../../protocols/websocket/compile.ts';
 import { websocketMetrics } from '../../protocols/websocket/metrics.ts';
 import { sessionOnce } from '../../protocols/websocket/once.ts';
-import { sendingBps, sendingMillicores, socketConnections, socketProblems } from '../../protocols/websocket/preflight.ts';
+import { sendingMillicores, socketConnections, socketProblems, socketTraffic } from '../../protocols/websocket/preflight.ts';
 import { createSocketGroup, flushSocketGroup } from '../../protocols/websocket/socket-group.ts';
 import type { MetricDeclaration } from '../../stats/stats-types.ts';
 import { optionsSchema, type ViewerOptions } from './options.ts';
@@ -24,7 +26,6 @@ import { ViewerEndpoint, type ViewerGroup } from './viewer.ts';
 /** Millicores for a 1 Mbit/s stream, and for a socket that mostly receives. */
 const MILLICORES_STREAM = 0.2;
 const MILLICORES_SOCKET = 0.01;
-const UPLINK_BPS = 8 * 900;
 
 const prefixKeys = (key: string, problems: readonly Problem[]): Problem[] =>
   problems.map((problem) => ({ ...problem, key: problem.key === undefined ? key : `${key}.${problem.key}` }));
@@ -44,7 +45,7 @@ function targetsOf({ before, after, stream, socket }: ViewerOptions): string[] {
 }
 
 function connections({ stream, socket }: ViewerOptions): HeldConnectionsByUrl {
-  const places = [{ url: stream.proxy ?? stream.url, each: 2, areSpread: true }];
+  const places = [{ url: stream.proxy ?? stream.url, each: PLAYER_CONNECTIONS, areSpread: true }];
   if (socket !== undefined) places.push({ url: socket.proxy ?? socket.url, ...socketConnections(socket) });
   return { each: places.reduce((sum, { each }) => sum + each, 0), areSpread: true, places };
 }
@@ -111,7 +112,12 @@ export const endpointType: EndpointType<ViewerOptions> = {
   metrics,
   names: MESSAGE_NAMES,
   costMillicores: ({ socket }) => MILLICORES_STREAM + (socket === undefined ? 0 : MILLICORES_SOCKET + sendingMillicores(socket)),
-  uplinkBps: ({ socket }) => UPLINK_BPS + (socket === undefined ? 0 : sendingBps(socket)),
+  traffic: ({ before, after, stream, socket }, context) =>
+    totalTraffic(
+      playerTraffic(stream, context),
+      socket === undefined ? NO_TRAFFIC : socketTraffic(socket, context),
+      sessionRequests([...before, ...after], context),
+    ),
   connections,
   once,
   sendsTraceContext: true,

@@ -20,9 +20,10 @@ import { optionsSchema, type WebrtcOptions, webrtcBehaviorOf } from './options.t
 import { OrtcSession } from './ortc/call.ts';
 import { WebrtcParticipant } from './participant.ts';
 import { publishedFileWarnings, resolvePublishedFiles } from './publish-files.ts';
-import { packetsReceivedPerS, packetsSentPerS, publishedKindsOf, sentBps } from './publish-subscribe.ts';
+import { packetsReceivedPerS, packetsSentPerS, publishedKindsOf } from './publish-subscribe.ts';
 import type { OrtcOptions } from './signalling/ortc.ts';
 import { webrtcTargetsOf } from './targets.ts';
+import { webrtcTraffic } from './traffic.ts';
 import { transportSharesOf, transportTagValues } from './transports.ts';
 
 /** CPU cost in millicores of one packet per second (sent or received), and of signaling, consent checks and RTCP. */
@@ -34,8 +35,6 @@ const CHANNELS_FACTOR = 4;
 const TRANSPORT_FACTORS: Readonly<Record<IceTransport, number>> = { udp: 1, tcp: 1.5, 'turn-udp': 1, 'turn-tcp': 1.5, 'turn-tls': 2 };
 /** `npm run bench -- webrtc-density` measures 1.6 to 1.8 millicores for a participant that declares 2.3. */
 const MEASURED_COST_FACTOR = 0.7;
-/** RTCP feedback for received media. */
-const FEEDBACK_BPS = 10_000;
 
 function costMillicores(options: WebrtcOptions): number {
   const { sends, subscription, capabilities } = webrtcBehaviorOf(options);
@@ -50,9 +49,6 @@ function costMillicores(options: WebrtcOptions): number {
   );
   return MILLICORES_IDLE + MILLICORES_PER_PACKET * (sent + received) * factor;
 }
-
-const uplinkBps = (options: WebrtcOptions): number =>
-  sentBps(webrtcBehaviorOf(options).sends) + FEEDBACK_BPS + (options.data === undefined ? 0 : options.data.rate * options.data.size * 8);
 
 async function prepare(context: GroupContext<WebrtcOptions>): Promise<ClientFactory> {
   const pairs = createWorstPairs(context.group);
@@ -100,7 +96,7 @@ export const endpointType: EndpointType<WebrtcOptions> = {
   names: ['sdp.offer', 'sdp.answer', 'candidate', 'candidate.mid'],
   costMillicores,
   expectedUse: (options) => ({ millicores: costMillicores(options) * MEASURED_COST_FACTOR }),
-  uplinkBps,
+  traffic: webrtcTraffic,
   sendsTraceContext: true,
   prepare,
 };

@@ -187,8 +187,6 @@ export const receiveCountsOf = ({ publishers, kinds }: Pick<Subscription, 'publi
 });
 
 const AUDIO_PACKETS_PER_S = 50;
-/** IP, UDP, RTP with its extensions, SRTP. */
-const HEADER_BYTES = 70;
 
 /** Packets per second for each layer. */
 const videoPacketRates = (video: VideoProfile | null): number[] =>
@@ -206,7 +204,3 @@ export function packetsReceivedPerS(sends: PublishProfile, subscription: Subscri
   const { audio, video } = receiveCountsOf(subscription);
   return audio * AUDIO_PACKETS_PER_S + video * (layers.at(subscription.layer ?? -1) ?? layers.at(-1) ?? 0);
 }
-
-export const sentBps = (sends: PublishProfile): number =>
-  (sends.video?.layers ?? []).reduce((sum, { rateBps }) => sum + rateBps, sends.audio?.rateBps ?? 0) +
-  packetsSentPerS(sends) * HEADER_BYTES * 8;

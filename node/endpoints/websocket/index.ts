@@ -8,6 +8,7 @@ import type { EndpointFactory, EndpointType, GroupContext, ValidationEnvironment
 import type { Problem } from '../../base/errors.ts';
 import { hostPortOf } from '../../base/host-port.ts';
 import { withoutThinkTimes } from '../../plan/short-waits.ts';
+import { sessionRequests, totalTraffic } from '../../plan/traffic.ts';
 import { requestNameOf } from '../../protocols/http/compile-request.ts';
 import { compileSetupRequests } from '../../protocols/http/setup-requests.ts';
 import { connectionSettingsOf, connectionSettingsProblems } from '../../protocols/http/transport/connection-settings.ts';
@@ -16,7 +17,7 @@ import { MESSAGE_NAMES } from '../../protocols/websocket/compile.ts';
 import { websocketMetrics } from '../../protocols/websocket/metrics.ts';
 import { sessionOnce } from '../../protocols/websocket/once.ts';
 import { listSocketSteps } from '../../protocols/websocket/options.ts';
-import { sendingBps, sendingMillicores, socketConnections, socketProblems } from '../../protocols/websocket/preflight.ts';
+import { sendingMillicores, socketConnections, socketProblems, socketTraffic } from '../../protocols/websocket/preflight.ts';
 import { createSocketGroup, flushSocketGroup } from '../../protocols/websocket/socket-group.ts';
 import { optionsSchema, type WebsocketOptions } from './options.ts';
 import { WebSocketEndpoint, type WebSocketEndpointGroup } from './participant.ts';
@@ -91,7 +92,8 @@ export const endpointType: EndpointType<WebsocketOptions> = {
         },
   names: MESSAGE_NAMES,
   costMillicores: (options) => MILLICORES_IDLE + sendingMillicores(options),
-  uplinkBps: sendingBps,
+  traffic: (options, context) =>
+    totalTraffic(socketTraffic(options, context), sessionRequests([...options.before, ...options.after], context)),
   connections(options) {
     const held = socketConnections(options);
     return held.listenerKb !== undefined ? { ...held, millicoresOfMany: MILLICORES_LIGHTWEIGHT } : held;

@@ -8,7 +8,7 @@ import { durationSchema } from '../../plan/option-schemas.ts';
 import { picturesSchema } from '../media/pictures/options.ts';
 import { resolveStream, streamWarnings, type VideoSupport } from '../media/resolve-stream.ts';
 import { audioSchema, expectReportsSchema, type StreamOptions, videoSchema } from '../media/stream-options.ts';
-import { checkStream, type MediaFileAccess, streamBitsPerSecond, streamPacketsPerSecond } from '../media/stream-scripts.ts';
+import { checkStream, type MediaFileAccess, streamPacketsPerSecond } from '../media/stream-scripts.ts';
 
 export const callMediaOptions = {
   audio: audioSchema
@@ -101,14 +101,9 @@ export function checkCallMedia(media: CallStreamOptions, files: MediaFileAccess,
  */
 const MILLICORES_PER_PACKET = 0.009;
 const MILLICORES_IDLE = 0.05;
-/** Estimate for signaling, which sends about a kilobyte occasionally. */
-const SIGNALING_BPS = 1000;
 
 /** Estimates the CPU cost of one participant whose media runs on the packet engine. */
 export function callMillicores({ audio, video, content = false }: CallStreamOptions): number {
   const packets = streamPacketsPerSecond(audio) + streamPacketsPerSecond(video) + streamPacketsPerSecond(content);
   return MILLICORES_IDLE + packets * MILLICORES_PER_PACKET;
 }
-
-export const callUplinkBps = ({ audio, video, content = false }: CallStreamOptions): number =>
-  streamBitsPerSecond(audio) + streamBitsPerSecond(video) + streamBitsPerSecond(content) + SIGNALING_BPS;

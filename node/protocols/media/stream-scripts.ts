@@ -5,6 +5,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { derivedPath } from '../../api/user-code.ts';
 import type { Problem, Result } from '../../base/errors.ts';
+import { ETHERNET_BYTES } from '../../plan/traffic.ts';
 import { loadClip } from './clip/load.ts';
 import { BUILTIN_CLIP } from './clip/options.ts';
 import type { Clip, ClipSummary } from './clip/types.ts';
@@ -225,6 +226,13 @@ export function streamBitsPerSecond(configured: StreamOptions): number {
   if (isVideo(options)) return options.bitrate;
   return ((packetBytes(options, options.codec) + WIRE_OVERHEAD_BYTES) * 8 * 1000) / options.packetTime;
 }
+
+/** About one report of 120 bytes per second. */
+const RTCP_BPS = 1000;
+
+/** Returns the bit rate that a network interface counts for the stream. */
+export const streamWireBps = (configured: StreamOptions): number =>
+  configured === false ? 0 : streamBitsPerSecond(configured) + 8 * ETHERNET_BYTES * streamPacketsPerSecond(configured) + RTCP_BPS;
 
 /** Describes which stream of a capture is sent, and what is sent differently. */
 export function captureNotes(stream: EnabledStreamOptions, key: string, files: MediaFileAccess): Problem[] {

@@ -4,8 +4,9 @@ import type { Problem } from '../../base/errors.ts';
 import { drawThinkMs } from '../../plan/option-schemas.ts';
 import type { HeldConnections } from '../../plan/scenario-types.ts';
 import { isSecureUrl, LISTENER_KB } from '../../plan/tls-cost.ts';
+import { type Traffic, type TrafficContext, tcpConnections, tcpExchanges, templateBytes, totalTraffic } from '../../plan/traffic.ts';
 import { clientKindFor } from './connect.ts';
-import { listSocketSteps, type WebSocketConnectionOptions, type WebSocketSessionOptions } from './options.ts';
+import { listSocketSteps, type MessagePayload, type WebSocketConnectionOptions, type WebSocketSessionOptions } from './options.ts';
 import { httpShareOf, selectTransports, transportsProblem } from './transports/selection.ts';
 
 type SocketOptions = WebSocketConnectionOptions & WebSocketSessionOptions;
@@ -14,16 +15,21 @@ type SocketOptions = WebSocketConnectionOptions & WebSocketSessionOptions;
 const MILLICORES_PER_MESSAGE = 0.03;
 /** Assumed number of receivers of each message: a room of ten. */
 const LISTENERS_ASSUMED = 10;
-/** For the traffic cost estimate: the assumed size of a message without `size`, and the TCP/IP, TLS and frame headers. */
-const MESSAGE_BYTES = 500;
-const HEADER_BYTES = 100;
+const MESSAGE_BYTES_DEFAULT = 500;
+/** The header of a short frame, and the masking key that a client adds (RFC 6455, section 5.2). */
+const FRAME_BYTES = { sent: 6, received: 2 };
+/** The opening handshake in each direction. */
+const UPGRADE_BYTES = 250;
 
 /** Assumed rate of steps that repeat without think times. */
 const STEPS_PER_S_UNPACED = 100;
 
+const repeatedSteps = (steps: WebSocketSessionOptions['steps']): ReturnType<typeof listSocketSteps> =>
+  listSocketSteps(listSocketSteps(steps).flatMap(({ step }) => (step.repeat === undefined ? [] : [step])));
+
 /** Estimates the messages per second of repeated steps. */
-function stepRate(steps: WebSocketSessionOptions['steps']): number {
-  const repeated = listSocketSteps(listSocketSteps(steps).flatMap(({ step }) => (step.repeat === undefined ? [] : [step])));
+export function stepRate(steps: WebSocketSessionOptions['steps']): number {
+  const repeated = repeatedSteps(steps);
   const thinkMs = repeated.reduce((sum, { step: { think } }) => sum + (think === undefined ? 0 : drawThinkMs(think, () => 0.5)), 0);
   return repeated.length === 0 ? 0 : Math.min(STEPS_PER_S_UNPACED, (repeated.length * 1000) / thinkMs);
 }
@@ -38,8 +44,25 @@ export function sendingMillicores(options: SocketOptions): number {
   return overWebSocket * (1 + HTTP_OVERHEAD * httpShareOf(options));
 }
 
-export const sendingBps = ({ send, steps }: WebSocketSessionOptions): number =>
-  ((send?.rate ?? 0) + stepRate(steps)) * ((send?.size ?? MESSAGE_BYTES) + HEADER_BYTES) * 8;
+/** The server is assumed to respond to each step, and to relay each message to all receivers. A meeting also learns who joins and leaves. */
+export function socketTraffic(options: SocketOptions, { assume, meetingSize, sessionS }: TrafficContext): Traffic {
+  const { url, send, steps, delivery, ping } = options;
+  const payloadBytesOf = ({ json, text, base64 }: Partial<MessagePayload>): number => templateBytes(json ?? text ?? base64);
+  const stepSizes = repeatedSteps(steps).map(({ step }) => payloadBytesOf(step));
+  const stepsPerS = stepRate(steps) * (stepSizes.filter((bytes) => bytes > 0).length / (stepSizes.length || 1));
+  const sendPerS = send?.rate ?? 0;
+  const announcementsPerS = meetingSize === null ? 0 : 2 / sessionS;
+  const otherReceivers = assume('receivers', meetingSize ?? (delivery === undefined ? 1 : LISTENERS_ASSUMED)) - 1;
+  const receivedBytes = FRAME_BYTES.received + assume('message', send?.size ?? MESSAGE_BYTES_DEFAULT);
+  return totalTraffic(
+    tcpConnections(1 / sessionS, url),
+    tcpExchanges(1 / sessionS, UPGRADE_BYTES, UPGRADE_BYTES + receivedBytes, url),
+    tcpExchanges(sendPerS, FRAME_BYTES.sent + (send?.size ?? payloadBytesOf(send ?? {})), receivedBytes, url),
+    tcpExchanges(stepsPerS, FRAME_BYTES.sent + Math.max(0, ...stepSizes), receivedBytes, url),
+    tcpExchanges(otherReceivers * (sendPerS + stepsPerS + announcementsPerS), 0, receivedBytes, url),
+    tcpExchanges(ping === undefined ? 0 : 1000 / ping, FRAME_BYTES.sent, FRAME_BYTES.received, url),
+  );
+}
 
 /** The server is assumed to choose the highest version. */
 function listenerKbOf({ url, tls: { maxVersion = 'TLSv1.3', cert, pfx } = {} }: SocketOptions): number {

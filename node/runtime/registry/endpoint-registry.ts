@@ -3,6 +3,7 @@
 
 import type { EndpointType } from '../../api/endpoint.ts';
 import { builtTypeNames, filesOf, load, type ScannedModule, scan } from '../../api/registry-scan.ts';
+import { assert } from '../../base/assert.ts';
 import { PLUGIN_TYPE } from '../../plan/scenario-types.ts';
 import { BUILTIN_METRICS } from '../../stats/metrics/builtin-metrics.ts';
 
@@ -10,6 +11,15 @@ import { BUILTIN_METRICS } from '../../stats/metrics/builtin-metrics.ts';
 export type EndpointRegistry = ReadonlyMap<string, EndpointType<unknown>>;
 
 let cachedRegistry: Promise<EndpointRegistry> | null = null;
+
+const loadedTypes = new Map<string, EndpointType<unknown>>();
+
+/** Returns a built-in type of a scenario that this process has read. */
+export function loadedEndpointType(name: string): EndpointType<unknown> {
+  const type = loadedTypes.get(name);
+  assert(type !== undefined, `the endpoint type ${name} has not been loaded`);
+  return type;
+}
 
 /** Scans once per process. */
 export function loadEndpointTypes(): Promise<EndpointRegistry> {
@@ -69,6 +79,7 @@ export function endpointTypesOf(modules: readonly ScannedModule[]): EndpointRegi
   }
   problems.push(...metricConflicts(types));
   if (problems.length > 0) throw new Error(`endpoint registry:\n${problems.join('\n')}`);
+  for (const [name, type] of types) loadedTypes.set(name, type);
   return new Map([...types].sort(([one], [other]) => (one < other ? -1 : 1)));
 }
 

@@ -1,4 +1,4 @@
-// Computes what one user of a group needs: CPU, bandwidth, connections and targets. Its clients, the other endpoint types
+// Computes what one user of a group needs: CPU, connections and targets. Its clients, the other endpoint types
 // whose sessions it starts, add theirs.
 
 import type { HeldConnectionsByUrl } from '../../plan/held-connections.ts';
@@ -12,11 +12,10 @@ interface Behavior {
   readonly options: unknown;
 }
 
-type Demand = Pick<ValidGroup, 'costMillicores' | 'expectedUse' | 'uplinkBps' | 'connections' | 'targets'>;
+type Demand = Pick<ValidGroup, 'costMillicores' | 'expectedUse' | 'connections' | 'targets'>;
 
 const ownDemand = ({ kind, options }: Behavior): Demand => ({
   costMillicores: kind.costMillicores(options),
-  uplinkBps: kind.uplinkBps?.(options) ?? null,
   connections: kind.connections?.(options) ?? null,
   targets: kind.targets(options),
 });
@@ -46,7 +45,6 @@ function runningDemandOf(behavior: BehaviorWithClients, isArrival: boolean): Dem
   const connections: HeldConnectionsByUrl = { each: sum(all.map((each) => each.connections?.each ?? 0)), areSpread: false, places };
   return {
     costMillicores: sum(all.map(({ costMillicores }) => costMillicores)),
-    uplinkBps: sum(all.map(({ uplinkBps }) => uplinkBps ?? 0)),
     connections: places.length === 0 ? null : connections,
     targets: [...new Set(all.flatMap(({ targets }) => targets))],
   };

@@ -235,6 +235,7 @@ export function checkGroup(
     data: tables[0] ?? null,
     dataRowFirst: 0,
     ...(tables.length > 1 && { otherTables: tables.slice(1).map((data) => ({ data, dataRowFirst: 0 })) }),
+    ...(raw.assume && { assume: raw.assume }),
     ...(raw.streams && { streams: raw.streams }),
     gracefulStopMs,
     ...demandOf(behavior, load.unit === 'rate'),

@@ -113,6 +113,20 @@ describe('AWS', () => {
     expect(overridden.err()).toMatch(/warning: aws .* has no route to --host.*no terminal to confirm/s);
   });
 
+  it('warns of too little bandwidth before it asks about the cost, and tries a rejected mix again with fewer instances', async () => {
+    const harness = await createSwarmHarness();
+    onTestFinished(() => harness.close());
+    ec2.fake.dateBy(wallNowMs);
+    const login = { AWS_ACCESS_KEY_ID: KEY_ID, AWS_SECRET_ACCESS_KEY: 'not-a-secret', AWS_EC2_METADATA_DISABLED: 'true' };
+    Object.assign(harness.environment, login, { AWS_ENDPOINT_URL: ec2.fake.url });
+    const launch = ['launch', 'http://127.0.0.1:9/', '--users', '100', '--assume', 'received=100Mbit', '--host', '127.0.0.1'];
+    const named = await harness.run(...launch, '--on', `aws:${LAB_REGION}:${LAB_TYPE}=1`);
+    expect(named.err()).toMatch(/warning: the instances are too small in inbound bandwidth.*no terminal to confirm/s);
+    // The mock does not offer the types of the mix.
+    const mixed = await harness.run(...launch, '--mix', `aws:${LAB_REGION}`);
+    expect([mixed.code, mixed.err()]).toEqual([104, expect.stringContaining('trying fewer instances: ')]);
+  });
+
   it('warns of a variable and of a program that the instances would lack before it asks about the cost', async () => {
     const harness = await createSwarmHarness();
     onTestFinished(() => harness.close());

@@ -3,6 +3,7 @@
 
 import { describe, expect, it } from 'vitest';
 import { bundledPriceTables, type PublicPrices, parsePriceTable, withPublicPrices } from '../../../bootstrap/prices/table.ts';
+import { quoteInstance } from '../../../bootstrap/prices/upper-bound.ts';
 import { type CostInput, checkCostLimit, estimateCost, instanceRate, lifetimeWithinBudgetS } from '../../../bootstrap/prices.ts';
 
 const table = {
@@ -32,12 +33,24 @@ const firstLineOf = (input: CostInput) => estimateCost(tables, [input]).lines[0]
 
 describe('the bundled tables', () => {
   it('parse, are named after their provider, and state their date and source', () => {
-    expect([...bundledPriceTables().keys()].sort()).toEqual(['aws', 'gce', 'k8s', 'local', 'ssh']);
+    expect([...bundledPriceTables().keys()].sort()).toEqual(['aws', 'gce', 'k8s', 'local', 'openstack', 'rackspace', 'ssh']);
     for (const { asOf, source, note, regions } of bundledPriceTables().values()) {
       for (const day of [asOf, ...regions.map((region) => region.asOf ?? asOf)])
         expect(Date.parse(day)).toBeLessThan(Date.parse('2027-01-01'));
       expect(source).toMatch(/https:|^none: /);
       expect(note.length).toBeGreaterThan(40);
+    }
+  });
+
+  it('have upper bounds well above every price that they list, and a baseline for every type that --mix offers', () => {
+    for (const table of bundledPriceTables().values()) {
+      const unlisted = { ...table, machines: table.machines.map((each) => ({ ...each, region: 'elsewhere' })) };
+      for (const { region, machineType, onDemandUsdPerHour, isNamedOnly } of table.machines) {
+        expect(quoteInstance(unlisted, region, machineType)?.price.onDemandUsdPerHour, machineType).toBeGreaterThan(
+          1.5 * onDemandUsdPerHour,
+        );
+        if (!isNamedOnly) expect(table.network?.baselineGbitS).toHaveProperty([machineType]);
+      }
     }
   });
 

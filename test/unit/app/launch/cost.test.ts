@@ -4,9 +4,10 @@
 import { describe, expect, it } from 'vitest';
 import { parseLaunchRequests } from '../../../../bootstrap/launch-request.ts';
 import { checkCostLimit } from '../../../../bootstrap/prices.ts';
-import { costLines, costOfLaunch, type LaunchLimits } from '../../../../node/app/launch/cost.ts';
+import { costLines, costOfLaunch, type LaunchLimits, priceFlags } from '../../../../node/app/launch/cost.ts';
 import { readScenario } from '../../../../node/app/plan/read-scenario.ts';
 import { makePlan } from '../../../../node/plan/plan.ts';
+import { unwrap } from '../../../support/unwrap.ts';
 
 const text = `
 name: priced
@@ -24,7 +25,8 @@ const { scenario } = read.value;
 function costOf(on: readonly string[], limits: LaunchLimits = {}, uplinkBps: number | null = 100_000, targets = ['https://shop.example/']) {
   const requests = parseLaunchRequests(on);
   if (!requests.ok) throw new Error(JSON.stringify(requests.problems));
-  const sending = { ...scenario, groups: scenario.groups.map((group) => ({ ...group, uplinkBps, targets })) };
+  const traffic = uplinkBps === null ? { isPlugin: true as const } : { assume: { sent: uplinkBps, received: 1000 } };
+  const sending = { ...scenario, groups: scenario.groups.map((group) => ({ ...group, ...traffic, targets })) };
   return costOfLaunch({ scenario: sending, plan: makePlan(sending) }, requests.value, false, limits);
 }
 const EIGHT = ['aws:eu-central-1:c7i.xlarge=8'];
@@ -44,8 +46,8 @@ describe('the cost of a launch', () => {
     const lines = costLines(costOf(['aws:mars-1:c7i.xlarge=8']));
     expect(lines.slice(0, 2)).toEqual(['cost        unknown', '  no price for aws mars-1 c7i.xlarge']);
     expect(lines.join('\n')).not.toContain('USD');
-    const mixed = costLines(costOf([...EIGHT, 'rackspace:dfw:general1-8=1'])).join('\n');
-    expect(mixed).toMatch(/^cost {8}unknown\n {2}no price table for rackspace\n {2}the others: about \d\.\d\d USD/);
+    const mixed = costLines(costOf([...EIGHT, 'rackspace:sjc3:ao.0.8.64_A30=1'])).join('\n');
+    expect(mixed).toMatch(/^cost {8}unknown\n {2}no price for rackspace sjc3 ao\S+\n {2}the others: about \d\.\d\d USD/);
   });
 
   it('is none on self-hosted machines', () => {
@@ -83,6 +85,46 @@ describe('the cost of a launch', () => {
     expect(limited.estimate.worstUsd).toBeGreaterThan(limit * 0.98);
     expect(limited.lifeMs).toBeLessThan(unlimited.lifeMs);
     expect(checkCostLimit(limited.estimate, unlimited.estimate.totalUsd)).toMatchObject([{ code: 'QUILT_COST_OVER' }]);
+  });
+
+  it('lets only certain traffic get a launch rejected, and warns of the rest', () => {
+    // The instances cost about 0.75 USD, and the traffic 6.75.
+    const [warned, rejected] = [5, 4].map((maxCostUsd) => costOf(EIGHT, { maxCostUsd }, 1_000_000));
+    expect([warned!.limitProblems, costLines(warned!).at(-1)]).toEqual([[], expect.stringContaining('the run is stopped early')]);
+    expect(rejected!.limitProblems).toMatchObject([{ code: 'QUILT_COST_OVER' }]);
+  });
+
+  it.each([
+    ['aws:us-east-2:c7i.large=2', 'prices --refresh aws:us-east-2'],
+    ['aws:us-east-1:m7a.large=2', 'prices --refresh aws:us-east-1'],
+    ['aws:us-gov-west-1:t3.xlarge=2', 'prices --refresh aws:us-gov-west-1'],
+    ['aws:cn-north-1:c6i.large=2', 'for the exact price, append ,price='],
+    ['gce:europe-west4:n2d-highcpu-8=2', 'for the exact price, append ,price='],
+    ['rackspace:sjc3:gp.0.2.4=2', 'for the exact price, append ,price='],
+    ['openstack:one:odd=2', 'counts as 32 vCPUs'],
+  ])('of %s has an upper bound, which the timers and the nodes enforce', (on, hint) => {
+    const cost = costOf([on], { maxCostUsd: 25 });
+    expect(cost).toMatchObject({ limitProblems: [], estimate: { lines: [{ isUpperBound: true }] } });
+    expect(cost.estimate.worstUsd).toBeLessThanOrEqual(25);
+    expect(costLines(cost)).toEqual(expect.arrayContaining([expect.stringMatching(/^cost .*upper bound/), expect.stringContaining(hint)]));
+    expect(costOf([on], { maxCostUsd: 0.05 }).limitProblems).toMatchObject([{ code: 'QUILT_COST_OVER' }]);
+    const [request] = unwrap(parseLaunchRequests([on]));
+    expect(Number(priceFlags(request!, { maxCost: 25 }, 0)[1])).toBeCloseTo(cost.usdPerHour / 2, 9);
+    expect(priceFlags(request!, {}, 0)).toEqual([]);
+  });
+
+  it.each([
+    'aws:us-east-1:p5.48xlarge=1',
+    'aws:us-east-1:c7i.metal-24xl=1',
+    'aws:us-east-1:x2idn.16xlarge=1',
+    'gce:us-east1:a2-highgpu-1g=1',
+    'gce:us-east1:c3-standard-4-lssd=1',
+    'gce:us-east1:n2-custom-2-65536-ext=1',
+    'openstack:one:gpu.large=1',
+  ])('of %s has no bound, and needs a stated price', (on) => {
+    expect(costOf([on], { maxCostUsd: 25 }).limitProblems).toMatchObject([{ code: 'QUILT_PRICE_MISSING' }]);
+    const { limitProblems, usdPerHour, estimate } = costOf([`${on},price=10,egress-price=0`], { maxCostUsd: 25 });
+    expect([limitProblems, Math.round(usdPerHour), estimate.lines[0]?.egressUsd]).toEqual([[], 10, 0]);
   });
 
   it('decreases with shorter run and join time limits', () => {

@@ -2,7 +2,8 @@
 // decoder would have had every frame that it needs.
 
 import { describe, expect, it } from 'vitest';
-import { publishProfileOf, sentBps } from '../../../../node/endpoints/webrtc/publish-subscribe.ts';
+import { publishProfileOf } from '../../../../node/endpoints/webrtc/publish-subscribe.ts';
+import { publishedBps } from '../../../../node/endpoints/webrtc/traffic.ts';
 import { clipOf } from '../../../../node/protocols/media/clip/frame-table.ts';
 import type { Clip, ClipSummary } from '../../../../node/protocols/media/clip/types.ts';
 import { OPUS_SILENCE } from '../../../../node/protocols/media/codec/opus.ts';
@@ -161,7 +162,7 @@ describe('a video file', () => {
   });
 
   it('gives the cost model its bitrate', () => {
-    expect(sentBps(profileOf(videoClip(640, 360)))).toBe(400_000 + 50 * 70 * 8);
+    expect(publishedBps(profileOf(videoClip(640, 360)))).toBe(400_000 + 50 * 84 * 8);
   });
 
   it.each([

@@ -1,0 +1,80 @@
+// Formats the demand of a plan, its assumptions, and how it fits on instances, for `plan` and `launch`.
+
+import { GIB_BYTES } from '../../../bootstrap/instance-size.ts';
+import { sanitizeLine } from '../../base/sanitize-text.ts';
+import type { AssumptionName } from '../../plan/assumptions.ts';
+import { sum } from '../../stats/numbers.ts';
+import { formatBytes, plural } from '../../stats/units.ts';
+import { section } from '../section.ts';
+import type { GroupDemand, Resource } from './demand.ts';
+import { type InstanceFit, ratioOf, type Utilization } from './utilization.ts';
+
+const formatBps = (bps: number): string => formatBytes(bps).replace('B', 'bit/s');
+/** Returns an amount as the flags take it, such as 1.5Mbit or 10kB. */
+const asArgument = (text: string): string =>
+  text.replace(/^(\S+) ([a-z]+).*/i, (_, amount: string, unit: string) => `${Number(amount)}${unit}`);
+
+const RESOURCE_TEXTS: Readonly<Record<Resource, { readonly name: string; readonly format: (amount: number) => string }>> = {
+  cores: { name: 'CPU', format: (cores) => `${cores.toFixed(2)} cores` },
+  memoryBytes: { name: 'memory', format: formatBytes },
+  sentBps: { name: 'outbound bandwidth', format: formatBps },
+  receivedBps: { name: 'inbound bandwidth', format: formatBps },
+};
+
+const ASSUMPTION_FORMATS: Readonly<Record<AssumptionName, (amount: number) => string>> = {
+  bitrate: formatBps,
+  sent: formatBps,
+  received: formatBps,
+  response: formatBytes,
+  message: formatBytes,
+  memory: formatBytes,
+  receivers: (count) => String(Math.round(count)),
+};
+
+function assumptionsText({ group, assumptions, defaults }: GroupDemand): string {
+  const texts = (Object.keys(assumptions) as AssumptionName[]).map(
+    (name) => `${name}=${asArgument(ASSUMPTION_FORMATS[name](assumptions[name]!))}${defaults.includes(name) ? '' : ' (stated)'}`,
+  );
+  return `${group}: ${texts.join(', ')}`;
+}
+
+export function demandLines(groups: readonly GroupDemand[]): string[] {
+  const totalOf = (resource: Resource): string => RESOURCE_TEXTS[resource].format(sum(groups.map((group) => group[resource])));
+  const bandwidth = `${totalOf('sentBps')} outbound, ${totalOf('receivedBps')} inbound`;
+  return [
+    ...section('demand', [`at the peak: ${totalOf('cores')}, ${totalOf('memoryBytes')} of memory, ${bandwidth}`]),
+    ...section('assumes', [...groups.map(assumptionsText), 'these are per endpoint; set them with --assume [GROUP.]NAME=VALUE']),
+  ].map(sanitizeLine);
+}
+
+function sizeText({ instance, cores, memoryBytes, sentBps, receivedBps, assumed }: InstanceFit['sizes'][number]): string {
+  const memoryGiB = Number((memoryBytes / GIB_BYTES).toFixed(1));
+  const values = { cores, memory: `${memoryGiB}GiB`, bandwidth: asArgument(formatBps(sentBps)) };
+  const settings = assumed.map((name) => `,${name}=${values[name]}`).join('');
+  const size = `${instance}: ${plural(cores, 'core')}, ${memoryGiB} GiB, ${formatBps(sentBps)} outbound, ${formatBps(receivedBps)} inbound`;
+  return assumed.length === 0 ? size : `${size}; assumes ${settings} (append other values to --on)`;
+}
+
+function utilizationText(utilization: Utilization): string {
+  const { resource, instance, needed, sustained } = utilization;
+  const { name, format } = RESOURCE_TEXTS[resource];
+  return `${name}: one ${instance} needs ${format(needed)} and sustains ${format(sustained)} (${Math.round(100 * ratioOf(utilization))} %)`;
+}
+
+export const fitLines = ({ sizes, utilizations }: InstanceFit): string[] => [
+  ...section('sustains', [...new Set(sizes.map(sizeText))]),
+  ...section('decided by', utilizations.slice(0, 1).map(utilizationText)),
+];
+
+/** Returns null if every instance sustains its share. A guessed number of cores is no reason for a warning, because the swarm checks it. */
+export function shortageWarning({ sizes, utilizations }: InstanceFit, isMix: boolean): string | null {
+  const guessed = sizes.filter(({ assumed }) => assumed.includes('cores')).map(({ instance }) => instance);
+  const shortages = utilizations
+    .filter((each) => ratioOf(each) > 1 && !(each.resource === 'cores' && guessed.includes(each.instance)))
+    .map(utilizationText);
+  if (shortages.length === 0) return null;
+  const advice = isMix
+    ? '--mix chose by CPU alone, because sufficient instances exceed --machines-max, --max-cost or a quota, or conflict with --min-nodes'
+    : 'add instances, or let --mix choose them';
+  return `warning: the instances are too small in ${shortages.join(', and in ')}. If this estimate is right, the test is not valid; ${advice}`;
+}
