@@ -86,7 +86,7 @@ spread() {
   command -v python3 >/dev/null && fetch ${shellQuote(`${url}/spread.py`)} spread.py && hasHash ${shellQuote(scriptSha256)} spread.py || return 1
   timeout --foreground -k 5 ${PEER_DOWNLOAD_S_MAX} python3 -I -B spread.py ${flags.map(shellQuote).join(' ')}
 }
-[ "$isFetched" = yes ] || spread; code=$?
+[ "$isFetched" = yes ] || interruptibly spread; code=$?
 if hasHash "$wanted" bundle.tar.gz; then isFetched=yes; else log "no bundle from other machines (code $code)"; rm -f bundle.tar.gz; fi
 rm -f spread.py`;
 }
@@ -108,7 +108,7 @@ const FETCH_WITHOUT_CURL: Readonly<Record<Platform, string>> = {
   container: `elif command -v python3 >/dev/null; then ${PYTHON_FETCH}\n  else ${WGET}`,
   host: `elif command -v wget >/dev/null; then ${WGET}
   elif [ -n "$QUILT_LOCAL_NODE" ]; then ${NODE_FETCH}
-  else log 'cannot download the bundle: install curl or wget'; exit 1`,
+  else log 'cannot download the bundle: install curl or wget'; exit 127`,
 };
 
 const SHA256SUM = 'echo "$1  $2" | sha256sum --check --status';
@@ -135,19 +135,22 @@ fetch() {
   if command -v curl >/dev/null; then curl --silent --show-error --fail --location --connect-timeout 10 --max-time ${FETCH_S_MAX} --continue-at - --output "$2" "$1"
   ${FETCH_WITHOUT_CURL[platform]}; fi
 }
+# The shell would run the trap for SIGTERM only after a command in the foreground has ended.
+interruptibly() { "$@" & wait "$!"; }
 size() { if [ -f bundle.tar.gz ]; then wc -c <bundle.tar.gz; else echo 0; fi; }
 isFetched=no${keepsProgram ? RESTORE_STEPS : ''}${spread === undefined ? '' : peerDownloadSteps(spread)}
 round=1
 while [ "$isFetched" = no ] && [ "$round" -le ${FETCH_ROUNDS} ]; do
   for url in ${bundleUrls.map(shellQuote).join(' ')}; do
     before=$(size)
-    fetch "$url" bundle.tar.gz; code=$?
+    interruptibly fetch "$url" bundle.tar.gz; code=$?
+    [ "$code" != 127 ] || exit 1
     if hasHash "$wanted" bundle.tar.gz; then isFetched=yes; break; fi
     log "round $round: no bundle from \${url%%\\?*} (code $code)"
     # Keep a partial download for the next attempt, unless it is complete but corrupt or has stopped growing.
     if [ "$code" = 0 ] || [ "$(size)" = "$before" ]; then rm -f bundle.tar.gz; fi
   done
-  [ "$isFetched" = yes ] || sleep ${FETCH_PAUSE_S}
+  [ "$isFetched" = yes ] || interruptibly sleep ${FETCH_PAUSE_S}
   round=$((round + 1))
 done
 if [ "$isFetched" = no ]; then log 'no source had the bundle with the hash of this run'; exit 1; fi`;

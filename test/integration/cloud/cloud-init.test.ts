@@ -20,7 +20,7 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { parse } from 'yaml';
 import { type BundleServer, serveBundle } from '../../../bootstrap/bundle/server.ts';
 import { bootScript, type DownloadBoot, type PeerDownloadConfig, renderUserData, shellQuote } from '../../../bootstrap/cloud-init.ts';
@@ -29,6 +29,7 @@ import { findExecutable } from '../../../node/app/doctor/checks.ts';
 import { type LabServedProgram, labLaunchRequests } from '../../../tools/lab/boot/launch-requests.ts';
 import { cases, fc } from '../../support/fast-check.ts';
 import { needs } from '../../support/prerequisites.ts';
+import { until } from '../../support/until.ts';
 import { unwrap } from '../../support/unwrap.ts';
 
 let folder: string;
@@ -140,6 +141,20 @@ describe('instance boot', () => {
     expect(boot(config, { PATH: env.PATH }).status).toBe(1);
     expect(readFileSync(pathTo('machine', 'boot.log'), 'utf8')).toContain('install curl or wget');
     expect(calls().filter((call) => call.startsWith('sleep'))).toEqual([]);
+  });
+
+  it('powers off at SIGTERM without waiting for the download', async () => {
+    mockCommand('curl', 'echo >downloading; read -r line <../never');
+    spawnSync('mkfifo', [pathTo('never')]);
+    const script = spawn('sh', ['-c', bootScript(bootConfig({}))], {
+      env: { PATH: `${pathTo('bin')}:${process.env.PATH}` },
+      detached: true,
+    });
+    onTestFinished(() => void process.kill(-script.pid!, 'SIGKILL'));
+    await until('the download has begun', () => existsSync(pathTo('machine', 'downloading')));
+    script.kill('SIGTERM');
+    expect(await once(script, 'exit')).toEqual([143, null]);
+    expect(calls().at(-1)).toMatch(/^poweroff/);
   });
 
   it('powers off when the node fails, and keeps its exit code', () => {
