@@ -262,6 +262,8 @@ export interface Cloud {
    * too or returns an error. Pending deletions may be awaited until `untilWallMs`, and are then reported as errors.
    */
   terminate(filter: InstanceFilter & { readonly runId: string }, ids: readonly string[], untilWallMs?: number): Promise<TerminateOutcome>;
+  /** Called when a teardown begins. Ends the transfers to the region's instances that would delay its calls. */
+  readonly abortTransfers?: (region: string) => Promise<void>;
   /** Opens a tunnel through the provider's API. Absent, or resolves to null, if the launcher connects to the instance's address. */
   readonly tunnel?: (instance: Instance, port: number) => Promise<Result<Tunnel | null>>;
   /** Returns the addresses from which the region's hosts see this computer connect. Absent if no host exists before a launch. */

@@ -112,6 +112,7 @@ async function terminateInRegion(
   let fatalSinceMs: number | null = null;
   let deadlineMs = startedMs + TEARDOWN_MS_MAX;
   let rejectedSinceMs: number | null = null;
+  await provider.abortTransfers?.(region);
   for (let poll = 0; poll < POLLS_MAX; poll++) {
     if (poll > 0) await sleep(poll < FAST_POLLS && rejectedSinceMs === null ? POLL_MS : SLOW_POLL_MS);
     const nowMs = wallNowMs();

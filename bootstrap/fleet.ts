@@ -209,9 +209,11 @@ const interruptedProblem = (runId: string, isRolledBack: boolean): Problem => ({
   code: 'QUILT_LAUNCH_INTERRUPTED',
   message: `the launch of run ${runId} was interrupted; ${rollbackStatus(isRolledBack)}`,
 });
-/** Suggests other zones and types only for capacity and quota errors, and not for pods. Other errors carry their own hints. */
+/** Suggests other zones and types only for capacity and quota errors, and not for pods or SSH hosts. Other errors carry their own hints. */
 function tooFewInstancesProblem(message: string, errors: readonly CloudError[], hint?: string): Problem {
-  const isCapacityOrQuota = errors.every(({ cause, code }) => (cause === 'capacity' || cause === 'quota') && !code.startsWith('QUILT_K8S'));
+  const isCapacityOrQuota = errors.every(
+    ({ cause, code }) => (cause === 'capacity' || cause === 'quota') && !/^QUILT_(K8S|SSH)/.test(code),
+  );
   const hints = [
     ...(isCapacityOrQuota ? ['add zones or instance types to --on, or launch fewer instances'] : []),
     ...(hint === undefined ? [] : [hint]),

@@ -2,12 +2,13 @@ import { once } from 'node:events';
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { type AddressInfo, connect, createServer as createTcpServer, type Socket } from 'node:net';
-import { userInfo } from 'node:os';
+import { hostname, userInfo } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 
 import type { Cloud, CloudLaunchRequest, Instance } from '../../bootstrap/cloud.ts';
 import { cloudType } from '../../bootstrap/clouds/ssh/index.ts';
+import { launchFleet } from '../../bootstrap/fleet.ts';
 import { terminateFleet } from '../../bootstrap/fleet-teardown.ts';
 import { freePort } from '../../tools/lab/ports.ts';
 import { HOSTS, type SshHarness, sshd, startSshHarness } from '../support/clouds/sshd.ts';
@@ -189,6 +190,31 @@ describe.skipIf(sshd.isMissing)(sshd.title('over sshd'), { timeout: 60_000 }, ()
       expect(instances.map(({ id }) => id.split(':')[0])).toEqual([HOSTS[2], HOSTS[3]]);
       expect(errors.map(({ code, cause }) => `${code} ${cause}`)).toContain('QUILT_SSH_START capacity');
       expect(errors.at(-1)).toMatchObject({ code: 'QUILT_SSH_SHORT', cause: 'capacity' });
+    }));
+
+  it('says before the launch whose run occupies a host, and until when', () =>
+    withCloud(async (cloud, machines) => {
+      await cloud.launch(launchRequest({ runId: 'other', count: 2 }), neverAborted);
+      // Earlier releases record no operator.
+      rmSync(join(machines, 'host 1', 'other.order-0', 'operator'));
+      const second = await openCloud(machines);
+      const errors = await second.validate(launchRequest({ count: 3 }));
+      const end = 'which ends by 2030-03-17 17:46:40 UTC at the latest';
+      expect(errors.map(({ message }) => message)).toEqual([
+        `${HOSTS[0]}:${port} is busy with run other of ${userInfo().username}@${hostname()}, ${end}`,
+        `${HOSTS[1]}:${port} is busy with run other of an unknown operator, ${end}`,
+      ]);
+      expect(await second.validate(launchRequest({ count: 2 }))).toEqual([]);
+      expect(await second.validate(launchRequest({ count: 2 }), [launchRequest()])).toEqual(expect.arrayContaining([...errors]));
+      const fleet = { clouds: new Map([['ssh', second]]), journal: { write() {}, remove() {} }, sleep: async () => {}, wallNowMs: () => 0 };
+      const partial = await launchFleet(
+        fleet,
+        [{ cloud: 'ssh', request: launchRequest({ count: 3, mayBePartial: true }) }],
+        3,
+        neverAborted,
+      );
+      expect(partial).toMatchObject({ problems: expect.arrayContaining([...errors]) });
+      expect(JSON.stringify(partial)).not.toMatch(/zones|reap/);
     }));
 
   it('continues without a host that is down, and names it only if it is needed or has an instance', async () => {

@@ -1,12 +1,13 @@
-// Downloads files from a host in one session. The script (`reportScript`) sends a line with each file's size and path,
-// followed by its bytes. Other lines come from login scripts, and are ignored.
+// Downloads files from a host in one compressed stream. The script (`reportScript`) sends a line with each file's size and path,
+// followed by its bytes. Other lines are ignored.
 
 import { closeSync, mkdirSync, openSync, writeFileSync } from 'node:fs';
-import type { Socket } from 'node:net';
 import { dirname, join } from 'node:path';
+import { pipeline } from 'node:stream/promises';
+import { createGunzip } from 'node:zlib';
 import { fail, ok, type Result } from '../../../node/base/errors.ts';
-import { CALL_MS_MAX, type OpenSession, OUTPUT_PREFIX, outcomeOf } from './host-call.ts';
-import type { Host } from './inventory.ts';
+import { OUTPUT_PREFIX, type ScriptRunner } from './host-call.ts';
+import { compressedScript } from './host-scripts.ts';
 
 /** No part of the path begins with a dot, so a host cannot write outside the folder. */
 const FILE_LINE = new RegExp(`^${OUTPUT_PREFIX}file (\\d{1,15}) ((?:[^./\\\\\\0][^/\\\\\\0]*/)*[^./\\\\\\0][^/\\\\\\0]*)$`);
@@ -51,17 +52,9 @@ export async function unpackFiles(stream: AsyncIterable<Buffer>, folder: string)
 }
 
 /** The transfer may take any time, as long as it does not stall. */
-export async function downloadFiles(openSession: OpenSession, host: Host, script: string, folder: string): Promise<Result<null>> {
-  const child = openSession(host, { sshOptions: { Compression: 'yes' } });
-  const outcome = outcomeOf(host, child);
-  (child.stdout as Socket).setTimeout(CALL_MS_MAX, () => child.kill('SIGKILL'));
-  child.stdin.end(script);
-  try {
-    await unpackFiles(child.stdout, folder);
-  } catch (error) {
-    child.kill('SIGKILL');
-    return fail({ code: 'QUILT_SSH_DOWNLOAD', message: `${host.name}: ${(error as Error).message}` });
-  }
-  const error = await outcome;
+export async function downloadFiles(runner: ScriptRunner, script: string, folder: string): Promise<Result<null>> {
+  const error = await runner.run(compressedScript(script), (output) =>
+    pipeline(output, createGunzip(), (files) => unpackFiles(files, folder)),
+  );
   return error === null ? ok(null) : fail(error);
 }

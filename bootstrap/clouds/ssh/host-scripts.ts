@@ -18,6 +18,8 @@ export interface SshInstanceTags {
   readonly orderId: string;
   readonly expiresWallMs: number;
   readonly machineType: string;
+  /** Who launches the instance, as USER@MACHINE. */
+  readonly operator: string;
 }
 
 /** Returns the name of the instance's folder. */
@@ -54,7 +56,8 @@ type HostFolder = Pick<Host, 'folder' | 'name'>;
 /**
  * Returns a script that runs `body` in the host's folder. A host recognizes its instances by its name, or else by its boot ID
  * and the address of its sshd, because another inventory may name it differently. Those of earlier releases record no host.
- * `findOwn NAME` sets $own to the folder of an instance, which is NAME@HOST if another host had taken NAME.
+ * `findOwn NAME` sets $own to the folder of an instance, which is NAME@HOST if another host had taken NAME. `replyIfBusy FOLDER` prints
+ * `busy NAME EXPIRES OPERATOR` for a live instance. Those of earlier releases record no operator.
  */
 const inFolder = ({ folder, name }: HostFolder, body: string): string => `${SHELL_PRELUDE}hostName=${shellQuote(name)}
 hostId="$boot/\${SSH_CONNECTION#* * }"
@@ -66,6 +69,12 @@ isOwn() {
 findOwn() {
   for own in "./$1" "./$1"@*; do isOwn "$own" && return 0; done
   return 1
+}
+replyIfBusy() {
+  isAlive "$1" || return 1
+  expires=; operator=
+  { read -r expires type <"$1/marks"; read -r operator <"$1/operator"; } 2>/dev/null
+  reply busy "\${1%%@*}" "$expires" "$operator"
 }
 main() {
   ${openFolder(folder)}
@@ -117,7 +126,7 @@ export const NODE_SEARCH_PATH = '/usr/local/bin:/usr/bin:/bin';
 const writeFile = (path: string, text: string): string => `printf %s ${shellQuote(text)} >${path}`;
 
 /**
- * The script prints `started`, `running` (already started), `gone` (already exited), `busy NAME` (another instance
+ * The script prints `started`, `running` (already started), `gone` (already exited), `busy ...` (another instance
  * occupies the host) or `failed REASON`.
  */
 export function startInstanceScript(host: HostFolder, tags: SshInstanceTags, userData: string, killAfterS: number): string {
@@ -131,7 +140,7 @@ export function startInstanceScript(host: HostFolder, tags: SshInstanceTags, use
     `if findOwn ${folderName}; then if isAlive "$own"; then reply running; else reply gone; fi; return 0; fi
   for other in *; do
     case $other in ${tags.runId}.*) isOwn "$other" || continue ;; esac
-    if isAlive "$other"; then reply busy "\${other%%@*}"; return 0; fi
+    if replyIfBusy "$other"; then return 0; fi
   done
   command -v curl >/dev/null || command -v wget >/dev/null || { reply failed 'it has neither curl nor wget'; return 0; }
   case $PWD in *:*) reply failed "the folder $PWD contains a colon, so it cannot be in PATH"; return 0 ;; esac
@@ -143,6 +152,7 @@ export function startInstanceScript(host: HostFolder, tags: SshInstanceTags, use
   ${writeFile('timer.sh', KILL_TIMER_SCRIPT)} || exit 73
   ${writeFile('power.sh', supervisorScript(folderName, killAfterS))} || exit 73
   ${writeFile('boot.sh', userData)} || exit 73
+  ${writeFile('operator', `${tags.operator}\n`)} || exit 73
   echo ${tags.expiresWallMs} ${shellQuote(tags.machineType)} >marks || exit 73
   env -i PATH="$PWD/bin:${NODE_SEARCH_PATH}" HOME="$PWD" LANG=C.UTF-8 \\
     QUILT_NODE_NAME="$hostName" QUILT_PROGRAM_CACHE="$base/.programs" setsid /bin/sh ./power.sh </dev/null >>output.log 2>&1 9>&- &
@@ -234,48 +244,50 @@ export const bootLogScript = (host: HostFolder, folderName: string): string =>
   cat output.log machine/boot.log 2>/dev/null | tail -n ${BOOT_LOG_LINES_MAX} | sed 's/^/${OUTPUT_PREFIX}/'`,
   );
 
+/** Returns a script with the same exit code, whose output is compressed. */
+export const compressedScript = (script: string): string => `exec 4>&1
+code=$({ { (eval ${shellQuote(script)}) 4>&- 5>&-; echo "$?" >&5; } | gzip -1 >&4; } 5>&1) || exit
+exit "$code"
+`;
+
+const IDENTIFY = `${SHELL_PRELUDE}identify() { echo "$1 $(ticks "$1") $boot"; }`;
+
 /**
- * Commands for the session that holds a host's port forwards. They set $session to the identity of its sshd process, and end
- * the session `stale`, which holds the ports until TCP times out if its client has vanished. Only OpenSSH is known to have a
- * process for each session, so $session stays empty with any other server. That process is the parent, or the grandparent
- * if the login shell stays in between.
+ * The script prints the identity of its session's sshd process, which is the shell's parent, or its grandparent if the login
+ * shell stays in between. Only OpenSSH is known to have a process for each session, so any other server gives no line.
  */
-export const replaceSessionCommands = (stale: string): string => `${SHELL_PRELUDE}identify() { echo "$1 $(ticks "$1") $boot"; }
-stale=${shellQuote(stale)}
-if [ -n "$stale" ] && [ "$(identify "\${stale%% *}")" = "$stale" ]; then kill "\${stale%% *}"; fi
-session=
+export const SESSION_IDENTITY_SCRIPT = `${IDENTIFY}
 line=; { read -r line <"/proc/$PPID/stat"; } 2>/dev/null; set -- \${line##*) }
-for pid in "$2" "$PPID"; do
-  if grep -q '^sshd.*: .*@notty' "/proc/$pid/cmdline" 2>/dev/null; then session=$(identify "$pid"); fi
+for pid in "$PPID" "$2"; do
+  if grep -q '^sshd.*: .*@notty' "/proc/$pid/cmdline" 2>/dev/null; then reply "$(identify "$pid")"; break; fi
 done
 `;
 
-/** Prints the host's Unix time in seconds. */
-export const CLOCK_SCRIPT = `echo "${OUTPUT_PREFIX}$(date +%s)"\n`;
-
-/** The script prints `missing NAME` for each prerequisite that the host lacks. */
-export const prerequisitesScript = (folder: string): string => `main() {
-  for name in flock setsid sha256sum tar env id grep; do command -v "$name" >/dev/null || echo "${OUTPUT_PREFIX}missing $name"; done
-  command -v curl >/dev/null || command -v wget >/dev/null || echo "${OUTPUT_PREFIX}missing curl"
-  [ -r /proc/sys/kernel/random/boot_id ] || echo "${OUTPUT_PREFIX}missing /proc"
-  ${openFolder(folder)}
-}
-main
+/** The script ends the session with this identity if it still exists, and waits until its ports are free. */
+export const endSessionScript = (identity: string): string => `${IDENTIFY}
+stale=${shellQuote(identity)}
+exists() { [ -n "$stale" ] && [ "$(identify "\${stale%% *}")" = "$stale" ]; }
+if exists; then kill "\${stale%% *}"; fi
+tries=0
+while exists && [ "$tries" -lt 40 ]; do sleep 0.05; tries=$((tries + 1)); done
 `;
 
-/** The script prints the free space, in KiB, of the file system that holds the instances' folder. */
-export const freeSpaceScript = (folder: string): string => `main() {
-  ${openFolder(folder)}
-  df -Pk . | { read -r header; read -r name size used free rest; echo "${OUTPUT_PREFIX}$free"; }
-}
-main
-`;
-
-/** Prints the host's operating system and architecture, such as `Linux x86_64`. */
-export const PLATFORM_SCRIPT = `echo "${OUTPUT_PREFIX}$(uname -s) $(uname -m)"\n`;
-
-/** Prints the address from which the host sees this connection come. */
-export const CLIENT_ADDRESS_SCRIPT = `echo "${OUTPUT_PREFIX}\${SSH_CONNECTION%% *}"\n`;
+/**
+ * The script prints lines of the form `KEY VALUE`: the `platform`, the `clock` in Unix seconds, the `client` address that the host
+ * sees, each `missing` prerequisite, the `free` KiB in the host's folder, and the instance with which the host is `busy`.
+ */
+export const inspectionScript = (host: HostFolder): string => `reply() { echo "${OUTPUT_PREFIX}$*"; }
+reply platform "$(uname -s) $(uname -m)"
+reply clock "$(date +%s)"
+reply client "\${SSH_CONNECTION%% *}"
+for name in flock setsid sha256sum tar env id grep; do command -v "$name" >/dev/null || reply missing "$name"; done
+command -v curl >/dev/null || command -v wget >/dev/null || reply missing curl
+[ -r /proc/sys/kernel/random/boot_id ] || reply missing /proc
+${inFolder(
+  host,
+  `df -Pk . | { read -r header; read -r name size used free rest; reply free "$free"; }
+  for other in *; do if isOwn "$other" && replyIfBusy "$other"; then break; fi; done`,
+)}`;
 
 /** Allows for two lost SYN segments. Behind a firewall that drops packets, every launch waits this long. */
 const PROBE_S_MAX = 4;

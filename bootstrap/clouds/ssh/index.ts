@@ -6,8 +6,10 @@
 // respond, and names the others. Teardown leaves nothing on a host, except for the bundles of --keep-program, a report
 // that has not been fetched, and an unreachable instance, which its kill timer terminates.
 
+import { limitConcurrency } from '../../../node/base/concurrency-limit.ts';
 import { fail, ok, type Result } from '../../../node/base/errors.ts';
 import { suggestion } from '../../../node/base/suggest.ts';
+import { createRuntimeClock } from '../../../node/runtime/runtime-clock.ts';
 import { plural } from '../../../node/stats/units.ts';
 import { defaultArchitecture } from '../../bundle/platform.ts';
 import type {
@@ -22,19 +24,26 @@ import type {
 } from '../../cloud.ts';
 import { createNotePrinter, type PrintNote } from '../../validation-notes.ts';
 import { skippingDeadHosts } from './dead-hosts.ts';
-import { callHost, type HostCall, type HostResult, sessionsWith } from './host-call.ts';
+import { callHost, type HostCall, type HostResult } from './host-call.ts';
 import { findCommands } from './host-commands.ts';
-import { checkDisk } from './host-disk.ts';
+import { CONCURRENT_LOGINS_MAX, connectionTo, type HostConnection } from './host-connection.ts';
 import { downloadFiles } from './host-download.ts';
-import { createHostForwards, type HostForwards } from './host-forwards.ts';
-import { createPlatformCheck, type PlatformCheck } from './host-platform.ts';
-import { createReadinessCheck } from './host-readiness.ts';
+import { FORWARDING_REFUSED } from './host-errors.ts';
+import {
+  architectureOf,
+  busyError,
+  createHostInspector,
+  currentOperator,
+  type InspectHost,
+  invalid,
+  mismatchOf,
+  missingProgramsText,
+  platformError,
+} from './host-inspection.ts';
 import {
   bootLogScript,
-  CLIENT_ADDRESS_SCRIPT,
   instanceFolderName,
   listInstancesScript,
-  prerequisitesScript,
   probeScript,
   removeInstanceScript,
   reportScript,
@@ -43,16 +52,18 @@ import {
 } from './host-scripts.ts';
 import { type Host, type Inventory, inventoryFor } from './inventory.ts';
 
-/** A login takes half a second. More concurrent calls would load this computer, which also runs the seed. */
+/** Hosts that share a folder take its lock in turn, and each waits at most 20 s for it. */
 const CONCURRENT_CALLS_MAX = 16;
 const USER_DATA_BYTES_MAX = 512 * 1024;
+/** RFC 863. The forward that a check opens is never used. */
+const DISCARD_PORT = 9;
 const CORES_TYPE = /^c([1-9]\d{0,2})$/;
 const RUN_ID = /^[A-Za-z0-9-]{1,40}$/;
 
-/** The uses of ssh that are not a script with a short output. */
-interface HostSessions {
-  readonly forwards: HostForwards;
-  readonly download: (host: Host, script: string, folder: string) => Promise<Result<null>>;
+interface HostAccess {
+  readonly call: HostCall;
+  /** For the uses of ssh that are not a script with a short output. */
+  readonly connect: ((host: Host) => HostConnection) | undefined;
 }
 
 const needsForwards = ({ name }: Host, { forwarding }: CloudLaunchRequest): boolean => forwarding?.directHosts.includes(name) === false;
@@ -65,49 +76,62 @@ interface CheckedRequest {
   readonly preferred: Map<Host, string>;
   /** An error for each matching host that is not usable. */
   readonly mismatches: CloudError[];
-  /** An error for each host of `usable` that did not respond. */
-  readonly unreachable: CloudError[];
+  /** An error for each host of `usable` that did not respond, or that another run occupies. */
+  readonly unavailable: CloudError[];
+  /** The other hosts of `usable`. */
+  readonly available: Map<Host, string>;
 }
 
-function createHostCheck(inventory: Inventory, { call, forwards }: HostAccess, checkPlatform: PlatformCheck, printNote: PrintNote) {
-  const checkReadiness = createReadinessCheck(call);
-  // Each host is queried only once, because the choice must not change after the program has been packed for it.
-  const listings = new Map<Host, ReturnType<typeof list>>();
-  const isFree = async (host: Host, region: string): Promise<boolean> => {
-    const listing = listings.get(host) ?? list([host], call, { region, runId: null });
-    listings.set(host, listing);
-    const listed = await listing;
-    return listed.ok && listed.value.every(({ state }) => state === 'gone');
-  };
-  const checkHost = async (host: Host, request: CloudLaunchRequest): Promise<CloudError | null> => {
-    const unsuitable = (await checkReadiness(host, request)) ?? (await checkDisk(host, request, call, printNote));
-    return unsuitable ?? (needsForwards(host, request) && forwards !== undefined ? forwards.check(host, request.meshPort) : null);
+/** Resolves to an error if the host's sshd forbids forwarding. An unreachable host gives null, because other calls report that. */
+async function checkForwarding(connection: HostConnection): Promise<CloudError | null> {
+  const error = await connection.openForwards('check', [{ hostPort: 0, launcherPort: DISCARD_PORT }]);
+  await connection.closeForwards((user) => user === 'check');
+  return error?.code === FORWARDING_REFUSED ? error : null;
+}
+
+function createHostCheck(inventory: Inventory, { connect }: HostAccess, inspect: InspectHost, printNote: PrintNote) {
+  const forwardingChecks = new Map<Host, Promise<CloudError | null>>();
+  const forwardingErrorOf = async (host: Host, request: CloudLaunchRequest): Promise<CloudError | null> => {
+    if (connect === undefined || !needsForwards(host, request)) return null;
+    const check = forwardingChecks.get(host) ?? checkForwarding(connect(host));
+    forwardingChecks.set(host, check);
+    return check;
   };
   return async (request: CloudLaunchRequest): Promise<CheckedRequest> => {
-    const { count, region, arch } = request;
+    const { count, region, arch, runId } = request;
     const checked = await mapConcurrently([...candidatesFor(request, inventory.get(region) ?? [])], async ([host, type]) => {
-      const { architecture, mismatch, error } = await checkPlatform(host, arch);
-      return { host, type, architecture, error, mismatch: mismatch ?? (error === null ? await checkHost(host, request) : null) };
+      const inspection = await inspect(host);
+      const { error, occupant } = inspection;
+      const mismatch = mismatchOf(inspection, request, printNote) ?? (error === null ? await forwardingErrorOf(host, request) : null);
+      const isBusy = occupant !== undefined && !occupant.startsWith(`${runId}.`);
+      return { host, type, architecture: architectureOf(inspection, arch), mismatch, error: isBusy ? busyError(host, occupant) : error };
     });
     const passed = checked.filter(({ mismatch }) => mismatch === null);
-    const usable = new Map(passed.map(({ host, type }) => [host, type]));
-    const preferred = new Map(usable);
+    const free = passed.filter(({ error }) => error === null);
     const isMixed = new Set(passed.map(({ architecture }) => architecture)).size > 1;
-    if (isMixed)
-      await mapConcurrently(passed, async ({ host, architecture }) => {
-        if (architecture !== defaultArchitecture() || !(await isFree(host, region))) preferred.delete(host);
-      });
-    const mismatches = checked.flatMap(({ mismatch }) => mismatch ?? []);
-    return { count, usable, preferred, mismatches, unreachable: passed.flatMap(({ error }) => error ?? []) };
+    const typesOf = (hosts: typeof checked): Map<Host, string> => new Map(hosts.map(({ host, type }) => [host, type]));
+    return {
+      count,
+      usable: typesOf(passed),
+      preferred: typesOf(isMixed ? free.filter(({ architecture }) => architecture === defaultArchitecture()) : passed),
+      mismatches: checked.flatMap(({ mismatch }) => mismatch ?? []),
+      unavailable: passed.flatMap(({ error }) => error ?? []),
+      available: typesOf(free),
+    };
   };
 }
 
-/** Without `sessions`, nothing is forwarded and no report is fetched. */
-export function createSshCloud(inventory: Inventory, call: HostCall, sessions?: HostSessions, printNote: PrintNote = () => {}): Cloud {
+/** Without `connect`, nothing is forwarded and no report is fetched. */
+export function createSshCloud(
+  inventory: Inventory,
+  call: HostCall,
+  connect?: HostAccess['connect'],
+  printNote: PrintNote = () => {},
+): Cloud {
   const hostsOf = (region: string): readonly Host[] => inventory.get(region) ?? [];
-  const checkPlatform = createPlatformCheck(call);
-  const access = { call, forwards: sessions?.forwards };
-  const checkHosts = createHostCheck(inventory, access, checkPlatform, printNote);
+  const inspect = createHostInspector(call);
+  const access = { call, connect };
+  const checkHosts = createHostCheck(inventory, access, inspect, printNote);
   /** The regions whose free hosts of the default architecture do not suffice for all requests together. */
   const mixedRegions = new Set<string>();
   // A second architecture costs a download, and programs in --with folders may not run on it.
@@ -126,17 +150,19 @@ export function createSshCloud(inventory: Inventory, call: HostCall, sessions?: 
       if (errors.length > 0) return errors;
       const own = await checkHosts(request);
       if (own.usable.size < request.count) return own.mismatches;
-      const hasEnough = request.mayBePartial === true || own.usable.size - own.unreachable.length >= request.count;
-      if (!hasEnough) return [...own.unreachable, ...own.mismatches];
+      const needsAll = request.mayBePartial !== true;
+      if (needsAll && own.available.size < request.count) return [...own.unavailable, ...own.mismatches];
       const earlierInRegion = earlier.filter((other) => other.region === request.region && validateRequest(other, inventory).length === 0);
       const checked = [...(await Promise.all(earlierInRegion.map(checkHosts))), own];
       if (checkCombinedCapacity(request.region, checked, 'preferred').length > 0) mixedRegions.add(request.region);
-      return checkCombinedCapacity(request.region, checked, 'usable');
+      const tooFew = checkCombinedCapacity(request.region, checked, 'usable');
+      if (tooFew.length > 0 || !needsAll || checkCombinedCapacity(request.region, checked, 'available').length === 0) return tooFew;
+      return checked.flatMap(({ unavailable }) => unavailable);
     },
     plan: ({ count, region }) => ({
       batches: Array.from({ length: count }, () => 1),
       notes: [
-        `one instance on each of ${count} of the ${hostsOf(region).length} hosts of ${region}, with up to ${CONCURRENT_CALLS_MAX} concurrent ssh calls`,
+        `one instance on each of ${count} of the ${hostsOf(region).length} hosts of ${region}, with up to ${CONCURRENT_LOGINS_MAX} concurrent ssh logins`,
       ],
     }),
     launch: async (request, signal) => launch(request, await findUsableHosts(request), access, signal),
@@ -148,7 +174,7 @@ export function createSshCloud(inventory: Inventory, call: HostCall, sessions?: 
       const results = await mapConcurrently(hostsOf(region), async (host) => {
         const tags = runInstanceIds.filter((id) => id.startsWith(`${host.name}/`)).map((id) => id.slice(host.name.length + 1));
         const result = await call(host, terminateInstancesScript(host, runId, tags.filter(isFolderName)));
-        sessions?.forwards.close(host, runId);
+        void connect?.(host).closeForwards((user) => user.startsWith(`${runId}.`));
         return { host, marks: tags, result };
       });
       const mayRemain = (name: string, { lines, error }: HostResult, folderName: string): boolean =>
@@ -164,17 +190,20 @@ export function createSshCloud(inventory: Inventory, call: HostCall, sessions?: 
       };
     },
     findCommands: async (request, commands) => findCommands([...(await findUsableHosts(request)).keys()], call, commands),
+    async abortTransfers(region) {
+      await Promise.all(hostsOf(region).map((host) => connect?.(host).abortTransfers()));
+    },
     async hostArchitectures(request) {
       const candidates = await findUsableHosts(request);
-      return Promise.all([...candidates.keys()].map(async (host) => (await checkPlatform(host, request.arch)).architecture));
+      return Promise.all([...candidates.keys()].map(async (host) => architectureOf(await inspect(host), request.arch)));
     },
     bootLog: (instance) =>
       onHostOf(instance, async (host, folderName) => {
         const { lines, error } = await call(host, bootLogScript(host, folderName));
         return error === null ? ok(lines.join('\n')) : fail(error);
       }),
-    reports: sessions && {
-      fetch: (instance, to, file) => onHostOf(instance, (host, name) => sessions.download(host, reportScript(host, name, file), to)),
+    reports: connect && {
+      fetch: (instance, to, file) => onHostOf(instance, (host, name) => downloadFiles(connect(host), reportScript(host, name, file), to)),
       remove: (instance) =>
         onHostOf(instance, async (host, folderName) => {
           const { error } = await call(host, removeInstanceScript(host, folderName));
@@ -188,16 +217,21 @@ export function createSshCloud(inventory: Inventory, call: HostCall, sessions?: 
     },
     async launcherAddresses(region) {
       if (!inventory.has(region)) return fail(unknownGroupError(region, inventory));
-      const results = await mapConcurrently(hostsOf(region), (host) => call(host, CLIENT_ADDRESS_SCRIPT));
-      const errors = results.flatMap(({ error }) => error ?? []);
-      return errors.length === results.length ? fail(...errors) : ok(results.flatMap(({ lines }) => lines));
+      const inspections = await mapConcurrently(hostsOf(region), inspect);
+      const addresses = inspections.flatMap(({ clientAddress }) => clientAddress ?? []);
+      const errors = inspections.flatMap(({ error }) => error ?? []);
+      return addresses.length === 0 && errors.length > 0 ? fail(...errors) : ok(addresses);
     },
-    check: (region) => check(hostsOf(region), region, call, checkPlatform),
+    check: (region) => check(hostsOf(region), region, createHostInspector(call)),
   };
 }
 
 /** A host runs one instance, so the requests of a launch need distinct hosts. This is a bipartite matching by augmenting paths. */
-function checkCombinedCapacity(region: string, requests: readonly CheckedRequest[], pool: 'usable' | 'preferred'): CloudError[] {
+function checkCombinedCapacity(
+  region: string,
+  requests: readonly CheckedRequest[],
+  pool: 'usable' | 'preferred' | 'available',
+): CloudError[] {
   const owners = new Map<Host, CheckedRequest>();
   const assignHost = (request: CheckedRequest, tried: Set<CheckedRequest>): boolean => {
     if (tried.has(request)) return false;
@@ -237,15 +271,10 @@ function fits({ cores }: Host, type: string): boolean {
   return wanted === undefined ? type === 'host' : cores !== null && cores >= Number(wanted);
 }
 
-interface HostAccess {
-  readonly call: HostCall;
-  readonly forwards: HostForwards | undefined;
-}
-
 async function launch(
   request: CloudLaunchRequest,
   candidates: Map<Host, string>,
-  { call, forwards }: HostAccess,
+  { call, connect }: HostAccess,
   signal: AbortSignal,
 ): Promise<LaunchOutcome> {
   if (signal.aborted) return { instances: [], errors: [] };
@@ -254,23 +283,22 @@ async function launch(
     found.ok ? found.value.filter(({ orderId, state }) => orderId === request.orderId && state === 'running') : [],
   );
   const errors: CloudError[] = listed.flatMap(({ found }) => (found.ok ? [] : found.problems));
+  const folderName = instanceFolderName(request);
   const taken = new Set(instances.map(({ id }) => id));
-  const free = listed
-    .filter(({ host, found }) => found.ok && !taken.has(`${host.name}/${instanceFolderName(request)}`))
-    .map(({ host }) => host);
+  const free = listed.filter(({ host, found }) => found.ok && !taken.has(`${host.name}/${folderName}`)).map(({ host }) => host);
   const slots = Array.from({ length: Math.max(0, request.count - instances.length) });
   let isAmbiguous = false;
   await mapConcurrently(slots, async () => {
     for (let host = free.shift(); host !== undefined && !signal.aborted; host = free.shift()) {
       const ports = needsForwards(host, request) ? request.forwarding?.ports : undefined;
-      const forwardError = ports && (await forwards?.open(host, request.runId, ports));
+      const forwardError = ports && (await connect?.(host).openForwards(folderName, ports));
       if (forwardError) {
         errors.push(forwardError);
         continue;
       }
       const started = await start(host, candidates.get(host) as string, request, call);
       if (started.ok) return instances.push(started.value);
-      forwards?.close(host, request.runId);
+      void connect?.(host).closeForwards((user) => user === folderName);
       isAmbiguous ||= started.errors.some(({ cause }) => cause === 'unreachable');
       errors.push(...started.errors);
     }
@@ -284,16 +312,15 @@ async function launch(
 type StartResult = { readonly ok: true; readonly value: Instance } | { readonly ok: false; readonly errors: readonly CloudError[] };
 
 async function start(host: Host, machineType: string, request: CloudLaunchRequest, call: HostCall): Promise<StartResult> {
-  const tags = { ...request, machineType };
+  const tags = { ...request, machineType, operator: currentOperator() };
   const { lines, error } = await call(host, startInstanceScript(host, tags, request.userData, Math.ceil(request.wallMsMax / 1000)));
   if (error !== null) return { ok: false, errors: [error] };
   const [status = 'nothing', ...rest] = (lines.at(-1) ?? '').split(' ');
   if (status === 'started' || status === 'running')
     return { ok: true, value: instanceOf(host, request.region, { ...tags, state: 'running' }) };
-  const reason = status === 'busy' ? `it is busy with ${rest.join(' ')}` : `the instance did not start (${status}): ${rest.join(' ')}`;
-  const hint = status === 'busy' ? `wait, or run quilt-swarm reap ${rest[0]?.split('.')[0]}` : 'use another run ID, or check the host';
-  const cause = status === 'busy' ? 'capacity' : 'vendor';
-  return { ok: false, errors: [{ code: 'QUILT_SSH_START', message: `${host.name}: ${reason}`, hint, cause }] };
+  if (status === 'busy') return { ok: false, errors: [busyError(host, rest.join(' '))] };
+  const message = `${host.name}: the instance did not start (${status}): ${rest.join(' ')}`;
+  return { ok: false, errors: [{ code: 'QUILT_SSH_START', message, hint: 'use another run ID, or check the host', cause: 'vendor' }] };
 }
 
 interface Filter {
@@ -337,17 +364,10 @@ const instanceOf = (host: Host, region: string, { runId, orderId, expiresWallMs,
 });
 
 /** Maps `work` over the items with limited concurrency, keeping their order. */
-async function mapConcurrently<Item, Answer>(items: readonly Item[], work: (item: Item) => Promise<Answer>): Promise<Answer[]> {
-  const results: Answer[] = [];
-  let next = 0;
-  const worker = async (): Promise<void> => {
-    for (let index = next++; index < items.length; index = next++) results[index] = await work(items[index] as Item);
-  };
-  await Promise.all(Array.from({ length: Math.min(CONCURRENT_CALLS_MAX, items.length) }, worker));
-  return results;
+function mapConcurrently<Item, Value>(items: readonly Item[], work: (item: Item) => Promise<Value>): Promise<Value[]> {
+  const limit = limitConcurrency(CONCURRENT_CALLS_MAX);
+  return Promise.all(items.map((item) => limit(() => work(item))));
 }
-
-const invalid = (message: string, hint: string): CloudError => ({ code: 'QUILT_SSH_ORDER', message, hint, cause: 'invalid' });
 
 const unknownGroupError = (region: string, inventory: Inventory): CloudError =>
   invalid(`the inventory has no group '${region}'`, suggestion(region, [...inventory.keys()]));
@@ -388,7 +408,7 @@ function validateRequest(request: CloudLaunchRequest, inventory: Inventory): Clo
 const tooFewHostsError = ({ region, count }: CloudLaunchRequest, startedCount: number, matchingCount: number): CloudError => ({
   code: 'QUILT_SSH_SHORT',
   message: `started ${startedCount} of ${plural(count, 'instance')}: none of the ${matchingCount} matching hosts of ${region} is still free`,
-  hint: 'launch fewer instances, stop other runs, or add hosts to the inventory',
+  hint: 'wait for the other runs, launch fewer instances, or add hosts',
   cause: 'capacity',
 });
 
@@ -399,19 +419,16 @@ const notTerminatedError = (host: Host, line: string): CloudError => ({
   cause: 'vendor',
 });
 
-async function check(
-  hosts: readonly Host[],
-  region: string,
-  call: HostCall,
-  checkPlatform: PlatformCheck,
-): Promise<readonly CloudFinding[]> {
+async function check(hosts: readonly Host[], region: string, inspect: InspectHost): Promise<readonly CloudFinding[]> {
   if (hosts.length === 0)
     return [{ name: region, isOk: false, detail: 'the inventory has no such group', remedy: 'add it to the file in QUILT_SSH_HOSTS' }];
   return mapConcurrently(hosts, async (host) => {
-    const [{ lines, error }, { mismatch }] = await Promise.all([call(host, prerequisitesScript(host.folder)), checkPlatform(host)]);
+    const inspection = await inspect(host);
+    const { error, missingPrograms } = inspection;
+    const mismatch = platformError(inspection);
     const { name } = host;
     if (mismatch !== null) return { name, isOk: false, detail: mismatch.message, remedy: mismatch.hint ?? '' };
-    if (lines.length > 0) return { name, isOk: false, detail: lines.join(', '), remedy: 'install it on the host' };
+    if (missingPrograms.length > 0) return { name, isOk: false, detail: missingProgramsText(inspection), remedy: 'install it on the host' };
     if (error !== null) return { name, isOk: false, detail: error.message, remedy: error.hint ?? '' };
     return { name, isOk: true, detail: 'reachable, and has all prerequisites' };
   });
@@ -429,15 +446,12 @@ export const cloudType: CloudType = {
     const cores = CORES_TYPE.exec(machineType)?.[1];
     return cores === undefined ? [] : ['--cores', cores, '--workers', cores];
   },
-  async create({ environment, regions = [], sleep, wallNowMs, onProgress }) {
+  async create({ environment, regions = [], wallNowMs, onProgress }) {
     const inventory = inventoryFor(regions, environment('QUILT_SSH_HOSTS'));
     if (!inventory.ok) return inventory;
-    const openSession = sessionsWith(environment('QUILT_SSH_CONFIG'));
-    const call = skippingDeadHosts((host, script) => callHost(openSession, host, script), wallNowMs);
-    const sessions: HostSessions = {
-      forwards: createHostForwards(openSession, sleep),
-      download: (host, script, folder) => downloadFiles(openSession, host, script, folder),
-    };
-    return ok(createSshCloud(inventory.value, call, sessions, createNotePrinter({ onProgress })));
+    const init = { configPath: environment('QUILT_SSH_CONFIG'), clock: createRuntimeClock(wallNowMs, wallNowMs) };
+    const connect = (host: Host): HostConnection => connectionTo(host, init);
+    const call = skippingDeadHosts((host, script) => callHost(connect(host), script), wallNowMs);
+    return ok(createSshCloud(inventory.value, call, connect, createNotePrinter({ onProgress })));
   },
 };

@@ -112,10 +112,11 @@ function toNotRecordedFailure(error: Error): Result<never> {
   throw error;
 }
 
-/** Ends a launch that did not reach its run. Problems found before anything was requested count as bad configuration. */
+/** Ends a launch that did not reach its run. Problems other than a lack of instances count as bad configuration. */
 export async function abandonLaunch(seed: Seed | null, problems: readonly Problem[]): Promise<void> {
   const codes = new Set<string>(problems.map(({ code }) => code));
-  const failure: ExitName = codes.has('QUILT_LAUNCH_SHORT') ? 'capacityNeverReached' : 'badConfiguration';
+  // A check reports QUILT_SSH_START for a busy host.
+  const failure: ExitName = codes.has('QUILT_LAUNCH_SHORT') || codes.has('QUILT_SSH_START') ? 'capacityNeverReached' : 'badConfiguration';
   const exit = codes.has('QUILT_LAUNCH_INTERRUPTED') ? 'stoppedByOperator' : failure;
   // The seed's report, which is kept beside boot logs, would otherwise blame a lost coordinator.
   const reportedExit = exit === 'stoppedByOperator' ? exit : 'capacityNeverReached';
@@ -294,6 +295,7 @@ export async function runOnFleet(context: LaunchContext, options: FleetRunOption
   let bootLogLines: readonly string[] = [];
   let cannotStart = false;
   let isKnownToHaveRun = false;
+  let wasStoppedWhileForming = false;
   /** Cleared before teardown, so that instances terminated by the launcher are not reported as lost. */
   let isWaiting = true;
   const isForming = (): boolean => isWaiting && node.status().phase === 'forming';
@@ -333,6 +335,7 @@ export async function runOnFleet(context: LaunchContext, options: FleetRunOption
     },
     teardownProblems: () => billedLeftovers(problems),
     interrupted(interrupts, hasLeft) {
+      wasStoppedWhileForming ||= isForming();
       isWaiting = false;
       observer?.cancel();
       absence.cancel();
@@ -350,7 +353,7 @@ export async function runOnFleet(context: LaunchContext, options: FleetRunOption
       if (!hasStarted && interrupts === 0) bootLogLines = await saveBootLogs(context, record);
       // If the swarm never formed or its committee was lost, the nodes get no command to leave, so terminate them
       // immediately.
-      problems = await teardown.end(observer === null ? phase !== 'forming' : phase === 'sealed');
+      problems = await teardown.end(observer === null ? phase !== 'forming' && !wasStoppedWhileForming : phase === 'sealed');
       if (problems.length === 0) err(`all ${(instanceCount ?? 1) === 1 ? '' : `${instanceCount} `}instances have terminated`);
     },
   };

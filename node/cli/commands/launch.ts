@@ -134,7 +134,7 @@ export async function launch(
   const providerProblems = [...(await checkParts(clouds.value.fleet, drafts)), ...(await proxyProblems(requests, flags))];
   if (load.ok && (await triesSmallerMix(providerProblems, prepared.value, load.value, rawFlags)))
     return launch(file, { ...rawFlags, isSizedByCpu: true }, extras, argv, controlled);
-  if (providerProblems.length > 0) return finishWithProblems(providerProblems);
+  if (providerProblems.length > 0) return abandonLaunch(null, providerProblems);
   const unmet = await unmetNeeds(prepared.value.needs, clouds.value, draftParts(loadRequestsOf(requests), flags, cost.lifeMs));
   if (unmet.refusals.length > 0) return finishWithProblems(unmet.refusals);
   const runtimes = await obtainRuntimes(await platformsOfLaunch(clouds.value, drafts), err, !isRemote);

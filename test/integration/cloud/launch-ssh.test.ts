@@ -9,6 +9,7 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir, userInfo } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { startInstanceScript, terminateInstancesScript } from '../../../bootstrap/clouds/ssh/host-scripts.ts';
 import type { Summary } from '../../../node/results/schemas/summary-types.ts';
 import { freePort } from '../../../tools/lab/ports.ts';
 import { issueCertificate, selfSigned } from '../../../tools/self-signed.ts';
@@ -108,6 +109,24 @@ shards: { endpoints: 1 }
     expect(providers.map(({ value, nodes }) => `${value} ${nodes}`)).toEqual(['local 1', 'ssh 2']);
     expect(providers.reduce((sum, { started }) => sum + started, 0)).toBe(summary.load.total.started);
     for (const { folder: hostFolder } of hosts) if (existsSync(hostFolder)) expect(readdirSync(hostFolder)).toEqual(['lock']);
+  });
+
+  it("refuses a host with a colleague's run before anything starts", async () => {
+    const [{ host, port, folder: hostFolder }] = writeHosts(1) as [ReturnType<typeof writeHosts>[number]];
+    const busy = { name: `${host}:${port}`, folder: hostFolder };
+    const tags = { runId: 'theirs', orderId: 'ssh-0', expiresWallMs: 1_900_000_000_000, machineType: 'host', operator: 'ana@desk' };
+    spawnSync('sh', { input: startInstanceScript(busy, tags, '#!/bin/sh\nsleep 60\n', 60) });
+    onTestFinished(() => void spawnSync('sh', { input: terminateInstancesScript(busy, 'theirs', ['theirs.ssh-0']) }));
+    const group = {
+      type: 'http',
+      load: { endpoints: 1, shape: [{ step: 1, for: '1s' }] },
+      behavior: { requests: [{ url: 'http://127.0.0.1/' }] },
+    };
+    writeFileSync(join(folder, 'busy.yaml'), JSON.stringify({ name: 'busy', groups: { group } }));
+    const { code, stderr } = await launch(['busy.yaml', '--on', 'ssh:lab:c1=1']);
+    expect(stderr).toContain(`${busy.name} is busy with run theirs of ana@desk, which ends by 2030-03-17 17:46:40 UTC`);
+    expect(stderr).not.toMatch(/launching|zones|reap/);
+    expect(code).toBe(113);
   });
 
   it.skipIf(ownStore.isMissing)(ownStore.title("a host trusts the launcher's certificate authorities, and no others"), async () => {

@@ -19,10 +19,13 @@ export interface SshHarness {
   readonly port: number;
   /** Writes a client configuration with the given key and known hosts file, and returns its path. */
   configWith(name: string, key?: string, knownHostsFile?: string): string;
+  /** Returns what sshd has logged. */
+  log(): string;
   close(): Promise<void>;
 }
 
-export async function startSshHarness(): Promise<SshHarness> {
+/** `settings` are lines of sshd_config, which take precedence. */
+export async function startSshHarness(settings: readonly string[] = []): Promise<SshHarness> {
   const folder = mkdtempSync(join(tmpdir(), 'quilt-ssh-'));
   const port = await freePort();
   const key = (name: string): unknown => execFileSync('ssh-keygen', ['-q', '-t', 'ecdsa', '-N', '', '-f', join(folder, name)]);
@@ -32,6 +35,7 @@ export async function startSshHarness(): Promise<SshHarness> {
   const hostKey = readFileSync(join(folder, 'host.pub'), 'utf8').split(' ').slice(0, 2).join(' ');
   writeFileSync(join(folder, 'known'), HOSTS.map((host) => `[${host}]:${port} ${hostKey}\n`).join(''));
   const lines = [
+    ...settings,
     ...HOSTS.map((host) => `ListenAddress ${host}:${port}`),
     ...[`HostKey ${folder}/host`, `AuthorizedKeysFile ${folder}/authorized`, `PidFile ${folder}/sshd.pid`],
     // The test folder is under /tmp, which is world-writable.
@@ -74,6 +78,7 @@ export async function startSshHarness(): Promise<SshHarness> {
     folder,
     port,
     configWith,
+    log: () => stderr,
     async close() {
       server.kill('SIGTERM');
       // sshd removes its PID file on exit, and a folder that changes during removal is only partly removed.

@@ -34,7 +34,7 @@ it.each([
   ['127.0.0.1', { value: { urlHost: '127.0.0.1' } }],
   ['203.0.113.7', { problems: [{ code: 'QUILT_LAUNCH_HOST', message: expect.stringContaining('203.0.113.7') }] }],
 ])('takes %s as --host only if it is an address of this computer', async (address, expected) => {
-  const cloud = createSshCloud(inventory, async () => ({ lines: [address], error: null }));
+  const cloud = createSshCloud(inventory, async () => ({ lines: [`client ${address}`], error: null }));
   expect(await detectHost({ cloudOf: () => cloud }, [request])).toMatchObject(expected);
 });
 

@@ -4,13 +4,13 @@ import { machine } from 'node:os';
 import { describe, expect, it } from 'vitest';
 import { defaultArchitecture } from '../../../../../bootstrap/bundle/platform.ts';
 import type { CloudLaunchRequest } from '../../../../../bootstrap/cloud.ts';
-import { listInstancesScript, PLATFORM_SCRIPT } from '../../../../../bootstrap/clouds/ssh/host-scripts.ts';
+import { inspectionScript } from '../../../../../bootstrap/clouds/ssh/host-scripts.ts';
 import { createSshCloud } from '../../../../../bootstrap/clouds/ssh/index.ts';
 
 const PLATFORMS: Record<string, string> = { mac: `Darwin ${machine()}`, mainframe: 'Linux s390x', same: 'Linux x86_64' };
 const hosts = Object.keys(PLATFORMS).map((name) => ({ name, host: name, user: null, port: 22, cores: null, labels: {}, folder: 'x' }));
-const cloud = createSshCloud(new Map([['lab', hosts]]), async ({ name }, program) => {
-  if (program === PLATFORM_SCRIPT) return { lines: [PLATFORMS[name] ?? ''], error: null };
+const cloud = createSshCloud(new Map([['lab', hosts]]), async (host, program) => {
+  if (program === inspectionScript(host)) return { lines: [`platform ${PLATFORMS[host.name]}`], error: null };
   return { lines: program.includes('reply started') ? ['started'] : [], error: null };
 });
 
@@ -51,7 +51,7 @@ describe('ssh hosts that cannot run the program', () => {
 
 it('uses hosts of a second architecture if they are needed or requested', async () => {
   const pool = ['aarch64', 'x86_64'].map((name) => ({ ...hosts[0]!, name }));
-  const mixed = createSshCloud(new Map([['lab', pool]]), async ({ name }) => ({ lines: [`Linux ${name}`], error: null }));
+  const mixed = createSshCloud(new Map([['lab', pool]]), async ({ name }) => ({ lines: [`platform Linux ${name}`], error: null }));
   expect(await mixed.hostArchitectures?.(launchRequest(1))).toEqual([defaultArchitecture()]);
   expect(await mixed.hostArchitectures?.(launchRequest(2))).toEqual(['arm64', 'amd64']);
   expect(await mixed.hostArchitectures?.({ ...launchRequest(1), arch: 'arm64' })).toEqual(['arm64']);
@@ -63,12 +63,10 @@ describe('a host of the second architecture', () => {
   const poolWith = (state: string) =>
     createSshCloud(new Map([['lab', [state, 'second'].map((name) => ({ ...hosts[0]!, name, host: name }))]]), async ({ name }, script) => {
       if (name === 'unreachable') return { lines: [], error: { code: 'QUILT_SSH_START', message: 'timed out', cause: 'vendor' } };
-      if (script === PLATFORM_SCRIPT) return { lines: [`Linux ${name === 'second' ? second : usual}`], error: null };
-      if (script.includes('reply started')) return { lines: [name === 'busy' ? 'busy other.order-0' : 'started'], error: null };
-      return {
-        lines: name === 'busy' && script === listInstancesScript({ name, folder: 'x' }) ? ['other order-0 1 host running'] : [],
-        error: null,
-      };
+      const occupants = name === 'busy' ? ['busy other.order-0 1'] : [];
+      if (script === inspectionScript({ name, folder: 'x' }))
+        return { lines: [`platform Linux ${name === 'second' ? second : usual}`, ...occupants], error: null };
+      return { lines: script.includes('reply started') ? [occupants[0] ?? 'started'] : [], error: null };
     });
 
   it.each(['unreachable', 'busy'])('replaces a host that is %s', async (state) => {
