@@ -31,7 +31,7 @@ export interface BenchOptions {
   solo?: boolean;
   /** For `handover`: the dist folder of an earlier build to run instead. */
   before?: string;
-  /** For `regression`: the commit to compare with. */
+  /** For `regression` and `jump-host`: the commit to compare with. */
   commit?: string;
   /** For `knee` and `planted-causes`: a folder in which to keep the runs, and one whose runs are scored again without load. */
   keep?: string;
