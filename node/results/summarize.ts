@@ -19,6 +19,7 @@ import { attributeOutage, faultReasons, plannedLossesOf } from './judge/fault-re
 import { taintCauseOfRun, wasOnlyBrieflyLate } from './judge/lateness.ts';
 import { VERDICT_LIMITS } from './judge/limits.ts';
 import { hasGapsOnSurvivors, missingLoad } from './judge/missing-load.ts';
+import { droppedConnectionsText } from './judge/network-allowance.ts';
 import { isScriptError, scriptErrorsText, unmeasuredScriptsText } from './judge/notes/script-notes.ts';
 import { guessedScaleNotes, idleStopConditionNotes } from './judge/notes/threshold-notes.ts';
 import { exhaustedPoolsText } from './judge/pool-queue.ts';
@@ -190,9 +191,10 @@ function verdictOf(aggregate: Aggregate, facts: SummaryFacts, found: VerdictFact
   const nodeTroubles = troubleSentences(nodesOf(aggregate, facts)).filter((sentence) => !facts.endMessage.includes(sentence));
   const declared = { ...found, ...certainFailureFacts(aggregate, facts, found), thresholdWarnings, nodeTroubles };
   const verdict = computeVerdict(declared);
-  // A queue only makes results worse, so it casts no doubt on a pass.
-  const hasFailed = verdict.reasons.some(({ level }) => level === 'fail');
-  return hasFailed ? computeVerdict({ ...declared, exhaustedPools: exhaustedPoolsText(aggregate, declared, metrics) }) : verdict;
+  // A queue or a dropped packet only makes results worse, so it casts no doubt on a pass.
+  if (!verdict.reasons.some(({ level }) => level === 'fail')) return verdict;
+  const exhaustedPools = exhaustedPoolsText(aggregate, declared, metrics);
+  return computeVerdict({ ...declared, exhaustedPools, droppedConnections: droppedConnectionsText(aggregate, declared.thresholds) });
 }
 
 /** Outages and the impact of faults disregard late seconds, so the run is judged once more as if it had none. */

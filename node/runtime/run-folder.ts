@@ -296,17 +296,26 @@ export function createRunFolder(parent: string, scenarioName: string, wallMs: nu
   return path;
 }
 
-/** Removes the folder of a run that never started, and points `latest` back at the previous run. */
-export function dropRunFolder(path: string): void {
-  rmSync(path, { recursive: true, force: true });
+const RETIRED_FILE = '.not-started';
+
+/** Points `latest` back at the previous run, because this one never started. */
+export function retireRunFolder(path: string): void {
   const parent = dirname(path);
-  const runFolders = readdirSync(parent, { withFileTypes: true }).filter((each) => each.isDirectory());
-  const last = runFolders
+  const others = readdirSync(parent, { withFileTypes: true }).filter((each) => each.isDirectory() && each.name !== basename(path));
+  const last = others
     .map(({ name }) => name)
+    .filter((name) => !existsSync(join(parent, name, RETIRED_FILE)))
     .sort()
     .at(-1);
   if (last === undefined) rmSync(join(parent, 'latest'), { force: true });
   else updateLatestLink(join(parent, last));
+  if (existsSync(path)) writeFileSync(join(path, RETIRED_FILE), '');
+}
+
+/** Removes the folder of a run that never started. */
+export function dropRunFolder(path: string): void {
+  rmSync(path, { recursive: true, force: true });
+  retireRunFolder(path);
 }
 
 /** Whether the folder exists without a plan, measurements or a summary, so that there is nothing to report on or to resume. */

@@ -282,7 +282,6 @@ export async function runOnFleet(context: LaunchContext, options: FleetRunOption
   const launched = await launchRunInstances(context, { ...clouds.fleet, journal: takeover.journal }, options);
   if (!launched.ok) return abandonLaunch(seed, launched.problems);
   launchInterrupts.release();
-  context.onRunBegins();
   const { record, open } = launched.value;
   const delivered = open?.completed ?? Promise.resolve(launched.value);
   printStarting(launched.value);
@@ -350,6 +349,8 @@ export async function runOnFleet(context: LaunchContext, options: FleetRunOption
       joinWatch?.end(isKnownToHaveRun ? 'sealed' : phase, interrupts);
       // When --join-within expires, the coordinator seals a run that has not started.
       const hasStarted = isKnownToHaveRun || (phase !== 'forming' && node.status().sinceT0Ms !== null);
+      const mayHaveRunUnseen = observer !== null && phase !== 'sealed';
+      if (hasStarted || mayHaveRunUnseen || node.report() !== null) context.keepRun();
       if (!hasStarted && interrupts === 0) bootLogLines = await saveBootLogs(context, record);
       // If the swarm never formed or its committee was lost, the nodes get no command to leave, so terminate them
       // immediately.

@@ -66,8 +66,8 @@ export interface LaunchContext extends LaunchLayout, Pick<LaunchCost, 'lifeMs' |
   readonly extras: Extras;
   readonly gate: RunGate | undefined;
   readonly remoteScouts: RemoteScouts;
-  /** Called once the instances exist. A launch that ends before that leaves no run. */
-  readonly onRunBegins: () => void;
+  /** Called unless the launch is known to have ended without load and without a report. */
+  readonly keepRun: () => void;
   readonly openConsole: OpenConsole;
   readonly controlled: ControlledRun | undefined;
   readonly artifacts: ArtifactsOptions | undefined;

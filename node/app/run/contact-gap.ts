@@ -34,12 +34,21 @@ export function watchContactGaps({
   // Only the wall clock advances while a machine sleeps.
   let tickWallMs = clock.wallMs();
   let wasInRun = false;
-  let longestMs = 0;
+  /** The longest gap that is known to be this machine's own, because it was suspended or got contact again. */
+  let ownGapMs = 0;
+  let openGapMs = 0;
+  let voters = 0;
+  let areAllLost = false;
   const measure = (): void => {
     const { phase, silentMs = 0, node, nodes } = status();
     const suspendedMs = clock.wallMs() - tickWallMs - TICK_MS;
     tickWallMs = clock.wallMs();
-    if (wasInRun) longestMs = Math.max(longestMs, suspendedMs, silentMs);
+    if (wasInRun) {
+      ownGapMs = Math.max(ownGapMs, suspendedMs, silentMs === 0 ? openGapMs : 0);
+      openGapMs = silentMs;
+      voters = Math.max(voters, nodes.filter(({ voter }) => voter).length);
+      areAllLost = nodes.every(({ load, state }) => !load || state === 'lost');
+    }
     // A run with a committee does not need this machine.
     const isVoter = nodes.some((each) => each.node === node && each.voter);
     wasInRun = phase !== 'forming' && phase !== 'sealed' && (wasInRun || isVoter);
@@ -55,15 +64,23 @@ export function watchContactGaps({
       measure();
     },
     explain(end, isReelecting) {
-      if (!LOSS_REASONS.includes(end) || longestMs < coordinatorTimeoutMs + ELECTION_MS) return [];
-      const gapS = Math.round(longestMs / 1000);
+      const isOwn = ownGapMs >= coordinatorTimeoutMs + ELECTION_MS;
+      // A sole voter never lacks a coordinator. If it goes offline, it declares the other nodes lost.
+      const isAlone = end === 'node-lost' && voters === 1 && areAllLost;
+      const hasGap = isOwn || openGapMs >= coordinatorTimeoutMs + ELECTION_MS;
+      if (!isAlone && !(hasGap && LOSS_REASONS.includes(end))) return [];
+      const gapS = Math.round((isOwn ? ownGapMs : Math.max(openGapMs, coordinatorTimeoutMs)) / 1000);
       const timeoutS = Math.ceil((gapS + RECONNECT_S) / 10) * 10;
+      const timeout = isOwn ? `--coordinator-timeout ${timeoutS}s allows such a gap` : 'a longer --coordinator-timeout allows a longer gap';
       const remedies = [
-        ...(isReelecting ? [] : ['--on-coordinator-loss reelect lets two or more nodes continue without it']),
-        ...(timeoutS * 1000 > COORDINATOR_TIMEOUT_MS.max ? [] : [`--coordinator-timeout ${timeoutS}s allows such a gap`]),
+        ...(isReelecting || voters === 1 ? [] : ['--on-coordinator-loss reelect lets the other nodes continue without it']),
+        ...(timeoutS * 1000 > COORDINATOR_TIMEOUT_MS.max ? [] : [timeout]),
       ];
-      const event = `this machine was out of contact with most of the other nodes for at least ${formatElapsed(gapS * 1000)}`;
-      return remedies.length === 0 ? [event] : [event, `if it slept or went offline, ${remedies.join(', and ')}`];
+      const gap = `for at least ${formatElapsed(gapS * 1000)}`;
+      const event = isOwn
+        ? `this machine was out of contact with the other nodes ${gap}`
+        : `this machine was out of contact with the run ${gap}, until it gave up: either the other nodes stopped, or it went offline`;
+      return remedies.length === 0 ? [event] : [event, `if this machine slept or went offline, ${remedies.join(', and ')}`];
     },
   };
 }

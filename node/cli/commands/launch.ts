@@ -83,7 +83,7 @@ import { ok, type Problem, type Result } from '../../base/errors.ts';
 import { openNodeConsole } from '../../console/node-console.ts';
 import { targetsOf } from '../../plan/allowed-targets.ts';
 import { shardForNodes } from '../../plan/shard-for-nodes.ts';
-import { dropRunFolder, RUN_FILES } from '../../runtime/run-folder.ts';
+import { dropRunFolder, RUN_FILES, retireRunFolder } from '../../runtime/run-folder.ts';
 
 /** `version` is that of the bundled program. This node is built from the same sources and reports the same version. */
 type Program = ProgramBundle & { readonly version: string };
@@ -179,14 +179,17 @@ export async function launch(
   ).finally(remoteScouts.value.close);
 }
 
-/** A launch that started nothing leaves no folder, which would be `runs/latest` and hide the last real run. */
-async function launchInFolder(launchContext: Omit<LaunchContext, 'onRunBegins'>, isInterrupted: () => boolean): Promise<void> {
-  let hasRun = false;
-  const onRunBegins = (): void => {
-    hasRun = true;
+/** A launch that started nothing must not hide the last real run as `runs/latest`. Its folder remains only for boot logs. */
+async function launchInFolder(launchContext: Omit<LaunchContext, 'keepRun'>, isInterrupted: () => boolean): Promise<void> {
+  const { runFolder } = launchContext;
+  let isKept = false;
+  const keepRun = (): void => {
+    isKept = true;
   };
-  await packAndLaunch({ ...launchContext, onRunBegins }, isInterrupted);
-  if (!hasRun && !hasBootLogs(launchContext.runFolder)) dropRunFolder(launchContext.runFolder);
+  await packAndLaunch({ ...launchContext, keepRun }, isInterrupted);
+  if (isKept) return;
+  if (hasBootLogs(runFolder)) retireRunFolder(runFolder);
+  else dropRunFolder(runFolder);
 }
 
 function flagProblemOf(requests: readonly InstanceRequest[], flags: LaunchFlags): Problem | null {

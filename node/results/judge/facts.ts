@@ -75,6 +75,8 @@ export interface RunVerdictFacts {
   readonly groups: readonly GroupVerdictFacts[];
   /** Description of the groups whose connection pool may have caused the run's failure. */
   readonly exhaustedPools?: string;
+  /** Set if connections that EC2 dropped may have caused the run's failure. */
+  readonly droppedConnections?: string;
   readonly thresholdWarnings?: readonly string[];
   readonly onNodeLoss: NodeLossPolicy;
   readonly nodeTroubles?: readonly string[];

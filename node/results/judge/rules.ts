@@ -127,6 +127,16 @@ export const VERDICT_TABLE: readonly VerdictRule[] = [
     exit: 'generatorOverloaded',
     message: ({ exhaustedPools = '' }) => exhaustedPools,
   },
+  {
+    code: 'connections-dropped',
+    description:
+      'The run failed, all its errors are timeouts or failed lookups, and EC2 dropped as many packets of new connections or lookups.',
+    when: ({ droppedConnections = '' }) => droppedConnections !== '',
+    level: 'taint',
+    exit: 'generatorOverloaded',
+    message: ({ droppedConnections = '' }) => droppedConnections,
+    cause: () => 'network-allowance',
+  },
   targetRow('not-in', 'Too many users of a group failed to join, were disconnected or had no successful request (`lost_sessions`).'),
   targetRow(
     'stopped-answering',

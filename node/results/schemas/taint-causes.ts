@@ -90,7 +90,7 @@ export const TAINT_CAUSES = {
       `On EC2, an \`*_allowance_exceeded\` counter of the ENA driver rose by more than ${ALLOWANCE_LIMITS.packetsMax} in a second, and by ` +
       `more than ${ALLOWANCE_LIMITS.packetFractionMax * 100}% of all packets unless it is \`conntrack\` or \`linklocal\`. ` +
       'The following second is marked. Fewer packets give a note, unless they can explain a missed threshold.',
-    advice: 'use more instances, or a larger or network-optimized type such as c6in; the full summary names the exceeded allowance',
+    advice: 'use more instances; a larger or network-optimized type such as c6in also raises every allowance but `linklocal`',
   },
   'cpu-steal': {
     reason: 'the hypervisor withheld CPU time',

@@ -184,7 +184,7 @@ async function launchOn(mock: Mock, during: (run: Run) => Promise<void>): Promis
     requests: [{ ...mock.request, cloud: 'mock' }],
     minNodes: 2,
     controlled: { drive },
-    onRunBegins() {},
+    keepRun() {},
     gate: async (exit: string) => exit,
   };
   const seed = { node: { status: () => ({ ...swarm, nodes: Array(mock.running()).fill({ load: true }) }) } };

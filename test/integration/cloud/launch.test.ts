@@ -352,6 +352,7 @@ describe.skipIf(need.isMissing)(need.title('launch'), { timeout: START_MS_MAX + 
     const log = readFileSync(join(logFolder, readdirSync(logFolder)[0] ?? ''), 'utf8');
     expect(log).toContain('No space left');
     expect(log + stderr).not.toMatch(/[0-9a-f]{64}/);
+    expect(readdirSync(join(folder, 'runs'))).not.toContain('latest');
   });
 
   it('leaves the last real run as the latest if it starts nothing', async () => {

@@ -10,13 +10,21 @@ interface Tick {
 }
 
 /** Each tick is one second. The first two are in contact. */
-function watchOf(ticks: readonly Tick[], { voter = true, coordinatorTimeoutMs = 10_000 } = {}) {
+function watchOf(ticks: readonly Tick[], { voter = true, coordinatorTimeoutMs = 10_000, other = { voter: true, state: 'live' } } = {}) {
   let [wallMs, onTick, current] = [0, () => {}, {} as Tick];
   const after = (_: number, callback: () => void) => {
     onTick = callback;
     return () => {};
   };
-  const status = () => ({ phase: 'running', ...current, node: 'self', nodes: [{ node: 'self', voter }] });
+  const status = () => ({
+    phase: 'running',
+    ...current,
+    node: 'self',
+    nodes: [
+      { node: 'self', voter },
+      { ...other, load: true },
+    ],
+  });
   const watch = watchContactGaps({ clock: { after, wallMs: () => wallMs }, status, coordinatorTimeoutMs } as unknown as ContactGapInit);
   for (current of [{ phase: 'forming', sleptMs: 90_000 }, {}, ...ticks]) {
     wallMs += 1000 + (current.sleptMs ?? 0);
@@ -33,6 +41,15 @@ it.each<[string, Tick[], string]>([
   const [event, advice] = watchOf(ticks).explain('coordinator-lost', false);
   expect(event).toMatch(new RegExp(`^this machine was out of contact .* ${length}$`));
   expect(advice).toMatch(/--on-coordinator-loss reelect .* --coordinator-timeout 30s/);
+});
+
+it('does not know who is to blame for a gap that never ends, nor how long a timeout would do', () => {
+  const gaveUp = /out of contact with the run for at least \d+ s.*either the other nodes stopped/;
+  const [event, advice] = watchOf([{ silentMs: 50_000 }]).explain('coordinator-lost', false);
+  expect([event, advice]).toEqual([expect.stringMatching(gaveUp), expect.stringContaining('a longer --coordinator-timeout')]);
+  const withOneHost = watchOf([], { other: { voter: false, state: 'lost' } }).explain('node-lost', false);
+  expect(withOneHost).toEqual([expect.stringMatching(gaveUp), expect.not.stringContaining('reelect')]);
+  expect(watchOf([], { other: { voter: true, state: 'lost' } }).explain('node-lost', false)).toEqual([]);
 });
 
 it('suggests no flag that is in force or out of range', () => {
