@@ -16,8 +16,8 @@ export interface ProgramNeed extends ExternalProgram {
 export interface UserCode {
   /** Relative to the scenario. */
   readonly paths: readonly string[];
-  /** True if it is a process of its own, which starts in the scenario's folder. */
-  readonly isProgram?: boolean;
+  /** Set if it is a process of its own, which starts in the scenario's folder. */
+  readonly command?: readonly string[];
   /** Whether the endpoint type sets this variable. */
   readonly isGiven?: (name: string) => boolean;
   /** Says how the code gets the scenario variable of this name. */

@@ -82,8 +82,8 @@ export function programNeeds({ command = [], environment = {} }: ProgramOptions,
   const [program = ''] = command;
   const code: UserCode = {
     paths,
-    isProgram: true,
-    isGiven: (name) => Object.hasOwn(environment, name),
+    command,
+    isGiven: (name) => Object.hasOwn(environment, name) || (program === 'env' && command.some((word) => word.startsWith(`${name}=`))),
     variableHint: (name) => `set environment: { ${name}: '\${vars.${name}}' } in the behavior`,
   };
   return { programs: [{ name: program, commands: [program] }], code };

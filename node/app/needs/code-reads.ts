@@ -4,7 +4,9 @@
 import { SourceMap } from 'node:module';
 import { posix } from 'node:path';
 import type { Result } from '../../base/errors.ts';
-import { readsOfJavaScript, readsOfOtherLanguage, type SourceRead } from './source-reads.ts';
+import { readsOfShell } from './shell-reads.ts';
+import { readsOfJavaScript, readsOfOtherLanguage } from './source-reads.ts';
+import type { SourceRead } from './types.ts';
 
 export interface CodeRead extends Pick<SourceRead, 'kind' | 'name'> {
   /** `FILE:LINE`, relative to the scenario. */
@@ -47,7 +49,8 @@ export function codeReads(path: string, read: (path: string) => Result<Uint8Arra
   if (posix.basename(path).startsWith('.quilt-derived-')) return readsOfCompiled(text, new SourceMap(JSON.parse(textOf(`${path}.map`))));
   const language = posix.basename(interpreterOf(text) ?? '') || posix.extname(path).slice(1);
   if (/^(|json|xml|csv|ya?ml|txt|md|html)$/.test(language)) return [];
-  const reads = /^([cm]?[jt]s|node)$/.test(language) ? readsOfJavaScript(text) : readsOfOtherLanguage(text, /sh$/.test(language));
+  const readsOfOther = /sh$/.test(language) ? readsOfShell : readsOfOtherLanguage;
+  const reads = /^([cm]?[jt]s|node)$/.test(language) ? readsOfJavaScript(text) : readsOfOther(text);
   return reads.map(({ kind, name, offset }) => ({
     kind,
     name,

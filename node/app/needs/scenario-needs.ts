@@ -16,6 +16,7 @@ import { loadNamedEndpointTypes } from '../../runtime/registry/endpoint-registry
 import type { ScenarioFiles } from '../../scenario/endpoint-kind.ts';
 import { scenarioFiles } from '../plan/read-scenario.ts';
 import { type CodeRead, codeReads, interpreterOf } from './code-reads.ts';
+import { readsOfCommand } from './shell-reads.ts';
 import type { GroupNeeds, ScenarioNeeds } from './types.ts';
 
 /** Every machine has its own value of these. */
@@ -43,18 +44,20 @@ const firstOfEachName = <Item extends { readonly name: string | null }>(items: r
 
 function groupNeeds({ name: group, constraints }: ValidGroup, declared: readonly MachineNeeds[], files: ScenarioFiles): GroupNeeds {
   const code = declared.find((needs) => needs.code !== undefined)?.code;
-  const reads = (code?.paths ?? []).flatMap((path) => codeReads(path, files.read));
+  const ofCommand = readsOfCommand(code?.command ?? []).map((read) => ({ ...read, position: 'its command' }));
+  const reads = [...ofCommand, ...(code?.paths ?? []).flatMap((path) => codeReads(path, files.read))];
   const readsOf = (kind: CodeRead['kind']): CodeRead[] => firstOfEachName(reads.filter((read) => read.kind === kind));
-  const started = readsOf('program').map(({ name }) => programNamed(name ?? ''));
+  const started = readsOf('program').flatMap(({ name }) => (name === null ? [] : programNamed(name)));
   const programs = [...declared.flatMap((needs) => needs.programs ?? []), ...started].map((need) => ({ need, head: headOf(need, files) }));
   const installed = programs.flatMap(({ need, head }) => (head === null ? need : [interpreterOf(head) ?? []].flat().map(programNamed)));
   const isGiven = (name: string): boolean => MACHINE_VARIABLES.test(name) || code?.isGiven?.(name) === true;
   // A file that is missing here too is no difference. A program, unlike a script, starts in the folder of the bundle.
-  const isLocalFile = (path: string): boolean => existsSync(path) && !MACHINE_FILES.test(path) && (isAbsolute(path) || !code?.isProgram);
+  const isLocalFile = (path: string): boolean => existsSync(path) && !MACHINE_FILES.test(path) && (isAbsolute(path) || !code?.command);
   return {
     group,
     constraints,
     programs: firstOfEachName(installed),
+    uncheckedCommand: readsOf('program').find(({ name }) => name === null)?.position,
     macPrograms: programs.filter(({ head }) => MACH_O_MAGICS.some((magic) => head?.startsWith(magic))).map(({ need }) => need.name),
     variables: readsOf('variable')
       .filter(({ name }) => name === null || !isGiven(name))

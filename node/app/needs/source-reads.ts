@@ -1,12 +1,8 @@
 // Finds in the text of a user's program what it takes from its machine: environment variables, and in JavaScript also the
 // files and programs that it names. It matches patterns, so it misses what is computed, and its results only warn.
 
-export interface SourceRead {
-  readonly kind: 'variable' | 'file' | 'program';
-  /** Null if the name is computed, or if the environment is used as a whole. */
-  readonly name: string | null;
-  readonly offset: number;
-}
+import { readsOfCommand, readsOfShell } from './shell-reads.ts';
+import type { SourceRead } from './types.ts';
 
 const COMMENT = /\/\/.*|\/\*[\s\S]*?\*\//;
 /** A slash after an operand is a division. */
@@ -70,6 +66,9 @@ function resolveAliases(source: string, isOwn: (offset: number) => boolean): { r
     ...takeNames(String.raw`\b([\w$]+)\s*=\s*\w*require\(${PROCESS_MODULE}\)(?!\.)`),
   ];
   const processObject = String.raw`(?:\bglobal(?:This)?${OPTIONAL_MEMBER}process|\b_*require\(${PROCESS_MODULE}\)|${anyOf(processNames)})`;
+  // `{ env: { A } } = process` becomes `{ A } = process.env`.
+  const nested = new RegExp(String.raw`\{[^{}]*\benv\s*:\s*(\{[^{}]*\})[^{}]*\}\s*=\s*(${processObject})(?![.?[])`, 'g');
+  code = code.replace(nested, (text, names, object) => `${names}=${object}.env`.padStart(text.length));
   const aliases = [
     ...takeNames(
       String.raw`\{[^{}]*?\benv\b(?:\s*(?:as|:)\s*([\w$]+))?[^{}]*\}\s*(?:from\s*${PROCESS_MODULE}|=\s*${processObject}(?![.?[]))`,
@@ -105,45 +104,76 @@ function variableReads(source: string, isOwn: (offset: number) => boolean): Sour
   return reads.filter(({ name }) => !assigned.has(name));
 }
 
-/** The bundler appends a number to a name that two files use. `exec` alone is also a method of regular expressions. */
-const CALLS = {
-  file: { module: /["'](node:)?fs["'/]/, call: /\b(?:readFile|readFileSync|createReadStream)\d*\(/g },
-  program: {
-    module: /["'](node:)?child_process["']/,
-    call: /(?:\b(?:spawn|spawnSync|execFile|execFileSync|execSync)|(?<![.\w])exec)\d*\(/g,
-  },
-} as const;
-
+/** The bundler appends a number to a name that two files use. */
+const FILE_CALL = /\b(?:readFile|readFileSync|createReadStream)\d*\(/g;
 /** The first literal of a call, which may be an argument of `join` or `resolve`. */
 const FIRST_LITERAL = /^(?:[\w.]+\((?:process\.cwd\(\), *)?)?["'`]([^"'`\n]+)/;
 
-function callReads(kind: keyof typeof CALLS, source: string, code: string): SourceRead[] {
-  if (!CALLS[kind].module.test(source)) return [];
-  return [...code.matchAll(CALLS[kind].call)].flatMap(({ 0: text, index: offset }) => {
-    const literal = FIRST_LITERAL.exec(source.slice(offset + text.length, offset + CONTEXT_LENGTH))?.[1];
-    const name = kind === 'program' ? literal?.split(' ')[0] : literal;
-    return name === undefined || name.includes('${') ? [] : [{ kind, name, offset }];
+function fileReads(source: string, code: string): SourceRead[] {
+  if (!/["'](node:)?fs["'/]/.test(source)) return [];
+  return [...code.matchAll(FILE_CALL)].flatMap(({ 0: text, index: offset }): SourceRead[] => {
+    const name = FIRST_LITERAL.exec(source.slice(offset + text.length, offset + CONTEXT_LENGTH))?.[1];
+    return name === undefined || name.includes('${') ? [] : [{ kind: 'file', name, offset }];
+  });
+}
+
+const STARTER = String.raw`(?<starter>spawn|exec|execFile)(?:Sync)?\d*`;
+const STARTER_ALIASES = [
+  new RegExp(String.raw`\b(?<alias>\w+) *= *[\w.]*promisify\d*\((?:\w+\.)?${STARTER}\)(?!\()`, 'g'),
+  new RegExp(String.raw`\b${STARTER} as (?<alias>\w+)`, 'g'),
+];
+const MODULE_ALIAS = /\b(\w+)(?: from | *= *\w*require\()["'](?:node:)?child_process["']/g;
+/** One argument or array element: a string, with what is added to it, or any other expression. */
+const ARGUMENT = /\s*\[?\s*(?:(["'`])((?:\\[\s\S]|(?!\1)[^\\])*)\1)?((?:\([^()]*\)|[^,()\]{])*)\]?,?/gy;
+/** Stands for computed text. */
+const UNKNOWN = '$_';
+
+const argumentsOf = (call: string): string[] =>
+  [...call.matchAll(ARGUMENT)]
+    .filter(([text]) => text.trim() !== '')
+    .map(([, quote, literal = '', computed = '']) => {
+      const text = quote === '`' ? literal.replace(/(?<!\\)\$\{[^}]*\}/g, UNKNOWN) : literal;
+      return text.replace(/\\([\s\S])/g, (_, escaped) => (escaped === 'n' ? '\n' : escaped)) + (computed.trim() === '' ? '' : UNKNOWN);
+    });
+
+function commandReads(source: string, code: string): SourceRead[] {
+  if (!/["'](node:)?child_process["']/.test(source)) return [];
+  const aliases = STARTER_ALIASES.flatMap((pattern) => [...code.matchAll(pattern)].map(({ groups }) => groups ?? {}));
+  const modules = [...code.matchAll(MODULE_ALIAS)].map(([, name]) => name);
+  const starterPattern = new RegExp(`^${STARTER}$`);
+  const calls = [...code.matchAll(/\b(?<=(?:(\w*)\.)?)(\w+)\)?\(/g)];
+  return calls.flatMap(({ 0: text, 1: object, 2: callee = '', index: offset }) => {
+    const isMethod = object !== undefined;
+    const starter = starterPattern.exec(callee)?.[1] ?? aliases.find(({ alias }) => alias === callee && !isMethod)?.starter;
+    // `exec` is also a method of regular expressions and of databases.
+    if (starter === undefined || (callee === 'exec' && isMethod && !modules.includes(object))) return [];
+    const call = source.slice(offset + text.length, offset + CONTEXT_LENGTH);
+    if (call.startsWith('process.execPath')) return [];
+    const words = argumentsOf(call);
+    const hasShell = /^[^;]*\bshell: *(?!false)\S/.test(code.slice(offset, offset + CONTEXT_LENGTH));
+    const shellText = starter === 'exec' ? (words[0] ?? UNKNOWN) : words.join(' ');
+    const reads = starter === 'exec' || hasShell ? readsOfShell(shellText) : readsOfCommand(words);
+    const isSetByCaller = ({ kind, name }: SourceRead): boolean => kind === 'variable' && new RegExp(`[{,.]\\s*${name}(:| = )`).test(code);
+    return reads.filter((read) => !isSetByCaller(read)).map((read) => ({ ...read, offset }));
   });
 }
 
 /** `isOwn` tells the author's code from that of the packages in a bundle. */
 export function readsOfJavaScript(source: string, isOwn: (offset: number) => boolean = () => true): SourceRead[] {
   const code = withoutText(source);
-  const calls = [...callReads('file', source, code), ...callReads('program', source, code)];
+  const calls = [...fileReads(source, code), ...commandReads(source, code)];
   return [...variableReads(code, isOwn), ...calls.filter(({ offset }) => isOwn(offset))];
 }
 
 /** The functions and tables of Python, Ruby, PHP, Perl, Go and Java. */
-const LOOKUP = /\b(?:environ(?:\.get)?|[gG]etenv|LookupEnv|ENV(?:\.fetch)?)[([{]\s*(?:["'](\w+)["'])?/g;
-/** By convention, only the names of environment variables are in upper case. */
-const SHELL_EXPANSION = /(?<!\\)\$\{?([A-Z][A-Z\d_]*)\b/g;
-const SHELL_OWN_NAMES = /^(BASH\w*|RANDOM|SECONDS|LINENO|IFS|OPTARG|OPTIND|PPID|E?UID|REPLY|PIPESTATUS)$/;
+const LOOKUP = /\b(?:environ(?:\.get)?|[gG]etenv|LookupEnv|ENV(?:\.fetch)?)[([{]\s*(?:["'](\w+)["'])?(?=(\w*[\]}] *=(?![=~]).*)|)/g;
 
-export function readsOfOtherLanguage(source: string, isShell: boolean): SourceRead[] {
+export function readsOfOtherLanguage(source: string): SourceRead[] {
   const code = source.replace(/(?:^|[ \t])(?:#|\/\/ ).*|"""[\s\S]*?"""/gm, blank);
-  const isSetByShell = (name: string): boolean =>
-    SHELL_OWN_NAMES.test(name) || new RegExp(String.raw`\b${name}=(?!.*\$\{?${name}\b)|\b(?:for|read)\b[\w -]* ${name}\b`).test(code);
-  return [...code.matchAll(isShell ? SHELL_EXPANSION : LOOKUP)].flatMap(({ 1: name, index: offset }): SourceRead[] =>
-    isShell && isSetByShell(name ?? '') ? [] : [{ kind: 'variable', name: name ?? null, offset }],
-  );
+  const uses = [...code.matchAll(LOOKUP)];
+  // A default, as in `environ['A'] = getenv('A', 'a')`, still depends on the machine.
+  const assigned = uses.flatMap(([, name, value]) => (value === undefined || new RegExp(`["']${name}["']`).test(value) ? [] : [name]));
+  return uses
+    .filter(([, name, value]) => value === undefined && (name === undefined || !assigned.includes(name)))
+    .map(({ 1: name, index: offset }) => ({ kind: 'variable', name: name ?? null, offset }));
 }

@@ -2,11 +2,20 @@
 
 import type { ProgramNeed } from '../../api/machine-needs.ts';
 
+export interface SourceRead {
+  readonly kind: 'variable' | 'file' | 'program';
+  /** Null if the name is computed, or if the environment is used as a whole. */
+  readonly name: string | null;
+  readonly offset: number;
+}
+
 export interface GroupNeeds {
   readonly group: string;
   readonly constraints: Readonly<Record<string, string>>;
   /** The programs that must be installed. */
   readonly programs: readonly ProgramNeed[];
+  /** The position of the first command whose program only a run can tell. */
+  readonly uncheckedCommand?: string;
   /** The programs that travel with the scenario, but run only on macOS. */
   readonly macPrograms: readonly string[];
   /** A name is null if the code computes it. `isSet` refers to this machine. */

@@ -7,7 +7,8 @@ import { renderProblem } from '../../base/yaml/problems.ts';
 import type { GroupNeeds, ScenarioNeeds } from './types.ts';
 
 /** `definedVariables` are those that the other machines are known to have. */
-export function codeWarnings({ group, variables, variableHint, files }: GroupNeeds, definedVariables: readonly string[] = []): Problem[] {
+export function codeWarnings(needs: GroupNeeds, definedVariables: readonly string[] = []): Problem[] {
+  const { group, variables, variableHint, files } = needs;
   const unsent = variables.filter(({ name }) => name === null || !definedVariables.includes(name));
   const descriptions = unsent.map(({ name, position, isSet }) =>
     name === null ? `variables that it does not name (${position})` : `${name} (${position}, ${isSet ? 'set' : 'not set'} on this machine)`,
@@ -28,6 +29,11 @@ export function codeWarnings({ group, variables, variableHint, files }: GroupNee
   return [...(unsent.length > 0 ? [ofVariables] : []), ...ofFiles];
 }
 
+export function uncheckedWarnings({ group, uncheckedCommand }: GroupNeeds): Problem[] {
+  const message = `group ${group} starts a program whose name could not be checked (${uncheckedCommand})`;
+  return uncheckedCommand === undefined ? [] : [{ code: 'QUILT_PROGRAM_UNCHECKED', message, hint: 'make sure that the nodes have it' }];
+}
+
 export const hostsFileWarnings = ({ localHosts }: ScenarioNeeds): Problem[] =>
   localHosts.map((host) => ({
     code: 'QUILT_HOSTS_UNSENT',
@@ -42,7 +48,11 @@ export function printWarnings(warnings: readonly Problem[]): void {
 /** For machines about which nothing is known yet, such as those that `join`. */
 export function printNeeds(needs: ScenarioNeeds | undefined): void {
   if (needs === undefined) return;
-  printWarnings([...needs.groups.flatMap((group) => codeWarnings(group)), ...hostsFileWarnings(needs)]);
+  printWarnings([...needs.groups.flatMap((group) => [...codeWarnings(group), ...uncheckedWarnings(group)]), ...hostsFileWarnings(needs)]);
+  printPrograms(needs);
+}
+
+export function printPrograms(needs: ScenarioNeeds): void {
   for (const { group, programs } of needs.groups.filter(({ programs }) => programs.length > 0))
     err(`note: the nodes of group ${group} need ${programs.map(({ name }) => name).join(', ')}`);
 }

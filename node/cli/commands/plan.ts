@@ -10,11 +10,19 @@ import { costLines } from '../../app/launch/cost.ts';
 import { groupDemandsOf } from '../../app/launch/demand.ts';
 import { hostArgument, loopbackTargetWarnings } from '../../app/launch/host.ts';
 import { formatOnFlags, type InstanceFlags, instanceOptions } from '../../app/launch/instance-mix.ts';
-import { committeeOf, hasRemoteInstances, type LayoutFlags, layoutLines, layoutOptions, sizingLines } from '../../app/launch/layout.ts';
+import {
+  committeeOf,
+  hasRemoteInstances,
+  type LayoutFlags,
+  layoutLines,
+  layoutOptions,
+  loadRequestsOf,
+  sizingLines,
+} from '../../app/launch/layout.ts';
 import { checkInstancePlatforms } from '../../app/launch/platform-check.ts';
+import { printPlannedNeeds } from '../../app/launch/unmet-needs.ts';
 import { demandLines } from '../../app/launch/utilization-lines.ts';
 import { scenarioNeeds } from '../../app/needs/scenario-needs.ts';
-import { printNeeds } from '../../app/needs/warnings.ts';
 import { artifactsOption } from '../../app/options/artifact-store.ts';
 import { type AssumeFlags, withAssumptions } from '../../app/options/assume-option.ts';
 import { openExtras, withOption } from '../../app/options/extras.ts';
@@ -74,7 +82,7 @@ async function plan(file: string, flags: Flags): Promise<void> {
     rate: flags.rate,
     for: flags.for,
   });
-  if (read.ok && usesCloud) printNeeds(await scenarioNeeds(file, read.value, extras.value.folder));
+  const needs = read.ok && usesCloud ? await scenarioNeeds(file, read.value, extras.value.folder) : null;
   extras.value.close();
   if (!read.ok) return finishWithProblems(read.problems);
   const hosts = await readHosts(flags.scout);
@@ -94,6 +102,7 @@ async function plan(file: string, flags: Flags): Promise<void> {
   if (!placed.ok) return finishWithProblems(placed.problems);
   const planned = { scenario, plan: placed.value.plan };
   const { nodes, unplaceable, owners, machines, layout, cost } = placed.value;
+  if (needs !== null) printPlannedNeeds(needs, loadRequestsOf(layout?.requests ?? []));
   for (const { message } of await checkInstancePlatforms(layout?.requests ?? [])) err(`a launch would fail: ${message}`);
   const demands = groupDemandsOf(initialPlan);
   const targets = targetsOf(scenario);

@@ -174,7 +174,11 @@ export const endpointType: EndpointType<ScriptOptions> & { readonly clients: (op
     ...connectionSettingsProblems(options, environment),
   ],
   needs: ({ module }) => ({
-    code: { paths: module === undefined ? [] : [derivedPath(module.name)], variableHint: (name) => `read user.vars.${name} instead` },
+    code: {
+      paths: module === undefined ? [] : [derivedPath(module.name)],
+      variableHint: (name) =>
+        `a value that only the script's options use needs no change; for any other, read user.vars.${name} where it is used`,
+    },
   }),
   warnings: (options) => contradictionWarnings(options, [], options.baseUrl === undefined ? [] : [options.baseUrl]),
   targets: ({ baseUrl, proxy }) => [baseUrl ?? [], proxy ?? []].flat(),

@@ -3,9 +3,9 @@
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { afterAll, expect, it, onTestFinished } from 'vitest';
+import { afterAll, expect, it, onTestFinished, vi } from 'vitest';
 import type { Cloud, CloudLaunchRequest } from '../../../../bootstrap/cloud.ts';
-import { unmetNeeds } from '../../../../node/app/launch/unmet-needs.ts';
+import { printPlannedNeeds, unmetNeeds } from '../../../../node/app/launch/unmet-needs.ts';
 import { hostsDefinedIn, scenarioNeeds } from '../../../../node/app/needs/scenario-needs.ts';
 import { readScenario } from '../../../../node/app/plan/read-scenario.ts';
 
@@ -31,14 +31,18 @@ interface Place {
   readonly hosts?: Readonly<Record<string, readonly string[]>>;
 }
 
-async function warningsOf(group: string, { cloud = 'aws', image, hosts }: Place = {}): Promise<string> {
+async function needsOf(group: string) {
   const text = `name: a\ngroups:\n  a: { load: { endpoints: 1, shape: [{ step: 100%, for: 1s }] }, ${group} }\n`;
   const file = join(folder, 'a.yaml');
   const read = await readScenario({ text, file, folder, variables: {}, assumesPrograms: true });
   if (!read.ok) throw new Error(JSON.stringify(read.problems));
+  return scenarioNeeds(file, read.value, null);
+}
+
+async function warningsOf(group: string, { cloud = 'aws', image, hosts }: Place = {}): Promise<string> {
   const provider = { findCommands: hosts && (async () => new Map(Object.entries(hosts))) } as unknown as Cloud;
   const part = { cloud, request: { region: 'r', image: image ?? null } as CloudLaunchRequest };
-  const { refusals, warnings } = await unmetNeeds(await scenarioNeeds(file, read.value, null), { cloudOf: () => provider }, [part]);
+  const { refusals, warnings } = await unmetNeeds(await needsOf(group), { cloudOf: () => provider }, [part]);
   expect(refusals).toEqual([]);
   return warnings.map(({ message, hint }) => `${message} (${hint})`).join('\n');
 }
@@ -51,6 +55,7 @@ const NOTHING = /^$/;
 write({
   'sim.mjs': '#!/usr/bin/env node\nconsole.log(process.env.TENANT, process.env.GIVEN, process.env.HOME);',
   'sim.py': '#!/usr/bin/env python3\n',
+  'sim.sh': "#!/bin/sh\ncd /tmp\necho '$SINGLE' | awk '{print $NF}' | tr a b | jq .",
   'linux-sim': '\x7fELF\0',
   'mac-sim': '\xcf\xfa\xed\xfe\0',
   'join.py': 'import os, pages\nos.environ["SELENIUM_REMOTE_URL"], os.environ["QUILT_DATA_USER"]',
@@ -83,9 +88,25 @@ it.each<[string, Place, RegExp]>([
   [exec('./linux-sim'), {}, NOTHING],
   [exec('./mac-sim'), {}, /build of .\/mac-sim for macOS/],
   [exec('./mac-sim'), { cloud: 'local', hosts: { here: [] } }, NOTHING],
+  [exec('./sim.sh'), {}, /^group a needs jq,[^\n]*$/],
+  [exec("sh, -c, 'wrk -H $INLINE x'"), {}, /^group a reads INLINE \(its command.*\ngroup a needs wrk,[^\n]*$/],
+  [exec('env, TENANT=1, ruby, ./pages.py'), {}, /^group a needs ruby,[^\n]*$/],
+  [exec("sh, -c, '$1; $2'"), {}, /^group a starts a program whose name could not be checked[^\n]*$/],
   [exec('java'), {}, /needs java.*--with/],
 ])('%s on %j', async (group, place, expected) => {
   expect(await warningsOf(group, place)).toMatch(expected);
+});
+
+it.each<[string, string, RegExp]>([
+  [BROWSER, 'aws', /^warning: .*needs Chromium, which is missing on the default image of aws.*--image/s],
+  [exec("env, sh, -c, 'python3 -V'"), 'aws', NOTHING],
+  [BROWSER, 'ssh', /^note: the nodes of group a need Chromium\n$/],
+])('plans %s on %s', async (group, cloud, expected) => {
+  const needs = await needsOf(group);
+  const stderr = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
+  onTestFinished(() => stderr.mockRestore());
+  printPlannedNeeds(needs, [{ cloud, region: 'r', zones: [], machineTypes: [], count: 1, markets: [] }]);
+  expect(stderr.mock.calls.map(([text]) => text).join('')).toMatch(expected);
 });
 
 it('takes the image and the variables of a pod from its template', async () => {
@@ -109,6 +130,7 @@ export default () => [readFileSync('${join(folder, 'config.ts')}'), readFileSync
   const warnings = await warningsOf("type: script, behavior: { file: ./test.ts, baseUrl: 'http://h.test' }");
   expect(warnings).toContain('reads REGION (config.ts:3, not set on this machine), TENANT (test.ts:5, set on this machine) from');
   expect(warnings).toMatch(/user\.vars\.REGION.*-e REGION.*\n.*config\.ts at run time \(test.ts:6\)[^\n]*$/);
+  expect(warnings).toContain("a value that only the script's options use needs no change");
   expect(warnings).not.toContain('acme');
 });
 
