@@ -13,7 +13,7 @@ import { join } from 'node:path';
 const USABLE_PARENT = /^\/[\w./-]{0,55}$/;
 
 /** Its input closes however this process ends. The folder has a file named after each process group. */
-const WATCHDOG_SCRIPT = 'read -r line; cd "$0" || exit; for file in *.group; do kill -TERM "-${file%.*}"; done; rm -rf "$0"';
+const WATCHDOG_SCRIPT = 'read -r line; cd "$0" || exit; for file in *.group; do kill -TERM "-${file%.*}"; done; command -p rm -rf "$0"';
 
 interface SocketFolder {
   readonly path: string;
@@ -58,9 +58,10 @@ function createSocketFolder(): SocketFolder | null {
   return null;
 }
 
+/** The watchdog repeats the removal, which fails if an ending ssh creates or deletes its socket at the same time. */
 function removeSocketFolder({ path, watchdog }: SocketFolder): void {
-  attempt(() => rmSync(path, { recursive: true, force: true, maxRetries: 2 }));
-  watchdog.kill();
+  attempt(() => rmSync(path, { recursive: true, force: true }));
+  watchdog.stdin?.destroy();
   folder = null;
 }
 
