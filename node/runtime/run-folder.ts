@@ -7,9 +7,11 @@ import {
   closeSync,
   existsSync,
   fsyncSync,
+  lstatSync,
   mkdirSync,
   openSync,
   readdirSync,
+  readlinkSync,
   renameSync,
   rmSync,
   statSync,
@@ -298,18 +300,19 @@ export function createRunFolder(parent: string, scenarioName: string, wallMs: nu
 
 const RETIRED_FILE = '.not-started';
 
-/** Points `latest` back at the previous run, because this one never started. */
+/** Points `latest` back at the previous run, because this one never started. A later run keeps the link. */
 export function retireRunFolder(path: string): void {
+  if (existsSync(path)) writeFileSync(join(path, RETIRED_FILE), '');
   const parent = dirname(path);
-  const others = readdirSync(parent, { withFileTypes: true }).filter((each) => each.isDirectory() && each.name !== basename(path));
-  const last = others
-    .map(({ name }) => name)
+  const link = join(parent, 'latest');
+  if (!lstatSync(link, { throwIfNoEntry: false })?.isSymbolicLink() || readlinkSync(link) !== basename(path)) return;
+  const last = readdirSync(parent)
+    .filter((name) => startOfFolder(name) !== null && statSync(join(parent, name)).isDirectory())
     .filter((name) => !existsSync(join(parent, name, RETIRED_FILE)))
     .sort()
     .at(-1);
-  if (last === undefined) rmSync(join(parent, 'latest'), { force: true });
+  if (last === undefined) rmSync(link);
   else updateLatestLink(join(parent, last));
-  if (existsSync(path)) writeFileSync(join(path, RETIRED_FILE), '');
 }
 
 /** Removes the folder of a run that never started. */

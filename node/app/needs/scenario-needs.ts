@@ -9,6 +9,7 @@ import type { MachineNeeds, ProgramNeed } from '../../api/machine-needs.ts';
 import { derivedPath } from '../../api/user-code.ts';
 import { ok } from '../../base/errors.ts';
 import { hostOf } from '../../base/host-port.ts';
+import { createRedactor } from '../../base/redactor.ts';
 import { targetsOf } from '../../plan/allowed-targets.ts';
 import type { PluginBehavior, ValidGroup } from '../../plan/scenario-types.ts';
 import type { ScenarioWithTypes } from '../../runtime/load-run.ts';
@@ -86,10 +87,16 @@ export async function scenarioNeeds(
   const files = { ...onDisk, read };
   const partsOf = (group: ValidGroup) => [...(group.isPlugin ? [] : [group]), ...(group.clients ?? [])];
   const types = await loadNamedEndpointTypes(scenario.groups.flatMap(partsOf).map(({ type }) => type));
+  const redactor = createRedactor(scenario.secrets.values);
+  // Read as shell text, a part of a secret could pass for a program or a variable, and be printed.
+  const withoutSecrets = ({ code, ...needs }: MachineNeeds): MachineNeeds => ({
+    ...needs,
+    code: code?.command === undefined ? code : { ...code, command: code.command.map(redactor.values) },
+  });
   const groups = scenario.groups.map((group) => {
     const ofPlugin = group.isPlugin ? [pluginNeeds(group.behavior as PluginBehavior)] : [];
     const ofTypes = partsOf(group).flatMap(({ type, behavior }) => types.get(type)?.needs?.(behavior, files) ?? []);
-    return groupNeeds(group, [...ofPlugin, ...ofTypes], files);
+    return groupNeeds(group, [...ofPlugin, ...ofTypes.map(withoutSecrets)], files);
   });
   const hostsFile = existsSync('/etc/hosts') ? readFileSync('/etc/hosts', 'utf8') : '';
   return { groups, localHosts: hostsDefinedIn(hostsFile, targetsOf(scenario).map(hostOf)) };

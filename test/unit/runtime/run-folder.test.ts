@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { Worker } from 'node:worker_threads';
 import { expect, it, onTestFinished } from 'vitest';
-import { createRunFolder, dropRunFolder, isIncompleteRunFolder, openRunFolder } from '../../../node/runtime/run-folder.ts';
+import { createRunFolder, dropRunFolder, isIncompleteRunFolder, openRunFolder, retireRunFolder } from '../../../node/runtime/run-folder.ts';
 
 function makeParent(): string {
   const parent = mkdtempSync(join(tmpdir(), 'quilt-runs-'));
@@ -78,4 +78,14 @@ it('leaves a folder named latest alone', () => {
   mkdirSync(join(parent, 'latest', 'notes'), { recursive: true });
   expect(readdirSync(createRunFolder(parent, 'smoke', 0))).toEqual(['.gitignore', 'nodes']);
   expect(readdirSync(join(parent, 'latest'))).toEqual(['notes']);
+});
+
+it('never makes a run that did not start, or a folder of the user, the latest', () => {
+  const parent = makeParent();
+  const latest = (): string => join(parent, readlinkSync(join(parent, 'latest')));
+  const real = createRunFolder(parent, 'real', 1000);
+  mkdirSync(join(parent, 'saved'));
+  retireRunFolder(createRunFolder(parent, 'unstarted', 2000));
+  dropRunFolder(createRunFolder(parent, 'refused', 3000));
+  expect(latest()).toBe(real);
 });

@@ -22,7 +22,7 @@ import { selectRows } from '../shared/select-rows.ts';
 import { type Site, type SiteInit, withLaunch } from './jump-host/site.ts';
 
 export const about = 'launches on SSH hosts behind a jump host that fail: with 32 hosts, a new address, an outage or a slow link';
-export const minutesMax = 60;
+export const minutesMax = 40;
 
 const LOGINS_MAX = 2;
 const STEP_MS_MAX = 400_000;

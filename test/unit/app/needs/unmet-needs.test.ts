@@ -32,7 +32,7 @@ interface Place {
 }
 
 async function needsOf(group: string) {
-  const text = `name: a\ngroups:\n  a: { load: { endpoints: 1, shape: [{ step: 100%, for: 1s }] }, ${group} }\n`;
+  const text = `name: a\nvariables: { PASSWORD: { default: 'abcd&efgh$IJKL', secret: true } }\ngroups:\n  a: { load: { endpoints: 1, shape: [{ step: 100%, for: 1s }] }, ${group} }\n`;
   const file = join(folder, 'a.yaml');
   const read = await readScenario({ text, file, folder, variables: {}, assumesPrograms: true });
   if (!read.ok) throw new Error(JSON.stringify(read.problems));
@@ -143,4 +143,10 @@ it('names what a plug-in reads', async () => {
 it('finds the targets that only a hosts file defines', () => {
   const hostsFile = '127.0.0.1 localhost\n10.0.0.5\tShop.test api.test # old.test\n';
   expect(hostsDefinedIn(hostsFile, ['localhost', 'shop.test', 'old.test', '10.0.0.5', 'shop.test'])).toEqual(['shop.test']);
+});
+
+it('prints no part of a secret in a command', async () => {
+  const warnings = await warningsOf(exec("sh, -c, 'wrk --password ${vars.PASSWORD}'"));
+  expect(warnings).toContain('needs wrk');
+  expect(warnings).not.toMatch(/efgh|IJKL/);
 });
