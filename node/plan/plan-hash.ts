@@ -48,6 +48,7 @@ function hashedGroup(group: ValidGroup): object {
     load: { ...group.load, stages: undefined },
     description: undefined,
     assume: undefined,
+    uploads: undefined,
     connections: undefined,
     expectedUse: undefined,
     clientFaults: undefined,

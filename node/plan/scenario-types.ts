@@ -161,12 +161,20 @@ export interface ValidGroup {
   /** Omitted if the declared cost applies for the whole session. */
   readonly expectedUse?: ExpectedUse;
   readonly assume?: Assumptions;
+  /** Omitted if the group sends no files. */
+  readonly uploads?: readonly Upload[];
   /** Null if there are too few to need counting. */
   readonly connections: HeldConnections | null;
   /** URLs or host:port addresses that the behavior sends load to. May contain templates. */
   readonly targets: readonly string[];
   /** Omitted unless the group's type has a `setup` or a `teardown` for it. */
   readonly hasSetupOrTeardown?: true;
+}
+
+/** A path as a request has it, and the size of its file. If data rows choose the file, it is the size of the largest. */
+export interface Upload {
+  readonly file: string;
+  readonly bytes: number;
 }
 
 export interface Pacing {

@@ -4,6 +4,7 @@
 import { sum } from '../stats/numbers.ts';
 import type { AssumptionName } from './assumptions.ts';
 import { BODY_KEYS, type HttpCallOptions } from './http-call-schema.ts';
+import type { Upload } from './scenario-types.ts';
 import { isSecureUrl } from './tls-cost.ts';
 
 /** Means over the session of one endpoint. */
@@ -12,9 +13,25 @@ export interface Traffic {
   readonly receivedBps: number;
 }
 
+/** A group, and the mean number of its active endpoints at its peak. */
+export interface PeakGroup {
+  readonly type: string;
+  readonly behavior: unknown;
+  readonly endpoints: number;
+}
+
 export interface TrafficContext {
   /** The mean duration of a session, over which the traffic of joining is spread. */
   readonly sessionS: number;
+  /** The number of sessions in the whole plan if the mean is estimated, or null if the peak is. */
+  readonly sessions: number | null;
+  /** The mean of the group's `stay`, as written or as its type has set it. */
+  readonly stayMs: number | null;
+  /** The active endpoints of this group at its peak. */
+  readonly endpoints: number;
+  /** All groups of the scenario, including this one. */
+  readonly groups: readonly PeakGroup[];
+  readonly uploads: readonly Upload[];
   /** True in the open model. */
   readonly isArrival: boolean;
   /** The number of endpoints of this group's type in its meeting, or null if it joins none. */
@@ -78,16 +95,18 @@ export function tcpConnections(perS: number, url = ''): Traffic {
 
 /** Takes a placeholder to be as long as its value. */
 export const templateBytes = (value: unknown): number =>
-  value === undefined ? 0 : (typeof value === 'string' ? value : JSON.stringify(value)).length;
+  value === undefined ? 0 : Buffer.byteLength(typeof value === 'string' ? value : JSON.stringify(value));
 
 type Request = Partial<Pick<HttpCallOptions, 'url' | 'query' | 'headers' | 'auth' | (typeof BODY_KEYS)[number]>>;
 
 /** The Content-Type and Content-Length fields. */
 const BODY_FIELDS_BYTES = 50;
 
-/** Does not include the content of files. */
-export function requestBytes(request: Request): number {
-  const bodyBytes = sum(BODY_KEYS.map((key) => templateBytes(request[key])));
+export function requestBytes(request: Request, uploads: readonly Upload[] = []): number {
+  const parts = [request, ...Object.values(request.multipart ?? {}).flat()];
+  const paths = parts.flatMap((part) => (typeof part === 'object' && 'file' in part ? [part.file] : []));
+  const fileBytes = sum(paths.map((path) => uploads.find(({ file }) => file === path)?.bytes ?? 0));
+  const bodyBytes = fileBytes + sum(BODY_KEYS.map((key) => templateBytes(request[key])));
   const headBytes = REQUEST_HEAD_BYTES + sum([request.url, request.query, request.headers, request.auth].map(templateBytes));
   return headBytes + (bodyBytes === 0 ? 0 : BODY_FIELDS_BYTES + bodyBytes);
 }
@@ -97,5 +116,7 @@ export const responseBytes = ({ assume }: TrafficContext): number => assume('res
 /** Returns the traffic of requests that are made once in each session. */
 export const sessionRequests = (requests: readonly Request[], context: TrafficContext): Traffic =>
   totalTraffic(
-    ...requests.map((request) => tcpExchanges(1 / context.sessionS, requestBytes(request), responseBytes(context), request.url)),
+    ...requests.map((request) =>
+      tcpExchanges(1 / context.sessionS, requestBytes(request, context.uploads), responseBytes(context), request.url),
+    ),
   );

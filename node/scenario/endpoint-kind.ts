@@ -61,6 +61,8 @@ export interface EndpointKind {
 export interface ScenarioFiles extends ValidationEnvironment {
   /** Returns the absolute path without symbolic links, or undefined if nothing exists there. A bundle has no links, and omits it. */
   realPath?(path: string): string | undefined;
+  /** Returns the size in bytes, or undefined if nothing exists there. */
+  sizeOf?(path: string): number | undefined;
 }
 
 export const NO_FILES: ScenarioFiles = {

@@ -414,6 +414,7 @@ function recordingFileUse(files: ScenarioFiles, used: Set<string>): ScenarioFile
     open: (path) => recordRead(path, (files.open ?? files.read)(path)),
     fileExists: (path) => recordUse(path, files.fileExists(path)),
     realPath: (path) => files.realPath?.(path),
+    sizeOf: (path) => files.sizeOf?.(path),
     commandExists: (name) => files.commandExists(name),
   };
 }

@@ -42,6 +42,7 @@ export function releasedPlanHash(valid: ValidScenario): string {
     harmlessWaitMs: undefined,
     pacing: undefined,
     requestNames: undefined,
+    uploads: undefined,
   }));
   const timetable = scenario.faultSchedule && {
     ...faultPlanJson(scenario.faultSchedule),

@@ -7,7 +7,7 @@ import { curvePeak } from '../../plan/load-profile.ts';
 import type { Plan, Shard } from '../../plan/plan-types.ts';
 import { plannedCurve } from '../../plan/planned-load.ts';
 import { UPLINK_BPS_DEFAULT, type ValidGroup, type ValidScenario } from '../../plan/scenario-types.ts';
-import { type Traffic, type TrafficContext, totalTraffic } from '../../plan/traffic.ts';
+import { type PeakGroup, type Traffic, type TrafficContext, totalTraffic } from '../../plan/traffic.ts';
 import { loadedEndpointType } from '../../runtime/registry/endpoint-registry.ts';
 import { sum } from '../../stats/numbers.ts';
 
@@ -29,6 +29,8 @@ export interface GroupDemand extends Resources {
   /** The values that the calculation used, and the names of those that are defaults. */
   readonly assumptions: Assumptions;
   readonly defaults: readonly AssumptionName[];
+  /** The names of the stated values that the calculation did not use. */
+  readonly unused: readonly AssumptionName[];
 }
 
 const CURVE_SAMPLES = 241;
@@ -72,46 +74,72 @@ function estimatorsOf(group: ValidGroup): ((context: TrafficContext) => Traffic)
   });
 }
 
-function groupDemandOf({ scenario, plan, loadFactors }: LaunchedPlan, group: ValidGroup, active: readonly number[]): GroupDemand {
+interface GroupLoad extends PeakGroup {
+  readonly cores: number;
+  readonly sessions: number;
+  readonly peakSessionS: number;
+  readonly meanEndpoints: number;
+  readonly meanSessionS: number;
+}
+
+function groupLoadOf({ plan, loadFactors }: LaunchedPlan, group: ValidGroup, active: readonly number[]): GroupLoad {
   const factor = loadFactors?.[group.index] ?? 1;
   const meanEndpoints = (factor * sum(active)) / active.length;
   const shards = plan.shards.filter(({ groupIndex }) => groupIndex === group.index);
   const sumOf = (key: 'count' | 'activeMax' | 'costMillicores'): number => sum(shards.map((shard) => shard[key]));
+  const sessions = sumOf('count');
+  const meanSessionS = (meanEndpoints * plan.durationMs) / 1000 / sessions || 1;
+  const { endpoints, sessionS: peakSessionS } = peakOf(group, factor * curvePeak(group.load.segments), sumOf('activeMax'), meanSessionS);
+  const { type, behavior } = group;
+  return { type, behavior, endpoints, cores: sumOf('costMillicores') / 1000, sessions, peakSessionS, meanEndpoints, meanSessionS };
+}
+
+function groupDemandOf(scenario: ValidScenario, group: ValidGroup, groups: readonly GroupLoad[]): GroupDemand {
+  const { endpoints, cores, sessions, peakSessionS, meanEndpoints, meanSessionS } = groups[group.index]!;
   const estimators = estimatorsOf(group);
   const assumptions: Assumptions = {};
   const assume = (name: AssumptionName, defaultValue: number): number => (assumptions[name] ??= group.assume?.[name] ?? defaultValue);
   const rateOf = (name: 'sent' | 'received', estimateBps: number | undefined, defaultBps: number): number =>
     estimateBps === undefined || group.assume?.[name] !== undefined ? assume(name, defaultBps) : estimateBps;
-  const trafficOf = (sessionS: number): Traffic => {
-    const context = { sessionS, isArrival: group.load.unit === 'rate', meetingSize: meetingSizeOf(scenario, group), assume };
+  const trafficOf = (period: Pick<TrafficContext, 'sessionS' | 'sessions'>): Traffic => {
+    const context: TrafficContext = {
+      ...period,
+      stayMs: group.stay === null ? null : meanDurationOf(group.stay),
+      endpoints,
+      groups,
+      uploads: group.uploads ?? [],
+      isArrival: group.load.unit === 'rate',
+      meetingSize: meetingSizeOf(scenario, group),
+      assume,
+    };
     const estimate = estimators.length === 0 ? undefined : totalTraffic(...estimators.map((estimator) => estimator(context)));
     return {
       sentBps: rateOf('sent', estimate?.sentBps, UPLINK_BPS_DEFAULT),
       receivedBps: rateOf('received', estimate?.receivedBps, group.type === 'browser' ? BROWSER_RECEIVED_BPS : UPLINK_BPS_DEFAULT),
     };
   };
-  const meanSessionS = (meanEndpoints * plan.durationMs) / 1000 / sumOf('count') || 1;
-  const peak = peakOf(group, factor * curvePeak(group.load.segments), sumOf('activeMax'), meanSessionS);
-  const { sentBps, receivedBps } = trafficOf(peak.sessionS);
+  const { sentBps, receivedBps } = trafficOf({ sessionS: peakSessionS, sessions: null });
   const listenerKb = group.connections?.listenerKb;
   const memoryBytes = assume('memory', listenerKb ? 1000 * listenerKb : (MEMORY_BYTES_BY_TYPE[group.type] ?? MEMORY_BYTES_DEFAULT));
   const isSentKnown = estimators.length > 0 || group.assume?.sent !== undefined;
   return {
     group: group.name,
-    cores: sumOf('costMillicores') / 1000,
-    memoryBytes: peak.endpoints * memoryBytes,
-    sentBps: peak.endpoints * sentBps,
-    receivedBps: peak.endpoints * receivedBps,
-    meanSentBps: isSentKnown ? meanEndpoints * trafficOf(meanSessionS).sentBps : null,
+    cores,
+    memoryBytes: endpoints * memoryBytes,
+    sentBps: endpoints * sentBps,
+    receivedBps: endpoints * receivedBps,
+    meanSentBps: isSentKnown ? meanEndpoints * trafficOf({ sessionS: meanSessionS, sessions }).sentBps : null,
     assumptions,
     defaults: (Object.keys(assumptions) as AssumptionName[]).filter((name) => group.assume?.[name] === undefined),
+    unused: (Object.keys(group.assume ?? {}) as AssumptionName[]).filter((name) => assumptions[name] === undefined),
   };
 }
 
 /** Returns the demand of each group, in the scenario's order. */
 export function groupDemandsOf(planned: LaunchedPlan): GroupDemand[] {
   const { groups } = plannedCurve(planned.scenario, planned.plan.durationMs, CURVE_SAMPLES);
-  return planned.scenario.groups.map((group, index) => groupDemandOf(planned, group, groups[index]!.active));
+  const loads = planned.scenario.groups.map((group, index) => groupLoadOf(planned, group, groups[index]!.active));
+  return planned.scenario.groups.map((group) => groupDemandOf(planned.scenario, group, loads));
 }
 
 /** Returns a function that sums the demand of some of the plan's shards. A shard has the share of its group that it has of its endpoints. */

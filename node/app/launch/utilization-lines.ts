@@ -10,9 +10,12 @@ import type { GroupDemand, Resource } from './demand.ts';
 import { type InstanceFit, ratioOf, type Utilization } from './utilization.ts';
 
 const formatBps = (bps: number): string => formatBytes(bps).replace('B', 'bit/s');
-/** Returns an amount as the flags take it, such as 1.5Mbit or 10kB. */
-const asArgument = (text: string): string =>
-  text.replace(/^(\S+) ([a-z]+).*/i, (_, amount: string, unit: string) => `${Number(amount)}${unit}`);
+
+/** Returns an amount as the flags take it, such as 1.5Mbit or 10kB. They have no larger prefix for rates. */
+function asArgument(amount: number, unit: 'bit' | 'B'): string {
+  const power = [1e3, 1e6, 1e9].filter((step) => amount >= step).length;
+  return `${Number((amount / 1000 ** power).toPrecision(3))}${['', 'k', 'M', 'G'][power]}${unit}`;
+}
 
 const RESOURCE_TEXTS: Readonly<Record<Resource, { readonly name: string; readonly format: (amount: number) => string }>> = {
   cores: { name: 'CPU', format: (cores) => `${cores.toFixed(2)} cores` },
@@ -21,21 +24,30 @@ const RESOURCE_TEXTS: Readonly<Record<Resource, { readonly name: string; readonl
   receivedBps: { name: 'inbound bandwidth', format: formatBps },
 };
 
-const ASSUMPTION_FORMATS: Readonly<Record<AssumptionName, (amount: number) => string>> = {
-  bitrate: formatBps,
-  sent: formatBps,
-  received: formatBps,
-  response: formatBytes,
-  message: formatBytes,
-  memory: formatBytes,
-  receivers: (count) => String(Math.round(count)),
+const ASSUMPTION_UNITS: Readonly<Record<AssumptionName, 'bit' | 'B' | null>> = {
+  bitrate: 'bit',
+  sent: 'bit',
+  received: 'bit',
+  response: 'B',
+  message: 'B',
+  memory: 'B',
+  receivers: null,
 };
 
 function assumptionsText({ group, assumptions, defaults }: GroupDemand): string {
-  const texts = (Object.keys(assumptions) as AssumptionName[]).map(
-    (name) => `${name}=${asArgument(ASSUMPTION_FORMATS[name](assumptions[name]!))}${defaults.includes(name) ? '' : ' (stated)'}`,
-  );
+  const texts = (Object.entries(assumptions) as [AssumptionName, number][]).map(([name, amount]) => {
+    const unit = ASSUMPTION_UNITS[name];
+    return `${name}=${unit === null ? Math.round(amount) : asArgument(amount, unit)}${defaults.includes(name) ? '' : ' (stated)'}`;
+  });
   return `${group}: ${texts.join(', ')}`;
+}
+
+function unusedTexts(groups: readonly GroupDemand[]): string[] {
+  return [...new Set(groups.flatMap(({ unused }) => unused))].map((name) => {
+    const isUsed = groups.some(({ assumptions, defaults }) => assumptions[name] !== undefined && !defaults.includes(name));
+    const ignoring = groups.filter(({ unused }) => unused.includes(name)).map(({ group }) => group);
+    return isUsed ? `the stated value of ${name} has no effect on ${ignoring.join(', ')}` : `no group uses the stated value of ${name}`;
+  });
 }
 
 export function demandLines(groups: readonly GroupDemand[]): string[] {
@@ -43,13 +55,17 @@ export function demandLines(groups: readonly GroupDemand[]): string[] {
   const bandwidth = `${totalOf('sentBps')} outbound, ${totalOf('receivedBps')} inbound`;
   return [
     ...section('demand', [`at the peak: ${totalOf('cores')}, ${totalOf('memoryBytes')} of memory, ${bandwidth}`]),
-    ...section('assumes', [...groups.map(assumptionsText), 'these are per endpoint; set them with --assume [GROUP.]NAME=VALUE']),
+    ...section('assumes', [
+      ...groups.map(assumptionsText),
+      ...unusedTexts(groups),
+      'these are per endpoint; set them with --assume [GROUP.]NAME=VALUE',
+    ]),
   ].map(sanitizeLine);
 }
 
 function sizeText({ instance, cores, memoryBytes, sentBps, receivedBps, assumed }: InstanceFit['sizes'][number]): string {
   const memoryGiB = Number((memoryBytes / GIB_BYTES).toFixed(1));
-  const values = { cores, memory: `${memoryGiB}GiB`, bandwidth: asArgument(formatBps(sentBps)) };
+  const values = { cores, memory: `${memoryGiB}GiB`, bandwidth: asArgument(sentBps, 'bit') };
   const settings = assumed.map((name) => `,${name}=${values[name]}`).join('');
   const size = `${instance}: ${plural(cores, 'core')}, ${memoryGiB} GiB, ${formatBps(sentBps)} outbound, ${formatBps(receivedBps)} inbound`;
   return assumed.length === 0 ? size : `${size}; assumes ${settings} (append other values to --on)`;

@@ -106,6 +106,7 @@ export function scenarioFiles(folder: string, extrasFolder: string | null = null
     open: (path) => openFileRanges(resolvePath(path), path, ...limitOf(path)),
     fileExists: (path) => isInputFile(resolvePath(path)),
     realPath: (path) => (existsSync(resolvePath(path)) ? realpathSync.native(resolvePath(path)) : undefined),
+    sizeOf: (path) => (existsSync(resolvePath(path)) ? statSync(resolvePath(path)).size : undefined),
     commandExists: (name) =>
       name.includes('/') ? isExecutable(resolvePath(name)) : searchPath.some((part) => isExecutable(join(part, name))),
   };
@@ -125,7 +126,8 @@ export const readScenario = async (source: ScenarioSource): ReturnType<ReadScena
     const bytes = source.built?.get(normalize(path));
     return bytes === undefined ? localFiles.read(path) : ok(bytes);
   };
-  const files = { ...localFiles, fileExists, read, ...(source.assumesPrograms && { commandExists: () => true }) };
+  const sizeOf = (path: string): number | undefined => source.built?.get(normalize(path))?.length ?? localFiles.sizeOf?.(path);
+  const files = { ...localFiles, fileExists, read, sizeOf, ...(source.assumesPrograms && { commandExists: () => true }) };
   const builder = folder === null || source.isUnpacked ? undefined : builderIn(folder, extrasFolder);
   for (const [path, bytes] of source.built ?? []) builder?.built.set(path, bytes);
   const derived = mayRunCode ? derivedFilesOf(files, builder) : NO_DERIVED_FILES;

@@ -87,25 +87,40 @@ export function pacing({ requests, think, every, iterations }: HttpOptions): Pac
 
 export const costMillicores = (options: HttpOptions): number => MILLICORES_IDLE + requestsPerSecond(options) * MILLICORES_PER_REQUEST;
 
+/** Returns the most iterations that a session makes. An arrival without a `stay` counts as one, with or without a total. */
+function sessionIterationsOf(options: HttpOptions, { isArrival, stayMs, sessions }: TrafficContext): number {
+  const { repeat, iterations = Number.POSITIVE_INFINITY } = options;
+  const hasOwnLimit = isArrival && (typeof repeat === 'number' || stayMs === arrivalStayMs(options));
+  const ownLimit = (hasOwnLimit ? arrivalIterationsOf(options) : undefined) ?? Number.POSITIVE_INFINITY;
+  return sessions === null ? ownLimit : Math.min(ownLimit, iterations / sessions);
+}
+
 export function httpTraffic(options: HttpOptions, context: TrafficContext): Traffic {
-  const { repeat, keepAlive, connections, headers, auth, before = [], after = [] } = options;
+  const { keepAlive, connections, headers, auth, before = [], after = [] } = options;
   const steps = listSteps(options.requests, '').flatMap(({ step }) => (step.url === undefined ? [] : [step]));
   const url = allRequestsOf(options).find((request) => isSecureUrl(request.url))?.url;
   const { requests } = estimateWork(options.requests, options.think);
   const streamMs = sum(steps.map(({ stream }) => (stream === undefined ? 0 : (stream.duration ?? STREAM_ASSUMED.durationMs))));
   const unpacedPerS = url !== undefined && !keepAlive ? HANDSHAKES_PER_S_UNPACED : REQUESTS_PER_S_UNPACED;
   const pacedPerS = requestsPerSecond(options, unpacedPerS, streamMs);
-  const perS = typeof repeat === 'number' && context.isArrival ? Math.min(pacedPerS, (repeat * requests) / context.sessionS) : pacedPerS;
+  const iterations = sessionIterationsOf(options, context);
+  const perS = requests === 0 ? 0 : Math.min(pacedPerS, (iterations * requests) / context.sessionS);
   const perStepS = perS / Math.max(1, steps.length);
   const exchanges = steps.map((step) => {
-    const sentBytes = requestBytes({ auth, ...step, headers: { ...headers, ...step.headers } });
+    const sentBytes = requestBytes({ auth, ...step, headers: { ...headers, ...step.headers } }, context.uploads);
     if (step.stream === undefined) return tcpExchanges(perStepS, sentBytes, responseBytes(context), url);
     const eventBytes = context.assume('message', STREAM_ASSUMED.eventBytes);
     const events = responseBytes(context) / Math.max(1, eventBytes);
     return totalTraffic(tcpExchanges(perStepS, sentBytes, 0, url), tcpExchanges(perStepS * events, 0, eventBytes, url));
   });
-  const keptPerS = connections === 'per-endpoint' ? 1 / context.sessionS : 0;
-  return totalTraffic(...exchanges, tcpConnections(keepAlive ? keptPerS : perS, url), sessionRequests([...before, ...after], context));
+  // Nobody arrives after the last of the shared iterations.
+  const sessionS = context.sessionS / (context.isArrival ? Math.min(1, iterations) : 1);
+  const keptPerS = connections === 'per-endpoint' ? 1 / sessionS : 0;
+  return totalTraffic(
+    ...exchanges,
+    tcpConnections(keepAlive ? keptPerS : perS, url),
+    sessionRequests([...before, ...after], { ...context, sessionS }),
+  );
 }
 
 /** Returns the CPU time of one request. Without keep-alive, that of a secure one includes its connection. */

@@ -4,7 +4,16 @@ import type { Problem } from '../../base/errors.ts';
 import { drawThinkMs } from '../../plan/option-schemas.ts';
 import type { HeldConnections } from '../../plan/scenario-types.ts';
 import { isSecureUrl, LISTENER_KB } from '../../plan/tls-cost.ts';
-import { type Traffic, type TrafficContext, tcpConnections, tcpExchanges, templateBytes, totalTraffic } from '../../plan/traffic.ts';
+import {
+  type PeakGroup,
+  type Traffic,
+  type TrafficContext,
+  tcpConnections,
+  tcpExchanges,
+  templateBytes,
+  totalTraffic,
+} from '../../plan/traffic.ts';
+import { sum } from '../../stats/numbers.ts';
 import { clientKindFor } from './connect.ts';
 import { listSocketSteps, type MessagePayload, type WebSocketConnectionOptions, type WebSocketSessionOptions } from './options.ts';
 import { httpShareOf, selectTransports, transportsProblem } from './transports/selection.ts';
@@ -44,22 +53,49 @@ export function sendingMillicores(options: SocketOptions): number {
   return overWebSocket * (1 + HTTP_OVERHEAD * httpShareOf(options));
 }
 
+const payloadBytesOf = ({ json, text, base64 }: Partial<MessagePayload>): number => templateBytes(json ?? text ?? base64);
+const stepSizesOf = (steps: SocketOptions['steps']): number[] => repeatedSteps(steps).map(({ step }) => payloadBytesOf(step));
+
+function stepMessagesPerS(steps: SocketOptions['steps']): number {
+  const sizes = stepSizesOf(steps);
+  return stepRate(steps) * (sizes.filter((bytes) => bytes > 0).length / (sizes.length || 1));
+}
+
+/** Returns what the groups send to this URL, whatever its query. If none does, they are taken to reach its listeners by another URL. */
+function broadcastTo(url: string, groups: readonly PeakGroup[]): { perS: number; messageBytes: number } {
+  const all = groups.flatMap(({ type, behavior, endpoints }) => {
+    const socket = type === 'websocket' ? (behavior as SocketOptions) : undefined;
+    const options = type === 'viewer' ? (behavior as { socket?: SocketOptions }).socket : socket;
+    if (options === undefined) return [];
+    const perS = endpoints * ((options.send?.rate ?? 0) + stepMessagesPerS(options.steps));
+    return perS === 0 ? [] : [{ url: options.url, perS, bytes: options.send?.size ?? MESSAGE_BYTES_DEFAULT }];
+  });
+  const atUrl = all.filter((sender) => sender.url.split('?')[0] === url.split('?')[0]);
+  const senders = atUrl.length > 0 ? atUrl : all;
+  const perS = sum(senders.map((sender) => sender.perS));
+  return { perS, messageBytes: perS === 0 ? MESSAGE_BYTES_DEFAULT : sum(senders.map((sender) => sender.perS * sender.bytes)) / perS };
+}
+
 /** The server is assumed to respond to each step, and to relay each message to all receivers. A meeting also learns who joins and leaves. */
-export function socketTraffic(options: SocketOptions, { assume, meetingSize, sessionS }: TrafficContext): Traffic {
+export function socketTraffic(options: SocketOptions, { assume, meetingSize, sessionS, endpoints, groups }: TrafficContext): Traffic {
   const { url, send, steps, delivery, ping } = options;
-  const payloadBytesOf = ({ json, text, base64 }: Partial<MessagePayload>): number => templateBytes(json ?? text ?? base64);
-  const stepSizes = repeatedSteps(steps).map(({ step }) => payloadBytesOf(step));
-  const stepsPerS = stepRate(steps) * (stepSizes.filter((bytes) => bytes > 0).length / (stepSizes.length || 1));
+  const stepsPerS = stepMessagesPerS(steps);
   const sendPerS = send?.rate ?? 0;
   const announcementsPerS = meetingSize === null ? 0 : 2 / sessionS;
-  const otherReceivers = assume('receivers', meetingSize ?? (delivery === undefined ? 1 : LISTENERS_ASSUMED)) - 1;
-  const receivedBytes = FRAME_BYTES.received + assume('message', send?.size ?? MESSAGE_BYTES_DEFAULT);
+  const broadcast = delivery?.broadcast === true ? broadcastTo(url, groups) : null;
+  const audience = Math.max(1, endpoints);
+  const roomSize = meetingSize ?? (delivery === undefined ? 1 : LISTENERS_ASSUMED);
+  const receivers = assume('receivers', broadcast === null ? roomSize : audience);
+  const ownPerS = sendPerS + stepsPerS;
+  const relayedPerS =
+    broadcast === null ? (receivers - 1) * (ownPerS + announcementsPerS) : Math.max(0, (broadcast.perS * receivers) / audience - ownPerS);
+  const receivedBytes = FRAME_BYTES.received + assume('message', broadcast?.messageBytes ?? send?.size ?? MESSAGE_BYTES_DEFAULT);
   return totalTraffic(
     tcpConnections(1 / sessionS, url),
     tcpExchanges(1 / sessionS, UPGRADE_BYTES, UPGRADE_BYTES + receivedBytes, url),
     tcpExchanges(sendPerS, FRAME_BYTES.sent + (send?.size ?? payloadBytesOf(send ?? {})), receivedBytes, url),
-    tcpExchanges(stepsPerS, FRAME_BYTES.sent + Math.max(0, ...stepSizes), receivedBytes, url),
-    tcpExchanges(otherReceivers * (sendPerS + stepsPerS + announcementsPerS), 0, receivedBytes, url),
+    tcpExchanges(stepsPerS, FRAME_BYTES.sent + Math.max(0, ...stepSizesOf(steps)), receivedBytes, url),
+    tcpExchanges(relayedPerS, 0, receivedBytes, url),
     tcpExchanges(ping === undefined ? 0 : 1000 / ping, FRAME_BYTES.sent, FRAME_BYTES.received, url),
   );
 }

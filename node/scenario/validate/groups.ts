@@ -27,7 +27,7 @@ import type { groupSchema } from '../schema.ts';
 import { demandOf } from './demand.ts';
 import { checkLoad } from './load.ts';
 import { namesPlugin, pluginKindOf } from './plugins.ts';
-import { checkRequestFiles, type RequestFileContext } from './request-files.ts';
+import { checkRequestFiles, type RequestFileContext, uploadsOf } from './request-files.ts';
 import { isMapping, type Mapping, mappingOf, type ValidationContext } from './schema.ts';
 import { userCertificateProblems } from './user-certificates.ts';
 
@@ -211,6 +211,8 @@ export function checkGroup(
     addProblems(notes, [...path, 'behavior'], warnings);
   }
   if (load === null || behavior === null || findings.length > findingCount) return null;
+  const allOptions = [behavior, ...(behavior.clients ?? [])].map(({ options }) => options);
+  const uploads = uploadsOf(allOptions, tables, context.machine);
   return {
     name,
     index,
@@ -235,6 +237,7 @@ export function checkGroup(
     data: tables[0] ?? null,
     dataRowFirst: 0,
     ...(tables.length > 1 && { otherTables: tables.slice(1).map((data) => ({ data, dataRowFirst: 0 })) }),
+    ...(uploads.length > 0 && { uploads }),
     ...(raw.assume && { assume: raw.assume }),
     ...(raw.streams && { streams: raw.streams }),
     gracefulStopMs,

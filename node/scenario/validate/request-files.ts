@@ -3,7 +3,7 @@
 
 import { decodeText } from '../../base/decode-text.ts';
 import type { Problem } from '../../base/errors.ts';
-import type { DataTable } from '../../plan/scenario-types.ts';
+import type { DataTable, Upload } from '../../plan/scenario-types.ts';
 import { namesIn } from '../../plan/substitute.ts';
 import { compileTemplate } from '../../plan/template.ts';
 import { missingFiles } from '../../protocols/http/transport/connection-settings.ts';
@@ -44,6 +44,21 @@ export function checkRequestFiles(
     if (!isChosen && problems.length === 0 && template === undefined)
       warnings.push(...templateWarnings(file, context.machine).map(located));
     return sender;
+  });
+}
+
+/** Returns the files that these options send as they are. A template is already part of its request. */
+export function uploadsOf(options: unknown, tables: readonly DataTable[], machine: ScenarioFiles): Upload[] {
+  const written = new Set<string>();
+  mapFileSenders(options, [], (sender) => {
+    if (sender.template !== true) written.add(sender.file);
+    return sender;
+  });
+  return [...written].map((file) => {
+    const template = compileTemplate(file);
+    const table = template.names.length === 0 ? undefined : tableWith(template.names, tables);
+    const paths = new Set(table === undefined ? [file] : rowsOf(table).map(({ values }) => template.render(values) ?? ''));
+    return { file, bytes: paths.values().reduce((largest, path) => Math.max(largest, machine.sizeOf?.(path) ?? 0), 0) };
   });
 }
 

@@ -1,13 +1,17 @@
 // Tests the sizing of instances by CPU, memory and bandwidth: the demand of a scenario and its assumptions, what instances sustain,
 // the choice of --mix, the warning of --on, and that none of these estimates gets a launch rejected.
 
-import { describe, expect, it } from 'vitest';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, describe, expect, it } from 'vitest';
 import { instanceSizeOf } from '../../../../bootstrap/instance-size.ts';
 import { INSTANCES_MAX, parseLaunchRequest } from '../../../../bootstrap/launch-request.ts';
 import { bundledPriceTables } from '../../../../bootstrap/prices/table.ts';
 import { groupDemandsOf, type LaunchedPlan } from '../../../../node/app/launch/demand.ts';
 import { formatOnFlags } from '../../../../node/app/launch/instance-mix.ts';
 import { ratioOf } from '../../../../node/app/launch/utilization.ts';
+import { demandLines } from '../../../../node/app/launch/utilization-lines.ts';
 import { assumeOption, withAssumptions } from '../../../../node/app/options/assume-option.ts';
 import { placeOnInstances } from '../../../../node/app/plan/placed-plan.ts';
 import { readScenario } from '../../../../node/app/plan/read-scenario.ts';
@@ -21,9 +25,16 @@ const viewers = (endpoints: number, keys: object = {}): object => ({
   ...keys,
 });
 
-async function planOf(groups: object): Promise<LaunchedPlan> {
-  const text = JSON.stringify({ name: 'sized', groups });
-  const { scenario } = unwrap(await readScenario({ text, file: 'sized.yaml', folder: '.', variables: {} }));
+const folder = mkdtempSync(join(tmpdir(), 'quilt-demand-'));
+afterAll(() => rmSync(folder, { recursive: true }));
+const FILES = { 'big.bin': Buffer.alloc(5e6), 'small.bin': 'x', 'photos.csv': 'photo\nsmall.bin\nbig.bin\n' };
+for (const [name, content] of Object.entries(FILES)) writeFileSync(join(folder, name), content);
+/** A run of a URL holds the file of --data-binary only in memory. */
+const built = new Map([['in-memory.bin', FILES['big.bin']]]);
+
+async function planOf(groups: object, sections: object = {}): Promise<LaunchedPlan> {
+  const text = JSON.stringify({ name: 'sized', groups, ...sections });
+  const { scenario } = unwrap(await readScenario({ text, file: 'sized.yaml', folder, variables: {}, built }));
   return { scenario, plan: makePlan(scenario) };
 }
 
@@ -68,6 +79,66 @@ describe('the demand', () => {
     });
     for (const { receivedBps } of groupDemandsOf(await planOf({ short: arrivals('5s'), long: arrivals('10m') })))
       expect(receivedBps / (100 * 8e6 * (1514 / 1448))).toBeCloseTo(1, 1);
+  });
+
+  const tenMinutes = (level: object): object => ({ ...level, shape: [{ step: '100%', for: '10m' }] });
+  const WIRE_FACTOR = 1514 / 1448;
+
+  it.each([
+    [{ file: './big.bin' }, 4e9],
+    [{ file: './in-memory.bin' }, 4e9],
+    [{ file: './${data.photo}' }, 4e9],
+    [{ multipart: { a: { file: './${data.photo}' }, b: ['text', { file: './big.bin' }] } }, 8e9],
+  ])('of 100 users who upload %j every second is %d bit/s', async (body, bps) => {
+    const behavior = { think: '1s', requests: [{ method: 'PUT', url: 'http://shop.test/', ...body }] };
+    const users = { type: 'http', load: tenMinutes({ endpoints: 100 }), data: 'photos', behavior };
+    const [demand] = groupDemandsOf(await planOf({ users }, { data: { photos: { file: 'photos.csv', per: 'iteration' } } }));
+    expect(demand!.sentBps / (bps * WIRE_FACTOR)).toBeCloseTo(1, 2);
+  });
+
+  it.each([
+    ['the same URL', ['/room'], {}, 400_000],
+    ['the same path, and not another', ['/room?host', '/other'], {}, 400_000],
+    ['the only other URL', ['/publish'], {}, 400_000],
+    ['two hosts', ['/room', '/room'], {}, 800_000],
+    ['a host with stated receivers', ['/room'], { receivers: 10_000 }, 200_000],
+  ])('of a broadcast has the messages of %s', async (_, paths, assume, messagesPerS) => {
+    const socket = (endpoints: number, behavior: object) => ({ type: 'websocket', load: tenMinutes({ endpoints }), behavior });
+    const delivery = { when: { json: '$.id' }, id: '$.id', sentAt: '$.at', broadcast: true };
+    const send = { rate: 20, size: 1000, json: { id: '${message.id}', at: '${message.sentAtMs}', pad: '${message.padding}' } };
+    const hosts = paths.map((path, index) => [`host${index}`, socket(1, { url: `ws://chat.test${path}`, send })]);
+    const listeners = { ...socket(20_000, { url: 'ws://chat.test/room', delivery }), assume };
+    const [demand] = groupDemandsOf(await planOf({ listeners, ...Object.fromEntries(hosts) }));
+    expect(demand!.receivedBps / (messagesPerS * 8 * (1000 + 2 + 66))).toBeCloseTo(1, 2);
+  });
+
+  it.each([
+    [{ rate: 200 }, {}, 1, 1],
+    [{ rate: 200 }, {}, 1000, 1000],
+    [{ rate: 200 }, {}, 1e6, 120_000],
+    [{ rate: 200 }, { stay: '10s' }, 1000, 1000],
+    [{ endpoints: 100 }, {}, 1000, 1000],
+  ])('of %j %j with %d iterations has the same peak as without, and sends %d requests', async (level, keys, iterations, requests) => {
+    const users = (total: object) => ({
+      type: 'http',
+      load: tenMinutes(level),
+      behavior: { ...total, requests: [{ url: 'http://shop.test/', file: './big.bin' }] },
+      ...keys,
+    });
+    const planned = await planOf({ limited: users({ iterations }), unlimited: users({}) });
+    const [limited, unlimited] = groupDemandsOf(planned);
+    expect([limited!.sentBps, limited!.receivedBps]).toEqual([unlimited!.sentBps, unlimited!.receivedBps]);
+    const sentBytes = (limited!.meanSentBps! * planned.plan.durationMs) / 8000;
+    expect(sentBytes / (requests * 5e6 * WIRE_FACTOR)).toBeCloseTo(1, 1);
+  });
+
+  it.each([
+    ['response=1MB', 'no group uses the stated value of response'],
+    ['bitrate=999999Gbit', 'bitrate=1000000Gbit (stated)'],
+    ['bitrate=4.5Mbit', 'bitrate=4.5Mbit (stated), memory=100kB'],
+  ])('with --assume %s prints "%s"', (flag, text) => {
+    const demands = groupDemandsOf(unwrap(withAssumptions(audience, assumeFlags(flag))));
+    expect(demandLines(demands)).toContainEqual(expect.stringContaining(text));
   });
 });
 
