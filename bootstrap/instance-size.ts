@@ -28,6 +28,8 @@ const GBIT_S_ASSUMED = 1;
 
 const AWS_GIB_PER_VCPU: Readonly<Record<string, number>> = { c: 2, m: 4, r: 8 };
 const GCE_GIB_PER_VCPU: Readonly<Record<string, number>> = { highcpu: 1, standard: 4, highmem: 8 };
+const AWS_BURSTABLE_GIB: Readonly<Record<string, number>> = { nano: 0.5, micro: 1, small: 2, medium: 4 };
+const GCE_SHARED_CORE_GIB: Readonly<Record<string, number>> = { 'e2-micro': 1, 'e2-small': 2, 'e2-medium': 4 };
 /** The flavors that OpenStack's installation guide and DevStack create. */
 const DEFAULT_FLAVORS: Readonly<Record<string, TypeSize>> = {
   'm1.small': { vcpus: 1, memoryGiB: 2 },
@@ -39,13 +41,15 @@ const DEFAULT_FLAVORS: Readonly<Record<string, TypeSize>> = {
 function awsSizeOf(type: string): TypeSize | null {
   const [, family = '', size, multiple = ''] = /^([a-z]+)\d[a-z\d-]*\.(nano|micro|small|medium|large|(\d*)xlarge)$/.exec(type) ?? [];
   if (size === undefined) return null;
-  const smallVcpus = size === 'large' || family === 't' ? 2 : 1;
+  const smallVcpus = size === 'large' || (family === 't' && !/^t2\.(nano|micro|small)/.test(type)) ? 2 : 1;
   const vcpus = size.endsWith('xlarge') ? 4 * Number(multiple || 1) : smallVcpus;
+  if (family === 't') return { vcpus, memoryGiB: AWS_BURSTABLE_GIB[size] ?? 4 * vcpus };
   const gibPerVcpu = AWS_GIB_PER_VCPU[family];
   return { vcpus, memoryGiB: gibPerVcpu && gibPerVcpu * vcpus };
 }
 
 function gceSizeOf(type: string): TypeSize | null {
+  if (Object.hasOwn(GCE_SHARED_CORE_GIB, type)) return { vcpus: 2, memoryGiB: GCE_SHARED_CORE_GIB[type] };
   const [, kind = '', count, memoryMiB] = /^(?:[a-z\d]+-)?(highcpu|standard|highmem|custom)-(\d+)(?:-(\d+))?$/.exec(type) ?? [];
   if (count === undefined) return null;
   const vcpus = Number(count);
@@ -89,7 +93,9 @@ function sizeOfType(table: PriceTable | undefined, type: string, stated: StatedV
   const memoryBytes = stated.memoryBytes ?? (known?.memoryGiB && known.memoryGiB * GIB_BYTES);
   const network = table?.network;
   const baselineGbitS = network?.baselineGbitS[type];
-  const ownGbitS = baselineGbitS ?? (network === undefined ? GBIT_S_ASSUMED : network.unlistedGbitSPerVcpu * cores);
+  // The burstable families of AWS sustain far less per vCPU than the others, and about the same among themselves.
+  const similarGbitS = network?.baselineGbitS[type.replace(/^t\d\w?\./, 't4g.')];
+  const ownGbitS = baselineGbitS ?? similarGbitS ?? (network === undefined ? GBIT_S_ASSUMED : network.unlistedGbitSPerVcpu * cores);
   const bpsWithin = (capGbitS = Number.POSITIVE_INFINITY): number => stated.bandwidthBps ?? 1e9 * Math.min(ownGbitS, capGbitS);
   const values = { cores: known?.vcpus, memory: memoryBytes, bandwidth: stated.bandwidthBps ?? baselineGbitS };
   return {

@@ -180,7 +180,7 @@ function priceOf(table: PriceTable | undefined, input: CostInput, wallNowMs: num
     worstUsd: totalUsdMax(lifetimeS + extraS),
     asOf,
   };
-  const notes = isBound ? boundNotes(table, costliest) : [ageNote(table, region, asOf, wallNowMs)];
+  const notes = isBound ? boundNotes(table, costliest, request.settings) : [ageNote(table, region, asOf, wallNowMs)];
   if (markets.includes('spot'))
     notes.push(
       hourlyUsd(costliest, markets) < costliest.onDemandUsdPerHour
@@ -197,11 +197,13 @@ function priceOf(table: PriceTable | undefined, input: CostInput, wallNowMs: num
   return { line, lateUsd: totalUsdMax(lateS + extraS), missing, excluded, unpriced, notes };
 }
 
-function boundNotes(table: PriceTable, { region, machineType, vcpus, memoryGiB }: InstancePrice): string[] {
+function boundNotes(table: PriceTable, { region, machineType, vcpus, memoryGiB }: InstancePrice, settings?: RequestSettings): string[] {
   const place = `${table.provider} ${region}`;
+  const ofInstance = `${place} ${machineType} counts as ${plural(vcpus, 'vCPU')} and ${memoryGiB} GiB; for the exact price, ${exactPriceHint(table, region)}`;
+  const ofTraffic = `for the exact price of traffic from ${place}, append ,egress-price=DOLLARS (per GB) to --on`;
   return [
     `missing prices of ${table.provider} are replaced by an upper bound: ${boundText(table.upperBound!)}`,
-    `${place} ${machineType} counts as ${plural(vcpus, 'vCPU')} and ${memoryGiB} GiB; for the exact price, ${exactPriceHint(table, region)}`,
+    settings?.stated?.usdPerHour === undefined ? ofInstance : ofTraffic,
   ];
 }
 

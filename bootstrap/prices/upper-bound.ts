@@ -7,7 +7,7 @@ import type { InstancePrice, PriceTable, RegionPrice, UpperBound } from './table
 
 export interface Quote<Price> {
   readonly price: Price;
-  /** True if any part of the price is the upper bound. */
+  /** True if the price of the instance or of its traffic is the upper bound. Disks and addresses cost too little to count. */
   readonly isBound: boolean;
 }
 
@@ -29,7 +29,7 @@ export function quoteRegion(table: PriceTable, region: string, stated: StatedVal
     addressUsdPerHour: base.addressUsdPerHour,
     diskUsdPerGBMonth: base.diskUsdPerGBMonth ?? bound?.diskUsdPerGBMonth,
   };
-  return { price, isBound: bound !== undefined && listed?.diskUsdPerGBMonth === undefined };
+  return { price, isBound: listed === undefined && stated.egressUsdPerGB === undefined };
 }
 
 export function quoteInstance(
@@ -40,7 +40,8 @@ export function quoteInstance(
 ): Quote<InstancePrice> | undefined {
   const listed = table.machines.find((each) => each.region === region && each.machineType === machineType);
   const bound = boundIn(table, region);
-  const size = typeSizeOf(table, machineType, stated);
+  // The provider bills a type by its real size, even if the request uses less of it.
+  const size = typeSizeOf(table, machineType) ?? typeSizeOf(table, machineType, stated);
   const vcpus = size?.vcpus ?? bound?.unsizedVcpus;
   const memoryGiB = size?.memoryGiB ?? (vcpus ?? 1) * GIB_PER_VCPU_MAX;
   const priced = (onDemandUsdPerHour: number): InstancePrice => ({ region, machineType, vcpus: vcpus ?? 1, memoryGiB, onDemandUsdPerHour });

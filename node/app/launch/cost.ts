@@ -29,7 +29,7 @@ import type { ValidGroup, ValidScenario } from '../../plan/scenario-types.ts';
 import { sum } from '../../stats/numbers.ts';
 import { formatBytes, formatElapsed, formatUsd } from '../../stats/units.ts';
 import { JOIN_WITHIN_MS_DEFAULT } from '../options/node-options.ts';
-import { groupDemandsOf, type LaunchedPlan } from './demand.ts';
+import { type GroupDemand, groupDemandsOf, type LaunchedPlan } from './demand.ts';
 import { isLoopbackTarget } from './host.ts';
 import { currentPrices } from './price-tables.ts';
 
@@ -99,10 +99,13 @@ function staysOnLoopback(scenario: ValidScenario, group: ValidGroup): boolean {
 function meanTraffic(planned: LaunchedPlan): MeanTraffic {
   const { scenario } = planned;
   const billed = groupDemandsOf(planned).filter((_, index) => !staysOnLoopback(scenario, scenario.groups[index]!));
+  // The profile of a WebRTC participant fixes what it sends, whatever it is assumed to receive.
+  const isCertain = ({ group, defaults }: GroupDemand): boolean =>
+    defaults.every((name) => name === 'memory') || scenario.groups.some(({ name, type }) => name === group && type === 'webrtc');
   const bpsOf = (groups: typeof billed): number => sum(groups.map(({ meanSentBps }) => meanSentBps ?? 0));
   return {
     sentBps: bpsOf(billed),
-    certainBps: CERTAIN_TRAFFIC_FRACTION * bpsOf(billed.filter(({ defaults }) => defaults.every((name) => name === 'memory'))),
+    certainBps: CERTAIN_TRAFFIC_FRACTION * bpsOf(billed.filter(isCertain)),
     unknown: billed.filter(({ meanSentBps }) => meanSentBps === null).map(({ group }) => group),
   };
 }
@@ -147,16 +150,17 @@ export function costOfLaunch(
   );
   const billedSMax = (lifetimeMsMax + BILLED_OUTSIDE_TIMER_MS) / 1000;
   const certainInputs = inputs.map((input) => ({ ...input, egressBps: certainBps / endpoints }));
-  const affordableS = (priced: readonly CostInput[]): number =>
-    maxCostUsd === undefined ? billedSMax : lifetimeWithinBudgetS(tables, priced, { usdMax: maxCostUsd, lifetimeSMax: billedSMax });
-  // A limit that does not even cover the run is rejected later, and does not shorten the lifetime.
-  const billedS = [inputs, certainInputs].map(affordableS).find((lifetimeS) => lifetimeS >= lateS) ?? billedSMax;
+  const isRejected = maxCostUsd !== undefined && checkCostLimit(estimateCost(tables, certainInputs), maxCostUsd).length > 0;
+  // A limit that rejects the launch does not shorten the lifetime. One that covers only part of the traffic leaves no slack.
+  const billedS =
+    maxCostUsd === undefined || isRejected
+      ? billedSMax
+      : Math.max(Math.min(lateS, billedSMax), lifetimeWithinBudgetS(tables, inputs, { usdMax: maxCostUsd, lifetimeSMax: billedSMax }));
   const estimate = estimateCost(
     tables,
     inputs.map((input) => ({ ...input, lifetimeS: billedS })),
     wallNowMs(),
   );
-  const isRejected = maxCostUsd !== undefined && checkCostLimit(estimateCost(tables, certainInputs), maxCostUsd).length > 0;
   const unknownTraffic = unknown.length === 0 ? [] : [`traffic of ${unknown.join(', ')}, which cannot be predicted`];
   return {
     estimate: { ...estimate, excluded: [...estimate.excluded, ...(isFree(estimate) ? [] : unknownTraffic)] },
@@ -165,7 +169,7 @@ export function costOfLaunch(
     committeeExtraMs,
     egressBps,
     limitProblems: isRejected ? checkCostLimit(estimate, maxCostUsd) : [],
-    mayStopEarly: maxCostUsd !== undefined && !isRejected && estimate.lateUsd > maxCostUsd,
+    mayStopEarly: maxCostUsd !== undefined && !isRejected && estimate.totalUsd > maxCostUsd,
     trafficBytes: egressBytes(endpoints, sendS, egressBps),
     usdPerHour: sum(parts.map(({ request }, index) => request.count * (rates[index]?.usdPerHourMax ?? 0))),
   };
@@ -182,10 +186,12 @@ export function priceFlags(
     request: { ...request, address: addressModeOf(request, reserveAddresses) },
   });
   if (rate === null || (rate.isBound && maxCost === undefined)) return [];
+  const billingPeriodS = currentPrices().get(request.cloud)?.billingPeriodS;
   const flags = [
     ['--usd-per-hour', rate.usdPerHour],
     ['--usd-per-gb', rate.usdPerGB],
     ['--paid-since', paidSinceWallMs],
+    ...(billingPeriodS === undefined ? [] : [['--paid-period', billingPeriodS]]),
   ];
   return flags.flat().map(String);
 }
@@ -238,7 +244,7 @@ export function costLines({ estimate, runMs, lifeMs, committeeExtraMs, usdPerHou
 const isBound = ({ isUpperBound }: CostLine): boolean => isUpperBound === true;
 
 const EARLY_STOP_WARNING =
-  'warning: with the estimated traffic, the launch exceeds --max-cost; if the estimate is right, the run is stopped early';
+  'warning: this estimate exceeds --max-cost; if its traffic is right, the run is stopped early, before it reaches the limit';
 const ALWAYS_EXCLUDED = ['traffic between nodes', 'artifact storage', 'taxes and discounts'];
 
 /** Self-hosted machines are free, so no confirmation is needed. */

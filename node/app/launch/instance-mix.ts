@@ -5,6 +5,7 @@
 
 import { Option } from 'commander';
 import { buildMixOffers, cheapestMix, type Mix, type MixArea, type MixOffer } from '../../../bootstrap/cheapest-mix.ts';
+import type { CloudError, CloudErrorCause } from '../../../bootstrap/cloud.ts';
 import { isHostList } from '../../../bootstrap/host-list.ts';
 import { type InstanceSize, instanceSizeOf } from '../../../bootstrap/instance-size.ts';
 import { INSTANCES_MAX, type LaunchRequest, parseLaunchRequests } from '../../../bootstrap/launch-request.ts';
@@ -195,6 +196,9 @@ async function chooseMix(planned: LaunchedPlan, flags: SelectionFlags): Promise<
   return ok(fallsBack ? forCpu : sufficient);
 }
 
+/** Other instances cannot help with credentials, a missing image or a provider that is out of reach. */
+const CAUSES_OF_SIZE: readonly (CloudErrorCause | undefined)[] = ['quota', 'capacity', 'invalid'];
+
 /** Returns true, and says so, if a provider has rejected instances that --mix chose for memory or bandwidth. */
 export async function triesSmallerMix(
   problems: readonly Problem[],
@@ -202,7 +206,8 @@ export async function triesSmallerMix(
   load: readonly LaunchRequest[],
   flags: SelectionFlags,
 ): Promise<boolean> {
-  if (problems.length === 0 || flags.mix.length === 0) return false;
+  const concernsInstances = (problem: Problem): boolean => CAUSES_OF_SIZE.includes((problem as Partial<CloudError>).cause);
+  if (problems.length === 0 || flags.mix.length === 0 || !problems.every(concernsInstances)) return false;
   const forCpu = await chooseMix(planned, { ...flags, isSizedByCpu: true });
   if (!forCpu.ok || formatOnFlags(forCpu.value) === formatOnFlags(load)) return false;
   for (const { message } of problems) err(`trying fewer instances: ${message}`);

@@ -38,6 +38,10 @@ export interface LayoutFlags extends CapacityFlags {
   readonly seedOn?: readonly string[];
   readonly minNodes?: MinNodes;
   readonly maxRunTime?: number;
+  readonly maxCost?: number;
+  readonly machinesMax?: number;
+  /** Set after a provider has rejected the instances that memory and bandwidth need. */
+  readonly isSizedByCpu?: boolean;
   /** The cores of an instance whose size is unknown. */
   readonly cores?: number;
   /** For these two, only presence matters. */
@@ -120,7 +124,7 @@ export function planLayout(
   if (networkProblems.length > 0) return fail(...networkProblems);
   const fit = instanceFitOf(planned, load, flags.cores);
   // Local instances share this machine, whose overload the swarm reports.
-  const shortage = hasRemoteInstances(load) ? shortageWarning(fit, (flags.mix ?? []).length > 0) : null;
+  const shortage = hasRemoteInstances(load) ? shortageWarning(fit, shortageAdvice(flags)) : null;
   warnings.push(...[shortage, minNodesWarning(planned, load, minNodes.value)].filter((warning) => warning !== null));
   // The launcher's node is a member too.
   if (instanceCountOf(committeeOf(requests)) > 0 && instanceCountOf(requests) >= INSTANCES_MAX)
@@ -248,6 +252,18 @@ function unsizedTypes(requests: readonly LaunchRequest[]): string[] {
 }
 
 const unsizedText = (types: readonly string[]): string => `the number of cores of ${types.join(', ')} is unknown`;
+
+function shortageAdvice({ mix = [], isSizedByCpu, maxCost, minNodes, machinesMax = INSTANCES_MAX }: LayoutFlags): string {
+  if (mix.length === 0) return 'add instances, or let --mix choose them';
+  if (isSizedByCpu) return '--mix chose by CPU alone, because the provider refused sufficient instances';
+  const limits = [
+    ...(maxCost === undefined ? [] : ['--max-cost']),
+    ...(minNodes === undefined ? [] : ['--min-nodes']),
+    ...(machinesMax < INSTANCES_MAX ? ['--machines-max'] : []),
+  ];
+  if (limits.length === 0) return '--mix chose by CPU alone, because no mix of its types suffices; name larger ones with --on';
+  return `--mix chose by CPU alone, because of ${limits.join(' or ')}; plan without it to see what suffices`;
+}
 
 /** Returns the lines on the demand and on what the instances sustain. */
 export const sizingLines = ({ demands, fit }: LaunchLayout): string[] => [...demandLines(demands), ...fitLines(fit)];

@@ -83,14 +83,11 @@ export const fitLines = ({ sizes, utilizations }: InstanceFit): string[] => [
 ];
 
 /** Returns null if every instance sustains its share. A guessed number of cores is no reason for a warning, because the swarm checks it. */
-export function shortageWarning({ sizes, utilizations }: InstanceFit, isMix: boolean): string | null {
+export function shortageWarning({ sizes, utilizations }: InstanceFit, advice: string): string | null {
   const guessed = sizes.filter(({ assumed }) => assumed.includes('cores')).map(({ instance }) => instance);
   const shortages = utilizations
     .filter((each) => ratioOf(each) > 1 && !(each.resource === 'cores' && guessed.includes(each.instance)))
     .map(utilizationText);
   if (shortages.length === 0) return null;
-  const advice = isMix
-    ? '--mix chose by CPU alone, because sufficient instances exceed --machines-max, --max-cost or a quota, or conflict with --min-nodes'
-    : 'add instances, or let --mix choose them';
   return `warning: the instances are too small in ${shortages.join(', and in ')}. If this estimate is right, the test is not valid; ${advice}`;
 }

@@ -23,7 +23,7 @@ const RUN_GROUPS: readonly Group[] = [
     'Cloud options:',
     'on mix spot-percent machines-max committee seed-on allow-overload ignore-checks image keep-program reserve-addresses',
   ],
-  ['Cost options:', 'max-cost yes usd-* paid-since'],
+  ['Cost options:', 'max-cost yes usd-* paid-*'],
   ['Fault and monitoring options:', 'scout proxy hosts source sources'],
   ['Web console options:', 'console*'],
 ];

@@ -43,6 +43,7 @@ interface JoinOptions extends ArtifactFlags, ConsoleFlags, OutputFlags {
   usdPerHour?: number;
   usdPerGb?: number;
   paidSince?: number;
+  paidPeriod?: number;
   extras?: string;
   gracePeriod?: number;
   watchInterruption?: NoticeProvider;
@@ -135,9 +136,9 @@ async function joinSwarm(argument: string | undefined, options: JoinOptions): Pr
 }
 
 /** Each node reports its own price, so that any coordinator can compute the total. */
-function priceOf({ usdPerHour, usdPerGb, paidSince }: JoinOptions): MachinePrice | null {
+function priceOf({ usdPerHour, usdPerGb, paidSince, paidPeriod }: JoinOptions): MachinePrice | null {
   if (usdPerHour === undefined && usdPerGb === undefined) return null;
-  return { usdPerHour: usdPerHour ?? 0, usdPerGB: usdPerGb ?? 0, paidSinceWallMs: paidSince ?? wallNowMs() };
+  return { usdPerHour: usdPerHour ?? 0, usdPerGB: usdPerGb ?? 0, paidSinceWallMs: paidSince ?? wallNowMs(), billingPeriodS: paidPeriod };
 }
 
 export function command(): Command {
@@ -168,6 +169,7 @@ export function command(): Command {
     .option('--usd-per-hour <usd>', 'hourly price of this machine, for the cost in the live view and the summary', usdArgument)
     .option('--usd-per-gb <usd>', 'price per GB of outbound traffic', usdArgument)
     .option('--paid-since <ms>', 'start of billing, as Unix time in milliseconds (default: now)', wholeNumber(0, Number.MAX_SAFE_INTEGER))
+    .option('--paid-period <seconds>', 'period that is billed in full once it has begun (default: 1)', wholeNumber(1, 86_400))
     .option('--with-parent', 'exit when standard input closes; without a ticket, read it from there (used by run)')
     .addOption(
       new Option('--spare-workers <count>', 'further workers, which start when they are needed (used by run)')

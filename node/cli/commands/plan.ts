@@ -136,6 +136,7 @@ async function plan(file: string, flags: Flags): Promise<void> {
     if (cost !== null && layout !== null)
       for (const line of ['', `instances   ${formatOnFlags(machines)}`, ...sizingLines(layout), ...layoutLines(layout), ...costLines(cost)])
         print(line);
+    for (const { message, hint } of cost?.limitProblems ?? []) print(`warning: a launch would be refused: ${message}; ${hint}`);
   }
   if (faults !== undefined && faults.problems.length > 0) finishWithProblems(faults.problems);
   else if (unplaceable.length > 0) finish('capacityNeverReached');

@@ -16,6 +16,8 @@ export interface MachinePrice {
   readonly usdPerGB: number;
   /** Wall-clock time when billing started. */
   readonly paidSinceWallMs: number;
+  /** A period that has begun is billed in full. */
+  readonly billingPeriodS?: number | undefined;
 }
 
 export type Spending = Infer<typeof spendingSchema>;
@@ -38,8 +40,11 @@ export interface OutboundTraffic {
 }
 
 /** Returns this node's cost gauges for its next window. */
-export function spendingSeries({ usdPerHour, usdPerGB, paidSinceWallMs }: MachinePrice, wallMs: number, sent: OutboundTraffic): Series[] {
-  const paidMs = Math.max(BILLED_S_MIN * 1000, wallMs - paidSinceWallMs);
+export function spendingSeries(price: MachinePrice, wallMs: number, sent: OutboundTraffic): Series[] {
+  const { usdPerHour, usdPerGB, paidSinceWallMs, billingPeriodS } = price;
+  const usedMs = Math.max(BILLED_S_MIN * 1000, wallMs - paidSinceWallMs);
+  const periodMs = billingPeriodS === undefined ? 1 : billingPeriodS * 1000;
+  const paidMs = Math.ceil(usedMs / periodMs) * periodMs;
   const usd = (usdPerHour * paidMs) / HOUR_MS + (usdPerGB * sent.bytes) / GB_BYTES;
   const bytesPerHour = (sent.recentBytes * HOUR_MS) / Math.max(1, sent.spanMs);
   const gauge = (metric: string, value: number): Series => ({

@@ -7,6 +7,7 @@ import { checkCostLimit } from '../../../../bootstrap/prices.ts';
 import { costLines, costOfLaunch, type LaunchLimits, priceFlags } from '../../../../node/app/launch/cost.ts';
 import { readScenario } from '../../../../node/app/plan/read-scenario.ts';
 import { makePlan } from '../../../../node/plan/plan.ts';
+import { spendingSeries } from '../../../../node/results/measure/spending.ts';
 import { unwrap } from '../../../support/unwrap.ts';
 
 const text = `
@@ -92,6 +93,18 @@ describe('the cost of a launch', () => {
     const [warned, rejected] = [5, 4].map((maxCostUsd) => costOf(EIGHT, { maxCostUsd }, 1_000_000));
     expect([warned!.limitProblems, costLines(warned!).at(-1)]).toEqual([[], expect.stringContaining('the run is stopped early')]);
     expect(rejected!.limitProblems).toMatchObject([{ code: 'QUILT_COST_OVER' }]);
+    expect(warned!.lifeMs).toBeLessThanOrEqual(costOf(EIGHT, { maxCostUsd: 7.8 }, 1_000_000).lifeMs);
+  });
+
+  it('is no upper bound once both prices are stated', () => {
+    expect(costLines(costOf(['gce:europe-west4:e2-standard-4=5,price=0.15,egress-price=0.12'])).join()).not.toContain('upper bound');
+  });
+
+  it('counts each started hour on the nodes of OpenStack', () => {
+    const [request] = unwrap(parseLaunchRequests(['openstack:one:m1.small=1']));
+    expect(priceFlags(request!, { maxCost: 25 }, 0).slice(-2)).toEqual(['--paid-period', '3600']);
+    const price = { usdPerHour: 2, usdPerGB: 0, paidSinceWallMs: 0, billingPeriodS: 3600 };
+    expect(spendingSeries(price, 300_000, { bytes: 0, recentBytes: 0, spanMs: 1000 })[0]!.data).toMatchObject({ last: 2 });
   });
 
   it.each([
@@ -101,6 +114,9 @@ describe('the cost of a launch', () => {
     ['aws:cn-north-1:c6i.large=2', 'for the exact price, append ,price='],
     ['gce:europe-west4:n2d-highcpu-8=2', 'for the exact price, append ,price='],
     ['rackspace:sjc3:gp.0.2.4=2', 'for the exact price, append ,price='],
+    ['gce:europe-west4:e2-micro=2', 'counts as 2 vCPUs and 1 GiB'],
+    ['aws:us-east-2:c7i.2xlarge=2,cores=1', 'counts as 8 vCPUs'],
+    ['aws:us-east-2:g5.xlarge=2,price=1', 'exact price of traffic'],
     ['openstack:one:odd=2', 'counts as 32 vCPUs'],
   ])('of %s has an upper bound, which the timers and the nodes enforce', (on, hint) => {
     const cost = costOf([on], { maxCostUsd: 25 });

@@ -148,6 +148,8 @@ describe('an instance', () => {
     ['aws:us-east-1:c7i.4xlarge=1', 16, 32, 5, 5, []],
     ['aws:us-east-1:c7i.4xlarge,t3.medium=1', 2, 4, 0.256, 0.256, []],
     ['aws:us-east-1:r7a.2xlarge=1', 8, 64, 1.56, 1.56, ['bandwidth']],
+    ['aws:us-east-1:t3a.micro=1', 2, 1, 0.064, 0.064, ['bandwidth']],
+    ['gce:us-east1:e2-small=1', 2, 2, 1, 1, []],
     ['gce:us-east1:e2-standard-8=1', 8, 32, 7, 16, []],
     ['gce:us-east1:n2-custom-32-16384=1', 32, 16, 7, 30, ['bandwidth']],
     ['rackspace:sjc3:gp.0.4.12=1', 4, 12, 1, 1, ['bandwidth']],
@@ -176,6 +178,13 @@ describe('--on', () => {
     const { warnings } = await place(audience, { on: ['aws:us-east-1:c7i-flex.large=8', 'gce:us-east1:e2-standard-8=2'] });
     expect(warnings).toEqual([expect.stringContaining('inbound bandwidth: one aws c7i-flex.large')]);
   });
+});
+
+it('refuses a conference whose certain traffic exceeds --max-cost', async () => {
+  const behavior = { whip: { url: 'https://sfu.test/whip' }, publish: 'camera-720p-simulcast' };
+  const planned = await planOf({ members: viewers(1000, { type: 'webrtc', behavior }) });
+  const { cost } = await place(planned, { on: ['aws:us-east-1:c7i.4xlarge=4'], maxCost: 25 });
+  expect(cost.limitProblems).toMatchObject([{ code: 'QUILT_COST_OVER' }]);
 });
 
 describe('--mix', () => {
