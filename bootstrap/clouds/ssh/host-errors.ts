@@ -66,31 +66,43 @@ export const forwardingError = ({ name }: Host, hostPort: number): CloudError =>
 export const isDroppedLogin = (text: string): boolean =>
   /Connection (closed|reset) by/.test(text) && !/forwarding failed|connect to host|Could not resolve|timed out/.test(text);
 
+const NO_SHELL_HINT = 'check its login shell, and remove ForkAfterAuthentication, StdinNull and SessionType from its ssh configuration';
+
 /** `exit` is an exit code or a signal. ssh exits with 255 for all its own failures, and any other code comes from the host's shell. */
 export function toSshError(host: Host, exit: number | string, text: string): CloudError {
   const sshCommand = sshCommandOf(host);
   const detail = lastLinesOf(text);
   if (typeof exit === 'string') return unreachableError(host, `ssh was ended by ${exit}`);
+  if (exit === 0) return hostError(host, 'QUILT_SSH_CONFIG', 'vendor', 'ssh ended without running a script', NO_SHELL_HINT);
   if (exit !== 255) return scriptError(host, exit, text);
+  // ssh has no name for a peer behind a jump host, and prints this if the jump ends before that peer has responded.
+  const hasJumpFailed = /kex_exchange_identification.*UNKNOWN port 65535/s.test(text);
+  const ofJumpHost = hasJumpFailed ? ` (at its jump host: ${text.trim().split(/\r?\n/).at(-3) ?? 'no message'})` : '';
   if (/IDENTIFICATION HAS CHANGED/.test(text))
     return hostError(
       host,
       'QUILT_SSH_HOST_KEY',
       'credentials',
-      'the host key has changed',
+      `the host key has changed${ofJumpHost}`,
       `if the change is expected, run ssh-keygen -R, then ${sshCommand}`,
     );
   if (/Host key verification failed/.test(text))
-    return hostError(host, 'QUILT_SSH_HOST_KEY', 'credentials', 'the host key is unknown', `connect once to verify it: ${sshCommand}`);
+    return hostError(
+      host,
+      'QUILT_SSH_HOST_KEY',
+      'credentials',
+      `the host key is unknown${ofJumpHost}`,
+      `connect once to verify it: ${sshCommand}`,
+    );
   if (/Permission denied/.test(text))
     return hostError(
       host,
       'QUILT_SSH_AUTH',
       'credentials',
-      'the host accepted none of the keys',
+      `the host accepted none of the keys${ofJumpHost}`,
       `load the key with ssh-add so that this works without a prompt: ${sshCommand}`,
     );
   if (/Bad (configuration|owner)|terminating, \d+ bad|Can't open user config/.test(text))
     return hostError(host, 'QUILT_SSH_CONFIG', 'invalid', detail, 'fix the ssh configuration file (QUILT_SSH_CONFIG, or ~/.ssh/config)');
-  return unreachableError(host, detail || 'no connection');
+  return unreachableError(host, hasJumpFailed ? `its jump host did not connect to it: ${detail}` : detail || 'no connection');
 }

@@ -30,6 +30,7 @@ const SSH_OPTIONS = {
   // These end a session that stays silent for 20 s, if no other has replaced it.
   ServerAliveInterval: '5',
   ServerAliveCountMax: '3',
+  RemoteCommand: 'none',
   ForwardAgent: 'no',
   ForwardX11: 'no',
   ClearAllForwardings: 'yes',

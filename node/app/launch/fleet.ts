@@ -350,7 +350,9 @@ export async function runOnFleet(context: LaunchContext, options: FleetRunOption
       // When --join-within expires, the coordinator seals a run that has not started.
       const hasStarted = isKnownToHaveRun || (phase !== 'forming' && node.status().sinceT0Ms !== null);
       const mayHaveRunUnseen = observer !== null && phase !== 'sealed';
-      if (hasStarted || mayHaveRunUnseen || node.report() !== null) context.keepRun();
+      // A report of why the load could not start, such as a failed setup, is a result. That of an interrupted start is none.
+      if (hasStarted || mayHaveRunUnseen) context.keepRun({ isLatest: true });
+      else if (node.report() !== null) context.keepRun({ isLatest: interrupts === 0 });
       if (!hasStarted && interrupts === 0) bootLogLines = await saveBootLogs(context, record);
       // If the swarm never formed or its committee was lost, the nodes get no command to leave, so terminate them
       // immediately.

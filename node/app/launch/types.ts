@@ -67,7 +67,7 @@ export interface LaunchContext extends LaunchLayout, Pick<LaunchCost, 'lifeMs' |
   readonly gate: RunGate | undefined;
   readonly remoteScouts: RemoteScouts;
   /** Called unless the launch is known to have ended without load and without a report. */
-  readonly keepRun: () => void;
+  readonly keepRun: (how: { readonly isLatest: boolean }) => void;
   readonly openConsole: OpenConsole;
   readonly controlled: ControlledRun | undefined;
   readonly artifacts: ArtifactsOptions | undefined;

@@ -21,7 +21,7 @@ const RUN_GROUPS: readonly Group[] = [
   ['Node loss options:', 'on-node-loss on-coordinator-loss coordinator-timeout watch-interruption grace-period'],
   [
     'Cloud options:',
-    'on mix spot-percent machines-max committee seed-on allow-overload ignore-checks image keep-program reserve-addresses',
+    'on mix spot-percent machines-max assume committee seed-on allow-overload ignore-checks image keep-program reserve-addresses',
   ],
   ['Cost options:', 'max-cost yes usd-* paid-*'],
   ['Fault and monitoring options:', 'scout proxy hosts source sources'],

@@ -261,6 +261,7 @@ function createStopper({ node, runId, sendCommand, print, after, managed }: Stop
       after(phase === 'sealed' ? 0 : (managed?.stopMsMax ?? STOP_MS_MAX), () => node.signal('now'));
     } else {
       if (phase === 'sealed') print(STILL_UPLOADING);
+      else if (phase === 'forming') print('stopping: the load has not started');
       else print('draining: stopping the load gracefully, then the summary follows; press Ctrl-C again to stop now');
       sendCommand({ order: 'stop', runId, mode: 'drain', reason: 'interrupted' });
       // Before the start there is nothing to drain, and no coordinator to seal the run.

@@ -179,17 +179,16 @@ export async function launch(
   ).finally(remoteScouts.value.close);
 }
 
-/** A launch that started nothing must not hide the last real run as `runs/latest`. Its folder remains only for boot logs. */
+/** A launch that started nothing must not hide the last real run as `runs/latest`. Its folder remains only for a report or boot logs. */
 async function launchInFolder(launchContext: Omit<LaunchContext, 'keepRun'>, isInterrupted: () => boolean): Promise<void> {
   const { runFolder } = launchContext;
-  let isKept = false;
-  const keepRun = (): void => {
-    isKept = true;
+  let kept = null as { readonly isLatest: boolean } | null;
+  const keepRun = (how: { readonly isLatest: boolean }): void => {
+    kept = how;
   };
   await packAndLaunch({ ...launchContext, keepRun }, isInterrupted);
-  if (isKept) return;
-  if (hasBootLogs(runFolder)) retireRunFolder(runFolder);
-  else dropRunFolder(runFolder);
+  if (kept === null && !hasBootLogs(runFolder)) dropRunFolder(runFolder);
+  else if (kept?.isLatest !== true) retireRunFolder(runFolder);
 }
 
 function flagProblemOf(requests: readonly InstanceRequest[], flags: LaunchFlags): Problem | null {

@@ -86,6 +86,13 @@ function commandLinesWith(text: string): string[] {
   });
 }
 
+it('blames the jump host for its own failure', () => {
+  const denied = 'nobody@bastion: Permission denied (publickey).\r\n';
+  const closed = 'kex_exchange_identification: Connection closed by remote host\r\nConnection closed by UNKNOWN port 65535\r\n';
+  expect(toSshError(hostAt(22), 255, denied + closed).message).toContain('at its jump host: nobody@bastion');
+  expect(toSshError(hostAt(22), 255, denied).message).not.toContain('jump host');
+});
+
 it('does not take a signal for a timeout', () => {
   expect(toSshError(hostAt(22), 'SIGINT', '').message).toBe('lab: ssh was ended by SIGINT');
 });
@@ -121,6 +128,12 @@ describe.skipIf(sshd.isMissing)(sshd.title('the connection to an SSH host'), { t
       problems: [{ message: expect.stringContaining('code 74') }],
     });
     expect([await isForwarded(), links.length]).toEqual([true, 1]);
+  });
+
+  it("ignores the user's RemoteCommand, and names a setting that leaves no shell", async () => {
+    const greetWith = (line: string) => greet(connectTo(hostAt(harness.port), configWith(line)));
+    expect(await greetWith('RemoteCommand tmux attach')).toEqual(HELLO);
+    expect((await greetWith('StdinNull yes')).error?.hint).toContain('StdinNull');
   });
 
   it('logs in again after a drop before authentication', async (context) => {
