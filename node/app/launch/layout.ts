@@ -21,6 +21,7 @@ import { plural } from '../../stats/units.ts';
 import { type MinNodes, minNodesOption, resolveMinNodes } from '../options/swarm-options.ts';
 import { type CapacityFlags, minNodesProblem, minNodesWarning } from './capacity.ts';
 import { type GroupDemand, groupDemandsOf, type LaunchedPlan } from './demand.ts';
+import type { InstanceFlags } from './instance-mix.ts';
 import {
   preferPublicRequests,
   sharedAddressProblems,
@@ -39,9 +40,6 @@ export interface LayoutFlags extends CapacityFlags {
   readonly minNodes?: MinNodes;
   readonly maxRunTime?: number;
   readonly maxCost?: number;
-  readonly machinesMax?: number;
-  /** Set after a provider has rejected the instances that memory and bandwidth need. */
-  readonly isSizedByCpu?: boolean;
   /** The cores of an instance whose size is unknown. */
   readonly cores?: number;
   /** For these two, only presence matters. */
@@ -253,7 +251,13 @@ function unsizedTypes(requests: readonly LaunchRequest[]): string[] {
 
 const unsizedText = (types: readonly string[]): string => `the number of cores of ${types.join(', ')} is unknown`;
 
-function shortageAdvice({ mix = [], isSizedByCpu, maxCost, minNodes, machinesMax = INSTANCES_MAX }: LayoutFlags): string {
+function shortageAdvice({
+  mix = [],
+  isSizedByCpu,
+  maxCost,
+  minNodes,
+  machinesMax = INSTANCES_MAX,
+}: LayoutFlags & Partial<InstanceFlags>): string {
   if (mix.length === 0) return 'add instances, or let --mix choose them';
   if (isSizedByCpu) return '--mix chose by CPU alone, because the provider refused sufficient instances';
   const limits = [
