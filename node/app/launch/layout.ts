@@ -21,7 +21,6 @@ import { plural } from '../../stats/units.ts';
 import { type MinNodes, minNodesOption, resolveMinNodes } from '../options/swarm-options.ts';
 import { type CapacityFlags, minNodesProblem, minNodesWarning } from './capacity.ts';
 import { type GroupDemand, groupDemandsOf, type LaunchedPlan } from './demand.ts';
-import type { InstanceFlags } from './instance-mix.ts';
 import {
   preferPublicRequests,
   sharedAddressProblems,
@@ -251,13 +250,14 @@ function unsizedTypes(requests: readonly LaunchRequest[]): string[] {
 
 const unsizedText = (types: readonly string[]): string => `the number of cores of ${types.join(', ')} is unknown`;
 
-function shortageAdvice({
-  mix = [],
-  isSizedByCpu,
-  maxCost,
-  minNodes,
-  machinesMax = INSTANCES_MAX,
-}: LayoutFlags & Partial<InstanceFlags>): string {
+/** The flags of instance-mix.ts that say why --mix chose too few instances. */
+interface MixLimits {
+  readonly mix?: readonly string[];
+  readonly machinesMax?: number;
+  readonly isSizedByCpu?: boolean;
+}
+
+function shortageAdvice({ mix = [], isSizedByCpu, maxCost, minNodes, machinesMax = INSTANCES_MAX }: LayoutFlags & MixLimits): string {
   if (mix.length === 0) return 'add instances, or let --mix choose them';
   if (isSizedByCpu) return '--mix chose by CPU alone, because the provider refused sufficient instances';
   const limits = [
