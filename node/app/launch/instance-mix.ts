@@ -196,8 +196,8 @@ async function chooseMix(planned: LaunchedPlan, flags: SelectionFlags): Promise<
   return ok(fallsBack ? forCpu : sufficient);
 }
 
-/** Other instances cannot help with credentials, a missing image or a provider that is out of reach. */
-const CAUSES_OF_SIZE: readonly (CloudErrorCause | undefined)[] = ['quota', 'capacity', 'invalid'];
+/** Other instances cannot help with credentials or a provider that is out of reach. A type that a region lacks is not found. */
+const CAUSES_OF_SIZE: readonly (CloudErrorCause | undefined)[] = ['quota', 'capacity', 'invalid', 'not-found'];
 
 /** Returns true, and says so, if a provider has rejected instances that --mix chose for memory or bandwidth. */
 export async function triesSmallerMix(
