@@ -187,7 +187,7 @@ async function launchOn(mock: Mock, during: (run: Run) => Promise<void>): Promis
     keepRun() {},
     gate: async (exit: string) => exit,
   };
-  const seed = { node: { status: () => ({ ...swarm, nodes: Array(mock.running()).fill({ load: true }) }) } };
+  const seed = { node: { report: () => null, status: () => ({ ...swarm, nodes: Array(mock.running()).fill({ load: true }) }) } };
   const init = { seed, parts: [{ cloud: 'mock', request: mock.request }], launchInterrupts, server: {} };
   await runOnFleet(context as unknown as LaunchContext, init as unknown as FleetRunOptions);
   expect(hasRun).toBe(true);
