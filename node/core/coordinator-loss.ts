@@ -12,7 +12,7 @@ import type { NodeState } from './state.ts';
 import { nodeName } from './view.ts';
 
 /** Allowance for a returning coordinator to learn of its successor, and for its entry to propagate. */
-const RETURN_MARGIN_MS = 2000;
+export const RETURN_MARGIN_MS = 2000;
 
 const returnWithinMs = ({ timing }: NodeState['config']): number => timing.coordinatorTimeoutMs + RETURN_MARGIN_MS;
 

@@ -1,15 +1,14 @@
 // Measures the longest time for which the operator's machine was out of contact with its run. If the run then ends for
-// the loss of its coordinator, the other nodes know only that their patience ran out, and this machine adds what happened.
+// the loss of its coordinator, the other nodes know only that their timeout expired, and this machine adds what happened.
 
 import { COORDINATOR_TIMEOUT_MS } from '../../core/config.ts';
+import { RETURN_MARGIN_MS } from '../../core/coordinator-loss.ts';
 import type { EndReason } from '../../core/messages.ts';
 import type { StatusView } from '../../runtime/control-handler.ts';
 import type { RuntimeClock } from '../../runtime/dependencies.ts';
 import { formatElapsed } from '../../stats/units.ts';
 
 const TICK_MS = 1000;
-/** The other nodes need this long beyond the timeout to elect a successor, which a shorter gap therefore cannot have outlasted. */
-const ELECTION_MS = 2000;
 const RECONNECT_S = 5;
 const LOSS_REASONS: readonly (EndReason | undefined)[] = ['coordinator-lost', 'quorum-lost'];
 
@@ -64,10 +63,11 @@ export function watchContactGaps({
       measure();
     },
     explain(end, isReelecting) {
-      const isOwn = ownGapMs >= coordinatorTimeoutMs + ELECTION_MS;
+      const toleratedMs = coordinatorTimeoutMs + RETURN_MARGIN_MS;
+      const isOwn = ownGapMs >= toleratedMs;
       // A sole voter never lacks a coordinator. If it goes offline, it declares the other nodes lost.
       const isAlone = end === 'node-lost' && voters === 1 && areAllLost;
-      const hasGap = isOwn || openGapMs >= coordinatorTimeoutMs + ELECTION_MS;
+      const hasGap = isOwn || openGapMs >= toleratedMs;
       if (!isAlone && !(hasGap && LOSS_REASONS.includes(end))) return [];
       const gapS = Math.round((isOwn ? ownGapMs : Math.max(openGapMs, coordinatorTimeoutMs)) / 1000);
       const timeoutS = Math.ceil((gapS + RECONNECT_S) / 10) * 10;
