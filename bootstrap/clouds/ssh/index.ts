@@ -304,6 +304,9 @@ async function launch(
     }
     return 0;
   });
+  // Hosts respond in any order, but the same request must yield the same list.
+  const positions = new Map([...candidates.keys()].map((host, position) => [`${host.name}/${folderName}`, position]));
+  instances.sort((first, second) => (positions.get(first.id) ?? 0) - (positions.get(second.id) ?? 0));
   if (instances.length >= request.count) return { instances, errors: [], isAmbiguous };
   const shortfall = signal.aborted ? [] : [tooFewHostsError(request, instances.length, candidates.size)];
   return { instances, errors: [...errors, ...shortfall], isAmbiguous };
