@@ -47,12 +47,12 @@ const separateEntries: readonly Entry[] = [
   ['node/app/faults/watchdog-main.ts', 'watchdog.mjs'],
   ['node/app/media/demuxer-main.ts', 'demuxer.mjs'],
 ];
+const cloudEntries = filesOf('clouds').map((file): Entry => [`bootstrap/clouds/${file}`, cloudBundle(file)]);
+const usesSdk = ([source]: Entry): boolean => /\/(aws|gce)\//.test(source);
 /** These share no chunks, because a chunk of a dynamically imported CommonJS package loses its named exports. */
-const onDemandEntries: readonly Entry[] = [
-  ...lazyEntries,
-  WORKBOOK_ENTRY,
-  ...filesOf('clouds').map((file) => [`bootstrap/clouds/${file}`, cloudBundle(file)] as const),
-];
+const onDemandEntries: readonly Entry[] = [...lazyEntries, WORKBOOK_ENTRY, ...cloudEntries.filter(usesSdk)];
+/** The providers without an SDK share one copy of yaml and zod. */
+const plainCloudEntries = cloudEntries.filter((entry) => !usesSdk(entry));
 /** These share their code as chunks, which keeps the package small. */
 const nodeEntries: readonly Entry[] = [
   ['node/runtime/worker/worker.ts', 'worker.mjs'],
@@ -304,8 +304,8 @@ if (!options['no-page']) {
   await buildPage(join(distPath, 'console'), [recordViteInputs(moduleGraph)]);
 }
 
-async function bundleEntries(entries: readonly Entry[], splitting: boolean): Promise<void> {
-  const isOnDemand = entries === onDemandEntries;
+async function bundleEntries(entries: readonly Entry[]): Promise<void> {
+  const isOnDemand = entries === onDemandEntries || entries === plainCloudEntries;
   const isScout = entries[0]?.[1] === 'scout.mjs';
   const format: BuildOptions = {
     absWorkingDir: rootPath,
@@ -337,13 +337,13 @@ async function bundleEntries(entries: readonly Entry[], splitting: boolean): Pro
     minifyIdentifiers: isOnDemand || isScout || entries[0]?.[1] === 'demuxer.mjs',
     keepNames: isOnDemand,
   };
-  if (splitting) {
+  if (entries === nodeEntries) {
     // Compilation dominates startup, so each command compiles only the chunks that it imports. They are next to the
     // entry file, because their code locates the worker and the addons relative to itself.
-    const split = await build({ ...format, ...bundling, splitting, chunkNames: 'part-[hash]', metafile: true, write: false });
+    const split = await build({ ...format, ...bundling, splitting: true, chunkNames: 'part-[hash]', metafile: true, write: false });
     await writeMerged(split, workloads, finalFormat);
   } else {
-    await build({ ...finalFormat, ...bundling });
+    await build({ ...finalFormat, ...bundling, splitting: entries === plainCloudEntries, chunkNames: 'clouds/part-[hash]' });
   }
   for (const [, bundle] of entries) {
     const outfile = join(distPath, bundle);
@@ -362,10 +362,11 @@ function writeNotices(): void {
 }
 
 await buildLibrary(join(distPath, 'library'), [recordEsbuildInputs(moduleGraph), cheaperPackages]);
-for (const entry of separateEntries) await bundleEntries([entry], false);
-await bundleEntries(onDemandEntries, false);
+for (const entry of separateEntries) await bundleEntries([entry]);
+await bundleEntries(onDemandEntries);
+await bundleEntries(plainCloudEntries);
 // Last, because node/quilt-swarm.mjs takes quilt-swarm.mjs to mean that dist/ is complete.
-await bundleEntries(nodeEntries, true);
+await bundleEntries(nodeEntries);
 try {
   writeNotices();
 } catch (error) {
