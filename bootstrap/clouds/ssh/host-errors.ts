@@ -47,7 +47,7 @@ export const scriptError = (host: Host, code: number, text: string): CloudError 
     'QUILT_SSH_PROGRAM',
     'vendor',
     `the script exited with code ${code}: ${lastLinesOf(text)}`,
-    'run quilt-swarm doctor --cloud ssh',
+    `check the host's login shell and programs with ${sshCommandOf(host)}`,
   );
 
 /** The server chooses a free port for port 0, so it can refuse that one only by policy. */
@@ -73,7 +73,8 @@ export function toSshError(host: Host, exit: number | string, text: string): Clo
   const sshCommand = sshCommandOf(host);
   const detail = lastLinesOf(text);
   if (typeof exit === 'string') return unreachableError(host, `ssh was ended by ${exit}`);
-  if (exit === 0) return hostError(host, 'QUILT_SSH_CONFIG', 'vendor', 'ssh ended without running a script', NO_SHELL_HINT);
+  const isSilentExit = exit === 0 || (exit !== 255 && detail === '');
+  if (isSilentExit) return hostError(host, 'QUILT_SSH_CONFIG', 'vendor', 'ssh ended without running a script', NO_SHELL_HINT);
   if (exit !== 255) return scriptError(host, exit, text);
   // ssh has no name for a peer behind a jump host, and prints this if the jump ends before that peer has responded.
   const hasJumpFailed = /kex_exchange_identification.*UNKNOWN port 65535/s.test(text);

@@ -134,6 +134,8 @@ describe.skipIf(sshd.isMissing)(sshd.title('the connection to an SSH host'), { t
     const greetWith = (line: string) => greet(connectTo(hostAt(harness.port), configWith(line)));
     expect(await greetWith('RemoteCommand tmux attach')).toEqual(HELLO);
     expect((await greetWith('StdinNull yes')).error?.hint).toContain('StdinNull');
+    // nologin prints its message on standard output, and exits with 1.
+    expect(toSshError(hostAt(22), 1, '').hint).toContain('check its login shell');
   });
 
   it('logs in again after a drop before authentication', async (context) => {
