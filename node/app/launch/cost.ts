@@ -243,7 +243,7 @@ export function costLines({ estimate, runMs, lifeMs, committeeExtraMs, usdPerHou
 
 const isBound = ({ isUpperBound }: CostLine): boolean => isUpperBound === true;
 
-const EARLY_STOP_WARNING =
+export const EARLY_STOP_WARNING =
   'warning: this estimate exceeds --max-cost; if its traffic is right, the run is stopped early, before it reaches the limit';
 const ALWAYS_EXCLUDED = ['traffic between nodes', 'artifact storage', 'taxes and discounts'];
 

@@ -6,7 +6,7 @@ import { Command } from 'commander';
 import { openFilesMax } from '../../adapters/open-files.ts';
 import { columns, err, out, print } from '../../adapters/terminal.ts';
 import { finish, finishWithProblems, nameValue, runCommand, wholeNumber } from '../../app/finish.ts';
-import { costLines } from '../../app/launch/cost.ts';
+import { costLines, EARLY_STOP_WARNING } from '../../app/launch/cost.ts';
 import { groupDemandsOf } from '../../app/launch/demand.ts';
 import { hostArgument, loopbackTargetWarnings } from '../../app/launch/host.ts';
 import { formatOnFlags, type InstanceFlags, instanceOptions } from '../../app/launch/instance-mix.ts';
@@ -51,6 +51,7 @@ import { defaultThresholdsOfScenario, renderPlan } from '../../app/plan/plan-vie
 import { readScenarioFile } from '../../app/plan/read-scenario.ts';
 import type { Problem } from '../../base/errors.ts';
 import { targetsOf } from '../../plan/allowed-targets.ts';
+import { overloadWarning } from '../../plan/overload.ts';
 import { makePlan } from '../../plan/plan.ts';
 
 interface Flags extends AssumeFlags, InstanceFlags, LayoutFlags, RequestFlags, VariableFlags {
@@ -109,6 +110,14 @@ async function plan(file: string, flags: Flags): Promise<void> {
   if (hasRemoteInstances(machines)) for (const warning of loopbackTargetWarnings(targets)) err(warning);
   const isLocal = !usesCloud && flags.cores === undefined;
   const held = await planConnections({ ...planned, owners, isLocal, openFilesMax: openFilesMax() });
+  const refusals = (cost?.limitProblems ?? []).map(({ message, hint }) => `warning: a launch would be refused: ${message}; ${hint}`);
+  const overload = overloadWarning(nodes);
+  const warnings = [
+    ...(overload === null ? [] : [`warning: ${overload}`]),
+    ...(layout?.warnings ?? []),
+    ...(cost?.mayStopEarly ? [EARLY_STOP_WARNING] : []),
+    ...refusals,
+  ];
   if (flags.json)
     out(
       JSON.stringify({
@@ -122,7 +131,8 @@ async function plan(file: string, flags: Flags): Promise<void> {
         defaultThresholds: defaultThresholdsOfScenario(scenario),
         timetable: faults && faultPlanJson(faults.plan),
         demand: demands,
-        ...(layout === null ? {} : { sustains: layout.fit.sizes, utilization: layout.fit.utilizations, warnings: layout.warnings }),
+        warnings,
+        ...(layout === null ? {} : { sustains: layout.fit.sizes, utilization: layout.fit.utilizations }),
         ...(held === null ? {} : { held }),
         ...(cost === null ? {} : { machines, cost: cost.estimate }),
         ...(layout === null ? {} : { committee: committeeOf(layout.requests), minNodes: layout.minNodes }),
@@ -136,7 +146,7 @@ async function plan(file: string, flags: Flags): Promise<void> {
     if (cost !== null && layout !== null)
       for (const line of ['', `instances   ${formatOnFlags(machines)}`, ...sizingLines(layout), ...layoutLines(layout), ...costLines(cost)])
         print(line);
-    for (const { message, hint } of cost?.limitProblems ?? []) print(`warning: a launch would be refused: ${message}; ${hint}`);
+    for (const refusal of refusals) print(refusal);
   }
   if (faults !== undefined && faults.problems.length > 0) finishWithProblems(faults.problems);
   else if (unplaceable.length > 0) finish('capacityNeverReached');

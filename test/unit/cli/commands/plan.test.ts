@@ -22,3 +22,13 @@ it('applies --host and the limits of a launch, accepts --artifacts, and warns of
   const limitUsd = Math.ceil(usual.cost.worstUsd);
   expect((await planWith('--max-run-time', '10h', '--max-cost', String(limitUsd))).cost.worstUsd).toBeLessThanOrEqual(limitUsd);
 });
+
+it('lists an overload and a refusal by --max-cost among the warnings of its JSON', async () => {
+  vi.spyOn(process.stderr, 'write').mockReturnValue(true);
+  onTestFinished(() => void vi.restoreAllMocks());
+  expect((await planWith()).warnings).toEqual([]);
+  expect((await planWith('--max-cost', '0.01')).warnings).toEqual([expect.stringContaining('a launch would be refused')]);
+  await command().parseAsync(['http://127.0.0.1:8099/', '--rate', '10000', '--cores', '1', '--nodes', '1', '--json'], { from: 'user' });
+  const { warnings } = JSON.parse(String(vi.mocked(process.stdout.write).mock.lastCall?.[0]));
+  expect(warnings).toEqual([expect.stringContaining('cores at its peak')]);
+});
