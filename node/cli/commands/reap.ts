@@ -158,7 +158,7 @@ const unknownRunProblem = (runId: string, recorded: string, folders: readonly st
 export function command(): Command {
   return new Command('reap')
     .description('terminate cloud instances left over from launch')
-    .argument('[run]', 'run to terminate immediately (default: every run that has expired or whose launcher has died)')
+    .argument('[run]', 'run to terminate immediately (default: every run that has expired or has ended with its launcher)')
     .option(
       '--on <cloud:region>',
       'also search this region for resources tagged by launch, even without a local record; repeatable',
