@@ -1,5 +1,6 @@
 // Calls a shell script on a host, and reads the lines of its response.
 
+import { limitConcurrency } from '../../../node/base/concurrency-limit.ts';
 import type { CloudError } from '../../cloud.ts';
 import type { Host } from './inventory.ts';
 
@@ -41,4 +42,13 @@ export async function callHost(runner: ScriptRunner, script: string): Promise<Ho
     lines = await readLines(output);
   });
   return { lines, error };
+}
+
+/** Hosts that share a folder take its lock in turn, and each waits at most 20 s for it. */
+const CONCURRENT_CALLS_MAX = 16;
+
+/** Maps `work` over the items with limited concurrency, keeping their order. */
+export function mapConcurrently<Item, Value>(items: readonly Item[], work: (item: Item) => Promise<Value>): Promise<Value[]> {
+  const limit = limitConcurrency(CONCURRENT_CALLS_MAX);
+  return Promise.all(items.map((item) => limit(() => work(item))));
 }

@@ -6,12 +6,9 @@
 // respond, and names the others. Teardown leaves nothing on a host, except for the bundles of --keep-program, a report
 // that has not been fetched, and an unreachable instance, which its kill timer terminates.
 
-import { limitConcurrency } from '../../../node/base/concurrency-limit.ts';
 import { fail, ok, type Result } from '../../../node/base/errors.ts';
-import { suggestion } from '../../../node/base/suggest.ts';
 import { createRuntimeClock } from '../../../node/runtime/runtime-clock.ts';
 import { plural } from '../../../node/stats/units.ts';
-import { defaultArchitecture } from '../../bundle/platform.ts';
 import type {
   Cloud,
   CloudError,
@@ -24,11 +21,10 @@ import type {
 } from '../../cloud.ts';
 import { createNotePrinter, type PrintNote } from '../../validation-notes.ts';
 import { skippingDeadHosts } from './dead-hosts.ts';
-import { callHost, type HostCall, type HostResult } from './host-call.ts';
+import { callHost, type HostCall, type HostResult, mapConcurrently } from './host-call.ts';
 import { findCommands } from './host-commands.ts';
 import { CONCURRENT_LOGINS_MAX, connectionTo, type HostConnection } from './host-connection.ts';
 import { downloadFiles } from './host-download.ts';
-import { FORWARDING_REFUSED } from './host-errors.ts';
 import {
   architectureOf,
   busyError,
@@ -36,7 +32,6 @@ import {
   currentOperator,
   type InspectHost,
   invalid,
-  mismatchOf,
   missingProgramsText,
   platformError,
 } from './host-inspection.ts';
@@ -50,75 +45,23 @@ import {
   startInstanceScript,
   terminateInstancesScript,
 } from './host-scripts.ts';
+import {
+  CORES_TYPE,
+  checkCombinedCapacity,
+  createHostCheck,
+  isFolderName,
+  needsForwards,
+  RUN_ID,
+  USER_DATA_BYTES_MAX,
+  unknownGroupError,
+  validateRequest,
+} from './host-selection.ts';
 import { type Host, type Inventory, inventoryFor } from './inventory.ts';
-
-/** Hosts that share a folder take its lock in turn, and each waits at most 20 s for it. */
-const CONCURRENT_CALLS_MAX = 16;
-const USER_DATA_BYTES_MAX = 512 * 1024;
-/** RFC 863. The forward that a check opens is never used. */
-const DISCARD_PORT = 9;
-const CORES_TYPE = /^c([1-9]\d{0,2})$/;
-const RUN_ID = /^[A-Za-z0-9-]{1,40}$/;
 
 interface HostAccess {
   readonly call: HostCall;
   /** For the uses of ssh that are not a script with a short output. */
   readonly connect: ((host: Host) => HostConnection) | undefined;
-}
-
-const needsForwards = ({ name }: Host, { forwarding }: CloudLaunchRequest): boolean => forwarding?.directHosts.includes(name) === false;
-
-interface CheckedRequest {
-  readonly count: number;
-  /** The matching hosts that can run the program and store its data, each with its instance type. */
-  readonly usable: Map<Host, string>;
-  /** If the usable hosts differ in architecture, the reachable and free ones of the default architecture. Otherwise all. */
-  readonly preferred: Map<Host, string>;
-  /** An error for each matching host that is not usable. */
-  readonly mismatches: CloudError[];
-  /** An error for each host of `usable` that did not respond, or that another run occupies. */
-  readonly unavailable: CloudError[];
-  /** The other hosts of `usable`. */
-  readonly available: Map<Host, string>;
-}
-
-/** Resolves to an error if the host's sshd forbids forwarding. An unreachable host gives null, because other calls report that. */
-async function checkForwarding(connection: HostConnection): Promise<CloudError | null> {
-  const error = await connection.openForwards('check', [{ hostPort: 0, launcherPort: DISCARD_PORT }]);
-  await connection.closeForwards((user) => user === 'check');
-  return error?.code === FORWARDING_REFUSED ? error : null;
-}
-
-function createHostCheck(inventory: Inventory, { connect }: HostAccess, inspect: InspectHost, printNote: PrintNote) {
-  const forwardingChecks = new Map<Host, Promise<CloudError | null>>();
-  const forwardingErrorOf = async (host: Host, request: CloudLaunchRequest): Promise<CloudError | null> => {
-    if (connect === undefined || !needsForwards(host, request)) return null;
-    const check = forwardingChecks.get(host) ?? checkForwarding(connect(host));
-    forwardingChecks.set(host, check);
-    return check;
-  };
-  return async (request: CloudLaunchRequest): Promise<CheckedRequest> => {
-    const { count, region, arch, runId } = request;
-    const checked = await mapConcurrently([...candidatesFor(request, inventory.get(region) ?? [])], async ([host, type]) => {
-      const inspection = await inspect(host);
-      const { error, occupant } = inspection;
-      const mismatch = mismatchOf(inspection, request, printNote) ?? (error === null ? await forwardingErrorOf(host, request) : null);
-      const isBusy = occupant !== undefined && !occupant.startsWith(`${runId}.`);
-      return { host, type, architecture: architectureOf(inspection, arch), mismatch, error: isBusy ? busyError(host, occupant) : error };
-    });
-    const passed = checked.filter(({ mismatch }) => mismatch === null);
-    const free = passed.filter(({ error }) => error === null);
-    const isMixed = new Set(passed.map(({ architecture }) => architecture)).size > 1;
-    const typesOf = (hosts: typeof checked): Map<Host, string> => new Map(hosts.map(({ host, type }) => [host, type]));
-    return {
-      count,
-      usable: typesOf(passed),
-      preferred: typesOf(isMixed ? free.filter(({ architecture }) => architecture === defaultArchitecture()) : passed),
-      mismatches: checked.flatMap(({ mismatch }) => mismatch ?? []),
-      unavailable: passed.flatMap(({ error }) => error ?? []),
-      available: typesOf(free),
-    };
-  };
 }
 
 /** Without `connect`, nothing is forwarded and no report is fetched. */
@@ -131,7 +74,7 @@ export function createSshCloud(
   const hostsOf = (region: string): readonly Host[] => inventory.get(region) ?? [];
   const inspect = createHostInspector(call);
   const access = { call, connect };
-  const checkHosts = createHostCheck(inventory, access, inspect, printNote);
+  const checkHosts = createHostCheck(inventory, connect, inspect, printNote);
   /** The regions whose free hosts of the default architecture do not suffice for all requests together. */
   const mixedRegions = new Set<string>();
   // A second architecture costs a download, and programs in --with folders may not run on it.
@@ -224,51 +167,6 @@ export function createSshCloud(
     },
     check: (region) => check(hostsOf(region), region, createHostInspector(call)),
   };
-}
-
-/** A host runs one instance, so the requests of a launch need distinct hosts. This is a bipartite matching by augmenting paths. */
-function checkCombinedCapacity(
-  region: string,
-  requests: readonly CheckedRequest[],
-  pool: 'usable' | 'preferred' | 'available',
-): CloudError[] {
-  const owners = new Map<Host, CheckedRequest>();
-  const assignHost = (request: CheckedRequest, tried: Set<CheckedRequest>): boolean => {
-    if (tried.has(request)) return false;
-    tried.add(request);
-    const hosts = [...request[pool].keys()];
-    const host = hosts.find((each) => !owners.has(each)) ?? hosts.find((each) => assignHost(owners.get(each) as CheckedRequest, tried));
-    if (host !== undefined) owners.set(host, request);
-    return host !== undefined;
-  };
-  const slots = requests.flatMap((request) => Array<CheckedRequest>(request.count).fill(request));
-  const placed = slots.filter((request) => assignHost(request, new Set())).length;
-  if (placed === slots.length) return [];
-  return [
-    invalid(
-      `this launch needs ${slots.length} hosts of ${region} in total, but only ${placed} match`,
-      'launch fewer instances, or add hosts',
-    ),
-  ];
-}
-
-const isFolderName = (folderName: string): boolean => /^[A-Za-z0-9-]+\.[a-z0-9-]+$/.test(folderName);
-
-/** Returns each matching host with its instance type, ordered by type and then by position in the file. */
-function candidatesFor({ machineTypes, zones }: CloudLaunchRequest, hosts: readonly Host[]): Map<Host, string> {
-  const found = new Map<Host, string>();
-  for (const type of machineTypes) {
-    for (const host of hosts) {
-      const isInZone = zones.length === 0 || Object.values(host.labels).some((value) => zones.includes(value));
-      if (isInZone && fits(host, type) && !found.has(host)) found.set(host, type);
-    }
-  }
-  return found;
-}
-
-function fits({ cores }: Host, type: string): boolean {
-  const wanted = CORES_TYPE.exec(type)?.[1];
-  return wanted === undefined ? type === 'host' : cores !== null && cores >= Number(wanted);
 }
 
 async function launch(
@@ -365,48 +263,6 @@ const instanceOf = (host: Host, region: string, { runId, orderId, expiresWallMs,
   publicAddress: host.host,
   privateAddress: null,
 });
-
-/** Maps `work` over the items with limited concurrency, keeping their order. */
-function mapConcurrently<Item, Value>(items: readonly Item[], work: (item: Item) => Promise<Value>): Promise<Value[]> {
-  const limit = limitConcurrency(CONCURRENT_CALLS_MAX);
-  return Promise.all(items.map((item) => limit(() => work(item))));
-}
-
-const unknownGroupError = (region: string, inventory: Inventory): CloudError =>
-  invalid(`the inventory has no group '${region}'`, suggestion(region, [...inventory.keys()]));
-
-function validateRequest(request: CloudLaunchRequest, inventory: Inventory): CloudError[] {
-  const { region, machineTypes, zones, count, markets, userData, runId, orderId, wallMsMax, image } = request;
-  const hosts = inventory.get(region);
-  if (hosts === undefined) return [unknownGroupError(region, inventory)];
-  const errors: CloudError[] = [];
-  const invalidType = machineTypes.find((type) => type !== 'host' && !CORES_TYPE.test(type));
-  const found = candidatesFor(request, hosts).size;
-  const labels = new Set(hosts.flatMap((host) => Object.values(host.labels)));
-  const unknownLabel = zones.find((zone) => !labels.has(zone));
-  if (invalidType !== undefined)
-    errors.push(invalid(`ssh has no instance type '${invalidType}'`, 'use host for a whole host, or c8 for eight of its cores'));
-  if (unknownLabel !== undefined)
-    errors.push(invalid(`no host of ${region} has the label '${unknownLabel}'`, suggestion(unknownLabel, [...labels])));
-  if (count < 1) errors.push(invalid(`cannot launch ${count} instances`, 'launch at least one'));
-  else if (invalidType === undefined && count > found)
-    errors.push(
-      invalid(
-        `${plural(count, 'instance')} ${count === 1 ? 'was' : 'were'} requested, but only ${found} hosts of ${region} match`,
-        'launch fewer instances, or add hosts (type cN requires `cores` in the inventory)',
-      ),
-    );
-  if (!markets.includes('on-demand')) errors.push(invalid('ssh has no spot market', 'omit @spot, or use @spot+'));
-  if (image !== null) errors.push(invalid('ssh hosts cannot boot an image', 'omit --image'));
-  if (Buffer.byteLength(userData) > USER_DATA_BYTES_MAX)
-    errors.push(invalid('the boot script is too long', `at most ${USER_DATA_BYTES_MAX} bytes`));
-  if (userData !== '' && !userData.startsWith('#!')) errors.push(invalid('the boot script is not a script', 'it must start with #!'));
-  if (userData.includes('\0')) errors.push(invalid('the boot script contains a zero byte', 'a shell script must be text'));
-  if (!RUN_ID.test(runId) || !isFolderName(instanceFolderName(request)))
-    errors.push(invalid(`'${runId}' and '${orderId}' are not valid tag values`, 'use only letters, digits and -'));
-  if (!(wallMsMax > 0)) errors.push(invalid(`invalid kill timer: ${wallMsMax} ms`, 'use a duration above 0'));
-  return errors;
-}
 
 const tooFewHostsError = ({ region, count }: CloudLaunchRequest, startedCount: number, matchingCount: number): CloudError => ({
   code: 'QUILT_SSH_SHORT',
