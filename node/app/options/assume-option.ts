@@ -31,6 +31,15 @@ export const assumeOption = (): Option =>
     'size or rate per endpoint for planning, such as bitrate=3Mbit or users.response=40kB; repeatable',
   ).argParser(assumeArgument);
 
+/** Parses the values of --assume from a recorded command line. Fails with QUILT_ASSUME. */
+export function parseAssumeFlags(texts: readonly string[]): Result<AssumeFlags> {
+  try {
+    return ok({ assume: texts.flatMap((text) => assumeArgument(text)) });
+  } catch (error) {
+    return fail({ code: 'QUILT_ASSUME', message: `--assume: ${(error as Error).message}` });
+  }
+}
+
 /** A flag overrides the scenario, and one for a group overrides one for all. Fails with QUILT_ASSUME. */
 export function withAssumptions<T extends { readonly scenario: ValidScenario }>(read: T, { assume = [] }: AssumeFlags): Result<T> {
   if (assume.length === 0) return ok(read);

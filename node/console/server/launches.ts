@@ -13,9 +13,11 @@ import { formatOnFlags, type InstanceFlags } from '../../app/launch/instance-mix
 import { committeeOf, hasRemoteInstances, type LayoutFlags } from '../../app/launch/layout.ts';
 import { currentPrices } from '../../app/launch/price-tables.ts';
 import { NO_HOST } from '../../app/launch/requests.ts';
+import { parseAssumeFlags, withAssumptions } from '../../app/options/assume-option.ts';
 import { type PlacedPlan, placeOnInstances } from '../../app/plan/placed-plan.ts';
 import type { Problem } from '../../base/errors.ts';
 import type { CloudRow, CostView, InstancesPlan, InstancesRequest, ProviderCost } from '../protocol.ts';
+import { flagValues } from './flag-values.ts';
 import { problemView } from './problem-view.ts';
 
 /** How long a credentials check is cached. */
@@ -121,14 +123,23 @@ export interface InstancePlacement {
   readonly machines: InstancesPlan;
 }
 
+const unplaced = (problems: readonly Problem[]): InstancePlacement => ({
+  placed: null,
+  machines: { on: [], cost: null, problems: problems.map(problemView) },
+});
+
 /** Places the load on the instances, and returns the cost and all problems that `launch` detects before it contacts a provider. */
 export async function planOnInstances(
-  planned: LaunchedPlan,
+  written: LaunchedPlan,
   machines: InstancesRequest,
   extra = NO_EXTRA_OPTIONS,
 ): Promise<InstancePlacement> {
+  const assumeFlags = parseAssumeFlags(flagValues(extra.words, '--assume'));
+  const assumed = assumeFlags.ok ? withAssumptions(written, assumeFlags.value) : assumeFlags;
+  if (!assumed.ok) return unplaced(assumed.problems);
+  const planned = assumed.value;
   const placed = await placeOnInstances(planned, flagsOf(machines, extra));
-  if (!placed.ok) return { placed: null, machines: { on: [], cost: null, problems: placed.problems.map(problemView) } };
+  if (!placed.ok) return unplaced(placed.problems);
   const requests = placed.value.layout?.requests ?? [];
   const cost = costOfLaunch(planned, requests, extra.reserveAddresses, { maxCostUsd: machines.maxCostUsd ?? undefined });
   // Listed hosts need no inventory, and `launch` asks ssh hosts for this computer's address.

@@ -1,10 +1,12 @@
 // Converts the tags of a run between the API request and command-line arguments.
 
+import { flagValues } from './flag-values.ts';
+
 type Tags = Readonly<Record<string, string>>;
 
 export const tagArgs = (tags: Tags = {}): string[] => Object.entries(tags).flatMap(([name, value]) => ['--tag', `${name}=${value}`]);
 
 export function parseTagArgs(args: readonly string[]): Tags {
-  const texts = args.flatMap((arg, index) => (args[index - 1] === '--tag' ? arg : (/^--tag=(.*)/s.exec(arg)?.[1] ?? [])));
+  const texts = flagValues(args, '--tag');
   return Object.fromEntries(texts.map((text) => [text.slice(0, text.indexOf('=')), text.slice(text.indexOf('=') + 1)]));
 }

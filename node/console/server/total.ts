@@ -3,6 +3,7 @@
 import { formatDuration, parseDuration } from '../../base/duration.ts';
 import type { LoadTotal } from '../../scenario/total.ts';
 import type { TotalLoadRequest } from '../protocol.ts';
+import { flagValues } from './flag-values.ts';
 
 export const totalOf = ({ forMs, ...levels }: TotalLoadRequest = {}): LoadTotal => ({ ...levels, for: forMs });
 
@@ -17,11 +18,7 @@ export const totalLoadArgs = ({ endpoints, meetings, rate, forMs }: TotalLoadReq
 
 /** Parses the total load from command-line arguments. Returns undefined if they set none. */
 export function parseTotalLoadArgs(args: readonly string[]): TotalLoadRequest | undefined {
-  const textAfter = (flag: string): string | undefined => {
-    const index = args.findLastIndex((arg) => arg === flag || arg.startsWith(`${flag}=`));
-    return index < 0 ? undefined : args[index] === flag ? args[index + 1] : args[index]?.slice(flag.length + 1);
-  };
-  const [users, meetings, rate, duration] = ['--users', '--meetings', '--rate', '--for'].map(textAfter);
+  const [users, meetings, rate, duration] = ['--users', '--meetings', '--rate', '--for'].map((flag) => flagValues(args, flag).at(-1));
   const forMs = parseDuration(duration ?? '');
   const total = {
     ...(users === undefined ? {} : { endpoints: Number(users) }),
