@@ -159,6 +159,8 @@ describe.skipIf(need.isMissing)(need.title('the console in Chromium, with a swar
     expect(await other.getByRole('tab', { name: 'Watch' }).getAttribute('aria-selected')).toBe('true');
     for (const watcher of [page, other]) await watcher.getByText('of 12 planned').waitFor();
     expect(await other.getByRole('button', { name: 'Pause' }).count(), 'a read-only session has no controls').toBe(0);
+    // Without a second node, the loss of the first would end the run.
+    await page.locator('.nodes tr', { hasText: 'node-2' }).waitFor();
     process.kill(harness.pidOf(nodeFolder(harness.runFolder(), 1)), 'SIGKILL');
     for (const watcher of [page, other]) await watcher.locator('.nodes tr', { hasText: 'node-1' }).getByText('lost').waitFor();
 

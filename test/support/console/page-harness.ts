@@ -231,5 +231,8 @@ export async function openLogin(page: Page, demo: DemoServer): Promise<void> {
 
 /** Searches only the scenario list, because the copy buttons of a loaded plan have the file's name in their labels too. */
 export async function chooseScenario(page: Page, file: string): Promise<void> {
-  await page.locator('#scenario-list').getByRole('button', { name: file }).click();
+  const list = page.locator('#scenario-list');
+  await list.getByRole('button', { name: file }).click();
+  // The previous scenario's form remains until the `hashchange` event, and would receive the next input.
+  await list.locator('[aria-current="true"]', { hasText: file }).waitFor({ state: 'attached' });
 }
