@@ -9,6 +9,7 @@
 import { fail, ok, type Problem, type Result } from '../node/base/errors.ts';
 import { UPLINK_BPS_DEFAULT } from '../node/plan/scenario-types.ts';
 import { GB_BYTES } from '../node/results/measure/spending.ts';
+import { sumOf } from '../node/stats/numbers.ts';
 import { plural } from '../node/stats/units.ts';
 import type { Market } from './cloud.ts';
 import type { PriceTable } from './prices/table.ts';
@@ -68,12 +69,10 @@ export interface OfferInit {
   readonly runS: number;
   readonly endpointsPerCore: number;
   readonly egressBps?: number;
-  /** Whether each instance has a public address. */
-  readonly hasAddress: boolean;
 }
 
 export function buildMixOffers(tables: ReadonlyMap<string, PriceTable>, init: OfferInit): readonly MixOffer[] {
-  const { runS, endpointsPerCore, egressBps = UPLINK_BPS_DEFAULT, hasAddress } = init;
+  const { runS, endpointsPerCore, egressBps = UPLINK_BPS_DEFAULT } = init;
   const offers: MixOffer[] = [];
   for (const location of new Set(init.regions)) {
     const [cloud = '', region = ''] = location.split(':');
@@ -81,7 +80,7 @@ export function buildMixOffers(tables: ReadonlyMap<string, PriceTable>, init: Of
     const regionPrices = table && quoteRegion(table, region)?.price;
     if (table === undefined || regionPrices === undefined) continue;
     const usdPerEndpoint = (egressBytes(1, runS, egressBps) / GB_BYTES) * regionPrices.egressUsdPerGB;
-    const diskAndAddressUsd = hoursUsd(diskUsdPerHour(table, regionPrices), runS) + (hasAddress ? addressUsd(regionPrices, runS) : 0);
+    const diskAndAddressUsd = hoursUsd(diskUsdPerHour(table, regionPrices), runS) + addressUsd(regionPrices, runS);
     const usdOf = (usdPerHour: number): number => hoursUsd(usdPerHour, runS) + diskAndAddressUsd;
     for (const { machineType, vcpus, onDemandUsdPerHour, spotUsdPerHour } of offeredTypes(table, region)) {
       const common = { cloud, region, machineType, cores: vcpus, endpointsMax: Math.floor(endpointsPerCore * vcpus), usdPerEndpoint };
@@ -123,25 +122,23 @@ export const mixCostUsd = (parts: readonly MixPart[]): number =>
 
 /** Describes each requirement that these parts do not meet. */
 export function unmetRequirements(parts: readonly MixPart[], requirements: MixRequirements): string[] {
-  const sum = (getValue: (part: MixPart) => number, subset: readonly MixPart[] = parts): number =>
-    subset.reduce((total, part) => total + getValue(part), 0);
   const coresOf = ({ offer, machines }: MixPart): number => offer.cores * machines;
   const endpointsOf = ({ endpoints }: MixPart): number => endpoints;
   const violations: string[] = [];
   if (parts.some(({ machines, endpoints }) => machines < 0 || endpoints < 0)) violations.push('no negative counts');
-  if (sum(coresOf) < requirements.cores) violations.push(`${requirements.cores} cores`);
-  if (sum(endpointsOf) < requirements.endpoints) violations.push(`${requirements.endpoints} endpoints`);
-  if (sum(({ machines }) => machines) > requirements.machinesMax)
+  if (sumOf(parts, coresOf) < requirements.cores) violations.push(`${requirements.cores} cores`);
+  if (sumOf(parts, endpointsOf) < requirements.endpoints) violations.push(`${requirements.endpoints} endpoints`);
+  if (sumOf(parts, ({ machines }) => machines) > requirements.machinesMax)
     violations.push(`at most ${plural(requirements.machinesMax, 'instance')}`);
   if (parts.some(({ offer, machines, endpoints }) => endpoints > offer.endpointsMax * machines))
     violations.push('endpoint capacity per instance');
   const spot = parts.filter(({ offer }) => offer.market === 'spot');
-  if (100 * sum(coresOf, spot) > requirements.spotPercentMax * sum(coresOf))
+  if (100 * sumOf(spot, coresOf) > requirements.spotPercentMax * sumOf(parts, coresOf))
     violations.push(`at most ${requirements.spotPercentMax} % spot`);
   for (const { name, regions, cores, endpoints } of requirements.areas) {
     const areaParts = parts.filter(({ offer }) => regions.includes(regionKeyOf(offer)));
-    if (sum(coresOf, areaParts) < cores) violations.push(`${cores} cores in ${name}`);
-    if (sum(endpointsOf, areaParts) < endpoints) violations.push(`${endpoints} endpoints in ${name}`);
+    if (sumOf(areaParts, coresOf) < cores) violations.push(`${cores} cores in ${name}`);
+    if (sumOf(areaParts, endpointsOf) < endpoints) violations.push(`${endpoints} endpoints in ${name}`);
   }
   return violations;
 }
@@ -153,22 +150,16 @@ function programText(offers: readonly MixOffer[], requirements: MixRequirements)
   const machines = (weight: (offer: MixOffer) => number): Term[] => offers.map((offer, index) => [weight(offer), `m${index}`]);
   const endpoints = (weight: (offer: MixOffer) => number): Term[] => offers.map((offer, index) => [weight(offer), `e${index}`]);
   const inArea = (area: MixArea, offer: MixOffer): number => (area.regions.includes(regionKeyOf(offer)) ? 1 : 0);
+  const excessEndpoints = ({ endpointsMax }: MixOffer, index: number): Term[] => [
+    [1, `e${index}`],
+    [-endpointsMax, `m${index}`],
+  ];
   const rows: ReadonlyArray<readonly [Term[], '>=' | '<=', number]> = [
     [machines(({ cores }) => cores), '>=', requirements.cores],
     [endpoints(() => 1), '>=', requirements.endpoints],
     [machines(() => 1), '<=', requirements.machinesMax],
     [machines(({ cores, market }) => cores * ((market === 'spot' ? 100 : 0) - requirements.spotPercentMax)), '<=', 0],
-    ...offers.map(
-      (offer, index) =>
-        [
-          [
-            [1, `e${index}`],
-            [-offer.endpointsMax, `m${index}`],
-          ] as Term[],
-          '<=',
-          0,
-        ] as const,
-    ),
+    ...offers.map((offer, index) => [excessEndpoints(offer, index), '<=', 0] as const),
     ...requirements.areas.flatMap((area) => [
       [machines((offer) => inArea(area, offer) * offer.cores), '>=', area.cores] as const,
       [endpoints((offer) => inArea(area, offer)), '>=', area.endpoints] as const,

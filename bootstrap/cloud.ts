@@ -32,6 +32,14 @@ export interface CloudError extends Problem {
   readonly host?: string;
 }
 
+/** The result of a call within a provider. */
+export type CloudResult<Value, Failure = CloudError> =
+  | { readonly ok: true; readonly value: Value }
+  | { readonly ok: false; readonly error: Failure };
+
+/** Returns the reason why `fetch` failed, which it keeps in the error's cause. */
+export const fetchFailureOf = ({ message, cause }: Error): string => (cause instanceof Error ? cause.message : message);
+
 export type Market = 'on-demand' | 'spot';
 
 /** On GCE, `firewall=none` leaves the ports to the network's own rules and policies. */
@@ -143,6 +151,15 @@ export interface Instance {
   readonly privateAddress: string | null;
 }
 
+/** Returns an instance of a request. By default, it is a pending on-demand instance without a zone or an address. */
+export function newInstance(
+  { runId, orderId, expiresWallMs, region }: Pick<Instance, 'runId' | 'orderId' | 'expiresWallMs' | 'region'>,
+  fields: Pick<Instance, 'id' | 'machineType'> & Partial<Instance>,
+): Instance {
+  const defaults = { zone: null, market: 'on-demand', state: 'pending', publicAddress: null, privateAddress: null } as const;
+  return { runId, orderId, expiresWallMs, region, ...defaults, ...fields };
+}
+
 export const isAlive = ({ state }: Pick<Instance, 'state'>): boolean => state === 'pending' || state === 'running';
 
 export const isOnHost = ({ id }: Pick<Instance, 'id'>, { host }: Pick<CloudError, 'host'>): boolean =>
@@ -198,6 +215,10 @@ export interface CloudFinding {
   readonly detail: string;
   /** Hint on how to fix the problem. Absent if the check passed. */
   readonly remedy?: string;
+}
+
+export function failedFinding(name: string, { message, hint = '' }: Pick<Problem, 'message' | 'hint'>): CloudFinding {
+  return { name, isOk: false, detail: message, remedy: hint };
 }
 
 /** A loopback port that leads to a port of an instance. */
@@ -373,15 +394,30 @@ export interface CloudType {
 /** Tag keys on every created resource: tags on AWS, labels on GCE, metadata on OpenStack. */
 export const TAG_KEYS = { run: 'quilt-run', order: 'quilt-order', expires: 'quilt-expires' } as const;
 
+export function runTagsOf({ runId, orderId, expiresWallMs }: CloudLaunchRequest): Record<string, string> {
+  return { [TAG_KEYS.run]: runId, [TAG_KEYS.order]: orderId, [TAG_KEYS.expires]: String(Math.ceil(expiresWallMs)) };
+}
+
+/** Returns null if the tag is absent, or is not an integer that makes a valid date. */
+export function parseExpiryTag(tag = ''): number | null {
+  const expiresWallMs = /^\d+$/.test(tag) ? new Date(Number(tag)).getTime() : Number.NaN;
+  return Number.isNaN(expiresWallMs) ? null : expiresWallMs;
+}
+
 /** Encodes the tags as text, for resources that have a description but no tags. */
 export const formatTagDescription = ({ runId, expiresWallMs }: Pick<CloudLaunchRequest, 'runId' | 'expiresWallMs'>): string =>
-  `${TAG_KEYS.run}=${runId} ${TAG_KEYS.expires}=${expiresWallMs}`;
+  `${TAG_KEYS.run}=${runId} ${TAG_KEYS.expires}=${Math.ceil(expiresWallMs)}`;
 
 /** Parses the tags in a description. Returns null if it does not hold quilt-swarm's tags. */
 export function parseTagDescription(description = ''): Pick<NetworkResource, 'runId' | 'expiresWallMs'> | null {
   const tags = new Map(description.split(' ').map((word) => word.split('=') as [string, string | undefined]));
   const runId = tags.get(TAG_KEYS.run);
-  const expires = tags.get(TAG_KEYS.expires);
   if (runId === undefined || !description.startsWith(`${TAG_KEYS.run}=`)) return null;
-  return { runId, expiresWallMs: expires !== undefined && /^\d+$/.test(expires) ? Number(expires) : null };
+  return { runId, expiresWallMs: parseExpiryTag(tags.get(TAG_KEYS.expires)) };
+}
+
+/** Returns nothing if the description does not hold quilt-swarm's tags. */
+export function describedResource(kind: NetworkResource['kind'], id = '', description?: string): NetworkResource[] {
+  const tags = parseTagDescription(description);
+  return tags === null ? [] : [{ kind, id, ...tags }];
 }

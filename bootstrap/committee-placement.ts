@@ -2,14 +2,11 @@
 // instances, and are spread so that the loss of one region or one provider leaves a majority wherever that is possible.
 
 import { CORE_LIMITS } from '../node/core/config.ts';
+import { formatRegion } from './host-list.ts';
 import type { InstanceRequest, LaunchRequest } from './launch-request.ts';
 import type { PriceTable } from './prices/table.ts';
 
-type Region = Pick<LaunchRequest, 'cloud' | 'region'>;
-
 export const majorityOf = (size: number): number => Math.floor(size / 2) + 1;
-
-const regionName = ({ cloud, region }: Region): string => `${cloud} ${region}`;
 
 export interface PlacementInit {
   /** The load requests in whose regions members may run; at least one. */
@@ -21,7 +18,7 @@ export interface PlacementInit {
 
 /** Returns one on-demand request for each region that gets members. Ties go to the region with more load. */
 export function placeCommittee({ load, size, vcpusMin, tables }: PlacementInit): LaunchRequest[] {
-  const regions = [...Map.groupBy(load, regionName).values()]
+  const regions = [...Map.groupBy(load, formatRegion).values()]
     .map((requests) => ({
       request: requests[0] as LaunchRequest,
       instances: requests.reduce((sum, { count }) => sum + count, 0),
@@ -78,7 +75,7 @@ export function concentrationWarning(committee: readonly LaunchRequest[]): strin
   const members = committee.flatMap((request) => Array<LaunchRequest>(request.count).fill(request));
   if (members.length === 1) return 'with one member, load instances vote too; use --committee 3 or 5 to keep them free of that work';
   const domains = [
-    { kind: 'region', groups: Map.groupBy(members, regionName) },
+    { kind: 'region', groups: Map.groupBy(members, formatRegion) },
     { kind: 'provider', groups: Map.groupBy(members, ({ cloud }) => cloud) },
   ];
   for (const { kind, groups } of domains) {

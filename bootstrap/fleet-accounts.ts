@@ -4,6 +4,7 @@
 
 import type { Problem } from '../node/base/errors.ts';
 import { cloudOf, type FleetComponents, type FleetRegion } from './fleet-record.ts';
+import { formatRegion, regionText } from './host-list.ts';
 
 type Clouds = Pick<FleetComponents, 'clouds'>;
 
@@ -18,7 +19,7 @@ export function withAccounts(
       if (result?.ok) return { ...fleetRegion, account: result.value };
       const reason = result?.problems.map(({ message }) => message).join('; ');
       if (reason !== undefined)
-        components.onProgress?.(`${fleetRegion.cloud} ${fleetRegion.region}: the launch is recorded without its account: ${reason}`);
+        components.onProgress?.(`${formatRegion(fleetRegion)}: the launch is recorded without its account: ${reason}`);
       return fleetRegion;
     }),
   );
@@ -33,7 +34,7 @@ export async function checkAccountMatches(components: Clouds, { cloud, region, a
   const reason = result.ok ? '' : `: ${result.problems.map(({ message }) => message).join('; ')}`;
   return {
     code: 'QUILT_REAP_ACCOUNT',
-    message: `${cloud} ${region}: the run was launched in account ${account}, but ${currentAccount}${reason}`,
+    message: `${cloud} ${regionText(region)}: the run was launched in account ${account}, but ${currentAccount}${reason}`,
     hint: `use the credentials of ${account}; only they can find its instances`,
   };
 }

@@ -12,6 +12,7 @@ import { isAlive, isOnHost } from './cloud.ts';
 import { pollCensus } from './fleet-census.ts';
 import { cloudOf, type FleetComponents, type FleetRecord, type FleetRegion } from './fleet-record.ts';
 import { collectFromDisks, createSwarmCollection, REPORT_LEFT, reportSourcesOf } from './fleet-reports.ts';
+import { regionText } from './host-list.ts';
 
 /** Number of consecutive empty lists before a region of an eventually consistent provider counts as clean. */
 const EMPTY_POLLS = 3;
@@ -142,9 +143,11 @@ async function terminateInRegion(
     if (fatalSinceMs !== null && wallNowMs() - fatalSinceMs >= FATAL_ERROR_MS) break;
     if (wallNowMs() - reportedMs < PROGRESS_INTERVAL_MS) continue;
     reportedMs = wallNowMs();
-    onProgress?.(`${cloud} ${region}: still terminating run ${runId}: ${reasonOf({ ...pollResult, problems }, allListedMs - reportedMs)}`);
+    onProgress?.(
+      `${cloud} ${regionText(region)}: still terminating run ${runId}: ${reasonOf({ ...pollResult, problems }, allListedMs - reportedMs)}`,
+    );
   }
-  const message = `${cloud} ${region}: instances, disks or addresses of run ${runId} may remain`;
+  const message = `${cloud} ${regionText(region)}: instances, disks or addresses of run ${runId} may remain`;
   const hint = `run quilt-swarm reap ${runId}, or delete them in the provider's console`;
   return { problems: [{ code: 'QUILT_FLEET_LEFT', message, hint }, ...problems], ended: [] };
 }

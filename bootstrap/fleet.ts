@@ -10,6 +10,7 @@ import { isAlive } from './cloud.ts';
 import { withAccounts } from './fleet-accounts.ts';
 import { cloudOf, type FleetComponents, type FleetPart, type FleetRecord, fleetRecordOf, type RecordedLaunch } from './fleet-record.ts';
 import { terminateFleet } from './fleet-teardown.ts';
+import { regionText } from './host-list.ts';
 import { checkClockSkew } from './provider-clock.ts';
 
 export interface Fleet {
@@ -174,17 +175,17 @@ export function updateFleetRecord({ journal, onProgress }: Pick<FleetComponents,
   }
 }
 
+export function providerBugError(message: string): CloudError {
+  return { code: 'QUILT_CLOUD_BROKE', message, cause: 'vendor', hint: 'this is a bug in the provider module' };
+}
+
 /** A provider module should never throw. If it does, its instances must still be rolled back with the others. */
 async function launchPart(components: FleetComponents, { cloud, request }: FleetPart, signal: AbortSignal): Promise<LaunchOutcome> {
   try {
     return await cloudOf(components, cloud).launch(request, signal);
   } catch (error) {
-    const message = `${cloud} ${request.region}: ${(error as Error).message}`;
-    return {
-      instances: [],
-      isAmbiguous: true,
-      errors: [{ code: 'QUILT_CLOUD_BROKE', message, cause: 'vendor', hint: 'this is a bug in the provider module' }],
-    };
+    const message = `${cloud} ${regionText(request.region)}: ${(error as Error).message}`;
+    return { instances: [], isAmbiguous: true, errors: [providerBugError(message)] };
   }
 }
 
@@ -196,7 +197,7 @@ async function checkRunIdUnused(components: FleetComponents, { runId, places }: 
       if (!listed.ok) return listed.problems;
       const alive = listed.value.filter(isAlive);
       if (alive.length === 0) return [];
-      const message = `${cloud} ${region} already has ${plural(alive.length, 'instance')} of run ${runId}`;
+      const message = `${cloud} ${regionText(region)} already has ${plural(alive.length, 'instance')} of run ${runId}`;
       return [{ code: 'QUILT_RUN_LAUNCHED' as const, message, hint: `terminate them with quilt-swarm reap ${runId}` }];
     }),
   );

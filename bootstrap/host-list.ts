@@ -15,6 +15,12 @@ const DESTINATION = /^(?:([a-z_][\w.-]{0,31})@)?(?:([a-z0-9][\w.-]{0,239})|\[([0
 
 export const isHostList = (region: string): boolean => region.startsWith('@');
 
+/** Messages name listed hosts as the user wrote them. Records and JSON keep the @. */
+export const regionText = (region: string): string => region.replace(/^@/, '');
+export const placeText = (place: string): string => place.replace(/^ssh @/, 'ssh ');
+export const formatRegion = ({ cloud, region }: { readonly cloud: string; readonly region: string }): string =>
+  `${cloud} ${regionText(region)}`;
+
 export const nameOfListedHost = ({ host, port }: ListedHost): string => (port === null ? host : `${host}:${port}`);
 
 function parseDestination(text: string): ListedHost | null {

@@ -2,11 +2,13 @@
 // `reap` reads. Files are written atomically (write, sync, rename), so a crash leaves either the old or the new state.
 // They hold no secrets.
 
-import { closeSync, fsyncSync, mkdirSync, openSync, readdirSync, readFileSync, renameSync, rmSync, writeSync } from 'node:fs';
+import { closeSync, fsyncSync, mkdirSync, openSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import * as z from 'zod';
 import { fail, ok, type Problem, type Result } from '../node/base/errors.ts';
-import type { FleetJournal, FleetRecord, FleetRegion, RecordedLaunch } from './fleet-record.ts';
-import { isLauncher, type Launcher } from './launcher.ts';
+import { problemsIn } from '../node/base/results.ts';
+import type { FleetJournal, FleetRecord } from './fleet-record.ts';
+import type { Launcher } from './launcher.ts';
 
 export interface LaunchRecord extends FleetRecord {
   /** Absent in records of release 0.1. */
@@ -28,6 +30,23 @@ export interface LaunchJournal extends FleetJournal {
 const RUN_ID = /^[a-z0-9]{1,40}$/;
 const SUFFIX = '.json';
 
+/** An optional field with an unknown format is dropped, so that a record from a later release is still usable. */
+const ifValid = <Schema extends z.ZodType>(schema: Schema) => schema.optional().catch(undefined);
+
+const text = z.string();
+const regionSchema = z.looseObject({ cloud: text, region: text });
+const identitySchema = z.looseObject({ host: text, machine: text, boot: text, processSpace: text });
+const recordSchema = z.looseObject({
+  runId: text.regex(RUN_ID),
+  expiresWallMs: z.number(),
+  places: z.array(z.object({ ...regionSchema.shape, account: ifValid(text) })),
+  launched: ifValid(z.looseObject({ wallMs: z.number(), machines: z.array(regionSchema.extend({ id: text })) })),
+  launcher: ifValid(identitySchema.extend({ pid: z.int(), startTicks: text, folder: text })),
+  whereabouts: ifValid(z.record(text, text)),
+  account: ifValid(z.record(text, text)),
+  runFolder: ifValid(text),
+});
+
 export function createLaunchJournal(folder: string): LaunchJournal {
   const pathOf = (runId: string): string => {
     if (!RUN_ID.test(runId)) throw new Error(`'${runId}' is not a valid run ID`);
@@ -37,13 +56,7 @@ export function createLaunchJournal(folder: string): LaunchJournal {
     write(record) {
       const path = pathOf(record.runId);
       mkdirSync(folder, { recursive: true, mode: 0o700 });
-      const handle = openSync(`${path}.part`, 'w', 0o600);
-      try {
-        writeSync(handle, `${JSON.stringify(record, null, 2)}\n`);
-        fsyncSync(handle);
-      } finally {
-        closeSync(handle);
-      }
+      writeFileSync(`${path}.part`, `${JSON.stringify(record, null, 2)}\n`, { mode: 0o600, flush: true });
       renameSync(`${path}.part`, path);
       syncFolder(folder);
     },
@@ -56,7 +69,7 @@ export function createLaunchJournal(folder: string): LaunchJournal {
       const results = names.value.map((name) => readRecord(join(folder, name)));
       return {
         records: results.flatMap((result) => (result.ok ? [result.value] : [])),
-        problems: results.flatMap((result) => (result.ok ? [] : result.problems)),
+        problems: problemsIn(results),
       };
     },
   };
@@ -89,59 +102,12 @@ function listRecordFiles(folder: string): Result<readonly string[]> {
 
 function readRecord(path: string): Result<LaunchRecord> {
   try {
-    const record: unknown = JSON.parse(readFileSync(path, 'utf8'));
-    if (isLaunchRecord(record)) return ok(dropUnknownFields(record));
-    return fail(unreadableRecordProblem(path, 'it is not a launch record'));
+    const { data } = recordSchema.safeParse(JSON.parse(readFileSync(path, 'utf8')));
+    return data === undefined ? fail(unreadableRecordProblem(path, 'it is not a launch record')) : ok(data);
   } catch (error) {
     return fail(unreadableRecordProblem(path, (error as Error).message));
   }
 }
-
-/** Drops optional fields with an unknown format, so that a record from a later release is still usable. */
-function dropUnknownFields({ launcher, whereabouts, account, launched, places, runFolder, ...record }: LaunchRecord): LaunchRecord {
-  return {
-    ...record,
-    places: places.map(normalizeRegion),
-    ...(isRecordedLaunch(launched) ? { launched } : {}),
-    ...(isLauncher(launcher) ? { launcher } : {}),
-    ...(isStringMap(whereabouts) ? { whereabouts } : {}),
-    ...(isStringMap(account) ? { account } : {}),
-    ...(typeof runFolder === 'string' ? { runFolder } : {}),
-  };
-}
-
-const normalizeRegion = ({ cloud, region, account }: FleetRegion): FleetRegion => ({
-  cloud,
-  region,
-  ...(typeof account === 'string' ? { account } : {}),
-});
-
-function isRecordedLaunch(value: unknown): value is RecordedLaunch {
-  const { wallMs, machines } = (value ?? {}) as Record<string, unknown>;
-  return (
-    typeof wallMs === 'number' && Array.isArray(machines) && machines.every((each) => isFleetRegion(each) && typeof each.id === 'string')
-  );
-}
-
-const isStringMap = (value: unknown): value is Readonly<Record<string, string>> =>
-  typeof value === 'object' && value !== null && Object.values(value).every((text) => typeof text === 'string');
-
-function isLaunchRecord(value: unknown): value is LaunchRecord {
-  if (typeof value !== 'object' || value === null) return false;
-  const { runId, expiresWallMs, places } = value as Record<string, unknown>;
-  return (
-    typeof runId === 'string' &&
-    RUN_ID.test(runId) &&
-    typeof expiresWallMs === 'number' &&
-    Array.isArray(places) &&
-    places.every(isFleetRegion)
-  );
-}
-
-const isFleetRegion = (value: unknown): boolean => {
-  const { cloud, region } = (value ?? {}) as Record<string, unknown>;
-  return typeof cloud === 'string' && typeof region === 'string';
-};
 
 const unreadableRecordProblem = (path: string, reason: string): Problem => ({
   code: 'QUILT_LAUNCH_RECORD',

@@ -7,6 +7,7 @@ import { readFileSync, readlinkSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { bootId } from '../node/base/programs/boot-id.ts';
 import { isProcessAlive, startTicksOf } from '../node/base/programs/process-status.ts';
+import { orNull } from '../node/base/results.ts';
 
 /** The scope within which a PID is meaningful. */
 export interface HostIdentity {
@@ -30,13 +31,7 @@ export interface Launcher extends HostIdentity {
 
 export type LauncherState = 'alive' | 'gone' | 'unknown';
 
-function readOrEmpty(read: () => string): string {
-  try {
-    return read().trim();
-  } catch {
-    return '';
-  }
-}
+const readOrEmpty = (read: () => string): string => orNull(read)?.trim() ?? '';
 
 export function currentHostIdentity(): HostIdentity {
   const host = hostname();
@@ -63,9 +58,4 @@ export function stateOfLauncher(launcher: Launcher, current: HostIdentity = curr
   if (processSpace !== current.processSpace) return 'unknown';
   const isSameProcess = startTicks === '' ? isProcessAlive(pid) : startTicksOf(pid) === startTicks;
   return isSameProcess ? 'alive' : 'gone';
-}
-
-export function isLauncher(value: unknown): value is Launcher {
-  const { host, machine, boot, processSpace, pid, startTicks, folder } = (value ?? {}) as Record<string, unknown>;
-  return [host, machine, boot, processSpace, startTicks, folder].every((each) => typeof each === 'string') && Number.isInteger(pid);
 }

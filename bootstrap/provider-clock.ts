@@ -5,6 +5,7 @@
 import type { Problem } from '../node/base/errors.ts';
 import type { Cloud } from './cloud.ts';
 import type { FleetRegion } from './fleet-record.ts';
+import { regionText } from './host-list.ts';
 
 /** Two clocks that are this far off in opposite directions still differ by less than `reap` allows (CLOCK_SKEW_ALLOWANCE_MS). */
 export const CLOCK_SKEW_MS_MAX = 2 * 60_000;
@@ -15,7 +16,7 @@ export function checkClockSkew({ cloud, region }: FleetRegion, { clockAheadMs }:
   if (Math.abs(aheadMs) <= CLOCK_SKEW_MS_MAX) return null;
   return {
     code: 'QUILT_CLOCK',
-    message: `this computer's clock is ${Math.round(Math.abs(aheadMs) / 1000)} s ${aheadMs > 0 ? 'ahead of' : 'behind'} that of ${cloud} ${region}, and run expiry depends on it`,
+    message: `this computer's clock is ${Math.round(Math.abs(aheadMs) / 1000)} s ${aheadMs > 0 ? 'ahead of' : 'behind'} that of ${cloud} ${regionText(region)}, and run expiry depends on it`,
     hint: 'set the clock (NTP) and try again',
   };
 }

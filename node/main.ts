@@ -11,8 +11,13 @@ import { beginsWithAddress, SCHEMES_HINT } from './app/options/scenario-argument
 import { EXIT, isDiskFull } from './base/errors.ts';
 import { checkDisabledFastPaths } from './base/fast-paths/fast-path.ts';
 import { isHangupIgnored } from './base/programs/hangup.ts';
-import { commandHeadings, OTHER_COMMANDS_HEADING } from './cli/command-groups.ts';
-import { type CommandEntry, commandTable as others } from './cli/command-table.ts';
+import {
+  type CommandEntry,
+  commandHeadings,
+  OTHER_COMMANDS_HEADING,
+  commandTable as others,
+  runCommandModule,
+} from './cli/command-table.ts';
 
 const commands: Readonly<Record<string, CommandEntry>> = {
   ...others,
@@ -88,7 +93,7 @@ async function main(argv: readonly string[]): Promise<number> {
     // With --once, this process runs the user's code, which can hold secrets.
     const cachesCode = argv[0] === 'validate' || (argv[0] === 'run' && !argv.includes('--once'));
     if (cachesCode) (await import('./app/run/compile-cache.ts')).cacheCompiledCode();
-    return await (await command.load()).run(argv.slice(1));
+    return await runCommandModule(await command.load(), argv.slice(1));
   } finally {
     await firstWorker?.discardFirstWorker();
   }

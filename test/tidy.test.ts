@@ -102,6 +102,9 @@ const violating: ReadonlyArray<readonly [string, string, string]> = [
   ['node/runtime/loop.ts', "import { createLibp2p } from 'libp2p';", 'packages'],
   ['tools/sim.ts', "import { gossipsub } from '@chainsafe/libp2p-gossipsub';", 'packages'],
   ['node/adapters/mesh.ts', "import { Level } from 'level';", 'packages'],
+  ['bootstrap/ticket.ts', "import { z } from 'zod';", 'packages'],
+  ['node/core/log.ts', "import { type ZodType, z } from 'zod';", 'packages'],
+  ['node/core/log.ts', "import z from 'zod';", 'packages'],
   ['node/cli/run.ts', "import pino from 'pino';", 'packages'],
   ['node/core/log.ts', "import { setTimeout as sleep } from 'node:timers/promises';", 'packages'],
   ['node/core/log.ts', 'const x = Date.now();', 'restricted'],
@@ -139,7 +142,9 @@ const violating: ReadonlyArray<readonly [string, string, string]> = [
 
 /** [path, source that follows the rules but resembles a violation] */
 const allowed: ReadonlyArray<readonly [string, string]> = [
-  ['node/core/log.ts', "import { x } from './claims.ts';\nimport { createHash } from 'node:crypto';\nimport { z } from 'zod';"],
+  ['node/core/log.ts', "import { x } from './claims.ts';\nimport { createHash } from 'node:crypto';\nimport * as z from 'zod';"],
+  ['node/core/log.ts', "import type { z } from 'zod';\nimport { type z, ZodError } from 'zod';"],
+  ['test/unit/x.test.ts', "import { z } from 'zod';"],
   ['node/core/log.ts', '// Date.now() is banned here, and so is Math.random()\n/* process.exit */'],
   ['node/core/log.ts', "const x = 'setTimeout(console.log, Date.now())';\nconst y = /console.log(Date.now)/;"],
   ['node/core/log.ts', 'const x = `an enum Color { and process.env.X }`;'],

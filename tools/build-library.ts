@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join, posix } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { build, type Plugin } from 'esbuild';
-import { z } from 'zod';
+import * as z from 'zod';
 import { summarySchema } from '../node/results/schemas/summary.ts';
 
 const rootPath = fileURLToPath(new URL('..', import.meta.url));

@@ -1,6 +1,6 @@
 // `npm run build`: bundles the node into dist/quilt-swarm.mjs, the worker into dist/worker.mjs, and each cloud provider
 // into dist/clouds. The build starts several times faster than the sources and uses a third less memory. dist/ is
-// self-contained: it runs on any machine with Node 24, without node_modules, and is what `npm pack` packs.
+// self-contained: it runs on any machine with Node 24, without node_modules, and is what `npm pack` packs (build-archive.ts).
 //
 // `npm ci` also runs this script. `--out` selects another output folder, whose content is replaced. `--no-page` omits
 // the console's page.
@@ -9,7 +9,7 @@ import { cpSync, existsSync, globSync, mkdirSync, readdirSync, readFileSync, rmS
 import { join, relative, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
-import { type BuildOptions, build, type Plugin } from 'esbuild';
+import { type BuildOptions, build, type Plugin, transformSync } from 'esbuild';
 import { NOTICES_FILE, SBOM_FILE } from '../bootstrap/bundle/notices.ts';
 import { chooseRuntime } from '../bootstrap/bundle/runtime.ts';
 import { cloudFiles } from '../bootstrap/cloud-registry.ts';
@@ -285,6 +285,12 @@ function copyOnDemandPackages(): void {
   const patterns = Object.entries(onDemandPackages).flatMap(([name, files]) => files.map((file) => `${name}/${file}`));
   const packages = join(rootPath, 'node_modules');
   for (const path of globSync(patterns, { cwd: packages })) copyFromPackage(path);
+  // A third of Playwright's two bundles is white space and comments. Its names must stay, because it sends functions to pages as text.
+  for (const name of ['coreBundle.js', 'utilsBundle.js']) {
+    const path = join(distPath, 'node_modules', 'playwright-core', 'lib', name);
+    const { code } = transformSync(readFileSync(path), { minifyWhitespace: true, lineLimit: 1000, charset: 'utf8' });
+    writeFileSync(path, code);
+  }
 }
 
 /** The solver's loader looks for its WebAssembly file in its own folder. */

@@ -12,7 +12,8 @@ import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { chromium } from 'playwright-core';
 import { out } from '../node/adapters/terminal.ts';
-import { chromiumProgram, findExecutable } from '../node/app/doctor/checks.ts';
+import { chromiumProgram } from '../node/app/doctor/checks.ts';
+import { findExecutable } from '../node/base/programs/find-executable.ts';
 import { startTarget } from '../node/target/target.ts';
 
 const program = fileURLToPath(new URL('../node/quilt-swarm.mjs', import.meta.url));

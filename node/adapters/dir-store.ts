@@ -1,16 +1,14 @@
 // Artifact store backed by a folder on a local disk or on a mount shared by all nodes. Each object is a plain file
 // named by its key, and its metadata (the SHA-256 at upload time) is kept under `.quilt/`, which no key can address.
 // Objects are published by rename, so readers never see partial content; an interrupted upload restarts, because
-// copying is faster than verifying a partial copy. The rate limit applies here too, because the folder may be a network
-// mount.
+// copying is faster than verifying a partial copy.
 
 import { randomUUID } from 'node:crypto';
 import { createReadStream } from 'node:fs';
-import { open, readdir, readFile, rename, rm, stat, statfs, writeFile } from 'node:fs/promises';
+import { readdir, readFile, rename, rm, stat, statfs, writeFile } from 'node:fs/promises';
 import { dirname, join, relative, sep } from 'node:path';
 import { validateKey } from '../results/storage/artifacts/address.ts';
 import { hashFile, localFileProblem, makeFolders, receiveFile } from '../results/storage/artifacts/files.ts';
-import { PACED_CHUNK_BYTES, type UploadPacer } from '../results/storage/artifacts/pacer.ts';
 import {
   type ArtifactInfo,
   type ArtifactStore,
@@ -25,7 +23,6 @@ import {
 
 export interface DirStoreInit {
   readonly path: string;
-  readonly pacer?: UploadPacer;
 }
 
 const META_FOLDER = '.quilt';
@@ -33,11 +30,21 @@ const META_FOLDER = '.quilt';
 const FREE_BYTES_MIN = 64 * 1024 * 1024;
 const PROBE_KEY = 'quilt-probe';
 
-export function createDirStore({ path: root, pacer }: DirStoreInit): ArtifactStore {
+export function createDirStore({ path: root }: DirStoreInit): ArtifactStore {
   const pathOf = (key: string): string => join(root, ...key.split('/'));
   const metaPathOf = (key: string): string => join(root, META_FOLDER, `${key}.json`);
-  const guarded = <T>(key: string, signal: AbortSignal, operation: () => Promise<StoreResult<T>>): Promise<StoreResult<T>> =>
-    withStoreErrors(key, root, signal, operation);
+  const guarded = async <T>(key: string, signal: AbortSignal, operation: () => Promise<StoreResult<T>>): Promise<StoreResult<T>> => {
+    const keyError = validateKey(key);
+    if (keyError !== null) return storeFailure('invalid', keyError, 'choose another key');
+    try {
+      signal.throwIfAborted();
+      return await operation();
+    } catch (error) {
+      if (signal.aborted) return storeFailure('aborted', `${key}: aborted`, 'try again');
+      const path = (error as NodeJS.ErrnoException).path ?? root;
+      return { ok: false, problems: [isBelow(path, root) ? folderProblem(error, path) : localFileProblem(error, path)] };
+    }
+  };
 
   const head = async (key: string): Promise<ArtifactInfo | null> => {
     const found = await stat(pathOf(key)).catch(nullIfMissing);
@@ -51,7 +58,7 @@ export function createDirStore({ path: root, pacer }: DirStoreInit): ArtifactSto
       const expectedSha256 = sha256 ?? (await hashFile(path, signal)).sha256;
       // If the process dies before it has written the new hash, the old one would make the new content look corrupt.
       const removeOldHash = (): Promise<void> => rm(metaPathOf(key), { force: true });
-      const received = await receiveFile(readPaced(path, pacer, signal), pathOf(key), expectedSha256, removeOldHash);
+      const received = await receiveFile(readLazily(path, signal), pathOf(key), expectedSha256, removeOldHash);
       if (!received.ok) return received;
       await writeMeta(metaPathOf(key), received.value.sha256);
       return storeOk({ key, ...received.value, resumedBytes: 0 });
@@ -88,41 +95,17 @@ export function createDirStore({ path: root, pacer }: DirStoreInit): ArtifactSto
   };
 }
 
-async function withStoreErrors<T>(
-  key: string,
-  root: string,
-  signal: AbortSignal,
-  operation: () => Promise<StoreResult<T>>,
-): Promise<StoreResult<T>> {
-  const keyError = validateKey(key);
-  if (keyError !== null) return storeFailure('invalid', keyError, 'choose another key');
-  try {
-    signal.throwIfAborted();
-    return await operation();
-  } catch (error) {
-    if (signal.aborted) return storeFailure('aborted', `${key}: aborted`, 'try again');
-    const path = (error as NodeJS.ErrnoException).path ?? root;
-    return { ok: false, problems: [isBelow(path, root) ? folderProblem(error, path) : localFileProblem(error, path)] };
-  }
-}
-
 const isBelow = (path: string, root: string): boolean => !relative(root, path).startsWith('..');
 
 /** Like `localFileProblem`, but for the store's folder, where errors are classified as store failures and I/O errors may be transient. */
 function folderProblem(error: unknown, path: string): StoreProblem {
   const { code, message } = error as NodeJS.ErrnoException;
-  if (code === 'EACCES' || code === 'EPERM' || code === 'EROFS') {
-    return storeFailure('denied', `${path}: ${message}`, 'give this user write permission, or choose another folder')
-      .problems[0] as StoreProblem;
-  }
-  if (code === 'ENOTDIR' || code === 'ENOENT') {
-    return storeFailure('bucket-missing', `${path}: ${message}`, 'create or mount the folder, or choose another one')
-      .problems[0] as StoreProblem;
-  }
-  if (code === 'EIO' || code === 'ESTALE') {
-    return storeFailure('store-fault', `${path}: ${message}`, 'check the disk, or the server that it is mounted from')
-      .problems[0] as StoreProblem;
-  }
+  const problem = (cause: StoreProblem['cause'], hint: string) =>
+    storeFailure(cause, `${path}: ${message}`, hint).problems[0] as StoreProblem;
+  if (code === 'EACCES' || code === 'EPERM' || code === 'EROFS')
+    return problem('denied', 'give this user write permission, or choose another folder');
+  if (code === 'ENOTDIR' || code === 'ENOENT') return problem('bucket-missing', 'create or mount the folder, or choose another one');
+  if (code === 'EIO' || code === 'ESTALE') return problem('store-fault', 'check the disk, or the server that it is mounted from');
   return localFileProblem(error, path);
 }
 
@@ -131,26 +114,17 @@ function nullIfMissing(error: NodeJS.ErrnoException): null {
   throw error;
 }
 
-function parseMetaHash(text: string): string | null {
-  const found = /"sha256":"([0-9a-f]{64})"/.exec(text);
-  return found?.[1] ?? null;
-}
+const parseMetaHash = (text: string): string | null => /"sha256":"([0-9a-f]{64})"/.exec(text)?.[1] ?? null;
 
 async function writeMeta(path: string, sha256: string): Promise<void> {
   await makeFolders(dirname(path));
-  const file = await open(`${path}.part`, 'w', 0o600);
-  await file.writeFile(`${JSON.stringify({ sha256 })}\n`);
-  await file.sync();
-  await file.close();
+  await writeFile(`${path}.part`, `${JSON.stringify({ sha256 })}\n`, { mode: 0o600, flush: true });
   await rename(`${path}.part`, path);
 }
 
-async function* readPaced(path: string, pacer: UploadPacer | undefined, signal: AbortSignal): AsyncGenerator<Uint8Array, void, undefined> {
-  for await (const chunk of createReadStream(path, { highWaterMark: PACED_CHUNK_BYTES, signal })) {
-    await pacer?.take(chunk.length, signal);
-    signal.throwIfAborted();
-    yield chunk;
-  }
+/** Opens the file on the first read, so that no descriptor stays open if the destination cannot be created. */
+async function* readLazily(path: string, signal: AbortSignal): AsyncGenerator<Uint8Array, void, undefined> {
+  yield* createReadStream(path, { signal });
 }
 
 async function statArtifact(key: string, path: string): Promise<ListedArtifact | null> {

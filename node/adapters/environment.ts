@@ -13,16 +13,6 @@ export function systemPath(defaultPath: string): string {
   return environmentVariable('QUILT_SYSTEM_PATH') ?? defaultPath;
 }
 
-/** Returns all QUILT_* variables that are set, sorted by name. They override the scenario and are overridden by flags. */
-export function quiltVariables(): Array<{ name: string; value: string }> {
-  const found: Array<{ name: string; value: string }> = [];
-  for (const name of Object.keys(process.env).sort()) {
-    const value = name.startsWith('QUILT_') ? environmentVariable(name) : undefined;
-    if (value !== undefined) found.push({ name, value });
-  }
-  return found;
-}
-
 /** Returns a copy of the environment for a child process, with `additions` applied. */
 export function childEnvironment(additions: Readonly<Record<string, string>> = {}): Record<string, string | undefined> {
   return { ...process.env, ...additions };

@@ -2,21 +2,14 @@
 // remains a signal (unlike in keyboard.ts). Reading is paused while the process is in the background, because the OS
 // would stop it with SIGTTIN. Standard input never keeps the process alive.
 
-import { readFileSync } from 'node:fs';
+import { statFieldsOf } from '../base/programs/process-status.ts';
 
 const POLL_MS = 1000;
 
-/** Compares the process group with the terminal's foreground process group (see proc(5)). */
+/** Compares the process group with the terminal's foreground process group (see proc(5)). Without /proc, it assumes the foreground. */
 function isForeground(): boolean {
-  try {
-    const fields = readFileSync('/proc/self/stat', 'utf8')
-      .replace(/^.*\) /s, '')
-      .split(' ');
-    return fields[2] === fields[5];
-  } catch {
-    // Not on Linux: assume the foreground.
-    return true;
-  }
+  const [, , group, , , foregroundGroup] = statFieldsOf('self');
+  return group === foregroundGroup;
 }
 
 /** Calls `onLine` for each line and returns a function that stops listening. Does nothing without a terminal. */
@@ -27,9 +20,8 @@ export function listenToLines(onLine: () => void): () => void {
   // A stopped process receives SIGCONT when it resumes, in the background or foreground. A running process is moved to
   // the foreground without any signal, so the state is also polled.
   const syncReading = (): void => void (isForeground() ? stdin.resume() : stdin.pause());
-  const ignore = (): void => {};
   stdin.on('data', listener);
-  stdin.on('error', ignore);
+  stdin.on('error', () => {});
   process.on('SIGCONT', syncReading);
   const pollTimer = setInterval(syncReading, POLL_MS);
   pollTimer.unref();

@@ -8,25 +8,16 @@ import type { Connection, Stream } from '@libp2p/interface';
 import { fail, ok, type Problem, type Result } from '../base/errors.ts';
 import { tcpPartsOf } from '../base/multiaddr.ts';
 import { type NodeId, WIRE_VERSION } from '../core/messages.ts';
-import { type ConnectionMonitor, createConnectionMonitor } from './mesh/connection-monitor.ts';
+import { createConnectionMonitor } from './mesh/connection-monitor.ts';
 import { bestConnection, sleep } from './mesh/connections.ts';
-import {
-  type AddressBook,
-  announceProblem,
-  createAddressBook,
-  dialableAddresses,
-  NO_ADDRESS,
-  parsePeer,
-  peerOf,
-  versionProblem,
-} from './mesh/dial.ts';
+import { announceProblem, createAddressBook, dialableAddresses, parsePeer, peerOf, versionProblem } from './mesh/dial.ts';
 import { serveDialBacks } from './mesh/dial-back.ts';
 import { Dialer } from './mesh/dialer.ts';
 import { createDirectChannel, type DirectChannel } from './mesh/direct.ts';
 import { reopenGossip, wireGossip } from './mesh/gossip.ts';
-import { createHost, type Libp2pHost } from './mesh/host.ts';
-import { createInboundStreams, type InboundStreams } from './mesh/inbound.ts';
-import { DEFAULT_MESH_LIMITS, newCounters } from './mesh/limits.ts';
+import { createHost } from './mesh/host.ts';
+import { createInboundStreams } from './mesh/inbound.ts';
+import { DEFAULT_MESH_LIMITS } from './mesh/limits.ts';
 import { explicitAddressesOf, listenByDefault, listenProblem, listenSettingProblem } from './mesh/listen.ts';
 import { OwnAddresses } from './mesh/own-addresses.ts';
 import { claimPort } from './mesh/port-handover.ts';
@@ -38,40 +29,20 @@ import {
   GOSSIP_TOPICS,
   type GossipTopic,
   type Mesh,
-  type MeshCounters,
   type MeshInit,
   type MeshLimits,
+  newCounters,
   REQUEST_PROTOCOLS,
 } from './mesh/types.ts';
 
 export type { GossipTopic, Mesh, MeshCounters, MeshHandlers, MeshInit, MeshLimits, RequestProtocol } from './mesh/types.ts';
 
-/** State shared by the components of the mesh. */
-interface MeshContext {
-  readonly init: MeshInit;
-  readonly limits: MeshLimits;
-  readonly counters: MeshCounters;
-  readonly host: Libp2pHost;
-  readonly monitor: ConnectionMonitor;
-  readonly inbound: InboundStreams;
-  readonly addressBook: AddressBook;
-  /** Peers registered through `learn`. */
-  readonly members: Set<NodeId>;
-  readonly dialer: Dialer;
-  readonly ownAddresses: OwnAddresses;
-  readonly recovery: ConnectionRecovery;
-  readonly relays: Relays;
-  /** Connected peers with a matching wire version, and the problem from the most recent mismatch. */
-  readonly identified: { readonly peers: Set<NodeId>; problem: Problem | null };
-}
-
-/** Problems: QUILT_ADDRESS, QUILT_PORT_IN_USE, QUILT_LISTEN_FAILED. An invalid key in `init` is a programming error and throws. */
-export async function createMesh(init: MeshInit): Promise<Result<Mesh>> {
-  const addressError = listenSettingProblem(init.listen) ?? announceProblem(init.announce ?? []);
-  if (addressError !== null) return fail(addressError);
+/** Creates the components of the mesh, which are not yet started. */
+async function createContext(init: MeshInit) {
   const limits: MeshLimits = { ...DEFAULT_MESH_LIMITS, ...init.limits };
   const counters = newCounters();
   const monitor = createConnectionMonitor(limits, counters, (token) => ownAddresses.onToken(token));
+  // Peers registered through `learn`.
   const members = new Set<NodeId>();
   const host = await createHost(
     init,
@@ -89,7 +60,8 @@ export async function createMesh(init: MeshInit): Promise<Result<Mesh>> {
     directAddressesOf: (peer) => dialer.directAddressesOf(peer),
     isRelay: (peer) => relays.has(peer),
   });
-  const identified = { peers: new Set<NodeId>(), problem: null };
+  // Connected peers with a matching wire version, and the problem from the most recent mismatch.
+  const identified: { readonly peers: Set<NodeId>; problem: Problem | null } = { peers: new Set(), problem: null };
   const relays = new Relays({ host, limits, counters, addressBook });
   for (const seed of init.seeds.flatMap((address) => peerOf(address) ?? [])) relays.add(seed);
   const relayRoutes = (): string[] => relays.routes();
@@ -102,24 +74,18 @@ export async function createMesh(init: MeshInit): Promise<Result<Mesh>> {
     relayRoutes,
     dialBackProtocol: protocolName(init.swarmId, 'dial-back'),
   });
-  const context: MeshContext = {
-    init,
-    limits,
-    counters,
-    host,
-    monitor,
-    inbound,
-    addressBook,
-    members,
-    dialer,
-    ownAddresses,
-    recovery,
-    relays,
-    identified,
-  };
-  const outage = (peer: NodeId): Promise<void> | undefined => recovery.outage(peer);
-  const direct = createDirectChannel({ limits, counters, outage, open: (peer) => openDirect(context, peer, 'direct') });
-  const delivery = createDirectChannel({ limits, counters, outage, open: (peer) => openDirect(context, peer, 'delivery') });
+  return { init, limits, counters, host, monitor, inbound, addressBook, members, dialer, ownAddresses, recovery, relays, identified };
+}
+type MeshContext = Readonly<Awaited<ReturnType<typeof createContext>>>;
+
+/** Problems: QUILT_ADDRESS, QUILT_PORT_IN_USE, QUILT_LISTEN_FAILED. An invalid key in `init` is a programming error and throws. */
+export async function createMesh(init: MeshInit): Promise<Result<Mesh>> {
+  const addressError = listenSettingProblem(init.listen) ?? announceProblem(init.announce ?? []);
+  if (addressError !== null) return fail(addressError);
+  const context = await createContext(init);
+  const { host, ownAddresses } = context;
+  const direct = createChannel(context, 'direct');
+  const delivery = createChannel(context, 'delivery');
   await handleProtocols(context);
   listenForPeerEvents(context, [direct, delivery]);
   const { transports } = host.services;
@@ -233,7 +199,7 @@ function assemble(context: MeshContext, direct: DirectChannel, delivery: DirectC
         return fail(REQUEST_TOO_LARGE);
       }
       const opened = await openStream(context, peer, protocol);
-      return opened.stream === null ? fail(opened.problem) : requestOnStream(opened.stream, bytes, limits);
+      return opened.ok ? requestOnStream(opened.value, bytes, limits) : opened;
     },
     learn(peer, addresses, isRelay = false) {
       if (isRelay) relays.add(peer);
@@ -305,24 +271,25 @@ function dial({ addressBook, dialer }: MeshContext, peer: NodeId, addresses: rea
   return dialer.dial(peer);
 }
 
-type OpenStreamResult = { readonly stream: Stream; readonly problem?: undefined } | { readonly stream: null; readonly problem: Problem };
-
-async function openStream(context: MeshContext, peer: NodeId, name: string): Promise<OpenStreamResult> {
+async function openStream(context: MeshContext, peer: NodeId, name: string): Promise<Result<Stream>> {
   const { init, limits, host } = context;
   const dialResult = bestConnection(host, peer) === undefined ? await context.dialer.dial(peer) : ok(null);
-  if (!dialResult.ok) return { stream: null, problem: dialResult.problems[0] ?? NO_ADDRESS };
+  if (!dialResult.ok) return dialResult;
   const connection = bestConnection(host, peer);
-  if (connection === undefined || host.status !== 'started') return { stream: null, problem: NO_STREAM };
+  if (connection === undefined || host.status !== 'started') return fail(NO_STREAM);
   try {
     const options = { signal: AbortSignal.timeout(limits.dialMsMax), runOnLimitedConnection: true };
-    return { stream: await connection.newStream(protocolName(init.swarmId, name), options) };
+    return ok(await connection.newStream(protocolName(init.swarmId, name), options));
   } catch {
-    return { stream: null, problem: NO_STREAM };
+    return fail(NO_STREAM);
   }
 }
 
-async function openDirect(context: MeshContext, peer: NodeId, name: 'direct' | 'delivery'): Promise<Stream | null> {
-  return (await openStream(context, peer, name)).stream;
+function createChannel(context: MeshContext, name: 'direct' | 'delivery'): DirectChannel {
+  const { limits, counters, recovery } = context;
+  const open = (peer: NodeId): Promise<Stream | null> =>
+    openStream(context, peer, name).then((opened) => (opened.ok ? opened.value : null));
+  return createDirectChannel({ limits, counters, open, outage: (peer) => recovery.outage(peer) });
 }
 
 const REQUEST_TOO_LARGE: Problem = {

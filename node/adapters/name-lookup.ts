@@ -7,14 +7,8 @@ import { type LookupError, systemLookup } from '../protocols/dns/system-lookup.t
 /** Returns the names that cannot be resolved, each with the reason. Lookups run concurrently and finish within `timeoutMs`. */
 export async function unresolvedHosts(hosts: readonly string[], timeoutMs = 3000): Promise<ReadonlyMap<string, string>> {
   const names = [...new Set(hosts)].filter((host) => isIP(host) === 0);
-  const unresolved = new Map<string, string>();
-  await Promise.all(
-    names.map(async (name) => {
-      const reason = await lookupFailure(name, timeoutMs);
-      if (reason !== null) unresolved.set(name, reason);
-    }),
-  );
-  return unresolved;
+  const outcomes = await Promise.all(names.map(async (name) => ({ name, reason: await lookupFailure(name, timeoutMs) })));
+  return new Map(outcomes.flatMap(({ name, reason }) => (reason === null ? [] : [[name, reason]])));
 }
 
 async function lookupFailure(name: string, timeoutMs: number): Promise<string | null> {

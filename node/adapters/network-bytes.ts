@@ -2,19 +2,12 @@
 // cloud provider bills. Uses /proc/net/dev (proc(5)), and always returns 0 on platforms other than Linux.
 
 import { readFileSync } from 'node:fs';
+import { tryOr } from '../base/errors.ts';
 
 const SENT_COLUMN = 8;
 
 /** Returns the bytes sent since boot. */
-export function readSentBytes(): number {
-  let text: string;
-  try {
-    text = readFileSync('/proc/net/dev', 'utf8');
-  } catch {
-    return 0;
-  }
-  return parseSentBytes(text);
-}
+export const readSentBytes = (): number => parseSentBytes(tryOr('', () => readFileSync('/proc/net/dev', 'utf8')));
 
 /** Parses /proc/net/dev: two header lines, then `name: received... sent...` with eight columns per direction. */
 export function parseSentBytes(text: string): number {

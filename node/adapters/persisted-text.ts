@@ -3,6 +3,7 @@
 
 import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
+import { tryOr } from '../base/errors.ts';
 
 export interface PersistedText {
   load(): string | null;
@@ -13,14 +14,8 @@ export interface PersistedText {
 export function createPersistedText(path: string, onProblem: (message: string) => void): PersistedText {
   let hasFailed = false;
   return {
-    load() {
-      try {
-        return readFileSync(path, 'utf8');
-      } catch {
-        // The file does not exist yet or is unreadable.
-        return null;
-      }
-    },
+    // The file may not exist yet, or be unreadable.
+    load: () => tryOr(null, () => readFileSync(path, 'utf8')),
     save(text) {
       try {
         mkdirSync(dirname(path), { recursive: true, mode: 0o700 });

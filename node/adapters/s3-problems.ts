@@ -106,38 +106,26 @@ export function s3ProblemOf(error: unknown, context: S3ProblemContext): StorePro
   return storeFailure(cause, description, untrustedCertificateHint(message) ?? s3HintFor(cause, context)).problems[0] as StoreProblem;
 }
 
-export function s3HintFor(cause: StoreCause, { bucket, endpoint }: S3ProblemContext): string {
+export function s3HintFor(cause: StoreCause, { bucket, endpoint }: Omit<S3ProblemContext, 'operation'>): string {
   const endpointDescription =
     endpoint === null ? 'the default AWS endpoint (AWS_ENDPOINT_URL_S3 is not set)' : `AWS_ENDPOINT_URL_S3=${endpoint}`;
-  switch (cause) {
-    case 'bucket-missing':
-      return `create the bucket ${bucket}, or correct its name; using ${endpointDescription}`;
-    case 'credentials':
-      return 'set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY (and AWS_SESSION_TOKEN for temporary credentials) to credentials that are valid for this store';
-    case 'denied':
-      return `grant this key s3:ListBucket on ${bucket}, and s3:PutObject, s3:GetObject, s3:DeleteObject, s3:AbortMultipartUpload, s3:ListMultipartUploadParts on its objects`;
-    case 'unreachable':
-      return `check that the host is reachable and its certificate is trusted; using ${endpointDescription}`;
-    case 'wrong-endpoint':
-      return `the server is not the S3 endpoint of this bucket: correct the endpoint or AWS_REGION; using ${endpointDescription}`;
-    case 'clock-skew':
-      return "synchronize this machine's clock (NTP): request signatures expire within minutes";
-    case 'slow':
-      return `check the network path to the store, or choose a closer store; using ${endpointDescription}`;
-    case 'throttled':
-      return 'it is retried automatically; if the problem persists, lower the upload rate or ask the provider for a higher limit';
-    case 'full':
-      return 'raise the quota, delete old objects, or choose another bucket';
-    case 'corrupt':
-      return 'it is uploaded again automatically; if the problem persists, the data is being modified in transit';
-    case 'not-found':
-      return 'list the store to see which keys exist';
-    case 'aborted':
-      return 'try again';
-    case 'store-fault':
-      return 'it is retried automatically; if the problem persists, contact the operator of the store';
-    case 'invalid':
-    case 'local-file':
-      return 'correct it and try again';
-  }
+  const hints: Record<StoreCause, string> = {
+    'bucket-missing': `create the bucket ${bucket}, or correct its name; using ${endpointDescription}`,
+    credentials:
+      'set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY (and AWS_SESSION_TOKEN for temporary credentials) to credentials that are valid for this store',
+    denied: `grant this key s3:ListBucket on ${bucket}, and s3:PutObject, s3:GetObject, s3:DeleteObject, s3:AbortMultipartUpload, s3:ListMultipartUploadParts on its objects`,
+    unreachable: `check that the host is reachable and its certificate is trusted; using ${endpointDescription}`,
+    'wrong-endpoint': `the server is not the S3 endpoint of this bucket: correct the endpoint or AWS_REGION; using ${endpointDescription}`,
+    'clock-skew': "synchronize this machine's clock (NTP): request signatures expire within minutes",
+    slow: `check the network path to the store, or choose a closer store; using ${endpointDescription}`,
+    throttled: 'it is retried automatically; if the problem persists, ask the provider for a higher limit',
+    full: 'raise the quota, delete old objects, or choose another bucket',
+    corrupt: 'it is uploaded again automatically; if the problem persists, the data is being modified in transit',
+    'not-found': 'list the store to see which keys exist',
+    aborted: 'try again',
+    'store-fault': 'it is retried automatically; if the problem persists, contact the operator of the store',
+    'local-file': 'correct it and try again',
+    invalid: 'correct it and try again',
+  };
+  return hints[cause];
 }

@@ -12,25 +12,24 @@ import { existsSync } from 'node:fs';
 import { rm, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { Readable } from 'node:stream';
+import type { Readable } from 'node:stream';
 import { DeleteObjectCommand, GetObjectCommand, HeadObjectCommand, ListObjectsV2Command, S3Client } from '@aws-sdk/client-s3';
 import type { ProxyRoutes } from '../api/outbound.ts';
 import { validateKey } from '../results/storage/artifacts/address.ts';
 import { type HashedFile, hashFile, localFileProblem, receiveFile } from '../results/storage/artifacts/files.ts';
-import { pacedChunks, type UploadPacer } from '../results/storage/artifacts/pacer.ts';
 import { partBytesFor, type UploadRequest } from '../results/storage/artifacts/resume.ts';
 import {
   type ArtifactInfo,
-  type ArtifactPage,
   type ArtifactStore,
   LIST_PAGE_MAX,
   type PutReceipt,
+  type StoreCause,
   type StoreProblem,
   type StoreResult,
   storeFailure,
   storeOk,
 } from '../results/storage/artifacts/store.ts';
-import { type S3ProblemContext, s3CauseOf, s3HintFor, s3ProblemOf } from './s3-problems.ts';
+import { s3CauseOf, s3HintFor, s3ProblemOf } from './s3-problems.ts';
 import { createRoutingHandler } from './s3-routes.ts';
 import { HASH_METADATA, uploadFile, uploadStatePath } from './s3-upload.ts';
 
@@ -44,10 +43,7 @@ export interface S3StoreInit {
    */
   readonly environment: (name: string) => string | undefined;
   readonly routes?: ProxyRoutes | undefined;
-  readonly pacer?: UploadPacer;
   readonly partBytes?: number;
-  /** Parts in flight for each file. Each is held in memory. */
-  readonly concurrentParts?: number;
   /** Maximum number of attempts per request. */
   readonly attemptsMax?: number;
   /** A connection that is idle for this long is considered dead. */
@@ -56,12 +52,8 @@ export interface S3StoreInit {
   readonly checkMsMax?: number;
 }
 
-/**
- * The S3 minimum for all parts but the last. A part in flight uses about five times its size in memory, and the upload
- * rate is limited during a run anyway.
- */
+/** The S3 minimum for all parts but the last. A part in flight uses about five times its size in memory. */
 const PART_BYTES = 5 * 1024 * 1024;
-const CONCURRENT_PARTS = 1;
 const ATTEMPTS_MAX = 3;
 const CONNECT_MS_MAX = 10_000;
 const IDLE_MS_MAX = 30_000;
@@ -70,27 +62,15 @@ const PROBE_KEY = 'quilt-probe';
 const PROBE_BYTES = 256 * 1024;
 const CHECK_MS_MAX = 20_000;
 
-/** Returns a failure if the stored object is missing or differs from the uploaded file, and otherwise null. */
-function verifyUpload(
-  key: string,
-  hashed: HashedFile,
-  remote: ArtifactInfo | null,
-  context: S3ProblemContext,
-): StoreResult<PutReceipt> | null {
-  if (remote === null) {
-    const message = `${key}: the store accepted the upload but reports that the object does not exist`;
-    return storeFailure('store-fault', message, s3HintFor('store-fault', context));
-  }
-  if (remote.sizeBytes === hashed.sizeBytes && remote.sha256 === hashed.sha256) return null;
-  return storeFailure('corrupt', `${key}: the store has ${remote.sizeBytes} bytes, hash ${remote.sha256}`, s3HintFor('corrupt', context));
-}
+const isSameContent = (remote: ArtifactInfo | null, { sizeBytes, sha256 }: HashedFile): boolean =>
+  remote?.sizeBytes === sizeBytes && remote.sha256 === sha256;
 
 export function createS3Store(init: S3StoreInit): ArtifactStore {
   const { bucket, prefix, environment } = init;
   const endpoint = environment('AWS_ENDPOINT_URL_S3') ?? environment('AWS_ENDPOINT_URL') ?? null;
   const client = createClient(init, endpoint);
   const partBytes = init.partBytes ?? PART_BYTES;
-  const problemContext = (operation: string): S3ProblemContext => ({ bucket, operation, endpoint });
+  const failure = (cause: StoreCause, message: string) => storeFailure(cause, message, s3HintFor(cause, { bucket, endpoint }));
   const address = `s3://${bucket}/${prefix}`.replace(/\/$/, '');
   const locationOf = (key: string): { Bucket: string; Key: string } => ({ Bucket: bucket, Key: `${prefix}${key}` });
 
@@ -109,7 +89,7 @@ export function createS3Store(init: S3StoreInit): ArtifactStore {
       if (signal.aborted) return storeFailure('aborted', `${operation} ${key}: aborted`, 'try again');
       const { path } = error as NodeJS.ErrnoException;
       if (typeof path === 'string') return { ok: false, problems: [localFileProblem(error, path)] };
-      return { ok: false, problems: [s3ProblemOf(error, problemContext(`${operation} ${key}`))] };
+      return { ok: false, problems: [s3ProblemOf(error, { bucket, endpoint, operation: `${operation} ${key}` })] };
     }
   };
 
@@ -123,9 +103,9 @@ export function createS3Store(init: S3StoreInit): ArtifactStore {
     }
   };
 
-  const putFile: ArtifactStore['putFile'] = (key, path, { signal, sha256, onNote }) =>
+  const putFile: ArtifactStore['putFile'] = (key, path, { signal, sha256, onNote: note = () => {} }) =>
     guarded('put', key, signal, async (): Promise<StoreResult<PutReceipt>> => {
-      const hashed = await hashUnlessKnown(path, sha256, signal);
+      const hashed = sha256 === undefined ? await hashFile(path, signal) : { sizeBytes: (await stat(path)).size, sha256 };
       const uploadRequest: UploadRequest = {
         store: `${endpoint ?? ''}|${address}`,
         key,
@@ -134,18 +114,12 @@ export function createS3Store(init: S3StoreInit): ArtifactStore {
       };
       if (await isAlreadyUploaded(path, hashed, () => head(key, signal)))
         return storeOk({ key, ...hashed, resumedBytes: hashed.sizeBytes });
-      const { resumedBytes } = await uploadFile({
-        client,
-        bucket,
-        objectKey: locationOf(key).Key,
-        path,
-        uploadRequest,
-        signal,
-        note: onNote ?? (() => {}),
-        concurrentParts: init.concurrentParts ?? CONCURRENT_PARTS,
-      });
-      const mismatch = verifyUpload(key, hashed, await head(key, signal), problemContext(key));
-      if (mismatch !== null) return mismatch;
+      const { resumedBytes } = await uploadFile({ client, bucket, objectKey: locationOf(key).Key, path, uploadRequest, signal, note });
+      const remote = await head(key, signal);
+      if (remote === null)
+        return failure('store-fault', `${key}: the store accepted the upload but reports that the object does not exist`);
+      if (!isSameContent(remote, hashed))
+        return failure('corrupt', `${key}: the store has ${remote.sizeBytes} bytes, hash ${remote.sha256}`);
       return storeOk({ key, ...hashed, resumedBytes });
     });
 
@@ -159,13 +133,12 @@ export function createS3Store(init: S3StoreInit): ArtifactStore {
 
   const list: ArtifactStore['list'] = (keyPrefix, after, signal, limit = LIST_PAGE_MAX) =>
     guarded('list', PROBE_KEY, signal, async () => {
-      const page = await listPage(client, { bucket, prefix, keyPrefix, after, limit }, signal);
-      if (page !== null) return storeOk(page);
-      return storeFailure(
-        'wrong-endpoint',
-        `${address}: the response is not an S3 object listing`,
-        s3HintFor('wrong-endpoint', problemContext('list')),
-      );
+      const StartAfter = after === '' ? undefined : `${prefix}${after}`;
+      const request = { Bucket: bucket, Prefix: `${prefix}${keyPrefix}`, MaxKeys: Math.min(limit, LIST_PAGE_MAX), StartAfter };
+      const page = await client.send(new ListObjectsV2Command(request), { abortSignal: signal });
+      if (page.Name === undefined) return failure('wrong-endpoint', `${address}: the response is not an S3 object listing`);
+      const items = (page.Contents ?? []).map(({ Key = '', Size = 0 }) => ({ key: Key.slice(prefix.length), sizeBytes: Size }));
+      return storeOk({ items, next: page.IsTruncated === true ? (items.at(-1)?.key ?? null) : null });
     });
 
   const remove: ArtifactStore['delete'] = (key, signal) =>
@@ -181,50 +154,17 @@ export function createS3Store(init: S3StoreInit): ArtifactStore {
     list,
     delete: remove,
     head: (key, signal) => guarded('head', key, signal, async () => storeOk(await head(key, signal))),
-    check: (signal) => checkWithDeadline(store, signal, init.checkMsMax ?? CHECK_MS_MAX, s3HintFor('slow', problemContext('check'))),
+    check: (signal) => checkWithDeadline(store, signal, init.checkMsMax ?? CHECK_MS_MAX, s3HintFor('slow', { bucket, endpoint })),
     close: () => client.destroy(),
   };
   return store;
 }
 
 /** Detects an earlier attempt that was interrupted after the upload had completed but before the response arrived. */
-async function isAlreadyUploaded(
-  path: string,
-  { sizeBytes, sha256 }: HashedFile,
-  head: () => Promise<ArtifactInfo | null>,
-): Promise<boolean> {
-  if (!existsSync(uploadStatePath(path))) return false;
-  const remote = await head();
-  if (remote?.sizeBytes !== sizeBytes || remote.sha256 !== sha256) return false;
+async function isAlreadyUploaded(path: string, hashed: HashedFile, head: () => Promise<ArtifactInfo | null>): Promise<boolean> {
+  if (!existsSync(uploadStatePath(path)) || !isSameContent(await head(), hashed)) return false;
   await rm(uploadStatePath(path), { force: true });
   return true;
-}
-
-interface PageRequest {
-  readonly bucket: string;
-  readonly prefix: string;
-  readonly keyPrefix: string;
-  readonly after: string;
-  readonly limit: number;
-}
-
-/** Lists one page. Returns null if the response is not an S3 listing. */
-async function listPage(
-  client: S3Client,
-  { bucket, prefix, keyPrefix, after, limit }: PageRequest,
-  signal: AbortSignal,
-): Promise<ArtifactPage | null> {
-  const StartAfter = after === '' ? undefined : `${prefix}${after}`;
-  const command = new ListObjectsV2Command({
-    Bucket: bucket,
-    Prefix: `${prefix}${keyPrefix}`,
-    MaxKeys: Math.min(limit, LIST_PAGE_MAX),
-    StartAfter,
-  });
-  const page = await client.send(command, { abortSignal: signal });
-  if (page.Name === undefined) return null;
-  const items = (page.Contents ?? []).map(({ Key = '', Size = 0 }) => ({ key: Key.slice(prefix.length), sizeBytes: Size }));
-  return { items, next: page.IsTruncated === true ? (items.at(-1)?.key ?? null) : null };
 }
 
 /**
@@ -261,7 +201,7 @@ function renewRejectedCredentials({ config, middlewareStack }: S3Client): void {
   );
 }
 
-function createClient({ environment, pacer, ...init }: S3StoreInit, endpoint: string | null): S3Client {
+function createClient({ environment, ...init }: S3StoreInit, endpoint: string | null): S3Client {
   const accessKeyId = environment('AWS_ACCESS_KEY_ID');
   const secretAccessKey = environment('AWS_SECRET_ACCESS_KEY');
   const credentials =
@@ -287,34 +227,8 @@ function createClient({ environment, pacer, ...init }: S3StoreInit, endpoint: st
     ...chainOptions,
   });
   renewRejectedCredentials(client);
-  if (pacer !== undefined) {
-    // Runs innermost, after signing and inside the retry loop, so that each attempt gets a fresh body stream.
-    client.middlewareStack.add(
-      (next) => (args) => {
-        const request = args.request as { body?: unknown };
-        if (!(request.body instanceof Uint8Array) || request.body.byteLength === 0) return next(args);
-        const body = Readable.from(pacedChunks(request.body, pacer), { objectMode: false });
-        return next({ ...args, request: Object.assign(Object.create(Object.getPrototypeOf(request)), request, { body }) });
-      },
-      { step: 'deserialize', priority: 'low', name: 'quiltPace' },
-    );
-  }
   return client;
 }
-
-async function hashUnlessKnown(
-  path: string,
-  sha256: string | undefined,
-  signal: AbortSignal,
-): Promise<{ sizeBytes: number; sha256: string }> {
-  if (sha256 === undefined) return hashFile(path, signal);
-  return { sizeBytes: (await stat(path)).size, sha256 };
-}
-
-/** S3 names the missing resource in its response. A bare 404 for a listing comes from another kind of server. */
-const notS3Problem = (address: string): StoreProblem =>
-  storeFailure('wrong-endpoint', `${address}: the server does not implement the S3 API`, 'correct AWS_ENDPOINT_URL_S3')
-    .problems[0] as StoreProblem;
 
 async function checkWithDeadline(
   store: ArtifactStore,
@@ -336,8 +250,11 @@ async function checkWithDeadline(
  */
 async function check(store: ArtifactStore, signal: AbortSignal): Promise<readonly StoreProblem[]> {
   const listed = await store.list('', '', signal);
-  if (!listed.ok)
-    return listed.problems.map((problem) => (problem.cause === 'not-found' ? { ...problem, ...notS3Problem(store.address) } : problem));
+  // S3 names the missing resource in its response. A bare 404 for a listing comes from another kind of server.
+  if (!listed.ok && listed.problems[0]?.cause === 'not-found')
+    return storeFailure('wrong-endpoint', `${store.address}: the server does not implement the S3 API`, 'correct AWS_ENDPOINT_URL_S3')
+      .problems;
+  if (!listed.ok) return listed.problems;
   // The key is random because nodes probe concurrently, and instances of one image have the same process IDs.
   const key = `${PROBE_KEY}-${randomUUID()}`;
   const path = join(tmpdir(), key);

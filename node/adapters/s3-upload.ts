@@ -41,7 +41,6 @@ export interface UploadInit {
   readonly objectKey: string;
   readonly path: string;
   readonly uploadRequest: UploadRequest;
-  readonly concurrentParts: number;
   readonly signal: AbortSignal;
   readonly note: (note: string) => void;
 }
@@ -75,7 +74,8 @@ export async function uploadFile(init: UploadInit): Promise<{ resumedBytes: numb
     const upload = new Upload({
       client: tracker.client,
       partSize: uploadRequest.partBytes,
-      queueSize: init.concurrentParts,
+      // Each part in flight is held in memory.
+      queueSize: 1,
       leavePartsOnError: true,
       abortController,
       params: { Bucket: bucket, Key: objectKey, Body: body, Metadata: { [HASH_METADATA]: uploadRequest.sha256 } },

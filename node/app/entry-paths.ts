@@ -14,30 +14,21 @@ export const OUTPUT_COMMAND = '__output';
 /** The hidden command that renders the HTML report of a large run. */
 export const REPORT_COMMAND = '__report';
 
-export interface EntryPaths {
-  /** Run with process.execPath and a command. */
-  node: string;
-  /** Run with fork. */
-  worker: string;
-  /** The watchdog of a fault on a scout's host. */
-  watchdog: string;
-  /** Run as a worker thread. */
-  statistics: string;
-  /** Reads a media container. */
-  demuxer: string;
-  /** The folder of the built-in clip. */
-  clips: string;
-}
-
-export function entryPaths(moduleUrl: string = import.meta.url): EntryPaths {
-  const isSource = moduleUrl.endsWith('.ts');
+export function entryPaths(moduleUrl: string = import.meta.url) {
+  const pathOf = (source: string, built: string): string => fileURLToPath(new URL(moduleUrl.endsWith('.ts') ? source : built, moduleUrl));
   return {
-    node: fileURLToPath(new URL(isSource ? '../quilt-swarm.mjs' : './quilt-swarm.mjs', moduleUrl)),
-    worker: fileURLToPath(new URL(isSource ? '../runtime/worker/worker.ts' : './worker.mjs', moduleUrl)),
-    watchdog: fileURLToPath(new URL(isSource ? './faults/watchdog-main.ts' : './watchdog.mjs', moduleUrl)),
-    statistics: fileURLToPath(new URL(isSource ? './statistics-main.ts' : './statistics.mjs', moduleUrl)),
-    demuxer: fileURLToPath(new URL(isSource ? './media/demuxer-main.ts' : './demuxer.mjs', moduleUrl)),
-    clips: fileURLToPath(new URL(isSource ? './media/clips' : './clips', moduleUrl)),
+    /** Run with process.execPath and a command. */
+    node: pathOf('../quilt-swarm.mjs', './quilt-swarm.mjs'),
+    /** Run with fork. */
+    worker: pathOf('../runtime/worker/worker.ts', './worker.mjs'),
+    /** The watchdog of a fault on a scout's host. */
+    watchdog: pathOf('./faults/watchdog-main.ts', './watchdog.mjs'),
+    /** Run as a worker thread. */
+    statistics: pathOf('./statistics-main.ts', './statistics.mjs'),
+    /** Reads a media container. */
+    demuxer: pathOf('./media/demuxer-main.ts', './demuxer.mjs'),
+    /** The folder of the built-in clip. */
+    clips: pathOf('./media/clips', './clips'),
   };
 }
 

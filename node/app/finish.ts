@@ -153,3 +153,6 @@ export function nameValue(text: string, previous: Readonly<Record<string, string
   if (separatorIndex < 1) throw new InvalidArgumentError('Expected NAME=VALUE.');
   return { ...previous, [text.slice(0, separatorIndex)]: text.slice(separatorIndex + 1) };
 }
+
+/** Collects the values of a repeated option into a list. */
+export const repeated = (text: string, previous: readonly string[] = []): string[] => [...previous, text];

@@ -6,6 +6,7 @@ import { basename, dirname, isAbsolute, join, sep } from 'node:path';
 import { environmentVariable } from '../adapters/environment.ts';
 import { notedInputs } from '../adapters/whole-file.ts';
 import type { Problem } from '../base/errors.ts';
+import { orNull } from '../base/results.ts';
 import { RUN_FILES } from '../runtime/run-folder.ts';
 
 export interface OutputPath {
@@ -24,15 +25,6 @@ const FILE_VARIABLES = [
 ];
 /** Linux follows as many links. */
 const LINKS_MAX = 40;
-
-/** A path that cannot be examined cannot be opened either, and that error is reported when it is. */
-function orNull<T>(examine: () => T): T | null {
-  try {
-    return examine();
-  } catch {
-    return null;
-  }
-}
 
 /** Returns null for a device or a pipe, such as /dev/stdout, which outputs may share. A new file is identified by its folder and name. */
 function identityOf(path: string, links = 0): string | null {

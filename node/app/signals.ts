@@ -2,15 +2,14 @@
 // immediately; app/run/drive-run.ts defines their meaning for a run. A node that `run` started leaves when its standard input
 // closes, however `run` exited.
 
-import { monotonicNowMs, wallNowMs } from '../adapters/clock.ts';
 import { err } from '../adapters/terminal.ts';
 import { isHangupIgnored } from '../base/programs/hangup.ts';
 import type { Departure } from '../core/events.ts';
 import type { NodeProcess } from '../runtime/node-contract.ts';
-import { createRuntimeClock } from '../runtime/runtime-clock.ts';
 import type { ComposedNode } from './compose/compose-node.ts';
 import { finish } from './finish.ts';
 import { showSummary } from './run-report.ts';
+import { systemClock } from './system-clock.ts';
 
 const SIGNAL_NAMES = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
@@ -22,8 +21,7 @@ const DUPLICATE_MS = { SIGINT: 100, SIGTERM: 1000 } as const;
 
 /** A busy process runs its timers before it reads pending signals, so the event loop gets one more turn. */
 function afterDuplicates(name: keyof typeof DUPLICATE_MS, action: () => void): void {
-  const clock = createRuntimeClock(monotonicNowMs, wallNowMs);
-  clock.after(DUPLICATE_MS[name], () => void clock.turn().then(action));
+  systemClock.after(DUPLICATE_MS[name], () => void systemClock.turn().then(action));
 }
 
 /**

@@ -4,17 +4,14 @@
 import { homedir } from 'node:os';
 import { isAbsolute, join } from 'node:path';
 import { environmentVariable } from '../adapters/environment.ts';
+import { orNull } from '../base/results.ts';
 
 /** Returns null for a user without a home folder, such as a bare UID in a container. */
 export function stateFolder(): string | null {
   const state = environmentVariable('XDG_STATE_HOME');
   // The specification says to ignore relative paths.
   if (state !== undefined && isAbsolute(state)) return join(state, 'quilt-swarm');
-  try {
-    return join(homedir(), '.local', 'state', 'quilt-swarm');
-  } catch {
-    return null;
-  }
+  return orNull(() => join(homedir(), '.local', 'state', 'quilt-swarm'));
 }
 
 /** The state of a scout's host. Root's does not depend on a home folder, because a service has none and sudo may keep another user's. */

@@ -4,7 +4,7 @@
 
 import { isUtf8 } from 'node:buffer';
 import { type ByteSource, bufferOf, CHUNK_BYTES, chunksOf } from './byte-source.ts';
-import { fail, ok, type Result } from './errors.ts';
+import { fail, ok, type Result, tryOr } from './errors.ts';
 
 export interface DecodedText {
   readonly text: string;
@@ -38,14 +38,7 @@ const DOS_LETTERS =
   '└┴┬├─┼ãÃ╚╔╩╦╠═╬¤ðÐÊËÈıÍÎÏ┘┌█▄¦Ì▀ÓßÔÒõÕµþÞÚÛÙýÝ¯´\u00ad±‗¾¶§÷¸°¨·¹³²■\u00a0';
 const isDos = (label: string): boolean => /^(ibm|cp)?-?850$/i.test(label);
 
-export const isEncoding = (label: string): boolean => {
-  if (isDos(label)) return true;
-  try {
-    return new TextDecoder(label).encoding !== '';
-  } catch {
-    return false;
-  }
-};
+export const isEncoding = (label: string): boolean => isDos(label) || tryOr(false, () => new TextDecoder(label).encoding !== '');
 
 export function detectBinaryFormat(bytes: ByteSource): string | null {
   const start = String.fromCharCode(...bytes.subarray(0, 16));

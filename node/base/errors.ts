@@ -81,3 +81,15 @@ const EXIT_DESCRIPTIONS: Readonly<Record<ExitName, string>> = {
 /** A short description of an exit code. A stored run of a later release may have a name that is not known here. */
 export const describeExit = (exit: ExitName): string => EXIT_DESCRIPTIONS[exit] ?? exit;
 export type ExitCode = (typeof EXIT)[ExitName];
+
+/** Returns the message of a thrown value. */
+export const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
+
+/** Returns `fallback` if `attempt` throws. For reads whose failure is an answer, such as of a process that may have exited. */
+export function tryOr<Value>(fallback: Value, attempt: () => Value): Value {
+  try {
+    return attempt();
+  } catch {
+    return fallback;
+  }
+}

@@ -17,7 +17,7 @@ export function parseJsonPath(text: string): JsonPath | undefined {
     STEP.lastIndex = from;
     const match = STEP.exec(text);
     if (match === null) return undefined;
-    if (from > 0 && match[1] !== undefined && text[from] !== '.' && from !== 0) return undefined;
+    if (from > 0 && match[1] !== undefined && text[from] !== '.') return undefined;
     if (match[2] !== undefined) path.push(Number(match[2]));
     else path.push(match[1] ?? (match[3] ?? (match[4] as string)).replace(/\\(.)/g, '$1'));
     from = STEP.lastIndex;

@@ -1,7 +1,8 @@
-// The table of CLI commands. Each is a file in node/cli/commands/ that is loaded on demand, to keep startup fast.
-// `completion` is not listed because it reads this table; main.ts adds it.
+// The table of CLI commands, and their groups in the help. Each is a file in node/cli/commands/ that is loaded on demand,
+// to keep startup fast. `completion` is not listed because it reads this table; main.ts adds it.
 
 import type { Command } from 'commander';
+import { runCommand } from '../app/finish.ts';
 
 export interface CommandEntry {
   readonly about: string;
@@ -9,11 +10,15 @@ export interface CommandEntry {
 }
 
 export interface CommandModule {
-  /** Resolves to the exit code. */
-  readonly run: (argv: readonly string[]) => Promise<number>;
+  /** Replaces the default of `runCommandModule`, for a command that must see its arguments first. */
+  readonly run?: (argv: readonly string[]) => Promise<number>;
   /** Returns the command's definition without running it. */
   readonly command: () => Command;
 }
+
+/** Resolves to the exit code. */
+export const runCommandModule = ({ run, command }: CommandModule, argv: readonly string[]): Promise<number> =>
+  run?.(argv) ?? runCommand(command(), argv);
 
 export const commandTable: Readonly<Record<string, CommandEntry>> = {
   run: { about: 'run a load test on this machine', load: () => import('./commands/run.ts') },
@@ -46,3 +51,24 @@ export const commandTable: Readonly<Record<string, CommandEntry>> = {
   prices: { about: 'show cloud instance prices and their age', load: () => import('./commands/prices.ts') },
   doctor: { about: 'check this machine for missing programs and limits', load: () => import('./commands/doctor.ts') },
 };
+
+/** Groups the commands by task, for the top-level --help. */
+const COMMAND_GROUPS: Readonly<Record<string, readonly string[]>> = {
+  'Getting started:': ['demo', 'run', 'new', 'target', 'doctor'],
+  'Prepare a test:': ['validate', 'plan'],
+  'Watch and control a run:': ['console', 'status', 'logs', 'scale', 'stop'],
+  'Analyze performance:': ['report', 'examples', 'compare', 'baseline', 'trend', 'size'],
+  'Run on many machines:': ['seed', 'join', 'bundle', 'launch', 'reap', 'prices'],
+  'Monitor hosts and inject faults:': ['scout', 'agent', 'hosts', 'break', 'heal'],
+};
+
+export const OTHER_COMMANDS_HEADING = 'Other commands:';
+
+/** Returns the heading of each command, in the order of the help. */
+export function commandHeadings(names: readonly string[]): Map<string, string> {
+  const headings = new Map<string, string>();
+  for (const [heading, members] of Object.entries(COMMAND_GROUPS))
+    for (const name of members) if (names.includes(name)) headings.set(name, heading);
+  for (const name of names) if (!headings.has(name)) headings.set(name, OTHER_COMMANDS_HEADING);
+  return headings;
+}

@@ -153,17 +153,8 @@ function fish(commandSpecs: readonly CommandSpec[]): string {
   return `# fish completion of quilt-swarm, made by: quilt-swarm completion fish\ncomplete -c quilt-swarm -f\n${lines.join('\n')}\n`;
 }
 
-const scripts = { bash, zsh, fish } as const;
-export type Shell = keyof typeof scripts;
+const GENERATORS = { bash, zsh, fish } as const;
+export type Shell = keyof typeof GENERATORS;
+export const SHELLS = Object.keys(GENERATORS) as Shell[];
 
-const generatorFor =
-  (write: (commandSpecs: readonly CommandSpec[]) => string) =>
-  (commands: readonly Command[]): string =>
-    write(commands.map(specOf));
-
-/** Script generators by shell. */
-export const completionScripts: Readonly<Record<Shell, (commands: readonly Command[]) => string>> = {
-  bash: generatorFor(bash),
-  zsh: generatorFor(zsh),
-  fish: generatorFor(fish),
-};
+export const completionScript = (shell: Shell, commands: readonly Command[]): string => GENERATORS[shell](commands.map(specOf));

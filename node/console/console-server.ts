@@ -66,8 +66,6 @@ export interface RunningConsole {
   readonly shareWarning: string | null;
   /** Returns an API token for the Authorization: Bearer header. */
   token(role: ConsoleRole): string;
-  /** Switches to watching another run. */
-  restart(): void;
   /** Sends the final state to all viewers. */
   finish(): Promise<void>;
   close(): Promise<void>;
@@ -194,7 +192,6 @@ export async function startConsole(options: ConsoleOptions): Promise<Result<Runn
     shareLink: () => `${origin}/login#${sessions.code('reader')}`,
     shareWarning: loopbackWarning(origin),
     token: (role) => sessions.token(role),
-    restart: () => feed.restart(),
     finish: () => feed.finish(),
     async close() {
       feed.close();

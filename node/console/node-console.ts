@@ -3,8 +3,7 @@
 // The listen rules are those of `quilt-swarm console`: a free loopback port by default, and TLS elsewhere.
 
 import { localTarget } from '../app/control/control-client.ts';
-import { type ConsoleFlags, listenFlags, type NodeConsoleInit } from '../app/options/console-flags.ts';
-import { tlsOf } from '../app/options/console-listen.ts';
+import { type ConsoleFlags, listenFlags, type NodeConsoleInit, tlsOf } from '../app/options/console-flags.ts';
 import type { RunningConsole } from './console-server.ts';
 
 /** Returns a function that closes the console after the node exits. A port that is in use only causes a warning. */

@@ -249,7 +249,7 @@ function admit(state: NodeState, effects: Effects, peer: NodeId): boolean {
   return false;
 }
 
-function onHave(state: NodeState, effects: Effects, from: NodeId, message: Extract<Message, { type: 'have' }>): void {
+export function onHave(state: NodeState, effects: Effects, from: NodeId, message: Extract<Message, { type: 'have' }>): void {
   if (!admit(state, effects, from)) return;
   const sync = ensurePeerSync(state, from);
   sync.lastReceivedMs = state.nowMs;
@@ -279,7 +279,7 @@ function onHave(state: NodeState, effects: Effects, from: NodeId, message: Extra
   if (sync.unannounced.size > 0) announce(state, effects, from, sync, false);
 }
 
-function onWant(state: NodeState, effects: Effects, from: NodeId, message: Extract<Message, { type: 'want' }>): void {
+export function onWant(state: NodeState, effects: Effects, from: NodeId, message: Extract<Message, { type: 'want' }>): void {
   // A request for specific authors is served without making the sender a peer, because every node may send one to the
   // coordinator.
   const sync = message.full && admit(state, effects, from) ? ensurePeerSync(state, from) : state.sync.peers.get(from);
@@ -291,23 +291,10 @@ function onWant(state: NodeState, effects: Effects, from: NodeId, message: Extra
   const entries: Entry[] = [];
   for (const [author, after] of Object.entries(message.after)) {
     const held = state.log.authors.get(author) ?? [];
-    for (let index = Math.max(0, after); index < held.length && entries.length < CORE_LIMITS.entriesPerMessageMax; index++) {
-      const entry = held[index];
-      if (entry !== undefined) entries.push(entry);
-    }
+    const first = Math.max(0, after);
+    entries.push(...held.slice(first, first + CORE_LIMITS.entriesPerMessageMax - entries.length));
   }
   if (entries.length > 0) effects.send.push({ to: from, message: { type: 'entries', entries } });
-}
-
-/** Handles `have` and `want`. `entries` is handled by receiveEntries, followed by `requestMore`. */
-export function onSyncMessage(
-  state: NodeState,
-  effects: Effects,
-  from: NodeId,
-  message: Extract<Message, { type: 'have' | 'want' }>,
-): void {
-  if (message.type === 'have') onHave(state, effects, from, message);
-  else onWant(state, effects, from, message);
 }
 
 /**

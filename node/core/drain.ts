@@ -7,7 +7,7 @@ import { needsReplacement } from './committee.ts';
 import type { Effects } from './events.ts';
 import { departedNodes, resign } from './leader.ts';
 import type { NodeId } from './messages.ts';
-import { meetingsOf, stopShards } from './owned-shards.ts';
+import { meetingsOf, runningShards, stopShards } from './owned-shards.ts';
 import { appendOwnProgress } from './progress/checkpoints.ts';
 import { isTeardownDue, isTeardownMeasured, provisionedMeetings, setupTick } from './provisioning.ts';
 import { type NodeState, operatorCommandsOf } from './state.ts';
@@ -31,10 +31,9 @@ function exitOfDeparture({ departure }: NodeState): NodeState['pendingExit'] {
 
 /** Stops all running shards, gracefully unless the operator said otherwise. */
 export function stopLoad(state: NodeState, effects: Effects, reason: string): void {
-  const { owner, plan, chain } = state;
+  const { plan, chain } = state;
   const graceMs = operatorCommandsOf(state, chain.manifest?.runId ?? '').stop === 'now' ? 0 : (plan?.gracefulStopMs ?? 0);
-  const running = [...owner.owned.values()].filter((shard) => shard.stage === 'running');
-  stopShards(state, effects, running, graceMs, reason);
+  stopShards(state, effects, runningShards(state), graceMs, reason);
 }
 
 /** Performs one step of draining. Repeated until owner.ts can append `done`, at the next window. */
@@ -88,13 +87,8 @@ function isHandedOver(state: NodeState): boolean {
 export function leaveSwarm(state: NodeState, effects: Effects): void {
   const { owner } = state;
   const reason = state.departure?.reason ?? 'this node is leaving';
-  stopShards(
-    state,
-    effects,
-    [...owner.owned.values()].filter((shard) => shard.stage === 'running'),
-    Math.min(state.plan?.gracefulStopMs ?? 0, state.departure?.graceMsMax ?? Number.POSITIVE_INFINITY),
-    reason,
-  );
+  const graceMs = Math.min(state.plan?.gracefulStopMs ?? 0, state.departure?.graceMsMax ?? Number.POSITIVE_INFINITY);
+  stopShards(state, effects, runningShards(state), graceMs, reason);
   if (isBusy(state)) return;
   if (state.leave === 'requested') {
     const claims = [...owner.owned.values()].filter((shard) => shard.stage !== 'finished').map((shard) => shard.claim);

@@ -10,7 +10,7 @@ import type { Effects } from './events.ts';
 import { comparePositions } from './facts.ts';
 import { becomeLeader, isLeading, leaderLeaseMs } from './leader.ts';
 import { hasVotes } from './leadership.ts';
-import { entryAt, heldSeq } from './log.ts';
+import { entryAt } from './log.ts';
 import type { ChainPosition, Entry, Message, NodeId, VoteRequest } from './messages.ts';
 import { hasQuorum, isSoleVoter } from './quorum.ts';
 import type { ElectionState, NodeState } from './state.ts';
@@ -143,11 +143,7 @@ export function onVoteRequest(state: NodeState, effects: Effects, from: NodeId, 
   if (!campaign.pre && granted) {
     const entry = vote(state, effects, campaign.term, from);
     // The candidate may lack the entries that precede the vote, so send the last few with it.
-    const tail: Entry[] = [];
-    for (let seq = Math.max(1, entry.seq - 2); seq <= heldSeq(state.log, entry.author); seq++) {
-      const ownEntry = entryAt(state.log, entry.author, seq);
-      if (ownEntry !== undefined) tail.push(ownEntry);
-    }
+    const tail = state.log.authors.get(entry.author)?.slice(-3) ?? [];
     sendEntries(effects, from, tail);
     state.election.promisedUntilMs = Math.max(state.election.promisedUntilMs, state.nowMs + state.config.timing.leaseMs);
     state.election.promisedTerm = campaign.term;

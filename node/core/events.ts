@@ -29,88 +29,77 @@ export interface HeldWindows {
   readonly handedOverTo: NodeId | null;
 }
 
-export type NodeEvent =
+export type NodeEvent = UntimedEvent & { readonly nowMs: number };
+
+type UntimedEvent =
   /** Sent by the runtime at least every 50 ms, and by NodeState.wakeAtMs where possible. */
-  | { readonly type: 'tick'; readonly nowMs: number }
+  | { readonly type: 'tick' }
   /** The addresses at which other nodes should dial this one, best first. */
-  | { readonly type: 'addresses-changed'; readonly nowMs: number; readonly addresses: readonly string[] }
+  | { readonly type: 'addresses-changed'; readonly addresses: readonly string[] }
   /** A dial found no direct path to the peer. A slow handshake is not such a failure. */
-  | { readonly type: 'peer-unreachable'; readonly nowMs: number; readonly peer: NodeId }
+  | { readonly type: 'peer-unreachable'; readonly peer: NodeId }
   /** Repeated when the best connection to the peer changes between relayed and direct. */
-  | { readonly type: 'peer-up'; readonly nowMs: number; readonly peer: NodeId; readonly isRelayed?: boolean }
-  | { readonly type: 'peer-down'; readonly nowMs: number; readonly peer: NodeId }
+  | { readonly type: 'peer-up'; readonly peer: NodeId; readonly isRelayed?: boolean }
+  | { readonly type: 'peer-down'; readonly peer: NodeId }
   /** The runtime has already decoded and verified the entries in gossip and messages, and counted the invalid ones. */
-  | { readonly type: 'gossip'; readonly nowMs: number; readonly from: NodeId; readonly gossip: Gossip }
-  | { readonly type: 'message'; readonly nowMs: number; readonly from: NodeId; readonly message: Message }
+  | { readonly type: 'gossip'; readonly from: NodeId; readonly gossip: Gossip }
+  | { readonly type: 'message'; readonly from: NodeId; readonly message: Message }
   /** The node's process has exited. Only its parent process can know this; a closed connection does not prove it. */
-  | { readonly type: 'node-exited'; readonly nowMs: number; readonly node: NodeId }
+  | { readonly type: 'node-exited'; readonly node: NodeId }
   /** Response to 'load-plan': the scenario bundle was fetched, verified and expanded. */
-  | { readonly type: 'plan-loaded'; readonly nowMs: number; readonly plan: Plan }
-  | { readonly type: 'plan-failed'; readonly nowMs: number; readonly message: string }
+  | { readonly type: 'plan-loaded'; readonly plan: Plan }
+  | { readonly type: 'plan-failed'; readonly message: string }
   /** Follows 'plan-loaded', once the node has started its workers and looked for the programs and targets of the plan. */
-  | { readonly type: 'preflight-finished'; readonly nowMs: number; readonly troubles: readonly Trouble[] }
+  | { readonly type: 'preflight-finished'; readonly troubles: readonly Trouble[] }
   /** A later trouble, such as the death of a worker. */
-  | { readonly type: 'incident'; readonly nowMs: number; readonly message: string }
+  | { readonly type: 'incident'; readonly message: string }
   /** Response to 'run-hook'. `data` is the encrypted result of a setup, which the core does not interpret. */
-  | { readonly type: 'hook-finished'; readonly nowMs: number; readonly hook: Hook; readonly data: string; readonly problem: string | null }
+  | { readonly type: 'hook-finished'; readonly hook: Hook; readonly data: string; readonly problem: string | null }
   /** Responses to 'provision'. */
-  | { readonly type: 'meetings-provisioned'; readonly nowMs: number; readonly claim: Claim; readonly facts: readonly MeetingFacts[] }
+  | { readonly type: 'meetings-provisioned'; readonly claim: Claim; readonly facts: readonly MeetingFacts[] }
   | {
       readonly type: 'provision-failed';
-      readonly nowMs: number;
       readonly claim: Claim;
       readonly message: string;
       /** Meetings that the target created nevertheless, and that could not be torn down. */
       readonly incomplete?: readonly number[];
     }
   /** Response to 'prepare': the workers are up and can run every endpoint type of these claims, unless `problem` is set. */
-  | { readonly type: 'prepared'; readonly nowMs: number; readonly claims: readonly Claim[]; readonly problem: string | null }
+  | { readonly type: 'prepared'; readonly claims: readonly Claim[]; readonly problem: string | null }
   /**
    * The load of these claims has stopped: on request, on lease expiry, or because all their endpoints are done (`finished`).
    * `isComplete` adds that none of them gave up, so that nothing remains to be measured.
    */
-  | {
-      readonly type: 'load-stopped';
-      readonly nowMs: number;
-      readonly claims: readonly Claim[];
-      readonly finished: boolean;
-      readonly isComplete?: boolean;
-    }
-  | {
-      readonly type: 'torn-down';
-      readonly nowMs: number;
-      readonly claim: Claim;
-      readonly meetings: readonly number[];
-      readonly failures: number;
-    }
+  | { readonly type: 'load-stopped'; readonly claims: readonly Claim[]; readonly finished: boolean; readonly isComplete?: boolean }
+  | { readonly type: 'torn-down'; readonly claim: Claim; readonly meetings: readonly number[]; readonly failures: number }
   /** The workers' progress. The final checkpoints precede the 'load-stopped' of a node's last claim. */
-  | { readonly type: 'checkpointed'; readonly nowMs: number; readonly checkpoints: readonly ClaimCheckpoint[] }
+  | { readonly type: 'checkpointed'; readonly checkpoints: readonly ClaimCheckpoint[] }
   /** A window was closed and written to the spool. */
-  | { readonly type: 'window-closed'; readonly nowMs: number; readonly window: WindowFrame }
+  | { readonly type: 'window-closed'; readonly window: WindowFrame }
   /** The first such event after startup describes the batch log found on disk. */
-  | ({ readonly type: 'windows-held'; readonly nowMs: number } & HeldWindows)
+  | ({ readonly type: 'windows-held' } & HeldWindows)
   /** Coordinator `by` has acknowledged this node's windows up to `upTo`. */
-  | { readonly type: 'windows-confirmed'; readonly nowMs: number; readonly by: NodeId; readonly upTo: number }
+  | { readonly type: 'windows-confirmed'; readonly by: NodeId; readonly upTo: number }
   /** An operator command, from the local control socket or forwarded by a peer. */
-  | { readonly type: 'order'; readonly nowMs: number; readonly order: SignedCommand }
+  | { readonly type: 'order'; readonly order: SignedCommand }
   /** A fault report from this node, to be appended to the log. */
-  | { readonly type: 'word'; readonly nowMs: number; readonly word: unknown }
+  | { readonly type: 'word'; readonly word: unknown }
   /** A precondition that delays the start of load, in addition to claims and meetings. Null clears it. */
-  | { readonly type: 'hold'; readonly nowMs: number; readonly why: string | null }
+  | { readonly type: 'hold'; readonly why: string | null }
   /** Whether this node has injected a fault that is not yet healed. */
-  | { readonly type: 'breaking'; readonly nowMs: number; readonly hasActiveFault: boolean }
+  | { readonly type: 'breaking'; readonly hasActiveFault: boolean }
   /** Whether a scout is still healing a fault, which suspends the deadlines of the drain. */
-  | { readonly type: 'healing'; readonly nowMs: number; readonly isAwaitingHealing: boolean }
+  | { readonly type: 'healing'; readonly isAwaitingHealing: boolean }
   /** Coordinator only: the merged statistics crossed a threshold with abortOnFail, or the scenario requested an abort. */
-  | { readonly type: 'abort-wanted'; readonly nowMs: number; readonly reason: EndReason; readonly message: string }
+  | { readonly type: 'abort-wanted'; readonly reason: EndReason; readonly message: string }
   /** Coordinator only: the result of the 'evaluate' effect. */
-  | { readonly type: 'evaluated'; readonly nowMs: number; readonly exit: ExitName; readonly message: string }
-  | { readonly type: 'signal'; readonly nowMs: number; readonly mode: SignalMode; readonly why?: Departure }
+  | { readonly type: 'evaluated'; readonly exit: ExitName; readonly message: string }
+  | { readonly type: 'signal'; readonly mode: SignalMode; readonly why?: Departure }
   /** A write has failed, but local entries and windows can still be stored for long enough to hand over. */
-  | { readonly type: 'storage-degraded'; readonly nowMs: number; readonly message: string }
+  | { readonly type: 'storage-degraded'; readonly message: string }
   /** Local entries or windows cannot be stored, so the node must not send anything more. */
-  | { readonly type: 'storage-failed'; readonly nowMs: number; readonly message: string }
-  | { readonly type: 'clock-jumped'; readonly nowMs: number; readonly byMs: number };
+  | { readonly type: 'storage-failed'; readonly message: string }
+  | { readonly type: 'clock-jumped'; readonly byMs: number };
 
 export type StartEffect =
   /** Find the bundle locally or fetch it from these peers, and verify both hashes. Responds with 'plan-loaded' or 'plan-failed'. */

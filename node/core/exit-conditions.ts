@@ -99,33 +99,23 @@ function checkLocalLimits(state: NodeState): void {
   if (chain.phase === 'forming') {
     // The coordinator times out on its own clock, which may have started up to formMsMax later.
     if (nowMs - state.bootedMs > formMsMax * (isolatedMs > graceMs ? 1 : 2) + graceMs) {
-      scheduleExit(
-        state,
-        'capacityNeverReached',
-        `the swarm never formed${isolatedMs > graceMs ? ': no coordinator was reached' : ''}`,
-        nowMs,
-      );
+      const cause = isolatedMs > graceMs ? ': no coordinator was reached' : '';
+      scheduleExit(state, 'capacityNeverReached', `the swarm never formed${cause}`, nowMs);
     }
     return;
   }
-  if (isolatedMs > (config.isolatedMsMax ?? graceMs)) {
-    const exit = chain.endReason === null ? 'quorumLost' : EXIT_OF_REASON[chain.endReason];
-    scheduleExit(
-      state,
-      exit === 'pass' ? 'quorumLost' : exit,
-      `no coordinator with a majority for ${Math.round(isolatedMs / 1000)} s`,
-      nowMs,
-    );
-  }
+  // A run that no coordinator has finalized cannot pass.
+  const exitOfReason = EXIT_OF_REASON[chain.endReason ?? 'quorum-lost'];
+  const unsealedExit = exitOfReason === 'pass' ? 'quorumLost' : exitOfReason;
+  if (isolatedMs > (config.isolatedMsMax ?? graceMs))
+    scheduleExit(state, unsealedExit, `no coordinator with a majority for ${Math.round(isolatedMs / 1000)} s`, nowMs);
   if (overtimeMs > 0) scheduleExit(state, 'budgetReached', WALL_LIMIT_MESSAGE, nowMs);
   // A scout does not have the plan, so it does not know how long a drain may take.
   if (config.role === 'scout') return;
   if (lostTerm(state, hardLimitMs(state)) !== null)
     scheduleExit(state, 'quorumLost', 'the coordinator was lost, and no successor finalized the run', nowMs);
-  if (chain.phase === 'draining' && nowMs - state.drainingSinceMs > hardLimitMs(state)) {
-    const exit = EXIT_OF_REASON[chain.endReason ?? 'quorum-lost'];
-    scheduleExit(state, exit === 'pass' ? 'quorumLost' : exit, 'the load ended, but no coordinator finalized the run', nowMs);
-  }
+  if (chain.phase === 'draining' && nowMs - state.drainingSinceMs > hardLimitMs(state))
+    scheduleExit(state, unsealedExit, 'the load ended, but no coordinator finalized the run', nowMs);
 }
 
 /**

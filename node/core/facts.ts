@@ -19,87 +19,58 @@ import { applyTrouble, detectCrash, type NodeTroubles } from './trouble/trouble-
 /** Entries that record a coordinator's decisions. Only those on the effective chain count. */
 export type DecisionEntry = EntryOf<'roster'> | EntryOf<'down'> | EntryOf<'move'> | EntryOf<'committee'> | EntryOf<'phase'>;
 
-export interface LogFacts {
-  readonly hellos: Map<NodeId, EntryOf<'hello'>>;
+export const createLogFacts = () => ({
+  hellos: new Map<NodeId, EntryOf<'hello'>>(),
   /** The addresses of nodes that have changed them since their last `hello`. */
-  readonly changedAddresses: Map<NodeId, readonly string[]>;
+  changedAddresses: new Map<NodeId, readonly string[]>(),
   /** Each author's last `redundancy` entry. Only those of coordinators count. */
-  readonly redundancy: Map<NodeId, EntryBodies['redundancy']>;
+  redundancy: new Map<NodeId, EntryBodies['redundancy']>(),
   /** Each voter's first vote, by term and voter. */
-  readonly votes: Map<number, Map<NodeId, { candidate: NodeId; seq: number }>>;
+  votes: new Map<number, Map<NodeId, { candidate: NodeId; seq: number }>>(),
   /** `lead` entries by term. There is one per term unless a node is faulty. */
-  readonly leads: Map<number, EntryOf<'lead'>[]>;
-  readonly decisions: Map<string, DecisionEntry>;
+  leads: new Map<number, EntryOf<'lead'>[]>(),
+  decisions: new Map<string, DecisionEntry>(),
   /** Last decision of one author in one term, by `${term}/${author}`. */
-  readonly decisionLast: Map<string, DecisionEntry>;
+  decisionLast: new Map<string, DecisionEntry>(),
   /** The furthest position that each voter has accepted. */
-  readonly accepted: Map<NodeId, ChainPosition>;
+  accepted: new Map<NodeId, ChainPosition>(),
   /** `accept` entries, by joint committee decision and voter. */
-  readonly acceptances: Map<string, Map<NodeId, Entry>>;
+  acceptances: new Map<string, Map<NodeId, Entry>>(),
   /** The latest term that each former coordinator has returned from. */
-  readonly returned: Map<NodeId, number>;
+  returned: new Map<NodeId, number>(),
   /** Authors of claims, by `${shard}.${epoch}`. */
-  readonly claims: Map<string, Set<NodeId>>;
+  claims: new Map<string, Set<NodeId>>(),
   /** Released claims, as `${shard}.${epoch}/${author}`. */
-  readonly releases: Set<string>;
+  releases: new Set<string>(),
   /** Yielded claims in the same form, with the sequence number of their entry. */
-  readonly yields: Map<string, number>;
+  yields: new Map<string, number>(),
   /** Completed claims, in the same form. */
-  readonly completions: Set<string>;
+  completions: new Set<string>(),
   /** The progress of claims, by the same key. */
-  readonly claimRecords: Map<string, ClaimRecord>;
+  claimRecords: new Map<string, ClaimRecord>(),
   /** All `meeting` entries, in any order. The chain determines which authors count (provisioning.ts). */
-  readonly meetings: EntryOf<'meeting'>[];
+  meetings: [] as EntryOf<'meeting'>[],
   /** All `setup` entries, likewise. */
-  readonly setups: EntryOf<'setup'>[];
+  setups: [] as EntryOf<'setup'>[],
   /** Readiness by author and decision key: a problem, or null if ready. */
-  readonly ready: Map<NodeId, Map<string, EntryBodies['ready']['problem']>>;
-  readonly done: Map<NodeId, EntryBodies['done']>;
+  ready: new Map<NodeId, Map<string, EntryBodies['ready']['problem']>>(),
+  done: new Map<NodeId, EntryBodies['done']>(),
   /** Commands with a valid operator signature, in (lamport, author, seq) order. */
-  readonly commands: { entry: EntryOf<'manifest' | 'stop' | 'scale' | 'fault'>; signed: SignedCommand }[];
+  commands: [] as { entry: EntryOf<'manifest' | 'stop' | 'scale' | 'fault'>; signed: SignedCommand }[],
   /** Fault reports from nodes, in any order. The fault scheduler determines which authors count. */
-  readonly faultReports: EntryOf<'fault'>[];
+  faultReports: [] as EntryOf<'fault'>[],
   /** Nodes that released their claims in order to leave. */
-  readonly leaving: Set<NodeId>;
-  readonly byes: Set<NodeId>;
+  leaving: new Set<NodeId>(),
+  byes: new Set<NodeId>(),
   /** Healthy nodes are absent. */
-  readonly troubles: Map<NodeId, NodeTroubles>;
+  troubles: new Map<NodeId, NodeTroubles>(),
   /** Incremented by any entry that can change membership, coordinator, chain or commands. Used to invalidate caches. */
-  version: number;
-  /** Incremented only by entries that can change the coordinator or chain, so that a join does not rebuild the chain. */
-  chainVersion: number;
-  ignored: number;
-}
-
-export const createLogFacts = (): LogFacts => ({
-  hellos: new Map(),
-  changedAddresses: new Map(),
-  redundancy: new Map(),
-  votes: new Map(),
-  leads: new Map(),
-  decisions: new Map(),
-  decisionLast: new Map(),
-  accepted: new Map(),
-  acceptances: new Map(),
-  returned: new Map(),
-  claims: new Map(),
-  releases: new Set(),
-  yields: new Map(),
-  completions: new Set(),
-  claimRecords: new Map(),
-  meetings: [],
-  setups: [],
-  ready: new Map(),
-  done: new Map(),
-  commands: [],
-  faultReports: [],
-  leaving: new Set(),
-  byes: new Set(),
-  troubles: new Map(),
   version: 0,
+  /** Incremented only by entries that can change the coordinator or chain, so that a join does not rebuild the chain. */
   chainVersion: 0,
   ignored: 0,
 });
+export type LogFacts = ReturnType<typeof createLogFacts>;
 
 export const refKey = (ref: DecisionRef): string => `${ref.author}/${ref.seq}`;
 export const refOf = (entry: Entry): DecisionRef => ({ author: entry.author, seq: entry.seq });
@@ -207,9 +178,7 @@ export function applyEntry(facts: LogFacts, entry: Entry, verifyCommand: (comman
     case 'claim':
       for (const claim of entry.body.claims) {
         const key = claimKey(claim.shard, claim.epoch);
-        const owners = facts.claims.get(key);
-        if (owners === undefined) facts.claims.set(key, new Set([entry.author]));
-        else owners.add(entry.author);
+        facts.claims.set(key, (facts.claims.get(key) ?? new Set<NodeId>()).add(entry.author));
       }
       return applyToRecords(facts.claimRecords, entry);
     case 'progress':

@@ -14,7 +14,7 @@ import type { Effects } from './events.ts';
 import { refKey } from './facts.ts';
 import { applicants, formingBlocker } from './forming.ts';
 import { declareDown, isActingLeader, isResponsive, noteAdmitted } from './leader.ts';
-import type { EndReason, NodeId, Phase } from './messages.ts';
+import type { EndReason, EntryBodies, NodeId, Phase } from './messages.ts';
 import { lastOwnershipDecision } from './owned-shards.ts';
 import { drainMsMax, isSetUp, isTeardownDue, provisionedMeetings, setupProblem, teardownWaitMs } from './provisioning.ts';
 import { assessBeforeStart } from './reachability/redundancy.ts';
@@ -68,6 +68,12 @@ function endRun(state: NodeState, effects: Effects, leader: LeaderState, reason:
   decidePhase(state, effects, leader, 'draining', swarmNow(state), reason, message, null);
 }
 
+function admit(state: NodeState, effects: Effects, leader: LeaderState, roster: Omit<EntryBodies['roster'], 'term' | 'previous'>): void {
+  append(state, effects, 'roster', { term: leader.term, previous: state.chain.tip, ...roster });
+  const nodes = roster.add.map(({ node }) => node);
+  noteAdmitted(state, leader, nodes);
+}
+
 function advanceForming(state: NodeState, effects: Effects, leader: LeaderState): void {
   const submitted = firstManifest(state);
   if (submitted !== null && operatorCommandsOf(state, submitted.manifest.runId).stop !== 'no') {
@@ -76,21 +82,8 @@ function advanceForming(state: NodeState, effects: Effects, leader: LeaderState)
   const members = applicants(state);
   const obstacle = formingBlocker(state, leader, members);
   // An observer leaves the roster to its successor, which then has no earlier leases to wait for.
-  if (obstacle === null && submitted !== null && !isHandingOver(state, leader)) {
-    append(state, effects, 'roster', {
-      term: leader.term,
-      previous: state.chain.tip,
-      manifest: submitted.ref,
-      add: members,
-      movableFromMs: 0,
-    });
-    noteAdmitted(
-      state,
-      leader,
-      members.map((member) => member.node),
-    );
-    return;
-  }
+  if (obstacle === null && submitted !== null && !isHandingOver(state, leader))
+    return admit(state, effects, leader, { manifest: submitted.ref, add: members, movableFromMs: 0 });
   const message = submitted === null ? 'no scenario was submitted' : obstacle;
   if (message === null || state.nowMs - state.bootedMs <= state.config.timing.formMsMax) return;
   decidePhase(state, effects, leader, 'sealed', swarmNow(state), 'capacity-never-reached', message, 'capacityNeverReached');
@@ -154,10 +147,16 @@ function startRun(state: NodeState, effects: Effects, leader: LeaderState, leadM
   decidePhase(state, effects, leader, 'running', t0SwarmMs, null, message, null);
 }
 
-/** A node whose workers hang at startup never finishes its preflight, and therefore reports no trouble itself. */
+/** A node whose workers hang at startup never finishes its preflight. Its latest incident may name the group that hangs. */
 function checkingSuffix(state: NodeState, { checking }: LeaderState): string {
-  const names = usableLoadNodes(state).flatMap((node) => (checking.has(node) ? nodeName(state, node) : []));
-  return names.length === 0 ? '' : `: ${nodeList(names)} did not finish loading the scenario and starting workers`;
+  const nodes = usableLoadNodes(state).filter((node) => checking.has(node));
+  if (nodes.length === 0) return '';
+  const names = nodeList(nodes.map((node) => nodeName(state, node)));
+  const [incident = ''] = nodes.flatMap((node) => {
+    const message = state.facts.troubles.get(node)?.incidents.at(-1);
+    return message === undefined ? [] : `; ${nodeName(state, node)} ${message}`;
+  });
+  return `: ${names} did not finish loading the scenario and starting workers${incident}`;
 }
 
 function advanceClaiming(state: NodeState, effects: Effects, leader: LeaderState): void {
@@ -201,12 +200,7 @@ function admitJoiners(state: NodeState, effects: Effects, leader: LeaderState): 
   const aheadMs = (ownerLeaseMs + stopMs + downMarginMs) * 2 + startLeadMs;
   const movableFromMs = t0SwarmMs === null ? 0 : Math.max(0, swarmNow(state) - t0SwarmMs + aheadMs);
   leader.admittedMs = state.nowMs;
-  append(state, effects, 'roster', { term: leader.term, previous: state.chain.tip, manifest: null, add: joiners, movableFromMs });
-  noteAdmitted(
-    state,
-    leader,
-    joiners.map((member) => member.node),
-  );
+  admit(state, effects, leader, { manifest: null, add: joiners, movableFromMs });
 }
 
 function advanceRunning(state: NodeState, effects: Effects, leader: LeaderState): void {
@@ -219,13 +213,8 @@ function advanceRunning(state: NodeState, effects: Effects, leader: LeaderState)
   // T0 refers to the clock of a coordinator that was lost before this node synchronized with it. On this node's clock,
   // it could be hours off.
   if (chain.startTerm !== null && chain.startTerm < leader.term && chain.startTerm > leader.clockTerm) {
-    return startRun(
-      state,
-      effects,
-      leader,
-      state.config.timing.startLeadMs,
-      'T0 was reset because the coordinator whose clock defined it was lost',
-    );
+    const message = 'T0 was reset because the coordinator whose clock defined it was lost';
+    return startRun(state, effects, leader, state.config.timing.startLeadMs, message);
   }
   if (swarmNow(state) >= chain.t0SwarmMs + plan.durationMs) {
     endRun(state, effects, leader, 'completed', 'the planned load is complete');

@@ -8,7 +8,7 @@ import type { Checkpoint } from '../plan/checkpoint.ts';
 import type { MeetingFacts, NodeLossPolicy, ScaleCommand, ShardId } from '../plan/plan-types.ts';
 import type { Exclusion, Trouble } from './trouble/work.ts';
 
-export const WIRE_VERSION = 4;
+export const WIRE_VERSION = 5;
 
 /** A libp2p PeerId in string form, or any short string in the simulator. */
 export type NodeId = string;
@@ -127,23 +127,25 @@ export const PHASES = ['forming', 'claiming', 'running', 'draining', 'sealed'] a
 export type Phase = (typeof PHASES)[number];
 
 /** The reason why a run ended. The verdict is computed from it and from the thresholds. */
-export type EndReason =
-  | 'completed'
-  | 'stopped'
-  | 'aborted-by-threshold'
-  | 'aborted-by-scenario'
-  | 'node-lost'
-  | 'coordinator-lost'
-  | 'quorum-lost'
-  | 'setup-failed'
-  | 'target-unresolved'
-  | 'unplaceable'
-  | 'capacity-never-reached'
-  | 'wall-limit'
-  | 'cost-limit'
-  | 'contract-broken'
-  | 'storage-failed'
-  | 'internal-fault';
+export const END_REASONS = [
+  'completed',
+  'stopped',
+  'aborted-by-threshold',
+  'aborted-by-scenario',
+  'node-lost',
+  'coordinator-lost',
+  'quorum-lost',
+  'setup-failed',
+  'target-unresolved',
+  'unplaceable',
+  'capacity-never-reached',
+  'wall-limit',
+  'cost-limit',
+  'contract-broken',
+  'storage-failed',
+  'internal-fault',
+] as const;
+export type EndReason = (typeof END_REASONS)[number];
 
 export interface Claim {
   readonly shard: ShardId;
@@ -159,6 +161,12 @@ export type ClaimCheckpoint = Claim & Checkpoint;
 export const RELEASED_SHARDS = -1;
 
 export const SETUP_STAGES = ['started', 'part', 'finished', 'torn-down'] as const;
+
+/** The place of a decision in the chain. */
+interface Decision {
+  readonly term: number;
+  readonly previous: DecisionRef | null;
+}
 
 /** Entry bodies by kind. */
 export interface EntryBodies {
@@ -188,9 +196,7 @@ export interface EntryBodies {
    * Decision: the first one seals the run's membership and references its manifest entry. Later ones add joiners,
    * readmit `down` nodes, or change the exclusions of members.
    */
-  readonly roster: {
-    readonly term: number;
-    readonly previous: DecisionRef | null;
+  readonly roster: Decision & {
     readonly manifest: DecisionRef | null;
     readonly add: readonly RosterMember[];
     /** Shards that start before this time (ms from T0) stay where they are. -1 encodes Infinity: no shard moves. */
@@ -200,20 +206,16 @@ export interface EntryBodies {
    * Decision: these nodes were silent for their owner lease plus stop time, or released their claims (`silentMs` is
    * RELEASED_SHARDS). They lose their shards.
    */
-  readonly down: {
-    readonly term: number;
-    readonly previous: DecisionRef | null;
+  readonly down: Decision & {
     /** The log of a node that released its claims holds their progress up to `releaseSeq`. */
     readonly nodes: readonly { readonly node: NodeId; readonly silentMs: number; readonly releaseSeq?: number }[];
   };
   /** Decision: these yielded claims get a new owner. The log of the former one holds their progress up to `releaseSeq`. */
-  readonly move: {
-    readonly term: number;
-    readonly previous: DecisionRef | null;
+  readonly move: Decision & {
     readonly moves: readonly (Claim & { readonly to: NodeId; readonly releaseSeq: number })[];
   };
   /** Decision: the committee from this point on. */
-  readonly committee: Committee & { readonly term: number; readonly previous: DecisionRef | null };
+  readonly committee: Decision & Committee;
   /** A voter holds the joint committee decision at this position, and will not vote for a candidate that lacks it. */
   readonly accept: ChainPosition & { readonly decision: DecisionRef };
   /** The author led `term`, was replaced, and has reconnected to the swarm. */
@@ -249,9 +251,7 @@ export interface EntryBodies {
   /** The node's load has stopped permanently. `windowLast` is the number of its last window, or 0 if there is none. */
   readonly done: { readonly windowLast: number; readonly teardownFailures: number };
   /** Decision: a phase change. As part of the chain, it is void on every node if the coordinator's successor never received it. */
-  readonly phase: {
-    readonly term: number;
-    readonly previous: DecisionRef | null;
+  readonly phase: Decision & {
     readonly phase: Phase;
     /** In swarm time: T0 for `running`, and the time of the change for other phases. */
     readonly atSwarmMs: number;
@@ -266,35 +266,6 @@ export interface EntryBodies {
 }
 
 export type EntryKind = keyof EntryBodies;
-export const ENTRY_KINDS = [
-  'hello',
-  'vote',
-  'lead',
-  'roster',
-  'manifest',
-  'stop',
-  'scale',
-  'fault',
-  'claim',
-  'release',
-  'meeting',
-  'ready',
-  'done',
-  'down',
-  'phase',
-  'bye',
-  'committee',
-  'accept',
-  'returned',
-  'complete',
-  'setup',
-  'addresses',
-  'redundancy',
-  'progress',
-  'trouble',
-  'yield',
-  'move',
-] as const satisfies readonly EntryKind[];
 
 export interface EntryHeader {
   readonly author: NodeId;

@@ -6,7 +6,7 @@
 import { unreachable } from '../base/assert.ts';
 import type { ExitName } from '../base/errors.ts';
 import { createRng } from '../base/rng.ts';
-import { createSyncState, onSyncMessage, peerDown, peerUp, requestMore, syncTick } from './anti-entropy.ts';
+import { createSyncState, onHave, onWant, peerDown, peerUp, requestMore, syncTick } from './anti-entropy.ts';
 import { append, appendHello, receiveEntries, refreshDerived } from './append.ts';
 import { emptyChain } from './chain.ts';
 import { createReportedState, reportChanges } from './change-events.ts';
@@ -121,41 +121,20 @@ function appendHelloIfNeeded(state: NodeState, effects: Effects): void {
 
 function onCommand(state: NodeState, effects: Effects, command: SignedCommand): void {
   if (!state.config.verifyCommand(command)) return countRejected(state, 'order-without-operator-signature');
-  switch (command.order.order) {
-    case 'manifest':
-      append(state, effects, 'manifest', command);
-      return;
-    case 'stop':
-      append(state, effects, 'stop', command);
-      return;
-    case 'scale':
-      append(state, effects, 'scale', command);
-      return;
-    case 'fault':
-      append(state, effects, 'fault', command);
-      return;
-    default:
-      unreachable(command.order);
-  }
+  append(state, effects, command.order.order, command);
 }
 
 function onGossip(state: NodeState, effects: Effects, from: NodeId, gossip: Gossip): void {
-  switch (gossip.type) {
-    case 'entries':
-      receiveEntries(state, effects, gossip.entries, null);
-      return;
-    case 'heartbeat':
-      return onHeartbeat(state, effects, from, gossip, false);
-    default:
-      unreachable(gossip);
-  }
+  if (gossip.type === 'entries') receiveEntries(state, effects, gossip.entries, null);
+  else onHeartbeat(state, effects, from, gossip, false);
 }
 
 function onMessage(state: NodeState, effects: Effects, from: NodeId, message: Message): void {
   switch (message.type) {
     case 'have':
+      return onHave(state, effects, from, message);
     case 'want':
-      return onSyncMessage(state, effects, from, message);
+      return onWant(state, effects, from, message);
     case 'entries':
       return requestMore(state, effects, from, receiveEntries(state, effects, message.entries, from), message.entries.length);
     case 'heartbeat':

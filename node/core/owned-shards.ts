@@ -4,6 +4,7 @@
 
 import type { Plan } from '../plan/plan-types.ts';
 import type { Effects } from './events.ts';
+import { refOf } from './facts.ts';
 import type { Claim, DecisionRef } from './messages.ts';
 import { recordKey } from './progress/records.ts';
 import { type NodeState, type OwnedShard, type OwnerState, swarmNow } from './state.ts';
@@ -39,13 +40,11 @@ export const createOwnerState = (windowLast: number): OwnerState => ({
 
 /** Returns the last decision that changes shard owners, which `ready` entries refer to. */
 export function lastOwnershipDecision(state: NodeState): DecisionRef | null {
-  for (let index = state.chain.decisions.length - 1; index >= 0; index--) {
-    const entry = state.chain.decisions[index];
-    if (entry !== undefined && (entry.kind === 'roster' || entry.kind === 'down' || entry.kind === 'move'))
-      return { author: entry.author, seq: entry.seq };
-  }
-  return null;
+  const entry = state.chain.decisions.findLast(({ kind }) => kind === 'roster' || kind === 'down' || kind === 'move');
+  return entry === undefined ? null : refOf(entry);
 }
+
+export const runningShards = ({ owner }: NodeState): OwnedShard[] => [...owner.owned.values()].filter(({ stage }) => stage === 'running');
 
 /** Stops the load of these shards. The workers respond with 'load-stopped'. */
 export function stopShards(state: NodeState, effects: Effects, shards: readonly OwnedShard[], graceMs: number, reason: string): void {
@@ -77,7 +76,7 @@ export function expireLeaseIfDue(state: NodeState, effects: Effects): void {
   if (owner.isLeaseExpired || state.nowMs < owner.grantUntilMs) return;
   owner.isLeaseExpired = true;
   owner.isSettled = false;
-  const running = [...owner.owned.values()].filter((shard) => shard.stage === 'running');
+  const running = runningShards(state);
   if (running.length === 0) return;
   stopShards(state, effects, running, 0, 'the lease expired');
   effects.report.push({ event: 'lapsed', claims: running.length });

@@ -12,7 +12,7 @@ import type { Effects, NodeEvent } from './events.ts';
 import { claimKey, refKey } from './facts.ts';
 import { hasCoordinatorContact } from './leader.ts';
 import type { Claim, DecisionRef } from './messages.ts';
-import { isAssignedToSelf, lastOwnershipDecision, meetingsOf, stopShards } from './owned-shards.ts';
+import { isAssignedToSelf, lastOwnershipDecision, meetingsOf, runningShards, stopShards } from './owned-shards.ts';
 import { sendCheckpoints } from './progress/checkpoints.ts';
 import { takeCheckpoint } from './progress/resume.ts';
 import { awaitsCommittee, isSetUp, provisionedMeetings, setupTick } from './provisioning.ts';
@@ -42,13 +42,8 @@ function reconcile(state: NodeState, effects: Effects): void {
     owner.owned.delete(shard.claim.shard);
     if (shard.stage === 'running' || shard.stage === 'stopping') owner.leaving.add(claimKey(shard.claim.shard, shard.claim.epoch));
   }
-  stopShards(
-    state,
-    effects,
-    moved.filter((shard) => shard.stage === 'running'),
-    0,
-    'the shard moved to another node',
-  );
+  const running = moved.filter((shard) => shard.stage === 'running');
+  stopShards(state, effects, running, 0, 'the shard moved to another node');
   if (!mayTakeWork(state) || (state.chain.phase !== 'claiming' && state.chain.phase !== 'running')) return;
   const newClaims: Claim[] = [];
   assignment.owners.forEach((node, shard) => {
@@ -217,8 +212,7 @@ function stopVoidStart(state: NodeState, effects: Effects): void {
   const { owner, chain } = state;
   if (owner.startedT0SwarmMs === null || owner.startedT0SwarmMs === chain.t0SwarmMs || !state.chainComplete) return;
   owner.startedT0SwarmMs = null;
-  const running = [...owner.owned.values()].filter((shard) => shard.stage === 'running');
-  stopShards(state, effects, running, 0, 'another coordinator is starting the run');
+  stopShards(state, effects, runningShards(state), 0, 'another coordinator is starting the run');
 }
 
 /** Periodic work of nodes that produce windows. A scout owns no shards, but drains like the others. */

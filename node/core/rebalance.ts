@@ -45,7 +45,7 @@ function lateAdmissions({ decisions }: ChainView): NodeId[] {
   return decisions.slice(startIndex).flatMap((entry) => (entry.kind === 'roster' ? entry.body.add.map(({ node }) => node) : []));
 }
 
-const presentMembers = (state: NodeState): RosterMember[] =>
+export const presentMembers = (state: NodeState): RosterMember[] =>
   [...state.chain.roster.values()].filter(({ node }) => !state.chain.down.has(node) && !hasLeft(state, node));
 
 /** Returns the claims that their owners have yielded, and that have not moved yet. */

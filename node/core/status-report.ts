@@ -99,11 +99,6 @@ function grantSelf(state: NodeState, effects: Effects): void {
   state.owner.settledTerm = leader.term;
 }
 
-/** Sends the next status report in this step. */
-export function reportStatusNow(state: NodeState): void {
-  state.owner.nextReportMs = state.nowMs;
-}
-
 /**
  * Schedules a report for an event that reaches all nodes together. A large swarm spreads its reports, so that they do
  * not queue at the coordinator.
@@ -124,7 +119,7 @@ export function onHeartbeat(state: NodeState, effects: Effects, from: NodeId, { 
   if (!acceptHeartbeat(state, term, heartbeat) || heartbeat <= election.ackedHeartbeat) return;
   const { ownerLeaseMs, statusReportMs } = config.timing;
   const isRenewalOverdue = isMember(state) && owner.grantUntilMs - nowMs < ownerLeaseMs - statusReportMs * 2;
-  if (isDirect || !isLargeSwarm(config)) reportStatusNow(state);
+  if (isDirect || !isLargeSwarm(config)) owner.nextReportMs = nowMs;
   else if (isRenewalOverdue) reportStatusSoon(state);
 }
 

@@ -1,16 +1,11 @@
-// Read-only queries on a node's view of the swarm, for the runtime, the Scoreboard and the simulator's checkers. The
-// two digests are used to check P2: nodes with equal sets of entries must have equal views.
+// Read-only queries on a node's view of the swarm, for the runtime and the simulator's checkers.
 
-import type { MeetingFacts, ShardId } from '../plan/plan-types.ts';
+import type { MeetingFacts } from '../plan/plan-types.ts';
 import { isActingLeader } from './leader.ts';
-import type { Capabilities, Manifest, NodeId, NodeRole, Phase } from './messages.ts';
-import { provisionedMeetings, setupProgress } from './provisioning.ts';
+import type { Capabilities, NodeId, NodeRole } from './messages.ts';
+import { provisionedMeetings } from './provisioning.ts';
 import { hasQuorum } from './quorum.ts';
-import { redundancyWarning } from './reachability/warning.ts';
 import type { NodeState } from './state.ts';
-import { troublesOf } from './trouble/trouble-facts.ts';
-
-export const coordinatorOf = (state: NodeState): { node: NodeId; term: number } | null => state.coordinator;
 
 /** Returns how long the coordinator has been silent. 0 while it is responsive or none is expected. */
 export function coordinatorSilentMs(state: NodeState, nowMs: number): number {
@@ -62,18 +57,6 @@ export const hasLostFaultLease = ({ config, leader, nowMs }: NodeState, node: No
 export const faultLeaseUntilMs = ({ owner, config }: NodeState): number =>
   owner.grantUntilMs - Math.max(0, config.timing.ownerLeaseMs - FAULT_LEASE_MS);
 
-export const phaseOf = (state: NodeState): Phase => state.chain.phase;
-export const manifestOf = (state: NodeState): Manifest | null => state.chain.manifest;
-
-/** Returns the owners by shard under the effective chain. Empty until the plan is loaded and the roster is sealed. */
-export function ownersOf(state: NodeState): Map<ShardId, { owner: NodeId; epoch: number }> {
-  const owners = new Map<ShardId, { owner: NodeId; epoch: number }>();
-  state.assignment?.owners.forEach((owner, shard) => {
-    if (owner !== null) owners.set(shard, { owner, epoch: state.assignment?.epochs[shard] ?? 0 });
-  });
-  return owners;
-}
-
 export interface NodeView {
   readonly node: NodeId;
   readonly role: NodeRole;
@@ -108,36 +91,3 @@ export function nodesOf(state: NodeState): NodeView[] {
 
 export const meetingFactsOf = (state: NodeState): MeetingFacts[] =>
   [...provisionedMeetings(state).facts.values()].map(({ facts }) => facts);
-
-/** Returns a canonical serialization of all state derived from the log. */
-export function viewDigest(state: NodeState): string {
-  const { chain, coordinator, facts } = state;
-  const meetings = provisionedMeetings(state);
-  const setup = setupProgress(state);
-  return JSON.stringify([
-    coordinator,
-    state.chainComplete ? chain.decisions.map((entry) => entry.hash) : null,
-    state.chainComplete
-      ? [chain.phase, chain.t0SwarmMs, chain.endReason, chain.exit, [...chain.down].sort(), [...chain.roster.keys()].sort()]
-      : null,
-    [...facts.claims].map(([key, authors]) => `${key}:${[...authors].sort().join('+')}`).sort(),
-    [...facts.accepted].map(([node, { term, length }]) => `${node}:${term}.${length}`).sort(),
-    [...facts.returned].map(([node, term]) => `${node}:${term}`).sort(),
-    [...facts.changedAddresses].sort(),
-    redundancyWarning(state),
-    [...facts.releases].sort(),
-    [...facts.yields].sort(),
-    [...meetings.facts].map(([meeting, { author, lamport }]) => `${meeting}:${author}:${lamport}`).sort(),
-    [...meetings.torndown].sort(),
-    state.chainComplete ? [setup.isStarted, setup.result, setup.teardown] : null,
-    [...facts.done].map(([node, done]) => `${node}:${done.windowLast}`).sort(),
-    [...facts.leaving].sort(),
-    [...facts.byes].sort(),
-    [...facts.troubles.keys()].sort().map((node) => [node, troublesOf(facts, node)]),
-    facts.commands.map(({ entry }) => entry.hash),
-    facts.ignored,
-  ]);
-}
-
-/** Returns a digest that is equal for equal sets of entries. */
-export const entrySetDigest = (state: NodeState): string => `${state.log.size}:${state.log.digest >>> 0}`;

@@ -7,7 +7,8 @@ import { contractViolations } from '../api/plugin-exports.ts';
 import { ok } from '../base/errors.ts';
 import { absolutePathSchema, regexSchema } from '../plan/option-schemas.ts';
 import type { HostFaultType } from './fault.ts';
-import { faultRejection, noPrerequisites, realFolderOf } from './scout/fault-targets.ts';
+import { realFolderOf } from './scout/fault-targets.ts';
+import { faultRejection } from './scout/process-selection.ts';
 
 const command = z.strictObject({ run: z.array(z.string()).min(1), input: z.string().optional() });
 
@@ -45,7 +46,6 @@ export const uninspectedFaultType = (type: string): HostFaultType<unknown> => ({
   hitUnit: null,
   describe: () => type,
   scope: () => ({}),
-  missingPrerequisite: noPrerequisites,
   changes: async () => faultRejection(`the plug-in ${type} is not loaded`, 'add it to plugins in scout.yaml'),
 });
 
@@ -61,7 +61,6 @@ export function faultTypeOfPlugin(plugin: FaultPlugin): HostFaultType<unknown> {
     hitUnit,
     describe: (options) => verified(z.string().min(1).max(200), plugin.describe(options), 'faultType.describe()'),
     scope,
-    missingPrerequisite: noPrerequisites,
     async changes(options, context) {
       const { host, tag, forMs } = context;
       for (const path of scope(options).paths ?? []) {

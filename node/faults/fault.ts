@@ -231,8 +231,8 @@ export interface HostFaultType<Options> extends FaultTypeBase<Options> {
   hitUnitOf?(options: Options): HitUnit;
   /** For faults whose options select the hosts. All matching hosts are affected, instead of those chosen by `where` and `pick`. */
   where?(options: Options): readonly Labels[];
-  /** Returns the prerequisite that this host lacks, with a hint, or null if it has everything. */
-  missingPrerequisite(host: HostProbe, options: Options): Promise<string | null>;
+  /** Returns the prerequisite that this host lacks, with a hint, or null if it has everything. Absent if the type needs nothing. */
+  missingPrerequisite?(host: HostProbe, options: Options): Promise<string | null>;
   /** Set if the undo runs the `start` command of the processes in its scope, so that `plan` can check how many instances match. */
   readonly startsProcesses?: boolean;
   /** The resource that the fault uses up, such as "disk space". A service that crashes meanwhile must come back. */

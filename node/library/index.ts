@@ -6,6 +6,7 @@ import { once } from 'node:events';
 import { text } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
 import { childEnvironment, SCENARIO_VARIABLE_PREFIX } from '../adapters/environment.ts';
+import { tryOr } from '../base/errors.ts';
 import { HANGUP_VARIABLE } from '../base/programs/hangup.ts';
 import type { Summary } from '../results/schemas/summary-types.ts';
 
@@ -37,12 +38,8 @@ export interface RunResult {
 const COMMAND_PATH = fileURLToPath(new URL('../../node/quilt-swarm.mjs', import.meta.url));
 
 function summaryIn(stdout: string): Summary | null {
-  try {
-    const json = JSON.parse(stdout);
-    return json?.summaryVersion === undefined ? null : json;
-  } catch {
-    return null;
-  }
+  const json = tryOr(null, () => JSON.parse(stdout));
+  return json?.summaryVersion === undefined ? null : json;
 }
 
 /** Runs a scenario file or a URL. A failed run is a result; the promise rejects only if the command cannot start or is killed. */

@@ -5,7 +5,7 @@
 
 import { unreachable } from '../base/assert.ts';
 import { hashInts, mix32 } from '../base/rng.ts';
-import { clamp } from '../stats/numbers.ts';
+import { clamp, sumOf } from '../stats/numbers.ts';
 import type { DurationDistribution } from './option-schemas.ts';
 import type { LoadSegment } from './scenario-types.ts';
 
@@ -16,11 +16,7 @@ export const mixKey = (key: number, value: number): number => mix32((Math.imul(k
 export const uniformOf = (key: number): number => (mix32(key) + 0.5) / 4294967296;
 
 /** Returns the expected number of arrivals over the whole curve, which is the integral of the rate. */
-export function cumulativeTotal(segments: readonly LoadSegment[]): number {
-  let total = 0;
-  for (const segment of segments) total += areaOf(segment);
-  return total;
-}
+export const cumulativeTotal = (segments: readonly LoadSegment[]): number => sumOf(segments, areaOf);
 
 const areaOf = ({ fromMs, toMs, fromLevel, toLevel }: LoadSegment): number => ((fromLevel + toLevel) / 2) * ((toMs - fromMs) / 1000);
 
@@ -88,14 +84,10 @@ export function drawDuration(distribution: DurationDistribution, key: number): n
     case 'exponential':
       return clamp(-Math.log(uniform) * distribution.meanMs, distribution.minMs, distribution.maxMs);
     case 'normal':
-      return clamp(
-        distribution.meanMs + distribution.deviationMs * standardNormal(uniform, uniformOf(mixKey(key, 2))),
-        0,
-        distribution.maxMs,
-      );
+      return clamp(distribution.meanMs + distribution.deviationMs * standardNormal(uniform, key), 0, distribution.maxMs);
     case 'lognormal':
       return clamp(
-        distribution.medianMs * Math.exp(distribution.sigma * standardNormal(uniform, uniformOf(mixKey(key, 2)))),
+        distribution.medianMs * Math.exp(distribution.sigma * standardNormal(uniform, key)),
         distribution.minMs,
         distribution.maxMs,
       );
@@ -105,8 +97,8 @@ export function drawDuration(distribution: DurationDistribution, key: number): n
 }
 
 /** The Box-Muller transform (1958). Returns one value of the pair. */
-const standardNormal = (uniform: number, secondUniform: number): number =>
-  Math.sqrt(-2 * Math.log(uniform)) * Math.cos(2 * Math.PI * secondUniform);
+const standardNormal = (uniform: number, key: number): number =>
+  Math.sqrt(-2 * Math.log(uniform)) * Math.cos(2 * Math.PI * uniformOf(mixKey(key, 2)));
 
 /** Returns the mean duration in milliseconds before clamping, for estimates shown to the user. */
 export function meanDurationOf(distribution: DurationDistribution): number {

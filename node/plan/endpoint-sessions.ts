@@ -38,8 +38,7 @@ export function forEachSession(
   const commands = group.isSegmented ? [] : scaleCommandsFor(group.name, scales);
   if (group.load.unit === 'rate') return forEachArrivalSession(scenario, group, commands, partition, visit);
   const segments = scaledSegments(group.load.segments, commands);
-  if (group.stay === null) forEachActivation(segments, partition, sessionCounter(partition, visit));
-  else forEachActivation(segments, partition, withChurn(scenario.seed, group, partition, visit));
+  forEachActivation(segments, partition, withChurn(scenario.seed, group, partition, visit));
 }
 
 /** Returns the number of slots that have a session, without scale commands. They are numbered from 0 without gaps. */
@@ -79,21 +78,12 @@ function forEachActivation(segments: readonly LoadSegment[], { stripe, stripes }
   deactivateDownTo(0, () => endMs);
 }
 
-/** Makes each activation one session. Sessions are numbered per slot. */
-function sessionCounter({ stripe, stripes }: Stripe, visit: SessionVisitor): Activation {
-  const sessionCounts: number[] = [];
-  return (slot, fromMs, toMs) => {
-    const position = (slot - stripe) / stripes;
-    const session = sessionCounts[position] ?? 0;
-    sessionCounts[position] = session + 1;
-    visit(slot, session, fromMs, toMs);
-  };
-}
-
-/** Splits an activation into sessions with pauses in between (leave and rejoin). The last session ends with the activation. */
+/**
+ * Splits an activation into sessions with pauses in between (leave and rejoin), or makes it one session if the group has no
+ * `stay`. The last session ends with the activation. Sessions are numbered per slot.
+ */
 function withChurn(seed: number, group: ValidGroup, partition: Stripe, visit: SessionVisitor): Activation {
   const stay = group.stay;
-  assert(stay !== null, 'churn requires a stay');
   const stayKey = hashInts(seed, group.index, STAY_KEY);
   const pauseKey = hashInts(seed, group.index, PAUSE_KEY);
   const sessionCounts: number[] = [];
@@ -102,7 +92,7 @@ function withChurn(seed: number, group: ValidGroup, partition: Stripe, visit: Se
     let session = sessionCounts[position] ?? 0;
     for (let startMs = fromMs; startMs < toMs; ) {
       // A session lasts at least one millisecond, or a zero stay would loop forever.
-      const leaveMs = startMs + Math.max(1, drawDuration(stay, mixKey(mixKey(stayKey, slot), session)));
+      const leaveMs = stay === null ? toMs : startMs + Math.max(1, drawDuration(stay, mixKey(mixKey(stayKey, slot), session)));
       visit(slot, session, startMs, Math.min(leaveMs, toMs));
       startMs = leaveMs + (group.pause === null ? 0 : drawDuration(group.pause, mixKey(mixKey(pauseKey, slot), session)));
       session += 1;

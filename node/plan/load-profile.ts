@@ -83,10 +83,7 @@ export function levelAt(segments: readonly LoadSegment[], atMs: number): number 
 /** Returns the scale commands for a group, sorted by time. Of two with the same time, the later one takes effect. */
 export function scaleCommandsFor(group: string, scales: readonly ScaleCommand[]): ScaleCommand[] {
   const groupCommands = scales.filter((command) => command.group === group || command.group === '*');
-  return groupCommands
-    .map((command, index) => ({ command: command, index }))
-    .sort((a, b) => a.command.atMs - b.command.atMs || a.index - b.index)
-    .map(({ command }) => command);
+  return groupCommands.sort((a, b) => a.atMs - b.atMs);
 }
 
 /**

@@ -4,6 +4,7 @@
 
 import * as z from 'zod';
 import { durationErrorMessage, parseDuration } from '../base/duration.ts';
+import { tryOr } from '../base/errors.ts';
 import { parseJsonPath } from '../base/json-path.ts';
 
 /** '500ms', '2s', '1m30s' -> milliseconds. */
@@ -40,17 +41,8 @@ export const jsonPathSchema = z
 
 export const regexSchema = z
   .string()
-  .refine(isRegex, { message: 'not a valid regular expression' })
+  .refine((text) => tryOr(null, () => new RegExp(text)) !== null, { message: 'not a valid regular expression' })
   .meta({ description: 'A JavaScript regular expression.' });
-
-function isRegex(text: string): boolean {
-  try {
-    new RegExp(text);
-    return true;
-  } catch {
-    return false;
-  }
-}
 
 const distributions = z.union([
   z.strictObject({ uniform: z.tuple([durationSchema, durationSchema]) }),
@@ -73,13 +65,7 @@ export type DurationDistribution =
     };
 
 /** A think time: fixed, or drawn each time from the endpoint's seeded random generator. */
-export type ThinkTime = Exclude<DurationDistribution, { distribution: 'lognormal' }> | NormalDistribution;
-interface NormalDistribution {
-  readonly distribution: 'normal';
-  readonly meanMs: number;
-  readonly deviationMs: number;
-  readonly maxMs: number;
-}
+export type ThinkTime = Exclude<DurationDistribution, { distribution: 'lognormal' }>;
 
 /** Default cap on drawn times, because a long tail must not outlast the run. */
 const TAIL_FACTOR = 10;

@@ -10,6 +10,7 @@ import { hashOfPlan } from './plan-hash.ts';
 import type { Plan, PlannedSession, ScaleCommand, Shard } from './plan-types.ts';
 import type { DataTable } from './scenario-types.ts';
 import { hasTeardown, runnerTypeOf, type ValidGroup, type ValidScenario } from './scenario-types.ts';
+import { peakConcurrency, sortedTimes, type Times } from './session-times.ts';
 
 /** More shards balance better but need larger claims: 4,096 shards take about 40 KB of claim entries. */
 export const SHARDS_MAX = 4096;
@@ -34,12 +35,6 @@ const MEETING_COST_MILLICORES = 1;
 /** A power of two, so that sums of costs are exact whatever their order. */
 const COST_STEP_MILLICORES = 1 / 1024;
 
-/** Start and stop times of a set of sessions, each sorted separately. */
-interface Times {
-  readonly starts: Float64Array;
-  readonly stops: Float64Array;
-}
-
 interface GroupSessions {
   readonly group: ValidGroup;
   readonly slots: readonly number[];
@@ -49,20 +44,16 @@ interface GroupSessions {
   readonly activeMax: number;
 }
 
-/**
- * `costs` (thousandths of a core by endpoint type) overrides the declared costs. It affects the hash, so it must be the
- * same on all nodes.
- */
-export function makePlan(scenario: ValidScenario, costs: Readonly<Record<string, number>> = {}): Plan {
+export function makePlan(scenario: ValidScenario): Plan {
   const groups = scenario.groups.map((group) => sessionsOf(scenario, group));
   const [firstGroup] = groups;
   const allTimes = firstGroup !== undefined && groups.length === 1 ? firstGroup.sorted : sortedTimes(groups);
   const durationMs = allTimes.stops.at(-1) ?? 0;
   const meetingCount = scenario.meetings?.provision == null ? 0 : scenario.meetings.count;
-  const shardCountsByKind = shardCounts(scenario, meetingCount, groups, costs);
+  const shardCountsByKind = shardCounts(scenario, meetingCount, groups);
   const shards = meetingShards(meetingCount, shardCountsByKind.meetings, durationMs);
   groups.forEach((sessions, index) => {
-    shards.push(...stripesOf(sessions, shardCountsByKind.groups[index]!, shards.length, meetingCount > 0, costs));
+    shards.push(...stripesOf(sessions, shardCountsByKind.groups[index]!, shards.length, meetingCount > 0));
   });
   const teardownMsMax = hasTeardown(scenario) ? scenario.setupMsMax : 0;
   const content = {
@@ -121,7 +112,7 @@ export function withStripes(scenario: ValidScenario, plan: Plan, counts: readonl
   const shards = plan.shards.filter(({ kind }) => kind === 'meetings');
   const groups = scenario.groups.map((group) => sessionsOf(scenario, group));
   for (const [index, sessions] of groups.entries())
-    shards.push(...stripesOf(sessions, counts[index]!, shards.length, plan.meetingCount > 0, {}));
+    shards.push(...stripesOf(sessions, counts[index]!, shards.length, plan.meetingCount > 0));
   return { ...plan, shards: withExpectedCosts(shards, groups) };
 }
 
@@ -145,15 +136,11 @@ export function withoutRows(scenario: ValidScenario): ValidScenario {
   return { ...scenario, groups };
 }
 
-/**
- * Yields the sessions of one shard in start order, with the scale commands applied. Sessions that end by `fromMs` are
- * omitted, and those active at that time keep their planned start.
- */
+/** Yields the sessions of one shard in start order, with the scale commands applied. */
 export function* expandShard(
   scenario: ValidScenario,
   shard: Shard,
   scales: readonly ScaleCommand[] = [],
-  fromMs = 0,
 ): Generator<PlannedSession, void, undefined> {
   if (shard.kind === 'meetings') return;
   const group = scenario.groups[shard.groupIndex];
@@ -163,7 +150,6 @@ export function* expandShard(
   const starts: number[] = [];
   const stops: number[] = [];
   forEachSession(scenario, group, scales, shard, (slot, session, startMs, stopMs) => {
-    if (stopMs <= fromMs && fromMs > 0) return;
     slots.push(slot);
     sessions.push(session);
     starts.push(startMs);
@@ -211,31 +197,6 @@ function sessionsOf(scenario: ValidScenario, group: ValidGroup): GroupSessions {
   return { group, slots, starts, stops, sorted, activeMax: peakConcurrency(sorted) };
 }
 
-function sortedTimes(parts: readonly { readonly starts: readonly number[]; readonly stops: readonly number[] }[]): Times {
-  let length = 0;
-  for (const part of parts) length += part.starts.length;
-  const starts = new Float64Array(length);
-  const stops = new Float64Array(length);
-  let at = 0;
-  for (const part of parts) {
-    starts.set(part.starts, at);
-    stops.set(part.stops, at);
-    at += part.starts.length;
-  }
-  return { starts: starts.sort(), stops: stops.sort() };
-}
-
-/** Returns the peak number of concurrent sessions. A session that stops just as another starts does not overlap it. */
-function peakConcurrency({ starts, stops }: Times): number {
-  let peak = 0;
-  let stopped = 0;
-  for (let started = 0; started < starts.length; started++) {
-    while (stops[stopped]! <= starts[started]!) stopped += 1;
-    peak = Math.max(peak, started + 1 - stopped);
-  }
-  return peak;
-}
-
 /** Returns the plan's steepest ramp, as the most starts within any one second. A step of 500 endpoints counts as 500 per second. */
 function peakStartsPerSecond(starts: Float64Array): number {
   let peak = 0;
@@ -255,13 +216,12 @@ function shardCounts(
   scenario: ValidScenario,
   meetingCount: number,
   groups: readonly GroupSessions[],
-  costs: Readonly<Record<string, number>>,
 ): { meetings: number; groups: number[] } {
   const meetingsPerShard =
     scenario.shardMeetings ?? Math.max(1, Math.min(MEETINGS_PER_SHARD, Math.ceil(meetingCount / SMALL_GROUP_SHARDS)));
   const meetings = Math.ceil(meetingCount / meetingsPerShard);
   const desiredCounts = groups.map(({ group, activeMax }) => {
-    const defaultSize = group.isSegmented ? activeMax : shardSizeFor(activeMax, endpointCostOf(group, activeMax, costs));
+    const defaultSize = group.isSegmented ? activeMax : shardSizeFor(activeMax, endpointCostOf(group, activeMax));
     const size = scenario.shardEndpoints ?? defaultSize;
     return Math.max(1, Math.ceil(activeMax / size));
   });
@@ -271,12 +231,8 @@ function shardCounts(
   return { meetings: scaleDown(meetings), groups: desiredCounts.map(scaleDown) };
 }
 
-function endpointCostOf(
-  { type, costMillicores, connections }: ValidGroup,
-  activeMax: number,
-  costs: Readonly<Record<string, number>>,
-): number {
-  return costs[type] ?? (activeMax < LARGE_GROUP_ENDPOINTS ? costMillicores : (connections?.millicoresOfMany ?? costMillicores));
+function endpointCostOf({ costMillicores, connections }: ValidGroup, activeMax: number): number {
+  return activeMax < LARGE_GROUP_ENDPOINTS ? costMillicores : (connections?.millicoresOfMany ?? costMillicores);
 }
 
 /**
@@ -314,13 +270,7 @@ function meetingShards(meetingCount: number, shardCount: number, stopMs: number)
   return shards;
 }
 
-function stripesOf(
-  sessions: GroupSessions,
-  stripes: number,
-  firstId: number,
-  areMeetingsProvisioned: boolean,
-  costs: Readonly<Record<string, number>>,
-): Shard[] {
+function stripesOf(sessions: GroupSessions, stripes: number, firstId: number, areMeetingsProvisioned: boolean): Shard[] {
   const { group } = sessions;
   const buckets = Array.from({ length: stripes }, () => ({ starts: [] as number[], stops: [] as number[] }));
   sessions.slots.forEach((slot, at) => {
@@ -328,7 +278,7 @@ function stripesOf(
     bucket.starts.push(sessions.starts[at]!);
     bucket.stops.push(sessions.stops[at]!);
   });
-  const endpointCost = endpointCostOf(group, sessions.activeMax, costs);
+  const endpointCost = endpointCostOf(group, sessions.activeMax);
   return buckets.map((bucket, stripe) => {
     const times = sortedTimes([bucket]);
     const activeMax = peakConcurrency(times);

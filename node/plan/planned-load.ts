@@ -3,10 +3,10 @@
 // are enumerated once and cached per group and scale commands, so that each lookup is a binary search even with a
 // million endpoints.
 
-import { forEachSession, WHOLE_GROUP } from './endpoint-sessions.ts';
 import { levelAt, scaleCommandsFor, scaledSegments, wantedSlots } from './load-profile.ts';
 import type { ScaleCommand } from './plan-types.ts';
 import type { ValidGroup, ValidScenario } from './scenario-types.ts';
+import { type Times, timesOfSessions } from './session-times.ts';
 
 /**
  * Returns the planned number of active endpoints in a group at `atMs` from T0, with the scale commands applied. Returns
@@ -72,28 +72,17 @@ export function plannedFromCurve(
   };
 }
 
-interface Timeline {
-  readonly starts: Float64Array;
-  readonly stops: Float64Array;
-}
-
 /** Cache size per group. Operators issue only a few scale commands per run, and evicted timelines are recomputed on demand. */
 const TIMELINES_MAX = 16;
-const timelineCache = new WeakMap<ValidGroup, Map<string, Timeline>>();
+const timelineCache = new WeakMap<ValidGroup, Map<string, Times>>();
 
-function timelineOf(scenario: ValidScenario, group: ValidGroup, commands: readonly ScaleCommand[]): Timeline {
-  const cache = timelineCache.get(group) ?? new Map<string, Timeline>();
+function timelineOf(scenario: ValidScenario, group: ValidGroup, commands: readonly ScaleCommand[]): Times {
+  const cache = timelineCache.get(group) ?? new Map<string, Times>();
   timelineCache.set(group, cache);
   const key = commands.map(({ factor, atMs }) => `${factor}@${atMs}`).join();
   const cached = cache.get(key);
   if (cached !== undefined) return cached;
-  const starts: number[] = [];
-  const stops: number[] = [];
-  forEachSession(scenario, group, commands, WHOLE_GROUP, (_slot, _session, startMs, stopMs) => {
-    starts.push(startMs);
-    stops.push(stopMs);
-  });
-  const timeline = { starts: Float64Array.from(starts).sort(), stops: Float64Array.from(stops).sort() };
+  const timeline = timesOfSessions(scenario, group, commands);
   if (cache.size >= TIMELINES_MAX) cache.delete(cache.keys().next().value!);
   cache.set(key, timeline);
   return timeline;

@@ -2,6 +2,7 @@
 // The reports are opaque here and are never repeated: a lost one only leaves its time slot unverified.
 
 import { decode, encode } from '@ipld/dag-cbor';
+import { orNull } from '../base/results.ts';
 import type { RuntimeClock } from './dependencies.ts';
 
 /** Every node pays for every gossip message, so the whole swarm sends at most one in this time. */
@@ -46,10 +47,6 @@ export class ActivityRelay {
 }
 
 function decodeBatch(bytes: Uint8Array): Uint8Array[] | null {
-  try {
-    const batch: unknown = decode(bytes);
-    return Array.isArray(batch) && batch.every((report) => report instanceof Uint8Array) ? batch : null;
-  } catch {
-    return null;
-  }
+  const batch = orNull<unknown>(() => decode(bytes));
+  return Array.isArray(batch) && batch.every((report) => report instanceof Uint8Array) ? batch : null;
 }

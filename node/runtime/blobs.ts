@@ -11,22 +11,6 @@ import { fail, ok, type Problem, type Result } from '../base/errors.ts';
 import type { NodeId } from '../core/messages.ts';
 import { BUNDLE_BYTES_MAX, readBytes, sha256Hex } from './scenario-bundle.ts';
 
-export interface BlobStore {
-  /** Stores the bytes and returns their hash. */
-  put(bytes: Uint8Array): string;
-  get(hash: string): Uint8Array | undefined;
-  /** Returns the blob from this node, or from the first of `peers` that has it. If the problems include QUILT_BLOB_BUSY, retry later. */
-  fetch(hash: string, peers: readonly NodeId[]): Promise<Result<Uint8Array>>;
-  /** Like `fetch`, but returns the blob's path and never holds it in memory. Throws if the disk is full. */
-  download(hash: string, sizeBytesMax: number, peers: readonly NodeId[]): Promise<Result<string>>;
-  /** Serves a file outside the store as this blob. */
-  link(hash: string, path: string): void;
-  /** Serves a blob that is written only when a peer first asks for it. */
-  offer(hash: string, write: WriteBlob): void;
-  /** Serves a peer's request. Throws, which rejects the request, if the blob is not stored here. */
-  serve(from: NodeId, request: Uint8Array): Uint8Array;
-}
-
 /** Writes a blob to `path`, and returns the hash of what it wrote. */
 type WriteBlob = (path: string) => Promise<string>;
 type BlobRequest = (peer: NodeId, request: Uint8Array) => Promise<Result<Uint8Array>>;
@@ -70,12 +54,13 @@ function createUploadSlots(nowMs: () => number): (peer: NodeId, isFirst: boolean
 /** Returns the blob folder within a node's data folder. */
 export const blobsFolderOf = (dataFolder: string): string => join(dataFolder, 'blobs');
 
-export function createBlobStore(folder: string, requestBlob: BlobRequest, nowMs: () => number): BlobStore {
+export function createBlobStore(folder: string, requestBlob: BlobRequest, nowMs: () => number) {
   const mayUpload = createUploadSlots(nowMs);
   const linkedPaths = new Map<string, string>();
   const offers = new Map<string, WriteBlob | 'writing'>();
   mkdirSync(folder, { recursive: true, mode: 0o700 });
 
+  /** Stores the bytes and returns their hash. */
   const put = (bytes: Uint8Array): string => {
     const hash = sha256Hex(bytes);
     const path = join(folder, hash);
@@ -122,7 +107,8 @@ export function createBlobStore(folder: string, requestBlob: BlobRequest, nowMs:
     }
   };
 
-  const download: BlobStore['download'] = async (hash, sizeBytesMax, peers) => {
+  /** Like `fetch`, but returns the blob's path and never holds it in memory. Throws if the disk is full. */
+  const download = async (hash: string, sizeBytesMax: number, peers: readonly NodeId[]): Promise<Result<string>> => {
     if (!HASH_PATTERN.test(hash)) return fail({ code: 'QUILT_BLOB_MISSING', message: 'the bundle hash is invalid' });
     const problems: Problem[] = [];
     for (const peer of peers) {
@@ -149,15 +135,19 @@ export function createBlobStore(folder: string, requestBlob: BlobRequest, nowMs:
     put,
     get,
     download,
-    link: (hash, path) => void linkedPaths.set(hash, path),
-    offer: (hash, write) => void offers.set(hash, write),
-    async fetch(hash, peers) {
+    /** Serves a file outside the store as this blob. */
+    link: (hash: string, path: string): void => void linkedPaths.set(hash, path),
+    /** Serves a blob that is written only when a peer first asks for it. */
+    offer: (hash: string, write: WriteBlob): void => void offers.set(hash, write),
+    /** Returns the blob from this node, or from the first of `peers` that has it. If the problems include QUILT_BLOB_BUSY, retry later. */
+    async fetch(hash: string, peers: readonly NodeId[]): Promise<Result<Uint8Array>> {
       const local = get(hash);
       if (local !== undefined) return ok(local);
       const path = await download(hash, BUNDLE_BYTES_MAX * 2, peers);
       return path.ok ? ok(readBytes(path.value)) : path;
     },
-    serve(peer, request) {
+    /** Serves a peer's request. Throws, which rejects the request, if the blob is not stored here. */
+    serve(peer: NodeId, request: Uint8Array): Uint8Array {
       const [, hash, offset] = REQUEST_PATTERN.exec(new TextDecoder().decode(request.subarray(0, 128))) ?? [];
       if (hash === undefined) throw new Error('no such blob');
       const path = linkedPaths.get(hash) ?? join(folder, hash);
@@ -175,6 +165,8 @@ export function createBlobStore(folder: string, requestBlob: BlobRequest, nowMs:
     },
   };
 }
+
+export type BlobStore = ReturnType<typeof createBlobStore>;
 
 function readChunk(path: string, from: number, bytes: number): Uint8Array {
   const file = openSync(path, 'r');

@@ -3,7 +3,7 @@
 // requests to it.
 
 import { decode } from '@ipld/dag-cbor';
-import type { Result } from '../base/errors.ts';
+import { type Result, tryOr } from '../base/errors.ts';
 import type { Injection } from '../core/fault-injection.ts';
 import type { NodeId, NodeRole, Phase, SignedCommand } from '../core/messages.ts';
 import { type NodeState, operatorCommandsOf } from '../core/state.ts';
@@ -89,17 +89,10 @@ export interface NodeLogTail {
   readonly lines: readonly string[];
 }
 
-export interface StatusInit {
-  readonly swarmId: string;
+export interface StatusInit extends Pick<StatusView, 'swarmId' | 'board' | 'groups' | 'notes' | 'workerPids' | 'counters' | 'waitingFor'> {
   readonly state: NodeState;
   readonly nowMs: number;
-  readonly board: DashboardView;
   readonly live: LiveFacts;
-  readonly groups?: readonly FaultableGroup[] | undefined;
-  readonly notes: readonly EventNote[];
-  readonly workerPids: readonly number[];
-  readonly counters: Readonly<Record<string, number>>;
-  readonly waitingFor: string | null;
   /** This node is shutting down, so it will receive no more reports of healing. */
   readonly isEnding: boolean;
 }
@@ -114,19 +107,8 @@ export function withSilenceWarning(board: DashboardView, silentMs: number): Dash
   return { ...board, troubles: [{ level: 'error', text }, ...board.troubles] };
 }
 
-export function buildNodeStatus({
-  swarmId,
-  state,
-  nowMs,
-  board,
-  live,
-  groups,
-  notes,
-  workerPids,
-  counters,
-  waitingFor,
-  isEnding,
-}: StatusInit): StatusView {
+export function buildNodeStatus(init: StatusInit): StatusView {
+  const { swarmId, state, nowMs, board, live, groups, notes, workerPids, counters, waitingFor, isEnding } = init;
   const { chain, coordinator, assignment } = state;
   const swarmMs = nowMs + state.clock.offsetMs;
   const injections = injectionsOf(state, isEnding);
@@ -219,7 +201,8 @@ export interface ControlContext {
 
 const errorResponse = (code: string, message: string): ControlResponse => ({ ok: false, code, message });
 
-const NO_REPORT = errorResponse('QUILT_NO_REPORT', 'there is no report yet');
+const reportResponse = (report: RunReport | null): ControlResponse =>
+  report === null ? errorResponse('QUILT_NO_REPORT', 'there is no report yet') : { ok: true, value: report };
 const SILENCE_POLL_MS = 100;
 
 const responsiveCoordinator = ({ state, clock }: ControlContext): NodeId | null =>
@@ -273,12 +256,8 @@ async function fetchLog(request: ControlRequest, context: ControlContext): Promi
 }
 
 function submitCommand(text: string | undefined, context: ControlContext): ControlResponse {
-  let command: SignedCommand;
-  try {
-    command = decode<SignedCommand>(Buffer.from(text ?? '', 'base64'));
-  } catch {
-    return errorResponse('QUILT_ORDER_BAD', 'the command cannot be decoded');
-  }
+  const command = tryOr<SignedCommand | undefined>(undefined, () => decode(Buffer.from(text ?? '', 'base64')));
+  if (command === undefined) return errorResponse('QUILT_ORDER_BAD', 'the command cannot be decoded');
   if (!context.state.config.verifyCommand(command))
     return errorResponse('QUILT_ORDER_UNSIGNED', "the command is not signed with the key of this swarm's operator");
   if (context.state.exited && context.state.leave === 'released') return nodeLeaving;
@@ -289,8 +268,7 @@ function submitCommand(text: string | undefined, context: ControlContext): Contr
 /** Returns the report of a sealed run once its files can be fetched. A coordinator writes them before it seals the run. */
 function finalReport({ state, statistics, isReportStored }: ControlContext): ControlResponse {
   const hasFiles = isReportStored || state.coordinator?.node === state.config.self;
-  const report = state.chain.phase === 'sealed' && hasFiles ? statistics.report() : null;
-  return report === null ? NO_REPORT : { ok: true, value: report };
+  return reportResponse(state.chain.phase === 'sealed' && hasFiles ? statistics.report() : null);
 }
 
 export async function handleControlRequest(request: ControlRequest, context: ControlContext): Promise<ControlResponse> {
@@ -298,10 +276,7 @@ export async function handleControlRequest(request: ControlRequest, context: Con
     case 'status':
       return fetchStatus(request, context);
     case 'report':
-      return forwardToCoordinator(request, context, () => {
-        const report = context.statistics.report();
-        return report === null ? NO_REPORT : { ok: true, value: report };
-      });
+      return forwardToCoordinator(request, context, () => reportResponse(context.statistics.report()));
     case 'timeline':
       return forwardToCoordinator(request, context, async () => {
         const timeline = await context.statistics.timeline(request.fromMs);

@@ -9,6 +9,7 @@ import { createConnection, createServer, type Server, type Socket } from 'node:n
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { fail, ok, type Result } from '../base/errors.ts';
+import { parseJson } from '../base/json-path.ts';
 import type { RuntimeMesh } from './dependencies.ts';
 
 export const CONTROL_REQUEST_TYPES = ['status', 'order', 'report', 'timeline', 'log', 'members', 'location', 'follow', 'examples'] as const;
@@ -48,20 +49,10 @@ export function socketPathOf(dataFolder: string): string {
 }
 
 export function parseControlRequest(text: string): ControlRequest | undefined {
-  try {
-    const value = JSON.parse(text) as Partial<ControlRequest>;
-    const isKnown = CONTROL_REQUEST_TYPES.some((ask) => ask === value?.ask);
-    if (
-      !isKnown ||
-      (value.order !== undefined && typeof value.order !== 'string') ||
-      (value.node !== undefined && typeof value.node !== 'string') ||
-      (value.fromMs !== undefined && !Number.isFinite(value.fromMs))
-    )
-      return undefined;
-    return value as ControlRequest;
-  } catch {
-    return undefined;
-  }
+  const request = parseJson(text) as ControlRequest | null | undefined;
+  if (!request || !CONTROL_REQUEST_TYPES.includes(request.ask)) return undefined;
+  const { order = '', node = '', fromMs = 0 } = request;
+  return typeof order === 'string' && typeof node === 'string' && Number.isFinite(fromMs) ? request : undefined;
 }
 
 export const badRequest: ControlResponse = { ok: false, code: 'QUILT_CONTROL_BAD', message: 'this node does not understand the request' };

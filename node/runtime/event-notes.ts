@@ -16,6 +16,9 @@ export interface EventNote extends Note {
 
 const formatSeconds = (ms: number): string => `${(ms / 1000).toFixed(1)} s`;
 
+const info = (kind: Note['kind'], text: string, spans?: SpanMark[]): Note => ({ kind, level: 'info', text, ...(spans && { spans }) });
+const warning: typeof info = (kind, text, spans) => ({ ...info(kind, text, spans), level: 'warning' });
+
 /** There is one election span at a time, which the next coordinator ends regardless of which one fell silent. */
 const electionSpans = (is: SpanMark['is'], agoMs = 0): SpanMark[] => [{ kind: 'election', key: 'coordinator', is, agoMs }];
 
@@ -26,12 +29,7 @@ const lossSpans = ({ node, silentMs, shards }: Extract<NodeReportEvent, { event:
 
 function scaledNote({ group, factor, fromMs, agoMs }: Extract<NodeReportEvent, { event: 'scaled' }>): Note {
   const spans: SpanMark[] = [{ kind: 'scale', key: group, is: factor === 1 ? 'end' : 'begin', agoMs }];
-  return {
-    kind: 'scale',
-    level: 'info',
-    text: `operator: ${scaleCommandText({ group, factor })} from ${Math.round(fromMs / 1000)} s`,
-    spans,
-  };
+  return info('scale', `operator: ${scaleCommandText({ group, factor })} from ${Math.round(fromMs / 1000)} s`, spans);
 }
 
 function movedNote(report: Extract<NodeReportEvent, { event: 'moved' | 'moved-more' }>, nameOf: (node: NodeId) => string): Note {
@@ -39,10 +37,10 @@ function movedNote(report: Extract<NodeReportEvent, { event: 'moved' | 'moved-mo
   const shards = plural(report.shards, 'shard');
   if (report.event === 'moved-more') {
     const text = `${shards} more moved between ${plural(report.pairs, 'pair')} of nodes`;
-    return { kind: 'move', level: 'info', text, spans: [{ kind: 'move', key, is: 'goes-on' }] };
+    return info('move', text, [{ kind: 'move', key, is: 'goes-on' }]);
   }
   const spans: SpanMark[] = [{ kind: 'move', key, is: report.isFirst ? 'begin' : 'goes-on' }];
-  return { kind: 'move', level: 'info', text: `${shards} moved from ${nameOf(report.from)} to ${nameOf(report.to)}`, spans };
+  return info('move', `${shards} moved from ${nameOf(report.from)} to ${nameOf(report.to)}`, spans);
 }
 
 /** Omits the duration, which differs slightly between nodes and is shown as the length of the span. */
@@ -53,71 +51,39 @@ function takenOverNote(report: Extract<NodeReportEvent, { event: 'taken-over' }>
     ...lost.map((node): SpanMark => ({ kind: 'loss', key: node, is: 'end' })),
   ];
   const ownersSuffix = lost.length === 0 ? '' : ` of ${lost.map(nameOf).join(', ')}`;
-  return {
-    kind: 'move',
-    level: 'info',
-    text: `${plural(shards, 'shard')}${ownersSuffix} ${shards === 1 ? 'is' : 'are'} taken over`,
-    spans,
-  };
+  return info('move', `${plural(shards, 'shard')}${ownersSuffix} ${shards === 1 ? 'is' : 'are'} taken over`, spans);
 }
 
 /** Converts a report event of the core to a line of the event list. */
 export function noteOf(report: NodeReportEvent, nameOf: (node: NodeId) => string, self: NodeId): Note {
   switch (report.event) {
     case 'became-coordinator':
-      return {
-        kind: 'election',
-        level: 'info',
-        text: `${nameOf(self)} became coordinator in term ${report.term}`,
-        spans: electionSpans('goes-on'),
-      };
+      return info('election', `${nameOf(self)} became coordinator in term ${report.term}`, electionSpans('goes-on'));
     case 'lost-coordination': {
       const text = `${nameOf(self)} is no longer coordinator of term ${report.term}: ${report.reason}`;
-      return { kind: 'election', level: 'warning', text, spans: electionSpans('goes-on') };
+      return warning('election', text, electionSpans('goes-on'));
     }
     case 'coordinator':
-      return {
-        kind: 'election',
-        level: 'info',
-        text: `${nameOf(report.node)} is coordinator (term ${report.term})`,
-        spans: electionSpans('end'),
-      };
+      return info('election', `${nameOf(report.node)} is coordinator (term ${report.term})`, electionSpans('end'));
     case 'coordinator-silent': {
       const text = `the coordinator ${nameOf(report.node)} has been silent for ${formatSeconds(report.silentMs)}`;
-      return { kind: 'election', level: 'warning', text, spans: electionSpans('goes-on', report.silentMs) };
+      return warning('election', text, electionSpans('goes-on', report.silentMs));
     }
     case 'coordinator-heard':
-      return {
-        kind: 'election',
-        level: 'info',
-        text: `the coordinator ${nameOf(report.node)} is reachable again`,
-        spans: electionSpans('end'),
-      };
+      return info('election', `the coordinator ${nameOf(report.node)} is reachable again`, electionSpans('end'));
     case 'committee':
-      return { kind: 'election', level: 'info', text: `the voters are ${report.voters.map(nameOf).join(', ')}` };
+      return info('election', `the voters are ${report.voters.map(nameOf).join(', ')}`);
     case 'redundancy':
-      return report.warning === null
-        ? { kind: 'election', level: 'info', text: 'the run no longer depends on a single node' }
-        : { kind: 'election', level: 'warning', text: report.warning };
+      return report.warning === null ? info('election', 'the run no longer depends on a single node') : warning('election', report.warning);
     case 'joined':
-      return { kind: 'join', level: 'info', text: `${nameOf(report.node)} joined` };
+      return info('join', `${nameOf(report.node)} joined`);
     case 'down':
-      return {
-        kind: 'loss',
-        level: 'warning',
-        text: `${nameOf(report.node)} is lost: silent for ${formatSeconds(report.silentMs)}`,
-        spans: lossSpans(report),
-      };
+      return warning('loss', `${nameOf(report.node)} is lost: silent for ${formatSeconds(report.silentMs)}`, lossSpans(report));
     case 'back':
-      return {
-        kind: 'loss',
-        level: 'info',
-        text: `${nameOf(report.node)} rejoined`,
-        spans: [{ kind: 'loss', key: report.node, is: 'end' }],
-      };
+      return info('loss', `${nameOf(report.node)} rejoined`, [{ kind: 'loss', key: report.node, is: 'end' }]);
     case 'left': {
       const text = `${nameOf(report.node)} is leaving and releases ${plural(report.claims, 'shard')}: ${report.reason}`;
-      return { kind: 'leave', level: 'warning', text };
+      return warning('leave', text);
     }
     case 'moved':
     case 'moved-more':
@@ -126,23 +92,23 @@ export function noteOf(report: NodeReportEvent, nameOf: (node: NodeId) => string
       return takenOverNote(report, nameOf);
     case 'phase': {
       const detail = report.message === '' ? (report.reason ?? '') : report.message;
-      return { kind: 'phase', level: 'info', text: `${report.phase}${detail === '' ? '' : `: ${detail}`}` };
+      return info('phase', `${report.phase}${detail === '' ? '' : `: ${detail}`}`);
     }
     case 'lapsed':
-      return { kind: 'trouble', level: 'warning', text: `lease expired: ${nameOf(self)} stopped ${plural(report.claims, 'shard')}` };
+      return warning('trouble', `lease expired: ${nameOf(self)} stopped ${plural(report.claims, 'shard')}`);
     case 'refused':
-      return { kind: 'trouble', level: 'warning', text: `refused ${report.count} x ${report.what}` };
+      return warning('trouble', `refused ${report.count} x ${report.what}`);
     case 'clock-jumped': {
       const direction = report.byMs > 0 ? 'forward' : 'back';
       const text = `the wall clock of this machine was set ${direction} by ${formatSeconds(Math.abs(report.byMs))}`;
-      return { kind: 'trouble', level: 'warning', text };
+      return warning('trouble', text);
     }
     case 'scaled':
       return scaledNote(report);
     case 'trouble':
       return { kind: 'trouble', level: 'error', text: `${nameOf(report.node)} ${report.message}` };
     case 'warning':
-      return { kind: 'trouble', level: 'warning', text: report.message };
+      return warning('trouble', report.message);
     case 'problem':
       return { kind: 'trouble', level: 'error', text: report.message };
   }
@@ -177,9 +143,9 @@ function loggedTimeOf({ chain }: NodeState, report: NodeReportEvent): number | u
 export function noteInContext(state: NodeState, report: NodeReportEvent): Note {
   const nameOf = (node: NodeId): string => nodeName(state, node);
   if (report.event === 'down' && isObserverNode(state, report.node))
-    return { kind: 'leave', level: 'info', text: `${nameOf(report.node)} is offline; the run does not depend on it` };
+    return info('leave', `${nameOf(report.node)} is offline; the run does not depend on it`);
   const note = noteOf(report, nameOf, state.config.self);
-  if (report.event === 'back' && isObserverNode(state, report.node)) return { kind: 'join', level: 'info', text: note.text };
+  if (report.event === 'back' && isObserverNode(state, report.node)) return info('join', note.text);
   if (UNDATED_EVENTS.has(report.event) && isCatchingUp(state)) return { ...note, text: `${note.text} (learned after a restart)` };
   const occurredSwarmMs = loggedTimeOf(state, report);
   return occurredSwarmMs === undefined ? note : { ...note, occurredSwarmMs };

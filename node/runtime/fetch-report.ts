@@ -11,6 +11,7 @@ import type { FileSummary } from '../results/schemas/summary-types.ts';
 import type { RuntimeClock, RuntimeMesh } from './dependencies.ts';
 import { decodeFilePart, type FilePart, PART_BYTES, type RunFileRequest, SERVE_REPORT_MS_MAX } from './run-files.ts';
 import { RUN_FILES, replaceFile } from './run-folder.ts';
+import { wait } from './runtime-clock.ts';
 
 export interface FetchInit {
   readonly folder: string;
@@ -101,7 +102,7 @@ class Transfer {
     for (let attempt = 0; attempt < ATTEMPTS_MAX && !this.#isEnded; attempt++) {
       const encoded = await this.#init.request({ file: this.#file, offset });
       if (encoded !== null) return decodeFilePart(encoded);
-      await new Promise<void>((resolve) => this.#init.clock.after(POLL_MS, resolve));
+      await wait(this.#init.clock, POLL_MS);
     }
     return null;
   }

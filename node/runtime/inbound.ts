@@ -17,20 +17,12 @@ export interface InboundInit {
   readonly onActivity?: (from: NodeId, bytes: Uint8Array) => boolean;
 }
 
-export interface Inbound {
-  gossip(from: NodeId, topic: MeshTopic, bytes: Uint8Array): void;
-  /** Returns false if the sender's queue is full. */
-  message(from: NodeId, bytes: Uint8Array): boolean;
-  /** Returns the rejection counts, keyed by `${reason} ${peer}`. */
-  rejections(): ReadonlyMap<string, number>;
-}
-
 /** Size of the cache of verified hashes, at about 100 bytes each. */
 const VERIFIED_MAX = 50_000;
 /** Maximum number of distinct (reason, peer) pairs. Further peers are counted together. */
 const REJECTION_KEYS_MAX = 1_000;
 
-export function createInbound(init: InboundInit): Inbound {
+export function createInbound(init: InboundInit) {
   const verified = new Set<string>();
   const rejections = new Map<string, number>();
 
@@ -86,8 +78,10 @@ export function createInbound(init: InboundInit): Inbound {
   };
 
   return {
-    gossip: (from, topic, bytes) => void enqueue(from, bytes, () => decodeGossip(from, topic, bytes)),
-    message: (from, bytes) => enqueue(from, bytes, () => decodeMessage(from, bytes)),
-    rejections: () => rejections,
+    gossip: (from: NodeId, topic: MeshTopic, bytes: Uint8Array): void => void enqueue(from, bytes, () => decodeGossip(from, topic, bytes)),
+    /** Returns false if the sender's queue is full. */
+    message: (from: NodeId, bytes: Uint8Array): boolean => enqueue(from, bytes, () => decodeMessage(from, bytes)),
+    /** Returns the rejection counts, keyed by `${reason} ${peer}`. */
+    rejections: (): ReadonlyMap<string, number> => rejections,
   };
 }

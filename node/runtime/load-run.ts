@@ -130,8 +130,8 @@ interface Unpacked {
 }
 
 /** Writes the bundle's files to disk and drops them from memory. */
-function unpack(bytes: Uint8Array, { manifest, folder: parent, extrasFolder }: LoadRunInit): Result<Unpacked> {
-  const decoded = decodeBundle(bytes);
+function unpack(bytes: Result<Uint8Array>, { manifest, folder: parent, extrasFolder }: LoadRunInit): Result<Unpacked> {
+  const decoded = bytes.ok ? decodeBundle(bytes.value) : bytes;
   if (!decoded.ok) return decoded;
   const { files: _, ...bundle } = decoded.value;
   try {
@@ -143,10 +143,8 @@ function unpack(bytes: Uint8Array, { manifest, folder: parent, extrasFolder }: L
   }
 }
 
-const fetchAndUnpack = async (init: LoadRunInit): Promise<Result<Unpacked>> => {
-  const bytes = await fetchBundle(init);
-  return bytes.ok ? unpack(bytes.value, init) : bytes;
-};
+const planDiffers = (message: string): Result<never> =>
+  fail({ code: 'QUILT_PLAN_DIFFERS', message, hint: 'all nodes of a swarm must run the same version of quilt-swarm' });
 
 /** Offers this machine's copy of the extras to the peers, or fetches one from them. */
 async function shareExtras({ bundle: { extras }, folder }: Unpacked, init: LoadRunInit): Promise<Result<unknown>> {
@@ -163,7 +161,7 @@ async function shareExtras({ bundle: { extras }, folder }: Unpacked, init: LoadR
 /** Yields between steps, because each can be slow with a million rows, and a node that stops responding is declared down. */
 export async function loadRun(init: LoadRunInit): Promise<Result<LoadedRun>> {
   const { manifest, readScenario, clock } = init;
-  const unpacked = await fetchAndUnpack(init);
+  const unpacked = unpack(await fetchBundle(init), init);
   if (!unpacked.ok) return unpacked;
   const extras = await shareExtras(unpacked.value, init);
   if (!extras.ok) return extras;
@@ -179,20 +177,11 @@ export async function loadRun(init: LoadRunInit): Promise<Result<LoadedRun>> {
   await clock.turn();
   const plan = makePlan(scenario);
   if (plan.hash !== manifest.planHash) {
-    return fail({
-      code: 'QUILT_PLAN_DIFFERS',
-      message: `this node expands the scenario to plan ${plan.hash.slice(0, 12)}, but the operator signed ${manifest.planHash.slice(0, 12)}`,
-      hint: 'all nodes of a swarm must run the same version of quilt-swarm',
-    });
+    const [own, signed] = [plan.hash, manifest.planHash].map((hash) => hash.slice(0, 12));
+    return planDiffers(`this node expands the scenario to plan ${own}, but the operator signed ${signed}`);
   }
   const stripes = manifest.stripes ?? stripeCounts(plan);
-  if (!areValidShardCounts(plan, stripes)) {
-    return fail({
-      code: 'QUILT_PLAN_DIFFERS',
-      message: 'the shard counts in the manifest do not fit the groups of the scenario',
-      hint: 'all nodes of a swarm must run the same version of quilt-swarm',
-    });
-  }
+  if (!areValidShardCounts(plan, stripes)) return planDiffers('the shard counts in the manifest do not fit the groups of the scenario');
   await clock.turn();
   // Loaded lazily like the parser, which a node that is waiting for its run does not need.
   const { maskScenario } = await import('../scenario/mask-scenario.ts');

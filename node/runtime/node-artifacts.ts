@@ -49,23 +49,6 @@ export interface ArtifactSurveyRequest {
   readonly isAuthor: boolean;
 }
 
-export interface NodeArtifacts {
-  /** Idempotent. */
-  start(runId: string): void;
-  /** Records a local window, which preserves it if the node dies before the coordinator receives it. */
-  window(frame: WindowFrame): void;
-  /** Uploads the remaining files. */
-  finish(): Promise<void>;
-  /** Waits for the other nodes and reports what is missing. Resolves to null if no run began on this node. */
-  survey(request: ArtifactSurveyRequest): Promise<ArtifactsSummary | null>;
-  /** Shortens the shutdown. Files that are not uploaded within HURRY_MS stay on disk. */
-  hurry(): void;
-  /** Describes what a slow shutdown is waiting for, or returns null. */
-  waitingFor(): string | null;
-  /** Returns the maximum remaining time for `finish` and `survey` together. */
-  msMax(): number;
-}
-
 /** Time after the end of the load for the remaining uploads. An instance's kill timer allows more than this (launch.ts). */
 export const UPLOAD_MS_MAX = 5 * 60_000;
 /** Enough to check every file of 700 nodes in the store. */
@@ -85,10 +68,10 @@ export const OWN_WINDOWS = 'own-windows.bin';
 
 /** Returns null if the run has no store. */
 export const createNodeArtifacts = (init: NodeArtifactsInit, note: Note): NodeArtifacts | null =>
-  init.artifacts === undefined ? null : new ArtifactUploader(init, init.artifacts, note);
+  init.artifacts === undefined ? null : new NodeArtifacts(init, init.artifacts, note);
 
 /** Lifecycle: idle, collecting, finishing. */
-class ArtifactUploader implements NodeArtifacts {
+export class NodeArtifacts {
   readonly #init: NodeArtifactsInit;
   readonly #options: ArtifactsOptions;
   readonly #note: Note;
@@ -109,6 +92,7 @@ class ArtifactUploader implements NodeArtifacts {
     this.#note = note;
   }
 
+  /** Idempotent. */
   start(runId: string): void {
     if (this.#runId !== null) return;
     this.#runId = runId;
@@ -148,10 +132,12 @@ class ArtifactUploader implements NodeArtifacts {
     });
   }
 
+  /** Records a local window, which preserves it if the node dies before the coordinator receives it. */
   window(frame: WindowFrame): void {
     void this.#collector.then((collector) => collector?.sink(OWN_WINDOWS).write(windowRecord(this.#init.config.self, frame)));
   }
 
+  /** Uploads the remaining files. */
   async finish(): Promise<void> {
     const { clock, log } = this.#init;
     const collector = await this.#collector;
@@ -175,6 +161,7 @@ class ArtifactUploader implements NodeArtifacts {
     );
   }
 
+  /** Waits for the other nodes and reports what is missing. Resolves to null if no run began on this node. */
   async survey({ summary, peers, restarted = [], isAuthor }: ArtifactSurveyRequest): Promise<ArtifactsSummary | null> {
     const { store } = this.#options;
     if (this.#runId === null) return null;
@@ -220,16 +207,19 @@ class ArtifactUploader implements NodeArtifacts {
     }
   }
 
+  /** Describes what a slow shutdown is waiting for, or returns null. */
   waitingFor(): string | null {
     return this.#waitingFor();
   }
 
+  /** Shortens the shutdown. Files that are not uploaded within HURRY_MS stay on disk. */
   hurry(): void {
     if (this.#isHurried) return;
     this.#isHurried = true;
     this.#init.clock.after(HURRY_MS, () => this.#shutdownAbort.abort());
   }
 
+  /** Returns the maximum remaining time for `finish` and `survey` together. */
   msMax(): number {
     if (this.#runId === null) return 0;
     return this.#isHurried ? HURRY_MS * 2 : UPLOAD_MS_MAX + SURVEY_MS_MAX;

@@ -32,17 +32,6 @@ export interface NodeLoopInit {
   readonly onInternalError: (error: unknown) => void;
 }
 
-export interface NodeLoop {
-  /** Enqueues a local event. Returns false if the loop has stopped. */
-  readonly push: (event: EventDraft) => boolean;
-  /** Enqueues a message from a peer. Returns false if it was dropped. */
-  readonly receive: (from: NodeId, sizeBytes: number, decode: DecodeMessage) => boolean;
-  readonly dropped: () => number;
-  /** Simulates a paused process: for `forMs`, processes no events and drops incoming messages. */
-  readonly pause: (forMs: number) => void;
-  readonly stop: () => void;
-}
-
 /** The core gets a tick at least this often. */
 const TICK_MS_MAX = 50;
 const RELAXED_TICK_MS_MAX = 250;
@@ -83,7 +72,7 @@ function watchWallClock(clock: RuntimeClock): () => EventDraft[] {
   };
 }
 
-export function createNodeLoop(init: NodeLoopInit): NodeLoop {
+export function createNodeLoop(init: NodeLoopInit) {
   const { clock, isRelaxed } = init;
   const tickMsMax = (): number => (isRelaxed?.() === true ? RELAXED_TICK_MS_MAX : TICK_MS_MAX);
   const inbox = new Inbox<DecodeMessage>(init.isVoter);
@@ -166,19 +155,22 @@ export function createNodeLoop(init: NodeLoopInit): NodeLoop {
 
   scheduleTick();
   return {
-    push(event) {
+    /** Enqueues a local event. Returns false if the loop has stopped. */
+    push(event: EventDraft): boolean {
       if (isStopped) return false;
       localEvents.push(event);
       pump();
       return true;
     },
-    receive(from, sizeBytes, decode) {
+    /** Enqueues a message from a peer. Returns false if it was dropped. */
+    receive(from: NodeId, sizeBytes: number, decode: DecodeMessage): boolean {
       if (isStopped || isPaused || !inbox.add(from, sizeBytes, decode, clock.nowMs())) return false;
       pumpAfterTurn();
       return true;
     },
-    dropped: () => inbox.dropped,
-    pause(forMs) {
+    dropped: (): number => inbox.dropped,
+    /** Simulates a paused process: for `forMs`, processes no events and drops incoming messages. */
+    pause(forMs: number): void {
       isPaused = true;
       clock.after(forMs, () => {
         isPaused = false;
@@ -188,3 +180,5 @@ export function createNodeLoop(init: NodeLoopInit): NodeLoop {
     stop,
   };
 }
+
+export type NodeLoop = ReturnType<typeof createNodeLoop>;

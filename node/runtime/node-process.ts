@@ -3,7 +3,7 @@
 // guard against runaway cost (P5). It ends the process at the run's time limit even if the core does not, and when
 // shutdown itself takes too long.
 
-import { isDiskFull, type Result } from '../base/errors.ts';
+import { isDiskFull, messageOf, type Result } from '../base/errors.ts';
 import { bootId } from '../base/programs/boot-id.ts';
 import { createRedactor } from '../base/redactor.ts';
 import { createProver, ed25519Keys } from '../core/codec/delivery-proofs.ts';
@@ -48,11 +48,11 @@ import { NodeDelivery } from './statistics/node-delivery.ts';
 import { NodeStatistics } from './statistics/statistics.ts';
 import { reportHandoverOf, reportKeepers } from './surviving-report.ts';
 import { createGeneratorMeters } from './telemetry/generator-meters.ts';
-import { createNodeOutputs, type NodeOutputs, OUTPUTS_MS_MAX } from './telemetry/node-outputs.ts';
+import { NodeOutputs, OUTPUTS_MS_MAX } from './telemetry/node-outputs.ts';
 import { createWindowCloser } from './telemetry/window-closer.ts';
 import { TroubleReporter } from './trouble/trouble-reporter.ts';
 import { createValueCipher, type ValueCipher } from './value-cipher.ts';
-import { createWorkerPool, type WorkerPool } from './worker-pool/worker-pool.ts';
+import { WorkerPool } from './worker-pool/worker-pool.ts';
 import { workerSetupOf } from './worker-setup.ts';
 
 /** Slack beyond the core's last deadline (drain, flush, grace), after which the process exits regardless of the core. */
@@ -74,6 +74,8 @@ export function startNode(init: NodeProcessInit): NodeProcess {
 class RunningNode {
   readonly #init: NodeProcessInit;
   readonly #state: NodeState;
+  /** What most components are built from. */
+  readonly #shared;
   readonly #loop: NodeLoop;
   readonly #statistics: NodeStatistics;
   readonly #delivery: NodeDelivery;
@@ -111,11 +113,17 @@ class RunningNode {
     this.#init = init;
     const { clock, store, mesh, codec, config } = init;
     this.#state = createNode(config, clock.nowMs(), init.restored);
+    this.#shared = {
+      ...init,
+      state: this.#state,
+      emit: (event: EventDraft) => this.#push(event),
+      count: (name: string) => this.#count(name),
+    };
     this.#cipher = createValueCipher(init.swarmKey);
     this.#reportServer = new ReportServer(clock);
     this.#directory = new MemberDirectory(init, this.#state);
     this.#notes = createNoteList(this.#state, () => clock.nowMs());
-    this.#troubles = new TroubleReporter({ ...init, state: this.#state, emit: (event) => this.#push(event) });
+    this.#troubles = new TroubleReporter(this.#shared);
     const perform = createPerformer({
       mesh,
       store,
@@ -150,7 +158,7 @@ class RunningNode {
     const onPause = (message: string): void => this.#troubles.incident(message);
     const meters = createGeneratorMeters({ state: this.#state, run, log: init.log, nowMs: clock.nowMs(), onPause });
     this.#health = meters.health;
-    this.#outputs = createNodeOutputs(init, { state: this.#state, run, status: () => this.#status(), note });
+    this.#outputs = init.outputs ? new NodeOutputs({ ...this.#shared, run, status: () => this.#status(), note }, init.outputs) : null;
     this.#windows = createWindowCloser({
       clock,
       health: this.#health,
@@ -166,8 +174,8 @@ class RunningNode {
       },
       emit: (event) => this.#push(event),
     });
-    this.#examples = new NodeExamples({ ...init, state: this.#state, count: (name) => this.#count(name) });
-    this.#serverLogs = new NodeServerLogs({ ...init, state: this.#state, note, emit: (event) => this.#push(event) });
+    this.#examples = new NodeExamples(this.#shared);
+    this.#serverLogs = new NodeServerLogs({ ...this.#shared, note });
     this.#statistics = this.#createStatistics();
     this.#reportCopier = new ReportCopier(init, this.#state, this.#statistics);
     this.#delivery = this.#createDelivery();
@@ -183,9 +191,8 @@ class RunningNode {
   #createStatistics(): NodeStatistics {
     const init = this.#init;
     return new NodeStatistics({
-      ...init,
+      ...this.#shared,
       writeExamples: async () => (this.#run?.scenario.examples === false ? [] : this.#examples.writeFinal()),
-      state: this.#state,
       notes: this.#notes,
       lostAtMs: this.#lostAtMs,
       leftovers: this.#leftovers,
@@ -194,7 +201,6 @@ class RunningNode {
       outputFiles: init.outputs?.run ?? [],
       outputTypes: init.outputs?.runTypes ?? {},
       onOutputFailure: init.outputs?.onFailure,
-      emit: (event) => this.#push(event),
       onInternalError: (error) => this.#onInternalError(error),
     });
   }
@@ -211,17 +217,15 @@ class RunningNode {
         pause: (forMs) => this.#loop.pause(forMs),
       });
     return new NodeFaultScheduler({
-      clock,
-      state: this.#state,
+      ...this.#shared,
       executor,
       addresses: scout?.addresses ?? [],
       bootId: bootId(),
       onLocalPacketFault: () => this.#pool?.disableGso(),
       commandLabels: scout?.commandLabels,
       evaluateRecent: (interval, result) => this.#statistics.evaluateRecent(interval, result),
-      emit: (event) => this.#push(event),
       note: (note) => this.#note(note),
-      persistInjections: (injections) => runFolder.writeInjections(injections),
+      persistInjections: (injections) => runFolder.writeJson('injections', injections),
     });
   }
 
@@ -231,8 +235,8 @@ class RunningNode {
       self: config.self,
       exited: this.#exited.promise,
       handlers: {
-        gossip: (from, topic, bytes) => this.#inbound.gossip(from, topic, bytes),
-        message: (from, bytes) => this.#inbound.message(from, bytes),
+        gossip: this.#inbound.gossip,
+        message: this.#inbound.message,
         delivery: (from, bytes) => this.#delivery.receive(from, bytes),
         peerUp: (peer, isRelayed = false) => this.#push({ type: 'peer-up', peer, isRelayed }),
         peerUnreachable: (peer) => this.#push({ type: 'peer-unreachable', peer }),
@@ -295,19 +299,14 @@ class RunningNode {
   }
 
   #createDelivery(): NodeDelivery {
-    const { clock, mesh, store, swarmId, privateKey } = this.#init;
+    const { swarmId, privateKey } = this.#init;
     return new NodeDelivery({
-      state: this.#state,
-      clock,
-      mesh,
-      store,
+      ...this.#shared,
       prove: createProver(swarmId, ed25519Keys(privateKey)),
       toReplica: (message) => {
         if (message.type === 'view') this.#statistics.start();
         this.#statistics.send({ type: 'replica', message });
       },
-      emit: (event) => this.#push(event),
-      count: (name) => this.#count(name),
     });
   }
 
@@ -323,16 +322,14 @@ class RunningNode {
   }
 
   async #loadPlan(manifest: Manifest, from: readonly NodeId[]): Promise<void> {
-    const { dataFolder, readScenario, runFolder, clock, mesh } = this.#init;
+    const { dataFolder, runFolder, mesh } = this.#init;
     const loaded: Result<LoadedRun> = await loadRun({
+      ...this.#init,
       manifest,
       from: () => [...from, ...mesh.peers()],
-      clock,
       blobs: this.#blobs,
       coordinatorTimeoutMs: this.#state.config.timing.coordinatorTimeoutMs,
       folder: bundlesFolderOf(dataFolder),
-      readScenario,
-      extrasFolder: this.#init.extrasFolder,
       onScenario: (scenario) => this.#serverLogs.startCollecting(scenario, this.handle().setupResult),
     });
     if (this.#hasExited) return this.#removeBundles();
@@ -342,7 +339,7 @@ class RunningNode {
     this.#outputs?.begin();
     // Reports list these hosts, and a host name can contain a secret.
     const redactHost = createRedactor(loaded.value.scenario.secrets.values.map((value) => value.toLowerCase())).values;
-    runFolder.writeManifest({ ...manifest, targets: manifest.targets.map(redactHost) });
+    runFolder.writeJson('manifest', { ...manifest, targets: manifest.targets.map(redactHost) });
     runFolder.writeScenario(loaded.value.maskedText);
     runFolder.writePlan(loaded.value.plan);
     if (this.#init.config.role === 'load') this.#startWorkers(loaded.value);
@@ -370,7 +367,7 @@ class RunningNode {
       publish: (bytes) => void this.#init.mesh.publish('activity', bytes),
       toWorkers: (reports) => this.#pool?.shareActivity(reports),
     });
-    this.#pool = createWorkerPool({
+    this.#pool = new WorkerPool({
       count: workerCount,
       spare: {
         count: spareWorkers,
@@ -406,6 +403,7 @@ class RunningNode {
           this.#windows.addError({ side: 'generator', group, cause: 'worker-died', count: active, example: description });
         }
       },
+      onSlowSetup: (message) => this.#push({ type: 'incident', message }),
       onActivity: (report) => this.#activity?.fromWorker(report),
       onExamples: (examples) => this.#examples.fromWorker(examples),
       onExamplesPending: (worker, isPending) => this.#examples.setPending(worker, isPending),
@@ -486,7 +484,6 @@ class RunningNode {
       notes: this.#notes.notes,
       workerPids: this.#pool?.pids() ?? [],
       isEnding: this.#isEnding,
-      waitingFor: this.#artifacts?.waitingFor() ?? null,
       counters: {
         ...this.#init.mesh.counters(),
         ...Object.fromEntries(this.#counts),
@@ -495,6 +492,7 @@ class RunningNode {
         inboxDropped: this.#loop.dropped(),
         logIgnored: this.#state.facts.ignored,
       },
+      waitingFor: this.#artifacts?.waitingFor() ?? null,
     });
   }
 
@@ -526,7 +524,7 @@ class RunningNode {
 
   #onInternalError(error: unknown): void {
     this.#init.log.error({ error: error instanceof Error ? error.stack : String(error) }, 'internal fault');
-    this.#end({ exit: 'internalFault', message: error instanceof Error ? error.message : String(error) });
+    this.#end({ exit: 'internalFault', message: messageOf(error) });
   }
 
   /** Shuts down in order: load and faults, then pending writes, then the mesh and store. Only the first call has an effect. */

@@ -30,34 +30,28 @@ const GOSSIP_BYTES_MAX = 120 * 1024;
 export function createPerformer(init: PerformInit): (effects: Effects) => Promise<void> {
   const { mesh, store, codec } = init;
 
+  const countFailure = (attempt: Promise<boolean>, ifRefused: string, ifRejected: string): void =>
+    void attempt.then(
+      (isDone) => isDone || init.count(ifRefused),
+      () => init.count(ifRejected),
+    );
+
   const send = (to: NodeId, message: Message): void => {
     const parts = message.type === 'entries' ? codec.encodeEntries(message.entries, MESSAGE_BYTES_MAX) : [codec.encodeMessage(message)];
-    for (const bytes of parts) {
-      mesh.send(to, bytes).then(
-        (isSent) => isSent || init.count('send-dropped'),
-        () => init.count('send-failed'),
-      );
-    }
+    for (const bytes of parts) countFailure(mesh.send(to, bytes), 'send-dropped', 'send-failed');
   };
 
   const publish = (gossip: Gossip): void => {
     const isEntries = gossip.type === 'entries';
     const parts = isEntries ? codec.encodeEntries(gossip.entries, GOSSIP_BYTES_MAX) : [codec.encodeGossip(gossip)];
-    for (const bytes of parts) {
-      mesh.publish(isEntries ? 'entries' : 'heartbeats', bytes).then(
-        (isPublished) => isPublished || init.count('publish-refused'),
-        () => init.count('publish-failed'),
-      );
-    }
+    for (const bytes of parts) countFailure(mesh.publish(isEntries ? 'entries' : 'heartbeats', bytes), 'publish-refused', 'publish-failed');
   };
 
   const dial = ({ peer, addresses, connect, isRelay }: Effects['dial'][number]): void => {
     mesh.learn(peer, addresses, isRelay);
     if (!connect) return;
-    mesh.dial(peer, addresses).then(
-      (result) => result.ok || init.count('dial-failed'),
-      () => init.count('dial-failed'),
-    );
+    const isConnected = mesh.dial(peer, addresses).then(({ ok }) => ok);
+    countFailure(isConnected, 'dial-failed', 'dial-failed');
   };
 
   /** Returns false if local entries could not be made durable. */

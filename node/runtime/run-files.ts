@@ -6,6 +6,7 @@ import { open } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { constants, zstdCompress, zstdDecompress } from 'node:zlib';
+import { parseJson } from '../base/json-path.ts';
 import type { NodeId } from '../core/messages.ts';
 import type { RuntimeClock } from './dependencies.ts';
 import { RUN_FILES } from './run-folder.ts';
@@ -33,12 +34,8 @@ export interface FilePart {
 
 /** Returns null unless the text is a valid request for a file that is served. */
 export function parseFileRequest(text: string): RunFileRequest | null {
-  try {
-    const request = JSON.parse(text) as RunFileRequest;
-    return SERVED_FILES.has(request.file) && Number.isSafeInteger(request.offset) && request.offset >= 0 ? request : null;
-  } catch {
-    return null;
-  }
+  const request = parseJson(text) as RunFileRequest | null | undefined;
+  return request && SERVED_FILES.has(request.file) && Number.isSafeInteger(request.offset) && request.offset >= 0 ? request : null;
 }
 
 async function readPart(path: string, offset: number): Promise<FilePart> {

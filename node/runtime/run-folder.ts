@@ -22,7 +22,7 @@ import { basename, dirname, join } from 'node:path';
 import { encodeCbor } from '../base/binary/fast-cbor.ts';
 import { isDiskFull } from '../base/errors.ts';
 import { wireBodyOf } from '../core/codec/node-role.ts';
-import type { Entry, Manifest, NodeId, WindowFrame } from '../core/messages.ts';
+import type { Entry, NodeId, WindowFrame } from '../core/messages.ts';
 import type { Plan } from '../plan/plan-types.ts';
 import { SERVER_LOGS_FOLDER } from '../results/storage/logs/log-format.ts';
 import { makeFolder, makeIgnoredFolder } from './make-folder.ts';
@@ -82,7 +82,7 @@ export interface RunFolder {
   /** Returns why the first write failed, or null. */
   failure(): string | null;
   onFailure(listener: (message: string) => void): void;
-  writeManifest(manifest: Manifest): void;
+  writeJson(file: 'manifest' | 'facts' | 'injections' | 'timeline' | 'heat', value: unknown): void;
   writeScenario(text: string): void;
   writePlan(plan: Plan): void;
   appendEntries(entries: readonly Entry[]): void;
@@ -90,11 +90,6 @@ export interface RunFolder {
   /** Replaces the windows that an earlier process left with an empty file. */
   clearWindows(): void;
   writeSummary(summary: unknown, text: string): void;
-  writeFacts(facts: unknown): void;
-  writeInjections(injections: unknown): void;
-  /** Writes the per-second columns without indentation, because they are large. */
-  writeTimeline(timeline: unknown): void;
-  writeHeat(heat: unknown): void;
   /** Makes appended data visible to readers. */
   flush(): void;
   /** Syncs appended data to disk and closes the files. */
@@ -135,16 +130,10 @@ export function windowRecord(node: NodeId, { number, payload }: WindowFrame): Ui
   return bytes;
 }
 
-interface Appender {
-  add(part: Uint8Array): void;
-  flush(): void;
-  close(): void;
-}
-
 /** Runs a write, and returns whether it succeeded. */
 type TryWrite = (write: () => void) => boolean;
 
-function createAppender(path: string, tryWrite: TryWrite): Appender {
+function createAppender(path: string, tryWrite: TryWrite) {
   const fd = openSync(path, 'a', 0o600);
   let parts: Uint8Array[] = [];
   let sizeBytes = 0;
@@ -158,12 +147,12 @@ function createAppender(path: string, tryWrite: TryWrite): Appender {
   const timer = setInterval(flush, FLUSH_MS).unref();
   return {
     flush,
-    add(part) {
+    add(part: Uint8Array): void {
       parts.push(part);
       sizeBytes += part.byteLength;
       if (sizeBytes >= BUFFER_BYTES_MAX) flush();
     },
-    close() {
+    close(): void {
       clearInterval(timer);
       flush();
       tryWrite(() => fsyncSync(fd));
@@ -210,7 +199,9 @@ export function openRunFolder(path: string): RunFolder {
     isClosed: () => isClosed,
     failure: () => failure,
     onFailure: (listener) => void listeners.push(listener),
-    writeManifest: (manifest) => replace(RUN_FILES.manifest, prettyJson(manifest)),
+    // The per-second columns are too large to be indented.
+    writeJson: (file, value) =>
+      replace(RUN_FILES[file], file === 'timeline' || file === 'heat' ? JSON.stringify(value) : prettyJson(value)),
     writeScenario: (text) => replace(RUN_FILES.scenario, text),
     writePlan: ({ shards, ...plan }) => replace(RUN_FILES.plan, prettyJson({ ...plan, shardCount: shards.length, shards })),
     appendEntries(added) {
@@ -227,10 +218,6 @@ export function openRunFolder(path: string): RunFolder {
       windows = createAppender(windowsPath, tryWrite);
     },
     writeSummary: (summary, text) => void tryWrite(() => writeSummaryTo(path, summary, text)),
-    writeFacts: (facts) => replace(RUN_FILES.facts, prettyJson(facts)),
-    writeInjections: (injections) => replace(RUN_FILES.injections, prettyJson(injections)),
-    writeTimeline: (timeline) => replace(RUN_FILES.timeline, JSON.stringify(timeline)),
-    writeHeat: (heat) => replace(RUN_FILES.heat, JSON.stringify(heat)),
     flush() {
       if (isClosed) return;
       entries.flush();

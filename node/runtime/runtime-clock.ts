@@ -19,7 +19,7 @@ export function createRuntimeClock(nowMs: () => number, wallMs: () => number): R
 }
 
 /** Resolves after about `ms`. */
-export const wait = (clock: RuntimeClock, ms: number): Promise<void> => new Promise((resolve) => clock.after(ms, resolve));
+export const wait = (clock: Pick<RuntimeClock, 'after'>, ms: number): Promise<void> => new Promise((resolve) => clock.after(ms, resolve));
 
 /** Resolves like `promise`, or to null if it is still pending after `ms`. */
 export function within<T>(clock: Pick<RuntimeClock, 'after'>, ms: number, promise: Promise<T>): Promise<T | null> {

@@ -49,11 +49,8 @@ function normalizeRelativePath(path: string): string | undefined {
 }
 
 /** The inputs of packBundle. */
-export interface PackInit {
+export interface PackInit extends Pick<Bundle, 'scenarioText' | 'variables' | 'tags'> {
   readonly scenarioPath: string;
-  readonly scenarioText: string;
-  readonly variables: Readonly<Record<string, string>>;
-  readonly tags: Readonly<Record<string, string>>;
   /** The files that the scenario references, as written. */
   readonly paths: readonly string[];
   /** Derived files, such as compiled scripts, by their paths. */

@@ -6,11 +6,19 @@ import * as z from 'zod';
 import { STANDARD_KEYS } from '../base/yaml/key-aliases.ts';
 import type { FaultRegistry, FaultType } from '../faults/fault.ts';
 import type { EndpointKind } from './endpoint-kind.ts';
+import { mapEntries } from './request-tree.ts';
 import { faultsSchemaOf, scenarioSchema } from './schema.ts';
+import { isMapping } from './validate/schema.ts';
 
 type Json = { [key: string]: unknown };
 
-const isJson = (value: unknown): value is Json => typeof value === 'object' && value !== null && !Array.isArray(value);
+const isJson = (value: unknown): value is Json => isMapping(value);
+
+/** Returns a copy in which every object has been rewritten, the innermost first. */
+function rewriteObjects(value: unknown, rewrite: (copy: Json) => Json): unknown {
+  if (Array.isArray(value)) return value.map((item) => rewriteObjects(item, rewrite));
+  return isJson(value) ? rewrite(mapEntries(value, (inner) => rewriteObjects(inner, rewrite))) : value;
+}
 
 export const faultDescription = ({ summary, details = '' }: FaultType): string =>
   `${summary.charAt(0).toUpperCase()}${summary.slice(1)}. ${details}`.trimEnd();
@@ -53,10 +61,8 @@ export const editorSchemaText = (kinds: readonly EndpointKind[], faultTypes: Fau
 /** Reused schemas go under $defs, with names that are unique to this schema. */
 function generate(schema: z.ZodType, name: string): Json {
   const jsonSchema = z.toJSONSchema(schema, { io: 'input', unrepresentable: 'any', reused: 'ref' });
-  const text = JSON.stringify(allowVariables(addOlderKeys(inlineSingleUses(jsonSchema)))).replaceAll(
-    /(?<=["/])__schema(\d+)(?=")/g,
-    `${name}$1`,
-  );
+  const withOlderKeys = rewriteObjects(inlineSingleUses(jsonSchema), addOlderKeys);
+  const text = JSON.stringify(rewriteObjects(withOlderKeys, allowVariables)).replaceAll(/(?<=["/])__schema(\d+)(?=")/g, `${name}$1`);
   return JSON.parse(text) as Json;
 }
 
@@ -78,10 +84,7 @@ function inlineSingleUses({ $defs = {}, ...root }: Json): Json {
 }
 
 /** Adds the older name of each key that has one, marked as deprecated. Either name satisfies `required`. */
-function addOlderKeys(value: unknown): unknown {
-  if (Array.isArray(value)) return value.map(addOlderKeys);
-  if (!isJson(value)) return value;
-  const copy = Object.fromEntries(Object.entries(value).map(([key, inner]) => [key, addOlderKeys(inner)]));
+function addOlderKeys(copy: Json): Json {
   if (copy.type !== 'object' || !isJson(copy.properties)) return copy;
   const properties = copy.properties;
   for (const [older, standard] of STANDARD_KEYS) {
@@ -98,10 +101,7 @@ function addOlderKeys(value: unknown): unknown {
 const NON_STRING_TYPES: ReadonlySet<unknown> = new Set(['number', 'integer', 'boolean']);
 const VARIABLE = { type: 'string', pattern: '\\$\\{' };
 
-function allowVariables(value: unknown): unknown {
-  if (Array.isArray(value)) return value.map(allowVariables);
-  if (!isJson(value)) return value;
-  const copy = Object.fromEntries(Object.entries(value).map(([key, inner]) => [key, allowVariables(inner)]));
+function allowVariables(copy: Json): Json {
   const isPatterned = copy.type === 'string' && copy.pattern !== undefined;
   if (!NON_STRING_TYPES.has(copy.type) && !isPatterned) return copy;
   const { description, default: initial, deprecated, ...strict } = copy;

@@ -6,10 +6,7 @@ import { tableSharesOf } from '../plan/data-rows.ts';
 import type { DataTable, ValidGroup } from '../plan/scenario-types.ts';
 import { plural } from '../stats/units.ts';
 import { type LoadTotal, scaledGroup } from './total.ts';
-import { mappingOf } from './validate/schema.ts';
-
-/** The scenario before validation. */
-type Tree = Readonly<Record<string, unknown>>;
+import { type Findings, type Mapping, mappingOf, valueFinding } from './validate/schema.ts';
 
 export const NO_MEETINGS = {
   code: 'QUILT_TOTAL',
@@ -29,7 +26,7 @@ function addressesIn(options: unknown): unknown[] {
 }
 
 /** Returns the part of the scenario that can select a group's room. A captured or computed value can depend on any option. */
-function roomTextOf({ name, type }: ValidGroup, tree: Tree): string {
+function roomTextOf({ name, type }: ValidGroup, tree: Mapping): string {
   const group = mappingOf(mappingOf(tree.groups)[name]);
   const addresses = JSON.stringify(addressesIn(group.behavior));
   const isPlain = ROOM_TYPES.includes(type) && !/\b(captured|values)\./.test(addresses) && mappingOf(group.behavior).custom === undefined;
@@ -37,14 +34,14 @@ function roomTextOf({ name, type }: ValidGroup, tree: Tree): string {
 }
 
 /** Whether each further meeting gets its own room, because it is provisioned or because its members use its index. */
-function hasRoomPerMeeting(members: readonly ValidGroup[], tree: Tree): boolean {
+function hasRoomPerMeeting(members: readonly ValidGroup[], tree: Mapping): boolean {
   if (mappingOf(tree.meetings).provision !== undefined) return true;
   if (members.some(({ type, isPlugin }) => isPlugin || TYPES_WITH_CODE.includes(type))) return true;
   return members.some((group) => /\$\{[^}]*\bmeeting\./.test(roomTextOf(group, tree)));
 }
 
 /** Of the tables that a group's address reads, the list of rooms has fewer rows than any with a row for each member. */
-function roomListOf(group: ValidGroup, tree: Tree): DataTable | undefined {
+function roomListOf(group: ValidGroup, tree: Mapping): DataTable | undefined {
   const placeholders =
     roomTextOf(group, tree)
       .match(/\$\{[^}]*\bdata\.[^}]*/g)
@@ -74,21 +71,17 @@ function fixedRoomsProblem(list: DataTable | undefined, written: number, wanted:
 /** Without a total, each endpoint takes the next row. That keeps a meeting together only if the rows fit `meetings.count`. */
 function warnOfScatteredMembers({ file, rows }: DataTable, written: number, warnings: ScenarioFinding[]): void {
   if (rows.length === written) return;
-  warnings.push({
-    path: ['meetings', 'count'],
-    part: 'value',
-    code: 'QUILT_TOTAL',
-    message: `${file} has ${plural(rows.length, 'row')} for ${plural(written, 'meeting')}, so the members of a meeting get different rows`,
-    hint: 'if each row is a room, set meetings.count to the number of rows, and run fewer meetings with --meetings',
-  });
+  const message = `${file} has ${plural(rows.length, 'row')} for ${plural(written, 'meeting')}, so the members of a meeting get different rows`;
+  const hint = 'if each row is a room, set meetings.count to the number of rows, and run fewer meetings with --meetings';
+  warnings.push(valueFinding(['meetings', 'count'], 'QUILT_TOTAL', message, hint));
 }
 
-/** `written` is `meetings.count`, for which the groups were sized. */
+/** `written` is `meetings.count`, for which the groups were sized. `tree` is the scenario before validation. */
 export function withMeetingTotal(
   groups: readonly ValidGroup[],
   { meetings: wanted, endpoints }: LoadTotal,
   written: number,
-  { tree, findings, warnings }: { readonly tree: Tree; readonly findings: ScenarioFinding[]; readonly warnings: ScenarioFinding[] },
+  { tree, findings, warnings }: Findings & { readonly tree: Mapping },
 ): readonly ValidGroup[] {
   // An invalid group is missing here, and may be the one that joins the meetings.
   if (findings.length > 0) return groups;

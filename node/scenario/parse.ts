@@ -21,21 +21,18 @@ import { derivedFilesOf } from './derived-files.ts';
 import { type EndpointKind, NO_FILES, type ScenarioFiles } from './endpoint-kind.ts';
 import { withMeetingTotal } from './meeting-total.ts';
 import { markReleasedImports } from './released-imports.ts';
-import { groupSchema, isName, scalarSections, scenarioSchema } from './schema.ts';
+import { groupSchema, scalarSections, scenarioSchema } from './schema.ts';
 import { type FoundSecrets, findSecrets, redactProblems, withSecrets } from './secrets.ts';
-import { checkTargets, type LoadedTables, loadTables } from './sections.ts';
+import { checkName, checkTargets, type LoadedTables, loadTables } from './sections.ts';
 import { withTotal } from './total.ts';
-import { commandLineWarnings } from './validate/command-lines.ts';
 import { checkDefaultThresholds } from './validate/default-thresholds.ts';
 import { withDynamicNames } from './validate/dynamic-names.ts';
 import { checkFaultSchedule, readRawFaults } from './validate/fault-schedule.ts';
 import {
-  addProblems,
   checkBehavior,
   checkGroup,
   checkMeetingCalls,
   clientFaultsOf,
-  collectBehaviorWarnings,
   type GroupCheckContext,
   kindOfGroup,
   metricsOfBehavior,
@@ -48,12 +45,11 @@ import { checkNamedValues } from './validate/named-values.ts';
 import { namesAt } from './validate/names-at.ts';
 import { checkOwnTotal, ownThresholds, withOwnLoad } from './validate/own-test.ts';
 import { metricConflictsOf } from './validate/plugins.ts';
-import { checkRequestFiles } from './validate/request-files.ts';
 import { checkRun, checkWarmUp } from './validate/run.ts';
-import { checkValue, isMapping, type Mapping, mappingOf, type ValidationContext } from './validate/schema.ts';
+import { addProblems, checkValue, isMapping, keyFinding, type Mapping, mappingOf, type ValidationContext } from './validate/schema.ts';
 import { withoutUnusedTcpLinks } from './validate/tcp-links.ts';
 import { checkThresholds, type GroupMetrics, type ScenarioMetrics } from './validate/thresholds.ts';
-import { traceContextWarnings } from './validate/trace-context.ts';
+import { commandLineWarnings, traceContextWarnings } from './validate/type-warnings.ts';
 import { withVerificationCost } from './validate/verification-cost.ts';
 import {
   checkUnverifiedThresholds,
@@ -142,13 +138,7 @@ function checkTopLevel({ tree, findings }: ParseState): void {
   const known = keysAt(scenarioSchema, []);
   for (const key of Object.keys(tree)) {
     if (known.includes(key)) continue;
-    findings.push({
-      path: [key],
-      part: 'key',
-      code: 'QUILT_SCENARIO_UNKNOWN_KEY',
-      message: 'is an unknown key',
-      hint: hintForKey(key, known),
-    });
+    findings.push(keyFinding([key], 'QUILT_SCENARIO_UNKNOWN_KEY', 'is an unknown key', hintForKey(key, known)));
   }
 }
 
@@ -176,12 +166,9 @@ function criteriaOf(
   return { thresholds, ...(defaultThresholds.length > 0 && { defaultThresholds }) };
 }
 
-/** A key without a value, such as `description:`, has its default. */
-const sectionOf = <T>(state: ParseState, name: string, schema: ZodType<T>): T | undefined =>
-  checkValue(state, schema, state.tree[name] ?? undefined, [name]);
-
 function assemble(state: ParseState, inputs: ParseInputs): ValidScenario | null {
-  const section = <T>(name: string, schema: ZodType<T>): T | undefined => sectionOf(state, name, schema);
+  /** A key without a value, such as `description:`, has its default. */
+  const section = <T>(name: string, schema: ZodType<T>): T | undefined => checkValue(state, schema, state.tree[name] ?? undefined, [name]);
   const name = section('name', scalarSections.name);
   const description = section('description', scalarSections.description);
   const deadline = section('deadline', scalarSections.deadline);
@@ -274,26 +261,14 @@ function groupsOf(state: ParseState, context: GroupCheckContext): { groups: Vali
   const names = Object.keys(mappingOf(rawSection));
   if (names.length === 0) {
     const hint = 'groups: {visitors: {type: http, load: ..., behavior: ...}}';
-    state.findings.push({
-      path: ['groups'],
-      part: 'key',
-      code: 'QUILT_SCENARIO_MISSING',
-      message: 'must be a map with at least one group',
-      hint,
-    });
+    state.findings.push(keyFinding(['groups'], 'QUILT_SCENARIO_MISSING', 'must be a map with at least one group', hint));
   }
   const groups: ValidGroup[] = [];
   const groupMetrics: GroupMetrics[] = [];
   let isIncomplete = false;
   for (const [index, name] of names.entries()) {
     const path = ['groups', name];
-    if (!isName(name))
-      state.findings.push({
-        path,
-        part: 'key',
-        code: 'QUILT_SCENARIO_NAME',
-        message: 'must be a name: letters, digits, _ and -, at most 63 characters',
-      });
+    state.findings.push(...checkName(name, path));
     const raw = mappingOf(mappingOf(rawSection)[name]);
     const kind = kindOfGroup(raw.type, path, context, state.findings);
     const hasMeetings = raw.meetings === undefined ? raw.perMeeting !== undefined : raw.meetings !== 'none';
@@ -340,11 +315,8 @@ function behaviorOfGroup(
   const clientOnly = behavior && kind.clientOnlyKey?.(behavior.options);
   if (clientOnly) {
     const hint = 'declare this behavior under the clients of a script or a plug-in';
-    addProblems(
-      [{ code: 'QUILT_CLIENT_ONLY', key: clientOnly, message: `${clientOnly} needs code that drives it`, hint }],
-      [...path, key],
-      state.findings,
-    );
+    const problem = { code: 'QUILT_CLIENT_ONLY', key: clientOnly, message: `${clientOnly} needs code that drives it`, hint } as const;
+    addProblems([problem], [...path, key], state.findings);
   }
   const declared = Object.entries((behavior && kind.clients?.(behavior.options)) ?? {});
   if (behavior === null || declared.length === 0) return behavior;
@@ -373,9 +345,7 @@ function behaviorOf(
     return null;
   }
   const behavior = { kind, options: resolved.value };
-  checkBehavior(behavior, path, context.machine, state.findings);
-  if (!kind.isPlugin) checkRequestFiles(options, path, context, state);
-  collectBehaviorWarnings(behavior, raw, path, context.machine, state.warnings);
+  checkBehavior(behavior, { raw, options, path }, context, state);
   return behavior;
 }
 
@@ -401,18 +371,18 @@ function locateFindings({ substituted }: ParseState, findings: readonly Scenario
 
 /** Records which files a scenario uses, so that the bundle can include them. */
 function recordingFileUse(files: ScenarioFiles, used: Set<string>): ScenarioFiles {
-  const recordUse = (path: string, exists: boolean): boolean => {
-    if (exists) used.add(path);
-    return exists;
-  };
   const recordRead = <T>(path: string, bytes: Result<T>): Result<T> => {
-    recordUse(path, bytes.ok);
+    if (bytes.ok) used.add(path);
     return bytes;
   };
   return {
     read: (path) => recordRead(path, files.read(path)),
     open: (path) => recordRead(path, (files.open ?? files.read)(path)),
-    fileExists: (path) => recordUse(path, files.fileExists(path)),
+    fileExists(path) {
+      const exists = files.fileExists(path);
+      if (exists) used.add(path);
+      return exists;
+    },
     realPath: (path) => files.realPath?.(path),
     sizeOf: (path) => files.sizeOf?.(path),
     commandExists: (name) => files.commandExists(name),

@@ -585,4 +585,5 @@ export const scenarioSchema = z.strictObject({
   ...faultScheduleSections,
 });
 
+export const NOT_A_NAME = 'must be a name: letters, digits, _ and -, at most 63 characters';
 export const isName = (text: string): boolean => nameSchema.safeParse(text).success;

@@ -23,6 +23,7 @@ import { paramsIn } from '../protocols/clients/params.ts';
 import { createTagRedactor, redactTags } from '../stats/redact-tags.ts';
 import type { Threshold } from '../stats/threshold-syntax.ts';
 import { columnReferences, selectedTables } from './data/group-tables.ts';
+import { mapEntries } from './request-tree.ts';
 import { forEachSteps, itemNameOf } from './validate/dynamic-names.ts';
 import { namesBelow } from './validate/named-values.ts';
 import { isMapping, type Mapping, mappingOf } from './validate/schema.ts';
@@ -93,7 +94,7 @@ interface Declared {
 }
 
 /** Returns every capture below `value`. */
-function capturesIn(value: unknown): Declared[] {
+export function capturesIn(value: unknown): Declared[] {
   if (Array.isArray(value)) return value.flatMap(capturesIn);
   return Object.entries(mappingOf(value)).flatMap(([key, item]) => {
     if (!isCaptureKey(key)) return capturesIn(item);
@@ -235,7 +236,7 @@ function mapThresholds<T>(data: T, replace: (threshold: Threshold) => Threshold)
   if (Array.isArray(data)) return data.map((item) => mapThresholds(item, replace)) as T;
   if (!isMapping(data)) return data;
   if ('selectorText' in data && 'tags' in data) return replace(data as unknown as Threshold) as T;
-  return Object.fromEntries(Object.entries(data).map(([key, item]) => [key, mapThresholds(item, replace)])) as T;
+  return mapEntries(data, (item) => mapThresholds(item, replace)) as T;
 }
 
 const tagValuesIn = (emitted: readonly GroupMetrics[]): string[] =>

@@ -12,9 +12,9 @@ import { selectedTableNames } from './data/group-tables.ts';
 import { quotableColumns } from './data/header-evidence.ts';
 import { readTable } from './data/read-table.ts';
 import type { ScenarioFiles } from './endpoint-kind.ts';
-import { dataSchema, isName, targetSchema } from './schema.ts';
+import { dataSchema, isName, NOT_A_NAME, targetSchema } from './schema.ts';
 import { columnMarks, findSecrets } from './secrets.ts';
-import { isMapping, type Mapping, mappingOf } from './validate/schema.ts';
+import { isMapping, type KeyPath, keyFinding, type Mapping, mappingOf, valueFinding } from './validate/schema.ts';
 import type { ResolvedVariables } from './variables.ts';
 
 export interface LoadedTables {
@@ -38,24 +38,17 @@ export function loadTables(root: Mapping, resolved: ResolvedVariables, files: Sc
   const quotable = new Map<string, DataTable>();
   const findings: ScenarioFinding[] = checkIsMapping(section, ['data']);
   const notes: Problem[] = [];
-  const declared = isMapping(section) ? section : {};
+  const declared = mappingOf(section);
   for (const [name, value] of Object.entries(declared)) {
     const path = ['data', name];
-    if (!isName(name))
-      findings.push({
-        path,
-        part: 'key',
-        code: 'QUILT_SCENARIO_NAME',
-        message: 'must be a name: letters, digits, _ and -, at most 63 characters',
-      });
+    findings.push(...checkName(name, path));
     const parsed = dataSchema.safeParse(value);
     if (!parsed.success) {
       findings.push(...findingsOf(parsed.error.issues, dataSchema, value, path));
       continue;
     }
     const { per, order } = parsed.data;
-    if (order !== undefined && per !== 'iteration')
-      findings.push({ path: [...path, 'order'], part: 'key', code: 'QUILT_DATA', message: 'requires per: iteration' });
+    if (order !== undefined && per !== 'iteration') findings.push(keyFinding([...path, 'order'], 'QUILT_DATA', 'requires per: iteration'));
     const file = String(substituteKnown(parsed.data.file, resolved.known));
     const marks = columnMarks(value);
     const isSecret = (column: string): boolean => marks.get(column) ?? (isSecretName(column) || isUsedAsCredential(root, name, column));
@@ -68,7 +61,7 @@ export function loadTables(root: Mapping, resolved: ResolvedVariables, files: Sc
         if (columns.includes(column)) continue;
         const message = `${file} has no column ${column}`;
         const hint = columns.length === 0 ? 'the first line must name the columns' : suggestion(column, columns);
-        findings.push({ path: [...path, 'secret'], part: 'value', code: 'QUILT_DATA', message, hint });
+        findings.push(valueFinding([...path, 'secret'], 'QUILT_DATA', message, hint));
       }
       const isCombined = groups.some((group) => selectedTableNames(mappingOf(group).data).length > 1);
       const table: DataTable = {
@@ -84,7 +77,7 @@ export function loadTables(root: Mapping, resolved: ResolvedVariables, files: Sc
     for (const { code, message, line, hint } of read.problems) {
       const location = line === undefined ? file : `${file}:${line}`;
       const text = message.includes(file) ? message : `${location} ${message}`;
-      findings.push({ path: [...path, 'file'], part: 'value', code, message: text, ...(hint === undefined ? {} : { hint }) });
+      findings.push(valueFinding([...path, 'file'], code, text, hint));
     }
   }
   return { tables, quotable, names: Object.keys(declared), findings, notes };
@@ -98,25 +91,15 @@ export function checkTargets(
   findings: ScenarioFinding[],
 ): void {
   findings.push(...checkIsMapping(section, ['targets']));
-  for (const [name, value] of Object.entries(isMapping(section) ? section : {})) {
+  for (const [name, value] of Object.entries(mappingOf(section))) {
     const path = ['targets', name];
-    if (!isName(name))
-      findings.push({
-        path,
-        part: 'key',
-        code: 'QUILT_SCENARIO_NAME',
-        message: 'must be a name: letters, digits, _ and -, at most 63 characters',
-      });
+    findings.push(...checkName(name, path));
     const parsed = targetSchema.safeParse(value);
     if (!parsed.success) findings.push(...findingsOf(parsed.error.issues, targetSchema, value, path));
     else if (targetPatternOf(targets[name] ?? '') === null && !resolved.placeholders.has(`targets.${name}`)) {
-      findings.push({
-        path,
-        part: 'value',
-        code: 'QUILT_TARGET',
-        message: portTooLarge(targets[name] ?? '') ?? `${kindOf(targets[name])} does not specify a host and port`,
-        hint: 'e.g. http://127.0.0.1:8080, 10.0.0.5:5060, or 10.0.0.6:* for media on any port of a host',
-      });
+      const message = portTooLarge(targets[name] ?? '') ?? `${kindOf(targets[name])} does not specify a host and port`;
+      const hint = 'e.g. http://127.0.0.1:8080, 10.0.0.5:5060, or 10.0.0.6:* for media on any port of a host';
+      findings.push(valueFinding(path, 'QUILT_TARGET', message, hint));
     }
   }
 }
@@ -126,7 +109,10 @@ function portTooLarge(target: string): string | null {
   return port === undefined || Number(port) <= 65_535 ? null : `port ${port} is out of range: the highest is 65535`;
 }
 
+export const checkName = (name: string, path: KeyPath): ScenarioFinding[] =>
+  isName(name) ? [] : [keyFinding(path, 'QUILT_SCENARIO_NAME', NOT_A_NAME)];
+
 function checkIsMapping(section: unknown, path: readonly string[]): ScenarioFinding[] {
   if (section === undefined || section === null || isMapping(section)) return [];
-  return [{ path, part: 'value', code: 'QUILT_SCENARIO_TYPE', message: `must be a map of names, not ${kindOf(section)}` }];
+  return [valueFinding(path, 'QUILT_SCENARIO_TYPE', `must be a map of names, not ${kindOf(section)}`)];
 }

@@ -161,6 +161,11 @@ meetings:
 
 `;
 
+const SHAPE = `shape:
+        - { ramp: 100%, over: 10s }
+        - { hold: 20s }
+        - { ramp: 0, over: 5s }`;
+
 const BODIES: Readonly<Record<StarterType, string>> = {
   http: `groups:
   visitors:
@@ -194,10 +199,7 @@ const BODIES: Readonly<Record<StarterType, string>> = {
     type: websocket
     perMeeting: 5              # 4 meetings of 5 are 20 endpoints at 100%
     load:
-      shape:
-        - { ramp: 100%, over: 10s }
-        - { hold: 20s }
-        - { ramp: 0, over: 5s }
+      ${SHAPE}
     # stay: 10s                # leave after this long and
     # pause: 2s                # join again
     behavior:
@@ -225,10 +227,7 @@ const BODIES: Readonly<Record<StarterType, string>> = {
     type: hls
     load:
       endpoints: 20            # concurrent users at 100%
-      shape:
-        - { ramp: 100%, over: 10s }
-        - { hold: 20s }
-        - { ramp: 0, over: 5s }
+      ${SHAPE}
     behavior:
       url: \${targets.api}/live/master.m3u8
       networks:                   # network conditions; the remaining viewers are not limited
@@ -242,10 +241,7 @@ const BODIES: Readonly<Record<StarterType, string>> = {
     type: viewer
     load:
       endpoints: 20            # concurrent users at 100%
-      shape:
-        - { ramp: 100%, over: 10s }
-        - { hold: 20s }
-        - { ramp: 0, over: 5s }
+      ${SHAPE}
     behavior:
       before:                  # HTTP calls first: a ticket for the webcast
         - url: \${targets.api}/api/webcasts/all-hands/viewers
@@ -282,10 +278,7 @@ groups:
     type: webrtc
     perMeeting: 10             # 2 streams with 10 each are 20 endpoints at 100%
     load:
-      shape:
-        - { ramp: 100%, over: 10s }
-        - { hold: 20s }
-        - { ramp: 0, over: 5s }
+      ${SHAPE}
     behavior:
       whep:
         url: \${targets.api}/whep/stage-\${meeting.index}
@@ -299,10 +292,7 @@ groups:
     type: sip
     perMeeting: 5              # 4 meetings of 5 are 20 endpoints at 100%
     load:
-      shape:
-        - { ramp: 100%, over: 10s }
-        - { hold: 20s }
-        - { ramp: 0, over: 5s }
+      ${SHAPE}
     # stay: 1m                 # leave after this long and
     # pause: 5s                # call again
     behavior:
@@ -342,10 +332,7 @@ groups:
     type: rtp
     load:
       endpoints: 20            # concurrent users at 100%
-      shape:
-        - { ramp: 100%, over: 10s }
-        - { hold: 20s }
-        - { ramp: 0, over: 5s }
+      ${SHAPE}
     behavior:                  # RTP without signaling; use type sip for calls with media
       # The target must echo the packets, as SIPp does: sipp -sn uas -rtp_echo -mp 4000
       streams:
@@ -359,10 +346,7 @@ groups:
     type: sipp
     perMeeting: 5              # 4 meetings of 5 are 20 concurrent calls at 100%
     load:
-      shape:
-        - { ramp: 100%, over: 10s }
-        - { hold: 20s }
-        - { ramp: 0, over: 5s }
+      ${SHAPE}
     gracefulStop: 20s          # time for calls in progress to finish
     behavior:
       server: 127.0.0.1:5060   # the server that SIPp calls

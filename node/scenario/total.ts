@@ -2,20 +2,14 @@
 // proportions and shapes. Levels and times are scaled before any other validation uses them. meeting-total.ts applies --meetings.
 
 import { isMap, parseDocument } from 'yaml';
-import type { ScenarioFinding } from '../base/yaml/schema-problems.ts';
+import type { z } from 'zod';
 import { curveEndMs, curvePeak } from '../plan/load-profile.ts';
 import type { ValidGroup } from '../plan/scenario-types.ts';
+import type { scalarSections } from './schema.ts';
+import { type Findings, keyFinding } from './validate/schema.ts';
 
-export interface LoadTotal {
-  /** Peak number of concurrent endpoints. */
-  readonly endpoints?: number | undefined;
-  /** Number of meetings. */
-  readonly meetings?: number | undefined;
-  /** Peak arrivals per second. */
-  readonly rate?: number | undefined;
-  /** Duration from the start of the first group to the end of the last, in milliseconds. */
-  readonly for?: number | undefined;
-}
+/** `for` is in milliseconds, from the start of the first group to the end of the last. */
+export type LoadTotal = Readonly<z.output<typeof scalarSections.total>>;
 
 type Unit = ValidGroup['load']['unit'];
 
@@ -60,11 +54,7 @@ export function scaledGroup(group: ValidGroup, levelScale: number, timeScale = 1
   return { ...group, load: { ...group.load, segments, ...(stages && { stages }) } };
 }
 
-export function withTotal(
-  groups: readonly ValidGroup[],
-  total: LoadTotal,
-  { findings, warnings }: { readonly findings: ScenarioFinding[]; readonly warnings: ScenarioFinding[] },
-): readonly ValidGroup[] {
+export function withTotal(groups: readonly ValidGroup[], total: LoadTotal, { findings, warnings }: Findings): readonly ValidGroup[] {
   const levels = new Map<ValidGroup, number>();
   const scale = (key: 'endpoints' | 'rate', unit: Unit): void => {
     const targetTotal = total[key];
@@ -73,7 +63,7 @@ export function withTotal(
     if (matching.length === 0) {
       const message = unit === 'rate' ? 'no group has an arrival rate' : 'all groups have an arrival rate';
       const hint = unit === 'rate' ? 'set endpoints (--users) instead' : 'set rate (--rate) instead';
-      findings.push({ path: ['total', key], part: 'key', code: 'QUILT_TOTAL', message, hint });
+      findings.push(keyFinding(['total', key], 'QUILT_TOTAL', message, hint));
       return;
     }
     const peaks = matching.map(({ load }) => curvePeak(load.segments));
@@ -84,13 +74,7 @@ export function withTotal(
   scale('rate', 'rate');
   if (total.endpoints !== undefined && groups.some((group) => group.meetings !== null && (levels.get(group) ?? 1) !== 1)) {
     const message = 'the number of users changes the size of the meetings, not their number';
-    warnings.push({
-      path: ['total'],
-      part: 'key',
-      code: 'QUILT_TOTAL',
-      message,
-      hint: 'to keep their size, use --meetings in place of --users',
-    });
+    warnings.push(keyFinding(['total'], 'QUILT_TOTAL', message, 'to keep their size, use --meetings in place of --users'));
   }
   const endMs = Math.max(0, ...groups.map(({ load }) => curveEndMs(load.segments)));
   const timeScale = total.for === undefined || endMs === 0 ? 1 : total.for / endMs;
@@ -99,12 +83,8 @@ export function withTotal(
 
 /** Returns the scenario text with this total added, so that every node reads the same values. Existing lines keep their numbers. */
 export function writeTotal(text: string, { endpoints, meetings, rate, for: forMs }: LoadTotal): string {
-  const fields = {
-    ...(endpoints === undefined ? {} : { endpoints }),
-    ...(meetings === undefined ? {} : { meetings }),
-    ...(rate === undefined ? {} : { rate }),
-    ...(forMs === undefined ? {} : { for: `${forMs}ms` }),
-  };
+  const given = Object.entries({ endpoints, meetings, rate, for: forMs === undefined ? undefined : `${forMs}ms` });
+  const fields = Object.fromEntries(given.filter(([, value]) => value !== undefined));
   if (Object.keys(fields).length === 0) return text;
   const document = parseDocument(text);
   if (document.errors.length > 0 || !isMap(document.contents)) return text;

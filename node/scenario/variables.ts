@@ -9,9 +9,9 @@ import { compileGenerated, ITERATION_NAMES } from '../plan/generated-values.ts';
 import { malformedReference, nameHint, namesIn, type Scalar, SOLE_REFERENCE, substituteKnown } from '../plan/substitute.ts';
 import { OLDER_PLACEHOLDERS, withPlanPlaceholders } from '../plan/template.ts';
 import { urlEscape } from '../plan/template-filters.ts';
-import { isName, variableSchema } from './schema.ts';
+import { isName, NOT_A_NAME, variableSchema } from './schema.ts';
 import { dependenciesOf, isNumericValue } from './validate/named-values.ts';
-import { mappingOf } from './validate/schema.ts';
+import { isMapping, keyFinding, mappingOf, valueFinding } from './validate/schema.ts';
 
 export interface ResolvedVariables {
   /** Variable values as text, by name. */
@@ -25,9 +25,6 @@ export interface ResolvedVariables {
   readonly findings: ScenarioFinding[];
 }
 
-const isMapping = (value: unknown): value is Record<string, unknown> =>
-  typeof value === 'object' && value !== null && !Array.isArray(value);
-
 /** Errors in `cliValues` have the path ['-e NAME'] and no position in the file. */
 export function resolveVariables(
   section: unknown,
@@ -36,9 +33,9 @@ export function resolveVariables(
 ): ResolvedVariables {
   const resolved: ResolvedVariables = { variables: {}, known: new Map(), jsonNumbers: new Map(), placeholders: new Set(), findings: [] };
   if (section !== undefined && section !== null && !isMapping(section)) {
-    resolved.findings.push({ path: ['variables'], part: 'value', code: 'QUILT_SCENARIO_TYPE', message: 'must be a map of names' });
+    resolved.findings.push(valueFinding(['variables'], 'QUILT_SCENARIO_TYPE', 'must be a map of names'));
   }
-  const declared = isMapping(section) ? section : {};
+  const declared = mappingOf(section);
   for (const [name, declaration] of Object.entries(declared)) {
     const text = Object.hasOwn(cliValues, name) ? cliValues[name] : undefined;
     declare(resolved, name, declaration, { text, spelling: spellingOf(['variables', name]) ?? spellingOf(['variables', name, 'default']) });
@@ -46,13 +43,7 @@ export function resolveVariables(
   for (const name of Object.keys(cliValues)) {
     if (Object.hasOwn(declared, name)) continue;
     const hint = Object.keys(declared).length === 0 ? 'the scenario declares no variables' : suggestion(name, Object.keys(declared));
-    resolved.findings.push({
-      path: [`-e ${name}`],
-      part: 'key',
-      code: 'QUILT_VARIABLE_UNDECLARED',
-      message: 'is not a variable of this scenario',
-      hint,
-    });
+    resolved.findings.push(keyFinding([`-e ${name}`], 'QUILT_VARIABLE_UNDECLARED', 'is not a variable of this scenario', hint));
   }
   return resolved;
 }
@@ -67,10 +58,10 @@ interface VariableInput {
 function declare(resolved: ResolvedVariables, name: string, declaration: unknown, { text, spelling }: VariableInput): void {
   const path = ['variables', name];
   const reportError = (message: string, hint: string | undefined, at: readonly PropertyKey[] = path): void => {
-    resolved.findings.push({ path: at, part: 'key', code: 'QUILT_VARIABLE', message, ...(hint === undefined ? {} : { hint }) });
+    resolved.findings.push(keyFinding(at, 'QUILT_VARIABLE', message, hint));
     resolved.placeholders.add(`vars.${name}`);
   };
-  if (!isName(name)) reportError('must be a name: letters, digits, _ and -, at most 63 characters', undefined);
+  if (!isName(name)) reportError(NOT_A_NAME, undefined);
   const parsed = variableSchema.safeParse(declaration);
   if (!parsed.success) {
     resolved.findings.push(...findingsOf(parsed.error.issues, variableSchema, declaration, path));

@@ -279,6 +279,9 @@ export function valueAtPercentile(histogram: Histogram, percentile: number): num
   return Math.max(histogram.minUnits, Math.min(found, histogram.maxUnits)) / UNITS_PER_VALUE;
 }
 
+export const percentileOrNull = (histogram: Histogram, percentile: number): number | null =>
+  histogram.count === 0 ? null : valueAtPercentile(histogram, percentile);
+
 /** A shared buffer for encoding, which grows as needed. Callers receive a copy of the used part. */
 let scratch = new Uint8Array(4096);
 let scratchAt = 0;

@@ -46,12 +46,7 @@ const STAGE_CELLS_MAX = 8000;
 /** Only this much of an example is searched for secrets. */
 const EXAMPLE_SOURCE_LENGTH_MAX = 2048;
 
-export interface StatisticsLimits {
-  readonly seriesMax: number;
-  readonly overflowSeriesMax: number;
-  readonly causesMax: number;
-  readonly exampleLengthMax: number;
-}
+export type StatisticsLimits = Readonly<Record<keyof typeof STATISTICS_LIMITS, number>>;
 
 export interface Statistics extends Recorder {
   /** Declares the metrics' units, before anything is recorded. An undeclared trend is assumed to hold durations. */
@@ -206,6 +201,7 @@ function rateOf(store: Store, metric: string, tags: Tags): ReturnType<Recorder['
 function gaugeOf(store: Store, metric: string, tags: Tags): { set(value: number): void; add(delta: number): void } {
   const { cell, isOverflow } = resolve(store, 'gauge', metric, tags) as { cell: CellOf<'gauge'>; isOverflow: boolean };
   const set = (value: number): void => {
+    if (isOverflow) store.overflowed += 1;
     if (!Number.isFinite(value)) return;
     cell.last = value;
     cell.min = cell.isSet ? Math.min(cell.min, value) : value;
@@ -213,15 +209,7 @@ function gaugeOf(store: Store, metric: string, tags: Tags): { set(value: number)
     cell.isSet = true;
   };
   const add = (delta: number): void => set(cell.last + delta);
-  return isOverflow ? { set: countingOverflow(store, set), add: countingOverflow(store, add) } : { set, add };
-}
-
-/** Wraps a recording function of an overflowing series, so that its samples are also counted as overflow. */
-function countingOverflow<T>(store: Store, perform: (value: T) => void): (value: T) => void {
-  return (value) => {
-    store.overflowed += 1;
-    perform(value);
-  };
+  return { set, add };
 }
 
 /** Returns the cell's data since the last call, or null if there is none, and resets the cell. */

@@ -1,5 +1,5 @@
 // The HTTP routes of the target that receive load: meetings, participants, login and webcasts. Fastify validates the
-// bodies and coerces numbers to strings, so that a scenario can use ${passcode} unquoted. interface.ts describes them.
+// bodies and coerces numbers to strings, so that a scenario can use ${passcode} unquoted. The reference describes them.
 
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { countStart } from './counters.ts';

@@ -23,7 +23,6 @@ export class Board {
     const sid = `client-${++this.#clients}`;
     const channels = new Set<string>();
     const stopPings = this.#service.clock.every(ENGINE_SETTINGS.pingInterval, () => this.#send(socket, '2'));
-    socket.on('error', () => {});
     socket.on('close', () => {
       stopPings();
       for (const channel of channels) {

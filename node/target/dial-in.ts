@@ -4,7 +4,7 @@
 import { lookup } from 'node:dns/promises';
 import { createUdpNetwork } from '../protocols/media/udp/network.ts';
 import type { UdpNetwork } from '../protocols/media/udp/udp.ts';
-import { createMediaHub, type MediaHub } from './calls/media.ts';
+import { MediaHub } from './calls/media.ts';
 import type { TargetService } from './service.ts';
 import { startSip } from './sip/server.ts';
 
@@ -31,7 +31,7 @@ export async function startDialIn(service: TargetService): Promise<CallServer | 
   if (options.sip === 'off' && !hasH323) return null;
   const { address: host } = await lookup(options.host);
   const network = createUdpNetwork({ nowMs: clock.nowMs });
-  const media = createMediaHub(service, network, host);
+  const media = new MediaHub(service, network, host);
   const components = { service, network, media, host };
   const servers: CallServer[] = [];
 

@@ -28,9 +28,11 @@ function isId(value: unknown): value is string | number {
   return typeof value === 'number' || (typeof value === 'string' && value.length <= 128);
 }
 
-function parseJson(text: string): unknown {
+/** Returns undefined unless the text is a JSON object. */
+export function parseJsonObject(text: string): Record<string, unknown> | undefined {
   try {
-    return JSON.parse(text);
+    const value = JSON.parse(text);
+    return typeof value === 'object' && value !== null ? value : undefined;
   } catch {
     return undefined;
   }
@@ -39,8 +41,8 @@ function parseJson(text: string): unknown {
 export function parseClientMessage(raw: Buffer, isBinary: boolean, messageBytesMax: number): ClientMessage {
   if (isBinary) return invalid('binary messages are not accepted');
   if (raw.length > messageBytesMax) return invalid(`message of ${raw.length} bytes, at most ${messageBytesMax} are accepted`);
-  const value = parseJson(raw.toString('utf8')) as Record<string, unknown> | null | undefined;
-  if (typeof value !== 'object' || value === null) return invalid('expected a JSON object');
+  const value = parseJsonObject(raw.toString('utf8'));
+  if (value === undefined) return invalid('expected a JSON object');
   const { type, id, sentAt, body } = value;
   switch (type) {
     case 'mute':

@@ -21,10 +21,6 @@ export type Rooms = Map<string, Map<string, Member>>;
 /** Prevents a broken client from keeping the server busy with error replies. */
 const REJECTED_MESSAGES_MAX = 10;
 
-export function createRooms(): Rooms {
-  return new Map();
-}
-
 function encode(message: ServerMessage): Buffer {
   return Buffer.from(JSON.stringify(message), 'utf8');
 }

@@ -18,7 +18,7 @@ import {
 } from './meetings.ts';
 import { AudioMixer } from './mixer/mixer.ts';
 import { type TargetOptions, type TargetSettings, targetSettingsOf } from './options.ts';
-import { createRooms, endRoom, leaveRoom, type Rooms } from './rooms.ts';
+import { endRoom, leaveRoom, type Rooms } from './rooms.ts';
 import type { SockJsChannels } from './sockjs/channels.ts';
 import type { Webcasts } from './webcast/webcasts.ts';
 import type { WebrtcServer } from './webrtc/server.ts';
@@ -58,7 +58,7 @@ export function createTargetService(options: TargetOptions, clock: TargetClock):
     counters: createCounters(),
     gate: createGate(),
     meetings: createMeetingStore(),
-    rooms: createRooms(),
+    rooms: new Map(),
     sockJs: { members: new Map(), sessionsById: new Map() },
     mixer: new AudioMixer(clock, options.seed, () => service.settings.mixFault),
     startedAtMs: clock.nowMs(),
@@ -69,10 +69,7 @@ export function createTargetService(options: TargetOptions, clock: TargetClock):
     webcasts: null,
     acceptSipSocket: null,
     webrtc: null,
-    nextViewer: () => {
-      viewerCount += 1;
-      return viewerCount;
-    },
+    nextViewer: () => ++viewerCount,
   };
   return service;
 }

@@ -3,6 +3,7 @@
 import { createHmac } from 'node:crypto';
 import type { FastifyInstance } from 'fastify';
 import { wallNowMs } from '../adapters/clock.ts';
+import { parseJsonObject } from './room-protocol.ts';
 
 /** It protects nothing, and the manual states it. */
 const SIGNING_KEY = 'shop-demo-signing-key';
@@ -23,12 +24,8 @@ const ORDER_BODY = {
 function subjectOf(authorization: string, nowMs: number): unknown {
   const [, header, payload = '', signature] = /^Bearer ([\w-]+)\.([\w-]+)\.([\w-]+)$/.exec(authorization) ?? [];
   if (signature !== createHmac('sha256', SIGNING_KEY).update(`${header}.${payload}`).digest('base64url')) return undefined;
-  try {
-    const { sub, exp } = JSON.parse(Buffer.from(payload, 'base64url').toString());
-    return exp * 1000 > nowMs ? sub : undefined;
-  } catch {
-    return undefined;
-  }
+  const claims = parseJsonObject(Buffer.from(payload, 'base64url').toString());
+  return typeof claims?.exp === 'number' && claims.exp * 1000 > nowMs ? claims.sub : undefined;
 }
 
 export function addShopRoutes(scope: FastifyInstance): void {

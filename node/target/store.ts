@@ -1,20 +1,12 @@
-// A mock dependency of the target, for testing dependency faults. Like a ZooKeeper client, the target holds a session
-// with heartbeats, detects its loss late, and needs a moment to reconnect. It stores nothing. The heartbeat is Redis's
-// PING, so a real Redis works as well as `serveStore`.
+// The target's session with its Redis dependency, for testing dependency faults. Like a ZooKeeper client, the target sends
+// heartbeats (PING), detects the loss of the session late, and needs a moment to reconnect. It stores nothing.
 
-import { once } from 'node:events';
-import { connect, createServer, type Server } from 'node:net';
+import { connect } from 'node:net';
 import type { TargetService } from './service.ts';
 
 const HEARTBEAT_MS = 250;
 /** Number of unanswered heartbeats that end the session or the connection attempt. */
 const HEARTBEATS_MISSED_MAX = 6;
-
-export async function serveStore(host: string, port: number): Promise<Server> {
-  const server = createServer((socket) => socket.on('data', () => socket.write('+PONG\r\n')).on('error', () => socket.destroy()));
-  await once(server.listen(port, host), 'listening');
-  return server;
-}
 
 /** Keeps `service.isStoreDown` up to date until the returned function is called. */
 export function holdStoreSession(service: TargetService, host: string, port: number): () => void {

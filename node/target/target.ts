@@ -9,8 +9,8 @@ import { loadRoutes } from './api.ts';
 import { systemClock, type TargetClock } from './clock.ts';
 import { controlRoutes, targetStats } from './control.ts';
 import type { TargetStats } from './counters.ts';
-import { type CallServer, startDialIn } from './dial-in.ts';
-import { type HlsStreams, openStreams } from './hls/streams.ts';
+import { startDialIn } from './dial-in.ts';
+import { openStreams } from './hls/streams.ts';
 import { loadMixerCodecs } from './mixer/codecs.ts';
 import { checkOptions, type TargetOptions } from './options.ts';
 import { CLOSE_CODES } from './room-protocol.ts';
@@ -18,7 +18,7 @@ import { sweepRooms } from './rooms.ts';
 import { createTargetService, type TargetService } from './service.ts';
 import { closeChannels } from './sockjs/channels.ts';
 import { holdStoreSession } from './store.ts';
-import { attachUpgradeHandler, type UpgradeHandler } from './upgrade.ts';
+import { attachUpgradeHandler } from './upgrade.ts';
 import { Webcasts } from './webcast/webcasts.ts';
 import { stopWebrtc, webrtcOf } from './webrtc/routes.ts';
 
@@ -63,35 +63,6 @@ export function buildHttp(service: TargetService): FastifyInstance {
   return http;
 }
 
-interface TargetComponents {
-  readonly service: TargetService;
-  readonly http: FastifyInstance;
-  readonly server: Server;
-  readonly upgrades: UpgradeHandler;
-  readonly streams: HlsStreams;
-  readonly dialIn: CallServer | null;
-}
-
-async function stopAll({ service, http, server, upgrades, streams, dialIn }: TargetComponents): Promise<StopReport> {
-  const mediaStopped = Promise.all([dialIn?.stop(), stopWebrtc(service)]);
-  streams.stop();
-  service.webcasts?.stop();
-  closeChannels(service, CLOSE_CODES.goingAway, 'server is stopping');
-  upgrades.goAway(CLOSE_CODES.goingAway, 'server is stopping');
-  const closed = http.close();
-  // Keep-alive connections that were busy when the server closed become idle later, and would keep it open.
-  const stopSweeping = service.clock.every(IDLE_SWEEP_MS, () => server.closeIdleConnections());
-  const isDrained = await service.clock.within(service.options.drainMsMax, closed);
-  stopSweeping();
-  await mediaStopped;
-  if (isDrained) return { requestsCut: 0, socketsCut: 0 };
-  const report = { requestsCut: service.counters.requests.active, socketsCut: upgrades.openSockets() };
-  upgrades.terminate();
-  server.closeAllConnections();
-  await closed;
-  return report;
-}
-
 /** Starts a target. Rejects with the system error if it cannot listen, and with a list of errors if the options are invalid. */
 export async function startTarget(options: Partial<TargetOptions> = {}, clock: TargetClock = systemClock): Promise<Target> {
   const checked = checkOptions(options);
@@ -114,6 +85,27 @@ export async function startTarget(options: Partial<TargetOptions> = {}, clock: T
   service.webcasts = new Webcasts(service);
   const stopHeartbeat = clock.every(service.options.heartbeatMs, () => sweepRooms(service));
   const closeStoreSession = storePort === null ? null : holdStoreSession(service, storeHost, storePort);
+
+  async function stopAll(): Promise<StopReport> {
+    const mediaStopped = Promise.all([dialIn?.stop(), stopWebrtc(service)]);
+    streams.stop();
+    service.webcasts?.stop();
+    closeChannels(service, CLOSE_CODES.goingAway, 'server is stopping');
+    upgrades.goAway(CLOSE_CODES.goingAway, 'server is stopping');
+    const closed = http.close();
+    // Keep-alive connections that were busy when the server closed become idle later, and would keep it open.
+    const stopSweeping = service.clock.every(IDLE_SWEEP_MS, () => server.closeIdleConnections());
+    const isDrained = await service.clock.within(service.options.drainMsMax, closed);
+    stopSweeping();
+    await mediaStopped;
+    if (isDrained) return { requestsCut: 0, socketsCut: 0 };
+    const report = { requestsCut: service.counters.requests.active, socketsCut: upgrades.openSockets() };
+    upgrades.terminate();
+    server.closeAllConnections();
+    await closed;
+    return report;
+  }
+
   let stopping: Promise<StopReport> | undefined;
   return {
     url,
@@ -128,7 +120,7 @@ export async function startTarget(options: Partial<TargetOptions> = {}, clock: T
     stop() {
       stopHeartbeat();
       closeStoreSession?.();
-      stopping ??= stopAll({ service, http, server, upgrades, streams, dialIn });
+      stopping ??= stopAll();
       return stopping;
     },
   };

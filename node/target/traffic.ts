@@ -24,16 +24,12 @@ export function decideRequest(service: TargetService): GateDecision {
   return decision;
 }
 
-/** Returns the status and JSON body for a request that the gate rejects. */
-export function gateRejectionOf(disposition: 'error' | 'over_capacity' | 'store_gone'): {
-  status: number;
-  body: { error: string; message: string };
-} {
-  if (disposition === 'store_gone') return { status: 503, body: { error: disposition, message: 'the store is not responding' } };
-  return disposition === 'error'
-    ? { status: 503, body: { error: 'injected_error', message: 'this error was injected by errorRate' } }
-    : { status: 429, body: { error: 'over_capacity', message: 'more requests than capacity, try again later' } };
-}
+/** The status and JSON body for a request that the gate rejects. */
+export const GATE_REJECTIONS = {
+  store_gone: { status: 503, body: { error: 'store_gone', message: 'the store is not responding' } },
+  error: { status: 503, body: { error: 'injected_error', message: 'this error was injected by errorRate' } },
+  over_capacity: { status: 429, body: { error: 'over_capacity', message: 'more requests than capacity, try again later' } },
+} as const;
 
 function outcomeOf(reply: FastifyReply, disposition: GateDecision['disposition']): string {
   if (reply.raw.writableFinished) return String(reply.raw.statusCode);
@@ -60,7 +56,7 @@ function applyDecision(decision: GateDecision, request: FastifyRequest, reply: F
     case 'error':
     case 'store_gone':
     case 'over_capacity': {
-      const rejection = gateRejectionOf(decision.disposition);
+      const rejection = GATE_REJECTIONS[decision.disposition];
       reply.code(rejection.status).header('retry-after', decision.retryAfterSeconds).send(rejection.body);
       break;
     }

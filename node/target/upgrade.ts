@@ -11,11 +11,12 @@ import { type WebSocket, WebSocketServer } from 'ws';
 import { decodeOrKeep } from '../base/percent-decode.ts';
 import { Board } from './board.ts';
 import { endRequest } from './counters.ts';
+import type { GateDecision } from './gate.ts';
 import { findMeeting, participantOfToken } from './meetings.ts';
 import { joinRoom } from './rooms.ts';
 import type { TargetService } from './service.ts';
 import { joinOverWebSocket } from './sockjs/channels.ts';
-import { decideRequest, GARBAGE, gateRejectionOf } from './traffic.ts';
+import { decideRequest, GARBAGE, GATE_REJECTIONS } from './traffic.ts';
 import { webrtcOf } from './webrtc/routes.ts';
 
 const ROOMS = 'GET /rooms/:meetingId';
@@ -72,9 +73,16 @@ function admissionOf(service: TargetService, address: string): Admission {
   return { status: 401, error: 'wrong_token', message: 'token is missing or does not belong to this meeting' };
 }
 
+/** Completes the handshake and counts it. */
+function accept(sockets: WebSocketServer, pending: PendingUpgrade, route: string, serve: (webSocket: WebSocket) => void): void {
+  sockets.handleUpgrade(pending.request, pending.socket, pending.head, (webSocket) => {
+    endRequest(pending.service.counters, route, '101');
+    serve(webSocket.on('error', noop));
+  });
+}
+
 /** A client that reads too slowly is dropped, as in a room. */
 function echo({ options }: TargetService, webSocket: WebSocket): void {
-  webSocket.on('error', () => {});
   webSocket.on('message', (data, isBinary) => {
     if (webSocket.bufferedAmount > options.bufferedBytesMax) webSocket.terminate();
     else webSocket.send(data, { binary: isBinary });
@@ -99,67 +107,37 @@ function upgradeViewer(pending: PendingUpgrade): void {
 }
 
 async function upgradeSfu(sockets: WebSocketServer, pending: PendingUpgrade): Promise<void> {
-  const { service, request, socket, head } = pending;
+  const { service, request, socket } = pending;
   const webrtc = await webrtcOf(service);
   const address = request.socket.remoteAddress;
   if (webrtc === null || address === undefined || !socket.readable || !socket.writable) {
     socket.destroy();
     return endRequest(service.counters, SFU, 'aborted');
   }
-  sockets.handleUpgrade(request, socket, head, (webSocket) => {
-    endRequest(service.counters, SFU, '101');
-    webSocket.on('error', noop);
-    webrtc.join(webSocket, address, new URL(request.url ?? '/', 'http://target'));
-  });
+  accept(sockets, pending, SFU, (webSocket) => webrtc.join(webSocket, address, new URL(request.url ?? '/', 'http://target')));
 }
 
 function upgrade(sockets: WebSocketServer, pending: PendingUpgrade): void {
-  const { service, request, socket, head } = pending;
-  if (!socket.destroyed && /^\/(\?|$)/.test(request.url ?? '')) {
-    sockets.handleUpgrade(request, socket, head, (webSocket) => {
-      endRequest(service.counters, 'GET /', '101');
-      echo(service, webSocket);
-    });
-    return;
-  }
-  if (!socket.destroyed && routeOf(request) === WEBCASTS) return upgradeViewer(pending);
-  if (!socket.destroyed && routeOf(request) === BOARD)
-    return sockets.handleUpgrade(request, socket, head, (webSocket) => {
-      endRequest(service.counters, BOARD, '101');
-      pending.board.enter(webSocket);
-    });
-  const channel = SOCKJS_PATH.exec(request.url ?? '')?.[1];
-  if (!socket.destroyed && channel !== undefined)
-    return sockets.handleUpgrade(request, socket, head, (webSocket) => {
-      endRequest(service.counters, SOCKJS, '101');
-      joinOverWebSocket(service, decodeOrKeep(channel), webSocket);
-    });
+  const { service, board, request, socket } = pending;
+  const { url = '' } = request;
+  const route = routeOf(request);
+  if (route === SFU) return void upgradeSfu(sockets, pending);
+  if (socket.destroyed) return endRequest(service.counters, route, 'aborted');
+  if (route === WEBCASTS) return upgradeViewer(pending);
+  if (/^\/(\?|$)/.test(url)) return accept(sockets, pending, 'GET /', (webSocket) => echo(service, webSocket));
+  if (route === BOARD) return accept(sockets, pending, BOARD, (webSocket) => board.enter(webSocket));
+  const channel = SOCKJS_PATH.exec(url)?.[1];
+  if (channel !== undefined)
+    return accept(sockets, pending, SOCKJS, (webSocket) => joinOverWebSocket(service, decodeOrKeep(channel), webSocket));
   const { acceptSipSocket } = service;
-  if (!socket.destroyed && routeOf(request) === SIP && acceptSipSocket !== null)
-    return sockets.handleUpgrade(request, socket, head, (webSocket) => {
-      endRequest(service.counters, SIP, '101');
-      acceptSipSocket(webSocket.on('error', noop), request.socket);
-    });
-  if (routeOf(request) === SFU) return void upgradeSfu(sockets, pending);
-  const admission = admissionOf(service, request.url ?? '/');
-  if (socket.destroyed) {
-    endRequest(service.counters, routeOf(request), 'aborted');
-  } else if ('status' in admission) {
-    respond(pending, admission.status, JSON.stringify({ error: admission.error, message: admission.message }));
-  } else {
-    sockets.handleUpgrade(request, socket, head, (webSocket) => {
-      endRequest(service.counters, ROOMS, '101');
-      joinRoom(service, admission.meetingId, admission.participantId, webSocket);
-    });
-  }
+  if (route === SIP && acceptSipSocket !== null)
+    return accept(sockets, pending, SIP, (webSocket) => acceptSipSocket(webSocket, request.socket));
+  const admission = admissionOf(service, url);
+  if ('status' in admission) respond(pending, admission.status, JSON.stringify({ error: admission.error, message: admission.message }));
+  else accept(sockets, pending, ROOMS, (webSocket) => joinRoom(service, admission.meetingId, admission.participantId, webSocket));
 }
 
-function applyDecision(
-  sockets: WebSocketServer,
-  pending: PendingUpgrade,
-  retryAfterSeconds: number,
-  disposition: ReturnType<typeof decideRequest>['disposition'],
-): void {
+function applyDecision(sockets: WebSocketServer, pending: PendingUpgrade, { disposition, retryAfterSeconds }: GateDecision): void {
   const { service, request, socket } = pending;
   switch (disposition) {
     case 'serve':
@@ -168,7 +146,7 @@ function applyDecision(
     case 'error':
     case 'store_gone':
     case 'over_capacity': {
-      const rejection = gateRejectionOf(disposition);
+      const rejection = GATE_REJECTIONS[disposition];
       respond(pending, rejection.status, JSON.stringify(rejection.body), retryAfterSeconds);
       break;
     }
@@ -218,7 +196,7 @@ export function attachUpgradeHandler(service: TargetService, server: Server): Up
     track(openSockets, socket);
     const decision = decideRequest(service);
     const pending: PendingUpgrade = { service, board, request, socket, head };
-    service.clock.after(decision.delayMs, () => applyDecision(sockets, pending, decision.retryAfterSeconds, decision.disposition));
+    service.clock.after(decision.delayMs, () => applyDecision(sockets, pending, decision));
   });
   return {
     openSockets: () => openSockets.size,

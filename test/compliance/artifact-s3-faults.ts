@@ -8,7 +8,6 @@ import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import type { S3StoreInit } from '../../node/adapters/s3-store.ts';
-import { PACED_CHUNK_BYTES, type UploadPacer } from '../../node/results/storage/artifacts/pacer.ts';
 import type { ArtifactStore, StoreProblem } from '../../node/results/storage/artifacts/store.ts';
 import { PROXY_PAGE } from '../support/clouds/ec2.ts';
 import { type FaultProxy, type SeenRequest, startFaultProxy } from '../support/results/s3-fault-proxy.ts';
@@ -42,8 +41,7 @@ export function s3FaultSuite(title: string, openHarness: () => Promise<S3Harness
     afterEach(() => proxy.close());
 
     /** Opens a store through the proxy. Parts are sent sequentially, so that a test knows which ones were sent. */
-    const open = (overrides: Partial<S3StoreInit> = {}): ArtifactStore =>
-      harness.openWith({ AWS_ENDPOINT_URL_S3: proxy.url }, { concurrentParts: 1, ...overrides });
+    const open = (overrides: Partial<S3StoreInit> = {}): ArtifactStore => harness.openWith({ AWS_ENDPOINT_URL_S3: proxy.url }, overrides);
     const fileOf = (bytes: Uint8Array): string => {
       count += 1;
       const path = join(harness.folder, `faulty-${count}`);
@@ -199,24 +197,6 @@ export function s3FaultSuite(title: string, openHarness: () => Promise<S3Harness
         expect(unwrapResult(await open().putFile('changed', path, { signal: neverAborted })).resumedBytes).toBe(0);
         await expectStored(harness.open(), 'changed', bytes);
       }
-    });
-
-    it('paces every chunk before it is sent, without changing the signed bytes', async () => {
-      const bytes = randomBytes(PART_BYTES + 200_000);
-      const pacedSizes: number[] = [];
-      const pacer: UploadPacer = {
-        take(pieceBytes) {
-          pacedSizes.push(pieceBytes);
-          return Promise.resolve();
-        },
-      };
-      unwrapResult(await open({ pacer }).putFile('paced', fileOf(bytes), { signal: neverAborted }));
-      expect(Math.max(...pacedSizes)).toBeLessThanOrEqual(PACED_CHUNK_BYTES);
-      // The part list that completes an upload is also a paced body.
-      const sum = pacedSizes.reduce((total, each) => total + each, 0);
-      expect(sum).toBeGreaterThanOrEqual(bytes.length);
-      expect(sum).toBeLessThan(bytes.length + 2000);
-      await expectStored(harness.open(), 'paced', bytes);
     });
 
     it('leaves no file after a truncated response', async () => {

@@ -56,12 +56,12 @@ export async function answerH323(socket: Socket, first: Buffer, port: number, vi
   const close = () => stack.close().then(() => clock.close());
   if (socket.destroyed) return close();
   const pipe: TcpStream = {
-    localHost: () => host,
-    queuedBytes: () => 0,
+    local: { host, port },
+    bufferedBytes: 0,
     write: (bytes) => void socket.write(bytes),
     destroy: () => void socket.destroy(),
   };
   const reader = accept?.(pipe, { host, port: socket.remotePort ?? 0 });
   socket.on('close', close);
-  socket.on('data', (bytes: Buffer) => reader?.onBytes(bytes)).resume();
+  socket.on('data', (bytes: Buffer) => reader?.onBytes(bytes, clock.nowMs())).resume();
 }

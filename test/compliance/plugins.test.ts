@@ -78,6 +78,6 @@ describe('a suite fails', () => {
 it('the listings in docs/write/plugins.md match the examples', () => {
   const read = (path: string): string => readFileSync(new URL(`../../${path}`, import.meta.url), 'utf8');
   const listings = [...read('docs/write/plugins.md').matchAll(/<!-- example: (\S+) -->\n```ts\n([\s\S]*?)```/g)];
-  expect(listings).toHaveLength(4);
+  expect(listings).toHaveLength(1);
   for (const [, path = '', listing] of listings) expect(listing).toBe(read(path));
 });

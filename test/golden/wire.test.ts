@@ -1,17 +1,22 @@
-// Pins the bytes of wire version 4. If this test fails, nodes of the previous build cannot understand this one:
+// Pins the bytes of wire version 5. If this test fails, nodes of the previous build cannot understand this one:
 // increase WIRE_VERSION, keep the old fixture with a test that its bytes are rejected as another version, and add an
 // upgrade step in docs/releases. `vitest -u` rewrites the fixture.
 
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
+import { bodyShapes } from '../../node/core/codec/entry-validators.ts';
 import { createMessageCodec } from '../../node/core/codec/message-codec.ts';
 import { entryCodec, sampleEntries, sampleGossip, sampleMessages } from '../support/swarm/wire-samples.ts';
 
-const FIXTURE = new URL('wire-v4.txt', import.meta.url);
+const FIXTURE = new URL('wire-v5.txt', import.meta.url);
 const messageCodec = createMessageCodec(entryCodec);
 const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex');
 
-describe('wire version 4', () => {
+describe('wire version 5', () => {
+  it('has a sample of every kind of entry', () => {
+    expect(new Set(sampleEntries().map(({ kind }) => kind))).toEqual(new Set(Object.keys(bodyShapes)));
+  });
+
   it('encodes every entry and message to the recorded bytes', async () => {
     const lines = [
       ...sampleEntries().map((entry) => `entry ${entry.kind} ${entry.hash} ${hex(entryCodec.encode(entry))}`),
@@ -47,6 +52,7 @@ describe.each([
   [1, 11],
   [2, 12],
   [3, 15],
+  [4, 15],
 ])('wire version %i', (version, messageCount) => {
   it('is rejected as another version', () => {
     const lines = readFileSync(new URL(`wire-v${version}.txt`, import.meta.url), 'utf8')

@@ -2,7 +2,7 @@
 // a scout only its own file. test/smoke/package.test.ts runs working plug-ins in a swarm.
 
 import { execFile } from 'node:child_process';
-import { cpSync, existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, globSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -10,6 +10,7 @@ import { openHostFaultExecutor } from '../../node/app/faults/host-faults.ts';
 import { createCatapult } from '../../node/console/server/catapult.ts';
 import { run } from '../../node/library/index.ts';
 import { faultOf, PEER_CONTEXT, scoutFileOf } from '../support/faults/fault-harness.ts';
+import { expectPassed } from '../support/results/verdicts.ts';
 import { BUILD_MS_MAX, builtProgram } from '../support/shared-build.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'quilt-plugins-'));
@@ -70,6 +71,25 @@ await new Promise((resolve) => setImmediate(() => { setImmediate(resolve); throw
       expect(text).toMatch(pattern);
     const loaded = await quilt('run', 'misuses.yaml');
     expect(loaded).toEqual({ code: 107, text: expect.stringContaining('4 errors in the plug-in, not in the target: misuses.ts:') });
+  });
+
+  it('in close() is reported with its position, and the run still passes', { concurrent: false }, async () => {
+    const session = `context.expect('a').set(true); context.joined(); await clock.until(context.dueMs + 60_000, context.signal);`;
+    const close = "close() { throw new Error('still open'); }";
+    writeEndpoint('closes', `prepare: async ({ clock }) => ({ ${close}, create: (context) => ({ async run() { ${session} } }) })`);
+    const warning = /group g \(\.\/closes\.ts\) failed to close: closes\.ts:3:\d+: still open/;
+    expect(await quilt('run', 'closes.yaml', '--once')).toEqual({ code: 0, text: expect.stringMatching(warning) });
+    const { exitCode, summary, stderr } = await run('closes.yaml', { cwd: folder });
+    expectPassed(exitCode, JSON.stringify(summary), stderr);
+    const logs = globSync('runs/*-a*/nodes/*/node.log', { cwd: folder }).map((path) => readFileSync(join(folder, path), 'utf8'));
+    expect(logs.join('')).toMatch(warning);
+  });
+
+  it('to finish prepare() is named when the setup times out', { concurrent: false }, async () => {
+    write('waits.yaml', `${writeEndpoint('waits', 'prepare: () => new Promise(() => {})')}setupTimeout: 20s`);
+    const { code, text } = await quilt('run', 'waits.yaml', '--json');
+    expect(code).toBe(100);
+    expect(text).toMatch(/starting workers; \S+ was still preparing group g \(\.\/waits\.ts\) after 10s/);
   });
 
   it('as a CommonJS output does not show the password in its argument', async () => {

@@ -3,13 +3,13 @@
 
 import { describe, expect, it } from 'vitest';
 import { createRng } from '../../node/base/rng.ts';
-import { onSyncMessage, requestMore } from '../../node/core/anti-entropy.ts';
+import { onHave, requestMore } from '../../node/core/anti-entropy.ts';
 import { receiveEntries } from '../../node/core/append.ts';
 import { CORE_LIMITS, DEFAULT_TIMING } from '../../node/core/config.ts';
 import { noEffects } from '../../node/core/events.ts';
 import type { Entry, NodeId } from '../../node/core/messages.ts';
 import { createNode } from '../../node/core/node.ts';
-import { entrySetDigest, viewDigest } from '../../node/core/view.ts';
+import { entrySetDigest, viewDigest } from '../../tools/sim/state-views.ts';
 import { cases, fc } from '../support/fast-check.ts';
 import { createLogBuilder } from '../support/log-builder.ts';
 import { chains, SEED } from '../support/swarm/core-arbitraries.ts';
@@ -90,8 +90,7 @@ describe('anti-entropy', () => {
     const builder = createLogBuilder();
     const [first] = [builder.hello('x'), builder.hello('y')];
     const state = createNode(configOf('ann', 3), 0);
-    for (const author of ['x', 'y'])
-      onSyncMessage(state, noEffects(), 'bob', { type: 'have', have: { [author]: 1 }, digest: 1, full: false });
+    for (const author of ['x', 'y']) onHave(state, noEffects(), 'bob', { type: 'have', have: { [author]: 1 }, digest: 1, full: false });
     const effects = noEffects();
     requestMore(state, effects, 'bob', receiveEntries(state, effects, [first], 'bob'), 1);
     expect(effects.send).toEqual([]);

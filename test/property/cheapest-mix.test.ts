@@ -138,7 +138,6 @@ describe('the cheapest mix', () => {
       regions: ['aws:eu-west-1', 'gce:us-central1'],
       runS: 3600,
       endpointsPerCore: 100,
-      hasAddress: true,
     };
     const offers = buildMixOffers(bundledPriceTables(), init);
     expect(new Set(offers.map(({ cloud, region }) => `${cloud}:${region}`))).toEqual(new Set(init.regions));

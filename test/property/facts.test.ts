@@ -7,7 +7,7 @@ import { ingest } from '../../node/core/log.ts';
 import type { Entry } from '../../node/core/messages.ts';
 import { createNode } from '../../node/core/node.ts';
 import type { NodeState } from '../../node/core/state.ts';
-import { entrySetDigest, viewDigest } from '../../node/core/view.ts';
+import { entrySetDigest, viewDigest } from '../../tools/sim/state-views.ts';
 import { cases, fc } from '../support/fast-check.ts';
 import { chains, interleave, SEED } from '../support/swarm/core-arbitraries.ts';
 import { configOf, STORY_PLAN } from '../support/swarm/story.ts';

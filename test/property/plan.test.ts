@@ -142,17 +142,3 @@ describe('a scale command', () => {
     expect(stops).toEqual([...Array(4).fill(10_000), ...Array(6).fill(3000)]);
   });
 });
-
-describe('expanding a shard from a given time', () => {
-  it('omits exactly the sessions that have ended by then', () => {
-    fc.assert(
-      fc.property(anyScenario, fc.integer({ min: 1, max: 40_000 }), (scenario, fromMs) => {
-        for (const shard of makePlan(scenario).shards) {
-          const rest = [...expandShard(scenario, shard)].filter(({ stopMs }) => stopMs > fromMs);
-          expect([...expandShard(scenario, shard, [], fromMs)]).toEqual(rest);
-        }
-      }),
-      cases(50),
-    );
-  });
-});

@@ -58,7 +58,7 @@ const rtcpCorpus = [
   [{ type: 'rr', ssrc: SSRC, reports: [report, report] } as RtcpPacket, sdes, { type: 'bye', ssrcs: [SSRC], reason: 'gone' } as RtcpPacket],
   [
     { type: 'rr', ssrc: SSRC, reports: [] } as RtcpPacket,
-    { type: 'app', subtype: 1, ssrc: SSRC, name: 'quil', data: new Uint8Array(8) } as RtcpPacket,
+    { type: 'unknown', packetType: 204, count: 1, body: new Uint8Array(16) } as RtcpPacket,
   ],
 ].map((packets) => Buffer.from(writeRtcp(packets)));
 const rtpCorpus = [

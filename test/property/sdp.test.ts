@@ -95,7 +95,6 @@ const localMedia: fc.Arbitrary<LocalMedia> = fc.record({
   srtp: fc.option(
     fc.uint8Array({ minLength: 30, maxLength: 30 }).map((keyAndSalt) => ({ suite: 'AES_CM_128_HMAC_SHA1_80' as const, keyAndSalt })),
   ),
-  isSrtpOptional: fc.boolean(),
   dtmf: fc.boolean(),
   ptimeMs: fc.option(fc.constantFrom(10, 20, 30)),
 });

@@ -9,7 +9,7 @@ import {
   digestAlgorithms,
   escapeQuoted,
   formatCredentials,
-  parseAuthenticationInfo,
+  nextNonceOf,
   parseChallenge,
 } from '../../node/protocols/sip/codec/digest-text.ts';
 import { createSipFramer } from '../../node/protocols/sip/codec/framing.ts';
@@ -75,10 +75,7 @@ describe('round trips', () => {
     const parts = fc.record({
       method: token,
       uri: sipUri.map(formatUri),
-      via: fc.array(
-        fc.tuple(fc.constantFrom('UDP', 'TCP', 'TLS'), host, port, token).map((via) => viaText(...via)),
-        { minLength: 1, maxLength: 3 },
-      ),
+      via: fc.tuple(fc.constantFrom('UDP', 'TCP', 'TLS'), host, port, token).map((via) => viaText(...via)),
       from: fc.tuple(sipUri, token).map(([uri, tag]) => `<${formatUri(uri)}>;tag=${tag}`),
       to: sipUri.map((uri) => `<${formatUri(uri)}>`),
       callId: line.filter((text) => text !== ''),
@@ -99,8 +96,8 @@ describe('round trips', () => {
           cseq: original.cseq,
         });
         expect(message.cseqMethod).toBe(original.method);
-        expect(message.via.text).toBe(original.via[0]);
-        expect(headerValues(message, 'via')).toEqual(original.via);
+        expect(message.via.text).toBe(original.via);
+        expect(headerValues(message, 'via')).toEqual([original.via]);
         expect([headerOf(message, 'from'), headerOf(message, 'to')]).toEqual([original.from, original.to]);
         expect(message.headers.filter(({ name }) => name.startsWith('x-'))).toEqual(original.headers);
         expect([...message.body]).toEqual([...original.body]);
@@ -196,7 +193,7 @@ const corpus = [...validCases, ...invalidCases, ...semanticCases]
   .map(({ bytes }) => bytes)
   .concat([...sipSamples, authorized].map(sipBytes));
 
-const capabilities: readonly ServerCapabilities[] = (['endpoint', 'registrar', 'proxy'] as const).map((role) => ({
+const capabilities: readonly ServerCapabilities[] = (['endpoint', 'registrar'] as const).map((role) => ({
   role,
   methods: ['INVITE', 'ACK', 'BYE', 'OPTIONS', 'REGISTER'],
   extensions: ['timer'],
@@ -214,7 +211,7 @@ function callAllParsers(message: SipMessage): void {
       destinationOf(one, 'udp');
       if (uri?.kind === 'sip') unescaped(uri.user ?? '');
     }
-    for (const parse of [parseVia, parseChallenge, parseAuthenticationInfo, parseRAck, parseSessionExpires]) parse(value);
+    for (const parse of [parseVia, parseChallenge, nextNonceOf, parseRAck, parseSessionExpires]) parse(value);
     for (const parse of [parseSipRetryAfter, parseMediaType]) parse(value);
     const credentials = parseCredentials(value);
     if (credentials !== null) isAuthorized(credentials, 'key', 'INVITE', message.body);

@@ -3,7 +3,7 @@
 
 import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { cpSync, existsSync, mkdirSync, readdirSync, symlinkSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, statSync, symlinkSync, utimesSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { linkedFiles, read } from '../support/docs/pages.ts';
@@ -17,6 +17,7 @@ import {
   onRequest,
   type Packed,
   pathTo,
+  replaceBuild,
   rootPath,
   run,
   sharedArchive,
@@ -28,6 +29,9 @@ import { usePrograms } from '../support/use-programs.ts';
 let packed: Packed;
 const packedPaths = (): string[] => packed.files.map(({ path }) => path);
 
+const manifestOf = async (archivePath: string): Promise<string> =>
+  (await run(process.execPath, pathTo(), 'tar', '-xzOf', archivePath, 'package/package.json')).stdout;
+
 beforeAll(async () => {
   packed = await sharedArchive();
 }, TIMEOUT_MS);
@@ -38,8 +42,8 @@ describe('the archive', () => {
       /^dist\//,
       /^(package\.json|LICENSE|(README|CHANGELOG|SECURITY)\.md|bootstrap\/Dockerfile)$/,
       /^node\/(quilt-swarm\.mjs|endpoints\/examples\/\w+\.(sh|py))$/,
-      /^scenarios\/((scouts\/)?[\w.-]+\.(yaml|json|csv)|(scripts|plugins|k6)\/[\w-]+\.([jt]s|py))$/,
-      /^docs\/(?!develop\/)([\w/-]+\.md|scoreboard\.png|peers\.svg)$/,
+      /^scenarios\/((scouts\/|tutorial\/)?[\w.-]+\.(yaml|json|csv)|(scripts|plugins|k6)\/[\w-]+\.([jt]s|py))$/,
+      /^docs\/(?!develop\/)([\w/-]+\.md|(ramp|scoreboard)\.png|peers\.svg)$/,
       /^docs\/results\/grafana-dashboard\.json$/,
       /^docs\/releases\/[\w.-]+\.md$/,
     ];
@@ -49,11 +53,21 @@ describe('the archive', () => {
       expect.arrayContaining(['dist/quilt-swarm.mjs', 'dist/worker.mjs', 'dist/console/index.html', 'scenarios/demo.yaml']),
     );
     expect(paths).toEqual(expect.arrayContaining(['CHANGELOG.md', 'docs/README.md', 'docs/endpoints/http.md', 'docs/scoreboard.png']));
-    expect(packed.size).toBeLessThan(11e6);
+    expect(statSync(packed.path).size).toBeLessThan(11e6);
   });
 
   it('contains the licenses and the SBOM', () => {
     expect(packedPaths()).toEqual(expect.arrayContaining(['LICENSE', ...LEGAL_FILES]));
+  });
+
+  it('names the addons of every platform that has a runtime, and no package with an install script', async () => {
+    const { scripts, dependencies, optionalDependencies, devDependencies } = JSON.parse(await manifestOf(packed.path));
+    const { packages } = JSON.parse(read('package-lock.json'));
+    expect([Object.keys(scripts), devDependencies]).toEqual([['start'], undefined]);
+    const names = Object.keys({ ...dependencies, ...optionalDependencies });
+    expect(names.filter((name) => packages[`node_modules/${name}`].hasInstallScript)).toEqual([]);
+    const addons = Object.entries(packages['node_modules/node-datachannel'].optionalDependencies);
+    expect(optionalDependencies).toMatchObject(Object.fromEntries(addons.filter(([name]) => /linux|darwin/.test(name))));
   });
 
   it('contains every file that its manual links to, and every example that it names', () => {
@@ -78,13 +92,46 @@ it('npm pack asks for npm ci in a fresh clone', () => {
 });
 
 // The installation from git runs the real build.
-it('npm pack builds the program first', { timeout: TIMEOUT_MS }, async () => {
-  const folder = pathTo('unbuilt');
-  for (const name of ['node_modules/vite', 'tools', 'dist']) mkdirSync(join(folder, name), { recursive: true });
-  cpSync(join(rootPath, 'package.json'), join(folder, 'package.json'));
-  writeFileSync(join(folder, 'tools', 'build.ts'), "process.getBuiltinModule('fs').writeFileSync('dist/built.mjs', '');");
-  const { stdout } = await run(process.execPath, folder, 'npm', 'pack', '--json', '--silent');
-  expect(stdout).toContain('"dist/built.mjs"');
+describe('npm pack', { timeout: TIMEOUT_MS }, () => {
+  const archiveName = `quilt-swarm-${version}.tgz`;
+
+  /** The manifest is dated at the epoch, which shows even a change that was undone. */
+  function createCheckout(name: string, buildScript: string): string {
+    const folder = pathTo(name);
+    for (const path of ['package.json', 'tools/build-archive.ts', 'node/adapters', 'node/base'])
+      cpSync(join(rootPath, path), join(folder, path), { recursive: true });
+    mkdirSync(join(folder, 'dist'));
+    replaceBuild(folder, buildScript);
+    utimesSync(join(folder, 'package.json'), 0, 0);
+    return folder;
+  }
+
+  const expectManifestUntouched = (folder: string): void => expect(statSync(join(folder, 'package.json')).mtimeMs).toBe(0);
+
+  it("builds the program first, prints the archive's real hash, and never writes package.json", async () => {
+    const folder = createCheckout('unbuilt', "process.getBuiltinModule('fs').writeFileSync('dist/built.mjs', ''); console.log('built');");
+    // npm writes the archive into the folder in which it was started.
+    const { stdout, stderr } = await run(process.execPath, join(folder, 'tools'), 'npm', 'pack', '..', '--json', '--silent');
+    expect(JSON.parse(stdout)[0].files).toContainEqual(expect.objectContaining({ path: 'dist/built.mjs' }));
+    const archivePath = join(folder, 'tools', archiveName);
+    expect(stderr).toContain(`sha512-${createHash('sha512').update(readFileSync(archivePath)).digest('base64')}`);
+    expect(await manifestOf(archivePath)).toBe(await manifestOf(packed.path));
+    expectManifestUntouched(folder);
+  });
+
+  it('leaves package.json alone if the build fails', () => {
+    const folder = createCheckout('failed', 'process.exit(3);');
+    expect(spawnSync('npm', ['pack'], { cwd: folder }).status).toBe(3);
+    expectManifestUntouched(folder);
+  });
+
+  it('changes nothing in a dry run, nor does npm ci', async () => {
+    const folder = createCheckout('dry', '');
+    await run(process.execPath, folder, 'npm', 'pack', '--dry-run');
+    await run(process.execPath, folder, 'npm', 'run', 'postprepare');
+    expect(existsSync(join(folder, archiveName))).toBe(false);
+    expectManifestUntouched(folder);
+  });
 });
 
 /** Returns an npm cache in which npx has installed nothing yet, but finds the packages that `npm ci` has downloaded. */
@@ -133,7 +180,12 @@ describe('installed in other ways', { timeout: TIMEOUT_MS }, () => {
     await git('add', '.');
     await git('commit', '--quiet', '--message', 'all');
     const node = olderNodePath ?? process.execPath;
-    await install(node, pathTo('git'), `git+file://${pathTo('repository')}`);
+    const { stderr } = await install(pathTo('git'), `git+file://${pathTo('repository')}`);
+    // npm takes the dependencies of a git URL from the repository. Some ask for a newer Node, and some have install scripts.
+    const expectedLine = /^(npm warn (EBADENGINE|deprecated|(allow|install)-scripts|skipping integrity check)|$)/i;
+    expect(stderr.split('\n').filter((line) => !expectedLine.test(line))).toEqual([]);
+    // npm has packed the clone as it does for `npm pack URL`, whose archive is therefore as lean as that of a checkout.
+    expect(readFileSync(pathTo('git', 'node_modules', 'quilt-swarm', 'package.json'), 'utf8')).toBe(await manifestOf(packed.path));
     const { stdout } = await run(node, pathTo('git'), pathTo('git', 'node_modules', '.bin', 'quilt-swarm'), '--version');
     expect(stdout).toBe(`${version}\n`);
     const files = readdirSync(pathTo('git', 'node_modules', 'quilt-swarm'), { recursive: true, encoding: 'utf8' });

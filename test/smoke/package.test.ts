@@ -1,31 +1,58 @@
 // Tests quilt-swarm as users receive it: packed from this tree, installed by npm into an empty folder, and run on the
-// system's Node. Only these tests and package-archive.test.ts show which dependencies npm installs and what it prints.
+// system's Node by a user other than root. test/long/swarm/demo.test.ts runs the demo from the same installation.
 
-import { cpSync, existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, globSync, mkdirSync, readdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { parse, stringify } from 'yaml';
+import pinnedPackages from '../../bootstrap/bundle/pinned-packages.json' with { type: 'json' };
+import { wallNowMs } from '../../node/adapters/clock.ts';
 import type { RunResult } from '../../node/library/index.ts';
 import type { Summary } from '../../node/results/schemas/summary-types.ts';
 import { startTarget } from '../../node/target/target.ts';
+import { KEY_ID, startFakeEc2 } from '../support/clouds/ec2.ts';
 import {
-  copyInstallation,
+  giveToUser,
+  type Installation,
   isRequested,
   LEGAL_FILES,
-  olderNodePath,
   onRequest,
   pathTo,
   rootPath,
   run,
   serve,
+  sharedInstallation,
   TIMEOUT_MS,
+  userCache,
   version,
 } from '../support/npm-package.ts';
 import { createPluginProject } from '../support/plugin-project.ts';
-import { needs } from '../support/prerequisites.ts';
+import { linux, needs, needsAll } from '../support/prerequisites.ts';
 import { expectPassed } from '../support/results/verdicts.ts';
+import { usePrograms } from '../support/use-programs.ts';
 
 const launches = isRequested ? needs('curl') : onRequest;
+const bundles = needsAll(onRequest, linux);
+
+/** A project with quilt-swarm has these libraries without installing them (tools/build-archive.ts). */
+const SCRIPT = `import type { User } from 'quilt-swarm/script';
+import { WebSocket } from 'ws';
+import { parse } from 'yaml';
+import { z } from 'zod';
+export const options = { thresholds: { checks: 'rate==100%' } };
+export default async function (user: User) {
+  const response = await user.fetch('/api/meetings');
+  user.check(response, {
+    'is not root': () => process.getuid?.() !== 0,
+    'has its libraries': ({ status }) => z.literal(parse('200')).safeParse(status).success && WebSocket.OPEN === 1,
+  });
+}
+`;
+
+let installation: Installation;
+beforeAll(async () => {
+  installation = await sharedInstallation();
+}, TIMEOUT_MS);
 
 /** Shortens the starter scenario to a few seconds and relaxes its thresholds for a busy machine. */
 function shorten(path: string): void {
@@ -41,15 +68,38 @@ async function expectPageServed(node: string, folder: string, command: string): 
   expect(await response.text()).toContain('<script');
 }
 
+describe('npm', () => {
+  it('prints no warning', () => {
+    expect(installation.npmOutput.stderr).toBe('');
+    expect(installation.npmOutput.stdout).not.toMatch(/warn/i);
+  });
+
+  it('installs at most 15 packages', () => {
+    const packages = globSync(['{*,@*/*}/package.json'], { cwd: installation.packages });
+    expect(installation.npmOutput.stdout).toContain(`added ${packages.length} packages`);
+    expect(packages.length, packages.join(' ')).toBeLessThanOrEqual(15);
+  });
+
+  it('installs at most 260 MB', () => {
+    const files = readdirSync(installation.packages, { recursive: true, withFileTypes: true }).filter((entry) => entry.isFile());
+    const sizeBytes = files.reduce((sum, { parentPath, name }) => sum + statSync(join(parentPath, name)).size, 0);
+    expect(sizeBytes).toBeLessThanOrEqual(260e6);
+  });
+});
+
 describe("installed into an empty folder, on the system's Node", { timeout: TIMEOUT_MS }, () => {
-  const node = olderNodePath ?? process.execPath;
-  const folder = pathTo('folder');
+  const folder = giveToUser(pathTo('folder'));
+  let node: string;
   let command: string;
   const quilt = (...args: string[]) => run(node, folder, command, ...args);
+  let targetUrl: string;
   let target: string;
 
   beforeAll(async () => {
-    command = await copyInstallation(folder);
+    ({ systemNode: node, command } = installation);
+    symlinkSync(installation.packages, join(folder, 'node_modules'));
+    targetUrl = JSON.parse(await serve(node, folder, command, 'target', '--port', '0')).url;
+    target = `target=${targetUrl}`;
   }, TIMEOUT_MS);
 
   it('creates, validates and runs a scenario', async () => {
@@ -57,17 +107,38 @@ describe("installed into an empty folder, on the system's Node", { timeout: TIME
     await quilt('new', 'mine.yaml');
     shorten(join(folder, 'mine.yaml'));
     await quilt('validate', 'mine.yaml');
-    target = `target=${JSON.parse(await serve(node, folder, command, 'target', '--port', '0')).url}`;
     const { thresholds } = JSON.parse((await quilt('run', 'mine.yaml', '--nodes', '2', '-e', target, '--json')).stdout) as Summary;
     expect(thresholds.map(({ state }) => state)).toEqual(['pass', 'pass', 'pass', 'pass']);
+  });
+
+  it("runs a script that imports the project's libraries", async () => {
+    writeFileSync(join(folder, 'script.ts'), SCRIPT);
+    const { stdout } = await quilt('run', 'script.ts', '--target', targetUrl, '--users', '1', '--for', '2s', '--json');
+    expect((JSON.parse(stdout) as Summary).thresholds).toMatchObject([{ selector: 'checks', state: 'pass' }]);
+  });
+
+  it('runs a browser', async (context) => {
+    usePrograms(context, 'chromium');
+    const behavior = { url: `${targetUrl}/api/meetings`, steps: [{ wait: 'body' }] };
+    const groups = { viewer: { type: 'browser', load: { endpoints: 1, shape: [{ step: '100%', for: '10s' }] }, behavior } };
+    const scenario = { name: 'browser', targets: { app: targetUrl }, groups, thresholds: { browser_step_duration: 'count>1' } };
+    writeFileSync(join(folder, 'browser.yaml'), stringify(scenario));
+    const { stdout } = await quilt('run', 'browser.yaml', '--json');
+    expect((JSON.parse(stdout) as Summary).thresholds).toMatchObject([{ state: 'pass' }]);
   });
 
   it('type-checks, tests and runs a plug-in of each kind', async () => {
     const project = join(folder, 'plugins');
     const graphite = await createPluginProject(project);
-    await run(process.execPath, project, process.execPath, join(rootPath, 'node_modules', 'typescript', 'bin', 'tsc'));
+    // These tools are in the checkout, which an ordinary user may not be allowed to read.
+    const runTool = (path: string, ...args: string[]) =>
+      run(process.execPath, project, process.execPath, join(rootPath, 'node_modules', path), ...args);
+    await runTool('typescript/bin/tsc');
+    const vitest = await runTool('vitest/vitest.mjs', 'run', '--globals', '--no-cache', '--reporter=tap-flat', 'plugins.spec.js');
+    expect(vitest.stdout.match(/^ok /gm)).toHaveLength(2);
+    giveToUser(project);
     const [tests, { stdout }] = await Promise.all([
-      run(process.execPath, project, process.execPath, '--test-reporter=tap', 'plugins.test.ts'),
+      run(installation.runtime, project, 'node', '--test-reporter=tap', 'plugins.test.ts'),
       run(node, project, node, 'run.mjs'),
     ]);
     expect(tests.stdout).toMatch(/# pass 41\n# fail 0\n/);
@@ -86,26 +157,59 @@ describe("installed into an empty folder, on the system's Node", { timeout: TIME
 
   it('serves the page', () => expectPageServed(node, folder, command));
 
-  it.skipIf(launches.isMissing)(launches.title('launches local instances and bundles itself for other hosts'), async () => {
+  it.skipIf(launches.isMissing)(launches.title('launches instances of the local cloud'), async () => {
     await quilt('launch', 'mine.yaml', '--on', 'local:eu:c1=1', '--yes', '-e', target, '--json');
-    await quilt('bundle', '--out', 'all.tar.gz');
-    await run(node, join(folder, 'there'), 'tar', '-xzf', join(folder, 'all.tar.gz'));
-    expect([...LEGAL_FILES, 'runtime/LICENSE'].filter((path) => !existsSync(join(folder, 'there', path)))).toEqual([]);
-    const findings = JSON.parse((await run(node, folder, join(folder, 'there', 'quilt-swarm'), 'doctor', '--json')).stdout);
+  });
+
+  it('calls a mock of EC2 through the bundled SDK', async () => {
+    const ec2 = await startFakeEc2();
+    onTestFinished(ec2.close);
+    ec2.dateBy(wallNowMs);
+    const variables = [`AWS_ENDPOINT_URL=${ec2.url}`, `AWS_ACCESS_KEY_ID=${KEY_ID}`, 'AWS_SECRET_ACCESS_KEY=not-a-secret'];
+    await run(node, folder, 'env', ...variables, command, 'doctor', '--cloud', 'aws:eu-central-1');
+    expect(ec2.log).toContain('RunInstances');
+  });
+
+  it.skipIf(bundles.isMissing)(bundles.title('bundles itself for hosts of both architectures'), async () => {
+    // The user may have no access to the registry's settings, so the archives are supplied as the manual describes.
+    const foreign = pinnedPackages.filter(({ name }) => !name.includes(process.arch)).map(({ name, version }) => `${name}@${version}`);
+    const cache = join(userCache, 'quilt-swarm', 'packages');
+    mkdirSync(cache, { recursive: true });
+    await run(process.execPath, pathTo('downloads'), 'npm', 'pack', '--silent', '--pack-destination', cache, ...foreign);
+    giveToUser(userCache);
+    await quilt('bundle', '--arch', 'amd64,arm64', '--out', 'all.tar.gz');
+
+    const there = giveToUser(pathTo('there'));
+    await run(node, there, 'tar', '-xzf', join(folder, 'all.tar.gz'));
+    const platformFiles = ['linux-x64', 'linux-arm64'].flatMap((platform) => [
+      `runtime/${platform}/node`,
+      `runtime/${platform}/LICENSE`,
+      `dist/node_modules/@koromix/koffi-${platform}`,
+      `dist/node_modules/@node-datachannel/${platform}-gnu`,
+    ]);
+    expect([...LEGAL_FILES, ...platformFiles].filter((path) => !existsSync(join(there, path)))).toEqual([]);
+    const findings = JSON.parse((await run(node, there, './quilt-swarm', 'doctor', '--json')).stdout);
     expect(findings).toMatchObject({ ready: true });
-    if (process.platform === 'linux') expect(JSON.stringify(findings)).toContain('sendmmsg');
+    expect(JSON.stringify(findings)).toContain('sendmmsg');
+  });
+
+  it.skipIf(linux.isMissing)(linux.title('loads the native addons'), async () => {
+    const loadAddons = "require('koffi').load('libc.so.6'); require('node-datachannel').cleanup()";
+    await run(process.execPath, join(installation.packages, 'quilt-swarm', 'dist'), 'node', '-e', loadAddons);
   });
 });
 
 describe('installed on Node 24, without the optional runtime and addons', { timeout: TIMEOUT_MS }, () => {
-  const node = process.execPath;
-  const folder = pathTo('without-runtime');
-  let command: string;
+  const folder = giveToUser(pathTo('without-runtime'));
+  const command = join(folder, 'node_modules', '.bin', 'quilt-swarm');
+  let node: string;
   const quilt = (...args: string[]) => run(node, folder, command, ...args);
 
-  beforeAll(async () => {
+  beforeAll(() => {
+    node = installation.runtime;
     // Plug-ins need the compiler.
-    command = await copyInstallation(folder, ['@esbuild']);
+    for (const name of ['quilt-swarm', '.bin/quilt-swarm', '@esbuild'])
+      cpSync(join(installation.packages, name), join(folder, 'node_modules', name), { recursive: true, verbatimSymlinks: true });
   }, TIMEOUT_MS);
 
   it('creates and validates a scenario, and runs it with a plug-in through the library', async () => {

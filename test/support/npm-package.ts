@@ -1,8 +1,20 @@
 // Packs this tree, installs it with npm and runs its command, in a scratch folder that is removed after the importing test
 // file. The files of a test run share one archive and one installation. The PATH has no compiler (program-gate.ts).
+// A command runs as the owner of its folder, and root never owns a user's project.
 
-import { type ChildProcess, spawn } from 'node:child_process';
-import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, renameSync, symlinkSync, writeFileSync } from 'node:fs';
+import { type ChildProcess, execFileSync, spawn, spawnSync } from 'node:child_process';
+import {
+  chmodSync,
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  renameSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { basename, delimiter, join } from 'node:path';
 import { createInterface } from 'node:readline';
@@ -10,6 +22,7 @@ import { text } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
 import { afterAll, expect } from 'vitest';
 import { EXIT } from '../../node/base/errors.ts';
+import manifest from '../../package.json' with { type: 'json' };
 import { createMemoryFolder } from './memory-folder.ts';
 import { needFor } from './prerequisites.ts';
 import { expectPassed, readSummaryText } from './results/verdicts.ts';
@@ -18,11 +31,8 @@ import { findOlderNode } from './swarm/older-node.ts';
 
 export const rootPath = fileURLToPath(new URL('../..', import.meta.url));
 const scratchPath = createMemoryFolder('quilt-package-');
+chmodSync(scratchPath, 0o755);
 export const pathTo = (...names: string[]): string => join(scratchPath, ...names);
-const manifest = JSON.parse(readFileSync(join(rootPath, 'package.json'), 'utf8')) as {
-  version: string;
-  optionalDependencies: Record<string, string>;
-};
 export const { version } = manifest;
 export const olderNodePath = findOlderNode();
 /** The timeout is long because npm unpacks a runtime while other tests are running. */
@@ -41,25 +51,51 @@ afterAll(async () => {
 
 /** Returns a folder that contains only this Node, because its own folder may hold all system programs. */
 function folderWithNode(node: string): string {
-  const folder = pathTo(node === olderNodePath ? 'older-node' : 'pinned-node');
+  const folder = pathTo('runtimes', node.replaceAll('/', '-'));
   if (mkdirSync(folder, { recursive: true }) !== undefined) symlinkSync(node, join(folder, 'node'));
   return folder;
 }
 
-/** The environment for npm and the installed command. */
-const environmentFor = (node: string): NodeJS.ProcessEnv => ({
-  ...Object.fromEntries(Object.entries(process.env).filter(([name]) => !/^npm_/i.test(name))),
-  PATH: [folderWithNode(node), process.env.PATH].join(delimiter),
-  npm_config_prefer_offline: 'true',
-  npm_config_audit: 'false',
-  npm_config_update_notifier: 'false',
-  QUILT_LOCAL_MACHINES: pathTo('machines'),
-});
+const NOBODY = '65534:65534';
+
+/** If the tests run as root, gives the folder and its content to an ordinary user, but not what its links point to. */
+export function giveToUser(folder: string): string {
+  mkdirSync(folder, { recursive: true });
+  if (process.getuid?.() === 0) execFileSync('chown', ['-hR', NOBODY, folder]);
+  return folder;
+}
+
+const userHome = giveToUser(pathTo('home'));
+export const userCache = join(userHome, 'cache');
+/** Another user cannot write to the folders of the test run. */
+const USER_VARIABLES = { HOME: userHome, XDG_STATE_HOME: join(userHome, 'state'), NODE_COMPILE_CACHE: join(userHome, 'compiled') };
+
+/** Returns the options with which npm or the installed command runs in `folder`, as its owner and on this Node. */
+export function spawnOptions(node: string, folder: string): { cwd: string; env: NodeJS.ProcessEnv; uid?: number; gid?: number } {
+  const { uid, gid } = statSync(folder);
+  const isOtherUser = uid !== process.getuid?.();
+  const env = {
+    ...Object.fromEntries(Object.entries(process.env).filter(([name]) => !/^npm_/i.test(name))),
+    ...(isOtherUser && USER_VARIABLES),
+    XDG_CACHE_HOME: userCache,
+    PATH: [folderWithNode(node), process.env.PATH].join(delimiter),
+    npm_config_prefer_offline: 'true',
+    npm_config_audit: 'false',
+    npm_config_update_notifier: 'false',
+    QUILT_LOCAL_MACHINES: join(userHome, 'machines'),
+  };
+  return { cwd: folder, env, ...(isOtherUser && { uid, gid }) };
+}
+
+export interface Output {
+  readonly stdout: string;
+  readonly stderr: string;
+}
 
 /** Avoids `spawnSync`: a command can take minutes under load, and a test process that blocks for that long is killed. */
-export async function run(node: string, folder: string, command: string, ...args: string[]): Promise<{ stdout: string; stderr: string }> {
+export async function run(node: string, folder: string, command: string, ...args: string[]): Promise<Output> {
   mkdirSync(folder, { recursive: true });
-  const child = spawn(command, args, { cwd: folder, env: environmentFor(node), stdio: ['ignore', 'pipe', 'pipe'], timeout: TIMEOUT_MS });
+  const child = spawn(command, args, { ...spawnOptions(node, folder), stdio: ['ignore', 'pipe', 'pipe'], timeout: TIMEOUT_MS });
   const ended = new Promise((resolve, reject) => child.once('close', resolve).once('error', reject));
   const [stdout, stderr, status] = await Promise.all([text(child.stdout), text(child.stderr), ended]);
   const output = `${command} ${args.join(' ')}: ${stderr}`;
@@ -70,15 +106,13 @@ export async function run(node: string, folder: string, command: string, ...args
 
 /** Starts a long-running command and returns its first line of output. */
 export async function serve(node: string, folder: string, command: string, ...args: string[]): Promise<string> {
-  const child = spawn(command, args, { cwd: folder, env: environmentFor(node), stdio: ['ignore', 'pipe', 'ignore'] });
+  const child = spawn(command, args, { ...spawnOptions(node, folder), stdio: ['ignore', 'pipe', 'ignore'] });
   children.push(child);
   return new Promise((resolve) => createInterface({ input: child.stdout }).once('line', resolve));
 }
 
 export interface Packed {
   readonly path: string;
-  readonly size: number;
-  readonly unpackedSize: number;
   readonly files: readonly { readonly path: string }[];
 }
 export const LEGAL_FILES = ['dist/LICENSE', 'dist/THIRD-PARTY-NOTICES.txt', 'dist/sbom.cdx.json'];
@@ -95,13 +129,10 @@ export function createLockedProject(folder: string): void {
   writeFileSync(join(folder, 'package.json'), '{}');
 }
 
-/** Installs into a new project, and fails if npm prints an unexpected warning. */
-export async function install(node: string, folder: string, ...args: string[]): Promise<void> {
+/** Installs into a new project, on the system's Node. */
+export function install(folder: string, source: string): Promise<Output> {
   createLockedProject(folder);
-  const { stderr } = await run(node, folder, 'npm', 'install', ...args);
-  // Some libraries ask for a newer Node than the one that only starts the pinned runtime, and some have install scripts.
-  const expectedLine = /^(npm warn (EBADENGINE|deprecated|(allow|install)-scripts|skipping integrity check)|$)/i;
-  expect(stderr.split('\n').filter((line) => !expectedLine.test(line))).toEqual([]);
+  return run(olderNodePath ?? process.execPath, folder, 'npm', 'install', source);
 }
 
 /** Returns a folder that lasts for the test run. If several files fill it at once, the first to finish wins. */
@@ -109,6 +140,7 @@ async function sharedFolder(name: string, fill: (folder: string) => Promise<void
   const folder = join(buildFolder(), name);
   if (existsSync(folder)) return folder;
   const draft = mkdtempSync(`${folder}-`);
+  chmodSync(draft, 0o755);
   await fill(draft);
   try {
     renameSync(draft, folder);
@@ -118,42 +150,54 @@ async function sharedFolder(name: string, fill: (folder: string) => Promise<void
   return folder;
 }
 
+/** Prepares a checkout in which `npm pack` runs the real scripts, but `buildScript` in place of the build. */
+export function replaceBuild(checkout: string, buildScript: string): void {
+  writeFileSync(join(checkout, 'tools', 'build.ts'), buildScript);
+  // npm would read every package below a link to all of node_modules.
+  mkdirSync(join(checkout, 'node_modules', 'vite'), { recursive: true });
+  symlinkSync(join(rootPath, 'node_modules', 'tar'), join(checkout, 'node_modules', 'tar'));
+}
+
 /** Returns what `npm pack` makes of this tree with the test run's shared build. */
 export async function sharedArchive(): Promise<Packed> {
   const folder = await sharedFolder('archive', async (draft) => {
     copyTree(pathTo('tree'));
+    replaceBuild(pathTo('tree'), '');
     await linkProgram(pathTo('tree', 'dist'), { hasPage: true });
-    const flags = ['--json', '--silent', '--ignore-scripts', '--pack-destination', draft];
-    const { stdout } = await run(process.execPath, pathTo('tree'), 'npm', 'pack', ...flags);
+    const { stdout } = await run(process.execPath, pathTo('tree'), 'npm', 'pack', '--json', '--silent', '--pack-destination', draft);
     writeFileSync(join(draft, 'packed.json'), stdout);
   });
-  const [{ filename, ...packed }] = JSON.parse(readFileSync(join(folder, 'packed.json'), 'utf8'));
-  return { ...packed, path: join(folder, filename) };
+  const [{ filename, files }] = JSON.parse(readFileSync(join(folder, 'packed.json'), 'utf8'));
+  return { files, path: join(folder, filename) };
 }
 
-/** The scope holds the addons of node-datachannel. */
-const OPTIONAL_PACKAGES = [...Object.keys(manifest.optionalDependencies), '@node-datachannel'];
+/** A version manager may have put Node into the home folder of root. */
+const canUserStart = (node: string): boolean => spawnSync(node, ['--version'], spawnOptions(node, userHome)).status === 0;
 
-function copyPackages(from: string, to: string, optionalPackages: readonly string[]): void {
-  for (const name of ['quilt-swarm', '.bin/quilt-swarm', ...optionalPackages]) {
-    const path = join('node_modules', name);
-    if (existsSync(join(from, path))) cpSync(join(from, path), join(to, path), { recursive: true, verbatimSymlinks: true });
-  }
+export interface Installation {
+  /** The path of node_modules. */
+  readonly packages: string;
+  readonly command: string;
+  /** The installed Node 24. An ordinary user may not be allowed to read the one that runs the tests. */
+  readonly runtime: string;
+  /** The system's Node if it is older, and otherwise `runtime`. */
+  readonly systemNode: string;
+  readonly npmOutput: Output;
 }
 
-/**
- * Gives `folder` a copy of what npm has installed from the archive on the system's Node, and returns the command. The copy has
- * no dependencies but `optionalPackages`: the program and its types must work without the others, as in the program bundle.
- */
-export async function copyInstallation(folder: string, optionalPackages = OPTIONAL_PACKAGES): Promise<string> {
-  const installation = await sharedFolder('installation', async (draft) => {
-    const project = pathTo('installation');
-    await install(olderNodePath ?? process.execPath, project, (await sharedArchive()).path);
-    const installed = readdirSync(join(project, 'node_modules'));
-    expect(installed).toEqual(expect.arrayContaining(['libp2p', 'fastify', 'ws', 'tar']));
-    expect(installed).not.toContain('vitest');
-    copyPackages(project, draft, OPTIONAL_PACKAGES);
+/** Returns what npm has installed from the archive. Tests must not change it. */
+export async function sharedInstallation(): Promise<Installation> {
+  const folder = await sharedFolder('installation', async (draft) => {
+    const output = await install(draft, (await sharedArchive()).path);
+    writeFileSync(join(draft, 'output.json'), JSON.stringify(output));
   });
-  copyPackages(installation, folder, optionalPackages);
-  return join(folder, 'node_modules', '.bin', 'quilt-swarm');
+  const packages = join(folder, 'node_modules');
+  const runtime = join(packages, '.bin', 'node');
+  return {
+    packages,
+    command: join(packages, '.bin', 'quilt-swarm'),
+    runtime,
+    systemNode: olderNodePath !== undefined && canUserStart(olderNodePath) ? olderNodePath : runtime,
+    npmOutput: JSON.parse(readFileSync(join(folder, 'output.json'), 'utf8')),
+  };
 }

@@ -2,7 +2,7 @@
 // Graphite for them. The endpoint plug-in is an npm package, and the others are files.
 
 import { once } from 'node:events';
-import { cpSync, mkdirSync, symlinkSync, watch, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, watch, writeFileSync } from 'node:fs';
 import { createServer as createHttpServer } from 'node:http';
 import { type AddressInfo, createServer, type Server } from 'node:net';
 import { dirname, join } from 'node:path';
@@ -30,9 +30,16 @@ after(cleanUp);
 for (const { name, run } of Object.values(suites).flat()) test(name, run);
 `;
 
+/** Vitest is not installed in the project, so its functions are globals. */
+const VITEST_FILE = `import { cleanUp, suites } from './compliance-cases.ts';
+afterAll(cleanUp);
+for (const { name, run } of suites.output) test(name, run, 60_000);
+`;
+
 /** An unused expectation is an error, so this also fails if a type has decayed to `any`. */
 const TYPES_FILE = `import { run } from 'quilt-swarm';
 import { schema } from 'quilt-swarm/plugin';
+import { createHandlerFactory } from 'quilt-swarm/mediasoup';
 import { Trend, type User } from 'quilt-swarm/script';
 export const passed = async (): Promise<number | undefined> => (await run('a.yaml')).summary?.verdict.exitCode;
 // @ts-expect-error
@@ -41,6 +48,8 @@ export const misspelled = async () => (await run('a.yaml')).summary?.verdict.exi
 export const text: string = schema.object({ wait: schema.duration() }).parse({}).wait;
 // @ts-expect-error
 export const script = (user: User) => user.fetsch(Trend);
+// @ts-expect-error
+export const factory: string = createHandlerFactory;
 `;
 
 const scenarioText = (site: string): string => `name: plug-ins
@@ -76,6 +85,7 @@ export async function createPluginProject(folder: string) {
     'package.json': '{ "type": "module" }',
     'tsconfig.json': JSON.stringify(TSCONFIG),
     'plugins.test.ts': TEST_FILE,
+    'plugins.spec.js': VITEST_FILE,
     'types.ts': TYPES_FILE,
     'node_modules/tcp-connect/package.json': '{ "name": "tcp-connect", "type": "module", "exports": "./index.ts" }',
     'scenario.yaml': scenarioText(site),
@@ -90,8 +100,7 @@ console.log(JSON.stringify(await run('scenario.yaml', ${JSON.stringify(options)}
     writeFileSync(join(folder, name), text);
   }
   cpSync(join(folder, 'tcp-connect.ts'), join(folder, 'node_modules', 'tcp-connect', 'index.ts'));
-  for (const path of [site, join(folder, 'node_modules', '@types')]) mkdirSync(path);
-  symlinkSync(join(rootPath, 'node_modules', '@types', 'node'), join(folder, 'node_modules', '@types', 'node'));
+  mkdirSync(site);
   let sawMaintenance = false;
   const watcher = watch(site, (_, name) => (sawMaintenance ||= name === '.maintenance'));
   return {

@@ -2,7 +2,7 @@
 // still expand to the same options and plans.
 
 import { createHash } from 'node:crypto';
-import { faultPlanJson } from '../../node/app/plan/fault-plan-json.ts';
+import { faultPlanJson } from '../../node/app/plan/fault-plan-view.ts';
 import { writeCanonicalJson } from '../../node/base/canonical-json.ts';
 import { otherNameOf, standardKey } from '../../node/base/yaml/key-aliases.ts';
 import { makePlan } from '../../node/plan/plan.ts';

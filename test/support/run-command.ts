@@ -2,7 +2,7 @@
 // start no swarm. Calls must not overlap, because they borrow the working directory and the streams of the process.
 
 import type { EventEmitter } from 'node:events';
-import { commandTable } from '../../node/cli/command-table.ts';
+import { commandTable, runCommandModule } from '../../node/cli/command-table.ts';
 
 export interface CommandResult {
   readonly status: number;
@@ -52,7 +52,7 @@ export async function runInProcess([name = '', ...args]: readonly string[], { cw
     process.chdir(cwd);
     process.exitCode = undefined;
     Object.assign(process.env, env);
-    const status = await command.run(args);
+    const status = await runCommandModule(command, args);
     return { status, stdout: stdout.text(), stderr: stderr.text() };
   } finally {
     restoreListeners();

@@ -1,10 +1,10 @@
 // Renders the flags, routes and messages of the test target.
 
 import { command } from '../../node/cli/commands/target.ts';
-import { TARGET_INTERFACE } from '../../node/target/interface.ts';
 import { TARGET_FIELDS } from '../../node/target/options.ts';
 import { optionRow, visibleOptions } from './cli.ts';
 import { code, type Page, table } from './markdown.ts';
+import { TARGET_INTERFACE } from './target-interface.ts';
 
 export function testTargetPage(): Page {
   const flagRows = visibleOptions(command()).map((option) => {

@@ -2,9 +2,10 @@
 // that tests can wrap them and the rest of the simulator does not depend on the core's state layout.
 
 import { createNode, step } from '../../node/core/node.ts';
-import { coordinatorOf, entrySetDigest, isActing, ownersOf, phaseOf, viewDigest } from '../../node/core/view.ts';
+import { isActing } from '../../node/core/view.ts';
+import { entrySetDigest, ownersOf, viewDigest } from './state-views.ts';
 
 export type NodeState = ReturnType<typeof createNode>;
 
-export const core = { createNode, step, coordinatorOf, isActing, phaseOf, ownersOf, viewDigest, entrySetDigest };
+export const core = { createNode, step, isActing, ownersOf, viewDigest, entrySetDigest };
 export type Core = typeof core;

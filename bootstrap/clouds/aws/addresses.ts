@@ -126,21 +126,19 @@ async function assignOnce(
 ): Promise<readonly Assignment[]> {
   const { existingAddresses, runId, orderId } = request;
   const described = await call('DescribeAddresses', existingAddresses === undefined ? { Filters: runTagFilters(runId) } : {}, { signal });
-  if (!described.ok) return launchedInstances.map((instance) => ({ instance: instance, result: described }));
+  if (!described.ok) return launchedInstances.map((instance) => ({ instance, result: described }));
   const requestAddresses = (described.value.Addresses ?? []).filter(
     ({ PublicIp = '', Tags }) => existingAddresses?.includes(PublicIp) ?? tagOf(Tags, TAG_KEYS.order) === orderId,
   );
   const free = requestAddresses.filter(({ AssociationId }) => !AssociationId);
   return mapEc2Calls(launchedInstances, async (instance) => {
     const attached = requestAddresses.find(({ InstanceId }) => InstanceId === instance.id);
-    if (attached !== undefined) return { instance: instance, result: toSuccess(attached) };
+    if (attached !== undefined) return { instance, result: { ok: true, value: attached } };
     const error = startErrors.get(instance.id);
-    if (error !== undefined) return { instance: instance, result: { ok: false, error } };
-    return { instance: instance, result: await assignAddress(call, request, instance, free, signal) };
+    if (error !== undefined) return { instance, result: { ok: false, error } };
+    return { instance, result: await assignAddress(call, request, instance, free, signal) };
   });
 }
-
-const toSuccess = (value: ElasticIp): Ec2Result<ElasticIp> => ({ ok: true, value });
 
 function noFreeAddressError({ region, existingAddresses = [] }: CloudLaunchRequest): Ec2Error {
   const message = `aws ${region}: one of the Elastic IP addresses ${existingAddresses.join(', ')} was taken or released during the launch`;
@@ -169,7 +167,7 @@ async function assignAddress(
     { AllocationId: address.AllocationId ?? '', InstanceId: id, AllowReassociation: false },
     { signal, retryCodes: ASSOCIATE_RETRY_CODES },
   );
-  return attached.ok ? toSuccess(address) : attached;
+  return attached.ok ? { ok: true, value: address } : attached;
 }
 
 /** Releases the addresses that a run has allocated. Returns an error for each that cannot be released. */

@@ -7,11 +7,11 @@
 
 import { exponentialBackoff } from '../../../node/base/backoff.ts';
 import { limitConcurrency } from '../../../node/base/concurrency-limit.ts';
-import type { CloudComponents } from '../../cloud.ts';
-import type { ActionName, Ec2Actions, SendToEc2 } from './api-types.ts';
-import { type Ec2Error, toEc2Error } from './errors.ts';
+import type { CloudComponents, CloudResult } from '../../cloud.ts';
+import type { ActionName, Ec2Input, Ec2Output, SendToEc2 } from './api-types.ts';
+import { type Ec2Error, SERVER_ERROR_CODES, toEc2Error } from './errors.ts';
 
-export type Ec2Result<Value> = { readonly ok: true; readonly value: Value } | { readonly ok: false; readonly error: Ec2Error };
+export type Ec2Result<Value> = CloudResult<Value, Ec2Error>;
 
 /** A failing call gives up after about a minute. */
 const ATTEMPTS_MAX = 8;
@@ -36,9 +36,9 @@ export interface Ec2CallOptions {
 
 export type CallEc2 = <Name extends ActionName>(
   name: Name,
-  input: Ec2Actions[Name]['input'],
+  input: Ec2Input<Name>,
   options?: Ec2CallOptions,
-) => Promise<Ec2Result<Ec2Actions[Name]['output']>>;
+) => Promise<Ec2Result<Ec2Output<Name>>>;
 
 /** `region` appears only in progress messages. */
 export function createEc2Caller(send: SendToEc2, { sleep, random, wallNowMs, onProgress }: CloudComponents, region = ''): CallEc2 {
@@ -87,14 +87,6 @@ export function createEc2Caller(send: SendToEc2, { sleep, random, wallNowMs, onP
   };
 }
 
-const SERVER_ERROR_CODES = [
-  'InternalError',
-  'InternalFailure',
-  'ServiceUnavailable',
-  'Unavailable',
-  'RequestTimeout',
-  'InsufficientDataError',
-];
 /** The SDK corrects its clock offset after the first of these errors. A second one means that the credentials have expired. */
 const CLOCK_SKEW_CODES = ['RequestExpired', 'RequestTimeTooSkewed'];
 
@@ -111,6 +103,27 @@ export const isAmbiguousEc2Error = ({ cause, providerCode, isTransient }: Ec2Err
 export function mapEc2Calls<Item, Value>(items: readonly Item[], work: (item: Item, index: number) => Promise<Value>): Promise<Value[]> {
   const limit = limitConcurrency(CONCURRENT_CALLS_MAX);
   return Promise.all(items.map((item, index) => limit(() => work(item, index))));
+}
+
+/** Guards against a server that paginates forever. */
+export const PAGES_MAX = 1000;
+
+/** Calls a paginated action, and returns its pages. The last one still has a `NextToken` if there are more than PAGES_MAX. */
+export async function fetchPages<Name extends ActionName>(
+  call: CallEc2,
+  name: Name,
+  input: Ec2Input<Name>,
+  options?: Ec2CallOptions,
+): Promise<Ec2Result<Ec2Output<Name>[]>> {
+  const pages: Ec2Output<Name>[] = [];
+  let NextToken: string | undefined;
+  do {
+    const page = await call(name, NextToken === undefined ? input : Object.assign({ NextToken }, input), options);
+    if (!page.ok) return page;
+    pages.push(page.value);
+    ({ NextToken } = page.value as { NextToken?: string });
+  } while (NextToken && pages.length < PAGES_MAX);
+  return { ok: true, value: pages };
 }
 
 /** Whether the call failed with one of these codes. Used for harmless errors, such as a resource that is already deleted. */

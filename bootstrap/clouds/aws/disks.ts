@@ -4,30 +4,21 @@
 
 import type { Volume } from './api-types.ts';
 import type { CallEc2, Ec2Result } from './calls.ts';
-import { hasEc2ErrorCode, mapEc2Calls } from './calls.ts';
+import { fetchPages, hasEc2ErrorCode, mapEc2Calls } from './calls.ts';
 import type { Ec2Error } from './errors.ts';
 import { runTagFilters } from './listing.ts';
 
 const PAGE_SIZE = 500;
-const PAGES_MAX = 100;
 const DELETED_STATES = ['deleting', 'deleted'];
 const UNATTACHED_STATES = ['available', 'error'];
 
 /** Lists the volumes of a run, or of all runs if `runId` is null, except those that are being deleted. */
 async function listDisks(call: CallEc2, runId: string | null): Promise<Ec2Result<readonly Volume[]>> {
-  const disks: Volume[] = [];
-  let token: string | undefined;
-  for (let page = 0; page < PAGES_MAX; page++) {
-    const input = { Filters: runTagFilters(runId), MaxResults: PAGE_SIZE, ...(token === undefined ? {} : { NextToken: token }) };
-    const result = await call('DescribeVolumes', input);
-    // Older IAM policies lack this permission. `doctor` reports that, and it must not fail a run.
-    if (!result.ok && result.error.cause === 'permission') break;
-    if (!result.ok) return result;
-    disks.push(...(result.value.Volumes ?? []).filter(({ State = '' }) => !DELETED_STATES.includes(State)));
-    token = result.value.NextToken;
-    if (token === undefined || token === '') break;
-  }
-  return { ok: true, value: disks };
+  const pages = await fetchPages(call, 'DescribeVolumes', { Filters: runTagFilters(runId), MaxResults: PAGE_SIZE });
+  // Older IAM policies lack this permission. `doctor` reports that, and it must not fail a run.
+  if (!pages.ok) return pages.error.cause === 'permission' ? { ok: true, value: [] } : pages;
+  const volumes = pages.value.flatMap(({ Volumes = [] }) => Volumes);
+  return { ok: true, value: volumes.filter(({ State = '' }) => !DELETED_STATES.includes(State)) };
 }
 
 /** Lists the unattached volumes of all runs. */

@@ -3,7 +3,8 @@
 // be dry-run without an instance, and the EC2 API does not report the vCPU quota; the findings state this.
 
 import type { CloudFinding, CloudLaunchRequest } from '../../cloud.ts';
-import type { CallEc2, Ec2Result } from './calls.ts';
+import { failedFinding } from '../../cloud.ts';
+import type { CallEc2 } from './calls.ts';
 import { dryRunAddress, dryRunGroup } from './dry-run.ts';
 import { NO_DEFAULT_VPC, SUBNET_HINT } from './errors.ts';
 import { runTagFilters } from './listing.ts';
@@ -31,9 +32,9 @@ const sampleRequest = (region: string): CloudLaunchRequest => ({
 export async function checkEc2Region(call: CallEc2, region: string, subnetIds: readonly string[]): Promise<readonly CloudFinding[]> {
   const zones = await call('DescribeAvailabilityZones', {});
   if (!zones.ok) {
-    const { cause, message, hint = '' } = zones.error;
+    const { cause } = zones.error;
     const name = cause === 'unreachable' ? 'reachability' : cause === 'permission' ? 'permissions' : 'credentials';
-    return [{ name, isOk: false, detail: message, remedy: hint }];
+    return [failedFinding(name, zones.error)];
   }
   const zoneNames = (zones.value.AvailabilityZones ?? []).map(({ ZoneName }) => ZoneName).join(', ');
   const foundNetwork = await findEc2Network(call, region, subnetIds);
@@ -60,21 +61,19 @@ async function checkPermissions(call: CallEc2, region: string, foundNetwork: Fou
   const { vpcId, subnets } = foundNetwork.ok ? foundNetwork.value : DEFAULT_NETWORK;
   const [placement] = ec2PlacementsOf(request, subnets);
   if (placement === undefined) throw new Error('the sample launch request has no placement');
-  const actionResults: readonly (readonly [string, Ec2Result<unknown>])[] = await Promise.all([
-    withActionName(
-      'RunInstances',
-      call('RunInstances', { ...buildRunInstancesInput(request, placement, null, 'dry-run-doctor', 1), DryRun: true }),
-    ),
-    withActionName('CreateSecurityGroup', dryRunGroup(call, request, vpcId)),
-    withActionName('AllocateAddress', dryRunAddress(call, request)),
-    withActionName('DescribeInstances', call('DescribeInstances', { Filters: runTagFilters(request.runId), MaxResults: 5 })),
-    withActionName('DescribeVolumes', call('DescribeVolumes', { Filters: runTagFilters(request.runId), MaxResults: 5 })),
-    withActionName('DescribeSecurityGroups', call('DescribeSecurityGroups', { Filters: runTagFilters(request.runId), MaxResults: 5 })),
-  ]);
+  const firstPage = { Filters: runTagFilters(request.runId), MaxResults: 5 };
+  const calls = {
+    RunInstances: call('RunInstances', { ...buildRunInstancesInput(request, placement, null, 'dry-run-doctor', 1), DryRun: true }),
+    CreateSecurityGroup: dryRunGroup(call, request, vpcId),
+    AllocateAddress: dryRunAddress(call, request),
+    DescribeInstances: call('DescribeInstances', firstPage),
+    DescribeVolumes: call('DescribeVolumes', firstPage),
+    DescribeSecurityGroups: call('DescribeSecurityGroups', firstPage),
+  };
+  const actions = Object.keys(calls);
+  const errors = (await Promise.all(Object.values(calls))).map((result) => (result.ok ? null : result.error));
   const name = 'permissions';
-  const missing = actionResults
-    .filter(([, result]) => !result.ok && result.error.cause === 'permission')
-    .map(([action]) => `ec2:${action}`);
+  const missing = actions.filter((_, index) => errors[index]?.cause === 'permission').map((action) => `ec2:${action}`);
   if (missing.length > 0)
     return {
       name,
@@ -84,31 +83,21 @@ async function checkPermissions(call: CallEc2, region: string, foundNetwork: Fou
     };
   // Without a VPC, EC2 rejects the dry run early. The network check reports that.
   const expectedCodes = ['DryRunOperation', ...NO_DEFAULT_VPC];
-  const unexpectedFailure = actionResults.find(([, result]) => !result.ok && !expectedCodes.includes(result.error.providerCode))?.[1];
-  if (unexpectedFailure !== undefined && !unexpectedFailure.ok)
-    return { name, isOk: false, detail: unexpectedFailure.error.message, remedy: unexpectedFailure.error.hint ?? 'try again' };
-  return {
-    name,
-    isOk: true,
-    detail: `allowed: ${actionResults.map(([action]) => action).join(', ')}; termination cannot be checked without an instance`,
-  };
+  const unexpected = errors.find((error) => error !== null && !expectedCodes.includes(error.providerCode));
+  if (unexpected) return failedFinding(name, { hint: 'try again', ...unexpected });
+  return { name, isOk: true, detail: `allowed: ${actions.join(', ')}; termination cannot be checked without an instance` };
 }
-
-const withActionName = async <Value>(name: string, result: Promise<Ec2Result<Value>>): Promise<readonly [string, Ec2Result<Value>]> => [
-  name,
-  await result,
-];
 
 async function checkNetwork(call: CallEc2, region: string, foundNetwork: FoundNetwork): Promise<CloudFinding> {
   const name = 'network';
-  if (!foundNetwork.ok) return { name, isOk: false, detail: foundNetwork.error.message, remedy: foundNetwork.error.hint ?? '' };
+  if (!foundNetwork.ok) return failedFinding(name, foundNetwork.error);
   const { vpcId, subnets } = foundNetwork.value;
   if (vpcId !== null) {
     const subnetSummaries = subnets.map(({ id, zone, free }) => `${id} in ${zone} with ${free} free addresses`);
     return { name, isOk: true, detail: `${vpcId}: ${subnetSummaries.join(', ')}` };
   }
   const attributes = await accountAttributes(call);
-  if (!attributes.ok) return { name, isOk: false, detail: attributes.error.message, remedy: attributes.error.hint ?? '' };
+  if (!attributes.ok) return failedFinding(name, attributes.error);
   const vpc = attributes.value.get('default-vpc') ?? NO_VPC;
   if (vpc !== NO_VPC) return { name, isOk: true, detail: `default VPC ${vpc}` };
   return { name, isOk: false, detail: `${region} has no default VPC`, remedy: `${SUBNET_HINT} --region ${region}` };
@@ -117,6 +106,6 @@ async function checkNetwork(call: CallEc2, region: string, foundNetwork: FoundNe
 async function checkAddresses(call: CallEc2): Promise<CloudFinding> {
   const name = 'quota of addresses';
   const quota = await elasticIpQuota(call);
-  if (!quota.ok) return { name, isOk: false, detail: quota.error.message, remedy: quota.error.hint ?? '' };
+  if (!quota.ok) return failedFinding(name, quota.error);
   return { name, isOk: true, detail: `${quota.value.free} of ${quota.value.max} Elastic IP addresses are available` };
 }

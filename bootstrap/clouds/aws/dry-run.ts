@@ -8,7 +8,7 @@ import { type CallEc2, type Ec2Result, mapEc2Calls } from './calls.ts';
 import type { Ec2LaunchOptions } from './launch.ts';
 import { ec2TagsOf } from './listing.ts';
 import { buildRunInstancesInput, type Ec2Placement, ec2PlacementsOf } from './run-instances.ts';
-import { groupNameOf } from './security-group.ts';
+import { groupInputOf } from './security-group.ts';
 
 type DryRunOptions = Pick<Ec2LaunchOptions, 'call' | 'request' | 'network' | 'rootVolume'>;
 
@@ -17,13 +17,7 @@ const refusalOf = (result: Ec2Result<unknown>): CloudError | null =>
   result.ok || result.error.providerCode === 'DryRunOperation' ? null : result.error;
 
 export const dryRunGroup = (call: CallEc2, request: CloudLaunchRequest, vpcId: string | null): Promise<Ec2Result<unknown>> =>
-  call('CreateSecurityGroup', {
-    GroupName: groupNameOf(request),
-    Description: 'a dry run',
-    ...(vpcId === null ? {} : { VpcId: vpcId }),
-    DryRun: true,
-    TagSpecifications: [{ ResourceType: 'security-group', Tags: ec2TagsOf(request) }],
-  });
+  call('CreateSecurityGroup', { ...groupInputOf(request, vpcId, 'a dry run'), DryRun: true });
 
 export const dryRunAddress = (call: CallEc2, request: CloudLaunchRequest): Promise<Ec2Result<unknown>> =>
   call('AllocateAddress', { Domain: 'vpc', DryRun: true, TagSpecifications: [{ ResourceType: 'elastic-ip', Tags: ec2TagsOf(request) }] });

@@ -12,7 +12,7 @@ interface ErrorCodeRow {
   readonly hint: string;
 }
 
-const CAPACITY_HINT = 'list more zones or instance types in --on, or use the other market';
+export const CAPACITY_HINT = 'list more zones or instance types in --on, or use the other market';
 const QUOTA_HINT = 'request a higher quota in the Service Quotas console of the region, or launch fewer instances';
 const RENEW_HINT = 'renew the credentials (for single sign-on: aws sso login) and try again';
 
@@ -25,6 +25,15 @@ const CLIENT_INTERNAL_ERROR = 'Client.InternalError';
 export const NO_INSTANCE = ['InvalidInstanceID.NotFound'];
 /** The security group does not exist, or is not visible yet. */
 export const NO_GROUP = ['InvalidGroup.NotFound', 'InvalidGroupId.NotFound', 'InvalidSecurityGroupID.NotFound'];
+
+export const SERVER_ERROR_CODES = [
+  'InternalError',
+  'InternalFailure',
+  'ServiceUnavailable',
+  'Unavailable',
+  'RequestTimeout',
+  'InsufficientDataError',
+];
 
 /** The request needs the default VPC, and the region has none. */
 export const NO_DEFAULT_VPC = ['VPCIdNotSpecified', 'DefaultVpcDoesNotExist', 'MissingInput'];
@@ -84,11 +93,7 @@ export const ec2ErrorRows: readonly ErrorCodeRow[] = [
     cause: 'throttled',
     hint: 'other clients share the API rate limit of this account; try again in a few minutes',
   },
-  {
-    codes: ['InternalError', 'InternalFailure', 'ServiceUnavailable', 'Unavailable', 'RequestTimeout', 'InsufficientDataError'],
-    cause: 'vendor',
-    hint: 'EC2 had an internal error; check its status page and try again',
-  },
+  { codes: SERVER_ERROR_CODES, cause: 'vendor', hint: 'EC2 had an internal error; check its status page and try again' },
   {
     codes: ['RequestExpired', 'RequestTimeTooSkewed', 'InvalidSignatureException'],
     cause: 'credentials',
@@ -221,6 +226,11 @@ export interface Ec2Error extends CloudError {
   readonly providerCode: string;
   /** True for HTTP 500, 502, 503 or 504 without a known EC2 code. A retry may succeed. */
   readonly isTransient: boolean;
+}
+
+/** Returns an error in the request or in the operator's settings, which no call has reported. */
+export function requestError(message: string, hint: string, cause: CloudErrorCause = 'invalid'): CloudError {
+  return { code: 'QUILT_AWS_ORDER', message, hint, cause };
 }
 
 /** EC2 has no dedicated code for this error. */

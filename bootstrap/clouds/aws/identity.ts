@@ -3,6 +3,7 @@
 
 import { fail, ok, type Result } from '../../../node/base/errors.ts';
 import type { CloudComponents } from '../../cloud.ts';
+import { fetchFailureOf } from '../../cloud.ts';
 import { domainOf, isAmazon } from './partitions.ts';
 import type { AwsClient } from './sdk.ts';
 
@@ -40,8 +41,7 @@ export async function fetchAwsAccountId({ environment, region, sign }: SignedCal
       detail = /<Code>([^<]{1,100})<\/Code>/.exec(text)?.[1] ?? `status ${response.status}`;
       if (response.status < 500) break;
     } catch (error) {
-      const { message, cause } = error as Error;
-      detail = cause instanceof Error ? cause.message : message;
+      detail = fetchFailureOf(error as Error);
     }
   }
   const hint = 'check the credentials and that this computer can reach that address; AWS_ENDPOINT_URL_STS overrides it';

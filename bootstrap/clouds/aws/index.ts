@@ -19,7 +19,6 @@ import { reservedAddressesNote } from '../../existing-addresses.ts';
 import { createNotePrinter } from '../../validation-notes.ts';
 import type { OnProviderTime, SendToEc2 } from './api-types.ts';
 import { type CallEc2, createEc2Caller } from './calls.ts';
-import { fetchConsoleOutput } from './console-output.ts';
 import { checkEc2Region } from './doctor.ts';
 import { dryRunLaunch } from './dry-run.ts';
 import { toEc2Error } from './errors.ts';
@@ -33,7 +32,7 @@ import {
   validateLaunchTemplate,
   withLaunchSettings,
 } from './launch-settings.ts';
-import { listInstances, runTagFilters } from './listing.ts';
+import { fetchConsoleOutput, listInstances, runTagFilters, terminationReasons } from './listing.ts';
 import type { AwsLogin } from './login.ts';
 import { findEc2Network, subnetIdsFrom } from './network.ts';
 import { listAwsNetworkResources } from './network-resources.ts';
@@ -45,7 +44,6 @@ import { loadAwsSdk, openAwsClient, openLogin } from './sdk.ts';
 import { groupNameOf } from './security-group.ts';
 import { fetchSpotPrices } from './spot-prices.ts';
 import { terminateRun } from './terminate.ts';
-import { terminationReasons } from './termination-reasons.ts';
 import { EC2_USER_DATA_BYTES_MAX, validateEc2Request, validateEc2RequestOffline } from './validate.ts';
 import { validateEc2Network, withRoutedSubnets } from './validate-network.ts';
 import { checkVcpuQuota, fetchVcpuQuota, type ReadVcpuQuota } from './vcpu-quota.ts';
@@ -113,8 +111,8 @@ export function createAwsCloud(init: AwsCloudInit): Cloud {
     bootLog: ({ id, region }) => fetchConsoleOutput(callerFor(region), id),
     listNetworkResources: (region) => listAwsNetworkResources(callerFor(region)),
     terminate: ({ region, runId }, ids, untilWallMs) =>
-      terminateRun({ call: callerFor(region), region, runId, ids, ...components, ...(untilWallMs === undefined ? {} : { untilWallMs }) }),
-    ...(fetchAccountId === undefined ? {} : { account: fetchAccountId }),
+      terminateRun({ call: callerFor(region), region, runId, ids, untilWallMs, ...components }),
+    account: fetchAccountId,
     clockAheadMs: (region) => aheadMs.get(region) ?? null,
     check: (region) => checkEc2Region(callerFor(region), region, subnetIds),
     async checkRole(region) {

@@ -11,9 +11,8 @@ import { isIP } from 'node:net';
 import type { CloudError } from '../../cloud.ts';
 import { parseCustomTags, TAG_RULES } from '../../custom-tags.ts';
 import type {
-  Ec2Actions,
+  Ec2Input,
   Ec2Tag,
-  InstanceProfile,
   IpPermission,
   LaunchTemplate,
   RunInstancesInput,
@@ -22,14 +21,11 @@ import type {
   TemplateData,
 } from './api-types.ts';
 import type { CallEc2, Ec2Result } from './calls.ts';
+import { requestError } from './errors.ts';
 import { allowTcp } from './security-group.ts';
 
 /** Fields that are added to every RunInstances request. */
-interface InstanceSettings {
-  readonly KeyName?: string;
-  readonly IamInstanceProfile?: InstanceProfile;
-  readonly LaunchTemplate?: LaunchTemplate;
-}
+type InstanceSettings = Pick<RunInstancesInput, 'KeyName' | 'IamInstanceProfile'> & { readonly LaunchTemplate?: LaunchTemplate };
 export interface AwsLaunchSettings extends InstanceSettings {
   readonly tags?: readonly Ec2Tag[];
   /** CIDR blocks, such as 203.0.113.7/32. */
@@ -43,29 +39,23 @@ const TEMPLATE = /^([a-zA-Z0-9().\-/_]{3,128})(?::(\d{1,9}|\$Latest|\$Default))?
 
 /** Returns an error if a variable is malformed. */
 export function readLaunchSettings(environment: (name: string) => string | undefined): AwsLaunchSettings | CloudError {
-  const invalidVariableError = (name: string, hint: string): CloudError => ({
-    code: 'QUILT_AWS_ORDER',
-    message: `invalid ${name}`,
-    hint,
-    cause: 'invalid',
-  });
   const key = environment('QUILT_AWS_KEY_NAME');
   const profile = environment('QUILT_AWS_INSTANCE_PROFILE');
   const template = environment('QUILT_AWS_LAUNCH_TEMPLATE');
   if (key !== undefined && !KEY_NAME.test(key))
-    return invalidVariableError('QUILT_AWS_KEY_NAME', 'use the name of a key pair in the region');
+    return requestError('invalid QUILT_AWS_KEY_NAME', 'use the name of a key pair in the region');
   if (profile !== undefined && !PROFILE.test(profile))
-    return invalidVariableError(
-      'QUILT_AWS_INSTANCE_PROFILE',
+    return requestError(
+      'invalid QUILT_AWS_INSTANCE_PROFILE',
       'use the name of an instance profile, or arn:aws:iam::ACCOUNT:instance-profile/NAME',
     );
   const [, name, version = '$Default'] = TEMPLATE.exec(template ?? '') ?? [];
   if (template !== undefined && name === undefined)
-    return invalidVariableError('QUILT_AWS_LAUNCH_TEMPLATE', 'use a name or lt-..., optionally followed by :VERSION');
+    return requestError('invalid QUILT_AWS_LAUNCH_TEMPLATE', 'use a name or lt-..., optionally followed by :VERSION');
   const tags = parseCustomTags(environment('QUILT_AWS_TAGS') ?? '', TAG_RULES.aws);
   if (tags === null)
-    return invalidVariableError(
-      'QUILT_AWS_TAGS',
+    return requestError(
+      'invalid QUILT_AWS_TAGS',
       'use comma-separated NAME=VALUE pairs that are valid EC2 tags; no name may begin with quilt-',
     );
   const sshFrom = (environment('QUILT_AWS_SSH_FROM') ?? '')
@@ -73,7 +63,7 @@ export function readLaunchSettings(environment: (name: string) => string | undef
     .filter((word) => word !== '')
     .map(parseCidr);
   if (!sshFrom.every((network) => network !== null))
-    return invalidVariableError('QUILT_AWS_SSH_FROM', 'use an address or a CIDR block, such as 203.0.113.7 or 203.0.113.0/24');
+    return requestError('invalid QUILT_AWS_SSH_FROM', 'use an address or a CIDR block, such as 203.0.113.7 or 203.0.113.0/24');
   const templateRef = name?.startsWith('lt-') ? { LaunchTemplateId: name } : { LaunchTemplateName: name ?? '' };
   return {
     ...(key === undefined ? {} : { KeyName: key }),
@@ -108,11 +98,11 @@ export function withLaunchSettings(send: SendToEc2, { tags = [], sshFrom = [], .
 }
 
 const ipPermissionsOf = (input: object): readonly IpPermission[] =>
-  (input as Ec2Actions['AuthorizeSecurityGroupIngress']['input']).IpPermissions;
+  (input as Ec2Input<'AuthorizeSecurityGroupIngress'>).IpPermissions ?? [];
 
 /** A custom tag overrides a generated one, such as Name. */
 const withCustomTags = (specifications: unknown, customTags: readonly Ec2Tag[]): readonly TagSpecification[] =>
-  (specifications as RunInstancesInput['TagSpecifications']).map(({ ResourceType, Tags }) => ({
+  (specifications as readonly TagSpecification[]).map(({ ResourceType, Tags = [] }) => ({
     ResourceType,
     Tags: [...Tags.filter((tag) => !customTags.some(({ Key }) => Key === tag.Key)), ...customTags],
   }));
@@ -161,14 +151,9 @@ export async function validateLaunchTemplate(call: CallEc2, { LaunchTemplate }: 
   if (LaunchTemplate === undefined) return [];
   const found = await fetchTemplateData(call, LaunchTemplate);
   if (!found.ok) return [found.error];
-  return FORBIDDEN_TEMPLATE_FIELDS.filter(([field]) => !['undefined', 'false'].includes(String(found.value[field]))).map(
-    ([field, reason]) => ({
-      code: 'QUILT_AWS_ORDER',
-      message: `the launch template of QUILT_AWS_LAUNCH_TEMPLATE has ${field}: ${reason}`,
-      hint: 'create a template version without that field, and set QUILT_AWS_LAUNCH_TEMPLATE=NAME:VERSION',
-      cause: 'invalid',
-    }),
-  );
+  const forbidden = FORBIDDEN_TEMPLATE_FIELDS.filter(([field]) => !['undefined', 'false'].includes(String(found.value[field])));
+  const hint = 'create a template version without that field, and set QUILT_AWS_LAUNCH_TEMPLATE=NAME:VERSION';
+  return forbidden.map(([field, reason]) => requestError(`the launch template of QUILT_AWS_LAUNCH_TEMPLATE has ${field}: ${reason}`, hint));
 }
 
 /** Returns null if instances get an IAM role, from the instance profile or from the region's launch template. */

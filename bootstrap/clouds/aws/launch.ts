@@ -11,7 +11,7 @@ import { isAlive } from '../../cloud.ts';
 import { assignElasticIps } from './addresses.ts';
 import type { BlockDevice, Ec2Instance } from './api-types.ts';
 import { type CallEc2, isAmbiguousEc2Error, mapEc2Calls } from './calls.ts';
-import { codeOfStateReason, NO_GROUP, toEc2Error } from './errors.ts';
+import { CAPACITY_HINT, codeOfStateReason, NO_GROUP, toEc2Error } from './errors.ts';
 import { describeNewInstances, instanceOf, listInstances, runTagFilters } from './listing.ts';
 import type { AwsNetwork } from './network.ts';
 import { batchesOf, buildRunInstancesInput, clientTokenOf, type Ec2Placement, ec2PlacementsOf } from './run-instances.ts';
@@ -38,34 +38,33 @@ interface Progress {
 }
 
 export async function launchEc2Instances(init: Ec2LaunchOptions): Promise<LaunchOutcome> {
-  const { call, request: launchRequest, network, signal } = init;
+  const { call, request, network, signal } = init;
   if (signal.aborted) return { instances: [], errors: [] };
   const group = await ensureSecurityGroup(init);
   if (!group.ok) return { instances: [], errors: [group.error] };
-  const listed = await listInstances(call, launchRequest.region, runTagFilters(launchRequest.runId));
+  const listed = await listInstances(call, request.region, runTagFilters(request.runId));
   if (!listed.ok) return { instances: [], errors: [listed.error] };
-  const existing = listed.value.filter((instance) => instance.orderId === launchRequest.orderId && isAlive(instance));
+  const existing = listed.value.filter((instance) => instance.orderId === request.orderId && isAlive(instance));
 
   const progress: Progress = { exhausted: new Set(), errors: [], isStopped: false, isAmbiguous: false };
-  const placements = await withOfferedZones(init, ec2PlacementsOf(launchRequest, network.subnets));
-  const isComplete = existing.length >= launchRequest.count;
+  const placements = await withOfferedZones(init, ec2PlacementsOf(request, network.subnets));
+  const isComplete = existing.length >= request.count;
   const launched = isComplete
     ? []
-    : await mapEc2Calls(batchesOf(launchRequest.count), (size, index) =>
+    : await mapEc2Calls(batchesOf(request.count), (size, index) =>
         launchBatch(init, { placements, groupId: group.value, progress, index, size }),
       );
   const aliveInstances = await checkNewInstances(init, launched.flat(), progress);
   const instances = uniqueById([...existing, ...aliveInstances]);
-  const surplus = instances.splice(launchRequest.count);
+  const surplus = instances.splice(request.count);
   const { errors: remaining } = await terminateInstances(call, surplus);
   progress.errors.push(...remaining);
-  if (launchRequest.address !== 'reserved' || signal.aborted || instances.length === 0)
-    return outcomeOf(launchRequest, instances, progress);
+  if (request.address !== 'reserved' || signal.aborted || instances.length === 0) return outcomeOf(request, instances, progress);
   const addressOutcome = await assignElasticIps(init, instances);
   // An instance without its reserved address is useless against a target with an allowlist.
   const termination = signal.aborted ? { errors: [] } : await terminateInstances(call, addressOutcome.withoutAddress);
   const kept = signal.aborted ? instances : addressOutcome.instances;
-  return outcomeOf(launchRequest, kept, { ...progress, errors: [...progress.errors, ...addressOutcome.errors, ...termination.errors] });
+  return outcomeOf(request, kept, { ...progress, errors: [...progress.errors, ...addressOutcome.errors, ...termination.errors] });
 }
 
 /** EC2 fills a call from the one zone that it chooses, so the remainder is requested in each zone that offers the type. */
@@ -107,7 +106,7 @@ interface BatchInit {
 }
 
 async function launchBatch(
-  { call, request: launchRequest, rootVolume, signal }: Ec2LaunchOptions,
+  { call, request, rootVolume, signal }: Ec2LaunchOptions,
   { placements, groupId, progress, index, size }: BatchInit,
 ): Promise<readonly Ec2Instance[]> {
   const launched: Ec2Instance[] = [];
@@ -115,13 +114,7 @@ async function launchBatch(
     const remaining = size - launched.length;
     if (remaining === 0 || signal.aborted || progress.isStopped) break;
     if (progress.exhausted.has(placement)) continue;
-    const input = buildRunInstancesInput(
-      launchRequest,
-      placement,
-      groupId,
-      clientTokenOf(launchRequest, index, placement, remaining),
-      remaining,
-    );
+    const input = buildRunInstancesInput(request, placement, groupId, clientTokenOf(request, index, placement, remaining), remaining);
     const inputWithVolume = rootVolume === null ? input : { ...input, BlockDeviceMappings: [rootVolume] };
     const result = await call('RunInstances', inputWithVolume, { signal, retryCodes: NO_GROUP });
     if (result.ok) {
@@ -129,10 +122,10 @@ async function launchBatch(
       launched.push(...alive);
       if (alive.length > 0) {
         // EC2 launches as many as it can and gives no reason for the shortfall.
-        if (alive.length < remaining) progress.errors.push(partialCapacityError(launchRequest, placement, alive.length, remaining));
+        if (alive.length < remaining) progress.errors.push(partialCapacityError(request, placement, alive.length, remaining));
         continue;
       }
-      progress.errors.push(alreadyTerminatedError(launchRequest));
+      progress.errors.push(alreadyTerminatedError(request));
       progress.isStopped = true;
       break;
     }
@@ -170,19 +163,18 @@ async function checkNewInstances(
   launched: readonly Ec2Instance[],
   { errors }: Progress,
 ): Promise<readonly Instance[]> {
-  const { call, request: launchRequest, signal, wallNowMs } = init;
+  const { call, request, signal, wallNowMs } = init;
   if (launched.length === 0) return [];
   const ids = launched.flatMap(({ InstanceId }) => InstanceId ?? []);
   const described = signal.aborted ? [] : await describeNewInstances(call, ids, signal);
   const byId = new Map([...launched, ...described].map((instance) => [instance.InstanceId, instance]));
-  const instances = [...byId.values()].flatMap((instance) => {
-    const [converted] = instanceOf(instance, launchRequest.region);
+  return [...byId.values()].flatMap((instance) => {
+    const [converted] = instanceOf(instance, request.region);
     if (converted === undefined || isAlive(converted)) return converted ?? [];
     const { Code = 'Server.InternalError', Message = 'the instance terminated immediately' } = instance.StateReason ?? {};
     errors.push(toEc2Error(converted.id, { name: codeOfStateReason(Code), message: Message }, wallNowMs()));
     return [];
   });
-  return instances;
 }
 
 const partialCapacityError = (
@@ -193,7 +185,7 @@ const partialCapacityError = (
 ): CloudError => ({
   code: 'QUILT_AWS_CAPACITY',
   message: `aws RunInstances: ${zone ?? region} provided only ${launchedCount} of ${requestedCount} ${machineType} ${market}`,
-  hint: 'list more zones or instance types in --on, or use the other market',
+  hint: CAPACITY_HINT,
   cause: 'capacity',
 });
 

@@ -2,7 +2,7 @@
 // instances if a launcher dies. Only retained, unattached volumes are included.
 
 import { fail, ok, type Result } from '../../../node/base/errors.ts';
-import { type NetworkResource, TAG_KEYS } from '../../cloud.ts';
+import { type NetworkResource, parseExpiryTag, TAG_KEYS } from '../../cloud.ts';
 import { type Ec2Tag, tagOf } from './api-types.ts';
 import type { CallEc2 } from './calls.ts';
 import { listUnattachedDisks } from './disks.ts';
@@ -25,7 +25,6 @@ export async function listAwsNetworkResources(call: CallEc2): Promise<Result<rea
 
 function toResource(kind: NetworkResource['kind'], id: string | undefined, tags: readonly Ec2Tag[] | undefined): NetworkResource[] {
   const runId = tagOf(tags, TAG_KEYS.run);
-  const expires = Number(tagOf(tags, TAG_KEYS.expires) ?? Number.NaN);
   if (id === undefined || runId === undefined) return [];
-  return [{ kind, id, runId, expiresWallMs: Number.isFinite(expires) ? expires : null }];
+  return [{ kind, id, runId, expiresWallMs: parseExpiryTag(tagOf(tags, TAG_KEYS.expires)) }];
 }

@@ -2,8 +2,9 @@
 // IDs). The variable may list subnets of several regions, and each region uses those that it has, in the listed order.
 // They must be in one VPC, because the run's security group belongs to one.
 
-import type { CloudError, CloudLaunchRequest } from '../../cloud.ts';
+import type { CloudError, CloudLaunchRequest, CloudResult } from '../../cloud.ts';
 import type { CallEc2 } from './calls.ts';
+import { requestError } from './errors.ts';
 
 export interface Subnet {
   readonly id: string;
@@ -25,21 +26,14 @@ export const DEFAULT_NETWORK: AwsNetwork = { vpcId: null, subnets: [] };
 
 const SUBNET_ID = /^subnet-([0-9a-f]{8}|[0-9a-f]{17})$/;
 
-const requestError = (cause: CloudError['cause'], message: string, hint: string): CloudError => ({
-  code: 'QUILT_AWS_ORDER',
-  message,
-  hint,
-  cause,
-});
-
 /** Returns an error if the variable is malformed. */
 export function subnetIdsFrom(environment: (name: string) => string | undefined): readonly string[] | CloudError {
   const ids = (environment('QUILT_AWS_SUBNET') ?? '').split(/[\s,]+/).filter((id) => id !== '');
   if (ids.every((id) => SUBNET_ID.test(id))) return [...new Set(ids)];
-  return requestError('invalid', 'invalid QUILT_AWS_SUBNET', 'use subnet-..., or several separated by commas');
+  return requestError('invalid QUILT_AWS_SUBNET', 'use subnet-..., or several separated by commas');
 }
 
-export type FoundNetwork = { readonly ok: true; readonly value: AwsNetwork } | { readonly ok: false; readonly error: CloudError };
+export type FoundNetwork = CloudResult<AwsNetwork>;
 
 export async function findEc2Network(call: CallEc2, region: string, subnetIds: readonly string[]): Promise<FoundNetwork> {
   if (subnetIds.length === 0) return { ok: true, value: DEFAULT_NETWORK };
@@ -48,25 +42,14 @@ export async function findEc2Network(call: CallEc2, region: string, subnetIds: r
   if (!found.ok) return found;
   const rows = subnetIds.flatMap((id) => (found.value.Subnets ?? []).find(({ SubnetId }) => SubnetId === id) ?? []);
   const [vpcId = null, ...others] = new Set(rows.map(({ VpcId = '' }) => VpcId));
-  const listCommand = `aws ec2 describe-subnets --region ${region}`;
-  if (vpcId === null)
-    return {
-      ok: false,
-      error: requestError(
-        'not-found',
-        `aws ${region} has none of ${subnetIds.join(', ')}`,
-        `check the subnets in QUILT_AWS_SUBNET; list the existing ones with ${listCommand}`,
-      ),
-    };
-  if (others.length > 0)
-    return {
-      ok: false,
-      error: requestError(
-        'invalid',
-        `the subnets of QUILT_AWS_SUBNET in ${region} are in different VPCs: ${[vpcId, ...others].join(', ')}`,
-        'list subnets of a single VPC',
-      ),
-    };
+  if (vpcId === null) {
+    const hint = `check the subnets in QUILT_AWS_SUBNET; list the existing ones with aws ec2 describe-subnets --region ${region}`;
+    return { ok: false, error: requestError(`aws ${region} has none of ${subnetIds.join(', ')}`, hint, 'not-found') };
+  }
+  if (others.length > 0) {
+    const message = `the subnets of QUILT_AWS_SUBNET in ${region} are in different VPCs: ${[vpcId, ...others].join(', ')}`;
+    return { ok: false, error: requestError(message, 'list subnets of a single VPC') };
+  }
   const subnets = rows.map(({ SubnetId = '', AvailabilityZone = '', AvailableIpAddressCount = 0, CidrBlock }) => ({
     id: SubnetId,
     zone: AvailabilityZone,
@@ -79,13 +62,7 @@ export async function findEc2Network(call: CallEc2, region: string, subnetIds: r
 /** Returns an error for each requested zone that has no configured subnet. */
 export function zonesWithoutSubnet({ zones }: CloudLaunchRequest, { subnets }: AwsNetwork): readonly CloudError[] {
   if (subnets.length === 0) return [];
-  return zones
-    .filter((zone) => !subnets.some((subnet) => subnet.zone === zone))
-    .map((zone) =>
-      requestError(
-        'invalid',
-        `QUILT_AWS_SUBNET names no subnet in ${zone}`,
-        `it has ${subnets.map((subnet) => `${subnet.id} in ${subnet.zone}`).join(', ')}`,
-      ),
-    );
+  const hint = `it has ${subnets.map((subnet) => `${subnet.id} in ${subnet.zone}`).join(', ')}`;
+  const missing = zones.filter((zone) => !subnets.some((subnet) => subnet.zone === zone));
+  return missing.map((zone) => requestError(`QUILT_AWS_SUBNET names no subnet in ${zone}`, hint));
 }

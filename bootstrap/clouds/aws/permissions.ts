@@ -28,7 +28,7 @@ export interface PermissionRow {
   readonly why: string;
 }
 
-export const permissionRows: readonly PermissionRow[] = [
+export const permissionRows = [
   { action: 'ec2:RunInstances', scope: 'tag-on-create', why: 'launches instances' },
   { action: 'ec2:CreateTags', scope: 'during-create', why: 'tags resources on creation' },
   { action: 'ssm:GetParameters', scope: 'public-parameters', why: 'finds the current image' },
@@ -60,7 +60,7 @@ export const permissionRows: readonly PermissionRow[] = [
   { action: 'ec2:DescribeImages', scope: 'any', why: 'validates the image and reads the size of its root volume' },
   { action: 'ec2:DescribeAccountAttributes', scope: 'any', why: 'checks the Elastic IP quota and the default VPC' },
   { action: 'servicequotas:GetServiceQuota', scope: 'any', why: 'checks the vCPU quota' },
-];
+] as const satisfies readonly PermissionRow[];
 
 interface Statement {
   readonly Sid: string;

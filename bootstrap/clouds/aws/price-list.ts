@@ -4,6 +4,7 @@
 // lines are kept. Columns are found by name, because AWS adds new ones.
 
 import { fail, ok, type Problem, type Result } from '../../../node/base/errors.ts';
+import { fetchFailureOf } from '../../cloud.ts';
 import type { InstancePrice, PublicPrices } from '../../prices/table.ts';
 import { isRegion } from './partitions.ts';
 
@@ -117,8 +118,7 @@ async function readRates(url: string, onRate: (rate: Rate, usd: number) => void)
     }
     await readLines(response.body, onLine);
   } catch (error) {
-    const { message, cause } = error as Error;
-    return fail(priceListProblem(`${url}: ${cause instanceof Error ? cause.message : message}`));
+    return fail(priceListProblem(`${url}: ${fetchFailureOf(error as Error)}`));
   }
   return /^\d{4}-\d\d-\d\d$/.test(asOf) && columns !== null ? ok(asOf) : fail(priceListProblem(`${url} is not a price list`));
 }

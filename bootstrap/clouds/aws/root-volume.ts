@@ -2,12 +2,12 @@
 // in the launch template is never overridden, because a mapping in the request would replace its settings, such as
 // encryption.
 
-import type { CloudLaunchRequest } from '../../cloud.ts';
+import type { CloudError, CloudLaunchRequest, CloudResult } from '../../cloud.ts';
 import { bootDiskGB } from '../../disk-size.ts';
 import { type PrintNote, refuseUnlessIgnored } from '../../validation-notes.ts';
 import type { BlockDevice } from './api-types.ts';
-import type { CallEc2, Ec2Result } from './calls.ts';
-import type { Ec2Error } from './errors.ts';
+import type { CallEc2 } from './calls.ts';
+import { requestError } from './errors.ts';
 import { type AwsLaunchSettings, fetchTemplateData } from './launch-settings.ts';
 
 interface RootDevice {
@@ -18,17 +18,8 @@ interface RootDevice {
 /** The root device of Debian's images. */
 const DEFAULT_ROOT: RootDevice = { name: '/dev/xvda', sizeGB: 8 };
 
-const invalidRequest = (message: string, hint: string): Ec2Error => ({
-  code: 'QUILT_AWS_ORDER',
-  message,
-  hint,
-  cause: 'invalid',
-  providerCode: '',
-  isTransient: false,
-});
-
 /** With --ignore-checks, the volume keeps its size. */
-function refuseOrKeep(request: CloudLaunchRequest, prediction: Ec2Error, printNote: PrintNote): Ec2Result<null> {
+function refuseOrKeep(request: CloudLaunchRequest, prediction: CloudError, printNote: PrintNote): CloudResult<null> {
   const [error] = refuseUnlessIgnored(request, [prediction], printNote);
   return error === undefined ? { ok: true, value: null } : { ok: false, error };
 }
@@ -39,14 +30,14 @@ export async function rootVolumeFor(
   request: CloudLaunchRequest,
   settings: AwsLaunchSettings,
   printNote: PrintNote,
-): Promise<Ec2Result<BlockDevice | null>> {
+): Promise<CloudResult<BlockDevice | null>> {
   const neededGB = bootDiskGB(request.dataGB, 0);
   if (neededGB <= DEFAULT_ROOT.sizeGB) return { ok: true, value: null };
   const root = await rootDeviceOf(call, request.image);
   if (!root.ok) return root;
   if (root.value === null) {
     const message = `this run needs a root volume of ${neededGB} GB, but the root device of image ${request.image} is unknown`;
-    return refuseOrKeep(request, invalidRequest(message, 'specify the image by its ID: --image ami-...'), printNote);
+    return refuseOrKeep(request, requestError(message, 'specify the image by its ID: --image ami-...'), printNote);
   }
   const { name, sizeGB: imageGB } = root.value;
   const template = settings.LaunchTemplate === undefined ? null : await fetchTemplateData(call, settings.LaunchTemplate);
@@ -55,7 +46,7 @@ export async function rootVolumeFor(
   const sizeGB = templateRoot?.Ebs?.VolumeSize ?? imageGB;
   if (sizeGB >= neededGB) return { ok: true, value: null };
   if (templateRoot !== undefined) {
-    const tooSmall = invalidRequest(
+    const tooSmall = requestError(
       `the launch template of QUILT_AWS_LAUNCH_TEMPLATE has a root volume of ${sizeGB} GB, but this run needs ${neededGB} GB`,
       'create a template version with a larger root volume, and set QUILT_AWS_LAUNCH_TEMPLATE=NAME:VERSION',
     );
@@ -64,7 +55,7 @@ export async function rootVolumeFor(
   return { ok: true, value: { DeviceName: name, Ebs: { VolumeSize: neededGB, VolumeType: 'gp3', DeleteOnTermination: true } } };
 }
 
-async function rootDeviceOf(call: CallEc2, image: string | null): Promise<Ec2Result<RootDevice | null>> {
+async function rootDeviceOf(call: CallEc2, image: string | null): Promise<CloudResult<RootDevice | null>> {
   if (image === null) return { ok: true, value: DEFAULT_ROOT };
   const found = image.startsWith('ami-') ? await call('DescribeImages', { ImageIds: [image] }) : null;
   if (found?.ok === false) return found;

@@ -84,6 +84,14 @@ const SPOT_OPTIONS = {
   },
 } as const;
 
+/**
+ * Nitro v6 types stop tracking an idle TCP connection after 350 s, which would look as if the target had dropped it.
+ * Five days is the default of all other types. Only Nitro types accept the setting, and every type from the sixth
+ * generation on is one.
+ */
+const IDLE_TCP_TRACKING = { ConnectionTrackingSpecification: { TcpEstablishedTimeout: 432_000 } } as const;
+const isRecentGeneration = (machineType: string): boolean => Number(/^[a-z]+(\d+)/.exec(machineType)?.[1]) >= 6;
+
 export function buildRunInstancesInput(
   request: CloudLaunchRequest,
   placement: Ec2Placement,
@@ -118,6 +126,7 @@ export function buildRunInstancesInput(
         AssociatePublicIpAddress: address === 'ephemeral',
         ...(groupIds === undefined ? {} : { Groups: groupIds }),
         ...(placement.subnetId === undefined ? {} : { SubnetId: placement.subnetId }),
+        ...(isRecentGeneration(placement.machineType) ? IDLE_TCP_TRACKING : {}),
       },
     ],
     TagSpecifications: tagSpecifications,

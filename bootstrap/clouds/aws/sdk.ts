@@ -131,7 +131,7 @@ export function openAwsClient(sdk: AwsSdk, init: SdkInit): AwsClient {
     }
   };
   return {
-    send: send as SendToEc2,
+    send: send as unknown as SendToEc2,
     configuredEndpoint: () => client.config.serviceConfiguredEndpoint(),
     async sign(service, url, body, extraHeaders) {
       const scheme = { name: 'sigv4', signingName: service, signingRegion: region, properties: {} };

@@ -3,15 +3,15 @@
 // group with the same name but without the run's tags is not touched.
 
 import { type CloudComponents, type CloudLaunchRequest, firewallSuffixOf, openPortsOf, TAG_KEYS } from '../../cloud.ts';
+import type { Ec2Input } from './api-types.ts';
 import { type IpPermission, type SecurityGroup, tagOf } from './api-types.ts';
-import { type CallEc2, type Ec2Result, hasEc2ErrorCode } from './calls.ts';
+import { type CallEc2, type Ec2Result, fetchPages, hasEc2ErrorCode } from './calls.ts';
 import { NO_GROUP } from './errors.ts';
 import { ec2TagsOf, runTagFilters } from './listing.ts';
 import type { AwsNetwork } from './network.ts';
 
 /** A small page suffices, because a run has at most two groups in a region. */
 const PAGE_SIZE = 100;
-const PAGES_MAX = 100;
 /** Number of polls, one second apart, for a new group to become visible. */
 const POLLS_MAX = 20;
 const POLL_MS = 1_000;
@@ -23,17 +23,8 @@ export async function listSecurityGroups(
   runId: string | null,
   signal?: AbortSignal,
 ): Promise<Ec2Result<readonly SecurityGroup[]>> {
-  const groups: SecurityGroup[] = [];
-  let token: string | undefined;
-  for (let page = 0; page < PAGES_MAX; page++) {
-    const input = { Filters: runTagFilters(runId), MaxResults: PAGE_SIZE, ...(token === undefined ? {} : { NextToken: token }) };
-    const result = await call('DescribeSecurityGroups', input, signal === undefined ? {} : { signal });
-    if (!result.ok) return result;
-    groups.push(...(result.value.SecurityGroups ?? []));
-    token = result.value.NextToken;
-    if (token === undefined || token === '') break;
-  }
-  return { ok: true, value: groups };
+  const pages = await fetchPages(call, 'DescribeSecurityGroups', { Filters: runTagFilters(runId), MaxResults: PAGE_SIZE }, { signal });
+  return pages.ok ? { ok: true, value: pages.value.flatMap(({ SecurityGroups = [] }) => SecurityGroups) } : pages;
 }
 
 export interface SecurityGroupOptions extends Pick<CloudComponents, 'sleep'> {
@@ -73,18 +64,16 @@ export const allowTcp = (port: number, ...networks: readonly string[]): IpPermis
   Ipv6Ranges: networks.filter((network) => network.includes(':')).map((CidrIpv6) => ({ CidrIpv6 })),
 });
 
+export const groupInputOf = (request: CloudLaunchRequest, vpcId: string | null, Description: string): Ec2Input<'CreateSecurityGroup'> => ({
+  GroupName: groupNameOf(request),
+  Description,
+  ...(vpcId === null ? {} : { VpcId: vpcId }),
+  TagSpecifications: [{ ResourceType: 'security-group', Tags: ec2TagsOf(request) }],
+});
+
 async function createGroup({ call, request, network: { vpcId }, signal, sleep }: SecurityGroupOptions): Promise<Ec2Result<string>> {
   const { runId } = request;
-  const created = await call(
-    'CreateSecurityGroup',
-    {
-      GroupName: groupNameOf(request),
-      Description: `quilt-swarm run ${runId}`,
-      ...(vpcId === null ? {} : { VpcId: vpcId }),
-      TagSpecifications: [{ ResourceType: 'security-group', Tags: ec2TagsOf(request) }],
-    },
-    { signal },
-  );
+  const created = await call('CreateSecurityGroup', groupInputOf(request, vpcId, `quilt-swarm run ${runId}`), { signal });
   if (created.ok) return { ok: true, value: created.value.GroupId ?? '' };
   if (!hasEc2ErrorCode(created, ['InvalidGroup.Duplicate'])) return created;
   // The group was created by another request of the run, by a launcher that has since died, or by an attempt whose

@@ -3,10 +3,10 @@
 
 import { fail, ok, type Result } from '../../../node/base/errors.ts';
 import type { CallEc2 } from './calls.ts';
+import { fetchPages } from './calls.ts';
 
 const DAY_MS = 86_400_000;
 const PAGE_SIZE = 1000;
-const PAGES_MAX = 100;
 
 /** Returns US dollars per hour by instance type. Types without a history are omitted. */
 export async function fetchSpotPrices(
@@ -15,22 +15,17 @@ export async function fetchSpotPrices(
   wallMs: number,
 ): Promise<Result<ReadonlyMap<string, number>>> {
   const highest = new Map<string, number>();
-  let token: string | undefined;
-  for (let page = 0; page < PAGES_MAX && machineTypes.length > 0; page++) {
-    const result = await call('DescribeSpotPriceHistory', {
-      StartTime: new Date(wallMs - DAY_MS),
-      InstanceTypes: machineTypes,
-      ProductDescriptions: ['Linux/UNIX'],
-      MaxResults: PAGE_SIZE,
-      ...(token === undefined ? {} : { NextToken: token }),
-    });
-    if (!result.ok) return fail(result.error);
-    for (const { InstanceType = '', SpotPrice = '' } of result.value.SpotPriceHistory ?? []) {
-      const usd = Number(SpotPrice);
-      if (InstanceType !== '' && usd > 0) highest.set(InstanceType, Math.max(usd, highest.get(InstanceType) ?? 0));
-    }
-    token = result.value.NextToken;
-    if (token === undefined || token === '') break;
+  if (machineTypes.length === 0) return ok(highest);
+  const pages = await fetchPages(call, 'DescribeSpotPriceHistory', {
+    StartTime: new Date(wallMs - DAY_MS),
+    InstanceTypes: machineTypes,
+    ProductDescriptions: ['Linux/UNIX'],
+    MaxResults: PAGE_SIZE,
+  });
+  if (!pages.ok) return fail(pages.error);
+  for (const { InstanceType = '', SpotPrice = '' } of pages.value.flatMap(({ SpotPriceHistory = [] }) => SpotPriceHistory)) {
+    const usd = Number(SpotPrice);
+    if (InstanceType !== '' && usd > 0) highest.set(InstanceType, Math.max(usd, highest.get(InstanceType) ?? 0));
   }
   return ok(highest);
 }

@@ -11,10 +11,9 @@ import { releaseAddresses } from './addresses.ts';
 import { type CallEc2, type Ec2Result, hasEc2ErrorCode, mapEc2Calls } from './calls.ts';
 import { deleteDisks } from './disks.ts';
 import { type Ec2Error, NO_GROUP, NO_INSTANCE } from './errors.ts';
-import { listInstances, runIdsOfInstances, runTagFilters } from './listing.ts';
+import { idsByCall, listInstances, runIdsOfInstances, runTagFilters } from './listing.ts';
 import { listSecurityGroups } from './security-group.ts';
 
-const IDS_PER_CALL_MAX = 100;
 /** Instances take about 30 seconds to terminate, and rarely more than two minutes. */
 const GROUP_POLLS_MAX = 48;
 const GROUP_POLL_MS = 5_000;
@@ -27,11 +26,6 @@ export interface TerminateOptions extends Pick<CloudComponents, 'sleep' | 'wallN
   readonly ids: readonly string[];
   /** Deadline for waiting on pending deletions. */
   readonly untilWallMs?: number;
-}
-
-interface TerminationResult {
-  readonly terminated: readonly string[];
-  readonly errors: readonly Ec2Error[];
 }
 
 export async function terminateRun(init: TerminateOptions): Promise<TerminateOutcome> {
@@ -52,7 +46,7 @@ export async function terminateRun(init: TerminateOptions): Promise<TerminateOut
 }
 
 /** Terminates new instances that the list does not show yet. Skips any that EC2 shows without the run's tag. */
-async function terminateUnlisted({ call, runId, ids }: TerminateOptions, listed: readonly Instance[]): Promise<TerminationResult> {
+async function terminateUnlisted({ call, runId, ids }: TerminateOptions, listed: readonly Instance[]): Promise<TerminateOutcome> {
   const unlisted = ids.filter((id) => !listed.some((instance) => instance.id === id));
   if (unlisted.length === 0) return { terminated: [], errors: [] };
   const visible = await runIdsOfInstances(call, unlisted);
@@ -61,17 +55,14 @@ async function terminateUnlisted({ call, runId, ids }: TerminateOptions, listed:
   return terminateIds(call, runInstanceIds);
 }
 
-export async function terminateInstances(call: CallEc2, instances: readonly Instance[]): Promise<TerminationResult> {
+export async function terminateInstances(call: CallEc2, instances: readonly Instance[]): Promise<TerminateOutcome> {
   const alreadyTerminated = instances.filter((instance) => !isAlive(instance)).map(({ id }) => id);
   const { terminated, errors } = await terminateIds(call, instances.filter(isAlive).map(({ id }) => id)); // biome-ignore format: one line
   return { terminated: [...alreadyTerminated, ...terminated], errors };
 }
 
-async function terminateIds(call: CallEc2, ids: readonly string[]): Promise<TerminationResult> {
-  const chunks = Array.from({ length: Math.ceil(ids.length / IDS_PER_CALL_MAX) }, (_, index) =>
-    ids.slice(index * IDS_PER_CALL_MAX, (index + 1) * IDS_PER_CALL_MAX),
-  );
-  const results = await mapEc2Calls(chunks, (chunk) => terminateChunk(call, chunk));
+async function terminateIds(call: CallEc2, ids: readonly string[]): Promise<TerminateOutcome> {
+  const results = await mapEc2Calls(idsByCall(ids), (chunk) => terminateChunk(call, chunk));
   return { terminated: results.flatMap(({ terminated }) => terminated), errors: results.flatMap(({ errors }) => errors) };
 }
 
@@ -79,7 +70,7 @@ async function terminateIds(call: CallEc2, ids: readonly string[]): Promise<Term
  * One unknown ID fails the whole call, so retry without the IDs that the error names. Those do not count as terminated,
  * because EC2 may not recognize them yet.
  */
-async function terminateChunk(call: CallEc2, ids: readonly string[]): Promise<TerminationResult> {
+async function terminateChunk(call: CallEc2, ids: readonly string[]): Promise<TerminateOutcome> {
   let remaining = ids;
   const errors: Ec2Error[] = [];
   while (remaining.length > 0) {

@@ -99,7 +99,7 @@ async function checkGroups(call: CallEc2, request: CloudLaunchRequest, vpcId: st
     name: GroupId,
     runId: tagOf(Tags, TAG_KEYS.run),
     portRanges: IpPermissions.filter(({ IpProtocol }) => IpProtocol === 'tcp' || IpProtocol === '-1').map(
-      ({ IpProtocol, FromPort, ToPort }) => (IpProtocol === 'tcp' ? ([FromPort, ToPort] as const) : ALL_PORTS),
+      ({ IpProtocol, FromPort = 0, ToPort = 0 }) => (IpProtocol === 'tcp' ? ([FromPort, ToPort] as const) : ALL_PORTS),
     ),
   }));
   const missing = firewalls.filter((id) => !groups.some(({ name }) => name === id));

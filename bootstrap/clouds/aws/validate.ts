@@ -8,6 +8,8 @@ import { networkError, rangeContains } from '../../network-checks.ts';
 import { type PrintNote, refuseUnlessIgnored } from '../../validation-notes.ts';
 import { checkElasticIps } from './addresses.ts';
 import type { CallEc2, Ec2Result } from './calls.ts';
+import { fetchPages } from './calls.ts';
+import { requestError } from './errors.ts';
 import { type AwsNetwork, zonesWithoutSubnet } from './network.ts';
 import { isRegion } from './partitions.ts';
 
@@ -18,41 +20,39 @@ const RUN_ID = /^[A-Za-z0-9][A-Za-z0-9-]{0,62}$/;
 const REQUEST_ID = /^[a-z0-9-]{1,20}$/;
 const IMAGE = /^(ami-[0-9a-f]{8,17}|resolve:ssm:[\w./:-]{1,512})$/;
 const OFFERINGS_PAGE_SIZE = 100;
-const PAGES_MAX = 50;
 
-const invalid = (message: string, hint: string): CloudError => ({ code: 'QUILT_AWS_ORDER', message, hint, cause: 'invalid' });
-const notFound = (message: string, hint: string): CloudError => ({ code: 'QUILT_AWS_ORDER', message, hint, cause: 'not-found' });
+const notFound = (message: string, hint: string): CloudError => requestError(message, hint, 'not-found');
 
 /** Runs the checks that need no API call. */
-export function validateEc2RequestOffline(launchRequest: CloudLaunchRequest): readonly CloudError[] {
-  const { region, count, markets, machineTypes, image, userData, meshPort, runId, orderId } = launchRequest;
+export function validateEc2RequestOffline(request: CloudLaunchRequest): readonly CloudError[] {
+  const { region, count, markets, machineTypes, image, userData, meshPort, runId, orderId } = request;
   const errors: CloudError[] = [];
   if (!isRegion(region))
     errors.push(notFound(`aws has no region '${region}'`, 'use a region name such as us-east-1, without a zone letter'));
   if (count < 1 || count > COUNT_MAX || !Number.isInteger(count))
-    errors.push(invalid(`cannot launch ${count} instances in one request`, `use a count from 1 to ${COUNT_MAX}`));
-  if (machineTypes.length === 0) errors.push(invalid('no instance type was given', 'specify one, such as c7i.large'));
-  if (markets.length === 0) errors.push(invalid('no market was given', 'use on-demand, spot or both'));
+    errors.push(requestError(`cannot launch ${count} instances in one request`, `use a count from 1 to ${COUNT_MAX}`));
+  if (machineTypes.length === 0) errors.push(requestError('no instance type was given', 'specify one, such as c7i.large'));
+  if (markets.length === 0) errors.push(requestError('no market was given', 'use on-demand, spot or both'));
   const bytes = Buffer.byteLength(userData);
   if (bytes > EC2_USER_DATA_BYTES_MAX)
     errors.push(
-      invalid(
+      requestError(
         `the user data is too large: ${bytes} bytes`,
         `EC2 allows ${EC2_USER_DATA_BYTES_MAX}; download large content at boot instead`,
       ),
     );
   if (image !== null && !IMAGE.test(image))
-    errors.push(invalid(`'${image}' is not a valid image`, 'use ami-..., or resolve:ssm: followed by a parameter name'));
-  if (!(meshPort >= 1 && meshPort <= 65_535)) errors.push(invalid(`invalid port ${meshPort}`, 'use a port from 1 to 65535'));
+    errors.push(requestError(`'${image}' is not a valid image`, 'use ami-..., or resolve:ssm: followed by a parameter name'));
+  if (!(meshPort >= 1 && meshPort <= 65_535)) errors.push(requestError(`invalid port ${meshPort}`, 'use a port from 1 to 65535'));
   if (!RUN_ID.test(runId) || !REQUEST_ID.test(orderId))
-    errors.push(invalid(`'${runId}' and '${orderId}' are not valid tag values`, 'use only letters, digits and -'));
+    errors.push(requestError(`'${runId}' and '${orderId}' are not valid tag values`, 'use only letters, digits and -'));
   return errors;
 }
 
 /** Validates a request against the EC2 API. It must have passed `validateEc2RequestOffline`. */
 export async function validateEc2Request(
   call: CallEc2,
-  launchRequest: CloudLaunchRequest,
+  request: CloudLaunchRequest,
   network: AwsNetwork,
   earlier: readonly CloudLaunchRequest[],
   printNote: PrintNote,
@@ -61,24 +61,20 @@ export async function validateEc2Request(
   // If the first call fails, the others would fail too.
   if (!zones.ok) return [zones.error];
   const zoneNames = (zones.value.AvailabilityZones ?? []).flatMap(({ ZoneName }) => ZoneName ?? []);
-  const zoneErrors = launchRequest.zones
+  const zoneErrors = request.zones
     .filter((zone) => !zoneNames.includes(zone))
-    .map((zone) => notFound(`aws ${launchRequest.region} has no zone '${zone}'`, suggestion(zone, zoneNames)));
+    .map((zone) => notFound(`aws ${request.region} has no zone '${zone}'`, suggestion(zone, zoneNames)));
   if (zoneErrors.length > 0) return zoneErrors;
-  const subnetErrors = zonesWithoutSubnet(launchRequest, network);
+  const subnetErrors = zonesWithoutSubnet(request, network);
   if (subnetErrors.length > 0) return subnetErrors;
   const [quotaErrors, ...checks] = await Promise.all([
-    checkAddressQuota(call, launchRequest, earlier),
-    checkInstanceTypes(call, launchRequest, network),
-    checkImage(call, launchRequest),
-    checkElasticIps(call, launchRequest, allowedZonesOf(launchRequest, network)),
+    checkAddressQuota(call, request, earlier),
+    checkInstanceTypes(call, request, network),
+    checkImage(call, request),
+    checkElasticIps(call, request, allowedZonesOf(request, network)),
   ]);
-  const predictions = [
-    ...quotaErrors,
-    ...checkSubnetSpace(launchRequest, network, earlier),
-    ...checkSources(launchRequest, network, earlier),
-  ];
-  return [...checks.flat(), ...refuseUnlessIgnored(launchRequest, predictions, printNote)];
+  const predictions = [...quotaErrors, ...checkSubnetSpace(request, network, earlier), ...checkSources(request, network, earlier)];
+  return [...checks.flat(), ...refuseUnlessIgnored(request, predictions, printNote)];
 }
 
 /** Empty if EC2 may choose any zone of the region. */
@@ -86,9 +82,9 @@ function allowedZonesOf({ zones }: CloudLaunchRequest, { subnets }: AwsNetwork):
   return zones.length > 0 ? zones : [...new Set(subnets.map(({ zone }) => zone))];
 }
 
-async function checkInstanceTypes(call: CallEc2, launchRequest: CloudLaunchRequest, network: AwsNetwork): Promise<readonly CloudError[]> {
-  const { machineTypes, region } = launchRequest;
-  const zones = allowedZonesOf(launchRequest, network);
+async function checkInstanceTypes(call: CallEc2, request: CloudLaunchRequest, network: AwsNetwork): Promise<readonly CloudError[]> {
+  const { machineTypes, region } = request;
+  const zones = allowedZonesOf(request, network);
   const offers = await fetchOfferedZones(call, machineTypes);
   if (!offers.ok) return [offers.error];
   return machineTypes.flatMap((type) => {
@@ -105,21 +101,15 @@ export async function fetchOfferedZones(
   call: CallEc2,
   machineTypes: readonly string[],
 ): Promise<Ec2Result<ReadonlyMap<string, readonly string[]>>> {
+  const pages = await fetchPages(call, 'DescribeInstanceTypeOfferings', {
+    LocationType: 'availability-zone',
+    Filters: [{ Name: 'instance-type', Values: machineTypes }],
+    MaxResults: OFFERINGS_PAGE_SIZE,
+  });
+  if (!pages.ok) return pages;
   const zones = new Map<string, string[]>();
-  let token: string | undefined;
-  for (let page = 0; page < PAGES_MAX; page++) {
-    const result = await call('DescribeInstanceTypeOfferings', {
-      LocationType: 'availability-zone',
-      Filters: [{ Name: 'instance-type', Values: machineTypes }],
-      MaxResults: OFFERINGS_PAGE_SIZE,
-      ...(token === undefined ? {} : { NextToken: token }),
-    });
-    if (!result.ok) return result;
-    for (const { InstanceType = '', Location = '' } of result.value.InstanceTypeOfferings ?? [])
-      zones.set(InstanceType, [...(zones.get(InstanceType) ?? []), Location]);
-    token = result.value.NextToken;
-    if (token === undefined || token === '') break;
-  }
+  for (const { InstanceType = '', Location = '' } of pages.value.flatMap(({ InstanceTypeOfferings = [] }) => InstanceTypeOfferings))
+    zones.set(InstanceType, [...(zones.get(InstanceType) ?? []), Location]);
   return { ok: true, value: zones };
 }
 
@@ -133,13 +123,13 @@ async function checkImage(call: CallEc2, { image, region }: CloudLaunchRequest):
 
 async function checkAddressQuota(
   call: CallEc2,
-  launchRequest: CloudLaunchRequest,
+  request: CloudLaunchRequest,
   earlier: readonly CloudLaunchRequest[],
 ): Promise<readonly CloudError[]> {
-  const { region } = launchRequest;
-  if (!allocatesAddresses(launchRequest)) return [];
+  const { region } = request;
+  if (!allocatesAddresses(request)) return [];
   const earlierInRegion = earlier.filter((other) => other.region === region && allocatesAddresses(other));
-  const count = earlierInRegion.reduce((sum, other) => sum + other.count, launchRequest.count);
+  const count = earlierInRegion.reduce((sum, other) => sum + other.count, request.count);
   const quota = await elasticIpQuota(call);
   if (!quota.ok) return [quota.error];
   if (quota.value.free >= count) return [];
@@ -176,7 +166,7 @@ function checkSubnetSpace(request: CloudLaunchRequest, { subnets }: AwsNetwork, 
   const free = subnets.reduce((sum, subnet) => sum + subnet.free, 0);
   if (subnets.length === 0 || request.mayBePartial || needed <= free) return [];
   const message = `the launch needs ${needed} addresses in ${subnets.map(({ id }) => id).join(', ')}, but only ${free} are free`;
-  return [invalid(message, 'add subnets to QUILT_AWS_SUBNET, or launch fewer, larger instances')];
+  return [requestError(message, 'add subnets to QUILT_AWS_SUBNET, or launch fewer, larger instances')];
 }
 
 /** The other instances of the region connect to a private committee from their addresses in the same subnets. */

@@ -4,11 +4,12 @@
 
 import { fail, ok, type Result } from '../../../node/base/errors.ts';
 import { plural } from '../../../node/stats/units.ts';
-import { type CloudError, type CloudLaunchRequest, type Market, TAG_KEYS } from '../../cloud.ts';
+import { type CloudError, type CloudLaunchRequest, fetchFailureOf, type Market, TAG_KEYS } from '../../cloud.ts';
 import { type PrintNote, refuseUnlessIgnored, warnOf } from '../../validation-notes.ts';
 import { type Ec2Instance, tagOf } from './api-types.ts';
 import type { CallEc2 } from './calls.ts';
 import type { SignedCallInit } from './identity.ts';
+import { instancesIn } from './listing.ts';
 import { domainOf } from './partitions.ts';
 
 const QUOTA_CODES: Readonly<Record<Market, string>> = { 'on-demand': 'L-1216C47A', spot: 'L-34B43A08' };
@@ -37,8 +38,7 @@ export async function fetchVcpuQuota({ environment, region, sign }: SignedCallIn
     const limit: unknown = JSON.parse(text).Quota?.Value;
     return typeof limit === 'number' ? ok(limit) : failure('returned no value');
   } catch (error) {
-    const { message, cause } = error as Error;
-    return failure(`failed: ${cause instanceof Error ? cause.message : message}`);
+    return failure(`failed: ${fetchFailureOf(error as Error)}`);
   }
 }
 
@@ -55,7 +55,7 @@ const vcpusPerInstance = ({ machineTypes }: CloudLaunchRequest): number => Math.
 /** Reads only the first page, which gives a lower bound. Instances on Dedicated Hosts have a quota of their own. */
 async function listOtherInstances(call: CallEc2, runId: string): Promise<Ec2Instance[]> {
   const listed = await call('DescribeInstances', { MaxResults: 1000 });
-  const instances = listed.ok ? (listed.value.Reservations ?? []).flatMap(({ Instances }) => Instances ?? []) : [];
+  const instances = listed.ok ? instancesIn(listed.value) : [];
   return instances.filter(
     ({ State, Placement, Tags }) => State?.Name === 'running' && Placement?.Tenancy !== 'host' && tagOf(Tags, TAG_KEYS.run) !== runId,
   );

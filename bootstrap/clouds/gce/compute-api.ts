@@ -7,12 +7,11 @@
 
 import { exponentialBackoff } from '../../../node/base/backoff.ts';
 import { limitConcurrency } from '../../../node/base/concurrency-limit.ts';
-import type { CloudComponents, CloudError } from '../../cloud.ts';
+import type { CloudComponents, CloudError, CloudResult } from '../../cloud.ts';
+import { fetchFailureOf } from '../../cloud.ts';
 import { GCE_UNREACHABLE } from './credentials-file.ts';
 import { type GceApiError, gceCredentialsError, gceErrorCause, isTransientGceError, toGceError } from './errors.ts';
 import type { TokenSource } from './token.ts';
-
-export type GceResult<T> = { readonly ok: true; readonly value: T } | { readonly ok: false; readonly error: CloudError };
 
 export interface Operation {
   readonly name?: string;
@@ -55,20 +54,20 @@ export interface OperationWaitOptions {
 }
 
 /** `isUnknown` means that the wait ended before the operation did, so the operation may still succeed. */
-export type OperationResult = GceResult<null> & { readonly isUnknown?: true };
+export type OperationResult = CloudResult<null> & { readonly isUnknown?: true };
 
 interface Page {
   readonly nextPageToken?: string;
 }
 
 export interface ComputeApi {
-  call<T>(options: GceCallOptions): Promise<GceResult<T>>;
+  call<T>(options: GceCallOptions): Promise<CloudResult<T>>;
   /** Waits until the operation is done. A failed poll does not indicate the operation's state, and is retried. */
   waitForOperation(operation: Operation, options: OperationWaitOptions): Promise<OperationResult>;
   /** Waits before poll number `polls`, counted from 0. Returns false if the signal aborted the wait. */
   pauseBeforePoll(polls: number, signal?: AbortSignal): Promise<boolean>;
   /** Fetches all pages of a list. */
-  pages<T extends Page>(options: GceCallOptions): Promise<GceResult<readonly T[]>>;
+  pages<T extends Page>(options: GceCallOptions): Promise<CloudResult<readonly T[]>>;
 }
 
 /** All instances of a launch start concurrently; only their API calls are queued. */
@@ -147,9 +146,8 @@ export function createComputeApi(
       const text = await response.text();
       return response.ok ? { value: JSON.parse(text) as unknown } : { error: parseError(response.status, text), token: token.value };
     } catch (error) {
-      const { message, cause } = error as Error;
       if (error instanceof SyntaxError) return { error: { status: 500, reason: '', message: 'the response is not valid JSON' } };
-      return { error: { status: null, reason: 'network', message: cause instanceof Error ? cause.message : message } };
+      return { error: { status: null, reason: 'network', message: fetchFailureOf(error as Error) } };
     }
   };
   let throttleReportedMs = Number.NEGATIVE_INFINITY;
@@ -158,7 +156,7 @@ export function createComputeApi(
     throttleReportedMs = wallNowMs();
     onProgress?.('gce: the API rate quota is exhausted; waiting for it to refill');
   };
-  const call = async <T>(options: GceCallOptions): Promise<GceResult<T>> => {
+  const call = async <T>(options: GceCallOptions): Promise<CloudResult<T>> => {
     const { method = 'GET', untilWallMs = Number.POSITIVE_INFINITY } = options;
     const attempts = { failed: 0, throttled: 0 };
     let rejectedTokens = 0;
@@ -248,4 +246,10 @@ function parseError(status: number, text: string): GceApiError {
   } catch {
     return { status, reason: '', message: `status ${status}` };
   }
+}
+
+/** Fetches the items of all pages of a list that is not aggregated. */
+export async function listItems<Item>(api: ComputeApi, options: GceCallOptions): Promise<CloudResult<Item[]>> {
+  const pages = await api.pages<Page & { readonly items?: readonly Item[] }>(options);
+  return pages.ok ? { ok: true, value: pages.value.flatMap(({ items = [] }) => items) } : pages;
 }

@@ -2,8 +2,9 @@
 // list covers all zones in one call. Instances without quilt-swarm's labels are ignored.
 
 import { fail, ok, type Result } from '../../../node/base/errors.ts';
+import type { CloudResult } from '../../cloud.ts';
 import { type CloudComponents, type CloudError, type CloudLaunchRequest, type Instance, TAG_KEYS } from '../../cloud.ts';
-import { type ComputeApi, createComputeApi, type GceCallOptions, type GceResult } from './compute-api.ts';
+import { type ComputeApi, createComputeApi, type GceCallOptions } from './compute-api.ts';
 import {
   type GceInstanceSettings,
   type GoogleInstance,
@@ -95,7 +96,7 @@ export async function listGceInstances(
   region: string,
   runId: string | null,
   limits: Pick<GceCallOptions, 'signal' | 'untilWallMs'> = {},
-): Promise<GceResult<GceListing>> {
+): Promise<CloudResult<GceListing>> {
   const filter = runId === null ? `labels.${TAG_KEYS.run}:*` : `labels.${TAG_KEYS.run}=${runId}`;
   const pages = await api.pages<AggregatedPage>({
     path: `${projectPath}/aggregated/instances`,
@@ -137,7 +138,7 @@ const resolveResourcePath = ({ projectPath }: GceContext, specified: string): st
 const SUBNETWORK_PERMISSION_HINT = 'set its network in QUILT_GCE_NETWORK, or grant yourself the compute.subnetworks.get permission';
 
 /** Looks up the network of a region's instances, either by its name or through their subnetwork. */
-export async function findGceNetwork(context: GceContext, region: string): Promise<GceResult<string>> {
+export async function findGceNetwork(context: GceContext, region: string): Promise<CloudResult<string>> {
   const { api, network, subnetwork } = context;
   if (network !== null) {
     const result = await api.call<unknown>({ path: resolveResourcePath(context, network), action: `get network ${network}` });
@@ -151,7 +152,7 @@ export async function findGceNetwork(context: GceContext, region: string): Promi
 }
 
 /** Returns the image size in GB, or 0 for the default image, which fits every disk. */
-export async function fetchImageSizeGB({ api }: GceContext, { image }: CloudLaunchRequest): Promise<GceResult<number>> {
+export async function fetchImageSizeGB({ api }: GceContext, { image }: CloudLaunchRequest): Promise<CloudResult<number>> {
   if (image === null) return { ok: true, value: 0 };
   const found = await api.call<{ readonly diskSizeGb?: string }>({ path: image, action: `get image ${image}` });
   return found.ok ? { ok: true, value: Number(found.value.diskSizeGb ?? 0) } : found;

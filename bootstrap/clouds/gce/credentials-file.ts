@@ -11,6 +11,7 @@ import { readFileSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
 import type { AuthClient } from 'google-auth-library';
 import { fail, ok, type Result } from '../../../node/base/errors.ts';
+import { orNull } from '../../../node/base/results.ts';
 
 /** Reading organization policies and impersonating have no narrower scope. The account's roles limit what a token can do. */
 const SCOPE = 'https://www.googleapis.com/auth/cloud-platform';
@@ -123,14 +124,7 @@ function isSecureUrl(address: string): boolean {
   return url?.protocol === 'https:' || /^(127\.\d+\.\d+\.\d+|localhost|\[::1\])$/.test(url?.hostname ?? '');
 }
 
-function isValidPrivateKey(pem: string): boolean {
-  try {
-    createPrivateKey(pem);
-    return true;
-  } catch {
-    return false;
-  }
-}
+const isValidPrivateKey = (pem: string): boolean => orNull(() => createPrivateKey(pem)) !== null;
 
 async function exchangeToken(library: Library, file: CredentialsFile, path: string): Promise<Result<AccessToken>> {
   const deadline = AbortSignal.timeout(EXCHANGE_MS_MAX);

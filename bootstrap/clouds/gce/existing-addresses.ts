@@ -1,9 +1,10 @@
 // Finds the static external IP addresses that a request names ("Configure static external IP addresses", cloud.google.com).
 // An instance is created with its address, and GCE refuses one that is in use.
 
+import type { CloudResult } from '../../cloud.ts';
 import { type CloudError, type CloudLaunchRequest, parseTagDescription } from '../../cloud.ts';
 import { checkExistingAddresses } from '../../existing-addresses.ts';
-import type { GceResult } from './compute-api.ts';
+import { listItems } from './compute-api.ts';
 import type { GceContext } from './context.ts';
 import type { StaticAddress } from './instance.ts';
 
@@ -16,11 +17,10 @@ interface GoogleAddress {
   readonly users?: readonly string[];
 }
 
-async function listExternalAddresses({ api, projectPath }: GceContext, region: string): Promise<GceResult<GoogleAddress[]>> {
+async function listExternalAddresses({ api, projectPath }: GceContext, region: string): Promise<CloudResult<GoogleAddress[]>> {
   const call = { path: `${projectPath}/regions/${region}/addresses`, action: `list the addresses of ${region}` };
-  const pages = await api.pages<{ readonly nextPageToken?: string; readonly items?: readonly GoogleAddress[] }>(call);
-  if (!pages.ok) return pages;
-  return { ok: true, value: pages.value.flatMap(({ items = [] }) => items).filter(({ addressType }) => addressType !== 'INTERNAL') };
+  const all = await listItems<GoogleAddress>(api, call);
+  return all.ok ? { ok: true, value: all.value.filter(({ addressType }) => addressType !== 'INTERNAL') } : all;
 }
 
 export async function checkStaticAddresses(context: GceContext, { existingAddresses, region }: CloudLaunchRequest): Promise<CloudError[]> {
@@ -37,7 +37,7 @@ export async function checkStaticAddresses(context: GceContext, { existingAddres
 }
 
 /** Returns the addresses in the order of the instances, or none if the request names none. */
-export async function findStaticAddresses(context: GceContext, request: CloudLaunchRequest): Promise<GceResult<StaticAddress[]>> {
+export async function findStaticAddresses(context: GceContext, request: CloudLaunchRequest): Promise<CloudResult<StaticAddress[]>> {
   const { existingAddresses, region } = request;
   if (existingAddresses === undefined) return { ok: true, value: [] };
   const all = await listExternalAddresses(context, region);

@@ -2,8 +2,8 @@
 // quota in seconds, so all waiters share one `instances.aggregatedList` every few seconds. An operation is polled only
 // if the list does not show what happened to its instance.
 
-import type { CloudError, Instance } from '../../cloud.ts';
-import type { GceResult, OperationProgress } from './compute-api.ts';
+import type { CloudError, CloudResult, Instance } from '../../cloud.ts';
+import type { OperationProgress } from './compute-api.ts';
 import { type GceContext, type ListedGceInstance, listGceInstances } from './context.ts';
 
 export interface InstanceWatch {
@@ -29,9 +29,9 @@ interface WatchInit {
 
 export function watchInstances(context: GceContext, { region, runId, signal, untilWallMs }: WatchInit): InstanceWatch {
   const seen = new Map<string, Instance>();
-  let pending: Promise<GceResult<Snapshot>> | null = null;
+  let pending: Promise<CloudResult<Snapshot>> | null = null;
   let polls = 0;
-  const poll = async (): Promise<GceResult<Snapshot>> => {
+  const poll = async (): Promise<CloudResult<Snapshot>> => {
     if (!(await context.api.pauseBeforePoll(polls++, signal))) return { ok: false, error: ABORTED };
     const listed = await listGceInstances(context, region, runId, { signal, untilWallMs });
     if (!listed.ok) return listed;
@@ -39,7 +39,7 @@ export function watchInstances(context: GceContext, { region, runId, signal, unt
     for (const { instance } of listedInstances) seen.set(instance.id, instance);
     return { ok: true, value: { instancesById: new Map(listedInstances.map((entry) => [entry.instance.id, entry])), incompleteError } };
   };
-  const next = (): Promise<GceResult<Snapshot>> => {
+  const next = (): Promise<CloudResult<Snapshot>> => {
     pending ??= poll().finally(() => {
       pending = null;
     });

@@ -6,7 +6,16 @@
 // the operator names one.
 
 import { createHash } from 'node:crypto';
-import { type CloudLaunchRequest, firewallSuffixOf, type Instance, type InstanceState, type Market, TAG_KEYS } from '../../cloud.ts';
+import {
+  type CloudLaunchRequest,
+  firewallSuffixOf,
+  type Instance,
+  type InstanceState,
+  type Market,
+  parseExpiryTag,
+  runTagsOf,
+  TAG_KEYS,
+} from '../../cloud.ts';
 import { bootDiskGB } from '../../disk-size.ts';
 
 /** The fields that are read from an instance resource. Any of them may be missing. */
@@ -133,12 +142,7 @@ export function insertBody(
   return {
     name: gceInstanceName(request, index),
     machineType: `zones/${zone}/machineTypes/${machineType}`,
-    labels: {
-      ...request.labels,
-      [TAG_KEYS.run]: request.runId,
-      [TAG_KEYS.order]: request.orderId,
-      [TAG_KEYS.expires]: String(request.expiresWallMs),
-    },
+    labels: { ...request.labels, ...runTagsOf(request) },
     tags: { items: [firewallRuleName(request.runId, request.region, firewallSuffixOf(request)), ...(request.networkTags ?? [])] },
     ...(hasSecureBoot(request, machineType) ? { shieldedInstanceConfig: SHIELDED_VM } : {}),
     disks: [
@@ -189,7 +193,7 @@ const STATES: Readonly<Record<string, InstanceState>> = {
 
 export const isGceInstanceStopped = ({ status }: GoogleInstance): boolean => ['TERMINATED', 'STOPPED', 'SUSPENDED'].includes(status ?? '');
 
-const lastPathSegment = (url: string | undefined): string => (url ?? '').split('/').at(-1) ?? '';
+export const lastPathSegment = (url: string | undefined): string => (url ?? '').split('/').at(-1) ?? '';
 
 /** Zones are named after their region: us-central1-a, us-central1-ai1a. */
 export const regionOfZone = (zone: string): string => zone.replace(/-[a-z0-9]+$/, '');
@@ -203,7 +207,6 @@ export function instanceFromGce(listed: GoogleInstance): Instance | null {
   const zone = lastPathSegment(listed.zone);
   if (runId === undefined || orderId === undefined || listed.name === undefined || zone === '') return null;
   const [networkInterface] = listed.networkInterfaces ?? [];
-  const expiresWallMs = Number(expires);
   return {
     id: `${zone}/${listed.name}`,
     runId,
@@ -211,7 +214,7 @@ export function instanceFromGce(listed: GoogleInstance): Instance | null {
     region: regionOfZone(zone),
     zone,
     machineType: lastPathSegment(listed.machineType),
-    expiresWallMs: expires !== undefined && Number.isSafeInteger(expiresWallMs) ? expiresWallMs : null,
+    expiresWallMs: parseExpiryTag(expires),
     market: listed.scheduling?.provisioningModel === 'SPOT' ? 'spot' : 'on-demand',
     // An unknown status must not be mistaken for a deleted instance.
     state: STATES[listed.status ?? ''] ?? 'running',

@@ -7,7 +7,7 @@
 // requested until then.
 
 import type { CloudError, CloudLaunchRequest, Instance, LaunchOutcome } from '../../cloud.ts';
-import { isAlive } from '../../cloud.ts';
+import { isAlive, newInstance } from '../../cloud.ts';
 import { allocatesAddresses } from '../../existing-addresses.ts';
 import type { Operation, OperationResult } from './compute-api.ts';
 import { fetchImageSizeGB, type GceContext, listGceInstances } from './context.ts';
@@ -182,7 +182,7 @@ async function insertInstance(
   const wait = { scopePath: `${projectPath}/zones/${zone}`, action, signal, watch: () => state.watch.created(id) };
   const result: OperationResult = inserted.ok ? await api.waitForOperation(inserted.value, wait) : inserted;
   // GCE accepted the request, so the instance may exist. It is counted, so that it can join and is deleted at teardown.
-  if (result.isUnknown) return { instance: pendingInstance(request, name, candidate) };
+  if (result.isUnknown) return { instance: newInstance(request, { id, ...candidate }) };
   const seen = state.watch.lastSeen(id);
   if (result.ok && seen?.state === 'running') return { instance: seen };
   if (!result.ok && isMaintenancePolicyError(result.error)) {
@@ -200,26 +200,8 @@ async function insertInstance(
   // The instance was created but is not visible: it was preempted immediately, or the lookup failed.
   return existing.ok || existing.error.cause === 'not-found'
     ? { error: vanishedError(name, zone) }
-    : { instance: pendingInstance(request, name, candidate) };
+    : { instance: newInstance(request, { id, ...candidate }) };
 }
-
-const pendingInstance = (
-  { runId, orderId, expiresWallMs, region }: CloudLaunchRequest,
-  name: string,
-  { zone, machineType, market }: GcePlacement,
-): Instance => ({
-  id: `${zone}/${name}`,
-  runId,
-  orderId,
-  expiresWallMs,
-  region,
-  zone,
-  machineType,
-  market,
-  state: 'pending',
-  publicAddress: null,
-  privateAddress: null,
-});
 
 /** Spot instances support only one onHostMaintenance policy. Another market may offer the type. */
 const noSpotError = (error: CloudError): CloudError => ({

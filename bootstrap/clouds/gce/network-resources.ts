@@ -3,9 +3,11 @@
 // addresses get labels only later), so teardown deletes only the run's own resources.
 
 import { fail, ok, type Result } from '../../../node/base/errors.ts';
+import type { CloudResult } from '../../cloud.ts';
 import {
   type CloudError,
   type CloudLaunchRequest,
+  describedResource,
   FIREWALL_SUFFIXES,
   firewallSuffixOf,
   formatTagDescription,
@@ -13,7 +15,8 @@ import {
   openPortsOf,
   parseTagDescription,
 } from '../../cloud.ts';
-import type { GceResult, Operation, OperationResult, OperationWaitOptions } from './compute-api.ts';
+import type { Operation, OperationResult, OperationWaitOptions } from './compute-api.ts';
+import { listItems } from './compute-api.ts';
 import { findGceNetwork, type GceContext } from './context.ts';
 import { firewallRuleName, gceInstanceName, requestIdOf } from './instance.ts';
 
@@ -58,7 +61,7 @@ export async function reserveAddress(
   { api, projectPath }: GceContext,
   request: CloudLaunchRequest,
   index: number,
-): Promise<GceResult<string>> {
+): Promise<CloudResult<string>> {
   const { runId, region } = request;
   const name = gceInstanceName(request, index);
   const action = `reserve address ${name} in ${region}`;
@@ -112,14 +115,10 @@ export async function listGceNetworkResources(context: GceContext, region: strin
   if (!addresses.ok) return fail(addresses.error);
   if (!rules.ok && !isDeniedByHostProject(context, rules.error)) return fail(rules.error);
   if (!rules.ok) context.onProgress?.(`gce: the firewall rules of ${context.networkProjectPath} cannot be read, so they were not searched`);
-  const toResource = (kind: NetworkResource['kind'], { name: id = '', description }: TaggedResource): NetworkResource[] => {
-    const tags = parseTagDescription(description);
-    return tags === null ? [] : [{ kind, id, ...tags }];
-  };
   return ok([
-    ...addresses.value.flatMap((address) => toResource('address', address)),
+    ...addresses.value.flatMap(({ name, description }) => describedResource('address', name, description)),
     ...(rules.ok ? rules.value : [])
-      .flatMap((rule) => toResource('group', rule))
+      .flatMap(({ name, description }) => describedResource('group', name, description))
       .filter(({ id, runId }) => ruleNamesOf(runId, region).includes(id)),
   ]);
 }
@@ -127,11 +126,10 @@ export async function listGceNetworkResources(context: GceContext, region: strin
 async function listNamedResources(
   { api, projectPath, networkProjectPath }: GceContext,
   relativePath: string,
-): Promise<GceResult<readonly TaggedResource[]>> {
+): Promise<CloudResult<readonly TaggedResource[]>> {
   const query = { filter: 'name eq "quilt-.*"' };
   const ownerPath = relativePath.startsWith('global/') ? networkProjectPath : projectPath;
-  const pages = await api.pages<ResourcePage>({ path: `${ownerPath}/${relativePath}`, query, action: `list ${relativePath}` });
-  return pages.ok ? { ok: true, value: pages.value.flatMap(({ items }) => items ?? []) } : pages;
+  return listItems(api, { path: `${ownerPath}/${relativePath}`, query, action: `list ${relativePath}` });
 }
 
 const belongsToRun = (runId: string, { description }: TaggedResource): boolean => parseTagDescription(description)?.runId === runId;
@@ -140,10 +138,6 @@ interface TaggedResource {
   readonly name?: string;
   readonly description?: string;
   readonly address?: string;
-}
-interface ResourcePage {
-  readonly nextPageToken?: string;
-  readonly items?: readonly TaggedResource[];
 }
 
 /** Returns null once the resource is gone, also if it did not exist. */

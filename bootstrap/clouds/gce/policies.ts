@@ -1,9 +1,9 @@
 // Checks a request against the project's organization policies and the user's permissions, because GCE has no dry run.
 // The answers come from two other APIs, which may be disabled or closed to the user. Such a check is skipped with a note.
 
-import type { CloudError, CloudLaunchRequest } from '../../cloud.ts';
+import type { CloudError, CloudLaunchRequest, CloudResult } from '../../cloud.ts';
 import { type PrintNote, refuseUnlessIgnored } from '../../validation-notes.ts';
-import type { GceCallOptions, GceResult } from './compute-api.ts';
+import type { GceCallOptions } from './compute-api.ts';
 import type { GceContext } from './context.ts';
 import { CONSTRAINT_REMEDIES } from './errors.ts';
 import { gceImageOf, hasSecureBoot } from './instance.ts';
@@ -48,7 +48,7 @@ const ESSENTIAL_PERMISSIONS = ['compute.instances.create', 'compute.instances.de
 export type GcePolicyCheck = (request: CloudLaunchRequest) => Promise<CloudError[]>;
 
 export function createGcePolicyCheck({ api, project, projectPath }: GceContext, printNote: PrintNote): GcePolicyCheck {
-  const responses = new Map<string, Promise<GceResult<unknown>>>();
+  const responses = new Map<string, Promise<CloudResult<unknown>>>();
   const skipped = new Set<string>();
   async function read<T>(subject: string, options: Omit<GceCallOptions, 'action'>): Promise<T | null> {
     const pending = responses.get(options.path) ?? api.call({ ...options, action: `${subject} were not checked` });

@@ -6,6 +6,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { fail, ok, type Result } from '../../../node/base/errors.ts';
 import type { CloudComponents } from '../../cloud.ts';
+import { fetchFailureOf } from '../../cloud.ts';
 import { type AccessToken, GCE_UNREACHABLE, isTransientStatus, openCredentialsFile } from './credentials-file.ts';
 
 /** A token that expires within this time is not used for another call. */
@@ -61,8 +62,7 @@ async function createMetadataTokenSource(components: CloudComponents): Promise<R
       if (response.ok) return ok(await read(response));
       return noCredentialsFailure(`${host} returned status ${response.status} for ${path}`, isTransientStatus(response.status));
     } catch (error) {
-      const { message, cause } = error as Error;
-      return noCredentialsFailure(`${host}: ${cause instanceof Error ? cause.message : message}`, true);
+      return noCredentialsFailure(`${host}: ${fetchFailureOf(error as Error)}`, true);
     }
   };
   const project = await request('project/project-id', (response) => response.text());

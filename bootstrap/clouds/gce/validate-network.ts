@@ -1,6 +1,7 @@
 // Checks the routes of a request's network, and reads the existing firewall rules that it names ("Routes" and "VPC firewall
 // rules", cloud.google.com). With a Shared VPC both are in the host project, which the operator may be unable to read.
 
+import type { CloudResult } from '../../cloud.ts';
 import { type CloudError, type CloudLaunchRequest, NO_FIREWALL, parseTagDescription } from '../../cloud.ts';
 import {
   ALL_ADDRESSES,
@@ -14,8 +15,9 @@ import {
   refuseOrWarnOfRoutes,
 } from '../../network-checks.ts';
 import type { PrintNote } from '../../validation-notes.ts';
-import type { GceResult } from './compute-api.ts';
+import { listItems } from './compute-api.ts';
 import { findGceNetwork, type GceContext } from './context.ts';
+import { lastPathSegment } from './instance.ts';
 
 interface NetworkMember {
   readonly network?: string;
@@ -39,18 +41,13 @@ interface Router extends NetworkMember {
   readonly nats?: readonly unknown[];
   readonly bgpPeers?: readonly unknown[];
 }
-interface Page<Items> {
-  readonly nextPageToken?: string;
-  readonly items?: Items;
-}
 
-const nameOf = (url = ''): string => url.split('/').at(-1) ?? '';
 const RULE_HINT = `name a rule of the instances' network that you may read, or use firewall=${NO_FIREWALL} with its target tag in network-tag=TAG`;
 
 export async function fetchExistingRules(
   { api, networkProjectPath }: GceContext,
   { firewalls = [] }: CloudLaunchRequest,
-): Promise<GceResult<readonly FirewallRule[]>> {
+): Promise<CloudResult<readonly FirewallRule[]>> {
   const rules: FirewallRule[] = [];
   for (const name of firewalls.filter((each) => each !== NO_FIREWALL)) {
     const rule = await api.call<FirewallRule>({
@@ -74,8 +71,8 @@ export async function validateGceNetwork(
   if (rules.value.length === 0 && !needsRoute(request)) return [];
   const found = context.network === null ? await findGceNetwork(context, request.region) : null;
   if (found?.ok === false) return [found.error];
-  const network = nameOf(context.network ?? found?.value);
-  const foreignRule = rules.value.find((rule) => nameOf(rule.network) !== network);
+  const network = lastPathSegment(context.network ?? found?.value);
+  const foreignRule = rules.value.find((rule) => lastPathSegment(rule.network) !== network);
   if (foreignRule !== undefined) return [networkError(`gce: firewall rule ${foreignRule.name} is not in network ${network}`, RULE_HINT)];
   const ruleErrors = rules.value.length === 0 ? [] : checkExistingFirewalls(request, 'gce', rules.value.map(toExistingFirewall), printNote);
   if (ruleErrors.length > 0 || !needsRoute(request)) return ruleErrors;
@@ -95,24 +92,24 @@ function toExistingFirewall({ name = '', description, direction, disabled, allow
   return { name, runId: parseTagDescription(description)?.runId, portRanges };
 }
 
-async function fetchRoutes({ api, networkProjectPath }: GceContext, network: string, region: string): Promise<GceResult<NetworkRoute[]>> {
-  const [routePages, routerPages] = await Promise.all([
-    api.pages<Page<readonly Route[]>>({ path: `${networkProjectPath}/global/routes`, action: 'list routes' }),
-    api.pages<Page<Record<string, { readonly routers?: readonly Router[] }>>>({
+async function fetchRoutes({ api, networkProjectPath }: GceContext, network: string, region: string): Promise<CloudResult<NetworkRoute[]>> {
+  const [allRoutes, routerPages] = await Promise.all([
+    listItems<Route>(api, { path: `${networkProjectPath}/global/routes`, action: 'list routes' }),
+    api.pages<{ readonly nextPageToken?: string; readonly items?: Record<string, { readonly routers?: readonly Router[] }> }>({
       path: `${networkProjectPath}/aggregated/routers`,
       query: { returnPartialSuccess: 'true' },
       action: 'list routers',
     }),
   ]);
-  if (!routePages.ok) return routePages;
+  if (!allRoutes.ok) return allRoutes;
   if (!routerPages.ok) return routerPages;
-  const isInNetwork = (member: NetworkMember): boolean => nameOf(member.network) === network;
-  const routes = routePages.value.flatMap(({ items = [] }) => items).filter(isInNetwork);
+  const isInNetwork = (member: NetworkMember): boolean => lastPathSegment(member.network) === network;
+  const routes = allRoutes.value.filter(isInNetwork);
   const routers = routerPages.value
     .flatMap(({ items = {} }) => Object.values(items).flatMap((scope) => scope.routers ?? []))
     .filter(isInNetwork);
   // Cloud NAT lets instances without a public address use the internet gateway.
-  const hasNat = routers.some((router) => router.nats !== undefined && nameOf(router.region) === region);
+  const hasNat = routers.some((router) => router.nats !== undefined && lastPathSegment(router.region) === region);
   const gateway = hasNat ? 'appliance' : 'internet-gateway';
   const listed = routes.flatMap(({ destRange, nextHopGateway }): NetworkRoute[] =>
     destRange?.includes('.') ? [{ destination: destRange, via: nextHopGateway === undefined ? 'private' : gateway }] : [],

@@ -2,16 +2,17 @@
 // quotas, with read-only calls. A machine type needs to exist in only one zone, because fallback covers the others.
 // `checkRegion` runs the corresponding checks for `doctor`.
 
-import type { CloudError, CloudFinding, CloudLaunchRequest } from '../../cloud.ts';
+import type { CloudError, CloudFinding, CloudLaunchRequest, CloudResult } from '../../cloud.ts';
+import { failedFinding } from '../../cloud.ts';
+import type { RequestRule } from '../../request-rules.ts';
+import { commonRequestRules } from '../../request-rules.ts';
 import { type PrintNote, refuseUnlessIgnored } from '../../validation-notes.ts';
-import type { GceResult } from './compute-api.ts';
 import { findGceNetwork, type GceContext, type GceListing, listGceInstances } from './context.ts';
 import { checkStaticAddresses } from './existing-addresses.ts';
-import { DEFAULT_IMAGE, gceImageOf, isAiZone } from './instance.ts';
+import { DEFAULT_IMAGE, gceImageOf, isAiZone, lastPathSegment } from './instance.ts';
 import { checkGceQuotas, type Quotas, type SizedRequest } from './quotas.ts';
 
 export const GCE_USER_DATA_BYTES_MAX = 256 * 1024;
-const INSTANCES_MAX = 1000;
 /** Google's limits for maxRunDuration. */
 const RUN_S_MIN = 30;
 const RUN_S_MAX = 120 * 24 * 3600;
@@ -24,58 +25,30 @@ export interface GoogleRegion {
   readonly quotas?: Quotas;
 }
 
-export const getGceRegion = ({ api, projectPath }: GceContext, region: string): Promise<GceResult<GoogleRegion>> =>
+export const getGceRegion = ({ api, projectPath }: GceContext, region: string): Promise<CloudResult<GoogleRegion>> =>
   api.call<GoogleRegion>({ path: `${projectPath}/regions/${region}`, action: `get region ${region}` });
 
-const zoneNamesOf = ({ zones }: GoogleRegion): readonly string[] => (zones ?? []).map((url) => url.split('/').at(-1) ?? '').sort();
+const zoneNamesOf = ({ zones }: GoogleRegion): readonly string[] => (zones ?? []).map(lastPathSegment).sort();
 
 /** Returns the requested zones, or else all zones of the region except AI zones. */
 export const zonesOf = (request: Pick<CloudLaunchRequest, 'zones'>, regionInfo: GoogleRegion): readonly string[] =>
   request.zones.length > 0 ? request.zones : zoneNamesOf(regionInfo).filter((zone) => !isAiZone(zone));
 
 export function validateGceRequestOffline(request: CloudLaunchRequest): readonly CloudError[] {
-  const { runId, orderId, region, machineTypes, zones, count, userData, wallMsMax, meshPort, image, markets } = request;
-  const errors: CloudError[] = [];
-  const rejectIf = (isInvalid: boolean, message: string, hint: string): void => {
-    if (isInvalid) errors.push({ code: 'QUILT_GCE_ORDER', message: `gce: ${message}`, hint, cause: 'invalid' });
-  };
-  rejectIf(!/^[a-z0-9]{1,40}$/.test(runId), `'${runId}' is not a valid run ID`, 'use at most 40 lowercase letters and digits');
-  rejectIf(!/^[a-z0-9-]{1,20}$/.test(orderId), `'${orderId}' is not a valid request ID`, 'use at most 20 lowercase letters, digits and -');
-  const invalid = [region, ...machineTypes, ...zones].find((name) => !RESOURCE_NAME.test(name));
-  rejectIf(invalid !== undefined, `'${invalid}' is not a valid region, zone or type name`, 'for example gce:europe-west1:e2-standard-4=5');
-  rejectIf(
-    machineTypes.length === 0 || markets.length === 0,
-    'a machine type and a market are required',
-    'for example gce:europe-west1:e2-standard-4=5',
-  );
-  rejectIf(
-    !Number.isInteger(count) || count < 1 || count > INSTANCES_MAX,
-    `cannot launch ${count} instances`,
-    `use a count from 1 to ${INSTANCES_MAX} per request`,
-  );
-  const sizeBytes = Buffer.byteLength(userData);
-  rejectIf(
-    sizeBytes > GCE_USER_DATA_BYTES_MAX,
-    `the user data is too large: ${sizeBytes} bytes`,
-    `GCE allows ${GCE_USER_DATA_BYTES_MAX}: use fewer labels, seeds or bundle URLs`,
-  );
+  const { region, machineTypes, zones, wallMsMax, image, markets } = request;
+  const invalidName = [region, ...machineTypes, ...zones].find((name) => !RESOURCE_NAME.test(name));
   const runS = Math.ceil(wallMsMax / 1000);
-  rejectIf(
-    !(runS >= RUN_S_MIN && runS <= RUN_S_MAX),
-    `invalid instance lifetime of ${runS} s`,
-    `set --max-run-time between ${RUN_S_MIN} s and 120 days`,
-  );
-  rejectIf(
-    !Number.isInteger(meshPort) || meshPort < 0 || meshPort > 65_535,
-    `invalid mesh port ${meshPort}`,
-    'use 1 to 65535, or 0 for none',
-  );
-  rejectIf(
-    image !== null && !IMAGE.test(image),
-    `'${image}' is not a valid image`,
-    `for example ${DEFAULT_IMAGE}; it must have cloud-init`,
-  );
-  return errors;
+  const isLifetimeValid = runS >= RUN_S_MIN && runS <= RUN_S_MAX;
+  const example = 'for example gce:europe-west1:e2-standard-4=5';
+  const rules: RequestRule[] = [
+    ...commonRequestRules(request, 'GCE', GCE_USER_DATA_BYTES_MAX),
+    [invalidName !== undefined, `'${invalidName}' is not a valid region, zone or type name`, example],
+    [machineTypes.length === 0 || markets.length === 0, 'a machine type and a market are required', example],
+    [!isLifetimeValid, `invalid instance lifetime of ${runS} s`, `set --max-run-time between ${RUN_S_MIN} s and 120 days`],
+    [image !== null && !IMAGE.test(image), `'${image}' is not a valid image`, `for example ${DEFAULT_IMAGE}; it must have cloud-init`],
+  ];
+  const broken = rules.filter(([isBroken]) => isBroken);
+  return broken.map(([, message, hint]) => ({ code: 'QUILT_GCE_ORDER', message: `gce: ${message}`, hint, cause: 'invalid' }));
 }
 
 export async function validateGceRequest(
@@ -112,28 +85,28 @@ async function lookUpSizes(
   region: GoogleRegion,
 ): Promise<SizedRequest & { readonly errors: readonly CloudError[] }> {
   const imagePath = gceImageOf(request.image, request.machineTypes[0] ?? '');
-  const lookUp = (type: string, zone: string): Promise<GceResult<GoogleMachineType>> =>
+  const lookUp = (type: string, zone: string): Promise<CloudResult<GoogleMachineType>> =>
     api.call({ path: `${projectPath}/zones/${zone}/machineTypes/${type}`, action: `find ${type} in ${zone}` });
   const [image, ...types] = await Promise.all([
     api.call<{ readonly diskSizeGb?: string }>({ path: imagePath, action: `get image ${imagePath}` }),
     ...request.machineTypes.map(async (type) => {
       const results = await Promise.all(zonesOf(request, region).map((zone) => lookUp(type, zone)));
-      return { type, answer: results.find(({ ok }) => ok) ?? results[0] };
+      return { type, result: results.find(({ ok }) => ok) ?? results[0] };
     }),
   ]);
-  const errors = [...types.map(({ answer: result }) => result), image].flatMap((result) => (result?.ok === false ? [result.error] : []));
+  const errors = [...types.map(({ result }) => result), image].flatMap((result) => (result?.ok === false ? [result.error] : []));
   // A shared-core type has only a fraction of its vCPUs, so GCE is left to check its CPU quota.
   const vcpus = new Map(
-    types.map(({ type, answer: result }) => [type, result?.ok && !result.value.isSharedCpu ? (result.value.guestCpus ?? 0) : 0]),
+    types.map(({ type, result }) => [type, result?.ok && !result.value.isSharedCpu ? (result.value.guestCpus ?? 0) : 0]),
   );
-  return { request: request, vcpus, imageGb: image.ok ? Number(image.value.diskSizeGb ?? 0) : 0, errors };
+  return { request, vcpus, imageGb: image.ok ? Number(image.value.diskSizeGb ?? 0) : 0, errors };
 }
 
 /**
  * Organizations may forbid the default network, and a new project gets it only after its first call. A permission error
  * is ignored for a named network, because a user may use a shared network without being allowed to read it.
  */
-function networkErrors({ network }: GceContext, result: GceResult<unknown>): readonly CloudError[] {
+function networkErrors({ network }: GceContext, result: CloudResult<unknown>): readonly CloudError[] {
   if (result.ok) return [];
   if (network === null) return [result.error];
   return result.error.cause === 'not-found' ? [{ ...result.error, hint: NETWORK_HINT }] : [];
@@ -182,7 +155,7 @@ export async function checkGceRegion(context: GceContext, region: string): Promi
   ];
 }
 
-function instancesFinding(listed: GceResult<GceListing>, region: string): CloudFinding {
+function instancesFinding(listed: CloudResult<GceListing>, region: string): CloudFinding {
   const error = listed.ok ? listed.value.incompleteError : listed.error;
   if (error !== null) return failedFinding('machines', error);
   return {
@@ -203,10 +176,3 @@ function quotaFinding(metric: string, quotas: Quotas): CloudFinding {
   const remedy = `request a higher quota (console: IAM & Admin, Quotas)${regionHint}`;
   return { name, isOk, detail: `${usage} of ${limit} are in use`, ...(isOk ? {} : { remedy }) };
 }
-
-const failedFinding = (name: string, { message, hint }: CloudError): CloudFinding => ({
-  name,
-  isOk: false,
-  detail: message,
-  remedy: hint ?? '',
-});

@@ -3,7 +3,7 @@
 
 import { fail, ok, type Result } from '../../../node/base/errors.ts';
 import type { Cloud, CloudComponents, CloudError, CloudFinding, CloudLaunchRequest, CloudType, TerminateOutcome } from '../../cloud.ts';
-import { BOOT_LOG_LINES_MAX, isAlive } from '../../cloud.ts';
+import { BOOT_LOG_LINES_MAX, failedFinding, isAlive } from '../../cloud.ts';
 import { CURRENT_NAMESPACE, KUBERNETES, POD_TYPE_DEFAULT, parsePodLocation, parsePodType } from '../../pod-request.ts';
 import { createNotePrinter, type PrintNote } from '../../validation-notes.ts';
 import { type Admission, checkAdmission } from './admission.ts';
@@ -134,7 +134,7 @@ async function awaitDeletion(
 }
 
 const findingOf = (name: string, detail: string, [error]: readonly CloudError[]): CloudFinding =>
-  error === undefined ? { name, isOk: true, detail } : { name, isOk: false, detail: error.message, remedy: error.hint ?? '' };
+  error === undefined ? { name, isOk: true, detail } : failedFinding(name, error);
 
 const accountOf = ({ client, namespace }: NamespaceApi): string => `${client.server} (namespace ${namespace})`;
 

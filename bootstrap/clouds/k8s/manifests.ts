@@ -2,7 +2,7 @@
 // has a deadline and a time to live, and owns its pods and the Secret, so Kubernetes removes everything without the launcher.
 
 import { defaultArchitecture } from '../../bundle/platform.ts';
-import { type CloudLaunchRequest, TAG_KEYS } from '../../cloud.ts';
+import { type CloudLaunchRequest, runTagsOf, TAG_KEYS } from '../../cloud.ts';
 import { DATA_GB_FREE } from '../../disk-size.ts';
 import { parsePodType } from '../../pod-request.ts';
 import type { Job } from './api.ts';
@@ -47,12 +47,10 @@ function addFields(own: Fields, added: Fields, path = ''): Fields {
 
 export const jobNameOf = ({ runId, orderId }: CloudLaunchRequest): string => `quilt-${runId}-${orderId}`;
 
-const labelsOf = ({ runId, orderId, expiresWallMs, machineTypes: [machineType = ''] }: CloudLaunchRequest): Record<string, string> => ({
+const labelsOf = (request: CloudLaunchRequest): Record<string, string> => ({
   'app.kubernetes.io/name': 'quilt-swarm',
-  [TAG_KEYS.run]: runId,
-  [TAG_KEYS.order]: orderId,
-  [TAG_KEYS.expires]: String(expiresWallMs),
-  [TYPE_LABEL]: machineType,
+  ...runTagsOf(request),
+  [TYPE_LABEL]: request.machineTypes[0] ?? '',
 });
 
 const storageOf = ({ dataGB = 0 }: CloudLaunchRequest): string => `${dataGB + PROGRAM_GB}G`;

@@ -9,6 +9,7 @@ import { fail, ok } from '../../../node/base/errors.ts';
 import { findExecutable } from '../../../node/base/programs/find-executable.ts';
 import { plural } from '../../../node/stats/units.ts';
 import type { Cloud, CloudComponents, CloudError, CloudLaunchRequest, CloudType, Instance } from '../../cloud.ts';
+import { newInstance } from '../../cloud.ts';
 import { REPORT_PATH } from '../../cloud-init.ts';
 import { createNotePrinter, refuseUnlessIgnored } from '../../validation-notes.ts';
 import {
@@ -111,8 +112,9 @@ function createLocalCloud({ environment, sleep, onProgress }: CloudComponents): 
   };
 }
 
+const invalid = (message: string, hint: string): CloudError => ({ code: 'QUILT_LOCAL_ORDER', message, hint, cause: 'invalid' });
+
 function validateRequest({ machineTypes, markets, address, count, zones, userData }: CloudLaunchRequest): CloudError[] {
-  const invalid = (message: string, hint: string): CloudError => ({ code: 'QUILT_LOCAL_ORDER', message, hint, cause: 'invalid' });
   const errors: CloudError[] = [];
   const invalidType = machineTypes.find((type) => coresOf(type) === 0);
   if (invalidType !== undefined)
@@ -136,34 +138,14 @@ function checkDiskSpace({ count, dataGB }: CloudLaunchRequest, folder: string): 
   const freeGB = Math.floor((bavail * bsize) / 1e9);
   if (freeGB >= count * dataGB) return [];
   const message = `${folder} has ${freeGB} GB free, but this run needs ${count} x ${dataGB} GB`;
-  return [
-    {
-      code: 'QUILT_LOCAL_ORDER',
-      message,
-      hint: `free some space, set ${FOLDER_VARIABLE} to another disk, or shorten the run`,
-      cause: 'invalid',
-    },
-  ];
+  return [invalid(message, `free some space, set ${FOLDER_VARIABLE} to another disk, or shorten the run`)];
 }
 
-const instanceOf = (instance: LocalInstance): Instance => {
-  const { id, runId, orderId, expiresWallMs, region, machineType } = instance;
+function instanceOf(instance: LocalInstance): Instance {
+  const { id, machineType } = instance;
   const state = instance.isAlive() ? 'running' : 'gone';
-  const address = '127.0.0.1';
-  return {
-    id,
-    runId,
-    orderId,
-    expiresWallMs,
-    region,
-    zone: null,
-    machineType,
-    market: 'on-demand',
-    state,
-    publicAddress: address,
-    privateAddress: address,
-  };
-};
+  return newInstance(instance, { id, machineType, state, publicAddress: '127.0.0.1', privateAddress: '127.0.0.1' });
+}
 
 const notStartedError = ({ id, folder }: LocalInstance): CloudError => ({
   code: 'QUILT_LOCAL_START',

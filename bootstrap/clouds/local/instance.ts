@@ -11,16 +11,10 @@ import { join, resolve } from 'node:path';
 import { findExecutable } from '../../../node/base/programs/find-executable.ts';
 import { hasProcfs, isProcessAlive, startTicksOf } from '../../../node/base/programs/process-status.ts';
 import { removeBundles } from '../../../node/runtime/remove-bundles.ts';
-import type { CloudLaunchRequest } from '../../cloud.ts';
+import type { CloudLaunchRequest, Instance } from '../../cloud.ts';
 import { createLivenessPipe, isLivenessPipeHeld } from './liveness-pipe.ts';
 
-interface LocalInstanceState {
-  readonly id: string;
-  readonly runId: string;
-  readonly orderId: string;
-  readonly expiresWallMs: number;
-  readonly region: string;
-  readonly machineType: string;
+interface LocalInstanceState extends Pick<Instance, 'id' | 'runId' | 'orderId' | 'expiresWallMs' | 'region' | 'machineType'> {
   readonly pid: number;
   /** Start time in clock ticks since boot. Empty without /proc, or if the process exited before it could be read. */
   readonly startTicks: string;

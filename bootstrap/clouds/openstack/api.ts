@@ -17,14 +17,7 @@ import {
   parseOpenStackError,
   toOpenStackError,
 } from './errors.ts';
-import {
-  type CatalogEndpoint,
-  type KeystoneSession,
-  type KeystoneSessions,
-  keystoneLoginError,
-  networkError,
-  type OpenStackResult,
-} from './identity.ts';
+import { type CatalogEndpoint, type KeystoneSession, type KeystoneSessions, networkError, type OpenStackResult } from './identity.ts';
 
 export type OpenStackService = 'compute' | 'network' | 'image' | 'identity';
 
@@ -110,12 +103,11 @@ export function createOpenStackApi(init: OpenStackApiOptions): OpenStackApi {
       const { error, token = '', isLogin = false } = outcome;
       const isStaleToken = openStackErrorCause(error) === 'credentials' && token !== '' && attempt === 1;
       if (isStaleToken) sessions.invalidate(token);
-      const cloudError = isLogin ? keystoneLoginError(provider, error) : toOpenStackError(provider, options.action, error);
+      const cloudError = toOpenStackError(provider, isLogin ? 'log in' : options.action, error);
       const failure = {
         ok: false as const,
         error: cloudError,
         isAmbiguous: isAmbiguousOpenStackError(error) && !isLogin,
-        status: error.status,
         reason: error.reason,
       };
       const isRetrySafe = isLogin || options.method !== 'POST' || options.isIdempotent === true;
@@ -130,7 +122,7 @@ export function createOpenStackApi(init: OpenStackApiOptions): OpenStackApi {
       const outcome = await sessions.get();
       if ('session' in outcome) return { ok: true, value: outcome.session };
       const pauseMs = retryDelayMs(outcome.error, attempt, true);
-      if (pauseMs === null) return { ok: false, error: keystoneLoginError(provider, outcome.error) };
+      if (pauseMs === null) return { ok: false, error: toOpenStackError(provider, 'log in', outcome.error) };
       await components.sleep(pauseMs);
     }
   };
@@ -150,6 +142,12 @@ export function createOpenStackApi(init: OpenStackApiOptions): OpenStackApi {
         : { ok: true, value: url };
     },
   };
+}
+
+/** Returns null once the resource is gone, also if it did not exist. */
+export async function deleteResource(api: OpenStackApi, service: OpenStackService, path: string, name: string): Promise<CloudError | null> {
+  const result = await api.call({ service, method: 'DELETE', path, action: `delete ${name}` });
+  return result.ok || result.error.cause === 'not-found' ? null : result.error;
 }
 
 async function attemptCall(

@@ -131,15 +131,8 @@ export async function findImage(
   if (found !== undefined) return { ok: true, value: imageOf(found) };
   const candidates = [...new Set(newestFirst.map(({ name = '' }) => name))].slice(0, 10).join(', ');
   const message = wanted === null ? `found no current Debian or Ubuntu image for ${arch}` : `no image '${wanted}'`;
-  return {
-    ok: false,
-    error: openStackError(
-      provider,
-      'not-found',
-      message,
-      `specify an image with cloud-init in --image or QUILT_OS_IMAGE${candidates === '' ? '' : `; available: ${candidates}`}`,
-    ),
-  };
+  const hint = `specify an image with cloud-init in --image or QUILT_OS_IMAGE${candidates === '' ? '' : `; available: ${candidates}`}`;
+  return { ok: false, error: openStackError(provider, 'not-found', message, hint) };
 }
 
 /** Few images declare a minimum disk size, and a volume that is smaller than its image is rejected. */
@@ -207,16 +200,17 @@ export async function findNetworks({ api, provider, settings }: OpenStackContext
   if (!session.ok) return session;
   const all = rows.value;
   if (settings.networks !== null) {
-    const found = settings.networks.map((nameOrId) => ({
-      word: nameOrId,
-      network: all.find(({ id, name }) => id === nameOrId || name === nameOrId),
-    }));
-    const missing = found.find(({ network }) => network === undefined);
-    if (missing === undefined) return { ok: true, value: { chosen: found.map(({ network }) => network?.id ?? ''), all } };
-    return {
-      ok: false,
-      error: openStackError(provider, 'not-found', `no network '${missing.word}'`, `QUILT_OS_NETWORK may be ${namesOf(all)}`),
-    };
+    const chosen: string[] = [];
+    for (const nameOrId of settings.networks) {
+      const network = all.find(({ id, name }) => id === nameOrId || name === nameOrId);
+      if (network === undefined)
+        return {
+          ok: false,
+          error: openStackError(provider, 'not-found', `no network '${nameOrId}'`, `QUILT_OS_NETWORK may be ${namesOf(all)}`),
+        };
+      chosen.push(network.id ?? '');
+    }
+    return { ok: true, value: { chosen, all } };
   }
   const usable = all.filter(({ status, subnets = [] }) => status === 'ACTIVE' && subnets.length > 0);
   const internalNetworks = usable.filter((each) => each['router:external'] !== true);
@@ -227,15 +221,8 @@ export async function findNetworks({ api, provider, settings }: OpenStackContext
   if (first?.id !== undefined && others.length === 0) return { ok: true, value: { chosen: [first.id], all } };
   const message =
     first === undefined ? 'the project has no network with a subnet' : `the project has several networks: ${namesOf(choices)}`;
-  return {
-    ok: false,
-    error: openStackError(
-      provider,
-      'invalid',
-      message,
-      first === undefined ? 'create a network, a subnet and a router to the external network' : 'set QUILT_OS_NETWORK',
-    ),
-  };
+  const hint = first === undefined ? 'create a network, a subnet and a router to the external network' : 'set QUILT_OS_NETWORK';
+  return { ok: false, error: openStackError(provider, 'invalid', message, hint) };
 }
 
 function floatingNetworkOf({ provider, settings }: OpenStackContext, all: readonly Network[]): OpenStackResult<string> {

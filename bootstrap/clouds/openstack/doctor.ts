@@ -1,8 +1,10 @@
 // The checks of `doctor --cloud openstack`: the credentials, the resources that a launch needs in the region, and the
 // remaining quotas. All calls are read-only, because OpenStack has no dry run.
 
-import type { CloudError, CloudFinding } from '../../cloud.ts';
+import type { CloudFinding } from '../../cloud.ts';
+import { failedFinding } from '../../cloud.ts';
 import { findImage, findNetworks, listServers, type OpenStackContext } from './context.ts';
+import type { OpenStackQuota } from './validate.ts';
 import { addressQuota, type NovaLimits, quotasOf } from './validate.ts';
 
 export async function checkOpenStackRegion(context: OpenStackContext): Promise<readonly CloudFinding[]> {
@@ -35,15 +37,7 @@ export async function checkOpenStackRegion(context: OpenStackContext): Promise<r
   ];
 }
 
-function quotaFinding({
-  resource,
-  used,
-  limit,
-}: {
-  readonly resource: string;
-  readonly used: number;
-  readonly limit: number;
-}): CloudFinding {
+function quotaFinding({ resource, used, limit }: OpenStackQuota): CloudFinding {
   const isOk = limit < 0 || used < limit;
   const detail = limit < 0 ? `${used} are in use, with no limit` : `${used} of ${limit} are in use`;
   return {
@@ -53,10 +47,3 @@ function quotaFinding({
     ...(isOk ? {} : { remedy: 'request a higher quota from the provider, or choose another region' }),
   };
 }
-
-const failedFinding = (name: string, { message, hint }: CloudError): CloudFinding => ({
-  name,
-  isOk: false,
-  detail: message,
-  remedy: hint ?? '',
-});

@@ -4,12 +4,11 @@
 // catalog is converted to the v3 form.
 
 import { isDeepStrictEqual } from 'node:util';
-import type { CloudComponents, CloudError } from '../../cloud.ts';
-import { type OpenStackApiError, parseOpenStackError, toOpenStackError } from './errors.ts';
+import type { CloudComponents, CloudResult } from '../../cloud.ts';
+import { type OpenStackApiError, parseOpenStackError } from './errors.ts';
 
 export interface CatalogEndpoint {
   readonly type: string;
-  readonly name: string;
   readonly region: string;
   readonly interface: string;
   readonly url: string;
@@ -33,20 +32,14 @@ export interface KeystoneLogin {
   readonly canDelegate: boolean;
 }
 
-export type OpenStackResult<T> =
-  | { readonly ok: true; readonly value: T }
-  /** `isAmbiguous` means that the call may have been executed. `status` is the HTTP status, and `reason` the error's type. */
-  | {
-      readonly ok: false;
-      readonly error: CloudError;
-      readonly isAmbiguous?: boolean;
-      readonly status?: number | null;
-      readonly reason?: string;
-    };
+/** `isAmbiguous` means that the failed call may have been executed, and `reason` is the type of its error. */
+export type OpenStackResult<T> = CloudResult<T> & { readonly isAmbiguous?: boolean; readonly reason?: string };
+
+type LoginOutcome = { readonly session: KeystoneSession } | { readonly error: OpenStackApiError };
 
 export interface KeystoneSessions {
   readonly login: KeystoneLogin;
-  get(): Promise<{ readonly session: KeystoneSession } | { readonly error: OpenStackApiError }>;
+  get(): Promise<LoginOutcome>;
   /** Discards a token that the API rejected. */
   invalidate(token: string): void;
 }
@@ -126,11 +119,7 @@ function createRenewingLogin(
   };
 }
 
-async function logIn({
-  form,
-  url,
-  body,
-}: KeystoneLogin): Promise<{ readonly session: KeystoneSession } | { readonly error: OpenStackApiError }> {
+async function logIn({ form, url, body }: KeystoneLogin): Promise<LoginOutcome> {
   try {
     const response = await fetch(form === 'v3' ? `${url}/auth/tokens` : `${url}/tokens`, {
       method: 'POST',
@@ -171,7 +160,6 @@ interface TokenV3 {
     readonly project?: { readonly id?: string };
     readonly catalog?: ReadonlyArray<{
       readonly type?: string;
-      readonly name?: string;
       readonly endpoints?: ReadonlyArray<{ readonly region?: string; readonly interface?: string; readonly url?: string }>;
     }>;
   };
@@ -179,14 +167,8 @@ interface TokenV3 {
 
 function parseV3Session(token: string, text: string): KeystoneSession {
   const { expires_at = '', user, project, catalog = [] } = (JSON.parse(text) as TokenV3).token ?? {};
-  const endpoints = catalog.flatMap(({ type = '', name = '', endpoints: serviceEndpoints = [] }) =>
-    serviceEndpoints.map(({ region = '', interface: endpointInterface = '', url = '' }) => ({
-      type,
-      name,
-      region,
-      interface: endpointInterface,
-      url,
-    })),
+  const endpoints = catalog.flatMap(({ type = '', endpoints: serviceEndpoints = [] }) =>
+    serviceEndpoints.map(({ region = '', interface: access = '', url = '' }) => ({ type, region, interface: access, url })),
   );
   return { token, userId: user?.id ?? '', projectId: project?.id ?? '', expiresWallMs: Date.parse(expires_at), endpoints };
 }
@@ -197,7 +179,6 @@ interface AccessV2 {
     readonly user?: { readonly id?: string };
     readonly serviceCatalog?: ReadonlyArray<{
       readonly type?: string;
-      readonly name?: string;
       readonly endpoints?: ReadonlyArray<{ readonly region?: string; readonly publicURL?: string; readonly internalURL?: string }>;
     }>;
   };
@@ -206,14 +187,12 @@ interface AccessV2 {
 /** The catalog also lists Rackspace's first-generation servers, with the same type but no region. */
 function parseV2Session(text: string): KeystoneSession {
   const { token, user, serviceCatalog = [] } = (JSON.parse(text) as AccessV2).access ?? {};
-  const endpoints = serviceCatalog.flatMap(({ type = '', name = '', endpoints: serviceEndpoints = [] }) =>
+  const endpoints = serviceCatalog.flatMap(({ type = '', endpoints: serviceEndpoints = [] }) =>
     serviceEndpoints.flatMap(({ region = '', publicURL = '', internalURL = '' }) => [
-      { type, name, region, interface: 'public', url: publicURL },
-      { type, name, region, interface: 'internal', url: internalURL },
+      { type, region, interface: 'public', url: publicURL },
+      { type, region, interface: 'internal', url: internalURL },
     ]),
   );
   const expiresWallMs = Date.parse(token?.expires ?? '');
   return { token: token?.id ?? '', userId: user?.id ?? '', projectId: token?.tenant?.id ?? '', expiresWallMs, endpoints };
 }
-
-export const keystoneLoginError = (provider: string, error: OpenStackApiError): CloudError => toOpenStackError(provider, 'log in', error);

@@ -14,6 +14,7 @@ import {
   type CloudError,
   type CloudLaunchRequest,
   type CloudType,
+  failedFinding,
   type LaunchPlan,
   openPortsOf,
 } from '../../cloud.ts';
@@ -85,7 +86,7 @@ function createCloud(provider: string, openRegion: OpenRegion, printNote: PrintN
     async check(region) {
       const context = openRegion(region);
       if (context.ok) return checkOpenStackRegion(context.value);
-      return context.errors.map(({ message, hint = '' }) => ({ name: 'settings', isOk: false, detail: message, remedy: hint }));
+      return context.errors.map((error) => failedFinding('settings', error));
     },
   };
 }

@@ -6,7 +6,8 @@
 // name are deleted.
 
 import type { CloudError, CloudLaunchRequest, Instance, LaunchOutcome } from '../../cloud.ts';
-import { isAlive } from '../../cloud.ts';
+import { isAlive, newInstance } from '../../cloud.ts';
+import { deleteResource } from './api.ts';
 import { type ListedServer, listServers, type OpenStackContext, resolveLaunchResources } from './context.ts';
 import { causeOfFault, openStackError } from './errors.ts';
 import { attachFloatingIp } from './existing-addresses.ts';
@@ -66,8 +67,8 @@ export async function launchOpenStackInstances(
   const group = context.settings.isClassic || request.firewalls !== undefined ? null : await ensureGroup(context, request, signal);
   if (group?.ok === false) return { instances: [], errors: [group.error] };
   const launch: LaunchState = {
-    context: context,
-    request: request,
+    context,
+    request,
     signal,
     resources,
     group: group?.value ?? null,
@@ -149,7 +150,7 @@ async function createServer(launch: LaunchState, { name, index, candidate }: Mis
         action,
         isWanted,
       });
-      return created.ok ? { ok: true, value: pendingInstance(request, created.value.server.id, candidate) } : created;
+      return created.ok ? { ok: true, value: newInstance(request, { id: created.value.server.id, ...candidate }) } : created;
     },
   });
   if (result.ok) {
@@ -178,24 +179,6 @@ function recordError(launch: LaunchState, { candidate, isSequential }: Attempt, 
     : [])
     exhausted.add(keyOf(each));
 }
-
-const pendingInstance = (
-  { runId, orderId, expiresWallMs, region }: CloudLaunchRequest,
-  id: string,
-  { zone, machineType }: NovaPlacement,
-): Instance => ({
-  id,
-  runId,
-  orderId,
-  expiresWallMs,
-  region,
-  zone,
-  machineType,
-  market: 'on-demand',
-  state: 'pending',
-  publicAddress: null,
-  privateAddress: null,
-});
 
 /** Polls until no instance is building, and updates each to its last known state. Returns false if the list cannot be read. */
 async function waitUntilBuilt(launch: LaunchState): Promise<boolean> {
@@ -240,8 +223,8 @@ async function handleLostServer(launch: LaunchState, name: string, seen: ListedS
   const cause = seen?.status === 'ERROR' ? causeOfFault(failure) : 'vendor';
   const message = `launch ${name}: ${failure || `its status is ${seen?.status ?? 'gone'}`}`;
   if (seen?.status === 'ERROR') {
-    const deleted = await deleteServer(context, id, name);
-    if (!deleted.ok) launch.errors.push(deleted.error);
+    const deleteError = await deleteServer(context, id, name);
+    if (deleteError !== null) launch.errors.push(deleteError);
   }
   if (attempt === undefined) launch.errors.push(openStackError(context.provider, cause, message));
   else recordError(launch, attempt, openStackError(context.provider, cause, message));
@@ -257,10 +240,8 @@ async function fetchFaultMessage({ api }: OpenStackContext, id: string, name: st
   return response.ok ? (response.value.server?.fault?.message ?? '') : response.error.message;
 }
 
-export async function deleteServer({ api }: OpenStackContext, id: string, name: string): Promise<OpenStackResult<null>> {
-  const result = await api.call({ service: 'compute', method: 'DELETE', path: `/servers/${id}`, action: `delete ${name}` });
-  return result.ok || result.error.cause === 'not-found' ? { ok: true, value: null } : result;
-}
+export const deleteServer = ({ api }: OpenStackContext, id: string, name: string): Promise<CloudError | null> =>
+  deleteResource(api, 'compute', `/servers/${id}`, name);
 
 type AssignAddress = (serverId: string, index: number) => Promise<OpenStackResult<string>>;
 
@@ -291,8 +272,8 @@ async function assignFloatingIps(launch: LaunchState, floatingNetwork: string | 
       if (!errors.includes(address.error)) errors.push(address.error);
       if (signal.aborted) return;
       instances.delete(name);
-      const deleted = await deleteServer(context, instance.id, name);
-      if (!deleted.ok) errors.push(deleted.error);
+      const deleteError = await deleteServer(context, instance.id, name);
+      if (deleteError !== null) errors.push(deleteError);
     }),
   );
 }

@@ -7,6 +7,7 @@ import { fail, ok, type Result } from '../../../node/base/errors.ts';
 import {
   type CloudError,
   type CloudLaunchRequest,
+  describedResource,
   firewallSuffixOf,
   formatTagDescription,
   type NetworkResource,
@@ -14,6 +15,8 @@ import {
   parseTagDescription,
   TAG_KEYS,
 } from '../../cloud.ts';
+import type { OpenStackApi } from './api.ts';
+import { deleteResource } from './api.ts';
 import type { OpenStackContext } from './context.ts';
 import type { OpenStackResult } from './identity.ts';
 
@@ -39,6 +42,13 @@ function belongsToRun(runId: string | null, { description }: { readonly descript
   return tags !== null && (runId ?? tags.runId) === tags.runId;
 }
 
+/** Neutron wraps a new resource in its type's name, in the request and in the response. */
+async function createResource<T>(api: OpenStackApi, type: string, fields: object, action: string): Promise<OpenStackResult<T>> {
+  const path = `/${type.replaceAll('_', '-')}s`;
+  const created = await api.call<Record<string, T>>({ service: 'network', method: 'POST', path, body: { [type]: fields }, action });
+  return created.ok ? { ok: true, value: created.value[type] as T } : created;
+}
+
 /** Returns the group's ID. A new group allows all egress and no ingress, and stays that way without a mesh port. */
 export async function ensureGroup(
   context: OpenStackContext,
@@ -54,17 +64,7 @@ export async function ensureGroup(
       const groups = await listGroups(context, request.runId, name);
       return groups.ok ? { ok: true, value: groups.value[0] ?? null } : groups;
     },
-    async create() {
-      const body = { security_group: { name, description: formatTagDescription(request) } };
-      const created = await api.call<{ security_group: Group }>({
-        service: 'network',
-        method: 'POST',
-        path: '/security-groups',
-        body,
-        action,
-      });
-      return created.ok ? { ok: true, value: created.value.security_group } : created;
-    },
+    create: () => createResource<Group>(api, 'security_group', { name, description: formatTagDescription(request) }, action),
   });
   if (!group.ok) return group;
   const id = group.value.id ?? '';
@@ -89,19 +89,13 @@ async function openPort(
   signal: AbortSignal,
 ): Promise<OpenStackResult<null>> {
   const range = { protocol: 'tcp', port_range_min: port, port_range_max: port };
-  const body = { security_group_rule: { security_group_id: groupId, direction: 'ingress', ...source, ...range } };
+  const rule = { security_group_id: groupId, direction: 'ingress', ...source, ...range };
   return api.findOrCreate<null>({
     signal,
     isAbsent: true,
     find: async () => ({ ok: true, value: null }),
     async create() {
-      const created = await api.call({
-        service: 'network',
-        method: 'POST',
-        path: '/security-group-rules',
-        body,
-        action: `open TCP port ${port}`,
-      });
+      const created = await createResource(api, 'security_group_rule', rule, `open TCP port ${port}`);
       return created.ok || created.reason === 'SecurityGroupRuleExists' ? { ok: true, value: null } : created;
     },
   });
@@ -163,17 +157,7 @@ export async function assignFloatingIp(context: OpenStackContext, options: Float
       const all = await listFloatingIps(context, request.runId);
       return all.ok ? { ok: true, value: findByDescription(all.value) } : all;
     },
-    async create() {
-      const body = { floatingip: { floating_network_id: floatingNetwork, port_id: portId, description } };
-      const created = await api.call<{ floatingip: FloatingIp }>({
-        service: 'network',
-        method: 'POST',
-        path: '/floatingips',
-        body,
-        action,
-      });
-      return created.ok ? { ok: true, value: created.value.floatingip } : created;
-    },
+    create: () => createResource(api, 'floatingip', { floating_network_id: floatingNetwork, port_id: portId, description }, action),
   });
   if (!address.ok) return address;
   const { id, port_id, floating_ip_address = '' } = address.value;
@@ -190,13 +174,9 @@ export async function listOpenStackNetworkResources(context: OpenStackContext): 
   const addresses = await listFloatingIps(context, null);
   if (!groups.ok) return fail(groups.error);
   if (!addresses.ok) return fail(addresses.error);
-  const toResource = (kind: NetworkResource['kind'], { id = '', description }: Group): NetworkResource[] => {
-    const tags = parseTagDescription(description);
-    return tags === null ? [] : [{ kind, id, ...tags }];
-  };
   return ok([
-    ...groups.value.flatMap((group) => toResource('group', group)),
-    ...addresses.value.flatMap((address) => toResource('address', address)),
+    ...groups.value.flatMap(({ id, description }) => describedResource('group', id, description)),
+    ...addresses.value.flatMap(({ id, description }) => describedResource('address', id, description)),
   ]);
 }
 
@@ -210,8 +190,6 @@ export async function releaseOpenStackNetworkResources(context: OpenStackContext
     ...(addresses.ok ? addresses.value.map(({ id }) => `/floatingips/${id}`) : []),
     ...(groups.ok ? groups.value.map(({ id }) => `/security-groups/${id}`) : []),
   ];
-  const results = await Promise.all(
-    paths.map((path) => api.call({ service: 'network', method: 'DELETE', path, action: `delete ${path.slice(1)}` })),
-  );
-  return [...listErrors, ...results.flatMap((result) => (result.ok || result.error.cause === 'not-found' ? [] : [result.error]))];
+  const errors = await Promise.all(paths.map((path) => deleteResource(api, 'network', path, path.slice(1))));
+  return [...listErrors, ...errors.filter((error) => error !== null)];
 }

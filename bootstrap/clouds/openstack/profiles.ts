@@ -7,8 +7,8 @@
 // credentials.
 
 import { fail, ok, type Problem, type Result } from '../../../node/base/errors.ts';
+import { trustCaFile } from '../../../node/protocols/tls/process-cas.ts';
 import type { CloudComponents } from '../../cloud.ts';
-import { trustCaCertificate } from './ca-certificate.ts';
 import { withNamedCloud } from './clouds-yaml.ts';
 import type { KeystoneLogin } from './identity.ts';
 
@@ -175,4 +175,23 @@ export function rackspaceSettings(environment: Environment): Result<SettingsForR
       ...resourceSettings(environment),
     });
   });
+}
+
+/** User data is limited. A longer file is the system's CA bundle, which instances already have. */
+const USER_DATA_PEM_CHARS_MAX = 6_000;
+
+/**
+ * Trusts the CA in OS_CACERT for the whole process, because fetch has no per-call list. Returns the certificates that instances
+ * need in order to delete themselves, or an empty string. Fails with QUILT_OS_CREDENTIALS.
+ */
+function trustCaCertificate(environment: CloudComponents['environment']): Result<string> {
+  const path = environment('OS_CACERT') ?? '';
+  if (path === '') return ok('');
+  const hint = 'it must be the PEM file of the CA that signed the provider’s certificate';
+  try {
+    const pem = trustCaFile(path).join('\n');
+    return ok(pem.length > USER_DATA_PEM_CHARS_MAX ? '' : pem);
+  } catch (error) {
+    return fail(credentialsProblem(`OS_CACERT: ${path} cannot be read: ${(error as Error).message}`, hint));
+  }
 }

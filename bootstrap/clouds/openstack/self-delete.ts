@@ -9,6 +9,7 @@
 import { createHash } from 'node:crypto';
 import { type CloudError, type CloudLaunchRequest, type Instance, TAG_KEYS } from '../../cloud.ts';
 import { BOOT_FOLDER, SELF_DELETE_FILE } from '../../kill-timer.ts';
+import { deleteResource } from './api.ts';
 import type { OpenStackContext } from './context.ts';
 import type { OpenStackResult } from './identity.ts';
 import { accessRulePath } from './permissions.ts';
@@ -23,6 +24,7 @@ const EXPIRY_MARGIN_MS = 3_600_000;
 
 interface Credential {
   readonly id?: string;
+  readonly name?: string;
   readonly secret?: string;
   readonly description?: string;
   readonly access_rules?: ReadonlyArray<{ readonly id?: string }>;
@@ -139,20 +141,16 @@ const withHint = (error: CloudError): CloudError => ({
   hint: 'the instances are running but cannot delete themselves: a powered-off instance is billed until the launch ends or quilt-swarm reap deletes it',
 });
 
-interface CredentialRow extends Credential {
-  readonly name?: string;
-}
-
 async function currentUserPath({ api }: OpenStackContext): Promise<OpenStackResult<string>> {
   const session = await api.session();
   return session.ok ? { ok: true, value: `/users/${session.value.userId}` } : session;
 }
 
-async function listCredentials(context: OpenStackContext): Promise<OpenStackResult<readonly CredentialRow[]>> {
+async function listCredentials(context: OpenStackContext): Promise<OpenStackResult<readonly Credential[]>> {
   const user = await currentUserPath(context);
   if (!user.ok) return user;
   const path = `${user.value}/application_credentials`;
-  const rows = await context.api.call<{ readonly application_credentials?: readonly CredentialRow[] }>({
+  const rows = await context.api.call<{ readonly application_credentials?: readonly Credential[] }>({
     service: 'identity',
     path,
     action: 'list application credentials',
@@ -164,7 +162,7 @@ async function grantSelfDelete(
   context: OpenStackContext,
   request: CloudLaunchRequest,
   serverId: string,
-  known: readonly CredentialRow[],
+  known: readonly Credential[],
   signal: AbortSignal,
 ): Promise<OpenStackResult<unknown>> {
   const { api, region, components } = context;
@@ -218,18 +216,11 @@ export async function removeCredentials(context: OpenStackContext, runId: string
  * Deletes the credential and then its access rules, which Keystone keeps per user and which cannot be deleted while in
  * use. A rule that a crash leaves behind is harmless.
  */
-async function removeCredential(context: OpenStackContext, { id, access_rules = [] }: CredentialRow): Promise<CloudError | null> {
+async function removeCredential(context: OpenStackContext, { id, access_rules = [] }: Credential): Promise<CloudError | null> {
   const user = await currentUserPath(context);
   if (!user.ok) return user.error;
-  const remove = async (path: string): Promise<CloudError | null> => {
-    const result = await context.api.call({
-      service: 'identity',
-      method: 'DELETE',
-      path: `${user.value}${path}`,
-      action: `delete ${path.slice(1)}`,
-    });
-    return result.ok || result.error.cause === 'not-found' ? null : result.error;
-  };
+  const remove = (path: string): Promise<CloudError | null> =>
+    deleteResource(context.api, 'identity', `${user.value}${path}`, path.slice(1));
   const credentialError = await remove(`/application_credentials/${id}`);
   if (credentialError !== null) return credentialError;
   for (const rule of access_rules) {

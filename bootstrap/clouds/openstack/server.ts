@@ -5,7 +5,7 @@
 // A powered-off server (SHUTOFF) is still billed, and it and a failed one (ERROR) hold quota. Both count as 'stopping'
 // until they are deleted.
 
-import { type CloudLaunchRequest, type Instance, type InstanceState, TAG_KEYS } from '../../cloud.ts';
+import { type CloudLaunchRequest, type Instance, type InstanceState, parseExpiryTag, runTagsOf, TAG_KEYS } from '../../cloud.ts';
 import { bootDiskGB } from '../../disk-size.ts';
 import { isPrivateIpv4 } from '../../network-checks.ts';
 
@@ -85,9 +85,7 @@ export function serverBody(
       ...(flavor.diskGb > 0 ? { imageRef: resources.image.id } : { block_device_mapping_v2: [volume] }),
       metadata: {
         ...request.labels,
-        [TAG_KEYS.run]: request.runId,
-        [TAG_KEYS.order]: request.orderId,
-        [TAG_KEYS.expires]: String(request.expiresWallMs),
+        ...runTagsOf(request),
         [TYPE_TAG]: machineType,
         [REGION_TAG]: request.region,
       },
@@ -129,7 +127,6 @@ export function instanceFromNova(server: NovaServer, region: string): Instance |
     [TYPE_TAG]: machineType = '',
   } = server.metadata ?? {};
   if (runId === undefined || orderId === undefined || server.id === undefined) return null;
-  const expiresWallMs = Number(expires);
   const mappedState = STATES[server.status ?? ''] ?? 'running';
   const zone = server['OS-EXT-AZ:availability_zone'] ?? '';
   return {
@@ -140,7 +137,7 @@ export function instanceFromNova(server: NovaServer, region: string): Instance |
     zone: zone === '' ? null : zone,
     machineType,
     market: 'on-demand',
-    expiresWallMs: expires !== undefined && Number.isSafeInteger(expiresWallMs) ? expiresWallMs : null,
+    expiresWallMs: parseExpiryTag(expires),
     // An unknown status must not be mistaken for a deleted instance.
     state: isDeleting(server) && mappedState !== 'gone' ? 'stopping' : mappedState,
     ...addressesOf(server),
@@ -155,6 +152,5 @@ function addressesOf({ addresses, accessIPv4 }: NovaServer): Pick<Instance, 'pub
   const fixed = all.filter((each) => each !== floating).map(({ addr = '' }) => addr);
   const publicIp = fixed.find((addr) => !isPrivateIpv4(addr));
   const privateIp = fixed.find((addr) => isPrivateIpv4(addr));
-  const access = accessIPv4 === undefined || accessIPv4 === '' ? null : accessIPv4;
-  return { publicAddress: floating?.addr ?? access ?? publicIp ?? null, privateAddress: privateIp ?? null };
+  return { publicAddress: floating?.addr ?? (accessIPv4 || publicIp) ?? null, privateAddress: privateIp ?? null };
 }

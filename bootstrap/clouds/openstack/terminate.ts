@@ -27,11 +27,9 @@ export async function terminateOpenStackRun(
   const listed = await listServers(context, runId);
   if (!listed.ok) return { terminated: [], errors: [listed.error] };
   const toDelete = listed.value.filter(({ id, instance }) => ids.includes(id) || !isAlive(instance));
-  const results = await Promise.all(
-    toDelete.map(async (server) => ({ server, answer: server.isDeleting ? null : await deleteServer(context, server.id, server.name) })),
-  );
-  const terminated = results.filter(({ answer: result }) => result === null || result.ok).map(({ server }) => server.id);
-  const errors = results.flatMap(({ answer: result }) => (result === null || result.ok ? [] : [result.error]));
+  const results = await Promise.all(toDelete.map(({ id, name, isDeleting }) => (isDeleting ? null : deleteServer(context, id, name))));
+  const terminated = toDelete.filter((_, index) => results[index] === null).map(({ id }) => id);
+  const errors = results.filter((error) => error !== null);
   if (listed.value.some(({ id }) => !terminated.includes(id))) return { terminated, errors };
   const remaining = terminated.length === 0 ? [] : await waitUntilDeleted(context, runId, untilWallMs);
   // Remaining instances still use the security group, so the caller must retry.

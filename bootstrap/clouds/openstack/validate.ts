@@ -5,43 +5,24 @@
 import type { CloudError, CloudLaunchRequest } from '../../cloud.ts';
 import { bootDiskGB } from '../../disk-size.ts';
 import { allocatesAddresses } from '../../existing-addresses.ts';
+import type { RequestRule } from '../../request-rules.ts';
+import { commonRequestRules } from '../../request-rules.ts';
 import { type PrintNote, refuseUnlessIgnored } from '../../validation-notes.ts';
 import { type Flavor, findFlavors, flavorNotFoundError, type OpenStackContext, resolveLaunchResources } from './context.ts';
-import { openStackError, openStackErrorCode } from './errors.ts';
+import { openStackError } from './errors.ts';
 import { checkFloatingIps } from './existing-addresses.ts';
 import { userDataFor } from './self-delete.ts';
 import { NOVA_USER_DATA_BYTES_MAX, SENT_BYTES_MAX } from './server.ts';
 
-const INSTANCES_MAX = 1000;
-
 export function validateOpenStackRequestOffline(provider: string, isClassic: boolean, request: CloudLaunchRequest): readonly CloudError[] {
-  const { runId, orderId, machineTypes, zones, count, userData, meshPort, markets } = request;
-  const errors: CloudError[] = [];
-  const rejectIf = (isInvalid: boolean, message: string, hint: string): void => {
-    if (isInvalid) errors.push({ code: openStackErrorCode('invalid'), message: `${provider}: ${message}`, hint, cause: 'invalid' });
-  };
-  rejectIf(!/^[a-z0-9]{1,40}$/.test(runId), `'${runId}' is not a valid run ID`, 'use at most 40 lowercase letters and digits');
-  rejectIf(!/^[a-z0-9-]{1,20}$/.test(orderId), `'${orderId}' is not a valid request ID`, 'use at most 20 lowercase letters, digits and -');
-  rejectIf(machineTypes.length === 0, 'no flavor was given', `for example ${provider}:REGION:FLAVOR=5`);
-  rejectIf(!markets.includes('on-demand'), 'spot instances are not available', 'omit @spot');
-  rejectIf(isClassic && zones.length > 0, "Rackspace's classic cloud has no zones", 'specify only the region');
-  rejectIf(
-    !Number.isInteger(count) || count < 1 || count > INSTANCES_MAX,
-    `cannot launch ${count} instances`,
-    `use a count from 1 to ${INSTANCES_MAX} per request`,
-  );
-  const sizeBytes = Buffer.byteLength(userData);
-  rejectIf(
-    sizeBytes > NOVA_USER_DATA_BYTES_MAX,
-    `the user data is too large: ${sizeBytes} bytes`,
-    `Nova allows ${NOVA_USER_DATA_BYTES_MAX}: use fewer labels, seeds or bundle URLs`,
-  );
-  rejectIf(
-    !Number.isInteger(meshPort) || meshPort < 0 || meshPort > 65_535,
-    `invalid mesh port ${meshPort}`,
-    'use 1 to 65535, or 0 for none',
-  );
-  return errors;
+  const { machineTypes, zones, markets } = request;
+  const rules: RequestRule[] = [
+    ...commonRequestRules(request, 'Nova', NOVA_USER_DATA_BYTES_MAX),
+    [machineTypes.length === 0, 'no flavor was given', `for example ${provider}:REGION:FLAVOR=5`],
+    [!markets.includes('on-demand'), 'spot instances are not available', 'omit @spot'],
+    [isClassic && zones.length > 0, "Rackspace's classic cloud has no zones", 'specify only the region'],
+  ];
+  return rules.filter(([isBroken]) => isBroken).map(([, message, hint]) => openStackError(provider, 'invalid', message, hint));
 }
 
 export async function validateOpenStackRequest(

@@ -79,29 +79,17 @@ export function toSshError(host: Host, exit: number | string, text: string): Clo
   // ssh has no name for a peer behind a jump host, and prints this if the jump ends before that peer has responded.
   const hasJumpFailed = /kex_exchange_identification.*UNKNOWN port 65535/s.test(text);
   const ofJumpHost = hasJumpFailed ? ` (at its jump host: ${text.trim().split(/\r?\n/).at(-3) ?? 'no message'})` : '';
+  const loginError = (code: `QUILT_SSH_${string}`, message: string, advice: string): CloudError =>
+    hostError(host, code, 'credentials', `${message}${ofJumpHost}`, `${advice} ${sshCommand}`);
   if (/IDENTIFICATION HAS CHANGED/.test(text))
-    return hostError(
-      host,
-      'QUILT_SSH_HOST_KEY',
-      'credentials',
-      `the host key has changed${ofJumpHost}`,
-      `if the change is expected, run ssh-keygen -R, then ${sshCommand}`,
-    );
+    return loginError('QUILT_SSH_HOST_KEY', 'the host key has changed', 'if the change is expected, run ssh-keygen -R, then');
   if (/Host key verification failed/.test(text))
-    return hostError(
-      host,
-      'QUILT_SSH_HOST_KEY',
-      'credentials',
-      `the host key is unknown${ofJumpHost}`,
-      `connect once to verify it: ${sshCommand}`,
-    );
+    return loginError('QUILT_SSH_HOST_KEY', 'the host key is unknown', 'connect once to verify it:');
   if (/Permission denied/.test(text))
-    return hostError(
-      host,
+    return loginError(
       'QUILT_SSH_AUTH',
-      'credentials',
-      `the host accepted none of the keys${ofJumpHost}`,
-      `load the key with ssh-add so that this works without a prompt: ${sshCommand}`,
+      'the host accepted none of the keys',
+      'load the key with ssh-add so that this works without a prompt:',
     );
   if (/Bad (configuration|owner)|terminating, \d+ bad|Can't open user config/.test(text))
     return hostError(host, 'QUILT_SSH_CONFIG', 'invalid', detail, 'fix the ssh configuration file (QUILT_SSH_CONFIG, or ~/.ssh/config)');

@@ -5,9 +5,11 @@ import { hostname, userInfo } from 'node:os';
 import { sanitizeLine } from '../../../node/base/sanitize-text.ts';
 import { ARCHITECTURES, type Architecture, defaultArchitecture, linuxPlatform, unameOf } from '../../bundle/platform.ts';
 import type { CloudError, CloudLaunchRequest } from '../../cloud.ts';
+import { shellQuote } from '../../cloud-init.ts';
 import { type PrintNote, refuseUnlessIgnored } from '../../validation-notes.ts';
 import type { HostCall } from './host-call.ts';
-import { inspectionScript } from './host-scripts.ts';
+import { OUTPUT_PREFIX } from './host-call.ts';
+import { inspectionScript, NODE_SEARCH_PATH } from './host-scripts.ts';
 import type { Host } from './inventory.ts';
 
 /** A value is absent if the script failed before it. */
@@ -119,4 +121,20 @@ export function busyError({ name }: Host, occupant: string): CloudError {
     hint: 'wait until that run has ended, ask its operator to stop it, or use other hosts',
     cause: 'capacity',
   };
+}
+
+/** Returns the commands that each host has, by the host's name. A host that does not respond is left out. */
+export async function findCommands(
+  hosts: readonly Host[],
+  call: HostCall,
+  commands: readonly string[],
+): Promise<Map<string, readonly string[]>> {
+  if (commands.length === 0) return new Map();
+  const script = `PATH=${NODE_SEARCH_PATH}
+for name in ${commands.map(shellQuote).join(' ')}; do
+  if command -v -- "$name" >/dev/null; then printf '%s\\n' "${OUTPUT_PREFIX}$name"; fi
+done
+`;
+  const results = await Promise.all(hosts.map(async (host) => ({ host, ...(await call(host, script)) })));
+  return new Map(results.filter(({ error }) => error === null).map(({ host, lines }) => [host.name, lines]));
 }

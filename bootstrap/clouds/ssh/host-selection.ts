@@ -5,6 +5,7 @@ import { suggestion } from '../../../node/base/suggest.ts';
 import { plural } from '../../../node/stats/units.ts';
 import { defaultArchitecture } from '../../bundle/platform.ts';
 import type { CloudError, CloudLaunchRequest } from '../../cloud.ts';
+import { regionText } from '../../host-list.ts';
 import type { PrintNote } from '../../validation-notes.ts';
 import { mapConcurrently } from './host-call.ts';
 import type { HostConnection } from './host-connection.ts';
@@ -100,7 +101,7 @@ export function checkCombinedCapacity(
   if (placed === slots.length) return [];
   return [
     invalid(
-      `this launch needs ${slots.length} hosts of ${region} in total, but only ${placed} match`,
+      `this launch needs ${slots.length} hosts of ${regionText(region)} in total, but only ${placed} match`,
       'launch fewer instances, or add hosts',
     ),
   ];
@@ -140,12 +141,12 @@ export function validateRequest(request: CloudLaunchRequest, inventory: Inventor
   if (invalidType !== undefined)
     errors.push(invalid(`ssh has no instance type '${invalidType}'`, 'use host for a whole host, or c8 for eight of its cores'));
   if (unknownLabel !== undefined)
-    errors.push(invalid(`no host of ${region} has the label '${unknownLabel}'`, suggestion(unknownLabel, [...labels])));
+    errors.push(invalid(`no host of ${regionText(region)} has the label '${unknownLabel}'`, suggestion(unknownLabel, [...labels])));
   if (count < 1) errors.push(invalid(`cannot launch ${count} instances`, 'launch at least one'));
   else if (invalidType === undefined && count > found)
     errors.push(
       invalid(
-        `${plural(count, 'instance')} ${count === 1 ? 'was' : 'were'} requested, but only ${found} hosts of ${region} match`,
+        `${plural(count, 'instance')} ${count === 1 ? 'was' : 'were'} requested, but only ${found} hosts of ${regionText(region)} match`,
         'launch fewer instances, or add hosts (type cN requires `cores` in the inventory)',
       ),
     );

@@ -14,15 +14,18 @@ import type {
   CloudError,
   CloudFinding,
   CloudLaunchRequest,
+  CloudResult,
   CloudType,
   Instance,
+  InstanceFilter,
   InstanceReference,
   LaunchOutcome,
 } from '../../cloud.ts';
+import { failedFinding, newInstance } from '../../cloud.ts';
+import { regionText } from '../../host-list.ts';
 import { createNotePrinter, type PrintNote } from '../../validation-notes.ts';
 import { skippingDeadHosts } from './dead-hosts.ts';
-import { callHost, type HostCall, type HostResult, mapConcurrently } from './host-call.ts';
-import { findCommands } from './host-commands.ts';
+import { callHost, type HostCall, mapConcurrently } from './host-call.ts';
 import { CONCURRENT_LOGINS_MAX, connectionTo, type HostConnection } from './host-connection.ts';
 import { downloadFiles } from './host-download.ts';
 import {
@@ -30,6 +33,7 @@ import {
   busyError,
   createHostInspector,
   currentOperator,
+  findCommands,
   type InspectHost,
   invalid,
   missingProgramsText,
@@ -105,7 +109,7 @@ export function createSshCloud(
     plan: ({ count, region }) => ({
       batches: Array.from({ length: count }, () => 1),
       notes: [
-        `one instance on each of ${count} of the ${hostsOf(region).length} hosts of ${region}, with up to ${CONCURRENT_LOGINS_MAX} concurrent ssh logins`,
+        `one instance on each of ${count} of the ${hostsOf(region).length} hosts of ${regionText(region)}, with up to ${CONCURRENT_LOGINS_MAX} concurrent ssh logins`,
       ],
     }),
     launch: async (request, signal) => launch(request, await findUsableHosts(request), access, signal),
@@ -114,23 +118,15 @@ export function createSshCloud(
       if (!RUN_ID.test(runId))
         return { terminated: [], errors: [invalid(`'${runId}' is not a valid run ID`, 'use only letters, digits and -')] };
       const runInstanceIds = ids.filter((id) => id.slice(id.indexOf('/') + 1).startsWith(`${runId}.`));
-      const results = await mapConcurrently(hostsOf(region), async (host) => {
-        const tags = runInstanceIds.filter((id) => id.startsWith(`${host.name}/`)).map((id) => id.slice(host.name.length + 1));
-        const result = await call(host, terminateInstancesScript(host, runId, tags.filter(isFolderName)));
+      const outcomes = await mapConcurrently(hostsOf(region), async (host) => {
+        const folderNames = runInstanceIds.filter((id) => id.startsWith(`${host.name}/`)).map((id) => id.slice(host.name.length + 1));
+        const { lines, error } = await call(host, terminateInstancesScript(host, runId, folderNames.filter(isFolderName)));
         void connect?.(host).closeForwards((user) => user.startsWith(`${runId}.`));
-        return { host, marks: tags, result };
+        const ended = folderNames.filter((name) => error === null && !lines.includes(`left ${name}`));
+        const errors = [...(error === null ? [] : [error]), ...lines.map((line) => notTerminatedError(host, line))];
+        return { terminated: ended.map((name) => `${host.name}/${name}`), errors };
       });
-      const mayRemain = (name: string, { lines, error }: HostResult, folderName: string): boolean =>
-        error !== null || lines.includes(`left ${folderName}`);
-      return {
-        terminated: results.flatMap(({ host, marks: tags, result }) =>
-          tags.filter((folderName) => !mayRemain(host.name, result, folderName)).map((folderName) => `${host.name}/${folderName}`),
-        ),
-        errors: results.flatMap(({ host, result }) => [
-          ...(result.error === null ? [] : [result.error]),
-          ...result.lines.map((line) => notTerminatedError(host, line)),
-        ]),
-      };
+      return { terminated: outcomes.flatMap(({ terminated }) => terminated), errors: outcomes.flatMap(({ errors }) => errors) };
     },
     findCommands: async (request, commands) => findCommands([...(await findUsableHosts(request)).keys()], call, commands),
     async abortTransfers(region) {
@@ -197,8 +193,8 @@ async function launch(
       const started = await start(host, candidates.get(host) as string, request, call);
       if (started.ok) return instances.push(started.value);
       void connect?.(host).closeForwards((user) => user === folderName);
-      isAmbiguous ||= started.errors.some(({ cause }) => cause === 'unreachable');
-      errors.push(...started.errors);
+      isAmbiguous ||= started.error.cause === 'unreachable';
+      errors.push(started.error);
     }
     return 0;
   });
@@ -210,23 +206,16 @@ async function launch(
   return { instances, errors: [...errors, ...shortfall], isAmbiguous };
 }
 
-type StartResult = { readonly ok: true; readonly value: Instance } | { readonly ok: false; readonly errors: readonly CloudError[] };
-
-async function start(host: Host, machineType: string, request: CloudLaunchRequest, call: HostCall): Promise<StartResult> {
+async function start(host: Host, machineType: string, request: CloudLaunchRequest, call: HostCall): Promise<CloudResult<Instance>> {
   const tags = { ...request, machineType, operator: currentOperator() };
   const { lines, error } = await call(host, startInstanceScript(host, tags, request.userData, Math.ceil(request.wallMsMax / 1000)));
-  if (error !== null) return { ok: false, errors: [error] };
+  if (error !== null) return { ok: false, error };
   const [status = 'nothing', ...rest] = (lines.at(-1) ?? '').split(' ');
   if (status === 'started' || status === 'running')
     return { ok: true, value: instanceOf(host, request.region, { ...tags, state: 'running' }) };
-  if (status === 'busy') return { ok: false, errors: [busyError(host, rest.join(' '))] };
+  if (status === 'busy') return { ok: false, error: busyError(host, rest.join(' ')) };
   const message = `${host.name}: the instance did not start (${status}): ${rest.join(' ')}`;
-  return { ok: false, errors: [{ code: 'QUILT_SSH_START', message, hint: 'use another run ID, or check the host', cause: 'vendor' }] };
-}
-
-interface Filter {
-  readonly region: string;
-  readonly runId: string | null;
+  return { ok: false, error: { code: 'QUILT_SSH_START', message, hint: 'use another run ID, or check the host', cause: 'vendor' } };
 }
 
 type ListResult =
@@ -234,7 +223,7 @@ type ListResult =
   | { readonly ok: false; readonly problems: readonly CloudError[] };
 
 /** Fails if no host responds. */
-async function list(hosts: readonly Host[], call: HostCall, { region, runId }: Filter): Promise<ListResult> {
+async function list(hosts: readonly Host[], call: HostCall, { region, runId }: InstanceFilter): Promise<ListResult> {
   const results = await mapConcurrently(hosts, async (host) => ({ host, ...(await call(host, listInstancesScript(host))) }));
   const errors = results.flatMap(({ error }) => (error === null ? [] : [error]));
   if (errors.length > 0 && errors.length === hosts.length) return { ok: false, problems: errors };
@@ -250,23 +239,14 @@ async function list(hosts: readonly Host[], call: HostCall, { region, runId }: F
 
 type InstanceFields = Pick<Instance, 'runId' | 'orderId' | 'expiresWallMs' | 'machineType' | 'state'>;
 
-const instanceOf = (host: Host, region: string, { runId, orderId, expiresWallMs, machineType, state }: InstanceFields): Instance => ({
-  id: `${host.name}/${instanceFolderName({ runId, orderId })}`,
-  runId,
-  orderId,
-  expiresWallMs,
-  region,
-  zone: null,
-  machineType,
-  market: 'on-demand',
-  state,
-  publicAddress: host.host,
-  privateAddress: null,
-});
+function instanceOf(host: Host, region: string, { machineType, state, ...tags }: InstanceFields): Instance {
+  const id = `${host.name}/${instanceFolderName(tags)}`;
+  return newInstance({ ...tags, region }, { id, machineType, state, publicAddress: host.host });
+}
 
 const tooFewHostsError = ({ region, count }: CloudLaunchRequest, startedCount: number, matchingCount: number): CloudError => ({
   code: 'QUILT_SSH_SHORT',
-  message: `started ${startedCount} of ${plural(count, 'instance')}: none of the ${matchingCount} matching hosts of ${region} is still free`,
+  message: `started ${startedCount} of ${plural(count, 'instance')}: none of the ${matchingCount} matching hosts of ${regionText(region)} is still free`,
   hint: 'wait for the other runs, launch fewer instances, or add hosts',
   cause: 'capacity',
 });
@@ -286,9 +266,9 @@ async function check(hosts: readonly Host[], region: string, inspect: InspectHos
     const { error, missingPrograms } = inspection;
     const mismatch = platformError(inspection);
     const { name } = host;
-    if (mismatch !== null) return { name, isOk: false, detail: mismatch.message, remedy: mismatch.hint ?? '' };
+    if (mismatch !== null) return failedFinding(name, mismatch);
     if (missingPrograms.length > 0) return { name, isOk: false, detail: missingProgramsText(inspection), remedy: 'install it on the host' };
-    if (error !== null) return { name, isOk: false, detail: error.message, remedy: error.hint ?? '' };
+    if (error !== null) return failedFinding(name, error);
     return { name, isOk: true, detail: 'reachable, and has all prerequisites' };
   });
 }

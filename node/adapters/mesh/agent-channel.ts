@@ -10,7 +10,7 @@ import type { Connection, Libp2p, Stream } from '@libp2p/interface';
 import { multiaddr } from '@multiformats/multiaddr';
 import { createLibp2p } from 'libp2p';
 import type { Connector } from '../../api/outbound.ts';
-import { fail, ok, type Result } from '../../base/errors.ts';
+import { fail, ok, type Result, tryOr } from '../../base/errors.ts';
 import type { ListenAddress } from '../../base/host-port.ts';
 import { describeError, parsePeer } from './dial.ts';
 import { createFrameDecoder, encodeFrame } from './frames.ts';
@@ -37,13 +37,7 @@ export const isPublicKey = (text: string): boolean => parsePeer(text)?.type === 
 const multiaddrOf = ({ host, port }: ListenAddress): string => `/${isIP(host) === 0 ? 'dns' : `ip${isIP(host)}`}/${host}/tcp/${port}`;
 const encodeJson = (value: unknown): Uint8Array => Buffer.from(JSON.stringify(value));
 
-function decodeJson(bytes: Uint8Array): unknown {
-  try {
-    return JSON.parse(Buffer.from(bytes).toString());
-  } catch {
-    return null;
-  }
-}
+const decodeJson = (bytes: Uint8Array): unknown => tryOr(null, () => JSON.parse(Buffer.from(bytes).toString()));
 
 const createEndpoint = (key: KeyPair, listen: string[], admits: (peer: string) => boolean, connector?: Connector): Promise<Libp2p> =>
   createLibp2p({

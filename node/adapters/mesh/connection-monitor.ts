@@ -11,7 +11,6 @@ import { carriesGossip } from './gossip.ts';
 import type { MeshCounters, MeshLimits } from './types.ts';
 
 interface MonitoredConnection {
-  readonly wire: MultiaddrConnection;
   readonly socket: Socket | undefined;
   readBytes: number;
   silentSweeps: number;
@@ -37,7 +36,7 @@ export function createConnectionMonitor(limits: MeshLimits, counters: MeshCounte
     // The socket is not part of the interface. A relayed connection has none, and is monitored through the connection
     // to its relay.
     const socket = (wire as { socket?: Socket }).socket;
-    watched.set(wire, { wire, socket, readBytes: 0, silentSweeps: 0 });
+    watched.set(wire, { socket, readBytes: 0, silentSweeps: 0 });
     if (inbound) socket?.once('data', (bytes: Buffer) => bytes.byteLength === TOKEN_BYTES && onToken(bytes.toString('hex')));
     wire.addEventListener('close', () => {
       watched.delete(wire);
@@ -50,14 +49,14 @@ export function createConnectionMonitor(limits: MeshLimits, counters: MeshCounte
   };
 
   const sweepSilent = (): void => {
-    for (const entry of watched.values()) {
+    for (const [wire, entry] of watched) {
       if (entry.socket === undefined) continue;
       const progressed = entry.socket.bytesRead !== entry.readBytes;
       entry.readBytes = entry.socket.bytesRead;
       entry.silentSweeps = progressed ? 0 : entry.silentSweeps + 1;
       if (entry.silentSweeps <= sweepsMax) continue;
       counters.cutSilent += 1;
-      entry.wire.abort(new Error('nothing received, not even keep-alive pings'));
+      wire.abort(new Error('nothing received, not even keep-alive pings'));
     }
   };
 

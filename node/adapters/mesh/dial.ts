@@ -5,7 +5,7 @@
 import type { PeerId } from '@libp2p/interface';
 import { peerIdFromString } from '@libp2p/peer-id';
 import { type Multiaddr, multiaddr } from '@multiformats/multiaddr';
-import type { Problem } from '../../base/errors.ts';
+import { type Problem, tryOr } from '../../base/errors.ts';
 import { hostPortOf, isLoopbackAddress, isRelayedAddress } from '../../base/multiaddr.ts';
 import { type NodeId, WIRE_VERSION } from '../../core/messages.ts';
 
@@ -15,39 +15,25 @@ const TCP_ADDRESS = /^\/(ip6zone\/[^/]+\/)?(ip[46]|dns[46]?)\/[^/]+\/tcp\/\d+\/p
 const NO_ROUTE_ERROR = /ENETUNREACH|EADDRNOTAVAIL|EAFNOSUPPORT/;
 
 /** Parses a node ID, or returns null if it is invalid. IDs come from tickets and from other nodes' log entries. */
-export function parsePeer(peer: NodeId): PeerId | null {
-  try {
-    return peerIdFromString(peer);
-  } catch {
-    return null;
-  }
-}
+export const parsePeer = (peer: NodeId): PeerId | null => tryOr(null, () => peerIdFromString(peer));
+
+const parseAddress = (address: string): Multiaddr | null => tryOr(null, () => multiaddr(address));
 
 /** Returns the valid addresses, each ending in the peer's ID. Skips addresses that do not parse, are not TCP, or name another peer. */
 export function parseAddresses(peer: NodeId, addresses: readonly string[]): Multiaddr[] {
-  const parsed: Multiaddr[] = [];
-  for (const address of addresses.slice(0, ADDRESSES_PER_PEER_MAX)) {
-    try {
-      const fullAddress = address.endsWith('/p2p-circuit') || peerOf(address) === null ? `${address}/p2p/${peer}` : address;
-      if (peerOf(fullAddress) === peer && TCP_ADDRESS.test(fullAddress)) parsed.push(multiaddr(fullAddress));
-    } catch {
-      // The peer announced an invalid multiaddr. Its other addresses may still work.
-    }
-  }
-  return parsed;
+  return addresses
+    .slice(0, ADDRESSES_PER_PEER_MAX)
+    .map((address) => (address.endsWith('/p2p-circuit') || peerOf(address) === null ? `${address}/p2p/${peer}` : address))
+    .filter((address) => peerOf(address) === peer && TCP_ADDRESS.test(address))
+    .flatMap((address) => parseAddress(address) ?? []);
 }
 
 /** Validates addresses from command-line flags. Returns the problem with the first invalid multiaddr, or null. */
 export function addressProblem(addresses: readonly string[]): Problem | null {
-  for (const address of addresses) {
-    try {
-      multiaddr(address);
-    } catch {
-      const hint = 'use the form /ip4/203.0.113.5/tcp/7000 or /dns4/host.example/tcp/7000; port 0 selects any free port';
-      return { code: 'QUILT_ADDRESS', message: `${address} is not a valid multiaddr`, hint };
-    }
-  }
-  return null;
+  const invalidAddress = addresses.find((address) => parseAddress(address) === null);
+  if (invalidAddress === undefined) return null;
+  const hint = 'use the form /ip4/203.0.113.5/tcp/7000 or /dns4/host.example/tcp/7000; port 0 selects any free port';
+  return { code: 'QUILT_ADDRESS', message: `${invalidAddress} is not a valid multiaddr`, hint };
 }
 
 /** Validates announced addresses. Like addressProblem, but also rejects port 0, which peers cannot dial. */

@@ -112,20 +112,16 @@ export function createDirectChannel({ limits, counters, open, outage }: DirectCh
         counters.refusedOwn += 1;
         return Promise.resolve(false);
       }
-      let outbox = outboxes.get(peer);
-      if (outbox === undefined) {
-        outbox = { queue: [], queuedBytes: 0, stream: null, pumping: false };
-        outboxes.set(peer, outbox);
-      }
+      const outbox = outboxes.get(peer) ?? { queue: [], queuedBytes: 0, stream: null, pumping: false };
+      outboxes.set(peer, outbox);
       if (outbox.queue.length >= limits.queueMessagesMax || outbox.queuedBytes + bytes.byteLength > limits.queueBytesMax) {
         counters.dropped += 1;
         return Promise.resolve(false);
       }
-      const target = outbox;
       return new Promise((settle) => {
-        target.queue.push({ bytes, settle });
-        target.queuedBytes += bytes.byteLength;
-        if (!target.pumping) void pump(peer, target);
+        outbox.queue.push({ bytes, settle });
+        outbox.queuedBytes += bytes.byteLength;
+        if (!outbox.pumping) void pump(peer, outbox);
       });
     },
     forget(peer) {

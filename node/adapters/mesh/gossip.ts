@@ -14,16 +14,13 @@ import type { Connection, PeerId } from '@libp2p/interface';
 import { TokenBucket } from '../../base/token-bucket.ts';
 import type { MeshCounters, MeshLimits } from './types.ts';
 
-/** The pubsub service, including the two methods that gossipsub omits from its interface. */
-export type GossipService = GossipSub;
-
 const MIB = 1024 * 1024;
 
 /**
  * Gossipsub opens its streams to new peers one after another, a round trip each. A voter with 1,000 peers at 300 ms would
  * need five minutes, and one unresponsive peer would hold up all others.
  */
-function openStreamsConcurrently(service: GossipService): GossipService {
+function openStreamsConcurrently(service: GossipSub): GossipSub {
   const internals = service as unknown as { createOutboundStream(peer: PeerId, connection: Connection): Promise<void> };
   const open = internals.createOutboundStream.bind(service);
   const lastByPeer = new Map<string, Promise<void>>();
@@ -37,11 +34,7 @@ function openStreamsConcurrently(service: GossipService): GossipService {
 }
 
 export function gossipService(topics: readonly string[], limits: MeshLimits): ReturnType<typeof gossipsub> {
-  return (components) => openStreamsConcurrently(configuredGossipsub(topics, limits)(components));
-}
-
-function configuredGossipsub(topics: readonly string[], limits: MeshLimits) {
-  return gossipsub({
+  const createService = gossipsub({
     globalSignaturePolicy: StrictSign,
     emitSelf: false,
     fallbackToFloodsub: false,
@@ -87,6 +80,7 @@ function configuredGossipsub(topics: readonly string[], limits: MeshLimits) {
     },
     scoreParams: { IPColocationFactorWeight: 0, behaviourPenaltyWeight: 0 },
   });
+  return (components) => openStreamsConcurrently(createService(components));
 }
 
 function fastMessageId(author: Uint8Array | undefined, sequence: Uint8Array | undefined): string {
@@ -115,7 +109,7 @@ function createAuthorLimit(authorsMax: number): (author: string, bytes: number, 
  * function on every sweep.
  */
 export function wireGossip(
-  service: GossipService,
+  service: GossipSub,
   topics: readonly string[],
   limits: MeshLimits,
   counters: MeshCounters,
@@ -162,7 +156,7 @@ export function carriesGossip(connection: Connection): boolean {
  * Replaces the outbound gossip stream to a peer. Gossipsub opens that stream once, on the first connection, and does not
  * move it when that connection closes while another stays open, as when a relay fails after a direct dial.
  */
-export function reopenGossip(service: GossipService, connection: Connection): void {
+export function reopenGossip(service: GossipSub, connection: Connection): void {
   const internals = service as unknown as {
     readonly streamsOutbound: Map<string, { close(): Promise<void> }>;
     onPeerConnected(peer: PeerId, connection: Connection): void;

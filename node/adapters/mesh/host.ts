@@ -13,6 +13,7 @@
 // - After a single input of 640 KB, the pre-shared key cipher fails for all connections of the process within a few
 //   hundred messages (in xsalsa20 1.2, an instance that grows the shared memory detaches the views of all others).
 
+import type { GossipSub } from '@chainsafe/libp2p-gossipsub';
 import { privateKeyFromRaw } from '@libp2p/crypto/keys';
 import type { Identify } from '@libp2p/identify';
 import type { ComponentLogger, ConnectionGater, Libp2p, Logger } from '@libp2p/interface';
@@ -20,7 +21,7 @@ import { createLibp2p } from 'libp2p';
 import { privateKeyObject, publicKeyOf } from '../../base/binary/ed25519.ts';
 import { acceptService } from './accept.ts';
 import { relayServer, relayTransport } from './circuit.ts';
-import { type GossipService, gossipService } from './gossip.ts';
+import { gossipService } from './gossip.ts';
 import { limitHandshakes } from './handshakes.ts';
 import { type IdentifyInit, identifyService } from './identify.ts';
 import { explicitAddressesOf } from './listen.ts';
@@ -34,7 +35,7 @@ import type { MeshInit, MeshLimits } from './types.ts';
 const KIB = 1024;
 const MIB = 1024 * KIB;
 
-export type Libp2pHost = Libp2p<{ gossip: GossipService; identify: Identify; transports: Transports }>;
+export type Libp2pHost = Libp2p<{ gossip: GossipSub; identify: Identify; transports: Transports }>;
 
 /** Returns a host that is not yet started, so that handlers can be registered before the first connection. */
 export async function createHost(

@@ -4,7 +4,6 @@
 import { identify } from '@libp2p/identify';
 import type { Connection, IdentifyResult, PeerId } from '@libp2p/interface';
 import type { NodeId } from '../../core/messages.ts';
-import type { GossipService } from './gossip.ts';
 import type { MeshLimits } from './types.ts';
 
 const MESSAGE_BYTES_MAX = 16 * 1024;
@@ -30,7 +29,7 @@ export const identifyService =
     // The default of 5 s is too short when many nodes start together, and a connection carries no gossip until it is
     // identified.
     const service = identify({ timeout: limits.dialMsMax, maxMessageSize: MESSAGE_BYTES_MAX, runOnConnectionOpen: false })(components);
-    const gossipsub = (): Gossipsub => (components as unknown as { gossip: GossipService }).gossip as unknown as Gossipsub;
+    const gossipsub = (): Gossipsub => (components as unknown as { gossip: Gossipsub }).gossip;
     const resultOf = (connection: Connection): IdentifyResult => ({
       peerId: connection.remotePeer,
       connection,

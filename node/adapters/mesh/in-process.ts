@@ -9,9 +9,8 @@ import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import { tcpPartsOf } from '../../base/multiaddr.ts';
 import type { NodeId } from '../../core/messages.ts';
-import { newCounters } from './limits.ts';
 import { REFUSED } from './request.ts';
-import type { GossipTopic, Mesh, MeshCounters, MeshHandlers, MeshInit, RequestProtocol } from './types.ts';
+import { type GossipTopic, type Mesh, type MeshHandlers, type MeshInit, newCounters, type RequestProtocol } from './types.ts';
 
 /** The nodes of one swarm in this process, including those that have stopped. */
 export type InProcessPeers = Map<NodeId, InProcessMesh>;
@@ -63,6 +62,8 @@ export class InProcessMesh implements Omit<Mesh, 'disconnect'> {
   readonly listenAddresses = (): string[] => [addressOf(this.#port)];
   readonly addressesSettled = (): Promise<void> => Promise.resolve();
   readonly seedState: Mesh['seedState'] = () => ({ connected: this.peers().length > 0, problem: null });
+  /** Counts only the traffic of libp2p. */
+  readonly counters: Mesh['counters'] = () => this.#network?.counters() ?? newCounters();
 
   async dial(peer: NodeId, addresses: readonly string[]): Promise<Result<null>> {
     if (this.#sibling(peer) !== undefined) return ok(null);
@@ -104,11 +105,6 @@ export class InProcessMesh implements Omit<Mesh, 'disconnect'> {
   peers(): NodeId[] {
     const remotePeers = this.#network?.peers().filter((peer) => !this.#localPeers.has(peer)) ?? [];
     return [...this.#siblings().map(({ self }) => self), ...remotePeers];
-  }
-
-  /** Counts only the traffic of libp2p. */
-  counters(): MeshCounters {
-    return this.#network?.counters() ?? newCounters();
   }
 
   async stop(): Promise<void> {

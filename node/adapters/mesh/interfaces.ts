@@ -3,6 +3,7 @@
 
 import { readFileSync } from 'node:fs';
 import { networkInterfaces } from 'node:os';
+import { tryOr } from '../../base/errors.ts';
 import { tcpPartsOf } from '../../base/multiaddr.ts';
 import { dialableAddresses } from './dial.ts';
 
@@ -19,12 +20,9 @@ const DEFAULT_ROUTES = { '/proc/net/route': /^(\S+)\t0{8}\t/gm, '/proc/net/ipv6_
 
 export function readInterfaces(): InterfaceTable {
   const uplinks = Object.entries(DEFAULT_ROUTES).flatMap(([path, pattern]) => {
-    try {
-      return [...readFileSync(path, 'utf8').matchAll(pattern)].map(([, name = '']) => name);
-    } catch {
-      // Other systems are ranked by the names of their interfaces alone.
-      return [];
-    }
+    // Other systems are ranked by the names of their interfaces alone.
+    const routes = tryOr('', () => readFileSync(path, 'utf8'));
+    return [...routes.matchAll(pattern)].map(([, name = '']) => name);
   });
   return { byName: networkInterfaces(), uplinks };
 }

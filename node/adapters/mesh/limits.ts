@@ -1,6 +1,6 @@
-// Default limits of the mesh, with their reasons, and the counters that show when a limit was reached.
+// Default limits of the mesh, with their reasons.
 
-import type { MeshCounters, MeshLimits } from './types.ts';
+import type { MeshLimits } from './types.ts';
 
 const KIB = 1024;
 const MIB = 1024 * KIB;
@@ -28,34 +28,3 @@ export const DEFAULT_MESH_LIMITS: MeshLimits = {
   sweepMs: 5_000,
   silenceMsMax: 45_000,
 };
-
-export function newCounters(): MeshCounters {
-  return {
-    gossipOutMessages: 0,
-    gossipOutBytes: 0,
-    gossipInMessages: 0,
-    gossipInBytes: 0,
-    directOutMessages: 0,
-    directOutBytes: 0,
-    directInMessages: 0,
-    directInBytes: 0,
-    requestsOut: 0,
-    requestsIn: 0,
-    wireOutBytes: 0,
-    wireInBytes: 0,
-    connections: 0,
-    dials: 0,
-    dialsFailed: 0,
-    refusedConnections: 0,
-    malformed: 0,
-    refusedGossip: 0,
-    refusedOwn: 0,
-    dropped: 0,
-    refusedRequests: 0,
-    refusedVersion: 0,
-    redials: 0,
-    replaced: 0,
-    cutSilent: 0,
-    cutGossipless: 0,
-  };
-}

@@ -1,6 +1,6 @@
 // Opens the default listeners of a node, and explains why a listener could not be opened.
 
-import type { Problem } from '../../base/errors.ts';
+import { messageOf, type Problem } from '../../base/errors.ts';
 import { tcpPartsOf } from '../../base/multiaddr.ts';
 import { addressProblem } from './dial.ts';
 import { offerPort } from './port-handover.ts';
@@ -50,7 +50,7 @@ export async function listenByDefault(transports: Transports, listen: DefaultLis
 
 export function listenProblem(error: unknown, listen: MeshListen): Problem {
   const where = 'preferredPort' in listen ? 'any address' : listen.join(', ');
-  const text = error instanceof Error ? error.message : String(error);
+  const text = messageOf(error);
   if (text.includes('EADDRINUSE')) {
     return {
       code: 'QUILT_PORT_IN_USE',
@@ -58,14 +58,10 @@ export function listenProblem(error: unknown, listen: MeshListen): Problem {
       hint: 'stop the other process, choose another port, or use port 0 for any free port',
     };
   }
+  const reason = text.split('\n').find((line) => line.includes('Error:'));
   return {
     code: 'QUILT_LISTEN_FAILED',
-    message: `cannot listen on ${where}: ${
-      text
-        .split('\n')
-        .find((line) => line.includes('Error:'))
-        ?.trim() ?? text
-    }`,
+    message: `cannot listen on ${where}: ${reason?.trim() ?? text}`,
     hint: 'the address must belong to this machine, and ports below 1024 need privileges',
   };
 }

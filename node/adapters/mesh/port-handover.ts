@@ -5,18 +5,13 @@ import { chmodSync, existsSync, readlinkSync, rmSync } from 'node:fs';
 import { connect, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { tryOr } from '../../base/errors.ts';
 
 /** A suspended holder delays the error "the port is in use" by this time. */
 const RELEASE_MS_MAX = 10_000;
 
 /** Network namespaces have separate ports, but may share a temporary folder. */
-function networkNamespaceId(): string {
-  try {
-    return readlinkSync('/proc/self/ns/net').replace(/\D/g, '');
-  } catch {
-    return '0';
-  }
-}
+const networkNamespaceId = (): string => tryOr('0', () => readlinkSync('/proc/self/ns/net').replace(/\D/g, ''));
 
 export const handoverPathOf = (port: number): string =>
   join(tmpdir(), `quilt-port-${process.getuid?.() ?? 0}-${networkNamespaceId()}-${port}.sock`);

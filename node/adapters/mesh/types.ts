@@ -108,44 +108,45 @@ export interface MeshInit {
   readonly handlers: MeshHandlers;
 }
 
-/** Counters since node start, except for the gauge `connections`. A type alias, so that it is assignable to any record of numbers. */
-export type MeshCounters = {
-  gossipOutMessages: number;
-  gossipOutBytes: number;
-  gossipInMessages: number;
-  gossipInBytes: number;
-  directOutMessages: number;
-  directOutBytes: number;
-  directInMessages: number;
-  directInBytes: number;
-  requestsOut: number;
-  requestsIn: number;
+/** Counters since node start, except for the gauge `connections`. */
+export const newCounters = () => ({
+  gossipOutMessages: 0,
+  gossipOutBytes: 0,
+  gossipInMessages: 0,
+  gossipInBytes: 0,
+  directOutMessages: 0,
+  directOutBytes: 0,
+  directInMessages: 0,
+  directInBytes: 0,
+  requestsOut: 0,
+  requestsIn: 0,
   /** Bytes on the wire, including handshakes and encryption. Relayed traffic is counted at the socket to the relay. */
-  wireOutBytes: number;
-  wireInBytes: number;
-  connections: number;
-  dials: number;
-  dialsFailed: number;
+  wireOutBytes: 0,
+  wireInBytes: 0,
+  connections: 0,
+  dials: 0,
+  dialsFailed: 0,
   /** Inbound connections that never completed the handshake: wrong swarm key, port scanners or garbage. */
-  refusedConnections: number;
+  refusedConnections: 0,
   /** Oversized frames, stalled frames, and streams that ended in mid-frame. */
-  malformed: number;
+  malformed: 0,
   /** Gossip messages rejected for their size or their author's publish rate. */
-  refusedGossip: number;
+  refusedGossip: 0,
   /** Outbound messages rejected for exceeding the size limit, which indicates a bug in this node. */
-  refusedOwn: number;
+  refusedOwn: 0,
   /** Direct messages dropped because the queue was full, or because the peer became unreachable while they were queued or in flight. */
-  dropped: number;
-  refusedRequests: number;
+  dropped: 0,
+  refusedRequests: 0,
   /** Connections closed because the peer uses another wire version. */
-  refusedVersion: number;
+  refusedVersion: 0,
   /** Dials to a peer whose connection was silent, and connections that a newer one replaced. */
-  redials: number;
-  replaced: number;
+  redials: 0,
+  replaced: 0,
   /** Connections closed because nothing arrived for silenceMsMax, or because their gossip stream had failed. */
-  cutSilent: number;
-  cutGossipless: number;
-};
+  cutSilent: 0,
+  cutGossipless: 0,
+});
+export type MeshCounters = ReturnType<typeof newCounters>;
 
 export interface Mesh {
   readonly self: NodeId;

@@ -8,6 +8,7 @@ import type * as Esbuild from 'esbuild';
 import { PROVIDED_MODULES_KEY, type ProvidedModules } from '../../api/user-code.ts';
 import { decodeText } from '../../base/decode-text.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
+import { orNull } from '../../base/results.ts';
 
 export interface BundledSource {
   readonly code: string;
@@ -55,11 +56,7 @@ interface PackageJson {
 const packageFolderOf = (path: string): string | undefined => /^.*\/node_modules\/(@[^/]+\/)?[^/]+/.exec(path)?.[0];
 
 function packageJsonOf(folder: string | undefined): PackageJson {
-  try {
-    return folder === undefined ? {} : JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'));
-  } catch {
-    return {};
-  }
+  return folder === undefined ? {} : (orNull(() => JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'))) ?? {});
 }
 
 /** Most packages compute the path of their addon at run time, so only their build setup shows that they have one. */

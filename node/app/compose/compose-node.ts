@@ -6,7 +6,8 @@ import { createHash, randomBytes } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
-import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';
+import type { Ticket } from '../../../bootstrap/ticket.ts';
+import { wallNowMs } from '../../adapters/clock.ts';
 import { loadOrMakeIdentity, verifyByKey, verifyByNode } from '../../adapters/identity.ts';
 import { createLogger } from '../../adapters/logger.ts';
 import { InProcessMesh, type InProcessPeers } from '../../adapters/mesh/in-process.ts';
@@ -18,6 +19,7 @@ import type { Connector } from '../../api/outbound.ts';
 import { fail, ok, type Result } from '../../base/errors.ts';
 import { isLoopbackAddress } from '../../base/multiaddr.ts';
 import { bootId } from '../../base/programs/boot-id.ts';
+import { orNull } from '../../base/results.ts';
 import { isSignedCommand } from '../../core/codec/command-signing.ts';
 import { createEntryCodec } from '../../core/codec/entry-codec.ts';
 import { createMessageCodec } from '../../core/codec/message-codec.ts';
@@ -26,7 +28,7 @@ import type { Capabilities, NodeRole } from '../../core/messages.ts';
 import { createMachineMeter } from '../../faults/scout/meters/load-machine.ts';
 import { PLUGIN_TYPE } from '../../plan/scenario-types.ts';
 import type { MachinePrice } from '../../results/measure/spending.ts';
-import { type ControlServer, serveControl, socketPathOf } from '../../runtime/control.ts';
+import { serveControl, socketPathOf } from '../../runtime/control.ts';
 import type { SpawnWorker } from '../../runtime/dependencies.ts';
 import type { ReadScenario } from '../../runtime/load-run.ts';
 import { makeFolder } from '../../runtime/make-folder.ts';
@@ -34,7 +36,6 @@ import type { ArtifactsOptions } from '../../runtime/node-artifacts.ts';
 import type { NodeExit, NodeProcess, NodeProcessInit } from '../../runtime/node-contract.ts';
 import { endpointTypeNames } from '../../runtime/registry/endpoint-registry.ts';
 import { openRunFolder } from '../../runtime/run-folder.ts';
-import { createRuntimeClock } from '../../runtime/runtime-clock.ts';
 import { machineMemoryBytes } from '../../runtime/telemetry/machine-limits.ts';
 import type { OutputsOptions } from '../../runtime/telemetry/node-outputs.ts';
 import { createSpendMeter } from '../../runtime/telemetry/spend-meter.ts';
@@ -42,6 +43,7 @@ import { type EarlyWorkers, startWorkersEarly } from '../../runtime/worker-pool/
 import { createWorkerSpawner, type IdleWorker } from '../../runtime/worker-pool/worker-process.ts';
 import { entryPaths } from '../entry-paths.ts';
 import { summaryText } from '../run-report.ts';
+import { systemClock } from '../system-clock.ts';
 import { bufferedHandlers } from './buffered-handlers.ts';
 import { defaultNodeName } from './default-name.ts';
 import { openNodeStore, tryInFolder } from './node-store.ts';
@@ -56,19 +58,15 @@ const ISOLATED_MS_MAX = 60_000;
 /** Up to this many nodes, a seed that is the only voter (and so holds no lease) skips the statistics thread and its startup time. */
 const UNTHREADED_NODES_MAX = 50;
 
-export interface ComposeInit {
+export type SwarmSize = Pick<Ticket, 'expectNodes' | 'witnesses' | 'isLedBySeed' | 'minNodes' | 'coordinatorTimeoutMs'>;
+
+export interface ComposeInit extends SwarmSize {
   /**
    * Waits longer for a coordinator. For a node that carries no load and shows the run to users, or that exits with the
    * seed's process anyway.
    */
   readonly waitsLongerForCoordinator?: boolean;
   readonly swarm: { readonly swarmId: string; readonly swarmKey: Uint8Array; readonly operatorKey: Uint8Array };
-  readonly expectNodes: number;
-  readonly witnesses: number;
-  /** See `Ticket`. */
-  readonly isLedBySeed?: boolean | undefined;
-  readonly minNodes?: number | undefined;
-  readonly coordinatorTimeoutMs?: number | undefined;
   /** Peer ID of the node that leads the first term. Default: this node. */
   readonly founder?: string | undefined;
   /** Multiaddrs of the nodes to dial first. Empty for the first seed. */
@@ -109,13 +107,8 @@ export interface ComposeInit {
   readonly host?: Required<Pick<NodeProcessInit, 'ownSeries' | 'scout'>>;
 }
 
-export interface ComposedNode {
+export interface ComposedNode extends Pick<Mesh, 'addresses' | 'ticketAddresses' | 'listenAddresses' | 'seedState'> {
   readonly node: NodeProcess;
-  readonly addresses: () => readonly string[];
-  readonly ticketAddresses: Mesh['ticketAddresses'];
-  readonly listenAddresses: Mesh['listenAddresses'];
-  /** Whether the mesh has any peer, and if not, why. */
-  readonly seedState: Mesh['seedState'];
   /** Resolves after the control socket is closed and the workers have exited. */
   readonly exited: Promise<NodeExit>;
 }
@@ -126,12 +119,7 @@ const BYTES_PER_MB = 1024 * 1024;
 /** Counts the starts with this folder, so that peers can distinguish a restarted node's hello from its old one. */
 function nextIncarnation(folder: string): number {
   const path = join(folder, 'incarnation');
-  let last = 0;
-  try {
-    last = Number(readFileSync(path, 'utf8')) || 0;
-  } catch {
-    // First start.
-  }
+  const last = Number(orNull(() => readFileSync(path, 'utf8'))) || 0;
   writeFileSync(path, String(last + 1), { flush: true });
   return last + 1;
 }
@@ -196,7 +184,6 @@ export async function composeNode(init: ComposeInit): Promise<Result<ComposedNod
     return fail(pidProblem);
   }
   const workerCount = init.role === 'load' ? (init.workers ?? 0) : 0;
-  const clock = createRuntimeClock(monotonicNowMs, wallNowMs);
   const workers = init.earlyWorkers ?? startWorkersEarly(workerSpawnerFor(dataFolder, init.cores), workerCount);
   // Imported here, so that the workers load their code in parallel.
   const { startNode } = await import('../../runtime/node-process.ts');
@@ -210,7 +197,7 @@ export async function composeNode(init: ComposeInit): Promise<Result<ComposedNod
     handlers,
   });
   if (!mesh.ok) {
-    await Promise.all([store.value.close(), workers.close(clock)]);
+    await Promise.all([store.value.close(), workers.close(systemClock)]);
     return mesh;
   }
   await mesh.value.addressesSettled();
@@ -236,7 +223,7 @@ export async function composeNode(init: ComposeInit): Promise<Result<ComposedNod
     swarmKey: swarm.swarmKey,
     config,
     restored: await store.value.restore(self.nodeId),
-    clock,
+    clock: systemClock,
     log,
     mesh: mesh.value,
     store: store.value,
@@ -260,9 +247,10 @@ export async function composeNode(init: ComposeInit): Promise<Result<ComposedNod
   });
   handlers.bind(node.handlers);
   // A voter of a large swarm allocates so much that it benefits from a larger young generation.
-  if (!config.voter || !isLargeSwarm(config)) limitYoungGeneration(clock, node.exited);
-  const control = await openControl(dataFolder, node);
-  const exited = node.exited.finally(() => Promise.all([control?.close(), workers.close(clock)]));
+  if (!config.voter || !isLargeSwarm(config)) limitYoungGeneration(systemClock, node.exited);
+  // The socket is optional. Without it, only local `status` cannot see the node.
+  const control = await serveControl(socketPathOf(dataFolder), (request) => node.control(request)).catch(() => null);
+  const exited = node.exited.finally(() => Promise.all([control?.close(), workers.close(systemClock)]));
   const { addresses, ticketAddresses, listenAddresses, seedState } = mesh.value;
   return ok({ node, addresses, ticketAddresses, listenAddresses, seedState, exited });
 }
@@ -270,14 +258,7 @@ export async function composeNode(init: ComposeInit): Promise<Result<ComposedNod
 /** Whether a voter processes the statistics on its main thread. */
 const isUnthreaded = ({ isLedBySeed, expectNodes }: ComposeInit): boolean => isLedBySeed === true && expectNodes <= UNTHREADED_NODES_MAX;
 
-function membershipConfigOf({
-  role,
-  isVoter,
-  isLedBySeed = false,
-  expectNodes,
-  witnesses,
-  minNodes,
-}: ComposeInit): Pick<NodeConfig, 'role' | 'voter' | 'isLedBySeed' | 'expectNodes' | 'expectWitnesses' | 'minNodes'> {
+function membershipConfigOf({ role, isVoter, isLedBySeed = false, expectNodes, witnesses, minNodes }: ComposeInit) {
   const voter = isLedBySeed ? role === 'witness' : role !== 'scout' && isVoter !== false;
   return { role, voter, isLedBySeed, expectNodes, expectWitnesses: witnesses, minNodes };
 }
@@ -298,12 +279,3 @@ function ownSeriesOf({ price, role }: ComposeInit): NodeProcessInit['ownSeries']
 
 /** Loaded lazily: the parser is a third of the program, and a node that is waiting for its run does not need it. */
 const readScenarioLazily: ReadScenario = async (source) => (await import('../plan/read-scenario.ts')).readScenario(source);
-
-/** The socket is optional. Without it, only local `status` cannot see the node. */
-async function openControl(dataFolder: string, node: NodeProcess): Promise<ControlServer | null> {
-  try {
-    return await serveControl(socketPathOf(dataFolder), (request) => node.control(request));
-  } catch {
-    return null;
-  }
-}

@@ -2,23 +2,17 @@
 // while the node connects to its seeds and when it leaves.
 
 import { founderOf, type Ticket } from '../../../bootstrap/ticket.ts';
-import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';
 import { environmentVariable, unsetVariable } from '../../adapters/environment.ts';
 import { err } from '../../adapters/terminal.ts';
 import { describeExit, fail, type Problem, type Result } from '../../base/errors.ts';
-import type { NodeExit } from '../../runtime/node-contract.ts';
-import { createRuntimeClock } from '../../runtime/runtime-clock.ts';
+import type { NodeExit, NodeProcess } from '../../runtime/node-contract.ts';
 import { readTicketArgument } from '../control/ticket-argument.ts';
 import { programVersion, SOURCES_SUFFIX } from '../program-version.ts';
-import type { ComposedNode, ComposeInit } from './compose-node.ts';
+import { systemClock } from '../system-clock.ts';
+import type { ComposedNode, ComposeInit, SwarmSize } from './compose-node.ts';
 
 /** Returns the node settings that a ticket determines. */
-export function settingsOf(
-  ticket: Ticket,
-): Pick<
-  ComposeInit,
-  'swarm' | 'expectNodes' | 'witnesses' | 'isLedBySeed' | 'minNodes' | 'coordinatorTimeoutMs' | 'founder' | 'seeds' | 'formMsMax'
-> {
+export function settingsOf(ticket: Ticket): SwarmSize & Pick<ComposeInit, 'swarm' | 'founder' | 'seeds' | 'formMsMax'> {
   const { swarmId, swarmKey, operatorKey, expectNodes, witnesses, isLedBySeed, minNodes, coordinatorTimeoutMs, joinWithinMs, seeds } =
     ticket;
   const size = { expectNodes, witnesses, isLedBySeed, minNodes, coordinatorTimeoutMs };
@@ -61,7 +55,6 @@ const POLL_MS = 500;
  * like a slow start.
  */
 export function watchJoining({ seedState }: ComposedNode, swarmId: string): { reportExit(nodeExit: NodeExit): void } {
-  const clock = createRuntimeClock(monotonicNowMs, wallNowMs);
   let lastMessage = '';
   let isJoined = false;
   let cancel = (): void => {};
@@ -71,7 +64,7 @@ export function watchJoining({ seedState }: ComposedNode, swarmId: string): { re
     if (isJoined) return err(`connected to swarm ${swarmId}`);
     if (problem !== null && problem.message !== lastMessage) err(`not connected yet: ${problem.message}  (${problem.hint ?? 'retrying'})`);
     lastMessage = problem?.message ?? lastMessage;
-    cancel = clock.after(POLL_MS, poll);
+    cancel = systemClock.after(POLL_MS, poll);
   };
   poll();
   return {
@@ -84,3 +77,46 @@ export function watchJoining({ seedState }: ComposedNode, swarmId: string): { re
     },
   };
 }
+
+/** A node stays up for longer than this after its run has ended. */
+const TROUBLES_POLL_MS = 250;
+
+/** Prints the node's own troubles, each once, until it exits. */
+export function printTroubles(node: Pick<NodeProcess, 'troubles' | 'exited'>): void {
+  const printed = new Set<string>();
+  let cancel = (): void => {};
+  const poll = (): void => {
+    for (const message of node.troubles()) {
+      if (!printed.has(message)) err(`warning: this node ${message}`);
+      printed.add(message);
+    }
+    cancel = systemClock.after(TROUBLES_POLL_MS, poll);
+  };
+  poll();
+  void node.exited.then(() => cancel());
+}
+
+/** Resolves to the first line of standard input, or to undefined if the input ends first. The input is left open and paused. */
+function firstInputLine(): Promise<string | undefined> {
+  const { stdin } = process;
+  return new Promise((resolve) => {
+    let text = '';
+    const finish = (line?: string): void => {
+      stdin.off('data', onData).off('end', finish).off('error', onError).pause();
+      resolve(line);
+    };
+    const onError = (): void => finish();
+    const onData = (chunk: Buffer): void => {
+      text += chunk.toString();
+      if (text.includes('\n')) finish(text.slice(0, text.indexOf('\n')));
+    };
+    stdin.on('data', onData).on('end', finish).on('error', onError);
+  });
+}
+
+/**
+ * Returns the ticket argument of `join` or `scout`. `run` starts its nodes before it has a ticket, and then writes it to
+ * their standard input, where other users cannot see it. With `--with-parent` and no other ticket, this waits for that line.
+ */
+export const ticketArgument = async (argument: string | undefined, withParent: boolean): Promise<string | undefined> =>
+  argument === undefined && withParent && environmentVariable('QUILT_TICKET') === undefined ? firstInputLine() : argument;

@@ -10,6 +10,7 @@ import { err } from '../../adapters/terminal.ts';
 import { isPluginName } from '../../api/plugin-names.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import type { ListenAddress } from '../../base/host-port.ts';
+import { addressText } from '../../base/host-port.ts';
 import { suggestion } from '../../base/suggest.ts';
 import { junit } from '../../results/present/outputs/junit.ts';
 import { markdown } from '../../results/present/outputs/markdown.ts';
@@ -21,7 +22,7 @@ import { startScrapeServer } from '../../results/present/outputs/scrape.ts';
 import { openSummaryFile } from '../../results/present/outputs/summary-file.ts';
 import type { Summary } from '../../results/schemas/summary-types.ts';
 import type { OutputsOptions } from '../../runtime/telemetry/node-outputs.ts';
-import { listenArgument } from '../finish.ts';
+import { listenArgument, repeated } from '../finish.ts';
 import { outFlagPaths, outputPathProblems } from '../output-paths.ts';
 import type { OutputProcess, OutputStart } from '../plugins/output-process.ts';
 import { RUN_OUTPUTS } from './run-outputs.ts';
@@ -60,7 +61,7 @@ const OUTPUT_DESCRIPTIONS = Object.entries(OUTPUTS)
 
 export const outputOptions = (): readonly Option[] => [
   new Option('-o, --out <name=argument>', `export metrics or results to an output: ${OUTPUT_DESCRIPTIONS}, or a plug-in; repeatable`)
-    .argParser((text: string, all: readonly string[]) => [...all, text])
+    .argParser(repeated)
     .default([], ''),
   new Option(
     '--metrics-listen <host:port>',
@@ -229,7 +230,7 @@ const nodeScopedOutputs = (out: readonly string[]): string[] =>
     return parsed.ok && parsed.value.type.scope === 'node';
   });
 
-const listenArgs = ({ host, port }: ListenAddress): string[] => ['--metrics-listen', `${host.includes(':') ? `[${host}]` : host}:${port}`];
+const listenArgs = (address: ListenAddress): string[] => ['--metrics-listen', addressText(address)];
 
 /** Returns the output arguments for nodes on separate machines. */
 export const outputArgs = ({ out, metricsListen }: OutputFlags): string[] => [

@@ -81,6 +81,15 @@ export async function findTarget(targetArgument: string | undefined, options?: F
   return ok(new FolderTarget(operatorFolderOf(folder), options));
 }
 
+/** Finds the target, and closes it after `use`. */
+export async function withTarget<T>(
+  targetArgument: string | undefined,
+  use: (target: ControlTarget) => Promise<Result<T>>,
+): Promise<Result<T>> {
+  const target = await findTarget(targetArgument);
+  return target.ok ? use(target.value).finally(() => target.value.close()) : target;
+}
+
 /** Sends a request and returns the response's value or the problem. */
 export async function queryNode<T>(target: ControlTarget, request: ControlRequest): Promise<Result<T>> {
   const response = await target.request(request);

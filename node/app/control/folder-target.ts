@@ -2,15 +2,13 @@
 
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';
 import { err } from '../../adapters/terminal.ts';
 import { fail, type Problem, type Result } from '../../base/errors.ts';
 import { type ControlRequest, type ControlResponse, sendControlRequest, socketPathOf } from '../../runtime/control.ts';
 import { RUN_FILES } from '../../runtime/run-folder.ts';
-import { createRuntimeClock } from '../../runtime/runtime-clock.ts';
-import { isAwaited } from './awaited-seed.ts';
+import { systemClock } from '../system-clock.ts';
 import { hedge } from './hedge.ts';
-import { type RememberedSwarm, updateMembers } from './member-file.ts';
+import { isAwaited, type RememberedSwarm, updateMembers } from './member-file.ts';
 import { readDetachedSwarm, reportLocationLines, resultsFolderOf } from './report-location.ts';
 import { attemptLines, type ClientRoute, openSwarmClient, type SwarmClient } from './swarm-client.ts';
 
@@ -63,7 +61,6 @@ function unreachableProblem(folder: string, swarm: RememberedSwarm, attempts: re
 export class FolderTarget {
   readonly folder: string;
   readonly #options: FolderTargetOptions;
-  readonly #clock = createRuntimeClock(monotonicNowMs, wallNowMs);
   #opening: Promise<Result<SwarmClient>> | null = null;
   #client: SwarmClient | null = null;
   #following: Promise<void> | null = null;
@@ -74,7 +71,7 @@ export class FolderTarget {
   }
 
   request(request: ControlRequest): Promise<Result<ControlResponse>> {
-    return hedge(this.#clock, requestLocally(this.folder, request), () => this.#requestRemotely(request));
+    return hedge(systemClock, requestLocally(this.folder, request), () => this.#requestRemotely(request));
   }
 
   describe(): string {

@@ -3,17 +3,16 @@
 
 import { mkdtempSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';
 import { fail, ok, type Result } from '../../base/errors.ts';
 import type { Summary } from '../../results/schemas/summary-types.ts';
 import { requestOverMesh } from '../../runtime/control.ts';
-import type { RuntimeClock } from '../../runtime/dependencies.ts';
 import { fetchReportFiles, fileRequester, relocateFacts } from '../../runtime/fetch-report.ts';
 import type { Member } from '../../runtime/members/member-directory.ts';
 import { RUN_FILES, removeResults, writeSummaryTo } from '../../runtime/run-folder.ts';
-import { createRuntimeClock, wait, within } from '../../runtime/runtime-clock.ts';
+import { wait, within } from '../../runtime/runtime-clock.ts';
 import { type RunReport, runFileList } from '../../runtime/statistics/collector.ts';
 import { summaryText } from '../run-report.ts';
+import { systemClock } from '../system-clock.ts';
 import { firstSuccess } from './hedge.ts';
 import { readSwarmSummary } from './report-location.ts';
 import type { SwarmClient } from './swarm-client.ts';
@@ -34,11 +33,11 @@ async function requestOffer(client: SwarmClient, voter: Member, runId: string | 
 }
 
 /** Replaces the folder's results only when enough for a full report has arrived. The summary is written last. */
-async function download(clock: RuntimeClock, offer: Offer, folder: string): Promise<Summary | null> {
+async function download(offer: Offer, folder: string): Promise<Summary | null> {
   const staging = mkdtempSync(join(folder, '.fetching-'));
   try {
     const request = offer.requestFile;
-    const hasWindows = await fetchReportFiles({ folder: staging, clock, request, hasWindows: false, hasArtifactStore: false });
+    const hasWindows = await fetchReportFiles({ folder: staging, clock: systemClock, request, hasWindows: false, hasArtifactStore: false });
     const names = readdirSync(staging);
     if (!names.includes(RUN_FILES.facts) || !(hasWindows || names.includes(RUN_FILES.fetchedAnalysis))) return null;
     const summary = { ...offer.summary, files: runFileList(folder) };
@@ -65,21 +64,20 @@ export interface FollowInit {
 
 /** Resolves to null if it is canceled, or if the swarm is gone before the report has arrived. */
 export async function followReport({ client, runId, resultsFolder, isCancelled }: FollowInit): Promise<Summary | null> {
-  const clock = createRuntimeClock(monotonicNowMs, wallNowMs);
   // At most one request per voter is pending, and a response that took longer than a poll is still used.
   const pending = new Map<string, Promise<Result<Offer>>>();
   const poll = async (voter: Member): Promise<Result<Offer>> => {
     const attempt = pending.get(voter.node) ?? requestOffer(client, voter, runId);
     pending.set(voter.node, attempt);
-    const offer = await within(clock, POLL_MS, attempt);
+    const offer = await within(systemClock, POLL_MS, attempt);
     if (offer !== null) pending.delete(voter.node);
     return offer ?? fail();
   };
   while (!(await isCancelled()) && (await client.request({ ask: 'members' })).ok) {
     const offer = await firstSuccess(client.voters().map(poll));
-    const summary = offer.ok ? await download(clock, offer.value, resultsFolder) : null;
+    const summary = offer.ok ? await download(offer.value, resultsFolder) : null;
     if (summary !== null) return summary;
-    await wait(clock, POLL_MS);
+    await wait(systemClock, POLL_MS);
   }
   return null;
 }

@@ -3,13 +3,15 @@
 
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { decodeTicket, type Ticket } from '../../../bootstrap/ticket.ts';
-import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';
+import { decodeTicket, founderOf, type Ticket } from '../../../bootstrap/ticket.ts';
+import { wallNowMs } from '../../adapters/clock.ts';
 import { fields, numberShape, oneOf } from '../../base/binary/shape-check.ts';
+import { orNull } from '../../base/results.ts';
+import { timingFor } from '../../core/config.ts';
 import { isMemberList, type MemberList } from '../../runtime/members/member-directory.ts';
 import type { NodeProcess } from '../../runtime/node-contract.ts';
 import { RUN_FILES, replaceFile } from '../../runtime/run-folder.ts';
-import { createRuntimeClock } from '../../runtime/runtime-clock.ts';
+import { systemClock } from '../system-clock.ts';
 
 interface MemberFile {
   readonly membersVersion: 1;
@@ -33,13 +35,11 @@ const IGNORE_EXPIRY_WALL_MS = 0;
 
 /** Returns null if the folder has no valid ticket and member list. */
 export function readRememberedSwarm(folder: string): RememberedSwarm | null {
-  try {
+  return orNull(() => {
     const ticket = decodeTicket(readFileSync(join(folder, RUN_FILES.ticket), 'utf8'), IGNORE_EXPIRY_WALL_MS);
     const file = JSON.parse(readFileSync(join(folder, RUN_FILES.members), 'utf8')) as MemberFile;
     return ticket.ok && isMemberFile(file) ? { ticket: ticket.value, seenWallMs: file.seenWallMs, list: file.list } : null;
-  } catch {
-    return null;
-  }
+  });
 }
 
 export function writeMembers(folder: string, list: MemberList): void {
@@ -60,7 +60,6 @@ export function updateMembers(folder: string, list: MemberList): void {
 
 /** Keeps the file current. Resolves once the node has exited and its last list is written. */
 export async function recordMembers(folder: string, node: Pick<NodeProcess, 'control' | 'exited'>): Promise<void> {
-  const clock = createRuntimeClock(monotonicNowMs, wallNowMs);
   let written = { text: '', atMs: 0 };
   let cancelTimer = (): void => {};
   let hasExited = false;
@@ -69,15 +68,26 @@ export async function recordMembers(folder: string, node: Pick<NodeProcess, 'con
     if (!response.ok) return;
     const list = response.value as MemberList;
     const text = JSON.stringify(list);
-    if (text !== written.text || clock.nowMs() >= written.atMs + REWRITE_MS) {
+    if (text !== written.text || systemClock.nowMs() >= written.atMs + REWRITE_MS) {
       writeMembers(folder, list);
-      written = { text, atMs: clock.nowMs() };
+      written = { text, atMs: systemClock.nowMs() };
     }
     const isStarting = list.phase === 'forming' || list.phase === 'claiming';
-    if (!hasExited) cancelTimer = clock.after(isStarting ? POLL_MS.starting : POLL_MS.running, () => void record());
+    if (!hasExited) cancelTimer = systemClock.after(isStarting ? POLL_MS.starting : POLL_MS.running, () => void record());
   };
   await Promise.all([record(), node.exited]);
   hasExited = true;
   cancelTimer();
   await record();
+}
+
+export const hasOtherVoters = ({ list, ticket }: RememberedSwarm): boolean =>
+  list.members.some(({ node, isVoter }) => isVoter && node !== founderOf(ticket));
+
+/** Whether the seed was killed as the only voter, so recently that its nodes still dial it. It may be unable to dial them. */
+export function isAwaited(swarm: RememberedSwarm): boolean {
+  const { list, ticket, seenWallMs } = swarm;
+  const patienceMs = list.phase === 'forming' ? ticket.joinWithinMs : timingFor(ticket).graceMs;
+  const wasKilled = list.hasCoordinator && list.phase !== 'sealed';
+  return wasKilled && !hasOtherVoters(swarm) && wallNowMs() < seenWallMs + REWRITE_MS + patienceMs;
 }

@@ -13,7 +13,7 @@ import { signCommand } from '../../core/codec/command-signing.ts';
 import type { Manifest, OperatorCommand, SignedCommand } from '../../core/messages.ts';
 import { maskedTargetsOf } from '../../plan/allowed-targets.ts';
 import { stripeCounts } from '../../plan/plan.ts';
-import type { NodeLossPolicy, Plan } from '../../plan/plan-types.ts';
+import type { Plan } from '../../plan/plan-types.ts';
 import type { ValidScenario } from '../../plan/scenario-types.ts';
 import { RUN_FILES } from '../../runtime/run-folder.ts';
 
@@ -39,18 +39,7 @@ export const saveOperatorKey = (folder: string, operator: Identity): Result<null
   saveIdentity(join(folder, RUN_FILES.operatorKey), operator);
 export const loadOperatorKey = (folder: string): Result<Identity> => loadIdentity(join(folder, RUN_FILES.operatorKey));
 
-export interface TicketInit {
-  readonly seeds: readonly string[];
-  readonly expectNodes: number;
-  readonly witnesses: number;
-  readonly joinWithinMs: number;
-  readonly validMs: number;
-  readonly program: string;
-  readonly isLedBySeed?: boolean;
-  readonly minNodes?: number;
-  readonly coordinatorTimeoutMs?: number;
-  readonly founder?: string;
-}
+export type TicketInit = Omit<Ticket, 'swarmId' | 'swarmKey' | 'operatorKey' | 'expiresWallMs'> & { readonly validMs: number };
 
 export function makeTicket(swarm: SwarmSecrets, { validMs, ...rest }: TicketInit): Result<string> {
   const { swarmId, swarmKey, operator } = swarm;
@@ -61,18 +50,14 @@ export function makeTicket(swarm: SwarmSecrets, { validMs, ...rest }: TicketInit
 
 export const makeRunId = (): string => `r${randomBytes(ID_BYTES).toString('hex')}`;
 
-export interface ManifestInit {
+type CopiedFields = Pick<Manifest, 'bundleHash' | 'enrolledHosts' | 'onNodeLoss' | 'onCoordinatorLoss' | 'wallMsMax' | 'costUsdMax'>;
+
+export interface ManifestInit extends CopiedFields {
   /** A launch creates the ID before the manifest, in order to tag its instances. */
   readonly runId?: string;
   readonly scenario: ValidScenario;
   readonly plan: Plan;
-  readonly bundleHash: string;
   readonly unresolvedTargets?: readonly number[] | undefined;
-  readonly enrolledHosts?: Manifest['enrolledHosts'];
-  readonly onNodeLoss: NodeLossPolicy;
-  readonly onCoordinatorLoss: 'terminate' | 'reelect';
-  readonly wallMsMax: number;
-  readonly costUsdMax?: number | undefined;
 }
 
 export function makeManifest({ runId, scenario, plan, costUsdMax, unresolvedTargets = [], ...rest }: ManifestInit): Manifest {

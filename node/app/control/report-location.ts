@@ -4,6 +4,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { founderOf } from '../../../bootstrap/ticket.ts';
+import { orNull } from '../../base/results.ts';
 import { sanitizeLine } from '../../base/sanitize-text.ts';
 import { shellJoin } from '../../base/shell-quote.ts';
 import type { Summary } from '../../results/schemas/summary-types.ts';
@@ -25,12 +26,10 @@ export const operatorFolderOf = (folder: string): string =>
 
 /** Returns the folder's summary if a coordinator wrote it. */
 export function readSwarmSummary(folder: string): Summary | null {
-  try {
+  return orNull(() => {
     const summary = JSON.parse(readFileSync(join(resultsFolderOf(folder), RUN_FILES.summary), 'utf8')) as Summary;
     return summary.run.madeAloneBy === undefined ? summary : null;
-  } catch {
-    return null;
-  }
+  });
 }
 
 /** Returns the folder's swarm if it can outlive its seed and its report is not in the folder. */

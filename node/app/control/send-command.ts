@@ -7,7 +7,7 @@ import { fail, type Problem, type Result } from '../../base/errors.ts';
 import { suggestion } from '../../base/suggest.ts';
 import type { OperatorCommand } from '../../core/messages.ts';
 import type { StatusView } from '../../runtime/control-handler.ts';
-import { type ControlTarget, findTarget, queryNode } from './control-client.ts';
+import { type ControlTarget, queryNode, withTarget } from './control-client.ts';
 import { encodeSignedCommand, loadOperatorKey, signOperatorCommand } from './operator.ts';
 
 export const keyOption = (): Option =>
@@ -49,18 +49,12 @@ const NO_KEY = fail({
 });
 
 /** Returns the swarm's status at the time when the command was accepted. */
-export async function sendOperatorCommandTo(
+export function sendOperatorCommandTo(
   targetArgument: string | undefined,
   keyPath: string | undefined,
   buildCommand: (status: StatusView) => Result<OperatorCommand>,
 ): Promise<Result<StatusView>> {
-  const target = await findTarget(targetArgument);
-  if (!target.ok) return target;
-  try {
-    return await sendOperatorCommand(target.value, keyPath, buildCommand);
-  } finally {
-    await target.value.close();
-  }
+  return withTarget(targetArgument, (target) => sendOperatorCommand(target, keyPath, buildCommand));
 }
 
 /** Describes a node that has lost contact with the coordinator (StatusView.silentMs). */

@@ -2,7 +2,6 @@
 // members at once, keeps using the first that has a coordinator, and learns the current members from it.
 
 import type { Ticket } from '../../../bootstrap/ticket.ts';
-import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';
 import { environmentVariable } from '../../adapters/environment.ts';
 import { makeIdentity } from '../../adapters/identity.ts';
 import type { Mesh, MeshInit } from '../../adapters/mesh/types.ts';
@@ -15,7 +14,8 @@ import type { NodeId } from '../../core/messages.ts';
 import { type ControlRequest, type ControlResponse, requestOverMesh } from '../../runtime/control.ts';
 import type { RuntimeClock } from '../../runtime/dependencies.ts';
 import { isMemberList, type Member, type MemberList } from '../../runtime/members/member-directory.ts';
-import { createRuntimeClock, within } from '../../runtime/runtime-clock.ts';
+import { within } from '../../runtime/runtime-clock.ts';
+import { systemClock } from '../system-clock.ts';
 import { firstSuccess, hedge } from './hedge.ts';
 
 export type Contact = Pick<Member, 'node' | 'name' | 'addresses'>;
@@ -209,6 +209,5 @@ export async function openSwarmClient(
     handlers: { gossip: ignore, message: ignore, peerUp: ignore, peerDown: ignore, request },
   });
   if (!mesh.ok) return mesh;
-  const clock = createRuntimeClock(monotonicNowMs, wallNowMs);
-  return ok(new SwarmClient({ clock, mesh: mesh.value, contacts: mergeContacts(members, contactsOf(ticket)), onMembers }));
+  return ok(new SwarmClient({ clock: systemClock, mesh: mesh.value, contacts: mergeContacts(members, contactsOf(ticket)), onMembers }));
 }

@@ -27,7 +27,7 @@ export interface ProbeResult {
 }
 
 export interface DoctorCheck extends Omit<ExternalProgram, 'commands'> {
-  isRequired: boolean;
+  isRequired?: boolean;
   /** The impact on the user if the component is missing. */
   cost: string;
   /** A conda-forge package with a program of the same name, for one that Debian lacks. */
@@ -39,7 +39,7 @@ export interface DoctorCheck extends Omit<ExternalProgram, 'commands'> {
   probe: () => ProbeResult | Promise<ProbeResult>;
 }
 
-export type DoctorFinding = ProbeResult & Omit<DoctorCheck, 'probe' | 'isForTests'>;
+export type DoctorFinding = ProbeResult & Omit<DoctorCheck, 'probe' | 'isForTests'> & { isRequired: boolean };
 
 const TESTED_NODE_MAJOR = 24;
 /** Below this, a worker hits EMFILE before its core saturates at a few thousand connections. */
@@ -51,8 +51,6 @@ const GIB_BYTES = 1024 ** 3;
 const RELEASE_WALL_MS = Date.UTC(2026, 0, 1);
 /** Debian keeps nft and servers off the PATH of ordinary users. Scouts and tests find them nevertheless. */
 const ADMIN_PATH = '/usr/local/sbin:/usr/sbin:/sbin';
-
-export { findExecutable };
 
 export const chromiumProgram = (): string => CHROMIUM.commands.find((command) => findExecutable(command) !== undefined) ?? 'chromium';
 
@@ -136,7 +134,7 @@ function probeRunFolder(): ProbeResult {
     }
     return { isOk: true, detail: 'the current folder is writable' };
   } catch (error) {
-    return { isOk: false, detail: error instanceof Error ? error.message : String(error) };
+    return { isOk: false, detail: (error as Error).message };
   }
 }
 
@@ -146,6 +144,20 @@ function probeClock(): ProbeResult {
 }
 
 const packagesOf = ({ commands: _, ...packages }: ExternalProgram): Omit<ExternalProgram, 'commands'> => packages;
+
+interface TestProgram extends Pick<DoctorCheck, 'name' | 'cost'> {
+  /** Defaults to the name. */
+  readonly debianPackage?: string;
+  readonly versionFlag?: string;
+  /** If set, the check looks for this file instead of running the program. */
+  readonly file?: string;
+}
+
+/** Returns the check of a program that only the tests need. */
+function testProgram({ name, cost, debianPackage = name, versionFlag = '--version', file }: TestProgram): DoctorCheck {
+  const probe = (): ProbeResult => (file === undefined ? probeProgram(name, versionFlag) : probeFile(file));
+  return { name, isForTests: true, cost, debianPackage, probe };
+}
 
 export const doctorChecks: readonly DoctorCheck[] = [
   { name: 'runtime', isRequired: true, cost: 'nothing runs', remedy: 'npm ci installs the pinned Node', probe: probeRuntime },
@@ -166,21 +178,18 @@ export const doctorChecks: readonly DoctorCheck[] = [
   },
   {
     name: 'clock',
-    isRequired: false,
     cost: 'tickets look expired or not yet valid',
     remedy: 'set the clock and run an NTP client',
     probe: probeClock,
   },
   {
     name: 'open files',
-    isRequired: false,
     cost: 'a worker runs out of connections before it saturates its core',
     remedy: `ulimit -n ${OPEN_FILES_MIN * 16}`,
     probe: probeOpenFiles,
   },
   {
     name: 'machine',
-    isRequired: false,
     cost: 'the generator is short of CPU or memory, which taints its results',
     remedy: 'use at least two cores and 512 MiB of free memory',
     probe: probeMachine,
@@ -188,40 +197,34 @@ export const doctorChecks: readonly DoctorCheck[] = [
   ...fastPathChecks,
   {
     name: 'setpriv',
-    isRequired: false,
     cost: 'after a node is killed with kill -9, its child processes run until they notice the closed pipe',
     debianPackage: 'util-linux',
     probe: probeParentDeathSignal,
   },
   {
     ...packagesOf(SIPP),
-    isRequired: false,
     cost: 'scenarios that supervise SIPp do not run, and their tests are skipped',
     probe: () => probeProgram('sipp', '-v'),
   },
   {
     ...packagesOf(FFMPEG),
-    isRequired: false,
     cost: 'received pictures are not checked, media files are not converted, and the tests of real streams are skipped',
     probe: () => probeProgram('ffmpeg', '-version'),
   },
   {
     name: 'kamailio',
-    isRequired: false,
     cost: 'the tests against a real SIP registrar and proxy are skipped',
     debianPackage: 'kamailio',
     probe: () => probeProgram('kamailio', '-v'),
   },
   {
     name: 'nft',
-    isRequired: false,
     cost: 'a scout cannot inject network faults on this host, and the tests with kernel packet loss are skipped',
     debianPackage: 'nftables',
     probe: () => probeProgram('nft', '--version'),
   },
   {
     name: 'tshark',
-    isRequired: false,
     cost: 'the tests that verify calls with an independent decoder are skipped',
     debianPackage: 'tshark',
     macInstallation: 'brew install wireshark',
@@ -229,7 +232,6 @@ export const doctorChecks: readonly DoctorCheck[] = [
   },
   {
     name: 'python3',
-    isRequired: false,
     cost: 'the example endpoint in Python does not run, and its test is skipped',
     debianPackage: 'python3',
     macInstallation: 'brew install python',
@@ -237,29 +239,20 @@ export const doctorChecks: readonly DoctorCheck[] = [
   },
   {
     ...packagesOf(CHROMEDRIVER),
-    isRequired: false,
     cost: 'Selenium scripts do not run, and their tests are skipped',
     probe: probeChromeDriver,
   },
-  {
+  testProgram({
     name: 'python3-selenium',
-    isRequired: false,
-    isForTests: true,
+    file: '/usr/lib/python3/dist-packages/selenium',
     cost: 'the test of a Selenium script in Python is skipped',
-    debianPackage: 'python3-selenium',
-    probe: () => probeFile('/usr/lib/python3/dist-packages/selenium'),
-  },
-  {
+  }),
+  testProgram({
     name: 'chromium-headless-shell',
-    isRequired: false,
-    isForTests: true,
     cost: 'the console page tests use the slower chromium, or are skipped if that is missing too',
-    debianPackage: 'chromium-headless-shell',
-    probe: () => probeProgram('chromium-headless-shell', '--version'),
-  },
+  }),
   {
     name: 'k6',
-    isRequired: false,
     isForTests: true,
     cost: 'the tests that run k6 scripts are skipped',
     condaPackage: 'k6',
@@ -268,7 +261,6 @@ export const doctorChecks: readonly DoctorCheck[] = [
   },
   {
     name: 'kubernetes',
-    isRequired: false,
     isForTests: true,
     cost: 'the long tests against a Kubernetes control plane are skipped',
     // --install leaves it out, because it is several hundred megabytes large.
@@ -276,140 +268,48 @@ export const doctorChecks: readonly DoctorCheck[] = [
     probe: () =>
       findExecutable('etcd') === undefined ? { isOk: false, detail: 'no etcd in PATH' } : probeProgram('kube-apiserver', '--version'),
   },
-  {
-    name: 'prometheus',
-    isRequired: false,
-    isForTests: true,
-    cost: 'the test of --metrics-listen and --out prometheus-rw against a real Prometheus is skipped',
-    debianPackage: 'prometheus',
-    probe: () => probeProgram('prometheus', '--version'),
-  },
-  {
-    name: 'curl',
-    isRequired: false,
-    isForTests: true,
-    cost: 'the tests of launches, and of the examples that use curl, are skipped',
-    debianPackage: 'curl',
-    probe: () => probeProgram('curl', '--version'),
-  },
-  {
-    name: 'git',
-    isRequired: false,
-    isForTests: true,
-    cost: 'the tests that bundle a revision of a repository are skipped',
-    debianPackage: 'git',
-    probe: () => probeProgram('git', '--version'),
-  },
-  {
-    name: 'openssl',
-    isRequired: false,
-    isForTests: true,
-    cost: 'the test of client certificates is skipped',
-    debianPackage: 'openssl',
-    probe: () => probeProgram('openssl', 'version'),
-  },
-  {
-    name: 'nginx',
-    isRequired: false,
-    isForTests: true,
-    cost: 'the tests of viewers against a real web server are skipped',
-    debianPackage: 'nginx',
-    probe: () => probeProgram('nginx', '-v'),
-  },
-  {
-    name: 'janus',
-    isRequired: false,
-    isForTests: true,
-    cost: 'the tests of WebRTC against a real media server are skipped',
-    debianPackage: 'janus',
-    probe: () => probeProgram('janus', '--version'),
-  },
-  {
-    name: 'turnserver',
-    isRequired: false,
-    isForTests: true,
-    cost: 'the tests of WebRTC through a real TURN server are skipped',
-    debianPackage: 'coturn',
-    probe: () => probeProgram('turnserver', '--version'),
-  },
-  {
-    name: 'baresip',
-    isRequired: false,
-    isForTests: true,
-    cost: 'the tests against softphones are skipped',
-    debianPackage: 'baresip-core',
-    probe: () => probeProgram('baresip', '-h'),
-  },
-  {
+  testProgram({ name: 'prometheus', cost: 'the test of --metrics-listen and --out prometheus-rw against a real Prometheus is skipped' }),
+  testProgram({ name: 'curl', cost: 'the tests of launches, and of the examples that use curl, are skipped' }),
+  testProgram({ name: 'git', cost: 'the tests that bundle a revision of a repository are skipped' }),
+  testProgram({ name: 'openssl', versionFlag: 'version', cost: 'the test of client certificates is skipped' }),
+  testProgram({ name: 'nginx', versionFlag: '-v', cost: 'the tests of viewers against a real web server are skipped' }),
+  testProgram({ name: 'janus', cost: 'the tests of WebRTC against a real media server are skipped' }),
+  testProgram({ name: 'turnserver', debianPackage: 'coturn', cost: 'the tests of WebRTC through a real TURN server are skipped' }),
+  testProgram({ name: 'baresip', debianPackage: 'baresip-core', versionFlag: '-h', cost: 'the tests against softphones are skipped' }),
+  testProgram({
     name: 'linphone',
-    isRequired: false,
-    isForTests: true,
-    cost: 'the tests against softphones are skipped',
     debianPackage: 'linphone-cli',
-    probe: () => probeFile('/usr/bin/linphone-daemon'),
-  },
-  {
+    file: '/usr/bin/linphone-daemon',
+    cost: 'the tests against softphones are skipped',
+  }),
+  testProgram({
     name: 'sshd',
-    isRequired: false,
-    isForTests: true,
-    cost: 'the tests of launches over ssh are skipped',
     debianPackage: 'openssh-server openssh-client',
-    probe: () => probeFile('/usr/sbin/sshd'),
-  },
-  {
-    name: 'debootstrap',
-    isRequired: false,
-    isForTests: true,
-    cost: 'the tests that boot machines are skipped',
-    debianPackage: 'debootstrap',
-    probe: () => probeProgram('debootstrap', '--version'),
-  },
-  {
+    file: '/usr/sbin/sshd',
+    cost: 'the tests of launches over ssh are skipped',
+  }),
+  testProgram({ name: 'debootstrap', cost: 'the tests that boot machines are skipped' }),
+  testProgram({
     name: 'systemd-nspawn',
-    isRequired: false,
-    isForTests: true,
-    cost: 'the tests that boot machines are skipped',
     debianPackage: 'systemd-container',
-    probe: () => probeFile('/usr/bin/systemd-nspawn'),
-  },
-  {
-    name: 'ip',
-    isRequired: false,
-    isForTests: true,
-    cost: 'the test of a swarm over several networks is skipped',
-    debianPackage: 'iproute2',
-    probe: () => probeProgram('ip', '-V'),
-  },
-  {
-    name: 'tc',
-    isRequired: false,
-    isForTests: true,
-    cost: 'the tests of network delay faults are skipped',
-    debianPackage: 'iproute2',
-    probe: () => probeProgram('tc', '-V'),
-  },
-  {
+    file: '/usr/bin/systemd-nspawn',
+    cost: 'the tests that boot machines are skipped',
+  }),
+  testProgram({ name: 'ip', debianPackage: 'iproute2', versionFlag: '-V', cost: 'the test of a swarm over several networks is skipped' }),
+  testProgram({ name: 'tc', debianPackage: 'iproute2', versionFlag: '-V', cost: 'the tests of network delay faults are skipped' }),
+  testProgram({
     name: 'mkfs.ext4',
-    isRequired: false,
-    isForTests: true,
-    cost: 'the tests that apply every fault type are skipped',
     debianPackage: 'e2fsprogs',
-    probe: () => probeProgram('mkfs.ext4', '-V'),
-  },
-  {
-    name: 'faketime',
-    isRequired: false,
-    isForTests: true,
-    cost: 'the test of a stepped clock is skipped',
-    debianPackage: 'faketime',
-    probe: () => probeProgram('faketime', '--version'),
-  },
+    versionFlag: '-V',
+    cost: 'the tests that apply every fault type are skipped',
+  }),
+  testProgram({ name: 'faketime', cost: 'the test of a stepped clock is skipped' }),
 ];
 
 /** Probes every component, in table order. */
-export async function runDoctorChecks(forTests = false): Promise<DoctorFinding[]> {
+export async function runDoctorChecks(includesTests = false): Promise<DoctorFinding[]> {
   const findings: DoctorFinding[] = [];
-  for (const { probe, isForTests = false, ...check } of doctorChecks)
-    if (forTests || !isForTests) findings.push({ ...check, ...(await probe()) });
+  for (const { name, isRequired = false, probe, isForTests = false, ...check } of doctorChecks)
+    if (includesTests || !isForTests) findings.push({ name, isRequired, ...check, ...(await probe()) });
   return findings;
 }

@@ -3,13 +3,16 @@
 // generated from the table of API calls.
 
 import type { CloudFinding, CloudType } from '../../../bootstrap/cloud.ts';
+import { failedFinding } from '../../../bootstrap/cloud.ts';
 import { loadCloudType } from '../../../bootstrap/cloud-registry.ts';
+import { regionText } from '../../../bootstrap/host-list.ts';
 import { parseCloudRegion } from '../../../bootstrap/launch-request.ts';
 import { isPodRequest } from '../../../bootstrap/pod-request.ts';
 import { bundledPriceTables } from '../../../bootstrap/prices/table.ts';
 import { environmentVariable } from '../../adapters/environment.ts';
 import { err, print } from '../../adapters/terminal.ts';
-import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
+import { fail, ok, type Result } from '../../base/errors.ts';
+import { allResults } from '../../base/results.ts';
 import { openClouds } from '../launch/clouds.ts';
 import { portsFinding } from '../launch/ports.ts';
 
@@ -21,37 +24,23 @@ export interface CloudReport {
 
 /** Fails with QUILT_CLOUD_UNKNOWN or QUILT_DOCTOR_PLACE. Missing credentials are reported as a finding. */
 export async function checkClouds(specs: readonly string[]): Promise<Result<readonly CloudReport[]>> {
-  const reports: CloudReport[] = [];
-  const problems: Problem[] = [];
-  for (const spec of specs) {
-    const { cloud, region: specifiedRegion } = parseCloudRegion(spec) ?? {};
-    if (cloud === undefined) {
-      problems.push({
-        code: 'QUILT_DOCTOR_PLACE',
-        message: `invalid --cloud ${spec}`,
-        hint: 'use NAME or NAME:REGION, for example aws:us-east-1',
-      });
-      continue;
-    }
-    const type = await loadCloudType(cloud);
-    if (!type.ok) problems.push(...type.problems);
-    else
-      reports.push(
-        await checkCloud(
-          cloud,
-          specifiedRegion ??
-            defaultRegion(type.value) ??
-            type.value.defaultRegion ??
-            bundledPriceTables().get(cloud)?.regions[0]?.region ??
-            'default',
-        ),
-      );
-  }
-  return problems.length > 0 ? fail(...problems) : ok(reports);
+  const reports: Result<CloudReport>[] = [];
+  for (const spec of specs) reports.push(await checkSpec(spec));
+  return allResults(reports);
 }
 
-const defaultRegion = ({ regionVariables = [] }: CloudType): string | undefined =>
-  regionVariables.map((name) => environmentVariable(name)?.trim()).find((region) => region !== undefined);
+async function checkSpec(spec: string): Promise<Result<CloudReport>> {
+  const { cloud, region } = parseCloudRegion(spec) ?? {};
+  const hint = 'use NAME or NAME:REGION, for example aws:us-east-1';
+  if (cloud === undefined) return fail({ code: 'QUILT_DOCTOR_PLACE', message: `invalid --cloud ${spec}`, hint });
+  const type = await loadCloudType(cloud);
+  return type.ok ? ok(await checkCloud(cloud, region ?? defaultRegionOf(type.value))) : type;
+}
+
+function defaultRegionOf({ name: cloud, regionVariables = [], defaultRegion }: CloudType): string {
+  const configured = regionVariables.map((name) => environmentVariable(name)?.trim()).find((region) => region !== undefined);
+  return configured ?? defaultRegion ?? bundledPriceTables().get(cloud)?.regions[0]?.region ?? 'default';
+}
 
 async function checkCloud(cloud: string, region: string): Promise<CloudReport> {
   const opened = await openClouds([cloud], { places: [{ cloud, region }] });
@@ -60,12 +49,9 @@ async function checkCloud(cloud: string, region: string): Promise<CloudReport> {
     // Local instances run on this computer and pods are reached through the API server, so no ports need to be open.
     return { cloud, region, findings: cloud === 'local' || isPodRequest({ cloud }) ? findings : [...findings, await portsFinding()] };
   }
-  const findings = opened.problems.map(({ code, message, hint = '' }) => ({
-    name: code === 'QUILT_PROXY_ADDRESS' ? 'proxy' : 'credentials',
-    isOk: false,
-    detail: message,
-    remedy: hint,
-  }));
+  const findings = opened.problems.map((problem) =>
+    failedFinding(problem.code === 'QUILT_PROXY_ADDRESS' ? 'proxy' : 'credentials', problem),
+  );
   return { cloud, region, findings };
 }
 
@@ -83,7 +69,7 @@ export async function minimumPermissionsText(specs: readonly string[]): Promise<
 export function printCloudReports(reports: readonly CloudReport[]): void {
   for (const { cloud, region, findings } of reports) {
     const width = Math.max(...findings.map(({ name }) => name.length)) + 2;
-    print(`${cloud} in ${region}`);
+    print(`${cloud} in ${regionText(region)}`);
     for (const { isOk, name, detail, remedy } of findings) {
       print(`${(isOk ? 'ok' : 'BROKEN').padEnd(8)}${name.padEnd(width)}${detail}`);
       if (!isOk && remedy !== undefined && remedy !== '')

@@ -85,7 +85,6 @@ export const fastPathChecks = FAST_PATH_NAMES.map((name) => {
   const { path, fast, fallback } = ROWS[name];
   return {
     name,
-    isRequired: false,
     cost: fallback,
     remedy: isFastPathDisabled(name)
       ? `unset ${DISABLE_VARIABLE}`

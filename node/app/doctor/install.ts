@@ -4,7 +4,8 @@ import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { childEnvironment } from '../../adapters/environment.ts';
 import { err } from '../../adapters/terminal.ts';
-import { type DoctorCheck, findExecutable } from './checks.ts';
+import { findExecutable } from '../../base/programs/find-executable.ts';
+import type { DoctorCheck } from './checks.ts';
 
 export interface Packages extends Pick<DoctorCheck, 'debianPackage' | 'condaPackage'> {
   /** The programs of the conda-forge package. The default is the package's name. */

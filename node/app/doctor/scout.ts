@@ -1,18 +1,72 @@
-// `doctor --scout`: checks which metrics and faults a scout would support on this host, as this user. It runs the
-// meters briefly and checks each fault type's prerequisites with its example. Nothing is changed.
+// `doctor --scout`: checks which metrics and faults a scout would support on this host, as this user. It runs the meters
+// briefly, checks each fault type's prerequisites with its example, and asks the container runtime and the Kubernetes API
+// what each selector matches and whether the user may delete or evict pods. Nothing is changed.
 
-import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';
 import { out, print } from '../../adapters/terminal.ts';
+import { messageOf } from '../../base/errors.ts';
 import type { FaultRegistry } from '../../faults/fault.ts';
+import { type ContainerAccess, openCluster } from '../../faults/scout/containers/kubernetes-api.ts';
+import { findWorkloads, namesText, selectsWorkloads } from '../../faults/scout/containers/workloads.ts';
 import { openHostMeters } from '../../faults/scout/meters/meters.ts';
-import type { ScoutFile } from '../../faults/scout/scout-file.ts';
-import { createRuntimeClock, wait } from '../../runtime/runtime-clock.ts';
+import type { NamedProcess, ScoutFile } from '../../faults/scout/scout-file.ts';
+import { wait } from '../../runtime/runtime-clock.ts';
+import { plural } from '../../stats/units.ts';
 import { localContainerAccess } from '../container-access.ts';
 import { inspectHost, openCommandLabels } from '../faults/host-faults.ts';
 import { readScoutHost, scoutHostLines } from '../faults/scout-host.ts';
 import { finish, finishWithProblems } from '../finish.ts';
 import { loadScoutFaultTypes } from '../plugins/scout-plugins.ts';
-import { checkWorkloads } from './workloads.ts';
+import { systemClock } from '../system-clock.ts';
+
+export interface WorkloadFinding {
+  readonly name: string;
+  readonly found: string;
+  readonly lacks: string | null;
+}
+
+const PERMISSIONS = [
+  { fault: 'delete-pod', verb: 'delete', resource: 'pods' },
+  { fault: 'evict-pod', verb: 'create', resource: 'pods/eviction' },
+];
+
+async function describeMatches(name: string, definition: NamedProcess, file: ScoutFile, access: ContainerAccess): Promise<string> {
+  const { socket, all } = await findWorkloads(definition, file, access);
+  const matchesText = (noun: string): string => `${plural(all.length, noun)}${all.length === 0 ? '' : ` (${namesText(all)})`}`;
+  if (socket !== null) return `${matchesText('container')} at ${socket}`;
+  const cluster = await openCluster(access, file.kubernetes?.context);
+  const namespace = definition.pod?.namespace ?? cluster.namespace;
+  const allows = (list: 'all' | readonly string[], item: string): boolean => list === 'all' || list.includes(item);
+  for (const { fault, verb, resource } of PERMISSIONS) {
+    if (!allows(file.allow.faults, fault) || !allows(file.allow.processes, name)) continue;
+    const [, subresource] = resource.split('/');
+    const review = await cluster.request<{ status: { allowed: boolean } }>(
+      'POST',
+      '/apis/authorization.k8s.io/v1/selfsubjectaccessreviews',
+      {
+        spec: { resourceAttributes: { namespace, verb, resource: 'pods', subresource } },
+      },
+    );
+    if (!review.ok) throw new Error(review.status.message);
+    if (!review.value.status.allowed)
+      throw new Error(
+        `${fault} needs the permission to ${verb} ${resource} in the namespace ${namespace}: grant the Role in docs/faults/containers.md`,
+      );
+  }
+  return `${matchesText('pod')} in the namespace ${namespace} at ${cluster.server}`;
+}
+
+export function checkWorkloads(file: ScoutFile, access = localContainerAccess()): Promise<WorkloadFinding[]> {
+  return Promise.all(
+    Object.entries(file.processes)
+      .filter(([, definition]) => selectsWorkloads(definition))
+      .map(([name, definition]) =>
+        describeMatches(name, definition, file, access).then(
+          (found) => ({ name, found, lacks: null }),
+          (error) => ({ name, found: '', lacks: messageOf(error) }),
+        ),
+      ),
+  );
+}
 
 interface FaultFinding {
   readonly type: string;
@@ -46,7 +100,7 @@ async function checkMeters(file: ScoutFile) {
     reportError: (message) => errors.push(message),
   });
   hostMeters.take(MEASURE_MS);
-  await Promise.all([hostMeters.settled(), wait(createRuntimeClock(monotonicNowMs, wallNowMs), MEASURE_MS)]);
+  await Promise.all([hostMeters.settled(), wait(systemClock, MEASURE_MS)]);
   const series = hostMeters.take(MEASURE_MS);
   await hostMeters.settled();
   await hostMeters.close();
@@ -63,7 +117,7 @@ async function checkFaults(types: FaultRegistry, allowed: ScoutFile['allow']['fa
   for (const each of types.values()) {
     if (each.actor !== 'scout') continue;
     const { type, summary, options, example } = each;
-    const lacks = process.platform === 'linux' ? await each.missingPrerequisite(host, options.parse(example)) : 'needs Linux';
+    const lacks = process.platform === 'linux' ? ((await each.missingPrerequisite?.(host, options.parse(example))) ?? null) : 'needs Linux';
     findings.push({ type, summary, isAllowed: allowed === null ? null : allowed === 'all' || allowed.includes(type), lacks });
   }
   return findings;

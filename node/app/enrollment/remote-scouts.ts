@@ -2,19 +2,20 @@
 // a missing host costs nothing, and invited once the seed has a ticket. The invitation is repeated throughout the run,
 // which reconnects a host that has rebooted or lost its network.
 
-import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';
 import { err } from '../../adapters/terminal.ts';
 import { type ExitName, fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import type { ListenAddress } from '../../base/host-port.ts';
 import { isLoopbackAddress } from '../../base/multiaddr.ts';
+import { problemsIn } from '../../base/results.ts';
 import type { EnrolledHosts } from '../../core/messages.ts';
 import type { ValidScenario } from '../../plan/scenario-types.ts';
 import type { RuntimeClock } from '../../runtime/dependencies.ts';
-import { createRuntimeClock, wait } from '../../runtime/runtime-clock.ts';
+import { wait } from '../../runtime/runtime-clock.ts';
 import { isHostMetric } from '../../stats/metrics/host-metrics.ts';
 import { missingHostProblems } from '../faults/local-scouts.ts';
 import type { HostLabels } from '../faults/scout-host.ts';
 import type { Seed } from '../run/compose-seed.ts';
+import { systemClock } from '../system-clock.ts';
 import type { HostClient, HostClients } from './host-client.ts';
 import { type EnrolledHost, enrollmentFolder, type HostsFlag, selectHosts } from './host-list.ts';
 
@@ -57,7 +58,6 @@ export function needsScouts({ faultSchedule, thresholds }: Pick<ValidScenario, '
   return scoutsExpected > 0 || faults.some(({ actor }) => actor === 'scout') || conditions.some(({ metric }) => isHostMetric(metric));
 }
 
-const problemsOf = (results: readonly Result<unknown>[]): Problem[] => results.flatMap((result) => (result.ok ? [] : result.problems));
 const isUnreachable = ({ code }: Problem): boolean => code === 'QUILT_HOST_UNREACHABLE';
 
 /** Returns the enrolled hosts that a run uses. */
@@ -79,7 +79,7 @@ export async function openRemoteScoutsBesideTicket(
 }
 
 export async function openRemoteScouts(hosts: readonly EnrolledHost[], init: RemoteScoutsInit): Promise<Result<RemoteScouts>> {
-  const { lacking, clock = createRuntimeClock(monotonicNowMs, wallNowMs), folder = enrollmentFolder(), log = err } = init;
+  const { lacking, clock = systemClock, folder = enrollmentFolder(), log = err } = init;
   if (hosts.length === 0) return ok(NO_REMOTE_SCOUTS);
   const opened = await (await import('./host-client.ts')).openHostClients(folder, hosts);
   if (!opened.ok) return opened;
@@ -88,7 +88,7 @@ export async function openRemoteScouts(hosts: readonly EnrolledHost[], init: Rem
   const joinMsMax = Math.max(WAIT_MS_MAX, init.setupMsMax ?? 0);
   for (let round = 0; ; round++) {
     const statuses = await Promise.all(clients.map((client) => client.status()));
-    const absences = problemsOf(statuses);
+    const absences = problemsIn(statuses);
     const labels = statuses.flatMap((status) => (status.ok ? [status.value] : []));
     const lacks = [...duplicateNames(labels), ...(init.isOpen === true && absences.length === 0 ? [] : lacking(labels))];
     if (lacks.length === 0 && (init.hosts === undefined || absences.length === 0)) {
@@ -157,7 +157,7 @@ function remoteScoutsOf(
       for (const client of clients) void keepInviting(client, seed, tunnel);
       const untilMs = clock.nowMs() + joinMsMax;
       for (; ; await wait(clock, POLL_MS)) {
-        const problems = problemsOf([...responses.values()]);
+        const problems = problemsIn([...responses.values()]);
         if (problems.length > 0) return fail(...problems);
         const joined = new Set(seed.node.status().nodes.map(({ node }) => node));
         const missing = clients.filter((client) => {

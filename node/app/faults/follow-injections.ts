@@ -2,13 +2,14 @@
 // poll is retried, because the fault may have taken down the coordinator. Every wait has a timeout.
 
 import { Option } from 'commander';
-import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';
+import { monotonicNowMs } from '../../adapters/clock.ts';
 import { print } from '../../adapters/terminal.ts';
 import type { Injection } from '../../core/fault-injection.ts';
 import { healingWaitText } from '../../faults/scheduler/injection-events.ts';
 import type { StatusView } from '../../runtime/control-handler.ts';
-import { createRuntimeClock, wait } from '../../runtime/runtime-clock.ts';
+import { wait } from '../../runtime/runtime-clock.ts';
 import { type ControlTarget, queryNode } from '../control/control-client.ts';
+import { systemClock } from '../system-clock.ts';
 import { hostResultLines } from './injection-view.ts';
 
 const POLL_MS = 250;
@@ -34,7 +35,6 @@ export async function followInjections(
   options: FollowOptions,
 ): Promise<{ injections: Injection[]; unknownReason: string | null }> {
   const { ids, isFinished, extraWaitMs, isHealing = false } = options;
-  const clock = createRuntimeClock(monotonicNowMs, wallNowMs);
   const printed = new Set<string>();
   const printChanges = ({ id, name, hosts, forMs }: Injection): void => {
     for (const host of hosts.filter(({ state }) => state !== 'cued')) {
@@ -58,7 +58,7 @@ export async function followInjections(
       if (injections.length === ids.length && injections.every(isFinished)) return { injections, unknownReason: null };
       if (status.value.phase === 'sealed') return { injections, unknownReason: 'the run ended before all hosts had responded' };
     } else if (monotonicNowMs() - respondedMs > UNRESPONSIVE_MS_MAX) return { injections, unknownReason: 'the swarm stopped responding' };
-    await wait(clock, POLL_MS);
+    await wait(systemClock, POLL_MS);
   }
   return { injections, unknownReason: 'not all hosts responded in time' };
 }

@@ -2,17 +2,16 @@
 // that they start get no QUILT_* variables, because those hold the ticket and the tag of a fault.
 
 import { delimiter, resolve } from 'node:path';
-import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';
 import { childEnvironment, systemPath } from '../../adapters/environment.ts';
 import type { HostClock, HostRuntime } from '../../faults/scout/host-runtime.ts';
-import { createRuntimeClock } from '../../runtime/runtime-clock.ts';
 import { localContainerAccess } from '../container-access.ts';
 import { entryPaths } from '../entry-paths.ts';
+import { systemClock } from '../system-clock.ts';
 
 /** nft and tc are in folders that cron and some logins omit from PATH. */
 const SYSTEM_PATH = '/usr/sbin:/usr/bin:/sbin:/bin';
 
-const { nowMs, after } = createRuntimeClock(monotonicNowMs, wallNowMs);
+const { nowMs, after } = systemClock;
 
 const clock: HostClock = {
   nowMs,

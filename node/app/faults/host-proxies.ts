@@ -2,8 +2,7 @@
 // process and not to a run, so they forward before the scout has joined a swarm and until it exits.
 
 import { resolve } from 'node:path';
-import { fail, ok, type Result } from '../../base/errors.ts';
-import { messageOf } from '../../faults/scout/host-runtime.ts';
+import { fail, messageOf, ok, type Result } from '../../base/errors.ts';
 import { FaultJournal } from '../../faults/scout/journal.ts';
 import type { Meter } from '../../faults/scout/meters/meter.ts';
 import { proxyText } from '../../faults/scout/proxy/definition.ts';

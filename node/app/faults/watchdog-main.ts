@@ -4,8 +4,8 @@
 // under load.
 
 import { createInterface } from 'node:readline';
+import { messageOf } from '../../base/errors.ts';
 import { runHog } from '../../faults/scout/hog.ts';
-import { messageOf } from '../../faults/scout/host-runtime.ts';
 import { FaultJournal } from '../../faults/scout/journal.ts';
 import { healLeftovers } from '../../faults/scout/leftovers.ts';
 import { Watchdog, type WatchdogMessage } from '../../faults/scout/watchdog.ts';

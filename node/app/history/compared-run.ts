@@ -8,6 +8,7 @@ import * as z from 'zod';
 import { noteInput } from '../../adapters/whole-file.ts';
 import { decodeText } from '../../base/decode-text.ts';
 import { fail, ok, type Result } from '../../base/errors.ts';
+import { orNull } from '../../base/results.ts';
 import type { WindowWatcher } from '../../results/explain/analysis/run-aggregation.ts';
 import { comparedSummary, onTimePartOf } from '../../results/judge/compare/on-time.ts';
 import { createProfiler, PROFILE_BLOCKS, type Profiler } from '../../results/judge/compare/profile.ts';
@@ -70,13 +71,8 @@ const serversSchema = z.array(
 );
 
 /** Returns undefined if the data is damaged. The servers are then not compared, and a budget on them is never met. */
-export function storedServersOf(summary: Summary, stored?: unknown): ComparedRun['servers'] {
-  try {
-    return serversSchema.parse(stored ?? serverSeriesOf(summary));
-  } catch {
-    return undefined;
-  }
-}
+export const storedServersOf = (summary: Summary, stored?: unknown): ComparedRun['servers'] =>
+  orNull(() => serversSchema.parse(stored ?? serverSeriesOf(summary))) ?? undefined;
 
 export function parseRun(bytes: Uint8Array, label: string): Result<ComparedRun> {
   const decoded = decodeText(bytes);

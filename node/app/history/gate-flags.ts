@@ -2,7 +2,7 @@
 // only if they are used.
 
 import { InvalidArgumentError, Option } from 'commander';
-import { underHeading } from '../finish.ts';
+import { repeated, underHeading } from '../finish.ts';
 import type { SummaryMode } from '../run-report.ts';
 import { type BaselineStoreFlags, baselineName, baselinesOption } from './baseline-store.ts';
 
@@ -29,8 +29,6 @@ function percentArgument(text: string): number {
   return Number(number) / 100;
 }
 
-export const collect = (text: string, all: readonly string[] = []): readonly string[] => [...all, text];
-
 export const hasBudget = ({ maxWorse, budget }: GateFlags): boolean => maxWorse !== undefined || budget !== undefined;
 
 export const gateOptions = (): readonly Option[] =>
@@ -44,6 +42,6 @@ export const gateOptions = (): readonly Option[] =>
     new Option(
       '--budget <budget>',
       "regression limit for any metric, e.g. 'http_req_duration: p(95)<+10%', or a file with one limit per line; repeatable",
-    ).argParser(collect),
+    ).argParser(repeated),
     new Option('--fail-inconclusive', 'exit 117 instead of 0 if the runs cannot decide whether a budget is met'),
   ]);

@@ -6,6 +6,7 @@ import { columns, errLines, isTty, write } from '../../adapters/terminal.ts';
 import { noteInput } from '../../adapters/whole-file.ts';
 import { exitForProblems, fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import { redactStrings } from '../../base/redactor.ts';
+import { allResults } from '../../base/results.ts';
 import { occursByChance, secretValuesOf } from '../../base/secrets.ts';
 import { type Budget, parseBudget, parseBudgets } from '../../results/judge/compare/budget.ts';
 import { evaluateBudgets } from '../../results/judge/compare/evaluate.ts';
@@ -33,11 +34,6 @@ function readBudgets(argument: string): Result<readonly Budget[]> {
   return parseBudgets(readFileSync(noteInput(argument), 'utf8'), argument);
 }
 
-export const combineResults = <T>(results: readonly Result<T>[]): Result<readonly T[]> => {
-  const problems: readonly Problem[] = results.flatMap((each) => (each.ok ? [] : each.problems));
-  return problems.length > 0 ? fail(...problems) : ok(results.flatMap((each) => (each.ok ? [each.value] : [])));
-};
-
 export interface RegressionLimits {
   readonly budgets: readonly Budget[];
   readonly worseMax: number | null;
@@ -47,7 +43,7 @@ export interface RegressionLimits {
 export function readRegressionLimits({ budget = [], maxWorse, failInconclusive = false }: GateFlags): Result<RegressionLimits> {
   if (failInconclusive && budget.length === 0 && maxWorse === undefined)
     return fail({ code: 'QUILT_BUDGET', message: '--fail-inconclusive needs a budget', hint: 'add --max-worse 10%' });
-  const budgets = combineResults(budget.map(readBudgets));
+  const budgets = allResults(budget.map(readBudgets));
   return budgets.ok ? ok({ budgets: budgets.value.flat(), worseMax: maxWorse ?? null, failsInconclusive: failInconclusive }) : budgets;
 }
 

@@ -3,8 +3,7 @@
 // A run with a missing or damaged summary is reported and skipped, and its submission time shows whether
 // it is the newest.
 
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import * as z from 'zod';
 import { fail, ok, type Result } from '../../base/errors.ts';
@@ -15,13 +14,15 @@ import { mergeWithSaved } from '../../results/measure/sources/shared/saved-readi
 import { planWarning } from '../../results/present/view/run-pairs.ts';
 import { SUMMARY_VERSION, type Summary } from '../../results/schemas/summary-types.ts';
 import { type FetchRunRequest, fetchRun, listStoredRuns } from '../../results/storage/artifacts/fetch-run.ts';
+import { withTempFolder } from '../../results/storage/artifacts/files.ts';
 import type { ArtifactStore } from '../../results/storage/artifacts/store.ts';
 import { RUN_FILES } from '../../runtime/run-folder.ts';
 import { openConfiguredStore } from '../options/artifact-store.ts';
 import { withoutCommandResult } from '../report/command-result.ts';
 import type { OpenFlags } from '../report/open-run.ts';
 import { secretsOf } from '../report/reproduction.ts';
-import { isStoreAddress } from '../report/stored-report.ts';
+import { readJson } from '../report/run-metadata.ts';
+import { isSource, isStoreAddress } from '../report/stored-report.ts';
 import { storedServersOf } from './compared-run.ts';
 
 type PastRun = FoundRun | UnreadRun;
@@ -63,12 +64,8 @@ const manifestSchema = z.object({ scenarioName: z.string(), submittedWallMs: z.n
 
 /** Returns null if there is no manifest. */
 function readSubmission(path: string): Submission | null {
-  try {
-    const { scenarioName, submittedWallMs } = manifestSchema.parse(JSON.parse(readFileSync(path, 'utf8')));
-    return { scenario: scenarioName, orderedWallMs: submittedWallMs };
-  } catch {
-    return null;
-  }
+  const manifest = manifestSchema.safeParse(readJson(path)).data;
+  return manifest === undefined ? null : { scenario: manifest.scenarioName, orderedWallMs: manifest.submittedWallMs };
 }
 
 /** Without a manifest, the time comes from the folder name (`runFolderName`). */
@@ -104,15 +101,11 @@ async function readStoredCopies<T>(
   name: string,
   read: (path: string) => T,
 ): Promise<Result<readonly T[]> | Error> {
-  const folder = mkdtempSync(join(tmpdir(), 'quilt-trend-'));
-  try {
-    const fetched = await fetchRun({ ...fetchRequest, folder, isWanted: (source) => source === name || source === `report/${name}` });
+  const readInto = async (folder: string): Promise<Result<readonly T[]>> => {
+    const fetched = await fetchRun({ ...fetchRequest, folder, isWanted: isSource(name) });
     return fetched.ok ? ok(fetched.value.files.filter(({ isComplete }) => isComplete).map(({ path }) => read(path))) : fetched;
-  } catch (error) {
-    return error as Error;
-  } finally {
-    rmSync(folder, { recursive: true, force: true });
-  }
+  };
+  return withTempFolder((folder) => readInto(folder).catch((error: Error) => error));
 }
 
 async function readStoredRun(store: ArtifactStore, runId: string, signal: AbortSignal): Promise<Result<PastRun>> {

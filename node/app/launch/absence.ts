@@ -51,15 +51,6 @@ export interface AbsenceInit {
   readonly hasSampleOutputs: boolean;
 }
 
-export interface AbsenceWatch {
-  /** `giveUp` makes the launcher's node exit, which would otherwise look for a coordinator for a minute. */
-  watch(giveUp: (reason: NodeExit) => void): void;
-  /** Returns the outcome of the run itself, given that of the launcher's node. */
-  resolveEnd(nodeEnd: RunEnd): Promise<RunEnd>;
-  /** Stops waiting, because the launcher is ending the run. */
-  cancel(): void;
-}
-
 interface InstanceCount {
   readonly alive: number;
   /** The number of hosts that did not respond, each of which may run one more instance. */
@@ -106,7 +97,7 @@ async function markPartial(runFolder: string): Promise<Summary | null> {
   }
 }
 
-class Absence implements AbsenceWatch {
+export class AbsenceWatch {
   readonly #init: AbsenceInit;
   readonly #cancelled = Promise.withResolvers<void>();
   #isCancelled = false;
@@ -120,16 +111,14 @@ class Absence implements AbsenceWatch {
     this.#init = init;
   }
 
+  /** Stops waiting, because the launcher is ending the run. */
   cancel(): void {
     this.#isCancelled = true;
     this.#cancelled.resolve();
   }
 
-  watch(giveUp: (reason: NodeExit) => void): void {
-    void this.#watch(giveUp);
-  }
-
-  async #watch(giveUp: (reason: NodeExit) => void): Promise<void> {
+  /** `giveUp` makes the launcher's node exit, which would otherwise look for a coordinator for a minute. */
+  async watch(giveUp: (reason: NodeExit) => void): Promise<void> {
     const { seed, fleet, record, role } = this.#init;
     const isOver = (): boolean => this.#isCancelled || this.#hasNodeExited || seed.node.status().phase === 'sealed';
     let contactTicks = 0;
@@ -159,6 +148,7 @@ class Absence implements AbsenceWatch {
     return fleet.collector.fetchSwarmReport(await findReportSources(fleet, record));
   }
 
+  /** Returns the outcome of the run itself, given that of the launcher's node. */
   async resolveEnd(nodeEnd: RunEnd): Promise<RunEnd> {
     const { seed, fleet, record, runFolder, role } = this.#init;
     this.#hasNodeExited = true;
@@ -213,5 +203,3 @@ class Absence implements AbsenceWatch {
     }
   }
 }
-
-export const watchAbsence = (init: AbsenceInit): AbsenceWatch => new Absence(init);

@@ -1,6 +1,9 @@
-// Checks before a launch that cloud instances can write to the --artifacts bucket. They receive no keys, so they need
-// an IAM role; without one, their artifacts would be lost when they terminate.
+// Checks before a launch that its results can outlast its instances. They receive no keys, so they need an IAM role to
+// write to the --artifacts bucket. A run that can outlive its launcher also needs a place for its report.
 
+import type { CloudType } from '../../../bootstrap/cloud.ts';
+import type { FleetRegion } from '../../../bootstrap/fleet-record.ts';
+import type { InstanceRequest } from '../../../bootstrap/launch-request.ts';
 import type { Problem } from '../../base/errors.ts';
 import type { OpenClouds } from './clouds.ts';
 
@@ -8,11 +11,6 @@ export interface ArtifactRoleFlags {
   readonly artifacts?: string;
   /** A custom image may contain its own credentials. */
   readonly image?: string;
-}
-
-interface CloudRegion {
-  readonly cloud: string;
-  readonly region: string;
 }
 
 export interface MissingRoles {
@@ -24,7 +22,7 @@ export interface MissingRoles {
 
 export async function missingRoles(
   clouds: Pick<OpenClouds, 'typeOf' | 'cloudOf'>,
-  regions: readonly CloudRegion[],
+  regions: readonly FleetRegion[],
   { artifacts, image }: ArtifactRoleFlags,
 ): Promise<MissingRoles> {
   if (artifacts === undefined || !artifacts.startsWith('s3:') || image !== undefined) return { problems: [], notes: [] };
@@ -40,4 +38,19 @@ export async function missingRoles(
         `${cloud}: instances have no role for ${artifacts}, so their logs and captures are lost when they terminate; the report is not affected`,
     ),
   };
+}
+
+const REPORT_LOSS_WARNING =
+  'warning: if this machine is asleep or offline when the run ends, the instances take its report with them, and only a partial ' +
+  'one remains; keep it with --artifacts s3://BUCKET/PREFIX, or for ten minutes with --committee 3';
+
+/** A host that keeps its disk does not suffice among cloud instances, because only voters store the report. */
+export function reportLossWarnings(
+  clouds: { typeOf(name: string): Pick<CloudType, 'keepsDisks'> },
+  requests: readonly Pick<InstanceRequest, 'cloud' | 'isCommittee'>[],
+  { artifacts }: { readonly artifacts?: string },
+): string[] {
+  const keepsAllDisks = requests.every(({ cloud }) => clouds.typeOf(cloud).keepsDisks === true);
+  const hasCommittee = requests.some(({ isCommittee }) => isCommittee);
+  return keepsAllDisks || hasCommittee || artifacts !== undefined ? [] : [REPORT_LOSS_WARNING];
 }

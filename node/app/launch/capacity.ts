@@ -7,6 +7,7 @@ import type { PriceTable } from '../../../bootstrap/prices/table.ts';
 import { vcpusOf } from '../../../bootstrap/prices.ts';
 import { canonicalJson } from '../../base/canonical-json.ts';
 import type { Problem } from '../../base/errors.ts';
+import { hasLabels } from '../../plan/fault-types.ts';
 import type { Plan } from '../../plan/plan-types.ts';
 import { plural } from '../../stats/units.ts';
 import type { LaunchedPlan } from './demand.ts';
@@ -67,16 +68,13 @@ function favorableEstimate({ plan, scenario }: LaunchedPlan, load: readonly Laun
   return { plan: { ...plan, shards }, supplies: suppliesOf(load, allowsOverload(flags) ? () => undefined : offeredTypes) };
 }
 
-const satisfies = (labels: Demand['constraints'], { constraints }: Demand): boolean =>
-  Object.entries(constraints).every(([label, value]) => labels[label] === value);
-
 /** Returns one demand per set of constraints and one for the whole plan, narrowest first. Each includes the narrower ones within it. */
 function demandsOf({ shards }: Plan): Demand[] {
   const sets = new Map([{}, ...shards.map(({ constraints }) => constraints)].map((each) => [canonicalJson(each), each]));
   return [...sets.values()]
     .sort((one, other) => Object.keys(other).length - Object.keys(one).length)
     .map((constraints) => {
-      const within = shards.filter((shard) => satisfies(shard.constraints, { constraints, millicores: 0 }));
+      const within = shards.filter((shard) => hasLabels(shard.constraints, constraints));
       return { constraints, millicores: within.reduce((sum, { costMillicores }) => sum + costMillicores, 0) };
     });
 }
@@ -86,7 +84,7 @@ function instancesNeeded({ plan, supplies: available }: Estimate): number | Dema
   const supplies = available.map((supply) => ({ ...supply, isTaken: false }));
   supplies.sort((one, other) => other.millicores - one.millicores || 0);
   for (const demand of demandsOf(plan)) {
-    const eligible = supplies.filter(({ labels }) => satisfies(labels, demand));
+    const eligible = supplies.filter(({ labels }) => hasLabels(labels, demand.constraints));
     let millicores = eligible.reduce((sum, each) => sum + (each.isTaken ? each.millicores : 0), 0);
     const isMet = (): boolean => millicores > 0 && millicores >= demand.millicores;
     for (const supply of eligible.filter(({ isTaken }) => !isTaken)) {

@@ -3,6 +3,7 @@
 // (terminationReasons) print nothing.
 
 import type { Cloud } from '../../../bootstrap/cloud.ts';
+import { regionText } from '../../../bootstrap/host-list.ts';
 import type { RuntimeClock } from '../../runtime/dependencies.ts';
 
 export interface CloudWaitMessagesInit {
@@ -37,13 +38,14 @@ export function createCloudWaitMessages({ clock, print }: CloudWaitMessagesInit)
   return (name, cloud) => ({
     ...cloud,
     validate: (request, earlier) =>
-      withWaitMessage(`${name} ${request.region} to validate the request`, () => cloud.validate(request, earlier)),
-    launch: (request, signal) => withWaitMessage(`${name} ${request.region} to launch instances`, () => cloud.launch(request, signal)),
-    list: (filter) => withWaitMessage(`${name} ${filter.region} to list instances`, () => cloud.list(filter)),
+      withWaitMessage(`${name} ${regionText(request.region)} to validate the request`, () => cloud.validate(request, earlier)),
+    launch: (request, signal) =>
+      withWaitMessage(`${name} ${regionText(request.region)} to launch instances`, () => cloud.launch(request, signal)),
+    list: (filter) => withWaitMessage(`${name} ${regionText(filter.region)} to list instances`, () => cloud.list(filter)),
     terminate: (filter, ids, untilWallMs) =>
-      withWaitMessage(`${name} ${filter.region} to terminate instances and release their resources`, () =>
+      withWaitMessage(`${name} ${regionText(filter.region)} to terminate instances and release their resources`, () =>
         cloud.terminate(filter, ids, untilWallMs),
       ),
-    check: (region) => withWaitMessage(`${name} ${region} to respond`, () => cloud.check(region)),
+    check: (region) => withWaitMessage(`${name} ${regionText(region)} to respond`, () => cloud.check(region)),
   });
 }

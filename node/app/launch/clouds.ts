@@ -10,14 +10,14 @@ import type { FleetComponents, FleetJournal, FleetRecord } from '../../../bootst
 import type { LaunchRecord } from '../../../bootstrap/launch-journal.ts';
 import { combineJournals, LAUNCHES_FOLDER, type LaunchJournals } from '../../../bootstrap/launch-journals.ts';
 import { currentLauncher } from '../../../bootstrap/launcher.ts';
-import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';
+import { wallNowMs } from '../../adapters/clock.ts';
 import { environmentVariable, isCi } from '../../adapters/environment.ts';
 import { promptLine } from '../../adapters/keyboard.ts';
 import { activeProxies, useProxies } from '../../adapters/proxies.ts';
 import { err } from '../../adapters/terminal.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
-import { createRuntimeClock } from '../../runtime/runtime-clock.ts';
 import { stateFolder } from '../state-folder.ts';
+import { systemClock } from '../system-clock.ts';
 import { createCloudWaitMessages } from './cloud-wait-messages.ts';
 import type { DiskCollector } from './report-collector.ts';
 
@@ -40,8 +40,7 @@ export function openJournals(): LaunchJournals {
   return combineJournals(folders, ({ message, hint }) => err(hint === undefined ? message : `${message} (${hint})`));
 }
 
-const clock = createRuntimeClock(monotonicNowMs, wallNowMs);
-const withWaitMessages = createCloudWaitMessages({ clock, print: err });
+const withWaitMessages = createCloudWaitMessages({ clock: systemClock, print: err });
 
 export function sleep(ms: number, signal?: AbortSignal): Promise<void> {
   return new Promise((resolve, reject) => {
@@ -50,7 +49,7 @@ export function sleep(ms: number, signal?: AbortSignal): Promise<void> {
       cancel();
       reject(signal?.reason);
     };
-    const cancel = clock.after(ms, () => {
+    const cancel = systemClock.after(ms, () => {
       signal?.removeEventListener('abort', onAbort);
       resolve();
     });

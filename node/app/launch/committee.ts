@@ -9,6 +9,7 @@ import { isAlive } from '../../../bootstrap/cloud.ts';
 import { majorityOf } from '../../../bootstrap/committee-placement.ts';
 import { uploadProgram, uploadStart } from '../../../bootstrap/committee-upload.ts';
 import { cloudOf, type FleetComponents, type FleetPart } from '../../../bootstrap/fleet-record.ts';
+import { regionText } from '../../../bootstrap/host-list.ts';
 import { type InstanceRequest, sliceRequest } from '../../../bootstrap/launch-request.ts';
 import { isPodRequest } from '../../../bootstrap/pod-request.ts';
 import { type Identity, makeIdentity } from '../../adapters/identity.ts';
@@ -128,7 +129,7 @@ async function runStepForMajority<Each extends CommitteeMember, Value>(
     return fail({ code: 'QUILT_LAUNCH_INTERRUPTED', message: 'the launch was interrupted while its committee was starting' });
   const missing = members
     .filter((member) => !values.has(member))
-    .map((member) => `${member.cloud} ${member.request.region}: ${reasons.get(member) ?? 'still in progress'}`);
+    .map((member) => `${member.cloud} ${regionText(member.request.region)}: ${reasons.get(member) ?? 'still in progress'}`);
   const summary = `${values.size} of ${size} committee instances ${step.outcome}`;
   if (values.size < majorityOf(size)) {
     const message = `${summary}, but the run needs ${majorityOf(size)} (${missing.join('; ')})`;

@@ -6,6 +6,7 @@
 // set so that the worst case stays within it, and the coordinator ends the run when the nodes' measured spending
 // approaches it (node/results/measure/spending.ts).
 
+import { regionText } from '../../../bootstrap/host-list.ts';
 import { instanceSizeOf } from '../../../bootstrap/instance-size.ts';
 import { addressModeOf, type InstanceRequest } from '../../../bootstrap/launch-request.ts';
 import {
@@ -33,24 +34,13 @@ import { type GroupDemand, groupDemandsOf, type LaunchedPlan } from './demand.ts
 import { isLoopbackTarget } from './host.ts';
 import { currentPrices } from './price-tables.ts';
 
-/** Limits on the instances' lifetime. Each defaults to the value that `launch` uses. */
-export interface LaunchLimits {
-  readonly joinWithinMs?: number;
-  readonly wallMsMax?: number;
-  readonly maxCostUsd?: number;
-}
-
-export interface LimitFlags {
+/** The flags that change the cost of a launch. */
+export interface CostFlags {
+  readonly reserveAddresses?: boolean;
   readonly joinWithin?: number;
   readonly maxRunTime?: number;
   readonly maxCost?: number;
 }
-
-export const limitsOf = ({ joinWithin, maxRunTime, maxCost }: LimitFlags): LaunchLimits => ({
-  joinWithinMs: joinWithin,
-  wallMsMax: maxRunTime,
-  maxCostUsd: maxCost,
-});
 
 export interface LaunchCost {
   readonly estimate: CostEstimate;
@@ -110,12 +100,16 @@ function meanTraffic(planned: LaunchedPlan): MeanTraffic {
   };
 }
 
-export function costOfLaunch(
-  planned: LaunchedPlan,
-  requests: readonly InstanceRequest[],
-  hasReserved: boolean,
-  { joinWithinMs = JOIN_WITHIN_MS_DEFAULT, wallMsMax = planned.scenario.deadlineMs, maxCostUsd }: LaunchLimits = {},
-): LaunchCost {
+function pricedPartOf(request: InstanceRequest, { reserveAddresses }: CostFlags) {
+  return { cloud: request.cloud, request: { ...request, address: addressModeOf(request, reserveAddresses) } };
+}
+
+export function costOfLaunch(planned: LaunchedPlan, requests: readonly InstanceRequest[], flags: CostFlags = {}): LaunchCost {
+  const {
+    joinWithin: joinWithinMs = JOIN_WITHIN_MS_DEFAULT,
+    maxRunTime: wallMsMax = planned.scenario.deadlineMs,
+    maxCost: maxCostUsd,
+  } = flags;
   const tables = currentPrices();
   const { sentBps, certainBps, unknown } = meanTraffic(planned);
   const endpoints = Math.max(1, planned.plan.activeMax);
@@ -126,10 +120,7 @@ export function costOfLaunch(
   const lateS = (Math.max(runMs, joinWithinMs + loadMs + SHUTDOWN_MS) + BILLED_OUTSIDE_TIMER_MS) / 1000;
   const lifetimeMsMax = joinWithinMs + wallMsMax + END_SLACK_MS;
   const committeeExtraMs = requests.some(({ isCommittee }) => isCommittee) ? joinWithinMs + DEFAULT_TIMING.observerWaitMs : 0;
-  const parts = requests.map((request) => ({
-    cloud: request.cloud,
-    request: { ...request, address: addressModeOf(request, hasReserved) },
-  }));
+  const parts = requests.map((request) => pricedPartOf(request, flags));
   const rates = parts.map((part) => instanceRate(tables, part));
   // Load is distributed by cores. An instance of unknown size counts as one core.
   const weights = parts.map(({ cloud, request }) =>
@@ -176,24 +167,17 @@ export function costOfLaunch(
 }
 
 /** Returns the `join` arguments that give a node the price of its instance. An upper bound serves only to enforce --max-cost. */
-export function priceFlags(
-  request: InstanceRequest,
-  { reserveAddresses, maxCost }: LimitFlags & { readonly reserveAddresses?: boolean },
-  paidSinceWallMs: number,
-): string[] {
-  const rate = instanceRate(currentPrices(), {
-    cloud: request.cloud,
-    request: { ...request, address: addressModeOf(request, reserveAddresses) },
-  });
-  if (rate === null || (rate.isBound && maxCost === undefined)) return [];
+export function priceFlags(request: InstanceRequest, flags: CostFlags, paidSinceWallMs: number): string[] {
+  const rate = instanceRate(currentPrices(), pricedPartOf(request, flags));
+  if (rate === null || (rate.isBound && flags.maxCost === undefined)) return [];
   const billingPeriodS = currentPrices().get(request.cloud)?.billingPeriodS;
-  const flags = [
+  const args = [
     ['--usd-per-hour', rate.usdPerHour],
     ['--usd-per-gb', rate.usdPerGB],
     ['--paid-since', paidSinceWallMs],
     ...(billingPeriodS === undefined ? [] : [['--paid-period', billingPeriodS]]),
   ];
-  return flags.flat().map(String);
+  return args.flat().map(String);
 }
 
 /** Never shows a positive amount as zero. */
@@ -208,7 +192,10 @@ export function costLines({ estimate, runMs, lifeMs, committeeExtraMs, usdPerHou
         : `cost        unknown, and not limited by --max-cost: ${excluded.join('; ')}`,
     ];
   // Instances that differ only in their disks are requested separately but share a row.
-  const byKind = Map.groupBy(lines, (line) => `${line.cloud} ${line.region} ${line.machineType}${line.isCommittee ? ' (committee)' : ''}`);
+  const byKind = Map.groupBy(
+    lines,
+    (line) => `${line.cloud} ${regionText(line.region)} ${line.machineType}${line.isCommittee ? ' (committee)' : ''}`,
+  );
   const rows = [...byKind].map(([kind, kindLines]) => {
     const sumOf = (field: 'count' | `${'machines' | 'disks' | 'addresses' | 'egress'}Usd`): number =>
       kindLines.reduce((total, line) => total + line[field], 0);
@@ -254,12 +241,9 @@ const isFree = ({ lines, totalUsd, missing }: CostEstimate): boolean =>
 /** Shows the estimate and prompts for confirmation. Returns the reasons why the launch must not start. */
 export async function confirmCost(cost: LaunchCost, flags: { readonly yes?: boolean }): Promise<readonly Problem[]> {
   const { estimate, limitProblems } = cost;
-  if (limitProblems.length > 0) {
-    for (const line of costLines(cost)) err(line);
-    return limitProblems;
-  }
-  if (isFree(estimate) && estimate.excluded.length === 0) return [];
+  if (limitProblems.length === 0 && isFree(estimate) && estimate.excluded.length === 0) return [];
   for (const line of costLines(cost)) err(line);
+  if (limitProblems.length > 0) return limitProblems;
   if (flags.yes === true || isFree(estimate)) return [];
   const answer = await promptLine('launch these instances? [y/N] ');
   if (answer === null) {

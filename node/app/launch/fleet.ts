@@ -18,21 +18,19 @@ import { finish, finishWithProblems } from '../finish.ts';
 import type { Seed } from '../run/compose-seed.ts';
 import { type DriveRunOptions, driveRun, type ManagedNodes } from '../run/drive-run.ts';
 import { isReelecting, timeLimitMs } from '../run/submit-run.ts';
-import { watchAbsence } from './absence.ts';
+import { AbsenceWatch } from './absence.ts';
 import { saveBootLogs } from './boot-logs.ts';
 import { capacityShortfall } from './capacity.ts';
 import { STRAGGLER_MS } from './committee.ts';
-import { watchHostAddress } from './detect-host.ts';
-import type { LaunchInterrupts } from './interrupts.ts';
 import { instanceCountOf, loadRequestsOf } from './layout.ts';
 import { watchInstanceJoins } from './missing-instances.ts';
 import { isConfirmedForming, observeRun } from './observer.ts';
 import { type PlannedEnd, watchPlannedEnd } from './planned-end.ts';
 import { portsLine } from './ports.ts';
 import { adoptSwarmReport, holdsSwarmReport } from './report-collector.ts';
-import { FORWARDING_LINE } from './return-path.ts';
+import { FORWARDING_LINE, watchHostAddress } from './return-path.ts';
 import { createTakeover, type Takeover } from './takeover.ts';
-import { createLaunchTeardown, exitAfterTeardown, terminateAndRethrow, unconfirmedTeardown } from './teardown.ts';
+import { createLaunchTeardown, exitAfterTeardown, type LaunchInterrupts, terminateAndRethrow, unconfirmedTeardown } from './teardown.ts';
 import { type TerminationWatchOptions, watchTerminations } from './terminated-instances.ts';
 import type { LaunchContext } from './types.ts';
 
@@ -268,7 +266,7 @@ function watchContact(context: LaunchContext, { seed, earlier }: FleetRunOptions
   const common = { seed, fleet: clouds.fleet, record, runFolder, isOverdue: plannedEnd.isOverdue };
   const observer = committee === undefined ? null : observeRun({ ...common, committee, flags });
   const role = observer !== null ? 'observer' : isReelecting(flags, prepared) ? 'voter' : 'indispensable';
-  const absence = watchAbsence({ ...common, role, hasSampleOutputs: (outputs?.run.length ?? 0) > 0 });
+  const absence = new AbsenceWatch({ ...common, role, hasSampleOutputs: (outputs?.run.length ?? 0) > 0 });
   return { plannedEnd, observer, absence };
 }
 
@@ -315,7 +313,7 @@ export async function runOnFleet(context: LaunchContext, options: FleetRunOption
     sigtermDrainMs: SIGTERM_DRAIN_MS,
     watch(print, giveUp) {
       observer?.watch(print, giveUp);
-      if (context.controlled === undefined) absence.watch(giveUp);
+      if (context.controlled === undefined) void absence.watch(giveUp);
       if (observer !== null || isReelecting(flags, prepared))
         void watchTakeover(takeover, seed, () => !isWaiting, observer ? print : undefined);
       void delivered.then(async (fleet) => {

@@ -16,9 +16,9 @@ import { err } from '../../adapters/terminal.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import type { Shard } from '../../plan/plan-types.ts';
 import { sum } from '../../stats/numbers.ts';
-import { wholeNumber, wholePercent } from '../finish.ts';
+import { repeated, wholeNumber, wholePercent } from '../finish.ts';
 import { assumeOption } from '../options/assume-option.ts';
-import { costOfLaunch, type LimitFlags, limitsOf } from './cost.ts';
+import { type CostFlags, costOfLaunch } from './cost.ts';
 import { groupDemandsOf, type LaunchedPlan, RESOURCES, type Resources, shardDemands } from './demand.ts';
 import { type LayoutFlags, planLayout } from './layout.ts';
 import { currentPrices } from './price-tables.ts';
@@ -34,24 +34,22 @@ export interface InstanceFlags {
   readonly isSizedByCpu?: boolean;
 }
 
-type SelectionFlags = InstanceFlags & LayoutFlags & LimitFlags;
+type SelectionFlags = InstanceFlags & LayoutFlags & CostFlags;
 
 /** Declared costs are averages, and a saturated worker falls behind schedule. The other estimates may be 20 % too low. */
 const UTILIZATION_PLANNED: Resources = { cores: 0.7, memoryBytes: 0.8, sentBps: 0.8, receivedBps: 0.8 };
 const MARGINS = [1, 1.03, 1.1, 1.25, 1.5, 2, 4];
 const PERCENT_MAX = 100;
 
-const collect = (text: string, all: readonly string[]): readonly string[] => [...all, text];
-
 export const instanceOptions = (): Option[] => [
   new Option(
     '--on <cloud:region:type=count>',
     'cloud instances to provision, your own machines as ssh:host,host, or pods as k8s:context/namespace=count; repeatable',
   )
-    .argParser(collect)
+    .argParser(repeated)
     .default([], ''),
   new Option('--mix <cloud:region>', 'instead of --on, choose the cheapest instances in this region that can generate the load; repeatable')
-    .argParser(collect)
+    .argParser(repeated)
     .default([], ''),
   new Option('--spot-percent <percent>', 'with --mix, maximum percentage of CPU cores on spot instances')
     .argParser(wholePercent(0, PERCENT_MAX))
@@ -144,8 +142,8 @@ async function solveMix(
 }
 
 function offersFor(planned: LaunchedPlan, { mix }: InstanceFlags, endpointsPerCore: number): readonly MixOffer[] {
-  const { runMs, egressBps } = costOfLaunch(planned, [], false);
-  return buildMixOffers(currentPrices(), { regions: mix, runS: runMs / 1000, endpointsPerCore, egressBps, hasAddress: true });
+  const { runMs, egressBps } = costOfLaunch(planned, []);
+  return buildMixOffers(currentPrices(), { regions: mix, runS: runMs / 1000, endpointsPerCore, egressBps });
 }
 
 /**
@@ -176,9 +174,7 @@ async function cheapestSufficientMix(planned: LaunchedPlan, flags: InstanceFlags
 
 function isAccepted(planned: LaunchedPlan, requests: readonly LaunchRequest[], flags: SelectionFlags): boolean {
   const layout = planLayout(planned, requests, flags);
-  return (
-    layout.ok && costOfLaunch(planned, layout.value.requests, flags.reserveAddresses === true, limitsOf(flags)).limitProblems.length === 0
-  );
+  return layout.ok && costOfLaunch(planned, layout.value.requests, flags).limitProblems.length === 0;
 }
 
 /** Memory and bandwidth rest on assumptions, so they never get a launch rejected: it then gets the instances for its CPU, and a warning. */

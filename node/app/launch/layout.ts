@@ -5,6 +5,7 @@
 import { InvalidArgumentError, Option } from 'commander';
 import { concentrationWarning, placeCommittee, voterConcentrationWarning } from '../../../bootstrap/committee-placement.ts';
 import { DATA_GB_FREE } from '../../../bootstrap/disk-size.ts';
+import { regionText } from '../../../bootstrap/host-list.ts';
 import {
   INSTANCES_MAX,
   type InstanceRequest,
@@ -16,8 +17,10 @@ import { isOneCluster, isPodRequest } from '../../../bootstrap/pod-request.ts';
 import { vcpusOf } from '../../../bootstrap/prices.ts';
 import { refuseUnlessIgnored } from '../../../bootstrap/validation-notes.ts';
 import { fail, ok, type Result } from '../../base/errors.ts';
+import { problemsIn } from '../../base/results.ts';
 import { estimateDiskBytes } from '../../results/measure/disk-estimate.ts';
 import { plural } from '../../stats/units.ts';
+import { repeated } from '../finish.ts';
 import { type MinNodes, minNodesOption, resolveMinNodes } from '../options/swarm-options.ts';
 import { type CapacityFlags, minNodesProblem, minNodesWarning } from './capacity.ts';
 import { type GroupDemand, groupDemandsOf, type LaunchedPlan } from './demand.ts';
@@ -88,7 +91,7 @@ export const layoutOptions = (): Option[] => [
     '--seed-on <cloud:region:type=count>',
     'instances that generate no load: the committee if the launch has one, otherwise redundant seeds; repeatable',
   )
-    .argParser((text, all: readonly string[]) => [...all, text])
+    .argParser(repeated)
     .default([], ''),
   minNodesOption(),
   new Option('--allow-overload', 'launch even if the estimated load needs more than twice the cores of the instances'),
@@ -107,10 +110,7 @@ export function planLayout(
   const minNodes = resolveMinNodes(flags.minNodes, instanceCountOf(load));
   const minNodesError = minNodes.ok && flags.minNodes !== undefined ? minNodesProblem(planned, load, minNodes.value, flags) : null;
   if (!seeds.ok || !minNodes.ok || minNodesError !== null)
-    return fail(
-      ...[seeds, minNodes].flatMap((result) => (result.ok ? [] : result.problems)),
-      ...(minNodesError === null ? [] : [minNodesError]),
-    );
+    return fail(...problemsIn([seeds, minNodes]), ...(minNodesError === null ? [] : [minNodesError]));
   const requests = [...load.map((request) => ({ ...request, isSeed: false })), ...seeds.value];
   const warnings: string[] = [];
   const networkProblems = [
@@ -276,7 +276,9 @@ export const sizingLines = ({ demands, fit }: LaunchLayout): string[] => [...dem
 export function layoutLines({ requests, minNodes, warnings }: LaunchLayout): string[] {
   const committee = committeeOf(requests);
   const loadCount = instanceCountOf(loadRequestsOf(requests));
-  const members = committee.map(({ count, cloud, region, machineTypes }) => `${count} x ${cloud} ${region} ${machineTypes.join(',')}`);
+  const members = committee.map(
+    ({ count, cloud, region, machineTypes }) => `${count} x ${cloud} ${regionText(region)} ${machineTypes.join(',')}`,
+  );
   const isOnlyVoter = instanceCountOf(committee) === 1 && loadRequestsOf(requests).every(isPodRequest);
   const warning = isOnlyVoter
     ? 'the run ends if this member is lost; --committee 3 survives the loss of one'

@@ -5,11 +5,10 @@ import type { BundleServer } from '../../../bootstrap/bundle/server.ts';
 import type { Instance } from '../../../bootstrap/cloud.ts';
 import type { FleetPart } from '../../../bootstrap/fleet-record.ts';
 import { parsePodLocation } from '../../../bootstrap/pod-request.ts';
-import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';
 import { shellJoin } from '../../base/shell-quote.ts';
 import type { Phase } from '../../core/messages.ts';
 import type { NodeProcess } from '../../runtime/node-contract.ts';
-import { createRuntimeClock } from '../../runtime/runtime-clock.ts';
+import { systemClock } from '../system-clock.ts';
 
 /** Instances boot and download the program within two minutes. At this point the user can still inspect one. */
 const DIAGNOSIS_DELAY_MS = 240_000;
@@ -83,7 +82,6 @@ export interface JoinWatchOptions extends Pick<JoinProgress, 'keepProgram'> {
 export function watchInstanceJoins({ node, server, parts, instances, host, meshPort, keepProgram, hasLostHost }: JoinWatchOptions) {
   const clouds = new Map(parts.map(({ cloud, request }) => [request.orderId, cloud]));
   const cloudInstances = instances.map((instance) => ({ ...instance, cloud: clouds.get(instance.orderId) ?? '' }));
-  const clock = createRuntimeClock(monotonicNowMs, wallNowMs);
   let cancel: () => void = () => {};
   let cancelAddressPoll: () => void = () => {};
   let isLate = false;
@@ -102,7 +100,7 @@ export function watchInstanceJoins({ node, server, parts, instances, host, meshP
     return hasLostHost?.() ? [lostHostLine(host)] : [diagnosis, ...consoleCommands(cloudInstances).map((command) => `  ${command}`)];
   };
   const pollAddress = (print: (text: string) => void): void => {
-    cancelAddressPoll = clock.after(ADDRESS_POLL_MS, () => {
+    cancelAddressPoll = systemClock.after(ADDRESS_POLL_MS, () => {
       if (node.status().phase !== 'forming') return;
       const [line] = hasLostHost?.() ? diagnose() : [];
       if (line === undefined) pollAddress(print);
@@ -112,7 +110,7 @@ export function watchInstanceJoins({ node, server, parts, instances, host, meshP
   return {
     watch(print: (text: string) => void): void {
       pollAddress(print);
-      cancel = clock.after(DIAGNOSIS_DELAY_MS, () => {
+      cancel = systemClock.after(DIAGNOSIS_DELAY_MS, () => {
         isLate = true;
         if (node.status().phase === 'forming') for (const line of diagnose()) print(line);
       });

@@ -4,6 +4,7 @@
 import { isIPv4 } from 'node:net';
 import { hasFlexLogin } from '../../../bootstrap/clouds/openstack/profiles.ts';
 import { addressError } from '../../../bootstrap/existing-addresses.ts';
+import { regionText } from '../../../bootstrap/host-list.ts';
 import { addressModeOf, type InstanceRequest, type LaunchRequest } from '../../../bootstrap/launch-request.ts';
 import { ALL_ADDRESSES, networkError, rangeContains } from '../../../bootstrap/network-checks.ts';
 import { environmentVariable } from '../../adapters/environment.ts';
@@ -28,7 +29,7 @@ export function withoutExistingAddresses(request: LaunchRequest): LaunchRequest 
 
 export function sharedAddressProblems(requests: readonly LaunchRequest[]): Problem[] {
   const uses = requests.flatMap(({ cloud, region, settings }) =>
-    (settings?.existingAddresses ?? []).map((address) => `${address} of ${cloud} ${region}`),
+    (settings?.existingAddresses ?? []).map((address) => `${address} of ${cloud} ${regionText(region)}`),
   );
   const repeated = [...Map.groupBy(uses, (use) => use)].filter(([, same]) => same.length > 1);
   return repeated.map(([use]) => addressError(`the address ${use} is named for more than one instance`, 'give each instance its own'));
@@ -58,7 +59,7 @@ export function sharedFirewallProblems(requests: readonly InstanceRequest[]): Pr
   const withOwnFirewall = requests.filter(({ settings }) => settings?.firewalls === undefined);
   const byFirewall = Map.groupBy(
     withOwnFirewall,
-    ({ cloud, region, isCommittee }) => `${isCommittee ? 'committee ' : ''}instances in ${cloud} ${region}`,
+    ({ cloud, region, isCommittee }) => `${isCommittee ? 'committee ' : ''}instances in ${cloud} ${regionText(region)}`,
   );
   return [...byFirewall]
     .filter(([, sharing]) => new Set(sharing.map(({ settings }) => settings?.allowFrom?.toSorted().join())).size > 1)

@@ -116,7 +116,8 @@ export interface RunObserver extends Required<Pick<ManagedNodes, 'watch' | 'reso
   cancel(): void;
 }
 
-export function observeRun({ seed, fleet, record, committee, isOverdue, flags, runFolder }: ObserveInit): RunObserver {
+export function observeRun(init: ObserveInit): RunObserver {
+  const { seed, record, flags, runFolder } = init;
   const { node } = seed;
   const cancelled = Promise.withResolvers<null>();
   let isCancelled = false;
@@ -128,19 +129,8 @@ export function observeRun({ seed, fleet, record, committee, isOverdue, flags, r
   const isConnected = (): boolean => !hasLeft && seed.seedState().connected;
   const hasSurvivingReport = (): boolean => !hasLeft && node.report()?.summary.run.madeAloneBy !== undefined;
   let warn: (text: string) => void = () => {};
-  const runEnded = Promise.race([
-    waitForRunEnd({
-      fleet,
-      record,
-      committee,
-      isConnected,
-      hasSurvivingReport,
-      isOverdue,
-      isCancelled: () => isCancelled,
-      warn: (text) => warn(text),
-    }),
-    cancelled.promise,
-  ]);
+  const endWatch: RunEndWatch = { ...init, isConnected, hasSurvivingReport, isCancelled: () => isCancelled, warn: (text) => warn(text) };
+  const runEnded = Promise.race([waitForRunEnd(endWatch), cancelled.promise]);
   let knownEnd: string | null = null;
   return {
     cancel,

@@ -5,12 +5,14 @@
 import { checkAccountMatches } from '../../../bootstrap/fleet-accounts.ts';
 import type { FleetRegion } from '../../../bootstrap/fleet-record.ts';
 import { terminateFleet } from '../../../bootstrap/fleet-teardown.ts';
+import { formatRegion } from '../../../bootstrap/host-list.ts';
 import type { LaunchRecord } from '../../../bootstrap/launch-journal.ts';
 import type { LaunchJournals } from '../../../bootstrap/launch-journals.ts';
 import { stateOfLauncher } from '../../../bootstrap/launcher.ts';
 import { groupTaggedResources, type RunExpiryInfo, type TaggedRun } from '../../../bootstrap/orphaned-runs.ts';
 import { checkClockSkew } from '../../../bootstrap/provider-clock.ts';
 import type { Problem, Result } from '../../base/errors.ts';
+import { problemsIn } from '../../base/results.ts';
 import { type CollectionEvent, createReapCollector } from './abandoned-report.ts';
 import type { LaunchEnvironment, OpenClouds } from './clouds.ts';
 
@@ -41,7 +43,7 @@ export const formatFleetRegion = ({ cloud, region }: FleetRegion): string => `${
 
 export async function scanForRuns(places: readonly FleetRegion[], journals: LaunchJournals, open: CloudOpener): Promise<OrphanScan> {
   const { records, problems } = journals.read();
-  const results = await Promise.all(places.map((location) => scanRegion(location, open)));
+  const results = await Promise.all(places.map((place) => scanRegion(place, open)));
   const scanned = results.flatMap(({ seen }) => seen ?? []);
   const tagged = Map.groupBy(
     scanned.flatMap(({ runs }) => runs),
@@ -58,16 +60,13 @@ export function toOrphanCandidate(runId: string, record: LaunchRecord | undefine
   const expiries = tagged.flatMap(({ expiresWallMs }) => expiresWallMs ?? []);
   // Prefer the recorded region, which also has the account.
   const places = new Map(
-    [...tagged.map(({ place: location }) => location), ...(record?.places ?? [])].map((location) => [
-      formatFleetRegion(location),
-      location,
-    ]),
+    [...tagged.map(({ place }) => place), ...(record?.places ?? [])].map((place) => [formatFleetRegion(place), place]),
   );
   return {
     runId,
     places: [...places.values()],
     record: record ?? null,
-    seenAt: tagged.map(({ place: location }) => formatFleetRegion(location)),
+    seenAt: tagged.map(({ place }) => formatFleetRegion(place)),
     recordedEndMs: record?.expiresWallMs ?? null,
     taggedEndMs: expiries.length === 0 ? null : Math.max(...expiries),
     launcher: launcherStateOf(record),
@@ -80,26 +79,23 @@ function launcherStateOf(record: LaunchRecord | undefined): RunExpiryInfo['launc
   return state === 'gone' && record.outlivesLauncher === true ? 'unknown' : state;
 }
 
-async function scanRegion(location: FleetRegion, open: CloudOpener): Promise<{ seen: ScannedRegion | null; problems: readonly Problem[] }> {
+async function scanRegion(place: FleetRegion, open: CloudOpener): Promise<{ seen: ScannedRegion | null; problems: readonly Problem[] }> {
   try {
-    const opened = await open([location.cloud], { places: [location] });
+    const opened = await open([place.cloud], { places: [place] });
     if (!opened.ok) return { seen: null, problems: opened.problems };
-    const cloud = opened.value.cloudOf(location.cloud);
-    const listed = await cloud.list({ region: location.region, runId: null });
+    const cloud = opened.value.cloudOf(place.cloud);
+    const listed = await cloud.list({ region: place.region, runId: null });
     if (!listed.ok) return { seen: null, problems: listed.problems };
-    const clockProblem = checkClockSkew(location, cloud);
+    const clockProblem = checkClockSkew(place, cloud);
     if (clockProblem !== null) return { seen: null, problems: [clockProblem] };
-    const networkResources = (await cloud.listNetworkResources?.(location.region)) ?? { ok: true, value: [] };
-    const runs = groupTaggedResources(location, listed.value, networkResources.ok ? networkResources.value : []);
-    return {
-      seen: { place: location, runs },
-      problems: [...(listed.unreachable ?? []), ...(networkResources.ok ? [] : networkResources.problems)],
-    };
+    const networkResources = (await cloud.listNetworkResources?.(place.region)) ?? { ok: true, value: [] };
+    const runs = groupTaggedResources(place, listed.value, networkResources.ok ? networkResources.value : []);
+    return { seen: { place, runs }, problems: [...(listed.unreachable ?? []), ...problemsIn([networkResources])] };
   } catch (error) {
     // A bug in one provider module must not hide the resources at the others.
     return {
       seen: null,
-      problems: [{ code: 'QUILT_CLOUD_BROKE', message: `${formatFleetRegion(location)}: ${(error as Error).message}` }],
+      problems: [{ code: 'QUILT_CLOUD_BROKE', message: `${formatRegion(place)}: ${(error as Error).message}` }],
     };
   }
 }
@@ -117,34 +113,25 @@ export async function reapRun(
   const collection = createReapCollector(runId, record);
   const problemsByCloud = await Promise.all(
     [...Map.groupBy(places, ({ cloud }) => cloud)].map(async ([cloud, cloudRegions]) => {
-      const isSeen = (location: FleetRegion): boolean => seenAt.includes(formatFleetRegion(location));
+      const isSeen = (place: FleetRegion): boolean => seenAt.includes(formatFleetRegion(place));
       const { whereabouts, account, launched } = record ?? {};
       // Compare the account variables only if the account itself was not recorded. If the user named the region, or the
       // run was found there, the current account is the intended one.
       const skipsAccountVariableCheck = cloudRegions.every((each) => isSeen(each) || each.account !== undefined);
-      const opened = await open([cloud], {
-        places,
-        ...(whereabouts && { whereabouts }),
-        ...(account && !skipsAccountVariableCheck && { account }),
-      });
+      const opened = await open([cloud], { places, whereabouts, account: skipsAccountVariableCheck ? undefined : account });
       if (!opened.ok) return opened.problems;
       const { fleet } = opened.value;
       const collector = collection.collectorFor(fleet);
       const results = await Promise.all(
-        cloudRegions.map(async (location) => ({ place: location, accountProblem: await checkAccountMatches(fleet, location) })),
+        cloudRegions.map(async (place) => ({ place, accountProblem: await checkAccountMatches(fleet, place) })),
       );
       const regionsToReap = results
-        .filter(({ place: location, accountProblem }) => accountProblem === null || isSeen(location))
-        .map(({ place: location }) => location);
+        .filter(({ place, accountProblem }) => accountProblem === null || isSeen(place))
+        .map(({ place }) => place);
       // A single provider's result does not determine whether the record can be deleted. After a login, `reap` can be repeated.
       const fleetKeepingRecord = { ...fleet, collector, awaitsLogin: false, journal: { ...fleet.journal, remove() {} } };
       const expiresWallMs = record?.expiresWallMs ?? 0;
-      const problems = await terminateFleet(fleetKeepingRecord, {
-        runId,
-        expiresWallMs,
-        places: regionsToReap,
-        ...(launched && { launched }),
-      });
+      const problems = await terminateFleet(fleetKeepingRecord, { runId, expiresWallMs, places: regionsToReap, launched });
       return [...results.flatMap(({ accountProblem }) => accountProblem ?? []), ...problems];
     }),
   );

@@ -8,6 +8,7 @@ import { createServer } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { type BundleServer, type BundleServerInit, serveBundle } from '../../../bootstrap/bundle/server.ts';
 import type { CloudFinding } from '../../../bootstrap/cloud.ts';
+import { isPrivateIpv4 } from '../../../bootstrap/network-checks.ts';
 import { claimPort, isPortOffered } from '../../adapters/mesh/port-handover.ts';
 import { fail, ok, type Result } from '../../base/errors.ts';
 import { MESH_PORT } from '../options/listen-option.ts';
@@ -114,7 +115,7 @@ export async function portsFinding(): Promise<CloudFinding> {
   const addresses = Object.values(networkInterfaces()).flatMap((all = []) =>
     all.flatMap(({ family, address }) => (family === 'IPv4' ? address : [])),
   );
-  const isBehindNat = !addresses.some(isPublic);
+  const isBehindNat = addresses.every(isPrivateIpv4);
   for (const ports of candidatePairs({ isRemote: true })) {
     const free = await Promise.all(ports.map(async (port) => isPortOffered(port) || isFree(port, ALL_INTERFACES)));
     if (free.includes(false)) continue;
@@ -124,7 +125,3 @@ export async function portsFinding(): Promise<CloudFinding> {
   }
   return { name, isOk: false, detail: NO_PORTS.message, remedy: NO_PORTS.hint };
 }
-
-/** Whether an IPv4 address is outside the private, carrier-grade NAT, link-local and loopback ranges (RFC 6890). */
-const isPublic = (address: string): boolean =>
-  !/^(0|10|127|169\.254|192\.168|172\.(1[6-9]|2\d|3[01])|100\.(6[4-9]|[7-9]\d|1[01]\d|12[0-7]))\./.test(address);

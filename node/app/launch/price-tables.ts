@@ -5,11 +5,12 @@
 // Spot prices expire after a week, after which estimates use the on-demand price as an upper bound. Other prices are
 // stable for years and are kept until a build has newer ones.
 
-import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import * as z from 'zod';
 import { bundledPriceTables, type PriceTable, publicPricesSchema, withPublicPrices } from '../../../bootstrap/prices/table.ts';
 import { wallNowMs } from '../../adapters/clock.ts';
+import { replaceFile } from '../../runtime/run-folder.ts';
 import { stateFolder } from '../state-folder.ts';
 
 const WORKING_FOLDER_CACHE = '.quilt/prices.json';
@@ -60,18 +61,14 @@ function mergeCaches(...all: readonly PriceCache[]): PriceCache {
   };
 }
 
+/** Omits the spot prices that have expired. */
 export const readPriceCache = (paths: readonly string[] = [WORKING_FOLDER_CACHE, pricesFile()]): PriceCache =>
   mergeCaches(...paths.map(readCache));
 
 function writeCache(path: string, cache: PriceCache): void {
   mkdirSync(dirname(path), { recursive: true });
-  writeFileSync(`${path}.part`, `${JSON.stringify(cache, null, 1)}\n`);
-  renameSync(`${path}.part`, path);
+  replaceFile(path, `${JSON.stringify(cache, null, 1)}\n`);
 }
-
-/** Returns the cached spot prices that have not expired. */
-export const readSpotRows = (...paths: readonly string[]): readonly SpotRow[] =>
-  readPriceCache(paths.length === 0 ? undefined : paths).spot;
 
 /** Replaces the cached spot prices of the same instance types. */
 export function cacheSpotRows(rows: readonly SpotRow[], path = pricesFile()): void {

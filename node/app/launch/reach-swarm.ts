@@ -8,6 +8,7 @@ import type { FleetComponents, FleetRecord } from '../../../bootstrap/fleet-reco
 import { loadIdentity } from '../../adapters/identity.ts';
 import { fail, ok, type Result } from '../../base/errors.ts';
 import { isLoopbackAddress, tcpPartsOf } from '../../base/multiaddr.ts';
+import { problemsIn } from '../../base/results.ts';
 import { RUN_FILES } from '../../runtime/run-folder.ts';
 import { FolderTarget } from '../control/folder-target.ts';
 import { readRememberedSwarm } from '../control/member-file.ts';
@@ -79,5 +80,5 @@ export async function reachSwarm(init: ReachInit): Promise<Result<FolderTarget>>
   // A swarm that lost its only seed while forming has no report to wait for.
   const seedRoute = swarm?.list.phase === 'forming' ? null : seedRouteOf(runFolder, seeds);
   if (seedRoute !== null) return connect(init, seedRoute, DIAL_IN_MS_MAX);
-  return fail(...opened.flatMap((tunnel) => (tunnel.ok ? [] : tunnel.problems)), ...dialed.problems);
+  return fail(...problemsIn(opened), ...dialed.problems);
 }

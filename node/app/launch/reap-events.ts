@@ -1,5 +1,6 @@
 // The events that `reap` reports. Each is printed as a line of text, or as a JSON line with `--json`.
 
+import { placeText } from '../../../bootstrap/host-list.ts';
 import { CLOCK_SKEW_ALLOWANCE_MS, type TaggedRun } from '../../../bootstrap/orphaned-runs.ts';
 import { formatDuration } from '../../base/duration.ts';
 import type { Problem } from '../../base/errors.ts';
@@ -7,18 +8,11 @@ import { shellJoin } from '../../base/shell-quote.ts';
 import type { CollectionEvent } from './abandoned-report.ts';
 import { formatFleetRegion, type OrphanCandidate, type ScannedRegion } from './orphaned-runs.ts';
 
+type ResourceCounts = Pick<TaggedRun, 'machines' | 'addresses' | 'groups' | 'disks'>;
+
 export type ReapEvent =
   | { readonly event: 'looked'; readonly place: string; readonly runs: number }
-  | {
-      readonly event: 'found';
-      readonly run: string;
-      readonly place: string;
-      readonly machines: number;
-      readonly addresses: number;
-      readonly groups: number;
-      readonly disks: number;
-      readonly until: string | null;
-    }
+  | ({ readonly event: 'found'; readonly run: string; readonly place: string; readonly until: string | null } & ResourceCounts)
   | { readonly event: 'nothing-recorded'; readonly folders: readonly string[] }
   | {
       readonly event: 'left-alone';
@@ -72,12 +66,7 @@ const SKIP_REASONS = {
 } as const;
 
 /** Omits the extra fields of a `CloudError`. */
-export const problemEvent = ({ code, message, hint }: Problem): ReapEvent => ({
-  event: 'problem',
-  code,
-  message,
-  ...(hint === undefined ? {} : { hint }),
-});
+export const problemEvent = ({ code, message, hint }: Problem): ReapEvent => ({ event: 'problem', code, message, hint });
 
 export const endedEvent = ({ runId, places }: OrphanCandidate): ReapEvent => ({
   event: 'ended',
@@ -91,7 +80,7 @@ const countText = (count: number, singular: string, pluralForm: string): string[
 export function formatReapEvent(event: ReapEvent): string {
   switch (event.event) {
     case 'looked':
-      return `scanned ${event.place}: ${event.runs === 0 ? 'no resources are tagged by quilt-swarm' : `${event.runs} ${event.runs === 1 ? 'run has' : 'runs have'} resources there`}`;
+      return `scanned ${placeText(event.place)}: ${event.runs === 0 ? 'no resources are tagged by quilt-swarm' : `${event.runs} ${event.runs === 1 ? 'run has' : 'runs have'} resources there`}`;
     case 'found': {
       const { machines, addresses, groups, disks, until } = event;
       const resources = [
@@ -100,7 +89,7 @@ export function formatReapEvent(event: ReapEvent): string {
         ...countText(groups, 'group', 'groups'),
         ...countText(disks, 'disk', 'disks'),
       ];
-      return `run ${event.run} has ${resources.join(', ')} in ${event.place}, ${until === null ? 'with no expiry tag' : `until ${until}`}`;
+      return `run ${event.run} has ${resources.join(', ')} in ${placeText(event.place)}, ${until === null ? 'with no expiry tag' : `until ${until}`}`;
     }
     case 'nothing-recorded':
       return `no launches are recorded in ${event.folders.join(' or ')}; use --on CLOUD:REGION to scan a provider`;
@@ -116,7 +105,7 @@ export function formatReapEvent(event: ReapEvent): string {
       return `${loss}; show what they had uploaded with: ${shellJoin('quilt-swarm', 'report', `${event.artifacts}#${event.run}`)}`;
     }
     case 'ended':
-      return `run ${event.run}: nothing is left in ${event.places.join(', ')}`;
+      return `run ${event.run}: nothing is left in ${event.places.map(placeText).join(', ')}`;
     case 'problem':
       return event.hint === undefined ? event.message : `${event.message} (${event.hint})`;
   }

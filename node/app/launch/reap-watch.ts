@@ -5,7 +5,7 @@
 import type { FleetRegion } from '../../../bootstrap/fleet-record.ts';
 import type { LaunchJournals } from '../../../bootstrap/launch-journals.ts';
 import { classifyRun } from '../../../bootstrap/orphaned-runs.ts';
-import type { Problem } from '../../base/errors.ts';
+import { messageOf } from '../../base/errors.ts';
 import { type CloudOpener, type OrphanCandidate, reapRun, scanForRuns } from './orphaned-runs.ts';
 import { endedEvent, problemEvent, type ReapEvent, scanEvents, skippedEvent } from './reap-events.ts';
 
@@ -27,11 +27,7 @@ const TEARDOWNS_MAX = 20;
 export async function watchRuns(options: ReapWatchOptions, signal: AbortSignal): Promise<void> {
   const terminating = new Set<string>();
   while (!signal.aborted) {
-    try {
-      await scanOnce(options, terminating);
-    } catch (error) {
-      options.emit(problemEvent(scanFailedProblem((error as Error).message)));
-    }
+    await scanOnce(options, terminating).catch((error) => options.emit(scanFailedEvent(error)));
     try {
       await options.sleep(options.everyMs, signal);
     } catch (error) {
@@ -51,7 +47,7 @@ async function scanOnce({ places, journals, open, wallNowMs, emit }: ReapWatchOp
       for (const problem of teardownProblems) emit(problemEvent(problem));
       if (teardownProblems.length === 0) emit(endedEvent(run));
     } catch (error) {
-      emit(problemEvent(scanFailedProblem((error as Error).message)));
+      emit(scanFailedEvent(error));
     } finally {
       terminating.delete(run.runId);
     }
@@ -63,8 +59,5 @@ async function scanOnce({ places, journals, open, wallNowMs, emit }: ReapWatchOp
   }
 }
 
-const scanFailedProblem = (reason: string): Problem => ({
-  code: 'QUILT_REAP_LOOK',
-  message: `the scan failed: ${reason}`,
-  hint: 'it is retried at the next interval',
-});
+const scanFailedEvent = (error: unknown): ReapEvent =>
+  problemEvent({ code: 'QUILT_REAP_LOOK', message: `the scan failed: ${messageOf(error)}`, hint: 'it is retried at the next interval' });

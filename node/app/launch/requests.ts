@@ -2,7 +2,7 @@
 // here; launch.ts and committee.ts submit the requests.
 
 import type { BundlePaths } from '../../../bootstrap/bundle/server.ts';
-import type { CloudLaunchRequest, CloudType, Forwarding } from '../../../bootstrap/cloud.ts';
+import type { CloudLaunchRequest, CloudType } from '../../../bootstrap/cloud.ts';
 import {
   type BootInit,
   bootScript,
@@ -18,25 +18,16 @@ import { BOOT_FOLDER } from '../../../bootstrap/kill-timer.ts';
 import { addressModeOf, type InstanceRequest } from '../../../bootstrap/launch-request.ts';
 import { isOneCluster, isPodRequest } from '../../../bootstrap/pod-request.ts';
 import { wallNowMs } from '../../adapters/clock.ts';
-import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
+import { ok, type Problem, type Result } from '../../base/errors.ts';
+import { allResults } from '../../base/results.ts';
 import { MESH_PORT } from '../options/listen-option.ts';
 import type { OpenClouds } from './clouds.ts';
 import { priceFlags } from './cost.ts';
 import { hasRemoteInstances, mayBeSpot } from './layout.ts';
 import { BUNDLE_PORT } from './ports.ts';
+import type { LaunchFlags } from './types.ts';
 
-export interface LaunchRequestFlags {
-  readonly meshPort: number;
-  /** See `LaunchFlags`. */
-  readonly proxiedPort?: number | undefined;
-  readonly forwarding?: Forwarding | undefined;
-  readonly joinWithin?: number;
-  readonly minNodes?: unknown;
-  readonly image?: string;
-  readonly keepProgram?: boolean;
-  readonly reserveAddresses?: boolean;
-  readonly ignoreChecks?: boolean;
-}
+export type LaunchRequestFlags = Pick<LaunchFlags, 'meshPort'> & Partial<LaunchFlags>;
 
 export const NO_HOST: Problem = {
   code: 'QUILT_LAUNCH_HOST',
@@ -47,11 +38,8 @@ export const NO_HOST: Problem = {
 /** Nodes on a single computer need not be reachable from outside. */
 export const LOOPBACK = '127.0.0.1';
 
-export interface LaunchRequestInit {
-  readonly runId: string;
+export interface LaunchRequestInit extends Pick<LaunchRequestContext, 'runId' | 'lifeMs' | 'flags'> {
   readonly userData: string;
-  readonly lifeMs: number;
-  readonly flags: LaunchRequestFlags;
 }
 
 /** Only cloud instances run as root, which a port below 1024 requires. */
@@ -146,18 +134,13 @@ export interface FleetPartsInit extends LaunchRequestContext {
 /** Returns one fleet part per request. */
 export function fleetPartsOf(init: FleetPartsInit): Result<FleetPart[]> {
   const { clouds, requests, runId, flags, lifeMs } = init;
-  const parts: FleetPart[] = [];
-  const problems: Problem[] = [];
-  for (const [index, request] of requests.entries()) {
+  const parts = requests.map((request, index): Result<FleetPart> => {
     const userData = userDataOf(clouds.typeOf(request.cloud), downloadBoot(init, request));
-    if (userData.ok)
-      parts.push({
-        cloud: request.cloud,
-        request: toCloudLaunchRequest(request, index, { runId, userData: userData.value, lifeMs, flags }),
-      });
-    else problems.push(...userData.problems);
-  }
-  return problems.length === 0 ? ok(parts) : fail(...problems);
+    if (!userData.ok) return userData;
+    const launchRequest = toCloudLaunchRequest(request, index, { runId, userData: userData.value, lifeMs, flags });
+    return ok({ cloud: request.cloud, request: launchRequest });
+  });
+  return allResults(parts);
 }
 
 function downloadBoot(init: FleetPartsInit, request: InstanceRequest): DownloadBoot {

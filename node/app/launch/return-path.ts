@@ -1,17 +1,51 @@
-// Decides how existing hosts reach this computer when `launch` has no --host. Each host tries to connect to the ports of
-// the launch. Those that cannot, because of a firewall, NAT or a jump host, get port forwards through their SSH connection.
+// Decides how existing hosts reach this computer when `launch` has no --host. The address from which they see it connect
+// counts only if it is its own, and not that of a NAT gateway or a jump host. Each host then tries to connect to the ports of
+// the launch. Those that cannot get port forwards through their SSH connection.
 
 import { randomBytes } from 'node:crypto';
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import { networkInterfaces } from 'node:os';
 import type { Forwarding, LauncherProbe } from '../../../bootstrap/cloud.ts';
 import type { LaunchRequest } from '../../../bootstrap/launch-request.ts';
-import { ok, type Result } from '../../base/errors.ts';
+import { fail, ok, type Result } from '../../base/errors.ts';
+import { orNull } from '../../base/results.ts';
 import type { OpenClouds } from './clouds.ts';
-import { detectHost } from './detect-host.ts';
 import { type LaunchHost, parseHost } from './host.ts';
 import { likelyPorts, type RequestedPorts, unusualPortPair } from './ports.ts';
 import { LOOPBACK, NO_HOST } from './requests.ts';
+
+const isOwnAddress = (text: string): boolean =>
+  Object.values(networkInterfaces()).some((all) => all?.some(({ address }) => address === text));
+
+/**
+ * Returns a function that tells whether this computer has lost an address that it has now, as when a VPN reconnects. It
+ * cannot tell that of a name or of a NAT gateway's address.
+ */
+export function watchHostAddress(urlHost: string, isOwn = isOwnAddress): () => boolean {
+  const address = urlHost.replace(/^\[|\]$/g, '');
+  // The interfaces cannot be listed without a free file descriptor, or in some sandboxes.
+  const isOwnOrUnknown = (): boolean | null => orNull(() => isOwn(address));
+  const wasOwn = isOwnOrUnknown() === true;
+  return () => wasOwn && isOwnOrUnknown() === false;
+}
+
+/** Fails with QUILT_LAUNCH_HOST, or with the reasons why no host could be asked. */
+export async function detectHost(clouds: Clouds, requests: readonly LaunchRequest[]): Promise<Result<LaunchHost>> {
+  const seen = new Set<string>();
+  for (const { cloud, region } of requests.filter((request) => request.cloud !== 'local')) {
+    const addresses = (await clouds.cloudOf(cloud).launcherAddresses?.(region)) ?? fail(NO_HOST);
+    if (!addresses.ok) return addresses;
+    for (const address of addresses.value) seen.add(address);
+  }
+  // This computer may itself be one of the hosts, and can use any of its addresses.
+  const external = [...seen].filter((each) => parseHost(each)?.isLoopback !== true);
+  const [address = ''] = [...external, ...seen];
+  const host = external.length <= 1 && isOwnAddress(address) ? parseHost(address) : null;
+  if (host !== null) return ok(host);
+  const message = `cannot tell at which address the hosts reach this machine: they see its connections come from ${[...seen].join(' and ') || 'an unknown address'}`;
+  return fail({ ...NO_HOST, message });
+}
 
 export const FORWARDING_LINE = 'some or all hosts cannot connect to this machine, so they reach it through SSH port forwarding';
 

@@ -4,10 +4,13 @@
 // lists what may remain.
 
 import type { PendingLaunch } from '../../../bootstrap/fleet.ts';
+import { providerBugError } from '../../../bootstrap/fleet.ts';
 import type { FleetComponents, FleetRecord } from '../../../bootstrap/fleet-record.ts';
 import { awaitSelfTermination, terminateFleet } from '../../../bootstrap/fleet-teardown.ts';
+import { formatRegion } from '../../../bootstrap/host-list.ts';
 import { err } from '../../adapters/terminal.ts';
 import type { ExitName, Problem } from '../../base/errors.ts';
+import { onSignals } from '../signals.ts';
 
 /** Polls are two seconds apart. Nodes leave within seconds, and their instances take a few more to be listed as terminated. */
 const SHUTDOWN_POLLS_MAX = 15;
@@ -19,7 +22,7 @@ const REQUEST_GRACE_MS = 5_000;
 /** Time for canceled launch requests to report what they created. After that, their instances are looked up in the providers' lists. */
 const CANCEL_MS_MAX = 15_000;
 
-export interface TeardownWait {
+interface TeardownWait {
   /** Marks the start of the teardown. */
   begin(): void;
   /** Marks that the user no longer wants to wait. */
@@ -28,7 +31,7 @@ export interface TeardownWait {
   readonly expired: Promise<void>;
 }
 
-export function createTeardownWait(sleep: FleetComponents['sleep']): TeardownWait {
+function createTeardownWait(sleep: FleetComponents['sleep']): TeardownWait {
   const gracePassed = Promise.withResolvers<void>();
   const givenUp = Promise.withResolvers<void>();
   let hasBegun = false;
@@ -63,7 +66,7 @@ export function createLaunchTeardown(fleet: FleetComponents, record: FleetRecord
   const startTermination = (): Promise<readonly Problem[]> => {
     waitSkipped.resolve();
     teardownWait.begin();
-    termination ??= terminateAll().catch((error: Error) => [...unconfirmedTeardown(record), providerBugProblem(error)]);
+    termination ??= terminateAll().catch((error: Error) => [...unconfirmedTeardown(record), providerBugError(error.message)]);
     return termination;
   };
   return {
@@ -99,12 +102,43 @@ export const exitAfterTeardown = (exit: ExitName, teardownProblems: readonly Pro
 export const unconfirmedTeardown = ({ runId, places }: FleetRecord): Problem[] => [
   {
     code: 'QUILT_FLEET_LEFT',
-    message: `instances or addresses of run ${runId} may remain: did not wait for ${places.map(({ cloud, region }) => `${cloud} ${region}`).join(', ')}`,
+    message: `instances or addresses of run ${runId} may remain: did not wait for ${places.map(formatRegion).join(', ')}`,
     hint: `run quilt-swarm reap ${runId}, or delete them in the provider's console`,
   },
 ];
-const providerBugProblem = ({ message }: Error): Problem => ({
-  code: 'QUILT_CLOUD_BROKE',
-  message,
-  hint: 'this is a bug in the provider module',
-});
+
+export interface LaunchInterrupts {
+  /** Aborts at the first interrupt. */
+  readonly signal: AbortSignal;
+  /** Resolves when the launcher stops waiting for the rollback. */
+  readonly abandoned: Promise<null>;
+  /** Stops handling signals, so that the run can take over. */
+  release(): void;
+}
+
+/**
+ * Handles Ctrl-C while instances are being launched and no run exists yet. The first interrupt starts a rollback, which
+ * takes as long as the providers need. The third exits without waiting for it.
+ */
+export function handleLaunchInterrupts(sleep: FleetComponents['sleep']): LaunchInterrupts {
+  const interrupt = new AbortController();
+  const teardownWait = createTeardownWait(sleep);
+  let interrupts = 0;
+  let isLaunching = true;
+  onSignals(() => {
+    if (!isLaunching) return;
+    interrupts += 1;
+    if (interrupts === 1) err('interrupted: terminating the launched instances');
+    else err(interrupts === 2 ? 'still terminating; interrupt again to exit' : 'leaving');
+    interrupt.abort();
+    teardownWait.begin();
+    if (interrupts > 2) teardownWait.giveUp();
+  });
+  return {
+    signal: interrupt.signal,
+    abandoned: teardownWait.expired.then(() => null),
+    release() {
+      isLaunching = false;
+    },
+  };
+}

@@ -15,6 +15,7 @@ import type { SwarmFlags } from '../options/swarm-options.ts';
 import type { RunGate } from '../run/conclude-run.ts';
 import type { DriveRunOptions } from '../run/drive-run.ts';
 import type { PreparedRun } from '../run/prepare-run.ts';
+import type { CapacityFlags } from './capacity.ts';
 import type { CollectingClouds } from './clouds.ts';
 import type { LaunchCost } from './cost.ts';
 import type { LaunchedPlan } from './demand.ts';
@@ -22,9 +23,7 @@ import type { LaunchHost } from './host.ts';
 import type { InstanceFlags } from './instance-mix.ts';
 import type { LaunchLayout } from './layout.ts';
 
-export interface RawLaunchFlags extends RunFlags, InstanceFlags, GateFlags, HostsFlag, SwarmFlags {
-  readonly allowOverload?: boolean;
-  readonly ignoreChecks?: boolean;
+export interface RawLaunchFlags extends RunFlags, InstanceFlags, CapacityFlags, GateFlags, HostsFlag, SwarmFlags {
   readonly host?: LaunchHost;
   readonly meshPort?: number;
   readonly bundlePort?: number;

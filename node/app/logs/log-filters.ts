@@ -6,6 +6,7 @@ import { fail, ok, type Result } from '../../base/errors.ts';
 import { hostFolderOf, stampOf } from '../../results/storage/logs/log-format.ts';
 import { truncatedList } from '../../stats/units.ts';
 import { defaultNodeName } from '../compose/default-name.ts';
+import { repeated } from '../finish.ts';
 import type { LogSource } from './run-logs.ts';
 import type { LogQuery } from './search-logs.ts';
 
@@ -32,8 +33,6 @@ export function parseLogTime(text: string): LogTime {
   if (!Number.isNaN(unixMs)) return { unixMs };
   throw new InvalidArgumentError('Expected a time of the run, such as 01:30 or 90s, or a clock time, such as 2027-01-31T14:05:00Z.');
 }
-
-const repeated = (value: string, earlier: readonly string[] = []): string[] => [...earlier, value];
 
 function regexArgument(pattern: string, earlier?: readonly string[]): string[] {
   try {
@@ -64,7 +63,7 @@ function sourcesOfHost(sources: readonly LogSource[], name: string): LogSource[]
     : sources.filter(({ host, node }) => node !== '' && (node.endsWith(name) || host === defaultNodeName(name, node)));
 }
 
-const listed = (names: readonly string[]): string => truncatedList([...new Set(names)], NAMES_SHOWN, (rest) => ` and ${rest} more`);
+const listed = (names: readonly string[]): string => truncatedList([...new Set(names)], NAMES_SHOWN);
 
 /** Returns the server logs first. Every name must select something, so that a typing error does not look like a clean log. */
 export function selectSources(all: readonly LogSource[], { host: hosts, log: logs, from, to }: LogFilters): Result<LogSource[]> {

@@ -10,6 +10,7 @@ import { err } from '../../adapters/terminal.ts';
 import { fail, ok, type Result } from '../../base/errors.ts';
 import { SURVIVES_HANGUP } from '../../base/programs/hangup.ts';
 import { killedWithParent } from '../../base/programs/setpriv.ts';
+import { orNull } from '../../base/results.ts';
 import { CONVERSION_FAILED, type ConversionCodec, conversionOf } from '../../protocols/media/clip/conversion.ts';
 import { stateFolder } from '../state-folder.ts';
 
@@ -36,7 +37,7 @@ export const convertWithFfmpeg: FileConverter = ({ file, localPath, codec, conve
   const { size, ctimeMs } = statSync(localPath);
   const name = `${createHash('sha256').update(JSON.stringify({ args, size, ctimeMs })).digest('hex')}.${extension}`;
   const cached = withCache((folder) => readFileSync(join(folder, name)));
-  if (cached !== undefined) return ok(cached);
+  if (cached !== null) return ok(cached);
   if (spawnSync('ffmpeg', ['-version'], { stdio: 'ignore' }).status !== 0) return fail();
   err(`converting ${file} to ${codec} with ffmpeg`);
   const converted = runFfmpeg(args, name);
@@ -73,13 +74,9 @@ function runFfmpeg(conversionArgs: readonly string[], outputName: string): Uint8
 const reasonIn = (log: string): string => (log.trim().split('\n')[0] ?? '').replace(/^\[.*? @ \w+\] /, '');
 
 /** A cache that is absent, read-only or full only costs time. */
-function withCache<T>(use: (folder: string) => T): T | undefined {
+function withCache<T>(use: (folder: string) => T): T | null {
   const state = stateFolder();
-  try {
-    return state === null ? undefined : use(join(state, 'converted-media'));
-  } catch {
-    return undefined;
-  }
+  return state === null ? null : orNull(() => use(join(state, 'converted-media')));
 }
 
 /** Adds a file, and deletes the oldest ones that exceed the limit. */

@@ -13,7 +13,6 @@ import { SURVIVES_HANGUP } from '../../base/programs/hangup.ts';
 import { killedWithParent } from '../../base/programs/setpriv.ts';
 import { encodeClip } from '../../protocols/media/clip/frame-table.ts';
 import { MARKED_CLIP } from '../../protocols/media/clip/options.ts';
-import type { Demuxer } from '../../protocols/media/clip/read/containers.ts';
 import { readClip } from '../../protocols/media/clip/read/read-clip.ts';
 import { CLIP_BYTES_MAX, damaged } from '../../protocols/media/clip/read/track.ts';
 import { entryPaths } from '../entry-paths.ts';
@@ -43,8 +42,6 @@ export function runDemuxer<Output>(bytes: Uint8Array, kind: MediaSource['kind'] 
   return damaged(`could not be read: ${child.error?.message ?? `its reader ended with ${child.signal ?? `exit code ${child.status}`}`}`);
 }
 
-export const demuxInChild: Demuxer = runDemuxer;
-
 const CACHE_SIZE_MAX = 8;
 
 /** Frame tables by content. The console plans a scenario after every edit, and a capacity search reads it several times. */
@@ -64,7 +61,7 @@ export function importClip(source: MediaSource, localPath: string, convert: File
   const key = createHash('sha256').update(JSON.stringify(request)).update(bytes.value).digest('hex');
   const cached = cache.get(key);
   if (cached !== undefined) return ok(cached);
-  const clip = readClip(bytes.value, request, demuxInChild);
+  const clip = readClip(bytes.value, request, runDemuxer);
   if (!clip.ok) return fail(...clip.problems.map((problem) => ({ ...problem, message: `${file} ${problem.message}` })));
   const table = encodeClip(clip.value);
   if (cache.size >= CACHE_SIZE_MAX) cache.clear();

@@ -69,6 +69,8 @@ export async function executeOnce(init: OnceExecutionOptions): Promise<OnceOutco
     wallNowMs,
     health,
     onGeneratorError: () => {},
+    warn: (text) => log.add(null, { kind: 'note', text: `Warning: ${text}` }),
+    onSlowGroup: (text) => log.add(null, { kind: 'note', text: `This machine ${text}.` }),
   });
   if (!ready.ok) return { exit: 'setupFailed', text: `Setup failed: ${ready.problems.map(({ message }) => message).join('; ')}` };
   const { scenario, groups, admitTarget, runValues, setupData } = ready.value;

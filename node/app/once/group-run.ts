@@ -18,6 +18,9 @@ export class GroupRun {
   readonly #report: (event: OnceEvent) => void;
   readonly #settled = Promise.withResolvers<void>();
   readonly #ended = Promise.withResolvers<void>();
+  /** Resolves when the endpoint has joined, reported an error or ended. */
+  readonly settled = this.#settled.promise;
+  readonly ended = this.#ended.promise;
   readonly #counts = { sent: 0, received: 0, checksPassed: 0, checksFailed: 0, errors: 0 };
   #group: WorkerGroup | null = null;
   /** Null before the start and after the end. */
@@ -33,17 +36,8 @@ export class GroupRun {
     this.#report = report;
   }
 
-  /** Resolves when the endpoint has joined, reported an error or ended. */
-  get settled(): Promise<void> {
-    return this.#settled.promise;
-  }
-
   get hasJoined(): boolean {
     return this.#hasJoined;
-  }
-
-  get ended(): Promise<void> {
-    return this.#ended.promise;
   }
 
   readonly trace = (event: TraceEvent): void => {

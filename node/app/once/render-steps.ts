@@ -2,8 +2,9 @@
 
 import { createStyle, type Style } from '../../results/present/terminal/style.ts';
 import { padRight, truncate } from '../../results/present/terminal/text.ts';
+import { plural } from '../../stats/units.ts';
 import type { LoggedEvent, PrintedEvent } from './events.ts';
-import { countText, createRenderer, eventLines } from './render.ts';
+import { createRenderer, eventLines } from './render.ts';
 import { hasReceived, isFailure, type Step, StepCollector, statusOf } from './steps.ts';
 
 const PLAIN = createStyle(false);
@@ -33,7 +34,7 @@ function findingsText({ events }: Step): string {
   const captures = events
     .filter((event) => event.kind === 'capture')
     .map(({ name, found }) => (found === null ? `no ${name}` : `${name}=${truncate(found, FOUND_WIDTH_MAX)}`));
-  const checksText = `${passedCount < checks.length ? `${passedCount} of ` : ''}${countText(checks.length, 'check')}`;
+  const checksText = `${passedCount < checks.length ? `${passedCount} of ` : ''}${plural(checks.length, 'check')}`;
   return [...(checks.length > 0 ? [checksText] : []), ...captures].join(', ');
 }
 

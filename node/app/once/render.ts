@@ -3,6 +3,7 @@
 
 import type { TraceProtocol } from '../../base/trace/trace.ts';
 import type { Style } from '../../results/present/terminal/style.ts';
+import { plural } from '../../stats/units.ts';
 import type { GroupResult, PrintedEvent, PrintedMessage } from './events.ts';
 
 /** The start lines of the other protocols are self-explanatory. */
@@ -19,7 +20,6 @@ const INDENT = ' '.repeat(10);
 /** A value of a decoded message stays on one line up to this length. */
 const INLINE_CHARACTERS_MAX = 110;
 
-export const countText = (count: number, noun: string): string => `${count.toLocaleString('en-US')} ${noun}${count === 1 ? '' : 's'}`;
 const isNested = (value: unknown): value is object => typeof value === 'object' && value !== null;
 
 function inline(value: unknown): string {
@@ -39,9 +39,9 @@ function fieldLines(fields: unknown): string[] {
 }
 
 function bodyLines({ body, bodyBytes = 0, bodyHex, bodyTruncated }: PrintedMessage): string[] {
-  if (bodyHex !== undefined) return [`[binary, ${countText(bodyBytes, 'byte')}, starts with ${bodyHex}]`];
+  if (bodyHex !== undefined) return [`[binary, ${plural(bodyBytes, 'byte')}, starts with ${bodyHex}]`];
   if (body === undefined) return [];
-  return [...body.split('\n'), ...(bodyTruncated ? [`[truncated, ${countText(bodyBytes, 'byte')} in total]`] : [])];
+  return [...body.split('\n'), ...(bodyTruncated ? [`[truncated, ${plural(bodyBytes, 'byte')} in total]`] : [])];
 }
 
 function messageLines(message: PrintedMessage, style: Style): string[] {
@@ -62,8 +62,8 @@ function resultLine(group: string, result: GroupResult, style: Style): string {
   const { type, outcome, reason, sent, received, checksPassed, checksFailed, errors } = result;
   const counts = [
     ...(sent + received > 0 ? [`${sent} sent, ${received} received`] : []),
-    ...(checksPassed + checksFailed > 0 ? [`${checksPassed} of ${countText(checksPassed + checksFailed, 'check')} passed`] : []),
-    ...(errors > 0 ? [countText(errors, 'error')] : []),
+    ...(checksPassed + checksFailed > 0 ? [`${checksPassed} of ${plural(checksPassed + checksFailed, 'check')} passed`] : []),
+    ...(errors > 0 ? [plural(errors, 'error')] : []),
   ];
   const sign = outcome === 'passed' ? style.good('✓') : style.bad('✗');
   return `${sign} ${group}  ${type}: ${outcome}${counts.length > 0 ? ` (${counts.join(', ')})` : ''}${reason === null ? '' : `: ${reason}`}`;

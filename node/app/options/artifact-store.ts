@@ -5,18 +5,15 @@
 import { randomBytes } from 'node:crypto';
 import { resolve } from 'node:path';
 import { InvalidArgumentError, Option } from 'commander';
-import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';
 import { createDirStore } from '../../adapters/dir-store.ts';
 import { environmentVariable } from '../../adapters/environment.ts';
 import { openRoutes } from '../../adapters/proxies.ts';
 import { err } from '../../adapters/terminal.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import { parseStoreAddress } from '../../results/storage/artifacts/address.ts';
-import { createPacer } from '../../results/storage/artifacts/pacer.ts';
-import type { ArtifactClock, ArtifactStore } from '../../results/storage/artifacts/store.ts';
+import type { ArtifactStore } from '../../results/storage/artifacts/store.ts';
 import { makeFolder } from '../../runtime/make-folder.ts';
 import type { ArtifactsOptions } from '../../runtime/node-artifacts.ts';
-import { createRuntimeClock } from '../../runtime/runtime-clock.ts';
 import { durationArgument } from './node-options.ts';
 
 /** The artifact flags. None is a secret, so all may be passed to other machines. */
@@ -89,13 +86,13 @@ export function artifactArgs(flags: ArtifactFlags): string[] {
 }
 
 /** Creates the folder here, because the store uses Node's recursive mkdir, which hangs below /proc. */
-function folderProblem(path: string): Problem | null {
+function openDirStore(path: string): Result<ArtifactStore> {
   try {
     makeFolder(path);
-    return null;
+    return ok(createDirStore({ path }));
   } catch (error) {
     const message = `cannot create the artifact store ${path}: ${(error as Error).message}`;
-    return { code: 'QUILT_STORE_DENIED', message, hint: 'give this user write access, or use another folder' };
+    return fail({ code: 'QUILT_STORE_DENIED', message, hint: 'give this user write access, or use another folder' });
   }
 }
 
@@ -105,9 +102,7 @@ export async function openConfiguredStore(flags: ArtifactFlags): Promise<Result<
   if (address === undefined) return ok(undefined);
   const overrides: Readonly<Record<string, string | undefined>> = { AWS_ENDPOINT_URL_S3: artifactsEndpoint, AWS_REGION: artifactsRegion };
   const environment = (name: string): string | undefined => overrides[name] ?? environmentVariable(name);
-  const clock = createRuntimeClock(monotonicNowMs, wallNowMs);
-  // The upload rate is limited where the files are read (collector.ts).
-  const opened = await openArtifactStore({ address, environment, clock, rateBps: null });
+  const opened = await openArtifactStore(address, environment);
   if (!opened.ok) return opened;
   const random = (): number => randomBytes(4).readUInt32LE() / 2 ** 32;
   return ok({ store: opened.value, everyMs: artifactsEvery, random });
@@ -125,25 +120,12 @@ export async function openVerifiedStore(flags: ArtifactFlags): Promise<Result<Ar
   return problems.length > 0 ? fail(...problems) : opened;
 }
 
-export interface ArtifactStoreInit {
-  /** `dir:PATH` or `s3://BUCKET/PREFIX`. */
-  readonly address: string;
-  readonly environment: (name: string) => string | undefined;
-  readonly clock: ArtifactClock;
-  /** Combined upload limit in bits per second, or null for none. */
-  readonly rateBps: number | null;
-}
-
-export async function openArtifactStore({ address, environment, clock, rateBps }: ArtifactStoreInit): Promise<Result<ArtifactStore>> {
+/** `address` is `dir:PATH` or `s3://BUCKET/PREFIX`. The upload rate is limited where the files are read (collector.ts). */
+async function openArtifactStore(address: string, environment: (name: string) => string | undefined): Promise<Result<ArtifactStore>> {
   const parsed = parseStoreAddress(address);
   if (!parsed.ok) return parsed;
-  const pacer = rateBps === null ? undefined : createPacer(clock, rateBps);
-  if (parsed.value.kind === 'dir') {
-    const path = resolve(parsed.value.path);
-    const problem = folderProblem(path);
-    return problem === null ? ok(createDirStore({ path, pacer })) : fail(problem);
-  }
+  if (parsed.value.kind === 'dir') return openDirStore(resolve(parsed.value.path));
   const { bucket, prefix } = parsed.value;
   const { createS3Store } = await import('../../adapters/s3-store.ts');
-  return ok(createS3Store({ bucket, prefix, environment, pacer, routes: await openRoutes(environment, err) }));
+  return ok(createS3Store({ bucket, prefix, environment, routes: await openRoutes(environment, err) }));
 }

@@ -7,9 +7,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Option } from 'commander';
 import { type BundleExtra, parseExtra, stageExtras } from '../../../bootstrap/bundle/program-bundle.ts';
-import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
+import { fail, ok, type Result } from '../../base/errors.ts';
+import { allResults } from '../../base/results.ts';
 import { keptArchivePath, packExtra } from '../../runtime/extras/shared-extras.ts';
 import type { ExtraArchive } from '../../runtime/scenario-bundle.ts';
+import { repeated } from '../finish.ts';
 
 export interface Extras {
   /** Folder with one entry per name, or null if there are no extras. */
@@ -23,23 +25,22 @@ export interface Extras {
 
 export const withOption = (): Option =>
   new Option('--with <name=folder[#revision]>', 'make a folder of programs or data available to the scenario as ./extras/NAME; repeatable')
-    .argParser((text: string, all: readonly string[]) => [...all, text])
+    .argParser(repeated)
     .default([], '');
 
 /** Fails with QUILT_BUNDLE_EXTRA, QUILT_BUNDLE_PART or QUILT_BUNDLE_TOOL. */
 export async function openExtras(texts: readonly string[]): Promise<Result<Extras>> {
   if (texts.length === 0) return ok({ folder: null, parts: [], close: () => {} });
-  const parsed = texts.map(parseExtra);
-  const problems: Problem[] = parsed.flatMap((each) => (each.ok ? [] : each.problems));
-  const extras = parsed.flatMap((each) => (each.ok ? [each.value] : []));
+  const extras = allResults(texts.map(parseExtra));
+  if (!extras.ok) return extras;
   const folder = mkdtempSync(join(tmpdir(), 'quilt-extras-'));
   const close = (): void => rmSync(folder, { recursive: true, force: true });
-  if (problems.length === 0) problems.push(...(await stageExtras(extras, folder)));
+  const problems = await stageExtras(extras.value, folder);
   if (problems.length > 0) {
     close();
     return fail(...problems);
   }
-  const parts = extras.map(({ name }): BundleExtra => ({ name, folder: join(folder, name), revision: null }));
+  const parts = extras.value.map(({ name }): BundleExtra => ({ name, folder: join(folder, name), revision: null }));
   return ok({ folder, parts, close });
 }
 

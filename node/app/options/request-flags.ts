@@ -8,6 +8,7 @@ import { err } from '../../adapters/terminal.ts';
 import { parseDuration } from '../../base/duration.ts';
 import type { Problem } from '../../base/errors.ts';
 import type { CurlArgument } from '../../scenario/import/curl-options.ts';
+import { repeated } from '../finish.ts';
 import { splitArguments } from './curl-arguments.ts';
 import { storedAs } from './flag-aliases.ts';
 import { durationArgument } from './node-options.ts';
@@ -74,9 +75,7 @@ export function addRequestFlags(command: Command): Command {
   const options = [
     new Option('--think <duration>', "pause between a user's requests; 0 for none (default: 1s)").argParser(thinkArgument),
     // Headers are checked later, because Commander's error would print the credentials in a malformed one.
-    new Option('-H, --header <header>', "header to send, as 'Name: value', or @FILE with one on each line; repeatable").argParser(
-      (text, previous: readonly string[] = []) => [...previous, text],
-    ),
+    new Option('-H, --header <header>', "header to send, as 'Name: value', or @FILE with one on each line; repeatable").argParser(repeated),
     new Option('-X, --method <method>', 'HTTP method (default: GET, or POST with a body)').argParser(methodArgument),
     storedAs('method', new Option('--request <method>', 'alias for --method').argParser(methodArgument)),
     new Option('--data-raw <text>', 'request body; its Content-Type is that of a form, unless --header sets one'),

@@ -7,6 +7,7 @@ import { InvalidArgumentError, Option } from 'commander';
 import { nearest } from '../../base/suggest.ts';
 import { isCurlWord } from '../../scenario/import/curl-options.ts';
 import { isAddress } from '../../scenario/quick.ts';
+import { repeated } from '../finish.ts';
 
 /** A host name needs a port, to distinguish it from a file name. */
 const HOST = /^((localhost|\d+\.\d+\.\d+\.\d+)(:\d{1,5})?|(\[[\da-f:.]+\]|[\w-]+(\.[\w-]+)*):\d{1,5})([/?]\S*)?$/i;
@@ -20,9 +21,7 @@ export function scenarioArgument(text: string): string {
 }
 
 export const targetOption = (): Option =>
-  new Option('--target <url>', 'with a script in place of a scenario, an address that it may send load to; repeatable').argParser(
-    (text, previous: readonly string[] = []) => [...previous, text],
-  );
+  new Option('--target <url>', 'with a script in place of a scenario, an address that it may send load to; repeatable').argParser(repeated);
 
 export const isService = (word: string): boolean => isAddress(word) || isAddress(scenarioArgument(word));
 

@@ -1,6 +1,7 @@
 // The metric source flags. They are separate from app/report/sources.ts, so that a plain `doctor` does not load it.
 
 import { Option } from 'commander';
+import { repeated } from '../finish.ts';
 
 export interface SourceFlags {
   readonly source?: readonly string[];
@@ -11,6 +12,6 @@ export const sourceOptions = (): Option[] => [
   new Option(
     '--source <name=from>',
     'external metric source: prometheus=URL, atop=LOG, sensu=URL or newrelic=ACCOUNT; repeatable',
-  ).argParser((text, all: string[] = []) => [...all, text]),
+  ).argParser(repeated),
   new Option('--sources <file>', 'YAML file with metric sources and custom queries'),
 ];

@@ -11,7 +11,8 @@ import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import { looseName } from '../../base/secrets.ts';
 import { parseYamlSource } from '../../base/yaml/source-map.ts';
 import { mappingOf } from '../../scenario/validate/schema.ts';
-import { nameValue } from '../finish.ts';
+import { nameValue, repeated } from '../finish.ts';
+import { storedAs } from './flag-aliases.ts';
 
 type StringRecord = Readonly<Record<string, string>>;
 
@@ -41,15 +42,11 @@ export const variableOption = (): Option =>
     .default({});
 /** k6's name for --variable. */
 export const envOption = (): Option =>
-  Object.assign(new Option('--env <name[=value]>', 'alias for --variable').argParser(variableArgument), {
-    attributeName: () => 'variable',
-  });
+  storedAs('variable', new Option('--env <name[=value]>', 'alias for --variable').argParser(variableArgument));
 export const variableFileOption = (): Option =>
   new Option('--variable-file <name=file>', 'set a scenario variable to the content of a file; repeatable').argParser(nameValue);
 export const envFileOption = (): Option =>
-  new Option('--env-file <file>', 'set scenario variables from a dotenv file; repeatable').argParser(
-    (path, previous: readonly string[] = []) => [...previous, path],
-  );
+  new Option('--env-file <file>', 'set scenario variables from a dotenv file; repeatable').argParser(repeated);
 
 /** A pipe can be read only once, and `validate` reads several scenarios. */
 const fileTexts = new WeakMap<VariableFlags, Map<string, Result<string>>>();

@@ -58,13 +58,9 @@ export async function planConnections({
   }));
   const connections = placedShards.reduce((sum, { count }) => sum + count, 0);
   if (connections < CONNECTIONS_SHOWN_MIN) return null;
-  const machines = [...new Set(placedShards.map(({ node }) => node))].map((node) => placedShards.filter((each) => each.node === node));
-  const workers = machines.map((each) =>
-    workersToHold(
-      each.map(({ count }) => count),
-      connectionsPerWorker(openFilesMax),
-    ),
-  );
+  const machines = [...Map.groupBy(placedShards, ({ node }) => node).values()];
+  const countsByMachine = machines.map((each) => each.map(({ count }) => count));
+  const workers = countsByMachine.map((counts) => workersToHold(counts, connectionsPerWorker(openFilesMax)));
   const needed = new Map<string, TargetConnections>();
   for (const machine of isLocal ? [placedShards] : machines) {
     for (const [key, targetConnections] of connectionsByTarget(scenario, machine))

@@ -5,7 +5,8 @@ import { formatDuration } from '../../base/duration.ts';
 import { sanitizeLine } from '../../base/sanitize-text.ts';
 import type { FaultScope } from '../../faults/fault.ts';
 import { conditionText, labelsText, scheduledFaultText, searchText, stopConditionTexts, whereText } from '../../plan/fault-format.ts';
-import type { Labels } from '../../plan/fault-types.ts';
+import type { Fault, FaultSchedule, Labels } from '../../plan/fault-types.ts';
+import { isMapping } from '../../scenario/validate/schema.ts';
 import { section } from '../section.ts';
 import type { FaultPlan, FaultPlanRow, HostFaultVerdict } from './fault-plan.ts';
 
@@ -71,4 +72,18 @@ export function renderFaultPlan(plan: FaultPlan): string[] {
     ...section('stop', stopConditionTexts(plan.stop)),
     ...section('scouts', scoutLines(plan)),
   ].map(sanitizeLine);
+}
+
+/** The fault types whose option `percentage` is printed as `share`. */
+const TYPES_WITH_SHARE = ['cut', 'impairment', 'loss', 'proxy'];
+
+function faultJson(fault: Fault): Fault {
+  if (!TYPES_WITH_SHARE.includes(fault.type) || !isMapping(fault.options)) return fault;
+  const { percentage, ...others } = fault.options;
+  return { ...fault, options: { share: percentage, ...others } };
+}
+
+/** Gives a fault plan the field names that `plan --json` has had since its release. */
+export function faultPlanJson({ faults, steadyWindowMs, ...others }: FaultSchedule): { faults: Fault[]; steadyOverMs: number } {
+  return { faults: faults.map(faultJson), ...others, steadyOverMs: steadyWindowMs };
 }

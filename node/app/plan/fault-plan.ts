@@ -4,7 +4,8 @@
 
 import { hostname } from 'node:os';
 import { Option } from 'commander';
-import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
+import { messageOf, ok, type Problem, type Result } from '../../base/errors.ts';
+import { allResults } from '../../base/results.ts';
 import { keyText } from '../../base/yaml/problems.ts';
 import { parseYamlSource } from '../../base/yaml/source-map.ts';
 import type { FaultRegistry, FaultScope, HostFaultType } from '../../faults/fault.ts';
@@ -13,7 +14,6 @@ import { containerChanges, requireOwnNetworks } from '../../faults/scout/contain
 import { selectsWorkloads, selectWorkloads } from '../../faults/scout/containers/workloads.ts';
 import { policyViolationOf, unknownTypeMessage } from '../../faults/scout/fault-policy.ts';
 import { processTargetOf } from '../../faults/scout/fault-targets.ts';
-import { messageOf } from '../../faults/scout/host-runtime.ts';
 import { ambiguityOf } from '../../faults/scout/process-selection.ts';
 import { readScoutFile, type ScoutFile } from '../../faults/scout/scout-file.ts';
 import { labelsText } from '../../plan/fault-format.ts';
@@ -21,6 +21,7 @@ import { anchorOf, earliestMsOf } from '../../plan/fault-times.ts';
 import { type Fault, type FaultSchedule, type Labels, mayMatchWhere, type PlannedFault } from '../../plan/fault-types.ts';
 import { loadFaultTypes } from '../../runtime/registry/fault-registry.ts';
 import { localContainerAccess } from '../container-access.ts';
+import { repeated } from '../finish.ts';
 
 export interface KnownHost {
   readonly path: string;
@@ -50,19 +51,14 @@ export interface FaultPlan extends FaultSchedule {
 const LOOPBACK_TARGET = /^(127\.\d+\.\d+\.\d+|\[::1\]|localhost):/;
 
 export const scoutOption = (): Option =>
-  new Option('--scout <file>', 'check that this scout.yaml allows the faults of the scenario; repeatable')
-    .argParser((path: string, allFaults: readonly string[]) => [...allFaults, path])
-    .default([]);
+  new Option('--scout <file>', 'check that this scout.yaml allows the faults of the scenario; repeatable').argParser(repeated).default([]);
 
 export async function readHosts(paths: readonly string[]): Promise<Result<KnownHost[]>> {
-  const hosts: KnownHost[] = [];
-  const problems: Problem[] = [];
-  for (const path of paths) {
+  const hosts = paths.map(async (path): Promise<Result<KnownHost>> => {
     const file = readScoutFile(path, [...(await loadFaultTypes()).keys()]);
-    if (file.ok) hosts.push({ path, file: file.value });
-    else problems.push(...file.problems);
-  }
-  return problems.length === 0 ? ok(hosts) : fail(...problems);
+    return file.ok ? ok({ path, file: file.value }) : file;
+  });
+  return allResults(await Promise.all(hosts));
 }
 
 /** A file that names no host is taken for this machine's if all `targets` (as host:port) are here and the load waits for no scouts. */

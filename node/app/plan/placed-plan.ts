@@ -10,20 +10,16 @@ import { runnerTypeOf, type ValidScenario } from '../../plan/scenario-types.ts';
 import { shardForNodes } from '../../plan/shard-for-nodes.ts';
 import { machineCores } from '../../runtime/telemetry/machine-limits.ts';
 import { tooSmallProblem } from '../launch/capacity.ts';
-import { costOfLaunch, type LaunchCost, type LimitFlags, limitsOf } from '../launch/cost.ts';
+import { type CostFlags, costOfLaunch, type LaunchCost } from '../launch/cost.ts';
 import type { LaunchedPlan } from '../launch/demand.ts';
 import { type InstanceFlags, selectInstances } from '../launch/instance-mix.ts';
 import { type LaunchLayout, type LayoutFlags, planLayout } from '../launch/layout.ts';
 import { plannedMembersOf } from '../launch/utilization.ts';
 import { type MinNodes, resolveMinNodes } from '../options/swarm-options.ts';
-import type { NodeAllocation } from './plan-view.ts';
+import type { NodeAllocation, TerminalPlanView } from './plan-view.ts';
 
-export interface PlacedPlan {
-  readonly plan: Plan;
-  readonly nodes: readonly NodeAllocation[];
+export interface PlacedPlan extends Pick<TerminalPlanView, 'plan' | 'nodes' | 'unplaceable'> {
   readonly owners: Assignment['owners'];
-  /** The reasons why shards cannot be placed, each with its shard count. */
-  readonly unplaceable: readonly { readonly reason: string; readonly shards: number }[];
   /** Empty unless cloud instances are used. */
   readonly machines: readonly LaunchRequest[];
   readonly layout: LaunchLayout | null;
@@ -63,16 +59,13 @@ export function placeWithMinNodes(planned: LaunchedPlan, equalNodes: EqualNodes,
  * Places the plan on the instances of a launch. Fails with QUILT_MIX_*
  * or the problems of `planLayout`.
  */
-export async function placeOnInstances(
-  planned: LaunchedPlan,
-  flags: InstanceFlags & LayoutFlags & LimitFlags,
-): Promise<Result<PlacedPlan>> {
+export async function placeOnInstances(planned: LaunchedPlan, flags: InstanceFlags & LayoutFlags & CostFlags): Promise<Result<PlacedPlan>> {
   const requests = await selectInstances(planned, flags);
   if (!requests.ok) return requests;
   const members = plannedMembersOf(requests.value, typesOf(planned.scenario), flags.cores ?? machineCores());
   const layout = planLayout(planned, requests.value, flags);
   if (!layout.ok) return layout;
-  const cost = costOfLaunch(planned, layout.value.requests, flags.reserveAddresses === true, limitsOf(flags));
+  const cost = costOfLaunch(planned, layout.value.requests, flags);
   const placement = placeOnMembers(shardForNodes(planned, members.length).plan, members);
   const tooSmall = placement.unplaceable.length === 0 ? tooSmallProblem(planned, requests.value, flags) : null;
   return ok({
@@ -86,9 +79,7 @@ export async function placeOnInstances(
 
 function placeOnMembers(plan: Plan, members: readonly RosterMember[]): Omit<PlacedPlan, 'machines' | 'layout' | 'cost'> {
   const { owners, unplaceable } = assign(plan, members);
-  const counts = new Map<string, number>();
-  for (const { reason } of unplaceable) counts.set(reason, (counts.get(reason) ?? 0) + 1);
-  const reasons = [...counts].map(([reason, shards]) => ({ reason, shards }));
+  const reasons = [...Map.groupBy(unplaceable, ({ reason }) => reason)].map(([reason, { length }]) => ({ reason, shards: length }));
   const shardsOf = Map.groupBy(plan.shards, (shard) => owners[shard.id]);
   return { plan, owners, unplaceable: reasons, nodes: members.map((member) => allocationOf(member, shardsOf.get(member.node) ?? [])) };
 }

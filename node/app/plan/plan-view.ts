@@ -1,6 +1,7 @@
 // Renders the output of `quilt-swarm plan`: the groups with their sizes and times, a chart of active endpoints, each
 // node's allocation, and the thresholds. It does no I/O, and a golden test checks the exact text.
 
+import { placeText } from '../../../bootstrap/host-list.ts';
 import { formatDuration } from '../../base/duration.ts';
 import { sanitizeLine } from '../../base/sanitize-text.ts';
 import { curvePeak, wantedSlots } from '../../plan/load-profile.ts';
@@ -129,7 +130,7 @@ function nodeTable({ nodes, plan, unplaceable }: TerminalPlanView): string[] {
   const byLoad = nodes.toSorted((a, b) => b.millicores / b.capacityMillicores - a.millicores / a.capacityMillicores);
   const shown = nodes.length <= NODE_ROWS_MAX ? nodes : [...byLoad.slice(0, NODE_ROWS_EACH_END), ...byLoad.slice(-NODE_ROWS_EACH_END)];
   const rows = shown.map((node) => [
-    node.node,
+    placeText(node.node),
     String(node.shards),
     String(node.endpointsMax),
     `${formatCores(node.millicores)} of ${formatCores(node.capacityMillicores)}`,

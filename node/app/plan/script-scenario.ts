@@ -24,8 +24,6 @@ export interface GeneratedScenario {
   readonly notes?: readonly Problem[];
 }
 
-/** Escapes what a scenario would read as a reference. */
-
 export const TARGET_WITHOUT_SCRIPT: Problem = {
   code: 'QUILT_SCENARIO_FILE',
   message: '--target applies only to a script',

@@ -3,13 +3,13 @@
 
 import { once } from 'node:events';
 import { readSync } from 'node:fs';
-import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';
 import { environmentVariable } from '../../adapters/environment.ts';
 import { useProxies } from '../../adapters/proxies.ts';
 import type { MetricKind, Output, Sample } from '../../api/plugin.ts';
 import { pluginProblem } from '../../api/plugin-exports.ts';
 import { EXIT } from '../../base/errors.ts';
-import { createRuntimeClock, wait } from '../../runtime/runtime-clock.ts';
+import { wait } from '../../runtime/runtime-clock.ts';
+import { systemClock } from '../system-clock.ts';
 import { describePluginError, importPlugin } from './import-plugin.ts';
 import { type FromOutput, type OutputStart, ROWS_FD } from './output-process.ts';
 
@@ -17,7 +17,6 @@ const POLL_MS = 250;
 /** Limits a batch to a few thousand samples. A row is far shorter. */
 const BATCH_BYTES_MAX = 1024 * 1024;
 
-const clock = createRuntimeClock(monotonicNowMs, wallNowMs);
 const respond = (problems: FromOutput['problems'] = []): unknown => process.send?.({ problems } satisfies FromOutput);
 
 /** Returns a function that reads the next complete rows, or null if there are none yet. */
@@ -49,7 +48,7 @@ async function feed(output: Output): Promise<void> {
   for (;;) {
     const samples = nextSamples();
     if (samples === null && last !== undefined) return output.finish(last.summary);
-    if (samples === null) await Promise.race([wait(clock, POLL_MS), ending]);
+    if (samples === null) await Promise.race([wait(systemClock, POLL_MS), ending]);
     else if (samples.length > 0) await output.write(samples);
   }
 }

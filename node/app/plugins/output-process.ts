@@ -6,7 +6,6 @@ import { spawn } from 'node:child_process';
 import { closeSync, mkdtempSync, openSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';
 import { hasAdoptedProxySettings } from '../../adapters/proxies.ts';
 import { err } from '../../adapters/terminal.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
@@ -16,8 +15,8 @@ import { sanitizeLine } from '../../base/sanitize-text.ts';
 import { credentialsIn } from '../../base/secrets.ts';
 import type { RowFile } from '../../results/present/outputs/row-file.ts';
 import type { Summary } from '../../results/schemas/summary-types.ts';
-import { createRuntimeClock } from '../../runtime/runtime-clock.ts';
 import { entryPaths, OUTPUT_COMMAND } from '../entry-paths.ts';
+import { systemClock } from '../system-clock.ts';
 
 export interface OutputStart {
   readonly specifier: string;
@@ -40,8 +39,6 @@ export interface OutputProcess {
 export const ROWS_FD = 4;
 /** The time for starting, and for the remaining rows and `finish`. The operator is waiting during both. */
 const STEP_MS_MAX = 30_000;
-
-const clock = createRuntimeClock(monotonicNowMs, wallNowMs);
 
 function openUnlinkedFile(): number {
   const folder = mkdtempSync(join(tmpdir(), 'quilt-output-'));
@@ -79,7 +76,7 @@ export async function startOutputProcess(start: OutputStart, onFailure: (text: s
   child.unref();
   child.channel?.unref();
   async function ask(message: ToOutput, step: string): Promise<readonly Problem[]> {
-    const cancel = clock.after(STEP_MS_MAX, () => failWith(`did not ${step} within ${STEP_MS_MAX / 1000} s`));
+    const cancel = systemClock.after(STEP_MS_MAX, () => failWith(`did not ${step} within ${STEP_MS_MAX / 1000} s`));
     const problems = await new Promise<readonly Problem[]>((resolve) => {
       onResponse = resolve;
       child.send(message);

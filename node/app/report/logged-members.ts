@@ -2,6 +2,7 @@
 // It serves the report of a run that no node evaluated. Only the chain of the highest term counts (core/chain.ts).
 
 import * as z from 'zod';
+import { orNull } from '../../base/results.ts';
 import { refKey } from '../../core/facts.ts';
 import { type NodeId, RELEASED_SHARDS } from '../../core/messages.ts';
 
@@ -25,12 +26,8 @@ type Decision = z.infer<typeof decisionSchema>;
 
 function parseDecision(line: string): Decision | [] {
   if (!line.includes('"previous":')) return [];
-  try {
-    return decisionSchema.safeParse(JSON.parse(line)).data ?? [];
-  } catch {
-    // The line was truncated when its writer was killed.
-    return [];
-  }
+  // The line may have been truncated when its writer was killed.
+  return orNull(() => decisionSchema.parse(JSON.parse(line))) ?? [];
 }
 
 /** Returns the decisions in order, from the first or from after one that the log lacks. */

@@ -4,6 +4,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fail, ok, type Result } from '../../base/errors.ts';
+import { orNull } from '../../base/results.ts';
 import type { Injection } from '../../core/fault-injection.ts';
 import type { Manifest } from '../../core/messages.ts';
 import type { Plan } from '../../plan/plan-types.ts';
@@ -36,7 +37,6 @@ import { examplesOf } from './stored-run.ts';
 import { withStoredVerdict } from './stored-verdict.ts';
 
 export interface RebuiltReport extends AnalyzedRun, Pick<RunAggregation, 'details' | 'watched' | 'windowsResumed'> {
-  readonly unreadableWindows: number;
   readonly examples: StoredExamples;
 }
 
@@ -92,12 +92,8 @@ function membersAndTimeOf(
 /** Returns the load's start time as decided by the last coordinator, or null if none was decided or recorded. */
 function readLoadStartMs(folder: string): number | null {
   const decision = entryLines(folder).findLast((line) => line.includes('"phase":"running"'));
-  try {
-    return (JSON.parse(decision ?? 'null') as { body: { atSwarmMs: number } } | null)?.body.atSwarmMs ?? null;
-  } catch {
-    // The line was truncated when its writer was killed.
-    return null;
-  }
+  // The line may have been truncated when its writer was killed.
+  return orNull(() => (JSON.parse(decision ?? '') as { body: { atSwarmMs?: number } }).body.atSwarmMs) ?? null;
 }
 
 /** End message of a run whose coordinator was lost before it evaluated the run. */
@@ -232,7 +228,6 @@ export async function rebuildReport(folder: string, options: AggregateRunOptions
     watched,
     windowsResumed,
     factsFlaw,
-    unreadableWindows: flaws.unreadable,
     ...timesOf(facts, summary, aggregated),
     facts,
     types: facts.types,

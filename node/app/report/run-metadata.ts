@@ -4,6 +4,7 @@
 
 import { existsSync, readFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
+import { orNull } from '../../base/results.ts';
 import { type FactsJson, factsFromJson } from '../../results/measure/facts-json.ts';
 import type { SavedFacts } from '../../results/measure/summary-facts.ts';
 import { SUMMARY_VERSION, type Summary } from '../../results/schemas/summary-types.ts';
@@ -23,13 +24,7 @@ export interface RunMetadata {
 }
 
 /** Returns null if the file is missing or damaged. */
-export function readJson<T>(path: string): T | null {
-  try {
-    return JSON.parse(readFileSync(path, 'utf8')) as T;
-  } catch {
-    return null;
-  }
-}
+export const readJson = <T>(path: string): T | null => orNull(() => JSON.parse(readFileSync(path, 'utf8')) as T);
 
 function readSavedFacts(factsFolder: string): SavedFacts | null {
   const saved = readJson<FactsJson>(join(factsFolder, RUN_FILES.facts));

@@ -8,6 +8,7 @@ import * as z from 'zod';
 import { wallNowMs } from '../../adapters/clock.ts';
 import { err } from '../../adapters/terminal.ts';
 import { DISK_FULL, EXIT, fail, isDiskFull, ok, type Result } from '../../base/errors.ts';
+import { orNull } from '../../base/results.ts';
 import type { ValidScenario } from '../../plan/scenario-types.ts';
 import { createRunFolder, dropRunFolder, isIncompleteRunFolder, RUN_FILES } from '../../runtime/run-folder.ts';
 import { isCurlWord } from '../../scenario/import/curl-options.ts';
@@ -112,13 +113,8 @@ export function startRunFolder(
 }
 
 /** Returns null for an older run or an invalid file. */
-export function readStartRecord(folder: string): StartRecord | null {
-  try {
-    return startRecordSchema.parse(JSON.parse(readFileSync(join(folder, RUN_FILES.started), 'utf8')));
-  } catch {
-    return null;
-  }
-}
+export const readStartRecord = (folder: string): StartRecord | null =>
+  orNull(() => startRecordSchema.parse(JSON.parse(readFileSync(join(folder, RUN_FILES.started), 'utf8'))));
 
 /** Flags that affect only presentation or prompts. */
 const PRESENTATION_FLAGS = new Set(['-q', '--quiet', '--json', '--no-color', '--console', '--yes']);

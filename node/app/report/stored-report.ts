@@ -4,8 +4,7 @@
 // The store is surveyed again for missing artifacts, and the summary is built as for a run folder (rebuild-report.ts).
 // With a valid checkpoint, only the windows that it may lack are fetched.
 
-import { copyFileSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { copyFileSync, existsSync, mkdirSync, mkdtempSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { fail, ok, type Result } from '../../base/errors.ts';
 import { addNumber, createNumberSet, hasNumber, holesUpTo, type NumberSet } from '../../base/number-set.ts';
@@ -15,6 +14,7 @@ import { type Aggregate, hasWindow } from '../../results/measure/aggregate.ts';
 import { withArtifacts } from '../../results/measure/sections/artifacts.ts';
 import type { NodeFacts, SavedFacts } from '../../results/measure/summary-facts.ts';
 import { type FetchedFile, type FetchRunRequest, fetchRun, listStoredRuns } from '../../results/storage/artifacts/fetch-run.ts';
+import { withTempFolder } from '../../results/storage/artifacts/files.ts';
 import { artifactsSummary } from '../../results/storage/artifacts/manifest.ts';
 import { auditRunArtifacts } from '../../results/storage/artifacts/manifest-writer.ts';
 import type { ArtifactStore } from '../../results/storage/artifacts/store.ts';
@@ -79,15 +79,13 @@ export async function withStoredRun<T>(
   const opened = await openConfiguredStore(flags);
   if (!opened.ok || opened.value === undefined) return opened.ok ? fail() : opened;
   const { store } = opened.value;
-  const tempFolder = mkdtempSync(join(tmpdir(), 'quilt-report-'));
   try {
     const { signal } = new AbortController();
     const runs = await listStoredRuns(store, signal);
     const chosen = runs.ok ? chooseRun(store.address, runs.value, requestedRunId) : runs;
-    return chosen.ok ? await use({ store, runId: chosen.value, tempFolder, signal }) : chosen;
+    return chosen.ok ? await withTempFolder((tempFolder) => use({ store, runId: chosen.value, tempFolder, signal })) : chosen;
   } finally {
     store.close();
-    rmSync(tempFolder, { recursive: true, force: true });
   }
 }
 

@@ -7,6 +7,7 @@ import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { fail, ok, type Result } from '../../base/errors.ts';
 import { isProcessAlive } from '../../base/programs/process-status.ts';
+import { orNull } from '../../base/results.ts';
 import type { EndReason } from '../../core/messages.ts';
 import type { Summary } from '../../results/schemas/summary-types.ts';
 import { socketPathOf } from '../../runtime/control.ts';
@@ -47,13 +48,8 @@ function loneAuthor(folder: string, location: string, { run, nodes }: Summary): 
 }
 
 /** Also false if there is no readable report. */
-function coversWholeSwarm(folder: string, location: string): boolean {
-  try {
-    return loneAuthor(folder, location, readJsonFile<Summary>(location, RUN_FILES.summary)) === null;
-  } catch {
-    return false;
-  }
-}
+const coversWholeSwarm = (folder: string, location: string): boolean =>
+  orNull(() => loneAuthor(folder, location, readJsonFile<Summary>(location, RUN_FILES.summary)) === null) ?? false;
 
 /** Returns the folder with this file of the run, preferring the swarm's copy to a single node's, or null if there is none yet. */
 export function storedReportFolder(folder: string, name: string = RUN_FILES.summary): string | null {
@@ -72,13 +68,8 @@ export function isRunInProgress(folder: string): boolean {
 }
 
 /** Whether the node with this data folder is running. */
-export function hasProcess(dataFolder: string): boolean {
-  try {
-    return isProcessAlive(Number(readFileSync(join(dataFolder, 'pid'), 'utf8')));
-  } catch {
-    return false;
-  }
-}
+export const hasProcess = (dataFolder: string): boolean =>
+  orNull(() => isProcessAlive(Number(readFileSync(join(dataFolder, 'pid'), 'utf8')))) ?? false;
 
 /** Whether any load was measured, so that a report exists or the surviving nodes will write one. */
 export function hasRun(folder: string): boolean {

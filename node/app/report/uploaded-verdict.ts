@@ -1,11 +1,11 @@
 // Keeps the verdict of a command in the artifact store. The nodes have uploaded their files and exited by the time that the
 // command decides (command-result.ts), so the command uploads its summary itself, next to the run's artifact manifest.
 
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { fail, ok, type Result } from '../../base/errors.ts';
 import type { Summary } from '../../results/schemas/summary-types.ts';
+import { withTempFolder } from '../../results/storage/artifacts/files.ts';
 import type { ArtifactStore } from '../../results/storage/artifacts/store.ts';
 import { RUN_FILES } from '../../runtime/run-folder.ts';
 import { type ArtifactFlags, openConfiguredStore } from '../options/artifact-store.ts';
@@ -22,7 +22,8 @@ export async function uploadSummary(flags: ArtifactFlags, summary: Summary): Pro
   if (!opened.ok || opened.value === undefined) return opened;
   const { store } = opened.value;
   try {
-    return await withSummaryPath((path) => {
+    return await withTempFolder((folder) => {
+      const path = join(folder, RUN_FILES.summary);
       writeFileSync(path, JSON.stringify(summary), { mode: 0o600 });
       return store.putFile(keyOf(summary), path, { signal: AbortSignal.timeout(UPLOAD_MS_MAX) });
     });
@@ -35,17 +36,8 @@ export async function uploadSummary(flags: ArtifactFlags, summary: Summary): Pro
 
 /** Returns `summary` with the verdict that its command uploaded, if there is one. */
 export const withUploadedVerdict = (summary: Summary, store: ArtifactStore, signal: AbortSignal): Promise<Result<Summary>> =>
-  withSummaryPath(async (path) => {
-    const download = await store.getFile(keyOf(summary), path, signal);
-    if (download.ok) return ok(withStoredVerdict(summary, dirname(path)));
+  withTempFolder(async (folder) => {
+    const download = await store.getFile(keyOf(summary), join(folder, RUN_FILES.summary), signal);
+    if (download.ok) return ok(withStoredVerdict(summary, folder));
     return download.problems[0]?.cause === 'not-found' ? ok(summary) : download;
   });
-
-async function withSummaryPath<T>(action: (path: string) => Promise<T>): Promise<T> {
-  const folder = mkdtempSync(join(tmpdir(), 'quilt-summary-'));
-  try {
-    return await action(join(folder, RUN_FILES.summary));
-  } finally {
-    rmSync(folder, { recursive: true, force: true });
-  }
-}

@@ -1,5 +1,5 @@
 // Runs the other nodes of a local swarm as `quilt-swarm join` or `scout` child processes. They read the ticket from
-// standard input (app/compose/parent-ticket.ts), which stays open while this process runs. Its closing signals that `run` has
+// standard input (app/compose/joining.ts), which stays open while this process runs. Its closing signals that `run` has
 // exited, even after kill -9.
 
 import { type ChildProcess, spawn } from 'node:child_process';
@@ -9,6 +9,7 @@ import { childEnvironment } from '../../adapters/environment.ts';
 import { loadIdentity } from '../../adapters/identity.ts';
 import { exitOf } from '../../base/programs/exit-status.ts';
 import { v8PoolFlag } from '../../base/programs/v8-threads.ts';
+import { orNull } from '../../base/results.ts';
 import { blobsFolderOf } from '../../runtime/blobs.ts';
 import type { RuntimeClock } from '../../runtime/dependencies.ts';
 import { removeBundles } from '../../runtime/remove-bundles.ts';
@@ -53,13 +54,7 @@ const LEAVE_MS_MAX = 7_000;
 const OUTPUT_FILE = 'output.log';
 
 /** The run folder may have been removed, or its disk may have failed. */
-function readOutput(path: string): string {
-  try {
-    return readFileSync(path, 'utf8');
-  } catch {
-    return '';
-  }
-}
+const readOutput = (path: string): string => orNull(() => readFileSync(path, 'utf8')) ?? '';
 
 function startChild(init: ChildNodesInit, name: string, args: readonly string[]): ChildProcess {
   const folder = join(init.folder, name);

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { activeProxies } from '../../adapters/proxies.ts';
 import { ok, type Result } from '../../base/errors.ts';
 import { dropRunFolder, RUN_FILES } from '../../runtime/run-folder.ts';
-import { type ComposedNode, type ComposeInit, composeNode } from '../compose/compose-node.ts';
+import { type ComposedNode, type ComposeInit, composeNode, type SwarmSize } from '../compose/compose-node.ts';
 import { recordMembers } from '../control/member-file.ts';
 import { makeSwarm, makeTicket, type SwarmSecrets, saveOperatorKey } from '../control/operator.ts';
 import { programVersion } from '../program-version.ts';
@@ -15,12 +15,12 @@ import { programVersion } from '../program-version.ts';
 export const SEED_NAME = 'seed';
 
 type SeedLocations = Pick<ComposeInit, 'dataFolder' | 'runFolder' | 'listen' | 'announce'>;
-type SwarmSize = Pick<ComposeInit, 'expectNodes' | 'witnesses' | 'formMsMax' | 'isLedBySeed' | 'minNodes' | 'coordinatorTimeoutMs'>;
 
 export interface SeedInit
   extends SeedLocations,
     SwarmSize,
-    Pick<ComposeInit, 'extrasFolder' | 'artifacts' | 'outputs' | 'waitsLongerForCoordinator' | 'isVoter' | 'tunnels' | 'inProcessPeers'> {
+    Pick<ComposeInit, 'formMsMax' | 'extrasFolder' | 'artifacts' | 'outputs'>,
+    Pick<ComposeInit, 'waitsLongerForCoordinator' | 'isVoter' | 'tunnels' | 'inProcessPeers'> {
   readonly swarm: SwarmSecrets;
   /** Folder for the operator's key, where `stop`, `scale` and the console look for it. */
   readonly folder: string;

@@ -4,7 +4,6 @@
 
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';
 import { err } from '../../adapters/terminal.ts';
 import { describeExit, type ExitName, type Problem } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/sanitize-text.ts';
@@ -12,10 +11,8 @@ import type { OperatorCommand, Phase } from '../../core/messages.ts';
 import { unhealedFaults } from '../../results/present/view/fault-texts.ts';
 import type { Summary } from '../../results/schemas/summary-types.ts';
 import type { StatusView } from '../../runtime/control-handler.ts';
-import type { RuntimeClock } from '../../runtime/dependencies.ts';
 import type { NodeExit, NodeProcess } from '../../runtime/node-contract.ts';
 import { RUN_FILES, writeSummaryTo } from '../../runtime/run-folder.ts';
-import { createRuntimeClock } from '../../runtime/runtime-clock.ts';
 import { adoptOutputFailures, finishOutputs, hasPluginOutputs, sendsFromNodes } from '../compose/outputs.ts';
 import { makeRunId } from '../control/operator.ts';
 import { reportLocationLines } from '../control/report-location.ts';
@@ -25,6 +22,7 @@ import type { RunFlags } from '../options/run-flags.ts';
 import { rebuildReport } from '../report/rebuild-report.ts';
 import { summaryText } from '../run-report.ts';
 import { leaveOnSignals, onSignals } from '../signals.ts';
+import { systemClock } from '../system-clock.ts';
 import type { Seed } from './compose-seed.ts';
 import { concludeRun, type RunGate } from './conclude-run.ts';
 import { watchContactGaps } from './contact-gap.ts';
@@ -97,9 +95,8 @@ export async function driveRun(
   const sendCommand = (command: OperatorCommand): void => submitCommand(seed, command);
   if (prepared !== null && !isSubmitted) submitRun(seed, { runId, prepared, flags, shareBundle: managed?.shareBundle });
   const color = wantsColor(flags.color);
-  const clock = createRuntimeClock(monotonicNowMs, wallNowMs);
   const isPlain = flags.json === true || managed === null;
-  const dashboard = flags.quiet ? null : startLiveDashboard({ clock, color, plain: isPlain, status: () => fetchStatus(seed) });
+  const dashboard = flags.quiet ? null : startLiveDashboard({ clock: systemClock, color, plain: isPlain, status: () => fetchStatus(seed) });
   const print = (text: string): void => (dashboard === null ? err(text) : dashboard.print(text));
 
   // The dashboard polls too rarely to show this before the load, and --quiet must not hide it.
@@ -107,18 +104,18 @@ export async function driveRun(
     if (report.event === 'redundancy' && report.warning !== null) print(`warning: ${sanitizeLine(report.warning)}`);
   });
   managed?.watch?.(print, ({ exit, message }) => node.signal('now', { exit, reason: message, graceMsMax: 0 }));
-  const runStopper = prepared === null ? null : createStopper({ node, runId, sendCommand, print, after: clock.after, managed });
+  const runStopper = prepared === null ? null : createStopper({ node, runId, sendCommand, print, managed });
   if (runStopper === null) leaveOnSignals(node);
   else if (managed === null) onSignals(seedSignalHandler(node, runStopper, print));
   else
     onSignals((name) => {
       // A key may have started the drain.
-      if (name === 'SIGHUP' && runStopper.count() > 0) return;
+      if (name === 'SIGHUP' && runStopper.count > 0) return;
       runStopper.interrupt();
       const { sigtermDrainMs } = managed;
-      if (name !== 'SIGTERM' || sigtermDrainMs === undefined || runStopper.count() > 1) return;
-      clock.after(sigtermDrainMs, () => {
-        if (runStopper.count() === 1) runStopper.interrupt();
+      if (name !== 'SIGTERM' || sigtermDrainMs === undefined || runStopper.count > 1) return;
+      systemClock.after(sigtermDrainMs, () => {
+        if (runStopper.count === 1) runStopper.interrupt();
       });
     });
   const stopKeys =
@@ -127,10 +124,10 @@ export async function driveRun(
       : listenToRunKeys({ runId, sendCommand, status: () => node.status(), interrupt: runStopper.interrupt, print });
   const closeConsole = await openConsole(flags, { folder, canSteer: true, print });
 
-  const contactGaps = watchContactGaps({ clock, status: () => node.status(), coordinatorTimeoutMs: flags.coordinatorTimeout });
+  const contactGaps = watchContactGaps({ clock: systemClock, status: () => node.status(), coordinatorTimeoutMs: flags.coordinatorTimeout });
   const nodeExit = await seed.exited;
   contactGaps.stop();
-  runStopper?.markLeft();
+  if (runStopper !== null) runStopper.hasLeft = true;
   dashboard?.stop();
   stopKeys?.();
   const ended: NodeExit & { readonly summary?: Summary } = (await managed?.resolveEnd?.(nodeExit)) ?? nodeExit;
@@ -142,7 +139,7 @@ export async function driveRun(
   const unhealed = unhealedFaults(reported ?? { faults: { plays: node.status().plays ?? [] } });
   if (unhealed.length > 0) finish('faultNotReverted');
   // Start terminating billed instances first.
-  const nodesGone = managed?.end({ phase: node.status().phase, interrupts: runStopper?.count() ?? 0 });
+  const nodesGone = managed?.end({ phase: node.status().phase, interrupts: runStopper?.count ?? 0 });
   let summary = reported ?? null;
   const printResult = async (): Promise<ExitName> => {
     if (prepared === null || reported === undefined)
@@ -175,7 +172,7 @@ export async function driveRun(
     return commandExit;
   };
   const [concludedExit] = await Promise.all([printResult(), nodesGone]);
-  runStopper?.markEnded();
+  if (runStopper !== null) runStopper.hasEnded = true;
   const commandExit = unhealed.length > 0 ? 'faultNotReverted' : concludedExit;
   onEnded?.(commandExit);
   await releaseHosts?.();
@@ -202,7 +199,7 @@ function seedSignalHandler(node: NodeProcess, runStopper: Stopper, print: (text:
   let isLeaving = false;
   return (name) => {
     if (isLeaving) return node.signal('now');
-    isLeaving = name !== 'SIGINT' && runStopper.count() === 0 && tryHandOver(node, print);
+    isLeaving = name !== 'SIGINT' && runStopper.count === 0 && tryHandOver(node, print);
     if (!isLeaving) runStopper.interrupt();
   };
 }
@@ -227,30 +224,27 @@ interface StopperInit {
   readonly runId: string;
   readonly sendCommand: (command: OperatorCommand) => void;
   readonly print: (text: string) => void;
-  readonly after: RuntimeClock['after'];
   readonly managed: ManagedNodes | null;
 }
 
 interface Stopper {
   interrupt(): void;
-  count(): number;
-  /** Records that this node has left. The others may still be uploading artifacts. */
-  markLeft(): void;
-  /** Records that nothing is left to stop. */
-  markEnded(): void;
+  count: number;
+  /** Whether this node has left. The others may still be uploading artifacts. */
+  hasLeft: boolean;
+  /** Whether nothing is left to stop. */
+  hasEnded: boolean;
 }
 
 /** Time that a seed waits for the other nodes after "stop now". */
 const STOP_MS_MAX = 5_000;
 
 /** The first interrupt drains, the second stops immediately, and the third makes this node leave without waiting for the others. */
-function createStopper({ node, runId, sendCommand, print, after, managed }: StopperInit): Stopper {
-  let count = 0;
-  let hasLeft = false;
-  let hasEnded = false;
+function createStopper({ node, runId, sendCommand, print, managed }: StopperInit): Stopper {
   const interrupt = (): void => {
-    if (hasEnded) return;
-    count += 1;
+    if (stopper.hasEnded) return;
+    stopper.count += 1;
+    const { count, hasLeft } = stopper;
     managed?.interrupted(count, hasLeft);
     if (hasLeft) return;
     const { phase } = node.status();
@@ -258,7 +252,7 @@ function createStopper({ node, runId, sendCommand, print, after, managed }: Stop
     else if (count === 2) {
       print('stopping now');
       sendCommand({ order: 'stop', runId, mode: 'now', reason: 'interrupted twice' });
-      after(phase === 'sealed' ? 0 : (managed?.stopMsMax ?? STOP_MS_MAX), () => node.signal('now'));
+      systemClock.after(phase === 'sealed' ? 0 : (managed?.stopMsMax ?? STOP_MS_MAX), () => node.signal('now'));
     } else {
       if (phase === 'sealed') print(STILL_UPLOADING);
       else if (phase === 'forming') print('stopping: the load has not started');
@@ -268,16 +262,8 @@ function createStopper({ node, runId, sendCommand, print, after, managed }: Stop
       if (phase === 'forming') node.signal('now');
     }
   };
-  return {
-    interrupt,
-    count: () => count,
-    markLeft() {
-      hasLeft = true;
-    },
-    markEnded() {
-      hasEnded = true;
-    },
-  };
+  const stopper: Stopper = { interrupt, count: 0, hasLeft: false, hasEnded: false };
+  return stopper;
 }
 
 /** Fetches the coordinator's status through the seed, which is itself the coordinator unless there was a failover. */

@@ -3,6 +3,7 @@
 // node/adapters/identity.ts.
 
 import { createPrivateKey, createPublicKey, type KeyObject, verify } from 'node:crypto';
+import { tryOr } from '../errors.ts';
 
 export const PUBLIC_KEY_BYTES = 32;
 export const SIGNATURE_BYTES = 64;
@@ -24,11 +25,7 @@ export const publicKeyOf = (privateKey: KeyObject): Uint8Array =>
  */
 export function publicKeyObject(publicKey: Uint8Array): KeyObject | null {
   if (publicKey.byteLength !== PUBLIC_KEY_BYTES) return null;
-  try {
-    return createPublicKey({ key: Buffer.concat([SPKI_HEADER, publicKey]), format: 'der', type: 'spki' });
-  } catch {
-    return null;
-  }
+  return tryOr(null, () => createPublicKey({ key: Buffer.concat([SPKI_HEADER, publicKey]), format: 'der', type: 'spki' }));
 }
 
 const BASE58 = '123456789ABCDEFGHJKLMNPQRSTUVWXYZabcdefghijkmnopqrstuvwxyz';

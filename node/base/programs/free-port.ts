@@ -7,17 +7,10 @@ import { type AddressInfo, createServer } from 'node:net';
 
 /** Returns a port that was free a moment ago. Rejects if `host` is not a local address. */
 export async function findFreePort(kind: 'udp' | 'tcp', host?: string): Promise<number> {
-  if (kind === 'tcp') {
-    const server = createServer().listen(0, host);
-    await once(server, 'listening');
-    const { port } = server.address() as AddressInfo;
-    server.close();
-    await once(server, 'close');
-    return port;
-  }
-  const socket = createSocket(host?.includes(':') ? 'udp6' : 'udp4').bind(0, host);
+  const udpType = host?.includes(':') ? 'udp6' : 'udp4';
+  const socket = kind === 'tcp' ? createServer().listen(0, host) : createSocket(udpType).bind(0, host);
   await once(socket, 'listening');
-  const { port } = socket.address();
+  const { port } = socket.address() as AddressInfo;
   socket.close();
   await once(socket, 'close');
   return port;

@@ -2,12 +2,13 @@
 // still has its PID but counts as dead.
 
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { tryOr } from '../errors.ts';
 
 /** macOS has no /proc, and neither have some sandboxes on Linux. */
 export const hasProcfs = (): boolean => existsSync('/proc/self/stat');
 
 /** Returns the fields of /proc/PID/stat from the third (the state), or none for a missing process. */
-export function statFieldsOf(pid: number): string[] {
+export function statFieldsOf(pid: number | 'self'): string[] {
   try {
     const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
     // The name in parentheses may contain anything; the fields after the last parenthesis do not.
@@ -35,9 +36,5 @@ export function processGroupsOf(sessionId: number): number[] {
 export function isProcessAlive(pid: number): boolean {
   if (!(pid > 0)) return false;
   if (hasProcfs()) return startTicksOf(pid) !== '';
-  try {
-    return process.kill(pid, 0);
-  } catch {
-    return false;
-  }
+  return tryOr(false, () => process.kill(pid, 0));
 }

@@ -66,14 +66,9 @@ type Child = ChildProcessByStdio<Writable, Readable, Readable>;
 
 /** Process groups to kill when this process exits for any reason. */
 const runningChildren = new Map<Child, ProgramInit>();
-let isExitWatched = false;
 
-function watchExit(): void {
-  if (isExitWatched) return;
-  isExitWatched = true;
-  process.on('exit', () => {
-    for (const [child, init] of runningChildren) killDescendants(child, init);
-  });
+function killRunningChildren(): void {
+  for (const [child, init] of runningChildren) killDescendants(child, init);
 }
 
 /**
@@ -119,7 +114,7 @@ export function startProgram(init: ProgramInit): Program {
   const added = Object.entries(init.environment ?? {}).filter((variable) => !isLoaderVariable(variable));
   const env = { ...inheritedVariables(init.inherited), ...Object.fromEntries(added) };
   const child: Child = spawn(file, args, { cwd: init.folder, env, stdio: ['pipe', 'pipe', 'pipe'], detached: true });
-  watchExit();
+  if (!process.listeners('exit').includes(killRunningChildren)) process.on('exit', killRunningChildren);
   runningChildren.set(child, init);
   captureStderr(child, init);
   // Ignore write errors. `ended` reports that the program is gone.

@@ -41,31 +41,23 @@ interface SchemaFinding extends ScenarioFinding {
 
 function findingsOfIssue(issue: Issue, schema: ZodType, value: unknown, base: readonly PropertyKey[]): SchemaFinding[] {
   const path = [...base, ...issue.path];
+  const found = valueAt(value, issue.path);
   if (issue.code === 'unrecognized_keys') {
-    const known = keysAt(schema, issue.path);
-    return issue.keys.map((key) => ({
-      path: [...path, key],
-      part: 'key',
-      code: 'QUILT_SCENARIO_UNKNOWN_KEY',
-      message: 'is an unknown key',
-      ...adviceForKey(
-        key,
-        // Another member of a union may accept the key, but suggesting it would not help.
-        known.filter((each) => each !== key),
-      ),
-    }));
+    const declared = keysAt(schema, issue.path);
+    return issue.keys.map((key) => {
+      // Another member of a union may accept the key, but suggesting it would not help.
+      const known = declared.filter((each) => each !== key);
+      const intendedKey = otherToolKeyHint(key, known) === null ? nearestKey(key, known) : null;
+      const hint = hintForKey(key, known);
+      return { path: [...path, key], part: 'key', code: 'QUILT_SCENARIO_UNKNOWN_KEY', message: 'is an unknown key', hint, intendedKey };
+    });
   }
   if (issue.code === 'invalid_union') {
-    const best = closestUnionMember(issue.errors, valueAt(value, issue.path));
+    const best = closestUnionMember(issue.errors, found);
     if (best !== null)
       return best.flatMap((inner) => findingsOfIssue({ ...inner, path: [...issue.path, ...inner.path] }, schema, value, base));
-    return [
-      unionFinding(
-        path,
-        'options' in issue ? (issue.options ?? []).map(String) : expectedValuesOf(issue.errors),
-        valueAt(value, issue.path),
-      ),
-    ];
+    const allowed = 'options' in issue ? (issue.options ?? []).map(String) : expectedValuesOf(issue.errors);
+    return [unionFinding(path, allowed, found)];
   }
   if (issue.code === 'invalid_key') {
     const [reason] = issue.issues;
@@ -73,17 +65,9 @@ function findingsOfIssue(issue: Issue, schema: ZodType, value: unknown, base: re
     const message = reason?.message ?? 'is not a valid name';
     return [{ path, part: 'key', code: 'QUILT_SCENARIO_NAME', message, ...(hint === undefined ? {} : { hint }) }];
   }
-  const found = valueAt(value, issue.path);
   if (issue.code === 'invalid_type' && found === undefined) {
-    return [
-      {
-        path,
-        part: 'key',
-        code: 'QUILT_SCENARIO_MISSING',
-        message: `is missing: it must be ${describeType(issue.expected)}`,
-        isMissing: true,
-      },
-    ];
+    const message = `is missing: it must be ${describeType(issue.expected)}`;
+    return [{ path, part: 'key', code: 'QUILT_SCENARIO_MISSING', message, isMissing: true }];
   }
   if (issue.code === 'invalid_type' && issue.expected === 'string' && typeof found === 'number' && looksLikeDuration(path))
     return [{ path, part: 'value', code: 'QUILT_SCENARIO_TYPE', ...unitlessDuration(found) }];
@@ -153,10 +137,6 @@ function nearestKey(key: string, known: readonly string[]): string | null {
 export function hintForKey(key: string, known: readonly string[]): string {
   const closestMatch = nearestKey(key, known);
   return otherToolKeyHint(key, known) ?? (closestMatch === null ? suggestion(key, known) : `did you mean ${closestMatch}?`);
-}
-
-function adviceForKey(key: string, known: readonly string[]): Pick<SchemaFinding, 'hint' | 'intendedKey'> {
-  return { hint: hintForKey(key, known), intendedKey: otherToolKeyHint(key, known) === null ? nearestKey(key, known) : null };
 }
 
 function otherToolKeyHint(key: string, known: readonly string[]): string | null {

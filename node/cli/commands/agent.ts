@@ -5,7 +5,6 @@ import { readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { Argument, Command, InvalidArgumentError, Option } from 'commander';
-import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';
 import { loadIdentity } from '../../adapters/identity.ts';
 import { isPublicKey } from '../../adapters/mesh/agent-channel.ts';
 import { err, out, print } from '../../adapters/terminal.ts';
@@ -18,15 +17,15 @@ import { entryPaths } from '../../app/entry-paths.ts';
 import { journalFolder } from '../../app/faults/host-faults.ts';
 import { openHostProxies } from '../../app/faults/host-proxies.ts';
 import { type HostLabels, hostLabelsOf, readScoutHost, scoutHostLines } from '../../app/faults/scout-host.ts';
-import { finishWithProblems, listenArgument, nameValue, runCommand } from '../../app/finish.ts';
+import { finishWithProblems, listenArgument, nameValue } from '../../app/finish.ts';
 import { programVersion } from '../../app/program-version.ts';
 import { onSignals } from '../../app/signals.ts';
+import { systemClock } from '../../app/system-clock.ts';
 import { decodeText } from '../../base/decode-text.ts';
 import { fail, ok, type Result } from '../../base/errors.ts';
 import { type ListenAddress, uriHost } from '../../base/host-port.ts';
 import type { ScoutFile } from '../../faults/scout/scout-file.ts';
 import type { Labels } from '../../plan/fault-types.ts';
-import { createRuntimeClock } from '../../runtime/runtime-clock.ts';
 import { healBeforeJoining } from './scout.ts';
 
 interface Flags {
@@ -70,17 +69,16 @@ async function serve(flags: Flags, folder: string): Promise<void> {
   const { listen = { host: '0.0.0.0', port: AGENT_PORT } } = flags;
   const proxies = await openHostProxies(host.value, flags.journal ?? journalFolder(), err);
   if (!proxies.ok) return finishWithProblems(proxies.problems);
-  const clock = createRuntimeClock(monotonicNowMs, wallNowMs);
   const signaled = new Promise((resolve) => onSignals(resolve));
   const agent = new Agent({
     folder,
     listen,
     operators: flags.operator,
-    clock,
+    clock: systemClock,
     log: err,
     version: programVersion,
     labels: () => currentLabels(flags, host.value),
-    startScout: (start) => startScoutProcess(scoutArgs(flags), start, proxies.value, clock),
+    startScout: (start) => startScoutProcess(scoutArgs(flags), start, proxies.value, systemClock),
   });
   const started = await agent.start();
   if (!started.ok) return finishWithProblems(started.problems);
@@ -166,5 +164,3 @@ export function command(): Command {
     .option('--image <name>', 'container image, for daemonset')
     .action(agent);
 }
-
-export const run = (argv: readonly string[]): Promise<number> => runCommand(command(), argv);

@@ -3,7 +3,7 @@
 
 import { Argument, Command } from 'commander';
 import { out } from '../../adapters/terminal.ts';
-import { finishWithProblems, runCommand } from '../../app/finish.ts';
+import { finishWithProblems } from '../../app/finish.ts';
 import {
   type BaselineStore,
   type BaselineStoreFlags,
@@ -119,5 +119,3 @@ export function command(): Command {
   for (const option of [baselinesOption(), ...s3Options(), ...sourceOptions()]) cli.addOption(option);
   return cli;
 }
-
-export const run = (argv: readonly string[]): Promise<number> => runCommand(command(), argv);

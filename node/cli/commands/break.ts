@@ -5,12 +5,12 @@
 
 import { Command } from 'commander';
 import { err, print } from '../../adapters/terminal.ts';
-import { type ControlTarget, findTarget, queryNode } from '../../app/control/control-client.ts';
+import { type ControlTarget, findTarget, queryNode, withTarget } from '../../app/control/control-client.ts';
 import { keyOption, sendOperatorCommand } from '../../app/control/send-command.ts';
 import { buildBreakCommand, exampleText, makeCommandId } from '../../app/faults/fault-commands.ts';
 import { followInjections, runOption } from '../../app/faults/follow-injections.ts';
 import { stateOfInjection } from '../../app/faults/injection-view.ts';
-import { finish, finishWithProblems, nameValue, runCommand } from '../../app/finish.ts';
+import { finish, finishWithProblems, nameValue } from '../../app/finish.ts';
 import { planTable } from '../../app/plan/plan-view.ts';
 import { formatDuration } from '../../base/duration.ts';
 import { shellJoin } from '../../base/shell-quote.ts';
@@ -28,9 +28,7 @@ interface Flags extends Pick<BreakRequest, 'for' | 'where' | 'pick'> {
 }
 
 async function listFaults(targetArgument: string | undefined): Promise<void> {
-  const target = await findTarget(targetArgument);
-  const status = target.ok ? await queryNode<StatusView>(target.value, { ask: 'status' }) : target;
-  if (target.ok) await target.value.close();
+  const status = await withTarget(targetArgument, (target) => queryNode<StatusView>(target, { ask: 'status' }));
   if (!status.ok && targetArgument !== undefined) return finishWithProblems(status.problems);
   const types = [...(await loadFaultTypes()).values()];
   const width = Math.max(...types.map(({ type }) => type.length)) + 2;
@@ -104,5 +102,3 @@ export function command(): Command {
     .addHelpText('after', EXAMPLES)
     .action(breakAction);
 }
-
-export const run = (argv: readonly string[]): Promise<number> => runCommand(command(), argv);

@@ -12,7 +12,7 @@ import { obtainRuntimes } from '../../../bootstrap/bundle/runtime.ts';
 import { err, out, print } from '../../adapters/terminal.ts';
 import { builtProgram } from '../../app/built-program.ts';
 import { entryPaths } from '../../app/entry-paths.ts';
-import { finishWithProblems, runCommand } from '../../app/finish.ts';
+import { finishWithProblems } from '../../app/finish.ts';
 import { type ArchFlag, archOption, platformsOf } from '../../app/options/arch-option.ts';
 import { openExtras, withOption } from '../../app/options/extras.ts';
 import { outputPathProblems } from '../../app/output-paths.ts';
@@ -83,5 +83,3 @@ export function command(): Command {
     .option('--json', 'print the path, hash and size as JSON')
     .action(bundle);
 }
-
-export const run = (argv: readonly string[]): Promise<number> => runCommand(command(), argv);

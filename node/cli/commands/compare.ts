@@ -5,11 +5,11 @@
 
 import { Command, type Option } from 'commander';
 import { columns, isTty, out, write } from '../../adapters/terminal.ts';
-import { finish, finishWithProblems, runCommand } from '../../app/finish.ts';
+import { finish, finishWithProblems, repeated } from '../../app/finish.ts';
 import { withBaselineStore } from '../../app/history/baseline-store.ts';
 import { LATEST_RUN, readBaseline, readRun } from '../../app/history/compared-run.ts';
-import { combineResults, evaluateRuns, readRegressionLimits } from '../../app/history/gate.ts';
-import { collect, type GateFlags, gateOptions, hasBudget } from '../../app/history/gate-flags.ts';
+import { evaluateRuns, readRegressionLimits } from '../../app/history/gate.ts';
+import { type GateFlags, gateOptions, hasBudget } from '../../app/history/gate-flags.ts';
 import { s3Options } from '../../app/options/artifact-store.ts';
 import { PathArgument } from '../../app/options/path-argument.ts';
 import { type SourceFlags, sourceOptions } from '../../app/options/source-flags.ts';
@@ -20,6 +20,7 @@ import { readStartRecord } from '../../app/report/start-record.ts';
 import { wantsColor } from '../../app/run/live-dashboard.ts';
 import { type SummaryMode, summaryModeOption } from '../../app/run-report.ts';
 import { EXIT, fail, ok, type Result } from '../../base/errors.ts';
+import { allResults, problemsIn } from '../../base/results.ts';
 import { suggestion } from '../../base/suggest.ts';
 import type { BudgetVerdict } from '../../results/judge/compare/evaluate.ts';
 import type { ComparedRun } from '../../results/judge/compare/runs.ts';
@@ -90,7 +91,7 @@ async function readRuns(runArguments: readonly string[], flags: Flags): Promise<
   if (baseline !== undefined)
     runs.push(await withBaselineStore(flags, readStartRecord(runPath)?.scenario, (store) => readBaseline(store, baseline)));
   for (const location of [runPath, ...more]) runs.push(await readRun(location, flags, sources.value));
-  return combineResults(runs);
+  return allResults(runs);
 }
 
 /** Includes the summaries as they were recorded, except for secrets. */
@@ -114,9 +115,8 @@ async function compare(cmd: Command): Promise<void> {
   const runs = await readRuns(cmd.args, flags);
   const limits = readRegressionLimits(flags);
   const pathProblems = outputPathProblems(outFlagPaths(flags.out), (length === 0 ? [LATEST_RUN] : cmd.args).flatMap(runInputsOf));
-  const files = pathProblems.length > 0 ? fail(...pathProblems) : combineResults(flags.out.map((text) => openFile(text, hasBudget(flags))));
-  const problems = [runs, limits, files].flatMap((read) => (read.ok ? [] : read.problems));
-  if (!runs.ok || !limits.ok || !files.ok) return finishWithProblems(problems);
+  const files = pathProblems.length > 0 ? fail(...pathProblems) : allResults(flags.out.map((text) => openFile(text, hasBudget(flags))));
+  if (!runs.ok || !limits.ok || !files.ok) return finishWithProblems(problemsIn([runs, limits, files]));
   const storedSecrets = cmd.args.length === 0 ? secretsOf(LATEST_RUN) : cmd.args.flatMap(secretsOf);
   const secrets = [...storedSecrets, ...spelledOutSecrets(runs.value, limits.value.budgets)];
   const first = comparableRun(runs.value[0]!, secrets);
@@ -153,10 +153,8 @@ export function command(): Command {
     .action(() => compare(cmd));
   for (const option of [...gateOptions(), ...s3Options(), ...sourceOptions()]) cmd.addOption(option);
   return cmd
-    .option('--out <name=file>', 'also write the comparison to html=FILE, junit=FILE or md=FILE; repeatable', collect, [])
+    .option('--out <name=file>', 'also write the comparison to html=FILE, junit=FILE or md=FILE; repeatable', repeated, [])
     .addOption(modeOption())
     .option('--json', 'print the summaries, differences and budget results as JSON')
     .option('--no-color', 'disable colored output');
 }
-
-export const run = (argv: readonly string[]): Promise<number> => runCommand(command(), argv);

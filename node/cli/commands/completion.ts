@@ -4,9 +4,8 @@
 
 import { Argument, Command } from 'commander';
 import { write } from '../../adapters/terminal.ts';
-import { runCommand } from '../../app/finish.ts';
 import { commandTable } from '../command-table.ts';
-import { completionScripts, type Shell } from '../completion-scripts.ts';
+import { completionScript, SHELLS, type Shell } from '../completion-scripts.ts';
 
 const INSTALL = `
 To install:
@@ -17,15 +16,13 @@ To install:
 async function print(shell: Shell): Promise<void> {
   const commands = [command()];
   for (const entry of Object.values(commandTable)) commands.push((await entry.load()).command());
-  write(completionScripts[shell](commands));
+  write(completionScript(shell, commands));
 }
 
 export function command(): Command {
   return new Command('completion')
     .description('print a shell completion script')
-    .addArgument(new Argument('<shell>', 'shell to print the script for').choices(Object.keys(completionScripts)))
+    .addArgument(new Argument('<shell>', 'shell to print the script for').choices(SHELLS))
     .addHelpText('after', INSTALL)
     .action(print);
 }
-
-export const run = (argv: readonly string[]): Promise<number> => runCommand(command(), argv);

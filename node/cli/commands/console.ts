@@ -9,25 +9,23 @@ import { err, isTty, out } from '../../adapters/terminal.ts';
 import { type ControlTarget, findTarget } from '../../app/control/control-client.ts';
 import { FolderTarget } from '../../app/control/folder-target.ts';
 import { keyOption } from '../../app/control/send-command.ts';
-import { finish, finishWithProblems, listenArgument, runCommand } from '../../app/finish.ts';
-import { tlsOf } from '../../app/options/console-listen.ts';
+import { finish, finishWithProblems, listenArgument, repeated } from '../../app/finish.ts';
+import type { ListenFlags } from '../../app/options/console-flags.ts';
+import { tlsOf } from '../../app/options/console-flags.ts';
 import { PathArgument } from '../../app/options/path-argument.ts';
 import { onFirstSignals } from '../../app/signals.ts';
-import { ok, type Problem } from '../../base/errors.ts';
+import { ok } from '../../base/errors.ts';
+import { problemsIn } from '../../base/results.ts';
 import { type RunningConsole, startConsole } from '../../console/console-server.ts';
 import { createCatapult } from '../../console/server/catapult.ts';
 
-interface Flags {
-  readonly listen: { readonly host: string; readonly port: number };
+interface Flags extends ListenFlags {
   readonly host: readonly string[];
   readonly key?: string;
   readonly share?: boolean;
   readonly token?: boolean;
   readonly operatorToken?: boolean;
   readonly revokeAll?: boolean;
-  readonly tlsCert?: string;
-  readonly tlsKey?: string;
-  readonly insecure?: boolean;
 }
 
 const PORT = 7717;
@@ -40,8 +38,7 @@ const NEW_LINK_BY_RESTART = 'For a new link, restart the console; open pages kee
 async function openConsole(targetArgument: string | undefined, flags: Flags): Promise<void> {
   const tls = tlsOf(flags);
   const watched = targetArgument === undefined ? ok(null) : await findTarget(targetArgument, { followsReport: true });
-  const problems: Problem[] = [tls, watched].flatMap((result) => (result.ok ? [] : result.problems));
-  if (!tls.ok || !watched.ok) return finishWithProblems(problems);
+  if (!tls.ok || !watched.ok) return finishWithProblems(problemsIn([tls, watched]));
   const catapult = targetArgument === undefined ? createCatapult('.') : null;
   // A start that failed leaves a folder without a node to query.
   const startedRunFolder = (): string | null => (catapult === null || catapult.started()?.hasFailed === true ? null : catapult.runFolder());
@@ -110,12 +107,7 @@ export function command(): Command {
         .argParser(listenArgument)
         .default({ host: '127.0.0.1', port: PORT }, `127.0.0.1:${PORT}`),
     )
-    .option(
-      '--host <name>',
-      'hostname that browsers use, if it differs from the listen address; repeatable',
-      (text, all: string[]) => [...all, text],
-      [],
-    )
+    .option('--host <name>', 'hostname that browsers use, if it differs from the listen address; repeatable', repeated, [])
     .option('--share', 'also print a read-only link')
     .option('--token', 'print a read-only API token')
     .option('--operator-token', 'print an API token that can start and control runs')
@@ -126,5 +118,3 @@ export function command(): Command {
     .addOption(keyOption())
     .action(openConsole);
 }
-
-export const run = (argv: readonly string[]): Promise<number> => runCommand(command(), argv);

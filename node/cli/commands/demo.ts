@@ -15,6 +15,7 @@ import { withConsoleDefault } from '../../app/options/console-flags.ts';
 import type { Extras } from '../../app/options/extras.ts';
 import { startWith } from '../../app/options/run-flags.ts';
 import { readVariables } from '../../app/options/variable-sources.ts';
+import { succeeds } from '../../base/results.ts';
 import { machineCores } from '../../runtime/telemetry/machine-limits.ts';
 import { command as defineRun, type RawRunFlags, runScenario } from './run.ts';
 
@@ -51,14 +52,7 @@ async function runDemo(flags: Flags, extras: Extras, argv: readonly string[]): P
   await runAgainst(target.value, flags, extras, argv).finally(target.value.stop);
 }
 
-function isWritable(folder: string): boolean {
-  try {
-    accessSync(folder, constants.W_OK);
-    return true;
-  } catch {
-    return false;
-  }
-}
+const isWritable = (folder: string): boolean => succeeds(() => accessSync(folder, constants.W_OK));
 
 /** `argv` holds the arguments after the command name, which are recorded in the run folder. */
 export function command(argv: readonly string[] = []): Command {

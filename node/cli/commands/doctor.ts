@@ -11,7 +11,7 @@ import { out, print } from '../../adapters/terminal.ts';
 import { type DoctorFinding, runDoctorChecks } from '../../app/doctor/checks.ts';
 import { checkClouds, hasFailedCheck, minimumPermissionsText, printCloudReports } from '../../app/doctor/clouds.ts';
 import { installPackages, remedyOf } from '../../app/doctor/install.ts';
-import { finish, finishWithProblems, runCommand } from '../../app/finish.ts';
+import { finish, finishWithProblems, repeated } from '../../app/finish.ts';
 import { type ArtifactFlags, artifactsOption, openVerifiedStore, s3Options } from '../../app/options/artifact-store.ts';
 import { type SourceFlags, sourceOptions } from '../../app/options/source-flags.ts';
 
@@ -69,11 +69,9 @@ async function doctor(options: Options): Promise<void> {
   }
   const forTests = options.forTests === true;
   let findings = await runDoctorChecks(forTests);
-  if (options.install === true && findings.some(({ isOk }) => !isOk)) {
-    installPackages(
-      findings.filter(({ isOk }) => !isOk),
-      forTests && isCi(),
-    );
+  const missing = findings.filter(({ isOk }) => !isOk);
+  if (options.install === true && missing.length > 0) {
+    installPackages(missing, forTests && isCi());
     findings = await runDoctorChecks(forTests);
   }
   const isReady = findings.every(({ isOk, isRequired }) => isOk || !isRequired);
@@ -91,12 +89,7 @@ export function command(): Command {
     .description('check this machine for missing programs and limits, and show which features they affect')
     .option('--install', 'install missing Debian packages (requires root and apt-get), and with --for-tests k6 (micromamba)')
     .option('--for-tests', 'also check the programs that the test suite of quilt-swarm needs')
-    .option(
-      '--cloud <name>',
-      'check access to a cloud provider instead, as NAME or NAME:REGION; repeatable',
-      (text, aptArgs: string[]) => [...aptArgs, text],
-      [],
-    )
+    .option('--cloud <name>', 'check access to a cloud provider instead, as NAME or NAME:REGION; repeatable', repeated, [])
     .addOption(new Option('--permissions', 'with --cloud, print the minimum permissions for launch without contacting the provider'))
     .addOption(
       new Option(
@@ -110,5 +103,3 @@ export function command(): Command {
   for (const option of sourceOptions()) cli.addOption(option.conflicts(['cloud', 'scout', 'install']));
   return cli;
 }
-
-export const run = (argv: readonly string[]): Promise<number> => runCommand(command(), argv);

@@ -6,7 +6,7 @@ import { Command } from 'commander';
 import { err, out } from '../../adapters/terminal.ts';
 import { latestRun } from '../../app/control/control-client.ts';
 import { resultsFolderOf } from '../../app/control/report-location.ts';
-import { finishWithProblems, runCommand } from '../../app/finish.ts';
+import { finishWithProblems } from '../../app/finish.ts';
 import { s3Options } from '../../app/options/artifact-store.ts';
 import { PathArgument } from '../../app/options/path-argument.ts';
 import { outputPathProblems, runInputsOf } from '../../app/output-paths.ts';
@@ -122,5 +122,3 @@ export function command(): Command {
   for (const option of s3Options()) cli.addOption(option);
   return cli;
 }
-
-export const run = (argv: readonly string[]): Promise<number> => runCommand(command(), argv);

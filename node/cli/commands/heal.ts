@@ -5,13 +5,13 @@
 import { existsSync } from 'node:fs';
 import { Command, Option } from 'commander';
 import { err, print } from '../../adapters/terminal.ts';
-import { type ControlTarget, findTarget, queryNode } from '../../app/control/control-client.ts';
+import { type ControlTarget, queryNode, withTarget } from '../../app/control/control-client.ts';
 import { keyOption, sendOperatorCommand } from '../../app/control/send-command.ts';
 import { buildHealCommand, makeCommandId } from '../../app/faults/fault-commands.ts';
 import { followInjections, runOption } from '../../app/faults/follow-injections.ts';
 import { healHost, journalFolder } from '../../app/faults/host-faults.ts';
 import { hostResultLines } from '../../app/faults/injection-view.ts';
-import { finish, finishWithProblems, runCommand } from '../../app/finish.ts';
+import { finish, finishWithProblems } from '../../app/finish.ts';
 import type { Problem } from '../../base/errors.ts';
 import { type Injection, type InjectionHost, mayBeBroken } from '../../core/fault-injection.ts';
 import { healingWaitText } from '../../faults/scheduler/injection-events.ts';
@@ -75,12 +75,11 @@ async function healSwarm(target: ControlTarget, name: string | null, key: string
 async function heal(name: string | undefined, flags: Flags, cli: Command): Promise<void> {
   if (flags.here && name !== undefined) cli.error('error: --here heals all faults on this host and takes no name');
   if (flags.here) return healHere(flags.journal);
-  const target = await findTarget(flags.run);
-  const status = target.ok ? await queryNode(target.value, { ask: 'status' }) : target;
-  if (target.ok) {
-    if (status.ok) await healSwarm(target.value, name ?? null, flags.key);
-    await target.value.close();
-  }
+  const status = await withTarget(flags.run, async (target) => {
+    const response = await queryNode(target, { ask: 'status' });
+    if (response.ok) await healSwarm(target, name ?? null, flags.key);
+    return response;
+  });
   if (status.ok) return;
   const hint = flags.run === undefined ? `select a run with --run FOLDER; ${HEAL_HERE_HINT}` : HEAL_HERE_HINT;
   if ((name ?? flags.run) !== undefined) return finishWithProblems(status.problems.map((each): Problem => ({ ...each, hint })));
@@ -102,5 +101,3 @@ export function command(): Command {
     .addOption(keyOption())
     .action(heal);
 }
-
-export const run = (argv: readonly string[]): Promise<number> => runCommand(command(), argv);

@@ -13,7 +13,7 @@ import {
   selectHosts,
 } from '../../app/enrollment/host-list.ts';
 import { AGENT_PORT, parseAgentAddress } from '../../app/enrollment/protocol.ts';
-import { finishWithProblems, runCommand } from '../../app/finish.ts';
+import { finishWithProblems } from '../../app/finish.ts';
 import type { Result } from '../../base/errors.ts';
 import { labelsText } from '../../plan/fault-format.ts';
 import { publicKeyArgument } from './agent.ts';
@@ -100,5 +100,3 @@ export function command(): Command {
     .option('--key <key>', "for add, the host's public key (default: trust the key of the first connection)", publicKeyArgument)
     .action(hosts);
 }
-
-export const run = (argv: readonly string[]): Promise<number> => runCommand(command(), argv);

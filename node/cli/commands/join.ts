@@ -5,15 +5,13 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { Command, Option } from 'commander';
-import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';
+import { wallNowMs } from '../../adapters/clock.ts';
 import { environmentVariable } from '../../adapters/environment.ts';
 import { NOTICE_PROVIDERS, type NoticeProvider, watchInterruptionNotices } from '../../adapters/interruption-notice.ts';
 import { err } from '../../adapters/terminal.ts';
 import { composeNode } from '../../app/compose/compose-node.ts';
-import { readTicket, settingsOf, watchJoining } from '../../app/compose/joining.ts';
+import { printTroubles, readTicket, settingsOf, ticketArgument, watchJoining } from '../../app/compose/joining.ts';
 import { type OutputFlags, openOutputs, outputOptions, unsetHeaderVariables } from '../../app/compose/outputs.ts';
-import { ticketArgument } from '../../app/compose/parent-ticket.ts';
-import { printTroubles } from '../../app/compose/print-troubles.ts';
 import { finish, finishWithProblems, runCommand, wholeNumber } from '../../app/finish.ts';
 import { type ArtifactFlags, artifactOptions, openConfiguredStore, storeProblems } from '../../app/options/artifact-store.ts';
 import { type ConsoleFlags, consoleOptions, consoleProblems, withConsoleDefault } from '../../app/options/console-flags.ts';
@@ -21,6 +19,7 @@ import { listenOf, listenOption } from '../../app/options/listen-option.ts';
 import { durationArgument, labelOption, usdArgument, workersFor, workersOption } from '../../app/options/node-options.ts';
 import { programVersion } from '../../app/program-version.ts';
 import { leaveOnSignals, leaveWithParent } from '../../app/signals.ts';
+import { systemClock } from '../../app/system-clock.ts';
 import type { Problem } from '../../base/errors.ts';
 import { shellJoin } from '../../base/shell-quote.ts';
 import { openNodeConsole } from '../../console/node-console.ts';
@@ -29,7 +28,6 @@ import { WORKERS_MAX } from '../../plan/held-connections.ts';
 import type { MachinePrice } from '../../results/measure/spending.ts';
 import type { NodeProcess } from '../../runtime/node-contract.ts';
 import { RUN_FILES } from '../../runtime/run-folder.ts';
-import { createRuntimeClock } from '../../runtime/runtime-clock.ts';
 import { machineCores } from '../../runtime/telemetry/machine-limits.ts';
 
 interface JoinOptions extends ArtifactFlags, ConsoleFlags, OutputFlags {
@@ -66,7 +64,7 @@ function leaveOnNotice(node: NodeProcess, provider: NoticeProvider): () => void 
     provider,
     environment: environmentVariable,
     wallNowMs,
-    after: createRuntimeClock(monotonicNowMs, wallNowMs).after,
+    after: systemClock.after,
     onNotice({ reason, remainingMs }) {
       err(`leaving: ${reason}`);
       node.signal('leave', departureWithin(remainingMs, reason));

@@ -24,7 +24,7 @@ import { openRemoteScoutsBesideTicket } from '../../app/enrollment/remote-scouts
 import { finishWithProblems, runCommand, wholeNumber } from '../../app/finish.ts';
 import { gateOptions } from '../../app/history/gate-flags.ts';
 import { runGateOf } from '../../app/history/run-gate.ts';
-import { missingRoles } from '../../app/launch/artifact-role.ts';
+import { missingRoles, reportLossWarnings } from '../../app/launch/artifact-role.ts';
 import { hasBootLogs, saveBootLogs } from '../../app/launch/boot-logs.ts';
 import { tooSmallProblem } from '../../app/launch/capacity.ts';
 import { type OpenClouds, openClouds, withCollector } from '../../app/launch/clouds.ts';
@@ -36,12 +36,11 @@ import {
   tunnelAddressesOf,
   uploadToCommittee,
 } from '../../app/launch/committee.ts';
-import { confirmCost, costOfLaunch, limitsOf } from '../../app/launch/cost.ts';
+import { confirmCost, costOfLaunch } from '../../app/launch/cost.ts';
 import { extraCas } from '../../app/launch/extra-cas.ts';
 import { abandonLaunch, launchCommittee, reportEndedInstances, runOnFleet } from '../../app/launch/fleet.ts';
 import { hostArgument, loopbackTargetWarnings, loopbackWarning } from '../../app/launch/host.ts';
 import { instanceOptions, selectInstances, triesSmallerMix } from '../../app/launch/instance-mix.ts';
-import { handleLaunchInterrupts } from '../../app/launch/interrupts.ts';
 import {
   committeeOf,
   hasRemoteInstances,
@@ -58,10 +57,9 @@ import { checkInstancePlatforms, platformsOfLaunch } from '../../app/launch/plat
 import { BUNDLE_PORT, serveProgram } from '../../app/launch/ports.ts';
 import { chooseProxiedPort, proxyProblems } from '../../app/launch/proxy-check.ts';
 import { createDiskCollector } from '../../app/launch/report-collector.ts';
-import { reportLossWarnings } from '../../app/launch/report-loss.ts';
 import { fleetPartsOf, type LaunchRequestContext, LOOPBACK, toCloudLaunchRequest } from '../../app/launch/requests.ts';
 import { findReturnPath, type ReturnPath, seedRoutesOf } from '../../app/launch/return-path.ts';
-import { createLaunchTeardown, terminateAndRethrow } from '../../app/launch/teardown.ts';
+import { createLaunchTeardown, handleLaunchInterrupts, terminateAndRethrow } from '../../app/launch/teardown.ts';
 import type { ControlledRun, LaunchContext, LaunchFlags, RawLaunchFlags } from '../../app/launch/types.ts';
 import { unmetNeeds } from '../../app/launch/unmet-needs.ts';
 import { printWarnings } from '../../app/needs/warnings.ts';
@@ -80,6 +78,7 @@ import { type PreparedRun, prepareRun } from '../../app/run/prepare-run.ts';
 import { isReelecting } from '../../app/run/submit-run.ts';
 import { holdSignals, leaveEarly } from '../../app/signals.ts';
 import { ok, type Problem, type Result } from '../../base/errors.ts';
+import { problemsIn } from '../../base/results.ts';
 import { openNodeConsole } from '../../console/node-console.ts';
 import { targetsOf } from '../../plan/allowed-targets.ts';
 import { shardForNodes } from '../../plan/shard-for-nodes.ts';
@@ -107,10 +106,7 @@ export async function launch(
   const platformProblems = await checkInstancePlatforms(requested);
   const outputProblems = outFileProblems(rawFlags);
   if (outputProblems.length > 0) return finishWithProblems(outputProblems);
-  const problems = [
-    ...[load, layout, prepared, clouds].flatMap((result) => (result?.ok === false ? result.problems : [])),
-    ...platformProblems,
-  ];
+  const problems = [...problemsIn([load, layout, prepared, clouds]), ...platformProblems];
   if (!layout?.ok || !prepared.ok || !clouds.ok || platformProblems.length > 0) return finishWithProblems([...new Set(problems)]);
   const { requests } = layout.value;
   const tooSmall = tooSmallProblem(prepared.value, loadRequestsOf(requests), rawFlags);
@@ -129,7 +125,7 @@ export async function launch(
   if (roles.problems.length > 0) return finishWithProblems(roles.problems);
   const artifacts = await openVerifiedStore(flags);
   if (!artifacts.ok) return finishWithProblems(artifacts.problems);
-  const cost = costOfLaunch(controlled?.peak ?? prepared.value, requests, flags.reserveAddresses === true, limitsOf(flags));
+  const cost = costOfLaunch(controlled?.peak ?? prepared.value, requests, flags);
   const drafts = draftParts(requests, flags, Math.max(flags.joinWithin, cost.lifeMs));
   const providerProblems = [...(await checkParts(clouds.value.fleet, drafts)), ...(await proxyProblems(requests, flags))];
   if (load.ok && (await triesSmallerMix(providerProblems, prepared.value, load.value, rawFlags)))
@@ -154,7 +150,7 @@ export async function launch(
   const isInterrupted = holdSignals();
   const started = startRunFolder(flags.runFolder, prepared.value, flags, startInitOf(file, argv, rawFlags));
   if (!started.ok) return finishWithProblems(started.problems);
-  const values = {
+  const launchContext = {
     prepared: shardForNodes(prepared.value, instanceCountOf(loadRequestsOf(requests))),
     ...layout.value,
     ...newRunIn(started.value, clouds.value),
@@ -163,20 +159,15 @@ export async function launch(
     openConsole: openNodeConsole,
     artifacts: artifacts.value,
     outputs: outputs.value,
+    flags: { ...flags, ...(await resolveArtifactFlags(flags)) },
+    rawFlags,
+    lifeMs: cost.lifeMs,
+    committeeExtraMs: cost.committeeExtraMs,
+    runtimes: runtimes.value,
+    extras,
+    remoteScouts: remoteScouts.value,
   };
-  await launchInFolder(
-    {
-      ...values,
-      flags: { ...flags, ...(await resolveArtifactFlags(flags)) },
-      rawFlags,
-      lifeMs: cost.lifeMs,
-      committeeExtraMs: cost.committeeExtraMs,
-      runtimes: runtimes.value,
-      extras,
-      remoteScouts: remoteScouts.value,
-    },
-    isInterrupted,
-  ).finally(remoteScouts.value.close);
+  await launchInFolder(launchContext, isInterrupted).finally(remoteScouts.value.close);
 }
 
 /** A launch that started nothing must not hide the last real run as `runs/latest`. Its folder remains only for a report or boot logs. */

@@ -4,22 +4,22 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { Command } from 'commander';
-import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';
 import { isTty, out } from '../../adapters/terminal.ts';
 import { defaultNodeName } from '../../app/compose/default-name.ts';
 import { freezeYoungGeneration } from '../../app/compose/young-generation.ts';
 import { type ControlTarget, findTarget, latestRun, queryNode } from '../../app/control/control-client.ts';
-import { finishWithProblems, runCommand } from '../../app/finish.ts';
+import { finishWithProblems } from '../../app/finish.ts';
 import { hasLogFilters, logFilterOptions } from '../../app/logs/log-filters.ts';
 import { type PrintFlags, printLogs } from '../../app/logs/print-logs.ts';
 import { s3Options } from '../../app/options/artifact-store.ts';
 import { PathArgument } from '../../app/options/path-argument.ts';
 import { isStoreAddress } from '../../app/report/stored-report.ts';
+import { systemClock } from '../../app/system-clock.ts';
 import { fail, ok, type Result } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/sanitize-text.ts';
 import type { NodeLogTail, StatusView } from '../../runtime/control-handler.ts';
 import { RUN_FILES } from '../../runtime/run-folder.ts';
-import { createRuntimeClock, wait } from '../../runtime/runtime-clock.ts';
+import { wait } from '../../runtime/runtime-clock.ts';
 
 interface Flags extends PrintFlags {
   readonly follow?: boolean;
@@ -55,7 +55,6 @@ const formatLogLine = (line: string): string => (isTty() ? sanitizeLine(line) : 
 
 /** Prints the end of a running node's log. */
 async function printTail(target: ControlTarget, node: string, follows: boolean): Promise<void> {
-  const clock = createRuntimeClock(monotonicNowMs, wallNowMs);
   let shown: readonly string[] = [];
   for (;;) {
     const tail = await queryNode<NodeLogTail>(target, { ask: 'log', node });
@@ -63,7 +62,7 @@ async function printTail(target: ControlTarget, node: string, follows: boolean):
     for (const line of newLines(shown, tail.value.lines)) out(formatLogLine(line));
     shown = tail.value.lines;
     if (!follows) return;
-    await wait(clock, FOLLOW_MS);
+    await wait(systemClock, FOLLOW_MS);
   }
 }
 
@@ -114,5 +113,3 @@ export function command(): Command {
   for (const option of s3Options()) cli.addOption(option);
   return cli.action(logs);
 }
-
-export const run = (argv: readonly string[]): Promise<number> => runCommand(command(), argv);

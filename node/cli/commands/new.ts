@@ -7,7 +7,7 @@ import { networkInterfaces } from 'node:os';
 import { basename, dirname, extname, join } from 'node:path';
 import { Command, Option } from 'commander';
 import { err, out } from '../../adapters/terminal.ts';
-import { finishWithProblems, runCommand } from '../../app/finish.ts';
+import { finishWithProblems, repeated } from '../../app/finish.ts';
 import { PathArgument } from '../../app/options/path-argument.ts';
 import { addRequestFlags, givenRequestFlags, type RequestFlags } from '../../app/options/request-flags.ts';
 import { outputPathProblems } from '../../app/output-paths.ts';
@@ -146,8 +146,6 @@ async function reportImportProblems(file: string, { text, secrets = {} }: Scenar
   err(`note: ${file} is not valid until this is corrected`);
 }
 
-const collect = (text: string, previous: readonly string[] = []): readonly string[] => [...previous, text];
-
 export function command(): Command {
   const cli = new Command('new')
     .description('create a scenario file from a template, a target URL or a recording')
@@ -157,7 +155,7 @@ export function command(): Command {
     .option(
       '--keep <WHAT>',
       'with --from, keep requests that are skipped by default: static (images, styles, scripts) or a hostname; repeatable',
-      collect,
+      repeated,
     )
     .option('--url <URL>', 'target URL, as an alternative to the address argument')
     .addOption(
@@ -170,5 +168,3 @@ export function command(): Command {
     .action(writeScenario);
   return addRequestFlags(cli);
 }
-
-export const run = (argv: readonly string[]): Promise<number> => runCommand(command(), argv);

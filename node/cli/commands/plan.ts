@@ -5,7 +5,7 @@
 import { Command } from 'commander';
 import { openFilesMax } from '../../adapters/open-files.ts';
 import { columns, err, out, print } from '../../adapters/terminal.ts';
-import { finish, finishWithProblems, nameValue, runCommand, wholeNumber } from '../../app/finish.ts';
+import { finish, finishWithProblems, nameValue, wholeNumber } from '../../app/finish.ts';
 import { costLines, EARLY_STOP_WARNING } from '../../app/launch/cost.ts';
 import { groupDemandsOf } from '../../app/launch/demand.ts';
 import { hostArgument, loopbackTargetWarnings } from '../../app/launch/host.ts';
@@ -24,7 +24,7 @@ import { printPlannedNeeds } from '../../app/launch/unmet-needs.ts';
 import { demandLines } from '../../app/launch/utilization-lines.ts';
 import { scenarioNeeds } from '../../app/needs/scenario-needs.ts';
 import { artifactsOption } from '../../app/options/artifact-store.ts';
-import { type AssumeFlags, withAssumptions } from '../../app/options/assume-option.ts';
+import { withAssumptions } from '../../app/options/assume-option.ts';
 import { openExtras, withOption } from '../../app/options/extras.ts';
 import { addK6Flags } from '../../app/options/k6-flags.ts';
 import {
@@ -41,29 +41,24 @@ import { PathArgument } from '../../app/options/path-argument.ts';
 import { addRequestFlags, type RequestFlags } from '../../app/options/request-flags.ts';
 import { maxRunTimeOption } from '../../app/options/run-flags.ts';
 import { scenarioArgument, targetOption } from '../../app/options/scenario-argument.ts';
-import { envFileOption, type VariableFlags, variableFileOption, variableOption } from '../../app/options/variable-sources.ts';
+import { envFileOption, variableFileOption, variableOption } from '../../app/options/variable-sources.ts';
 import { connectionsPlanLines, planConnections } from '../../app/plan/connections-plan.ts';
 import { planFaults, readHosts, scoutOption, withLocation } from '../../app/plan/fault-plan.ts';
-import { faultPlanJson } from '../../app/plan/fault-plan-json.ts';
-import { renderFaultPlan } from '../../app/plan/fault-plan-view.ts';
+import { faultPlanJson, renderFaultPlan } from '../../app/plan/fault-plan-view.ts';
 import { placeOnInstances, placeWithMinNodes } from '../../app/plan/placed-plan.ts';
 import { defaultThresholdsOfScenario, renderPlan } from '../../app/plan/plan-view.ts';
 import { readScenarioFile } from '../../app/plan/read-scenario.ts';
+import type { ScenarioFlags } from '../../app/run/prepare-run.ts';
 import type { Problem } from '../../base/errors.ts';
 import { targetsOf } from '../../plan/allowed-targets.ts';
 import { overloadWarning } from '../../plan/overload.ts';
 import { makePlan } from '../../plan/plan.ts';
 
-interface Flags extends AssumeFlags, InstanceFlags, LayoutFlags, RequestFlags, VariableFlags {
+interface Flags extends InstanceFlags, LayoutFlags, RequestFlags, Omit<ScenarioFlags, 'tag'> {
   readonly nodes?: number;
-  readonly cores?: number;
   readonly label: Readonly<Record<string, string>>;
   readonly scout: readonly string[];
   readonly with: readonly string[];
-  readonly users?: number;
-  readonly meetings?: number;
-  readonly rate?: number;
-  readonly for?: number;
   readonly json?: boolean;
 }
 
@@ -184,5 +179,3 @@ export function command(): Command {
     '\nWith --on or --mix, the plan uses those instances and shows their estimated\ncost. No instance is created.',
   );
 }
-
-export const run = (argv: readonly string[]): Promise<number> => runCommand(command(), argv);

@@ -4,6 +4,7 @@
 
 import { Command } from 'commander';
 import { loadCloudType } from '../../../bootstrap/cloud-registry.ts';
+import type { FleetRegion } from '../../../bootstrap/fleet-record.ts';
 import type { PriceTable, RegionPrice } from '../../../bootstrap/prices/table.ts';
 import { boundText, exactPriceHint } from '../../../bootstrap/prices/upper-bound.ts';
 import { formatAgeMonths, monthsSince } from '../../../bootstrap/prices.ts';
@@ -11,19 +12,15 @@ import { wallNowMs } from '../../adapters/clock.ts';
 import { environmentVariable } from '../../adapters/environment.ts';
 import { useProxies } from '../../adapters/proxies.ts';
 import { err, out, print } from '../../adapters/terminal.ts';
-import { finishWithProblems, runCommand } from '../../app/finish.ts';
+import { finishWithProblems, repeated } from '../../app/finish.ts';
 import { openClouds } from '../../app/launch/clouds.ts';
-import { cachePriceList, cacheSpotRows, currentPrices, readSpotRows, type SpotRow } from '../../app/launch/price-tables.ts';
+import { cachePriceList, cacheSpotRows, currentPrices, readPriceCache, type SpotRow } from '../../app/launch/price-tables.ts';
 import { ok, type Problem, type Result } from '../../base/errors.ts';
+import { problemsIn } from '../../base/results.ts';
 
 interface Flags {
   readonly refresh: readonly string[];
   readonly json?: boolean;
-}
-
-interface CloudRegion {
-  readonly cloud: string;
-  readonly region: string;
 }
 
 async function prices({ refresh, json }: Flags): Promise<void> {
@@ -32,7 +29,7 @@ async function prices({ refresh, json }: Flags): Promise<void> {
   if (problems.length > 0) return finishWithProblems(problems);
   const tables = [...currentPrices().values()].filter(({ isOwn }) => isOwn !== true);
   if (json) return out(JSON.stringify(tables));
-  const spotDays = new Map(readSpotRows().map((row) => [`${row.cloud} ${row.region} ${row.machineType}`, dayOf(row.readWallMs)]));
+  const spotDays = new Map(readPriceCache().spot.map((row) => [`${row.cloud} ${row.region} ${row.machineType}`, dayOf(row.readWallMs)]));
   for (const table of tables) {
     print(`${table.provider}, prices as of ${ageOf(table.asOf)}. ${table.note}`);
     print(`  from ${table.source}`);
@@ -84,7 +81,7 @@ async function refreshRegion(text: string): Promise<readonly Problem[]> {
   else if (!table.regions.some((each) => each.region === region)) return listed.problems;
   const spot = await fetchSpotRows({ cloud, region }, table);
   if (spot.ok) cacheSpotRows(spot.value);
-  const problems = [listed, spot].flatMap((result) => (result.ok ? [] : result.problems));
+  const problems = problemsIn([listed, spot]);
   if (!listed.ok && !spot.ok) return problems;
   for (const { message } of problems) err(`not updated: ${message}`);
   return [];
@@ -93,7 +90,7 @@ async function refreshRegion(text: string): Promise<readonly Problem[]> {
 const regionProblem = (message: string, hint: string): Problem => ({ code: 'QUILT_PRICE_PLACE', message, hint });
 
 /** Fetches spot prices for the types that the bundled table has in any region. */
-async function fetchSpotRows({ cloud, region }: CloudRegion, table: PriceTable): Promise<Result<readonly SpotRow[]>> {
+async function fetchSpotRows({ cloud, region }: FleetRegion, table: PriceTable): Promise<Result<readonly SpotRow[]>> {
   const types = new Set(table.machines.filter(({ isNamedOnly }) => !isNamedOnly).map(({ machineType }) => machineType));
   const clouds = await openClouds([cloud]);
   if (!clouds.ok) return clouds;
@@ -107,14 +104,7 @@ async function fetchSpotRows({ cloud, region }: CloudRegion, table: PriceTable):
 export function command(): Command {
   return new Command('prices')
     .description('show the cloud instance prices that cost estimates use')
-    .option(
-      '--refresh <cloud:region>',
-      'download current prices for this region; spot prices need credentials; repeatable',
-      (text, all: string[]) => [...all, text],
-      [],
-    )
+    .option('--refresh <cloud:region>', 'download current prices for this region; spot prices need credentials; repeatable', repeated, [])
     .option('--json', 'print the price tables as JSON')
     .action(prices);
 }
-
-export const run = (argv: readonly string[]): Promise<number> => runCommand(command(), argv);

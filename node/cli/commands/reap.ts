@@ -5,14 +5,15 @@
 
 import { Command, Option } from 'commander';
 import type { FleetRegion } from '../../../bootstrap/fleet-record.ts';
+import { formatRegion } from '../../../bootstrap/host-list.ts';
 import { parseCloudRegion } from '../../../bootstrap/launch-request.ts';
 import { classifyRun } from '../../../bootstrap/orphaned-runs.ts';
 import { wallNowMs } from '../../adapters/clock.ts';
 import { promptLine } from '../../adapters/keyboard.ts';
 import { out, print } from '../../adapters/terminal.ts';
-import { finish, finishWithProblems, runCommand } from '../../app/finish.ts';
+import { finish, finishWithProblems, repeated } from '../../app/finish.ts';
 import { openClouds, openJournals, sleep } from '../../app/launch/clouds.ts';
-import { formatFleetRegion, type OrphanCandidate, reapRun, scanForRuns, toOrphanCandidate } from '../../app/launch/orphaned-runs.ts';
+import { type OrphanCandidate, reapRun, scanForRuns, toOrphanCandidate } from '../../app/launch/orphaned-runs.ts';
 import { endedEvent, formatReapEvent, problemEvent, type ReapEvent, scanEvents, skippedEvent } from '../../app/launch/reap-events.ts';
 import { watchRuns } from '../../app/launch/reap-watch.ts';
 import { durationArgument } from '../../app/options/node-options.ts';
@@ -108,7 +109,7 @@ async function watch(regions: readonly FleetRegion[], { every, json }: Flags): P
   const stopped = new Promise<void>((resolve) => stop.signal.addEventListener('abort', () => resolve(), { once: true }));
   onSignals(() => stop.abort());
   const journals = openJournals();
-  const scanTargets = [`launches recorded in ${journals.folders.join(' or ')}`, ...regions.map(formatFleetRegion)];
+  const scanTargets = [`launches recorded in ${journals.folders.join(' or ')}`, ...regions.map(formatRegion)];
   if (!json) print(`scanning every ${formatDuration(every)}: ${scanTargets.join(', ')}`);
   const emit = json ? emitJson : logChanges();
   const watching = watchRuns({ places: regions, everyMs: every, journals, open: openClouds, wallNowMs, sleep, emit }, stop.signal);
@@ -162,7 +163,7 @@ export function command(): Command {
     .option(
       '--on <cloud:region>',
       'also search this region for resources tagged by launch, even without a local record; repeatable',
-      (text, all: string[]) => [...all, text],
+      repeated,
       [],
     )
     .option('--all', 'also terminate runs that have not expired, if launched from this folder or found by --on')
@@ -172,5 +173,3 @@ export function command(): Command {
     .option('--json', 'print findings and actions as JSON Lines')
     .action(reap);
 }
-
-export const run = (argv: readonly string[]): Promise<number> => runCommand(command(), argv);

@@ -7,7 +7,7 @@ import { err, out } from '../../adapters/terminal.ts';
 import { latestRun } from '../../app/control/control-client.ts';
 import { collectReport, hasLocalNode } from '../../app/control/folder-target.ts';
 import { operatorFolderOf, readDetachedSwarm, resultsFolderOf } from '../../app/control/report-location.ts';
-import { finishWithProblems, runCommand } from '../../app/finish.ts';
+import { finishWithProblems } from '../../app/finish.ts';
 import { s3Options } from '../../app/options/artifact-store.ts';
 import { PathArgument } from '../../app/options/path-argument.ts';
 import { type SourceFlags, sourceOptions } from '../../app/options/source-flags.ts';
@@ -147,5 +147,3 @@ export function command(): Command {
   for (const option of [...s3Options(), ...sourceOptions()]) cli.addOption(option);
   return cli;
 }
-
-export const run = (argv: readonly string[]): Promise<number> => runCommand(command(), argv);

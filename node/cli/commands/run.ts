@@ -6,7 +6,6 @@
 
 import { join } from 'node:path';
 import { Command } from 'commander';
-import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';
 import { isConnectionRefused } from '../../adapters/connection-probe.ts';
 import { err, errLines } from '../../adapters/terminal.ts';
 import { localOutputArgs, openOutputs, outputArgs, sharedPortProblem } from '../../app/compose/outputs.ts';
@@ -15,7 +14,7 @@ import { exitOfAbsence, hostsFor, openRemoteScouts, type RemoteScouts } from '..
 import { missingHostProblems, resolveLocalScouts, scoutArgs, waitForScouts } from '../../app/faults/local-scouts.ts';
 import { type ProxyFlag, proxyOption } from '../../app/faults/proxy-flag.ts';
 import { hostLabelsOf } from '../../app/faults/scout-host.ts';
-import { finish, finishWithProblems, runCommand } from '../../app/finish.ts';
+import { finish, finishWithProblems, repeated, runCommand } from '../../app/finish.ts';
 import { type GateFlags, gateOptions } from '../../app/history/gate-flags.ts';
 import { runGateOf } from '../../app/history/run-gate.ts';
 import { type OnceFlags, onceFlagProblems, onceOptions } from '../../app/once/flags.ts';
@@ -37,6 +36,7 @@ import { startHostedNode } from '../../app/run/hosted-node.ts';
 import { localWorkersFor, type WorkerCounts } from '../../app/run/local-workers.ts';
 import { type PreparedRun, prepareRun } from '../../app/run/prepare-run.ts';
 import { holdSignals, leaveEarly } from '../../app/signals.ts';
+import { systemClock } from '../../app/system-clock.ts';
 import { EXIT, type ExitName, fail, type Problem } from '../../base/errors.ts';
 import { hostOf } from '../../base/host-port.ts';
 import { variablesHolding } from '../../base/programs/program.ts';
@@ -48,7 +48,6 @@ import { shardForNodes } from '../../plan/shard-for-nodes.ts';
 import { UPLOAD_MS_MAX } from '../../runtime/node-artifacts.ts';
 import type { NodeProcess } from '../../runtime/node-contract.ts';
 import { dropRunFolder, RUN_FILES } from '../../runtime/run-folder.ts';
-import { createRuntimeClock } from '../../runtime/runtime-clock.ts';
 import { machineCores } from '../../runtime/telemetry/machine-limits.ts';
 import { isAddress } from '../../scenario/quick.ts';
 
@@ -96,8 +95,6 @@ const TICKET_SLACK_MS = 600_000;
 const END_MS_MAX = 5_000;
 /** Nodes on a single machine need not be reachable from outside. */
 const LISTEN = '/ip4/127.0.0.1/tcp/0';
-
-const clock = createRuntimeClock(monotonicNowMs, wallNowMs);
 
 export async function runScenario(file: string, rawFlags: RawRunFlags, extras: Extras, argv: readonly string[]): Promise<void> {
   const prepared = await prepareRun(file, rawFlags, extras);
@@ -180,7 +177,7 @@ async function formAndDrive(checked: CheckedRun, { folder, children, artifacts, 
     return finishWithProblems(seed.problems);
   }
   scouts.sendTicket(seed.value.ticket);
-  const exitedScout = await waitForScouts(scouts, seed.value.node, clock);
+  const exitedScout = await waitForScouts(scouts, seed.value.node, systemClock);
   const invited = exitedScout === undefined ? await remote.invite(seed.value) : null;
   if (isInterrupted()) {
     await endChildren();
@@ -236,7 +233,7 @@ function startNodes(folder: string, checked: CheckedRun): ChildNodes {
   if (checked.hostsNode) {
     const settings = { cores: coresPerNode, workers, spareWorkers, listen: [LISTEN], extrasFolder: extras.folder };
     return startHostedNode({
-      clock,
+      clock: systemClock,
       folder: join(folder, RUN_FILES.nodes),
       name: 'node-1',
       types: usedTypeNames(prepared.scenario),
@@ -253,7 +250,7 @@ function startNodes(folder: string, checked: CheckedRun): ChildNodes {
     const name = `node-${index + 1}`;
     return { name, args: ['join', '--label', `name=${name}`, ...common, ...localOutputArgs(flags, index + 1)] };
   });
-  return startChildNodes({ clock, folder: join(folder, RUN_FILES.nodes), children });
+  return startChildNodes({ clock: systemClock, folder: join(folder, RUN_FILES.nodes), children });
 }
 
 function startScouts(folder: string, flags: Flags, hosts: readonly KnownHost[], { scenario }: PreparedRun): ChildNodes {
@@ -261,7 +258,12 @@ function startScouts(folder: string, flags: Flags, hosts: readonly KnownHost[], 
     name: `scout-${index + 1}`,
     args: [...scoutArgs(host), ...localOutputArgs(flags, flags.nodes + index + 1)],
   }));
-  return startChildNodes({ clock, folder: join(folder, RUN_FILES.nodes), children, withheld: variablesHolding(scenario.secrets) });
+  return startChildNodes({
+    clock: systemClock,
+    folder: join(folder, RUN_FILES.nodes),
+    children,
+    withheld: variablesHolding(scenario.secrets),
+  });
 }
 
 const metricsText = (url: string, isAnyPort: boolean, runFolder: string): string =>
@@ -319,12 +321,7 @@ export function command(argv: readonly string[] = []): Command {
     .addOption(workersOption())
     .addOption(coordinatorTimeoutOption())
     .addOption(runFolderOption())
-    .option(
-      '--scout <file>',
-      'start a local scout (monitoring and fault agent) with this scout.yaml; repeatable',
-      (path, all: string[]) => [...all, path],
-      [],
-    )
+    .option('--scout <file>', 'start a local scout (monitoring and fault agent) with this scout.yaml; repeatable', repeated, [])
     .addOption(proxyOption())
     .addOption(hostsOption())
     .action((file: string, flags: RawRunFlags & OnceFlags, parsed: Command) => {

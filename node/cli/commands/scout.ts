@@ -7,9 +7,8 @@ import { join } from 'node:path';
 import { Command, Option } from 'commander';
 import { err } from '../../adapters/terminal.ts';
 import { composeNode } from '../../app/compose/compose-node.ts';
-import { readTicket, settingsOf, watchJoining } from '../../app/compose/joining.ts';
+import { readTicket, settingsOf, ticketArgument, watchJoining } from '../../app/compose/joining.ts';
 import { type OutputFlags, openOutputs, outputOptions, unsetHeaderVariables } from '../../app/compose/outputs.ts';
-import { ticketArgument } from '../../app/compose/parent-ticket.ts';
 import { localContainerAccess } from '../../app/container-access.ts';
 import { type AgentLink, proxiesOfAgent, seedsThrough, sparingAgent } from '../../app/enrollment/agent-link.ts';
 import { healHostLeftovers, journalFolder, openCommandLabels, openHostFaultExecutor } from '../../app/faults/host-faults.ts';
@@ -23,6 +22,7 @@ import { programVersion } from '../../app/program-version.ts';
 import { leaveOnSignals, leaveWithParent } from '../../app/signals.ts';
 import { formatDuration } from '../../base/duration.ts';
 import { ok } from '../../base/errors.ts';
+import { problemsIn } from '../../base/results.ts';
 import type { FaultOutcome } from '../../core/fault-injection.ts';
 import type { FaultExecutor } from '../../faults/scheduler/fault-executor.ts';
 import { healingWaitText } from '../../faults/scheduler/injection-events.ts';
@@ -92,7 +92,7 @@ async function scout(argument: string | undefined, flags: Flags): Promise<void> 
   // Heal before reporting any input error, because the ticket may have expired during a reboot.
   if (!(await healBeforeJoining(flags.journal))) return;
   const host = readScoutHost(flags.proxy === undefined ? flags.allow : scoutFileOfProxies(flags.proxy), flags.label);
-  if (!ticket.ok || !host.ok) return finishWithProblems([ticket, host].flatMap((each) => (each.ok ? [] : each.problems)));
+  if (!ticket.ok || !host.ok) return finishWithProblems(problemsIn([ticket, host]));
   // Without plug-ins, a scout loads no fault type until it needs one.
   const types =
     host.value.plugins.length === 0

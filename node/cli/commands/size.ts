@@ -13,7 +13,7 @@ import { generatorSize, instancesInRegions, scaledPlan } from '../../app/capacit
 import { type JoinedFlags, runJoined } from '../../app/capacity/joined-nodes.ts';
 import { type PreparedSearch, prepareSearch, type SearchFlags, searchedGroups } from '../../app/capacity/prepare.ts';
 import { withSizing } from '../../app/capacity/search-verdict.ts';
-import { finishWithProblems, runCommand, wholeNumber, wholePercent } from '../../app/finish.ts';
+import { finishWithProblems, repeated, wholeNumber, wholePercent } from '../../app/finish.ts';
 import type { RawLaunchFlags as LaunchFlags } from '../../app/launch/types.ts';
 import { assumeOption } from '../../app/options/assume-option.ts';
 import type { Extras } from '../../app/options/extras.ts';
@@ -196,7 +196,6 @@ function swarmProblems(cli: Command): Problem[] {
 
 export function command(): Command {
   const shared = runFlags();
-  const collect = (text: string, all: readonly string[]): string[] => [...all, text];
   const launchCli = launchCommand();
   const cli: Command = new Command('size')
     .description('find the highest load that passes the thresholds; the search overloads the target')
@@ -224,11 +223,11 @@ export function command(): Command {
     .option('--for <duration>', 'time limit for the whole search (default: 15m, and up to 45m with --by meetings)', durationArgument)
     .addOption(
       new Option('--mix <cloud:region>', 'cloud region for the estimate of load generator instances; repeatable')
-        .argParser(collect)
+        .argParser(repeated)
         .default([], 'one region per cloud provider'),
     )
     .addOption(assumeOption())
-    .option('--scout <file>', 'start a local scout (monitoring and fault agent) with this scout.yaml; repeatable', collect, [])
+    .option('--scout <file>', 'start a local scout (monitoring and fault agent) with this scout.yaml; repeatable', repeated, [])
     .addOption(shared.target.option)
     .addOption(shared.variable.option)
     .addOption(shared.variableFile.option)
@@ -260,5 +259,3 @@ export function command(): Command {
   for (const option of sourceOptions()) cli.addOption(option);
   return addRequestFlags(cli);
 }
-
-export const run = (argv: readonly string[]): Promise<number> => runCommand(command(), argv);

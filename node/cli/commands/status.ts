@@ -4,7 +4,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Command, Option } from 'commander';
-import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';
+import { wallNowMs } from '../../adapters/clock.ts';
 import { columns, err, isTty, out, write } from '../../adapters/terminal.ts';
 import { type ControlTarget, findTarget, queryNode } from '../../app/control/control-client.ts';
 import { currentTicket } from '../../app/control/current-ticket.ts';
@@ -12,10 +12,11 @@ import { readRememberedSwarm } from '../../app/control/member-file.ts';
 import { readSwarmSummary, reportLocationLines, resultsFolderOf } from '../../app/control/report-location.ts';
 import { keyOption, operatorKeyOf, sendOperatorCommand } from '../../app/control/send-command.ts';
 import { statusNodeLines } from '../../app/control/status-nodes.ts';
-import { finishWithProblems, runCommand } from '../../app/finish.ts';
+import { finishWithProblems } from '../../app/finish.ts';
 import { PathArgument } from '../../app/options/path-argument.ts';
 import { startLiveDashboard, wantsColor } from '../../app/run/live-dashboard.ts';
 import { listenToRunKeys } from '../../app/run/run-keys.ts';
+import { systemClock } from '../../app/system-clock.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/sanitize-text.ts';
 import type { OperatorCommand } from '../../core/messages.ts';
@@ -24,7 +25,7 @@ import { createStyle, type Style } from '../../results/present/terminal/style.ts
 import type { StatusView } from '../../runtime/control-handler.ts';
 import type { MemberList } from '../../runtime/members/member-directory.ts';
 import { RUN_FILES } from '../../runtime/run-folder.ts';
-import { createRuntimeClock, wait } from '../../runtime/runtime-clock.ts';
+import { wait } from '../../runtime/runtime-clock.ts';
 
 interface Flags {
   readonly watch?: boolean;
@@ -44,11 +45,10 @@ function statusLines(status: StatusView, style: Style): string[] {
   const run = status.runId === null ? '' : `run ${sanitizeLine(status.runId)}, `;
   lines.push(style.dim(` ${run}${status.shardsOwned} of ${status.shards} shards owned`));
   lines.push(...statusNodeLines(status, columns(), style));
-  const startMs = status.sinceT0Ms === null ? null : status.sinceT0Ms;
   for (const { text, level } of status.notes.slice(-EVENTS_SHOWN)) {
     lines.push(` ${level === 'info' ? style.dim('·') : style.warn('!')} ${sanitizeLine(text)}`);
   }
-  if (startMs === null) lines.push(style.dim(' the load has not started'));
+  if (status.sinceT0Ms === null) lines.push(style.dim(' the load has not started'));
   return lines;
 }
 
@@ -73,11 +73,10 @@ function showFinished(folder: string | null, flags: Flags): boolean {
 
 /** Shows the live dashboard, as `run` does, until the run ends. Keys control the run if the operator's key is available. */
 async function watchLive(target: ControlTarget, flags: Flags): Promise<readonly Problem[] | null> {
-  const clock = createRuntimeClock(monotonicNowMs, wallNowMs);
   let last: StatusView | null = null;
   let problems: readonly Problem[] | null = null;
   const dashboard = startLiveDashboard({
-    clock,
+    clock: systemClock,
     color: wantsColor(flags.color),
     plain: false,
     async status() {
@@ -103,14 +102,13 @@ async function watchLive(target: ControlTarget, flags: Flags): Promise<readonly 
     },
     print: (text) => dashboard.print(text),
   });
-  while (problems === null && !isInterrupted) await wait(clock, POLL_MS);
+  while (problems === null && !isInterrupted) await wait(systemClock, POLL_MS);
   stopKeys();
   dashboard.stop();
   return isInterrupted ? null : problems;
 }
 
 async function watch(target: ControlTarget, flags: Flags): Promise<void> {
-  const clock = createRuntimeClock(monotonicNowMs, wallNowMs);
   const style = createStyle(wantsColor(flags.color));
   for (;;) {
     const status = await queryNode<StatusView>(target, { ask: 'status' });
@@ -125,7 +123,7 @@ async function watch(target: ControlTarget, flags: Flags): Promise<void> {
     }
     show(status.value, flags, style);
     if (!flags.watch) return;
-    await wait(clock, WATCH_MS);
+    await wait(systemClock, WATCH_MS);
   }
 }
 
@@ -164,5 +162,3 @@ export function command(): Command {
     .option('--no-color', 'disable colored output')
     .action(status);
 }
-
-export const run = (argv: readonly string[]): Promise<number> => runCommand(command(), argv);

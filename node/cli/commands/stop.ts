@@ -7,7 +7,7 @@ import { type ControlTarget, findTarget } from '../../app/control/control-client
 import { FolderTarget } from '../../app/control/folder-target.ts';
 import { readSwarmSummary, reportLocationLines } from '../../app/control/report-location.ts';
 import { keyOption, noCoordinatorText, runIdOf, sendOperatorCommand } from '../../app/control/send-command.ts';
-import { finishWithProblems, runCommand } from '../../app/finish.ts';
+import { finishWithProblems } from '../../app/finish.ts';
 import { PathArgument } from '../../app/options/path-argument.ts';
 import { ok, type Result } from '../../base/errors.ts';
 import { shellJoin } from '../../base/shell-quote.ts';
@@ -59,5 +59,3 @@ export function command(): Command {
     .addOption(keyOption())
     .action(stop);
 }
-
-export const run = (argv: readonly string[]): Promise<number> => runCommand(command(), argv);

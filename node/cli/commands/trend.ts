@@ -3,7 +3,7 @@
 
 import { Command } from 'commander';
 import { out } from '../../adapters/terminal.ts';
-import { finish, finishWithProblems, nameValue, runCommand, wholeNumber, wholePercent } from '../../app/finish.ts';
+import { finish, finishWithProblems, nameValue, repeated, wholeNumber, wholePercent } from '../../app/finish.ts';
 import { readHistory } from '../../app/history/run-history.ts';
 import { s3Options } from '../../app/options/artifact-store.ts';
 import { PathArgument } from '../../app/options/path-argument.ts';
@@ -11,6 +11,7 @@ import { outFlagPaths, outputPathProblems, runInputsOf } from '../../app/output-
 import type { OpenFlags } from '../../app/report/open-run.ts';
 import { isStoreAddress } from '../../app/report/stored-report.ts';
 import { fail, ok, type Result } from '../../base/errors.ts';
+import { allResults, problemsIn } from '../../base/results.ts';
 import { sanitizeLine } from '../../base/sanitize-text.ts';
 import { type FoundRun, gateExit, trendOf } from '../../results/explain/trend/trend.ts';
 import type { Trend } from '../../results/explain/trend/types.ts';
@@ -78,10 +79,9 @@ async function showTrend(location: string, flags: Flags): Promise<void> {
     (isStoreAddress(location) ? [location] : readable.map(({ where }) => where)).flatMap(runInputsOf),
   );
   if (pathProblems.length > 0) return finishWithProblems(pathProblems);
-  const named = flags.metric.map((text) => namedMetricOf(text, found.value));
-  const files = flags.out.map(openFile);
-  const problems = [...named, ...files].flatMap((each) => (each.ok ? [] : each.problems));
-  if (problems.length > 0) return finishWithProblems(problems);
+  const named = allResults(flags.metric.map((text) => namedMetricOf(text, found.value)));
+  const files = allResults(flags.out.map(openFile));
+  if (!named.ok || !files.ok) return finishWithProblems(problemsIn([named, files]));
   const runs = { found: found.value, unreadable: history.value.filter((each) => 'why' in each) };
   const trend = trendOf({
     ...runs,
@@ -89,12 +89,12 @@ async function showTrend(location: string, flags: Flags): Promise<void> {
     stepMin: flags.minStep / 100,
     runsMax: flags.last,
     keepsTainted: flags.withTainted === true,
-    namedMetrics: named.flatMap((selector) => (selector.ok ? selector.value : [])),
+    namedMetrics: named.value,
   });
   if (flags.json) out(JSON.stringify(trend));
   else for (const line of flags.line ? [trendHeadline(trend)] : trendLines(trend)) out(sanitizeLine(line));
   if (flags.failWithin !== undefined) finish(gateExit(trend, runs, flags.failWithin));
-  for (const file of files) if (file.ok) file.value(trend);
+  for (const writeTo of files.value) writeTo(trend);
 }
 
 export function command(): Command {
@@ -110,7 +110,7 @@ export function command(): Command {
     .option(
       '--metric <selector>',
       "count a rise in this metric of scouts, sources or faults as a regression, e.g. 'process_memory{process:app}'; repeatable",
-      (text, all: string[]) => [...all, text],
+      repeated,
       [],
     )
     .option('--last <runs>', 'number of most recent runs to analyze', wholeNumber(1, RUNS_MAX), 200)
@@ -121,12 +121,10 @@ export function command(): Command {
       'exit 99 if a regression began within this many recent runs and still persists',
       wholeNumber(1, RUNS_MAX),
     )
-    .option('--out <name=file>', 'also write the result to html=FILE or json=FILE; repeatable', (text, all: string[]) => [...all, text], [])
+    .option('--out <name=file>', 'also write the result to html=FILE or json=FILE; repeatable', repeated, [])
     .option('--line', 'print a one-line result for CI')
     .option('--json', 'print runs, metrics, step changes and drifts as JSON')
     .action(showTrend);
   for (const option of s3Options()) trendCommand.addOption(option);
   return trendCommand;
 }
-
-export const run = (argv: readonly string[]): Promise<number> => runCommand(command(), argv);

@@ -4,7 +4,7 @@
 
 import { Command } from 'commander';
 import { err, out, write } from '../../adapters/terminal.ts';
-import { finish, finishWithProblems, runCommand } from '../../app/finish.ts';
+import { finish, finishWithProblems } from '../../app/finish.ts';
 import { scenarioNeeds } from '../../app/needs/scenario-needs.ts';
 import { codeWarnings } from '../../app/needs/warnings.ts';
 import { openExtras, withOption } from '../../app/options/extras.ts';
@@ -73,5 +73,3 @@ export function command(): Command {
     .action(validate);
   return addK6Flags(cli);
 }
-
-export const run = (argv: readonly string[]): Promise<number> => runCommand(command(), argv);

@@ -13,6 +13,7 @@ import { ERROR_STATUSES, type ErrorStatus } from '../schemas/problems.ts';
 import { sendApiError, toErrorResponse } from './error-response.ts';
 import { guestSender, NOT_SHARED } from './guest-access.ts';
 import type { LiveFeed } from './live-feed.ts';
+import { waitAtMost } from './live-feed.ts';
 import { LOGIN_SCRIPT, LOGIN_STYLE, loginPage } from './login-page.ts';
 import { describeApi } from './openapi.ts';
 import { type ApiContext, registerRoutes } from './route.ts';
@@ -114,15 +115,9 @@ export async function createConsole(init: ConsoleInit): Promise<ConsoleServer> {
 async function closeSockets(sockets: WebSocketServer, after: ConsoleInit['after']): Promise<void> {
   const openSockets = [...sockets.clients];
   sockets.close();
-  await new Promise<void>((done) => {
-    const cancel = after(CLOSE_MS_MAX, done);
-    const closed = openSockets.map((socket) => new Promise((resolve) => socket.once('close', resolve)));
-    for (const socket of openSockets) socket.close(GOING_AWAY);
-    void Promise.all(closed).then(() => {
-      cancel();
-      done();
-    });
-  });
+  const closed = openSockets.map((socket) => new Promise((resolve) => socket.once('close', resolve)));
+  for (const socket of openSockets) socket.close(GOING_AWAY);
+  await waitAtMost(Promise.all(closed), CLOSE_MS_MAX, after);
   for (const socket of openSockets) socket.terminate();
 }
 

@@ -21,42 +21,30 @@ import type {
   ActionResponse,
   CloudRow,
   InstancesPlan,
-  InstancesRequest,
   OkResponse,
+  PlanRequest,
   PlanView,
   ProblemView,
   RerunView,
   StartedProcessView,
   StartRequest,
-  TotalLoadRequest,
   WatchRequest,
 } from '../protocol.ts';
+import { problemView } from './error-response.ts';
 import { checkAcceptedCost, cloudRows, launchArgs, planArgs, planOnInstances } from './launches.ts';
 import { createNewFiles, type NewFiles } from './new-files.ts';
 import { buildPlanView, declaredVariables } from './plan-view.ts';
-import { problemView } from './problem-view.ts';
+import { parseTagArgs, parseTotalLoadArgs, tagArgs, totalLoadArgs, totalOf } from './run-arguments.ts';
 import { createRunList, type RunList } from './run-list.ts';
 import { createRunProcess } from './run-process.ts';
 import { findSecretsInText, notRecordedProblem, type RunVariables, resolveRunVariables } from './run-variables.ts';
 import { createScenarioFolder, type ScenarioFolder } from './scenario-folder.ts';
-import { parseTagArgs, tagArgs } from './tags.ts';
-import { parseTotalLoadArgs, totalLoadArgs, totalOf } from './total.ts';
 
 const variableArgs = (variables: Readonly<Record<string, string>>): string[] =>
   Object.entries(variables).flatMap(([name, value]) => ['-e', `${name}=${value}`]);
 
-export interface PlanInput {
-  readonly path: string;
-  readonly text: string;
-  readonly variables: Readonly<Record<string, string>>;
-  readonly nodes: number;
-  readonly machines: InstancesRequest | undefined;
-  readonly total?: TotalLoadRequest | undefined;
-  readonly tags?: StartRequest['tags'];
-}
-
 export interface CatapultService extends ScenarioFolder, NewFiles, Omit<RunList, 'startRecord'> {
-  plan(input: PlanInput, isOperator: boolean): Promise<PlanView>;
+  plan(input: PlanRequest, isOperator: boolean): Promise<PlanView>;
   clouds(): Promise<readonly CloudRow[]>;
   start(request: StartRequest): Promise<Result<ActionResponse>>;
   /** Returns the arguments with which a stored run was started. */
@@ -71,7 +59,6 @@ export interface CatapultService extends ScenarioFolder, NewFiles, Omit<RunList,
   runFolder(): string | null;
   /** Selects which of two concurrent runs is watched. */
   watch(run: WatchRequest['run']): Result<OkResponse>;
-  isRunning(): boolean;
   /** Sends the equivalent of Ctrl-C to the started process. Returns null if none is running. */
   interrupt(): ActionResponse | null;
 }
@@ -123,7 +110,7 @@ function startProblems({ problems, cost }: InstancesPlan, agreedUsd: StartReques
  * text of a reader is planned without the folder's files and variables, which its problems could quote. A reader's
  * request never runs a script or a plug-in.
  */
-async function planEditorText(root: string, files: ScenarioFolder, input: PlanInput, isOperator: boolean): Promise<PlanView> {
+async function planEditorText(root: string, files: ScenarioFolder, input: PlanRequest, isOperator: boolean): Promise<PlanView> {
   const { path, variables, nodes, machines, total, tags } = input;
   const saved = isOperator ? null : files.read(path);
   const savedText = saved?.ok === true && maskScenario(saved.value) === input.text ? saved.value : null;
@@ -203,7 +190,10 @@ export function createCatapult(folder: string): CatapultService {
   const files = createScenarioFolder(root);
   const { startRecord: startRecordOf, ...storedRuns } = createRunList(root);
   const run = createRunProcess(root);
-  const { resolveInside } = files;
+  const pathInFolder = (path: string): string => {
+    const realPath = files.resolveInside(path);
+    return realPath === null ? path : relative(root, realPath);
+  };
 
   /** `argv` is the command name followed by its arguments. `record` is that of a run that is repeated. */
   const startRun = async (request: StartRequest, argv: readonly string[], record?: StartRecord): Promise<Result<ActionResponse>> => {
@@ -234,20 +224,17 @@ export function createCatapult(folder: string): CatapultService {
     started: run.watched,
     startedHere: run.view,
     runFolder: run.runFolder,
-    isRunning: run.isRunning,
     watch: (choice) => (run.watch(choice) ? ok({ ok: true }) : fail(NO_OWN_RUN)),
     plan: (input, isOperator) => planEditorText(root, files, input, isOperator),
     start(request) {
-      const realPath = resolveInside(request.path);
-      const path = realPath === null ? request.path : relative(root, realPath);
+      const path = pathInFolder(request.path);
       return startRun({ ...request, path }, startArgs({ ...request, path }));
     },
     async rerunInfo(id) {
       const stored = startRecordOf(id);
       if (!stored.ok) return stored;
       const { record, text } = stored.value;
-      const realPath = resolveInside(record.scenario);
-      const path = realPath === null ? record.scenario : relative(root, realPath);
+      const path = pathInFolder(record.scenario);
       return ok(await rerunViewOf(root, files, record, text, { ...storedRequestOf(id, record), path }));
     },
     async rerun(id, agreedUsd) {

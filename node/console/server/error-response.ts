@@ -2,7 +2,7 @@
 
 import type { FastifyReply } from 'fastify';
 import type { Problem } from '../../base/errors.ts';
-import type { ApiErrorResponse } from '../protocol.ts';
+import type { ApiErrorResponse, ProblemView } from '../protocol.ts';
 import type { ErrorStatus } from '../schemas/problems.ts';
 
 /** The error code for invalid parameters or an invalid body. */
@@ -17,9 +17,17 @@ const STATUS_BY_CODE: Readonly<Record<string, ErrorStatus>> = {
   QUILT_NO_SUMMARY: 404,
 };
 
-export function toErrorResponse({ code, message, hint, line, column, key }: Problem, more = 0): ApiErrorResponse {
-  return { code, message, hint: hint ?? null, line: line ?? null, column: column ?? null, key: key ?? null, more };
-}
+/** Converts a problem to its API form, with null for absent fields. */
+export const problemView = ({ code, message, hint, line, column, key }: Problem): ProblemView => ({
+  code,
+  message,
+  hint: hint ?? null,
+  line: line ?? null,
+  column: column ?? null,
+  key: key ?? null,
+});
+
+export const toErrorResponse = (problem: Problem, more = 0): ApiErrorResponse => ({ ...problemView(problem), more });
 
 export function sendApiError(reply: FastifyReply, problems: readonly Problem[], status?: ErrorStatus): FastifyReply {
   const [problem = { code: 'QUILT_CONSOLE_FAULT', message: 'the request was rejected for an unknown reason' } as const] = problems;

@@ -1,5 +1,5 @@
-// API routes for the scenarios, plans and runs in the console's folder. They return an error if the console is attached
-// to a ticket or a single run.
+// API routes for the scenarios, plans, launches and runs in the console's folder. They return an error if the console is
+// attached to a ticket or a single run.
 
 import * as z from 'zod';
 import { fail, ok, type Result } from '../../base/errors.ts';
@@ -7,12 +7,14 @@ import { named } from '../../results/schemas/builders.ts';
 import { summarySchema } from '../../results/schemas/summary.ts';
 import { maskScenario } from '../../scenario/mask-scenario.ts';
 import { FILE_BYTES_MAX } from '../limits.ts';
+import type { StartedRun } from '../protocol.ts';
 import {
   addedFilesViewSchema,
   fileRequestSchema,
   newScenarioRequestSchema,
   planRequestSchema,
   planViewSchema,
+  rerunViewSchema,
   runIdParamsSchema,
   runRowsSchema,
   saveRequestSchema,
@@ -21,10 +23,10 @@ import {
   startedRunSchema,
   startRequestSchema,
 } from '../schemas/folder.ts';
+import { cloudListSchema, rerunRequestSchema } from '../schemas/instances.ts';
 import { runTimelineSchema } from '../schemas/live.ts';
 import { actionResponseSchema, okResponseSchema, watchRequestSchema } from '../schemas/session.ts';
 import type { CatapultService } from './catapult.ts';
-import { lastStarted } from './last-started.ts';
 import { type ApiContext, type ApiRoute, route } from './route.ts';
 import { scenarioEtag } from './scenario-folder.ts';
 
@@ -43,6 +45,25 @@ export function withCatapult<T>(
   use: (catapult: CatapultService) => Result<T> | Promise<Result<T>>,
 ): Result<T> | Promise<Result<T>> {
   return catapult === null ? NO_FOLDER : use(catapult);
+}
+
+/** A process has no run until its swarm forms. Only operators receive its error output, which may contain secrets. */
+function lastStarted(catapult: Pick<CatapultService, 'startedHere' | 'runs'>, isOperator: boolean): StartedRun {
+  // Read the process state first: a run that ends in between is reported as running, and the next response is complete.
+  const view = catapult.startedHere();
+  if (view === null) return { isRunning: false, run: null, complaint: null };
+  const run = view.run === null ? null : (catapult.runs().find(({ id }) => id === view.run) ?? null);
+  return { isRunning: view.isRunning, run, complaint: isOperator && view.hasFailed ? view.said.join('\n') : null };
+}
+
+/** Like `withCatapult`, for an action after which the console watches another run. */
+async function switchRun<T>(
+  context: ApiContext,
+  action: (catapult: CatapultService) => Result<T> | Promise<Result<T>>,
+): Promise<Result<T>> {
+  const result = await withCatapult(context, action);
+  if (result.ok) context.onStarted();
+  return result;
 }
 
 export const folderRoutes: readonly ApiRoute[] = [
@@ -118,7 +139,7 @@ export const folderRoutes: readonly ApiRoute[] = [
     body: planRequestSchema,
     answers: planViewSchema,
     handle: ({ body, visitor }, context) =>
-      withCatapult(context, async (catapult) => ok(await catapult.plan({ ...body, machines: body.machines }, visitor.role === 'operator'))),
+      withCatapult(context, async (catapult) => ok(await catapult.plan(body, visitor.role === 'operator'))),
   }),
   route({
     method: 'get',
@@ -137,12 +158,7 @@ export const folderRoutes: readonly ApiRoute[] = [
     summary: 'starts a scenario on local nodes or cloud instances, and watches the run',
     body: startRequestSchema,
     answers: actionResponseSchema,
-    handle: ({ body }, context) =>
-      withCatapult(context, async (catapult) => {
-        const started = await catapult.start(body);
-        if (started.ok) context.onStarted();
-        return started;
-      }),
+    handle: ({ body }, context) => switchRun(context, (catapult) => catapult.start(body)),
   }),
   route({
     method: 'get',
@@ -161,12 +177,7 @@ export const folderRoutes: readonly ApiRoute[] = [
     summary: 'selects which of two concurrent runs to watch: the one that this console started, or the newest',
     body: watchRequestSchema,
     answers: okResponseSchema,
-    handle: ({ body: { run } }, context) =>
-      withCatapult(context, (catapult) => {
-        const watched = catapult.watch(run);
-        if (watched.ok) context.onStarted();
-        return watched;
-      }),
+    handle: ({ body: { run } }, context) => switchRun(context, (catapult) => catapult.watch(run)),
   }),
   route({
     method: 'get',
@@ -189,5 +200,35 @@ export const folderRoutes: readonly ApiRoute[] = [
     params: runIdParamsSchema,
     answers: runTimelineSchema,
     handle: ({ params: { id } }, context) => withCatapult(context, (catapult) => catapult.timeline(id)),
+  }),
+  route({
+    method: 'get',
+    path: '/api/v1/clouds',
+    role: 'reader',
+    errorStatuses: [409],
+    summary: 'lists the cloud providers and any problems with them',
+    answers: cloudListSchema,
+    handle: (_request, context) => withCatapult(context, async (catapult) => ok(await catapult.clouds())),
+  }),
+  route({
+    method: 'get',
+    path: '/api/v1/runs/{id}/again',
+    role: 'operator',
+    errorStatuses: [404, 409],
+    summary: 'returns the arguments of a stored run, without its secrets',
+    params: runIdParamsSchema,
+    answers: rerunViewSchema,
+    handle: ({ params: { id } }, context) => withCatapult(context, (catapult) => catapult.rerunInfo(id)),
+  }),
+  route({
+    method: 'post',
+    path: '/api/v1/runs/{id}/again',
+    role: 'operator',
+    errorStatuses: [404, 409],
+    summary: 'repeats a stored run',
+    params: runIdParamsSchema,
+    body: rerunRequestSchema,
+    answers: actionResponseSchema,
+    handle: ({ params: { id }, body: { agreedUsd } }, context) => switchRun(context, (catapult) => catapult.rerun(id, agreedUsd)),
   }),
 ];

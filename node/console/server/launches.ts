@@ -7,7 +7,7 @@ import { isHostList, SSH } from '../../../bootstrap/host-list.ts';
 import { INSTANCES_MAX } from '../../../bootstrap/launch-request.ts';
 import { monotonicNowMs } from '../../adapters/clock.ts';
 import { openClouds } from '../../app/launch/clouds.ts';
-import { costLines, costOfLaunch, type LaunchCost, type LimitFlags } from '../../app/launch/cost.ts';
+import { type CostFlags, costLines, costOfLaunch, type LaunchCost } from '../../app/launch/cost.ts';
 import type { LaunchedPlan } from '../../app/launch/demand.ts';
 import { formatOnFlags, type InstanceFlags } from '../../app/launch/instance-mix.ts';
 import { committeeOf, hasRemoteInstances, type LayoutFlags } from '../../app/launch/layout.ts';
@@ -15,10 +15,11 @@ import { currentPrices } from '../../app/launch/price-tables.ts';
 import { NO_HOST } from '../../app/launch/requests.ts';
 import { parseAssumeFlags, withAssumptions } from '../../app/options/assume-option.ts';
 import { type PlacedPlan, placeOnInstances } from '../../app/plan/placed-plan.ts';
+import type { StartRecord } from '../../app/report/start-record.ts';
 import type { Problem } from '../../base/errors.ts';
 import type { CloudRow, CostView, InstancesPlan, InstancesRequest, ProviderCost } from '../protocol.ts';
-import { flagValues } from './flag-values.ts';
-import { problemView } from './problem-view.ts';
+import { problemView } from './error-response.ts';
+import { flagValues } from './run-arguments.ts';
 
 /** How long a credentials check is cached. */
 const CACHE_MS = 30_000;
@@ -63,27 +64,15 @@ export async function cloudRows(): Promise<readonly CloudRow[]> {
 }
 
 /** Launch options that the form has no field for, but that affect the plan or its cost. */
-export interface ExtraLaunchOptions {
-  readonly with: readonly string[];
-  readonly machinesMax: number;
-  readonly seedOn: readonly string[];
-  readonly reserveAddresses: boolean;
-  /** The command line, for flags that the start record has no field for. */
-  readonly words: readonly string[];
-}
-const NO_EXTRA_OPTIONS: ExtraLaunchOptions = { with: [], machinesMax: INSTANCES_MAX, seedOn: [], reserveAddresses: false, words: [] };
-
-function parseCommitteeSize(args: readonly string[]): number | undefined {
-  const size = /(?:^|\n)--committee[=\n](\d)(?:\n|$)/.exec(args.join('\n'))?.[1];
-  return size === undefined ? undefined : Number(size);
-}
+export type ExtraLaunchOptions = Pick<StartRecord, 'machinesMax' | 'seedOn' | 'reserveAddresses' | 'words'>;
+const NO_EXTRA_OPTIONS: ExtraLaunchOptions = { machinesMax: INSTANCES_MAX, seedOn: [], reserveAddresses: false, words: [] };
 
 const flagsOf = (
   { on, mix, spotSharePercent, host, maxCostUsd }: InstancesRequest,
   { machinesMax, reserveAddresses, seedOn, words: args }: ExtraLaunchOptions,
-): InstanceFlags & LayoutFlags & LimitFlags => ({
+): InstanceFlags & LayoutFlags & CostFlags => ({
   maxCost: maxCostUsd ?? undefined,
-  committee: parseCommitteeSize(args),
+  committee: flagValues(args, '--committee').map(Number).at(-1),
   seedOn,
   host: host ?? undefined,
   on,
@@ -141,7 +130,7 @@ export async function planOnInstances(
   const placed = await placeOnInstances(planned, flagsOf(machines, extra));
   if (!placed.ok) return unplaced(placed.problems);
   const requests = placed.value.layout?.requests ?? [];
-  const cost = costOfLaunch(planned, requests, extra.reserveAddresses, { maxCostUsd: machines.maxCostUsd ?? undefined });
+  const cost = costOfLaunch(planned, requests, { reserveAddresses: extra.reserveAddresses, maxCost: machines.maxCostUsd ?? undefined });
   // Listed hosts need no inventory, and `launch` asks ssh hosts for this computer's address.
   const configuredClouds = new Set(requests.filter(({ region }) => !isHostList(region)).map(({ cloud }) => cloud));
   const problems = (await Promise.all([...configuredClouds].map(checkCloud))).flat();

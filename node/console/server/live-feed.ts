@@ -12,8 +12,7 @@ import type { LiveMessage, StartedProcessView } from '../protocol.ts';
 import { type Broadcaster, createBroadcaster } from './broadcaster.ts';
 import type { EventFeedClient } from './event-feed.ts';
 import { createEventFeed, type EventFeed } from './event-feed.ts';
-import { createRunCache, type RunCache } from './run-cache.ts';
-import { createStartedFeed } from './started-feed.ts';
+import { RunCache } from './run-cache.ts';
 import { t0SwarmMsOf } from './state.ts';
 
 /** A timeline read from a finished run has no notes; they are in its report. */
@@ -85,12 +84,21 @@ const FAILED_POLLS_MAX = 60;
  */
 const FULL_RELOAD_POLLS: ReadonlySet<number> = new Set([5, 15, 30]);
 
+/** Resolves with `work`, or after `ms` if that is earlier. */
+export async function waitAtMost(work: Promise<unknown>, ms: number, after: FeedInit['after']): Promise<void> {
+  const timeout = Promise.withResolvers<void>();
+  const cancel = after(ms, timeout.resolve);
+  await Promise.race([work, timeout.promise]);
+  cancel();
+}
+
 export function createLiveFeed(init: FeedInit): LiveFeed {
   const { source, after } = init;
-  const cache = createRunCache();
+  const cache = new RunCache();
   const poller = createPoller(init, cache);
   const { broadcaster } = poller;
-  const startedFeed = createStartedFeed(init.started);
+  /** The latest message about the started process. */
+  let startedText: string | null = null;
   let cancel: () => void = () => {};
   let polling: Promise<void> | null = null;
   let isClosed = false;
@@ -104,10 +112,16 @@ export function createLiveFeed(init: FeedInit): LiveFeed {
     return isRemote && (isOver || poller.failedPolls() > FAILED_POLLS_MAX) ? SLOW_POLL_MS : POLL_MS;
   };
 
+  const sendStartedIfChanged = (): void => {
+    const started = init.started();
+    const previousText = startedText;
+    startedText = started && JSON.stringify({ type: 'started', started } satisfies LiveMessage);
+    if (startedText !== null && startedText !== previousText) broadcaster.sendToOperators(startedText);
+  };
+
   const pollNext = (): void => {
     if (polling !== null || isClosed || nextDelayMs() === null) return;
-    const startedMessage = startedFeed.next();
-    if (startedMessage !== null) broadcaster.sendToOperators(startedMessage);
+    sendStartedIfChanged();
     const cancelSlow = after(SLOW_MS, () => poller.reportUnreachable('the swarm is slow to respond'));
     polling = poller.pollOnce().finally(() => {
       polling = null;
@@ -128,8 +142,7 @@ export function createLiveFeed(init: FeedInit): LiveFeed {
     watch(watcher) {
       poller.followNewest();
       const stop = broadcaster.add(watcher);
-      const lastStarted = startedFeed.last();
-      if (watcher.isOperator && lastStarted !== null) watcher.send(lastStarted);
+      if (init.started() !== null && watcher.isOperator && startedText !== null) watcher.send(startedText);
       cancel();
       pollNext();
       return stop;
@@ -144,13 +157,7 @@ export function createLiveFeed(init: FeedInit): LiveFeed {
       cancel();
       if (broadcaster.size() === 0) return;
       const last = (polling ?? Promise.resolve()).then(() => poller.pollOnce(true));
-      await new Promise<void>((done) => {
-        const cancelWait = after(FINISH_MS_MAX, done);
-        void last.then(() => {
-          cancelWait();
-          done();
-        });
-      });
+      await waitAtMost(last, FINISH_MS_MAX, after);
     },
     close() {
       isClosed = true;
@@ -222,14 +229,10 @@ function whileCurrent(feedSource: FeedSource, isCurrent: () => boolean): FeedSou
     return value;
   };
   return {
-    id: feedSource.id,
-    isRemote: feedSource.isRemote,
-    isOneMachine: feedSource.isOneMachine,
+    ...feedSource,
     status: () => guard(feedSource.status()),
     timeline: (fromMs) => guard(feedSource.timeline(fromMs)),
     report: () => guard(feedSource.report()),
-    examples: feedSource.examples,
-    log: feedSource.log,
   };
 }
 
@@ -249,7 +252,7 @@ function createPoller({ source, waitingMessage, started, wallNowMs }: FeedInit, 
     return message.isForming ? { ...message, message: waitingMessage() } : message;
   };
   const broadcaster = createBroadcaster(cache, events, () => (unreachableReason === null ? null : unreachableMessageOf(unreachableReason)));
-  const timelinePoller = createTimelinePoller({ cache: cache, events, broadcaster });
+  const timelinePoller = createTimelinePoller({ cache, events, broadcaster });
 
   const reset = (): void => {
     generation += 1;
@@ -326,10 +329,10 @@ function createPoller({ source, waitingMessage, started, wallNowMs }: FeedInit, 
   };
 
   return {
-    broadcaster: broadcaster,
+    broadcaster,
     restart: reset,
-    followNewest: followNewest,
-    reportUnreachable: reportUnreachable,
+    followNewest,
+    reportUnreachable,
     isNearEnd,
     unreachableReason: () => unreachableReason,
     failedPolls: () => failedPolls,

@@ -2,7 +2,7 @@
 // exchanges it for a session and redirects to the console. Script and style are separate files, because the CSP forbids
 // inline code.
 
-const escapeHtml = (text: string): string => text.replace(/[&<>"']/g, (character) => `&#${character.charCodeAt(0)};`);
+import { renderHtml } from '../../results/present/html/html.ts';
 
 /** `newLinkHint` is a sentence that explains how to get a new link. */
 export const loginPage = (newLinkHint: string): string => `<!doctype html>
@@ -16,7 +16,7 @@ export const loginPage = (newLinkHint: string): string => `<!doctype html>
 <p><input id="code" name="code" autocomplete="off" autocapitalize="none" spellcheck="false" aria-describedby="message" autofocus required> <button>Log in</button></p>
 <p id="message" role="status"></p>
 </form>
-<p class="next">A link from the terminal works once and expires in ten minutes. ${escapeHtml(newLinkHint)}</p>
+<p class="next">A link from the terminal works once and expires in ten minutes. ${renderHtml(newLinkHint)}</p>
 <noscript><p>The console needs JavaScript.</p></noscript>
 </main>
 </body>

@@ -11,41 +11,41 @@ type Row = Readonly<Record<string, unknown>>;
 const columnsOf = (row: Row): [name: string, cells: Cell[]][] =>
   Object.entries(row).flatMap(([name, cells]): [string, Cell[]][] => (Array.isArray(cells) ? [[name, cells as Cell[]]] : []));
 
-/** Merges the rows of a table by `nameOf`, and fills missing cells with `empty`. */
-function mergeRows<T extends object>(
-  rows: T[],
-  added: readonly T[],
-  { keep: keepCount, count, empty, nameOf }: { keep: number; count: number; empty: Cell; nameOf: (row: T) => string },
-): void {
+/** By table, the fields that identify a row, and the value of a point at which nothing was recorded. */
+const TABLES = {
+  groups: { key: ['group'], empty: 0 },
+  metrics: { key: ['metric', 'group'], empty: null },
+  overall: { key: ['metric', 'group'], empty: null },
+  causes: { key: ['side', 'cause', 'group'], empty: 0 },
+  byRequest: { key: ['type', 'name'], empty: null, isOptional: true },
+  hosts: { key: ['host', 'service', 'metric'], empty: null, isOptional: true },
+} as const;
+
+type TableName = keyof typeof TABLES;
+
+/** Keeps the first `keepCount` cells of each column, and appends `count` cells from `added`. */
+function mergeRows(rows: Row[], added: readonly Row[], { key, empty }: (typeof TABLES)[TableName], keepCount: number, count: number): void {
+  const nameOf = (row: Row): string => key.map((field) => row[field]).join('\u001f');
   const fill = (length: number): Cell[] => new Array<Cell>(length).fill(empty);
   const newer = new Map(added.map((row) => [nameOf(row), row]));
   for (const row of rows) {
-    const update = newer.get(nameOf(row)) as Row | undefined;
+    const update = newer.get(nameOf(row));
     newer.delete(nameOf(row));
     // A metric is listed as a counter until a part has samples of it.
-    if (update !== undefined && (row as Row).kind === 'counter') Object.assign(row, { kind: update.kind });
-    for (const [name, cells] of columnsOf(row as Row)) {
+    if (update !== undefined && row.kind === 'counter') Object.assign(row, { kind: update.kind });
+    for (const [name, cells] of columnsOf(row)) {
       cells.length = keepCount;
       cells.push(...((update?.[name] as Cell[] | undefined) ?? fill(count)));
     }
     for (const [name, cells] of columnsOf(update ?? {})) if (!(name in row)) Object.assign(row, { [name]: [...fill(keepCount), ...cells] });
   }
   for (const row of newer.values())
-    rows.push({ ...row, ...Object.fromEntries(columnsOf(row as Row).map(([name, cells]) => [name, [...fill(keepCount), ...cells]])) });
-}
-
-interface Tables {
-  readonly atMs: number[];
-  readonly groups: object[];
-  readonly metrics: object[];
-  readonly overall: object[];
-  readonly causes: object[];
+    rows.push({ ...row, ...Object.fromEntries(columnsOf(row).map(([name, cells]) => [name, [...fill(keepCount), ...cells]])) });
 }
 
 /** Modifies `cached` in place, replacing its points from the first point of `part` on. Both must have the same step. */
 export function mergeTimeline(cached: LiveTimeline, part: LiveTimeline): void {
-  const { atMs, groups, metrics, overall, causes } = { overall: [], causes: [], ...cached.timeline } as unknown as Tables;
-  Object.assign(cached.timeline, { overall, causes });
+  const atMs = cached.timeline.atMs as number[];
   const update = part.timeline;
   // The first timeline may be from before the swarm had its run.
   if (update.requests !== undefined) Object.assign(cached.timeline, { requests: update.requests });
@@ -56,25 +56,11 @@ export function mergeTimeline(cached: LiveTimeline, part: LiveTimeline): void {
   const count = update.atMs.length;
   atMs.length = keepCount;
   atMs.push(...update.atMs);
-  const groupOf = (row: object): string => (row as { group: string }).group;
-  const causeOf = (row: object): string =>
-    `${(row as { side: string }).side}\u001f${(row as { cause: string }).cause}\u001f${groupOf(row)}`;
-  const seriesOf = (row: object): string => `${(row as { metric: string }).metric}\u001f${groupOf(row)}`;
-  mergeRows(groups, update.groups, { keep: keepCount, count, empty: 0, nameOf: groupOf });
-  mergeRows(metrics, update.metrics, { keep: keepCount, count, empty: null, nameOf: seriesOf });
-  mergeRows(overall, update.overall ?? [], { keep: keepCount, count, empty: null, nameOf: seriesOf });
-  mergeRows(causes, update.causes ?? [], { keep: keepCount, count, empty: 0, nameOf: causeOf });
-  const byRequest = [...(cached.timeline.byRequest ?? [])];
-  mergeRows(byRequest, update.byRequest ?? [], { keep: keepCount, count, empty: null, nameOf: (row) => `${row.type}\u001f${row.name}` });
-  if (byRequest.length > 0) Object.assign(cached.timeline, { byRequest });
-  const hosts = [...(cached.timeline.hosts ?? [])];
-  mergeRows(hosts, update.hosts ?? [], {
-    keep: keepCount,
-    count,
-    empty: null,
-    nameOf: (row) => `${row.host}\u001f${row.service}\u001f${row.metric}`,
-  });
-  if (hosts.length > 0) Object.assign(cached.timeline, { hosts });
+  for (const name of Object.keys(TABLES) as TableName[]) {
+    const rows: Row[] = [...(cached.timeline[name] ?? [])];
+    mergeRows(rows, update[name] ?? [], TABLES[name], keepCount, count);
+    if (rows.length > 0 || !('isOptional' in TABLES[name])) Object.assign(cached.timeline, { [name]: rows });
+  }
   const heats = cached.heat as { metric: string; group: string; boundsMs: readonly number[]; rows: (readonly number[])[] }[];
   for (const { rows } of heats) rows.length = Math.min(rows.length, keepCount);
   for (const { metric, group, boundsMs, rows } of part.heat) {

@@ -9,6 +9,7 @@ import { readScenario } from '../../app/plan/read-scenario.ts';
 import { secretsFileOf, secretsFileText, secretsNote, writeSecretsFile } from '../../app/plan/secrets-file.ts';
 import { decodeText } from '../../base/decode-text.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
+import { orNull } from '../../base/results.ts';
 import { shellJoin } from '../../base/shell-quote.ts';
 import { parseYaml } from '../../base/yaml/aliases.ts';
 import { quotableColumns } from '../../scenario/data/header-evidence.ts';
@@ -19,8 +20,8 @@ import { writeTotal } from '../../scenario/total.ts';
 import type { AddedFilesView, FileRequest, NewScenarioRequest } from '../protocol.ts';
 import { SCENARIO_LENGTH_MAX } from '../schemas/folder.ts';
 import { BAD_REQUEST } from './error-response.ts';
+import { totalOf } from './run-arguments.ts';
 import type { ScenarioFolder } from './scenario-folder.ts';
-import { totalOf } from './total.ts';
 
 export interface NewFiles {
   /** Creates a scenario for a URL. */
@@ -98,13 +99,7 @@ function writeNew(path: string, bytes: string | Uint8Array): Result<null> {
   }
 }
 
-const hasSameContents = (path: string, bytes: Uint8Array): boolean => {
-  try {
-    return Buffer.compare(readFileSync(path), bytes) === 0;
-  } catch {
-    return false;
-  }
-};
+const hasSameContents = (path: string, bytes: Uint8Array): boolean => orNull(() => readFileSync(path))?.equals(bytes) === true;
 
 const isFreeFor = (path: string, bytes: Uint8Array): boolean => !existsSync(path) || hasSameContents(path, bytes);
 

@@ -82,20 +82,10 @@ export interface RouteInit<P extends Input, Q extends Input, B extends Input, A 
   readonly handle: (request: RouteRequest<P, Q, B>, context: ApiContext) => Result<Infer<A>> | Promise<Result<Infer<A>>>;
 }
 
-interface RawRequest {
-  readonly params: unknown;
-  readonly query: unknown;
-  readonly body: unknown;
-  readonly visitor: Visitor;
-  readonly host: string;
-  readonly reply: FastifyReply;
-}
+/** A request before its validation. */
+type RawRequest = RouteRequest<z.ZodUnknown, z.ZodUnknown, z.ZodUnknown>;
 
-export interface ApiRoute extends RouteMetadata {
-  readonly params: z.ZodType | undefined;
-  readonly query: z.ZodType | undefined;
-  readonly body: z.ZodType | undefined;
-  readonly answers: z.ZodType;
+export interface ApiRoute extends Omit<RouteInit<Input, Input, Input, z.ZodType>, 'handle'> {
   readonly run: (raw: RawRequest, context: ApiContext) => Promise<Result<unknown>>;
 }
 
@@ -105,12 +95,9 @@ export function route<
   B extends Input = undefined,
   A extends z.ZodType = z.ZodType,
 >(init: RouteInit<P, Q, B, A>): ApiRoute {
-  const { handle, params, query, body, ...metadata } = init;
+  const { handle, params, query, body } = init;
   return {
-    ...metadata,
-    params,
-    query,
-    body,
+    ...init,
     async run({ visitor, host, reply, ...raw }, context) {
       const parts = [
         validate('path', params, raw.params),

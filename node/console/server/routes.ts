@@ -22,7 +22,6 @@ import { exampleRoutes } from './example-routes.ts';
 import { typeRowOf } from './fault-rows.ts';
 import { folderRoutes } from './folder-routes.ts';
 import { isWatchingShared } from './guest-access.ts';
-import { launchRoutes } from './launch-routes.ts';
 import { reportRoutes } from './report-routes.ts';
 import { type ApiRoute, route } from './route.ts';
 import { shareRoute } from './share-route.ts';
@@ -186,11 +185,4 @@ const swarmRoutes: readonly ApiRoute[] = [
   }),
 ];
 
-export const API: readonly ApiRoute[] = [
-  ...sessionRoutes,
-  ...swarmRoutes,
-  ...folderRoutes,
-  ...launchRoutes,
-  ...reportRoutes,
-  ...exampleRoutes,
-];
+export const API: readonly ApiRoute[] = [...sessionRoutes, ...swarmRoutes, ...folderRoutes, ...reportRoutes, ...exampleRoutes];

@@ -8,84 +8,64 @@ import type { LiveMessage, LiveState, UnreachableMessage } from '../protocol.ts'
 import { mergeTimeline } from './merge-timeline.ts';
 import { liveStateOf } from './state.ts';
 
-export interface RunCache {
-  /** Stores a status. Returns false, after clearing the cache, if it belongs to a different run. */
-  setStatus(status: StatusView, wallMs: number, isOneMachine: boolean): boolean;
-  /** Merges a timeline part, or replaces the timeline if `isWhole` is true. */
-  add(part: LiveTimeline, isWhole: boolean): void;
-  /** Stores a report. Returns false if it belongs to another run or is no more complete than the cached one. */
-  setReport(report: RunReport, isOneMachine: boolean): boolean;
-  /** Returns the report as a live message, or null if there is none. */
-  reportMessage(): LiveMessage | null;
-  readonly swarmId: string | null;
-  readonly state: LiveState | null;
-  readonly report: RunReport | null;
-  readonly timeline: LiveTimeline | null;
-  /** Returns whether a more complete report may still arrive. */
-  needsReport(): boolean;
-  /** Returns whether the run has a report or was ending at its last status. */
-  isEnding(): boolean;
-  /** Builds the message for an unreachable swarm. `isStarted` means that a started process is still running. */
-  unreachableMessage(reason: string, isStarted: boolean): UnreachableMessage;
-  clear(): void;
-}
+export class RunCache {
+  swarmId: string | null = null;
+  state: LiveState | null = null;
+  report: RunReport | null = null;
+  timeline: LiveTimeline | null = null;
+  #isReportOneMachine = false;
 
-export function createRunCache(): RunCache {
-  let swarmId: string | null = null;
-  let state: LiveState | null = null;
-  let report: RunReport | null = null;
-  let timeline: LiveTimeline | null = null;
-  let isReportOneMachine = false;
-  const clear = (): void => {
-    swarmId = null;
-    state = null;
-    report = null;
-    timeline = null;
-  };
-  const isEnding = (): boolean => report !== null || state?.board.phase === 'draining' || state?.board.phase === 'sealed';
-  return {
-    setStatus(status, wallMs, isOneMachine) {
-      const cachedRunId = state?.runId ?? report?.summary.run.runId ?? null;
-      const isSameRun = cachedRunId === null || cachedRunId === status.runId;
-      if (!isSameRun) clear();
-      swarmId = status.swarmId;
-      state = liveStateOf(status, wallMs, isOneMachine);
-      return isSameRun;
-    },
-    add(part, isWhole) {
-      if (isWhole || timeline === null) timeline = part;
-      else mergeTimeline(timeline, part);
-    },
-    setReport(received, isOneMachine) {
-      const runId = state?.runId ?? null;
-      const isOtherRun = runId !== null && runId !== received.summary.run.runId;
-      if (isOtherRun || (report !== null && !isMoreComplete(received.summary, report.summary))) return false;
-      report = received;
-      isReportOneMachine = isOneMachine;
-      return true;
-    },
-    reportMessage: () => (report === null ? null : { type: 'report', summary: report.summary, isOneMachine: isReportOneMachine }),
-    get swarmId() {
-      return swarmId;
-    },
-    get state() {
-      return state;
-    },
-    get report() {
-      return report;
-    },
-    get timeline() {
-      return timeline;
-    },
-    isEnding,
-    needsReport: () => report === null || !coversWholeSwarm(report.summary),
-    unreachableMessage: (message, isStarted) => ({
-      type: 'away',
-      message,
-      heardWallMs: state?.atWallMs ?? null,
-      isOver: isEnding(),
-      isForming: isStarted && state === null && report === null,
-    }),
-    clear,
-  };
+  /** Stores a status. Returns false, after clearing the cache, if it belongs to a different run. */
+  setStatus(status: StatusView, wallMs: number, isOneMachine: boolean): boolean {
+    const cachedRunId = this.state?.runId ?? this.report?.summary.run.runId ?? null;
+    const isSameRun = cachedRunId === null || cachedRunId === status.runId;
+    if (!isSameRun) this.clear();
+    this.swarmId = status.swarmId;
+    this.state = liveStateOf(status, wallMs, isOneMachine);
+    return isSameRun;
+  }
+
+  /** Merges a timeline part, or replaces the timeline if `isWhole` is true. */
+  add(part: LiveTimeline, isWhole: boolean): void {
+    if (isWhole || this.timeline === null) this.timeline = part;
+    else mergeTimeline(this.timeline, part);
+  }
+
+  /** Stores a report. Returns false if it belongs to another run or is no more complete than the cached one. */
+  setReport(received: RunReport, isOneMachine: boolean): boolean {
+    const runId = this.state?.runId ?? null;
+    const isOtherRun = runId !== null && runId !== received.summary.run.runId;
+    if (isOtherRun || (this.report !== null && !isMoreComplete(received.summary, this.report.summary))) return false;
+    this.report = received;
+    this.#isReportOneMachine = isOneMachine;
+    return true;
+  }
+
+  /** Returns the report as a live message, or null if there is none. */
+  reportMessage(): LiveMessage | null {
+    return this.report === null ? null : { type: 'report', summary: this.report.summary, isOneMachine: this.#isReportOneMachine };
+  }
+
+  /** Returns whether a more complete report may still arrive. */
+  needsReport(): boolean {
+    return this.report === null || !coversWholeSwarm(this.report.summary);
+  }
+
+  /** Returns whether the run has a report or was ending at its last status. */
+  isEnding(): boolean {
+    return this.report !== null || this.state?.board.phase === 'draining' || this.state?.board.phase === 'sealed';
+  }
+
+  /** Builds the message for an unreachable swarm. `isStarted` means that a started process is still running. */
+  unreachableMessage(message: string, isStarted: boolean): UnreachableMessage {
+    const isForming = isStarted && this.state === null && this.report === null;
+    return { type: 'away', message, heardWallMs: this.state?.atWallMs ?? null, isOver: this.isEnding(), isForming };
+  }
+
+  clear(): void {
+    this.swarmId = null;
+    this.state = null;
+    this.report = null;
+    this.timeline = null;
+  }
 }

@@ -1,13 +1,15 @@
 // Reads what the console's folder knows about its runs besides their summaries: which runs are baselines, what a
 // capacity search found, and the trend of a scenario.
 
-import { readdirSync, readFileSync } from 'node:fs';
+import { readdirSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { RUNS_FOLDER } from '../../app/control/control-client.ts';
 import { readHistory } from '../../app/history/run-history.ts';
 import { secretsOf } from '../../app/report/reproduction.ts';
+import { readJson } from '../../app/report/run-metadata.ts';
 import { fail, ok, type Result } from '../../base/errors.ts';
 import { createRedactor, redactStrings } from '../../base/redactor.ts';
+import { orNull } from '../../base/results.ts';
 import type { Sizing } from '../../results/explain/capacity/types.ts';
 import { trendOf } from '../../results/explain/trend/trend.ts';
 import { sizePage } from '../../results/present/html/size-page.ts';
@@ -18,22 +20,13 @@ import type { Summary } from '../../results/schemas/summary-types.ts';
 /** The defaults of `quilt-swarm trend`. */
 const TREND_SETTINGS = { stepMin: 0.05, runsMax: 200, keepsTainted: false } as const;
 
-/** Returns null if a file is missing or damaged. */
-function orNull<T>(read: () => T): T | null {
-  try {
-    return read();
-  } catch {
-    return null;
-  }
-}
-
 /** Returns the baselines that are stored next to the scenarios in these folders. */
 export function baselinesIn(scenarioFolders: ReadonlySet<string>): { readonly name: string; readonly runId: string }[] {
   return [...scenarioFolders].flatMap((scenarioFolder) => {
     const folder = join(scenarioFolder, 'baselines');
     const files = (orNull(() => readdirSync(folder)) ?? []).filter((file) => file.endsWith('.json'));
     return files.flatMap((file) => {
-      const runId = orNull(() => (JSON.parse(readFileSync(join(folder, file), 'utf8')) as Summary).run.runId);
+      const runId = readJson<Partial<Summary>>(join(folder, file))?.run?.runId ?? null;
       return runId === null ? [] : [{ name: file.slice(0, -'.json'.length), runId }];
     });
   });
@@ -41,7 +34,7 @@ export function baselinesIn(scenarioFolders: ReadonlySet<string>): { readonly na
 
 /** Returns null unless the run was a capacity search that wrote its result. */
 export function sizingOf(folder: string): Sizing | null {
-  const sizing = orNull(() => JSON.parse(readFileSync(join(folder, 'size.json'), 'utf8')) as Sizing | null);
+  const sizing = readJson<Sizing>(join(folder, 'size.json'));
   return sizing?.sizingVersion === 1 ? sizing : null;
 }
 

@@ -20,8 +20,8 @@ import type { LiveTimeline } from '../../runtime/statistics/collector.ts';
 import type { StoredExamples } from '../../stats/examples/example-file.ts';
 import { LISTED_RUNS_MAX } from '../limits.ts';
 import type { RunRow } from '../protocol.ts';
+import { parseTagArgs } from './run-arguments.ts';
 import { baselinesIn, capacityPageOf, sizingOf, trendPageOf } from './run-history.ts';
-import { parseTagArgs } from './tags.ts';
 
 const CHARTS_WAIT_MS_MAX = 10_000;
 const CHARTS_POLL_MS = 100;
@@ -46,6 +46,10 @@ export interface RunList {
 export function createRunList(root: string): RunList {
   const folderOf = (id: string): string | null =>
     /^[\w.-]+$/.test(id) && !id.startsWith('.') && existsSync(join(root, RUNS_FOLDER, id)) ? join(root, RUNS_FOLDER, id) : null;
+  const withFolder = <T>(id: string, use: (folder: string) => Result<T>): Result<T> => {
+    const folder = folderOf(id);
+    return folder === null ? fail({ ...NO_RUN, code: 'QUILT_NO_SUMMARY' }) : use(folder);
+  };
   return {
     runs() {
       const runsFolder = join(root, RUNS_FOLDER);
@@ -61,15 +65,9 @@ export function createRunList(root: string): RunList {
         return baselineNames.length === 0 ? row : { ...row, baselines: baselineNames };
       });
     },
-    capacityPage(id) {
-      const folder = folderOf(id);
-      return folder === null ? fail({ ...NO_RUN, code: 'QUILT_NO_SUMMARY' }) : capacityPageOf(folder);
-    },
+    capacityPage: (id) => withFolder(id, capacityPageOf),
     trendPage: (scenario) => trendPageOf(root, scenario),
-    folder(id) {
-      const folder = folderOf(id);
-      return folder === null ? fail({ ...NO_RUN, code: 'QUILT_NO_SUMMARY' }) : ok(folder);
-    },
+    folder: (id) => withFolder(id, ok),
     async summary(id) {
       const folder = folderOf(id);
       const stored = folder === null ? null : await reportOf(folder);
@@ -83,10 +81,7 @@ export function createRunList(root: string): RunList {
       await waitForCharts(folder);
       return timelineOf(folder, id);
     },
-    examples(id) {
-      const folder = folderOf(id);
-      return folder === null ? fail({ ...NO_RUN, code: 'QUILT_NO_SUMMARY' }) : ok(examplesOf(folder));
-    },
+    examples: (id) => withFolder(id, (folder) => ok(examplesOf(folder))),
     startRecord(id) {
       const folder = folderOf(id);
       const record = folder === null ? null : readStartRecord(folder);

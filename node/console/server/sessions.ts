@@ -7,6 +7,7 @@
 // so that open pages survive a restart of the server.
 
 import { createHash, randomBytes } from 'node:crypto';
+import { orNull } from '../../base/results.ts';
 
 export type ConsoleRole = 'operator' | 'reader';
 
@@ -49,7 +50,6 @@ export interface ConsoleSessionsInit {
   /** The wall clock, because a later process reads the stored expiry times. */
   readonly wallNowMs: () => number;
   readonly store?: ConsoleSessionStore;
-  readonly random?: () => string;
 }
 
 const CODE_MS_MAX = 10 * 60_000;
@@ -90,65 +90,45 @@ function parseGrantTable(rows: unknown): GrantTable {
   return table;
 }
 
-/** Unreadable data is discarded, so users must log in again. */
-function restore(text: string | null): { codes: GrantTable; sessions: GrantTable; tokens: GrantTable } {
-  try {
-    const { codes, sessions, tokens } = JSON.parse(text ?? '{}') as { codes?: unknown; sessions?: unknown; tokens?: unknown };
-    return { codes: parseGrantTable(codes), sessions: parseGrantTable(sessions), tokens: parseGrantTable(tokens) };
-  } catch {
-    return { codes: new Map(), sessions: new Map(), tokens: new Map() };
-  }
-}
-
-const randomToken = (): string => randomBytes(SECRET_BYTES).toString('base64url');
-
-export function createSessions({ wallNowMs, store, random = randomToken }: ConsoleSessionsInit): ConsoleSessions {
-  const { codes, sessions, tokens } = restore(store?.load() ?? null);
+export function createSessions({ wallNowMs, store }: ConsoleSessionsInit): ConsoleSessions {
+  const storedText = store?.load() ?? '';
+  // Unreadable data is discarded, so users must log in again.
+  const stored: Readonly<Record<string, unknown>> = orNull(() => JSON.parse(storedText)) ?? {};
+  const codes = parseGrantTable(stored.codes);
+  const sessions = parseGrantTable(stored.sessions);
+  const tokens = parseGrantTable(stored.tokens);
   const save = (): void => store?.save(JSON.stringify({ codes: [...codes], sessions: [...sessions], tokens: [...tokens] }));
-  const addGrant = (table: GrantTable, key: string, grant: Grant, max: number): void => {
+  /** Returns the new secret. */
+  const addGrant = (table: GrantTable, grant: Omit<Grant, 'untilMs'>, lifetimeMs: number, max: number): string => {
     for (const [hash, { untilMs }] of table) if (untilMs <= wallNowMs()) table.delete(hash);
     // Links can be opened any number of times, which must not log the operator out.
     const [oldest] = [...table].find(([, { role }]) => role !== 'operator') ?? [...table][0] ?? [];
     if (table.size >= max && oldest !== undefined) table.delete(oldest);
-    table.set(key, grant);
+    const secret = randomBytes(SECRET_BYTES).toString('base64url');
+    table.set(hashOf(secret), { ...grant, untilMs: wallNowMs() + lifetimeMs });
     save();
+    return secret;
   };
   const lookUp = (table: GrantTable, secret: string | undefined): Grant | null => {
     const found = secret === undefined ? undefined : table.get(hashOf(secret));
     return found === undefined || found.untilMs <= wallNowMs() ? null : found;
   };
   return {
-    code(role) {
-      const code = random();
-      const untilMs = wallNowMs() + (role === 'reader' ? READER_CODE_MS_MAX : CODE_MS_MAX);
-      addGrant(codes, hashOf(code), { role, untilMs }, CODES_MAX);
-      return code;
-    },
-    guestCode(scope) {
-      const code = random();
-      addGrant(codes, hashOf(code), { scope, untilMs: wallNowMs() + READER_CODE_MS_MAX }, CODES_MAX);
-      return code;
-    },
+    code: (role) => addGrant(codes, { role }, role === 'reader' ? READER_CODE_MS_MAX : CODE_MS_MAX, CODES_MAX),
+    guestCode: (scope) => addGrant(codes, { scope }, READER_CODE_MS_MAX, CODES_MAX),
     isGuestCode: (code) => lookUp(codes, code)?.scope !== undefined,
     login(code) {
-      const key = hashOf(code);
-      const found = codes.get(key);
-      if (found === undefined || found.untilMs <= wallNowMs()) return null;
-      if (found.role === 'operator') codes.delete(key);
-      const token = random();
-      addGrant(sessions, hashOf(token), { ...found, untilMs: wallNowMs() + SESSION_MS_MAX }, SESSIONS_MAX);
-      return token;
+      const found = lookUp(codes, code);
+      if (found === null) return null;
+      if (found.role === 'operator') codes.delete(hashOf(code));
+      return addGrant(sessions, found, SESSION_MS_MAX, SESSIONS_MAX);
     },
     roleOf: (token) => lookUp(sessions, token)?.role ?? null,
     scopeOf: (token) => lookUp(sessions, token)?.scope ?? null,
     logout(token) {
       if (sessions.delete(hashOf(token))) save();
     },
-    token(role) {
-      const token = random();
-      addGrant(tokens, hashOf(token), { role, untilMs: wallNowMs() + TOKEN_MS_MAX }, TOKENS_MAX);
-      return token;
-    },
+    token: (role) => addGrant(tokens, { role }, TOKEN_MS_MAX, TOKENS_MAX),
     roleOfToken: (token) => lookUp(tokens, token)?.role ?? null,
     revokeToken(token) {
       if (tokens.delete(hashOf(token))) save();

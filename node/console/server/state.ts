@@ -1,9 +1,10 @@
 // Converts a node's status to the live state that the page shows, with names instead of IDs and ages instead of timestamps.
 
+import { scaleCommandsFor } from '../../plan/load-profile.ts';
+import type { ScaleCommand } from '../../plan/plan-types.ts';
 import type { StatusNode, StatusView } from '../../runtime/control-handler.ts';
-import type { LiveState, NodeRow, StateView } from '../protocol.ts';
+import type { GroupFactor, LiveState, NodeRow, StateView } from '../protocol.ts';
 import { createEventLog } from './event-log.ts';
-import { factorsOf } from './factors.ts';
 import { faultRowOf } from './fault-rows.ts';
 
 /** Rounds to three significant digits to keep messages small: each has four such values per node, once per second. */
@@ -39,6 +40,14 @@ function rowOf({ node, name, role, load, voter, state, labels, cores, shards, he
 
 /** Returns T0 in swarm time. Until T0 is set it returns the current time, so that event times are relative to now. */
 export const t0SwarmMsOf = ({ nowSwarmMs, sinceT0Ms }: StatusView): number => nowSwarmMs - (sinceT0Ms ?? 0);
+
+/** The factors come from the scale commands in the swarm's log, so that all pages agree, also after a reload. */
+export function factorsOf(groups: readonly string[], scales: readonly ScaleCommand[]): GroupFactor[] {
+  return groups.map((group) => {
+    const factors = [1, ...scaleCommandsFor(group, scales).map(({ factor }) => factor)];
+    return { group, factor: factors.at(-1) ?? 1, resumeFactor: factors.findLast((factor) => factor > 0) ?? 1 };
+  });
+}
 
 export function liveStateOf(status: StatusView, wallMs: number, isOneMachine: boolean): LiveState {
   const { runId, board, sinceT0Ms, coordinator, term, nodes, shardMap, thresholds, latencyByPlace, scales } = status;

@@ -6,7 +6,7 @@
 import { encode as encodeCbor } from '@ipld/dag-cbor';
 import { SIGNATURE_BYTES } from '../../base/binary/ed25519.ts';
 import { decodeCbor } from '../../base/binary/fast-cbor.ts';
-import { bytesOf, fields, integerOf, listShape, oneOf, recordOf, type Shape, textOf } from '../../base/binary/shape-check.ts';
+import { bytesOf, fields, integerOf, listShape, oneOf, recordOf, type Shape, textOf, tupleOf } from '../../base/binary/shape-check.ts';
 import {
   type AckMessage,
   DELIVERY_LIMITS,
@@ -30,11 +30,6 @@ const FRAME_HEADER_BYTES = 8 + 4 + 1;
 /** Limits the cost of decoding an acknowledgment or a progress message. */
 const BYTES_MAX = { ack: 2048, progress: 512 * 1024 } as const;
 
-const tupleOf =
-  (...shapes: readonly Shape[]): Shape =>
-  (value) =>
-    Array.isArray(value) && value.length === shapes.length && shapes.every((shape, index) => shape(value[index]));
-
 const positiveShape = integerOf(1, 2 ** 52);
 const originShape = textOf(160);
 const vectorShape = recordOf(countShape, DELIVERY_LIMITS.originsMax);
@@ -57,9 +52,9 @@ const progressShape = fields<ProgressMessage>({
   sent: vectorShape,
   unmergeable: listShape(nodeShape, DELIVERY_LIMITS.unmergeableMax),
 });
-const windowShape = tupleOf(nodeShape, positiveShape, bytesOf(0, DELIVERY_LIMITS.groupBytesMax), bytesOf(0, ENTRUSTED_PROOF_BYTES));
+const windowShape = tupleOf([nodeShape, positiveShape, bytesOf(0, DELIVERY_LIMITS.groupBytesMax), bytesOf(0, ENTRUSTED_PROOF_BYTES)]);
 const groupShape = listShape(windowShape, DELIVERY_LIMITS.windowsMax);
-const batchShape = tupleOf(originShape, positiveShape, listShape(groupShape, DELIVERY_LIMITS.windowsMax), bytesOf(0, SIGNATURE_BYTES));
+const batchShape = tupleOf([originShape, positiveShape, listShape(groupShape, DELIVERY_LIMITS.windowsMax), bytesOf(0, SIGNATURE_BYTES)]);
 const batchListShape = listShape(bytesOf(1, Number.MAX_SAFE_INTEGER), DELIVERY_LIMITS.windowsMax);
 
 type WindowRow = [node: string, number: number, payload: Uint8Array, proof: Uint8Array];

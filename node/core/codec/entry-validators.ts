@@ -27,8 +27,7 @@ import {
   type Claim,
   type ClaimCheckpoint,
   type DecisionRef,
-  ENTRY_KINDS,
-  type EndReason,
+  END_REASONS,
   type EntryBodies,
   type EntryKind,
   type Manifest,
@@ -51,6 +50,7 @@ const LIST_MAX = 100_000;
 const nameShape = textOf(256);
 const messageTextShape = textOf(4096);
 export const decisionShape = fields<DecisionRef>({ author: nodeShape, seq: countShape });
+const decisionFields = { term: countShape, previous: nullOr(decisionShape) };
 const votersShape = listShape(nodeShape, CORE_LIMITS.votersMax);
 const addressesShape = listShape(textOf(512), CORE_LIMITS.addressesMax);
 const claimShape = fields<Claim>({ shard: countShape, epoch: countShape });
@@ -84,26 +84,7 @@ const troubleShape = fields<Trouble>({
 });
 const exclusionShape = fields<Exclusion>({ seq: countShape, work: workShape, hasStartedSetup: flagShape });
 
-/** A record, so that a reason added to messages.ts does not compile until it is listed here. */
-const END_REASONS: Readonly<Record<EndReason, true>> = {
-  completed: true,
-  stopped: true,
-  'aborted-by-threshold': true,
-  'aborted-by-scenario': true,
-  'node-lost': true,
-  'coordinator-lost': true,
-  'quorum-lost': true,
-  'setup-failed': true,
-  'target-unresolved': true,
-  unplaceable: true,
-  'capacity-never-reached': true,
-  'wall-limit': true,
-  'cost-limit': true,
-  'contract-broken': true,
-  'storage-failed': true,
-  'internal-fault': true,
-};
-const reasonShape = oneOf(...Object.keys(END_REASONS));
+const reasonShape = oneOf(...END_REASONS);
 
 const manifestShape = fields<Manifest>({
   runId: nameShape,
@@ -155,8 +136,7 @@ export const bodyShapes: { readonly [K in EntryKind]: Shape } = {
   vote: fields<EntryBodies['vote']>({ term: countShape, candidate: nodeShape }),
   lead: fields<EntryBodies['lead']>({ term: countShape, base: nullOr(decisionShape) }),
   roster: fields<EntryBodies['roster']>({
-    term: countShape,
-    previous: nullOr(decisionShape),
+    ...decisionFields,
     manifest: nullOr(decisionShape),
     add: listShape(
       fields<WireMember>({
@@ -171,18 +151,15 @@ export const bodyShapes: { readonly [K in EntryKind]: Shape } = {
     movableFromMs: numberShape,
   }),
   down: fields<EntryBodies['down']>({
-    term: countShape,
-    previous: nullOr(decisionShape),
+    ...decisionFields,
     nodes: listShape(fields({ node: nodeShape, silentMs: numberShape, releaseSeq: optionalShape(countShape) }), LIST_MAX),
   }),
   move: fields<EntryBodies['move']>({
-    term: countShape,
-    previous: nullOr(decisionShape),
+    ...decisionFields,
     moves: listShape(fields({ shard: countShape, epoch: countShape, to: nodeShape, releaseSeq: countShape }), LIST_MAX),
   }),
   committee: fields<EntryBodies['committee']>({
-    term: countShape,
-    previous: nullOr(decisionShape),
+    ...decisionFields,
     voters: votersShape,
     outgoing: votersShape,
   }),
@@ -214,8 +191,7 @@ export const bodyShapes: { readonly [K in EntryKind]: Shape } = {
   complete: fields<EntryBodies['complete']>({ claims: claimsShape }),
   done: fields<EntryBodies['done']>({ windowLast: countShape, teardownFailures: countShape }),
   phase: fields<EntryBodies['phase']>({
-    term: countShape,
-    previous: nullOr(decisionShape),
+    ...decisionFields,
     phase: oneOf(...PHASES),
     atSwarmMs: numberShape,
     reason: nullOr(reasonShape),
@@ -226,5 +202,4 @@ export const bodyShapes: { readonly [K in EntryKind]: Shape } = {
   bye: fields<EntryBodies['bye']>({ reason: messageTextShape }),
 };
 
-const kinds = new Set<unknown>(ENTRY_KINDS);
-export const isEntryKind = (value: unknown): value is EntryKind => kinds.has(value);
+export const isEntryKind = (value: unknown): value is EntryKind => typeof value === 'string' && Object.hasOwn(bodyShapes, value);

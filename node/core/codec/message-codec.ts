@@ -17,6 +17,7 @@ import {
   type Shape,
 } from '../../base/binary/shape-check.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
+import { splitBySize } from '../../base/split-by-size.ts';
 import { CORE_LIMITS } from '../config.ts';
 import { type Entry, type Gossip, type Message, WIRE_VERSION } from '../messages.ts';
 import { ENTRY_BYTES_MAX, type EntryCodec } from './entry-codec.ts';
@@ -124,21 +125,8 @@ export function createMessageCodec(entryCodec: EntryCodec): MessageCodec {
     decodeGossip: (bytes) => decode<Gossip>(bytes, gossipShapes),
     decodeMessage: (bytes) => decode<Message>(bytes, messageShapes),
     encodeEntries(entries, bytesMax) {
-      const messages: Uint8Array[] = [];
-      let part: Uint8Array[] = [];
-      let partBytes = ENVELOPE_BYTES;
-      for (const entry of entries) {
-        const bytes = entryCodec.encode(entry);
-        if (part.length > 0 && partBytes + bytes.byteLength + PREFIX_BYTES > bytesMax) {
-          messages.push(encodeCbor(envelopeOf(part)));
-          part = [];
-          partBytes = ENVELOPE_BYTES;
-        }
-        part.push(bytes);
-        partBytes += bytes.byteLength + PREFIX_BYTES;
-      }
-      if (part.length > 0) messages.push(encodeCbor(envelopeOf(part)));
-      return messages;
+      const parts = splitBySize(entries.map(entryCodec.encode), bytesMax - ENVELOPE_BYTES, (bytes) => bytes.byteLength + PREFIX_BYTES);
+      return parts.map((part) => encodeCbor(envelopeOf(part)));
     },
   };
 }

@@ -4,6 +4,7 @@
 // already counted.
 
 import { contiguousUpTo, createNumberSet, hasNumber, holesUpTo } from '../../base/number-set.ts';
+import { splitBySize } from '../../base/split-by-size.ts';
 import type { NodeId, WindowFrame } from '../messages.ts';
 import { CHARGE_BYTES_MIN, charge, chargesOf, storedBytes } from './budget.ts';
 import {
@@ -12,7 +13,6 @@ import {
   groupBytes,
   type ProvenWindow,
   type ProvenWindowGroup,
-  splitBySize,
   type WindowBatch,
   type WindowsMessage,
 } from './messages.ts';
@@ -182,7 +182,7 @@ export function closeBatches(state: ReplicaState): { batches: WindowBatch[]; ack
   intake.mergeable = [];
   intake.acksDue = new Map();
   intake.closeAtMs = Number.POSITIVE_INFINITY;
-  return { batches: splitBySize(groups, groupBytes).map((part) => sealBatch(state, part)), acksDue };
+  return { batches: splitBySize(groups, DELIVERY_LIMITS.messageBytes, groupBytes).map((part) => sealBatch(state, part)), acksDue };
 }
 
 /** Called once the closed batches are on disk and counted. Sends the pending acknowledgments. */

@@ -1,6 +1,7 @@
 // Defines the messages of window delivery (P6), which use a dedicated stream and never pass through the core. Nodes
 // send windows to voters (sender.ts, intake.ts), and voters replicate each other's batch logs (replication.ts).
 
+import { splitBySize } from '../../base/split-by-size.ts';
 import type { NodeId, WindowFrame } from '../messages.ts';
 
 /** A window with its author's proof (core/codec/delivery-proofs.ts), which stays with it in every batch log. */
@@ -139,21 +140,8 @@ export const frameBytes = ({ payload }: WindowFrame): number => payload.byteLeng
 export const groupBytes = (group: readonly ProvenWindow[]): number => group.reduce((sum, { frame }) => sum + frameBytes(frame), 0);
 export const batchBytes = ({ groups }: WindowBatch): number => groups.reduce((sum, group) => sum + groupBytes(group), 0);
 
-/** Splits `items`, in order, into parts that each fit in one message. */
-export function splitBySize<T>(items: readonly T[], bytesOf: (item: T) => number): T[][] {
-  const parts: T[][] = [];
-  let partBytes = Number.POSITIVE_INFINITY;
-  for (const item of items) {
-    const bytes = bytesOf(item);
-    if (partBytes + bytes > DELIVERY_LIMITS.messageBytes) {
-      parts.push([]);
-      partBytes = 0;
-    }
-    parts.at(-1)?.push(item);
-    partBytes += bytes;
-  }
-  return parts;
+/** Splits frames into parts that each fit in one message. */
+export function splitFrames(frames: readonly ProvenFrame[]): ProvenFrame[][] {
+  const { messageBytes, framesPerMessageMax } = DELIVERY_LIMITS;
+  return splitBySize(frames, messageBytes, (frame) => Math.max(frameBytes(frame), messageBytes / framesPerMessageMax));
 }
-
-export const splitFrames = (frames: readonly ProvenFrame[]): ProvenFrame[][] =>
-  splitBySize(frames, (frame) => Math.max(frameBytes(frame), DELIVERY_LIMITS.messageBytes / DELIVERY_LIMITS.framesPerMessageMax));

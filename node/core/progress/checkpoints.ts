@@ -2,6 +2,7 @@
 // sends periodic checkpoints to two voters, which only hold them in memory, and the coordinator appends them once the node
 // is lost or has restarted. A healthy swarm therefore adds nothing to the log.
 
+import { splitBySize } from '../../base/split-by-size.ts';
 import { append } from '../append.ts';
 import { isLargeSwarm } from '../config.ts';
 import type { Effects } from '../events.ts';
@@ -25,23 +26,8 @@ const RECEIVERS = 2;
 const sizeOf = ({ data }: ClaimCheckpoint): number => data.byteLength + OVERHEAD_BYTES;
 const totalSizeOf = (checkpoints: readonly ClaimCheckpoint[]): number => checkpoints.reduce((sum, each) => sum + sizeOf(each), 0);
 
-/** Splits checkpoints into batches of up to `bytesMax`. A larger checkpoint is a batch of its own. */
-function batchesOf(checkpoints: readonly ClaimCheckpoint[], bytesMax: number): ClaimCheckpoint[][] {
-  const batches: ClaimCheckpoint[][] = [];
-  let freeBytes = 0;
-  for (const checkpoint of checkpoints) {
-    if (sizeOf(checkpoint) > freeBytes) {
-      batches.push([]);
-      freeBytes = bytesMax;
-    }
-    batches.at(-1)?.push(checkpoint);
-    freeBytes -= sizeOf(checkpoint);
-  }
-  return batches;
-}
-
 function appendCheckpoints(state: NodeState, effects: Effects, all: readonly ClaimCheckpoint[]): void {
-  for (const checkpoints of batchesOf(all, ENTRY_BYTES)) append(state, effects, 'progress', { checkpoints, unstarted: [] });
+  for (const checkpoints of splitBySize(all, ENTRY_BYTES, sizeOf)) append(state, effects, 'progress', { checkpoints, unstarted: [] });
 }
 
 const isOwnedBy = ({ assignment }: NodeState, node: NodeId, { shard, epoch }: Claim): boolean =>
@@ -75,7 +61,7 @@ export function sendCheckpoints(state: NodeState, effects: Effects): void {
   const sendable = [...progress.own.values()].filter(
     (checkpoint) => checkpoint.data.byteLength > 0 && sizeOf(checkpoint) <= HELD_BYTES_MAX && isOwnedBy(state, config.self, checkpoint),
   );
-  const [checkpoints = []] = batchesOf(sendable, HELD_BYTES_MAX);
+  const [checkpoints = []] = splitBySize(sendable, HELD_BYTES_MAX, sizeOf);
   const limits = SEND_LIMITS[isLargeSwarm(config) ? 'large' : 'small'];
   const intervalMs = Math.max(limits.intervalMs, totalSizeOf(checkpoints) / limits.bytesPerMs);
   progress.hasChanged = false;

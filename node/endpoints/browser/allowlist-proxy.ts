@@ -6,6 +6,7 @@
 import { once } from 'node:events';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
 import type { UserNetwork } from '../../api/endpoint.ts';
+import { addressText } from '../../base/host-port.ts';
 import type { Resolver } from '../../protocols/dns/resolver.ts';
 import { dial } from '../../protocols/tcp/dial.ts';
 import { StreamDuplex } from '../../protocols/tcp/stream-duplex.ts';
@@ -38,7 +39,7 @@ function relay(
   if (request.length !== portOffset + 2 || !CONNECT_BY_NAME.equals(request.subarray(0, 4))) return void browser.destroy();
   const host = request.toString('latin1', 5, portOffset);
   const port = request.readUInt16BE(portOffset);
-  const hostPort = host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
+  const hostPort = addressText({ host, port });
   if (resolver === null || !/^[\w.:-]+$/.test(host) || !isAllowed(hostPort)) return void browser.destroy();
   const target = new StreamDuplex((listener) => dial({ host, port, clock: resolver.clock, user }, listener));
   let isConnected = false;

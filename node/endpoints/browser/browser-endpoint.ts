@@ -86,21 +86,19 @@ export class BrowserEndpoint implements Endpoint {
   };
 
   async #perform({ name, perform }: BrowserStep, page: Page): Promise<void> {
-    const { recorder, clock, trace } = this.#components.group;
+    const { clock, trace } = this.#components.group;
     if (name !== null) trace?.({ kind: 'state', protocol: 'browser', text: `step ${name}` });
     const { values, signal } = this.#context;
     const startMs = clock.nowMs();
     try {
       await perform({ page, values, signal, joined: this.#markJoined });
       if (name === null || this.#isFinished) return;
-      const durationMs = clock.nowMs() - startMs;
-      recorder.trend('browser_step_duration', { name }).record(durationMs);
+      const durationMs = this.#observer.recordStep(name, startMs, true);
       this.#context.reportDuration?.(name, durationMs);
-      recorder.rate('browser_step_failed', { name }).add(false, 1, durationMs);
       this.#observer.stepSucceeded();
     } catch (error) {
       if (name === null || this.#isFinished) return;
-      recorder.rate('browser_step_failed', { name }).add(true, 1, clock.nowMs() - startMs);
+      this.#observer.recordStep(name, startMs, false);
       this.#observer.stepFailed(name, error);
       this.#context.session?.('lost');
       this.#context.disconnected();

@@ -35,7 +35,7 @@ export async function instrumentContext(
   browserContext.on('close', () => onCrash('Chromium exited during a session'));
   browserContext.on('page', (page) => {
     page.on('crash', () => onCrash('the renderer process of a page crashed: is there enough memory?'));
-    page.on('websocket', (socket) => socket.on('framereceived', ({ payload }) => observer.handleSocketMessage(payload)));
+    page.on('websocket', (socket) => socket.on('framereceived', ({ payload }) => observer.offers.handleSocketMessage(payload)));
     page.on('close', () => observer.endDocument(page));
   });
   await browserContext.exposeBinding('quiltReport', ({ page }, message: unknown) => observer.handleMessage(message, page));

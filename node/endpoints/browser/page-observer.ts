@@ -34,10 +34,11 @@ const CAUSES: readonly (readonly [RegExp, string])[] = [
 export const firstLineOf = (error: unknown): string => (error instanceof Error ? error.message : String(error)).split('\n', 1).join();
 
 export class PageObserver implements AllowlistProxyInit {
+  hasHadPeerConnection = false;
+  readonly offers = new OfferWatch();
   readonly #group: Pick<GroupContext<unknown>, 'recorder' | 'admitTarget' | 'clock'>;
   readonly #context: EndpointContext;
   readonly #history = new PageHistory();
-  readonly #offers = new OfferWatch();
   readonly #meter: PeerMeter;
   readonly #tracks: TrackDelivery;
   #responses: Expectation | undefined;
@@ -47,7 +48,6 @@ export class PageObserver implements AllowlistProxyInit {
   /** The Web Vitals that can still increase, for the current document of each tab. */
   readonly #vitals = new Map<Page, Map<string, number>>();
   #isEnded = false;
-  #hasHadPeerConnection = false;
 
   constructor(group: GroupContext<unknown>, context: EndpointContext, onPair: (quality: PairQuality) => void) {
     this.#group = group;
@@ -60,10 +60,6 @@ export class PageObserver implements AllowlistProxyInit {
       context.reportScore?.(quality.kind, quality.score);
       onPair({ ...quality, subscriber });
     });
-  }
-
-  get hasHadPeerConnection(): boolean {
-    return this.#hasHadPeerConnection;
   }
 
   readonly isAllowed = (hostPort: string): boolean => {
@@ -95,8 +91,8 @@ export class PageObserver implements AllowlistProxyInit {
         this.#updateVital(page, message.name, message.value);
         break;
       case 'phase':
-        this.#hasHadPeerConnection = true;
-        if (message.name === 'join') this.#offers.handleConnection();
+        this.hasHadPeerConnection = true;
+        if (message.name === 'join') this.offers.handleConnection();
         recorder.trend(`webrtc_${message.name}`).record(message.ms);
         break;
       case 'first-packet':
@@ -109,15 +105,7 @@ export class PageObserver implements AllowlistProxyInit {
         this.#recordBlockedHost(message.hostPort);
         break;
       case 'failed':
-        this.reportError(
-          message.cause === 'target-refused' ? 'generator' : 'target',
-          message.cause,
-          `a peer connection failed${this.#blockedHostsNote()}`,
-        );
-        if (this.#context.leaving !== null) break;
-        this.#tracks.lose();
-        this.#context.session?.('lost');
-        this.#context.disconnected();
+        this.#reportPeerFailure(message.cause);
         break;
       case 'stats':
         this.#tracks.record(message.connection, this.#meter.record(message), page);
@@ -130,9 +118,17 @@ export class PageObserver implements AllowlistProxyInit {
     }
   }
 
+  #reportPeerFailure(cause: string): void {
+    this.reportError(cause === 'target-refused' ? 'generator' : 'target', cause, `a peer connection failed${this.#blockedHostsNote()}`);
+    if (this.#context.leaving !== null) return;
+    this.#tracks.lose();
+    this.#context.session?.('lost');
+    this.#context.disconnected();
+  }
+
   handleResponse(response: Response): void {
     if (this.#context.addHistory !== undefined) this.#history.add(response, this.#group.clock.nowMs());
-    this.#offers.handleResponse(response.request(), response, this.#group.clock.nowMs());
+    this.offers.handleResponse(response.request(), response, this.#group.clock.nowMs());
     if (response.status() < 400) return;
     this.#history.subject = response;
     this.reportError('target', `status-${response.status()}`, redactUrl(response.url()));
@@ -145,7 +141,7 @@ export class PageObserver implements AllowlistProxyInit {
     // The page canceled the request, or its status has already been counted.
     if (hostPort === null || /ABORTED|RESPONSE_CODE_FAILURE/.test(errorText)) return;
     const connectError = errorText.includes('SOCKS') ? this.#connectErrors.get(hostPort) : undefined;
-    if (this.isTarget(hostPort)) this.#offers.handleFailure(request, connectError?.message ?? errorText, this.#group.clock.nowMs());
+    if (this.isTarget(hostPort)) this.offers.handleFailure(request, connectError?.message ?? errorText, this.#group.clock.nowMs());
     if (connectError !== undefined) {
       const { side, cause } = networkCause(connectError);
       this.reportError(side, cause, `${hostPort}: ${connectError.message}`, { stage: 'connect', address: hostPort });
@@ -161,6 +157,15 @@ export class PageObserver implements AllowlistProxyInit {
   /** From now on, the page must load and its steps must succeed. */
   expectResponses(withinMs: number): void {
     this.#responses ??= this.#context.expect('response', { withinMs });
+  }
+
+  /** Records the outcome of a step that ends now, and returns its duration. */
+  recordStep(name: string, startMs: number, isOk: boolean): number {
+    const { recorder, clock } = this.#group;
+    const durationMs = clock.nowMs() - startMs;
+    if (isOk) recorder.trend('browser_step_duration', { name }).record(durationMs);
+    recorder.rate('browser_step_failed', { name }).add(!isOk, 1, durationMs);
+    return durationMs;
   }
 
   stepSucceeded(): void {
@@ -210,12 +215,8 @@ export class PageObserver implements AllowlistProxyInit {
     this.#tracks.close();
   }
 
-  handleSocketMessage(payload: string | Buffer): void {
-    this.#offers.handleSocketMessage(payload);
-  }
-
   #reportFailedOffers(): void {
-    const failure = this.#offers.failureAt(this.#group.clock.nowMs(), this.#context);
+    const failure = this.offers.failureAt(this.#group.clock.nowMs(), this.#context);
     if (failure === null || this.#context.leaving === 'now') return;
     this.#context.fail('offers-failed', failure);
     this.#context.disconnected();

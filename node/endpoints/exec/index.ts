@@ -2,21 +2,13 @@
 // stdio. The messages are defined in protocol.ts. process-pool.ts assigns endpoints to processes, and program.ts
 // manages one process.
 
-import type { Endpoint, EndpointContext, EndpointFactory, EndpointType, GroupContext, ValidationEnvironment } from '../../api/endpoint.ts';
+import type { EndpointFactory, EndpointType, GroupContext, ValidationEnvironment } from '../../api/endpoint.ts';
 import { programArguments, programFiles, programNeeds, programProblems, programWarnings } from '../../api/program-options.ts';
 import type { Problem } from '../../base/errors.ts';
 import { mediaProblems, sippRequirementsOf } from '../../base/programs/sipp-scenario.ts';
 import type { MetricDeclaration } from '../../stats/stats-types.ts';
 import { type ExecOptions, optionsSchema } from './options.ts';
-import { createExecProcessPool, type ExecProcessPool } from './process-pool.ts';
-
-/** Fraction of the grace period that the program may use before it is killed. */
-const GRACE_FRACTION = 0.9;
-/**
- * Time that a program gets to stop an endpoint immediately. It is shorter than the worker's own timeout, which is
- * shorter than the lease's stop time.
- */
-const IMMEDIATE_STOP_MS = 400;
+import { ExecProcessPool } from './process-pool.ts';
 
 function check(options: ExecOptions, environment: ValidationEnvironment): Problem[] {
   const problems = programProblems(options, environment);
@@ -39,46 +31,10 @@ function metricsOf(options: ExecOptions): MetricDeclaration[] {
   });
 }
 
-class ExecEndpoint implements Endpoint {
-  readonly #pool: ExecProcessPool;
-  readonly #group: GroupContext<ExecOptions>;
-  readonly #context: EndpointContext;
-
-  constructor(pool: ExecProcessPool, group: GroupContext<ExecOptions>, context: EndpointContext) {
-    this.#pool = pool;
-    this.#group = group;
-    this.#context = context;
-  }
-
-  async run(): Promise<void> {
-    const { signal, values, dueMs, stopAtMs, rng } = this.#context;
-    const { clock } = this.#group;
-    if (signal.aborted) return;
-    const { program, number, finished } = this.#pool.acquireSlot(this.#context);
-    const stopInMs = Math.max(0, stopAtMs - clock.nowMs());
-    program.send({ type: 'start', endpoint: number, values, dueAtMs: dueMs, stopAtMs, stopInMs, seed: rng.uint32() });
-    let isFinished = false;
-    const leave = async (): Promise<void> => {
-      const graceMs = signal.reason === 'now' ? IMMEDIATE_STOP_MS : this.#context.graceMs * GRACE_FRACTION;
-      program.send({ type: 'stop', endpoint: number, graceMs });
-      await clock.until(clock.nowMs() + graceMs);
-      if (isFinished) return;
-      if (signal.reason === 'now')
-        program.failProtocol('killed-with-neighbour', 'another endpoint in the same process failed to stop immediately');
-      else program.failProtocol('simulator-overstayed', `endpoint ${number} had not finished ${Math.round(graceMs)} ms after stop`);
-    };
-    const onAbort = (): void => void leave();
-    signal.addEventListener('abort', onAbort, { once: true });
-    await finished;
-    isFinished = true;
-    signal.removeEventListener('abort', onAbort);
-  }
-}
-
 async function prepare(group: GroupContext<ExecOptions>): Promise<EndpointFactory> {
   for (const target of group.options.targets) if (!target.includes('${')) group.admitTarget(target);
-  const pool = createExecProcessPool(group);
-  return { create: (context) => new ExecEndpoint(pool, group, context), close: pool.close };
+  const pool = new ExecProcessPool(group);
+  return { create: (context) => ({ run: () => pool.runSession(context) }), close: () => pool.close() };
 }
 
 export const endpointType: EndpointType<ExecOptions> = {

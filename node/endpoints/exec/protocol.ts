@@ -2,6 +2,7 @@
 // missing field is a bug that the program's author needs to see. It never throws.
 
 import * as z from 'zod';
+import { tryOr } from '../../base/errors.ts';
 import { IDENTIFIER_KINDS } from '../../base/trace/session-history.ts';
 
 /**
@@ -78,12 +79,8 @@ export type ExecSample = Extract<FromProgram, { type: 'sample' }>;
 
 /** Returns the parsed message, or a description of the error. */
 export function parseProgramLine(line: string): FromProgram | string {
-  let value: unknown;
-  try {
-    value = JSON.parse(line);
-  } catch {
-    return `not JSON: ${line.slice(0, 100)}`;
-  }
+  const value: unknown = tryOr(undefined, () => JSON.parse(line));
+  if (value === undefined) return `not JSON: ${line.slice(0, 100)}`;
   const parsed = fromProgramSchema.safeParse(value);
   if (parsed.success) return parsed.data;
   const [issue] = parsed.error.issues;

@@ -8,13 +8,7 @@ import type { NegotiatedStream } from '../../protocols/calls/negotiated-stream.t
 import { type CallStreams, DECLINED_FILE, UNSENDABLE_FILE } from '../../protocols/calls/streams.ts';
 import type { Call, CallFailure, CallListener, IncomingCall } from '../../protocols/calls/types.ts';
 import type { H245Request } from '../../protocols/h323/control/types.ts';
-import type {
-  H323Call,
-  H323CallEvent,
-  H323EventListener as H323CallListener,
-  H323Failure,
-  H323IncomingCall as IncomingH323Call,
-} from '../../protocols/h323/types.ts';
+import type { H323Call, H323CallEvent, H323EventListener, H323Failure, H323IncomingCall } from '../../protocols/h323/types.ts';
 import { type AttemptRoute, serverLabels } from '../../stats/attempt-rows.ts';
 import { type H323MediaOffers, streamsForChannels } from './channels.ts';
 import type { H323Options } from './options.ts';
@@ -69,7 +63,7 @@ export class H323CallAdapter implements Call {
     media: CallStreams,
     dueMs: number,
     calledAlias: string | null,
-    connect: (onEvent: H323CallListener) => H323Call,
+    connect: (onEvent: H323EventListener) => H323Call,
   ) {
     this.#group = group;
     this.media = media;
@@ -218,9 +212,9 @@ export class H323CallAdapter implements Call {
 }
 
 export class IncomingH323CallAdapter extends H323CallAdapter implements IncomingCall {
-  readonly #incoming: IncomingH323Call;
+  readonly #incoming: H323IncomingCall;
 
-  constructor(group: H323CallGroup, media: CallStreams, atMs: number, incoming: IncomingH323Call) {
+  constructor(group: H323CallGroup, media: CallStreams, atMs: number, incoming: H323IncomingCall) {
     super(group, media, atMs, null, (onEvent) => {
       incoming.listen(onEvent);
       return incoming;

@@ -10,15 +10,9 @@ import type { NamedServer } from '../../protocols/calls/named-server.ts';
 import { type RegistrationBinder, RegistrationManager } from '../../protocols/calls/registration-manager.ts';
 import { CallStreams } from '../../protocols/calls/streams.ts';
 import type { CallSignaling, IncomingCallHandler } from '../../protocols/calls/types.ts';
-import type {
-  H323Alias,
-  H323IncomingCall,
-  H323Procedures,
-  H323Registration,
-  H323RegistrationEvent,
-  H323Stack,
-  H323Terminal,
-} from '../../protocols/h323/types.ts';
+import type { H323Stack } from '../../protocols/h323/stack.ts';
+import type { H323Terminal } from '../../protocols/h323/terminal.ts';
+import type { H323Alias, H323IncomingCall, H323Procedures, H323Registration, H323RegistrationEvent } from '../../protocols/h323/types.ts';
 import { H323CallAdapter, type H323CallGroup, IncomingH323CallAdapter, recordResponse, toCallFailure } from './call-adapter.ts';
 import type { CompiledH323 } from './compile.ts';
 import { type H323HostPort, parseCallee, parseDialedAlias } from './dial-string.ts';

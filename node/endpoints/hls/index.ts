@@ -94,19 +94,11 @@ class Viewer implements ClientEndpoint<PlayerControls> {
 }
 
 async function prepare(groupContext: GroupContext<HlsOptions>): Promise<ClientFactory<PlayerControls>> {
-  const { options, recorder, clock, wallNowMs, admitTarget, scenarioFolder, trace } = groupContext;
+  const { options, recorder, admitTarget, scenarioFolder } = groupContext;
   const readFile = (path: string): Buffer => readFileSync(join(scenarioFolder, path));
   for (const target of targetsOf(options)) if (hostPortOf(target) !== null && !target.includes('${')) admitTarget(target);
-  const viewerGroup = new HlsViewerGroup({
-    options,
-    series: createHlsSeries(recorder),
-    recorder,
-    clock,
-    wallNowMs,
-    admitTarget,
-    trace,
-    link: connectionSettingsOf(groupContext, options),
-  });
+  const link = connectionSettingsOf(groupContext, options);
+  const viewerGroup = new HlsViewerGroup({ ...groupContext, series: createHlsSeries(recorder), link });
   const before = compileSetupRequests(options.before, recorder, 'hls_http_req_duration', readFile);
   return {
     create: (context) => new Viewer(viewerGroup, before, context),

@@ -19,23 +19,17 @@ import { BLOCK_METRICS } from '../../stats/metrics/operation-metrics.ts';
 import type { Recorder } from '../../stats/stats-types.ts';
 import { createBlockTimer } from './block-timer.ts';
 import { DECLINES_COOKIES, type HttpOptions, type JourneyStepOptions } from './options.ts';
-import { compileJourneyProgram, isNamedBlock, type JourneyProgram, listSteps } from './program.ts';
+import { compileJourneyProgram, isNamedBlock, listSteps } from './program.ts';
 import { createLoginTracker, impliedRedirected } from './redirect-rules.ts';
 
-export interface CompiledJourney {
-  readonly before: readonly RequestStep[];
-  readonly program: JourneyProgram;
-  readonly after: readonly RequestStep[];
-}
+export type CompiledJourney = ReturnType<typeof compileJourney>;
 
 type HookRequestOptions = NonNullable<HttpOptions['before']>[number];
 /** The request lists, in execution order. */
 const LISTS = ['before', 'requests', 'after'] as const;
 
 /** Returns every request with its key in the options and its absolute URL. */
-export function allRequestsOf(
-  options: HttpOptions,
-): { readonly request: HookRequestOptions | JourneyStepOptions; readonly key: string; readonly url: string }[] {
+export function allRequestsOf(options: HttpOptions) {
   const steps = LISTS.flatMap((list): { step: HookRequestOptions | JourneyStepOptions; key: string }[] =>
     list === 'requests'
       ? listSteps(options.requests, list).filter(({ step }) => step.url !== undefined)
@@ -84,7 +78,7 @@ export function tagValuesOf(options: HttpOptions): Record<string, readonly strin
   };
 }
 
-export function compileJourney(options: HttpOptions, recorder: Recorder, readFile: FileReader, trace?: Trace): CompiledJourney {
+export function compileJourney(options: HttpOptions, recorder: Recorder, readFile: FileReader, trace?: Trace) {
   const trackLogin = createLoginTracker();
   const compile = (request: HttpCallOptions, list: (typeof LISTS)[number], overdueAfterMs?: number): CompiledRequest => {
     const isHook = list !== 'requests';

@@ -14,7 +14,7 @@ import {
   totalTraffic,
 } from '../../plan/traffic.ts';
 import { ARRIVAL_MARGIN_MS, arrivalIterationsOf } from '../../protocols/http/iteration-options.ts';
-import { sum } from '../../stats/numbers.ts';
+import { sum, sumOf } from '../../stats/numbers.ts';
 import { allRequestsOf } from './compile.ts';
 import type { HttpOptions, JourneyStepOptions } from './options.ts';
 import { listSteps } from './program.ts';
@@ -55,12 +55,9 @@ function estimateWork(steps: readonly JourneyStepOptions[], think: ThinkTime | u
   for (const step of steps) {
     const thinkMs = meanThinkMs(step.think ?? ((step.url ?? step.parallel) === undefined ? undefined : think));
     let round: Work = { requests: step.url === undefined ? 0 : 1, thinkMs };
-    const inner = [step.requests ?? [], step.else ?? []].map((each) => estimateWork(each, think));
-    round = add(
-      round,
-      inner.reduce((longest, each) => (each.requests > longest.requests ? each : longest)),
-    );
-    const weights = (step.choose ?? []).reduce((sum, { weight }) => sum + weight, 0);
+    const [ifTrue, ifFalse] = [estimateWork(step.requests ?? [], think), estimateWork(step.else ?? [], think)];
+    round = add(round, ifFalse.requests > ifTrue.requests ? ifFalse : ifTrue);
+    const weights = sumOf(step.choose ?? [], ({ weight }) => weight);
     for (const { weight, requests } of step.choose ?? []) round = add(round, estimateWork(requests, think), weight / weights);
     round = add(round, estimateWork(step.parallel ?? [], undefined));
     const { forEach = 1, concurrency = 1 } = step;

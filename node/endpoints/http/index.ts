@@ -22,6 +22,7 @@ import { splitUrl } from '../../protocols/http/url.ts';
 import { createIterationDelays } from '../../stats/metrics/generator-delay.ts';
 import { EMPTY_LISTS, JOURNEYS_COMPLETED } from '../../stats/metrics/journey-metrics.ts';
 import { BLOCK_METRICS } from '../../stats/metrics/operation-metrics.ts';
+import { byTag } from '../../stats/metrics/tagged-series.ts';
 import { allRequestsOf, blockNamesOf, compileJourney, tagValuesOf } from './compile.ts';
 import { arrivalStayMs, costMillicores, expectedUse, httpTraffic, iterationIntervalMsMin, pacing } from './estimate.ts';
 import { JourneyEndpoint, type JourneyGroup } from './journey.ts';
@@ -76,22 +77,10 @@ async function prepare(groupContext: GroupContext<HttpOptions>): Promise<Endpoin
   for (const { parsedUrl } of [...hookRequests, ...listCompiledRequests(journey.program)])
     if (parsedUrl !== undefined) admitTarget(parsedUrl.origin);
   if (options.proxy !== undefined) admitTarget(options.proxy);
-  const { connections, connectionsMax, keepAlive, timeout: timeoutMs } = options;
-  const socketMetrics = createSocketMetrics(recorder);
-  const connectionSettings = connectionSettingsOf(groupContext, options);
-  const transport = createHttpTransport({
-    clock,
-    admitTarget,
-    connections,
-    connectionsMax,
-    keepAlive,
-    isParallel: concurrencyOf(options.requests) > 1,
-    link: connectionSettings,
-    timeoutMs,
-    metrics: socketMetrics,
-    trace,
-  });
-  const emptyLists = new Map<string, ReturnType<JourneyGroup['emptyListsOf']>>();
+  const link = connectionSettingsOf(groupContext, options);
+  const isParallel = concurrencyOf(options.requests) > 1;
+  const metrics = createSocketMetrics(recorder);
+  const transport = createHttpTransport({ ...options, clock, admitTarget, isParallel, link, timeoutMs: options.timeout, metrics, trace });
   const group: JourneyGroup = {
     options,
     journey,
@@ -101,11 +90,7 @@ async function prepare(groupContext: GroupContext<HttpOptions>): Promise<Endpoin
     journeysCompleted: recorder.rate(JOURNEYS_COMPLETED),
     iterationDuration: recorder.trend('iteration_duration'),
     recentMaxIteration: new RecentMaxLatency(),
-    emptyListsOf(list) {
-      const rate = emptyLists.get(list) ?? recorder.rate(EMPTY_LISTS, { list });
-      emptyLists.set(list, rate);
-      return rate;
-    },
+    emptyListsOf: byTag((list) => recorder.rate(EMPTY_LISTS, { list })),
     active: new Set(),
   };
   const overdue = recorder.gauge('http_reqs_overdue');

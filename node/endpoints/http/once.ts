@@ -5,15 +5,10 @@ import type { ThinkTime } from '../../plan/option-schemas.ts';
 import { shortWait, withoutThinkTimes } from '../../plan/short-waits.ts';
 import type { HttpOptions, JourneyStepOptions } from './options.ts';
 
-/** Ends an `until` loop that has no `repeat` and whose condition never holds, and a `repeat` that is meant to last the whole run. */
-const ROUNDS_MAX = 100;
+/** Ends an `until` loop that has no `repeat` and whose condition never holds. */
+const UNTIL_ROUNDS_MAX = 100;
 /** A feed is read only long enough to show its first events. */
 const FEED_MS_MAX = 3000;
-
-function roundsOf({ until, repeat }: JourneyStepOptions): number {
-  if (until === undefined) return Math.min(repeat, ROUNDS_MAX);
-  return repeat === 1 ? ROUNDS_MAX : repeat;
-}
 
 /** An `until` loop keeps its think times, because polling faster would use up its rounds before the target is ready. */
 function stepsOnce(steps: readonly JourneyStepOptions[], defaultThink: ThinkTime | undefined, isInLoop: boolean): HttpOptions['requests'] {
@@ -24,7 +19,7 @@ function stepsOnce(steps: readonly JourneyStepOptions[], defaultThink: ThinkTime
     return {
       ...step,
       think: isPolling ? think : isRequest ? undefined : think && shortWait(think),
-      repeat: roundsOf(step),
+      repeat: step.until !== undefined && step.repeat === 1 ? UNTIL_ROUNDS_MAX : step.repeat,
       stream: step.stream?.duration === undefined ? step.stream : { ...step.stream, duration: Math.min(step.stream.duration, FEED_MS_MAX) },
       requests: step.requests && stepsOnce(step.requests, defaultThink, isPolling),
       parallel: step.parallel && stepsOnce(step.parallel, undefined, isPolling),

@@ -7,7 +7,7 @@ import { forEachFields } from '../../plan/for-each.ts';
 import {
   authSchema,
   callFields,
-  type EXPECTS_RECORDED_REDIRECTS,
+  EXPECTS_RECORDED_REDIRECTS,
   linkFields,
   methodSchema,
   poolFields,
@@ -17,6 +17,7 @@ import {
 } from '../../plan/http-call-schema.ts';
 import { durationSchema, headersSchema, jsonSchema, nameSchema, statusesSchema, thinkSchema } from '../../plan/option-schemas.ts';
 import { streamSchema, validateStream } from '../../plan/stream-schema.ts';
+import { iterationsSchema } from '../../protocols/http/iteration-options.ts';
 import { conditionSchema } from './condition.ts';
 
 const url = callFields.url.describe('An absolute URL, or a path relative to baseUrl. May contain ${...}.');
@@ -171,15 +172,7 @@ const journeySchema = z.strictObject({
     .union([z.int().min(1), z.literal('until leave')])
     .default('until leave')
     .describe('Number of iterations for each endpoint. `until leave` repeats the journey until the session ends.'),
-  iterations: z
-    .int()
-    .min(1)
-    .optional()
-    .describe(
-      'Total number of iterations, which the endpoints of the group share on all nodes. Use it ' +
-        'instead of `repeat`. A failed iteration counts too. If a node or worker crashes, the ' +
-        'summary states how many may have been repeated or skipped.',
-    ),
+  iterations: iterationsSchema,
   every: durationSchema
     .optional()
     .describe('Starts iterations at this fixed interval (open model). Without it, each iteration starts when the previous one ends.'),

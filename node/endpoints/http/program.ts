@@ -6,6 +6,7 @@ import { compileItemList, type ItemList } from '../../plan/for-each.ts';
 import type { ThinkTime } from '../../plan/option-schemas.ts';
 import { compileJsonTemplate, type Template, type TemplateValues } from '../../plan/template.ts';
 import type { CompiledRequest } from '../../protocols/http/compile-request.ts';
+import { sum } from '../../stats/numbers.ts';
 import type { BlockTimer } from './block-timer.ts';
 import { compileCondition, type JourneyCondition } from './condition.ts';
 import type { JourneyStepOptions } from './options.ts';
@@ -49,101 +50,87 @@ export type JourneyInstruction =
   | NamedBlock
   | { readonly op: 'request'; readonly call: CompiledRequest; readonly think: ThinkTime | undefined; readonly repeat: number }
   | { readonly op: 'think'; readonly think: ThinkTime }
-  /** Continues with the next instruction if the condition is true, otherwise jumps to `otherwise`. */
-  | { readonly op: 'test'; readonly condition: JourneyCondition; otherwise: number }
-  /** Jumps to one of `branches`. `cumulativeWeights` is normalized, so its last entry is 1. */
-  | { readonly op: 'choose'; readonly cumulativeWeights: readonly number[]; branches: readonly number[] }
-  | { readonly op: 'jump'; to: number }
-  | { readonly op: 'loop-start'; readonly loop: number }
-  /** End of a loop body: jumps back to `to` unless this was the last round. */
-  | {
-      readonly op: 'loop-end';
-      readonly loop: number;
-      readonly times: number;
-      readonly until: JourneyCondition | null;
-      readonly to: number;
-    };
+  /** Skips as many of the next instructions as `skippedCount` returns. */
+  | { readonly op: 'jump'; readonly skippedCount: Selector }
+  /** Jumps back over the body of its loop, unless this was the last round. */
+  | { readonly op: 'loop-end'; readonly bodyLength: number; readonly times: number; readonly until: JourneyCondition | null };
+
+type Selector = (values: TemplateValues, captured: TemplateValues, random: () => number) => number;
 
 export type JourneyProgram = readonly JourneyInstruction[];
 
-/** `loops` numbers the loops of nested programs too, because one cursor runs them all. */
 export function compileJourneyProgram(
   steps: readonly JourneyStepOptions[],
   compiler: StepCompiler,
   think: ThinkTime | undefined,
-  loops = { count: 0 },
 ): JourneyProgram {
-  const program: JourneyInstruction[] = [];
-  const compileNested: CompileNested = (step, nestedThink) => compileJourneyProgram([step], compiler, nestedThink, loops);
-  const createJump = (): { op: 'jump'; to: number } => ({ op: 'jump', to: 0 });
-
-  const add = (step: JourneyStepOptions): void => {
-    const test = step.if === undefined ? null : { op: 'test' as const, condition: compileCondition(step.if), otherwise: 0 };
-    if (test !== null) program.push(test);
-    if (step.forEach === undefined) addRounds(step);
-    else program.push(compileForEach(step, compileItemList(step.forEach, step.as), think, compileNested));
-    if (test === null) return;
-    const end = createJump();
-    if (step.else !== undefined) program.push(end);
-    test.otherwise = program.length;
-    step.else?.forEach(add);
-    end.to = program.length;
+  const compileNested: CompileNested = (step, nestedThink) => compileJourneyProgram([step], compiler, nestedThink);
+  const compileSteps = (list: readonly JourneyStepOptions[] = []): JourneyProgram => list.flatMap(compileStep);
+  const compileStep = (step: JourneyStepOptions): JourneyProgram => {
+    const list = step.forEach === undefined ? null : compileItemList(step.forEach, step.as);
+    const body = list === null ? compileRounds(step) : [compileForEach(step, list, think, compileNested)];
+    if (step.if === undefined) return body;
+    const { holds } = compileCondition(step.if);
+    return joinBranches([body, compileSteps(step.else)], (values, captured) => (holds(values, captured) ? 0 : 1));
   };
-  const addRounds = (step: JourneyStepOptions): void => {
+  const compileRounds = (step: JourneyStepOptions): JourneyProgram => {
     const { url, repeat, until } = step;
-    if (url !== undefined && until === undefined)
-      return void program.push({ op: 'request', call: compiler.request(step), think: step.think ?? think, repeat });
+    if (until === undefined && (url !== undefined || repeat === 1)) return compileRound(step, repeat);
     // The rounds of `until` are one wait, whereas those of `repeat` are each a run of the block.
-    if (isNamedBlock(step) && until !== undefined) return addBlock(step);
-    if (until === undefined && repeat === 1) return addRound(step);
-    const loop = loops.count++;
-    program.push({ op: 'loop-start', loop });
-    const to = program.length;
-    addRound(step);
+    if (isNamedBlock(step) && until !== undefined) return [compileBlock(step)];
+    const body = compileRound(step, 1);
     // `until` with the default `repeat` of 1 means that the loop has no limit.
-    const times = until !== undefined && repeat === 1 ? Number.POSITIVE_INFINITY : repeat;
-    program.push({ op: 'loop-end', loop, times, until: until === undefined ? null : compileCondition(until), to });
+    const times = repeat === 1 ? Number.POSITIVE_INFINITY : repeat;
+    return [...body, { op: 'loop-end', bodyLength: body.length, times, until: until === undefined ? null : compileCondition(until) }];
   };
-  const addRound = (step: JourneyStepOptions): void => {
-    if (step.url !== undefined)
-      return void program.push({ op: 'request', call: compiler.request(step), think: step.think ?? think, repeat: 1 });
+  const compileRound = (step: JourneyStepOptions, repeat: number): JourneyProgram => {
+    if (step.url !== undefined) return [{ op: 'request', call: compiler.request(step), think: step.think ?? think, repeat }];
+    const pause: JourneyProgram = step.think === undefined ? [] : [{ op: 'think', think: step.think }];
     if (isNamedBlock(step)) {
       // The think time of `parallel` is not waited for within the step. Any other would keep the block open.
-      const hasOwnThink = step.parallel !== undefined;
-      addBlock({ ...step, repeat: 1, think: hasOwnThink ? step.think : undefined });
-      if (!hasOwnThink && step.think !== undefined) program.push({ op: 'think', think: step.think });
-      return;
+      if (step.parallel !== undefined) return [compileBlock({ ...step, repeat: 1 })];
+      return [compileBlock({ ...step, repeat: 1, think: undefined }), ...pause];
     }
     if (step.parallel !== undefined) {
       const programs = step.parallel.map((branch) => compileNested(branch, undefined));
       const { concurrency = PARALLEL_CONCURRENCY_DEFAULT } = step;
-      return void program.push({ op: 'fan-out', list: null, programs, concurrency, collect: [], think: step.think ?? think });
+      return [{ op: 'fan-out', list: null, programs, concurrency, collect: [], think: step.think ?? think }];
     }
-    if (step.choose !== undefined) addChoice(step.choose);
-    step.requests?.forEach(add);
-    if (step.think !== undefined) program.push({ op: 'think', think: step.think });
+    if (step.choose === undefined) return [...compileSteps(step.requests), ...pause];
+    const branches = step.choose.map(({ requests }) => compileSteps(requests));
+    return [...joinBranches(branches, weightedSelector(step.choose.map(({ weight }) => weight))), ...pause];
   };
-  const addBlock = ({ name = '', if: _condition, ...content }: JourneyStepOptions): void => {
-    program.push({ op: 'block', program: compileNested(content, think), record: compiler.blockTimer(name) });
+  const compileBlock = ({ name = '', if: _condition, ...content }: JourneyStepOptions): NamedBlock => ({
+    op: 'block',
+    program: compileNested(content, think),
+    record: compiler.blockTimer(name),
+  });
+  return compileSteps(steps);
+}
+
+/**
+ * Returns a program that runs the one branch whose index `select` returns. It is built backwards, because each branch
+ * ends with a jump over all later ones, whose length must be known by then.
+ */
+function joinBranches(branches: readonly JourneyProgram[], select: Selector): JourneyProgram {
+  const joined: JourneyInstruction[] = [];
+  const distancesToEnd: number[] = [];
+  for (const branch of branches.toReversed()) {
+    const laterCount = joined.length;
+    if (laterCount > 0) joined.unshift({ op: 'jump', skippedCount: () => laterCount });
+    joined.unshift(...branch);
+    distancesToEnd.unshift(joined.length);
+  }
+  const skippedCount: Selector = (values, captured, random) => joined.length - distancesToEnd.at(select(values, captured, random))!;
+  return [{ op: 'jump', skippedCount }, ...joined];
+}
+
+function weightedSelector(weights: readonly number[]): Selector {
+  const limits = weights.map((_, index) => sum(weights.slice(0, index + 1)) / sum(weights));
+  return (_values, _captured, random) => {
+    const drawn = random();
+    return limits.findIndex((limit) => drawn < limit);
   };
-  const addChoice = (choices: NonNullable<JourneyStepOptions['choose']>): void => {
-    const totalWeight = choices.reduce((sum, { weight }) => sum + weight, 0);
-    const cumulativeWeights = choices.map(
-      (_, index) => choices.slice(0, index + 1).reduce((sum, { weight }) => sum + weight, 0) / totalWeight,
-    );
-    const choose = { op: 'choose' as const, cumulativeWeights, branches: [] as number[] };
-    program.push(choose);
-    const exitJumps = choices.map(({ requests }) => {
-      choose.branches.push(program.length);
-      requests.forEach(add);
-      const end = createJump();
-      program.push(end);
-      return end;
-    });
-    for (const end of exitJumps) end.to = program.length;
-  };
-  steps.forEach(add);
-  return program;
 }
 
 export const isNamedBlock = ({ name, url }: JourneyStepOptions): boolean => Boolean(name) && url === undefined;
@@ -183,56 +170,10 @@ export function concurrencyOf(steps: readonly JourneyStepOptions[]): number {
     const branches = (parallel ?? []).map((branch) => concurrencyOf([branch])).sort((a, b) => b - a);
     const running = branches.slice(0, (forEach === undefined && concurrency) || PARALLEL_CONCURRENCY_DEFAULT);
     const inner = concurrencyOf([...requests, ...choose.flatMap((choice) => choice.requests)]);
-    const round = Math.max(
-      inner,
-      running.reduce((sum, width) => sum + width, 0),
-    );
+    const round = Math.max(inner, sum(running));
     return Math.max(round * (forEach === undefined ? 1 : (concurrency ?? 1)), concurrencyOf(otherwise));
   });
   return Math.max(1, ...widths);
-}
-
-/** One endpoint's execution state in a journey program: the round counters of its loops. */
-export class JourneyCursor {
-  readonly #rounds: number[] = [];
-  /** After `execute`: the `until` condition of a loop that ran out of rounds, or null. */
-  unmetCondition: JourneyCondition | null = null;
-  unmetRounds = 0;
-
-  /** Executes a control-flow instruction and returns the index of the next instruction. */
-  execute(
-    instruction: Exclude<JourneyInstruction, { op: 'request' | 'think' | 'fan-out' | 'block' }>,
-    at: number,
-    values: TemplateValues,
-    captured: TemplateValues,
-    random: () => number,
-  ): number {
-    this.unmetCondition = null;
-    switch (instruction.op) {
-      case 'test':
-        return instruction.condition.holds(values, captured) ? at + 1 : instruction.otherwise;
-      case 'choose': {
-        const drawn = random();
-        const branch = instruction.cumulativeWeights.findIndex((limit) => drawn < limit);
-        return instruction.branches.at(branch) as number;
-      }
-      case 'jump':
-        return instruction.to;
-      case 'loop-start':
-        this.#rounds[instruction.loop] = 0;
-        return at + 1;
-      case 'loop-end': {
-        const { loop, times, until, to } = instruction;
-        const rounds = (this.#rounds[loop] ?? 0) + 1;
-        this.#rounds[loop] = rounds;
-        if (until?.holds(values, captured) === true) return at + 1;
-        if (rounds < times) return to;
-        this.unmetCondition = until;
-        this.unmetRounds = rounds;
-        return at + 1;
-      }
-    }
-  }
 }
 
 export const listCompiledRequests = (program: JourneyProgram): CompiledRequest[] =>

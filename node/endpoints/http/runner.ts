@@ -10,15 +10,9 @@ import type { TemplateValues } from '../../plan/template.ts';
 import type { HttpSession } from '../../protocols/http/http-session.ts';
 import { capturedItemKey, isFromCapturedItem } from '../../protocols/http/render.ts';
 import { plural } from '../../stats/units.ts';
+import type { JourneyCondition } from './condition.ts';
 import type { HttpOptions } from './options.ts';
-import {
-  type FanOut,
-  JourneyCursor,
-  type JourneyInstruction,
-  type JourneyProgram,
-  listCompiledRequests,
-  type NamedBlock,
-} from './program.ts';
+import { type FanOut, type JourneyInstruction, type JourneyProgram, listCompiledRequests, type NamedBlock } from './program.ts';
 
 /** Minimum pause after a failure, so that a journey that cannot send does not block the event loop. */
 export const RETRY_PAUSE_MS_MIN = 5;
@@ -56,7 +50,6 @@ export class JourneyRunner {
   #pauseEndMs = 0;
   readonly #owner: RunnerOwner;
   readonly #session: HttpSession;
-  readonly #cursor = new JourneyCursor();
   /** Counts control-flow instructions, in order to yield to the event loop periodically. */
   #instructionCount = 0;
   /** The requests that have ended and the steps that have failed, from which a block learns its outcome. */
@@ -80,30 +73,31 @@ export class JourneyRunner {
     const { options, clock, context } = this.#owner;
     const { signal, values, rng } = context;
     const session = this.#session;
+    /** The completed rounds of the loops that are running, by the position after their end. */
+    let loopRounds: number[] | undefined;
     for (let position = 0; position < program.length; ) {
-      const instruction = program[position] as JourneyInstruction;
+      const instruction = program[position++] as JourneyInstruction;
       if (instruction.op !== 'request') {
         if (this.#mustYield() && (await clock.until(clock.nowMs() + 1, signal)) === 'aborted') return 'session-ended';
         let end: ProgramEnd = 'complete';
-        if (instruction.op === 'think' || instruction.op === 'fan-out' || instruction.op === 'block') {
-          end = await this.#runStep(instruction);
-          position++;
-        } else {
-          position = this.#cursor.execute(instruction, position, values, session.captured, rng.float);
-          const { unmetCondition } = this.#cursor;
-          if (unmetCondition === null) continue;
-          context.fail(
-            'until-unmet',
-            `the loop ended without meeting its condition: ${unmetCondition.description}, after ${plural(this.#cursor.unmetRounds, 'round')}`,
-          );
-          this.#failureCount++;
-          end = this.#endAfterFailure();
+        if (instruction.op === 'jump') position += instruction.skippedCount(values, session.captured, rng.float);
+        else if (instruction.op === 'think') end = await this.pause(this.thinkMs(instruction.think));
+        else if (instruction.op === 'block') end = await this.#runBlock(instruction);
+        else if (instruction.op === 'fan-out') end = await this.#fanOut(instruction);
+        else {
+          const { until, times, bodyLength } = instruction;
+          loopRounds ??= [];
+          const rounds = (loopRounds[position] ?? 0) + 1;
+          const isMet = until?.holds(values, session.captured) === true;
+          const isRepeated = !isMet && rounds < times;
+          loopRounds[position] = isRepeated ? rounds : 0;
+          if (isRepeated) position -= bodyLength + 1;
+          else if (until !== null && !isMet) end = this.#failUnmet(until, rounds);
         }
         if (end === 'complete') continue;
         return end;
       }
       const { call, think, repeat } = instruction;
-      position++;
       for (let round = 0; round < repeat; round++) {
         // A think time that has ended during a stall needs the timer too, which spreads the backlog.
         const wasDue = this.dueMs <= session.lastEndMs || this.dueMs === context.dueMs;
@@ -124,9 +118,11 @@ export class JourneyRunner {
     return 'complete';
   }
 
-  #runStep(step: Extract<JourneyInstruction, { op: 'think' | 'fan-out' | 'block' }>): Promise<ProgramEnd> {
-    if (step.op === 'think') return this.pause(this.thinkMs(step.think));
-    return step.op === 'block' ? this.#runBlock(step) : this.#fanOut(step);
+  #failUnmet({ description }: JourneyCondition, rounds: number): ProgramEnd {
+    const example = `the loop ended without meeting its condition: ${description}, after ${plural(rounds, 'round')}`;
+    this.#owner.context.fail('until-unmet', example);
+    this.#failureCount++;
+    return this.#endAfterFailure();
   }
 
   async #runBlock({ program, record }: NamedBlock): Promise<ProgramEnd> {

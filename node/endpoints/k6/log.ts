@@ -3,6 +3,7 @@
 
 import { fileURLToPath } from 'node:url';
 import type { SourcePosition } from '../../api/user-code.ts';
+import { tryOr } from '../../base/errors.ts';
 import type { TraceEvent, TraceHeader } from '../../base/trace/trace.ts';
 
 export interface LogEntry {
@@ -15,12 +16,8 @@ export interface LogEntry {
 
 /** A line that is not JSON, such as a panic of the Go runtime, counts as an error. */
 export function parseLogLine(line: string): LogEntry {
-  try {
-    const entry = JSON.parse(line);
-    if (typeof entry?.msg === 'string') return entry;
-  } catch {
-    // The line is returned as text.
-  }
+  const entry = tryOr(null, () => JSON.parse(line));
+  if (typeof entry?.msg === 'string') return entry;
   // k6 reports an invalid flag before it applies --log-format.
   const [, quoted] = /^time="[^"]*" level=error msg="(.*)"$/.exec(line) ?? [];
   return { level: 'error', msg: quoted?.replaceAll('\\"', '"') ?? line };

@@ -6,7 +6,6 @@ import type { DerivedFiles } from '../../api/user-code.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import { createRng } from '../../base/rng.ts';
 import { compileTemplate } from '../../plan/template.ts';
-import { resolverOf } from '../../protocols/dns/resolver.ts';
 import type { MediaPort } from '../../protocols/media/engine/engine-types.ts';
 import { acquireEngine } from '../../protocols/media/engine/shared-engine.ts';
 import { createMediaSeries, mediaMetrics } from '../../protocols/media/metrics.ts';
@@ -23,6 +22,7 @@ import {
   streamWireBps,
 } from '../../protocols/media/stream-scripts.ts';
 import { PICTURE_METRICS } from '../../stats/metrics/picture-metrics.ts';
+import { byTag } from '../../stats/metrics/tagged-series.ts';
 import { sum } from '../../stats/numbers.ts';
 import { optionsSchema, type RtpOptions, type RtpStreamOptions } from './options.ts';
 import { type CompiledStream, type RtpGroup, RtpParticipant } from './participant.ts';
@@ -64,52 +64,36 @@ function check({ streams }: RtpOptions, fileAccess: MediaFileAccess): Problem[] 
   return problems;
 }
 
-async function prepare({
-  options,
-  recorder,
-  clock,
-  health,
-  runId,
-  admitTarget,
-  scenarioFolder,
-}: GroupContext<RtpOptions>): Promise<EndpointFactory> {
+async function prepare(context: GroupContext<RtpOptions>): Promise<EndpointFactory> {
+  const { options, recorder, clock, health, admitTarget, scenarioFolder } = context;
   for (const { to } of options.streams) if (!to.includes('${')) admitTarget(to);
   const rng = createRng(Math.floor(clock.nowMs() * 1000) ^ process.pid);
-  const { engine, release } = await acquireEngine({ nowMs: clock.nowMs, random: rng.float, health }, clock);
-  const openPorts: MediaPort[] = [];
+  const { engine, release } = acquireEngine({ nowMs: clock.nowMs, random: rng.float, health }, clock);
+  let shared: MediaPort | null = null;
+  const close = (): void => {
+    shared?.close();
+    release();
+  };
   try {
     const open = (): Promise<MediaPort> => engine.openPort({ host: '0.0.0.0', isMuxed: options.rtcpMux });
-    if (options.ports === 'shared') openPorts.push(await open());
-    const [shared] = openPorts;
-    const sharedPortHandle = shared === undefined ? null : { ...shared, close: () => {} };
-    const failures = new Map<string, { add(n: number): void }>();
+    if (options.ports === 'shared') shared = await open();
+    const sharedPortHandle = shared && { ...shared, close: () => {} };
+    const failures = byTag((cause) => recorder.counter('rtp_failures', { cause }));
     const group: RtpGroup = {
-      options,
+      ...context,
       streams: options.streams.map((stream) => compileStream(stream, scenarioFolder, recorder)),
       engine,
       pictures: new PictureSample({ clock, recorder }, options.pictures),
-      clock,
-      runId,
-      admitTarget,
       openPort: () => (sharedPortHandle === null ? open() : Promise.resolve(sharedPortHandle)),
-      lookup: (host) => resolverOf(clock).addressesOf(host),
-      countFailure(cause) {
-        const counter = failures.get(cause) ?? recorder.counter('rtp_failures', { cause });
-        failures.set(cause, counter);
-        counter.add(1);
-      },
+      countFailure: (cause) => failures(cause).add(1),
     };
     return {
       create: (endpoint) => new RtpParticipant(group, endpoint),
       flush: () => engine.flush(),
-      async close() {
-        for (const port of openPorts) port.close();
-        release();
-      },
+      close: async () => close(),
     };
   } catch (error) {
-    for (const port of openPorts) port.close();
-    release();
+    close();
     throw error;
   }
 }

@@ -1,15 +1,15 @@
 // Runs the session of an `rtp` endpoint. It opens the streams at its scheduled start, checks that packets keep
 // arriving, and closes the streams when it leaves.
 
-import type { Endpoint, EndpointContext } from '../../api/endpoint.ts';
-import type { Clock } from '../../base/clock.ts';
+import type { Endpoint, EndpointContext, GroupContext } from '../../api/endpoint.ts';
 import { networkCause } from '../../base/network-cause.ts';
 import type { Template } from '../../plan/template.ts';
 import { CallExpectations } from '../../protocols/calls/call-expectations.ts';
 import { describeSilence } from '../../protocols/calls/error-reporting.ts';
 import { identifyStream } from '../../protocols/calls/stream-identity.ts';
-import { preferFamily } from '../../protocols/dns/resolver.ts';
-import type { MediaEngine, MediaPort, MediaSeries, MediaStream, RemoteMedia, SrtpKey } from '../../protocols/media/engine/engine-types.ts';
+import { preferFamily, resolverOf } from '../../protocols/dns/resolver.ts';
+import type { MediaEngine } from '../../protocols/media/engine/engine.ts';
+import type { MediaPort, MediaSeries, MediaStream, RemoteMedia, SrtpKey } from '../../protocols/media/engine/engine-types.ts';
 import { audioListenerOf, mediaHistoryOf } from '../../protocols/media/history/media-history.ts';
 import { type PacketScript, randomStart, scriptBitsPerSecond } from '../../protocols/media/packet-script.ts';
 import type { PictureSample } from '../../protocols/media/pictures/picture-sample.ts';
@@ -27,18 +27,12 @@ export interface CompiledStream {
   readonly series: MediaSeries;
 }
 
-export interface RtpGroup {
-  readonly options: RtpOptions;
+export interface RtpGroup extends GroupContext<RtpOptions> {
   readonly streams: readonly CompiledStream[];
   readonly engine: MediaEngine;
   readonly pictures: PictureSample;
-  readonly clock: Clock;
-  readonly runId: string | undefined;
-  readonly admitTarget: (url: string) => void;
   /** Opens a port for one stream. Closing a shared port has no effect. */
   readonly openPort: () => Promise<MediaPort>;
-  /** Resolves a host name to its IP addresses. */
-  readonly lookup: (host: string) => Promise<readonly string[]>;
   readonly countFailure: (cause: string) => void;
 }
 
@@ -154,7 +148,7 @@ export class RtpParticipant implements Endpoint {
       return null;
     }
     this.#group.admitTarget(address);
-    const addresses = preferFamily(await this.#group.lookup(match[1] ?? (match[2] as string)), 4).toSorted();
+    const addresses = preferFamily(await resolverOf(this.#group.clock).addressesOf(match[1] ?? (match[2] as string)), 4).toSorted();
     // The endpoints are spread by their index, so that all streams of one go to the same address.
     const host = addresses[this.#context.endpointIndex % addresses.length] as string;
     return { host, port, rtcpPort, ssrc: null };

@@ -6,7 +6,7 @@ import type { TimerEntry } from '../../base/clock.ts';
 import { hostPortOf } from '../../base/host-port.ts';
 import { networkCause, networkFields } from '../../base/network-cause.ts';
 import type { PathPoint, TimedWait } from '../../protocols/clients/critical-path.ts';
-import { RecentMaxLatency } from '../../protocols/http/recent-max-latency.ts';
+import { OVERDUE_MS_MIN, RecentMaxLatency } from '../../protocols/http/recent-max-latency.ts';
 import { UNANSWERED } from '../../stats/metrics/builtin-metrics.ts';
 import { createDelaySeries } from '../../stats/metrics/generator-delay.ts';
 import { createOperationSeries } from '../../stats/metrics/operation-metrics.ts';
@@ -14,7 +14,7 @@ import type { Recorder } from '../../stats/stats-types.ts';
 import type { ScriptGroup } from './group.ts';
 import { type MeasureOptions, TargetError } from './public.ts';
 import { Routes } from './routes.ts';
-import { durationMs, isCounted, OVERDUE_MS_MIN, type Resource, type ScriptSession, userLeft } from './session.ts';
+import { durationMs, isCounted, type Resource, type ScriptSession, userLeft } from './session.ts';
 
 const createRoute = (recorder: Recorder, name: string) => ({
   name,

@@ -5,7 +5,15 @@ import * as z from 'zod';
 import type { CompiledModule } from '../../api/user-code.ts';
 import { linkFields, poolFields } from '../../plan/http-call-schema.ts';
 import { durationSchema, headersSchema, statusesSchema } from '../../plan/option-schemas.ts';
-import { clientsSchema } from './sessions/options.ts';
+import { iterationsSchema } from '../../protocols/http/iteration-options.ts';
+
+/** The parser checks the keys beside `type` against that type's own schema. */
+const clientsSchema = z
+  .record(
+    z.string().regex(/^[a-z][\w-]{0,62}$/i, 'expected a name of letters, digits, _ and -'),
+    z.looseObject({ type: z.enum(['sip', 'h323', 'webrtc', 'hls']).describe('The endpoint type whose options the other keys are.') }),
+  )
+  .describe("The calls and players that the script can start, by name. Each has a `type` and the keys of that type's behavior.");
 
 export const optionsSchema = z.strictObject({
   file: z.string().min(1).describe('The TypeScript or JavaScript file, relative to the scenario. Its default export is one iteration.'),
@@ -37,15 +45,7 @@ export const optionsSchema = z.strictObject({
     .union([z.int().min(1), z.literal('until leave')])
     .default('until leave')
     .describe('The number of iterations of each user.'),
-  iterations: z
-    .int()
-    .min(1)
-    .optional()
-    .describe(
-      'Total number of iterations, which the endpoints of the group share on all nodes. Use it ' +
-        'instead of `repeat`. A failed iteration counts too. If a node or worker crashes, the ' +
-        'summary states how many may have been repeated or skipped.',
-    ),
+  iterations: iterationsSchema,
   every: durationSchema
     .optional()
     .describe('Starts iterations at this interval, regardless of response times. By default, each iteration follows the previous one.'),

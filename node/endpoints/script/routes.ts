@@ -3,6 +3,7 @@
 
 import { GENERATOR_METRICS } from '../../stats/metrics/builtin-metrics.ts';
 import { SCRIPT_METRIC } from '../../stats/metrics/journey-metrics.ts';
+import { retagged } from '../../stats/metrics/tagged-series.ts';
 import { UNSORTED_TAGS } from '../../stats/overflow.ts';
 import type { Recorder, Tags } from '../../stats/stats-types.ts';
 import type { ScriptGroup } from './group.ts';
@@ -22,14 +23,8 @@ export function derivedName(method: string, path: string): string {
   return `${method} ${(queryAt < 0 ? path : path.slice(0, queryAt)).replace(IDENTIFIER, ':id')}`;
 }
 
-function withTags(recorder: Recorder, tagsOf: (tags: Tags | undefined) => Tags): Recorder {
-  return {
-    trend: (metric, tags) => recorder.trend(metric, GENERATOR_METRICS.includes(metric) ? tags : tagsOf(tags)),
-    counter: (metric, tags) => recorder.counter(metric, tagsOf(tags)),
-    rate: (metric, tags) => recorder.rate(metric, tagsOf(tags)),
-    gauge: (metric, tags) => recorder.gauge(metric, tagsOf(tags)),
-  };
-}
+const withTags = (recorder: Recorder, tagsOf: (tags: Tags | undefined) => Tags): Recorder =>
+  retagged(recorder, (tags, metric) => (GENERATOR_METRICS.includes(metric) ? tags : tagsOf(tags)));
 
 /** Thresholds on the dropped tags become unknown, and do not pass for lack of these samples. */
 const unsorted = ({ name: _name, ...tags }: Tags = {}): Tags => ({ ...tags, ...UNSORTED_TAGS });

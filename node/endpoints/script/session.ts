@@ -48,8 +48,6 @@ export function durationMs(duration: Duration): number {
   throw new TypeError(`invalid duration ${String(duration)}: ${durationErrorMessage(String(duration))}`);
 }
 
-export { OVERDUE_MS_MIN } from '../../protocols/http/recent-max-latency.ts';
-
 /** A user that gets a new token in every iteration keeps only the latest ones masked. Found ones do not displace marked ones. */
 const SECRETS_MAX = { marked: 100, found: 10 } as const;
 /** The first ones stay too, because they come from the login, and errors and logs may quote them at any time. */
@@ -145,7 +143,7 @@ export class ScriptSession {
   #failingChecks: Set<string> | null = null;
   forgottenSecrets: SecretShape | undefined;
   #secrets: Partial<Record<SecretOrigin, string[]>> | null = null;
-  readonly #resources: Resource[] = [];
+  readonly resources: Resource[] = [];
 
   constructor(group: ScriptGroup, context: EndpointContext) {
     this.group = group;
@@ -157,10 +155,6 @@ export class ScriptSession {
   get cookies(): CookieJar | null {
     if (this.#cookies === null && this.group.context.options.cookies) this.#cookies = createCookieJar();
     return this.#cookies;
-  }
-
-  get resources(): readonly Resource[] {
-    return this.#resources;
   }
 
   /** Unlike the context's signal, it also aborts when the last iteration has ended. */
@@ -221,7 +215,7 @@ export class ScriptSession {
   /** An exception has ended the iteration. If all its requests succeeded, an earlier failure excuses no further exception. */
   abortIteration(): void {
     if (this.#hasRequested && !this.#hasIterationFailed && !this.#hasLastFailed) this.failure = null;
-    for (const resource of [...this.#resources]) resource.abortIteration?.();
+    for (const resource of [...this.resources]) resource.abortIteration?.();
   }
 
   /** Reports that the target has served this user. Call it after `resume`, which leaves out the generator's delay. */
@@ -347,7 +341,7 @@ export class ScriptSession {
     let count = 0;
     let isUndelivered = false;
     let firstWait: Resource['firstWait'];
-    for (const resource of this.#resources) {
+    for (const resource of this.resources) {
       if (!resource.isOverdue?.(nowMs)) continue;
       count++;
       firstWait ??= resource.firstWait;
@@ -389,20 +383,20 @@ export class ScriptSession {
   }
 
   hold(resource: Resource): void {
-    this.#resources.push(resource);
+    this.resources.push(resource);
   }
 
   /** Call it when a resource has ended by itself or the script has closed it. */
   release(resource: Resource): void {
-    const at = this.#resources.lastIndexOf(resource);
-    if (at >= 0) this.#resources.splice(at, 1);
+    const at = this.resources.lastIndexOf(resource);
+    if (at >= 0) this.resources.splice(at, 1);
   }
 
   /** Makes the script unwind. */
   interrupt(): void {
     this.isActive = false;
     this.#controller?.abort(USER_LEFT);
-    for (const resource of [...this.#resources]) resource.leave?.(this.leaveByMs);
+    for (const resource of [...this.resources]) resource.leave?.(this.leaveByMs);
   }
 
   end(): void {

@@ -5,13 +5,7 @@ import { DECLINED_FILE } from '../../protocols/calls/streams.ts';
 import type { CallListener, IncomingCall } from '../../protocols/calls/types.ts';
 import { SipCallController } from '../../protocols/sip/endpoint/call-controller.ts';
 import type { SipSeries } from '../../protocols/sip/endpoint/metrics.ts';
-import type {
-  SipIncomingCall as IncomingSipCall,
-  SipCall,
-  SipCallEvent,
-  SipEventListener as SipCallListener,
-  SipOutgoingCall,
-} from '../../protocols/sip/types.ts';
+import type { SipCall, SipCallEvent, SipEventListener, SipIncomingCall, SipOutgoingCall } from '../../protocols/sip/types.ts';
 import { findSdpHostName, replaceSdpHostName } from './sdp-hostnames.ts';
 import { errorOfRejection, type MediaRejection, type SdpMedia } from './sdp-media.ts';
 import { acceptReplacement, followRefer, type Transfer, type TransferCall, type TransferHost, Transferor } from './transfer.ts';
@@ -28,7 +22,7 @@ export class SipCallAdapter extends SipCallController<CallListener> implements T
   #earlySdp: string | null = null;
 
   /** `connect` places or accepts the call with the given listener. */
-  constructor(host: TransferHost, sdp: SdpMedia, isLocalOffer: boolean, connect: (onEvent: SipCallListener) => SipCall) {
+  constructor(host: TransferHost, sdp: SdpMedia, isLocalOffer: boolean, connect: (onEvent: SipEventListener) => SipCall) {
     super(host.group, sdp, connect);
     this.#host = host;
     this.#series = host.group.series;
@@ -158,11 +152,11 @@ export class SipCallAdapter extends SipCallController<CallListener> implements T
 export class IncomingSipCallAdapter extends SipCallAdapter implements IncomingCall {
   /** The call rings, but is never answered. */
   isIgnored = false;
-  readonly #incoming: IncomingSipCall;
+  readonly #incoming: SipIncomingCall;
   readonly #answer: string;
 
   /** `answer` is the local SDP to send when the participant answers. */
-  constructor(host: TransferHost, sdp: SdpMedia, incoming: IncomingSipCall, answer: string) {
+  constructor(host: TransferHost, sdp: SdpMedia, incoming: SipIncomingCall, answer: string) {
     super(host, sdp, incoming.sdp === null, (onEvent) => {
       incoming.listen(onEvent);
       return incoming;

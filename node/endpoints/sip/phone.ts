@@ -2,13 +2,12 @@
 // places and accepts calls for `CallParticipant`.
 
 import type { EndpointContext } from '../../api/endpoint.ts';
-import { uriHost } from '../../base/host-port.ts';
+import { addressText } from '../../base/host-port.ts';
 import { renderOrReport, reportCallError } from '../../protocols/calls/error-reporting.ts';
 import type { MediaPorts } from '../../protocols/calls/media-group.ts';
 import { type RegistrationBinder, RegistrationManager } from '../../protocols/calls/registration-manager.ts';
 import type { CallRegistration, CallSignaling, IncomingCallHandler } from '../../protocols/calls/types.ts';
 import { parseUri } from '../../protocols/sip/codec/uri.ts';
-import { sessionTimerOf } from '../../protocols/sip/endpoint/account.ts';
 import { isTransientFailure, sipCallFailure } from '../../protocols/sip/endpoint/failure-cause.ts';
 import type { HeaderPair, ReferTarget, SipAgent, SipIncomingCall, SipKeepAlive, SipRegistration } from '../../protocols/sip/types.ts';
 import type { Expectation } from '../../stats/delivery-account.ts';
@@ -63,7 +62,7 @@ export class SipPhone implements CallSignaling<SipCallAdapter>, RegistrationBind
       outboundProxy: serverUri,
       localSocket: options.localPort,
       userAgentName: options.userAgent,
-      sessionTimer: sessionTimerOf(options.sessionExpires),
+      sessionExpiresMs: options.sessionExpires,
       reliableProvisionals: options.reliableProvisional ? 'supported' : 'off',
       onInvite: (call) => (handler === null ? call.reject(isBusy() ? 486 : 480) : this.#onInvite(call, handler)),
     });
@@ -136,7 +135,7 @@ export class SipPhone implements CallSignaling<SipCallAdapter>, RegistrationBind
     const host = address.host.toLowerCase();
     if (own.some((uri) => uri?.kind === 'sip' && uri.host.toLowerCase() === host && (uri.port ?? 5060) === address.port)) return true;
     try {
-      media.admitTarget(`${uriHost(host)}:${address.port}`);
+      media.admitTarget(addressText({ host, port: address.port }));
       return true;
     } catch {
       return false;

@@ -19,28 +19,22 @@ const BUILT_IN_SCENARIOS = ['uac', 'regexp', 'branchc'];
 function check(options: SippOptions, environment: ValidationEnvironment): Problem[] {
   const problems: Problem[] = [];
   const { server, scenario, inject, args } = options;
+  const add = (code: Problem['code'], key: string, message: string, hint: string): void => void problems.push({ code, message, hint, key });
   if (!environment.commandExists('sipp')) {
     problems.push({ code: 'QUILT_SIPP_MISSING', message: 'sipp is not installed on this machine', hint: installationOf(SIPP) });
   }
-  if (!server.includes('${') && parseSippServer(server) === null) {
-    problems.push({
-      code: 'QUILT_SIPP_SERVER',
-      message: `invalid server address: ${server}`,
-      hint: 'use HOST or HOST:PORT',
-      key: 'server',
-    });
-  }
+  if (!server.includes('${') && parseSippServer(server) === null)
+    add('QUILT_SIPP_SERVER', 'server', `invalid server address: ${server}`, 'use HOST or HOST:PORT');
   if (!isRelativeFilePath(scenario) && !BUILT_IN_SCENARIOS.includes(scenario)) {
     const hint = `use ./file.xml, or a built-in SIPp scenario that places calls: ${BUILT_IN_SCENARIOS.join(', ')}`;
-    problems.push({ code: 'QUILT_SIPP_SCENARIO', message: `not a SIPp scenario that places calls: ${scenario}`, hint, key: 'scenario' });
+    add('QUILT_SIPP_SCENARIO', 'scenario', `not a SIPp scenario that places calls: ${scenario}`, hint);
   }
   const files = [
     ...(isRelativeFilePath(scenario) ? [['scenario', scenario] as const] : []),
     ...inject.map((path, index) => [`inject[${index}]`, path] as const),
   ];
   for (const [key, path] of files) {
-    if (environment.fileExists(path)) continue;
-    problems.push({ code: 'QUILT_SIPP_FILE', message: `file not found: ${path}`, hint: 'paths are relative to the scenario', key });
+    if (!environment.fileExists(path)) add('QUILT_SIPP_FILE', key, `file not found: ${path}`, 'paths are relative to the scenario');
   }
   const fieldCounts = inject.map((path, index) => {
     const bytes = environment.fileExists(path) ? (environment.open ?? environment.read)(path) : null;
@@ -56,13 +50,7 @@ function check(options: SippOptions, environment: ValidationEnvironment): Proble
     problems.push(...scenarioProblems(options, fieldCounts[0], environment));
   args.forEach((argument, index) => {
     const reason = reservedFlagReason(argument);
-    if (reason === undefined) return;
-    problems.push({
-      code: 'QUILT_SIPP_ARGUMENT',
-      message: `${argument} is not allowed: ${reason}`,
-      hint: 'remove it',
-      key: `args[${index}]`,
-    });
+    if (reason !== undefined) add('QUILT_SIPP_ARGUMENT', `args[${index}]`, `${argument} is not allowed: ${reason}`, 'remove it');
   });
   return problems;
 }

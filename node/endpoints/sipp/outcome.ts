@@ -29,9 +29,11 @@ const NETWORK_CAUSES: readonly (readonly [RegExp, string])[] = [
 /** Exit codes of SIPp 3.6.1: all calls succeeded, a call failed, exit on command, exit without any call. */
 const NORMAL_EXIT_CODES = new Set([0, 1, 97, 99]);
 
+export const startFailure = (example: string): SippExitError => ({ side: 'generator', cause: 'simulator-not-started', example });
+
 /** Returns null for a normal exit. Not called for a process that was killed deliberately. */
 export function classifySippExit(end: ProgramEnd, { isQuitRequested, failedCalls, error }: SippFinalState): SippExitError | null {
-  if (!end.isStarted) return { side: 'generator', cause: 'simulator-not-started', example: end.description };
+  if (!end.isStarted) return startFailure(end.description);
   const { code } = end;
   if (code === 0 || (code === 1 && failedCalls > 0) || (isQuitRequested && NORMAL_EXIT_CODES.has(code ?? -1) && error === '')) return null;
   const example = error === '' ? `sipp ended: ${end.description}` : `${error} (${end.description})`;

@@ -11,15 +11,7 @@ import { CallOutcomes } from './call-outcomes.ts';
 import type { SippDestination } from './command.ts';
 import type { SippOptions } from './options.ts';
 import type { SippExitError } from './outcome.ts';
-import { type InjectionPartition, type SippProcess, startSipp } from './process.ts';
-
-export interface SippProcessPool {
-  /** Runs one endpoint's session. Resolves when the endpoint has left. */
-  readonly runSession: (context: EndpointContext, destination: SippDestination) => Promise<void>;
-  /** Reads all statistics. */
-  readonly flush: () => void;
-  readonly close: () => Promise<void>;
-}
+import { type InjectionPartition, SippProcess } from './process.ts';
 
 interface Slot {
   readonly context: EndpointContext;
@@ -53,7 +45,7 @@ const REPORT_INTERVAL_MS_MAX = 5_000;
 /** Fraction of the grace period that SIPp may use to finish its calls before it is killed. */
 const GRACE_FRACTION = 0.9;
 
-export function createSippProcessPool(group: GroupContext<SippOptions>): SippProcessPool {
+export function createSippProcessPool(group: GroupContext<SippOptions>) {
   const { options, clock } = group;
   const control = createSocket('udp4').unref();
   const pooledProcesses = new Set<PooledProcess>();
@@ -66,7 +58,7 @@ export function createSippProcessPool(group: GroupContext<SippOptions>): SippPro
       pooled.process.poll();
       updateSlots(pooled);
       reportDelivery(pooled, clock.nowMs());
-      if (pooled.process.rows() > 0 || clock.nowMs() - pooled.startedMs <= options.startTimeout) continue;
+      if (pooled.process.statistics.rows > 0 || clock.nowMs() - pooled.startedMs <= options.startTimeout) continue;
       handleExit(pooled, {
         side: 'generator',
         cause: 'simulator-silent',
@@ -85,7 +77,7 @@ export function createSippProcessPool(group: GroupContext<SippOptions>): SippPro
       const example = `${response === null ? '' : `${response}, in response to `}a SIPp call to ${destination.server}`;
       if (context !== undefined) withIdentifiers(context, { callId }, () => context.fail(cause, example));
     };
-    const process = startSipp({
+    const process = new SippProcess({
       group,
       destination,
       number: startedCount++,
@@ -101,7 +93,7 @@ export function createSippProcessPool(group: GroupContext<SippOptions>): SippPro
     timer ??= setInterval(poll, POLL_MS);
     process.ended.then((outcome) => {
       updateSlots(pooled);
-      used.set(rowPartition.index, (used.get(rowPartition.index) ?? 0) + process.started());
+      used.set(rowPartition.index, (used.get(rowPartition.index) ?? 0) + process.statistics.started);
       handleExit(pooled, outcome);
       pooledProcesses.delete(pooled);
       if (pooledProcesses.size > 0 || timer === null) return;
@@ -111,7 +103,8 @@ export function createSippProcessPool(group: GroupContext<SippOptions>): SippPro
     return pooled;
   };
   return {
-    runSession(context, destination) {
+    /** Resolves when the endpoint has left. */
+    runSession(context: EndpointContext, destination: SippDestination): Promise<void> {
       const rowPartition = partitionFor(options, context);
       const key = JSON.stringify([destination, rowPartition.index]);
       const isFree = (pooled: PooledProcess): boolean =>
@@ -164,7 +157,7 @@ function occupySlot(pooled: PooledProcess, context: EndpointContext, clock: Cloc
         return release();
       }
       leaving.add(slot);
-      slot.leftAtRow = process.rows();
+      slot.leftAtRow = process.statistics.rows;
       if (isLast) process.finish();
       deadline = clock.at(clock.nowMs() + context.graceMs * GRACE_FRACTION, () => {
         // The last endpoint stays until the process has exited.
@@ -190,19 +183,19 @@ function nextSlot(slots: Set<Slot>, leaving: Set<Slot>): Slot | undefined {
 /** Marks one endpoint as joined per answered call. Releases leaving endpoints once the active calls no longer exceed the occupied slots. */
 function updateSlots(pooled: PooledProcess): void {
   const { process, slots, leaving, unjoined } = pooled;
-  const newlyAnswered = process.totals().answered - pooled.answered;
+  const newlyAnswered = process.statistics.answered - pooled.answered;
   pooled.answered += newlyAnswered;
   for (const slot of [...unjoined].slice(0, newlyAnswered)) {
     unjoined.delete(slot);
     slot.context.joined();
   }
-  if (process.active() > slots.size) return;
+  if (process.statistics.active > slots.size) return;
   // Skips the next row, which may have been written before the endpoint left.
-  for (const slot of leaving) if (slots.size > 0 && process.rows() > slot.leftAtRow + 1) slot.release();
+  for (const slot of leaving) if (slots.size > 0 && process.statistics.rows > slot.leftAtRow + 1) slot.release();
 }
 
 function reportDelivery({ process, slots, outcomes }: PooledProcess, nowMs: number): void {
-  const ratio = outcomes.update(process.totals(), slots.size, nowMs);
+  const ratio = outcomes.update(process.statistics, slots.size, nowMs);
   if (ratio === null) return;
   for (const slot of slots) {
     slot.calls ??= slot.context.expect('call', { withinMs: 0, intervalMs: REPORT_INTERVAL_MS_MAX });

@@ -3,6 +3,7 @@
 // skipped, because a file may end mid-row.
 
 import type { Recorder } from '../../stats/stats-types.ts';
+import type { SippTotals } from './call-outcomes.ts';
 
 /** Maps SIPp's failed-call columns to error causes. */
 const CAUSES: Readonly<Record<string, string>> = {
@@ -28,125 +29,111 @@ const UNEXPECTED = ['OutOfCallMsgs', 'DeadCallMsgs', 'FailedUnexpectedMessage'];
 /** Maximum number of response timers tagged by name. Any others are tagged 'other'. */
 const TIMERS_MAX = 20;
 
-export interface SippStatistics {
-  /** Reads a line of the statistics file. Returns true if it was a data row. */
-  readonly parseRow: (line: string) => boolean;
-  /** Reads a line of the response time file. */
-  readonly parseResponseTime: (line: string) => void;
-  /** Number of answered calls: those that recorded a response time or completed. */
-  readonly answered: () => number;
-  readonly started: () => number;
-  readonly failed: () => number;
-  /** The longest mean length in a row whose calls all succeeded, or null. */
-  readonly callMsMax: () => number | null;
-  readonly active: () => number;
+export class SippStatistics implements SippTotals {
+  /** The number of rows that have been read, one per second. */
+  rows = 0;
+  active = 0;
   /** SIPp's number of users, or its rate. */
-  readonly target: () => number;
+  target = 0;
+  /** The longest mean length in a row whose calls all succeeded, or null. */
+  callMsMax: number | null = null;
+  readonly #recorder: Recorder;
+  readonly #onFailed: (cause: string) => void;
+  readonly #totals = new Map<string, number>();
+  /** The series and the number of measurements of each response timer. */
+  readonly #timers = new Map<string, { readonly trend: ReturnType<Recorder['trend']>; count: number }>();
+  #header: readonly string[] | null = null;
+
+  constructor(recorder: Recorder, onFailed: (cause: string) => void) {
+    this.#recorder = recorder;
+    this.#onFailed = onFailed;
+  }
+
+  /** The number of calls that recorded a response time or completed. */
+  get answered(): number {
+    return Math.max(this.#totals.get('SuccessfulCall(C)') ?? 0, ...this.#timers.values().map(({ count }) => count));
+  }
+
+  get started(): number {
+    return this.#totals.get('TotalCallCreated') ?? 0;
+  }
+
+  get failed(): number {
+    return this.#totals.get('FailedCall(C)') ?? 0;
+  }
+
+  /** Reads a line of the statistics file. Returns true if it was a data row. */
+  parseRow(line: string): boolean {
+    const cells = line.split(';');
+    const header = this.#header;
+    this.#header ??= cells;
+    if (header === null || cells.length < header.length - 1) return false;
+    this.rows++;
+    this.#record((name) => cells[header.lastIndexOf(name)] ?? '');
+    return true;
+  }
+
+  /** Reads a `Date_ms;response_time_ms;rtd_no` line of the response time file. */
+  parseResponseTime(line: string): void {
+    const [, time = '', name = ''] = line.split(';');
+    const ms = Number(time);
+    if (time === '' || name === '' || !Number.isFinite(ms) || ms < 0) return;
+    const key = this.#timers.has(name) || this.#timers.size < TIMERS_MAX ? name.slice(0, 32) : 'other';
+    const timer = this.#timers.get(key) ?? { trend: this.#recorder.trend('sipp_response_time', { timer: key }), count: 0 };
+    this.#timers.set(key, timer);
+    timer.trend.record(ms);
+    timer.count++;
+  }
+
   /** Called when the process has exited. Calls still in progress count as cut. */
-  readonly close: () => void;
-}
+  close(): void {
+    if (this.active > 0) this.#recorder.counter('sipp_calls_cut').add(this.active);
+    this.#setActive(0);
+  }
 
-export function createSippStatistics(recorder: Recorder, onFailed: (cause: string) => void): SippStatistics {
-  const calls = recorder.counter('sipp_calls');
-  const succeeded = recorder.counter('sipp_calls_succeeded');
-  const retransmissions = recorder.counter('sipp_retransmissions');
-  const unexpected = recorder.counter('sipp_unexpected');
-  const active = recorder.gauge('sipp_calls_active');
-  const lengths = recorder.trend('sipp_call_length');
-  const responses = createResponseTimes(recorder);
-  const totals = new Map<string, number>();
-  let header: ReadonlyMap<string, number> | null = null;
-  let activeCount = 0;
-  let target = 0;
-  let callMsMax: number | null = null;
+  #setActive(count: number): void {
+    this.#recorder.gauge('sipp_calls_active').add(count - this.active);
+    this.active = count;
+  }
 
-  const fail = (cause: string, count: number): void => {
-    if (count <= 0) return;
-    recorder.counter('sipp_calls_failed', { cause }).add(count);
-    for (let index = 0; index < count; index++) onFailed(cause);
-  };
-  const record = (cell: (column: string) => string): void => {
+  #record(cell: (column: string) => string): void {
+    const recorder = this.#recorder;
     const delta = (column: string): number => {
       const total = Number(cell(column)) || 0;
-      const increase = Math.max(0, total - (totals.get(column) ?? 0));
-      totals.set(column, total);
+      const increase = Math.max(0, total - (this.#totals.get(column) ?? 0));
+      this.#totals.set(column, total);
       return increase;
     };
-    calls.add(delta('TotalCallCreated'));
+    recorder.counter('sipp_calls').add(delta('TotalCallCreated'));
     const succeededCount = delta('SuccessfulCall(C)');
-    succeeded.add(succeededCount);
-    retransmissions.add(delta('Retransmissions(C)'));
+    recorder.counter('sipp_calls_succeeded').add(succeededCount);
+    recorder.counter('sipp_retransmissions').add(delta('Retransmissions(C)'));
     const failedCount = delta('FailedCall(C)');
     // An unexpected message that ends its call counts as both a message and a failed call. Each column is read only
     // once, because `delta` is stateful.
-    let unexpectedCount = 0;
     let attributedCount = 0;
     for (const name of new Set([...UNEXPECTED, ...Object.keys(CAUSES)])) {
       const count = delta(`${name}(C)`);
-      if (UNEXPECTED.includes(name)) unexpectedCount += count;
+      if (UNEXPECTED.includes(name)) recorder.counter('sipp_unexpected').add(count);
       const cause = CAUSES[name];
       if (cause === undefined) continue;
       attributedCount += count;
-      fail(cause, count);
+      this.#fail(cause, count);
     }
-    unexpected.add(unexpectedCount);
-    fail('other', failedCount - attributedCount);
+    this.#fail('other', failedCount - attributedCount);
     const meanMs = parseSippDurationMs(cell('CallLength(P)'));
+    const lengths = recorder.trend('sipp_call_length');
     if (meanMs !== null) for (let index = 0; index < succeededCount + failedCount; index++) lengths.record(meanMs);
-    if (meanMs !== null && succeededCount > 0 && failedCount === 0) callMsMax = Math.max(callMsMax ?? 0, meanMs);
-    const activeNow = Number(cell('CurrentCall')) || 0;
-    active.add(activeNow - activeCount);
-    activeCount = activeNow;
-    target = Number(cell('TargetRate')) || 0;
-  };
-  return {
-    parseRow(line) {
-      const cells = line.split(';');
-      if (header === null) header = new Map(cells.map((name, index) => [name, index]));
-      else if (cells.length < header.size - 1) return false;
-      else {
-        const columns = header;
-        record((name) => cells[columns.get(name) ?? -1] ?? '');
-        return true;
-      }
-      return false;
-    },
-    parseResponseTime: responses.line,
-    answered: () => Math.max(totals.get('SuccessfulCall(C)') ?? 0, responses.countMax()),
-    started: () => totals.get('TotalCallCreated') ?? 0,
-    failed: () => totals.get('FailedCall(C)') ?? 0,
-    callMsMax: () => callMsMax,
-    active: () => activeCount,
-    target: () => target,
-    close() {
-      active.add(-activeCount);
-      if (activeCount > 0) recorder.counter('sipp_calls_cut').add(activeCount);
-      activeCount = 0;
-    },
-  };
-}
+    if (meanMs !== null && succeededCount > 0 && failedCount === 0) this.callMsMax = Math.max(this.callMsMax ?? 0, meanMs);
+    this.#setActive(Number(cell('CurrentCall')) || 0);
+    this.target = Number(cell('TargetRate')) || 0;
+  }
 
-/** Parses the `Date_ms;response_time_ms;rtd_no` rows of the response time file. */
-function createResponseTimes(recorder: Recorder): { line: (line: string) => void; countMax: () => number } {
-  const timers = new Map<string, { trend: { record(value: number): void }; count: number }>();
-  let countMax = 0;
-  return {
-    line(line) {
-      const [, time = '', name = ''] = line.split(';');
-      const ms = Number(time);
-      if (time === '' || name === '' || !Number.isFinite(ms) || ms < 0) return;
-      const key = timers.has(name) || timers.size < TIMERS_MAX ? name.slice(0, 32) : 'other';
-      let timer = timers.get(key);
-      if (timer === undefined) {
-        timer = { trend: recorder.trend('sipp_response_time', { timer: key }), count: 0 };
-        timers.set(key, timer);
-      }
-      timer.trend.record(ms);
-      timer.count++;
-      countMax = Math.max(countMax, timer.count);
-    },
-    countMax: () => countMax,
-  };
+  #fail(cause: string, count: number): void {
+    if (count <= 0) return;
+    this.#recorder.counter('sipp_calls_failed', { cause }).add(count);
+    for (let index = 0; index < count; index++) this.#onFailed(cause);
+  }
 }
 
 /** Converts 'hh:mm:ss:uuuuuu' to milliseconds. */

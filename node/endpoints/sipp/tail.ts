@@ -1,12 +1,7 @@
 // Reads the complete lines that another program has appended to a file since the last read. Reads are synchronous,
 // because the files are small, local and read only a few times per second.
 
-import { closeSync, openSync, readSync } from 'node:fs';
-
-export interface FileTail {
-  readonly read: (onLine: (line: string) => void) => void;
-  readonly close: () => void;
-}
+import { closeSync, existsSync, openSync, readSync } from 'node:fs';
 
 /** One buffer is enough, because reads never overlap. */
 const chunk = Buffer.allocUnsafe(64 * 1024);
@@ -14,20 +9,12 @@ const chunk = Buffer.allocUnsafe(64 * 1024);
 const LINE_CHARACTERS_MAX = 64 * 1024;
 
 /** The file need not exist yet. */
-export function createFileTail(path: string): FileTail {
+export function createFileTail(path: string) {
   let fd: number | null = null;
   let partialLine = '';
-  const open = (): number | null => {
-    try {
-      return openSync(path, 'r');
-    } catch (error) {
-      if ((error as NodeJS.ErrnoException).code === 'ENOENT') return null;
-      throw error;
-    }
-  };
   return {
-    read(onLine) {
-      fd ??= open();
+    read(onLine: (line: string) => void): void {
+      if (fd === null && existsSync(path)) fd = openSync(path, 'r');
       if (fd === null) return;
       for (let bytes = readSync(fd, chunk); bytes > 0; bytes = readSync(fd, chunk)) {
         const lines = (partialLine + chunk.toString('latin1', 0, bytes)).split('\n');

@@ -3,7 +3,7 @@
 
 import { callStatsOf } from '../../protocols/clients/call-stats.ts';
 import type { CallStats, DataControls, WebrtcControls } from '../../protocols/clients/types.ts';
-import type { Peer } from '../../protocols/webrtc/types.ts';
+import type { PeerConnection } from '../../protocols/webrtc/peer.ts';
 import type { DataListener } from './data-messages.ts';
 import { MuteSwitch } from './mute-switch.ts';
 import type { OrtcSession } from './ortc/call.ts';
@@ -14,7 +14,7 @@ export class VisitControls implements WebrtcControls, DataListener {
   readonly data: DataControls | null;
   readonly ortc: OrtcSession | null;
   /** The connections of the current visit, or of the latest one until the next has any. */
-  #peers: Peer[] = [];
+  #peers: PeerConnection[] = [];
   #hasVisitEnded = false;
   readonly #mute = new MuteSwitch();
   #channel = Promise.withResolvers<Send>();
@@ -37,14 +37,14 @@ export class VisitControls implements WebrtcControls, DataListener {
     );
   }
 
-  peerOpened(peer: Peer): void {
+  peerOpened(peer: PeerConnection): void {
     if (this.#hasVisitEnded) this.#peers = [];
     this.#hasVisitEnded = false;
     this.#peers.push(peer);
   }
 
   /** Takes the sending connection. Speaker turns use the result, so that a turn does not end a mute. */
-  microphoneOf(peer: Pick<Peer, 'setTalking'>): Pick<Peer, 'setTalking'> {
+  microphoneOf(peer: Pick<PeerConnection, 'setTalking'>): Pick<PeerConnection, 'setTalking'> {
     return this.#mute.connect(peer);
   }
 

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import type { GroupContext } from '../../api/endpoint.ts';
 import { hostPortOf } from '../../base/host-port.ts';
 import type { HttpCallOptions } from '../../plan/http-call-schema.ts';
-import { compileTemplate, type Template } from '../../plan/template.ts';
+import { compileTemplate } from '../../plan/template.ts';
 import { isClient } from '../../protocols/clients/types.ts';
 import { type CompiledRequest, compileRequest, type RequestMetrics } from '../../protocols/http/compile-request.ts';
 import type { RequestStep } from '../../protocols/http/request-steps.ts';
@@ -14,40 +14,19 @@ import type { SetupRequestOptions } from '../../protocols/http/setup-requests.ts
 import { connectionSettingsOf } from '../../protocols/http/transport/connection-settings.ts';
 import { createHttpTransport } from '../../protocols/http/transport/transport.ts';
 import { PictureSample } from '../../protocols/media/pictures/picture-sample.ts';
-import { type IceTransport, isRelayTransport } from '../../protocols/webrtc/link/candidate.ts';
+import { isRelayTransport } from '../../protocols/webrtc/link/candidate.ts';
 import { dataChannelLibrary } from '../../protocols/webrtc/link/library-security.ts';
-import type { IceServer } from '../../protocols/webrtc/link/types.ts';
-import { openPeers, type Peers } from '../../protocols/webrtc/peers.ts';
-import type { PairQuality, PublishProfile } from '../../protocols/webrtc/types.ts';
-import { type DataSenders, registerDataSenders } from './data-messages.ts';
+import { openPeers } from '../../protocols/webrtc/peers.ts';
+import type { PairQuality } from '../../protocols/webrtc/types.ts';
+import { registerDataSenders } from './data-messages.ts';
 import { createVisitSeries } from './metrics.ts';
 import { type WebrtcOptions, webrtcBehaviorOf } from './options.ts';
 import { loadEndpointProfiles, loadPublishProfile } from './publish-files.ts';
 import { publishedKindsOf } from './publish-subscribe.ts';
-import type { SignalingClientGroup } from './signaling-client.ts';
 import { webrtcTargetsOf } from './targets.ts';
 import { transportAssigner, transportSharesOf } from './transports.ts';
-import type { SignalingSessionFactory } from './types.ts';
 
-export interface WebrtcGroup extends SignalingClientGroup {
-  readonly options: WebrtcOptions;
-  readonly runId: string | undefined;
-  readonly sends: PublishProfile;
-  /** Returns `sends` with the endpoint's own audio file. */
-  readonly sendsOf: (endpointIndex: number) => PublishProfile;
-  /** The event at which a participant counts as joined. */
-  readonly joinedWhen: 'connection' | 'media' | 'data channel';
-  readonly dataSenders: DataSenders;
-  readonly peers: Peers;
-  readonly pictures: PictureSample;
-  readonly iceServers: readonly Readonly<Record<'url' | 'username' | 'credential', Template> & Pick<IceServer, 'serverName'>>[];
-  readonly transportOf: (endpointIndex: number) => IceTransport | undefined;
-  readonly createSession: SignalingSessionFactory;
-  readonly before: readonly RequestStep[];
-  readonly after: readonly RequestStep[];
-  readonly closeActions: readonly (() => void)[];
-  hasAnyJoined: boolean;
-}
+export type WebrtcGroup = Awaited<ReturnType<typeof prepareWebrtcGroup>>;
 
 /**
  * A server that gathers candidates before answering takes seconds. The limit is high, so that requests do not queue for
@@ -55,10 +34,7 @@ export interface WebrtcGroup extends SignalingClientGroup {
  */
 const CONNECTIONS_MAX = 1_000;
 
-export async function prepareWebrtcGroup(
-  context: GroupContext<WebrtcOptions>,
-  onPair: (quality: PairQuality) => void,
-): Promise<WebrtcGroup> {
+export async function prepareWebrtcGroup(context: GroupContext<WebrtcOptions>, onPair: (quality: PairQuality) => void) {
   const { options, recorder, clock, health, admitTarget, wallNowMs, scenarioFolder, trace } = context;
   const { signaling, signalingOptions, capabilities, subscription } = webrtcBehaviorOf(options);
   const sends = loadPublishProfile(options, scenarioFolder);
@@ -105,7 +81,8 @@ export async function prepareWebrtcGroup(
     throw new Error(library);
   }
   const series = createVisitSeries(recorder, peers.fallback);
-  const joinedWhenNotPublishing = subscription.publishers > 0 && !capabilities.needsSending ? 'media' : 'data channel';
+  const joinedWhenNotPublishing: 'media' | 'data channel' =
+    subscription.publishers > 0 && !capabilities.needsSending ? 'media' : 'data channel';
   return {
     options,
     runId: context.runId,
@@ -115,6 +92,7 @@ export async function prepareWebrtcGroup(
     timeoutMs,
     admitTarget,
     sends,
+    /** Returns `sends` with the endpoint's own audio file. */
     sendsOf: loadEndpointProfiles(options, sends, scenarioFolder),
     // The clients of one script share their name, but not their options.
     dataSenders: registerDataSenders(context, isClient(context) ? 0 : (data?.rate ?? 0), capabilities.dataRoute),
@@ -123,7 +101,8 @@ export async function prepareWebrtcGroup(
     createSession,
     before,
     after,
-    joinedWhen: publishedKindsOf(sends).length > 0 ? 'connection' : joinedWhenNotPublishing,
+    /** The event at which a participant counts as joined. */
+    joinedWhen: publishedKindsOf(sends).length > 0 ? ('connection' as const) : joinedWhenNotPublishing,
     transport: createHttpTransport({
       clock,
       admitTarget,

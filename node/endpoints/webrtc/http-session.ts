@@ -10,8 +10,8 @@ import { describeResponse } from '../../protocols/http/request-error.ts';
 import type { HttpResponse, SplitUrl } from '../../protocols/http/types.ts';
 import { resolveLocation, splitUrl, withUrlCredentials } from '../../protocols/http/url.ts';
 import type { IceServer } from '../../protocols/webrtc/link/types.ts';
+import type { PeerConnection } from '../../protocols/webrtc/peer.ts';
 import { codecHint } from '../../protocols/webrtc/refusals.ts';
-import type { Peer } from '../../protocols/webrtc/types.ts';
 import { candidateLines, parseIceServerLinks, sdpAttributeValues, sdpFragmentOf } from './http-fields.ts';
 import { receiveCountsOf } from './publish-subscribe.ts';
 import { httpUrlSchema } from './schemas.ts';
@@ -66,7 +66,7 @@ class HttpSession implements SignalingSession {
   readonly #shared: HttpSessionGroup;
   readonly #host: SignalingHost;
   #url = '';
-  #peer: Peer | null = null;
+  #peer: PeerConnection | null = null;
   #trickle: TrickleBuffer | null = null;
   /** SDP fragment of the latest local description. */
   #fragment = '';
@@ -142,7 +142,7 @@ class HttpSession implements SignalingSession {
     if (this.#sessionUrl !== null) await this.#send('leave', await this.#sessionUrl, { method: 'DELETE', isExpected });
   }
 
-  #openPeer(): Peer {
+  #openPeer(): PeerConnection {
     const { subscription, iceServers, isTrickling } = this.#shared;
     const send = (candidates: readonly TrickleCandidate[]): void =>
       this.#host.client.queue(() => this.#patch('candidates', this.#entityTag, this.#fragment + candidateLines(candidates)));

@@ -1,7 +1,7 @@
 // Describes a visit as a member of its meeting: whether it publishes, and how many of the others it should hear and see.
 
 import type { MeetingCall } from '../../protocols/meetings/types.ts';
-import type { Peer } from '../../protocols/webrtc/types.ts';
+import type { PeerConnection } from '../../protocols/webrtc/peer.ts';
 import { sum } from '../../stats/numbers.ts';
 import type { WebrtcGroup } from './group.ts';
 import { webrtcBehaviorOf } from './options.ts';
@@ -11,7 +11,7 @@ import { publishedKindsOf, receiveCountsOf } from './publish-subscribe.ts';
 export function meetingCallOf(
   { options, sends }: WebrtcGroup,
   dialedMs: number,
-  peers: readonly Peer[],
+  peers: readonly PeerConnection[],
   isHeld: () => boolean,
   countRoomPublishers: () => number | null,
 ): MeetingCall {

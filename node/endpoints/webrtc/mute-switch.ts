@@ -1,9 +1,9 @@
 // Sits between a participant's speaker turns and its microphone, so that a turn does not end a mute. A muted participant
 // sends silence, as a browser does for a disabled track.
 
-import type { Peer } from '../../protocols/webrtc/types.ts';
+import type { PeerConnection } from '../../protocols/webrtc/peer.ts';
 
-type Talker = Pick<Peer, 'setTalking'>;
+type Talker = Pick<PeerConnection, 'setTalking'>;
 
 export class MuteSwitch implements Talker {
   #microphone: Talker | null = null;

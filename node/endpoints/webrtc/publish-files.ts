@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import type { ValidationEnvironment } from '../../api/endpoint.ts';
 import type { DerivedFiles } from '../../api/user-code.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
+import { allResults, problemsIn } from '../../base/results.ts';
 import { loadClip } from '../../protocols/media/clip/load.ts';
 import { isBuiltinVideo } from '../../protocols/media/clip/options.ts';
 import { clipWarnings, resolveClip } from '../../protocols/media/clip/resolve.ts';
@@ -48,16 +49,14 @@ function resolveVideo(options: WebrtcOptions, environment: DerivedFiles): Result
   const results = requests.map((request, index) =>
     resolveClip(request, environment, `${VIDEO_KEY}.file${Array.isArray(file) ? `[${index}]` : ''}`),
   );
-  const problems = results.flatMap((result) => (result.ok ? [] : result.problems));
-  if (problems.length > 0) return fail(...problems);
-  const clips = results.flatMap((result) => (result.ok ? [result.value] : []));
-  return ok(clips.sort((a, b) => a.width * a.height - b.width * b.height || a.rateBps - b.rateBps));
+  const clips = allResults(results);
+  return clips.ok ? ok(clips.value.sort((a, b) => a.width * a.height - b.width * b.height || a.rateBps - b.rateBps)) : clips;
 }
 
 export function resolvePublishedFiles(options: WebrtcOptions, environment: DerivedFiles): Result<WebrtcOptions> {
   const audio = resolveStream(audioStreamOf(options), AUDIO_KEY, environment);
   const video = resolveVideo(options, environment);
-  if (!audio.ok || !video.ok) return fail(...[audio, video].flatMap((result) => (result.ok ? [] : result.problems)));
+  if (!audio.ok || !video.ok) return fail(...problemsIn([audio, video]));
   const clip = clipOfStream(audio.value);
   const audioStream = (audio.value?.converted ?? audio.value?.byEndpoint) === undefined ? undefined : audio.value;
   if (clip === undefined && audioStream === undefined && video.value.length === 0) return ok(options);

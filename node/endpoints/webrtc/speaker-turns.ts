@@ -4,7 +4,7 @@
 
 import type { EndpointContext } from '../../api/endpoint.ts';
 import type { Clock } from '../../base/clock.ts';
-import type { Peer } from '../../protocols/webrtc/types.ts';
+import type { PeerConnection } from '../../protocols/webrtc/peer.ts';
 import type { VisitSeries } from './metrics.ts';
 import type { SignalingClient } from './signaling-client.ts';
 
@@ -45,7 +45,7 @@ export class SpeakerTurns {
     this.#visit = visit;
   }
 
-  begin(peer: Pick<Peer, 'setTalking'>): void {
+  begin(peer: Pick<PeerConnection, 'setTalking'>): void {
     const { clock, context } = this.#visit;
     this.#startTurn(Math.floor((clock.nowMs() - context.runStartMs) / this.#options.every), peer);
   }
@@ -62,7 +62,7 @@ export class SpeakerTurns {
     this.#talkStartMs = null;
   }
 
-  #startTurn(turn: number, peer: Pick<Peer, 'setTalking'>): void {
+  #startTurn(turn: number, peer: Pick<PeerConnection, 'setTalking'>): void {
     const { client, context, clock } = this.#visit;
     const isMyTurn = this.talkers === null ? context.rng.float() < this.#options.percentage : isTurnOf(this.name, this.talkers(), turn);
     if (isMyTurn !== this.#isTalking) {

@@ -1,13 +1,13 @@
 // Lists the targets that a group may send to: the addresses in its options, and all ports of the signaling hosts, from
 // which media usually comes.
 
-import { hostPortOf } from '../../base/host-port.ts';
-import { formatIceAddress, parseIceServerUrl } from '../../protocols/webrtc/link/candidate.ts';
+import { addressText, hostPortOf } from '../../base/host-port.ts';
+import { parseIceServerUrl } from '../../protocols/webrtc/link/candidate.ts';
 import { type WebrtcOptions, webrtcBehaviorOf } from './options.ts';
 
 export function iceTargetOf(url: string): string {
   const server = parseIceServerUrl(url);
-  return server === null ? url : formatIceAddress(server);
+  return server === null ? url : addressText(server);
 }
 
 export function webrtcTargetsOf(options: WebrtcOptions): string[] {

@@ -11,9 +11,10 @@ import type { HttpCallOptions } from '../../plan/http-call-schema.ts';
 import type { CompiledRequest } from '../../protocols/http/compile-request.ts';
 import type { MeetingMember } from '../../protocols/meetings/member.ts';
 import type { IceServer } from '../../protocols/webrtc/link/types.ts';
+import type { PeerConnection } from '../../protocols/webrtc/peer.ts';
 import type { PublishProfileName } from '../../protocols/webrtc/profiles.ts';
 import type { PublisherSet } from '../../protocols/webrtc/publisher-set.ts';
-import type { Peer, PeerInit, PublishProfile, RtcMediaKind } from '../../protocols/webrtc/types.ts';
+import type { PeerInit, PublishProfile, RtcMediaKind } from '../../protocols/webrtc/types.ts';
 import type { MetricDeclaration } from '../../stats/stats-types.ts';
 import type { DataEnvelope } from './data-messages.ts';
 import type { Subscription } from './publish-subscribe.ts';
@@ -144,7 +145,7 @@ export interface SignalingHost {
   readonly turns: SpeakerTurns | null;
   /** The other publishers of the room. A session sets it if its server lists them. */
   roster?: { readonly size: number };
-  openPeer(options: OpenPeerOptions): Peer;
+  openPeer(options: OpenPeerOptions): PeerConnection;
   /** A muted participant sends silence, and its meeting does not expect to hear it. */
   setMuted(isMuted: boolean): void;
   /** Makes the visit a telephone call, which joins only once it is answered. Must precede `openPeer`. */

@@ -17,8 +17,9 @@ import { DELIVERY_INTERVAL_MS, type TrackExpectations } from '../../protocols/we
 import { servesTransport } from '../../protocols/webrtc/link/address-gate.ts';
 import { type IceTransport, isRelayTransport } from '../../protocols/webrtc/link/candidate.ts';
 import type { IceServer } from '../../protocols/webrtc/link/types.ts';
+import type { PeerConnection } from '../../protocols/webrtc/peer.ts';
 import { PUBLISH_PROFILES } from '../../protocols/webrtc/profiles.ts';
-import type { Peer, PeerInit, RtcMediaKind } from '../../protocols/webrtc/types.ts';
+import type { PeerInit, RtcMediaKind } from '../../protocols/webrtc/types.ts';
 import { serverLabels, transportLabels } from '../../stats/attempt-rows.ts';
 import type { Expectation } from '../../stats/delivery-account.ts';
 import { UNANSWERED } from '../../stats/metrics/builtin-metrics.ts';
@@ -29,7 +30,7 @@ import { meetingCallOf } from './meeting-call.ts';
 import { MuteSwitch } from './mute-switch.ts';
 import { TRACK_KINDS } from './publish-subscribe.ts';
 import { SignalingClient } from './signaling-client.ts';
-import { SpeakerTurns } from './speaker-turns.ts';
+import { SpeakerTurns, type VisitContext } from './speaker-turns.ts';
 import { iceTargetOf } from './targets.ts';
 import type { CallProgress, OpenPeerOptions, SignalingHost, SignalingSession } from './types.ts';
 import { VisitError, type VisitFailure, visitTargetError } from './visit-error.ts';
@@ -79,9 +80,10 @@ export class Visit implements SignalingHost {
   roster?: { readonly size: number };
   readonly #group: WebrtcGroup;
   readonly #init: VisitInit;
+  readonly #visitContext: VisitContext;
   readonly #messages: DataMessages | null;
   readonly #session: SignalingSession;
-  readonly #peers: Peer[] = [];
+  readonly #peers: PeerConnection[] = [];
   readonly #member: MeetingMember | null;
   readonly #ended = Promise.withResolvers<VisitEnd>();
   #state: 'active' | 'leaving' | 'ended' = 'active';
@@ -121,10 +123,10 @@ export class Visit implements SignalingHost {
     this.#transportTag = this.#transport;
     this.kept = init.kept;
     this.client = new SignalingClient(group, { context, captured, cookies, onError: (error) => this.#onError(error) });
-    const visitContext = { name: this.name, client: this.client, context, clock, series };
-    this.turns = options.turns === undefined ? null : new SpeakerTurns(options.turns, visitContext);
+    this.#visitContext = { name: this.name, client: this.client, context, clock, series };
+    this.turns = options.turns === undefined ? null : new SpeakerTurns(options.turns, this.#visitContext);
     this.#messages =
-      options.data === undefined ? null : new DataMessages({ ...options.data, ...group.dataSenders }, visitContext, init.controls);
+      options.data === undefined ? null : new DataMessages({ ...options.data, ...group.dataSenders }, this.#visitContext, init.controls);
     this.#session = group.createSession(this);
     const isHeld = (): boolean => this.#callState === 'held';
     const countRoomPublishers = (): number | null => this.roster?.size ?? null;
@@ -183,16 +185,14 @@ export class Visit implements SignalingHost {
 
   handOver(): void {
     const { context, expectations, controls } = this.#init;
-    const { clock, series, timeoutMs } = this.#group;
+    const { timeoutMs } = this.#group;
     assert(controls?.ortc != null, 'only a client has the signaling ortc');
+    // The time of a failed join must count, or the script's own socket would show the stream as fully delivered.
+    context.expect('connection', { withinMs: Number.POSITIVE_INFINITY });
     const microphone = controls.microphoneOf(controls.ortc);
     this.turns?.begin(microphone);
     controls.ortc.begin({
-      name: this.name,
-      client: this.client,
-      context,
-      clock,
-      series,
+      ...this.#visitContext,
       expectations,
       timeoutMs,
       openPeer: (options) => this.openPeer(options),
@@ -240,7 +240,7 @@ export class Visit implements SignalingHost {
     });
   }
 
-  openPeer(peerOptions: OpenPeerOptions): Peer {
+  openPeer(peerOptions: OpenPeerOptions): PeerConnection {
     if (this.#state !== 'active') throw new VisitError(null);
     const { peers, options, sendsOf, series, clock, timeoutMs } = this.#group;
     const { isSending, onCandidate } = peerOptions;

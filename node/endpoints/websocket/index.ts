@@ -42,7 +42,7 @@ function targetsOf(options: WebsocketOptions): string[] {
 }
 
 async function prepare(groupContext: GroupContext<WebsocketOptions>): Promise<EndpointFactory> {
-  const { options, recorder, clock, wallNowMs, admitTarget, scenarioFolder, trace, plan } = groupContext;
+  const { options, recorder, clock, admitTarget, scenarioFolder, trace } = groupContext;
   const readFile = (path: string): Buffer => readFileSync(join(scenarioFolder, path));
   const link = connectionSettingsOf(groupContext, options);
   for (const target of targetsOf(options)) if (hostPortOf(target) !== null && !target.includes('${')) admitTarget(target);
@@ -57,7 +57,7 @@ async function prepare(groupContext: GroupContext<WebsocketOptions>): Promise<En
     metrics: null,
     trace,
   });
-  const socketGroup = createSocketGroup(options, { recorder, clock, wallNowMs, link, admitTarget, trace, plan });
+  const socketGroup = createSocketGroup(options, { ...groupContext, link });
   const group: WebSocketEndpointGroup = {
     socketGroup,
     transport,

@@ -5,17 +5,14 @@
 import { isRelayedAddress } from '../../base/multiaddr.ts';
 import { hashString } from '../../base/rng.ts';
 import type { PeerContext } from '../../core/fault-injection.ts';
-import { hasLeft } from '../../core/leader.ts';
 import type { NodeId, RosterMember } from '../../core/messages.ts';
+import { presentMembers } from '../../core/rebalance.ts';
 import type { NodeState } from '../../core/state.ts';
 import { areDispensable, canElectSuccessor, hasLostFaultLease, nodeName } from '../../core/view.ts';
 import { labelsText } from '../../plan/fault-format.ts';
 import { type Fault, type FaultSchedule, type Labels, matchesWhere, mayMatchWhere, pickCount } from '../../plan/fault-types.ts';
 import { faultStateOf, type InjectionRecord } from './fault-state.ts';
 import { type OutcomeReport, truncateForLog } from './log-messages.ts';
-
-const presentMembers = (state: NodeState): RosterMember[] =>
-  [...state.chain.roster.values()].filter(({ node }) => !state.chain.down.has(node) && !hasLeft(state, node));
 
 const liveMembers = (state: NodeState): RosterMember[] => presentMembers(state).filter(({ node }) => !hasLostFaultLease(state, node));
 

@@ -17,6 +17,7 @@ import {
   writeSync,
 } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
+import { tryOr } from '../../base/errors.ts';
 import { shellJoin } from '../../base/shell-quote.ts';
 import type { HostAction, HostCheck } from '../fault.ts';
 import { disruptContainers, isAnyUnpaused, requireRestored, restoreCommands, restoreContainers } from './containers/container-actions.ts';
@@ -133,13 +134,7 @@ export function shellCommandsOf(action: HostAction, log: SignalLog): string[] {
 }
 
 /** Returns 0 for a file that is missing or cannot be examined. */
-export function fileSizeOf(path: string): number {
-  try {
-    return lstatSync(currentPathOf(path)).size;
-  } catch {
-    return 0;
-  }
-}
+export const fileSizeOf = (path: string): number => tryOr(0, () => lstatSync(currentPathOf(path)).size);
 
 const isMissing = (path: string): boolean => lstatSync(path, { throwIfNoEntry: false }) === undefined;
 

@@ -6,7 +6,8 @@ import { accessSync, constants } from 'node:fs';
 import { join, relative } from 'node:path';
 import { ok, type Result } from '../../base/errors.ts';
 import type { HogLoad, HostChange, HostFaultContext } from '../fault.ts';
-import { faultRejection, requireOneContainer, type TargetProcesses, targetProcessesOf } from './fault-targets.ts';
+import { requireOneContainer, type TargetProcesses, targetProcessesOf } from './fault-targets.ts';
+import { faultRejection } from './process-selection.ts';
 import { readTextOrEmpty } from './processes.ts';
 import { oomKillCount } from './recovery/service-state.ts';
 

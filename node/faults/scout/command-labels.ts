@@ -1,10 +1,11 @@
 // Reads the labels that commands in `scout.yaml` print, such as the role of a database. Nothing is cached, so a command
 // that fails leaves the host without that label.
 
+import { messageOf } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/sanitize-text.ts';
 import { LABEL_COMMAND_MS_MAX } from '../scheduler/dispatcher.ts';
 import type { CommandLabels } from '../scheduler/fault-executor.ts';
-import { type HostRuntime, messageOf, runProgram } from './host-runtime.ts';
+import { type HostRuntime, runProgram } from './host-runtime.ts';
 import type { ScoutFile } from './scout-file.ts';
 
 /** One word, so that an error message on standard output is not taken for a value. */

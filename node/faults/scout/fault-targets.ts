@@ -42,10 +42,6 @@ const UNIT_RECHECK_MS = 500;
 /** The name is passed as an argument and never interpolated into the script. */
 const IS_PROGRAM = ['sh', '-c', 'case $1 in */*) test -f "$1" -a -x "$1" ;; *) command -v "$1" ;; esac', 'sh'];
 
-export { faultRejection };
-
-export const noPrerequisites = async (): Promise<null> => null;
-
 export async function missingUtility(host: HostProbe, program: string): Promise<string | null> {
   return (await host.query({ run: [program, '--version'] })).code === null ? `${program} is missing: install util-linux` : null;
 }

@@ -3,6 +3,7 @@
 // program has exited, so that a change is never undone while it is still being applied.
 
 import { spawn } from 'node:child_process';
+import { messageOf } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/sanitize-text.ts';
 import type { HostCommand, HostProbe } from '../fault.ts';
 import type { ContainerAccess } from './containers/kubernetes-api.ts';
@@ -58,8 +59,6 @@ export const hostProbeOf = (runtime: HostRuntime): HostProbe => ({
   query: (run) => runProgram(run, runtime),
   containers: runtime.containers,
 });
-
-export const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
 
 /** Returns the program and its arguments, which are empty if the command's network namespace no longer exists. */
 export function commandLineOf({ run, network }: HostCommand): readonly string[] {

@@ -6,6 +6,7 @@
 import { spawn } from 'node:child_process';
 import { existsSync, readlinkSync } from 'node:fs';
 import type { Socket } from 'node:net';
+import { tryOr } from '../../base/errors.ts';
 import { shellJoin } from '../../base/shell-quote.ts';
 import { type HostClock, type HostRuntime, withFaultTag } from './host-runtime.ts';
 import { FAULT_TAG_VARIABLE, nameOf } from './processes.ts';
@@ -22,13 +23,10 @@ const SHELL = ['/bin/sh', '-s', 'fault-keeper'];
 const RESPONSE_MS_MAX = 5000;
 
 /** A service runs in the namespaces of systemd, where the scout's paths, processes and firewall rules must be the same. */
-function sharesNamespacesWithInit(): boolean {
-  try {
-    return ['mnt', 'net', 'pid', 'user'].every((kind) => readlinkSync(`/proc/1/ns/${kind}`) === readlinkSync(`/proc/self/ns/${kind}`));
-  } catch {
-    return false;
-  }
-}
+const sharesNamespacesWithInit = (): boolean =>
+  tryOr(false, () =>
+    ['mnt', 'net', 'pid', 'user'].every((kind) => readlinkSync(`/proc/1/ns/${kind}`) === readlinkSync(`/proc/self/ns/${kind}`)),
+  );
 
 /** Returns the command that runs a keeper outside the scout's cgroup, or null if systemd cannot do that. */
 function inTransientUnit(tag: string): string[] | null {

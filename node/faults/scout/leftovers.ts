@@ -3,20 +3,21 @@
 // running. The watchdog is first asked to exit, and killed if it does not.
 
 import { rm } from 'node:fs/promises';
-import { fail, ok, type Result } from '../../base/errors.ts';
+import { fail, messageOf, ok, type Result, tryOr } from '../../base/errors.ts';
 import { bootId } from '../../base/programs/boot-id.ts';
 import { shellJoin } from '../../base/shell-quote.ts';
 import { healingMsMax } from '../../core/fault-injection.ts';
 import type { HostChange } from '../fault.ts';
 import { isCheckMet } from './actions.ts';
-import { type HostRuntime, messageOf, PROGRAM_MS_MAX, pollUntil, UNDO_TAG_VARIABLE, withUndoTag } from './host-runtime.ts';
+import { type HostRuntime, PROGRAM_MS_MAX, pollUntil, UNDO_TAG_VARIABLE, withUndoTag } from './host-runtime.ts';
 import { type FaultJournal, type JournalEntry, type JournalRecord, networkNamespaceOf, pidNamespaceOf } from './journal.ts';
 import { networkPathOf } from './network-namespaces.ts';
 import { allPids, environmentVariableOf, FAULT_TAG_VARIABLE, type FoundProcess, isProcessRunning, trySignal } from './processes.ts';
 import { Overlaps } from './recovery/overlaps.ts';
+import type { HealResult } from './recovery/service-recovery.ts';
 import { type ServiceRuntime, signalLogAfterReboot } from './services.ts';
 import type { SignalLog } from './signal-log.ts';
-import { confirmAll, graceMsOf, type HealResult, undoAll } from './undo.ts';
+import { confirmAll, graceMsOf, undoAll } from './undo.ts';
 
 export interface LeftoverFault {
   readonly name: string;
@@ -171,13 +172,4 @@ const isInOtherPidNamespace = ({ bootId: boot, pids }: JournalEntry): boolean =>
   boot === bootId() &&
   pids !== undefined &&
   pids !== pidNamespaceOf('self') &&
-  (pids === INITIAL_PID_NAMESPACE || memberOf(pids, pidNamespaceOf) !== undefined);
-
-const memberOf = (namespace: string, namespaceOf: (pid: number) => string): number | undefined =>
-  allPids().find((pid) => {
-    try {
-      return namespaceOf(pid) === namespace;
-    } catch {
-      return false;
-    }
-  });
+  (pids === INITIAL_PID_NAMESPACE || allPids().some((pid) => tryOr(false, () => pidNamespaceOf(pid) === pids)));

@@ -2,16 +2,11 @@
 // exists for as long as a process is in it or it is mounted, and its rules and queues disappear with it.
 
 import { readlinkSync } from 'node:fs';
+import { tryOr } from '../../base/errors.ts';
 import { allPids, readTextOrEmpty } from './processes.ts';
 
 /** Returns '' if the process has exited or belongs to another user. */
-export function networkOf(pid: number | 'self'): string {
-  try {
-    return readlinkSync(`/proc/${pid}/ns/net`);
-  } catch {
-    return '';
-  }
-}
+export const networkOf = (pid: number | 'self'): string => tryOr('', () => readlinkSync(`/proc/${pid}/ns/net`));
 
 /** Returns a path for `nsenter --net`, or null if the namespace no longer exists. */
 export function networkPathOf(network: string): string | null {

@@ -5,6 +5,7 @@
 import { lstatSync, readdirSync, readFileSync, type Stats, statSync } from 'node:fs';
 import { constants } from 'node:os';
 import { join } from 'node:path';
+import { tryOr } from '../../base/errors.ts';
 import { startTicksOf, statFieldsOf } from '../../base/programs/process-status.ts';
 import { sanitizeLine } from '../../base/sanitize-text.ts';
 import { realHostPathOf } from './host-paths.ts';
@@ -45,13 +46,7 @@ const PF_EXITING = 0x4;
 const PF_FORKNOEXEC = 0x40;
 
 /** Returns '' if the file cannot be read, because a process can exit at any time. */
-export function readTextOrEmpty(path: string): string {
-  try {
-    return readFileSync(path, 'utf8');
-  } catch {
-    return '';
-  }
-}
+export const readTextOrEmpty = (path: string): string => tryOr('', () => readFileSync(path, 'utf8'));
 
 export const isProcessRunning = ({ pid, startTicks }: FoundProcess): boolean => startTicks !== '' && startTicksOf(pid) === startTicks;
 

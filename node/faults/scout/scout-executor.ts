@@ -5,6 +5,7 @@
 
 import { randomBytes } from 'node:crypto';
 import { assert } from '../../base/assert.ts';
+import { messageOf } from '../../base/errors.ts';
 import { type FaultOutcome, type FaultTask, type PeerContext, WITHDRAWALS } from '../../core/fault-injection.ts';
 import type { Fault } from '../../plan/fault-types.ts';
 import type { FaultRegistry, HostChange, HostFaultType, TargetService } from '../fault.ts';
@@ -12,7 +13,7 @@ import type { FaultExecutor } from '../scheduler/fault-executor.ts';
 import { faultConflict, otherRunConflict } from './admission.ts';
 import { policyViolationOf, unknownTypeMessage } from './fault-policy.ts';
 import { changesOf } from './fault-targets.ts';
-import { type HostRuntime, hostProbeOf, messageOf, PROGRAM_MS_MAX } from './host-runtime.ts';
+import { type HostRuntime, hostProbeOf, PROGRAM_MS_MAX } from './host-runtime.ts';
 import type { FaultJournal } from './journal.ts';
 import { type Keeper, startKeeper } from './keeper.ts';
 import { healCommand, healTag, limitTouched } from './leftovers.ts';
@@ -98,7 +99,7 @@ class ScoutExecutor implements FaultExecutor {
   async preflight(fault: Fault, peerContext: PeerContext): Promise<string | null> {
     try {
       const allowed = await this.#authorize(fault, peerContext);
-      throwIfRejected(await allowed.type.missingPrerequisite(hostProbeOf(this.#init.runtime), allowed.options));
+      throwIfRejected((await allowed.type.missingPrerequisite?.(hostProbeOf(this.#init.runtime), allowed.options)) ?? null);
       await this.#computeChanges(allowed, { fault, peerContext, seed: 0 }, newTag('quilt'));
       return null;
     } catch (error) {
@@ -207,7 +208,7 @@ class ScoutExecutor implements FaultExecutor {
     const { journal, runtime } = this.#init;
     const { fault, atMs, peerContext } = job.task;
     const allowed = await this.#authorize(fault, peerContext);
-    throwIfRejected((await allowed.type.missingPrerequisite(hostProbeOf(runtime), allowed.options)) ?? job.cancelReason);
+    throwIfRejected((await allowed.type.missingPrerequisite?.(hostProbeOf(runtime), allowed.options)) ?? job.cancelReason);
     this.#claim(peerContext.runId);
     job.keeper = await startKeeper(job.tag, journal.folder, runtime);
     const watchdogProcess = await startWatchdog(job.tag, journal.folder, atMs + fault.forMs + PROGRAM_MS_MAX, runtime);

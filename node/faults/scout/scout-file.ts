@@ -7,7 +7,7 @@ import { readFileSync, statSync } from 'node:fs';
 import { isIP } from 'node:net';
 import * as z from 'zod';
 import { decodeText } from '../../base/decode-text.ts';
-import { fail, ok, type Result } from '../../base/errors.ts';
+import { fail, ok, type Result, tryOr } from '../../base/errors.ts';
 import { suggestion } from '../../base/suggest.ts';
 import { parseLenientNumber } from '../../base/yaml/coerce.ts';
 import { pathAsWritten, withSchemaKeys } from '../../base/yaml/key-aliases.ts';
@@ -164,13 +164,7 @@ const exporterSchema = z.strictObject({
   every: durationSchema.prefault('1s').describe('Interval between scrapes.'),
 });
 
-function isDecodable(encoding: string): boolean {
-  try {
-    return new TextDecoder(encoding).encoding !== '';
-  } catch {
-    return false;
-  }
-}
+const isDecodable = (encoding: string): boolean => tryOr(false, () => new TextDecoder(encoding).encoding !== '');
 
 const logSchema = z
   .strictObject({

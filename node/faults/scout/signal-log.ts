@@ -4,6 +4,7 @@
 
 import { existsSync, readdirSync, writeFileSync } from 'node:fs';
 import { dirname, extname, join } from 'node:path';
+import { tryOr } from '../../base/errors.ts';
 import { type FoundProcess, type ProcessFinder, readTextOrEmpty } from './processes.ts';
 
 /**
@@ -69,13 +70,7 @@ const NOTHING_SIGNALED: SignalState = {
 };
 
 /** A line that a full disk cut short is ignored. */
-export function parseLine<Line>(line: string): Partial<Line> {
-  try {
-    return JSON.parse(line);
-  } catch {
-    return {};
-  }
-}
+export const parseLine = <Line>(line: string): Partial<Line> => tryOr({}, () => JSON.parse(line));
 
 export function writeJournalFile(path: string, text: string, options: { readonly flag?: 'a'; readonly flush?: true } = {}): void {
   try {
@@ -93,14 +88,8 @@ export class SignalLog {
   /** Without a path, the log is kept only in memory. */
   constructor(path: string | null = null) {
     this.#path = path;
-    this.state = Object.assign(
-      { ...NOTHING_SIGNALED },
-      ...(path === null
-        ? []
-        : readTextOrEmpty(path)
-            .split('\n')
-            .map(parseLine<SignalState>)),
-    );
+    const lines = path === null ? [] : readTextOrEmpty(path).split('\n');
+    this.state = Object.assign({ ...NOTHING_SIGNALED }, ...lines.map(parseLine<SignalState>));
   }
 
   /** Returns the states of the other active faults, whose logs are in the same folder and have the same extension. */

@@ -3,6 +3,7 @@
 // It also tells one start of a unit from the next.
 
 import { readlinkSync } from 'node:fs';
+import { tryOr } from '../../base/errors.ts';
 import type { HostProbe } from '../fault.ts';
 import { HOST_ROOT } from './host-paths.ts';
 
@@ -31,12 +32,8 @@ export async function unitStopBlocker(unit: string, signal: keyof typeof DEPENDE
 
 /** Returns the ID that systemd gives to each start of a unit, or null if it is unknown. */
 export function invocationIdOf(unit: string | undefined): string | null {
-  for (const root of unit === undefined ? [] : ['', HOST_ROOT]) {
-    try {
-      return readlinkSync(`${root}/run/systemd/units/invocation:${unit}`);
-    } catch {
-      // A scout in a container finds the link only below the host's root.
-    }
-  }
-  return null;
+  if (unit === undefined) return null;
+  const linkBelow = (root: string): string | null => tryOr(null, () => readlinkSync(`${root}/run/systemd/units/invocation:${unit}`));
+  // A scout in a container finds the link only below the host's root.
+  return linkBelow('') ?? linkBelow(HOST_ROOT);
 }

@@ -2,9 +2,10 @@
 // failed, and stuck if it remains, even if its undo succeeded. A stuck change does not prevent the others from being
 // undone. The watchdog, a scout that has lost its watchdog, and `quilt-swarm heal` all use this code.
 
+import { messageOf } from '../../base/errors.ts';
 import type { HostChange } from '../fault.ts';
 import { isCheckMet, performAction, shellCommandsOf } from './actions.ts';
-import { type HostRuntime, messageOf, pollUntil } from './host-runtime.ts';
+import { type HostRuntime, pollUntil } from './host-runtime.ts';
 import { matchesOf } from './process-selection.ts';
 import { isProcessRunning } from './processes.ts';
 import {
@@ -17,8 +18,6 @@ import {
 } from './recovery/service-recovery.ts';
 import { type ServiceRuntime, STOP_TIMEOUT_MS } from './services.ts';
 import { SignalLog } from './signal-log.ts';
-
-export type { HealResult };
 
 const ATTEMPTS = 3;
 const RETRY_DELAY_MS = 250;

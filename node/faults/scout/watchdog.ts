@@ -4,20 +4,22 @@
 // packages.
 
 import { writeFileSync } from 'node:fs';
+import { messageOf } from '../../base/errors.ts';
 import { type FaultHits, type FaultOutcome, WITHDRAWALS } from '../../core/fault-injection.ts';
 import type { HostAction, HostChange } from '../fault.ts';
 import { performAction } from './actions.ts';
 import { preparePodRemoval } from './containers/pod-actions.ts';
 import { HitTally } from './hit-tally.ts';
 import { prepareHog } from './hog.ts';
-import { type HostRuntime, messageOf, withFaultTag, withUndoTag } from './host-runtime.ts';
+import { type HostRuntime, withFaultTag, withUndoTag } from './host-runtime.ts';
 import type { FaultJournal } from './journal.ts';
 import { describeProcesses } from './process-selection.ts';
 import { isProcessRunning, readTextOrEmpty } from './processes.ts';
 import { Overlaps } from './recovery/overlaps.ts';
+import type { HealResult } from './recovery/service-recovery.ts';
 import { hasOwnerStopped } from './recovery/service-state.ts';
 import { SignalLog } from './signal-log.ts';
-import { confirmAll, type HealResult, undoAll } from './undo.ts';
+import { confirmAll, undoAll } from './undo.ts';
 
 /**
  * One on-period of a fault, whose changes are already in the journal. Times are on the monotonic clock, which all

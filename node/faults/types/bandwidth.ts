@@ -4,8 +4,9 @@
 import * as z from 'zod';
 import { bitrateSchema, durationSchema } from '../../plan/option-schemas.ts';
 import type { HostFaultType } from '../fault.ts';
-import { amountSchema, peersSchema, trafficFilterFields, trafficScopeOf, trafficText, withShortForm } from '../scout/network/options.ts';
+import { peersSchema, trafficFilterFields, trafficScopeOf, trafficText } from '../scout/network/options.ts';
 import { bytesForDuration, type FaultQueue, FRAME_BYTES, missingQueuePrerequisite, queueChanges } from '../scout/network/queues.ts';
+import { amountSchema, withShortForm } from '../short-form.ts';
 
 /** TCP segmentation offload passes several segments as one packet, and a packet larger than the queue would never be sent. */
 const QUEUE_BYTES_MIN = 10 * FRAME_BYTES;

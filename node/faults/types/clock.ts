@@ -6,16 +6,17 @@ import { lstatSync } from 'node:fs';
 import * as z from 'zod';
 import { formatDuration, parseDuration } from '../../base/duration.ts';
 import { ok } from '../../base/errors.ts';
-import { nameSchema } from '../../plan/option-schemas.ts';
 import type { HostFaultType } from '../fault.ts';
 import { readPlainFile } from '../scout/actions.ts';
-import { faultRejection, noPrerequisites, targetProcessesOf } from '../scout/fault-targets.ts';
+import { targetProcessesOf } from '../scout/fault-targets.ts';
+import { processNameSchema } from '../scout/process-options.ts';
+import { faultRejection } from '../scout/process-selection.ts';
 import { readTextOrEmpty } from '../scout/processes.ts';
 
 const parseOffsetMs = (text: string): number => (text.startsWith('-') ? -1 : 1) * (parseDuration(text.replace(/^[+-]/, '')) ?? 0);
 
 const options = z.strictObject({
-  process: nameSchema.describe('An entry of `processes` in scout.yaml.'),
+  process: processNameSchema,
   by: z
     .string()
     .refine((text) => Math.abs(parseOffsetMs(text)) >= 1, 'expected an offset such as +1h or -30s, of at most one week')
@@ -36,7 +37,6 @@ export const faultType: HostFaultType<z.output<typeof options>> = {
   hitUnit: 'processes',
   describe: ({ process, by }) => `the clock of ${process} is ${formatDuration(Math.abs(by))} ${by < 0 ? 'behind' : 'ahead'}`,
   scope: ({ process }) => ({ processes: [process] }),
-  missingPrerequisite: noPrerequisites,
   async changes({ process, by }, context) {
     const target = targetProcessesOf(process, context);
     if (!target.ok) return target;

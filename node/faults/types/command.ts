@@ -6,7 +6,7 @@ import { assert } from '../../base/assert.ts';
 import { ok } from '../../base/errors.ts';
 import { nameSchema } from '../../plan/option-schemas.ts';
 import type { HostFaultType } from '../fault.ts';
-import { noPrerequisites, requireProgram } from '../scout/fault-targets.ts';
+import { requireProgram } from '../scout/fault-targets.ts';
 
 export const faultType: HostFaultType<string> = {
   type: 'command',
@@ -18,7 +18,6 @@ export const faultType: HostFaultType<string> = {
   hitUnit: null,
   describe: (name) => `the host's command ${name}`,
   scope: (name) => ({ commands: [name] }),
-  missingPrerequisite: noPrerequisites,
   async changes(name, { file, host }) {
     const command = file.allow.commands[name];
     assert(command !== undefined, 'the command was checked against scout.yaml');

@@ -3,12 +3,12 @@
 
 import { availableParallelism } from 'node:os';
 import * as z from 'zod';
-import { nameSchema, percentageSchema } from '../../plan/option-schemas.ts';
+import { percentageSchema } from '../../plan/option-schemas.ts';
 import { plural } from '../../stats/units.ts';
 import type { HostFaultType } from '../fault.ts';
 import { hogChanges } from '../scout/cgroups.ts';
-import { noPrerequisites } from '../scout/fault-targets.ts';
-import { withShortForm } from '../scout/network/options.ts';
+import { hogWithinSchema } from '../scout/process-options.ts';
+import { withShortForm } from '../short-form.ts';
 
 /** Size limit of Node's thread pool. */
 const CORES_MAX = 1024;
@@ -23,9 +23,7 @@ const options = withShortForm(
       .refine((ratio) => ratio >= 0.01, 'at least 1%')
       .prefault('100%')
       .describe('Utilization of each of these cores.'),
-    within: nameSchema
-      .optional()
-      .describe('An entry of `processes` in scout.yaml. The helper process joins its cgroup and consumes its limit.'),
+    within: hogWithinSchema,
   }),
 );
 
@@ -39,7 +37,6 @@ export const faultType: HostFaultType<z.output<typeof options>> = {
   describe: ({ cores, load, within }) =>
     `${cores === 'all' ? 'all cores' : plural(cores, 'core')} ${Math.round(load * 100)}% busy${within === undefined ? '' : ` within ${within}`}`,
   scope: ({ within }) => ({ processes: within === undefined ? [] : [within] }),
-  missingPrerequisite: noPrerequisites,
   changes: async ({ cores, load, within }, context) =>
     hogChanges({ cores: cores === 'all' ? availableParallelism() : cores, load }, within, context),
 };

@@ -3,10 +3,11 @@
 
 import * as z from 'zod';
 import { formatDuration } from '../../base/duration.ts';
-import { durationSchema, nameSchema } from '../../plan/option-schemas.ts';
+import { durationSchema } from '../../plan/option-schemas.ts';
 import type { HostFaultType } from '../fault.ts';
-import { noPrerequisites, restartChanges } from '../scout/fault-targets.ts';
-import { withShortForm } from '../scout/network/options.ts';
+import { restartChanges } from '../scout/fault-targets.ts';
+import { processNameSchema } from '../scout/process-options.ts';
+import { withShortForm } from '../short-form.ts';
 
 /** Time needed to start the service, verify that it runs, and journal the next crash. */
 const UP_MS_MIN = 1000;
@@ -16,7 +17,7 @@ const options = withShortForm(
   z.string(),
   z
     .strictObject({
-      process: nameSchema.describe('An entry of `processes` in scout.yaml.'),
+      process: processNameSchema,
       every: durationSchema.prefault('10s').describe('Interval between two kills.'),
       down: durationSchema.prefault('1s').describe('Time from each kill to the next start.'),
     })
@@ -33,7 +34,6 @@ export const faultType: HostFaultType<z.output<typeof options>> = {
   hitUnit: 'processes',
   describe: ({ process, every }) => `${process} crashes every ${formatDuration(every)}`,
   scope: ({ process }) => ({ processes: [process] }),
-  missingPrerequisite: noPrerequisites,
   dutyCycle: ({ every, down }) => ({ onMs: down, offMs: every - down }),
   startsProcesses: true,
   changes: ({ process }, context) => restartChanges(process, 'SIGKILL', context),

@@ -5,8 +5,9 @@ import * as z from 'zod';
 import { formatDuration } from '../../base/duration.ts';
 import { durationSchema } from '../../plan/option-schemas.ts';
 import type { HostFaultType } from '../fault.ts';
-import { amountSchema, peersSchema, trafficFilterFields, trafficScopeOf, trafficText, withShortForm } from '../scout/network/options.ts';
+import { peersSchema, trafficFilterFields, trafficScopeOf, trafficText } from '../scout/network/options.ts';
 import { type FaultQueue, missingQueuePrerequisite, queueChanges } from '../scout/network/queues.ts';
+import { amountSchema, withShortForm } from '../short-form.ts';
 
 const DELAY_MS_MAX = 60_000;
 /** netem stores jitter as nanoseconds in 31 bits. */

@@ -18,8 +18,8 @@ import {
   trafficScopeOf,
   withinSchema,
   withinText,
-  withShortForm,
 } from '../scout/network/options.ts';
+import { withShortForm } from '../short-form.ts';
 
 const KNOWN_PORTS = new Map<string, (number | string)[]>([
   ['cassandra', [9042, 9142, 9160]],

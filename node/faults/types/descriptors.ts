@@ -4,20 +4,15 @@
 
 import * as z from 'zod';
 import { ok } from '../../base/errors.ts';
-import { nameSchema } from '../../plan/option-schemas.ts';
 import type { HostFaultType } from '../fault.ts';
-import { faultRejection, missingUtility, targetProcessesOf } from '../scout/fault-targets.ts';
+import { missingUtility, targetProcessesOf } from '../scout/fault-targets.ts';
 import { loweredLimitsOf } from '../scout/file-limits.ts';
-import { withShortForm } from '../scout/network/options.ts';
+import { processOptions } from '../scout/process-options.ts';
+import { faultRejection } from '../scout/process-selection.ts';
 
-const options = withShortForm(
-  'process',
-  z.string(),
-  z.strictObject({
-    process: nameSchema.describe('An entry of `processes` in scout.yaml.'),
-    leave: z.int().min(0).max(100_000).default(0).describe('Number of further files and connections that the process can open.'),
-  }),
-);
+const options = processOptions({
+  leave: z.int().min(0).max(100_000).default(0).describe('Number of further files and connections that the process can open.'),
+});
 
 export const faultType: HostFaultType<z.output<typeof options>> = {
   type: 'descriptors',

@@ -9,8 +9,9 @@ import { absolutePathSchema, sizeSchema } from '../../plan/option-schemas.ts';
 import { formatBytes } from '../../stats/units.ts';
 import type { HostFaultType } from '../fault.ts';
 import { isWritable } from '../scout/cgroups.ts';
-import { faultRejection, missingUtility, realFolderOf } from '../scout/fault-targets.ts';
-import { withShortForm } from '../scout/network/options.ts';
+import { missingUtility, realFolderOf } from '../scout/fault-targets.ts';
+import { faultRejection } from '../scout/process-selection.ts';
+import { withShortForm } from '../short-form.ts';
 
 const options = withShortForm(
   'path',

@@ -14,8 +14,8 @@ import {
   trafficScopeOf,
   withinSchema,
   withinText,
-  withShortForm,
 } from '../scout/network/options.ts';
+import { withShortForm } from '../short-form.ts';
 
 /** Plain DNS, and DNS over TLS or QUIC. */
 const PORTS = [53, 853];

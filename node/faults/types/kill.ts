@@ -4,23 +4,18 @@
 
 import * as z from 'zod';
 import { ok } from '../../base/errors.ts';
-import { nameSchema } from '../../plan/option-schemas.ts';
 import type { HostFaultType } from '../fault.ts';
-import { faultRejection, noPrerequisites, targetProcessesOf } from '../scout/fault-targets.ts';
-import { withShortForm } from '../scout/network/options.ts';
+import { targetProcessesOf } from '../scout/fault-targets.ts';
+import { processOptions } from '../scout/process-options.ts';
+import { faultRejection } from '../scout/process-selection.ts';
 import { isShieldedFrom } from '../scout/processes.ts';
 
-const options = withShortForm(
-  'process',
-  z.string(),
-  z.strictObject({
-    process: nameSchema.describe('An entry of `processes` in scout.yaml.'),
-    signal: z
-      .enum(['KILL', 'TERM', 'INT', 'QUIT', 'ABRT', 'SEGV'])
-      .default('KILL')
-      .describe('The signal, which is sent once and never followed by SIGKILL.'),
-  }),
-);
+const options = processOptions({
+  signal: z
+    .enum(['KILL', 'TERM', 'INT', 'QUIT', 'ABRT', 'SEGV'])
+    .default('KILL')
+    .describe('The signal, which is sent once and never followed by SIGKILL.'),
+});
 
 export const faultType: HostFaultType<z.output<typeof options>> = {
   type: 'kill',
@@ -35,7 +30,6 @@ export const faultType: HostFaultType<z.output<typeof options>> = {
   describe: ({ process, signal }) => `${process} ${signal === 'KILL' ? 'is killed' : `gets SIG${signal}`}`,
   isInstantaneous: () => true,
   scope: ({ process }) => ({ processes: [process] }),
-  missingPrerequisite: noPrerequisites,
   async changes({ process, signal }, context) {
     const selected = targetProcessesOf(process, context);
     if (!selected.ok) return selected;

@@ -5,15 +5,8 @@ import * as z from 'zod';
 import { percentageSchema } from '../../plan/option-schemas.ts';
 import type { HostFaultType } from '../fault.ts';
 import { dropOnPath, missingDropPrerequisite } from '../scout/network/drops.ts';
-import {
-  amountSchema,
-  directionSchema,
-  peersSchema,
-  trafficFilterFields,
-  trafficScopeOf,
-  trafficText,
-  withShortForm,
-} from '../scout/network/options.ts';
+import { directionSchema, peersSchema, trafficFilterFields, trafficScopeOf, trafficText } from '../scout/network/options.ts';
+import { amountSchema, withShortForm } from '../short-form.ts';
 
 const options = withShortForm(
   'percentage',

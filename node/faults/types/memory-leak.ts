@@ -3,12 +3,12 @@
 // ends the fault.
 
 import * as z from 'zod';
-import { durationSchema, nameSchema, sizeSchema } from '../../plan/option-schemas.ts';
+import { durationSchema, sizeSchema } from '../../plan/option-schemas.ts';
 import { formatBytes } from '../../stats/units.ts';
 import type { HostFaultType } from '../fault.ts';
 import { hogChanges } from '../scout/cgroups.ts';
-import { noPrerequisites } from '../scout/fault-targets.ts';
-import { withShortForm } from '../scout/network/options.ts';
+import { hogWithinSchema } from '../scout/process-options.ts';
+import { withShortForm } from '../short-form.ts';
 
 const options = withShortForm(
   'size',
@@ -16,9 +16,7 @@ const options = withShortForm(
   z.strictObject({
     size: sizeSchema.refine((bytes) => bytes >= 1e6, 'at least 1MB').describe('Memory that the helper process grows to and then keeps.'),
     over: durationSchema.optional().describe('Duration of the growth. The default is half of `for`.'),
-    within: nameSchema
-      .optional()
-      .describe('An entry of `processes` in scout.yaml. The helper process joins its cgroup and consumes its limit.'),
+    within: hogWithinSchema,
   }),
 );
 
@@ -35,6 +33,5 @@ export const faultType: HostFaultType<z.output<typeof options>> = {
   hitUnit: 'bytes',
   describe: ({ size, within }) => `a memory leak of ${formatBytes(size)}${within === undefined ? '' : ` within ${within}`}`,
   scope: ({ within }) => ({ processes: within === undefined ? [] : [within] }),
-  missingPrerequisite: noPrerequisites,
   changes: async ({ size, over, within }, context) => hogChanges({ bytes: size, overMs: over ?? context.forMs / 2 }, within, context),
 };

@@ -5,7 +5,8 @@
 import * as z from 'zod';
 import type { HostFaultType } from '../fault.ts';
 import { dropOnPath, missingDropPrerequisite } from '../scout/network/drops.ts';
-import { directionSchema, peersSchema, trafficFilterFields, trafficScopeOf, trafficText, withShortForm } from '../scout/network/options.ts';
+import { directionSchema, peersSchema, trafficFilterFields, trafficScopeOf, trafficText } from '../scout/network/options.ts';
+import { withShortForm } from '../short-form.ts';
 
 const options = withShortForm(
   'from',

@@ -2,20 +2,16 @@
 // virtual machine. A process that is already stopped is skipped, so that healing does not resume it. Healing also
 // resumes a parent that has stopped itself along with its child, as runuser, su and sudo do.
 
-import * as z from 'zod';
+import type { z } from 'zod';
 import { ok } from '../../base/errors.ts';
-import { nameSchema } from '../../plan/option-schemas.ts';
 import type { HostFaultType } from '../fault.ts';
 import { containerChanges } from '../scout/containers/container-changes.ts';
-import { faultRejection, noPrerequisites, targetProcessesOf } from '../scout/fault-targets.ts';
-import { withShortForm } from '../scout/network/options.ts';
+import { targetProcessesOf } from '../scout/fault-targets.ts';
+import { processOptions } from '../scout/process-options.ts';
+import { faultRejection } from '../scout/process-selection.ts';
 import { isProcessStopped } from '../scout/processes.ts';
 
-const options = withShortForm(
-  'process',
-  z.string(),
-  z.strictObject({ process: nameSchema.describe('An entry of `processes` in scout.yaml.') }),
-);
+const options = processOptions({});
 
 export const faultType: HostFaultType<z.output<typeof options>> = {
   type: 'pause',
@@ -29,7 +25,6 @@ export const faultType: HostFaultType<z.output<typeof options>> = {
   hitUnit: 'processes',
   describe: ({ process }) => `${process} is paused`,
   scope: ({ process }) => ({ processes: [process] }),
-  missingPrerequisite: noPrerequisites,
   async changes({ process }, context) {
     const workloads = context.workloads?.get(process);
     if (workloads?.socket) return containerChanges(process, workloads.socket, workloads.all);

@@ -13,8 +13,8 @@ import {
   serviceText,
   trafficScopeOf,
   withinSchema,
-  withShortForm,
 } from '../scout/network/options.ts';
+import { withShortForm } from '../short-form.ts';
 
 const options = withShortForm(
   'ports',

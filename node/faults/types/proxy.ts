@@ -10,7 +10,6 @@ import { percentText } from '../../plan/impairment.ts';
 import { bitrateSchema, durationSchema, nameSchema, percentageSchema, sizeSchema } from '../../plan/option-schemas.ts';
 import { formatBytes } from '../../stats/units.ts';
 import type { HostFaultType } from '../fault.ts';
-import { noPrerequisites } from '../scout/fault-targets.ts';
 import type { CutPoint } from '../scout/proxy/effects.ts';
 import { proxyChange } from '../scout/proxy/fault-files.ts';
 
@@ -122,7 +121,6 @@ export const faultType: HostFaultType<Options> = {
   hitUnitOf: ({ status }) => (status === undefined ? 'connections' : 'requests'),
   describe: (fault) => `proxy ${fault.name}: ${effectsText(fault)}`,
   scope: ({ name }) => ({ proxies: [name] }),
-  missingPrerequisite: noPrerequisites,
   async changes({ name, percentage, ...effects }, { file, journalFolder, tag, seed }) {
     const definition = file.proxies[name];
     assert(definition !== undefined && journalFolder !== undefined, 'a scout has checked the proxy against scout.yaml');

@@ -3,22 +3,16 @@
 // started twice. A shutdown is never cut short because the fault ends early.
 
 import * as z from 'zod';
-import { nameSchema } from '../../plan/option-schemas.ts';
 import type { HostFaultType } from '../fault.ts';
-import { noPrerequisites, restartChanges } from '../scout/fault-targets.ts';
-import { withShortForm } from '../scout/network/options.ts';
+import { restartChanges } from '../scout/fault-targets.ts';
+import { processOptions } from '../scout/process-options.ts';
 
-const options = withShortForm(
-  'process',
-  z.string(),
-  z.strictObject({
-    process: nameSchema.describe('An entry of `processes` in scout.yaml.'),
-    signal: z
-      .enum(['TERM', 'INT', 'KILL'])
-      .default('TERM')
-      .describe('The signal that stops the process. A systemd unit is stopped with its own `KillSignal`, so INT is refused for it.'),
-  }),
-);
+const options = processOptions({
+  signal: z
+    .enum(['TERM', 'INT', 'KILL'])
+    .default('TERM')
+    .describe('The signal that stops the process. A systemd unit is stopped with its own `KillSignal`, so INT is refused for it.'),
+});
 
 export const faultType: HostFaultType<z.output<typeof options>> = {
   type: 'restart',
@@ -33,7 +27,6 @@ export const faultType: HostFaultType<z.output<typeof options>> = {
   hitUnit: 'processes',
   describe: ({ process, signal }) => `${process} is ${signal === 'KILL' ? 'killed' : 'shut down'} and restarted`,
   scope: ({ process }) => ({ processes: [process] }),
-  missingPrerequisite: noPrerequisites,
   startsProcesses: true,
   changes: ({ process, signal }, context) => restartChanges(process, `SIG${signal}`, context),
 };

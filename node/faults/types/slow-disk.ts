@@ -5,15 +5,17 @@ import { existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import * as z from 'zod';
 import { ok } from '../../base/errors.ts';
-import { absolutePathSchema, nameSchema, sizeSchema } from '../../plan/option-schemas.ts';
+import { absolutePathSchema, sizeSchema } from '../../plan/option-schemas.ts';
 import { formatBytes } from '../../stats/units.ts';
 import type { HitCounter, HostChange, HostFaultType } from '../fault.ts';
 import { type Cgroup, cgroupOf, isWritable } from '../scout/cgroups.ts';
-import { faultRejection, realFolderOf, requireOneContainer, targetProcessesOf } from '../scout/fault-targets.ts';
+import { realFolderOf, requireOneContainer, targetProcessesOf } from '../scout/fault-targets.ts';
+import { processNameSchema } from '../scout/process-options.ts';
+import { faultRejection } from '../scout/process-selection.ts';
 import { isInContainer, readTextOrEmpty } from '../scout/processes.ts';
 
 const options = z.strictObject({
-  process: nameSchema.describe('An entry of `processes` in scout.yaml.'),
+  process: processNameSchema,
   path: absolutePathSchema.describe('A path on the disk to throttle.'),
   rate: sizeSchema.refine((bytes) => bytes >= 1000, 'at least 1kB').describe('Limit of the reads and writes per second, such as `1MB`.'),
 });

@@ -301,7 +301,7 @@ export class Conversation<C extends Call> implements CallListener, CallScriptHos
 
   unusable(cause: string, detail: string, side: CallFailure['side'] = 'target'): void {
     if (this.#isOver) return;
-    this.#fail(cause, detail, { side, retryAfterMs: null });
+    this.#fail(cause, detail, { side });
     this.#stopTimers();
     this.#hangUp();
   }
@@ -370,11 +370,7 @@ export class Conversation<C extends Call> implements CallListener, CallScriptHos
   }
 
   /** Reports the first failure of this call. Follow-on failures are ignored. */
-  #fail(
-    cause: string,
-    detail: string,
-    { side, fields, retryAfterMs }: Pick<CallFailure, 'side' | 'fields' | 'retryAfterMs'> = TARGET_FAILURE_DEFAULTS,
-  ): void {
+  #fail(cause: string, detail: string, { side = 'target', fields, retryAfterMs = null }: Partial<CallFailure> = {}): void {
     if (this.#outcome !== null) return;
     // A call that never rang has not reached a callee who could ignore it.
     const isRefusal = this.#direction === 'out' && Number.isNaN(this.#answeredMs) && (cause !== 'no-answer' || this.#hasRung);
@@ -458,5 +454,3 @@ export class Conversation<C extends Call> implements CallListener, CallScriptHos
     this.script.stop();
   }
 }
-
-const TARGET_FAILURE_DEFAULTS = { side: 'target', retryAfterMs: null } as const;

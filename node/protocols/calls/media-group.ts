@@ -7,7 +7,8 @@ import { createRng } from '../../base/rng.ts';
 import { familyOf } from '../dns/address-rotation.ts';
 import { preferFamily, resolverOf } from '../dns/resolver.ts';
 import type { ClipSummary } from '../media/clip/types.ts';
-import type { MediaEngine, MediaPort, MediaPortInit, MediaSeries } from '../media/engine/engine-types.ts';
+import type { MediaEngine } from '../media/engine/engine.ts';
+import type { MediaPort, MediaPortInit, MediaSeries } from '../media/engine/engine-types.ts';
 import { acquireEngine } from '../media/engine/shared-engine.ts';
 import { loadOpusDecoders } from '../media/marks/opus-decoders.ts';
 import { audibleScriptOf } from '../media/marks/payloads.ts';
@@ -29,38 +30,9 @@ export interface MediaKindResources {
   readonly series: MediaSeries;
 }
 
-export interface MediaPorts {
-  readonly audio: MediaPort | null;
-  readonly video: MediaPort | null;
-  readonly content: MediaPort | null;
-  readonly close: () => void;
-}
+export type MediaPorts = Readonly<Record<MediaKind, MediaPort | null>> & { readonly close: () => void };
 
-export interface MediaGroup {
-  /** Resolves a media host in SDP. It does not rotate, because a repeated offer must not move a running stream. */
-  readonly resolveHost: (name: string) => Promise<string>;
-  /** Shared by all groups in the worker. */
-  readonly engine: MediaEngine;
-  readonly nowMs: () => number;
-  readonly runId: string | undefined;
-  /** Returns a number in [0, 1), for signaling tags, keys and delays. */
-  readonly random: () => number;
-  /** Local address on the route to the server. Media uses it too. */
-  readonly host: string;
-  readonly audio: MediaKindResources | null;
-  readonly video: MediaKindResources | null;
-  readonly content: MediaKindResources | null;
-  readonly pictures?: PictureSample;
-  /** The scenario's own callees decline video, which is then no fault of the target. */
-  readonly hasAudioOnlyCallees?: boolean;
-  readonly expectsReports?: boolean | undefined;
-  readonly whenMuted?: WhenMuted;
-  /** Throws if the URL is not an allowed target of the run. */
-  readonly admitTarget: (url: string) => void;
-  /** Opens the ports of one participant. The caller must close them. */
-  readonly openPorts: () => Promise<MediaPorts>;
-  readonly close: () => void;
-}
+export type MediaGroup = Awaited<ReturnType<typeof prepareMedia>>;
 
 export interface MediaGroupInit {
   /** Prefix of the endpoint type's metric names. */
@@ -78,13 +50,13 @@ export interface MediaGroupInit {
 }
 
 /** Creates the group's media resources. Rejects with a network error, or with a descriptive error if a media file cannot be played. */
-export async function prepareMedia(context: GroupContext<unknown>, init: MediaGroupInit): Promise<MediaGroup> {
+export async function prepareMedia(context: GroupContext<unknown>, init: MediaGroupInit) {
   const { clock, health, admitTarget } = context;
   const { server, isMuxed, media } = init;
   const host = await localAddressToward(server.host, server.port);
   // Seeded with the time and the process ID, so that two workers on a node draw different values.
   const random = createRng(Math.floor(clock.nowMs() * 1000) ^ process.pid).float;
-  const { engine, release } = await acquireEngine({ nowMs: clock.nowMs, random, health }, clock);
+  const { engine, release } = acquireEngine({ nowMs: clock.nowMs, random, health }, clock);
   try {
     const audio = createKindResources('audio', context, init);
     if (audio !== null && context.isInVerifiedMeeting) await measureRecordings(audio);
@@ -94,10 +66,13 @@ export async function prepareMedia(context: GroupContext<unknown>, init: MediaGr
     const shared = media.ports === 'shared' ? await open() : null;
     const borrowed = shared === null ? null : { ...shared, close: () => {} };
     return {
+      /** Shared by all groups in the worker. */
       engine,
       nowMs: clock.nowMs,
       runId: context.runId,
+      /** Returns a number in [0, 1), for signaling tags, keys and delays. */
       random,
+      /** Local address on the route to the server. Media uses it too. */
       host,
       audio,
       video,
@@ -105,11 +80,15 @@ export async function prepareMedia(context: GroupContext<unknown>, init: MediaGr
       expectsReports: media.expectReports,
       whenMuted: media.whenMuted,
       pictures: new PictureSample(context, media.pictures),
+      /** The scenario's own callees decline video, which is then no fault of the target. */
       hasAudioOnlyCallees: video !== null && typeof context.plan?.firstStartMs(answersWithoutVideo) === 'number',
+      /** Throws if the URL is not an allowed target of the run. */
       admitTarget,
-      resolveHost: async (name) => preferFamily(await resolverOf(clock).addressesOf(name), familyOf(host)).toSorted()[0] as string,
+      /** Resolves a media host in SDP. It does not rotate, because a repeated offer must not move a running stream. */
+      resolveHost: async (name: string) => preferFamily(await resolverOf(clock).addressesOf(name), familyOf(host)).toSorted()[0] as string,
+      /** Opens the ports of one participant. The caller must close them. */
       openPorts: borrowed === null ? open : () => Promise.resolve(borrowed),
-      close() {
+      close(): void {
         shared?.close();
         release();
       },

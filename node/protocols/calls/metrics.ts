@@ -3,7 +3,8 @@
 // its generator delay is recorded beside it (P8). An H.323 latency is measured from the scheduled start. Media metrics
 // are declared with the packet engine.
 
-import { createDelaySeries, type DelaySeries } from '../../stats/metrics/generator-delay.ts';
+import { createDelaySeries } from '../../stats/metrics/generator-delay.ts';
+import { byTag } from '../../stats/metrics/tagged-series.ts';
 import type { MetricDeclaration, Recorder, Tags } from '../../stats/stats-types.ts';
 import { type GeneratorShare, UNMEASURED_REASONS, type UnmeasuredReason } from './types.ts';
 
@@ -146,10 +147,6 @@ export const requestMetrics = (prefix: string): MetricDeclaration[] => [
   { name: `${prefix}_retransmissions`, kind: 'counter', unit: 'count', help: 'messages retransmitted because no response arrived in time' },
 ];
 
-type Rate = ReturnType<Recorder['rate']>;
-type Trend = ReturnType<Recorder['trend']>;
-type Counter = ReturnType<Recorder['counter']>;
-
 export interface LatencyTrend {
   record(latencyMs: number, share?: GeneratorShare): void;
 }
@@ -166,36 +163,7 @@ export function latencyTrend(recorder: Recorder, metric: string, tags?: Tags): L
   };
 }
 
-export interface CallSeries {
-  readonly callsOut: Counter;
-  readonly callsIn: Counter;
-  readonly callFailed: Readonly<Record<'out' | 'in', Rate>>;
-  readonly unanswered: Counter;
-  readonly unmeasured: (reason: UnmeasuredReason) => Counter;
-  readonly ringing: LatencyTrend;
-  readonly earlyMedia: LatencyTrend;
-  readonly callSetup: LatencyTrend;
-  readonly callDuration: Trend;
-  readonly callsActive: ReturnType<Recorder['gauge']>;
-  readonly delays: DelaySeries;
-  readonly failure: (cause: string) => void;
-  readonly unexpected: (kind: string, count: number) => void;
-}
-
-/** Creates one series per tag value, on first use. */
-export function byTag<T>(create: (value: string) => T): (value: string) => T {
-  const seriesByValue = new Map<string, T>();
-  return (value) => {
-    let series = seriesByValue.get(value);
-    if (series === undefined) {
-      series = create(value);
-      seriesByValue.set(value, series);
-    }
-    return series;
-  };
-}
-
-export function createCallSeries(recorder: Recorder, prefix: string): CallSeries {
+export function createCallSeries(recorder: Recorder, prefix: string) {
   const failures = byTag((cause) => recorder.counter(`${prefix}_failures`, { cause }));
   const unexpected = byTag((kind) => recorder.counter(`${prefix}_unexpected`, { kind }));
   return {
@@ -206,29 +174,22 @@ export function createCallSeries(recorder: Recorder, prefix: string): CallSeries
       in: recorder.rate(`${prefix}_call_failed`, { direction: 'in' }),
     },
     unanswered: recorder.counter(`${prefix}_calls_unanswered`),
-    unmeasured: byTag((reason) => recorder.counter(`${prefix}_calls_unmeasured`, { reason })),
+    unmeasured: byTag((reason: UnmeasuredReason) => recorder.counter(`${prefix}_calls_unmeasured`, { reason })),
     ringing: latencyTrend(recorder, `${prefix}_ringing`),
     earlyMedia: latencyTrend(recorder, `${prefix}_early_media`),
     callSetup: latencyTrend(recorder, `${prefix}_call_setup`),
     callDuration: recorder.trend(`${prefix}_call_duration`),
     callsActive: recorder.gauge(`${prefix}_calls_active`),
     delays: createDelaySeries(recorder, 'sequence'),
-    failure: (cause) => failures(cause).add(1),
-    unexpected: (kind, count) => unexpected(kind).add(count),
+    failure: (cause: string): void => failures(cause).add(1),
+    unexpected: (kind: string, count: number): void => unexpected(kind).add(count),
   };
 }
 
-/** Series for `registerMetrics` and `requestMetrics`. */
-export interface CallRequestSeries {
-  readonly registerDuration: LatencyTrend;
-  readonly registerFailed: Rate;
-  readonly registerRecovery: Trend;
-  readonly requestDuration: (method: string) => LatencyTrend;
-  readonly requestFailed: (method: string) => Rate;
-  readonly retransmissions: Counter;
-}
+export type CallSeries = ReturnType<typeof createCallSeries>;
 
-export const createRequestSeries = (recorder: Recorder, prefix: string): CallRequestSeries => ({
+/** Series for `registerMetrics` and `requestMetrics`. */
+export const createRequestSeries = (recorder: Recorder, prefix: string) => ({
   registerDuration: latencyTrend(recorder, `${prefix}_register_duration`),
   registerFailed: recorder.rate(`${prefix}_register_failed`),
   registerRecovery: recorder.trend(`${prefix}_register_recovery`),
@@ -236,6 +197,8 @@ export const createRequestSeries = (recorder: Recorder, prefix: string): CallReq
   requestFailed: byTag((method) => recorder.rate(`${prefix}_request_failed`, { method })),
   retransmissions: recorder.counter(`${prefix}_retransmissions`),
 });
+
+export type CallRequestSeries = ReturnType<typeof createRequestSeries>;
 
 /** Adds a count from a signaling stack to the matching series. */
 export function recordStackCount(series: CallSeries & CallRequestSeries, kind: string, count: number): void {

@@ -1,17 +1,34 @@
 // A call server as the scenario names it, and its current addresses. Signaling and SDP carry IP addresses, so an address
 // that the server's name has resolved to is checked against the allowed targets under that name.
 
+import { readFile } from 'node:fs/promises';
 import { isIP } from 'node:net';
 import type { GroupContext } from '../../api/endpoint.ts';
 import { hostOf, uriHost } from '../../base/host-port.ts';
+import { succeeds } from '../../base/results.ts';
 import { familyOf } from '../dns/address-rotation.ts';
 import { Failover } from '../dns/failover.ts';
 import { preferFamily, type Resolver, resolverOf } from '../dns/resolver.ts';
 import { LookupError } from '../dns/system-lookup.ts';
-import { loopbackFamilyFor } from './loopback-family.ts';
 
 type ServerContext = Pick<GroupContext<unknown>, 'clock' | 'admitTarget'>;
 type HostPort = { readonly host: string; readonly port: number };
+
+const TABLES = { 4: ['tcp', 'udp'], 6: ['tcp6', 'udp6'] } as const;
+
+/** Returns false on systems without Linux's socket tables. */
+async function hasListener(family: 4 | 6, port: number): Promise<boolean> {
+  const hexPort = port.toString(16).padStart(4, '0');
+  const socketWithoutPeer = new RegExp(`:${hexPort} 0+:0000 `, 'i');
+  const tables = await Promise.all(TABLES[family].map((name) => readFile(`/proc/net/${name}`, 'latin1').catch(() => '')));
+  return tables.some((table) => socketWithoutPeer.test(table));
+}
+
+/** Media sockets cannot fail over to another family, and although the system prefers ::1, most servers listen on IPv4 only. */
+export async function loopbackFamilyFor(port: number): Promise<4 | 6> {
+  const isIpv6Only = (await hasListener(6, port)) && !(await hasListener(4, port));
+  return isIpv6Only ? 6 : 4;
+}
 
 export class NamedServer {
   readonly name: string;
@@ -73,11 +90,4 @@ export function admitUnderNames(admitTarget: (hostPort: string) => void, servers
   };
 }
 
-function isAdmitted(admitTarget: (hostPort: string) => void, hostPort: string): boolean {
-  try {
-    admitTarget(hostPort);
-    return true;
-  } catch {
-    return false;
-  }
-}
+const isAdmitted = (admitTarget: (hostPort: string) => void, hostPort: string): boolean => succeeds(() => admitTarget(hostPort));

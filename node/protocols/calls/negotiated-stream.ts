@@ -24,6 +24,8 @@ export interface NegotiatedStream {
   readonly receivePayloadTypes: readonly number[];
   /** Payload type of telephone-event (RFC 4733), or null if the peer does not accept it. */
   readonly dtmfPayloadType: number | null;
+  /** It differs if the peer has renumbered the format in its answer (RFC 3264, 6.1). */
+  readonly dtmfReceivePayloadType?: number | null;
   /** Whether digits are sent as tones, which needs G.711. */
   readonly hasInbandDtmf?: boolean;
   readonly remote: RemoteMedia;
@@ -46,7 +48,8 @@ export const hasSameEncoding = (one: NegotiatedStream, other: NegotiatedStream):
 export const hasSameReceiveFormat = (one: NegotiatedStream, other: NegotiatedStream): boolean =>
   one.incoming?.codec.name === other.incoming?.codec.name &&
   one.receivePayloadTypes[0] === other.receivePayloadTypes[0] &&
-  one.dtmfPayloadType === other.dtmfPayloadType;
+  one.dtmfPayloadType === other.dtmfPayloadType &&
+  one.dtmfReceivePayloadType === other.dtmfReceivePayloadType;
 
 export const keysOf = ({ srtp }: NegotiatedStream): string =>
   srtp === null ? '' : [srtp.send, srtp.receive].map(({ keyAndSalt }) => Buffer.from(keyAndSalt).toString('base64')).join(' ');

@@ -3,7 +3,7 @@
 // is sent only to the run's allowed targets, whatever address the peer signals.
 
 import type { EndpointContext } from '../../api/endpoint.ts';
-import { uriHost } from '../../base/host-port.ts';
+import { addressText } from '../../base/host-port.ts';
 import type { ExampleWriter } from '../../base/trace/session-history.ts';
 import { allowsSilence } from '../../stats/delivery-account.ts';
 import { callStatsOf, mergeTotals, NOTHING_RECEIVED } from '../clients/call-stats.ts';
@@ -124,9 +124,9 @@ export class CallStreams implements CallMedia {
   }
 
   /** Explains why an address is not an allowed target, or returns null. */
-  #describeRefusal({ host, port }: NegotiatedStream['remote']): string | null {
+  #describeRefusal(remote: NegotiatedStream['remote']): string | null {
     try {
-      this.#group.admitTarget(`${uriHost(host)}:${port}`);
+      this.#group.admitTarget(addressText(remote));
       return null;
     } catch (error) {
       return (error as Error).message;
@@ -428,11 +428,13 @@ export class CallStreams implements CallMedia {
     this.#forwarded.setLines(this.#forwardedLines);
   }
 
-  #receiveConfig({ kind, codec, incoming, ptimeMs, receivePayloadTypes }: NegotiatedStream): NonNullable<MediaStreamInit['receive']> {
+  #receiveConfig(negotiated: NegotiatedStream): NonNullable<MediaStreamInit['receive']> {
+    const { kind, codec, incoming, ptimeMs, receivePayloadTypes, dtmfReceivePayloadType } = negotiated;
     const { name, clockRateHz } = incoming?.codec ?? codec;
     const script = (this.#group[kind] as MediaKindResources).scriptFor(name, ptimeMs);
     return {
       payloadTypes: receivePayloadTypes,
+      dtmfPayloadType: dtmfReceivePayloadType,
       clockRateHz,
       codec: kind === 'audio' ? (incoming?.scoredAs ?? name) : null,
       videoCodec: kind === 'video' ? name : undefined,

@@ -4,13 +4,16 @@
 
 import { CONNECTION_CUT } from '../../base/network-cause.ts';
 import type { TimerWheelSlot } from '../../base/timer-wheel.ts';
-import type { H245Session, H323LocalMedia, LogicalChannel } from './control/types.ts';
-import type { CallIdentity, H323Destination, StackCall, TerminalContext, TimerTarget } from './core.ts';
+import type { H245Session } from './control/session.ts';
+import type { H323LocalMedia, LogicalChannel } from './control/types.ts';
+import type { H323Destination, StackCall, TerminalContext, TimerTarget } from './core.ts';
 import { type ReleaseReason, releaseFailure, releaseReasons, targetFailure } from './failure.ts';
 import type { CallLegOwner, H323CallLeg } from './leg.ts';
-import type { Admission, AdmissionListener, Grant, Ras } from './ras/types.ts';
+import type { CallAdmission } from './ras/admission.ts';
+import type { RasClient } from './ras/client.ts';
+import type { AdmissionListener, Grant } from './ras/types.ts';
 import type { IncomingSignal } from './signal.ts';
-import type { H323Call, H323CallEvent, H323EventListener, H323Failure } from './types.ts';
+import type { CallIdentity, H323Call, H323CallEvent, H323EventListener, H323Failure } from './types.ts';
 
 /** Q.931, 4.5.7. */
 const callStates = { over: 0, initiated: 1, proceeding: 3, delivered: 4, received: 7, incoming: 9, active: 10 } as const;
@@ -33,7 +36,7 @@ export abstract class BaseH323Call implements H323Call, StackCall, TimerTarget, 
   protected listener: H323EventListener | null = null;
   /** Call rate, excluding content. */
   protected bitsPerSecond: number;
-  #admission: Admission | null = null;
+  #admission: CallAdmission | null = null;
   #isContentAllowed = false;
   /** When bandwidth for content was requested from the gatekeeper. */
   #contentRequestedMs: number | null = null;
@@ -195,7 +198,7 @@ export abstract class BaseH323Call implements H323Call, StackCall, TimerTarget, 
     return true;
   }
 
-  protected requestAdmission(ras: Ras, { aliases: peerAliases, address: peerAddress }: H323Destination): void {
+  protected requestAdmission(ras: RasClient, { aliases: peerAliases, address: peerAddress }: H323Destination): void {
     this.#admission = ras.admit({ ...this.identity, peerAliases, peerAddress, bitsPerSecond: this.bitsPerSecond }, this);
   }
 

@@ -5,12 +5,14 @@
 import { addressText } from '../../base/host-port.ts';
 import type { TimerWheelSlot } from '../../base/timer-wheel.ts';
 import type { TraceDirection } from '../../base/trace/trace.ts';
+import type { StreamListener } from '../tcp/stream.ts';
 import { encodeTpkt, TpktFramer } from './codec/tpkt.ts';
 import type { H323Core, TimerTarget } from './core.ts';
 import { socketFailure, targetFailure } from './failure.ts';
 import type { H323History, H323Path } from './history.ts';
+import { normalizeHost } from './tcp.ts';
 import { traceH245, traceQ931 } from './trace.ts';
-import type { H323Address, H323Failure, TcpStream, TcpStreamReader } from './types.ts';
+import type { H323Address, H323Failure, TcpStream } from './types.ts';
 
 export interface TpktConnectionOwner {
   /** The connection carries H.245 instead of Q.931. */
@@ -19,7 +21,7 @@ export interface TpktConnectionOwner {
   onOpen?(): void;
   /** `payload` is valid only during the callback. */
   onPacket(payload: Uint8Array, connection: TpktConnection): void;
-  onLost(failure: H323Failure, connection: TpktConnection): void;
+  onLost(failure: H323Failure, connection: TpktConnection | null): void;
 }
 
 /** A complete call takes about twenty packets. */
@@ -30,7 +32,7 @@ const PACKETS_PER_SECOND_MAX = 500;
  */
 const LINGER_MS = 1000;
 
-export class TpktConnection implements TcpStreamReader, TimerTarget {
+export class TpktConnection implements StreamListener, TimerTarget {
   dueMs = Infinity;
   slot: TimerWheelSlot | null = null;
   readonly #core: H323Core;
@@ -38,40 +40,41 @@ export class TpktConnection implements TcpStreamReader, TimerTarget {
   readonly #isAccepted: boolean;
   readonly #remote: H323Address;
   #path: H323Path | null = null;
-  #stream: TcpStream | null = null;
+  #stream: TcpStream | null;
   #owner: TpktConnectionOwner | null;
   /** 'unidentified' is an accepted connection that has not identified its call yet. */
   #state: 'connecting' | 'unidentified' | 'open' | 'lingering' | 'closed';
   #rateWindowEndMs = 0;
   #packetCount = 0;
 
-  /** Every outgoing TCP connection of the stack is made here, so none bypasses `admit`. */
-  static dial(core: H323Core, remote: H323Address, owner: TpktConnectionOwner): TpktConnection | H323Failure {
+  /**
+   * Every outgoing TCP connection of the stack is made here, so none bypasses `admit`. If that refuses the address, the
+   * owner is told at once and the result is null.
+   */
+  static dial(core: H323Core, remote: H323Address, owner: TpktConnectionOwner): TpktConnection | null {
     try {
       core.init.admit?.(remote.host, remote.port);
     } catch (error) {
-      return targetFailure('redirect-refused', (error as Error).message);
+      owner.onLost(targetFailure('redirect-refused', (error as Error).message), null);
+      return null;
     }
-    const connection = new TpktConnection(core, remote, owner, false);
-    connection.#stream = core.tcp.connect(remote, connection);
-    return connection;
+    return new TpktConnection(core, remote, owner, null);
   }
 
   /** Wraps an accepted connection. It is dropped unless it is adopted in time. */
   static accept(core: H323Core, stream: TcpStream, remote: H323Address, owner: TpktConnectionOwner): TpktConnection {
-    const connection = new TpktConnection(core, remote, owner, true);
-    connection.#stream = stream;
-    return connection;
+    return new TpktConnection(core, remote, owner, stream);
   }
 
-  private constructor(core: H323Core, remote: H323Address, owner: TpktConnectionOwner, isAccepted: boolean) {
+  private constructor(core: H323Core, remote: H323Address, owner: TpktConnectionOwner, accepted: TcpStream | null) {
     this.#core = core;
     this.#remote = remote;
     this.#owner = owner;
-    this.#isAccepted = isAccepted;
-    this.#state = isAccepted ? 'unidentified' : 'connecting';
+    this.#isAccepted = accepted !== null;
+    this.#state = this.#isAccepted ? 'unidentified' : 'connecting';
     core.connections.add(this);
     this.#setDeadline(core.timers.connectMs);
+    this.#stream = accepted ?? core.tcp.connect(remote, this);
   }
 
   get isOpen(): boolean {
@@ -79,7 +82,7 @@ export class TpktConnection implements TcpStreamReader, TimerTarget {
   }
 
   localHost(): string {
-    return this.#core.init.advertisedHost ?? this.#stream?.localHost() ?? this.#core.init.host;
+    return normalizeHost(this.#stream?.local?.host ?? this.#core.init.host);
   }
 
   adopt(owner: TpktConnectionOwner): void {
@@ -93,7 +96,7 @@ export class TpktConnection implements TcpStreamReader, TimerTarget {
     if (this.#stream === null || !this.isOpen || payloads.length === 0) return;
     for (const payload of payloads) this.#trace('sent', payload);
     const bytes = encodeTpkt(payloads);
-    if (this.#stream.queuedBytes() + bytes.length <= this.#core.limits.connectionQueueBytes) this.#stream.write(bytes);
+    if (this.#stream.bufferedBytes + bytes.length <= this.#core.limits.connectionQueueBytes) this.#stream.write(bytes);
     else this.#abort('connection-stuck', 'stuck', 'the send queue is full because the peer is not reading');
   }
 
@@ -145,8 +148,9 @@ export class TpktConnection implements TcpStreamReader, TimerTarget {
     else this.#owner.onPacket(payload, this);
   }
 
-  onEnd(code: string | null): void {
+  onEnd(error: Pick<NodeJS.ErrnoException, 'code' | 'message'> | null): void {
     if (this.#owner === null) return this.destroy();
+    const code = error && (error.code ?? error.message);
     const address = this.#isAccepted ? null : addressText(this.#remote);
     this.#fail(
       code === null ? targetFailure('reset', `${address ?? 'the peer'} closed the connection`) : socketFailure(code, address, 'the peer'),
@@ -155,7 +159,7 @@ export class TpktConnection implements TcpStreamReader, TimerTarget {
 
   onWake(): void {
     if (this.isOpen) this.#abort('malformed', 'timeout', 'timed out waiting for the rest of a packet');
-    else this.onEnd('ETIMEDOUT');
+    else this.onEnd({ message: 'ETIMEDOUT' });
   }
 
   #trace(direction: TraceDirection, payload: Uint8Array): void {
@@ -167,12 +171,10 @@ export class TpktConnection implements TcpStreamReader, TimerTarget {
   }
 
   #pathOfHistory(): H323Path {
-    const stream = this.#stream;
-    this.#path ??= {
-      protocol: this.#owner?.carriesH245 ? 'h245' : 'q931',
-      local: stream?.localPort && { host: stream.localHost(), port: stream.localPort() },
-      remote: this.#remote,
-    };
+    if (this.#path !== null) return this.#path;
+    const bound = this.#stream?.local;
+    const local = bound && { host: normalizeHost(bound.host), port: bound.port };
+    this.#path = { protocol: this.#owner?.carriesH245 ? 'h245' : 'q931', local, remote: this.#remote };
     return this.#path;
   }
 

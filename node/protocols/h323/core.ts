@@ -3,7 +3,7 @@
 import type { TimerWheel, TimerWheelItem } from '../../base/timer-wheel.ts';
 import type { EndpointType } from './codec/h225-common.ts';
 import type { H323History } from './history.ts';
-import type { Ras } from './ras/types.ts';
+import type { RasClient } from './ras/client.ts';
 import type { H323Address, H323Alias, H323Limits, H323StackInit, H323TerminalInit, H323Timers, Tcp } from './types.ts';
 
 export interface TimerTarget extends TimerWheelItem {
@@ -28,6 +28,7 @@ export interface H323Core {
   readonly connections: Set<{ destroy(): void }>;
   callCount: number;
   nowMs(): number;
+  random(): number;
   count(kind: string): void;
   /** Schedules `flush` for the end of the current processing. */
   flushSoon(call: StackCall): void;
@@ -39,19 +40,10 @@ export interface TerminalContext {
   readonly init: H323TerminalInit;
   readonly endpointType: EndpointType;
   readonly address: H323Address | null;
-  readonly ras: Ras | null;
+  readonly ras: RasClient | null;
   /** Absent if no examples are kept. */
   readonly history: H323History | undefined;
   readonly calls: Set<StackCall>;
-}
-
-export interface CallIdentity {
-  readonly direction: 'out' | 'in';
-  readonly callReference: number;
-  /** Regenerated when the call is forwarded. */
-  callId: Uint8Array;
-  /** An MC may assign a different one. */
-  conferenceId: Uint8Array;
 }
 
 /** The destination of a call. */

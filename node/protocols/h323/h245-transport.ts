@@ -152,9 +152,7 @@ export class H245Transport implements TpktConnectionOwner {
 
   #dial(to: H323Address): void {
     this.#setState('dialing');
-    const dialResult = TpktConnection.dial(this.#core, to, this);
-    if (dialResult instanceof TpktConnection) this.#connection = dialResult;
-    else this.onLost(dialResult);
+    this.#connection = TpktConnection.dial(this.#core, to, this);
   }
 
   /** An H.245 connection does not identify its call, so each call listens on a separate port. */

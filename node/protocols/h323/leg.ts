@@ -3,15 +3,15 @@
 // pending messages in one write. call.ts interprets the messages.
 
 import { TpktConnection, type TpktConnectionOwner } from './connection.ts';
-import { createH245Session } from './control/session.ts';
-import type { H245Event, H245Session, H245SessionOwner, H323LocalMedia } from './control/types.ts';
-import type { CallIdentity, TerminalContext } from './core.ts';
+import { H245Session } from './control/session.ts';
+import type { H245Event, H245SessionOwner, H323LocalMedia } from './control/types.ts';
+import type { H323Core, TerminalContext } from './core.ts';
 import { type ReleaseReason, releaseReasons, targetFailure } from './failure.ts';
 import { H245Transport, type H245TransportOwner } from './h245-transport.ts';
 import type { H323History } from './history.ts';
 import { type IncomingSignal, type OutgoingSignal, readSignal } from './signal.ts';
 import { writeSignal } from './signal-write.ts';
-import type { H323Address, H323Failure } from './types.ts';
+import type { CallIdentity, H323Address, H323Failure } from './types.ts';
 
 export interface CallLegOwner {
   readonly identity: CallIdentity;
@@ -32,6 +32,8 @@ const EARLY_PDUS_MAX = 16;
 export class H323CallLeg implements TpktConnectionOwner, H245TransportOwner, H245SessionOwner {
   /** Null until the call has its media, and after the session ends. */
   control: H245Session | null = null;
+  readonly core: H323Core;
+  readonly history: H323History | undefined;
   readonly #terminal: TerminalContext;
   readonly #owner: CallLegOwner;
   readonly #transport: H245Transport;
@@ -48,13 +50,11 @@ export class H323CallLeg implements TpktConnectionOwner, H245TransportOwner, H24
   #pendingEnd: { readonly by: string; readonly failure: H323Failure; readonly atMs: number } | null = null;
 
   constructor(terminal: TerminalContext, owner: CallLegOwner) {
+    this.core = terminal.core;
+    this.history = terminal.history;
     this.#terminal = terminal;
     this.#owner = owner;
     this.#transport = new H245Transport(terminal.core, this, terminal.init.procedures.isTunnelling);
-  }
-
-  get history(): H323History | undefined {
-    return this.#terminal.history;
   }
 
   /** Whether either side wants H.245 before Connect. */
@@ -63,9 +63,7 @@ export class H323CallLeg implements TpktConnectionOwner, H245TransportOwner, H24
   }
 
   dial(to: H323Address): void {
-    const dialResult = TpktConnection.dial(this.#terminal.core, to, this);
-    if (dialResult instanceof TpktConnection) this.#connection = dialResult;
-    else this.onLost(dialResult);
+    this.#connection = TpktConnection.dial(this.core, to, this);
   }
 
   adopt(connection: TpktConnection, setup: IncomingSignal): void {
@@ -76,12 +74,12 @@ export class H323CallLeg implements TpktConnectionOwner, H245TransportOwner, H24
 
   beginControl(media: H323LocalMedia): H245Session {
     const { core, init } = this.#terminal;
-    this.control = createH245Session(this, { media, role: init.role, name: init.displayName, timeoutMs: core.timers.controlMs });
+    this.control = new H245Session(this, { media, role: init.role, name: init.displayName, timeoutMs: core.timers.controlMs });
     return this.control;
   }
 
   onConnected(): void {
-    this.#timeoutsDeferredUntilMs = this.nowMs() + this.#terminal.core.timers.controlMs;
+    this.#timeoutsDeferredUntilMs = this.core.nowMs() + this.core.timers.controlMs;
   }
 
   /** Sending digits starts H.245, because a peer that prompts for a PIN in early media does not connect without one. */
@@ -138,11 +136,11 @@ export class H323CallLeg implements TpktConnectionOwner, H245TransportOwner, H24
   onPacket(payload: Uint8Array): void {
     const signal = readSignal(payload);
     if (typeof signal === 'string') {
-      this.count('malformed');
+      this.core.count('malformed');
       return this.#owner.end('protocol', targetFailure('garbage', signal), releaseReasons.protocol);
     }
-    if (signal.callReference !== this.#owner.identity.callReference) return this.count('stray');
-    if (signal.fault !== undefined) this.count('malformed');
+    if (signal.callReference !== this.#owner.identity.callReference) return this.core.count('stray');
+    if (signal.fault !== undefined) this.core.count('malformed');
     this.#owner.scheduleFlush();
     // Fast Connect is handled first, because PDUs in the same message depend on it.
     this.#owner.onSignal(signal);
@@ -161,7 +159,7 @@ export class H323CallLeg implements TpktConnectionOwner, H245TransportOwner, H24
   }
 
   localHost(): string {
-    return this.#connection?.localHost() ?? this.#terminal.core.init.host;
+    return this.#connection?.localHost() ?? this.core.init.host;
   }
 
   onTransportChange(): void {
@@ -187,20 +185,8 @@ export class H323CallLeg implements TpktConnectionOwner, H245TransportOwner, H24
     const isFastConnectOnly = failure.cause === 'h245-timeout' && (this.control?.channels().length ?? 0) > 0;
     if (!isFastConnectOnly) return this.#owner.end(failure.cause, failure, releaseReasons.unavailable);
     // Simple endpoints (Annex F) have no H.245, and Fast Connect has already opened the channels.
-    this.count('no-h245');
+    this.core.count('no-h245');
     this.#transport.close(true);
-  }
-
-  nowMs(): number {
-    return this.#terminal.core.nowMs();
-  }
-
-  random(): number {
-    return this.#terminal.core.init.random();
-  }
-
-  count(kind: string): void {
-    this.#terminal.core.count(kind);
   }
 
   sendControl(pdu: Uint8Array): void {
@@ -235,7 +221,7 @@ export class H323CallLeg implements TpktConnectionOwner, H245TransportOwner, H24
 
   #awaitRelease(by: string, failure: H323Failure): void {
     this.#endControl();
-    this.#pendingEnd ??= { by, failure, atMs: this.nowMs() + RELEASE_WAIT_MS };
+    this.#pendingEnd ??= { by, failure, atMs: this.core.nowMs() + RELEASE_WAIT_MS };
     this.#owner.scheduleFlush();
   }
 

@@ -2,6 +2,7 @@
 // would not work, because PER packs digits into bits, and the result must remain a valid message.
 
 import { bufferOf } from '../../base/byte-source.ts';
+import { tryOr } from '../../base/errors.ts';
 import { isRemovedH323Field, isSecretH323Field } from '../../base/trace/h323-secrets.ts';
 import { H323UserInformation } from './codec/h225.ts';
 import { MultimediaSystemControlMessage } from './codec/h245.ts';
@@ -44,12 +45,8 @@ function maskValue(name: string, value: unknown, isSecret: IsSecret): unknown {
 
 function encodeMasked<Value>(value: Value, isSecret: IsSecret, encode: (masked: Value) => Uint8Array): Uint8Array | undefined {
   const masked = maskValue('', value, isSecret) as Value;
-  try {
-    return encode(masked);
-  } catch {
-    // A mandatory field was secret, so the message cannot be exported.
-    return undefined;
-  }
+  // If a mandatory field was secret, the message cannot be exported.
+  return tryOr(undefined, () => encode(masked));
 }
 
 export const maskedPer = (type: AsnType, value: unknown, isSecret: IsSecret): Uint8Array | undefined =>

@@ -1,16 +1,15 @@
 // Encodes outgoing call signaling messages (H.225.0, 7.3), signed if the terminal has a password. Every call has a
 // dedicated connection, and its messages declare that.
 
-import { unreachable } from '../../base/assert.ts';
 import { isWildcard, toAliases, toTransport } from './addresses.ts';
 import { type H323MessageBody, H323UserInformation, type Setup } from './codec/h225.ts';
 import { H225_PROTOCOL } from './codec/h225-common.ts';
 import { encodePer } from './codec/per/codec.ts';
 import { encodeQ931, Q931_TYPE, type Q931Message } from './codec/q931.ts';
 import { LAYER_1, type PartyNumber, TRANSFER } from './codec/q931-elements.ts';
-import type { CallIdentity, TerminalContext } from './core.ts';
+import type { TerminalContext } from './core.ts';
 import { CHANNEL_BITS_PER_SECOND, type OutgoingSignal } from './signal.ts';
-import type { H323Address, H323Alias } from './types.ts';
+import type { CallIdentity, H323Address, H323Alias } from './types.ts';
 
 export type SignalSender = Pick<TerminalContext, 'init' | 'endpointType' | 'address' | 'ras'>;
 
@@ -55,60 +54,27 @@ export function writeSignal(signal: OutgoingSignal, identity: CallIdentity, send
 
 function bodyOf(signal: OutgoingSignal, identity: CallIdentity, sender: SignalSender): H323MessageBody {
   if (signal.kind === 'setup') return { setup: setupOf(signal, identity, sender) };
-  const { kind, reason } = signal;
+  const { kind } = signal;
   const cryptoTokens = sender.ras?.signer?.nextTokens();
   // Peers of every version read H.245 next to an empty body, but an empty body cannot carry a signature.
-  if (kind === 'facility' && reason === undefined && cryptoTokens === undefined) return { empty: null };
-  const protocolIdentifier = H225_PROTOCOL;
-  const callIdentifier = { guid: identity.callId };
-  const h245Address = transportOf(signal.h245Address);
-  switch (kind) {
-    case 'status':
-      return { status: { protocolIdentifier, callIdentifier, cryptoTokens } };
-    case 'releaseComplete':
-      return {
-        releaseComplete: {
-          protocolIdentifier,
-          callIdentifier,
-          cryptoTokens,
-          reason: reason === undefined ? undefined : { [reason]: null },
-        },
-      };
-    case 'facility': {
-      const facilityReason = { [reason ?? 'transportedInformation']: null };
-      return {
-        facility: {
-          protocolIdentifier,
-          callIdentifier,
-          cryptoTokens,
-          h245Address,
-          reason: facilityReason,
-          multipleCalls: false,
-          maintainConnection: false,
-        },
-      };
-    }
-    case 'callProceeding':
-    case 'alerting':
-    case 'connect': {
-      // CallProceeding and Alerting have the same fields as Connect, except for the conference ID.
-      const response: H323MessageBody['connect'] = {
-        protocolIdentifier,
-        callIdentifier,
-        cryptoTokens,
-        h245Address,
-        destinationInfo: sender.endpointType,
-        conferenceID: identity.conferenceId,
-        fastStart: signal.fastStart,
-        fastConnectRefused: signal.isFastRefused ? null : undefined,
-        multipleCalls: false,
-        maintainConnection: false,
-      };
-      return { [kind]: response };
-    }
-    default:
-      return unreachable(kind);
-  }
+  if (kind === 'facility' && signal.reason === undefined && cryptoTokens === undefined) return { empty: null };
+  const reason = kind === 'facility' ? (signal.reason ?? 'transportedInformation') : signal.reason;
+  const isResponse = kind === 'callProceeding' || kind === 'alerting' || kind === 'connect';
+  // The encoder takes only the fields that the kind of message has.
+  const body = {
+    protocolIdentifier: H225_PROTOCOL,
+    callIdentifier: { guid: identity.callId },
+    cryptoTokens,
+    h245Address: transportOf(signal.h245Address),
+    reason: reason === undefined ? undefined : { [reason]: null },
+    destinationInfo: isResponse ? sender.endpointType : undefined,
+    conferenceID: isResponse ? identity.conferenceId : undefined,
+    fastStart: signal.fastStart,
+    fastConnectRefused: signal.isFastRefused ? null : undefined,
+    multipleCalls: false,
+    maintainConnection: false,
+  };
+  return { [kind]: body };
 }
 
 function setupOf(signal: Extract<OutgoingSignal, { kind: 'setup' }>, identity: CallIdentity, sender: SignalSender): Setup {

@@ -8,6 +8,7 @@ import { choiceName, decodePer } from './codec/per/codec.ts';
 import { decodeQ931, Q931_TYPE, type Q931Message } from './codec/q931.ts';
 import type { PartyNumber } from './codec/q931-elements.ts';
 import type { H323Destination } from './core.ts';
+import type { Grant } from './ras/types.ts';
 import type { H323Address, H323Alias } from './types.ts';
 
 /** The unit of a bearer capability's rate. */
@@ -38,13 +39,10 @@ export type OutgoingSignal = SignalFields &
   );
 
 /** Parameters of an outgoing Setup. */
-export interface OutgoingSetup {
+export interface OutgoingSetup extends Pick<Grant, 'bitsPerSecond' | 'endpointId' | 'tokens'> {
   readonly to: H323Destination;
-  readonly bitsPerSecond: number;
-  readonly endpointId: string | null;
   readonly isJoining: boolean;
   readonly hasVideo: boolean;
-  readonly tokens: Uint8Array | undefined;
 }
 
 export interface IncomingSignal extends SignalFields {

@@ -5,9 +5,9 @@ import { endpointTypeOf } from './addresses.ts';
 import { EndpointType } from './codec/h225-common.ts';
 import { constantPer } from './codec/per/codec.ts';
 import type { H323Core, StackCall, TimerTarget } from './core.ts';
-import { NodeTcp } from './tcp.ts';
-import { StackTerminal } from './terminal.ts';
-import type { H323Limits, H323Stack, H323StackInit, H323Timers } from './types.ts';
+import { createNodeTcp } from './tcp.ts';
+import { H323Terminal } from './terminal.ts';
+import type { H323Limits, H323StackInit, H323TerminalInit, H323Timers } from './types.ts';
 
 const defaultTimers: H323Timers = {
   connectMs: 5000,
@@ -25,9 +25,16 @@ const defaultLimits: H323Limits = {
   connectionQueueBytes: 256 * 1024,
 };
 
+export interface H323Stack {
+  /** Rejects with a socket error. */
+  createTerminal(init: H323TerminalInit): Promise<H323Terminal>;
+  gauges(): { readonly terminals: number; readonly calls: number; readonly connections: number };
+  /** Stops all further messages and events. */
+  close(): Promise<void>;
+}
+
 export function createH323Stack(init: H323StackInit): H323Stack {
   const core = createCore(init);
-  const rasComponents = { ...init, rasMs: core.timers.rasMs };
   const endpointTypes = {
     terminal: constantPer(EndpointType, endpointTypeOf('terminal', init.product)),
     mcu: constantPer(EndpointType, endpointTypeOf('mcu', init.product)),
@@ -36,7 +43,7 @@ export function createH323Stack(init: H323StackInit): H323Stack {
   return {
     async createTerminal(terminalInit) {
       const { role, listenPort, onCall } = terminalInit;
-      const terminal = new StackTerminal(core, rasComponents, endpointTypes[role], terminalInit);
+      const terminal = new H323Terminal(core, endpointTypes[role], terminalInit);
       if (listenPort !== undefined || onCall !== undefined) await terminal.listen(listenPort ?? 0);
       if (isClosed) {
         terminal.close();
@@ -64,12 +71,13 @@ function createCore(init: H323StackInit): H323Core {
     init,
     timers: { ...defaultTimers, ...init.timers },
     limits: { ...defaultLimits, ...init.limits },
-    tcp: init.tcp ?? new NodeTcp(init.host, init.clock),
+    tcp: init.tcp ?? createNodeTcp(init.host, init.clock),
     wheel: new TimerWheel<TimerTarget>(init.clock, (target, nowMs) => target.onWake(nowMs)),
     terminals: new Set(),
     connections: new Set(),
     callCount: 0,
     nowMs: () => init.clock.nowMs(),
+    random: init.random,
     count: (kind) => init.onCount(kind, 1),
     flushSoon(call) {
       if (callsToFlush.push(call) === 1) queueMicrotask(flushCalls);

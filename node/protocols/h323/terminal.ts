@@ -11,7 +11,6 @@ import { H323History } from './history.ts';
 import { AnsweringCall } from './incoming-call.ts';
 import { OutgoingCall } from './outgoing-call.ts';
 import { RasClient } from './ras/client.ts';
-import type { Ras, RasComponents } from './ras/types.ts';
 import { readSignal } from './signal.ts';
 import type {
   H323Address,
@@ -19,7 +18,6 @@ import type {
   H323CallInit,
   H323RegisterInit,
   H323Registration,
-  H323Terminal,
   H323TerminalInit,
   TcpListener,
   TcpStream,
@@ -28,24 +26,23 @@ import type {
 /** Call references have 15 bits, and 0 means all calls. */
 const CALL_REFERENCE_MAX = 0x7fff;
 
-export class StackTerminal implements H323Terminal, TerminalContext, TpktConnectionOwner {
+export class H323Terminal implements TerminalContext, TpktConnectionOwner {
   readonly core: H323Core;
   readonly init: H323TerminalInit;
   readonly endpointType: EndpointType;
   readonly calls = new Set<StackCall>();
   readonly history: H323History | undefined;
+  /** Null if the terminal does not listen. */
   address: H323Address | null = null;
-  ras: Ras | null = null;
-  readonly #rasComponents: RasComponents;
+  ras: RasClient | null = null;
   readonly #unidentified = new Set<TpktConnection>();
   #listener: TcpListener | null = null;
   #callReference: number;
 
-  constructor(core: H323Core, rasComponents: RasComponents, endpointType: EndpointType, init: H323TerminalInit) {
+  constructor(core: H323Core, endpointType: EndpointType, init: H323TerminalInit) {
     this.core = core;
     this.init = init;
     this.endpointType = endpointType;
-    this.#rasComponents = rasComponents;
     if (init.session?.addHistory !== undefined) {
       this.history = new H323History(this);
       init.session.addHistory(this.history);
@@ -54,20 +51,17 @@ export class StackTerminal implements H323Terminal, TerminalContext, TpktConnect
   }
 
   async listen(port: number): Promise<void> {
-    const { host, advertisedHost = host } = this.core.init;
     this.#listener = await this.core.tcp.listen(port, (stream, from) => this.#accept(stream, from));
-    this.address = { host: advertisedHost, port: this.#listener.port };
+    this.address = { host: this.core.init.host, port: this.#listener.port };
   }
 
+  /** Registers with a gatekeeper. Later calls request admission. */
   register(init: H323RegisterInit): H323Registration {
     const { address } = this;
     assert(address !== null && !isWildcard(address.host), 'a terminal that registers must listen on a specific address');
     this.ras?.close();
-    this.ras = new RasClient(
-      { ...this.#rasComponents, history: this.history },
-      { role: this.init.role, aliases: this.init.aliases, address },
-      init,
-    );
+    const components = { ...this.core.init, rasMs: this.core.timers.rasMs, history: this.history };
+    this.ras = new RasClient(components, { role: this.init.role, aliases: this.init.aliases, address }, init);
     return this.ras;
   }
 
@@ -79,12 +73,14 @@ export class StackTerminal implements H323Terminal, TerminalContext, TpktConnect
     return call;
   }
 
+  /** Simulates a brief network outage: calls end without notifying the peer, and the terminal registers again. */
   cut(): void {
     for (const call of this.calls) call.cut();
     this.#dropUnidentified();
     this.ras?.cut();
   }
 
+  /** Drops all calls and the registration without notifying any peer. */
   close(): void {
     for (const call of this.calls) call.abandon();
     this.#dropUnidentified();

@@ -8,6 +8,7 @@ import type { SessionHistory } from '../../base/trace/session-history.ts';
 import type { Trace } from '../../base/trace/trace.ts';
 import type { Failover } from '../dns/failover.ts';
 import type { UdpNetwork } from '../media/udp/udp.ts';
+import type { ByteStream, StreamListener } from '../tcp/stream.ts';
 import type { H323Address, H323Alias } from './addresses.ts';
 import type { H245Event, H323LocalMedia, LogicalChannel } from './control/types.ts';
 
@@ -37,9 +38,9 @@ export interface H323Limits {
 
 /** TCP connections from and to the stack's address. */
 export interface Tcp {
-  connect(to: H323Address, reader: TcpStreamReader): TcpStream;
+  connect(to: H323Address, reader: StreamListener): TcpStream;
   /** Port 0 picks any free port. A connection that gets no reader is closed. */
-  listen(port: number, onConnection: (stream: TcpStream, from: H323Address) => TcpStreamReader | null): Promise<TcpListener>;
+  listen(port: number, onConnection: (stream: TcpStream, from: H323Address) => StreamListener | null): Promise<TcpListener>;
 }
 
 export interface TcpListener {
@@ -48,25 +49,7 @@ export interface TcpListener {
   close(): void;
 }
 
-export interface TcpStream {
-  localHost(): string;
-  /** Available while the connection is open. */
-  localPort?(): number;
-  /** Bytes written but not yet accepted by the kernel. */
-  queuedBytes(): number;
-  write(bytes: Uint8Array): void;
-  destroy(): void;
-}
-
-/** Callbacks are never invoked synchronously from a method call. */
-export interface TcpStreamReader {
-  /** Outgoing connections only. */
-  onOpen(): void;
-  /** `bytes` is valid only during the callback. */
-  onBytes(bytes: Uint8Array): void;
-  /** `code` is the system error code, or null if the peer closed the connection. */
-  onEnd(code: string | null): void;
-}
+export type TcpStream = Pick<ByteStream, 'local' | 'bufferedBytes' | 'write' | 'destroy'>;
 
 export interface H323StackInit {
   readonly trace?: Trace | undefined;
@@ -80,8 +63,6 @@ export interface H323StackInit {
   readonly tcp?: Tcp;
   /** IP literal to bind to. It may be a wildcard if the terminals do not register. */
   readonly host: string;
-  /** Address advertised to peers instead of `host`, behind a NAT. */
-  readonly advertisedHost?: string;
   readonly product: string;
   readonly timers?: Partial<H323Timers>;
   readonly limits?: Partial<H323Limits>;
@@ -89,15 +70,6 @@ export interface H323StackInit {
   readonly admit?: (host: string, port: number) => void;
   /** Counts malformed, unmatched, forged and retransmitted ('retransmission-sent') messages. `kind` comes from a small fixed set. */
   readonly onCount: (kind: string, count: number) => void;
-}
-
-/** Created by `createH323Stack` in stack.ts. */
-export interface H323Stack {
-  /** Rejects with a socket error. */
-  createTerminal(init: H323TerminalInit): Promise<H323Terminal>;
-  gauges(): { readonly terminals: number; readonly calls: number; readonly connections: number };
-  /** Stops all further messages and events. */
-  close(): Promise<void>;
 }
 
 /** The procedures to offer or accept. The stack falls back if a peer declines them. */
@@ -119,18 +91,6 @@ export interface H323TerminalInit {
   readonly listenPort?: number;
   /** If absent, calls are rejected. */
   readonly onCall?: (call: H323IncomingCall) => void;
-}
-
-export interface H323Terminal {
-  /** Null if the terminal does not listen. */
-  readonly address: H323Address | null;
-  /** Registers with a gatekeeper. Later calls request admission. */
-  register(init: H323RegisterInit): H323Registration;
-  call(init: H323CallInit): H323Call;
-  /** Simulates a brief network outage: calls end without notifying the peer, and the terminal registers again. */
-  cut(): void;
-  /** Drops all calls and the registration without notifying any peer. */
-  close(): void;
 }
 
 export interface H323Failure {
@@ -178,6 +138,16 @@ export interface H323Registration {
   state(): 'registering' | 'registered' | 'failed' | 'unregistering' | 'unregistered';
   refresh(): void;
   unregister(): void;
+}
+
+export interface CallIdentity {
+  readonly direction: 'out' | 'in';
+  /** Without the Q.931 call reference flag. */
+  readonly callReference: number;
+  /** Regenerated when the call is forwarded. */
+  callId: Uint8Array;
+  /** An MC may assign a different one. */
+  conferenceId: Uint8Array;
 }
 
 export interface H323CallInit {

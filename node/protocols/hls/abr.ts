@@ -31,21 +31,16 @@ const FULL_FRACTION = 0.9;
 
 export function chooseQuality(rule: AbrRule, input: AbrInput): number {
   const { rates } = input;
-  const lowest = Math.max(
-    0,
-    rates.findIndex((rate) => rate !== null),
-  );
+  const firstUsable = rates.findIndex((rate) => rate !== null);
+  const lowest = Math.max(0, firstUsable);
   if (rule === 'lowest') return lowest;
   if (rule === 'highest') return highestWhere(rates, () => true) ?? lowest;
   return (rule === 'buffer' ? chooseByBuffer(input) : chooseByBandwidth(input)) ?? lowest;
 }
 
 function highestWhere(rates: AbrInput['rates'], fits: (bps: number, index: number) => boolean): number | null {
-  for (let index = rates.length - 1; index >= 0; index--) {
-    const bps = rates[index] ?? null;
-    if (bps !== null && fits(bps, index)) return index;
-  }
-  return null;
+  const highest = rates.findLastIndex((bps, index) => bps !== null && fits(bps, index));
+  return highest < 0 ? null : highest;
 }
 
 function chooseByBandwidth(input: AbrInput): number | null {

@@ -1,8 +1,8 @@
 // Metrics of HLS viewers: quality of experience, and the requests of their players. The series are resolved once per group.
 
-import { createDelaySeries, type DelaySeries } from '../../stats/metrics/generator-delay.ts';
+import { createDelaySeries } from '../../stats/metrics/generator-delay.ts';
+import { byTag } from '../../stats/metrics/tagged-series.ts';
 import type { MetricDeclaration, Recorder } from '../../stats/stats-types.ts';
-import type { SocketMetrics } from '../http/transport/sockets.ts';
 import type { HttpResponse } from '../http/types.ts';
 
 export const hlsMetrics = [
@@ -103,32 +103,15 @@ export const hlsMetrics = [
   { name: 'data_received', kind: 'counter', unit: 'bytes', help: 'application bytes received' },
 ] as const satisfies readonly MetricDeclaration[];
 
-type Trend = ReturnType<Recorder['trend']>;
-type Counter = ReturnType<Recorder['counter']>;
-type Rate = ReturnType<Recorder['rate']>;
+export type HlsSeries = ReturnType<typeof createHlsSeries>;
 
-export interface HlsSeries {
-  readonly firstFrame: Trend;
-  readonly firstFrameDelays: DelaySeries;
-  readonly stalled: Rate;
-  readonly stallDuration: Trend;
-  readonly latency: Trend;
-  readonly dateLatency: Trend;
-  readonly bitrate: Trend;
-  readonly switchedUp: Counter;
-  readonly switchedDown: Counter;
-  readonly loadTimeRatio: Trend;
-  readonly stale: Counter;
-  readonly fellBehindWindow: Counter;
-  readonly restarts: Counter;
-  readonly sockets: SocketMetrics;
-  readonly request: (name: string, response: HttpResponse, isOk: boolean) => void;
-  readonly error: (cause: string) => void;
-}
-
-export function createHlsSeries(recorder: Recorder): HlsSeries {
-  const requests = new Map<string, { readonly duration: Trend; readonly failed: Rate; readonly delays: DelaySeries }>();
-  const errors = new Map<string, Counter>();
+export function createHlsSeries(recorder: Recorder) {
+  const requests = byTag((name) => ({
+    duration: recorder.trend('hls_req_duration', { name }),
+    failed: recorder.rate('hls_req_failed', { name }),
+    delays: createDelaySeries(recorder, 'hls_req_duration', name),
+  }));
+  const errors = byTag((cause) => recorder.counter('hls_errors', { cause }));
   const cacheHits = recorder.rate('hls_cache_hits');
   return {
     firstFrame: recorder.trend('hls_first_frame'),
@@ -150,16 +133,8 @@ export function createHlsSeries(recorder: Recorder): HlsSeries {
       connecting: recorder.trend('hls_connecting'),
       resent: recorder.counter('hls_reqs_resent'),
     },
-    request(name, response, isOk) {
-      let series = requests.get(name);
-      if (series === undefined) {
-        series = {
-          duration: recorder.trend('hls_req_duration', { name }),
-          failed: recorder.rate('hls_req_failed', { name }),
-          delays: createDelaySeries(recorder, 'hls_req_duration', name),
-        };
-        requests.set(name, series);
-      }
+    request(name: string, response: HttpResponse, isOk: boolean): void {
+      const series = requests(name);
       const { ended, sentMs, dueMs, endMs, hopDelayMs, generatorDelayMs, lookupMs, uncertaintyMs, latencyMs } = response;
       // A refused connection fails fast and would distort the latency. A connection that breaks after sending did cost
       // waiting time.
@@ -172,14 +147,7 @@ export function createHlsSeries(recorder: Recorder): HlsSeries {
       const isHit = isOk ? isCacheHit(response) : null;
       if (isHit !== null) cacheHits.add(isHit);
     },
-    error(cause) {
-      let counter = errors.get(cause);
-      if (counter === undefined) {
-        counter = recorder.counter('hls_errors', { cause });
-        errors.set(cause, counter);
-      }
-      counter.add(1);
-    },
+    error: (cause: string) => errors(cause).add(1),
   };
 }
 

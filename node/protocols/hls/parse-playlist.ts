@@ -94,7 +94,6 @@ function variantOf(variant: types.Variant, isOnOtherPathway: boolean, seen: Set<
     isOnOtherPathway,
     bps: Number(bandwidth) || 0,
     averageBps: Number(averageBandwidth) || Number(bandwidth) || 0,
-    name: resolution === undefined ? `${Math.round(bandwidth / 1000)} kbit/s` : `${resolution.width}x${resolution.height}`,
     audio: audio.map(alternateOf),
     subtitles: subtitles.map(alternateOf),
   };

@@ -2,16 +2,14 @@
 // page. It seeks if the scenario specifies it, and accounts for the time played. The viewers of a group share the HTTP
 // transport, the metrics and the playlist cache.
 
-import type { EndpointContext } from '../../api/endpoint.ts';
+import type { EndpointContext, GroupContext } from '../../api/endpoint.ts';
 import { exponentialBackoffMs } from '../../base/backoff.ts';
-import type { Clock } from '../../base/clock.ts';
 import type { ErrorFields } from '../../base/error-fields.ts';
 import type { Trace } from '../../base/trace/trace.ts';
-import { drawThinkMs } from '../../plan/option-schemas.ts';
+import { drawThinkMs, type ThinkTime } from '../../plan/option-schemas.ts';
 import { compileTemplate, type Template } from '../../plan/template.ts';
 import type { Expectation } from '../../stats/delivery-account.ts';
 import { UNANSWERED } from '../../stats/metrics/builtin-metrics.ts';
-import type { Recorder } from '../../stats/stats-types.ts';
 import { CriticalPath, type PathPoint } from '../clients/critical-path.ts';
 import type { PlayerStats } from '../clients/types.ts';
 import { type CookieJar, createCookieJar } from '../http/cookies.ts';
@@ -49,13 +47,8 @@ export const expectPlayback = (context: Pick<EndpointContext, 'expect'>): Expect
 
 export const NOTHING_PLAYED: PlayerStats = { playedMs: 0, stalls: 0, stalledMs: 0, bitrateBps: null };
 
-export interface HlsViewerGroupInit {
-  readonly options: HlsStreamOptions;
+interface HlsViewerGroupInit extends Pick<GroupContext<HlsStreamOptions>, 'options' | 'recorder' | 'clock' | 'wallNowMs' | 'admitTarget'> {
   readonly series: HlsSeries;
-  readonly recorder: Recorder;
-  readonly clock: Clock;
-  readonly wallNowMs: () => number;
-  readonly admitTarget: (url: string) => void;
   readonly link: ConnectionSettings;
   readonly trace?: Trace | undefined;
 }
@@ -236,7 +229,7 @@ export class PlaybackSession {
   /** Records the time spent playing and stalled since the last call. */
   recordTimes(nowMs: number): void {
     const { stalled } = this.#group.init.series;
-    let { playedMs = 0, stalledMs = 0 } = this.#player?.takeTimes(nowMs) ?? {};
+    let { playedMs = 0, stalledMs = 0 } = this.#player?.playback.takeTimes(nowMs) ?? {};
     if (this.#outage !== null) {
       stalledMs += nowMs - this.#outage.countedMs;
       this.#outage.countedMs = nowMs;
@@ -257,7 +250,7 @@ export class PlaybackSession {
     if (!this.#group.sessions.has(this)) return { ...this.#totals };
     const nowMs = this.#group.init.clock.nowMs();
     this.recordTimes(nowMs);
-    const isStalled = this.#outage !== null || (this.#player?.stalledSinceMs(nowMs) ?? nowMs) < nowMs;
+    const isStalled = this.#outage !== null || (this.#player?.playback.stalledSinceMs(nowMs) ?? nowMs) < nowMs;
     return { ...this.#totals, stalls: this.#totals.stalls + Number(isStalled) };
   }
 
@@ -363,13 +356,12 @@ export class PlaybackSession {
     };
     const player = new HlsPlayer(config, streamUrl, this.#createSink(onFirstFrame));
     this.#player = player;
-    const seeking = options.seek === undefined ? null : this.#startSeeking(player);
+    if (options.seek !== undefined) void this.#keepSeeking(player, options.seek);
     const end = await player.run(dueMs);
-    if (seeking !== null) seeking.isOver = true;
     const endMs = clock.nowMs();
     this.recordTimes(endMs);
     if (end === 'failed' && this.#hasStarted && this.#outage === null) {
-      this.#outage = { sinceMs: player.stalledSinceMs(endMs), countedMs: endMs };
+      this.#outage = { sinceMs: player.playback.stalledSinceMs(endMs), countedMs: endMs };
       this.#frozenFrame = this.#liveFrame(endMs);
     }
     for (const loader of this.#loaders.splice(0)) loader.release();
@@ -416,19 +408,14 @@ export class PlaybackSession {
     if (!this.#hasFailed) this.#reportError(UNANSWERED, `playback had not started after ${Math.round(waitedMs)} ms, when the viewer left`);
   }
 
-  #startSeeking(player: HlsPlayer): { isOver: boolean } {
-    const { options, clock } = this.#group.init;
+  async #keepSeeking(player: HlsPlayer, interval: ThinkTime): Promise<void> {
+    const { clock } = this.#group.init;
     const { rng, signal } = this.#init.context;
-    const state = { isOver: false };
-    const loop = async (): Promise<void> => {
-      while (options.seek !== undefined) {
-        const outcome = await clock.until(clock.nowMs() + Math.max(100, drawThinkMs(options.seek, rng.float)), signal, 'load');
-        if (outcome === 'aborted' || state.isOver) return;
-        player.seek(rng.float());
-      }
-    };
-    void loop();
-    return state;
+    for (;;) {
+      const outcome = await clock.until(clock.nowMs() + Math.max(100, drawThinkMs(interval, rng.float)), signal, 'load');
+      if (outcome === 'aborted' || player.hasEnded) return;
+      player.seek(rng.float());
+    }
   }
 }
 

@@ -60,7 +60,7 @@ interface BufferState {
 export class HlsPlayer {
   readonly #config: PlayerConfig;
   readonly #sink: PlayerSink;
-  readonly #playback: Playback;
+  readonly playback: Playback;
   readonly #mediaLoader: HlsLoader;
   readonly #retryTimer: InterruptibleSleep;
   readonly #mainTrack: HlsTrack;
@@ -88,7 +88,7 @@ export class HlsPlayer {
     this.#config = config;
     this.#base = playlistBaseOf(playlistUrl, [], null);
     this.#sink = sink;
-    this.#playback = new Playback(sink);
+    this.playback = new Playback(sink);
     this.#mediaLoader = config.openChannel();
     this.#retryTimer = new InterruptibleSleep(config.clock);
     this.#mainTrack = new HlsTrack(config, this.#videoCallbacks(), config.openChannel(), this.#mediaLoader);
@@ -97,15 +97,18 @@ export class HlsPlayer {
 
   async run(dueMs: number): Promise<PlayerEnd> {
     const isLoaded = await this.#loadFirstPlaylist(dueMs);
-    if (!isLoaded) return this.#end ?? 'failed';
+    if (!isLoaded) {
+      this.#end ??= 'failed';
+      return this.#end;
+    }
     const playlistLoaded = new Promise<void>((resolve) => {
       this.#onPlaylistLoaded = resolve;
     });
     const main = this.#mainTrack.run();
     if (this.#mainTrack.timeline === null) await playlistLoaded;
     await Promise.all([main, ...this.#alternates.map((track) => track.run())]);
-    // After a failure the stall continues: see stalledSinceMs().
-    if (this.#end !== 'failed') this.#playback.end(this.#config.clock.nowMs());
+    // After a failure the stall continues: see Playback.stalledSinceMs().
+    if (this.#end !== 'failed') this.playback.end(this.#config.clock.nowMs());
     return this.#end ?? 'left';
   }
 
@@ -116,7 +119,7 @@ export class HlsPlayer {
   /** Seeks to a position in the playable range, from 0 to 1. */
   seek(fraction: number): void {
     const { timeline } = this.#mainTrack;
-    if (timeline === null || !this.#playback.hasBegun) return;
+    if (timeline === null || !this.playback.hasBegun) return;
     const nowMs = this.#config.clock.nowMs();
     const endS = timeline.isOver ? timeline.edgeS : timeline.syncS(nowMs, this.#config.isLowLatency);
     this.#seekTo(timeline.beginS + fraction * Math.max(0, endS - timeline.beginS), nowMs);
@@ -125,26 +128,22 @@ export class HlsPlayer {
   /** Returns the distance of the frame on the screen from the live edge, or null if the stream is not live or playback has not started. */
   latencyMs(nowMs: number): number | null {
     const { timeline } = this.#mainTrack;
-    if (timeline === null || timeline.isOver || !this.#playback.hasBegun) return null;
-    return Math.max(0, 1000 * (this.#liveEdge.positionS(nowMs) - this.#playback.shownS(nowMs)));
+    if (timeline === null || timeline.isOver || !this.playback.hasBegun) return null;
+    return Math.max(0, 1000 * (this.#liveEdge.positionS(nowMs) - this.playback.shownS(nowMs)));
   }
 
   /** Returns the program date-time of the frame on the screen. It is meaningful only if latencyMs() is not null. */
   shownDateMs(nowMs: number): number | null {
-    return this.#mainTrack.timeline?.dateMs(this.#playback.shownS(nowMs)) ?? null;
+    return this.#mainTrack.timeline?.dateMs(this.playback.shownS(nowMs)) ?? null;
   }
 
-  stalledSinceMs(nowMs: number): number {
-    return this.#playback.stalledSinceMs(nowMs);
+  get hasEnded(): boolean {
+    return this.#end !== null;
   }
 
   /** True if the stream was live when its playlist was first loaded. */
   get wasLive(): boolean {
     return this.#mainTrack.timeline?.isVod === false;
-  }
-
-  takeTimes(nowMs: number): ReturnType<Playback['takeTimes']> {
-    return this.#playback.takeTimes(nowMs);
   }
 
   #stop(end: PlayerEnd): void {
@@ -183,7 +182,7 @@ export class HlsPlayer {
 
   #playMediaPlaylist(playlist: MediaPlaylist, loaded: LoadResult): void {
     const { origin, path } = loaded.url;
-    const variant = { uri: origin + path, isRedundant: false, isOnOtherPathway: false, bps: 0, averageBps: 0, name: '' };
+    const variant = { uri: origin + path, isRedundant: false, isOnOtherPathway: false, bps: 0, averageBps: 0 };
     this.#setUpTracks([{ ...variant, audio: [], subtitles: [] }], 0);
     if (!isEmptyPlaylist(playlist)) this.#mainTrack.begin(0, { playlist, loaded });
   }
@@ -216,10 +215,8 @@ export class HlsPlayer {
     const isRequired = requestName !== 'subtitles';
     const owner = this.#alternateCallbacks((variant) => uriFor(variant) ?? uri, requestName, isRequired);
     const track = new HlsTrack(this.#config, owner, openChannel(), openChannel());
-    track.begin(
-      this.#renditions.variants.findIndex((variant) => (uriFor(variant) ?? uri) === uri),
-      null,
-    );
+    const index = this.#renditions.variants.findIndex((variant) => (uriFor(variant) ?? uri) === uri);
+    track.begin(index, null);
     this.#alternates.push(track);
     if (isRequired) this.#bufferStates.set(track, null);
   }
@@ -229,7 +226,7 @@ export class HlsPlayer {
     return {
       requestName,
       bufferS: (index) => this.#bufferS(requestName === 'segment' ? index : (this.#lastIndex ?? 0)),
-      aheadS: (untilS) => untilS - this.#playback.positionS(this.#config.clock.nowMs()),
+      aheadS: (untilS) => untilS - this.playback.positionS(this.#config.clock.nowMs()),
       onError: this.#sink.onError,
       base: () => this.#base,
     };
@@ -241,7 +238,7 @@ export class HlsPlayer {
       uriOf: (index) => this.#renditions.variants[index]?.uri ?? '',
       referenceTimeline: () => null,
       beginS: (track, hasFallenBehind) => this.#beginS(track, hasFallenBehind),
-      choose: (_, fragmentS) => (this.#hasChoice ? chooseQuality(this.#config.quality, this.#abrInput(fragmentS)) : 0),
+      choose: (fragmentS) => (this.#hasChoice ? chooseQuality(this.#config.quality, this.#abrInput(fragmentS)) : 0),
       ready: (track, untilS, isAll) => this.#onBuffered(track, { untilS, isAll }),
       skipped: (fragment, url) => this.#onGap(fragment, url),
       updated: (track, update, loaded) => {
@@ -273,15 +270,11 @@ export class HlsPlayer {
       ...this.#commonCallbacks(requestName),
       uriOf: (index) => uris[index] ?? '',
       referenceTimeline: () => this.#mainTrack.timeline,
-      beginS: () => this.#playback.positionS(this.#config.clock.nowMs()),
-      choose: (_, fragmentS) => uris.indexOf(uris[playingIndex(fragmentS)] ?? ''),
+      beginS: () => this.playback.positionS(this.#config.clock.nowMs()),
+      choose: (fragmentS) => uris.indexOf(uris[playingIndex(fragmentS)] ?? ''),
       ready: (track, untilS, isAll) => (isRequired ? this.#onBuffered(track, { untilS, isAll }) : undefined),
       skipped: (fragment, url) => (isRequired ? this.#onGap(fragment, url) : undefined),
       updated: (track, update, loaded) => (isRequired ? this.#checkPlaylist(track, update, loaded) : undefined),
-      initSegmentLoaded: () => {},
-      loaded: () => {},
-      canSwitchDown: () => false,
-      isTooSlow: () => false,
       discard: (index) => isRequired && this.#renditions.maybeDiscard((variant) => uriFor(variant) === uris[index]),
       onFatalError: (track) => (isRequired ? this.#stop('failed') : track.stop()),
     };
@@ -298,7 +291,7 @@ export class HlsPlayer {
   }
 
   #seekTo(positionS: number, nowMs: number): void {
-    this.#playback.seek(positionS, nowMs);
+    this.playback.seek(positionS, nowMs);
     for (const track of this.#bufferStates.keys()) this.#bufferStates.set(track, null);
     for (const track of [this.#mainTrack, ...this.#alternates]) if (track.timeline !== null) track.seek(positionS);
   }
@@ -314,21 +307,21 @@ export class HlsPlayer {
     }
     const { clock } = this.#config;
     const nowMs = clock.nowMs();
-    this.#playback.bufferUntil(untilS, isAll, nowMs);
-    if (isAll) clock.at(nowMs + 1000 * this.#playback.bufferedAheadS(nowMs) + 1, () => this.#endIfPlayedOut());
+    this.playback.bufferUntil(untilS, isAll, nowMs);
+    if (isAll) clock.at(nowMs + 1000 * this.playback.bufferedAheadS(nowMs) + 1, () => this.#endIfPlayedOut());
   }
 
   #endIfPlayedOut(): void {
-    if (this.#playback.isAtEnd(this.#config.clock.nowMs())) this.#stop('over');
-    if (this.#playback.hasBegun || this.#end !== null) return;
+    if (this.playback.isAtEnd(this.#config.clock.nowMs())) this.#stop('over');
+    if (this.playback.hasBegun || this.#end !== null) return;
     this.#sink.onError('playlist-malformed', `${redactedUrl(this.#base.url)}: the stream ends before playback can start`);
     this.#stop('failed');
   }
 
   #onGap({ startS, durationS, isGap }: HlsFragment, url: SplitUrl): void {
-    this.#playback.addGap(startS, startS + durationS, this.#config.clock.nowMs());
+    this.playback.addGap(startS, startS + durationS, this.#config.clock.nowMs());
     // A failed request has been reported already, and some packagers pad the start of a stream with gaps.
-    if (!isGap || !this.#playback.hasBegun) return;
+    if (!isGap || !this.playback.hasBegun) return;
     if (!(Math.abs(startS - this.#gapEndS) < durationS)) {
       this.#sink.onError('segment-gap', `${redactedUrl(url)}: the playlist marks media as missing (EXT-X-GAP)`);
     }
@@ -363,7 +356,7 @@ export class HlsPlayer {
     const { clock, isLowLatency } = this.#config;
     const isLive = timeline?.isOver === false;
     const last = this.#lastIndex;
-    const aheadS = this.#playback.hasBegun ? this.#playback.bufferedAheadS(clock.nowMs()) : 0;
+    const aheadS = this.playback.hasBegun ? this.playback.bufferedAheadS(clock.nowMs()) : 0;
     return {
       // With two fragments buffered, a bit rate peak cannot cause a stall, so the average rates apply.
       rates: aheadS >= 2 * fragmentS ? this.#renditions.averageRates : this.#renditions.rates,
@@ -396,7 +389,7 @@ export class HlsPlayer {
 
   #isTooSlow({ durationS }: HlsFragment, index: number, forMs: number): boolean {
     const lowerBps = this.#lowerBitrate(index);
-    if (lowerBps === undefined || !this.#playback.hasBegun) return false;
+    if (lowerBps === undefined || !this.playback.hasBegun) return false;
     const { bytes, firstByteMs } = this.#mediaLoader.progress();
     const load = { bytes, firstByteMs, forMs, bps: this.#renditions.variants[index]?.bps ?? 0, lowerBps };
     if (!isTooSlow(load, this.#abrInput(durationS))) return false;

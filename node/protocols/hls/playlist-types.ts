@@ -89,8 +89,6 @@ export interface VariantStream {
   readonly isOnOtherPathway: boolean;
   readonly bps: number;
   readonly averageBps: number;
-  /** Display name: the resolution, such as 1280x720, or the bit rate. */
-  readonly name: string;
   readonly audio: readonly AlternateRendition[];
   readonly subtitles: readonly AlternateRendition[];
 }

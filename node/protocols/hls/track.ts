@@ -23,7 +23,7 @@ export interface TrackConfig {
   readonly query: string;
 }
 
-/** The callbacks through which a track queries and notifies its player. */
+/** The callbacks through which a track queries and notifies its player. Only the video track has the optional ones. */
 export interface TrackOwner {
   /** The base of the multivariant playlist, and the URI that it lists for a rendition. */
   readonly base: () => PlaylistBase;
@@ -33,7 +33,7 @@ export interface TrackOwner {
   readonly referenceTimeline: () => RenditionTimeline | null;
   /** Returns the start position, or the position at which to resume after falling behind the live window. */
   readonly beginS: (track: HlsTrack, hasFallenBehind: boolean) => number;
-  readonly choose: (track: HlsTrack, fragmentS: number) => number;
+  readonly choose: (fragmentS: number) => number;
   /** Returns the target forward buffer. */
   readonly bufferS: (index: number) => number;
   readonly aheadS: (untilS: number) => number;
@@ -42,12 +42,12 @@ export interface TrackOwner {
   readonly skipped: (fragment: HlsFragment, url: SplitUrl) => void;
   readonly updated: (track: HlsTrack, update: PlaylistUpdate, loaded: LoadResult) => void;
   /** An initialization section was loaded. */
-  readonly initSegmentLoaded: (loaded: LoadResult) => void;
-  readonly loaded: (fragment: HlsFragment, index: number, loaded: LoadResult) => void;
+  readonly initSegmentLoaded?: (loaded: LoadResult) => void;
+  readonly loaded?: (fragment: HlsFragment, index: number, loaded: LoadResult) => void;
   /** Polled during a download. Returns true if it should be abandoned. */
-  readonly isTooSlow: (fragment: HlsFragment, index: number, forMs: number) => boolean;
+  readonly isTooSlow?: (fragment: HlsFragment, index: number, forMs: number) => boolean;
   /** Returns true if a lower rendition is available to switch to. */
-  readonly canSwitchDown: (index: number) => boolean;
+  readonly canSwitchDown?: (index: number) => boolean;
   readonly onError: (cause: string, example: string) => void;
   /** Marks a rendition as failed. Returns whether another one is available. */
   readonly discard: (index: number) => boolean;
@@ -222,7 +222,7 @@ export class HlsTrack {
   /** Fails over to another rendition, if there is one. */
   #tryFailover(index: number): boolean {
     if (!this.#owner.discard(index)) return false;
-    this.#selectedIndex = this.#owner.choose(this, this.timeline?.playlist.targetS ?? 0);
+    this.#selectedIndex = this.#owner.choose(this.timeline?.playlist.targetS ?? 0);
     this.#failedAttempts = 0;
     this.#loadSleep.wake();
     return true;
@@ -293,7 +293,7 @@ export class HlsTrack {
       }
       if (this.#chosenS !== this.#nextS) {
         this.#chosenS = this.#nextS;
-        this.#selectedIndex = owner.choose(this, fragment.durationS);
+        this.#selectedIndex = owner.choose(fragment.durationS);
       }
       if (this.#selectedIndex !== this.index) {
         this.#requestSelectedPlaylist();
@@ -345,7 +345,7 @@ export class HlsTrack {
       fragment,
     );
     if (loaded === null) return false;
-    this.#owner.loaded(fragment, index, loaded);
+    this.#owner.loaded?.(fragment, index, loaded);
     return true;
   }
 
@@ -362,7 +362,7 @@ export class HlsTrack {
     if (located !== this.#loadedResources[name].located) {
       const loaded = await this.#get(name, resource, encryption, null);
       if (loaded === null) return false;
-      if (name === 'init') this.#owner.initSegmentLoaded(loaded);
+      if (name === 'init') this.#owner.initSegmentLoaded?.(loaded);
     }
     this.#loadedResources[name] = { written, located };
     return true;
@@ -393,7 +393,7 @@ export class HlsTrack {
       timeoutMs: name === 'key' ? timeoutMs : timeoutMs * SEGMENT_TIMEOUT_FACTOR,
       firstByteMsMax: timeoutMs * FIRST_BYTE_TIMEOUT_FACTOR,
     });
-    const watch = fragment === null || !this.#owner.canSwitchDown(index) ? null : this.#watchProgress(fragment, index);
+    const watch = fragment === null || !this.#owner.canSwitchDown?.(index) ? null : this.#watchProgress(fragment, index);
     const loaded = await pending;
     watch?.stop();
     if (this.#isStopped || loaded.ended === 'cut') {
@@ -429,7 +429,7 @@ export class HlsTrack {
     const checkProgress = (): void => {
       // A download makes no progress while the worker is stalled.
       const unstalledMs = clock.nowMs() - (stalledMs(clock) - stalledBeforeMs);
-      if (unstalledMs >= firstCheckMs && this.#owner.isTooSlow(fragment, index, unstalledMs - fromMs)) this.#mediaLoader.abort();
+      if (unstalledMs >= firstCheckMs && this.#owner.isTooSlow?.(fragment, index, unstalledMs - fromMs)) this.#mediaLoader.abort();
       else entry = clock.at(clock.nowMs() + PROGRESS_CHECK_MS, checkProgress);
     };
     let entry = clock.at(firstCheckMs, checkProgress);

@@ -1,6 +1,7 @@
 // Encodes a request body in the charset that its Content-Type declares. Node has only decoders for the legacy charsets of
 // the WHATWG Encoding standard, so each encoder is the inverted table of a decoder.
 
+import { tryOr } from '../../base/errors.ts';
 import { percentDecode } from '../../base/percent-decode.ts';
 
 /** Returns the bytes to send, or undefined if the charset cannot express the body, which is then sent as UTF-8. */
@@ -34,14 +35,6 @@ function tableOf(encoding: string): ByteTable {
   return table;
 }
 
-function encodingOf(label: string): string {
-  try {
-    return new TextDecoder(label).encoding;
-  } catch {
-    return 'utf-8';
-  }
-}
-
 const hexOf = (character: string, digits: number): string =>
   (character.codePointAt(0) as number).toString(16).toUpperCase().padStart(digits, '0');
 
@@ -65,7 +58,7 @@ function encodeText(body: string, table: ByteTable): Buffer | undefined {
 export function bodyEncoderOf(contentType: string, kind: 'json' | 'form' | 'text'): BodyEncoder | undefined {
   const label = /;\s*charset="?([\w.:-]+)/i.exec(contentType)?.[1];
   if (label === undefined) return undefined;
-  const encoding = encodingOf(label);
+  const encoding = tryOr('utf-8', () => new TextDecoder(label).encoding);
   if (encoding === 'utf-8') return undefined;
   if (encoding.startsWith('utf-16')) {
     if (kind === 'form') return undefined;

@@ -76,6 +76,8 @@ function isTyped(operand: unknown): boolean {
 
 export const URL_SOURCE = 'URL';
 const urlText = ({ url }: CheckedResponse): string | undefined => url && url.origin + url.path;
+const statusText = ({ status }: CheckedResponse): string => String(status);
+const bodyText = ({ text }: CheckedResponse): string => text;
 
 const CHECK_RULES: ComparisonRules<CheckedResponse> = { isTyped, render: (template, response) => response.render(template) };
 
@@ -98,80 +100,69 @@ export function mayLackJson({ status, request }: HttpResponse, text: string, isE
   return request.method === 'HEAD' || isExpectedRedirectOrError || isEmptySuccess;
 }
 
-type Predicate = Pick<ResponseCheck, 'passes' | 'needsBody'> & { readonly description: string };
+type Predicate = Pick<ResponseCheck, 'passes' | 'source' | 'find' | 'needsBody'> & { readonly description: string };
+
+/** A text of the response that a check can examine. */
+type CheckedText = Pick<ResponseCheck, 'source' | 'find' | 'needsBody'>;
+
+const CHECKED_STATUS: CheckedText = { source: 'status', find: statusText, needsBody: false };
+const CHECKED_URL: CheckedText = { source: URL_SOURCE, find: urlText, needsBody: false };
+const CHECKED_BODY: CheckedText = { source: 'body', find: bodyText, needsBody: true };
 
 export function compileCheck(options: CheckOptions, recorder: Recorder | undefined): ResponseCheck {
-  const { description, passes, needsBody } = predicateOf(options);
+  const { description, passes, source, find, needsBody } = predicateOf(options);
   const name = options.name ?? description;
   const isTiming = options.durationBelow !== undefined;
   const isInformational = options.informational ?? (isTiming || options.header !== undefined);
   const series = recorder?.rate('checks', { check: name });
   const lacksNeededJson = options.json === undefined ? () => false : lacksJson;
   const needsWholeBody = options.bodyNotContains !== undefined;
-  return { name, passes, lacksJson: lacksNeededJson, needsBody, needsWholeBody, isTiming, isInformational, ...sourceOf(options), series };
+  return { name, passes, lacksJson: lacksNeededJson, needsBody, needsWholeBody, isTiming, isInformational, source, find, series };
 }
 
-function sourceOf({ status, header, json, durationBelow, urlContains, urlMatches }: CheckOptions): Pick<ResponseCheck, 'source' | 'find'> {
-  if (status !== undefined) return { source: 'status', find: (response) => String(response.status) };
-  if (header !== undefined) return { source: `header ${header}`, find: (response) => headerText(response, header.toLowerCase()) };
-  if (json !== undefined) {
-    const path = parseJsonPath(json) as JsonPath;
-    return { source: json, find: (response) => (lacksJson(response) ? 'text that is not JSON' : JSON.stringify(valueAt(response, path))) };
-  }
-  if (durationBelow !== undefined) return { source: 'duration', find: (response) => `${response.durationMs.toFixed(1)} ms` };
-  if ((urlContains ?? urlMatches) !== undefined) return { source: URL_SOURCE, find: urlText };
-  return { source: 'body', find: (response) => response.text };
+/** Returns a predicate that compares one text of the response. */
+function textPredicate({ source, find, needsBody }: CheckedText, operands: Parameters<typeof compileComparison>[0]): Predicate {
+  const { description, holds } = compileComparison(operands, CHECK_RULES);
+  return { description: `${source} ${description}`, source, find, needsBody, passes: (response) => holds(find(response), response) };
 }
 
 function predicateOf(options: CheckOptions): Predicate {
-  const { status, header, json, bodyContains, bodyNotContains, bodyMatches, urlContains, urlMatches, durationBelow } = options;
+  const { status, header, json, bodyContains, bodyNotContains, bodyMatches, urlContains, urlMatches, durationBelow = 0 } = options;
   if (status !== undefined) {
     const description = `status is ${status.map(([from, to]) => (from === to ? from : `${from}-${to}`)).join(' or ')}`;
-    return { description, needsBody: false, passes: (response) => isStatusIn(response.status, status) };
+    return { ...CHECKED_STATUS, description, passes: (response) => isStatusIn(response.status, status) };
   }
   if (header !== undefined) {
-    const compare = compileComparison(options, CHECK_RULES);
     const name = header.toLowerCase();
-    return {
-      description: `header ${header} ${compare.description}`,
-      needsBody: false,
-      passes: (response) => compare.holds(headerText(response, name), response),
-    };
+    return textPredicate({ source: `header ${header}`, find: (response) => headerText(response, name), needsBody: false }, options);
   }
   if (json !== undefined) {
     const compare = compileComparison(options, CHECK_RULES);
     const path = parseJsonPath(json) as JsonPath;
     return {
       description: `${json} ${compare.description}`,
+      source: json,
       needsBody: true,
+      find: (response) => (lacksJson(response) ? 'text that is not JSON' : JSON.stringify(valueAt(response, path))),
       passes: (response) => compare.holds(valueAt(response, path), response) && !lacksJson(response),
     };
   }
-  if (bodyContains !== undefined || bodyMatches !== undefined) {
-    const compare = compileComparison({ contains: bodyContains, matches: bodyMatches }, CHECK_RULES);
-    return { description: `body ${compare.description}`, needsBody: true, passes: (response) => compare.holds(response.text, response) };
-  }
+  if ((bodyContains ?? bodyMatches) !== undefined) return textPredicate(CHECKED_BODY, { contains: bodyContains, matches: bodyMatches });
+  if ((urlContains ?? urlMatches) !== undefined) return textPredicate(CHECKED_URL, { contains: urlContains, matches: urlMatches });
   if (bodyNotContains !== undefined) {
     const unwanted = compileTemplate(bodyNotContains);
     const passes = ({ text, precedingText = '', render }: CheckedResponse): boolean => {
       const rendered = render(unwanted);
       return rendered !== undefined && !(precedingText + text).includes(rendered);
     };
-    return { description: `body does not contain ${bodyNotContains}`, needsBody: true, passes };
+    return { ...CHECKED_BODY, description: `body does not contain ${bodyNotContains}`, passes };
   }
-  if (urlContains !== undefined || urlMatches !== undefined) {
-    const compare = compileComparison({ contains: urlContains, matches: urlMatches }, CHECK_RULES);
-    return {
-      description: `URL ${compare.description}`,
-      needsBody: false,
-      passes: (response) => compare.holds(urlText(response), response),
-    };
-  }
-  const limitMs = durationBelow ?? 0;
   return {
-    description: `duration below ${formatDuration(limitMs)}`,
+    description: `duration below ${formatDuration(durationBelow)}`,
+    source: 'duration',
     needsBody: false,
-    passes: (response) => response.durationMs < limitMs,
+    find: (response) => `${response.durationMs.toFixed(1)} ms`,
+    passes: (response) => response.durationMs < durationBelow,
   };
 }
 
@@ -189,7 +180,7 @@ type Extractor = Pick<ResponseCapture, 'description' | 'needsBody' | 'extract'>;
 
 const textOrUndefined = (value: unknown): string | undefined => (value === undefined || value === null ? undefined : jsonText(value));
 
-const BODY: Extractor = { description: 'the body', needsBody: true, extract: (response) => response.text };
+const BODY: Extractor = { description: 'the body', needsBody: true, extract: bodyText };
 
 function extractorOf(options: Exclude<CaptureOptions, string>): Extractor {
   const { json, regex, pick = 'first' } = options;
@@ -230,7 +221,7 @@ function compilePattern(regex: string, flags: string): (response: CheckedRespons
 function sourceExtractorOf(options: Exclude<CaptureOptions, string>): Extractor {
   const { json, header, pick, where, value } = options;
   if (options.url) return { description: 'the final URL', needsBody: false, extract: urlText };
-  if (options.status) return { description: 'the status', needsBody: false, extract: (response) => String(response.status) };
+  if (options.status) return { description: 'the status', needsBody: false, extract: statusText };
   if (json !== undefined) {
     if (pick !== undefined || where !== undefined || value !== undefined) return itemExtractorOf(json, options);
     const path = parseJsonPath(json) as JsonPath;
@@ -273,11 +264,11 @@ function pickItem<Item>(
 }
 
 /** Returns a function that parses the body as JSON on first use. */
-export function lazyJson(text: string): () => unknown {
+export function lazyJson(text: string, parse = parseJson): () => unknown {
   let value: unknown;
   let isParsed = false;
   return () => {
-    if (!isParsed) value = parseJson(text);
+    if (!isParsed) value = parse(text);
     isParsed = true;
     return value;
   };

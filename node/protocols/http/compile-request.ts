@@ -9,16 +9,16 @@ import { compileTemplate, isCookieName, joinTemplates, type Template } from '../
 import { urlEscape } from '../../plan/template-filters.ts';
 import type { FailedCheck } from '../../stats/metrics/excused-requests.ts';
 import type { Recorder } from '../../stats/stats-types.ts';
-import { authorizationOf, type DigestLogin, digestLoginOf } from './auth.ts';
+import { authorizationOf, digestLoginOf } from './auth.ts';
 import { type BodyEncoder, bodyEncoderOf, XML_ENCODING } from './body-charset.ts';
-import { compileCapture, compileCheck, type ResponseCapture, type ResponseCheck } from './checks.ts';
-import { compileDestination, type Destination, defaultRedirectsMax } from './destination.ts';
-import { type HeaderSpellings, spellingsOf } from './header-spellings.ts';
+import { compileCapture, compileCheck } from './checks.ts';
+import { compileDestination, defaultRedirectsMax } from './destination.ts';
+import { spellingsOf } from './header-spellings.ts';
 import { RecentMaxLatency } from './recent-max-latency.ts';
 import { compileBody, compileForm } from './request-body.ts';
 import { ResponseDescriptions } from './request-error.ts';
-import { type CompiledStream, compileStream } from './stream/checked-stream.ts';
-import type { HttpRequest, HttpResponse, HttpSendOptions, RequestBody, SplitUrl } from './types.ts';
+import { compileStream } from './stream/checked-stream.ts';
+import type { HttpResponse, HttpSendOptions } from './types.ts';
 import { splitUrl, withUrlCredentials } from './url.ts';
 
 /** Records the metrics of a request. Each endpoint type has its own metric names. `Recorder` describes `ageMs`. */
@@ -66,49 +66,14 @@ export interface RequestDefaults {
   readonly recorder?: Recorder;
 }
 
-export interface CompiledRequest {
-  readonly name: string;
-  readonly method: string;
-  readonly url: Template;
-  /** Base for resolving a captured relative URL. */
-  readonly baseUrl: Template | undefined;
-  readonly headers: readonly (readonly [string, Template])[];
-  readonly body: Template<RequestBody> | undefined;
-  readonly spellings: HeaderSpellings | undefined;
-  readonly encodeBody: BodyEncoder | undefined;
-  /** The parsed URL, if it has no variables. */
-  readonly parsedUrl: SplitUrl | undefined;
-  /** Header names and values, alternating, if they have no variables. */
-  readonly fields: readonly string[] | undefined;
-  /** The complete request, if no part of it has variables. */
-  readonly constant: HttpRequest | undefined;
-  /** Whether it uses entries of the scenario's `values` section. */
-  readonly hasNamedValues: boolean;
-  readonly usesCookies: boolean;
-  readonly destination: Destination | null;
-  readonly sendOptions: HttpSendOptions;
-  readonly expect: readonly StatusRange[];
-  /** Maximum retries after a 429 or 503 response. */
-  readonly retries: number;
-  readonly digest: DigestLogin | null;
-  readonly checks: readonly ResponseCheck[];
-  readonly captures: readonly ResponseCapture[];
-  /** Set if the response is read as a stream of events. */
-  readonly stream: CompiledStream | undefined;
-  readonly metrics: RequestMetrics | undefined;
-  /** The longest response time of this request over all endpoints. */
-  readonly recentMaxLatency: RecentMaxLatency;
-  readonly descriptions: ResponseDescriptions;
-}
+export type CompiledRequest = Readonly<ReturnType<typeof compileRequest>>;
+export type HeaderTemplates = readonly (readonly [string, Template])[];
 
 /** Returns the name of a request in tables and thresholds. */
 export const requestNameOf = ({ name, method, url }: Pick<HttpCallOptions, 'name' | 'method' | 'url'>, defaultMethod = 'GET'): string =>
   name || `${method ?? defaultMethod} ${url}`;
 
-export function compileRequest(
-  source: HttpCallOptions & { readonly stream?: StreamOptions | undefined },
-  defaults: RequestDefaults,
-): CompiledRequest {
+export function compileRequest(source: HttpCallOptions & { readonly stream?: StreamOptions | undefined }, defaults: RequestDefaults) {
   const method = source.method ?? defaults.method;
   const name = requestNameOf(source, method);
   // A check for a status such as 401 declares that status as intended.
@@ -146,15 +111,20 @@ export function compileRequest(
     name,
     method,
     url,
+    /** Base for resolving a captured relative URL. */
     baseUrl: source.url.startsWith('${') && defaults.baseUrl !== undefined ? compileTemplate(defaults.baseUrl) : undefined,
     headers,
     body,
+    /** The parsed URL, if it has no variables. */
     parsedUrl,
+    /** Header names and values, alternating, if they have no variables. */
     fields,
     spellings,
     encodeBody,
+    /** The complete request, if no part of it has variables. */
     constant:
       isConstant && encodeBody === undefined ? { ...parsedUrl, method, headers: fields, spellings, body: body?.constant } : undefined,
+    /** Whether it uses entries of the scenario's `values` section. */
     hasNamedValues: usedNames.some((used) => used.startsWith('values.')),
     usesCookies: usedNames.some(isCookieName),
     destination: compileDestination(source, defaults.redirected),
@@ -164,15 +134,18 @@ export function compileRequest(
       body: needsBody ? 'text' : defaults.keepsBodyStart ? 'beginning' : 'count',
       expect,
       isIndependent: isRead && captures.length === 0 && stream === undefined && digest === null,
-    },
+    } satisfies HttpSendOptions,
     expect,
+    /** Maximum retries after a 429 or 503 response. */
     retries: source.retries ?? defaults.retries ?? 0,
     digest,
     checks,
     captures,
+    /** Set if the response is read as a stream of events. */
     stream: stream && recorder && compileStream(stream, { name, timeoutMs, overdueAfterMs }, recorder),
     metrics: defaults.metricsOf?.(name, redirectsMax > 0),
-    recentMaxLatency: new RecentMaxLatency(defaults.overdueAfterMs),
+    /** The longest response time of this request over all endpoints. */
+    recentMaxLatency: new RecentMaxLatency(overdueAfterMs),
     descriptions: new ResponseDescriptions(),
   };
 }
@@ -198,7 +171,7 @@ function compileHeaders(
   defaults: Readonly<Record<string, string>>,
   auth: AuthOptions | undefined,
   contentType: Template | undefined,
-): CompiledRequest['headers'] {
+): HeaderTemplates {
   const fields = new Map<string, Template>([['user-agent', compileTemplate('quilt-swarm')]]);
   if (contentType !== undefined) fields.set('content-type', contentType);
   const authorization = auth === undefined ? undefined : authorizationOf(auth);
@@ -213,7 +186,7 @@ function compileHeaders(
   return [...fields];
 }
 
-function compileEncoder(source: HttpCallOptions, headers: CompiledRequest['headers']): BodyEncoder | undefined {
+function compileEncoder(source: HttpCallOptions, headers: HeaderTemplates): BodyEncoder | undefined {
   const kind = (['json', 'form', 'text'] as const).find((key) => source[key] !== undefined);
   const contentType = headers.find(([name]) => name === 'content-type')?.[1];
   // An XML template is sent in the encoding that it declares, unless the header names another.
@@ -221,7 +194,7 @@ function compileEncoder(source: HttpCallOptions, headers: CompiledRequest['heade
   return kind && contentType && bodyEncoderOf(declared ? `${contentType.source}; charset=${declared}` : contentType.source, kind);
 }
 
-function constantFields(headers: CompiledRequest['headers']): string[] | undefined {
+function constantFields(headers: HeaderTemplates): string[] | undefined {
   if (headers.some(([, template]) => template.constant === undefined)) return undefined;
   return headers.flatMap(([name, template]) => [name, template.constant as string]);
 }

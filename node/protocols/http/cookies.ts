@@ -11,15 +11,6 @@ export interface CookieFields {
   readonly date?: string | undefined;
 }
 
-export interface CookieJar {
-  readonly store: (from: SplitUrl, fields: CookieFields, nowMs: number) => void;
-  /** Value of the Cookie header, or undefined when there is none to send. */
-  readonly headerFor: (to: SplitUrl, nowMs: number) => string | undefined;
-  /** The value of the first cookie of this name that `to` would receive, or else of the newest one with the shortest path. */
-  readonly get: (name: string, to: SplitUrl | undefined, nowMs: number) => string | undefined;
-  readonly clear: () => void;
-}
-
 interface Cookie {
   readonly name: string;
   readonly value: string;
@@ -36,8 +27,7 @@ const COOKIES_MAX = 180;
 /** If the response has no Date header, an expiry before this date still deletes the cookie. */
 const LONG_PAST_MS = Date.UTC(2000, 0);
 
-/** A class, so that the jars of a large audience share their methods. */
-class EndpointCookieJar implements CookieJar {
+export class CookieJar {
   #cookies: Cookie[] = [];
 
   store(from: SplitUrl, fields: CookieFields, nowMs: number): void {
@@ -60,6 +50,7 @@ class EndpointCookieJar implements CookieJar {
     if (this.#cookies.length < COOKIES_MAX) this.#cookies.push(cookie);
   }
 
+  /** Value of the Cookie header, or undefined when there is none to send. */
   headerFor(to: SplitUrl, nowMs: number): string | undefined {
     if (this.#cookies.length === 0) return undefined;
     const matching = this.#sentTo(to, nowMs);
@@ -67,6 +58,7 @@ class EndpointCookieJar implements CookieJar {
     return matching.map(({ name, value }) => (name === '' ? value : `${name}=${value}`)).join('; ');
   }
 
+  /** The value of the first cookie of this name that `to` would receive, or else of the newest one with the shortest path. */
   get(name: string, to: SplitUrl | undefined, nowMs: number): string | undefined {
     const isWanted = (cookie: Cookie): boolean => cookie.name === name && cookie.expiresMs > nowMs;
     const sent = to && this.#sentTo(to, nowMs).find(isWanted);
@@ -95,7 +87,7 @@ class EndpointCookieJar implements CookieJar {
   }
 }
 
-export const createCookieJar = (): CookieJar => new EndpointCookieJar();
+export const createCookieJar = (): CookieJar => new CookieJar();
 
 const isSameCookie = (one: Cookie, other: Cookie): boolean =>
   one.name === other.name && one.domain === other.domain && one.path === other.path && one.isHostOnly === other.isHostOnly;

@@ -5,7 +5,7 @@
 
 import type { IncomingHttpHeaders } from 'node:http';
 import { type Clock, indirectDelayMs, STALL_EXTENSION_MS_MAX } from '../../base/clock.ts';
-import { CONNECTION_CUT } from '../../base/network-cause.ts';
+import { CONNECTION_CUT, networkError } from '../../base/network-cause.ts';
 import { isStatusIn } from '../../plan/option-schemas.ts';
 import { fieldsOf } from './codec/http1.ts';
 import { EXCERPT_SOURCE_BYTES } from './excerpt.ts';
@@ -144,7 +144,6 @@ export class HttpExchange extends RequestTiming implements HttpResponse {
    */
   start(dispatcher: RequestDispatcher, request: HttpRequest, headers: readonly string[], options: ExchangeOptions): void {
     this.#reset(request, options);
-    this.#isOpen = true;
     this.sentHeaders = headers;
     try {
       const isUnchanged = headers === request.headers && request.encodedBody === undefined;
@@ -158,12 +157,12 @@ export class HttpExchange extends RequestTiming implements HttpResponse {
   /** Ends the exchange without sending, because the target is not allowed. */
   refuse(request: HttpRequest, options: ExchangeOptions): void {
     this.#reset(request, options);
-    this.#isOpen = true;
     this.#end('refused', options.nowMs);
   }
 
   #reset(request: HttpRequest, options: ExchangeOptions): void {
     const { deadlineMs, redirects, body, expect, memory } = options;
+    this.#isOpen = true;
     this.reader = null;
     this.#streamOptions = options.reader ? options : null;
     this.releaseBody();
@@ -391,7 +390,7 @@ export class HttpExchange extends RequestTiming implements HttpResponse {
 
   /** Fails the exchange and aborts the transfer. The error code determines which side is at fault. */
   #abort(code: string, message: string): false {
-    this.finish('failed', Object.assign(new Error(message), { code }));
+    this.finish('failed', networkError(code, message));
     this.releaseBody();
     return false;
   }

@@ -20,7 +20,7 @@ import { type CookieJar, createCookieJar } from './cookies.ts';
 import { departureOf } from './destination.ts';
 import { cookieSecrets, EXCERPT_SOURCE_BYTES, excerpt, secretsSent } from './excerpt.ts';
 import { IN_FLIGHT_MS, OVERDUE_MS_MIN } from './recent-max-latency.ts';
-import { emptyListOf, missingCookieText, missingItemFieldOf, missingNamesOf, renderRequest } from './render.ts';
+import { emptyListOf, isFromCapturedItem, missingCookieText, missingNamesOf, renderRequest } from './render.ts';
 import { describeResponse, requestErrorOf, traceFields } from './request-error.ts';
 import { BODY_TOO_LARGE } from './response-body.ts';
 import { retryAfterMs } from './retry-after.ts';
@@ -276,11 +276,12 @@ export class HttpSession implements RequestObserver, CookieSource {
   }
 
   #reportUnrendered(compiled: CompiledRequest, problem: string): void {
-    const list = emptyListOf(compiled, this.#context.values, this.#captured);
+    const missing = missingNamesOf(compiled, this.#context.values, this.#captured);
+    const list = emptyListOf(missing, this.#captured);
     if (list !== undefined) return this.failUnsent(compiled, 'not-a-list', `${compiled.name}: random.pick found no item in ${list}`);
-    const field = missingItemFieldOf(compiled, this.#context.values, this.#captured);
+    const field = missing.find((name) => isFromCapturedItem(name, this.#captured));
     if (field === undefined) {
-      const noCookie = missingCookieText(missingNamesOf(compiled, this.#context.values, this.#captured));
+      const noCookie = missingCookieText(missing);
       if (noCookie === undefined) return this.#reportGeneratorError('cannot-render', problem);
       return this.failUnsent(compiled, 'missing-cookie', `${compiled.name}: ${noCookie}`);
     }
@@ -390,7 +391,7 @@ export class HttpSession implements RequestObserver, CookieSource {
       recentMaxLatency.record(this.#stream === null ? waitedMs : response.firstByteMs - response.dispatchedMs, endMs);
     if (redirection === 'too-many') {
       const example = `${compiled.name}: still redirected after ${response.redirects} redirects, at ${response.request.path}`;
-      this.#context.fail('redirect-limit', example, { request: compiled.name, ...traceFields(response) });
+      this.#context.fail('redirect-limit', example, responseFields(compiled.name, response));
     } else if (!this.#isExpected && !hasDeparted && redirection !== 'refused') this.#reportFailure(compiled, response);
   }
 
@@ -400,7 +401,7 @@ export class HttpSession implements RequestObserver, CookieSource {
     const departure = departureOf(destination, response, this.hasFollowedRedirect, this.#context.values, this.#captured);
     if (departure === null) return false;
     this.#isExpected = false;
-    this.#context.fail(departure.cause, `${name} ${departure.text}`, { request: name, ...traceFields(response) });
+    this.#context.fail(departure.cause, `${name} ${departure.text}`, responseFields(name, response));
     return true;
   }
 
@@ -470,7 +471,7 @@ export class HttpSession implements RequestObserver, CookieSource {
     response: HttpResponse,
     cause: string,
     textOf: (description: string) => string,
-    fields: ErrorFields = { request: name, ...traceFields(response) },
+    fields: ErrorFields = responseFields(name, response),
   ): void {
     const { values, redactor } = this.#context;
     const secrets = (): string[] => [...cookieSecrets(this.#cookies, response), digest?.password.render(values, this.#captured) ?? ''];
@@ -531,10 +532,7 @@ export class HttpSession implements RequestObserver, CookieSource {
     if (!this.#reportEventChecks(compiled, response)) isRight = false;
     // The body could not be decoded, so failed body checks would be misleading.
     if (problem !== null)
-      this.#context.fail('body-unreadable', `${name}: the response body cannot be checked: ${problem}`, {
-        request: name,
-        ...traceFields(response),
-      });
+      this.#context.fail('body-unreadable', `${name}: the response body cannot be checked: ${problem}`, responseFields(name, response));
     let foundAll = true;
     for (const capture of compiled.stream === undefined ? captures : [...captures, ...compiled.stream.captures]) {
       const value = stream === null || captures.includes(capture) ? capture.extract(checked) : stream.found.get(capture);
@@ -572,7 +570,7 @@ export class HttpSession implements RequestObserver, CookieSource {
       this.#recordCheck(check, passed, event, response);
       if (passed) continue;
       const example = `${name} sent ${check.lacksJson(event) ? 'an event that is not JSON' : 'the event'}: ${this.#excerpt(event.text, response)}`;
-      this.#context.fail(`check-failed:${check.name}`, example, { request: name, ...traceFields(response) });
+      this.#context.fail(`check-failed:${check.name}`, example, responseFields(name, response));
     }
     return isRight;
   }
@@ -600,6 +598,8 @@ export class HttpSession implements RequestObserver, CookieSource {
     this.#transport.trace?.({ kind: 'check', name: check.name, passed, source: check.source, found: check.find(checked) ?? null });
   }
 }
+
+const responseFields = (request: string, response: HttpResponse): ErrorFields => ({ request, ...traceFields(response) });
 
 /** Until a request has had a response, only its timeout says how long it may take. */
 const isAwaitingFirst = ({ recentMaxLatency, stream }: CompiledRequest): boolean => recentMaxLatency.ms === 0 && stream === undefined;

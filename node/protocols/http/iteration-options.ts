@@ -1,8 +1,19 @@
-// Interprets the options `iterations` and `repeat`, which correspond to the executors shared-iterations and
+// Declares and interprets the options `iterations` and `repeat`, which correspond to the executors shared-iterations and
 // per-vu-iterations of k6.
 
+import * as z from 'zod';
 import type { IterationPlan } from '../../api/endpoint.ts';
 import type { Problem } from '../../base/errors.ts';
+
+export const iterationsSchema = z
+  .int()
+  .min(1)
+  .optional()
+  .describe(
+    'Total number of iterations, which the endpoints of the group share on all nodes. Use it ' +
+      'instead of `repeat`. A failed iteration counts too. If a node or worker crashes, the ' +
+      'summary states how many may have been repeated or skipped.',
+  );
 
 interface IterationOptions {
   readonly iterations?: number | undefined;

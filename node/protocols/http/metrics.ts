@@ -26,6 +26,7 @@ import {
   REDIRECT_DURATION,
   REDIRECTED,
 } from '../../stats/metrics/journey-metrics.ts';
+import { byTag } from '../../stats/metrics/tagged-series.ts';
 import { UNSORTED_TAGS } from '../../stats/overflow.ts';
 import type { MetricDeclaration, Recorder, Tags } from '../../stats/stats-types.ts';
 import type { RequestMetrics } from './compile-request.ts';
@@ -205,17 +206,7 @@ export const httpMetrics: readonly MetricDeclaration[] = [
 ];
 
 /** Returns a lookup that resolves the series of a status when the status first occurs. */
-function byStatus<Series>(resolve: (status: string) => Series): (status: number) => Series {
-  const resolved = new Map<number, Series>();
-  return (status) => {
-    let found = resolved.get(status);
-    if (found === undefined) {
-      found = resolve(String(status));
-      resolved.set(status, found);
-    }
-    return found;
-  };
-}
+const byStatus = <Series>(resolve: (status: string) => Series) => byTag((status: number) => resolve(String(status)));
 
 /** Counts requests under the method that was sent, which a redirect can change only to GET. */
 function requestCounter(recorder: Recorder, tags: Tags, method: string): (response: HttpResponse, status: number) => void {
@@ -253,20 +244,6 @@ function unsentRecorder(
   };
 }
 
-/** Each series is created with its first error. */
-function clientErrorCounter(recorder: Recorder, name: string): (status: number, ageMs: number) => void {
-  let inaccessible: ReturnType<Recorder['counter']> | undefined;
-  let others: ReturnType<Recorder['counter']> | undefined;
-  return (status, ageMs) => {
-    if (isInaccessible(status)) {
-      inaccessible ??= recorder.counter(CLIENT_ERRORS.name, { name, ...INACCESSIBLE });
-      return inaccessible.add(1, ageMs);
-    }
-    others ??= recorder.counter(CLIENT_ERRORS.name, { name });
-    others.add(1, ageMs);
-  };
-}
-
 /** Creates the metric recorders for one request of the scenario. Each series is resolved once. */
 export function createRequestMetrics(
   recorder: Recorder,
@@ -288,11 +265,21 @@ export function createRequestMetrics(
   const count = requestCounter(recorder, { name }, method);
   const countRedirect = requestCounter(recorder, { name, redirect: 'followed' }, method);
   const cookiesIgnored = recorder.counter(COOKIES_IGNORED);
-  const destinations = new Map<string, ReturnType<Recorder['counter']>>();
+  const destinations = new Set<string>();
+  /** Null stands for the destinations beyond the limit. */
+  const redirectedTo = byTag((to: string | null) =>
+    recorder.counter(
+      REDIRECTED,
+      to === null ? { name, ...UNSORTED_TAGS } : { name, to, ...(isAfterLogin && isLoginPage(to) && AFTER_LOGIN) },
+    ),
+  );
+  const countDestination = (to: string): void => {
+    if (destinations.size < DESTINATIONS_MAX) destinations.add(to);
+    redirectedTo(destinations.has(to) ? to : null).add(1);
+  };
   const failedChecks = new Map<string, ReturnType<Recorder['counter']>>();
   let contentFailed: ReturnType<Recorder['rate']> | undefined;
-  const countClientError = clientErrorCounter(recorder, name);
-  let otherDestinations: ReturnType<Recorder['counter']> | undefined;
+  const clientErrors = byTag((isDenied: boolean) => recorder.counter(CLIENT_ERRORS.name, { name, ...(isDenied && INACCESSIBLE) }));
   let streakGauge: ReturnType<Recorder['gauge']> | undefined;
   const recordStreak = (): void => {
     streakGauge ??= recorder.gauge(FAILURE_STREAK, { name });
@@ -300,15 +287,6 @@ export function createRequestMetrics(
   };
   const failures = new FailureStreak(recordStreak);
   const wrongContents = new FailureStreak(recordStreak);
-  const countDestination = (to: string): void => {
-    let found = destinations.get(to);
-    if (found === undefined && destinations.size < DESTINATIONS_MAX) {
-      found = recorder.counter(REDIRECTED, { name, to, ...(isAfterLogin && isLoginPage(to) && AFTER_LOGIN) });
-      destinations.set(to, found);
-    }
-    if (found === undefined) otherDestinations ??= recorder.counter(REDIRECTED, { name, ...UNSORTED_TAGS });
-    (found ?? otherDestinations)?.add(1);
-  };
   /** A phase that the client gave up on lasted at least until then. */
   const addPhases = (response: HttpResponse): void => {
     const { ended, dispatchedMs, blockedMs, lookupMs, sentMs, firstByteMs, endMs, latencyMs, phaseUncertaintyMs } = response;
@@ -342,7 +320,7 @@ export function createRequestMetrics(
       }
       if (isExpected === null || !hasOutcome) return;
       failed.add(!isExpected, 1, latencyMs);
-      if (!isExpected && isClientError(status)) return countClientError(status, latencyMs);
+      if (!isExpected && isClientError(status)) return clientErrors(isInaccessible(status)).add(1, latencyMs);
       // The start time keeps the timeouts that trail the last success from looking like a streak.
       failures.record(isExpected, response.dispatchedMs);
     },

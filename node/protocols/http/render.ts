@@ -78,8 +78,8 @@ export function missingNamesOf({ url, headers, body }: RequestTemplates, values:
 }
 
 /** Returns the name of a capture in which the request's `random.pick` finds no item, because the target sent none. */
-export function emptyListOf(compiled: CompiledRequest, values: TemplateValues, captured: TemplateValues): string | undefined {
-  return missingNamesOf(compiled, values, captured)
+export function emptyListOf(missing: readonly string[], captured: TemplateValues): string | undefined {
+  return missing
     .map((name) => compileGenerated(name))
     .map((generated) => (typeof generated === 'object' ? generated.listName : undefined))
     .find((list) => list !== undefined && captured[list] !== undefined);
@@ -90,10 +90,6 @@ export const capturedItemKey = (itemName: string): string => `captured item ${it
 
 export const isFromCapturedItem = (name: string, captured: TemplateValues): boolean =>
   capturedItemKey(name.replace(/\..*/, '')) in captured;
-
-/** Returns the name of a field that the request uses, but that an item of a captured list lacks. */
-export const missingItemFieldOf = (compiled: CompiledRequest, values: TemplateValues, captured: TemplateValues): string | undefined =>
-  missingNamesOf(compiled, values, captured).find((name) => isFromCapturedItem(name, captured));
 
 /** Renders header templates to alternating names and values. Returns undefined if a variable has no value. */
 export function renderFields(headers: CompiledRequest['headers'], values: TemplateValues, captured: TemplateValues): string[] | undefined {

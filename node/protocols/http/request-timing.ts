@@ -13,19 +13,29 @@ export interface TimingOptions {
   readonly redirects: number;
 }
 
-/** `HttpResponse` describes the public fields. */
 export class RequestTiming {
+  /**
+   * Times at which the request was due, dispatched to a connection and sent, and at which the response started and
+   * ended. NaN for a phase that did not occur.
+   */
   dueMs = Number.NaN;
   dispatchedMs = Number.NaN;
+  /** When the request left the queue of a full connection pool. Infinite while it waits there, and NaN if it never did. */
   dequeuedMs = Number.NaN;
   sentMs = Number.NaN;
   firstByteMs = Number.NaN;
   endMs = Number.NaN;
+  /** `endMs` less the latency. Unlike the latency, it is known while the response is arriving. */
   latencyStartMs = Number.NaN;
+  /** How long the request has waited for the target to accept or free a connection. */
   blockedMs = 0;
+  /** How long the request has waited for name lookups. */
   lookupMs = 0;
+  /** The most that the generator can have added to the latency. */
   uncertaintyMs = 0;
+  /** The same for the name lookup and the first byte, which has the time of any later bytes that waited with it. */
   phaseUncertaintyMs = 0;
+  /** The part of the generator's delay since this request of the redirect chain was due. */
   hopDelayMs = 0;
   protected readonly clock: Clock;
   protected uncertainBacklogMs = 0;
@@ -39,10 +49,12 @@ export class RequestTiming {
     this.clock = clock;
   }
 
+  /** The time for which the request has waited for the target, including its backlog and its redirects (P8). */
   get latencyMs(): number {
     return this.endMs - this.latencyStartMs;
   }
 
+  /** The rest of the time since the first request of the redirect chain was due, including name lookups. */
   get generatorDelayMs(): number {
     return this.latencyStartMs - this.#chainDueMs;
   }

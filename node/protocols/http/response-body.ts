@@ -4,6 +4,7 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import { TextDecoder } from 'node:util';
 import { brotliDecompressSync, constants, gunzipSync, inflateRawSync, inflateSync, zstdDecompressSync } from 'node:zlib';
+import { tryOr } from '../../base/errors.ts';
 import { gunzipFastPath } from '../native/gunzip.ts';
 
 export interface BodyText {
@@ -133,11 +134,7 @@ function decoderFor(charset: string | undefined): TextDecoder {
   if (charset === undefined || charset === 'utf-8') return utf8;
   let decoder = decoders.get(charset);
   if (decoder === undefined) {
-    try {
-      decoder = new TextDecoder(charset);
-    } catch {
-      decoder = utf8;
-    }
+    decoder = tryOr(utf8, () => new TextDecoder(charset));
     if (decoders.size < CHARSETS_MAX) decoders.set(charset, decoder);
   }
   return decoder;

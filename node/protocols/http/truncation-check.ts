@@ -2,6 +2,7 @@
 // dies. Decompressing every body would cost several times as much as its request, so only as many are decompressed as a
 // budget allows. Every other gzip body without a declared length is judged by its trailer (RFC 1952, 2.3).
 
+import { networkError } from '../../base/network-cause.ts';
 import { isCutOff } from './response-body.ts';
 
 export const BODY_TRUNCATED = 'body-truncated';
@@ -51,8 +52,7 @@ export class TruncationCheck {
   /** Returns the error of a truncated body, or null. */
   end(nowMs: number): Error | null {
     if (this.#bytes === 0 || !this.#isTruncated(nowMs)) return null;
-    const error = new Error(`the ${this.#coding} body broke off after ${this.#bytes} bytes`);
-    return Object.assign(error, { code: BODY_TRUNCATED });
+    return networkError(BODY_TRUNCATED, `the ${this.#coding} body broke off after ${this.#bytes} bytes`);
   }
 
   #isTruncated(nowMs: number): boolean {

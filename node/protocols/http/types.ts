@@ -5,6 +5,7 @@ import type { IncomingHttpHeaders } from 'node:http';
 import type { StatusRange } from '../../plan/option-schemas.ts';
 import type { AttemptResponse, AttemptRoute } from '../../stats/attempt-rows.ts';
 import type { HeaderSpellings } from './header-spellings.ts';
+import type { RequestTiming } from './request-timing.ts';
 
 /** A URL split into the origin, by which connections are pooled, and the request target. Created by url.ts. */
 export interface SplitUrl {
@@ -62,8 +63,10 @@ export interface BodyMemoryBudget {
 /** `refused`: not sent, because the host is not a target of the run. `interrupted`: canceled because the endpoint left. */
 export type RequestEnd = 'answered' | 'failed' | 'timeout' | 'interrupted' | 'refused';
 
+type ResponseTimes = Readonly<Omit<RequestTiming, 'waitingSinceMs' | 'endWait' | 'written' | 'lateReadMs'>>;
+
 /** The result of a request, whether or not a response arrived. Valid until the same client's next request. */
-export interface HttpResponse extends AttemptResponse {
+export interface HttpResponse extends AttemptResponse, ResponseTimes {
   readonly ended: RequestEnd;
   /** The request, without the cookies from the jar. After redirects, the last request. */
   readonly request: HttpRequest;
@@ -93,33 +96,6 @@ export interface HttpResponse extends AttemptResponse {
   readonly bodyBytes: number;
   /** The error, if the request failed. */
   readonly error: Error | null;
-  /**
-   * Times at which the request was due, dispatched to a connection and sent, and at which the response started and
-   * ended. NaN for a phase that did not occur.
-   */
-  readonly dueMs: number;
-  readonly dispatchedMs: number;
-  /** When the request left the queue of a full connection pool. Infinite while it waits there, and NaN if it never did. */
-  readonly dequeuedMs: number;
-  readonly sentMs: number;
-  readonly firstByteMs: number;
-  readonly endMs: number;
-  /** The time for which the request has waited for the target, including its backlog and its redirects (P8). */
-  readonly latencyMs: number;
-  /** `endMs` less the latency. Unlike the latency, it is known while the response is arriving. */
-  readonly latencyStartMs: number;
-  /** The rest of the time since the first request of the redirect chain was due, including name lookups. */
-  readonly generatorDelayMs: number;
-  /** The part of that delay since this request of the chain was due. */
-  readonly hopDelayMs: number;
-  /** The most that the generator can have added to the latency. */
-  readonly uncertaintyMs: number;
-  /** The same for the name lookup and the first byte, which has the time of any later bytes that waited with it. */
-  readonly phaseUncertaintyMs: number;
-  /** How long the request has waited for the target to accept or free a connection. */
-  readonly blockedMs: number;
-  /** How long the request has waited for name lookups. */
-  readonly lookupMs: number;
   /** Whether body bytes were still coming in at `nowMs`. A pause of `pauseMs`, or of twice the longest earlier one, is tolerated. */
   readonly isArriving: (nowMs: number, pauseMs: number) => boolean;
 }

@@ -5,6 +5,7 @@
 
 import type { PacketNetwork } from './packet-batch.ts';
 import { PacketCells } from './packet-cells.ts';
+import { copyInto } from './tables.ts';
 
 /** A time in a reusable object. Passed as an argument, it would be boxed on the heap for every packet. */
 export interface DueTime {
@@ -167,10 +168,8 @@ export class DelayLine {
     const row = this.#sinks.length;
     for (let count = 0; count < BLOCK_ROWS; count++) this.#sinks.push(null);
     if (row * INTS >= this.#ints.length) {
-      const grown = new Int32Array(Math.max(256, row * 2) * INTS);
-      grown.set(this.#ints);
-      this.#ints = grown;
-      this.#doubles = new Float64Array(grown.buffer);
+      this.#ints = copyInto(this.#ints, new Int32Array(Math.max(256, row * 2) * INTS));
+      this.#doubles = new Float64Array(this.#ints.buffer);
     }
     return row;
   }

@@ -2,6 +2,7 @@
 // `createMediaSeries` resolves the series once per group and media kind. Quality metrics have one value per stream and
 // five-second interval, and use kernel timestamps.
 
+import { byTag } from '../../stats/metrics/tagged-series.ts';
 import type { MetricDeclaration, Recorder } from '../../stats/stats-types.ts';
 import type { MediaSeries } from './engine/engine-types.ts';
 import { createFrameSeries, frameMetrics } from './pictures/frame-metrics.ts';
@@ -117,7 +118,7 @@ export function mediaMetrics(prefix: string): MetricDeclaration[] {
 export function createMediaSeries(recorder: Recorder, prefix: string, media: 'audio' | 'video' | 'content'): MediaSeries {
   const rtp = rtpPrefix(prefix);
   const tags = { media };
-  const rejected = new Map<string, ReturnType<Recorder['counter']>>();
+  const rejected = byTag((kind) => recorder.counter(`${rtp}_rejected`, { ...tags, kind }));
   return {
     packetsSent: recorder.counter(`${rtp}_packets_sent`, tags),
     packetsReceived: recorder.counter(`${rtp}_packets_received`, tags),
@@ -139,13 +140,6 @@ export function createMediaSeries(recorder: Recorder, prefix: string, media: 'au
     frames: media === 'video' ? createFrameSeries(recorder, prefix) : undefined,
     // Created on first use, because most streams are audio.
     keyframeRequests: { add: (count) => recorder.counter(`${rtp}_keyframe_requests`, tags).add(count) },
-    rejected(kind, count) {
-      let counter = rejected.get(kind);
-      if (counter === undefined) {
-        counter = recorder.counter(`${rtp}_rejected`, { ...tags, kind });
-        rejected.set(kind, counter);
-      }
-      counter.add(count);
-    },
+    rejected: (kind, count) => rejected(kind).add(count),
   };
 }

@@ -39,13 +39,6 @@ export interface DtlsStep {
   readonly outcome: DtlsSession | string | null;
 }
 
-/** A DTLS 1.2 handshake with AES-128-GCM, which every WebRTC peer must support (RFC 8827, 6.5). It uses 80 kB until freed. */
-export interface DtlsHandshake {
-  /** With a null datagram, starts the handshake or retransmits a flight that has timed out. */
-  step(datagram: Uint8Array | null): DtlsStep;
-  free(): void;
-}
-
 export interface OpenSsl {
   readonly cipher: CipherFactory;
   /** Returns the process's self-signed certificate, DER-encoded. */
@@ -97,7 +90,11 @@ export const dtlsFastPath = defineFastPath('dtls', (): OpenSsl => {
   c = bindOpenSsl(DTLS_SIGNATURES);
   const identity = createIdentity();
   selfTestHandshake(identity);
-  return { cipher, certificate: () => identity.certificate, handshake: (isClient, suites) => new Handshake(identity, isClient, suites) };
+  return {
+    cipher,
+    certificate: () => identity.certificate,
+    handshake: (isClient, suites) => new DtlsHandshake(identity, isClient, suites),
+  };
 });
 
 /** Returns the library after its self-tests pass, or the reason it is unavailable. */
@@ -106,7 +103,7 @@ export const openSsl = (): OpenSsl | string => dtlsFastPath.get() ?? `OpenSSL ca
 /** Connects a client and a server in memory, which calls every function that a real handshake needs. */
 function selfTestHandshake(identity: Identity): void {
   const suite = 'AEAD_AES_128_GCM';
-  const pending = new Set([true, false].map((isClient) => new Handshake(identity, isClient, [suite])));
+  const pending = new Set([true, false].map((isClient) => new DtlsHandshake(identity, isClient, [suite])));
   const keys = new Set<string>();
   let datagram: Uint8Array | null = null;
   for (let round = 0; round < SELF_TEST_ROUNDS_MAX; round++) {
@@ -162,7 +159,8 @@ function createIdentity(): Identity {
   return { context, certificate: derOf(certificate), retransmitCallback };
 }
 
-class Handshake implements DtlsHandshake {
+/** A DTLS 1.2 handshake with AES-128-GCM, which every WebRTC peer must support (RFC 8827, 6.5). It uses 80 kB until freed. */
+export class DtlsHandshake {
   /** 0 once freed. It owns the two BIOs. */
   #ssl: number;
   readonly #input = checkResult(c.BIO_new(c.BIO_s_mem()));
@@ -181,6 +179,7 @@ class Handshake implements DtlsHandshake {
     else c.SSL_set_accept_state(ssl);
   }
 
+  /** With a null datagram, starts the handshake or retransmits a flight that has timed out. */
   step(datagram: Uint8Array | null): DtlsStep {
     const ssl = this.#ssl;
     assert(ssl !== 0, 'the handshake must still be in progress');

@@ -143,11 +143,7 @@ export class Pacer<Source> {
 
   open(stream: number, { compiled, group, startMs, firstSequence, firstTimestamp, firstPacket = 0, camera }: PacedStream<Source>): void {
     if ((stream + 1) * INTS > this.#ints.length) this.#growStreams(stream + 1);
-    if (group >= this.#groupHead.length) {
-      const heads = new Int32Array(Math.max(16, group * 2)).fill(NONE);
-      heads.set(this.#groupHead);
-      this.#groupHead = heads;
-    }
+    if (group >= this.#groupHead.length) this.#groupHead = copyInto(this.#groupHead, new Int32Array(Math.max(16, group * 2)).fill(NONE));
     this.#scripts[stream] = compiled;
     const cycleStartMs = startMs - (compiled?.dueMs[firstPacket] ?? 0);
     const cycleTimestamp = firstTimestamp - (firstPacket === 0 ? 0 : (compiled?.ticks[firstPacket] ?? 0));

@@ -1,6 +1,8 @@
 // A slab allocator for copies of delayed packets. One buffer is divided into reusable cells of a few sizes, so that
 // storing a packet creates no garbage. The buffer grows to the peak demand, up to a limit.
 
+import { copyInto } from './tables.ts';
+
 export const NO_ROOM = -1;
 /** Exceeds the largest received packet, including SRTP overhead. */
 export const CELL_BYTES_MAX = 2_304;
@@ -43,11 +45,7 @@ export class PacketCells {
     const cell = this.#used;
     if (cell + cellBytes > BYTES_MAX) return NO_ROOM;
     this.#used += cellBytes;
-    if (this.#used > this.#bytes.length) {
-      const grown = Buffer.alloc(Math.max(INITIAL_BYTES, this.#bytes.length * 2));
-      grown.set(this.#bytes);
-      this.#bytes = grown;
-    }
+    if (this.#used > this.#bytes.length) this.#bytes = copyInto(this.#bytes, Buffer.alloc(Math.max(INITIAL_BYTES, this.#bytes.length * 2)));
     return cell;
   }
 }

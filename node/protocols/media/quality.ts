@@ -94,7 +94,6 @@ export class QualityMeter {
   #received = 0;
   #bytes = 0;
   #socketDrops = 0;
-  #mosMin: number | null = null;
   #usableRatio: number | null = null;
   #packetsPerMs = 0;
   /** The period in which silence counts. */
@@ -133,10 +132,6 @@ export class QualityMeter {
   constructor(init: QualityInit) {
     this.#init = init;
     this.#setPacketRate(init.nominalPacketsPerSecond / 1000);
-  }
-
-  get mosMin(): number | null {
-    return this.#mosMin;
   }
 
   get pause(): MediaPause | null {
@@ -389,7 +384,9 @@ export class QualityMeter {
     series.lossRatio.record(lossFraction);
     const mos = codec === null ? null : this.#mosOf(codec, interval, outageMs);
     this.#init.onQuality?.({ atMs: interval.endMs, score: received === 0 ? null : (mos ?? undefined), lossFraction, jitterMs });
-    this.#recordMos(mos);
+    if (mos === null) return;
+    series.mos.record(mos);
+    this.#init.onMos?.(mos);
   }
 
   #mosOf(codec: string, interval: Interval, outageMs: number): number | null {
@@ -412,12 +409,5 @@ export class QualityMeter {
     const headerBytes = expectedPacketsPerSecond === 0 ? 0 : WIRE_OVERHEAD_BYTES;
     const expectedBytes = ((expectedBitsPerSecond / 8 - expectedPacketsPerSecond * headerBytes) * elapsedMs) / 1000;
     if (expectedBytes > 0) series.bitrateRatio.record(Math.max(0, bytes - packets * headerBytes) / expectedBytes);
-  }
-
-  #recordMos(mos: number | null): void {
-    if (mos === null) return;
-    this.#init.series.mos.record(mos);
-    this.#init.onMos?.(mos);
-    if (this.#mosMin === null || mos < this.#mosMin) this.#mosMin = mos;
   }
 }

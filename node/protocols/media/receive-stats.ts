@@ -61,11 +61,10 @@ const MIN_TIMESTAMP_STEP = 7;
 const RECEIVED_COUNT = 8;
 const REORDERED_COUNT = 9;
 const DUPLICATE_COUNT = 10;
-const LATE_COUNT = 11;
-const CLOCK_RATE = 12;
-const PACKET_RATE = 13;
+const CLOCK_RATE = 11;
+const PACKET_RATE = 12;
 /** The sequence number of the last packet that announced a pause, or -1. */
-const PAUSE_SEQUENCE = 14;
+const PAUSE_SEQUENCE = 13;
 const INTS = 24;
 
 // The end of the same row, as doubles.
@@ -207,10 +206,7 @@ export class ReceiveTable {
   #receiveOutOfOrder(row: number, back: number): number {
     const ints = this.#ints;
     const at = row * INTS;
-    if (back >= WINDOW) {
-      ints[at + LATE_COUNT] = (ints[at + LATE_COUNT] as number) + 1;
-      return TOO_LATE;
-    }
+    if (back >= WINDOW) return TOO_LATE;
     const word = at + (back < 32 ? SEEN_LOW : SEEN_HIGH);
     const bit = 1 << (back & 31);
     if (((ints[word] as number) & bit) !== 0) return this.#countDuplicate(at);
@@ -292,10 +288,6 @@ export class ReceiveTable {
 
   duplicates(row: number): number {
     return this.#ints[row * INTS + DUPLICATE_COUNT] as number;
-  }
-
-  tooLate(row: number): number {
-    return this.#ints[row * INTS + LATE_COUNT] as number;
   }
 
   jitterTicks(row: number): number {

@@ -5,6 +5,7 @@ import { existsSync } from 'node:fs';
 import type { ValidationEnvironment } from '../../api/endpoint.ts';
 import type { DerivedFiles } from '../../api/user-code.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
+import { allResults } from '../../base/results.ts';
 import { CONVERSION_FAILED, conversionNote } from './clip/conversion.ts';
 import { BUILTIN_CLIP, isBuiltinVideo } from './clip/options.ts';
 import { clipWarnings, derivedNameOf, resolveClip, sha256 } from './clip/resolve.ts';
@@ -85,9 +86,8 @@ function resolveEndpointFiles(stream: AudioOptions, pattern: string, key: string
   const results = Array.from({ length: Number(Buffer.from(counted.value).toString()) }, (_, index) =>
     resolveStream({ ...stream, file: fileAt(index) }, key, environment),
   );
-  const problems = results.flatMap((result) => (result.ok ? [] : result.problems));
-  const byEndpoint = results.flatMap((result) => (result.ok ? [result.value] : []));
-  return problems.length > 0 ? fail(...problems) : ok({ ...stream, ...byEndpoint[0], byEndpoint });
+  const files = allResults(results);
+  return files.ok ? ok({ ...stream, ...files.value[0], byEndpoint: files.value }) : files;
 }
 
 /** For `EndpointType.warnings`. */

@@ -1,7 +1,7 @@
 // Builds the packet script of a capture: selects the RTP stream that has the configured codec, and replays it with its
 // original timing. Whatever is sent differently from how it was captured is described for `validate`.
 
-import { type CapturedRtp, type CapturedStream, type RtpStreamFilter, readRtpStream } from './codec/pcap-rtp.ts';
+import { type CapturedRtp, type CapturedStream, readRtpStream } from './codec/pcap-rtp.ts';
 import { silentPayloadOf } from './engine/silence.ts';
 import { DTMF, followsFormat, hasConstantRate, identifyCodec } from './identify-codec.ts';
 import { PAYLOAD_BYTES_MAX, type PacketScript, type ScriptPacket } from './packet-script.ts';
@@ -12,7 +12,6 @@ export interface PcapScriptInit {
   readonly kind: 'audio' | 'video';
   /** SDP codec name. Defaults to the codec of the largest stream. */
   readonly codec?: string;
-  readonly choice?: RtpStreamFilter;
 }
 
 /** The codecs that the endpoint types can send. */
@@ -65,8 +64,8 @@ function missingCodecFailure(streams: readonly CapturedStream[], { kind, codec }
 
 /** Packets missing from the capture leave no gap in the sequence numbers. */
 export function pcapScript(init: PcapScriptInit): ScriptResult {
-  const { bytes, kind, choice } = init;
-  const result = readRtpStream(bytes, { ...choice, isVideo: kind === 'video', rankOf: (stream) => suitabilityOf(stream, init) });
+  const { bytes, kind } = init;
+  const result = readRtpStream(bytes, { isVideo: kind === 'video', rankOf: (stream) => suitabilityOf(stream, init) });
   if (!result.ok) return result;
   const { stream, others } = result;
   const suitability = suitabilityOf(stream, init);

@@ -27,7 +27,7 @@ export function clipScript(clip: Clip, isSingleNalUnit = false, hasPictureIds = 
   const packets: ScriptPacket[] = [];
   const keyIndexes: number[] = [];
   for (const [index, frame] of frames.entries()) {
-    const payloads = isSingleNalUnit ? annexBUnits(frame.data) : packetizeFrame(frame, options);
+    const payloads = isSingleNalUnit ? [...annexBUnits(frame.data)] : packetizeFrame(frame, options);
     if (payloads.some(({ length }) => length > PAYLOAD_BYTES_MAX)) return null;
     if (frame.isKey) keyIndexes.push(packets.length);
     const intervalMs = msOf((frames[index + 1]?.ticks ?? cycleTicks) - frame.ticks);

@@ -4,6 +4,7 @@
 
 import { deflateRawSync, inflateRawSync } from 'node:zlib';
 import * as z from 'zod';
+import { orNull } from '../../base/results.ts';
 import { IDENTIFIER_KINDS } from '../../base/trace/session-history.ts';
 
 /** Identifies one call of one endpoint in the whole swarm. */
@@ -93,11 +94,7 @@ export function encodeReport(report: ActivityReport): Uint8Array {
 
 /** Returns null if the report is malformed. */
 export function decodeReport(bytes: Uint8Array): ActivityReport | null {
-  try {
-    const report = reportSchema.parse(JSON.parse(inflateRawSync(bytes, { maxOutputLength: REPORT_BYTES_MAX }).toString()));
-    let member = 0;
-    return { ...report, members: report.members.map((difference) => (member += difference)) };
-  } catch {
-    return null;
-  }
+  const report = orNull(() => reportSchema.parse(JSON.parse(inflateRawSync(bytes, { maxOutputLength: REPORT_BYTES_MAX }).toString())));
+  let member = 0;
+  return report && { ...report, members: report.members.map((difference) => (member += difference)) };
 }

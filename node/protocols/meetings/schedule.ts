@@ -15,39 +15,25 @@ const ROUND_MARKS_MIN = BLOCK_SLOTS - 1;
 /** The sum of more default tones and a mark clips, which destroys the mark. */
 const VOICES_MAX = 5;
 
-/** What the members of one meeting did in one slot. */
-export interface MeetingSlot {
-  readonly publishers: MemberId[];
-  readonly speakers: MemberId[];
-  readonly sounding: MemberId[];
-  readonly silent: MemberId[];
-  readonly listed: MemberId[];
-  readonly turnTakers: MemberId[];
-  readonly videoSenders: MemberId[];
+export const emptySlot = () => ({
+  publishers: [] as MemberId[],
+  speakers: [] as MemberId[],
+  sounding: [] as MemberId[],
+  silent: [] as MemberId[],
+  listed: [] as MemberId[],
+  turnTakers: [] as MemberId[],
+  videoSenders: [] as MemberId[],
   /** The `ACTIVITY` of the members that may send video. */
-  readonly cameras: Map<MemberId, number>;
-  readonly leavers: MemberId[];
-  readonly suspects: MemberId[];
-  readonly toneless: MemberId[];
-  readonly pauseRequests: MemberId[];
-  readonly marks: SentMark[];
-}
-
-export const emptySlot = (): MeetingSlot => ({
-  publishers: [],
-  speakers: [],
-  sounding: [],
-  silent: [],
-  listed: [],
-  turnTakers: [],
-  videoSenders: [],
-  cameras: new Map(),
-  leavers: [],
-  suspects: [],
-  toneless: [],
-  pauseRequests: [],
-  marks: [],
+  cameras: new Map<MemberId, number>(),
+  leavers: [] as MemberId[],
+  suspects: [] as MemberId[],
+  toneless: [] as MemberId[],
+  pauseRequests: [] as MemberId[],
+  marks: [] as SentMark[],
 });
+
+/** What the members of one meeting did in one slot. */
+export type MeetingSlot = Readonly<ReturnType<typeof emptySlot>>;
 
 const hashOf = (member: MemberId, slot: number): number => hashInts(groupIndexOf(member), endpointIndexOf(member), slot);
 

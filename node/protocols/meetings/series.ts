@@ -5,24 +5,11 @@ import { VIDEO_METRIC, type ViewerOutcome } from '../../stats/metrics/meeting-vi
 import type { Recorder } from '../../stats/stats-types.ts';
 import { groupIndexOf, type MemberId } from './activity.ts';
 
-export interface MeetingSeries {
-  readonly countMark: (speaker: MemberId, isHeard: boolean) => void;
-  readonly dropouts: ReturnType<Recorder['rate']>;
-  readonly level: ReturnType<Recorder['trend']>;
-  readonly noise: ReturnType<Recorder['trend']>;
-  readonly toneless: ReturnType<Recorder['counter']>;
-  readonly crosstalk: ReturnType<Recorder['counter']>;
-  readonly echo: ReturnType<Recorder['counter']>;
-  readonly delayMs: ReturnType<Recorder['trend']>;
-  readonly timeToHearMs: ReturnType<Recorder['trend']>;
-  readonly countListener: (outcome: ListenerOutcome) => void;
-}
-
 /** `groups` are all groups of the scenario. */
-export function createMeetingSeries(recorder: Recorder, groups: readonly { readonly name: string }[]): MeetingSeries {
+export function createMeetingSeries(recorder: Recorder, groups: readonly { readonly name: string }[]) {
   const heardByGroup: ReturnType<Recorder['rate']>[] = [];
   return {
-    countMark(speaker, isHeard) {
+    countMark(speaker: MemberId, isHeard: boolean): void {
       const index = groupIndexOf(speaker);
       heardByGroup[index] ??= recorder.rate(MEETING_METRIC.heard, { [SPEAKER_GROUP_TAG]: groups[index]?.name ?? '' });
       heardByGroup[index].add(isHeard);
@@ -35,26 +22,22 @@ export function createMeetingSeries(recorder: Recorder, groups: readonly { reado
     echo: recorder.counter(MEETING_METRIC.echo),
     delayMs: recorder.trend(MEETING_METRIC.delay),
     timeToHearMs: recorder.trend(MEETING_METRIC.timeToHear),
-    countListener: (outcome) => recorder.counter(MEETING_METRIC.listeners, { outcome }).add(1),
+    countListener: (outcome: ListenerOutcome): void => recorder.counter(MEETING_METRIC.listeners, { outcome }).add(1),
   };
 }
 
-export interface VideoSeries {
-  readonly seen: ReturnType<Recorder['rate']>;
-  readonly foreign: ReturnType<Recorder['counter']>;
-  readonly delayMs: ReturnType<Recorder['trend']>;
-  /** By the medium that arrives later. */
-  readonly lipSyncMs: Readonly<Record<'audio' | 'video', ReturnType<Recorder['trend']>>>;
-  readonly countViewer: (outcome: ViewerOutcome) => void;
-}
+export type MeetingSeries = ReturnType<typeof createMeetingSeries>;
 
-export const createVideoSeries = (recorder: Recorder): VideoSeries => ({
+export const createVideoSeries = (recorder: Recorder) => ({
   seen: recorder.rate(VIDEO_METRIC.seen),
   foreign: recorder.counter(VIDEO_METRIC.foreign),
   delayMs: recorder.trend(VIDEO_METRIC.delay),
+  /** By the medium that arrives later. */
   lipSyncMs: {
     audio: recorder.trend(VIDEO_METRIC.lipSync, { late: 'audio' }),
     video: recorder.trend(VIDEO_METRIC.lipSync, { late: 'video' }),
   },
-  countViewer: (outcome) => recorder.counter(VIDEO_METRIC.viewers, { outcome }).add(1),
+  countViewer: (outcome: ViewerOutcome): void => recorder.counter(VIDEO_METRIC.viewers, { outcome }).add(1),
 });
+
+export type VideoSeries = ReturnType<typeof createVideoSeries>;

@@ -86,8 +86,6 @@ export const EPOLL_CTL_DEL = 2;
 export const EPOLL_CTL_MOD = 3;
 export const EPOLLIN = 1;
 export const EPOLLOUT = 4;
-export const EPOLLERR = 8;
-export const EPOLLHUP = 16;
 export const EPOLLRDHUP = 0x2000;
 /** Packed on x86-64 only: events (4), data (8). */
 export const EPOLL_EVENT_BYTES = process.arch === 'x64' ? 12 : 16;

@@ -5,7 +5,6 @@ import { assert } from '../../base/assert.ts';
 import { BaseSipCall } from './call.ts';
 import { headerOf, type SipHeader, type SipRequest } from './codec/message.ts';
 import type { SipCore, StackAgent } from './core.ts';
-import { calleeDialog } from './dialog.ts';
 import { AgentIdentity } from './identity.ts';
 import { SipAnsweringCall } from './incoming-call.ts';
 import { sendOutOfDialogRequest } from './out-of-dialog-request.ts';
@@ -13,20 +12,11 @@ import { SipDialingCall } from './outgoing-call.ts';
 import type { SipPort } from './path.ts';
 import { parseReplaces } from './refer.ts';
 import { AgentRegistration } from './registration.ts';
-import { negotiateSessionTimer } from './session-timer.ts';
+import { INTERVAL_S_MIN, negotiateSessionTimer } from './session-timer.ts';
 import type { ServerTransaction } from './transaction/server-transactions.ts';
-import type {
-  InviteInit,
-  SipOutgoingCall as OutgoingCallFace,
-  SipAgent,
-  SipAgentInit,
-  SipRegisterInit,
-  SipRegistration,
-  SipRequestInit,
-} from './types.ts';
+import type { InviteInit, SipAgent, SipAgentInit, SipOutgoingCall, SipRegisterInit, SipRegistration, SipRequestInit } from './types.ts';
 
 export class Agent implements SipAgent, StackAgent {
-  readonly contactUri: string;
   readonly capabilityHeaders: readonly SipHeader[];
   readonly #core: SipCore;
   readonly #identity: AgentIdentity;
@@ -36,7 +26,6 @@ export class Agent implements SipAgent, StackAgent {
   constructor(core: SipCore, port: SipPort, init: SipAgentInit) {
     this.#core = core;
     this.#identity = new AgentIdentity(core, port, init);
-    this.contactUri = this.#identity.contactUri;
     this.capabilityHeaders = this.#identity.capabilityHeaders;
   }
 
@@ -47,7 +36,7 @@ export class Agent implements SipAgent, StackAgent {
     return registration;
   }
 
-  invite(init: InviteInit): OutgoingCallFace {
+  invite(init: InviteInit): SipOutgoingCall {
     assert(!this.#isClosed, 'invite on a closed agent');
     this.#identity.beginCallHistory();
     const call = new SipDialingCall(this.#identity, init);
@@ -76,10 +65,9 @@ export class Agent implements SipAgent, StackAgent {
     if (replaced === null && init.onInvite === undefined) return reject(480);
     if (headerOf(request, 'contact') === undefined) return reject(400, undefined, 'Missing Contact');
     if (!this.#hasCapacity()) return reject(503);
-    const timer = negotiateSessionTimer(request, init.sessionTimer ?? null);
-    if (timer.kind === 'too-small') return reject(422, [{ name: 'min-se', value: String(timer.minS) }]);
-    const dialogOf = (localTag: string) => calleeDialog(request, localTag);
-    const call = new SipAnsweringCall(this.#identity, request, transaction, dialogOf, timer, mergeKey, atMs);
+    const timer = negotiateSessionTimer(request, this.#identity.sessionS);
+    if (timer.kind === 'too-small') return reject(422, [{ name: 'min-se', value: String(INTERVAL_S_MIN) }]);
+    const call = new SipAnsweringCall(this.#identity, request, transaction, timer, mergeKey, atMs);
     this.#add(call);
     if (replaced === null) init.onInvite?.(call);
     else replaced.replaceWith(call);

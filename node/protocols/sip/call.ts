@@ -166,16 +166,15 @@ export abstract class BaseSipCall implements SipCall, SipStackCall, OfferingCall
 
   /** Sends an in-dialog request. The dialog must exist. */
   sendRequest(method: string, lines: string, contentType = '', body = '', isRefresh = false): SipOutgoingRequest {
-    const dialog = this.dialog as SipDialog;
-    const request = newRequest(method, ++dialog.localSeq, lines, contentType, body, new Stopwatch(this.core), isRefresh);
+    const request = newRequest(method, 0, lines, contentType, body, new Stopwatch(this.core), isRefresh);
     this.#transmit(request);
     return request;
   }
 
   #transmit(request: SipOutgoingRequest): void {
     const dialog = this.dialog as SipDialog;
-    const credentials = this.identity.credentials(request.method, dialog.requestUri, request.body);
-    transmit(this.identity, dialog, request, credentials, this);
+    request.cseq = ++dialog.localSeq;
+    transmit(this.identity, dialog, request, this);
   }
 
   /** Sends a BYE. The 'ended' event follows when it completes. */
@@ -204,7 +203,7 @@ export abstract class BaseSipCall implements SipCall, SipStackCall, OfferingCall
     }
     const isOffer = request === this.offers.pending;
     if (!isOffer && request.method === 'INVITE') return this.#onRetransmitted2xx(response);
-    if (this.#answerChallenge(request, response)) return;
+    if (this.identity.credentials.learn(request, response)) return this.#transmit(request);
     if (isOffer) {
       const target = status < 300 ? contactUri(response) : null;
       if (target !== null) this.dialog?.retarget(target);
@@ -249,15 +248,6 @@ export abstract class BaseSipCall implements SipCall, SipStackCall, OfferingCall
     else this.bye('timeout', reason);
   }
 
-  /** Returns true if the request was resent with credentials. */
-  #answerChallenge(request: SipOutgoingRequest, response: SipResponse): boolean {
-    const { status } = response;
-    if ((status !== 401 && status !== 407) || !this.identity.learnChallenge(request, response)) return false;
-    request.cseq = ++(this.dialog as SipDialog).localSeq;
-    this.#transmit(request);
-    return true;
-  }
-
   /** Handles a retransmitted 2xx for a completed INVITE, which means that the ACK was lost. */
   #onRetransmitted2xx(response: SipResponse): void {
     if (response.status >= 300) return;
@@ -272,7 +262,7 @@ export abstract class BaseSipCall implements SipCall, SipStackCall, OfferingCall
     if (this.#ack?.cseq === cseq) return identity.sendAck(this.#ack.text, this.#ack.path);
     withPath(identity, dialog, (path) => {
       if ('cause' in path || core.isClosed) return core.count('send-failed', 1);
-      const credentials = identity.credentials('ACK', dialog.requestUri, sdp);
+      const credentials = identity.credentials.lines('ACK', dialog.requestUri, sdp);
       const text = requestText('ACK', dialog, cseq, path, core.ids.branch(), credentials + identity.lines, contentTypeOf(sdp), sdp);
       this.#ack = { cseq, text, path };
       identity.sendAck(text, path);
@@ -304,7 +294,7 @@ export abstract class BaseSipCall implements SipCall, SipStackCall, OfferingCall
       case 'MESSAGE':
         return respond(200);
       case 'REFER':
-        return this.#serveRefer(dialog, request, respond, atMs);
+        return this.#serveRefer(dialog, request, transaction, atMs);
       case 'NOTIFY':
         // A 481 would make some peers end the call (RFC 3261, 12.2.1.2).
         return this.#subscription === null ? respond(489) : this.#subscription.serve(dialog, request, transaction, atMs);
@@ -313,24 +303,20 @@ export abstract class BaseSipCall implements SipCall, SipStackCall, OfferingCall
     }
   }
 
-  #serveRefer(
-    dialog: SipDialog,
-    request: SipRequest,
-    respond: (status: number, headers?: readonly SipHeader[]) => void,
-    atMs: number,
-  ): void {
+  #serveRefer(dialog: SipDialog, request: SipRequest, transaction: ServerTransaction, atMs: number): void {
+    const { servers } = this.core;
     const target = referTargetOf(request);
-    if (target === null) return respond(400);
+    if (target === null) return servers.respond(transaction, { status: 400 });
     let isAccepted = false;
     const accept = (): ((status: number) => void) => {
       isAccepted = true;
-      respond(202, this.identity.responseHeaders);
+      servers.respond(transaction, { status: 202, headers: this.identity.responseHeaders });
       const notifier = new ReferNotifier(this.identity, dialog, request.cseq);
       notifier.notify(100);
       return (status) => notifier.notify(status);
     };
     this.emit({ kind: 'refer', target, atMs, accept });
-    if (!isAccepted) respond(603);
+    if (!isAccepted) servers.respond(transaction, { status: 603 });
   }
 
   onOfferCanceled(invite: ServerTransaction): void {

@@ -2,8 +2,8 @@
 // sent preemptively with later requests, as phones do. The password counts as rejected if a realm challenges it twice,
 // or once with the same nonce, without marking it stale.
 
-import { createDigestClient, type DigestClient, strongestChallenge } from './codec/digest.ts';
-import { formatCredentials, parseAuthenticationInfo } from './codec/digest-text.ts';
+import { createDigestClient, type DigestClient, strongestChallengeOf } from './codec/digest.ts';
+import { formatCredentials, nextNonceOf } from './codec/digest-text.ts';
 import { headerOf, type SipResponse } from './codec/message.ts';
 import type { SipOutgoingRequest } from './transaction/client-transactions.ts';
 import type { SipAgentInit } from './types.ts';
@@ -36,6 +36,7 @@ export class AgentCredentials {
 
   /** Returns the authorization header lines for a request, or '' before any challenge. */
   lines(method: string, uri: string, body: string): string {
+    if (this.#auth === null) return '';
     if (!this.#reusesNonces && !this.#isRetryDue) this.#challenges = [];
     this.#isRetryDue = false;
     let text = '';
@@ -46,11 +47,13 @@ export class AgentCredentials {
     return text;
   }
 
-  /** Records a challenge. Returns true if the request should be resent with the new `lines`. */
+  /** Records the challenge of a 401 or 407. Returns true if the request should be resent with the new `lines`. */
   learn(request: SipOutgoingRequest, response: SipResponse): boolean {
     if (this.#auth === null || request.challenges >= CHALLENGES_MAX) return false;
     const isProxy = response.status === 407;
-    const challenge = strongestChallenge(response, isProxy ? 'proxy-authenticate' : 'www-authenticate');
+    if (!isProxy && response.status !== 401) return false;
+    const challengeHeader = isProxy ? 'proxy-authenticate' : 'www-authenticate';
+    const challenge = strongestChallengeOf(response.headers.filter(({ name }) => name === challengeHeader).map(({ value }) => value));
     if (challenge === null) return false;
     const header = isProxy ? 'Proxy-Authorization' : 'Authorization';
     const isForRegister = request.method === 'REGISTER';
@@ -74,8 +77,8 @@ export class AgentCredentials {
     if (this.#challenges.length === 0) return;
     for (const header of ['Authorization', 'Proxy-Authorization'] as const) {
       const value = headerOf(response, header === 'Authorization' ? 'authentication-info' : 'proxy-authentication-info');
-      const next = value === undefined ? null : (parseAuthenticationInfo(value)?.nextNonce ?? null);
-      if (next === null) continue;
+      const next = value === undefined ? undefined : nextNonceOf(value);
+      if (next === undefined) continue;
       const isForRegister = request.method === 'REGISTER';
       // The header has no realm, so it applies to the challenge answered last.
       this.#challenges.findLast((known) => known.header === header && known.isForRegister === isForRegister)?.client.renew(next);

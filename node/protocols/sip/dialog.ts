@@ -3,23 +3,11 @@
 // tracks the remote target. The call sends the requests, using request-text.ts.
 
 import { parseAddress } from './codec/address.ts';
-import { headerOf, type SipMessage, type SipRequest, type SipResponse } from './codec/message.ts';
+import { addressHeader } from './codec/headers.ts';
+import { headerOf, type SipMessage, type SipRequest } from './codec/message.ts';
 import { routedTarget, routeSetOf } from './codec/route.ts';
 import { splitList } from './codec/text.ts';
 import type { RequestAddressing } from './request-text.ts';
-
-/** The initial state of a dialog. */
-interface DialogState {
-  readonly callId: string;
-  readonly localTag: string;
-  readonly remoteTag: string;
-  readonly from: string;
-  readonly to: string;
-  readonly localSeq: number;
-  readonly remoteSeq: number | null;
-  readonly target: string;
-  readonly routes: readonly string[];
-}
 
 export class SipDialog implements RequestAddressing {
   readonly callId: string;
@@ -34,24 +22,29 @@ export class SipDialog implements RequestAddressing {
   /** CSeq of the peer's last request, or null before the first. */
   remoteSeq: number | null;
   requestUri: string;
-  routeLines: string;
+  routeLines = '';
   /** URI of the next hop: the first route, or the peer's Contact. */
   hopUri: string;
   readonly #routes: readonly string[];
 
-  constructor(state: DialogState) {
-    this.callId = state.callId;
-    this.localTag = state.localTag;
-    this.remoteTag = state.remoteTag;
-    this.from = state.from;
-    this.to = state.to;
-    this.localSeq = state.localSeq;
-    this.remoteSeq = state.remoteSeq;
-    this.#routes = state.routes;
-    this.requestUri = state.target;
-    this.routeLines = '';
-    this.hopUri = state.target;
-    if (state.routes.length > 0) this.retarget(state.target);
+  /**
+   * `message` is the peer's INVITE, or its response with a To tag to the local one. `fallback` is the remote target if that has
+   * no Contact, and defaults to the From URI.
+   */
+  constructor(local: Pick<SipDialog, 'callId' | 'localTag' | 'from'>, message: SipMessage, fallback?: string) {
+    const isCaller = message.kind === 'response';
+    const target = contactUri(message) ?? fallback ?? addressHeader(message, 'from')?.uri ?? '';
+    this.callId = local.callId;
+    this.localTag = local.localTag;
+    this.remoteTag = isCaller ? message.toTag : message.fromTag;
+    this.from = local.from;
+    this.to = headerOf(message, isCaller ? 'to' : 'from') ?? '';
+    this.localSeq = isCaller ? message.cseq : 0;
+    this.remoteSeq = isCaller ? null : message.cseq;
+    this.#routes = routeSetOf(message, isCaller ? 'client' : 'server');
+    this.requestUri = target;
+    this.hopUri = target;
+    if (this.#routes.length > 0) this.retarget(target);
   }
 
   /** Applies a target refresh with the peer's new Contact. The route set never changes (12.2). */
@@ -70,39 +63,10 @@ export class SipDialog implements RequestAddressing {
   }
 }
 
-/** Creates the caller's dialog from the INVITE and a response with a To tag. `fallback` is the target if the response has no Contact. */
-export function callerDialog(
-  invite: RequestAddressing & { readonly localTag: string },
-  response: SipResponse,
-  fallback: string,
-): SipDialog {
-  return new SipDialog({
-    callId: invite.callId,
-    localTag: invite.localTag,
-    remoteTag: response.toTag,
-    from: invite.from,
-    to: headerOf(response, 'to') ?? invite.to,
-    localSeq: response.cseq,
-    remoteSeq: null,
-    target: contactUri(response) ?? fallback,
-    routes: routeSetOf(response, 'client'),
-  });
-}
-
-/** Creates the callee's dialog. Without a Contact, the From URI is the remote target. */
+/** Creates the callee's dialog. */
 export function calleeDialog(invite: SipRequest, localTag: string): SipDialog {
-  const target = contactUri(invite) ?? parseAddress(headerOf(invite, 'from') ?? '')?.uri ?? '';
-  return new SipDialog({
-    callId: invite.callId,
-    localTag,
-    remoteTag: invite.fromTag,
-    from: `${headerOf(invite, 'to') ?? ''};tag=${localTag}`,
-    to: headerOf(invite, 'from') ?? '',
-    localSeq: 0,
-    remoteSeq: invite.cseq,
-    target,
-    routes: routeSetOf(invite, 'server'),
-  });
+  const local = { callId: invite.callId, localTag, from: `${headerOf(invite, 'to') ?? ''};tag=${localTag}` };
+  return new SipDialog(local, invite);
 }
 
 /** Returns the URI of the first Contact, or null if it is missing or malformed. */

@@ -4,7 +4,7 @@
 
 import { formatRAck, numberHeader } from './codec/headers.ts';
 import type { SipResponse } from './codec/message.ts';
-import { callerDialog, type SipDialog } from './dialog.ts';
+import { SipDialog } from './dialog.ts';
 import type { AgentIdentity } from './identity.ts';
 import type { SipHop } from './next-hop.ts';
 import { newRequest } from './outgoing-request.ts';
@@ -41,7 +41,7 @@ export class EarlyDialogs {
     let early = this.#byTag.get(response.toTag);
     if (early === undefined) {
       if (this.#byTag.size >= FORKS_MAX) return false;
-      early = { dialog: callerDialog(call, response, call.requestUri), rseq };
+      early = { dialog: new SipDialog(call, response, call.requestUri), rseq };
       this.#byTag.set(response.toTag, early);
     } else {
       if (rseq !== early.rseq + 1) return false;
@@ -50,22 +50,16 @@ export class EarlyDialogs {
     const { dialog } = early;
     const { lines: commonLines, core } = this.#identity;
     const lines = `RAck: ${formatRAck({ rseq, cseq: inviteSeq, method: 'INVITE' })}\r\n${commonLines}`;
-    this.#send(dialog, newRequest('PRACK', ++dialog.localSeq, lines, '', '', new Stopwatch(core)));
+    transmit(this.#identity, dialog, newRequest('PRACK', ++dialog.localSeq, lines, '', '', new Stopwatch(core)), call);
     return true;
-  }
-
-  #send(dialog: SipDialog, request: SipOutgoingRequest): void {
-    const identity = this.#identity;
-    transmit(identity, dialog, request, identity.credentials('PRACK', dialog.requestUri, ''), this.#call);
   }
 
   /** Handles the response to a PRACK. Only a challenge needs action. */
   onResponse(request: SipOutgoingRequest, response: SipResponse): void {
-    const { status } = response;
     const dialog = this.dialogFor(response.toTag);
-    if (dialog === null || (status !== 401 && status !== 407) || !this.#identity.learnChallenge(request, response)) return;
+    if (dialog === null || !this.#identity.credentials.learn(request, response)) return;
     request.cseq = ++dialog.localSeq;
-    this.#send(dialog, request);
+    transmit(this.#identity, dialog, request, this.#call);
   }
 
   /** Returns this fork's early dialog, whose CSeq includes the PRACKs, or null. */

@@ -32,16 +32,9 @@ export function sipCauseOf(status: number, hasCredentials: boolean): SipFailureC
 }
 
 export function responseFailure(response: SipResponse, cause: SipFailureCause, atMs: number, startedAtMs: number): SipFailure {
-  const retryAfter = headerOf(response, 'retry-after');
-  const seconds = retryAfter === undefined ? undefined : parseSipRetryAfter(retryAfter)?.seconds;
-  return {
-    cause,
-    status: response.status,
-    reason: response.reason,
-    retryAfterMs: seconds === undefined ? null : seconds * 1000,
-    atMs,
-    responseMs: atMs - startedAtMs,
-  };
+  const seconds = parseSipRetryAfter(headerOf(response, 'retry-after') ?? '');
+  const retryAfterMs = seconds === null ? null : seconds * 1000;
+  return { ...noResponseFailure(cause, response.reason, atMs, startedAtMs), status: response.status, retryAfterMs };
 }
 
 export const noResponseFailure = (cause: SipFailureCause, reason: string, atMs: number, startedAtMs: number): SipFailure => ({

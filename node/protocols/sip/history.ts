@@ -55,15 +55,9 @@ export class SipRecorder {
   }
 
   #add(atMs: number, direction: TraceDirection, text: string, path: SipPath): void {
-    if (text.length <= MESSAGE_LENGTH_MAX) this.log?.add(atMs, direction, text, path);
-    else
-      this.log?.push({
-        atMs,
-        direction,
-        text: firstLinesOf(text),
-        path,
-        remark: `only the start of its ${text.length} characters was kept`,
-      });
+    if (text.length <= MESSAGE_LENGTH_MAX) return this.log?.add(atMs, direction, text, path);
+    const remark = `only the start of its ${text.length} characters was kept`;
+    this.log?.push({ atMs, direction, text: firstLinesOf(text), path, remark });
   }
 }
 

@@ -7,12 +7,13 @@ import { headerOf, type SipHeader, type SipResponse } from './codec/message.ts';
 import { bracketed, flattened } from './codec/text.ts';
 import type { SipCore } from './core.ts';
 import { AgentCredentials } from './credentials.ts';
-import { callerDialog } from './dialog.ts';
+import { SipDialog } from './dialog.ts';
 import { SipHistory } from './history.ts';
 import { withPath } from './next-hop.ts';
 import { newRequest } from './outgoing-request.ts';
 import type { SipPath, SipPort } from './path.ts';
 import { headerLine, requestText } from './request-text.ts';
+import { INTERVAL_S_MIN } from './session-timer.ts';
 import { Stopwatch } from './stopwatch.ts';
 import type { ClientTransactionOwner, SipOutgoingRequest } from './transaction/client-transactions.ts';
 import { transmit } from './transmit.ts';
@@ -70,7 +71,9 @@ export class AgentIdentity implements ClientTransactionOwner {
   readonly calls: AgentCall[] = [];
   /** Absent if no examples are kept, and once the agent is closed. */
   history: SipHistory | undefined;
-  readonly #credentials: AgentCredentials;
+  readonly credentials: AgentCredentials;
+  /** The session interval to request (RFC 4028). If it is null, a timer is used only when the peer requires it. */
+  readonly sessionS: number | null;
 
   constructor(core: SipCore, port: SipPort, init: SipAgentInit) {
     this.core = core;
@@ -80,7 +83,8 @@ export class AgentIdentity implements ClientTransactionOwner {
       this.history = new SipHistory();
       init.session.addHistory(this.history);
     }
-    this.#credentials = new AgentCredentials(init.auth, core.random, init.reusesNonces);
+    this.credentials = new AgentCredentials(init.auth, core.random, init.reusesNonces);
+    this.sessionS = init.sessionExpiresMs === undefined ? null : Math.max(INTERVAL_S_MIN, Math.round(init.sessionExpiresMs / 1000));
     const { local, flow } = port;
     const transport = core.transport === 'udp' ? '' : `;transport=${core.transport}`;
     // The parameter is `ws` for a secure WebSocket too (RFC 7118, 5.2).
@@ -94,24 +98,16 @@ export class AgentIdentity implements ClientTransactionOwner {
     const allow = SUPPORTED_SIP_METHODS.join(', ');
     const reliable = init.reliableProvisionals ?? 'off';
     const otherOptions = flow === undefined ? 'replaces' : 'ice, outbound';
-    const options = [...(reliable === 'off' ? [] : ['100rel']), ...(init.sessionTimer ? ['timer'] : []), otherOptions].join(', ');
+    const options = [...(reliable === 'off' ? [] : ['100rel']), ...(this.sessionS === null ? [] : ['timer']), otherOptions].join(', ');
     this.lines = flattened(headerLine('User-Agent', init.userAgentName));
     this.inviteLines = flattened(`Contact: ${contact}\r\nAllow: ${allow}\r\nSupported: ${options}\r\n${this.lines}`);
     this.reliableLines = reliable === 'required' ? 'Require: 100rel\r\n' : '';
-    const extensions = `100rel${init.sessionTimer ? ', timer' : ''}, ${otherOptions}`;
+    const extensions = `100rel${this.sessionS === null ? '' : ', timer'}, ${otherOptions}`;
     this.allowHeaders = [{ name: 'allow', value: allow }];
-    this.capabilityHeaders = [
-      ...this.allowHeaders,
-      { name: 'supported', value: extensions },
-      { name: 'accept', value: SDP_TYPE },
-      { name: 'server', value: init.userAgentName },
-    ];
-    this.responseHeaders = [
-      { name: 'contact', value: contact },
-      ...this.allowHeaders,
-      { name: 'supported', value: extensions },
-      { name: 'server', value: init.userAgentName },
-    ];
+    const supported = { name: 'supported', value: extensions };
+    const server = { name: 'server', value: init.userAgentName };
+    this.capabilityHeaders = [...this.allowHeaders, supported, { name: 'accept', value: SDP_TYPE }, server];
+    this.responseHeaders = [{ name: 'contact', value: contact }, ...this.allowHeaders, supported, server];
   }
 
   /** Lets go of the session and its callbacks, because transactions keep the identity in memory for another 32 s. */
@@ -144,19 +140,6 @@ export class AgentIdentity implements ClientTransactionOwner {
     call.agentIndex = -1;
   }
 
-  credentials(method: string, uri: string, body: string): string {
-    return this.init.auth === null ? '' : this.#credentials.lines(method, uri, body);
-  }
-
-  /** Returns true if the request should be resent. */
-  learnChallenge(request: SipOutgoingRequest, response: SipResponse): boolean {
-    return this.#credentials.learn(request, response);
-  }
-
-  applyNextNonce(request: SipOutgoingRequest, response: SipResponse): void {
-    this.#credentials.renew(request, response);
-  }
-
   onResponse(request: SipOutgoingRequest, response: SipResponse, atMs: number): void {
     if (response.status < 200) this.core.clients.limitWait(request.transaction, atMs);
     else if (response.status < 300) this.terminateUnwantedDialog(response);
@@ -171,22 +154,15 @@ export class AgentIdentity implements ClientTransactionOwner {
   terminateUnwantedDialog(response: SipResponse): void {
     const { core, lines } = this;
     core.count('forked-answer', 1);
-    const invite = {
-      requestUri: '',
-      routeLines: '',
-      from: headerOf(response, 'from') ?? '',
-      to: '',
-      callId: response.callId,
-      localTag: response.fromTag,
-    };
-    const dialog = callerDialog(invite, response, this.init.aor);
+    const invite = { from: headerOf(response, 'from') ?? '', callId: response.callId, localTag: response.fromTag };
+    const dialog = new SipDialog(invite, response, this.init.aor);
     const sdp = this.delaysOffers ? decliningAnswerTo(response) : '';
-    const ackLines = this.credentials('ACK', dialog.requestUri, sdp) + lines;
+    const ackLines = this.credentials.lines('ACK', dialog.requestUri, sdp) + lines;
     withPath(this, dialog, (path) => {
       if ('cause' in path || core.isClosed) return core.count('send-failed', 1);
       this.sendAck(requestText('ACK', dialog, response.cseq, path, core.ids.branch(), ackLines, contentTypeOf(sdp), sdp), path);
     });
     const bye = newRequest('BYE', ++dialog.localSeq, lines, '', '', new Stopwatch(core));
-    transmit(this, dialog, bye, this.credentials('BYE', dialog.requestUri, ''), ignoreResponses);
+    transmit(this, dialog, bye, ignoreResponses);
   }
 }

@@ -2,6 +2,7 @@
 // response that RFC 3261 specifies (8.2, 9.2, 12.2.2). An unmatched response or ACK is only counted.
 
 import { isIP } from 'node:net';
+import { tryOr } from '../../base/errors.ts';
 import { MULTIPART_TYPE, SDP_TYPE } from './body.ts';
 import { headerOf, type SipHeader, type SipMessage, type SipParseFailure, type SipRequest } from './codec/message.ts';
 import { requestProblem, type ServerCapabilities } from './codec/request-check.ts';
@@ -80,12 +81,8 @@ function responsePath(request: SipRequest, path: SipPath): SipPath {
   const { host, port } = responseTarget(request.via, path.remote);
   const usesSourcePath = (host === path.remote.host && port === path.remote.port) || isIP(host) !== isIP(path.remote.host);
   if (usesSourcePath) return path;
-  try {
-    return path.port.pathTo('udp', host, port);
-  } catch {
-    // The address table is full, so the response goes to the request's source, which is already in it.
-    return path;
-  }
+  // If the address table is full, the response goes to the request's source, which is already in it.
+  return tryOr(path, () => path.port.pathTo('udp', host, port));
 }
 
 function onAck(core: SipCore, request: SipRequest, path: SipPath, atMs: number): void {
@@ -116,8 +113,8 @@ function serve(core: SipCore, request: SipRequest, transaction: ServerTransactio
   const agent = agentOf(core, request, path);
   switch (request.method) {
     case 'OPTIONS':
-      if (agent === null && hasUser(request.uri)) break;
-      return respond(200, (agent ?? firstAgent(core))?.capabilityHeaders);
+      if (agent === null && userOf(request) !== null) break;
+      return respond(200, (agent ?? core.agents.values().next().value)?.capabilityHeaders);
     case 'INVITE':
       if (agent === null) break;
       return agent.onInvite(request, transaction, atMs);
@@ -138,21 +135,13 @@ function serve(core: SipCore, request: SipRequest, transaction: ServerTransactio
 
 /** Returns the agent that owns the socket, or else the one named in the Request-URI. */
 function agentOf(core: SipCore, request: SipRequest, path: SipPath): StackAgent | null {
-  const portOwner = core.agentsByPort.get(path.port);
-  if (portOwner !== undefined) return portOwner;
-  const uri = parseUri(request.uri);
-  return uri?.kind === 'sip' && uri.user !== null ? (core.agents.get(uri.user) ?? null) : null;
+  return core.agentsByPort.get(path.port) ?? core.agents.get(userOf(request) ?? '') ?? null;
 }
 
-const hasUser = (text: string): boolean => {
-  const uri = parseUri(text);
-  return uri?.kind === 'sip' && uri.user !== null;
-};
-
-const firstAgent = (core: SipCore): StackAgent | null => {
-  for (const agent of core.agents.values()) return agent;
-  return null;
-};
+function userOf(request: SipRequest): string | null {
+  const uri = parseUri(request.uri);
+  return uri?.kind === 'sip' ? uri.user : null;
+}
 
 function serveCancel(core: SipCore, request: SipRequest, transaction: ServerTransaction, atMs: number): void {
   const invite = core.servers.inviteOf(request);

@@ -7,17 +7,12 @@ import { BaseSipCall } from './call.ts';
 import { headerValues, parseRAck } from './codec/headers.ts';
 import { headerOf, type SipHeader, type SipRequest } from './codec/message.ts';
 import { reasonPhrase } from './codec/reasons.ts';
-import type { SipDialog } from './dialog.ts';
+import { calleeDialog } from './dialog.ts';
 import { sipCauseOf } from './failure.ts';
 import type { AgentIdentity } from './identity.ts';
 import type { SessionTimerDecision } from './session-timer.ts';
 import { NEVER } from './transaction/machine.ts';
-import {
-  type Retransmission,
-  retransmissionWakeAtMs,
-  startProvisionalRetransmission,
-  stepRetransmission,
-} from './transaction/retransmission.ts';
+import { type Retransmission, retransmissionWakeAtMs, startRetransmission, stepRetransmission } from './transaction/retransmission.ts';
 import type { ServerTransaction } from './transaction/server-transactions.ts';
 import type { HeaderPair, SipIncomingCall as IncomingCallFace, SipEventListener } from './types.ts';
 
@@ -44,18 +39,16 @@ export class SipAnsweringCall extends BaseSipCall implements IncomingCallFace {
   /** Set by a hang-up before the ACK, for which the BYE must wait (RFC 3261, 15). */
   #isByeDue = false;
 
-  /** `createDialog` is a function, because the dialog needs the call's `localTag`. */
   constructor(
     identity: AgentIdentity,
     request: SipRequest,
     invite: ServerTransaction,
-    createDialog: (localTag: string) => SipDialog,
     timer: SessionTimerDecision,
     mergeKey: string,
     atMs: number,
   ) {
     super(identity, request.callId, atMs);
-    this.dialog = createDialog(this.localTag);
+    this.dialog = calleeDialog(request, this.localTag);
     // Spreading leaves out the getters. The body is copied, because it is a view of a reused buffer.
     const { headers, branch, bodyText } = request;
     this.request = { ...request, headers, branch, bodyText, body: new Uint8Array(request.body) };
@@ -88,7 +81,7 @@ export class SipAnsweringCall extends BaseSipCall implements IncomingCallFace {
       // Starts low enough that it cannot overflow (RFC 3262, 3).
       this.#rseq = this.#rseq === 0 ? 1 + Math.floor(this.core.random() * 2 ** 30) : this.#rseq + 1;
       headers.push({ name: 'require', value: '100rel' }, { name: 'rseq', value: String(this.#rseq) });
-      this.#unacknowledged = { rseq: this.#rseq, repeat: startProvisionalRetransmission(this.core.clock.nowMs(), this.core.timers) };
+      this.#unacknowledged = { rseq: this.#rseq, repeat: startRetransmission(this.core.clock.nowMs(), this.core.timers, Infinity) };
     }
     this.core.servers.respond(this.#invite, { status, headers, body: sdp, toTag: this.localTag });
     this.rearm();
@@ -153,13 +146,10 @@ export class SipAnsweringCall extends BaseSipCall implements IncomingCallFace {
     if (!super.onAck(request, atMs)) return false;
     if (this.phase !== 'early') return true;
     this.phase = 'established';
-    if (this.#isByeDue) {
-      this.bye('local', '');
-      return true;
-    }
     const sdp = this.sdp ?? sdpOf(request) ?? '';
     this.rearm();
-    this.emit({ kind: 'answered', status: 200, sdp, ...this.stopwatch.read(atMs) });
+    if (this.#isByeDue) this.bye('local', '');
+    else this.emit({ kind: 'answered', status: 200, sdp, ...this.stopwatch.read(atMs) });
     return true;
   }
 

@@ -8,10 +8,10 @@ import { headerOf, type SipRequest, type SipResponse } from './codec/message.ts'
 import type { SipCore } from './core.ts';
 import { contactUri, type SipDialog } from './dialog.ts';
 import type { AgentIdentity } from './identity.ts';
-import { negotiateSessionTimer, SessionTimer, type SessionTimerDecision, sessionTimerHeaders } from './session-timer.ts';
+import { INTERVAL_S_MIN, negotiateSessionTimer, SessionTimer, type SessionTimerDecision, sessionTimerHeaders } from './session-timer.ts';
 import type { SipOutgoingRequest } from './transaction/client-transactions.ts';
 import { NEVER } from './transaction/machine.ts';
-import { type Retransmission, retransmissionWakeAtMs, start2xxRetransmission, stepRetransmission } from './transaction/retransmission.ts';
+import { type Retransmission, retransmissionWakeAtMs, startRetransmission, stepRetransmission } from './transaction/retransmission.ts';
 import type { ServerTransaction } from './transaction/server-transactions.ts';
 import type { OfferSource, PeerOffer, SipCall, SipCallEvent } from './types.ts';
 
@@ -57,7 +57,7 @@ export class CallOffers {
   constructor(call: OfferingCall) {
     this.#call = call;
     this.#core = call.identity.core;
-    this.sessionTimer = new SessionTimer(call.identity.init.sessionTimer ?? null);
+    this.sessionTimer = new SessionTimer(call.identity.sessionS);
   }
 
   wakeAtMs(): number {
@@ -136,7 +136,7 @@ export class CallOffers {
       if (request.body !== '') this.localSdp = request.body;
       if (isEstablished) this.sessionTimer.applyResponse(response, atMs, request.isRefresh);
       this.#glareCount = 0;
-      call.identity.applyNextNonce(request, response);
+      call.identity.credentials.renew(request, response);
       call.reportResponse(request, response, atMs);
     } else if (isEstablished) this.#onRejected(request, response, atMs);
     this.#sendQueued();
@@ -162,8 +162,8 @@ export class CallOffers {
     // The owner of the Call-ID waits longer, so that the retries do not collide again.
     const isOwner = this.#call.direction === 'out';
     if (response.status === 491) return (isOwner ? 2100 : 0) + Math.floor(random() * (isOwner ? 191 : 201)) * 10;
-    const seconds = response.status === 500 ? parseSipRetryAfter(headerOf(response, 'retry-after') ?? '')?.seconds : undefined;
-    return seconds === undefined || seconds > GLARE_RETRY_AFTER_S_MAX ? null : Math.max(timers.t1Ms, seconds * 1000);
+    const seconds = response.status === 500 ? parseSipRetryAfter(headerOf(response, 'retry-after') ?? '') : null;
+    return seconds === null || seconds > GLARE_RETRY_AFTER_S_MAX ? null : Math.max(timers.t1Ms, seconds * 1000);
   }
 
   // The peer's offers.
@@ -177,9 +177,9 @@ export class CallOffers {
     if (this.pending !== null && (isInvite || request.body.length > 0)) return servers.respond(transaction, { status: 491 });
     if (this.#peerOffer !== null || (isInvite && (call.state() === 'early' || this.#unacked2xx !== null)))
       return servers.respond(transaction, { status: 500, headers: [{ name: 'retry-after', value: String(Math.floor(random() * 11)) }] });
-    const timer = negotiateSessionTimer(request, call.identity.init.sessionTimer ?? null);
+    const timer = negotiateSessionTimer(request, call.identity.sessionS);
     if (timer.kind === 'too-small')
-      return servers.respond(transaction, { status: 422, headers: [{ name: 'min-se', value: String(timer.minS) }] });
+      return servers.respond(transaction, { status: 422, headers: [{ name: 'min-se', value: String(INTERVAL_S_MIN) }] });
     const target = contactUri(request);
     if (target !== null) dialog.retarget(target);
     const sdp = sdpOf(request);
@@ -221,7 +221,7 @@ export class CallOffers {
     if (timer.kind === 'agreed') this.sessionTimer.start(timer.intervalS, timer.refresher === 'uas', nowMs);
     const headers = [...identity.responseHeaders, ...sessionTimerHeaders(timer), ...(sdp === '' ? [] : sdpHeaders)];
     servers.respond(transaction, { status: 200, headers, body: sdp, toTag: localTag });
-    if (transaction.method === 'INVITE') this.#unacked2xx = { transaction, cseq, repeat: start2xxRetransmission(nowMs, timers) };
+    if (transaction.isInvite) this.#unacked2xx = { transaction, cseq, repeat: startRetransmission(nowMs, timers) };
     this.#call.rearm();
   }
 

@@ -1,13 +1,12 @@
 // Sends one out-of-dialog OPTIONS request (RFC 3261, 8.1 and 11), and answers any digest challenge.
 
 import { SDP_TYPE } from './body.ts';
-import type { SipResponse } from './codec/message.ts';
 import { noResponseFailure } from './failure.ts';
 import type { AgentIdentity } from './identity.ts';
 import type { SipHop } from './next-hop.ts';
 import { newRequest } from './outgoing-request.ts';
 import { Stopwatch } from './stopwatch.ts';
-import type { ClientTransactionOwner, SipOutgoingRequest } from './transaction/client-transactions.ts';
+import type { ClientTransactionOwner } from './transaction/client-transactions.ts';
 import { transmit } from './transmit.ts';
 import type { SipRequestInit } from './types.ts';
 
@@ -22,22 +21,20 @@ export function sendOutOfDialogRequest(identity: AgentIdentity, init: SipRequest
     callId: core.ids.callId(),
   };
   const first = newRequest(init.method, 1, `Accept: ${SDP_TYPE}\r\n${identity.lines}`, '', '', new Stopwatch(core));
-  const send = (request: SipOutgoingRequest): void =>
-    transmit(identity, hop, request, identity.credentials(init.method, init.target, ''), owner);
   const owner: ClientTransactionOwner = {
-    onResponse(request: SipOutgoingRequest, response: SipResponse, atMs: number): void {
+    onResponse(request, response, atMs): void {
       const { status, reason } = response;
       if (status < 200) return;
-      if ((status === 401 || status === 407) && identity.learnChallenge(request, response)) {
+      if (identity.credentials.learn(request, response)) {
         request.cseq++;
-        return send(request);
+        return transmit(identity, hop, request, owner);
       }
-      if (status < 300) identity.applyNextNonce(request, response);
+      if (status < 300) identity.credentials.renew(request, response);
       init.onResult({ status, reason, cause: null, ...request.stopwatch.read(atMs) });
     },
     onNoResponse(request, cause, detail, atMs): void {
       init.onResult({ ...noResponseFailure(cause, detail, atMs, request.stopwatch.startedAtMs), status: null });
     },
   };
-  send(first);
+  transmit(identity, hop, first, owner);
 }

@@ -5,13 +5,12 @@
 import { isIP } from 'node:net';
 import { contentTypeOf, decliningAnswerTo, sdpOf } from './body.ts';
 import { BaseSipCall, type EndedBy } from './call.ts';
-import { contactsOf } from './codec/headers.ts';
+import { responseContacts } from './codec/headers.ts';
 import { headerOf, type SipResponse } from './codec/message.ts';
-import { unbracketed } from './codec/text.ts';
 import { parseUri } from './codec/uri.ts';
 import type { SipCore } from './core.ts';
 import { derivedRequest } from './derived-request.ts';
-import { callerDialog, contactUri, type SipDialog } from './dialog.ts';
+import { contactUri, SipDialog } from './dialog.ts';
 import { EarlyDialogs } from './early-dialogs.ts';
 import { SipCallRoute } from './endpoint/call-route.ts';
 import { noResponseFailure, responseFailure, sipCauseOf } from './failure.ts';
@@ -52,10 +51,11 @@ export class SipDialingCall extends BaseSipCall implements OutgoingCallFace, Sip
   /** The body of the first ACK. Null while a delayed offer waits for its answer. */
   #ackSdp: string | null = '';
   #decliningAnswer = '';
+  #abortFailure: SipFailure | null = null;
   #isTrying = false;
   #isCanceled = false;
   #cancelEndAtMs = NEVER;
-  #redirectsLeft: number;
+  #redirectsLeft = REDIRECTS_MAX;
   /** Redirect targets not tried yet. */
   #targets: string[] | null = null;
 
@@ -71,7 +71,6 @@ export class SipDialingCall extends BaseSipCall implements OutgoingCallFace, Sip
     this.requestUri = init.target;
     this.routeLines = identity.routeLines;
     this.hopUri = identity.init.outboundProxy ?? init.target;
-    this.#redirectsLeft = init.redirectsMax ?? REDIRECTS_MAX;
     this.#invite = this.#newInvite(1);
   }
 
@@ -102,9 +101,7 @@ export class SipDialingCall extends BaseSipCall implements OutgoingCallFace, Sip
 
   #send(): void {
     this.#route = new SipCallRoute(this.hopUri);
-    const { identity } = this;
-    const credentials = identity.credentials('INVITE', this.requestUri, this.offers.localSdp);
-    transmit(identity, this, this.#invite, credentials, this);
+    transmit(this.identity, this, this.#invite, this);
   }
 
   /** Retries the INVITE with the next CSeq in a new transaction (8.1.3.5). */
@@ -140,12 +137,9 @@ export class SipDialingCall extends BaseSipCall implements OutgoingCallFace, Sip
   #onProvisional(response: SipResponse, atMs: number): void {
     const { status } = response;
     if (this.#isCanceled) return this.#sendCancel();
-    if (status === 100) {
-      if (!this.#isTrying) this.emit({ kind: 'trying', atMs });
-      this.#isTrying = true;
-      return;
-    }
+    if (status === 100 && !this.#isTrying) this.emit({ kind: 'trying', atMs });
     this.#isTrying = true;
+    if (status === 100) return;
     const isReliable = headerOf(response, 'rseq') !== undefined && response.toTag !== '';
     if (isReliable) {
       this.#earlyDialogs ??= new EarlyDialogs(this.identity, this);
@@ -168,7 +162,7 @@ export class SipDialingCall extends BaseSipCall implements OutgoingCallFace, Sip
   #onSuccessResponse(request: SipOutgoingRequest, response: SipResponse, atMs: number): void {
     this.#ringingTags = [];
     const dialog = this.#earlyDialogs?.dialogFor(response.toTag) ?? null;
-    if (dialog === null) this.dialog = callerDialog(this, response, this.requestUri);
+    if (dialog === null) this.dialog = new SipDialog(this, response, this.requestUri);
     else {
       this.dialog = dialog;
       dialog.retarget(contactUri(response) ?? dialog.requestUri);
@@ -180,11 +174,11 @@ export class SipDialingCall extends BaseSipCall implements OutgoingCallFace, Sip
       this.#decliningAnswer = decliningAnswerTo(response);
     }
     this.acknowledge(request.cseq);
-    this.identity.applyNextNonce(request, response);
+    this.identity.credentials.renew(request, response);
     const sdp = sdpOf(response) ?? this.#earlySdp ?? this.#unreliableSdp?.get(response.toTag) ?? null;
     if (this.#isCanceled) return this.#abortEstablished(response, 'cancelled', atMs);
     if (sdp === null) return this.#abortEstablished(response, 'protocol', atMs, 'answered without a session description');
-    if (this.identity.init.sessionTimer) {
+    if (this.identity.sessionS !== null) {
       this.offers.sessionTimer.applyResponse(response, atMs, false);
       this.offers.sessionTimer.peerAllowsUpdate = headerOf(response, 'allow')?.includes('UPDATE') ?? false;
     }
@@ -215,8 +209,6 @@ export class SipDialingCall extends BaseSipCall implements OutgoingCallFace, Sip
     this.bye('local', '');
   }
 
-  #abortFailure: SipFailure | null = null;
-
   override endEvent(atMs: number, timing: SipTiming | null) {
     return this.#abortFailure === null ? super.endEvent(atMs, timing) : ({ kind: 'failed', ...this.#abortFailure } as const);
   }
@@ -231,8 +223,8 @@ export class SipDialingCall extends BaseSipCall implements OutgoingCallFace, Sip
   #onFailureResponse(request: SipOutgoingRequest, response: SipResponse, atMs: number): void {
     const { status } = response;
     if (!this.#isCanceled) {
-      if ((status === 401 || status === 407) && this.identity.learnChallenge(request, response)) return this.#retry(request);
-      if (status === 422 && this.identity.init.sessionTimer && this.offers.sessionTimer.lengthen(response)) {
+      if (this.identity.credentials.learn(request, response)) return this.#retry(request);
+      if (status === 422 && this.identity.sessionS !== null && this.offers.sessionTimer.lengthen(response)) {
         const next = this.#newInvite(request.cseq);
         next.challenges = request.challenges;
         return this.#retry(next);
@@ -247,10 +239,8 @@ export class SipDialingCall extends BaseSipCall implements OutgoingCallFace, Sip
 
   /** Adds redirect targets in order of q-value (8.1.3.4). */
   #addTargets(response: SipResponse): void {
-    const contacts = contactsOf(response);
-    if (contacts === null || contacts === '*') return;
-    const uris = [...contacts].sort((one, other) => other.q - one.q).map(({ uri }) => uri);
-    this.#targets = [...uris, ...(this.#targets ?? [])];
+    const contacts = responseContacts(response).toSorted((one, other) => other.q - one.q);
+    this.#targets = [...contacts.map(({ uri }) => uri), ...(this.#targets ?? [])];
   }
 
   #tryNextTarget(): boolean {
@@ -328,10 +318,9 @@ export class SipDialingCall extends BaseSipCall implements OutgoingCallFace, Sip
  */
 function isDirect(core: SipCore, target: string): boolean {
   const uri = parseUri(target);
-  const host = uri?.kind === 'sip' ? unbracketed(uri.host) : '';
-  if (uri?.kind !== 'sip' || isIP(host) === 0) return false;
+  if (uri?.kind !== 'sip' || isIP(uri.host) === 0) return false;
   try {
-    core.admit(host, uri.port ?? 5060);
+    core.admit(uri.host, uri.port ?? 5060);
     return true;
   } catch {
     return false;

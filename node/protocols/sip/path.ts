@@ -47,5 +47,3 @@ export interface SipPortEvents {
   /** A connection could not be opened, or broke. */
   readonly onLost: (path: SipPath, detail: string) => void;
 }
-
-export const transportLabel = { udp: 'UDP', tcp: 'TCP', tls: 'TLS' } as const satisfies Record<SipTransportName, string>;

@@ -149,16 +149,14 @@ export class ReferNotifier implements ClientTransactionOwner {
   }
 
   #send(request: SipOutgoingRequest): void {
-    const identity = this.#identity;
-    const dialog = this.#dialog;
-    request.cseq = ++dialog.localSeq;
-    transmit(identity, dialog, request, identity.credentials('NOTIFY', dialog.requestUri, request.body), this);
+    request.cseq = ++this.#dialog.localSeq;
+    transmit(this.#identity, this.#dialog, request, this);
   }
 
   onResponse(request: SipOutgoingRequest, response: SipResponse): void {
     const { status } = response;
     if (status < 200) return;
-    if ((status === 401 || status === 407) && this.#identity.learnChallenge(request, response)) return this.#send(request);
+    if (this.#identity.credentials.learn(request, response)) return this.#send(request);
     this.#state = status === 481 ? 'ended' : 'idle';
     if (this.#queuedStatus !== null) this.notify(this.#queuedStatus);
   }

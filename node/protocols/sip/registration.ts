@@ -3,7 +3,7 @@
 // `refresh` is called. Incoming calls use the binding's connection, so the agent registers again if that breaks.
 
 import type { TimerEntry, TimerKind } from '../../base/clock.ts';
-import { contactsOf, numberHeader } from './codec/headers.ts';
+import { numberHeader, responseContacts } from './codec/headers.ts';
 import type { SipResponse } from './codec/message.ts';
 import { parseUri } from './codec/uri.ts';
 import { isSameUri } from './codec/uri-compare.ts';
@@ -36,7 +36,7 @@ export class AgentRegistration implements SipRegistration, ClientTransactionOwne
   hopUri: string;
   readonly #identity: AgentIdentity;
   #init: SipRegisterInit;
-  #state: 'registering' | 'registered' | 'failed' | 'unregistering' | 'unregistered' = 'registering';
+  #state: ReturnType<SipRegistration['state']> = 'registering';
   #expiresS: number;
   #cseq = 0;
   #isRefresh = false;
@@ -122,9 +122,7 @@ export class AgentRegistration implements SipRegistration, ClientTransactionOwne
     this.#path = path;
     if (path === null) return;
     if (path !== this.#keepAlive?.path) this.#stopKeepAlive();
-    const pathBindings = bindings.get(path);
-    if (pathBindings === undefined) bindings.set(path, new Set([this]));
-    else pathBindings.add(this);
+    bindings.set(path, (bindings.get(path) ?? new Set<PathBinding>()).add(this));
     const { keepAlive, registrar } = this.#init;
     if (keepAlive !== undefined) this.#keepAlive ??= new AgentKeepAlive(this.#identity, path, registrar, keepAlive, this);
     else if (!path.isReliable && !core.keepAlives.has(path)) startKeepAlive(core, path);
@@ -164,7 +162,7 @@ export class AgentRegistration implements SipRegistration, ClientTransactionOwne
     const request = newRequest('REGISTER', ++this.#cseq, lines, '', '', stopwatch);
     request.challenges = challenges;
     this.#pending = request;
-    transmit(identity, this, request, identity.credentials('REGISTER', this.requestUri, ''), this);
+    transmit(identity, this, request, this);
   }
 
   onResponse(request: SipOutgoingRequest, response: SipResponse, atMs: number): void {
@@ -182,7 +180,7 @@ export class AgentRegistration implements SipRegistration, ClientTransactionOwne
   /** Returns true if the request should be retried with modifications. */
   #prepareRetry(request: SipOutgoingRequest, response: SipResponse): boolean {
     const { status } = response;
-    if (status === 401 || status === 407) return this.#identity.learnChallenge(request, response);
+    if (status === 401 || status === 407) return this.#identity.credentials.learn(request, response);
     if (this.#retriesLeft-- <= 0) return false;
     if (status === 423) {
       const minS = numberHeader(response, 'min-expires');
@@ -191,8 +189,7 @@ export class AgentRegistration implements SipRegistration, ClientTransactionOwne
       return true;
     }
     if (status < 300 || status >= 400) return false;
-    const contacts = contactsOf(response);
-    const next = contacts === null || contacts === '*' ? undefined : contacts[0]?.uri;
+    const next = responseContacts(response)[0]?.uri;
     if (next === undefined) return false;
     this.requestUri = next;
     if (this.#identity.init.outboundProxy === null) this.hopUri = next;
@@ -200,7 +197,7 @@ export class AgentRegistration implements SipRegistration, ClientTransactionOwne
   }
 
   #succeed(request: SipOutgoingRequest, response: SipResponse, atMs: number): void {
-    this.#identity.applyNextNonce(request, response);
+    this.#identity.credentials.renew(request, response);
     const expiresS = this.#grantedExpiresS(response);
     const { challenges, stopwatch } = request;
     const isRefresh = this.#isRefresh;
@@ -215,13 +212,8 @@ export class AgentRegistration implements SipRegistration, ClientTransactionOwne
 
   /** Returns the granted lifetime in seconds: from the agent's Contact, or else from Expires, or else as requested (10.2.4). */
   #grantedExpiresS(response: SipResponse): number {
-    const contacts = contactsOf(response);
     const localContact = parseUri(this.#identity.contactUri);
-    const list = contacts === null || contacts === '*' ? [] : contacts;
-    const binding = list.find(({ uri }) => {
-      const contactUri = parseUri(uri);
-      return localContact !== null && contactUri !== null && isSameUri(localContact, contactUri);
-    });
+    const binding = responseContacts(response).find(({ uri }) => isSameUri(localContact, parseUri(uri)));
     const header = numberHeader(response, 'expires');
     return Math.max(1, binding?.expiresSeconds ?? (typeof header === 'number' ? header : this.#expiresS));
   }

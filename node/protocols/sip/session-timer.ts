@@ -1,13 +1,12 @@
 // Session timers (RFC 4028): the headers to send, the negotiated interval and refresher, and the times to refresh and to
 // expire. The call acts on them.
 
-import { formatSessionExpires, parseMinSe, parseSessionExpires, tokenList } from './codec/headers.ts';
+import { formatSessionExpires, parseMinSe, parseSessionExpires, type SessionExpires, tokenList } from './codec/headers.ts';
 import { headerOf, type SipHeader, type SipMessage, type SipRequest, type SipResponse } from './codec/message.ts';
 import { NEVER } from './transaction/machine.ts';
-import type { SessionTimerOptions } from './types.ts';
 
 /** Any element may reject shorter intervals (section 4). */
-const INTERVAL_S_MIN = 90;
+export const INTERVAL_S_MIN = 90;
 
 export class SessionTimer {
   /** Infinity unless the local side is the refresher. */
@@ -16,20 +15,20 @@ export class SessionTimer {
   expiresAtMs = NEVER;
   /** Evaluated only if a session timer needs it. */
   peerAllowsUpdate = false;
-  /** Null if only the peer can ask for a timer. */
-  readonly #options: SessionTimerOptions | null;
+  /** False if only the peer can ask for a timer. */
+  readonly #isRequested: boolean;
   /** The interval and the refresher to request. Once they are agreed, each refresh states them again (section 7.4). */
   #intervalS: number;
   #isRefresher: boolean;
 
-  constructor(options: SessionTimerOptions | null) {
-    this.#options = options;
-    this.#intervalS = options?.expiresS ?? 0;
-    this.#isRefresher = options?.refresher === 'local';
+  constructor(requestedS: number | null) {
+    this.#isRequested = requestedS !== null;
+    this.#intervalS = requestedS ?? 0;
+    this.#isRefresher = this.#isRequested;
   }
 
   get refreshMethod(): 'UPDATE' | 'INVITE' {
-    return this.#options?.refreshBy === 'update' && this.peerAllowsUpdate ? 'UPDATE' : 'INVITE';
+    return this.#isRequested && this.peerAllowsUpdate ? 'UPDATE' : 'INVITE';
   }
 
   start(intervalS: number, isRefresher: boolean, nowMs: number): void {
@@ -54,9 +53,9 @@ export class SessionTimer {
 
   /** Returns the headers of a local INVITE or UPDATE. */
   lines(): string {
-    if (this.#options === null && this.expiresAtMs === NEVER) return '';
+    if (!this.#isRequested && this.expiresAtMs === NEVER) return '';
     const expires = formatSessionExpires({ seconds: this.#intervalS, refresher: this.#isRefresher ? 'uac' : 'uas' });
-    return `Session-Expires: ${expires}\r\nMin-SE: ${this.#options?.minS ?? INTERVAL_S_MIN}\r\n`;
+    return `Session-Expires: ${expires}\r\nMin-SE: ${INTERVAL_S_MIN}\r\n`;
   }
 
   /** Raises the interval to the Min-SE of a 422 (section 7.4). Returns false if that much was already requested. */
@@ -68,35 +67,30 @@ export class SessionTimer {
   }
 }
 
-function readSessionExpires(message: SipMessage): { readonly seconds: number; readonly refresher: 'uac' | 'uas' | null } | null {
-  const value = headerOf(message, 'session-expires');
-  return value === undefined ? null : parseSessionExpires(value);
-}
+const readSessionExpires = (message: SipMessage): SessionExpires | null => parseSessionExpires(headerOf(message, 'session-expires') ?? '');
 
 export type SessionTimerDecision =
   /** The interval is too short, so the response is 422 with Min-SE. */
-  | { readonly kind: 'too-small'; readonly minS: number }
+  | { readonly kind: 'too-small' }
   | { readonly kind: 'none' }
   | { readonly kind: 'agreed'; readonly intervalS: number; readonly refresher: 'uac' | 'uas' };
 
-/** Negotiates the timer for an incoming request (section 9). `options` is null if the agent has no session timer configured. */
-export function negotiateSessionTimer(request: SipRequest, options: SessionTimerOptions | null): SessionTimerDecision {
+/** Negotiates the timer for an incoming request (section 9). `localS` is null if the agent has no session timer configured. */
+export function negotiateSessionTimer(request: SipRequest, localS: number | null): SessionTimerDecision {
   const supportsTimer = tokenList(request, 'supported').has('timer') || tokenList(request, 'require').has('timer');
   const requested = readSessionExpires(request);
-  // Without local options, a timer is used only if the peer requires it, and on the peer's terms.
-  if (options === null) {
+  // Without a local interval, a timer is used only if the peer requires it, and on the peer's terms.
+  if (localS === null) {
     if (requested === null || !tokenList(request, 'require').has('timer')) return { kind: 'none' };
-    if (requested.seconds < INTERVAL_S_MIN) return { kind: 'too-small', minS: INTERVAL_S_MIN };
+    if (requested.seconds < INTERVAL_S_MIN) return { kind: 'too-small' };
     return { kind: 'agreed', intervalS: requested.seconds, refresher: requested.refresher ?? 'uac' };
   }
-  if (requested !== null && supportsTimer && requested.seconds < options.minS) return { kind: 'too-small', minS: options.minS };
+  if (requested !== null && supportsTimer && requested.seconds < INTERVAL_S_MIN) return { kind: 'too-small' };
   if (!supportsTimer && requested === null) return { kind: 'none' };
-  const floorS = Math.max(INTERVAL_S_MIN, options.minS, parseMinSe(headerOf(request, 'min-se') ?? '') ?? 0);
-  const preferredS = Math.max(options.expiresS, floorS);
+  const preferredS = Math.max(localS, parseMinSe(headerOf(request, 'min-se') ?? '') ?? 0);
   const intervalS = requested === null ? preferredS : Math.min(requested.seconds, preferredS);
   // A peer without timer support is never the refresher. Otherwise its choice takes precedence over the local one.
-  const preferred = options.refresher === 'local' ? 'uas' : 'uac';
-  return { kind: 'agreed', intervalS, refresher: supportsTimer ? (requested?.refresher ?? preferred) : 'uas' };
+  return { kind: 'agreed', intervalS, refresher: supportsTimer ? (requested?.refresher ?? 'uas') : 'uas' };
 }
 
 /** Returns the session timer headers for a 2xx. */

@@ -1,37 +1,18 @@
-// Creates a SIP stack: opens its sockets, creates its tables and connects them. It also defines the default limits.
+// Creates a SIP stack: opens its sockets and connects them to the shared state.
 
-import { TimerWheel } from '../../base/timer-wheel.ts';
+import { findFreePort } from '../../base/programs/free-port.ts';
 import { Agent } from './agent.ts';
-import type { SipCore, SipStackCall } from './core.ts';
-import { IdMap } from './id-map.ts';
-import { createSipIdGenerator } from './ids.ts';
+import { SipCore, type SipCoreInit } from './core.ts';
 import { dispatchSipMessage, handleMalformedMessage } from './inbound.ts';
 import type { SipPort, SipPortEvents } from './path.ts';
-import { ClientTransactions } from './transaction/client-transactions.ts';
-import { defaultTimers } from './transaction/machine.ts';
-import { ServerTransactions } from './transaction/server-transactions.ts';
 import { SipConnectionPool } from './transport/connection-pool.ts';
-import { StreamPort } from './transport/stream-port.ts';
 import { UdpPort } from './transport/udp-port.ts';
 import { type SipWebSocket, WebSocketPort } from './transport/websocket-port.ts';
-import type { SipAgent, SipAgentInit, SipLimits, SipStack, SipStackInit, SipTransportName } from './types.ts';
-
-type CoreInit = Omit<SipStackInit, 'network' | 'local' | 'tls' | 'keepAliveMs'>;
-
-const defaultLimits: SipLimits = {
-  // A transaction lingers for 32 s after it ends and then uses about 520 bytes. At 10,000 calls per second, 640,000 linger.
-  transactions: 1_000_000,
-  calls: 100_000,
-  connections: 20_000,
-  connectionQueueBytes: 1_000_000,
-  messageBytes: 256 * 1024,
-  connectTimeoutMs: 5000,
-  partialMessageMs: 32_000,
-};
+import type { SipAgent, SipAgentInit, SipStack, SipStackInit } from './types.ts';
 
 /** Rejects with the socket error if the local address cannot be bound. */
 export async function createSipStack(init: SipStackInit): Promise<SipStack> {
-  const core = createCore(init, init.local.transport, init.network);
+  const core = new SipCore(init, init.local.transport, init.network);
   const events = portEventsOf(core, init.trace);
   const shared = await openPort(init, core, events, null);
   return {
@@ -57,7 +38,7 @@ export async function createSipStack(init: SipStackInit): Promise<SipStack> {
     async close() {
       if (core.isClosed) return;
       const ports = [shared, ...core.agentsByPort.keys()];
-      closeCore(core);
+      core.close();
       await Promise.all(ports.map((port) => port.close()));
     },
   };
@@ -75,8 +56,8 @@ export interface WebSocketSipStack {
   readonly close: () => void;
 }
 
-export function createWebSocketSipStack(init: CoreInit): WebSocketSipStack {
-  const core = createCore(init, 'tcp');
+export function createWebSocketSipStack(init: SipCoreInit): WebSocketSipStack {
+  const core = new SipCore(init, 'tcp');
   const events = portEventsOf(core, init.trace);
   return {
     attach(socket, agentInit) {
@@ -86,19 +67,11 @@ export function createWebSocketSipStack(init: CoreInit): WebSocketSipStack {
       core.agentsByPort.set(port, agent);
       return { agent, receive: (message, atMs = core.clock.nowMs(), isExact = false) => port.receive(message, atMs, isExact) };
     },
-    close: () => closeCore(core),
+    close: () => core.close(),
   };
 }
 
-function closeCore(core: SipCore): void {
-  core.isClosed = true;
-  for (const agent of [...core.agents.values()]) agent.close();
-  core.clients.close();
-  core.servers.close();
-  core.wheel.close();
-}
-
-function portEventsOf(core: SipCore, trace: CoreInit['trace']): SipPortEvents {
+function portEventsOf(core: SipCore, trace: SipCoreInit['trace']): SipPortEvents {
   return {
     trace,
     onMessage: (message, path, atMs, isExact) => {
@@ -124,58 +97,15 @@ function portEventsOf(core: SipCore, trace: CoreInit['trace']): SipPortEvents {
 
 /** `shared` is the stack's port when opening an agent's dedicated one, and null when opening the stack's. */
 async function openPort(init: SipStackInit, core: SipCore, events: SipPortEvents, shared: SipPort | null): Promise<SipPort> {
-  const { network, tls, keepAliveMs = 0, onCount: count } = init;
+  const { network, tls, onCount: count } = init;
   const { host, transport, port = 0, advertisedHost = host } = init.local;
   const { clock, limits } = core;
-  const streams = new SipConnectionPool({ clock, host, tls, limits, keepAliveMs, events, count });
+  const streams = new SipConnectionPool({ clock, host, tls, limits, events, count });
   if (transport === 'udp')
     return UdpPort.open({ network, stalls: clock.stalls, host, port: shared === null ? port : 0, advertisedHost, streams, events, count });
   const canListen = transport === 'tcp' || (tls?.cert !== undefined && tls.key !== undefined);
-  if (shared !== null && canListen) return new StreamPort(advertisedHost, shared.local.port, streams);
-  return StreamPort.open(advertisedHost, transport, canListen ? port : null, streams);
-}
-
-/** Returns a clock for retransmissions and timeouts, which must not overtake a message that has arrived in time. */
-function deadlineClock(clock: SipCore['clock'], network: SipStackInit['network'] | undefined): SipCore['clock'] {
-  const readThen = (callback: () => void) => (): void => {
-    network?.runPass?.();
-    callback();
-  };
-  return {
-    nowMs: () => clock.nowMs(),
-    at: (atMs, callback) => clock.at(atMs, readThen(callback), 'timeout'),
-    cancel: (entry) => clock.cancel(entry),
-  };
-}
-
-function createCore(init: CoreInit, transport: SipTransportName, network?: SipStackInit['network']): SipCore {
-  const { clock, random, onCount } = init;
-  const timers = { ...defaultTimers, ...init.timers };
-  const limits = { ...defaultLimits, ...init.limits };
-  const deadlines = deadlineClock(clock, network);
-  const transactions = { clock: deadlines, timers, countMax: limits.transactions, count: onCount };
-  return {
-    clock,
-    random,
-    timers,
-    limits,
-    transport,
-    ids: createSipIdGenerator(random),
-    count: onCount,
-    onReply: init.onReply,
-    admit: init.admit ?? (() => {}),
-    clients: new ClientTransactions(transactions),
-    servers: new ServerTransactions(transactions),
-    wheel: new TimerWheel<SipStackCall>(deadlines, (call, nowMs) => call.onWake(nowMs)),
-    calls: new IdMap(),
-    agents: new Map(),
-    agentsByPort: new Map(),
-    paths: new Map(),
-    bindings: new Map(),
-    keepAlives: new Map(),
-    stunRequests: new Map(),
-    mergeKeys: new Set(),
-    isArrivalExact: false,
-    isClosed: false,
-  };
+  // An agent with a dedicated port has separate connections, but shares the stack's listener.
+  const localPort = canListen ? (shared?.local.port ?? (await streams.listen(transport, port))) : await findFreePort('tcp', host);
+  streams.local = { host: advertisedHost, port: localPort };
+  return streams;
 }

@@ -1,13 +1,13 @@
 // Converts SIP messages into trace events.
 
-import { uriHost } from '../../base/host-port.ts';
+import { addressText } from '../../base/host-port.ts';
 import type { Trace, TraceDirection, TraceHeader } from '../../base/trace/trace.ts';
 import type { SipMessage } from './codec/message.ts';
 import type { SipPath } from './path.ts';
 
 type Peer = Pick<SipPath, 'transport' | 'remote'>;
 
-const peerText = ({ transport, remote }: Peer): string => `${transport}://${uriHost(remote.host)}:${remote.port}`;
+const peerText = ({ transport, remote }: Peer): string => `${transport}://${addressText(remote)}`;
 
 /** Reports a message as it is on the wire, even if it is malformed. Keep-alives are skipped. */
 export function traceSipText(trace: Trace, direction: TraceDirection, message: string | Uint8Array, peer?: Peer): void {

@@ -3,32 +3,29 @@
 
 import { CUT_CODE } from '../../base/network-cause.ts';
 import type { SipCore } from './core.ts';
+import type { AgentCredentials } from './credentials.ts';
 import { limitReached } from './failure.ts';
 import { type Alternatives, cachedPath, type NoPath, type SipHop, type SipSender, withPath } from './next-hop.ts';
 import type { SipPath } from './path.ts';
 import { requestText } from './request-text.ts';
 import type { ClientTransaction, ClientTransactionOwner, SipOutgoingRequest } from './transaction/client-transactions.ts';
-import type { NoResponseCause } from './types.ts';
 
 /** Larger requests risk fragmentation over UDP (RFC 3261, 18.1.1), so they are counted. */
 const LARGE_BYTES = 1300;
 /** A request moves to another address after this many T1 without any response, in which it is sent three times. */
 const FAILOVER_T1S = 4;
 
-/** `credentials` has the Authorization lines for this attempt. `owner` receives the result. */
-export function transmit(
-  sender: SipSender,
-  hop: SipHop,
-  request: SipOutgoingRequest,
-  credentials: string,
-  owner: ClientTransactionOwner,
-): void {
+type AuthenticatingSender = SipSender & { readonly credentials: AgentCredentials };
+
+/** `owner` receives the result. */
+export function transmit(sender: AuthenticatingSender, hop: SipHop, request: SipOutgoingRequest, owner: ClientTransactionOwner): void {
+  const credentials = sender.credentials.lines(request.method, hop.requestUri, request.body);
   const { core } = sender;
   const cached = cachedPath(sender, hop.hopUri);
   if (cached !== null) return start(sender, cached, hop, request, credentials, owner);
   const send = (path: SipPath | NoPath, alternatives?: Alternatives): void => {
     if (core.isClosed || request.isDropped) return;
-    if ('cause' in path) return failLater(core, request, path.cause, path.detail, owner);
+    if ('cause' in path) return failLater(core, request, path, owner);
     const previous = request.transaction;
     start(sender, path, hop, request, credentials, owner);
     const { transaction } = request;
@@ -73,16 +70,10 @@ function start(
   if (text.length > LARGE_BYTES && path.transport === 'udp') core.count('large-request', 1);
   const recorder = hop.localTag === undefined ? history?.registration : history?.call;
   if (core.clients.start(branch, text, path, owner, request, recorder) === null)
-    failLater(core, request, 'overload', 'too many transactions', owner);
+    failLater(core, request, { cause: 'overload', detail: 'too many transactions' }, owner);
 }
 
-function failLater(
-  core: SipCore,
-  request: SipOutgoingRequest,
-  cause: NoResponseCause,
-  detail: string,
-  owner: ClientTransactionOwner,
-): void {
+function failLater(core: SipCore, request: SipOutgoingRequest, { cause, detail }: NoPath, owner: ClientTransactionOwner): void {
   const nowMs = core.clock.nowMs();
   core.clock.at(nowMs, () => {
     if (!core.isClosed && !request.isDropped) owner.onNoResponse(request, cause, detail, core.clock.nowMs());

@@ -85,8 +85,6 @@ export interface SipStackInit {
   readonly tls?: SipTls;
   readonly timers?: Partial<SipTimers>;
   readonly limits?: Partial<SipLimits>;
-  /** Interval for CRLF CRLF keep-alives on idle connections (RFC 5626, 3.5.1). 0 or absent disables them. */
-  readonly keepAliveMs?: number;
   /**
    * Called once for each next hop (target, redirect, route, a peer's Contact) before anything is sent to it. It throws
    * if the hop is not an allowed target, and the request then fails with 'not-admitted'. Responses are not checked. If
@@ -103,16 +101,9 @@ export interface SipStack {
   readonly createAgent: (init: SipAgentInit) => Promise<SipAgent>;
   /** Host and port of the shared socket, as used in Via and Contact. */
   readonly local: { readonly host: string; readonly port: number };
-  readonly gauges: () => SipGauges;
+  readonly gauges: () => Readonly<Record<'agents' | 'calls' | 'transactions' | 'connections', number>>;
   /** Stops all messages and callbacks, closes the sockets and cancels the timers. */
   readonly close: () => Promise<void>;
-}
-
-export interface SipGauges {
-  readonly agents: number;
-  readonly calls: number;
-  readonly transactions: number;
-  readonly connections: number;
 }
 
 export interface SipAgentInit {
@@ -130,25 +121,15 @@ export interface SipAgentInit {
   readonly outboundProxy: string | null;
   readonly localSocket: 'shared' | 'own';
   readonly userAgentName: string;
-  /** Session timer (RFC 4028). If null, a timer is used only when the peer requires it. */
-  readonly sessionTimer?: SessionTimerOptions | null;
+  /** The session interval to request (RFC 4028). Without it, a timer is used only when the peer requires it. */
+  readonly sessionExpiresMs?: number | undefined;
   /** Use of RFC 3262 as the caller: 'supported' offers it, 'required' requires it, and 'off' (the default) omits it. */
   readonly reliableProvisionals?: 'off' | 'supported' | 'required';
   /** If absent, calls are rejected with 480. */
   readonly onInvite?: ((call: SipIncomingCall) => void) | undefined;
 }
 
-export interface SessionTimerOptions {
-  readonly expiresS: number;
-  /** The RFC requires at least 90. */
-  readonly minS: number;
-  readonly refresher: 'local' | 'remote';
-  readonly refreshBy: 'update' | 'invite';
-}
-
 export interface SipAgent {
-  /** The URI in the Contact header. */
-  readonly contactUri: string;
   readonly register: (init: SipRegisterInit) => SipRegistration;
   readonly invite: (init: InviteInit) => SipOutgoingCall;
   /** Sends an out-of-dialog request. */
@@ -262,8 +243,6 @@ export interface InviteInit {
   readonly sdp: string;
   readonly headers?: readonly HeaderPair[];
   readonly dueMs?: number;
-  /** Maximum number of redirects (3xx) to follow. Defaults to 5. */
-  readonly redirectsMax?: number;
   readonly onEvent: SipEventListener;
   /** If absent, a re-INVITE without an offer gets the last local SDP. */
   readonly offerSource?: OfferSource;

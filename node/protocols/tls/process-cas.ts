@@ -4,6 +4,7 @@
 import { X509Certificate } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { getCACertificates, setDefaultCACertificates } from 'node:tls';
+import { tryOr } from '../../base/errors.ts';
 
 /** The variables of the providers' own tools. Node.js reads NODE_EXTRA_CA_CERTS itself. */
 const CA_VARIABLES = ['AWS_CA_BUNDLE', 'CLOUDSDK_CORE_CUSTOM_CA_CERTS_FILE', 'REQUESTS_CA_BUNDLE', 'SSL_CERT_FILE'];
@@ -29,13 +30,7 @@ function trust(certificates: readonly string[]): void {
   if (added.length > 0) setDefaultCACertificates([...trusted, ...added]);
 }
 
-function certificatesIn(path: string): string[] {
-  try {
-    return certificatesOf(readFileSync(path, 'utf8'));
-  } catch {
-    return [];
-  }
-}
+const certificatesIn = (path: string): string[] => tryOr([], () => certificatesOf(readFileSync(path, 'utf8')));
 
 /** Where Debian, Fedora, openSUSE and Alpine keep their store. Node's `--use-system-ca` also parses its folder, which takes 100 ms. */
 const SYSTEM_FILES = [
@@ -69,13 +64,7 @@ export function defaultCas(): readonly string[] {
   return defaults.all;
 }
 
-function parseCertificate(pem: string): X509Certificate | null {
-  try {
-    return new X509Certificate(pem);
-  } catch {
-    return null;
-  }
-}
+const parseCertificate = (pem: string): X509Certificate | null => tryOr(null, () => new X509Certificate(pem));
 
 /** Whether one of the certificates is an issuing CA rather than a root. */
 export const hasIssuedCertificate = (certificates: readonly string[]): boolean =>

@@ -5,10 +5,6 @@ import type { Clock } from '../../base/clock.ts';
 import type { ReceivedTotals } from '../clients/call-stats.ts';
 import { parseRtcp, type ReportBlock } from '../media/codec/rtcp.ts';
 import { readFeedback } from '../media/codec/rtcp-feedback.ts';
-import type { MediaHistory } from '../media/history/media-history.ts';
-import type { AudioListener } from '../media/marks/audio-tap.ts';
-import type { SampleVideo } from '../media/pictures/picture-sample.ts';
-import type { WatchVideo } from '../media/pictures/watched-video.ts';
 import { RtcpSession } from '../media/rtcp-session.ts';
 import type { SendStamps } from '../media/send-stamp.ts';
 import { AUDIO_FRAME_MS } from './microphone.ts';
@@ -19,6 +15,7 @@ import type { PublisherSet, SendingSide } from './publisher-set.ts';
 import { RtcpSender } from './rtcp-sender.ts';
 import { alignToGrid, type PeerScheduler, type ScheduledPeer } from './scheduler.ts';
 import { MediaSubscriber, type MediaSubscriberInit } from './subscriber.ts';
+import type { PeerInit } from './types.ts';
 
 const NEVER = Number.POSITIVE_INFINITY;
 /** Congestion feedback is sent on every tick. Report and interval lengths are counted in ticks. */
@@ -41,10 +38,7 @@ export interface MediaSessionInit extends MediaPublisherInit, Pick<MediaSubscrib
 export class MediaSession implements ScheduledPeer {
   readonly subscriber: MediaSubscriber;
   readonly stamps: SendStamps | undefined;
-  readonly listener: AudioListener | undefined;
-  readonly mediaHistory: MediaHistory | undefined;
-  readonly sampleVideo: SampleVideo | undefined;
-  readonly watchVideo: WatchVideo | undefined;
+  readonly peer: PeerInit;
   readonly #init: MediaSessionInit;
   readonly #publisher: SendingSide;
   readonly #rtcp: RtcpSender;
@@ -68,10 +62,7 @@ export class MediaSession implements ScheduledPeer {
     const { link, peer, publishers, reception, series, onPair } = init;
     this.#init = init;
     this.stamps = peer.stamps;
-    this.listener = peer.listener;
-    this.mediaHistory = peer.mediaHistory;
-    this.sampleVideo = peer.sampleVideo;
-    this.watchVideo = peer.watchVideo;
+    this.peer = peer;
     this.#rtcp = new RtcpSender(link, init.out, { ...init.party, ssrc: init.rtcpSsrc });
     this.subscriber = new MediaSubscriber({ peer, publishers, reception, series, onPair, rtcp: this.#rtcp, path: this });
     this.#schedule = init.schedule;

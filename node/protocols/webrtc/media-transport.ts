@@ -8,11 +8,12 @@ import { localDtlsSetup } from './link/parameters.ts';
 import type { DataChannel, LinkFailure, LinkListener, LinkParameters, WebrtcLink } from './link/types.ts';
 import type { MediaSession } from './media-session.ts';
 import type { NegotiatedMedia } from './negotiation.ts';
+import type { PeerSeries } from './series.ts';
 
-export interface TransportOwner extends Pick<LinkListener, 'candidate' | 'rejected' | 'channel' | 'failed'> {
+export interface TransportOwner extends Pick<LinkListener, 'candidate' | 'channel' | 'failed'> {
+  readonly series: PeerSeries;
   reached(transport: MediaTransport, ...path: Parameters<LinkListener['reached']>): void;
   secured(transport: MediaTransport, atMs: number): void;
-  unsent(): void;
 }
 
 export class MediaTransport implements LinkListener {
@@ -69,11 +70,11 @@ export class MediaTransport implements LinkListener {
   }
 
   rejected(kind: string): void {
-    this.#owner.rejected(kind);
+    this.#owner.series.reject(kind);
   }
 
   unsent(): void {
-    this.#owner.unsent();
+    this.#owner.series.countUnsent();
   }
 
   channel(channel: DataChannel): void {

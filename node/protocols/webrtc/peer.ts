@@ -41,7 +41,7 @@ import type { PublisherSet } from './publisher-set.ts';
 import { refusalsOf } from './refusals.ts';
 import type { PeerScheduler } from './scheduler.ts';
 import type { PeerSeries } from './series.ts';
-import type { PairQuality, Peer, PeerInit, PeerTransport } from './types.ts';
+import type { PairQuality, PeerInit, PeerTransport } from './types.ts';
 
 const EARLY_CANDIDATES_MAX = 100;
 const REFUSALS_MAX = 4;
@@ -54,14 +54,16 @@ export interface PeerComponents {
   readonly seriesOf: (transport: IceTransport | undefined) => PeerSeries;
   readonly admitTarget: (hostPort: string) => void;
   readonly onPair: ((quality: PairQuality) => void) | undefined;
-  readonly onClosed: (peer: Peer) => void;
+  readonly onClosed: (peer: PeerConnection) => void;
   readonly trace?: Trace | undefined;
 }
 
 const NOTHING_NEGOTIATED: NegotiatedMedia = { sending: { audio: null, video: null }, receiving: [] };
 
-export class PeerConnection implements Peer, TransportOwner {
+/** No method throws or rejects. Errors go to `onFailed`, and descriptions are null from then on. */
+export class PeerConnection implements TransportOwner {
   readonly party: LocalParty;
+  /** The address of the server's first candidate. Unlike the selected one, it is also known if ICE fails. */
   serverHost: string | undefined;
   readonly #init: PeerInit;
   readonly #components: PeerComponents;
@@ -103,6 +105,7 @@ export class PeerConnection implements Peer, TransportOwner {
     this.party = { name, sends: init.sends, ssrc: 0x1_0000 + init.rng.below(0x7ff0_0000), hasChannels: init.channels !== null };
   }
 
+  /** Creates the initial offer or a later one. The sent tracks have the IDs `NAME-audio` and `NAME-video`. */
   offer({ restartsIce } = { restartsIce: false }): Promise<string | null> {
     return this.#enqueue(async () => {
       const link = await this.#offeringLink(restartsIce);
@@ -131,6 +134,7 @@ export class PeerConnection implements Peer, TransportOwner {
     return this.#first.link ?? this.#open(null);
   }
 
+  /** In place of an offer. Resolves when the candidates have been gathered. */
   localTransport(restartsIce: boolean): Promise<PeerTransport | null> {
     return this.#enqueue(async () => {
       const link = await this.#offeringLink(restartsIce);
@@ -140,6 +144,7 @@ export class PeerConnection implements Peer, TransportOwner {
     });
   }
 
+  /** In place of an answer. Resolves to false if the connection is closed. */
   async setRemoteTransport({ parameters, candidates }: PeerTransport): Promise<boolean> {
     const link = await this.#enqueue(() => this.#offeringLink(false));
     if (link === null || this.#isClosed) return false;
@@ -154,12 +159,14 @@ export class PeerConnection implements Peer, TransportOwner {
     return true;
   }
 
+  /** Sets the received tracks of a connection without descriptions. */
   setReceiving(receiving: readonly ReceiveParameters[]): void {
     this.#negotiated = { ...NOTHING_NEGOTIATED, receiving };
     for (const transport of this.#transports) this.#updateSession(transport, this.#components.clock.nowMs());
     for (const mid of this.#publishers.keys()) if (!receiving.some((line) => line.mid === mid)) this.#publishers.delete(mid);
   }
 
+  /** Returns null before `localTransport` has resolved, or without `channels`. */
   createChannel(init: NegotiatedChannelInit): NegotiatedChannel | null {
     return this.#first.link?.createChannel?.(init) ?? null;
   }
@@ -173,6 +180,7 @@ export class PeerConnection implements Peer, TransportOwner {
     this.#markSignaled();
   }
 
+  /** Answers the initial offer or a later one, which may add and remove streams. */
   answer(sdp: string): Promise<string | null> {
     return this.#enqueue(async () => {
       const offer = this.#parseDescription(sdp, 'offer');
@@ -191,14 +199,16 @@ export class PeerConnection implements Peer, TransportOwner {
     });
   }
 
+  /** Applies the answer to an ICE restart that is only an SDP fragment (RFC 8840). */
   applyIceCredentials(ufrag: string, password: string): void {
     const { remote } = this.#first;
     if (this.#transports.length > 1) this.#failUnbundled('restart ICE with an SDP fragment: remove `ice.restartEvery`');
     else if (remote !== null) this.#first.setRemote({ ...remote, ufrag, password });
   }
 
-  /** A trickled candidate does not say which m-line it is for, so only a single transport can use it. */
+  /** May be called at any time. Null marks the end of candidates. */
   addCandidate(line: string | null): void {
+    // A trickled candidate does not say which m-line it is for, so only a single transport can use it.
     if (this.#transports.length === 1) this.#addCandidate(this.#first, line);
   }
 
@@ -208,6 +218,7 @@ export class PeerConnection implements Peer, TransportOwner {
     else if (this.#earlyCandidates.length < EARLY_CANDIDATES_MAX) this.#earlyCandidates.push(line);
   }
 
+  /** Sets the publisher of an m-line at any time, overriding the description. Null means that it has none, so no media is expected. */
   setPublisher(mid: string, publisher: string | null): void {
     const previous = this.#publishers.get(mid);
     if (previous === publisher || (previous === undefined && this.#publishers.size >= PUBLISHERS_MAX)) return;
@@ -216,6 +227,7 @@ export class PeerConnection implements Peer, TransportOwner {
     this.#publishers.set(mid, publisher);
   }
 
+  /** Whether the last exchange lets the other side send audio. */
   get receivesAudio(): boolean {
     return this.#negotiated?.receiving.some(({ kind }) => kind === 'audio') === true;
   }
@@ -225,25 +237,30 @@ export class PeerConnection implements Peer, TransportOwner {
     return video != null && this.#sessionOf(video.mid) !== null;
   }
 
+  /** An ICE restart has begun, and has not found a path yet. */
   get isRestartingIce(): boolean {
     return this.#transports.some(({ isRestartingIce }) => isRestartingIce);
   }
 
+  /** Returns the number of videos that a call is offered, or null if it wants none or the bridge has never added an m-line for one. */
   countForwardedVideos(): number | null {
     const isForwarding = (this.#sections ?? []).filter(({ kind }) => kind === 'video').length > 1;
     if (!isForwarding || this.#wanted.video === 0 || this.#transports.some(({ session }) => session === null)) return null;
     return this.countVideoTracks();
   }
 
+  /** Includes the tracks that have yet to start. */
   countVideoTracks(): number {
     return this.#sessions.reduce((sum, { subscriber }) => sum + subscriber.countVideoTracks(), 0);
   }
 
+  /** Holds or resumes a call, from the next exchange on. As with JsSIP, a holding caller sends silence and video. */
   setHeld(isHeld: boolean): void {
     this.#preferences.isHeld = isHeld;
     this.setTalking(this.#isTalking);
   }
 
+  /** Sends valid digits as telephone-events. Returns when they will have ended, or null if such events cannot be sent. */
   sendDtmf(digits: string): number | null {
     const session = this.#sessionOf(this.#negotiated?.sending.audio?.mid);
     const endMs = session?.describedPublisher?.sendDtmf(digits, this.#components.clock.nowMs()) ?? null;
@@ -255,25 +272,30 @@ export class PeerConnection implements Peer, TransportOwner {
     this.#sessionOf(this.#negotiated?.sending.video?.mid)?.describedPublisher?.sendKeyframe();
   }
 
+  /** A participant starts out talking. */
   setTalking(isTalking: boolean): void {
     this.#isTalking = isTalking;
     this.#preferences.isTalking = isTalking && !this.#preferences.isHeld;
   }
 
+  /** Sets whether the server wants a video layer, where 0 is the smallest. */
   setLayerWanted(layer: number, isWanted: boolean): void {
     if (isWanted) this.#preferences.unwantedLayers &= ~(1 << layer);
     else this.#preferences.unwantedLayers |= 1 << layer;
   }
 
+  /** Returns the number of received audio tracks that have delivered a packet. */
   countAudioTracks(): number {
     return this.#sessions.reduce((sum, { subscriber }) => sum + subscriber.countAudioTracks(), 0);
   }
 
+  /** Of all received tracks, or of one. After `close`, returns the final values of all. */
   totals(mid?: string): ReceivedTotals {
     if (mid !== undefined) return this.#sessionOf(mid)?.subscriber.totalsOf(mid) ?? NOTHING_RECEIVED;
     return mergeTotals([this.#closedTotals, ...this.#sessions.map((session) => session.totals())]);
   }
 
+  /** With `endsTracks`, the received tracks are no longer expected, although the participant stays. */
   close({ endsTracks } = { endsTracks: false }): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
@@ -287,12 +309,14 @@ export class PeerConnection implements Peer, TransportOwner {
     this.#components.onClosed(this);
   }
 
+  /** Reports a phase to `run --once` and to the history. */
   traceState(text: string): void {
     const event: TraceEvent = { kind: 'state', protocol: 'webrtc', text };
     this.#components.trace?.(event);
     this.#init.history?.add(event);
   }
 
+  /** The error that has kept ICE from connecting so far. `onFailed` reports it only after the timeout. */
   get pendingFailure(): LinkFailure | null {
     return this.#transports.map(({ link }) => link?.pendingFailure).find((failure) => failure != null) ?? null;
   }
@@ -310,7 +334,7 @@ export class PeerConnection implements Peer, TransportOwner {
     return indexes.flatMap((index) => this.#sections?.[index] ?? []);
   }
 
-  get #series(): PeerSeries {
+  get series(): PeerSeries {
     return this.#components.seriesOf(this.#transport);
   }
 
@@ -322,25 +346,11 @@ export class PeerConnection implements Peer, TransportOwner {
   }
 
   async #open(offered: LinkParameters | null): Promise<WebrtcLink | null> {
-    const { toward, iceServers, isRelayOnly, transport, tls, ports, channels, timeoutMs, impairedLink } = this.#init;
     const { links, schedule, admitTarget } = this.#components;
     // Each round trip of ICE and DTLS counts toward the join time.
     schedule.setPromptReading(this, true);
     try {
-      const link = await links.open({
-        offered,
-        toward,
-        iceServers,
-        isRelayOnly,
-        transport,
-        tls,
-        ports,
-        channels,
-        timeoutMs,
-        impairedLink,
-        admitTarget,
-        listener: this.#first,
-      });
+      const link = await links.open({ ...this.#init, offered, admitTarget, listener: this.#first });
       if (this.#isClosed) link.close();
       else this.#first.link = link;
     } catch (error) {
@@ -505,7 +515,7 @@ export class PeerConnection implements Peer, TransportOwner {
   #markSignaled(): number {
     if (this.#signaledMs !== null) return this.#signaledMs;
     this.#signaledMs = this.#components.clock.nowMs();
-    if (!this.#isClosed) this.#series.signalingMs.record(this.#signaledMs - this.#init.dueMs);
+    if (!this.#isClosed) this.series.signalingMs.record(this.#signaledMs - this.#init.dueMs);
     return this.#signaledMs;
   }
 
@@ -552,7 +562,7 @@ export class PeerConnection implements Peer, TransportOwner {
         isOverTcp: isTcpTransport(this.#transport),
         clock,
         schedule,
-        series: this.#series,
+        series: this.series,
         onPair,
       },
       atMs,
@@ -569,17 +579,9 @@ export class PeerConnection implements Peer, TransportOwner {
     const peer = this.#init;
     // What passes through node-datachannel has no kernel receive time.
     schedule.setPromptReading(this, peer.channels !== null || links.fallback !== null);
-    this.#series.dtlsMs.record(Math.max(0, atMs - (this.#iceConnectedMs ?? atMs)));
-    this.#series.joinMs.record(Math.max(0, atMs - peer.dueMs));
+    this.series.dtlsMs.record(Math.max(0, atMs - (this.#iceConnectedMs ?? atMs)));
+    this.series.joinMs.record(Math.max(0, atMs - peer.dueMs));
     peer.onConnected(this.#transport);
-  }
-
-  rejected(kind: string): void {
-    this.#series.reject(kind);
-  }
-
-  unsent(): void {
-    this.#series.countUnsent();
   }
 
   channel(channel: DataChannel): void {

@@ -10,18 +10,7 @@ import { type PeerComponents, PeerConnection } from './peer.ts';
 import type { PublisherSet } from './publisher-set.ts';
 import { PeerScheduler } from './scheduler.ts';
 import { createPeerSeries, seriesByTransport } from './series.ts';
-import type { PairQuality, Peer, PeerInit } from './types.ts';
-
-/** The peer connections of one group in one worker. */
-export interface Peers {
-  /** See `WebrtcLinks.fallback`. */
-  readonly fallback: string | null;
-  /** `sent` holds the tracks of a connection without descriptions, in place of `init.sends`. */
-  open(init: PeerInit, sent?: PublisherSet): Peer;
-  /** Updates the recorder. Called before every metrics delta. */
-  flush(): void;
-  close(): void;
-}
+import type { PairQuality, PeerInit } from './types.ts';
 
 export interface PeersInit extends Pick<GroupContext<unknown>, 'clock' | 'recorder' | 'health' | 'admitTarget' | 'trace'> {
   readonly onPair?: (quality: PairQuality) => void;
@@ -58,7 +47,8 @@ function createShared(clock: Clock) {
 
 const sharedByClock = new WeakMap<Clock, ReturnType<typeof createShared>>();
 
-export function openPeers({ clock, recorder, health, admitTarget, onPair, trace }: PeersInit): Peers {
+/** Returns the peer connections of one group in one worker. */
+export function openPeers({ clock, recorder, health, admitTarget, onPair, trace }: PeersInit) {
   const shared = sharedByClock.get(clock) ?? createShared(clock);
   sharedByClock.set(clock, shared);
   shared.users++;
@@ -67,7 +57,7 @@ export function openPeers({ clock, recorder, health, admitTarget, onPair, trace 
   const flushSeries = (): void => {
     for (const series of all.values()) series.flush();
   };
-  const peers = new Set<Peer>();
+  const peers = new Set<PeerConnection>();
   const components: PeerComponents = {
     clock,
     links,
@@ -80,16 +70,18 @@ export function openPeers({ clock, recorder, health, admitTarget, onPair, trace 
   };
   return {
     fallback: links.fallback,
-    open(init, sent) {
+    /** `sent` holds the tracks of a connection without descriptions, in place of `init.sends`. */
+    open(init: PeerInit, sent?: PublisherSet): PeerConnection {
       const peer = new PeerConnection(init, components, sent);
       peers.add(peer);
       return peer;
     },
-    flush() {
+    /** Updates the recorder. Called before every metrics delta. */
+    flush(): void {
       flushSeries();
       shared.reportHealth(health);
     },
-    close() {
+    close(): void {
       for (const peer of peers) peer.close();
       flushSeries();
       if (--shared.users > 0) return;

@@ -28,10 +28,10 @@ const PROBE = { ssrc: 1_234, type: 127 };
 
 export interface MediaSubscriberInit {
   readonly peer: Pick<PeerInit, 'name' | 'timeoutMs' | 'onMedia' | 'onScore' | 'onProblem' | 'expectations' | 'judge'>;
-  /** Publisher names by MID, as passed to `Peer.setPublisher`. */
+  /** Publisher names by MID, as passed to `PeerConnection.setPublisher`. */
   readonly publishers: ReadonlyMap<string, string | null>;
   /** Shared by the transports of a connection. */
-  readonly reception?: { hasMedia: boolean } | undefined;
+  readonly reception: { hasMedia: boolean };
   readonly rtcp: RtcpSender;
   readonly series: PeerSeries;
   readonly path: TrackNetworkState;
@@ -52,7 +52,7 @@ export class MediaSubscriber {
   readonly #reception: { hasMedia: boolean };
 
   constructor(init: MediaSubscriberInit) {
-    this.#reception = init.reception ?? { hasMedia: false };
+    this.#reception = init.reception;
     this.#init = init;
     this.#congestion = new CongestionFeedback(init.rtcp);
   }

@@ -10,11 +10,9 @@ import { writeFir, writeNacks, writePli } from '../media/codec/rtcp-feedback.ts'
 import { RECEIVED_VIDEO_FORMATS } from '../media/codec/video/formats.ts';
 import { outageMos, PACKETS_ONLY } from '../media/emodel.ts';
 import { FLOAT_ZERO } from '../media/float-zero.ts';
-import type { MediaHistory } from '../media/history/media-history.ts';
 import { type AudioListener, AudioTap } from '../media/marks/audio-tap.ts';
 import { recordFrames } from '../media/pictures/frame-metrics.ts';
 import type { PictureCheck } from '../media/pictures/picture-check.ts';
-import type { SampleVideo } from '../media/pictures/picture-sample.ts';
 import {
   BLANK_HEIGHT_MAX,
   KEY_REQUEST_INTERVAL_MS,
@@ -25,7 +23,7 @@ import {
   VideoPlayback,
   type VideoPlaybackListener,
 } from '../media/pictures/video-playback.ts';
-import type { WatchedVideo, WatchVideo } from '../media/pictures/watched-video.ts';
+import type { WatchedVideo } from '../media/pictures/watched-video.ts';
 import { RtcpSession } from '../media/rtcp-session.ts';
 import type { RtcCodec } from '../media/sdp/sdp-webrtc.ts';
 import { NO_DELAY, type SendStamps } from '../media/send-stamp.ts';
@@ -34,6 +32,7 @@ import type { ReceiveParameters } from './negotiation.ts';
 import { PlayoutPace } from './playout-pace.ts';
 import type { RtcpSender } from './rtcp-sender.ts';
 import { addRatio, type PeerKindSeries, type PeerSeries } from './series.ts';
+import type { PeerInit } from './types.ts';
 import { videoScore } from './video-score.ts';
 
 /** How long to wait for a missing packet that can be retransmitted. */
@@ -55,10 +54,7 @@ const keySize = { width: 0 };
 
 export interface TrackNetworkState {
   readonly stamps: SendStamps | undefined;
-  readonly listener?: AudioListener | undefined;
-  readonly mediaHistory?: MediaHistory | undefined;
-  readonly sampleVideo?: SampleVideo | undefined;
-  readonly watchVideo?: WatchVideo | undefined;
+  readonly peer: Pick<PeerInit, 'listener' | 'mediaHistory' | 'sampleVideo' | 'watchVideo'>;
   roundTripMs(): number;
   /** Whether the local socket dropped packets, in which case loss and its effects are not the target's fault. */
   hasDropped(): boolean;
@@ -130,7 +126,7 @@ export class RemoteTrack implements VideoPlaybackListener {
 
   constructor(line: ReceiveParameters, series: PeerSeries, network: TrackNetworkState, sinceMs: number) {
     this.#network = network;
-    this.#packetsToTap = line.kind === 'audio' && network.listener !== undefined ? 1 : 0;
+    this.#packetsToTap = line.kind === 'audio' && network.peer.listener !== undefined ? 1 : 0;
     this.line = line;
     this.sinceMs = sinceMs;
     this.#spanStartMs = sinceMs;
@@ -208,8 +204,8 @@ export class RemoteTrack implements VideoPlaybackListener {
   #pictureCheck(): PictureCheck | null {
     if (this.#pictures !== undefined) return this.#pictures;
     const wantKeyFrame = this.#wantKeyFrame.bind(this);
-    this.#watched = this.#network.watchVideo?.(this.#codec.name, wantKeyFrame);
-    this.#pictures = this.#network.sampleVideo?.(this.#codec.name, wantKeyFrame) ?? null;
+    this.#watched = this.#network.peer.watchVideo?.(this.#codec.name, wantKeyFrame);
+    this.#pictures = this.#network.peer.sampleVideo?.(this.#codec.name, wantKeyFrame) ?? null;
     return this.#pictures;
   }
 
@@ -223,7 +219,7 @@ export class RemoteTrack implements VideoPlaybackListener {
 
   #listen(bytes: Uint8Array, from: number, to: number, sequence: number, timestamp: number): void {
     if (this.#packetsToTap === 0 || --this.#packetsToTap > 0) return;
-    this.#tap ??= new AudioTap(this.#network.listener as AudioListener, this.#codec.name);
+    this.#tap ??= new AudioTap(this.#network.peer.listener as AudioListener, this.#codec.name);
     this.#packetsToTap = 1 + this.#tap.packet(bytes, from, to, sequence, timestamp, this.lastMs);
   }
 
@@ -411,7 +407,7 @@ export class RemoteTrack implements VideoPlaybackListener {
     const withHistory = (score: number | null): number | null => {
       const lossFraction = hasPackets ? unrecovered / totalPackets : 1;
       const interval = { atMs: nowMs, score: hasPackets ? score : null, lossFraction, jitterMs };
-      if (score !== null) this.#network.mediaHistory?.addQuality(this.line.kind, interval);
+      if (score !== null) this.#network.peer.mediaHistory?.addQuality(this.line.kind, interval);
       return score;
     };
     if (this.playback !== null) return withHistory(this.#scoreVideo(stats, spanMs, hasBadPicture ? 0 : rateBps));

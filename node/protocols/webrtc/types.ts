@@ -1,8 +1,6 @@
-// The interface of a peer connection for signaling: offers, answers and candidates as text, much as in a browser. It
-// automatically sends its profile's media as soon as it can, and measures all media that it receives.
+// The parameters of a peer connection: what it publishes, how it reaches its server, and where it reports.
 
 import type { Rng } from '../../base/rng.ts';
-import type { ReceivedTotals } from '../clients/call-stats.ts';
 import type { Camera } from '../media/camera.ts';
 import type { RtcVideoCodec } from '../media/codec/video/types.ts';
 import type { AudioJudge } from '../media/emodel.ts';
@@ -17,7 +15,7 @@ import type { FrameLoop, PacketizedClip } from './clip-player.ts';
 import type { TrackExpectations } from './expectations.ts';
 import type { WebrtcHistory } from './history.ts';
 import type { IceTransport } from './link/candidate.ts';
-import type { DataChannel, LinkFailure, LinkInit, LinkParameters, NegotiatedChannel, NegotiatedChannelInit } from './link/types.ts';
+import type { DataChannel, LinkFailure, LinkInit, LinkParameters } from './link/types.ts';
 
 export type RtcMediaKind = 'audio' | 'video';
 
@@ -141,60 +139,6 @@ export interface PeerInit
 export interface PeerTransport {
   readonly parameters: LinkParameters;
   readonly candidates: readonly string[];
-}
-
-/** No method throws or rejects. Errors go to `onFailed`, and descriptions are null from then on. */
-export interface Peer {
-  /** The address of the server's first candidate. Unlike the selected one, it is also known if ICE fails. */
-  readonly serverHost: string | undefined;
-  /** Reports a phase to `run --once` and to the history. */
-  traceState(text: string): void;
-  readonly party: LocalParty;
-  /** The error that has kept ICE from connecting so far. `onFailed` reports it only after the timeout. */
-  readonly pendingFailure: LinkFailure | null;
-  /** Creates the initial offer or a later one. The sent tracks have the IDs `NAME-audio` and `NAME-video`. */
-  offer(options?: { readonly restartsIce: boolean }): Promise<string | null>;
-  applyAnswer(sdp: string): void;
-  /** Answers the initial offer or a later one, which may add and remove streams. */
-  answer(sdp: string): Promise<string | null>;
-  /** Applies the answer to an ICE restart that is only an SDP fragment (RFC 8840). */
-  applyIceCredentials(ufrag: string, password: string): void;
-  /** In place of an offer. Resolves when the candidates have been gathered. */
-  localTransport(restartsIce: boolean): Promise<PeerTransport | null>;
-  /** In place of an answer. Resolves to false if the connection is closed. */
-  setRemoteTransport(remote: PeerTransport): Promise<boolean>;
-  /** Sets the received tracks of a connection without descriptions. */
-  setReceiving(lines: readonly ReceiveParameters[]): void;
-  /** Returns null before `localTransport` has resolved, or without `channels`. */
-  createChannel(init: NegotiatedChannelInit): NegotiatedChannel | null;
-  /** May be called at any time. Null marks the end of candidates. */
-  addCandidate(line: string | null): void;
-  /** Sets the publisher of an m-line at any time, overriding the description. Null means that it has none, so no media is expected. */
-  setPublisher(mid: string, publisher: string | null): void;
-  /** Whether the last exchange lets the other side send audio. */
-  readonly receivesAudio: boolean;
-  readonly sendsVideo: boolean;
-  /** An ICE restart has begun, and has not found a path yet. */
-  readonly isRestartingIce: boolean;
-  /** Returns the number of videos that a call is offered, or null if it wants none or the bridge has never added an m-line for one. */
-  countForwardedVideos(): number | null;
-  /** Holds or resumes a call, from the next exchange on. As with JsSIP, a holding caller sends silence and video. */
-  setHeld(isHeld: boolean): void;
-  /** Sends valid digits as telephone-events. Returns when they will have ended, or null if such events cannot be sent. */
-  sendDtmf(digits: string): number | null;
-  sendKeyframe(): void;
-  /** A participant starts out talking. */
-  setTalking(isTalking: boolean): void;
-  /** Sets whether the server wants a video layer, where 0 is the smallest. */
-  setLayerWanted(layer: number, isWanted: boolean): void;
-  /** Of all received tracks, or of one. After `close`, returns the final values of all. */
-  totals(mid?: string): ReceivedTotals;
-  /** Returns the number of received audio tracks that have delivered a packet. */
-  countAudioTracks(): number;
-  /** Includes the tracks that have yet to start. */
-  countVideoTracks(): number;
-  /** With `endsTracks`, the received tracks are no longer expected, although the participant stays. */
-  close(options?: { readonly endsTracks: boolean }): void;
 }
 
 /** The quality that one subscriber received from one publisher in an interval. */

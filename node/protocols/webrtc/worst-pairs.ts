@@ -8,17 +8,11 @@ import type { PairQuality } from './types.ts';
 /** Publisher names come from the target, so their length is limited. */
 const NAME_LENGTH_MAX = 80;
 
-export interface WorstPairs {
-  readonly add: (quality: PairQuality) => void;
-  /** For `EndpointFactory.takeSeries`. */
-  readonly takeSeries: () => Series[];
-}
-
-export function createWorstPairs(group: string): WorstPairs {
+export function createWorstPairs(group: string) {
   const worst: PairSummary[] = [];
   let reported: readonly PairSummary[] = [];
   return {
-    add({ publisher, subscriber, kind, score }) {
+    add({ publisher, subscriber, kind, score }: PairQuality): void {
       if (!Number.isFinite(score)) return;
       rankPair(worst, {
         group,
@@ -28,7 +22,8 @@ export function createWorstPairs(group: string): WorstPairs {
         score: Math.round(score * 100) / 100,
       });
     },
-    takeSeries() {
+    /** For `EndpointFactory.takeSeries`. */
+    takeSeries(): Series[] {
       const changed = worst.filter((pair) => !reported.includes(pair));
       reported = [...worst];
       return changed.map(seriesOfPair);

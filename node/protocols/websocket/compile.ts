@@ -37,16 +37,6 @@ export interface CompiledMessage {
   readonly isNumbered: boolean;
 }
 
-export interface CompiledReply {
-  readonly when: MessageMatcher;
-  /** Null if the reply only captures values and sends nothing. */
-  readonly message: CompiledMessage | null;
-  readonly captures: readonly (readonly [string, JsonPath])[];
-  readonly after: ThinkTime | null;
-  /** The message holds the arguments of a Socket.IO acknowledgment. */
-  readonly ack: boolean;
-}
-
 export interface SocketStep {
   readonly name: string | undefined;
   readonly message: CompiledMessage | null;
@@ -62,115 +52,70 @@ export interface SocketStep {
   readonly steps: readonly SocketStep[];
 }
 
-export interface CompiledWebsocket {
-  readonly url: Template;
-  readonly headers: readonly (readonly [string, Template])[];
-  readonly subprotocols: readonly string[];
-  /** Messages sent when the connection opens, and after the endpoint has joined. */
-  readonly onOpen: readonly CompiledMessage[];
-  readonly onJoin: readonly CompiledMessage[];
-  readonly onClose: readonly CompiledMessage[];
-  readonly replies: readonly CompiledReply[];
-  readonly steps: readonly SocketStep[];
-  /** Prefix that precedes the JSON in messages. */
-  readonly jsonPrefix: string;
-  /** True if conditions refer to the endpoint's values, which are otherwise not created. */
-  readonly needsValues: boolean;
-  /** True if any message needs an ID. */
-  readonly needsIds: boolean;
-  /** The message with which a server ends the session while leaving the connection open. */
-  readonly disconnectMessage: string | null;
-  readonly joinedWhen: MessageMatcher | null;
-  readonly failWhen: MessageMatcher | null;
-  readonly send: { readonly message: CompiledMessage; readonly size: number; readonly intervalMs: number } | null;
-  /** Longest pause between two scheduled messages that listeners must allow for. Null if no message is meant for `delivery`. */
-  readonly pauseMs: number | null;
-  /** `longest` and `hasMatched` are shared by all senders of the group. */
-  readonly roundTrip: {
-    readonly when: MessageMatcher;
-    readonly id: JsonPath | null;
-    readonly longest: RecentMaxLatency;
-    hasMatched: boolean;
-  } | null;
-  readonly delivery: { readonly when: MessageMatcher; readonly id: JsonPath | null; readonly sentAt: JsonPath } | null;
-}
+export type CompiledWebsocket = Readonly<ReturnType<typeof compileWebsocket>>;
 
 const STEP_TIMEOUT_MS = 10_000;
 
 const pathOf = (text: string): JsonPath => parseJsonPath(text) as JsonPath;
 
-export function compileWebsocket(configured: WebSocketConnectionOptions & WebSocketSessionOptions, recorder?: Recorder): CompiledWebsocket {
+/** `when` selects the messages, and `id` is the path of their message ID. */
+const compileSelection = ({ when, id }: { readonly when: MessageCondition; readonly id?: string | undefined }) => ({
+  when: compileCondition(when),
+  id: id === undefined ? null : pathOf(id),
+});
+
+export function compileWebsocket(configured: WebSocketConnectionOptions & WebSocketSessionOptions, recorder?: Recorder) {
   const options = withProtocol(configured);
   const { send, roundTrip, delivery, joinedWhen, failWhen, subprotocols, jsonPrefix = '', replies = [] } = options;
   const compilePayload = (payload: MessagePayload): CompiledMessage => compileMessage(payload, jsonPrefix);
+  const stepPayloads = listSocketSteps(options.steps).map(({ step }) => step);
   return {
     url: compileTemplate(options.url, urlEscape),
     headers: Object.entries(options.headers).map(([name, value]) => [name.toLowerCase(), compileTemplate(value)] as const),
     subprotocols,
+    /** Prefix that precedes the JSON in messages. */
     jsonPrefix,
+    /** True if conditions refer to the endpoint's values, which are otherwise not created. */
     needsValues: usesVariables([joinedWhen, failWhen, roundTrip?.when, delivery?.when, ...replies.map(({ when }) => when)]),
-    needsIds:
-      send !== undefined ||
-      [...configured.onOpen, ...replies, ...configured.onClose, ...listSocketSteps(options.steps).map(({ step }) => step)].some(
-        hasMessageNames,
-      ),
+    /** True if any message needs an ID. */
+    needsIds: send !== undefined || [...configured.onOpen, ...replies, ...configured.onClose, ...stepPayloads].some(hasMessageNames),
+    /** The message with which a server ends the session while leaving the connection open. */
     disconnectMessage: options.disconnectMessage,
     replies: replies.map(({ when, after = null, captures = {}, ack = false, ...payload }) => ({
       after,
+      /** The message holds the arguments of a Socket.IO acknowledgment. */
       ack,
       when: compileCondition(when),
+      /** Null if the reply only captures values and sends nothing. */
       message: Object.keys(payload).length === 0 ? null : compileMessage(payload, ack ? '' : jsonPrefix),
       captures: Object.entries(captures).map(
         ([name, source]) => [`captured.${name}`, pathOf(typeof source === 'string' ? source : source.json)] as const,
       ),
     })),
     steps: (options.steps ?? []).map((step) => compileStep(step, jsonPrefix, recorder)),
+    /** Messages sent when the connection opens, and after the endpoint has joined. */
     onOpen: options.onOpen.map(compilePayload),
     onJoin: options.onJoin.map(compilePayload),
     onClose: options.onClose.map(compilePayload),
     joinedWhen: joinedWhen === undefined ? null : compileCondition(joinedWhen),
     failWhen: failWhen === undefined ? null : compileCondition(failWhen),
     send: send === undefined ? null : { message: compilePayload(send), size: send.size ?? 0, intervalMs: 1000 / send.rate },
+    /** Longest pause between two scheduled messages that listeners must allow for. Null if no message is meant for `delivery`. */
     pauseMs: send === undefined || !hasSendTime(send) ? null : (PAUSE_INTERVALS[send.arrivals] * 1000) / send.rate,
-    roundTrip:
-      roundTrip === undefined
-        ? null
-        : {
-            when: compileCondition(roundTrip.when),
-            id: roundTrip.id === undefined ? null : pathOf(roundTrip.id),
-            longest: new RecentMaxLatency(),
-            hasMatched: false,
-          },
-    delivery:
-      delivery === undefined
-        ? null
-        : {
-            when: compileCondition(delivery.when),
-            id: delivery.id === undefined ? null : pathOf(delivery.id),
-            sentAt: pathOf(delivery.sentAt),
-          },
+    /** `longest` and `hasMatched` are shared by all senders of the group. */
+    roundTrip: roundTrip === undefined ? null : { ...compileSelection(roundTrip), longest: new RecentMaxLatency(), hasMatched: false },
+    delivery: delivery === undefined ? null : { ...compileSelection(delivery), sentAt: pathOf(delivery.sentAt) },
   };
 }
 
 function compileStep(step: SocketStepOptions, jsonPrefix: string, recorder: Recorder | undefined): SocketStep {
-  const {
-    name,
-    until,
-    ack = false,
-    timeout = STEP_TIMEOUT_MS,
-    checks = [],
-    captures = {},
-    think,
-    repeat = null,
-    forEach,
-    steps = [],
-  } = step;
+  const { name, until, ack = false, checks = [], captures = {}, think, repeat = null, forEach, steps = [] } = step;
   return {
     name,
     message: step.json === undefined && (step.text ?? step.base64) === undefined ? null : compileMessage(step, jsonPrefix),
     until: until === undefined ? null : compileCondition(until),
     ack,
-    timeoutMs: timeout,
+    timeoutMs: step.timeout ?? STEP_TIMEOUT_MS,
     checks: checks.map((check) => compileCheck(check, recorder)),
     captures: Object.entries(captures).map(([captureName, capture]) => compileCapture(captureName, capture)),
     think,

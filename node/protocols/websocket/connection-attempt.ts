@@ -328,7 +328,7 @@ export class ConnectionAttempt implements WebSocketListener, Closable {
     if (!this.#hasFailed && this.hasOpened) this.#count(end === 'lost');
     this.#connection?.destroy();
     this.history?.releaseConnection();
-    this.#session?.close(end === 'left', end === 'over');
+    this.#session?.close(end === 'left' || end === 'over');
     this.#owner.onAttemptEnd(end);
   }
 

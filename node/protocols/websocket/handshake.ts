@@ -12,16 +12,6 @@ import type { ConnectFailure, RejectedHandshake, WebSocketConnectionGroup, WebSo
 const GUID = '258EAFA5-E914-47DA-95CA-C5AB0DC85B11';
 const KEY_BYTES = 16;
 
-export interface UpgradeRequest {
-  /** With the scheme http or https. */
-  readonly origin: string;
-  /** host[:port], as shown in messages. */
-  readonly host: string;
-  readonly head: Buffer;
-  /** The expected value of Sec-WebSocket-Accept. */
-  readonly accept: string;
-}
-
 export function dialInitOf(group: WebSocketConnectionGroup, init: WebSocketConnectionInit, origin: string): DialInit {
   const { host, port } = addressOf(origin);
   const { link = group.link, network } = init;
@@ -30,7 +20,7 @@ export function dialInitOf(group: WebSocketConnectionGroup, init: WebSocketConne
 }
 
 /** Throws for an invalid WebSocket URL or invalid headers. */
-export function upgradeRequestFor(group: WebSocketConnectionGroup, init: WebSocketConnectionInit): UpgradeRequest {
+export function upgradeRequestFor(group: WebSocketConnectionGroup, init: WebSocketConnectionInit) {
   const { url, headers, link = group.link } = init;
   const { subprotocols } = group;
   const httpUrl = url.replace(/^ws/i, 'http');
@@ -44,9 +34,12 @@ export function upgradeRequestFor(group: WebSocketConnectionGroup, init: WebSock
   const head = requestHead({ method: 'GET', path: target.path, host, fields, spellings: link.spellings, bodyBytes: null });
   if (head === null) throw new TypeError(`invalid character in a header or in the path of ${url}`);
   return {
+    /** With the scheme http or https. */
     origin,
+    /** host[:port], as shown in messages. */
     host,
     head: Buffer.from(head, 'latin1'),
+    /** The expected value of Sec-WebSocket-Accept. */
     accept: hash('sha1', key + GUID, 'base64'),
   };
 }

@@ -2,6 +2,7 @@
 // message in a row, so the last one is cached and decoded only once.
 
 import { parseJson } from '../../base/json-path.ts';
+import { lazyJson } from '../http/checks.ts';
 
 /** An incoming message: its text, and its lazily parsed JSON. */
 export interface IncomingWebSocketMessage {
@@ -17,14 +18,14 @@ const RECORD_SEPARATOR = '\x1e';
 const RECORD_END = new RegExp(`\\r?\\n|(?<=${RECORD_SEPARATOR})`);
 
 export class MessageReader {
-  readonly #jsonPrefix: string;
+  readonly #parse: (text: string) => unknown;
   readonly #bytes = Buffer.allocUnsafeSlow(CACHED_BYTES_MAX);
   #length = -1;
   #last: readonly IncomingWebSocketMessage[] | null = null;
 
   /** Some protocols put numbers before the JSON, for the packet type and the acknowledgment ID. */
   constructor(jsonPrefix: string) {
-    this.#jsonPrefix = jsonPrefix;
+    this.#parse = (text) => parseAfter(text, jsonPrefix);
   }
 
   /** Returns several messages if the data holds several JSON records. */
@@ -32,7 +33,7 @@ export class MessageReader {
     const { length } = data;
     if (this.#last !== null && length === this.#length && data.compare(this.#bytes, 0, length) === 0) return this.#last;
     const text = data.toString('utf8');
-    const messages = (splitJsonRecords(text) ?? [text]).map((record) => createIncomingMessage(record, this.#jsonPrefix));
+    const messages = (splitJsonRecords(text) ?? [text]).map((record) => ({ text: record, json: lazyJson(record, this.#parse) }));
     this.#length = length <= CACHED_BYTES_MAX ? length : -1;
     this.#last = this.#length < 0 ? null : messages;
     if (this.#length >= 0) data.copy(this.#bytes);
@@ -65,17 +66,4 @@ function parseAfter(text: string, prefix: string): unknown {
   if (prefix === '') return parseRecord(text);
   const value = text.startsWith(prefix) ? parseJson(text.slice(prefix.length)) : undefined;
   return value === undefined ? parseJson(text.slice(text.search(/[[{]/))) : value;
-}
-
-function createIncomingMessage(text: string, jsonPrefix: string): IncomingWebSocketMessage {
-  let value: unknown;
-  let isParsed = false;
-  return {
-    text,
-    json() {
-      if (!isParsed) value = parseAfter(text, jsonPrefix);
-      isParsed = true;
-      return value;
-    },
-  };
 }

@@ -1,8 +1,9 @@
 // Metrics of the `websocket` endpoint type. The series are resolved once per group. A latency is the time spent
 // waiting for the target (P8), and the generator's part of each operation is recorded beside it.
 
-import { createDelaySeries, createUncertaintyRecorder, type DelaySeries } from '../../stats/metrics/generator-delay.ts';
+import { createDelaySeries, createUncertaintyRecorder } from '../../stats/metrics/generator-delay.ts';
 import { isClientError } from '../../stats/metrics/journey-metrics.ts';
+import { byTag, retagged } from '../../stats/metrics/tagged-series.ts';
 import { UNSORTED_TAGS } from '../../stats/overflow.ts';
 import type { MetricDeclaration, Recorder, Tags } from '../../stats/stats-types.ts';
 import { RecentMaxLatency } from '../http/recent-max-latency.ts';
@@ -164,128 +165,85 @@ export const websocketMetrics: readonly MetricDeclaration[] = declarations.map((
     : metric,
 );
 
-type Trend = ReturnType<Recorder['trend']>;
 type Counter = ReturnType<Recorder['counter']>;
-type Rate = ReturnType<Recorder['rate']>;
 
-export interface LatencySeries {
-  record(sample: LatencySample, ageMs?: number): void;
-}
-
-export interface StepSeries {
-  readonly name: string;
-  readonly duration: LatencySeries;
-  readonly failed: Rate;
-  readonly interrupted: Counter;
-  readonly longest: RecentMaxLatency;
-  /** An endpoint of this worker has waited for this step in vain. */
-  hasGoneUnanswered: boolean;
-}
+export type StepSeries = ReturnType<typeof createStepSeries>;
 
 /** A script chooses its names. The steps with further ones share a series. */
 const STEP_NAMES_MAX = 500;
 
-export interface WebsocketSeries {
+export interface WebsocketSeries extends ReturnType<typeof createSeries> {
   /** Returns the same series with the tag `transport`, or these for a plain WebSocket. */
   readonly over: (transport: TransportName | undefined) => WebsocketSeries;
-  readonly countFallback: (from: TransportName, cause: string) => void;
-  readonly countUpgrade: (to: TransportName) => void;
-  readonly step: (name: string) => StepSeries;
-  readonly interrupted: (attempt: 'handshake' | 'round-trip') => Counter;
-  readonly dropped: Counter;
-  readonly connecting: LatencySeries;
-  readonly connectFailed: Rate;
-  /** Counts a failed connection attempt. `status` is that of the response, if there was one. */
-  readonly countRefusal: (ageMs: number | undefined, status: number | undefined) => void;
-  readonly countRetried: (count: number) => void;
-  readonly sessions: Counter;
-  readonly sessionDuration: Trend;
-  readonly sent: Counter;
-  /** Steps and scripts have their own rows in the table of requests, so their messages are tagged. */
-  readonly sentBy: (source: 'step' | 'script') => Counter;
-  readonly skipped: Counter;
-  readonly received: Counter;
-  readonly rtt: LatencySeries;
-  readonly answered: Rate;
-  readonly delivery: Trend;
-  readonly deliveryRatio: Rate;
-  readonly reordered: Counter;
-  readonly untracked: Counter;
-  readonly audience: Rate;
-  readonly silence: Trend;
-  readonly ping: LatencySeries;
-  readonly recordDeliveryUncertainty: (uncertaintyMs: number) => void;
-  /** For joins, and for messages that await no response. */
-  readonly delays: DelaySeries;
-  readonly dataSent: Counter;
-  readonly dataReceived: Counter;
-  readonly error: (cause: string) => void;
 }
 
-function withTransportTag(recorder: Recorder, transport: TransportName): Recorder {
-  const tagsOf = (metric: string, tags?: Tags): Tags | undefined => (isByTransport(metric) ? { ...tags, transport } : tags);
-  return {
-    trend: (metric, tags) => recorder.trend(metric, tagsOf(metric, tags)),
-    counter: (metric, tags) => recorder.counter(metric, tagsOf(metric, tags)),
-    gauge: (metric, tags) => recorder.gauge(metric, tagsOf(metric, tags)),
-    rate: (metric, tags) => recorder.rate(metric, tagsOf(metric, tags)),
-  };
-}
-
-function createLatencySeries(recorder: Recorder, metric: string, tags?: Tags): LatencySeries {
+function createLatencySeries(recorder: Recorder, metric: string, tags?: Tags) {
   const latencies = recorder.trend(metric, tags);
   const delays = createDelaySeries(recorder, metric, tags?.name);
   return {
-    record({ latencyMs, delayMs, uncertaintyMs }, ageMs = latencyMs) {
+    record({ latencyMs, delayMs, uncertaintyMs }: LatencySample, ageMs = latencyMs): void {
       latencies.record(latencyMs, ageMs);
       delays.record(delayMs, uncertaintyMs, ageMs);
     },
   };
 }
 
+const createStepSeries = (recorder: Recorder, name: string, tags: Tags) => ({
+  name,
+  duration: createLatencySeries(recorder, 'ws_step_duration', tags),
+  failed: recorder.rate('ws_step_failed', tags),
+  interrupted: recorder.counter('ws_interrupted', { ...tags, attempt: 'step' }),
+  longest: new RecentMaxLatency(),
+  /** An endpoint of this worker has waited for this step in vain. */
+  hasGoneUnanswered: false,
+});
+
 export function createWebsocketSeries(recorder: Recorder): WebsocketSeries {
-  const errors = new Map<string, Counter>();
-  const sentBy: Record<string, Counter> = {};
-  const steps = new Map<string | null, StepSeries>();
   const byTransport: Partial<Record<TransportName, WebsocketSeries>> = {};
   const series: WebsocketSeries = {
+    ...createSeries(recorder),
     over(transport) {
       if (transport === undefined) return series;
-      byTransport[transport] ??= createWebsocketSeries(withTransportTag(recorder, transport));
+      byTransport[transport] ??= createWebsocketSeries(
+        retagged(recorder, (tags, metric) => (isByTransport(metric) ? { ...tags, transport } : tags)),
+      );
       return byTransport[transport];
     },
-    countFallback: (transport, cause) => recorder.counter('ws_fallbacks', { transport, cause }).add(1),
-    countUpgrade: (transport) => recorder.counter('ws_upgrades', { transport }).add(1),
-    step(name) {
+  };
+  return series;
+}
+
+function createSeries(recorder: Recorder) {
+  const errors = byTag((cause) => recorder.counter('ws_errors', { cause }));
+  const sentBy: Record<string, Counter> = {};
+  const steps = new Map<string | null, StepSeries>();
+  return {
+    countFallback: (transport: TransportName, cause: string) => recorder.counter('ws_fallbacks', { transport, cause }).add(1),
+    countUpgrade: (transport: TransportName) => recorder.counter('ws_upgrades', { transport }).add(1),
+    step(name: string): StepSeries {
       const key = steps.has(name) || steps.size < STEP_NAMES_MAX ? name : null;
       let step = steps.get(key);
       if (step === undefined) {
-        const tags = key === null ? UNSORTED_TAGS : { name };
-        step = {
-          name,
-          duration: createLatencySeries(recorder, 'ws_step_duration', tags),
-          failed: recorder.rate('ws_step_failed', tags),
-          interrupted: recorder.counter('ws_interrupted', { ...tags, attempt: 'step' }),
-          longest: new RecentMaxLatency(),
-          hasGoneUnanswered: false,
-        };
+        step = createStepSeries(recorder, name, key === null ? UNSORTED_TAGS : { name });
         steps.set(key, step);
       }
       return step;
     },
-    interrupted: (attempt) => recorder.counter('ws_interrupted', { attempt }),
+    interrupted: (attempt: 'handshake' | 'round-trip') => recorder.counter('ws_interrupted', { attempt }),
     dropped: recorder.counter('ws_msgs_dropped'),
     connecting: createLatencySeries(recorder, 'ws_connecting'),
     connectFailed: recorder.rate('ws_connect_failed'),
-    countRefusal(ageMs, status = 0) {
+    /** Counts a failed connection attempt. `status` is that of the response, if there was one. */
+    countRefusal(ageMs: number | undefined, status = 0): void {
       recorder.rate('ws_connect_failed').add(true, 1, ageMs);
       if (isClientError(status)) recorder.counter('ws_connect_client_errors').add(1, ageMs);
     },
-    countRetried: (count) => recorder.counter('ws_connect_retried').add(count),
+    countRetried: (count: number) => recorder.counter('ws_connect_retried').add(count),
     sessions: recorder.counter('ws_sessions'),
     sessionDuration: recorder.trend('ws_session_duration'),
     sent: recorder.counter('ws_msgs_sent'),
-    sentBy: (source) => (sentBy[source] ??= recorder.counter('ws_msgs_sent', { source })),
+    /** Steps and scripts have their own rows in the table of requests, so their messages are tagged. */
+    sentBy: (source: 'step' | 'script') => (sentBy[source] ??= recorder.counter('ws_msgs_sent', { source })),
     skipped: recorder.counter('ws_msgs_skipped'),
     received: recorder.counter('ws_msgs_received'),
     rtt: createLatencySeries(recorder, 'ws_rtt'),
@@ -298,17 +256,10 @@ export function createWebsocketSeries(recorder: Recorder): WebsocketSeries {
     silence: recorder.trend('ws_silence'),
     ping: createLatencySeries(recorder, 'ws_ping'),
     recordDeliveryUncertainty: createUncertaintyRecorder(recorder, 'ws_delivery'),
+    /** For joins, and for messages that await no response. */
     delays: createDelaySeries(recorder, 'sequence'),
     dataSent: recorder.counter('data_sent'),
     dataReceived: recorder.counter('data_received'),
-    error(cause) {
-      let counter = errors.get(cause);
-      if (counter === undefined) {
-        counter = recorder.counter('ws_errors', { cause });
-        errors.set(cause, counter);
-      }
-      counter.add(1);
-    },
+    error: (cause: string) => errors(cause).add(1),
   };
-  return series;
 }

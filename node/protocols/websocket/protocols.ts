@@ -55,14 +55,10 @@ const protocols: Readonly<Record<Exclude<Options['protocol'], 'sockjs' | undefin
   }),
 };
 
-export type WithProtocol<T> = T & {
-  /** Messages sent after the endpoint has joined. */
-  readonly onJoin: Options['onOpen'];
-  readonly disconnectMessage: string | null;
-};
-
 /** Returns the options merged with the protocol's preset. SockJS has none, because its connection hides all of its frames. */
-export function withProtocol<T extends Options>(options: T): WithProtocol<T> {
+export function withProtocol(
+  options: Options,
+): Options & { readonly onJoin: Options['onOpen']; readonly disconnectMessage: string | null } {
   if (options.protocol === undefined || options.protocol === 'sockjs') return { ...options, onJoin: [], disconnectMessage: null };
   const preset = protocols[options.protocol](options);
   const { opening, isOpening, subprotocols = [], replies, joinedWhen, failWhen, jsonPrefix, disconnectMessage = null } = preset;

@@ -5,6 +5,7 @@
 import type { EndpointContext, UserNetwork } from '../../api/endpoint.ts';
 import type { Clock, TimerEntry } from '../../base/clock.ts';
 import type { ErrorFields } from '../../base/error-fields.ts';
+import type { JsonPath } from '../../base/json-path.ts';
 import { getAtJsonPath, jsonText } from '../../base/json-path.ts';
 import type { SecretKeeper } from '../../base/redactor.ts';
 import type { TargetTimeout } from '../../base/target-timeout.ts';
@@ -104,9 +105,9 @@ export class WebSocketSession {
   /** Created with the first message from another endpoint. */
   #gaps: GapDetector | null = null;
   /** Values captured by the `before` requests and by replies. */
-  #captured: TemplateValues;
+  captured: TemplateValues;
   readonly #openMs: number;
-  #isJoined = false;
+  isJoined = false;
   /** `failWhen` no longer applies then, because a server may confirm the end with an error, as Spring's STOMP broker does. */
   #hasSentOnClose = false;
   /** The messages that did not match `joinedWhen`. */
@@ -135,7 +136,7 @@ export class WebSocketSession {
     this.#group = group;
     this.#init = init;
     this.#connection = connection;
-    this.#captured = init.captured;
+    this.captured = init.captured;
     this.#openMs = openMs;
     this.#steps = stepAccount === null ? null : new SocketSteps(group, init.context, this, stepAccount);
   }
@@ -164,41 +165,38 @@ export class WebSocketSession {
     if (options.ping !== undefined) this.#pingAt(this.#group.clock.nowMs() + options.ping, options.ping);
   }
 
-  get captured(): TemplateValues {
-    return this.#captured;
-  }
-
   /** Sets or removes a captured value. */
   capture(key: string, value: string | undefined): void {
-    const { [key]: _, ...others } = this.#captured;
-    this.#captured = value === undefined ? others : { ...others, [key]: value };
-    if (value !== undefined) this.#init.context.noteValue?.(key, value);
-  }
-
-  get isJoined(): boolean {
-    return this.#isJoined;
+    if (value === undefined) {
+      const { [key]: _, ...others } = this.captured;
+      this.captured = others;
+      return;
+    }
+    this.captured = { ...this.captured, [key]: value };
+    this.#init.context.noteValue?.(key, value);
   }
 
   /** The endpoint is leaving, and must close the connection at `byMs`. */
   leave(byMs: number): void {
-    this.#steps?.leave(byMs);
+    this.#steps?.waits.leave(byMs);
   }
 
   /** The time by which everything in flight has its outcome, or null if nothing is. A step reports its own end. */
   get settledByMs(): number | null {
-    return this.#steps?.isWaiting ? Number.POSITIVE_INFINITY : (this.#roundTrips?.deadlineMs(this.#group.clock.nowMs()) ?? null);
+    return this.#steps?.waits.isWaiting ? Number.POSITIVE_INFINITY : (this.#roundTrips?.deadlineMs(this.#group.clock.nowMs()) ?? null);
   }
 
-  /** Ends the session and whatever is in flight. `isOver`: the target ended the session as expected. */
-  close(hasLeft: boolean, isOver: boolean): void {
-    this.#steps?.end(hasLeft || isOver);
+  /** Ends the session and whatever is in flight. `isIntended`: the endpoint left, or the target ended the session as expected. */
+  close(isIntended: boolean): void {
+    if (isIntended) this.#steps?.waits.interrupt();
+    else this.#steps?.waits.close();
     const { clock } = this.#group;
     const { series } = this;
     const nowMs = clock.nowMs();
     if (this.#nextPing !== null) clock.cancel(this.#nextPing);
     this.#pongTimeout?.cancel();
     series.sessionDuration.record(nowMs - this.#openMs);
-    this.#roundTrips?.close(hasLeft || isOver, nowMs);
+    this.#roundTrips?.close(isIntended, nowMs);
     this.#countMissing(this.#gaps?.close(nowMs) ?? null);
     this.#gaps = null;
   }
@@ -233,14 +231,14 @@ export class WebSocketSession {
   /** Returns the values for an unscheduled message, besides those of the context. */
   valuesFor(message: CompiledMessage | null, items?: TemplateValues): TemplateValues {
     const sequence = message?.isNumbered === true ? this.#unscheduledCount++ : null;
-    const values = sequence === null ? this.#captured : this.#messageValuesOf(`a${sequence}`, sequence);
+    const values = sequence === null ? this.captured : this.#messageValuesOf(`a${sequence}`, sequence);
     return items === undefined ? values : { ...values, ...items };
   }
 
   #messageValuesOf(id: string, sequence: number): Record<string, string> {
     const { idPrefix } = this.#init;
     return {
-      ...this.#captured,
+      ...this.captured,
       'message.id': `${idPrefix}${id}`,
       'message.seq': String(sequence),
       'message.sentAtMs': this.#timestamp(),
@@ -277,8 +275,8 @@ export class WebSocketSession {
   }
 
   #join(atMs: number, uncertaintyMs = 0): void {
-    if (this.#isJoined) return;
-    this.#isJoined = true;
+    if (this.isJoined) return;
+    this.isJoined = true;
     const { compiled, deliveries, clock } = this.#group;
     const { listener, idPrefix } = this.#init;
     const isLeaving = this.#init.context.leaving !== null;
@@ -384,7 +382,7 @@ export class WebSocketSession {
     series.received.add(1);
     series.dataReceived.add(data.length);
     const { joinedWhen, failWhen, roundTrip, delivery, replies } = compiled;
-    const isWaiting = joinedWhen !== null && !this.#isJoined;
+    const isWaiting = joinedWhen !== null && !this.isJoined;
     if (roundTrip === null && delivery === null && failWhen === null && replies.length === 0 && !isWaiting && this.#steps === null) return;
     for (const message of reader.read(data)) this.#onMessage(message, atMs);
   }
@@ -393,18 +391,18 @@ export class WebSocketSession {
     const { compiled } = this.#group;
     const { context } = this.#init;
     const { joinedWhen, failWhen, roundTrip, delivery, replies } = compiled;
-    const isWaiting = joinedWhen !== null && !this.#isJoined;
+    const isWaiting = joinedWhen !== null && !this.isJoined;
     this.#steps?.receive(message, atMs, this.#connection.timing);
     const values = compiled.needsValues ? context.values : NO_VALUES;
     if (replies.length > 0) this.#reply(message, values, atMs);
-    if (!this.#isJoined && joinedWhen?.(message, values, this.#captured)) this.#join(atMs, this.#uncertaintyMsOf(atMs));
+    if (!this.isJoined && joinedWhen?.(message, values, this.captured)) this.#join(atMs, this.#uncertaintyMsOf(atMs));
     if (isWaiting)
-      this.#beforeJoin = this.#isJoined
+      this.#beforeJoin = this.isJoined
         ? null
         : { count: (this.#beforeJoin?.count ?? 0) + 1, last: message.text.slice(0, EXCERPT_SOURCE_BYTES) };
-    if (!this.#hasSentOnClose && failWhen?.(message, values, this.#captured)) this.fail('message', this.#excerpt(message.text));
-    if (roundTrip?.when(message, values, this.#captured)) this.#onResponse(message, roundTrip, atMs);
-    if (delivery?.when(message, values, this.#captured)) this.#onDelivery(message, atMs);
+    if (!this.#hasSentOnClose && failWhen?.(message, values, this.captured)) this.fail('message', this.#excerpt(message.text));
+    if (roundTrip?.when(message, values, this.captured)) this.#onResponse(message, roundTrip, atMs);
+    if (delivery?.when(message, values, this.captured)) this.#onDelivery(message, atMs);
   }
 
   /** Returns how long before `atMs` the current message can have arrived. */
@@ -427,15 +425,8 @@ export class WebSocketSession {
     const { compiled, clock } = this.#group;
     const { context } = this.#init;
     for (const { when, message: reply, captures, after, ack } of compiled.replies) {
-      if (!when(message, values, this.#captured)) continue;
-      if (captures.length > 0) {
-        this.#traceCaptures(captures, message);
-        const found = captures
-          .map(([name, path]) => [name, getAtJsonPath(message.json(), path)] as const)
-          .flatMap(([name, value]) => (value === undefined ? [] : [[name, jsonText(value)] as const]));
-        for (const [name, value] of found) context.noteValue?.(name, value);
-        this.#captured = { ...this.#captured, ...Object.fromEntries(found) };
-      }
+      if (!when(message, values, this.captured)) continue;
+      for (const [key, path] of captures) this.#captureFrom(message, key, path);
       if (reply === null) continue;
       const thinkMs = after === null ? 0 : drawThinkMs(after, context.rng.float);
       const earliestDueMs = atMs - this.#uncertaintyMsOf(atMs) + thinkMs;
@@ -452,14 +443,12 @@ export class WebSocketSession {
     }
   }
 
-  #traceCaptures(captures: CompiledWebsocket['replies'][number]['captures'], message: IncomingWebSocketMessage): void {
-    const { trace } = this.#group;
-    if (trace === undefined) return;
-    for (const [key, path] of captures) {
-      const value = getAtJsonPath(message.json(), path);
-      const source = ['$', ...path].join('.');
-      trace({ kind: 'capture', name: key.replace(/^captured\./, ''), source, found: value === undefined ? null : jsonText(value) });
-    }
+  /** A value that the message lacks keeps its earlier capture. */
+  #captureFrom(message: IncomingWebSocketMessage, key: string, path: JsonPath): void {
+    const value = getAtJsonPath(message.json(), path);
+    const found = value === undefined ? null : jsonText(value);
+    this.#group.trace?.({ kind: 'capture', name: key.replace(/^captured\./, ''), source: ['$', ...path].join('.'), found });
+    if (found !== null) this.capture(key, found);
   }
 
   #onResponse(message: IncomingWebSocketMessage, roundTrip: NonNullable<CompiledWebsocket['roundTrip']>, nowMs: number): void {

@@ -1,9 +1,7 @@
 // Creates the state that all WebSocket endpoints with the same options share in one worker.
 
-import type { Clock } from '../../base/clock.ts';
-import type { Trace } from '../../base/trace/trace.ts';
+import type { GroupContext } from '../../api/endpoint.ts';
 import type { LivePlan } from '../../plan/live-plan.ts';
-import type { Recorder } from '../../stats/stats-types.ts';
 import type { ConnectionSettings } from '../http/transport/connection-settings.ts';
 import { CloseQueue } from './close-queue.ts';
 import { compileWebsocket } from './compile.ts';
@@ -24,14 +22,8 @@ import { UnsentMessages } from './unsent-messages.ts';
 export type ReconnectingSocketOptions = WebSocketConnectionOptions &
   WebSocketSessionOptions & { readonly reconnect?: ReconnectOptions | undefined };
 
-export interface SocketGroupInit {
-  readonly recorder: Recorder;
-  readonly clock: Clock;
-  readonly wallNowMs: () => number;
+interface SocketGroupInit extends Pick<GroupContext<unknown>, 'recorder' | 'clock' | 'wallNowMs' | 'trace' | 'plan' | 'admitTarget'> {
   readonly link: ConnectionSettings;
-  readonly trace?: Trace | undefined;
-  readonly plan?: LivePlan | undefined;
-  readonly admitTarget: (url: string) => void;
 }
 
 export function createSocketGroup(options: ReconnectingSocketOptions, init: SocketGroupInit): SocketGroup {
@@ -72,13 +64,7 @@ function createConnector(
   const selection = selectTransports(options);
   if (selection === null) return { selection, connect: connectorFor(kind, settings) };
   const http = createTransportHttp({ clock, link, admitTarget });
-  const connect = transportConnectorFor(selection.protocol, kind, {
-    ...settings,
-    http,
-    wallNowMs,
-    onFallback: series.countFallback,
-    onUpgrade: series.countUpgrade,
-  });
+  const connect = transportConnectorFor(selection.protocol, kind, { ...settings, http, wallNowMs, series });
   return { selection, connect, close: http.close };
 }
 

@@ -58,7 +58,7 @@ export class SocketSteps {
   readonly #group: StepsGroup;
   readonly #context: StepsContext;
   readonly #session: StepsSession;
-  readonly #waits: MessageWaits<IncomingWebSocketMessage>;
+  readonly waits: MessageWaits<IncomingWebSocketMessage>;
   readonly #keepsMessages: boolean;
   #dueMs = 0;
   /** How much earlier the next step may have been due, because the arrival time of the previous message is not exact. */
@@ -78,7 +78,7 @@ export class SocketSteps {
     this.#context = context;
     this.#session = session;
     const { clock, compiled } = group;
-    this.#waits = new MessageWaits({
+    this.waits = new MessageWaits({
       clock,
       get series() {
         return session.series;
@@ -99,7 +99,7 @@ export class SocketSteps {
   }
 
   receive(message: IncomingWebSocketMessage, atMs: number, timing: ArrivalTiming): void {
-    if (!this.#waits.offer(message, atMs, timing) && this.#keepsMessages) this.#waits.keep(message, message.text.length, atMs, timing);
+    if (!this.waits.offer(message, atMs, timing) && this.#keepsMessages) this.waits.keep(message, message.text.length, atMs, timing);
   }
 
   /** Notes a message of `replies`, which the target may need before it can send what a step waits for. */
@@ -109,19 +109,6 @@ export class SocketSteps {
     const overlaps = previous !== null && dueMs <= previous.sentMs;
     this.#lateReply = { dueMs: overlaps ? Math.min(previous.dueMs, dueMs) : dueMs, sentMs };
     this.#stopwatch?.markUncertain(dueMs, sentMs);
-  }
-
-  get isWaiting(): boolean {
-    return this.#waits.isWaiting;
-  }
-
-  leave(byMs: number): void {
-    this.#waits.leave(byMs);
-  }
-
-  end(isIntended: boolean): void {
-    if (isIntended) this.#waits.interrupt();
-    else this.#waits.close();
   }
 
   async #runList(steps: readonly SocketStep[], items: TemplateValues): Promise<boolean> {
@@ -187,7 +174,7 @@ export class SocketSteps {
     if (this.#lateReply !== null) stopwatch.markUncertain(this.#lateReply.dueMs, this.#lateReply.sentMs);
     this.#stopwatch = stopwatch;
     let hasCaptures = true;
-    const result = await this.#waits.wait({
+    const result = await this.waits.wait({
       name,
       stopwatch,
       timeoutMs,

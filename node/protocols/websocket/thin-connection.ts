@@ -1,7 +1,7 @@
 // The lightweight WebSocket client. It implements the framing directly on a byte stream, so an idle connection is only this
 // object and its stream. It does not support compression, and otherwise behaves like the client on `ws`.
 
-import { randomBytes } from 'node:crypto';
+import { randomFillSync } from 'node:crypto';
 import type { ImpairedLink } from '../../api/impaired-link.ts';
 import { addressText } from '../../base/host-port.ts';
 import { TargetTimeout } from '../../base/target-timeout.ts';
@@ -331,7 +331,7 @@ let masksLeft = 0;
 /** Returns a masking key from the system's random source, which is read in batches. */
 function randomMask(): number {
   if (masksLeft === 0) {
-    masks.set(new Uint32Array(new Uint8Array(randomBytes(masks.byteLength)).buffer));
+    randomFillSync(masks);
     masksLeft = masks.length;
   }
   return masks[--masksLeft] as number;

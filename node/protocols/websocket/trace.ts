@@ -66,44 +66,20 @@ export function traceMessages(connect: WebSocketConnector, trace: Trace, protoco
         listener.onClosed(closed);
       },
     });
-    return {
-      get transport() {
-        return connection.transport;
-      },
-      get local() {
-        return connection.local;
-      },
-      get server() {
-        return connection.server;
-      },
-      get pending() {
-        return connection.pending;
-      },
-      get isConnecting() {
-        return connection.isConnecting;
-      },
-      get isOpen() {
-        return connection.isOpen;
-      },
-      get bufferedBytes() {
-        return connection.bufferedBytes;
-      },
-      get timing() {
-        return connection.timing;
-      },
-      send(data) {
+    const { send, ping, close } = connection;
+    return Object.assign(connection, {
+      send(data: string | Buffer) {
         traceFrame('sent', 'message', data);
-        connection.send(data);
+        send.call(connection, data);
       },
-      ping(data) {
+      ping(data: Buffer) {
         traceFrame('sent', 'ping');
-        connection.ping(data);
+        ping.call(connection, data);
       },
-      close(code) {
+      close(code: number) {
         traceFrame('sent', `close ${code}`);
-        connection.close(code);
+        close.call(connection, code);
       },
-      destroy: () => connection.destroy(),
-    };
+    });
   };
 }

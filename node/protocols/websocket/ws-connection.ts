@@ -61,8 +61,8 @@ export class WsConnection implements WebSocketConnection {
     const { subprotocols, options, clock } = group;
     const startMs = clock.nowMs();
     const { connectTimeout, messageBytesMax, compression = false } = options;
-    const fields: Record<string, string> = {};
     const { spellings } = init.link ?? group.link;
+    const fields: Record<string, string> = {};
     for (let index = 0; index < headers.length; index += 2) {
       const name = headers[index] as string;
       fields[spellings?.get(name) ?? name] = headers[index + 1] as string;

@@ -47,6 +47,5 @@ export function failedThresholdsText(facts: VerdictFacts): string {
     ({ selector, expression, state, why = state === 'no-samples' ? 'no samples' : '' }) =>
       `${selector} ${expression}${why === '' ? '' : ` (${why})`}`,
   );
-  const ellipsis = names.length > 3 ? ', ...' : '';
-  return `${failed.length} of ${plural(facts.thresholds.length, 'threshold')} not met: ${names.slice(0, 3).join(', ')}${ellipsis}`;
+  return `${failed.length} of ${plural(facts.thresholds.length, 'threshold')} not met: ${truncatedList(names, 3, () => ', ...')}`;
 }

@@ -5,8 +5,9 @@
 import { highestNumber, holesUpTo } from '../../base/number-set.ts';
 import type { MissingWindows } from '../../core/events.ts';
 import type { NodeId } from '../../core/messages.ts';
-import { createHistogram, type Histogram, mergeHistograms } from '../../stats/histogram.ts';
+import { createHistogram, type Histogram, mergeHistograms, percentileOrNull } from '../../stats/histogram.ts';
 import { METRIC, TEST_ABORTED } from '../../stats/metrics/builtin-metrics.ts';
+import { sumOf } from '../../stats/numbers.ts';
 import { mayHideSamples } from '../../stats/overflow.ts';
 import { matchesTags, SOURCE_TAG } from '../../stats/series.ts';
 import type { Tags } from '../../stats/stats-types.ts';
@@ -43,14 +44,8 @@ export function mergeSeriesTotals(aggregate: Aggregate, allTotals: readonly Seri
     case 'counter':
       return { kind: 'counter', sum: allTotals.reduce((sum, totals) => sum + (totals.kind === 'counter' ? totals.sum : 0), 0) };
     case 'rate': {
-      let pass = 0;
-      let total = 0;
-      for (const totals of allTotals) {
-        if (totals.kind !== 'rate') continue;
-        pass += totals.pass;
-        total += totals.total;
-      }
-      return { kind: 'rate', pass, total };
+      const rates = allTotals.filter((totals) => totals.kind === 'rate');
+      return { kind: 'rate', pass: sumOf(rates, ({ pass }) => pass), total: sumOf(rates, ({ total }) => total) };
     }
     case 'gauge': {
       let value = 0;
@@ -152,6 +147,14 @@ export function selectMetric(
     if (recordedAs.includes(totals.metric) && matchesTags(totals.tags, tags)) allTotals.push(totals);
   return mergeSeriesTotals(aggregate, allTotals);
 }
+
+/** Returns null unless the selection is a trend with samples. */
+export const percentileIn = (selected: SelectedValues | null, percentile: number): number | null =>
+  selected?.kind === 'trend' ? percentileOrNull(selected.histogram, percentile) : null;
+
+/** Returns null unless the selection is a rate with samples. */
+export const ratioIn = (selected: SelectedValues | null): number | null =>
+  selected?.kind === 'rate' && selected.total > 0 ? selected.pass / selected.total : null;
 
 /** Returns 0 if the counter has no samples. */
 export function counterSum(aggregate: Aggregate, metric: string, tags: Tags): number {
@@ -284,12 +287,9 @@ export function gapsOf(aggregate: Aggregate, facts: WindowGapFacts): WindowGap[]
 
 /** Returns the fraction of windows with load that are tainted. */
 export function taintedRatio(aggregate: Aggregate): number {
-  let loadWindows = 0;
-  let tainted = 0;
-  for (const totals of aggregate.nodes.values()) {
-    loadWindows += totals.loadWindows;
-    tainted += totals.taintedLoadWindows;
-  }
+  const nodes = [...aggregate.nodes.values()];
+  const loadWindows = sumOf(nodes, (node) => node.loadWindows);
+  const tainted = sumOf(nodes, (node) => node.taintedLoadWindows);
   return loadWindows === 0 ? 0 : tainted / loadWindows;
 }
 
@@ -299,3 +299,9 @@ export function tagValuesOf(aggregate: Aggregate, metric: string, tag: string, f
   );
   return [...new Set(series.flatMap(({ tags }) => tags[tag] ?? []))];
 }
+
+/** Returns the sum of a counter for each value of a tag, sorted by that value. */
+export const counterSumsBy = (aggregate: Aggregate, metric: string, tag: string, filter: Tags): [value: string, sum: number][] =>
+  tagValuesOf(aggregate, metric, tag, filter)
+    .sort()
+    .map((value) => [value, counterSum(aggregate, metric, { ...filter, [tag]: value })]);

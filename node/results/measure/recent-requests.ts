@@ -2,7 +2,7 @@
 // because storing it for a whole run would be expensive. Tracking starts when a dashboard first needs it, and is
 // limited to ROWS_MAX requests of SLOTS seconds each; further requests are combined.
 
-import { mergeEncoded, resetHistogram, valueAtPercentile } from '../../stats/histogram.ts';
+import { mergeEncoded, percentileOrNull, resetHistogram } from '../../stats/histogram.ts';
 import type { Series } from '../../stats/stats-types.ts';
 import type { DashboardView } from '../schemas/summary-types.ts';
 import {
@@ -107,7 +107,7 @@ export type DashboardTotal = Omit<DashboardRequest, 'name' | 'type'>;
 const ratesOf = (tally: RequestTally, count: number, seconds: number): DashboardTotal => ({
   ratePerS: count / seconds,
   failedPerS: tally.failed / seconds,
-  p95Ms: tally.latency.count === 0 ? null : valueAtPercentile(tally.latency, 95),
+  p95Ms: percentileOrNull(tally.latency, 95),
 });
 
 interface RowSum {

@@ -13,7 +13,7 @@ import type { StreamPolicies } from '../../stats/delivery-account.ts';
 import type { CauseExample } from '../../stats/examples/cause-examples.ts';
 import type { Tags, TypeMetrics } from '../../stats/stats-types.ts';
 import type { Threshold } from '../../stats/threshold-syntax.ts';
-import type { ArtifactsSummary, FileSummary, VerdictReason } from '../schemas/summary-types.ts';
+import type { ArtifactsSummary, FileSummary, NodeSummary, VerdictReason } from '../schemas/summary-types.ts';
 import type { Aggregate } from './aggregate.ts';
 import type { Note } from './notes.ts';
 
@@ -64,19 +64,11 @@ export interface InjectionFacts extends Injection {
   readonly reach?: FaultReach;
 }
 
-export interface NodeFacts {
+export interface NodeFacts
+  extends Pick<NodeSummary, 'name' | 'role' | 'isScout' | 'state' | 'isCoordinator' | 'isVoter' | 'labels' | 'cores'> {
   readonly node: NodeId;
-  /** Short display name. */
-  readonly name: string;
-  readonly role: 'load' | 'witness';
-  readonly isScout?: true;
-  readonly state: 'finished' | 'lost' | 'left' | 'running';
   /** The author of the report no longer heard from the node, but no coordinator had declared it down. */
   readonly isPresumedLost?: true;
-  readonly isCoordinator: boolean;
-  readonly isVoter?: true;
-  readonly labels: Tags;
-  readonly cores: number;
   /** What the node reported about itself, and its crashes. */
   readonly troubles?: string[];
   /** Last window number from the node's done entry, or 0 if there is none. */

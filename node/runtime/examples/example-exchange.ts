@@ -14,6 +14,7 @@ import {
   selectExamples,
 } from '../../stats/examples/example-set.ts';
 import type { Example } from '../../stats/examples/example-types.ts';
+import { batchesOf } from '../batches.ts';
 import type { RuntimeClock, RuntimeMesh } from '../dependencies.ts';
 
 /** A batch ends with the example that reaches this size. A heartbeat on the same connection waits for at most one batch. */
@@ -39,19 +40,6 @@ function decode(bytes: Uint8Array): Message | null {
   } catch {
     return null;
   }
-}
-
-function* batchesOf(examples: readonly Example[]): Generator<Example[]> {
-  let batch: Example[] = [];
-  let sizeBytes = 0;
-  for (const example of examples) {
-    batch.push(example);
-    sizeBytes += jsonBytes(example);
-    if (sizeBytes < BATCH_BYTES) continue;
-    yield batch;
-    [batch, sizeBytes] = [[], 0];
-  }
-  if (batch.length > 0) yield batch;
 }
 
 export interface ExchangeInit {
@@ -132,7 +120,8 @@ export class ExampleExchange {
     const response = await mesh.request(peer, 'examples', encode({ offered: pending.map(headOf) }));
     const answer = response.ok ? decode(response.value) : null;
     if (answer === null) return;
-    for (const batch of batchesOf(pending.filter(({ id }) => answer.wanted.includes(id)))) {
+    const wanted = pending.filter(({ id }) => answer.wanted.includes(id));
+    for (const batch of batchesOf(wanted, BATCH_BYTES, jsonBytes)) {
       if (!(await mesh.request(peer, 'examples', encode({ examples: batch }))).ok) return;
     }
     for (const example of pending) if (!answer.deferred.includes(example.id)) receiver.settled.add(example);

@@ -2,16 +2,14 @@
 
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { tryOr } from '../../base/errors.ts';
 import { parseExamples, type StoredExamples } from '../../stats/examples/example-file.ts';
 import { ExampleSet } from '../../stats/examples/example-set.ts';
 import { RUN_FILES } from '../run-folder.ts';
 
 function readFile(path: string): StoredExamples {
-  try {
-    return parseExamples(readFileSync(path, 'utf8'));
-  } catch {
-    return { examples: [], flaw: `${RUN_FILES.examples} is damaged or unreadable, so its examples are not shown` };
-  }
+  const flaw = `${RUN_FILES.examples} is damaged or unreadable, so its examples are not shown`;
+  return tryOr<StoredExamples>({ examples: [], flaw }, () => parseExamples(readFileSync(path, 'utf8')));
 }
 
 /** Merges the files. Never throws. */

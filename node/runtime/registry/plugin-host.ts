@@ -4,18 +4,46 @@
 import * as z from 'zod';
 import type { Endpoint, EndpointContext, EndpointType } from '../../api/endpoint.ts';
 import * as mediasoup from '../../api/mediasoup.ts';
+import type { WebrtcSession } from '../../api/plugin.ts';
 import * as pluginApi from '../../api/plugin.ts';
 import { pluginOf } from '../../api/plugin-exports.ts';
 import { importCompiled, locateError, mayComeFrom } from '../../api/user-code.ts';
+import { messageOf } from '../../base/errors.ts';
 import { PLUGIN_TYPE, type PluginBehavior } from '../../plan/scenario-types.ts';
+import { type ClientHost, type ClientSession, ortcOf, type WebrtcControls } from '../../protocols/clients/types.ts';
+import { createCookieJar } from '../../protocols/http/cookies.ts';
 import { DELIVERY_LIMITS } from '../../stats/delivery-account.ts';
 import { PLUGIN_ERROR } from '../../stats/metrics/journey-metrics.ts';
-import { CallEnded, startPluginCall } from './plugin-call.ts';
 import { checkedRecorder } from './plugin-recorder.ts';
+
+/** Rejects an operation on a call that has ended. Any failure has been counted, so it is no error of the plug-in. */
+class CallEnded extends Error {
+  override readonly name = 'AbortError';
+}
+
+/** A WebRTC call is a client session, as the calls of a script are. */
+function startPluginCall(context: EndpointContext, name: string, dueMs: number): WebrtcSession {
+  if (context.leaving !== null) throw new CallEnded('the endpoint is leaving');
+  const start = { params: {}, cookies: createCookieJar(), dueMs };
+  const client = (context as ClientHost).startClient(name, start) as ClientSession<WebrtcControls>;
+  const call = ortcOf(client.controls, name).callFor(async (operation) => {
+    const result = await operation();
+    if (result !== false) return result;
+    throw new CallEnded((await client.ended)?.example ?? 'the call has ended');
+  });
+  return {
+    ...call,
+    ended: client.ended.then((error) => error?.cause ?? null),
+    async hangUp() {
+      client.leave();
+      await client.ended;
+    },
+  };
+}
 
 function errorText(error: unknown): string {
   const location = locateError(error);
-  return `${location === null ? '' : `${location}: `}${error instanceof Error ? error.message : String(error)}`;
+  return `${location === null ? '' : `${location}: `}${messageOf(error)}`;
 }
 
 /** Runs one endpoint with only the members of the public context. Its exceptions are generator errors with their position. */
@@ -141,6 +169,7 @@ export const pluginHost: EndpointType<PluginBehavior> = {
       const factory = await endpointTypeOfPlugin(plugin.value).prepare({ ...group, options: plugin.value.options.parse(input) });
       return {
         ...factory,
+        close: () => factory.close().catch((error) => Promise.reject(new Error(errorText(error)))),
         claimError(error, report) {
           if (error instanceof CallEnded) return true;
           const isOwn = mayComeFrom(module, error);

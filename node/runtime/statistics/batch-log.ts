@@ -15,14 +15,6 @@ const HEADER_BYTES = 8;
 /** Larger than any batch. Prevents allocating for a corrupt length. */
 const RECORD_BYTES_MAX = 8 * 1024 * 1024;
 
-export interface BatchLog {
-  /** Resolves when the batches are on disk, after one sync. Only one append may be in progress. */
-  append(batches: readonly WindowBatch[]): Promise<void>;
-  /** Returns the encoded batches `first` to `last` of `origin`, which must be in the log. */
-  read(origin: BatchOrigin, first: number, last: number): Uint8Array[];
-  close(): void;
-}
-
 const syncData = promisify(fdatasync);
 
 function readAt(fd: number, position: number, length: number): Buffer {
@@ -64,7 +56,7 @@ export function* readRawWindows(path: string): Generator<NodeWindow> {
 }
 
 /** Opens or creates the log and passes its batches to `replay` in the order of the file. Throws on an I/O error. */
-export function openBatchLog(path: string, replay: (batch: WindowBatch) => void): BatchLog {
+export function openBatchLog(path: string, replay: (batch: WindowBatch) => void) {
   const fd = openSync(path, constants.O_RDWR | constants.O_CREAT, 0o600);
   /** By origin, the position of each batch. */
   const positions = new Map<BatchOrigin, number[]>();
@@ -98,7 +90,8 @@ export function openBatchLog(path: string, replay: (batch: WindowBatch) => void)
   };
 
   return {
-    async append(batches) {
+    /** Resolves when the batches are on disk, after one sync. Only one append may be in progress. */
+    async append(batches: readonly WindowBatch[]): Promise<void> {
       for (const batch of batches) {
         const record = recordOf(batch);
         for (let at = 0; at < record.byteLength; ) at += writeSync(fd, record, at, record.byteLength - at, sizeBytes + at);
@@ -107,7 +100,8 @@ export function openBatchLog(path: string, replay: (batch: WindowBatch) => void)
       if (!isFolderSynced) syncFolder();
       await syncData(fd);
     },
-    read(origin, first, last) {
+    /** Returns the encoded batches `first` to `last` of `origin`, which must be in the log. */
+    read(origin: BatchOrigin, first: number, last: number): Uint8Array[] {
       const batchPositions = positions.get(origin)?.slice(first - 1, last) ?? [];
       assert(batchPositions.length === last - first + 1, `batches ${first} to ${last} of ${origin} are not in the log`);
       return batchPositions.map((position) => {
@@ -116,6 +110,8 @@ export function openBatchLog(path: string, replay: (batch: WindowBatch) => void)
         return body;
       });
     },
-    close: () => closeSync(fd),
+    close: (): void => closeSync(fd),
   };
 }
+
+export type BatchLog = ReturnType<typeof openBatchLog>;

@@ -16,6 +16,7 @@ import { crc32 } from 'node:zlib';
 import { fail, ok, type Result } from '../../base/errors.ts';
 import type { StoredRunAggregation } from '../../results/explain/analysis/run-aggregation.ts';
 import type { TimelinePoint } from '../../results/measure/timeline.ts';
+import { batchesOf } from '../batches.ts';
 
 // Documented by Node.js, but missing from its type declarations.
 declare module 'v8' {
@@ -127,25 +128,13 @@ function* readSections(bytes: Buffer): Generator<unknown> {
   }
 }
 
-function* chunksOf(parts: Iterable<Uint8Array>): Generator<Uint8Array> {
-  const buffered: Uint8Array[] = [];
-  let bytes = 0;
-  for (const part of parts) {
-    buffered.push(part);
-    bytes += part.length;
-    if (bytes < CHUNK_BYTES) continue;
-    yield Buffer.concat(buffered.splice(0));
-    bytes = 0;
-  }
-  if (bytes > 0) yield Buffer.concat(buffered);
-}
-
 /** Throws before the disk fills up, because even a briefly full disk would end the run. */
 async function* checksummedChunks(parts: Iterable<Uint8Array>, folder: string): AsyncGenerator<Uint8Array> {
   const { blocks, bavail, bsize } = await statfs(folder);
   let checksum = 0;
   let bytes = 0;
-  for (const chunk of chunksOf(parts)) {
+  for (const batch of batchesOf(parts, CHUNK_BYTES, ({ length }) => length)) {
+    const chunk = Buffer.concat(batch);
     bytes += chunk.length;
     // Some file systems report no size.
     if (blocks > 0 && bytes > (bavail * bsize) / 2) throw new Error('it would use more than half of the free disk space');

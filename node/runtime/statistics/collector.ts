@@ -47,6 +47,7 @@ import type { RuntimeClock, RuntimeLog } from '../dependencies.ts';
 import type { EventNote } from '../event-notes.ts';
 import { type LoadedRun, runMetricsOf } from '../load-run.ts';
 import { RUN_FILES, type RunFolder, readWindows, replaceFile } from '../run-folder.ts';
+import { wait } from '../runtime-clock.ts';
 import { Checkpointer } from './checkpointer.ts';
 import { isClaimWinner } from './claim-winner.ts';
 import { createPlannedAt, dashboardFacts, type RunFactsInit, summaryFacts } from './run-facts.ts';
@@ -440,15 +441,15 @@ export class Collector {
     const saved = savedFacts(facts, aggregate);
     runFolder.flush();
     const report = storeSummary(runFolder, summary, renderSummary);
-    runFolder.writeFacts(factsToJson(saved));
+    runFolder.writeJson('facts', factsToJson(saved));
     const analysis = soleReporter === undefined && this.#isAnalysisWanted() ? await this.#writeAnalysis(run, facts, summary) : null;
     const { t0SwarmMs } = facts;
     if (t0SwarmMs !== null) {
       // The timeline of a long run takes seconds, so it is computed only once.
-      runFolder.writeTimeline(
-        analysis?.timeline ?? (await runWithYields(clock, timelineInSteps(aggregate, t0SwarmMs, {}, createPlannedAt(state, run)))),
-      );
-      runFolder.writeHeat(analysis?.heat ?? heatColumns(aggregate, latencyMetrics(run.types), t0SwarmMs));
+      const timeline =
+        analysis?.timeline ?? (await runWithYields(clock, timelineInSteps(aggregate, t0SwarmMs, {}, createPlannedAt(state, run))));
+      runFolder.writeJson('timeline', timeline);
+      runFolder.writeJson('heat', analysis?.heat ?? heatColumns(aggregate, latencyMetrics(run.types), t0SwarmMs));
     }
     return { report: runFolder.failure() === null ? report : storeSummary(runFolder, summary, renderSummary), saved };
   }
@@ -559,7 +560,7 @@ async function runWithYields<T>(clock: RuntimeClock, steps: Generator<void, T>):
     const step = steps.next();
     if (step.done) return step.value;
     if (clock.nowMs() - lastYieldMs < WORK_MS_MAX) continue;
-    await new Promise<void>((resolve) => void clock.after(YIELD_MS, resolve));
+    await wait(clock, YIELD_MS);
     lastYieldMs = clock.nowMs();
   }
 }

@@ -1,12 +1,14 @@
 // Derives from the log and the plan which load was lost with a node: what its shards planned between its last window and
-// their reassignment. Unlike the comparison of load levels, this also works in the first and last seconds of a run.
+// their reassignment. Unlike the comparison of load levels, this also works in the first and last seconds of a run. The
+// sessions that a planned loss prevented are counted separately.
 
 import { claimKey } from '../../core/facts.ts';
 import { RELEASED_SHARDS } from '../../core/messages.ts';
 import type { NodeState } from '../../core/state.ts';
 import { forEachSession } from '../../plan/endpoint-sessions.ts';
-import type { ScaleCommand } from '../../plan/plan-types.ts';
-import type { ValidGroup } from '../../plan/scenario-types.ts';
+import type { Plan, ScaleCommand } from '../../plan/plan-types.ts';
+import type { ValidGroup, ValidScenario } from '../../plan/scenario-types.ts';
+import type { PlannedNodeLoss } from '../../results/judge/fault-reasons.ts';
 import { type Aggregate, lastWindowStartMs } from '../../results/measure/aggregate.ts';
 import type { GroupFacts, NodeFacts } from '../../results/measure/summary-facts.ts';
 import type { LoadedRun } from '../load-run.ts';
@@ -58,4 +60,31 @@ export function lostLoadOf(
     lostLoad.endpoints += Math.min(sessions, shard.activeMax);
   }
   return lostLoad.endpointMs > 0 ? { lostLoad } : {};
+}
+
+interface PlannedLosses {
+  readonly scenario: ValidScenario;
+  readonly plan: Plan;
+  readonly scales: readonly ScaleCommand[];
+  /** The nodes that claimed each shard, by `shard.epoch`. */
+  readonly claims: NodeState['facts']['claims'];
+  /** In milliseconds since T0, each from the fault until the node was declared down. */
+  readonly losses: readonly Pick<PlannedNodeLoss, 'node' | 'fromMs' | 'toMs'>[];
+}
+
+/**
+ * Counts the sessions that a planned node loss may have prevented from starting. A session that is shorter than the takeover
+ * never runs, and must not count as a shortfall of the generator. The counts of the node's last windows are lost with it.
+ */
+export function sessionsLostOnPurpose({ scenario, plan, scales, claims, losses }: PlannedLosses, group: ValidGroup): number {
+  let count = 0;
+  for (const [key, owners] of claims) {
+    const shard = plan.shards[Number.parseInt(key, 10)];
+    const loss = losses.find(({ node }) => owners.has(node));
+    if (loss === undefined || shard?.kind !== 'endpoints' || shard.groupIndex !== group.index) continue;
+    forEachSession(scenario, group, scales, shard, (_slot, _session, startMs) => {
+      if (startMs >= loss.fromMs - REPORTED_MS && startMs <= loss.toMs) count += 1;
+    });
+  }
+  return count;
 }

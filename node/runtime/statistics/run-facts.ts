@@ -14,13 +14,14 @@ import { faultStateOf } from '../../faults/scheduler/fault-state.ts';
 import { formatActiveFaults } from '../../faults/scheduler/injection-events.ts';
 import { injectionsOf } from '../../faults/scheduler/injections.ts';
 import type { MonitoredRun } from '../../faults/scheduler/stop-conditions.ts';
-import { forEachSession, WHOLE_GROUP } from '../../plan/endpoint-sessions.ts';
+import { forEachSession } from '../../plan/endpoint-sessions.ts';
 import { stagesOfGroups } from '../../plan/named-stages.ts';
 import { occupiedMeetings } from '../../plan/plan.ts';
 import type { Plan, ScaleCommand } from '../../plan/plan-types.ts';
 import { plannedActive, plannedCurve } from '../../plan/planned-load.ts';
 import { commandSettingsOf } from '../../plan/run-settings.ts';
 import type { ValidGroup } from '../../plan/scenario-types.ts';
+import { peakConcurrency, timesOfSessions } from '../../plan/session-times.ts';
 import { plannedLossesOf } from '../../results/judge/fault-reasons.ts';
 import type { Aggregate } from '../../results/measure/aggregate.ts';
 import { selectMetric } from '../../results/measure/aggregate-query.ts';
@@ -35,11 +36,11 @@ import { CURRENT_REVISION } from '../../results/schemas/revision.ts';
 import type { FileSummary, ThresholdResult } from '../../results/schemas/summary-types.ts';
 import { valueAtPercentile } from '../../stats/histogram.ts';
 import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
+import { sumOf } from '../../stats/numbers.ts';
 import type { EventNote } from '../event-notes.ts';
 import { type LoadedRun, runMetricsOf } from '../load-run.ts';
 import { faultReachOf, impairmentFactsOf } from './fault-reach.ts';
-import { lostLoadOf } from './lost-load.ts';
-import { sessionsLostOnPurpose } from './planned-losses.ts';
+import { lostLoadOf, sessionsLostOnPurpose } from './lost-load.ts';
 
 /** Returns the number of samples of the planned curve: one per second, up to the number of points that a timeline keeps. */
 const curveSamples = ({ durationMs }: Plan): number => 1 + Math.min(TIMELINE_LIMITS.pointsMax, Math.max(1, Math.ceil(durationMs / 1000)));
@@ -78,11 +79,8 @@ export const monitoredRunOf = (state: NodeState, run: LoadedRun): MonitoredRun =
 });
 
 /** Returns the shards that appear in windows. Shards that never ran are not among them. */
-function shardsSeen(aggregate: Aggregate): ReadonlySet<number> {
-  const seen = new Set<number>();
-  for (const { claimId, isWinner } of aggregate.claimsJudged.values()) if (isWinner) seen.add(Number.parseInt(claimId, 10));
-  return seen;
-}
+const shardsSeen = ({ claimsJudged }: Aggregate): ReadonlySet<number> =>
+  new Set(claimsJudged.values().flatMap(({ claimId, isWinner }) => (isWinner ? [Number.parseInt(claimId, 10)] : [])));
 
 /** Counts the sessions due before `endMs` from T0, and their planned peak concurrency. */
 function groupFacts(
@@ -92,20 +90,9 @@ function groupFacts(
   scales: readonly ScaleCommand[],
   endMs: number,
 ): GroupFacts {
-  const changes: { atMs: number; by: number }[] = [];
-  let sessionsDue = 0;
-  forEachSession(scenario, group, scales, WHOLE_GROUP, (_slot, _session, startMs, stopMs) => {
-    if (startMs >= endMs) return;
-    sessionsDue += 1;
-    changes.push({ atMs: startMs, by: 1 }, { atMs: stopMs, by: -1 });
-  });
-  changes.sort((a, b) => a.atMs - b.atMs || a.by - b.by);
-  let active = 0;
-  let activePeakPlanned = 0;
-  for (const { by } of changes) {
-    active += by;
-    activePeakPlanned = Math.max(activePeakPlanned, active);
-  }
+  const due = timesOfSessions(scenario, group, scales, endMs);
+  const sessionsDue = due.starts.length;
+  const activePeakPlanned = peakConcurrency(due);
   let sessionsUnseen = 0;
   for (const shard of plan.shards) {
     if (shard.kind !== 'endpoints' || shard.groupIndex !== group.index || seen.has(shard.id)) continue;
@@ -177,9 +164,8 @@ export function nodeFacts(init: NodeFactsInit): NodeFacts[] {
 const CONTRACT_CAUSES = /^(contract-broken|simulator-)/;
 
 function countContractViolations(aggregate: Aggregate): number {
-  let count = 0;
-  for (const error of aggregate.errors.values()) if (error.side === 'generator' && CONTRACT_CAUSES.test(error.cause)) count += error.count;
-  return count;
+  const violations = [...aggregate.errors.values()].filter(({ side, cause }) => side === 'generator' && CONTRACT_CAUSES.test(cause));
+  return sumOf(violations, ({ count }) => count);
 }
 
 /** Returns the start skew between nodes, as the p99 of all nodes' start lateness against swarm time. */

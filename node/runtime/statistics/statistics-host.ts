@@ -19,8 +19,8 @@ import type { LoadedRun } from '../load-run.ts';
 import { type RunFolder, readWindows } from '../run-folder.ts';
 import { readRawWindows } from './batch-log.ts';
 import { CapacitySearch } from './capacity-search.ts';
+import { mergeRulesOf } from './claim-winner.ts';
 import { Collector, type CollectorInit } from './collector.ts';
-import { mergeRulesOf } from './merge-rules.ts';
 import { OutputFiles } from './output-files.ts';
 import { BATCH_LOG_FILE, offenseNote, ReplicaRunner } from './replica-runner.ts';
 import { monitoredRunOf } from './run-facts.ts';
@@ -60,7 +60,8 @@ export class StatisticsHost {
   #run: LoadedRun | null = null;
   #actingTerm: number | null = null;
 
-  constructor({ setup, clock, runFolder, renderSummary, analyze, outputTypes, post, state }: StatisticsHostInit) {
+  constructor(init: StatisticsHostInit) {
+    const { setup, clock, runFolder, outputTypes, post, state } = init;
     this.state = state ?? createStateCopy(setup);
     this.post = post;
     this.#clock = clock;
@@ -78,17 +79,14 @@ export class StatisticsHost {
       note: (level, text) => post({ type: 'output-note', level, text }),
     });
     this.collector = new Collector({
-      clock,
+      ...init,
       log: this.log,
-      runFolder,
       state: this.state,
       run: () => this.#run,
       actingTerm: () => this.#actingTerm,
       onCounted: (windows) => this.#onCounted(windows),
       version: setup.config.version,
       uploadMsMax: setup.uploadMsMax,
-      renderSummary,
-      analyze,
       note: (note) => post({ type: 'note', note }),
       onAbortWanted: post,
     });

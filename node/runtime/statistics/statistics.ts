@@ -180,7 +180,7 @@ export class NodeStatistics {
   }
 
   #connect(threadPath: string | undefined): StatisticsLink {
-    const { swarmId, privateKey, clock, state, renderSummary, dataFolder, runFolder, uploadMsMax, onInternalError } = this.#init;
+    const { swarmId, privateKey, state, dataFolder, runFolder, uploadMsMax, onInternalError } = this.#init;
     const { seal: _seal, verifyCommand: _verifyCommand, ...config } = state.config;
     const outputFiles = this.#unclaimedFiles.splice(0);
     const setup = {
@@ -194,12 +194,8 @@ export class NodeStatistics {
       outputFiles,
     };
     this.#link = new StatisticsLink({
+      ...this.#init,
       setup,
-      clock,
-      state,
-      runFolder,
-      renderSummary,
-      outputTypes: this.#init.outputTypes,
       threadPath,
       onInternalError: (error) => {
         this.#hasHostFailed = true;
@@ -390,7 +386,7 @@ export class NodeStatistics {
   amend(artifacts: ArtifactsSummary): void {
     if (this.#report === null) return;
     this.#storeReport(withArtifacts(this.#report.summary, artifacts));
-    if (this.#saved !== null) this.#init.runFolder.writeFacts(factsToJson({ ...this.#saved, artifacts }));
+    if (this.#saved !== null) this.#init.runFolder.writeJson('facts', factsToJson({ ...this.#saved, artifacts }));
   }
 
   /** `indexLogs` searches the logs for the findings of the summary. */

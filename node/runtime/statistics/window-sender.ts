@@ -19,15 +19,7 @@ export interface WindowSenderInit {
   readonly onFailure: (message: string) => void;
 }
 
-export interface WindowSender {
-  view(view: DeliveryView): void;
-  /** Call once the window is in the spool. */
-  closed(frame: WindowFrame): void;
-  ack(from: NodeId, ack: AckMessage): void;
-  stop(): void;
-}
-
-export function createWindowSender(init: WindowSenderInit): WindowSender {
+export function createWindowSender(init: WindowSenderInit) {
   const { clock } = init;
   const state = createSender(init.windowLast, clock.nowMs());
   let sending: Promise<void> = Promise.resolve();
@@ -61,9 +53,10 @@ export function createWindowSender(init: WindowSenderInit): WindowSender {
   };
 
   return {
-    view: (view) => step({ type: 'view', view }),
-    closed: (frame) => step({ type: 'window-closed', number: frame.number }, frame),
-    ack(from, ack) {
+    view: (view: DeliveryView): void => step({ type: 'view', view }),
+    /** Call once the window is in the spool. */
+    closed: (frame: WindowFrame): void => step({ type: 'window-closed', number: frame.number }, frame),
+    ack(from: NodeId, ack: AckMessage): void {
       if (from === state.view.coordinator && ack.upTo > state.last) {
         // The voters would discard this node's next windows as duplicates, and no gap would show it.
         const counts = `it has ${state.last} windows of statistics, and the swarm has ${ack.upTo} from this node`;
@@ -74,9 +67,11 @@ export function createWindowSender(init: WindowSenderInit): WindowSender {
       step({ type: 'ack', from, ack });
       if (from === state.view.coordinator) init.onConfirmed(from, state.confirmed);
     },
-    stop() {
+    stop(): void {
       isStopped = true;
       cancelTimer();
     },
   };
 }
+
+export type WindowSender = ReturnType<typeof createWindowSender>;

@@ -3,8 +3,10 @@
 // second, that window is tainted with the reason. The verdict decides what tainted windows mean.
 
 import { monitorEventLoopDelay } from 'node:perf_hooks';
+import { tryOr } from '../../base/errors.ts';
 import { STALL_MS_MIN } from '../../results/measure/incidents.ts';
 import { LATENESS, TAINT_CAUSES, WORKER_LOOP_DELAY_MS_MAX } from '../../results/schemas/taint-causes.ts';
+import { sumOf } from '../../stats/numbers.ts';
 import type { GeneratorHealth, GroupLoad } from '../../stats/stats-types.ts';
 import { BYTES_PER_MB, formatElapsed } from '../../stats/units.ts';
 import type { WorkerHealth } from '../worker/protocol.ts';
@@ -29,17 +31,6 @@ const WORKER_PERIOD_MS = 1000;
 /** Sampling period of the delay monitor, which is subtracted from its readings. */
 const RESOLUTION_MS = 20;
 
-export interface HealthMonitor {
-  /**
-   * Adds a worker's report for the current second. With several reports in one second, the latest memory use and the
-   * worst other values count.
-   */
-  add(worker: number, health: WorkerHealth, load?: readonly GroupLoad[]): void;
-  /** Returns the health since the last call. */
-  take(nowMs: number): GeneratorHealth;
-  close(): void;
-}
-
 export interface HealthOptions {
   /** Monitoring the event loop wakes the process 50 times per second. A witness has no use for it, and a scout must stay light. */
   readonly watchesLoop?: boolean;
@@ -57,7 +48,7 @@ export interface HealthOptions {
 export function createHealthMonitor(
   startMs: number,
   { watchesLoop = true, cores = 0, allowances = null, throttling = null, steal = null, onPause }: HealthOptions = {},
-): HealthMonitor {
+) {
   const loopDelays = monitorEventLoopDelay({ resolution: RESOLUTION_MS });
   if (watchesLoop) loopDelays.enable();
   const workers = new Map<number, WorkerHealth>();
@@ -66,15 +57,6 @@ export function createHealthMonitor(
   let takenAtMs = startMs;
   let residentMb = 0;
   let [turnover, turnoverBefore] = [0, 0];
-
-  const processMemoryMb = (): number => {
-    try {
-      residentMb = process.memoryUsage.rss() / BYTES_PER_MB;
-    } catch {
-      // No file descriptor is available to read it. Keep the last value, because the window must still close.
-    }
-    return residentMb;
-  };
 
   const processCpuCores = (nowMs: number): number => {
     const previous = cpu;
@@ -101,19 +83,23 @@ export function createHealthMonitor(
   };
 
   return {
-    add(worker, health, load = []) {
+    /**
+     * Adds a worker's report for the current second. With several reports in one second, the latest memory use and the
+     * worst other values count.
+     */
+    add(worker: number, health: WorkerHealth, load: readonly GroupLoad[] = []): void {
       for (const { started, finished, failed } of load) turnover += started + finished + failed;
       reportCounts.set(worker, (reportCounts.get(worker) ?? 0) + 1);
       const previous = workers.get(worker);
       workers.set(worker, previous === undefined ? health : mergeWorst(previous, health));
     },
-    take(nowMs) {
+    /** Returns the health since the last call. */
+    take(nowMs: number): GeneratorHealth {
       const reports = [...workers.values()];
       const highest = (pick: (health: WorkerHealth) => number): number => reports.reduce((max, report) => Math.max(max, pick(report)), 0);
-      const sum = (pick: (health: WorkerHealth) => number): number => reports.reduce((total, report) => total + pick(report), 0);
       const durationMs = Math.max(WORKER_PERIOD_MS, nowMs - takenAtMs);
       const processDelayMs = takeProcessDelayMs(durationMs);
-      const cpuCores = processCpuCores(nowMs) + sum((report) => report.cpuCores);
+      const cpuCores = processCpuCores(nowMs) + sumOf(reports, (report) => report.cpuCores);
       const tainted = taintReasonsOf(reports);
       const usage = {
         workers: reports,
@@ -132,26 +118,30 @@ export function createHealthMonitor(
       const exceeded = allowances?.take() ?? [];
       if (exceeded.length > 0) tainted.push(...exceeded, TAINT_CAUSES['network-allowance'].reason);
       [turnover, turnoverBefore] = [0, turnover];
+      // Without a free file descriptor it cannot be read. The last value is kept, because the window must still close.
+      residentMb = tryOr(residentMb, () => process.memoryUsage.rss() / BYTES_PER_MB);
       const health: GeneratorHealth = {
         cpuCores,
-        memoryMb: processMemoryMb() + sum((report) => report.memoryMb),
+        memoryMb: residentMb + sumOf(reports, (report) => report.memoryMb),
         loopDelayMsMax: Math.max(
           Number.isFinite(processDelayMs) ? processDelayMs : 0,
           highest((report) => report.loopDelayMsMax),
         ),
         latenessMsP99: highest((report) => report.latenessMsP99),
-        socketDrops: sum((report) => report.socketDrops),
+        socketDrops: sumOf(reports, (report) => report.socketDrops),
         tainted,
       };
       workers.clear();
       return health;
     },
-    close() {
+    close(): void {
       loopDelays.disable();
       allowances?.close();
     },
   };
 }
+
+export type HealthMonitor = ReturnType<typeof createHealthMonitor>;
 
 function mergeWorst(previous: WorkerHealth, latest: WorkerHealth): WorkerHealth {
   const knownWaits = [previous, latest].flatMap(({ cpuWaitCores }) => cpuWaitCores ?? []);

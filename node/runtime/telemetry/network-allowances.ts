@@ -13,6 +13,7 @@ import { spawn } from 'node:child_process';
 import { readdirSync, readlinkSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { createInterface } from 'node:readline';
+import { tryOr } from '../../base/errors.ts';
 import { ALLOWANCE_LIMITS } from '../../results/schemas/taint-causes.ts';
 import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
 import { createStatistics } from '../../stats/stats.ts';
@@ -48,20 +49,10 @@ const UNREADABLE_WARNING =
   'the EC2 network allowance counters cannot be read, so packets that EC2 drops count against the target; install ethtool and use ENA driver 2.2.10 or newer';
 
 function enaInterfaces(folder: string): string[] {
-  const isEna = (name: string): boolean => {
-    try {
-      return basename(readlinkSync(join(folder, name, 'device', 'driver'))) === 'ena';
-    } catch {
-      // Virtual interfaces have no device.
-      return false;
-    }
-  };
-  try {
-    return readdirSync(folder).filter(isEna);
-  } catch {
-    // Only Linux has this folder.
-    return [];
-  }
+  // Virtual interfaces have no device.
+  const isEna = (name: string): boolean => tryOr(false, () => basename(readlinkSync(join(folder, name, 'device', 'driver'))) === 'ena');
+  // Only Linux has this folder.
+  return tryOr([], () => readdirSync(folder).filter(isEna));
 }
 
 function isTainting(allowance: string, exceeded: number, packets: number): boolean {

@@ -30,26 +30,13 @@ export interface OutputsOptions {
 }
 
 export interface NodeOutputsInit {
-  readonly outputs?: OutputsOptions | undefined;
   readonly clock: RuntimeClock;
   readonly config: NodeConfig;
   readonly log: RuntimeLog;
-}
-
-/** Access to the running node. */
-export interface NodeOutputsComponents {
   readonly state: NodeState;
   readonly run: () => LoadedRun | null;
   readonly status: () => StatusView;
   readonly note: (level: EventNote['level'], text: string) => void;
-}
-
-export interface NodeOutputs {
-  /** Call once the run is known. Idempotent. */
-  begin(): void;
-  /** Adds a window that this node closed. */
-  addWindow(window: Window): void;
-  finish(): Promise<void>;
 }
 
 /** Matches the batch deadline of Prometheus, and limits the data lost if the node is killed. */
@@ -57,23 +44,9 @@ const PUSH_INTERVAL_MS = 5_000;
 /** Maximum time that shutdown waits for an unresponsive receiver, while the instance is still billed. */
 export const OUTPUTS_MS_MAX = 4_000;
 
-/** Returns null if no output is configured. */
-export function createNodeOutputs(init: NodeOutputsInit, components: NodeOutputsComponents): NodeOutputs | null {
-  const { outputs, clock, config, log } = init;
-  if (outputs === undefined) return null;
-  // Also write to this node's log, because the summary contains only the notes of the node that writes it.
-  const note: NodeOutputsComponents['note'] = (level, text) => {
-    log[level === 'info' ? 'info' : 'warn']({ part: 'outputs' }, text);
-    components.note(level, text);
-  };
-  return new MetricsExporter(outputs, clock, config, { ...components, note });
-}
-
 /** Lifecycle: idle, pushing, finished. */
-class MetricsExporter implements NodeOutputs {
-  readonly #clock: RuntimeClock;
-  readonly #config: NodeConfig;
-  readonly #components: NodeOutputsComponents;
+export class NodeOutputs {
+  readonly #init: NodeOutputsInit;
   readonly #scrape: ScrapeServer | null;
   readonly #outputs: readonly NodeOutput[];
   readonly #families = createFamilies({ declarations: () => this.#metricDeclarations() });
@@ -83,18 +56,23 @@ class MetricsExporter implements NodeOutputs {
   #isFinished = false;
   #cancelTimer: () => void = () => {};
 
-  constructor(options: OutputsOptions, clock: RuntimeClock, config: NodeConfig, components: NodeOutputsComponents) {
-    this.#clock = clock;
-    this.#config = config;
-    this.#components = components;
+  constructor(init: NodeOutputsInit, options: OutputsOptions) {
+    const { clock, config, log, state } = init;
+    this.#init = init;
     this.#startWallMs = clock.wallMs();
     this.#scrape = options.scrape;
     // Other nodes may reach a receiver that this one cannot.
-    const onFailure = (text: string): void => options.onFailure?.(`${text} (on ${nodeName(components.state, config.self)})`);
-    this.#outputs = options.node.map((open) => open({ clock, note: components.note, onFailure }));
+    const onFailure = (text: string): void => options.onFailure?.(`${text} (on ${nodeName(state, config.self)})`);
+    // Also write to this node's log, because the summary contains only the notes of the node that writes it.
+    const note: NodeOutputsInit['note'] = (level, text) => {
+      log[level === 'info' ? 'info' : 'warn']({ part: 'outputs' }, text);
+      init.note(level, text);
+    };
+    this.#outputs = options.node.map((open) => open({ clock, note, onFailure }));
     this.#scrape?.serve(() => this.#snapshot());
   }
 
+  /** Call once the run is known. Idempotent. */
   begin(): void {
     if (this.#isBegun) return;
     this.#isBegun = true;
@@ -103,7 +81,7 @@ class MetricsExporter implements NodeOutputs {
 
   #schedule(): void {
     if (this.#outputs.length === 0) return;
-    this.#cancelTimer = this.#clock.after(PUSH_INTERVAL_MS, () => {
+    this.#cancelTimer = this.#init.clock.after(PUSH_INTERVAL_MS, () => {
       this.#schedule();
       const snapshot = this.#snapshot();
       for (const output of this.#outputs) output.push(snapshot);
@@ -111,40 +89,41 @@ class MetricsExporter implements NodeOutputs {
   }
 
   #snapshot(): MetricSnapshot {
-    const { self, version, capabilities } = this.#config;
+    const { self, version, capabilities } = this.#init.config;
     return {
       families: this.#allFamilies(),
-      source: sourceOf(this.#components.state, self, capabilities.labels),
-      run: (this.#isScout() ? firstManifest(this.#components.state) : this.#components.run())?.manifest.runId ?? '',
+      source: sourceOf(this.#init.state, self, capabilities.labels),
+      run: (this.#isScout() ? firstManifest(this.#init.state) : this.#init.run())?.manifest.runId ?? '',
       version,
       startWallMs: this.#startWallMs,
-      wallMs: this.#clock.wallMs(),
+      wallMs: this.#init.clock.wallMs(),
     };
   }
 
   /** Names must be unique, so a run metric takes precedence over a status metric of the same name. */
   #allFamilies(): MetricFamily[] {
     const { families } = this.#families;
-    return [...families.values(), ...statusFamilies(this.#components.status()).filter(({ name }) => !families.has(name))];
+    return [...families.values(), ...statusFamilies(this.#init.status()).filter(({ name }) => !families.has(name))];
   }
 
   /** A scout has the manifest but never the scenario. */
   #isScout(): boolean {
-    return this.#config.role === 'scout';
+    return this.#init.config.role === 'scout';
   }
 
   #metricDeclarations(): ReadonlyMap<string, MetricDeclaration> {
     if (this.#isScout()) return HOST_DECLARATIONS;
-    const run = this.#components.run();
+    const run = this.#init.run();
     if (run === null) return new Map();
     this.#declarations ??= declarationsOf(run);
     return this.#declarations;
   }
 
+  /** Adds a window that this node closed. */
   addWindow(window: Window): void {
     if (this.#isFinished) return;
     if (this.#isScout()) addHostWindow(this.#families, window);
-    else addWindowToFamilies(this.#families, withRunTags(window, this.#components.run()));
+    else addWindowToFamilies(this.#families, withRunTags(window, this.#init.run()));
   }
 
   async finish(): Promise<void> {

@@ -47,24 +47,16 @@ function runFamilies({ board, nodes, thresholds, sinceT0Ms }: StatusView): Metri
   const states = [...new Set(nodes.map(({ state }) => state))];
   const countOf = (targetState: string): number => nodes.filter(({ state }) => state === targetState).length;
   const rows = thresholds.map(({ selector: metric, expression, observed, state }) => ({ tags: { metric, expression }, observed, state }));
+  const nodeCounts = states.map((state) => ({ tags: { state }, value: countOf(state) }));
+  const planned = board.groups.map(({ group, planned }) => ({ tags: { group }, value: planned }));
+  const observed = rows.map(({ tags, observed }) => ({ tags, value: observed }));
+  const met = rows.map(({ tags, state }) => ({ tags, value: state === 'no-samples' ? null : state === 'pass' ? 1 : 0 }));
   return [
     ...family('gauge', 'run_elapsed_seconds', 'seconds', 'time since T0', [{ value: sinceT0Ms === null ? null : sinceT0Ms / MS_PER_S }]),
-    ...family(
-      ...(['gauge', 'run_nodes', '', 'nodes of the run by state'] as const),
-      states.map((state) => ({ tags: { state }, value: countOf(state) })),
-    ),
-    ...family(
-      ...(['gauge', 'run_endpoints_planned', '', 'planned number of active endpoints'] as const),
-      board.groups.map(({ group, planned }) => ({ tags: { group }, value: planned })),
-    ),
-    ...family(
-      ...(['gauge', 'run_threshold_observed', '', "observed value in the metric's unit (ms, ratio, count)"] as const),
-      rows.map(({ tags, observed }) => ({ tags, value: observed })),
-    ),
-    ...family(
-      ...(['gauge', 'run_threshold_met', '', '1 if met, 0 if not; omitted while there are no samples'] as const),
-      rows.map(({ tags, state }) => ({ tags, value: state === 'no-samples' ? null : state === 'pass' ? 1 : 0 })),
-    ),
+    ...family('gauge', 'run_nodes', '', 'nodes of the run by state', nodeCounts),
+    ...family('gauge', 'run_endpoints_planned', '', 'planned number of active endpoints', planned),
+    ...family('gauge', 'run_threshold_observed', '', "observed value in the metric's unit (ms, ratio, count)", observed),
+    ...family('gauge', 'run_threshold_met', '', '1 if met, 0 if not; omitted while there are no samples', met),
     ...family('gauge', 'run_cost_usd', 'usd', 'cost so far, where prices are known', [{ value: board.spending?.usd }]),
   ];
 }

@@ -8,14 +8,14 @@
 import type { WindowFrame } from '../../core/messages.ts';
 import { LOST_PART } from '../../results/schemas/lost-parts.ts';
 import { LATENESS } from '../../results/schemas/taint-causes.ts';
-import type { ErrorCount, Series, Window } from '../../stats/stats-types.ts';
+import { mergeData, seriesKey } from '../../stats/series.ts';
+import type { ErrorCount, GroupLoad, Series, Window } from '../../stats/stats-types.ts';
 import { encodeWindow } from '../../stats/window-codec.ts';
 import { followingSpan } from '../../stats/window-span.ts';
 import { levelsOf, mergeWorkerDeltas, type WorkerDelta } from '../../stats/worker-deltas.ts';
 import type { RuntimeClock } from '../dependencies.ts';
 import type { EventDraft } from '../node-loop.ts';
 import type { HealthMonitor } from './health.ts';
-import { joinDeltas } from './join-deltas.ts';
 
 export interface WindowCloserInit {
   readonly clock: RuntimeClock;
@@ -30,21 +30,6 @@ export interface WindowCloserInit {
   readonly emit: (event: EventDraft) => void;
 }
 
-export interface WindowCloser {
-  start(): void;
-  /** Returns when the open window closes. Later windows follow at one-second intervals. */
-  dueAtMs(): number;
-  /** Closes the open window as soon as it holds a delta from every worker. */
-  closeEarly(): void;
-  add(worker: number, delta: WorkerDelta): void;
-  /** Call when a worker dies. No delta is expected from it until it sends one again. */
-  forget(worker: number): void;
-  addError(error: ErrorCount): void;
-  /** Emits the event when no window is being closed, so that the next window to close holds everything recorded before it. */
-  emitBetweenWindows(event: EventDraft): void;
-  stop(): void;
-}
-
 const WINDOW_MS = 1000;
 /** Minimum length of a window that is closed early. CPU time over a shorter period is mostly rounding error. */
 const WINDOW_MS_MIN = 100;
@@ -54,6 +39,38 @@ const LATE_WORKER_WAIT_MS = 400;
 const BACKLOG_WAIT_MS = 300;
 /** Limit on pending errors that belong to no worker's delta. They come from worker deaths and are few. */
 const ERRORS_MAX = 1_000;
+
+function joinSeries(earlier: readonly Series[], later: readonly Series[]): Series[] {
+  const byKey = new Map(earlier.map((series) => [`${series.data.kind}:${seriesKey(series.metric, series.tags)}`, series]));
+  for (const series of later) {
+    const key = `${series.data.kind}:${seriesKey(series.metric, series.tags)}`;
+    const before = byKey.get(key);
+    byKey.set(key, before === undefined ? series : { ...series, data: mergeData(before.data, series.data) ?? series.data });
+  }
+  return [...byKey.values()];
+}
+
+function joinLoad(earlier: readonly GroupLoad[], later: readonly GroupLoad[]): GroupLoad[] {
+  const byGroup = new Map<string, GroupLoad>(later.map((load) => [load.group, load]));
+  for (const before of earlier) {
+    const after = byGroup.get(before.group) ?? { ...before, owned: 0, active: 0, started: 0, finished: 0, failed: 0 };
+    byGroup.set(before.group, {
+      ...after,
+      started: before.started + after.started,
+      finished: before.finished + after.finished,
+      failed: before.failed + after.failed,
+      claims: [...new Set([...before.claims, ...after.claims])].sort(),
+    });
+  }
+  return [...byGroup.values()];
+}
+
+/** Joins two deltas of one worker: counters are added, and gauges take the later value, whereas those of two workers are added. */
+const joinDeltas = (earlier: WorkerDelta, later: WorkerDelta): WorkerDelta => ({
+  series: joinSeries(earlier.series, later.series),
+  errors: [...earlier.errors, ...later.errors],
+  load: joinLoad(earlier.load, later.load),
+});
 
 /** Collects the workers' deltas for the open window. */
 class PendingDeltas {
@@ -94,7 +111,7 @@ class PendingDeltas {
   }
 }
 
-export function createWindowCloser(init: WindowCloserInit): WindowCloser {
+export function createWindowCloser(init: WindowCloserInit) {
   const { clock } = init;
   const workers = new PendingDeltas();
   let errors: ErrorCount[] = [];
@@ -166,7 +183,7 @@ export function createWindowCloser(init: WindowCloserInit): WindowCloser {
   };
 
   return {
-    start() {
+    start(): void {
       if (state !== 'idle') return;
       state = 'open';
       openedAtMs = clock.nowMs();
@@ -175,26 +192,30 @@ export function createWindowCloser(init: WindowCloserInit): WindowCloser {
       dueAtMs = openedAtMs + WINDOW_MS;
       schedule(dueAtMs);
     },
-    dueAtMs: () => dueAtMs,
-    closeEarly() {
+    /** Returns when the open window closes. Later windows follow at one-second intervals. */
+    dueAtMs: (): number => dueAtMs,
+    /** Closes the open window as soon as it holds a delta from every worker. */
+    closeEarly(): void {
       if (!isClosing) dueAtMs = Math.min(dueAtMs, Math.max(clock.nowMs(), openedAtMs + WINDOW_MS_MIN));
       schedule(dueAtMs);
     },
-    add(worker, delta) {
+    add(worker: number, delta: WorkerDelta): void {
       workers.add(worker, delta);
       if (backlogReadAtMs === null && workers.isComplete()) void close();
     },
-    forget(worker) {
+    /** Call when a worker dies. No delta is expected from it until it sends one again. */
+    forget(worker: number): void {
       if (workers.forget(worker)) lostParts.add(LOST_PART.worker);
     },
-    addError(error) {
+    addError(error: ErrorCount): void {
       if (errors.length < ERRORS_MAX) errors.push(error);
     },
-    emitBetweenWindows(event) {
+    /** Emits the event when no window is being closed, so that the next window to close holds everything recorded before it. */
+    emitBetweenWindows(event: EventDraft): void {
       if (isClosing) deferredEvents.push(event);
       else init.emit(event);
     },
-    stop() {
+    stop(): void {
       state = 'stopped';
       cancelTimer();
     },

@@ -1,6 +1,6 @@
 // Runs the scenario's teardown in a worker of its own, for a node that generates no load and therefore has no workers.
 
-import { createWorkerPool, type WorkerPool, type WorkerPoolInit } from './worker-pool.ts';
+import { WorkerPool, type WorkerPoolInit } from './worker-pool.ts';
 
 export interface LoneTeardownInit extends Pick<WorkerPoolInit, 'spawn' | 'clock' | 'setup' | 'shardOf' | 'onNote'> {
   /** The setup's result in plain text. */
@@ -19,7 +19,7 @@ export async function runLoneTeardown({ setupResult, msMax, signal, ...poolInit 
   signal.addEventListener('abort', giveUp);
   let pool: WorkerPool | undefined;
   try {
-    pool = createWorkerPool({
+    pool = new WorkerPool({
       ...poolInit,
       count: 1,
       grantUntilMs: 0,

@@ -14,6 +14,7 @@ import { WORKERS_MAX, workersToHold } from '../../plan/held-connections.ts';
 import type { Hook, MeetingFacts, ScaleCommand, Shard, ShardId } from '../../plan/plan-types.ts';
 import type { ValidGroup } from '../../plan/scenario-types.ts';
 import type { Example } from '../../stats/examples/example-types.ts';
+import { sumOf } from '../../stats/numbers.ts';
 import type { GroupLoad } from '../../stats/stats-types.ts';
 import type { RuntimeClock, SpawnWorker } from '../dependencies.ts';
 import type { EventDraft } from '../node-loop.ts';
@@ -46,42 +47,12 @@ export interface WorkerPoolInit {
   readonly emit: (event: EventDraft) => void;
   readonly onDelta: (workerIndex: number, delta: WorkerDeltaMessage) => void;
   readonly onDeath: (workerIndex: number, description: string, lost: readonly Pick<GroupLoad, 'group' | 'active'>[]) => void;
+  readonly onSlowSetup?: (message: string) => void;
   readonly onActivity?: (report: Uint8Array) => void;
   readonly onExamples?: (examples: readonly Example[]) => void;
   readonly onExamplesPending?: (workerIndex: number, isPending: boolean) => void;
   readonly onAbortWanted: (message: string) => void;
   readonly onNote: (level: 'info' | 'warn' | 'error', message: string) => void;
-}
-
-export interface WorkerPool {
-  /** Resolves with null once the initial workers are ready, or with the problem of the first one that fails to start. */
-  readonly started: Promise<string | null>;
-  /** Emits 'prepared' once every worker is ready or one has failed its setup. */
-  prepare(claims: readonly Claim[]): void;
-  /** Emits 'hook-finished', also if the worker dies. */
-  runHook(hook: Hook): void;
-  stopSetup(): void;
-  /** Gives the setup's result to all workers, including those that start later. */
-  shareSetup(data: string): void;
-  provision(claim: Claim, meetings: readonly number[]): void;
-  teardown(claim: Claim, facts: readonly MeetingFacts[]): void;
-  load(start: Extract<StartEffect, { what: 'load' }>): void;
-  stop(stop: StopEffect): void;
-  grant(untilMs: number): void;
-  scale(scale: ScaleCommand): void;
-  meetings(facts: readonly MeetingFacts[]): void;
-  shareActivity(reports: readonly Uint8Array[]): void;
-  /** Applies a client fault on all workers, including those that start before it ends. */
-  injectFault(fault: TimedClientFault): void;
-  healFault(id: string): void;
-  /** Makes all present and future workers send each UDP packet separately. */
-  disableGso(): void;
-  /** Returns the endpoints that an ended client fault affected, and whether every worker has reported its count. */
-  faultHits(id: string): { readonly endpoints: number; readonly isComplete: boolean };
-  /** Requests an immediate delta from every worker. */
-  flush(): void;
-  pids(): number[];
-  close(): void;
 }
 
 /** Time after a stop's grace period within which a worker must confirm, or be killed. Below Timing.stopMs, which covers both. */
@@ -101,12 +72,11 @@ function claimOf(id: ClaimId): Claim {
   return { shard, epoch };
 }
 
-export const createWorkerPool = (init: WorkerPoolInit): WorkerPool => new Pool(init);
-
 type TaskResult = Extract<FromWorker, { type: 'provisioned' | 'provision-failed' | 'torn-down' }>;
 
-class Pool implements WorkerPool {
+export class WorkerPool {
   readonly #startup = Promise.withResolvers<string | null>();
+  /** Resolves with null once the initial workers are ready, or with the problem of the first one that fails to start. */
   readonly started = this.#startup.promise;
   readonly #init: WorkerPoolInit;
   readonly #slots: WorkerSlot[] = [];
@@ -172,6 +142,7 @@ class Pool implements WorkerPool {
     }
   }
 
+  /** Emits 'prepared' once every worker is ready or one has failed its setup. */
   prepare(claims: readonly Claim[]): void {
     const { shardOf, connectionsOf, connectionsMax } = this.#init;
     const connections = claims.map(({ shard }) => connectionsOf(shardOf(shard)));
@@ -187,6 +158,7 @@ class Pool implements WorkerPool {
     this.#emitPrepared();
   }
 
+  /** Emits 'hook-finished', also if the worker dies. */
   runHook(hook: Hook): void {
     const slot = this.#slots.find((each) => each.isReady()) ?? this.#leastLoaded();
     this.#hook = { hook, slot };
@@ -198,6 +170,7 @@ class Pool implements WorkerPool {
     this.#hook?.slot.send({ type: 'stop-setup' });
   }
 
+  /** Gives the setup's result to all workers, including those that start later. */
   shareSetup(data: string): void {
     const message = { type: 'setup-data', data } as const;
     this.#setupData = [message];
@@ -279,10 +252,7 @@ class Pool implements WorkerPool {
     for (const slot of this.#slots) {
       const ids = [...slot.loads.keys()].filter((id) => requested.delete(id));
       if (ids.length === 0) continue;
-      for (const id of ids) {
-        const load = slot.loads.get(id);
-        if (load !== undefined) load.isStopping = true;
-      }
+      for (const id of ids) slot.loads.get(id)!.isStopping = true;
       if (slot.isReady()) {
         slot.send({ type: 'stop', ids, graceMs, reason, ...(isHandover && { isHandover }), ...(isYield && { isYield }) });
         this.#killWhenLate(slot, ids, graceMs);
@@ -319,6 +289,7 @@ class Pool implements WorkerPool {
     this.#broadcast({ type: 'activity', reports });
   }
 
+  /** Applies a client fault on all workers, including those that start before it ends. */
   injectFault(fault: TimedClientFault): void {
     this.#faults = [...this.#activeFaults(), fault];
     this.#faultHits.set(fault.id, { endpoints: 0, awaited: new Set(this.#slots) });
@@ -330,16 +301,19 @@ class Pool implements WorkerPool {
     this.#broadcast({ type: 'heal-fault', id });
   }
 
+  /** Returns the endpoints that an ended client fault affected, and whether every worker has reported its count. */
   faultHits(id: string): { endpoints: number; isComplete: boolean } {
     const hits = this.#faultHits.get(id);
     return { endpoints: hits?.endpoints ?? 0, isComplete: hits?.awaited.size === 0 };
   }
 
+  /** Makes all present and future workers send each UDP packet separately. */
   disableGso(): void {
     this.#isGsoDisabled = true;
     this.#broadcast({ type: 'disable-gso' });
   }
 
+  /** Requests an immediate delta from every worker. */
   flush(): void {
     this.#broadcast({ type: 'flush' });
   }
@@ -421,6 +395,8 @@ class Pool implements WorkerPool {
         this.#problem ??= message.message;
         this.#failUnstartedHook();
         return this.#emitPrepared();
+      case 'setup-slow':
+        return this.#init.onSlowSetup?.(message.message);
       case 'segment-prepared': {
         const segment = this.#segments.get(message.id);
         if (segment !== undefined) segment.stage = 'prepared';
@@ -547,8 +523,5 @@ class Pool implements WorkerPool {
 }
 
 /** Returns the declared cost of a worker's loads. A task counts as the smallest possible load. */
-function costOf(slot: WorkerSlot): number {
-  let cost = slot.tasks.size;
-  for (const { message } of slot.loads.values()) cost += message.shard.costMillicores;
-  return cost;
-}
+const costOf = ({ tasks, loads }: WorkerSlot): number =>
+  tasks.size + sumOf([...loads.values()], ({ message }) => message.shard.costMillicores);

@@ -5,6 +5,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { appendFileSync, closeSync, fstatSync, openSync, readSync } from 'node:fs';
 import { stripVTControlCharacters } from 'node:util';
+import { tryOr } from '../../base/errors.ts';
 import { v8FlagsFastPath } from '../../base/fast-paths/v8-flags.ts';
 import { exitStatusText } from '../../base/programs/exit-status.ts';
 import { killedWithParent } from '../../base/programs/setpriv.ts';
@@ -87,13 +88,8 @@ export function startIdleWorker(init: Omit<WorkerProcessInit, 'logPath'>): IdleW
 
 const isRunning = ({ pid, exitCode, signalCode }: ChildProcess): boolean => pid !== undefined && exitCode === null && signalCode === null;
 
-function appendToLog(logPath: string, bytes: Buffer): void {
-  try {
-    appendFileSync(logPath, bytes, { mode: 0o600 });
-  } catch {
-    // A full disk loses the output, as it does for a worker that writes to the file itself.
-  }
-}
+/** A full disk loses the output, as it does for a worker that writes to the file itself. */
+const appendToLog = (logPath: string, bytes: Buffer): void => tryOr(undefined, () => appendFileSync(logPath, bytes, { mode: 0o600 }));
 
 /** The first call of the returned function adopts `idleWorker`, unless it has exited. */
 export function createWorkerSpawner(init: WorkerProcessInit, idleWorker?: IdleWorker): SpawnWorker {

@@ -7,10 +7,9 @@ import type { Claim } from '../../core/messages.ts';
 import type { Checkpoint } from '../../plan/checkpoint.ts';
 import type { MeetingFacts } from '../../plan/plan-types.ts';
 import type { GroupLoad } from '../../stats/stats-types.ts';
+import { batchesOf } from '../batches.ts';
 import { OUT_OF_MEMORY, type RuntimeClock, type SpawnWorker, type WorkerLink } from '../dependencies.ts';
-import type { ClaimId, FromWorker, ToWorker } from '../worker/protocol.ts';
-
-export type LoadMessage = Extract<ToWorker, { type: 'load' }>;
+import type { ClaimId, FromWorker, LoadMessage, ToWorker } from '../worker/protocol.ts';
 
 export interface RunningLoad {
   readonly claim: Claim;
@@ -147,9 +146,5 @@ export function createWorkerSlot(init: WorkerSlotInit): WorkerSlot {
 const FACTS_PER_MESSAGE = 500;
 
 export function factMessages(facts: readonly MeetingFacts[]): ToWorker[] {
-  const messages: ToWorker[] = [];
-  for (let first = 0; first < facts.length; first += FACTS_PER_MESSAGE) {
-    messages.push({ type: 'meetings', facts: facts.slice(first, first + FACTS_PER_MESSAGE) });
-  }
-  return messages;
+  return Array.from(batchesOf(facts, FACTS_PER_MESSAGE), (batch) => ({ type: 'meetings', facts: batch }));
 }

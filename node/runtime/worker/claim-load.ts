@@ -13,31 +13,6 @@ import type { OnSessionEnd, RunningSession } from './endpoint-session.ts';
 import { SLICE_SIZE } from './start-slices.ts';
 import type { Timers } from './timers.ts';
 
-export interface ClaimLoad {
-  readonly id: string;
-  readonly shard: Shard;
-  readonly begin: () => void;
-  /** Returns the number of sessions planned to be active now. `onChange` receives each change since the last call. */
-  readonly owned: (nowMs: number, onChange?: (atMs: number, by: 1 | -1) => void) => number;
-  /** Returns whether all planned sessions have ended. */
-  readonly isOver: (nowMs: number) => boolean;
-  /** Returns whether the claim was stopped early, in which case another node may continue it. */
-  readonly isStopping: () => boolean;
-  readonly activeCount: () => number;
-  readonly running: () => RunningSession[];
-  /** Call when the facts of these meetings have arrived. */
-  readonly meetingsKnown: (meetings: ReadonlySet<number>) => void;
-  /**
-   * Replaces the planned sessions after a scale command. Running sessions that are no longer planned leave, and newly
-   * planned ones start.
-   */
-  readonly replan: (sessions: readonly PlannedSession[], isReduced: boolean) => void;
-  /** Starts no more sessions, and asks the running ones to leave. */
-  readonly stop: (reason: LeaveReason, graceMs: number) => void;
-  /** Like `stop`, but work in flight may finish first. */
-  readonly handOver: (graceMs: number) => void;
-}
-
 export interface ClaimInit {
   readonly id: string;
   readonly shard: Shard;
@@ -68,18 +43,14 @@ export interface ClaimInit {
   readonly onEnd: (finished: boolean) => void;
 }
 
-/** Nothing starts before begin(), so that the owner can register the claim first. */
-export function createClaimLoad(init: ClaimInit): ClaimLoad {
-  return new ClaimRunner(init);
-}
-
 /** Past sessions are dropped once they are this fraction of the list. A smaller one copies the list more often. */
 const PAST_FRACTION_MAX = 1 / 16;
 
 /** Packs slot and session index into one number, which identifies a running session across replanning. */
 const keyOf = (session: PlannedSession): number => session.sessionIndex * 2 ** 32 + session.endpointIndex;
 
-class ClaimRunner implements ClaimLoad {
+/** Nothing starts before begin(), so that the owner can register the claim first. */
+export class ClaimLoad {
   readonly id: string;
   readonly shard: Shard;
   readonly #init: Omit<ClaimInit, 'sessions'>;
@@ -128,6 +99,7 @@ class ClaimRunner implements ClaimLoad {
     this.#startDue();
   }
 
+  /** Returns the number of sessions planned to be active now. `onChange` receives each change since the last call. */
   owned(nowMs: number, onChange?: (atMs: number, by: 1 | -1) => void): number {
     const atMs = nowMs - this.#init.t0Ms;
     for (; this.#ownedStarts < this.#sessions.length; this.#ownedStarts++) {
@@ -154,22 +126,21 @@ class ClaimRunner implements ClaimLoad {
     this.#dropped += count;
   }
 
+  /** Returns whether all planned sessions have ended. */
   isOver(nowMs: number): boolean {
     return (this.#stopsMs.at(-1) ?? 0) <= nowMs - this.#init.t0Ms;
   }
 
+  /** Returns whether the claim was stopped early, in which case another node may continue it. */
   isStopping(): boolean {
     return this.#isStopping;
-  }
-
-  activeCount(): number {
-    return this.#active.size;
   }
 
   running(): RunningSession[] {
     return [...this.#active.values()];
   }
 
+  /** Call when the facts of these meetings have arrived. */
   meetingsKnown(meetings: ReadonlySet<number>): void {
     for (const meeting of meetings) {
       const sessions = this.#waiting.get(meeting) ?? [];
@@ -178,6 +149,10 @@ class ClaimRunner implements ClaimLoad {
     }
   }
 
+  /**
+   * Replaces the planned sessions after a scale command. Running sessions that are no longer planned leave, and newly
+   * planned ones start.
+   */
   replan(sessions: readonly PlannedSession[], isReduced: boolean): void {
     if (this.#isStopping) return;
     this.#isReduced = isReduced;
@@ -202,10 +177,12 @@ class ClaimRunner implements ClaimLoad {
     this.#startDue();
   }
 
+  /** Starts no more sessions, and asks the running ones to leave. */
   stop(reason: LeaveReason, graceMs: number): void {
     this.#stopWith((running) => running.leave(reason, graceMs));
   }
 
+  /** Like `stop`, but work in flight may finish first. */
   handOver(graceMs: number): void {
     this.#stopWith((running) => running.handOver(graceMs));
   }

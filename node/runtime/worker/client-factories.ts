@@ -15,16 +15,19 @@ interface PreparedTypes {
   readonly clients: ReadonlyMap<string, ClientFactory>;
 }
 
+/** The factory's `close` never rejects, and passes its exceptions to `onCloseError`. */
 export async function prepareWithClients(
   type: EndpointType,
   context: GroupContext<unknown>,
   declared: readonly GroupClient[],
+  onCloseError: (error: unknown) => void,
 ): Promise<PreparedTypes> {
   const own = await type.prepare(context);
   const clients = new Map<string, ClientFactory>();
-  if (declared.length === 0) return { factory: own, clients };
   const all = (): EndpointFactory[] => [own, ...clients.values()];
-  const close = async (): Promise<void> => void (await Promise.allSettled(all().map((factory) => factory.close())));
+  const closeOne = async (factory: EndpointFactory): Promise<void> => factory.close();
+  const close = async (): Promise<void> => void (await Promise.all(all().map((factory) => closeOne(factory).catch(onCloseError))));
+  if (declared.length === 0) return { factory: { ...own, close }, clients };
   for (const { name, kind, options } of declared) {
     const clientContext: ClientGroupContext = { ...context, options, client: name };
     try {

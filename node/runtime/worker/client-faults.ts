@@ -9,13 +9,6 @@ import type { PlannedSession } from '../../plan/plan-types.ts';
 import type { RunningSession } from './endpoint-session.ts';
 import type { TimedClientFault } from './protocol.ts';
 
-export interface ClientFaults {
-  readonly add: (fault: TimedClientFault) => void;
-  /** Ends a fault, or cancels one that has not begun. */
-  readonly end: (id: string) => void;
-  readonly impairmentsOf: (session: PlannedSession) => Impairment[];
-}
-
 export interface ClientFaultsInit {
   readonly clock: Pick<Clock, 'at' | 'cancel'>;
   /** By group index. */
@@ -34,7 +27,7 @@ interface ScheduledFault {
   hits: number;
 }
 
-export function createClientFaults({ clock, groupNames, running, onEnd }: ClientFaultsInit): ClientFaults {
+export function createClientFaults({ clock, groupNames, running, onEnd }: ClientFaultsInit) {
   const scheduled = new Map<string, ScheduledFault>();
   const affectedBy = ({ affects }: ScheduledFault) => running().filter(({ planned: session }) => affects(session));
 
@@ -49,6 +42,7 @@ export function createClientFaults({ clock, groupNames, running, onEnd }: Client
     for (const session of affectedBy(fault)) session.reimpair();
   }
 
+  /** Ends a fault, or cancels one that has not begun. */
   function end(id: string): void {
     const fault = scheduled.get(id);
     if (fault === undefined) return;
@@ -68,7 +62,7 @@ export function createClientFaults({ clock, groupNames, running, onEnd }: Client
   }
 
   return {
-    add(timedFault) {
+    add(timedFault: TimedClientFault): void {
       const { id, groups, share, seed, atMs } = timedFault;
       const rankByGroup = groupNames.map((name, index) => (groups.includes(name) ? endpointRanker('fault', seed, index) : null));
       const fault: ScheduledFault = {
@@ -84,3 +78,5 @@ export function createClientFaults({ clock, groupNames, running, onEnd }: Client
     impairmentsOf,
   };
 }
+
+export type ClientFaults = ReturnType<typeof createClientFaults>;

@@ -12,14 +12,6 @@ import type { HealthMeter } from './health.ts';
 import type { FromWorker, WorkerHealth } from './protocol.ts';
 import type { Timers } from './timers.ts';
 
-export interface DeltaReporter {
-  /** `windowDueAtMs` is a time at which the node closes a window. Without it, the first delta is due in one second. */
-  readonly start: (windowDueAtMs?: number) => void;
-  /** Sends a delta immediately. */
-  readonly flush: () => void;
-  readonly close: () => void;
-}
-
 export interface DeltaReporterInit {
   readonly timers: Timers;
   readonly statistics: Statistics;
@@ -35,7 +27,7 @@ const PERIOD_MS = 1000;
 /** A delta is sent this long before its window closes, so that it arrives in time. */
 const SEND_LEAD_MS = 50;
 
-export function createDeltaReporter({ timers, statistics, health, send, groups, claims, takeEnded }: DeltaReporterInit): DeltaReporter {
+export function createDeltaReporter({ timers, statistics, health, send, groups, claims, takeEnded }: DeltaReporterInit) {
   let timer: TimerEntry | null = null;
 
   const deliver = (nowMs: number, workerHealth: WorkerHealth): void => {
@@ -59,13 +51,15 @@ export function createDeltaReporter({ timers, statistics, health, send, groups, 
     });
   };
   return {
-    start(windowDueAtMs) {
+    /** `windowDueAtMs` is a time at which the node closes a window. Without it, the first delta is due in one second. */
+    start(windowDueAtMs?: number): void {
       const nowMs = timers.nowMs();
       const phaseMs = windowDueAtMs === undefined ? nowMs : windowDueAtMs - SEND_LEAD_MS;
       sleepUntil(phaseMs + (Math.floor((nowMs - phaseMs) / PERIOD_MS) + 1) * PERIOD_MS);
     },
-    flush: () => deliver(timers.nowMs(), health.peek()),
-    close() {
+    /** Sends a delta immediately. */
+    flush: (): void => deliver(timers.nowMs(), health.peek()),
+    close(): void {
       if (timer !== null) timers.cancel(timer);
       timer = null;
     },

@@ -331,6 +331,8 @@ class EndpointSession implements RunningSession, ClientHost, MeetingHost, MediaH
   expect(stream: string, options?: ExpectationOptions): Expectation {
     const expectation = this.#part.account.expect(this, this.#expectations, stream, options);
     this.#expectations = expectation;
+    // A client session may expect its connection before the first session event, which then reports on it.
+    if (stream === CONNECTION_STREAM && this.#scope.user !== undefined) this.#connection ??= expectation;
     // A callback that runs after the end must not leave an expectation open forever.
     if (this.#hasEnded) expectation.finish();
     return expectation;

@@ -5,26 +5,13 @@
 import type { TimerEntry } from '../../base/clock.ts';
 import type { Timers } from './timers.ts';
 
-export interface GrantGuard {
-  readonly renew: (untilMs: number) => void;
-  /** Call when load starts. From then on, a grant is required. */
-  readonly arm: () => void;
-  /** Call when no load is left. */
-  readonly disarm: () => void;
-}
-
 const FIRST_GRANT_MS_MAX = 1_000;
 
-export function createGrantGuard(timers: Timers, onExpiry: () => void): GrantGuard {
+export function createGrantGuard(timers: Timers, onExpiry: () => void) {
   let untilMs = Number.NEGATIVE_INFINITY;
   let entry: TimerEntry | null = null;
 
-  const clear = (): void => {
-    if (entry !== null) timers.cancel(entry);
-    entry = null;
-  };
   const scheduleCheck = (atMs: number): void => {
-    clear();
     entry = timers.at(atMs, () => {
       entry = null;
       if (timers.nowMs() < untilMs) scheduleCheck(untilMs);
@@ -32,13 +19,18 @@ export function createGrantGuard(timers: Timers, onExpiry: () => void): GrantGua
     });
   };
   return {
-    renew(renewedMs) {
+    renew(renewedMs: number): void {
       untilMs = Math.max(untilMs, renewedMs);
       // The timer checks the latest grant when it fires, so it does not need to be rescheduled on every renewal.
     },
-    arm() {
+    /** Call when load starts. From then on, a grant is required. */
+    arm(): void {
       if (entry === null) scheduleCheck(Math.max(untilMs, timers.nowMs() + FIRST_GRANT_MS_MAX));
     },
-    disarm: clear,
+    /** Call when no load is left. */
+    disarm(): void {
+      if (entry !== null) timers.cancel(entry);
+      entry = null;
+    },
   };
 }

@@ -2,9 +2,8 @@
 // counts. All claims of the group in this worker share it, so that pools and compiled templates exist only once. A
 // group with `impairment` is prepared once per network, so that its measurements carry that tag.
 
-import type { EndpointFactory, EndpointType, GeneratorHealthReporter, GroupContext, TargetAllowlist } from '../../api/endpoint.ts';
+import type { EndpointFactory, EndpointType, GroupContext } from '../../api/endpoint.ts';
 import type { RunValues } from '../../api/value-source.ts';
-import type { Clock } from '../../base/clock.ts';
 import type { ReportError } from '../../base/error-fields.ts';
 import type { Redactor } from '../../base/redactor.ts';
 import { endpointRanker } from '../../plan/client-fault.ts';
@@ -88,32 +87,21 @@ export interface WorkerGroup {
 export interface GroupInit extends Pick<WorkerGroup, 'redactor' | 'secretNames' | 'ambiguousNames' | 'sampler'> {
   readonly group: ValidGroup;
   readonly type: EndpointType<unknown>;
-  readonly clients?: readonly GroupClient[];
+  readonly clients: readonly GroupClient[];
   readonly seed: number;
   readonly runValues: RunValues;
-  readonly countEndpoints: () => number;
   readonly statistics: Statistics;
-  readonly clock: Clock;
-  readonly wallNowMs: () => number;
-  readonly health: GeneratorHealthReporter;
   readonly workerLevels: LevelCounts;
-  readonly admitTarget: TargetAllowlist;
-  readonly log?: GroupContext<unknown>['log'];
-  readonly runId?: string | undefined;
-  readonly settings?: GroupContext<unknown>['settings'];
-  readonly areMeetingsVerified?: boolean;
-  readonly plan?: GroupContext<unknown>['plan'];
-  readonly selectors?: GroupContext<unknown>['selectors'];
-  readonly setupData?: () => unknown;
-  readonly workFolder: string;
-  readonly scenarioFolder: string;
+  /** What the endpoint type receives, apart from its recorder. */
+  readonly context: Omit<GroupContext<unknown>, 'recorder'> & { readonly countEndpoints: () => number };
   /** Called for every error that is attributed to the generator. */
   readonly onGeneratorError: (cause: string) => void;
+  readonly onCloseError: (error: unknown) => void;
 }
 
 /** Rejects if the type cannot be prepared, in which case the group cannot run on this worker. */
 export async function prepareGroup(init: GroupInit): Promise<WorkerGroup> {
-  const { group, type, statistics, clients = [] } = init;
+  const { group, type, statistics, clients, context } = init;
   statistics.declare(metricsOfBehavior({ kind: type, options: group.behavior, clients }));
   const parts: GroupPart[] = [];
   try {
@@ -131,7 +119,7 @@ export async function prepareGroup(init: GroupInit): Promise<WorkerGroup> {
     options: group,
     work,
     run: init.runValues,
-    countEndpoints: init.countEndpoints,
+    countEndpoints: context.countEndpoints,
     unstartedGauge,
   });
   return {
@@ -156,7 +144,7 @@ export async function prepareGroup(init: GroupInit): Promise<WorkerGroup> {
     ambiguousNames: init.ambiguousNames,
     sessions: createSessionCounters(group.name, recorder),
     attempts: new AttemptCounters(group.name, init.redactor, group.data?.rows.length),
-    backends: new BackendCounters(group.name, init.redactor, init.settings?.backendHeader),
+    backends: new BackendCounters(group.name, init.redactor, context.settings?.backendHeader),
     sampler: init.sampler,
     workCounters: new WorkCounters(recorder, work.iterates),
     failingRows: tableSharesOf(group).some(({ data }) => data.perIteration === undefined) ? new FailingRows(recorder) : null,
@@ -170,8 +158,7 @@ export async function prepareGroup(init: GroupInit): Promise<WorkerGroup> {
   };
 }
 
-export const closeParts = (parts: readonly GroupPart[]): Promise<unknown> =>
-  Promise.allSettled(parts.map(({ factory }) => factory.close()));
+export const closeParts = (parts: readonly GroupPart[]): Promise<unknown> => Promise.all(parts.map(({ factory }) => factory.close()));
 
 /** Offers an exception that nothing caught to the groups. Returns true if one has counted it as an error of the user's code. */
 export const claimError = (groups: readonly Pick<WorkerGroup, 'parts' | 'reportGeneratorError'>[], error: unknown): boolean =>
@@ -180,37 +167,17 @@ export const claimError = (groups: readonly Pick<WorkerGroup, 'parts' | 'reportG
 const tagsOf = (group: ValidGroup): Tags => ({ ...group.tags, group: group.name });
 
 async function preparePart(init: GroupInit, part: ImpairmentMixPart | null): Promise<GroupPart> {
-  const { group, type, statistics, clock, health, admitTarget, workFolder, scenarioFolder } = init;
+  const { group, type, statistics, context } = init;
   const tags: Tags = { ...tagsOf(group), ...(part && { [NETWORK_TAG]: part.name }) };
   // Gauges stay tagged by the whole group, because its peak cannot be derived from the peaks of its parts.
   const recorder: Recorder = { ...statistics.tagged(tags), gauge: statistics.tagged(tagsOf(group)).gauge };
-  const context: GroupContext<unknown> = {
-    group: group.name,
-    options: group.behavior,
-    recorder,
-    redactor: init.redactor,
-    clock,
-    wallNowMs: init.wallNowMs,
-    countEndpoints: init.countEndpoints,
-    admitTarget,
-    health,
-    log: init.log,
-    runId: init.runId,
-    settings: init.settings,
-    isInVerifiedMeeting: init.areMeetingsVerified === true && group.meetings !== null,
-    plan: init.plan,
-    selectors: init.selectors,
-    ...(init.setupData && { setupData: init.setupData }),
-    workFolder,
-    scenarioFolder,
-  };
   return {
     share: part?.share ?? 1,
     impairment: part ?? { up: null, down: null },
     tags,
-    ...(await prepareWithClients(type, context, init.clients ?? [])),
+    ...(await prepareWithClients(type, { ...context, recorder }, init.clients, init.onCloseError)),
     recorder,
-    account: new DeliveryAccount(recorder, () => clock.nowMs(), group.streams),
+    account: new DeliveryAccount(recorder, () => context.clock.nowMs(), group.streams),
     joinDuration: recorder.trend(METRIC.joinDuration),
     startLateness: recorder.trend(METRIC.startLateness),
   };

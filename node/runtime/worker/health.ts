@@ -3,31 +3,9 @@
 // tainted.
 
 import { readFileSync } from 'node:fs';
+import { tryOr } from '../../base/errors.ts';
 import { BYTES_PER_MB } from '../../stats/units.ts';
 import type { WorkerHealth } from './protocol.ts';
-
-export interface HealthMeter {
-  /** Records how late one scheduled action started. */
-  readonly noteLateMs: (lateMs: number) => void;
-  /** Records a delay of the event loop that has ended at `nowMs`. */
-  readonly noteLoopDelay: (delayMs: number, nowMs: number) => void;
-  /** Records packets dropped at a local socket, or a socket that could not be created for lack of ports, descriptors or buffers. */
-  readonly noteSocketDrops: (count: number) => void;
-  /** Records an endpoint type's reason for tainting this second. */
-  readonly taint: (reason: string) => void;
-  /**
-   * Returns the measurements since the last call. `tickLateMs` is the lateness of the call itself, which reveals a
-   * stall that has not been recorded yet.
-   */
-  readonly take: (nowMs: number, tickLateMs: number) => WorkerHealth;
-  /**
-   * Returns this second's delays and taints so far, with the previous second's CPU use, because a few milliseconds of
-   * it would be noise.
-   */
-  readonly peek: () => WorkerHealth;
-  /** Discards all measurements so far. */
-  readonly reset: (nowMs: number) => void;
-}
 
 /** The first period can be a few milliseconds long, in which the compiler threads alone would seem to fill a core. */
 const FIRST_PERIOD_MS_MIN = 1000;
@@ -37,7 +15,7 @@ const FIRST_MS = 0.05;
 /** Maximum number of reasons per second. They are a few fixed strings. */
 const REASONS_MAX = 10;
 
-export function createHealthMeter(startMs: number, readWaitMs = runQueueWaitMs): HealthMeter {
+export function createHealthMeter(startMs: number, readWaitMs = runQueueWaitMs) {
   let loopDelayMsMax = 0;
   const buckets = new Uint32Array(BUCKETS);
   let lastMs = startMs;
@@ -47,6 +25,10 @@ export function createHealthMeter(startMs: number, readWaitMs = runQueueWaitMs):
   const tainted = new Set<string>();
   let last: WorkerHealth = { cpuCores: 0, memoryMb: 0, loopDelayMsMax: 0, latenessMsP99: 0, socketDrops: 0, tainted: [] };
   let lastWaitMs = readWaitMs();
+  /**
+   * Returns this second's delays and taints so far, with the previous second's CPU use, because a few milliseconds of
+   * it would be noise.
+   */
   const peek = (tickLateMs = 0): WorkerHealth => ({
     ...last,
     loopDelayMsMax: Math.max(tickLateMs, loopDelayMsMax),
@@ -55,21 +37,29 @@ export function createHealthMeter(startMs: number, readWaitMs = runQueueWaitMs):
     tainted: [...tainted],
   });
   return {
-    noteLateMs(lateMs) {
+    /** Records how late one scheduled action started. */
+    noteLateMs(lateMs: number): void {
       const bucket = lateMs <= FIRST_MS ? 0 : Math.min(BUCKETS - 1, Math.ceil(Math.log2(lateMs / FIRST_MS) * 4));
       buckets[bucket] = (buckets[bucket] ?? 0) + 1;
     },
-    noteLoopDelay(delayMs, nowMs) {
+    /** Records a delay of the event loop that has ended at `nowMs`. */
+    noteLoopDelay(delayMs: number, nowMs: number): void {
       // The part before the latest reading belongs to an earlier second.
       loopDelayMsMax = Math.max(loopDelayMsMax, Math.min(delayMs, nowMs - lastMs));
     },
-    noteSocketDrops(count) {
+    /** Records packets dropped at a local socket, or a socket that could not be created for lack of ports, descriptors or buffers. */
+    noteSocketDrops(count: number): void {
       socketDrops += count;
     },
-    taint(reason) {
+    /** Records an endpoint type's reason for tainting this second. */
+    taint(reason: string): void {
       if (tainted.size < REASONS_MAX) tainted.add(reason);
     },
-    take(nowMs, tickLateMs) {
+    /**
+     * Returns the measurements since the last call. `tickLateMs` is the lateness of the call itself, which reveals a
+     * stall that has not been recorded yet.
+     */
+    take(nowMs: number, tickLateMs: number): WorkerHealth {
       const cpu = process.cpuUsage(lastCpu);
       const elapsedMs = Math.max(periodMsMin, nowMs - lastMs);
       periodMsMin = 1;
@@ -78,7 +68,8 @@ export function createHealthMeter(startMs: number, readWaitMs = runQueueWaitMs):
         ...peek(tickLateMs),
         cpuCores: (cpu.user + cpu.system) / 1000 / elapsedMs,
         cpuWaitCores: Number.isNaN(waitMs - lastWaitMs) ? undefined : (waitMs - lastWaitMs) / elapsedMs,
-        memoryMb: residentMb() ?? last.memoryMb,
+        // The read needs a file descriptor, and the delta that reports their exhaustion must still be sent.
+        memoryMb: tryOr(last.memoryMb, () => process.memoryUsage.rss() / BYTES_PER_MB),
       };
       lastWaitMs = waitMs;
       lastMs = nowMs;
@@ -90,12 +81,15 @@ export function createHealthMeter(startMs: number, readWaitMs = runQueueWaitMs):
       return last;
     },
     peek,
-    reset(nowMs) {
+    /** Discards all measurements so far. */
+    reset(nowMs: number): void {
       last = { ...this.take(nowMs, 0), cpuCores: 0, cpuWaitCores: undefined };
       periodMsMin = FIRST_PERIOD_MS_MIN;
     },
   };
 }
+
+export type HealthMeter = ReturnType<typeof createHealthMeter>;
 
 /** Returns the upper bound of the bucket that holds the given quantile, or 0 if there are no samples. */
 function percentile(buckets: Uint32Array, quantile: number): number {
@@ -109,19 +103,4 @@ function percentile(buckets: Uint32Array, quantile: number): number {
 }
 
 /** Returns the main thread's total run queue wait (Linux schedstat), or NaN if it cannot be read. */
-function runQueueWaitMs(): number {
-  try {
-    return Number(readFileSync('/proc/self/schedstat', 'latin1').split(' ')[1]) / 1e6;
-  } catch {
-    return Number.NaN;
-  }
-}
-
-/** Returns null if no file descriptor is available to read it, because the delta that reports the exhaustion must still be sent. */
-function residentMb(): number | null {
-  try {
-    return process.memoryUsage.rss() / BYTES_PER_MB;
-  } catch {
-    return null;
-  }
-}
+const runQueueWaitMs = (): number => tryOr(Number.NaN, () => Number(readFileSync('/proc/self/schedstat', 'latin1').split(' ')[1]) / 1e6);

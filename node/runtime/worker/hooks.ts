@@ -5,6 +5,7 @@
 
 import type { EndpointContext, EndpointFactory, EndpointType } from '../../api/endpoint.ts';
 import { formatDuration } from '../../base/duration.ts';
+import { messageOf } from '../../base/errors.ts';
 import type { Trace } from '../../base/trace/trace.ts';
 import { EMPTY_SETUP_LIST } from '../../plan/for-each.ts';
 import type { Hook } from '../../plan/plan-types.ts';
@@ -98,7 +99,7 @@ export class HookRun {
   }
 
   #failGroup({ name }: ValidGroup, error: unknown): void {
-    this.#fail(`of group ${name} failed: ${error instanceof Error ? error.message : String(error)}`);
+    this.#fail(`of group ${name} failed: ${messageOf(error)}`);
   }
 
   /** A result that is too large fails the setup. It loses its largest values, so that the teardown can still use the others. */

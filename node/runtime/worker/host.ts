@@ -6,19 +6,20 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { EndpointPartition, LeaveReason } from '../../api/endpoint.ts';
+import { unreachable } from '../../base/assert.ts';
 import { createRedactor } from '../../base/redactor.ts';
 import { UNKNOWN_PROGRESS } from '../../plan/checkpoint.ts';
 import { scaleCommandsFor } from '../../plan/load-profile.ts';
 import { stagesOfGroups } from '../../plan/named-stages.ts';
 import { expandShard } from '../../plan/plan.ts';
-import type { Hook, ScaleCommand, Shard } from '../../plan/plan-types.ts';
+import type { Hook, MeetingFacts, ScaleCommand, Shard } from '../../plan/plan-types.ts';
 import { valuesFor } from '../../plan/substitute.ts';
 import { setGsoEnabled } from '../../protocols/media/udp/gso.ts';
 import type { WorkerMeetings } from '../../protocols/meetings/worker-meetings.ts';
 import { TAINT_CAUSES } from '../../results/schemas/taint-causes.ts';
 import { createStatistics } from '../../stats/stats.ts';
 import type { EndpointRegistry } from '../registry/endpoint-registry.ts';
-import { type ClaimLoad, createClaimLoad } from './claim-load.ts';
+import { ClaimLoad } from './claim-load.ts';
 import { type ClientFaults, createClientFaults } from './client-faults.ts';
 import { createDeltaReporter } from './deltas.ts';
 import { growDescriptorTable } from './descriptor-table.ts';
@@ -32,7 +33,7 @@ import { createMeetingRegistry, type MeetingRegistry } from './meeting-registry.
 import { prepareMeetings } from './prepare-meetings.ts';
 import { CheckpointReporter } from './progress/checkpoint-reporter.ts';
 import { resumeClaim } from './progress/claim-progress.ts';
-import type { ClaimId, FromWorker, ToWorker } from './protocol.ts';
+import type { ClaimId, FromWorker, LoadMessage, ToWorker } from './protocol.ts';
 import { createRestartLimiter } from './restart-limiter.ts';
 import { setUpWorker, type WorkerSetup } from './setup.ts';
 import { createStartSlicer } from './start-slices.ts';
@@ -48,15 +49,6 @@ export interface WorkerHostInit {
   readonly onExit: () => void;
 }
 
-export interface WorkerHost {
-  readonly handle: (message: ToWorker) => void;
-  /** Handles an uncaught exception from endpoint code. */
-  readonly fault: (error: unknown) => void;
-  readonly close: () => Promise<void>;
-}
-
-type LoadMessage = Extract<ToWorker, { type: 'load' }>;
-
 /** A shard whose move takes longer misses a whole window of its load. */
 const MOVE_MS_MAX = 1_000;
 
@@ -68,17 +60,13 @@ interface ReadyState extends WorkerSetup {
   readonly meetings: WorkerMeetings | undefined;
 }
 
-export function createWorkerHost(init: WorkerHostInit): WorkerHost {
-  return new WorkerHostImpl(init);
-}
-
-class WorkerHostImpl implements WorkerHost {
+export class WorkerHost {
   readonly #init: WorkerHostInit;
   readonly #statistics = createStatistics();
   readonly #redactor = createRedactor();
   readonly #health: ReturnType<typeof createHealthMeter>;
   readonly #timers: ReturnType<typeof createTimers>;
-  readonly #restarts: ReturnType<typeof createRestartLimiter>;
+  readonly #takeRestartMs: ReturnType<typeof createRestartLimiter>;
   readonly #sliceDelayMs = createStartSlicer();
   readonly #grant: ReturnType<typeof createGrantGuard>;
   readonly #deltas: ReturnType<typeof createDeltaReporter>;
@@ -108,7 +96,7 @@ class WorkerHostImpl implements WorkerHost {
         this.#ready?.meetings?.noteLoopDelay(delayMs);
       },
     });
-    this.#restarts = createRestartLimiter(init.nowMs);
+    this.#takeRestartMs = createRestartLimiter(init.nowMs);
     this.#checkpoints = new CheckpointReporter(this.#timers, init.send);
     this.#examples = new ExampleQueue(this.#timers, this.#init.send);
     this.#grant = createGrantGuard(this.#timers, () => this.#onGrantExpired());
@@ -159,10 +147,7 @@ class WorkerHostImpl implements WorkerHost {
         this.#scale(message.scale);
         break;
       case 'meetings':
-        this.#learn(
-          message.facts.map(({ meeting }) => meeting),
-          () => this.#ready?.meetingRegistry.learn(message.facts),
-        );
+        this.#learnMeetings(message.facts);
         break;
       case 'activity':
         for (const report of message.reports) this.#ready?.meetings?.receive(report);
@@ -197,9 +182,12 @@ class WorkerHostImpl implements WorkerHost {
       case 'exit':
         this.close().finally(this.#init.onExit);
         break;
+      default:
+        unreachable(message);
     }
   }
 
+  /** Handles an uncaught exception from endpoint code. */
   fault(error: unknown): void {
     if (claimError(this.#ready?.groups ?? [], error)) return;
     const example = error instanceof Error ? (error.stack ?? error.message) : String(error);
@@ -225,7 +213,7 @@ class WorkerHostImpl implements WorkerHost {
   async #setUp(message: Extract<ToWorker, { type: 'setup' }>): Promise<void> {
     const types = await this.#init.loadTypes(message.types);
     if (message.needsWarmUp) {
-      const createHost = (send: WorkerHostInit['send']): WorkerHost => createWorkerHost({ ...this.#init, send });
+      const createHost = (send: WorkerHostInit['send']): WorkerHost => new WorkerHost({ ...this.#init, send });
       await warmUp({ setup: message, types, nowMs: this.#init.nowMs, createHost });
     }
     const result = await setUpWorker(message, {
@@ -238,6 +226,8 @@ class WorkerHostImpl implements WorkerHost {
       examples: this.#examples,
       scalesNow: () => this.#scales,
       log: (text) => this.#init.send({ type: 'note', level: 'info', message: text }),
+      warn: (text) => this.#init.send({ type: 'note', level: 'warn', message: text }),
+      onSlowGroup: (text) => this.#init.send({ type: 'setup-slow', message: text }),
       onGeneratorError: (cause) => {
         if (cause === 'sockets-exhausted') this.#health.taint(TAINT_CAUSES.sockets.reason);
       },
@@ -246,15 +236,12 @@ class WorkerHostImpl implements WorkerHost {
       this.#init.send({ type: 'setup-failed', message: result.problems.map((problem) => problem.message).join('\n') });
       return;
     }
-    const { scenario, groups, admitTarget, runValues, setupData } = result.value;
+    const { scenario, groups } = result.value;
     const readFile = (path: string): Buffer => readFileSync(join(message.scenarioFolder, path));
     const meetingRegistry = createMeetingRegistry({
-      scenario,
-      runValues,
+      ...result.value,
       redactor: this.#redactor,
       clock: this.#timers,
-      admitTarget,
-      setupData,
       send: this.#init.send,
       readFile,
     });
@@ -313,7 +300,7 @@ class WorkerHostImpl implements WorkerHost {
     const isScaled = scaleCommandsFor(group.name, this.#scales).length > 0;
     const { deviation, ...progress } = resumeClaim({ shard: scope.iterations, checkpoint, sessions, isScaled }, group);
     this.#checkpoints.track({ id, shard: scope.iterations, t0Ms, deviation });
-    const load = createClaimLoad({
+    const load = new ClaimLoad({
       ...progress,
       id,
       shard: message.shard,
@@ -321,7 +308,7 @@ class WorkerHostImpl implements WorkerHost {
       t0Ms,
       fromMs: message.fromMs,
       timers: this.#timers,
-      takeRestart: () => this.#restarts.take(message.restartRatePerS),
+      takeRestart: () => this.#takeRestartMs(message.restartRatePerS),
       sliceDelayMs: this.#sliceDelayMs,
       isMeetingKnown: (meeting) => ready.meetingRegistry.factsOf(meeting) !== null,
       gracefulStopMs: group.gracefulStopMs,
@@ -443,9 +430,9 @@ class WorkerHostImpl implements WorkerHost {
     }
   }
 
-  #learn(meetings: readonly number[], learn: () => void): void {
-    learn();
-    const known = new Set(meetings);
+  #learnMeetings(facts: readonly MeetingFacts[]): void {
+    this.#ready?.meetingRegistry.learn(facts);
+    const known = new Set(facts.map(({ meeting }) => meeting));
     for (const { load } of this.#claims.values()) load.meetingsKnown(known);
   }
 }

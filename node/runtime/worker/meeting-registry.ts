@@ -13,14 +13,6 @@ import type { ClaimId, FromWorker } from './protocol.ts';
 import { createProvisioner, type Provisioner } from './provision.ts';
 import type { SetupData } from './setup-data.ts';
 
-export interface MeetingRegistry {
-  readonly learn: (facts: readonly MeetingFacts[]) => void;
-  readonly factsOf: (meeting: number) => MeetingFacts | null;
-  readonly provision: (id: ClaimId, meetings: readonly number[]) => void;
-  readonly teardown: (id: ClaimId, meetings: readonly MeetingFacts[]) => void;
-  readonly close: () => Promise<void>;
-}
-
 export interface MeetingRegistryInit {
   readonly scenario: ValidScenario;
   readonly runValues: RunValues;
@@ -43,7 +35,7 @@ interface Provisioning {
 /** Facts per message. Smaller chunks reach waiting endpoints sooner, but each costs a log entry. */
 const FACTS_PER_MESSAGE = 25;
 
-export function createMeetingRegistry({ scenario, setupData, send, ...shared }: MeetingRegistryInit): MeetingRegistry {
+export function createMeetingRegistry({ scenario, setupData, send, ...shared }: MeetingRegistryInit) {
   const known = new Map<number, MeetingFacts>();
   const stopping = new AbortController();
   const warnedMeetings = new Set<number>();
@@ -110,23 +102,25 @@ export function createMeetingRegistry({ scenario, setupData, send, ...shared }: 
     send({ type: 'torn-down', id, meetings: remover === null ? meetings : removed, failures: result.failures });
   };
   return {
-    learn(facts) {
+    learn(facts: readonly MeetingFacts[]): void {
       for (const entry of facts) known.set(entry.meeting, entry);
     },
-    factsOf: (meeting) => known.get(meeting) ?? null,
-    provision: (id, meetings) => {
+    factsOf: (meeting: number): MeetingFacts | null => known.get(meeting) ?? null,
+    provision: (id: ClaimId, meetings: readonly number[]): void => {
       const provisioning: Provisioning = { created: [], isHalted: false };
       provisionings.set(id, provisioning);
       provisioning.done = provisionMeetings(id, meetings, provisioning).catch((error) =>
         send({ type: 'provision-failed', id, message: String(error) }),
       );
     },
-    teardown: (id, meetings) => {
+    teardown: (id: ClaimId, meetings: readonly MeetingFacts[]): void => {
       removeMeetings(id, meetings).catch(() => send({ type: 'torn-down', id, meetings: [], failures: meetings.length }));
     },
-    async close() {
+    async close(): Promise<void> {
       stopping.abort();
       await Promise.allSettled([creator?.close(), remover?.close()]);
     },
   };
 }
+
+export type MeetingRegistry = ReturnType<typeof createMeetingRegistry>;

@@ -95,9 +95,13 @@ export type ToWorker =
   | { readonly type: 'flush' }
   | { readonly type: 'exit' };
 
+export type LoadMessage = Extract<ToWorker, { type: 'load' }>;
+
 export type FromWorker =
   | { readonly type: 'ready' }
   | { readonly type: 'setup-failed'; readonly message: string }
+  /** Names the group that delays the setup, in a text that completes a sentence about the node. */
+  | { readonly type: 'setup-slow'; readonly message: string }
   /** `message` is the reason for a failure. */
   | { readonly type: 'segment-prepared'; readonly id: ClaimId; readonly message?: string }
   | { readonly type: 'hook-finished'; readonly data: string; readonly message?: string }

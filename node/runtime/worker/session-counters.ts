@@ -9,17 +9,7 @@ import type { Recorder, Series } from '../../stats/stats-types.ts';
 /** The connection state of one endpoint session. A number is the time at which it dropped, if it has not reconnected. */
 export type SessionState = 'none' | 'up' | number;
 
-export interface SessionCounters {
-  readonly step: (state: SessionState, event: SessionEvent, nowMs: number) => SessionState;
-  /** Records that an endpoint joins (1) or leaves (-1) its meeting. A negative index means no meeting. */
-  readonly attend: (meeting: number, delta: 1 | -1) => void;
-  readonly hit: (meeting: number) => void;
-  readonly scored: (meeting: number, media: ScoredMedia, score: number) => void;
-  /** Returns the meeting series since the last call. */
-  readonly takeMeetings: () => Series[];
-}
-
-export function createSessionCounters(group: string, recorder: Recorder): SessionCounters {
+export function createSessionCounters(group: string, recorder: Recorder) {
   const up = recorder.gauge(SESSION_ROW.up);
   const reconnecting = recorder.gauge(SESSION_ROW.out);
   const begun = recorder.counter(SESSION_ROW.begun);
@@ -37,7 +27,7 @@ export function createSessionCounters(group: string, recorder: Recorder): Sessio
     return to;
   };
   return {
-    step(state, event, nowMs) {
+    step(state: SessionState, event: SessionEvent, nowMs: number): SessionState {
       switch (event) {
         case 'up':
           if (state === 'none') begun.add(1);
@@ -50,18 +40,20 @@ export function createSessionCounters(group: string, recorder: Recorder): Sessio
           return move(state, 'none');
       }
     },
-    attend(meeting, delta) {
+    /** Records that an endpoint joins (1) or leaves (-1) its meeting. A negative index means no meeting. */
+    attend(meeting: number, delta: 1 | -1): void {
       if (meeting >= 0) attending.set(meeting, (attending.get(meeting) ?? 0) + delta);
     },
-    hit(meeting) {
+    hit(meeting: number): void {
       if (attending.has(meeting)) hit.add(meeting);
     },
-    scored(meeting, media, score) {
+    scored(meeting: number, media: ScoredMedia, score: number): void {
       if (score >= POOR_SCORE_BELOW[media] || !attending.has(meeting)) return;
       const key = `${meeting} ${media}`;
       if (score < (poor.get(key)?.score ?? POOR_SCORE_BELOW[media])) poor.set(key, { meeting, media, score });
     },
-    takeMeetings() {
+    /** Returns the meeting series since the last call. */
+    takeMeetings(): Series[] {
       const rows = meetingRows(group, attending.keys(), hit, [...poor.values()]);
       poor.clear();
       hit.clear();
@@ -70,3 +62,5 @@ export function createSessionCounters(group: string, recorder: Recorder): Sessio
     },
   };
 }
+
+export type SessionCounters = ReturnType<typeof createSessionCounters>;

@@ -7,7 +7,8 @@ import { join } from 'node:path';
 import type { EndpointType, GeneratorHealthReporter } from '../../api/endpoint.ts';
 import { createRunValues, type RunValues } from '../../api/value-source.ts';
 import type { Clock } from '../../base/clock.ts';
-import { fail, ok, type Result } from '../../base/errors.ts';
+import { formatDuration } from '../../base/duration.ts';
+import { fail, messageOf, ok, type Result } from '../../base/errors.ts';
 import { withholdFromPrograms } from '../../base/programs/program.ts';
 import type { Redactor } from '../../base/redactor.ts';
 import { slotCountOf } from '../../plan/endpoint-sessions.ts';
@@ -42,6 +43,10 @@ export interface WorkerSetupDependencies {
   readonly examples?: ExampleQueue;
   readonly log?: (text: string) => void;
   readonly onGeneratorError: (cause: string) => void;
+  /** Receives a problem that does not affect the results. */
+  readonly warn: (text: string) => void;
+  /** Called if a group takes half of `setupTimeout` to prepare. The text completes a sentence about the machine. */
+  readonly onSlowGroup: (text: string) => void;
 }
 
 export interface WorkerSetup {
@@ -54,6 +59,8 @@ export interface WorkerSetup {
   /** Prepares a group once more, without its impairment and data, and discards its measurements. */
   readonly prepareUnmeasured: (group: ValidGroup, type: EndpointType) => Promise<WorkerGroup>;
 }
+
+const groupText = ({ name, type }: ValidGroup): string => `group ${name} (${type})`;
 
 export async function setUpWorker(
   message: Extract<ToWorker, { type: 'setup' }>,
@@ -79,53 +86,67 @@ export async function setUpWorker(
   const setupData = new SetupData(redactor, secrets.setup);
   const { statistics, clock, wallNowMs, health, onGeneratorError } = dependencies;
   const plan = dependencies.scalesNow && createLivePlan(scenario, dependencies.scalesNow);
+  const contextOf = (group: ValidGroup): GroupInit['context'] => ({
+    group: group.name,
+    options: group.behavior,
+    redactor,
+    clock,
+    wallNowMs,
+    countEndpoints: () => slotCountOf(scenario, group),
+    admitTarget,
+    health,
+    log: dependencies.log,
+    runId,
+    settings,
+    isInVerifiedMeeting: scenario.meetings?.verify !== undefined && group.meetings !== null,
+    plan,
+    selectors: selectorsOf({ ...scenario, ...secrets.unredacted }),
+    setupData: () => setupData.result.groups[group.name]?.data,
+    workFolder,
+    scenarioFolder,
+  });
   const initOf = (group: ValidGroup, type: EndpointType): GroupInit => ({
     group,
     type,
     clients: (group.clients ?? []).map(({ name, type, behavior }) => ({ name, kind: dependencies.types.get(type)!, options: behavior })),
     seed: scenario.seed,
     runValues,
-    countEndpoints: () => slotCountOf(scenario, group),
     statistics,
     redactor,
     secretNames: new Set(secrets.references[group.name]),
     ambiguousNames: new Set(secrets.ambiguous),
-    clock,
-    wallNowMs,
-    health,
     workerLevels,
-    admitTarget,
-    plan,
-    log: dependencies.log,
-    runId,
-    settings,
-    areMeetingsVerified: scenario.meetings?.verify !== undefined,
+    context: contextOf(group),
     sampler: samplerOf(group, scenario, redactTag, dependencies),
-    selectors: selectorsOf({ ...scenario, ...secrets.unredacted }),
-    setupData: () => setupData.result.groups[group.name]?.data,
-    workFolder,
-    scenarioFolder,
     onGeneratorError,
+    onCloseError: (error) => dependencies.warn(`${groupText(group)} failed to close: ${messageOf(error)}`),
   });
   await resolveTargetNames(targets, clock, statistics.tagged({}));
+  const slowMs = scenario.setupMsMax / 2;
   for (const group of scenario.groups) {
     const type = dependencies.types.get(runnerTypeOf(group));
     if (type === undefined) return fail({ code: 'QUILT_WORKER_TYPE', message: `this node has no endpoint type '${group.type}'` });
+    const slowText = `was still preparing ${groupText(group)} after ${formatDuration(slowMs)}`;
+    const slowTimer = clock.at(clock.nowMs() + slowMs, () => dependencies.onSlowGroup(slowText));
     try {
       groups.push(await prepareGroup(initOf(group, type)));
     } catch (error) {
       await closeParts(groups.flatMap((prepared) => prepared.parts));
-      return fail({ code: 'QUILT_WORKER_PREPARE', message: `group ${group.name} (${group.type}): ${(error as Error).message}` });
+      return fail({ code: 'QUILT_WORKER_PREPARE', message: `${groupText(group)}: ${messageOf(error)}` });
+    } finally {
+      clock.cancel(slowTimer);
     }
   }
-  const prepareUnmeasured: WorkerSetup['prepareUnmeasured'] = ({ impairment: _, ...group }, type) =>
-    prepareGroup({
-      ...initOf({ ...group, data: null, clientFaults: [] }, type),
+  const prepareUnmeasured: WorkerSetup['prepareUnmeasured'] = ({ impairment: _, ...group }, type) => {
+    const init = initOf({ ...group, data: null, clientFaults: [] }, type);
+    return prepareGroup({
+      ...init,
       sampler: undefined,
       statistics: createStatistics(),
-      health: { taint: () => {}, socketDrops: () => {} },
+      context: { ...init.context, health: { taint: () => {}, socketDrops: () => {} } },
       workerLevels: { active: 0, activePeak: 0 },
     });
+  };
   return ok({ scenario, groups, admitTarget, runValues, setupData, prepareUnmeasured });
 }
 

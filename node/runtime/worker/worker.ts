@@ -6,7 +6,7 @@ import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';
 import { environmentVariable } from '../../adapters/environment.ts';
 import { loadWorkerTypes } from '../registry/endpoint-registry.ts';
 import { MEMORY_VARIABLE, problemText, watchUserCode } from './code-watchdog.ts';
-import { createWorkerHost } from './host.ts';
+import { WorkerHost } from './host.ts';
 import type { FromWorker, ToWorker } from './protocol.ts';
 
 function send(message: FromWorker): void {
@@ -25,7 +25,7 @@ watchUserCode({
   },
 });
 
-const host = createWorkerHost({
+const host = new WorkerHost({
   wallNowMs,
   nowMs: monotonicNowMs,
   send,

@@ -200,7 +200,7 @@ export function readCsv(
     starts[height] = start;
     sizes[height++] = reader.count * (COLUMNS_MAX + 1) + reader.filledWidth;
   }
-  return ok(new CsvGrid({ bytes, separator, reader, starts: starts.subarray(0, height), sizes }));
+  return ok(gridOf(bytes, separator, starts.subarray(0, height), sizes));
 }
 
 /** Returns a function that splits one line into its fields, or returns null if the line is not valid CSV. */
@@ -218,16 +218,6 @@ export const COLUMNS_MAX = 16_384;
 
 const BLANK_FIELD_BYTES_MAX = 100;
 
-interface CsvData {
-  readonly bytes: Buffer;
-  readonly separator: string;
-  readonly reader: RowReader;
-  /** Byte offset of each row. */
-  readonly starts: Uint32Array;
-  /** For each row: its width and its filled width, packed into one number. */
-  readonly sizes: Uint32Array;
-}
-
 /**
  * Matches text that would need escaping or trimming in JSON: quotes, control characters, whitespace next to a
  * separator, and empty rows.
@@ -235,56 +225,44 @@ interface CsvData {
 const NOT_PLAIN =
   /["\\\0-\u0008\u000b-\u001f\u00a0\u2007\u200b-\u200f\u202a-\u202f\u2060\u2066-\u2069\u3000\ufeff]|[,;|\t\n] | [,;|\t\n]|\n[,;|\t\n]/;
 
-class CsvGrid implements TextGrid {
-  readonly #data: CsvData;
-  /** The row that the reader parsed last. */
-  #row = -1;
-
-  constructor(data: CsvData) {
-    this.#data = data;
-  }
-
-  get height(): number {
-    return this.#data.starts.length;
-  }
-
-  #parseRow(row: number): RowReader {
-    const { reader, starts } = this.#data;
-    if (row !== this.#row) reader.read(starts[row]!);
-    this.#row = row;
+/** `starts` has the byte offset of each row, and `sizes` its width and its filled width, packed into one number. */
+function gridOf(bytes: Buffer, separator: string, starts: Uint32Array, sizes: Uint32Array): TextGrid {
+  const reader = new RowReader(bytes, separator);
+  let parsedRow = -1;
+  const parseRow = (row: number): RowReader => {
+    if (row !== parsedRow) reader.read(starts[row]!);
+    parsedRow = row;
     return reader;
-  }
+  };
 
-  widthOf = (row: number): number => Math.floor(this.#data.sizes[row]! / (COLUMNS_MAX + 1));
+  const widthOf = (row: number): number => Math.floor(sizes[row]! / (COLUMNS_MAX + 1));
+  const filledWidthOf = (row: number): number => sizes[row]! % (COLUMNS_MAX + 1);
+  const cell = (row: number, column: number, bytesMax?: number): string => parseRow(row).text(column, bytesMax);
 
-  filledWidthOf = (row: number): number => this.#data.sizes[row]! % (COLUMNS_MAX + 1);
-
-  cell = (row: number, column: number, bytesMax?: number): string => this.#parseRow(row).text(column, bytesMax);
-
-  filledColumnsOf = (row: number): number[] => {
-    const { count, starts, ends, isQuoted } = this.#parseRow(row);
+  const filledColumnsOf = (row: number): number[] => {
+    const { count, starts, ends, isQuoted } = parseRow(row);
     const filled: number[] = [];
     for (let column = 0; column < count; column++) {
       const length = ends[column]! - starts[column]!;
       // Only a short field in quotes, or the formula ="", can have characters and still be empty.
       const mayBeEmpty = isQuoted[column] ? length < BLANK_FIELD_BYTES_MAX : length === 3;
-      if (length > 0 && !(mayBeEmpty && this.cell(row, column) === '')) filled.push(column);
+      if (length > 0 && !(mayBeEmpty && cell(row, column) === '')) filled.push(column);
     }
     return filled;
   };
 
-  lineOf = (row: number): number => lineAt(this.#data.bytes, this.#parseRow(row).starts[0]!);
+  const lineOf = (row: number): number => lineAt(bytes, parseRow(row).starts[0]!);
 
   /** Fast path for plain rows of equal width, where only the separators need replacing. */
-  jsonOf = (first: number, end: number): string | null => {
-    const { bytes, separator, starts, sizes } = this.#data;
-    const width = this.widthOf(first);
+  const jsonOf = (first: number, end: number): string | null => {
+    const width = widthOf(first);
     for (let row = first; row < end; row++) if (sizes[row] !== width * (COLUMNS_MAX + 1) + width) return null;
     const plain = bytes.toString('utf8', starts[first], starts[end]).replaceAll('\r\n', '\n').replace(/\n$/, '');
     const isSupportedSeparator = SEPARATORS.some((each) => each === separator) && (separator === '\t' || !plain.includes('\t'));
     if (!isSupportedSeparator || plain.startsWith(' ') || plain.endsWith(' ') || NOT_PLAIN.test(plain)) return null;
     return `["${plain.replaceAll(separator, '","').replaceAll('\n', '"],["')}"]`;
   };
+  return { height: starts.length, widthOf, filledWidthOf, filledColumnsOf, cell, lineOf, jsonOf };
 }
 
 /** Number of rows and bytes that are examined to detect the separator. */

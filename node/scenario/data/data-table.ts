@@ -2,6 +2,7 @@
 // leave in a file: a title above the header, empty rows and columns, and invisible whitespace. Where the author could
 // have meant something else, a note explains how the file was read. Errors refer to the line in the file.
 
+import type { WritesJson } from '../../base/canonical-json.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import { isSecretName, MASK } from '../../base/secrets.ts';
 import type { DataRows, DataTable } from '../../plan/scenario-types.ts';
@@ -107,7 +108,7 @@ export function buildDataTable(
   if (rows.rowIndexes.length === 0)
     return problem('has a header but no rows', 'add one row per endpoint, or one row that all endpoints use', headerLine);
   if (rows.rowIndexes.length > DATA_ROWS_MAX) return fail({ ...TOO_MANY_ROWS, file });
-  const table = { name, file, unique, columns: respellColumns([...names], usedNames), rows: new GridRows(grid, rows.rowIndexes, columns) };
+  const table = { name, file, unique, columns: respellColumns([...names], usedNames), rows: gridRows(grid, rows.rowIndexes, columns) };
   const hasHeader = isCertainHeader(table.columns, usedNames);
   const labels = hasHeader ? table.columns : columns.map(({ gridIndex }) => `column ${gridIndex + 1}`);
   const isHidden = (label: string): boolean => !hasHeader || isSecret(label);
@@ -260,43 +261,31 @@ function notesOf(grid: TextGrid, header: number, columns: Columns, mayBeSecret: 
 }
 
 /** The rows of a grid without its empty rows and columns. Each row is built on demand. */
-class GridRows implements DataRows {
-  readonly #grid: TextGrid;
-  readonly #rowIndexes: Uint32Array;
-  readonly #columns: Columns;
+function gridRows(grid: TextGrid, rowIndexes: Uint32Array, columns: Columns): DataRows & WritesJson {
+  const { length } = rowIndexes;
+  const at = (index: number): readonly string[] | undefined => {
+    const row = rowIndexes[index];
+    return row === undefined ? undefined : columns.map((column) => grid.cell(row, column.gridIndex));
+  };
 
-  constructor(grid: TextGrid, rowIndexes: Uint32Array, columns: Columns) {
-    this.#grid = grid;
-    this.#rowIndexes = rowIndexes;
-    this.#columns = columns;
-  }
-
-  get length(): number {
-    return this.#rowIndexes.length;
-  }
-
-  at(index: number): readonly string[] | undefined {
-    const row = this.#rowIndexes[index];
-    return row === undefined ? undefined : this.#columns.map((column) => this.#grid.cell(row, column.gridIndex));
-  }
-
-  *[Symbol.iterator](): Generator<readonly string[]> {
-    for (let index = 0; index < this.length; index++) yield this.at(index)!;
+  function* allRows(): Generator<readonly string[]> {
+    for (let index = 0; index < length; index++) yield at(index)!;
   }
 
   /** Every node hashes every row, so plain rows are serialized in batches. */
-  writeJson = (write: (text: string) => void): void => {
-    for (let first = 0; first < this.length; first += ROWS_PER_BATCH) {
-      const rows = this.#rowIndexes.subarray(first, first + ROWS_PER_BATCH);
+  const writeJson = (write: (text: string) => void): void => {
+    for (let first = 0; first < length; first += ROWS_PER_BATCH) {
+      const rows = rowIndexes.subarray(first, first + ROWS_PER_BATCH);
       const next = rows[0]! + rows.length;
-      const isContiguous = rows.at(-1) === next - 1 && this.#columns.every(({ gridIndex }, index) => gridIndex === index);
-      const hasSameWidth = this.#grid.widthOf(rows[0]!) === this.#columns.length;
+      const isContiguous = rows.at(-1) === next - 1 && columns.every(({ gridIndex }, index) => gridIndex === index);
+      const hasSameWidth = grid.widthOf(rows[0]!) === columns.length;
       write(first === 0 ? '[' : ',');
-      const text = isContiguous && hasSameWidth ? this.#grid.jsonOf?.(rows[0]!, next) : null;
-      write(text ?? Array.from(rows, (_, index) => JSON.stringify(this.at(first + index))).join(','));
+      const text = isContiguous && hasSameWidth ? grid.jsonOf?.(rows[0]!, next) : null;
+      write(text ?? Array.from(rows, (_, index) => JSON.stringify(at(first + index))).join(','));
     }
     write(']');
   };
+  return { length, at, [Symbol.iterator]: allRows, writeJson };
 }
 
 const ROWS_PER_BATCH = 1000;

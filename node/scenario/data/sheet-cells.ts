@@ -2,6 +2,7 @@
 // gigabytes. The arrays are allocated for the most that the XML could hold. The operating system provides their memory
 // only as it is written.
 
+import { lowerBound } from '../../stats/numbers.ts';
 import type { TextGrid } from './csv.ts';
 
 /** The shortest XML of a shared string (`<si/>`), of a row (`<row/>`) and of a cell with a value (`<c><v>1</v></c>`). */
@@ -87,12 +88,7 @@ export class SheetCells {
 
   /** Copies the value of a vertically merged cell to each of its rows, such as a team name next to its three members. */
   fillMerged(column: number, firstLine: number, lastLine: number): void {
-    let first = 0;
-    for (let end = this.#rowCount; first < end; ) {
-      const middle = (first + end) >>> 1;
-      if (this.#lines[middle]! < firstLine) first = middle + 1;
-      else end = middle;
-    }
+    const first = lowerBound(this.#lines.subarray(0, this.#rowCount), firstLine);
     let cell = lastLine > firstLine && this.#lines[first] === firstLine ? this.#heads[first]! : 0;
     while (cell !== 0 && this.#columns[cell] !== column) cell = this.#next[cell]!;
     for (let row = first + 1; cell !== 0 && row < this.#rowCount && this.#lines[row]! <= lastLine; row++) {

@@ -12,8 +12,9 @@ export function isForCmd(text: string): boolean {
   return first.startsWith('^"') || (/\s\^\s*$/.test(bare) && !/['"]/.test(bare));
 }
 
-/** Applies the rules of cmd.exe. Yields the characters that curl receives, and null at the end of each command. */
-function* charactersOf(text: string): Generator<string | null> {
+/** Applies the rules of cmd.exe. Yields the line that each command receives. */
+function* linesOf(text: string): Generator<string> {
+  let line = '';
   let isQuoted = false;
   for (let at = 0; at < text.length; at++) {
     const character = text[at] as string;
@@ -21,29 +22,21 @@ function* charactersOf(text: string): Generator<string | null> {
       // An escaped line break is dropped, and the character after it is taken literally.
       at += /^\^[ \t]*\r?\n/.exec(text.slice(at, at + 100))?.[0].length ?? 1;
       if (text[at] === '\r') at++;
-      if (at < text.length) yield text[at] as string;
-    } else if (!isQuoted && (character === '\n' || character === '&' || character === '|')) yield null;
-    else if (character !== '\r') {
+      line += text[at] ?? '';
+    } else if (!isQuoted && (character === '\n' || character === '&' || character === '|')) {
+      yield line;
+      line = '';
+    } else if (character !== '\r') {
       if (character === '"') isQuoted = !isQuoted;
-      yield character;
+      line += character;
     }
   }
-  yield null;
+  yield line;
 }
 
 export function cmdCommands(text: string): readonly (readonly string[])[] {
   const isByBrowser = /\s\^"/.test(text);
-  const commands: string[][] = [];
-  let line = '';
-  for (const character of charactersOf(text)) {
-    if (character !== null) line += character;
-    else {
-      const words = argumentsOf(line, isByBrowser);
-      if (words.length > 0) commands.push(words);
-      line = '';
-    }
-  }
-  return commands;
+  return Array.from(linesOf(text), (line) => argumentsOf(line, isByBrowser)).filter((words) => words.length > 0);
 }
 
 /** Splits a line into arguments. Backslashes are special only before a quote, and two quotes inside quotes are one. */

@@ -8,6 +8,7 @@ import { cmdCommands, isForCmd } from './cmd-commands.ts';
 import { curlAt } from './curl-options.ts';
 import { type ImportedCommand, importedCommands } from './curl-requests.ts';
 import type { ImportedScenario, Importer, ImportSource } from './importer.ts';
+import { importError } from './importer.ts';
 import { journeyScenario } from './journey.ts';
 import type { RecordedRequest, RequestRecording } from './recording.ts';
 import { type ShellCapture, type ShellScript, shellCommands } from './shell-commands.ts';
@@ -25,9 +26,8 @@ export const curl: Importer = {
 };
 
 function read({ name, text }: ImportSource): Result<ImportedScenario> {
-  const importError = (message: string, hint: string): ReturnType<typeof fail> => fail({ code: 'QUILT_IMPORT', file: name, message, hint });
   if (/Invoke-(WebRequest|RestMethod)/.test(text))
-    return importError('is a PowerShell command', 'use "Copy as cURL" in the browser instead');
+    return importError('is a PowerShell command', 'use "Copy as cURL" in the browser instead', name);
   const script = scriptOf(text);
   if (!script.ok) return fail(...script.problems.map((problem) => ({ ...problem, file: name })));
   const commands: ImportedCommand[] = [];
@@ -56,7 +56,7 @@ function read({ name, text }: ImportSource): Result<ImportedScenario> {
         notes.push(`${name} is the whole response of ${request.url}: specify the part that your script uses under captures`);
       return { ...request, captures: { [name]: captureSpec ?? { text: true } } };
     });
-  if (requests.length === 0) return importError('has no curl command with a URL', "use the form curl 'https://...'");
+  if (requests.length === 0) return importError('has no curl command with a URL', "use the form curl 'https://...'", name);
   const { unset } = script.value;
   if (unset.length > 0) notes.unshift(`$${unset.join(', $')} from your shell: pass -e ${unset[0]}=..., or set a value under variables`);
   const placeholders = JSON.stringify(requests.map(({ url, headers }) => [url, headers])).match(/\{\{[\w.-]+\}\}/g) ?? [];

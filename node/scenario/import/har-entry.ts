@@ -2,6 +2,7 @@
 // unknown values, and add their own (_resourceType). Any unexpected value is treated as absent.
 
 import * as z from 'zod';
+import { tryOr } from '../../base/errors.ts';
 import { headerValueOf } from './headers.ts';
 import type { RecordedBody, RecordedHeader, RecordedPart, RecordedResponse, RecordedSocket } from './recording.ts';
 import { isHeaderName } from './unsupported-requests.ts';
@@ -106,21 +107,13 @@ export interface HarEntry extends RecordedSocket {
   readonly endMs: number;
 }
 
-function parseJsonOrNull(rawText: string): unknown {
-  try {
-    return JSON.parse(rawText);
-  } catch {
-    return null;
-  }
-}
-
 /** Omits what is not a header, such as the `:path` of HTTP/2. */
 const headersOf = (recorded: z.output<typeof fields>): RecordedHeader[] =>
   recorded.filter(({ name }) => isHeaderName(name)).map(({ name, value }) => [name, value]);
 
 /** Returns null if the text is not a valid entry. */
 export function parseHarEntry(rawText: string): HarEntry | null {
-  const parsed = entrySchema.safeParse(parseJsonOrNull(rawText));
+  const parsed = entrySchema.safeParse(tryOr(null, () => JSON.parse(rawText)));
   if (!parsed.success) return null;
   const { startedDateTime, time, _resourceType, _webSocketMessages: messages, request, response } = parsed.data;
   const headers = headersOf(request.headers);

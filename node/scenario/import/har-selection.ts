@@ -2,8 +2,8 @@
 // Each kind of omitted request produces a note, with the flag that includes it.
 
 import { type HarEntry, isBrowserInternal, isSocket, isStaticAsset, isStream } from './har-entry.ts';
-import { formatShortList } from './short-list.ts';
-import { mainSite, siteOf } from './sites.ts';
+import { formatShortList } from './importer.ts';
+import { mostFrequent } from './urls.ts';
 
 export interface HarSelection {
   readonly entries: readonly HarEntry[];
@@ -13,6 +13,26 @@ export interface HarSelection {
 }
 
 const hostOf = (url: string): string => URL.parse(url)?.host ?? '';
+
+const LOOPBACK = /^(localhost|.*\.localhost|127\.[\d.]+|\[::1\])$/i;
+/** Public suffixes such as co.uk and com.au, under which a registered domain has three labels. */
+const PUBLIC_SUFFIX = /^(com?|org|net|gov|edu|ac|gob|gouv|or|ne|go)\.[a-z]{2}$/i;
+
+/** Returns the same value for all hosts of a site: a.example.com and b.example.com, or every port of this machine. */
+function siteOf(host: string): string {
+  const name = host.replace(/:\d+$/, '').toLowerCase();
+  if (LOOPBACK.test(name)) return 'localhost';
+  if (name.startsWith('[') || /^[\d.]+$/.test(name)) return name;
+  const labels = name.split('.');
+  return labels.slice(PUBLIC_SUFFIX.test(labels.slice(-2).join('.')) ? -3 : -2).join('.');
+}
+
+/** Returns the site with the most requests, considering only sites that served a page if there are any. */
+function mainSite(visits: readonly { readonly host: string; readonly isPage: boolean }[]): string {
+  const pages = new Set(visits.filter(({ isPage }) => isPage).map(({ host }) => siteOf(host)));
+  const sites = visits.map(({ host }) => siteOf(host));
+  return mostFrequent(sites.filter((site) => pages.size === 0 || pages.has(site)));
+}
 
 /** `keep` lists `static` or additional hosts. */
 export function selectHarEntries(items: readonly HarEntry[], keep: readonly string[]): HarSelection {

@@ -11,10 +11,10 @@ import { selectHarEntries } from './har-selection.ts';
 import { collapseSessions } from './har-sessions.ts';
 import { thinkTimes } from './har-times.ts';
 import type { ImportedScenario, Importer, ImportOptions, ImportSource } from './importer.ts';
+import { formatShortList, importError } from './importer.ts';
 import { journeyScenario } from './journey.ts';
 import { isNestedDeeper, itemsAt } from './json-list.ts';
 import type { RecordedRequest } from './recording.ts';
-import { formatShortList } from './short-list.ts';
 import { isSelfContained } from './sockets.ts';
 import { splitRecordedUrl } from './urls.ts';
 
@@ -39,26 +39,25 @@ interface HarRecording {
 
 function tooDeep(request: string, file?: string): ReturnType<typeof fail> {
   const message = `${request} has JSON that is nested more than ${DEPTH_MAX} levels deep`;
-  return fail({ code: 'QUILT_IMPORT', file, message, hint: 'remove that request from the recording' });
+  return importError(message, 'remove that request from the recording', file);
 }
 
 const isTooDeep = (entry: HarEntry): boolean =>
   [bodyTextOf(entry), responseOf(entry).text, ...entry.messages.map(({ text }) => text)].some((text) => isNestedDeeper(text, DEPTH_MAX));
 
 function parseHar(text: string): Result<HarRecording> {
-  const importError = (message: string, hint: string): ReturnType<typeof fail> => fail({ code: 'QUILT_IMPORT', message, hint });
   const saveAgainHint = "save it again from the browser's network panel";
   const items = itemsAt(text.replace(/^\ufeff/, ''), ['log', 'entries']);
   if (items === null) return importError('is not a HAR file: it has no log.entries', saveAgainHint);
   const entries: HarEntry[] = [];
   let isTruncated = false;
   for (const item of items) {
-    if (item.text === null) {
+    if (item === null) {
       isTruncated = true;
       break;
     }
-    if (isNestedDeeper(item.text, DEPTH_MAX)) return tooDeep(`request number ${entries.length + 1}`);
-    const entry = parseHarEntry(item.text);
+    if (isNestedDeeper(item, DEPTH_MAX)) return tooDeep(`request number ${entries.length + 1}`);
+    const entry = parseHarEntry(item);
     if (entry === null) return importError(`request number ${entries.length + 1} cannot be parsed`, saveAgainHint);
     // Drop the bodies of static assets, which make up most of a large file and are only counted.
     entries.push(isStaticAsset(entry) ? { ...entry, content: { text: '', encoding: '' } } : entry);
@@ -74,7 +73,7 @@ function scenarioOf({ name, text }: ImportSource, recording: HarRecording, { kee
   const selection = selectHarEntries(recording.entries, keep);
   if (selection.entries.length === 0 && !selection.sockets.some(isSelfContained)) {
     const hint = selection.notes.length === 0 ? 'record a visit to your own service' : selection.notes.join('; ');
-    return fail({ code: 'QUILT_IMPORT', file: name, message: 'has no requests that a load test would make', hint });
+    return importError('has no requests that a load test would make', hint, name);
   }
   const deep = [...selection.entries, ...selection.sockets].find(isTooDeep);
   if (deep !== undefined) return tooDeep(labelOf(deep), name);
@@ -106,7 +105,7 @@ function scenarioOf({ name, text }: ImportSource, recording: HarRecording, { kee
   // By default, Chromium removes cookies and credentials from an export.
   const isSanitized = !hasCookies && /"name"\s*:\s*"WebInspector"/.test(text.slice(0, 1000)) && !requests.some(hasLogin);
   const options = entries.some(({ isHttp2, url }) => isHttp2 && url.startsWith('https:')) ? { http2: true } : {};
-  const notes = [...recording.notes, ...missingDataNotes(entries, { cookie, isSanitized: isSanitized }), ...selection.notes];
+  const notes = [...recording.notes, ...missingDataNotes(entries, { cookie, isSanitized }), ...selection.notes];
   return journeyScenario({
     name: stemOf(name),
     sourceFile: name,

@@ -4,7 +4,6 @@
 
 import { decodeOrKeep } from '../../base/percent-decode.ts';
 import { isSecretName, occursByChance } from '../../base/secrets.ts';
-import { isJsonType } from './body.ts';
 import { splitCookie } from './har-cookies.ts';
 import { IDEMPOTENCY_HEADER, type RecordedHeader, type RecordedRequest } from './recording.ts';
 import { URL_FILTER, type ValueCorrelator } from './value-correlator.ts';
@@ -93,8 +92,7 @@ export function pageCookieText(cookies: readonly string[], values: ValueCorrelat
 
 function isImplied(contentType: string, bodyKey: string | undefined): boolean {
   const bareType = contentType.toLowerCase().replace(/;\s*charset="?utf-8"?\s*$/, '');
-  if (bodyKey === 'json') return isJsonType(contentType) && bareType === 'application/json';
-  if (bodyKey === 'form') return bareType === 'application/x-www-form-urlencoded';
+  if (bodyKey === 'json' || bodyKey === 'form') return bareType === IMPLIED_TYPES[bodyKey];
   // The multipart boundary is generated with the body, even if the user has yet to add that body.
   return bodyKey === 'multipart' || (bodyKey === undefined && bareType.startsWith('multipart/'));
 }

@@ -1,10 +1,10 @@
 // Detects which tool a file comes from and converts it to a scenario. It also explains what to do when another tool's
 // file is passed as a scenario.
 
-import { fail, type Problem, type Result } from '../../base/errors.ts';
+import type { Problem, Result } from '../../base/errors.ts';
 import { curl } from './curl.ts';
 import { har } from './har.ts';
-import type { ImportedScenario, Importer, ImportOptions, ImportSource } from './importer.ts';
+import { type ImportedScenario, type Importer, type ImportOptions, type ImportSource, importError } from './importer.ts';
 import { detectOtherTool, type OtherTool } from './other-tools.ts';
 import { sipp } from './sipp.ts';
 
@@ -20,7 +20,7 @@ export function importScenario(source: ImportSource, options: ImportOptions = {}
   if (importer !== undefined) return importer.read(source, options);
   const supported = IMPORTERS.map(({ about }) => about).join(', ');
   const message = otherTool === null ? 'is not in a recognized format' : `is ${otherTool.about}, which cannot be imported`;
-  return fail({ code: 'QUILT_IMPORT', file: source.name, message, hint: otherTool?.hint ?? `supported formats: ${supported}` });
+  return importError(message, otherTool?.hint ?? `supported formats: ${supported}`, source.name);
 }
 
 /** Any text can mention curl, so the file must begin with the command. */

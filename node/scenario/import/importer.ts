@@ -3,6 +3,8 @@
 // add one, create a file in this folder and list it in import-scenario.ts.
 
 import type { Result } from '../../base/errors.ts';
+import { fail } from '../../base/errors.ts';
+import { truncatedList } from '../../stats/units.ts';
 
 export interface ImportSource {
   /** The path of this file relative to the new scenario, with `/` separators. */
@@ -35,3 +37,9 @@ export interface Importer {
   readonly recognizes: (source: ImportSource) => boolean;
   readonly read: (source: ImportSource, options: ImportOptions) => Result<ImportedScenario>;
 }
+
+export const importError = (message: string, hint: string, file?: string): ReturnType<typeof fail> =>
+  fail({ code: 'QUILT_IMPORT', file, message, hint });
+
+/** Keeps a list in a note readable. */
+export const formatShortList = (items: readonly string[], shownMax = 3): string => truncatedList([...new Set(items)], shownMax);

@@ -11,6 +11,7 @@ import { bodyKeys } from './body.ts';
 import { checksOf, outcomeKeys } from './expectations.ts';
 import { contentTypeOf, meaningfulHeaders, omittedHeaderNotes, pageCookieText } from './headers.ts';
 import type { ImportedScenario } from './importer.ts';
+import { importError } from './importer.ts';
 import { chosenIdsOf, STORED_NAME, storedNamesOf } from './literal-values.ts';
 import { IDEMPOTENCY_HEADER, type RecordedRequest, type RecordedResponse, type RequestRecording } from './recording.ts';
 import { withRequestNames } from './request-names.ts';
@@ -18,7 +19,7 @@ import { createSocketSetup } from './socket-setup.ts';
 import { importSocket, socketNotes } from './sockets.ts';
 import { compactSteps, type ImportedStep, takeCommonHeaders, waitsForServer } from './steps.ts';
 import { unsupportedRequestProblems } from './unsupported-requests.ts';
-import { splitRecordedUrl, targetNames, urlText } from './urls.ts';
+import { mostFrequent, splitRecordedUrl, targetNames, urlText } from './urls.ts';
 import { ValueCorrelator } from './value-correlator.ts';
 import type { Captures } from './value-origins.ts';
 import { flowNode, withComment, yamlText } from './yaml-text.ts';
@@ -49,12 +50,7 @@ export function journeyScenario(recording: RequestRecording): Result<ImportedSce
     }
     count = Math.floor((count * 0.9 * SCENARIO_BYTES_MAX) / bytes);
   } while (count > 0);
-  return fail({
-    code: 'QUILT_IMPORT',
-    file: recording.sourceFile,
-    message: 'the first request exceeds the size limit of a scenario, 1 MiB',
-    hint: 'remove that request',
-  });
+  return importError('the first request exceeds the size limit of a scenario, 1 MiB', 'remove that request', recording.sourceFile);
 }
 
 function journeyText({
@@ -151,11 +147,6 @@ function journeyText({
   const ownNotes = [...nameNotes, ...values.notes(), ...idempotencyNotes(requests), ...socketNotes(socketGroups)];
   const secretValues = Object.fromEntries(secrets.map(([name, value]) => [name, String(value)]));
   return { text: yamlText(tree, headerComment), notes: [...ownNotes, ...notes, ...omittedHeaderNotes(requests)], secrets: secretValues };
-}
-
-function mostFrequent(texts: readonly string[]): string {
-  const counted = [...Map.groupBy(texts, (text) => text)].map(([text, occurrences]) => ({ text, count: occurrences.length }));
-  return counted.reduce((best, entry) => (entry.count > best.count ? entry : best), { text: '', count: 0 }).text;
 }
 
 interface StepContext {

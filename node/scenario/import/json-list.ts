@@ -2,12 +2,6 @@
 // discarded before the next is read, and a truncated text still yields all complete items. Strings are skipped quickly,
 // because they make up most of a large recording.
 
-export interface JsonItem {
-  readonly at: number;
-  /** The item's text, or null if the input ends within it. */
-  readonly text: string | null;
-}
-
 const QUOTE = 34;
 const BACKSLASH = 92;
 const isOpening = (code: number): boolean => code === 123 || code === 91;
@@ -78,8 +72,8 @@ function memberAt(text: string, at: number, name: string): number {
   return -1;
 }
 
-/** Returns null if there is no array at this path. */
-export function itemsAt(text: string, path: readonly string[]): Iterable<JsonItem> | null {
+/** Returns the text of each item, of which the last is null if the input ends within it. Returns null if there is no array at this path. */
+export function itemsAt(text: string, path: readonly string[]): Iterable<string | null> | null {
   let at = skipSeparators(text, 0);
   for (const name of path) {
     at = memberAt(text, at, name);
@@ -88,10 +82,10 @@ export function itemsAt(text: string, path: readonly string[]): Iterable<JsonIte
   return text[at] === '[' ? itemsOf(text, at) : null;
 }
 
-function* itemsOf(text: string, at: number): Generator<JsonItem> {
+function* itemsOf(text: string, at: number): Generator<string | null> {
   for (let index = skipSeparators(text, at + 1); text[index] !== ']'; ) {
     const end = index < text.length ? endOfValue(text, index) : -1;
-    yield { at: index, text: end < 0 ? null : text.slice(index, end) };
+    yield end < 0 ? null : text.slice(index, end);
     if (end < 0) return;
     index = skipSeparators(text, end);
   }

@@ -3,8 +3,8 @@
 // The short IDs of existing objects stay in place. The import lists both kinds.
 
 import { decodeOrKeep } from '../../base/percent-decode.ts';
+import { formatShortList } from './importer.ts';
 import type { RecordedRequest } from './recording.ts';
-import { formatShortList } from './short-list.ts';
 import type { Sender } from './value-origins.ts';
 import { createNamer, isIdField, isNameField, isPageFile, isPlainWord, isToken, type ValueLocation } from './value-shapes.ts';
 import { withComment } from './yaml-text.ts';

@@ -4,8 +4,7 @@
 
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import { curlAt } from './curl-options.ts';
-import { hereDocument, pipedOutputOf } from './shell-input.ts';
-import { captureOfPipeline, replaceSubstitutions, type ShellSubstitution } from './shell-substitutions.ts';
+import { captureOfPipeline, endOfLine, replaceSubstitutions, type ShellSubstitution } from './shell-substitutions.ts';
 
 /** Placeholder for $NAME until the word is complete. A word cannot contain NUL bytes. `=1` refers to the second $(...) of the script. */
 const shellVariable = (name: string): string => `\0${name}\0`;
@@ -116,8 +115,7 @@ function parseCommands(script: string, state: ShellState): Result<ShellScript> {
   // Set lastIndex on every iteration, because nested substitutions use the same pattern.
   for (let at = 0; at < text.length; at = next) {
     if (word === null && text[at] === '#') {
-      const end = text.indexOf('\n', at);
-      next = end < 0 ? text.length : end;
+      next = endOfLine(text, at);
       continue;
     }
     TOKEN.lastIndex = at;
@@ -145,6 +143,29 @@ function parseCommands(script: string, state: ShellState): Result<ShellScript> {
   return ok({ commands, unset: [...unset], captures });
 }
 
+interface HereDocument {
+  readonly text: string;
+  /** Index after the last line of the here-document. */
+  readonly end: number;
+}
+
+/** Returns the lines after the one containing `at`, up to the delimiter, or null if the delimiter is missing. */
+function hereDocument(script: string, at: number, word: string): HereDocument | null {
+  const from = script.indexOf('\n', at) + 1;
+  for (let line = from; line > 0 && line < script.length; ) {
+    const end = endOfLine(script, line);
+    if (script.slice(line, end).trim() === word) return { text: script.slice(from, Math.max(from, line - 1)), end: end + 1 };
+    line = end + 1;
+  }
+  return null;
+}
+
+/** Returns the output of echo, printf or cat in curl's notation (a text, or `@file`), and null for any other program. */
+function pipedOutputOf([program = '', ...words]: readonly string[]): string | null {
+  if (/^(echo|printf)$/.test(program)) return words.filter((word) => !/^-[neE]+$/.test(word)).join(' ');
+  return program === 'cat' && words.length === 1 ? `@${words[0]}` : null;
+}
+
 const unterminatedQuote = (before: string): Problem => ({
   code: 'QUILT_IMPORT',
   line: before.split('\n').length,
@@ -169,7 +190,8 @@ const decodeDoubleQuoted = (text: string): string =>
     escaped === undefined ? shellVariable(braced ?? name) : escaped.trim(),
   );
 
-const ANSI = /\\x([\da-fA-F]{1,2})|\\([0-7]{1,3})|\\u([\da-fA-F]{1,4})|\\U([\da-fA-F]{1,8})|\\([\s\S])|([^\\]+)/g;
+/** A run of bytes is matched as a whole, because several may form one character. */
+const ANSI = /((?:\\x[\da-fA-F]{1,2}|\\[0-7]{1,3})+)|\\u([\da-fA-F]{1,4})|\\U([\da-fA-F]{1,8})|\\([\s\S])/g;
 const ANSI_ESCAPES: Readonly<Record<string, string>> = {
   n: '\n',
   r: '\r',
@@ -183,26 +205,17 @@ const ANSI_ESCAPES: Readonly<Record<string, string>> = {
 };
 
 function decodeAnsiC(text: string): string {
-  let result = '';
-  let bytes: number[] = [];
-  const flushBytes = (): void => {
-    result += textOf(bytes);
-    bytes = [];
-  };
-  for (const [, hex, octal, short, long, other, plain] of text.matchAll(ANSI)) {
-    if (hex !== undefined) bytes.push(Number.parseInt(hex, 16));
-    else if (octal !== undefined) bytes.push(Number.parseInt(octal, 8) & 0xff);
-    else {
-      flushBytes();
-      // Browsers write the two halves of a surrogate pair as separate escapes.
-      if (short !== undefined) result += String.fromCharCode(Number.parseInt(short, 16));
-      else if (long !== undefined) result += String.fromCodePoint(Math.min(0x10ffff, Number.parseInt(long, 16)));
-      else result += plain ?? ANSI_ESCAPES[other ?? ''] ?? other;
-    }
-  }
-  flushBytes();
-  return result;
+  return text.replace(ANSI, (_, bytes?: string, short?: string, long?: string, other = '') => {
+    if (bytes !== undefined) return textOf(bytes.split('\\').slice(1).map(byteOf));
+    // Browsers write the two halves of a surrogate pair as separate escapes.
+    if (short !== undefined) return String.fromCharCode(Number.parseInt(short, 16));
+    if (long !== undefined) return String.fromCodePoint(Math.min(0x10ffff, Number.parseInt(long, 16)));
+    return ANSI_ESCAPES[other] ?? other;
+  });
 }
+
+const byteOf = (digits: string): number =>
+  digits.startsWith('x') ? Number.parseInt(digits.slice(1), 16) : Number.parseInt(digits, 8) & 0xff;
 
 /** Decodes bytes as UTF-8, falling back to Latin-1 because Firefox writes é as \xe9. */
 function textOf(bytes: readonly number[]): string {

@@ -58,7 +58,7 @@ export function replaceSubstitutions(script: string, placeholderOf: (substitutio
   return parts.join('') + script.slice(from);
 }
 
-function endOfLine(text: string, from: number): number {
+export function endOfLine(text: string, from: number): number {
   const end = text.indexOf('\n', from);
   return end < 0 ? text.length : end;
 }

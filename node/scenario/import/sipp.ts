@@ -3,10 +3,10 @@
 // -d) are inferred from its keywords in brackets. It is scanned with patterns rather than an XML parser, because SIPp
 // accepts files that are not well-formed.
 
-import { fail, ok, type Result } from '../../base/errors.ts';
+import { type fail, ok, type Result } from '../../base/errors.ts';
 import { slugify, stemOf } from '../../base/slug.ts';
 import { QUICK_MS, QUICK_USERS, quickStages } from '../quick.ts';
-import type { ImportedScenario, Importer, ImportSource } from './importer.ts';
+import { type ImportedScenario, type Importer, type ImportSource, importError } from './importer.ts';
 import { flowNode, withComment, yamlText } from './yaml-text.ts';
 
 /** Keywords that SIPp fills in automatically, or from flags that the endpoint type sets. */
@@ -25,7 +25,7 @@ function read(source: ImportSource): Result<ImportedScenario> {
   const { name } = source;
   const text = source.text.replace(/<!--.*?(?:-->|$)/gs, '');
   const first = /<(send|recv|sendCmd|recvCmd)\b([^<>]*)>/.exec(text);
-  const reject = (message: string, hint: string): ReturnType<typeof fail> => fail({ code: 'QUILT_IMPORT', file: name, message, hint });
+  const reject = (message: string, hint: string): ReturnType<typeof fail> => importError(message, hint, name);
   if (first === null) return reject('sends no messages', 'check that the file contains the whole scenario');
   if (first[1] === 'recv' && first[2]?.includes('request='))
     return reject(

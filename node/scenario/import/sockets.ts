@@ -2,7 +2,7 @@
 // what the connection needs (socket-setup.ts), connects, and repeats the recorded conversation (socket-messages.ts).
 
 import { cookiesOf } from './har-cookies.ts';
-import { meaningfulHeaders, pageCookieText } from './headers.ts';
+import { headerValueOf, meaningfulHeaders, pageCookieText } from './headers.ts';
 import type { RecordedSocket } from './recording.ts';
 import { messageKeys } from './socket-messages.ts';
 import type { ImportedStep } from './steps.ts';
@@ -25,7 +25,9 @@ export interface ImportedSocket {
 /** `targets` holds the target names by origin. The behavior still lacks its `before` requests. */
 export function importSocket(socket: RecordedSocket, values: ValueCorrelator, targets: ReadonlyMap<string, string>): ImportedSocket {
   values.begin({ route: '', action: 'socket' });
-  const protocols = (headerOf(socket, 'sec-websocket-protocol') ?? '').split(/\s*,\s*/).filter((name) => name !== '');
+  const protocols = headerValueOf(socket.headers, 'sec-websocket-protocol')
+    .split(/\s*,\s*/)
+    .filter((name) => name !== '');
   const protocol = socket.protocol ?? protocolOf(socket.url, protocols);
   const headers = meaningfulHeaders({ ...socket, method: 'POST' }, undefined)
     .filter(([name]) => !IGNORED_HEADERS.test(name))
@@ -62,9 +64,6 @@ export function socketNotes(sockets: readonly ImportedSocket[]): string[] {
 
 /** Whether the socket can be imported from a recording that has no other requests. */
 export const isSelfContained = (socket: RecordedSocket): boolean => cookiesOf(socket).length === 0;
-
-const headerOf = ({ headers }: RecordedSocket, headerName: string): string | undefined =>
-  headers.find(([name]) => name.toLowerCase() === headerName)?.[1];
 
 function protocolOf(url: string, subprotocols: readonly string[]): string | undefined {
   if (/[?&]EIO=\d/.test(url)) return 'socket.io';

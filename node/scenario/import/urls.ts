@@ -93,3 +93,9 @@ export function urlText(url: string, values: ValueCorrelator, prefixOf: (address
   });
   return `${prefixOf(address)}${renderedPath}?${query.join('&')}`;
 }
+
+/** Returns the first of the texts that occur most often, or '' if there are none. */
+export function mostFrequent(texts: readonly string[]): string {
+  const counted = [...Map.groupBy(texts, (text) => text)].map(([text, occurrences]) => ({ text, count: occurrences.length }));
+  return counted.reduce((best, entry) => (entry.count > best.count ? entry : best), { text: '', count: 0 }).text;
+}

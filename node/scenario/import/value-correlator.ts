@@ -6,9 +6,9 @@ import { decodeOrKeep } from '../../base/percent-decode.ts';
 import { credentialSpans, credentialsIn, isAmbiguousName, isOrdinaryValue, isSecretName } from '../../base/secrets.ts';
 import { escapeReferences } from '../../plan/template.ts';
 import { splitCookie } from './har-cookies.ts';
+import { formatShortList } from './importer.ts';
 import { isTypedName, LiteralValues } from './literal-values.ts';
 import type { RecordedResponse } from './recording.ts';
-import { formatShortList } from './short-list.ts';
 import { type Captures, type Origin, type Sender, ValueOrigins } from './value-origins.ts';
 import {
   type CaptureContext,

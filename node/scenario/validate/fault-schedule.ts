@@ -21,9 +21,18 @@ import {
   type StopConditions,
 } from '../../plan/fault-types.ts';
 import type { ValidPolicies } from '../../plan/scenario-types.ts';
-import { faultFields, faultScheduleSections, isName } from '../schema.ts';
+import { faultFields, faultScheduleSections, isName, NOT_A_NAME } from '../schema.ts';
 import { checkFault, reportFaultError } from './fault.ts';
-import { checkValue, isMapping, type KeyPath, type Mapping, mappingOf, type ValidationContext } from './schema.ts';
+import {
+  checkValue,
+  isMapping,
+  type KeyPath,
+  keyFinding,
+  type Mapping,
+  mappingOf,
+  type ValidationContext,
+  valueFinding,
+} from './schema.ts';
 import { checkConditions, type ScenarioMetrics } from './thresholds.ts';
 
 export interface FaultScheduleCheckContext {
@@ -63,8 +72,7 @@ export function readRawFaults(validation: ValidationContext, section: unknown): 
     const isListed = typeof key === 'number';
     const name = isListed ? (typeof listedName === 'string' ? listedName : '') : key;
     const namePath = isListed ? [...path, 'name'] : path;
-    if (!isName(name))
-      reportFaultError(validation, namePath, 'must be a name: letters, digits, _ and -, at most 63 characters', 'e.g. store-gone');
+    if (!isName(name)) reportFaultError(validation, namePath, NOT_A_NAME, 'e.g. store-gone');
     else if (faults.some((fault) => fault.name === name))
       reportFaultError(validation, namePath, `two faults are named ${name}`, 'rename one');
     faults.push({ name, path, written: isListed ? rest : value });
@@ -113,18 +121,12 @@ export function checkFaultSchedule(
     const observedAtMs = (startMs ?? 0) + fault.forMs + steadyWindowMs + WINDOW_LAG_MS;
     if (hasSteady && context.loadMs !== null && observedAtMs > context.loadMs) {
       const message = 'ends too late to observe the return of the steady state, so the run may fail';
-      validation.warnings.push({
-        path,
-        part: 'key',
-        code: 'QUILT_ODD_VALUE',
-        message,
-        hint: `make the load last at least ${formatDuration(observedAtMs)}`,
-      });
+      validation.warnings.push(keyFinding(path, 'QUILT_ODD_VALUE', message, `make the load last at least ${formatDuration(observedAtMs)}`));
     }
     if (hasSteady && fault.when.kind === 'at' && fault.when.atMs < steadyWindowMs) {
       const message = `is too early: the steady state is evaluated over the preceding ${formatDuration(steadyWindowMs)}`;
       const hint = 'start it later, or shorten steadyWindow';
-      validation.warnings.push({ path: [...path, 'at'], part: 'value', code: 'QUILT_ODD_VALUE', message, hint });
+      validation.warnings.push(valueFinding([...path, 'at'], 'QUILT_ODD_VALUE', message, hint));
     }
   }
   const schedule = { faults, steady, steadyWindowMs, scoutsExpected };
@@ -145,7 +147,7 @@ function stopConditionsOf(
   if (thresholds.length === 0) return null;
   if (loadMs !== null && windowMs + WINDOW_LAG_MS > loadMs) {
     const message = `cannot stop a load of ${formatDuration(loadMs)}, because they are evaluated over ${formatDuration(windowMs)}`;
-    validation.warnings.push({ path: ['stopConditions'], part: 'key', code: 'QUILT_ODD_VALUE', message, hint: 'shorten stopWindow' });
+    validation.warnings.push(keyFinding(['stopConditions'], 'QUILT_ODD_VALUE', message, 'shorten stopWindow'));
   }
   return { thresholds, windowMs };
 }

@@ -12,9 +12,8 @@ import { uninspectedFaultType } from '../../faults/fault-plugin.ts';
 import { affectedGroups, type FaultableGroup } from '../../plan/client-fault.ts';
 import type { Fault, FaultActor, HostPick } from '../../plan/fault-types.ts';
 import { faultFields } from '../schema.ts';
-import { addProblems } from './groups.ts';
 import { askPlugin, namesPlugin, type PluginAnswers } from './plugins.ts';
-import { checkInput, checkValue, type KeyPath, type Mapping, type ValidationContext } from './schema.ts';
+import { addProblems, checkInput, checkValue, type KeyPath, keyFinding, type Mapping, type ValidationContext } from './schema.ts';
 
 export interface FaultCheckContext {
   readonly types: FaultRegistry;
@@ -47,7 +46,7 @@ const FOREIGN_KEY_HINTS: ReadonlyMap<string, string> = new Map([
 ]);
 
 export function reportFaultError({ findings }: ValidationContext, path: KeyPath, message: string, hint: string): null {
-  findings.push({ path, part: 'key', code: 'QUILT_FAULT', message, hint });
+  findings.push(keyFinding(path, 'QUILT_FAULT', message, hint));
   return null;
 }
 

@@ -28,7 +28,17 @@ import { demandOf } from './demand.ts';
 import { checkLoad } from './load.ts';
 import { namesPlugin, pluginKindOf } from './plugins.ts';
 import { checkRequestFiles, type RequestFileContext, uploadsOf } from './request-files.ts';
-import { isMapping, type Mapping, mappingOf, type ValidationContext } from './schema.ts';
+import {
+  addProblems,
+  type Findings,
+  isMapping,
+  type KeyPath,
+  keyFinding,
+  type Mapping,
+  mappingOf,
+  type ValidationContext,
+  valueFinding,
+} from './schema.ts';
 import { userCertificateProblems } from './user-certificates.ts';
 
 export const UNKNOWN_TYPE = 'QUILT_ENDPOINT_TYPE';
@@ -61,7 +71,7 @@ export interface ParsedBehavior {
 
 export function kindOfGroup(
   type: unknown,
-  path: readonly PropertyKey[],
+  path: KeyPath,
   { kinds, derived }: Pick<GroupCheckContext, 'kinds' | 'derived'>,
   findings: ScenarioFinding[],
 ): EndpointKind | null {
@@ -70,13 +80,7 @@ export function kindOfGroup(
   if (kind !== undefined) return kind;
   if (namesPlugin(type, derived)) return pluginKindOf(type);
   const known = kinds.map((candidate) => candidate.type);
-  findings.push({
-    path: [...path, 'type'],
-    part: 'value',
-    code: UNKNOWN_TYPE,
-    message: `unknown endpoint type ${type}`,
-    hint: unknownTypeHint(type, known),
-  });
+  findings.push(valueFinding([...path, 'type'], UNKNOWN_TYPE, `unknown endpoint type ${type}`, unknownTypeHint(type, known)));
   return null;
 }
 
@@ -85,30 +89,21 @@ function unknownTypeHint(type: string, known: readonly string[]): string {
   return `${suggestion(type, known)}${nearest(type, known) === null ? '; if it is the package of a plug-in, install it' : ''}`;
 }
 
-/** Runs the type's own validation. The keys of its findings are placed under `path`, the location of the behavior. */
+/** Runs the type's own validation, and collects its warnings. `options` is the behavior before the type has resolved it. */
 export function checkBehavior(
-  { kind, options }: ParsedBehavior,
-  path: readonly PropertyKey[],
-  machine: ValidationEnvironment,
-  findings: ScenarioFinding[],
+  { kind, options: resolved }: ParsedBehavior,
+  { raw, options, path }: { readonly raw: unknown; readonly options: unknown; readonly path: KeyPath },
+  context: RequestFileContext,
+  state: ValidationContext,
 ): void {
-  addProblems(kind.check?.(options, machine) ?? [], path, findings);
-}
-
-/** Collects the type's warnings about options that are valid but probably unintended. */
-export function collectBehaviorWarnings(
-  { kind, options }: ParsedBehavior,
-  raw: unknown,
-  path: readonly PropertyKey[],
-  machine: ValidationEnvironment,
-  warnings: ScenarioFinding[],
-): void {
-  addProblems(kind.warnings?.(options, raw, machine) ?? [], path, warnings);
-  warnOfForeignPlaceholders(raw, path, warnings);
+  addProblems(kind.check?.(resolved, context.machine) ?? [], path, state.findings);
+  if (!kind.isPlugin) checkRequestFiles(options, path, context, state);
+  addProblems(kind.warnings?.(resolved, raw, context.machine) ?? [], path, state.warnings);
+  warnOfForeignPlaceholders(raw, path, state.warnings);
 }
 
 /** `{{ name }}` is the placeholder of Artillery and Postman. Here it is plain text, which the target would receive as written. */
-function warnOfForeignPlaceholders(value: unknown, path: readonly PropertyKey[], warnings: ScenarioFinding[]): void {
+function warnOfForeignPlaceholders(value: unknown, path: KeyPath, warnings: ScenarioFinding[]): void {
   if (typeof value === 'object' && value !== null) {
     for (const [key, inner] of Object.entries(value))
       warnOfForeignPlaceholders(inner, [...path, Array.isArray(value) ? Number(key) : key], warnings);
@@ -116,46 +111,20 @@ function warnOfForeignPlaceholders(value: unknown, path: readonly PropertyKey[],
   const [text = '', name] = (typeof value === 'string' && /\{\{ *\$?([a-z_][\w.-]*)(?:\([^(){}]*\))? *\}\}/i.exec(value)) || [];
   if (name === undefined) return;
   const hint = `write \${captured.${name}} for a capture, \${data.${name}} for a column, or \${vars.${name}} for a variable`;
-  warnings.push({
-    path,
-    part: 'value',
-    code: 'QUILT_ODD_VALUE',
-    message: `${text} is not a placeholder, and is sent as written`,
-    hint,
-    reference: text,
-  });
+  const message = `${text} is not a placeholder, and is sent as written`;
+  warnings.push({ ...valueFinding(path, 'QUILT_ODD_VALUE', message, hint), reference: text });
 }
 
 /** Validates the files that the requests for provisioning or tearing down a meeting refer to. */
 export function checkMeetingCalls(
   calls: MeetingCall | readonly MeetingCall[],
-  path: readonly PropertyKey[],
+  path: KeyPath,
   machine: ValidationEnvironment,
-  state: Pick<ValidationContext, 'findings' | 'warnings'>,
+  state: Findings,
 ): void {
   checkRequestFiles(calls, path, { machine }, state);
   for (const [index, call] of meetingCalls(calls).entries())
     addProblems(connectionSettingsProblems(call, machine), Array.isArray(calls) ? [...path, index] : path, state.findings);
-}
-
-export function addProblems(problems: readonly Problem[], path: readonly PropertyKey[], findings: ScenarioFinding[]): void {
-  for (const problem of problems) {
-    const { file, line, column = 1 } = problem;
-    findings.push({
-      path: [...path, ...pathSegmentsOf(problem)],
-      part: 'value',
-      code: problem.code,
-      message: problem.message,
-      ...(problem.hint === undefined ? {} : { hint: problem.hint }),
-      ...(file !== undefined && line !== undefined && { position: { file, line, column } }),
-    });
-  }
-}
-
-/** Splits a key into path steps: `requests[0].url` becomes requests, 0, url. */
-function pathSegmentsOf({ key }: Problem): (string | number)[] {
-  if (key === undefined || key === '') return [];
-  return [...key.matchAll(/\[(\d+)\]|([^.[\]]+)/g)].map(([, index, name]) => (index === undefined ? (name ?? '') : Number(index)));
 }
 
 export const metricsOfBehavior = ({ kind, options, clients = [] }: ParsedBehavior): readonly MetricDeclaration[] => [
@@ -192,7 +161,7 @@ export function checkGroup(
   raw: RawGroup,
   behavior: ParsedBehavior | null,
   context: GroupCheckContext,
-  { findings, warnings }: Pick<ValidationContext, 'findings' | 'warnings'>,
+  { findings, warnings }: Findings,
 ): ValidGroup | null {
   const findingCount = findings.length;
   const path = ['groups', name];
@@ -253,36 +222,20 @@ const streamsOf = ({ kind, options, clients = [] }: ParsedBehavior): readonly st
   ...clients.flatMap(streamsOf),
 ];
 
-function checkStreams(
-  { streams = {}, type }: RawGroup,
-  behavior: ParsedBehavior,
-  path: readonly PropertyKey[],
-  findings: ScenarioFinding[],
-): void {
+function checkStreams({ streams = {}, type }: RawGroup, behavior: ParsedBehavior, path: KeyPath, findings: ScenarioFinding[]): void {
   // A program or plug-in names its streams as it runs.
   if (type === 'exec' || behavior.kind.isPlugin) return;
   for (const stream of Object.keys(streams)) {
     const known = [...new Set(streamsOf(behavior))];
     if (known.includes(stream)) continue;
     const message = `the type ${type} has no stream ${stream}`;
-    findings.push({
-      path: [...path, 'streams', stream],
-      part: 'key',
-      code: 'QUILT_SCENARIO_VALUE',
-      message,
-      hint: suggestion(stream, known),
-    });
+    findings.push(keyFinding([...path, 'streams', stream], 'QUILT_SCENARIO_VALUE', message, suggestion(stream, known)));
   }
 }
 
-function meetingsOf(
-  raw: RawGroup,
-  path: readonly PropertyKey[],
-  context: GroupCheckContext,
-  findings: ScenarioFinding[],
-): ValidGroup['meetings'] {
+function meetingsOf(raw: RawGroup, path: KeyPath, context: GroupCheckContext, findings: ScenarioFinding[]): ValidGroup['meetings'] {
   const reportError = (key: string, message: string, hint: string): null => {
-    findings.push({ path: [...path, key], part: 'key', code: 'QUILT_MEETINGS', message, hint });
+    findings.push(keyFinding([...path, key], 'QUILT_MEETINGS', message, hint));
     return null;
   };
   const assignment = raw.meetings ?? (raw.perMeeting === undefined ? 'none' : 'round-robin');
@@ -299,13 +252,13 @@ function meetingsOf(
 function checkImpairment(
   { impairment, type, tags }: RawGroup,
   clientFaults: readonly ClientFaultKind[],
-  path: readonly PropertyKey[],
+  path: KeyPath,
   context: GroupCheckContext,
   findings: ScenarioFinding[],
 ): void {
   if (impairment === undefined) return;
   const reportError = (message: string, hint: string): void => {
-    findings.push({ path: [...path, 'impairment'], part: 'key', code: 'QUILT_IMPAIRMENT', message, hint });
+    findings.push(keyFinding([...path, 'impairment'], 'QUILT_IMPAIRMENT', message, hint));
   };
   if (!clientFaults.includes('impairment') && !clientFaults.includes('tcp-impairment')) {
     const hint = 'use a scout to impair the server side with the faults loss, delay or bandwidth';
@@ -315,12 +268,7 @@ function checkImpairment(
     reportError(`sets the tag ${NETWORK_TAG}, which the group already has`, 'rename your own tag');
 }
 
-function tablesOf(
-  { data = [] }: RawGroup,
-  path: readonly PropertyKey[],
-  context: GroupCheckContext,
-  findings: ScenarioFinding[],
-): DataTable[] {
+function tablesOf({ data = [] }: RawGroup, path: KeyPath, context: GroupCheckContext, findings: ScenarioFinding[]): DataTable[] {
   const names = [data].flat();
   for (const [index, name] of names.entries()) {
     const place = { path: [...path, 'data', ...(Array.isArray(data) ? [index] : [])], part: 'value', code: 'QUILT_DATA' } as const;

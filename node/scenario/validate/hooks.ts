@@ -5,9 +5,8 @@ import type { ScenarioFinding } from '../../base/yaml/schema-problems.ts';
 import type { Hook } from '../../plan/plan-types.ts';
 import type { HookCalls } from '../../plan/scenario-types.ts';
 import { scalarSections } from '../schema.ts';
-import { checkBehavior, collectBehaviorWarnings, type GroupCheckContext, kindOfGroup } from './groups.ts';
+import { checkBehavior, type GroupCheckContext, kindOfGroup } from './groups.ts';
 import { setupCaptures } from './names-at.ts';
-import { checkRequestFiles } from './request-files.ts';
 import { checkValue, type KeyPath, mappingOf, type ValidationContext } from './schema.ts';
 
 const SHARED_OPTIONS = { repeat: 1, cookies: true, retryDelay: '0s' };
@@ -26,11 +25,7 @@ export function checkHook(validation: ValidationContext, hook: Hook, raw: unknow
   const asWritten = (path: KeyPath): KeyPath => [hook, ...path.slice(Array.isArray(raw) ? 1 : 0)];
   const inner: ValidationContext = { findings: [], warnings: [], isFromVariable: (path) => validation.isFromVariable(asWritten(path)) };
   const options = checkValue(inner, kind.options, rawOptions, []);
-  if (options !== undefined) {
-    checkBehavior({ kind, options }, [], context.machine, inner.findings);
-    checkRequestFiles(options, [], context, inner);
-    collectBehaviorWarnings({ kind, options }, rawOptions, [], context.machine, inner.warnings);
-  }
+  if (options !== undefined) checkBehavior({ kind, options }, { raw: rawOptions, options, path: [] }, context, inner);
   const located = (finding: ScenarioFinding): ScenarioFinding => ({ ...finding, path: asWritten(finding.path) });
   validation.findings.push(...inner.findings.map(located));
   validation.warnings.push(...inner.warnings.map(located));

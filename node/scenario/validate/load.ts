@@ -10,6 +10,7 @@ import { nameStages } from '../../plan/named-stages.ts';
 import type { DurationDistribution } from '../../plan/option-schemas.ts';
 import type { LoadSegment, ValidLoad } from '../../plan/scenario-types.ts';
 import type { loadSchema, stageSchema } from '../schema.ts';
+import { valueFinding } from './schema.ts';
 
 /**
  * Maximum endpoint sessions per group. Expanding 5 million takes about 2 s and 300 MB. A larger run needs several
@@ -38,7 +39,7 @@ export function checkLoad(
 ): ValidLoad | null {
   const before = findings.length;
   const reportError: ReportLoadError = (path, message, hint) => {
-    findings.push({ path: [...context.path, ...path], part: 'value', code: 'QUILT_LOAD', message, hint });
+    findings.push(valueFinding([...context.path, ...path], 'QUILT_LOAD', message, hint));
   };
   const size = sizeOf(raw, context, reportError);
   checkSessions(raw, context, reportError);

@@ -7,8 +7,8 @@ import { compileNamedValue, type NamedValueOptions, namedValueSchema } from '../
 import { namesIn, type Scalar, SOLE_REFERENCE, substituteKnown } from '../../plan/substitute.ts';
 import { escapeReferences } from '../../plan/template.ts';
 import type { ScenarioFiles } from '../endpoint-kind.ts';
-import { isName } from '../schema.ts';
-import { checkValue, isMapping, type Mapping, mappingOf, type ValidationContext } from './schema.ts';
+import { isName, NOT_A_NAME } from '../schema.ts';
+import { checkValue, isMapping, type Mapping, mappingOf, type ValidationContext, valueFinding } from './schema.ts';
 
 const PREFIX = 'values.';
 
@@ -42,10 +42,10 @@ export function checkNamedValues(context: ValidationContext, raw: unknown, files
   const values: Record<string, NamedValueOptions> = {};
   const secrets: string[] = [];
   const reportError = (path: readonly string[], message: string): void =>
-    void context.findings.push({ path: ['values', ...path], part: 'value', code: 'QUILT_VALUE', message });
+    void context.findings.push(valueFinding(['values', ...path], 'QUILT_VALUE', message));
   if (raw !== undefined && raw !== null && !isMapping(raw)) reportError([], 'must be a map of names');
   for (const [name, definition] of Object.entries(mappingOf(raw))) {
-    if (!isName(name)) reportError([name], 'must be a name: letters, digits, _ and -, at most 63 characters');
+    if (!isName(name)) reportError([name], NOT_A_NAME);
     if (dependenciesOf(PREFIX + name, mappingOf(raw)).has(PREFIX + name)) reportError([name], 'depends on itself');
     const parsed = checkValue(context, namedValueSchema, definition, ['values', name]);
     if (parsed === undefined) continue;

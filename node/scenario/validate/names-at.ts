@@ -6,6 +6,7 @@ import type { DataTable } from '../../plan/scenario-types.ts';
 import { PARAMS_PREFIX } from '../../protocols/clients/params.ts';
 import { columnReferences, selectedTableNames, selectedTables } from '../data/group-tables.ts';
 import type { EndpointKind } from '../endpoint-kind.ts';
+import { capturesIn } from '../secrets.ts';
 import type { LoadedTables } from '../sections.ts';
 import type { NameSet, NamesAt } from '../variables.ts';
 import { forEachSteps } from './dynamic-names.ts';
@@ -102,13 +103,5 @@ export const setupCaptures = (raw: unknown): string[] => [
 const isCaptureName = (name: string): boolean => /^[A-Za-z_][\w.-]*$/.test(name);
 
 /** Returns the names under every `captures:` or `save:` of a behavior, at any depth. */
-function captureNames(raw: unknown, prefix = 'captured.'): string[] {
-  if (Array.isArray(raw)) return raw.flatMap((item) => captureNames(item, prefix));
-  return Object.entries(mappingOf(raw)).flatMap(([key, value]) =>
-    key === 'captures' || key === 'save'
-      ? Object.keys(mappingOf(value))
-          .filter(isCaptureName)
-          .map((name) => prefix + name)
-      : captureNames(value, prefix),
-  );
-}
+const captureNames = (raw: unknown, prefix = 'captured.'): string[] =>
+  capturesIn(raw).flatMap(({ name }) => (isCaptureName(name) ? prefix + name : []));

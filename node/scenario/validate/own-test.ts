@@ -5,7 +5,7 @@ import type { ValidGroup } from '../../plan/scenario-types.ts';
 import type { Threshold } from '../../stats/threshold-syntax.ts';
 import type { EndpointKind } from '../endpoint-kind.ts';
 import type { LoadTotal } from '../total.ts';
-import type { Mapping } from './schema.ts';
+import { keyFinding, type Mapping } from './schema.ts';
 
 const LOAD_KEYS = ['load', 'stay', 'pause', 'perMeeting', 'meetings', 'data', 'gracefulStop'];
 const HINT = 'change the options of the script, or set flags: [--vus=10, --duration=1m] in the behavior';
@@ -19,8 +19,7 @@ export function withOwnLoad(
   findings: ScenarioFinding[],
 ): Mapping {
   const message = `does not apply to the type ${kind.type}, whose script sets the load and the data`;
-  for (const key of LOAD_KEYS)
-    if (key in raw) findings.push({ path: [...path, key], part: 'key', code: 'QUILT_LOAD', message, hint: HINT });
+  for (const key of LOAD_KEYS) if (key in raw) findings.push(keyFinding([...path, key], 'QUILT_LOAD', message, HINT));
   const { users = 1, durationMs = 1, gracefulStopMs = 0 } = (options === undefined ? undefined : kind.ownTest?.(options)) ?? {};
   const rest = Object.fromEntries(Object.entries(raw).filter(([key]) => !LOAD_KEYS.includes(key)));
   return { ...rest, load: { endpoints: users, shape: [{ step: '100%', for: `${durationMs}ms` }] }, gracefulStop: `${gracefulStopMs}ms` };
@@ -30,7 +29,7 @@ export function checkOwnTotal(groups: readonly ValidGroup[], total: LoadTotal, f
   const group = groups.find(({ isSegmented }) => isSegmented);
   if (group === undefined || Object.values(total).every((value) => value === undefined)) return;
   const message = `(--users, --rate, --for) cannot change group ${group.name}, whose script sets the load`;
-  findings.push({ path: ['total'], part: 'key', code: 'QUILT_TOTAL', message, hint: HINT });
+  findings.push(keyFinding(['total'], 'QUILT_TOTAL', message, HINT));
 }
 
 /** Each threshold selects its own group. Its text says so if there are others. */

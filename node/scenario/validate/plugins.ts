@@ -10,6 +10,7 @@ import type { ScenarioFinding } from '../../base/yaml/schema-problems.ts';
 import type { PluginBehavior } from '../../plan/scenario-types.ts';
 import type { MetricDeclaration } from '../../stats/stats-types.ts';
 import type { EndpointKind } from '../endpoint-kind.ts';
+import { valueFinding } from './schema.ts';
 
 export interface PluginQuestion {
   readonly key: 'endpointType' | 'faultType';
@@ -74,5 +75,5 @@ export const metricConflictsOf = ({ group, metrics }: DeclaringGroup, all: reado
     const other = all.find((each) => each.metrics.some(conflicts));
     if (other === undefined) return [];
     const message = `its metric ${name} is a ${kind} in ${unit}, but group ${other.group} declares it differently`;
-    return [{ path: ['groups', group, 'type'], part: 'value', code: 'QUILT_PLUGIN', message, hint: 'rename one of the metrics' }];
+    return [valueFinding(['groups', group, 'type'], 'QUILT_PLUGIN', message, 'rename one of the metrics')];
   });

@@ -12,7 +12,7 @@ import type { ScenarioFiles } from '../endpoint-kind.ts';
 import { mapFileSenders } from '../request-tree.ts';
 import { isAmong } from '../secrets.ts';
 import { ESCAPE_HINT, escapeOf, rowsOf, tableWith } from './row-files.ts';
-import type { KeyPath, ValidationContext } from './schema.ts';
+import type { Findings, KeyPath } from './schema.ts';
 
 /** A wrong folder would otherwise be reported for every row. */
 const REPORTED_FILES_MAX = 5;
@@ -26,12 +26,7 @@ export interface RequestFileContext {
 }
 
 /** `options` is a parsed behavior or list of calls, and `path` locates it. */
-export function checkRequestFiles(
-  options: unknown,
-  path: KeyPath,
-  context: RequestFileContext,
-  { findings, warnings }: Pick<ValidationContext, 'findings' | 'warnings'>,
-): void {
+export function checkRequestFiles(options: unknown, path: KeyPath, context: RequestFileContext, { findings, warnings }: Findings): void {
   mapFileSenders(options, path, (sender, senderPath) => {
     const { file, template } = sender;
     const located = ({ code, message, hint = '' }: Problem) =>

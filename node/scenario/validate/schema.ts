@@ -2,6 +2,7 @@
 // (base/yaml/coerce.ts), and the remaining errors become findings.
 
 import type { ZodType } from 'zod';
+import type { Problem } from '../../base/errors.ts';
 import { coerceAt } from '../../base/yaml/coerce.ts';
 import { withSchemaKeys } from '../../base/yaml/key-aliases.ts';
 import { findingsOf, type ScenarioFinding } from '../../base/yaml/schema-problems.ts';
@@ -12,11 +13,27 @@ export type Mapping = Readonly<Record<string, unknown>>;
 export const isMapping = (value: unknown): value is Mapping => typeof value === 'object' && value !== null && !Array.isArray(value);
 export const mappingOf = (value: unknown): Mapping => (isMapping(value) ? value : {});
 
-/** The state that all checks of a file share. */
-export interface ValidationContext {
+export interface Findings {
   readonly findings: ScenarioFinding[];
   /** Warnings about values that are valid but probably unintended. */
   readonly warnings: ScenarioFinding[];
+}
+
+function findingAt(part: ScenarioFinding['part']) {
+  return (path: KeyPath, code: ScenarioFinding['code'], message: string, hint?: string): ScenarioFinding => ({
+    path,
+    part,
+    code,
+    message,
+    ...(hint !== undefined && { hint }),
+  });
+}
+/** A finding points either at the key or at the value that `path` leads to. */
+export const keyFinding = findingAt('key');
+export const valueFinding = findingAt('value');
+
+/** The state that all checks of a file share. */
+export interface ValidationContext extends Findings {
   readonly isFromVariable: (path: KeyPath) => boolean;
 }
 
@@ -45,3 +62,20 @@ export function checkInput<T>(
 
 export const checkValue = <T>(validation: ValidationContext, schema: ZodType<T>, value: unknown, path: KeyPath): T | undefined =>
   checkInput(validation, schema, value, path)?.output;
+
+/** Adds the problems of a part of the file, whose keys are relative to `path`. */
+export function addProblems(problems: readonly Problem[], path: KeyPath, findings: ScenarioFinding[]): void {
+  for (const problem of problems) {
+    const { file, line, column = 1 } = problem;
+    findings.push({
+      ...valueFinding([...path, ...pathSegmentsOf(problem)], problem.code, problem.message, problem.hint),
+      ...(file !== undefined && line !== undefined && { position: { file, line, column } }),
+    });
+  }
+}
+
+/** Splits a key into path steps: `requests[0].url` becomes requests, 0, url. */
+function pathSegmentsOf({ key }: Problem): (string | number)[] {
+  if (key === undefined || key === '') return [];
+  return [...key.matchAll(/\[(\d+)\]|([^.[\]]+)/g)].map(([, index, name]) => (index === undefined ? (name ?? '') : Number(index)));
+}

@@ -27,7 +27,7 @@ import {
   trivialThresholdWarning,
 } from '../../stats/threshold-syntax.ts';
 import { conditionListSchema, thresholdListSchema } from '../schema.ts';
-import { checkValue, isMapping, type KeyPath, type ValidationContext } from './schema.ts';
+import { addProblems, checkValue, isMapping, type KeyPath, keyFinding, type ValidationContext, valueFinding } from './schema.ts';
 import { declarationsOf, isOwnTag, splitStage } from './stage-selector.ts';
 
 /** The metrics and tags that one group emits, as far as they are known. */
@@ -79,7 +79,7 @@ function checkSection(validation: ValidationContext, raw: unknown, section: Sect
   const { path, isLive } = section;
   if (raw === undefined || raw === null) return [];
   if (!isMapping(raw)) {
-    validation.findings.push({ path, part: 'value', code: 'QUILT_SCENARIO_TYPE', message: 'must be a map: metric{tag:value}: p(95)<200' });
+    validation.findings.push(valueFinding(path, 'QUILT_SCENARIO_TYPE', 'must be a map: metric{tag:value}: p(95)<200'));
     return [];
   }
   return Object.entries(raw).flatMap(([selector, value]) => {
@@ -110,17 +110,17 @@ function checkList(
   section: Section,
   scenarioMetrics: ScenarioMetrics,
 ): Threshold[] {
+  const { isLive } = section;
   const path = [...section.path, selectorText];
   const selector = parseSelector(selectorText);
   if (!selector.ok) {
-    for (const { code, message, hint } of selector.problems)
-      findings.push({ path, part: 'key', code, message, ...(hint === undefined ? {} : { hint }) });
+    for (const { code, message, hint } of selector.problems) findings.push(keyFinding(path, code, message, hint));
   }
   const reportError = (message: string, hint: string): void =>
-    void findings.push({ path, part: 'key', code: 'QUILT_THRESHOLD_METRIC', message, hint });
+    void findings.push(keyFinding(path, 'QUILT_THRESHOLD_METRIC', message, hint));
   const splitAll = (whole: MetricSelector): MetricSelector =>
     splitStage(splitNodeLabels(whole, scenarioMetrics), scenarioMetrics, reportError);
-  const split = selector.ok ? (section.isLive ? selector.value : splitAll(selector.value)) : null;
+  const split = selector.ok ? (isLive ? selector.value : splitAll(selector.value)) : null;
   const list = Array.isArray(raw) ? raw : [raw];
   const checked = split !== null && list.every(isGuard) ? withoutHttpMethod(split) : split;
   const declaration = checked === null ? null : checkSelector(checked, scenarioMetrics, reportError);
@@ -134,38 +134,25 @@ function checkList(
         ? null
         : checkExpression(declaration, expression.value)
       : expression.problems[0];
-    if (problem)
-      findings.push({
-        path: itemPath,
-        part: 'value',
-        code: problem.code,
-        message: problem.message,
-        ...(problem.hint === undefined ? {} : { hint: problem.hint }),
-      });
+    if (problem) addProblems([problem], itemPath, findings);
     if (!expression.ok || split === null) continue;
     // Such a threshold declares that what it selects may always fail.
-    const allowsAnyLoss = !section.isLive && expression.value.unit === 'percent' && Object.keys(split.tags).length > 0;
+    const allowsAnyLoss = !isLive && expression.value.unit === 'percent' && Object.keys(split.tags).length > 0;
     const trivialWarning = declaration === null || problem || allowsAnyLoss ? null : trivialThresholdWarning(declaration, expression.value);
     if (trivialWarning !== null) {
       const hint = declaration?.kind === 'rate' ? 'for one percent, write 1% or 0.01' : 'use the limit that you intend';
-      warnings.push({ path: itemPath, part: 'value', code: 'QUILT_ODD_VALUE', message: `${entry.threshold}: ${trivialWarning}`, hint });
+      warnings.push(valueFinding(itemPath, 'QUILT_ODD_VALUE', `${entry.threshold}: ${trivialWarning}`, hint));
     }
     const explanation = declaration === null || problem ? null : explainLimit(declaration, expression.value);
     if (explanation !== null)
-      warnings.push({
-        path: itemPath,
-        part: 'value',
-        code: 'QUILT_ODD_VALUE',
-        ...explanation,
-        message: `${entry.threshold}: ${explanation.message}`,
-      });
+      warnings.push(valueFinding(itemPath, 'QUILT_ODD_VALUE', `${entry.threshold}: ${explanation.message}`, explanation.hint));
     const abortOptions = { abortOnFail: entry.abortOnFail, delayAbortEvalMs: entry.delayAbortEval };
     thresholds.push({ ...split, ...expression.value, selectorText, expressionText: entry.threshold, ...abortOptions });
   }
-  if (declaration !== null && FAULT_METRICS.includes(declaration) && (section.isLive || thresholds.some((each) => each.abortOnFail))) {
+  if (declaration !== null && FAULT_METRICS.includes(declaration) && (isLive || thresholds.some((each) => each.abortOnFail))) {
     const message = `${declaration.name} is known only at the end of the run`;
-    const hint = section.isLive ? 'move it under thresholds:' : 'remove abortOnFail';
-    findings.push({ path, part: 'key', code: 'QUILT_THRESHOLD_METRIC', message, hint });
+    const hint = isLive ? 'move it under thresholds:' : 'remove abortOnFail';
+    findings.push(keyFinding(path, 'QUILT_THRESHOLD_METRIC', message, hint));
   }
   return thresholds;
 }
@@ -206,12 +193,8 @@ function checkSelector(
       ...[...declared, ...BUILTIN_METRICS].map(({ name }) => name),
       ...declared.flatMap(({ name }) => callAliasOf(name) ?? []),
     ]);
-    const closest =
-      nearest(metric, [...known]) ??
-      nearest(
-        metric,
-        [...HOST_METRICS, ...FAULT_METRICS].map(({ name }) => name),
-      );
+    const ungroupedNames = [...HOST_METRICS, ...FAULT_METRICS].map(({ name }) => name);
+    const closest = nearest(metric, [...known]) ?? nearest(metric, ungroupedNames);
     if (!scenarioMetrics.isIncomplete || closest !== null)
       reportError(
         `nothing in this scenario emits ${metric}`,

@@ -9,6 +9,7 @@ import { MEETING_METRICS } from '../../stats/metrics/meeting-metrics.ts';
 import { VIDEO_METRIC, VIDEO_METRICS } from '../../stats/metrics/meeting-video-metrics.ts';
 import type { Threshold } from '../../stats/threshold-syntax.ts';
 import type { meetingsSchema } from '../schema.ts';
+import { type Findings, keyFinding } from './schema.ts';
 
 const PHONE_TYPES: readonly string[] = ['sip', 'h323'];
 const VERIFIED_TYPES: readonly string[] = [...PHONE_TYPES, 'webrtc'];
@@ -16,18 +17,8 @@ const UNVERIFIED_MEDIA_TYPES: readonly string[] = ['browser', 'sipp', 'rtp'];
 
 type Behavior = Pick<ValidGroup, 'type' | 'behavior'>;
 
-interface Findings {
-  readonly findings: ScenarioFinding[];
-  readonly warnings: ScenarioFinding[];
-}
-
-const findingAt = (path: readonly string[], message: string, hint: string): ScenarioFinding => ({
-  path,
-  part: 'key',
-  code: 'QUILT_MEETINGS',
-  message,
-  hint,
-});
+const findingAt = (path: readonly string[], message: string, hint: string): ScenarioFinding =>
+  keyFinding(path, 'QUILT_MEETINGS', message, hint);
 
 export const validMeetingsOf = ({ count, provision, teardown, verify }: z.output<typeof meetingsSchema>): ValidMeetings => ({
   count,

@@ -24,8 +24,7 @@ export function createImpairedRtpSender(service: TargetService): ImpairedRtpSend
   const { clock, options } = service;
   const delayed: DelayedPacket[] = [];
   let head = 0;
-  let cancelTimer = (): void => {};
-  let isTimerSet = false;
+  let cancelTimer: (() => void) | null = null;
   let packetCount = 0;
 
   function transmit({ pair, remote, owner }: TargetMediaStream, bytes: Uint8Array): void {
@@ -35,7 +34,7 @@ export function createImpairedRtpSender(service: TargetService): ImpairedRtpSend
   }
 
   function flushDue(): void {
-    isTimerSet = false;
+    cancelTimer = null;
     const nowMs = clock.nowMs();
     // Sending up to a millisecond early is more accurate than waiting for the next timer.
     for (; head < delayed.length && delayed[head]!.dueMs <= nowMs + 1; head += 1) transmit(delayed[head]!.stream, delayed[head]!.bytes);
@@ -48,9 +47,7 @@ export function createImpairedRtpSender(service: TargetService): ImpairedRtpSend
   }
 
   function setTimer(nowMs: number): void {
-    if (isTimerSet) return;
-    isTimerSet = true;
-    cancelTimer = clock.after(Math.max(1, delayed[head]!.dueMs - nowMs), flushDue);
+    cancelTimer ??= clock.after(Math.max(1, delayed[head]!.dueMs - nowMs), flushDue);
   }
 
   function enqueue(stream: TargetMediaStream, bytes: Uint8Array, delayMs: number): void {
@@ -86,7 +83,7 @@ export function createImpairedRtpSender(service: TargetService): ImpairedRtpSend
       if (held !== null) enqueue(stream, held, rtpDelayMs);
     },
     close() {
-      cancelTimer();
+      cancelTimer?.();
       delayed.length = 0;
     },
   };

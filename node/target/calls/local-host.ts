@@ -2,15 +2,10 @@
 // an address in the peer's subnet, then the first non-loopback address, then loopback.
 
 import { BlockList, isIPv6 } from 'node:net';
+import type { NetworkInterfaceInfo } from 'node:os';
 import { networkInterfaces } from 'node:os';
 
-export interface LocalAddress {
-  readonly address: string;
-  readonly family: 'IPv4' | 'IPv6';
-  readonly internal: boolean;
-  /** Address and prefix length, or null if the system does not report it. */
-  readonly cidr: string | null;
-}
+type LocalAddress = Pick<NetworkInterfaceInfo, 'address' | 'family' | 'internal' | 'cidr'>;
 
 function isInSubnet(peer: string, { cidr, family }: LocalAddress): boolean {
   const [network = '', prefix = ''] = (cidr ?? '').split('/');

@@ -3,9 +3,8 @@
 
 import type { CallStats } from '../counters.ts';
 import type { MixerChannel } from '../mixer/channel.ts';
-import { bitsAt, RANDOM_STREAMS } from '../random.ts';
 import type { PortPair, RemotePair } from './media-ports.ts';
-import { createReception, type Reception } from './reception.ts';
+import type { Reception } from './reception.ts';
 
 export interface StreamFormat {
   /** The encoding name as in SDP, in upper case: PCMU, OPUS, TELEPHONE-EVENT. */
@@ -56,20 +55,3 @@ export interface TargetMediaStream {
 }
 
 export const formatsOutOf = ({ plan }: TargetMediaStream): ReadonlyMap<number, StreamFormat> => plan.formatsOut ?? plan.formats;
-
-export function createStream(seed: number, index: number, plan: StreamPlan, owner: StreamOwner): TargetMediaStream {
-  return {
-    owner,
-    plan,
-    pair: null,
-    remote: null,
-    isJoined: false,
-    held: null,
-    reception: createReception(),
-    eventTimestamp: -1,
-    ssrc: bitsAt(seed, RANDOM_STREAMS.ssrc, index),
-    tone: null,
-    ownRtp: null,
-    mixerChannel: null,
-  };
-}

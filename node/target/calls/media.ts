@@ -2,33 +2,26 @@
 // mixed. RTCP gets a report in response, so that the caller can measure the round-trip time, and a request for a keyframe
 // is passed on to the video's sender. Packets from an address that no caller announced are counted as `stranger`.
 
+import { read16, read32 } from '../../base/binary/big-endian.ts';
+import { isRtcp, RTP_HEADER_BYTES } from '../../protocols/media/codec/rtp.ts';
 import type { NetAddress, UdpNetwork } from '../../protocols/media/udp/udp.ts';
 import { incrementCount } from '../counters.ts';
 import { isMixerCodec } from '../mixer/codecs.ts';
+import { bitsAt, RANDOM_STREAMS } from '../random.ts';
 import { isMixed, type TargetService } from '../service.ts';
+import type { ImpairedRtpSender } from './impairment.ts';
 import { createImpairedRtpSender } from './impairment.ts';
 import { createMediaPorts, type PortPair, type RemotePair, type TargetMediaPorts } from './media-ports.ts';
-import { createStream, formatsOutOf, type StreamOwner, type StreamPlan, type TargetMediaStream } from './media-stream.ts';
+import { formatsOutOf, type StreamOwner, type StreamPlan, type TargetMediaStream } from './media-stream.ts';
 import { createMeetingMedia, leaveMeeting, type MeetingMedia, payloadTypeFor, tryAcquireSpeakerSlot } from './meeting-media.ts';
 import { ownAudioPacket } from './own-audio.ts';
-import { recordPacket } from './reception.ts';
+import { createReception, recordPacket } from './reception.ts';
 import { keyframeRequestTo, readCompound, respondToRtcp } from './rtcp-response.ts';
+import type { TonePlayer } from './tone-player.ts';
 import { createTonePlayer } from './tone-player.ts';
 import { VideoRing } from './video-ring.ts';
 
-export interface MediaHub {
-  /** Opens a stream, or returns null if no port is available. Rejects with the system error if a socket cannot be opened. */
-  open(plan: StreamPlan, owner: StreamOwner): Promise<TargetMediaStream | null>;
-  /** Applies a renegotiation. Returns false if another stream on the same port has the new address. */
-  change(stream: TargetMediaStream, plan: StreamPlan): boolean;
-  join(stream: TargetMediaStream): void;
-  close(stream: TargetMediaStream): void;
-  /** Also closes the ports. */
-  stop(): void;
-}
-
 const DIGITS = '0123456789*#ABCD';
-const RTP_HEADER_BYTES = 12;
 
 /** Returns the header length including CSRCs and extension (RFC 3550, 5.1 and 5.3.1), or 0 if the packet is truncated. */
 function headerBytesOf(bytes: Uint8Array): number {
@@ -39,15 +32,9 @@ function headerBytesOf(bytes: Uint8Array): number {
   return end <= bytes.length ? end : 0;
 }
 
-const uint32At = (bytes: Uint8Array, at: number): number =>
-  ((bytes[at]! << 24) | (bytes[at + 1]! << 16) | (bytes[at + 2]! << 8) | bytes[at + 3]!) >>> 0;
-
-/** These values of the second byte are RTCP packet types, not a marker bit and payload type (RFC 5761, section 4). */
-const isRtcp = (bytes: Uint8Array): boolean => (bytes[1] ?? 0) >= 192 && (bytes[1] ?? 0) <= 223;
-
 /** Returns one digit per event, however many packets carry it (RFC 4733, 2.3). */
 function readDigit(stream: TargetMediaStream, bytes: Uint8Array, headerBytes: number): string | undefined {
-  const timestamp = uint32At(bytes, 4);
+  const timestamp = read32(bytes, 4) >>> 0;
   if (bytes.length < headerBytes + 4 || stream.eventTimestamp === timestamp) return undefined;
   stream.eventTimestamp = timestamp;
   return DIGITS[bytes[headerBytes]!];
@@ -57,13 +44,11 @@ function readDigit(stream: TargetMediaStream, bytes: Uint8Array, headerBytes: nu
 const codecsOf = (stream: TargetMediaStream): (string | undefined)[] =>
   [stream.plan.formats, formatsOutOf(stream)].map((formats) => formats.values().next().value?.name);
 
-export const createMediaHub = (service: TargetService, network: UdpNetwork, host: string): MediaHub => new Hub(service, network, host);
-
-class Hub implements MediaHub {
+export class MediaHub {
   readonly #service: TargetService;
   readonly #network: UdpNetwork;
-  readonly #sender: ReturnType<typeof createImpairedRtpSender>;
-  readonly #tones: ReturnType<typeof createTonePlayer>;
+  readonly #sender: ImpairedRtpSender;
+  readonly #tones: TonePlayer;
   readonly #ports: TargetMediaPorts<TargetMediaStream>;
   readonly #meetings = new Map<string, MeetingMedia>();
   #streamCount = 0;
@@ -77,13 +62,27 @@ class Hub implements MediaHub {
     this.#ports = createMediaPorts({ network, host, portsMax: sipPortsMax, onPacket: (...packet) => this.#receive(...packet) });
   }
 
+  /** Opens a stream, or returns null if no port is available. Rejects with the system error if a socket cannot be opened. */
   async open(plan: StreamPlan, owner: StreamOwner): Promise<TargetMediaStream | null> {
-    const stream = createStream(this.#service.options.seed, this.#streamCount++, plan, owner);
-    stream.remote = this.#remoteOf(plan);
+    const stream: TargetMediaStream = {
+      owner,
+      plan,
+      pair: null,
+      remote: this.#remoteOf(plan),
+      isJoined: false,
+      held: null,
+      reception: createReception(),
+      eventTimestamp: -1,
+      ssrc: bitsAt(this.#service.options.seed, RANDOM_STREAMS.ssrc, this.#streamCount++),
+      tone: null,
+      ownRtp: null,
+      mixerChannel: null,
+    };
     stream.pair = await this.#ports.allocate(stream, stream.remote);
     return stream.pair === null ? null : stream;
   }
 
+  /** Applies a renegotiation. Returns false if another stream on the same port has the new address. */
   change(stream: TargetMediaStream, plan: StreamPlan): boolean {
     const to = this.#remoteOf(plan);
     if (stream.pair === null || to === null || !this.#ports.move(stream.pair, stream, stream.remote, to)) return false;
@@ -117,6 +116,7 @@ class Hub implements MediaHub {
     stream.pair = null;
   }
 
+  /** Also closes the ports. */
   stop(): void {
     for (const { streams } of this.#meetings.values()) for (const stream of streams) this.#leaveMixer(stream);
     this.#tones.stop();
@@ -133,7 +133,7 @@ class Hub implements MediaHub {
     const stream = (isRtcpPort ? pair.rtcpStreams : pair.rtpStreams).get(from.index);
     // Ports are shared by SIP and H.323, so all unknown sources are counted under SIP.
     if (stream === undefined) incrementCount(this.#service.counters.sip.rtp.rejected, 'stranger');
-    else if (isRtcpPort || isRtcp(bytes)) this.#receiveRtcp(stream, isRtcpPort, bytes);
+    else if (isRtcpPort || isRtcp(bytes[1] ?? 0)) this.#receiveRtcp(stream, isRtcpPort, bytes);
     else this.#receiveRtp(stream, bytes);
   }
 
@@ -146,8 +146,8 @@ class Hub implements MediaHub {
     if (!stream.plan.receives) return this.#reject(stream, 'on-hold');
     stream.owner.stats.rtp.in += 1;
     const nowMs = this.#service.clock.nowMs();
-    const sequence = (bytes[2]! << 8) | bytes[3]!;
-    recordPacket(stream.reception, uint32At(bytes, 8), sequence, uint32At(bytes, 4), nowMs * (format.clockRateHz / 1000));
+    const sequence = read16(bytes, 2);
+    recordPacket(stream.reception, read32(bytes, 8) >>> 0, sequence, read32(bytes, 4) >>> 0, nowMs * (format.clockRateHz / 1000));
     if (format.name === 'TELEPHONE-EVENT') {
       const digit = readDigit(stream, bytes, headerBytes);
       if (digit !== undefined) {
@@ -158,7 +158,7 @@ class Hub implements MediaHub {
     if (!stream.isJoined) return;
     this.#updateMixing(stream);
     if (stream.mixerChannel === null) this.#route(stream, bytes, headerBytes, nowMs);
-    else if (format.name !== 'TELEPHONE-EVENT') stream.mixerChannel.receive(bytes.subarray(headerBytes), uint32At(bytes, 4), nowMs);
+    else if (format.name !== 'TELEPHONE-EVENT') stream.mixerChannel.receive(bytes.subarray(headerBytes), read32(bytes, 4) >>> 0, nowMs);
   }
 
   /** Connects the stream to the mixer or disconnects it, because the setting may change during a call. */

@@ -2,17 +2,7 @@
 // (A.8) and the last sender report. The code is deliberately independent of the load generator's, so that the two
 // cannot share a bug.
 
-/** A report block, with values in wire units (RFC 3550, 6.4.1). */
-export interface TargetReportBlock {
-  readonly ssrc: number;
-  readonly fractionLost: number;
-  readonly cumulativeLost: number;
-  readonly highestSequence: number;
-  readonly jitter: number;
-  /** LSR, the middle 32 bits of the last sender report's NTP time. The next field is DLSR, in units of 1/65,536 s. */
-  readonly lastReport: number;
-  readonly sinceLastReport: number;
-}
+import type { ReportBlock } from '../../protocols/media/codec/rtcp.ts';
 
 export interface Reception {
   ssrc: number;
@@ -56,7 +46,7 @@ export function recordPacket(reception: Reception, ssrc: number, sequence: numbe
 }
 
 /** Returns a report block, or null before the first packet. The loss fraction covers the time since the last call. */
-export function takeReport(reception: Reception, nowMs: number): TargetReportBlock | null {
+export function takeReport(reception: Reception, nowMs: number): ReportBlock | null {
   if (reception.ssrc < 0) return null;
   const expected = reception.highest - reception.base + 1;
   const lost = expected - reception.expectedBefore - (reception.received - reception.receivedBefore);
@@ -69,7 +59,7 @@ export function takeReport(reception: Reception, nowMs: number): TargetReportBlo
     cumulativeLost: Math.max(-0x80_0000, Math.min(0x7f_ffff, expected - reception.received)),
     highestSequence: reception.highest >>> 0,
     jitter: Math.round(reception.jitter),
-    lastReport: reception.lastReport,
-    sinceLastReport: reception.lastReport === 0 ? 0 : Math.round((nowMs - reception.lastReportAtMs) * 65.536),
+    lastSenderReport: reception.lastReport,
+    delaySinceLastSenderReport: reception.lastReport === 0 ? 0 : Math.round((nowMs - reception.lastReportAtMs) * 65.536),
   };
 }

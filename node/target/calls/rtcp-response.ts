@@ -2,13 +2,14 @@
 // the caller can measure the round-trip time (6.4.1, LSR and DLSR). It is a sender report for the tone, the mix and switched video.
 // Responding one for one needs no randomized timer (6.2) and cannot cause a flood.
 
+import { type RtcpPacket, SDES_CNAME, writeRtcp } from '../../protocols/media/codec/rtcp.ts';
 import { pliOf } from '../../protocols/media/codec/rtcp-feedback.ts';
+import { senderReport } from '../../protocols/media/rtcp-session.ts';
 import type { TargetMediaStream } from './media-stream.ts';
-import { type TargetReportBlock, takeReport } from './reception.ts';
+import { takeReport } from './reception.ts';
 
 const SENDER_REPORT = 200;
 const RECEIVER_REPORT = 201;
-const SOURCE_DESCRIPTION = 202;
 const BYE = 203;
 const PAYLOAD_FEEDBACK = 206;
 const PLI = 1;
@@ -48,51 +49,21 @@ export function readCompound(bytes: Uint8Array): Compound | null {
   return at === bytes.length && at > 0 ? { reportTime, hasBye, keyframeSsrc } : null;
 }
 
-function writeBlock(view: DataView, at: number, block: TargetReportBlock): void {
-  view.setUint32(at, block.ssrc);
-  view.setUint32(at + 4, ((block.fractionLost << 24) | (block.cumulativeLost & 0xff_ffff)) >>> 0);
-  view.setUint32(at + 8, block.highestSequence);
-  view.setUint32(at + 12, block.jitter);
-  view.setUint32(at + 16, block.lastReport);
-  view.setUint32(at + 20, block.sinceLastReport);
-}
-
 /** Writes a report and the CNAME that every compound packet must have (6.1). */
-function writeCompound(stream: TargetMediaStream, block: TargetReportBlock | null, nowMs: number): Uint8Array {
-  const { ssrc, ownRtp } = stream;
-  const isSender = ownRtp !== null;
-  const cname = Buffer.from(`bridge-${ssrc.toString(16)}`);
-  const reportBytes = (isSender ? 28 : 8) + (block === null ? 0 : 24);
-  const sdesBytes = 8 + 4 * Math.ceil((2 + cname.length + 1) / 4);
-  const bytes = new Uint8Array(reportBytes + sdesBytes);
-  const view = new DataView(bytes.buffer);
-  view.setUint8(0, 0x80 | (block === null ? 0 : 1));
-  view.setUint8(1, isSender ? SENDER_REPORT : RECEIVER_REPORT);
-  view.setUint16(2, reportBytes / 4 - 1);
-  view.setUint32(4, ssrc);
-  if (isSender) {
-    // Section 6.4.1 allows an arbitrary epoch.
-    view.setUint32(8, Math.floor(nowMs / 1000));
-    view.setUint32(12, Math.floor((nowMs % 1000) * 4_294_967.296));
-    view.setUint32(16, Math.floor((nowMs - ownRtp.sinceMs) * ownRtp.ticksPerMs) >>> 0);
-    view.setUint32(20, ownRtp.packets >>> 0);
-    view.setUint32(24, ownRtp.octets >>> 0);
-  }
-  if (block !== null) writeBlock(view, reportBytes - 24, block);
-  view.setUint8(reportBytes, 0x81);
-  view.setUint8(reportBytes + 1, SOURCE_DESCRIPTION);
-  view.setUint16(reportBytes + 2, sdesBytes / 4 - 1);
-  view.setUint32(reportBytes + 4, ssrc);
-  view.setUint8(reportBytes + 8, 1);
-  view.setUint8(reportBytes + 9, cname.length);
-  bytes.set(cname, reportBytes + 10);
-  return bytes;
+function writeCompound({ ssrc, ownRtp, reception }: TargetMediaStream, nowMs: number): Uint8Array {
+  const block = takeReport(reception, nowMs);
+  const reports = block === null ? [] : [block];
+  const description: RtcpPacket = { type: 'sdes', chunks: [{ ssrc, items: [{ type: SDES_CNAME, text: `bridge-${ssrc.toString(16)}` }] }] };
+  if (ownRtp === null) return writeRtcp([{ type: 'rr', ssrc, reports }, description]);
+  const rtpTimestamp = Math.floor((nowMs - ownRtp.sinceMs) * ownRtp.ticksPerMs) >>> 0;
+  const sent = { ssrc, nowMs, rtpTimestamp, packetsSent: ownRtp.packets, octetsSent: ownRtp.octets };
+  return writeRtcp([senderReport(sent, reports), description]);
 }
 
 /** Returns a compound packet that asks the stream's caller for a keyframe. */
 export function keyframeRequestTo(stream: TargetMediaStream, nowMs: number): Uint8Array {
   const { ssrc, reception } = stream;
-  return Buffer.concat([writeCompound(stream, takeReport(reception, nowMs), nowMs), pliOf({ from: ssrc, about: reception.ssrc })]);
+  return Buffer.concat([writeCompound(stream, nowMs), pliOf({ from: ssrc, about: reception.ssrc })]);
 }
 
 /** Returns the response, which is empty after a BYE. */
@@ -103,5 +74,5 @@ export function respondToRtcp(stream: TargetMediaStream, compound: Compound, now
     reception.lastReport = compound.reportTime;
     reception.lastReportAtMs = nowMs;
   }
-  return writeCompound(stream, takeReport(reception, nowMs), nowMs);
+  return writeCompound(stream, nowMs);
 }

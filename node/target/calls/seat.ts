@@ -29,6 +29,18 @@ export function dialedMeeting({ meetings: { byId }, counters }: TargetService, i
   return byId.get(id);
 }
 
+/** Decides whether a new request is served, ignored or rejected, and counts injected faults. `draw` is in [0, 1). */
+export function callDisposition(
+  { settings, isStoreDown }: TargetService,
+  { injected }: CallStats,
+  draw: number,
+): 'serve' | 'silent' | 'reject' {
+  if (draw >= settings.sipSilentRate + settings.sipRejectRate) return isStoreDown ? 'reject' : 'serve';
+  const disposition = draw < settings.sipSilentRate ? 'silent' : 'reject';
+  injected[disposition] += 1;
+  return disposition;
+}
+
 /** A caller's membership in a meeting, from ringing until `leave`. */
 export class Seat {
   readonly #service: TargetService;

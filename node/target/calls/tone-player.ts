@@ -1,11 +1,19 @@
-// Plays the tone to every joined caller while sipMedia is 'tone'. One timer serves all streams. Packets are scheduled
+// Plays a G.711 tone to every joined caller while sipMedia is 'tone'. One timer serves all streams. Packets are scheduled
 // from each stream's start time, so a late timer catches up without drift.
 
+import { encodeG711, type G711Law } from '../../protocols/media/codec/g711.ts';
 import type { TargetService } from '../service.ts';
 import type { ImpairedRtpSender } from './impairment.ts';
 import { formatsOutOf, type TargetMediaStream } from './media-stream.ts';
 import { ownAudioPacket } from './own-audio.ts';
-import { TONES } from './tone.ts';
+
+const PEAK = 8_000;
+/** The 160 samples at 8 kHz are exactly eight periods of 400 Hz, so repeating one payload produces no clicks. */
+const samples = Int16Array.from({ length: 160 }, (_, index) => Math.round(PEAK * Math.sin((2 * Math.PI * 400 * index) / 8_000)));
+const laws: readonly G711Law[] = ['PCMU', 'PCMA'];
+
+/** Payloads by SDP codec name. Other codecs get no tone. */
+export const TONES: ReadonlyMap<string, Uint8Array> = new Map(laws.map((law) => [law, encodeG711(law, samples)]));
 
 export interface TonePlayer {
   add(stream: TargetMediaStream): void;

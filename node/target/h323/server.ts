@@ -4,9 +4,8 @@
 import { createH323Stack } from '../../protocols/h323/stack.ts';
 import type { H323Alias, H323IncomingCall, H323RejectReason, H323StackInit } from '../../protocols/h323/types.ts';
 import { createTimers } from '../../runtime/worker/timers.ts';
-import { callDisposition } from '../calls/disposition.ts';
 import { createLocalHosts } from '../calls/local-host.ts';
-import { dialedMeeting, OPEN_MEETING } from '../calls/seat.ts';
+import { callDisposition, dialedMeeting, OPEN_MEETING } from '../calls/seat.ts';
 import { waitUntilDone } from '../clock.ts';
 import { incrementCount } from '../counters.ts';
 import type { CallComponents, CallServer } from '../dial-in.ts';

@@ -1,7 +1,8 @@
-// Generates segments on first request and caches them, so that serving a viewer is a table lookup. mpeg-ts.ts and
-// fragments.ts build the contents. Encryption follows RFC 8216, section 4.3.2.4.
+// Generates segments and playlists on first request and caches them, so that serving a viewer is a table lookup. mpeg-ts.ts
+// and fragments.ts build the contents. Encryption follows RFC 8216, section 4.3.2.4.
 
 import { createCipheriv } from 'node:crypto';
+import { gzipSync } from 'node:zlib';
 import { bitsAt, RANDOM_STREAMS } from '../random.ts';
 import { fragmentSegment, initSegment } from './fragments.ts';
 import { transportSegment } from './mpeg-ts.ts';
@@ -27,6 +28,28 @@ function encryptSegment(bytes: Buffer, seed: number, number: number): Buffer {
   iv.writeUInt32BE(number, 12);
   const cipher = createCipheriv('aes-128-cbc', encryptionKeyOf(seed, Math.floor(number / GROUP_SEGMENTS)), iv);
   return Buffer.concat([cipher.update(bytes), cipher.final()]);
+}
+
+export interface CachedPlaylist extends CachedMedia {
+  readonly gzip: CachedMedia;
+}
+
+/** More than all streams need. The limit protects against clients that invent stream names. */
+const PLAYLISTS_MAX = 2_000;
+
+/** Formats and compresses each version of a playlist once for all viewers. */
+export class ServedPlaylistCache {
+  readonly #texts = new Map<string, { readonly version: string; readonly text: CachedPlaylist }>();
+
+  /** Returns the cached playlist, or formats it again if its version has changed. */
+  get(name: string, version: string, nowMs: number, write: () => string): CachedPlaylist {
+    const cached = this.#texts.get(name);
+    if (cached?.version === version) return cached.text;
+    const bytes = Buffer.from(write());
+    const text = { bytes, madeAtMs: nowMs, gzip: { bytes: gzipSync(bytes), madeAtMs: nowMs } };
+    if (cached !== undefined || this.#texts.size < PLAYLISTS_MAX) this.#texts.set(name, { version, text });
+    return text;
+  }
 }
 
 export class MediaStore {

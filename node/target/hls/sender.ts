@@ -22,9 +22,14 @@ export interface HlsResponse {
   readonly isMedia?: boolean;
 }
 
-export interface DeliveryOptions {
-  readonly kbps: number | null;
-  readonly isTruncated: boolean;
+export interface HttpExchange {
+  readonly request: IncomingMessage;
+  readonly response: ServerResponse;
+}
+
+interface DeliveryOptions {
+  readonly kbps?: number | null;
+  readonly isTruncated?: boolean;
 }
 
 const STEP_MS = 100;
@@ -74,23 +79,15 @@ export class HlsSender {
     this.#stats = stats;
   }
 
-  reject(request: IncomingMessage, response: ServerResponse, status: number, reason: string): void {
+  reject({ request, response }: HttpExchange, status: number, reason: string): void {
     incrementCount(this.#stats.refused, status);
     const body = `${reason}\n`;
-    const headers = [
-      'content-type',
-      'text/plain',
-      'content-length',
-      String(body.length),
-      'cache-control',
-      'no-store',
-      ...corsHeaders(request),
-    ];
-    response.writeHead(status, headers).end(body);
+    const headers = ['content-type', 'text/plain', 'content-length', String(body.length), 'cache-control', 'no-store'];
+    response.writeHead(status, [...headers, ...corsHeaders(request)]).end(body);
   }
 
   /** Responds to a CORS preflight request. */
-  preflight(request: IncomingMessage, response: ServerResponse): void {
+  preflight({ request, response }: HttpExchange): void {
     const allowed = [
       'access-control-allow-methods',
       'GET, HEAD',
@@ -102,11 +99,12 @@ export class HlsSender {
     response.writeHead(204, [...corsHeaders(request), ...allowed]).end();
   }
 
-  send(request: IncomingMessage, response: ServerResponse, content: HlsResponse, { kbps, isTruncated }: DeliveryOptions): void {
+  send(exchange: HttpExchange, content: HlsResponse, { kbps = null, isTruncated }: DeliveryOptions = {}): void {
+    const { request, response } = exchange;
     const { cached } = content;
     const fullBody = content.bytes ?? cached.bytes;
     const range = content.isMedia === true ? rangeOf(request.headers.range, fullBody.length) : undefined;
-    if (range === null) return this.reject(request, response, 416, 'the range is beyond the end of the resource');
+    if (range === null) return this.reject(exchange, 416, 'the range is beyond the end of the resource');
     const bytes = range === undefined ? fullBody : fullBody.subarray(...range);
     const isMiss = !this.#seen.has(cached);
     if (isMiss) this.#seen.add(cached);
@@ -135,6 +133,6 @@ export class HlsSender {
     }
     this.#stats.served[rendition] ??= {};
     incrementCount(this.#stats.served[rendition], kind);
-    this.#stats.bytesOut[rendition] = (this.#stats.bytesOut[rendition] ?? 0) + bytes;
+    incrementCount(this.#stats.bytesOut, rendition, bytes);
   }
 }

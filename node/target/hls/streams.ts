@@ -6,25 +6,21 @@ import { drawAt, RANDOM_STREAMS } from '../random.ts';
 import type { TargetService } from '../service.ts';
 import { viewerOfToken, viewerToken } from '../webcast/tokens.ts';
 import { BlockingRequests } from './blocking-requests.ts';
-import { type CachedMedia, encryptionKeyOf, MediaStore } from './media.ts';
+import { type CachedMedia, encryptionKeyOf, MediaStore, ServedPlaylistCache } from './media.ts';
 import { GROUP_SEGMENTS, type HlsStream, isStreamPath, resolveStreamPath, type StreamResource } from './paths.ts';
-import { ServedPlaylistCache } from './playlist-cache.ts';
 import { encryptedBytes, masterPlaylist, mediaPlaylist, TOKEN_PLACEHOLDER } from './playlists.ts';
 import { bytesUntil, FRAME_MS, partsPerSegment, RENDITIONS, type Rendition, segmentationOf } from './renditions.ts';
-import { type DeliveryOptions, type HlsResponse, HlsSender, rangeOf } from './sender.ts';
+import type { HttpExchange } from './sender.ts';
+import { type HlsResponse, HlsSender, rangeOf } from './sender.ts';
 import { availableAtMs, type HlsTimeline, type SegmentRange, segmentRangeAt } from './timeline.ts';
 
 const PLAYLIST_CONTENT_TYPE = 'application/vnd.apple.mpegurl';
 const COOKIE_NAME = 'viewer';
 
-interface StreamRequest {
-  readonly request: IncomingMessage;
-  readonly response: ServerResponse;
+interface StreamRequest extends HttpExchange {
   readonly query: URLSearchParams;
   readonly stream: HlsStream;
 }
-
-const UNTHROTTLED: DeliveryOptions = { kbps: null, isTruncated: false };
 
 export class HlsStreams {
   readonly #service: TargetService;
@@ -50,13 +46,18 @@ export class HlsStreams {
   handle(request: IncomingMessage, response: ServerResponse): void {
     const [path = '', search = ''] = (request.url ?? '').split('?', 2);
     const found = resolveStreamPath(path);
-    if (found === undefined) return this.#reject({ request, response }, 404, 'no such stream, or no such file in it');
-    if (request.method === 'OPTIONS') return this.#sender.preflight(request, response);
+    if (found === undefined) return this.#sender.reject({ request, response }, 404, 'no such stream, or no such file in it');
+    if (request.method === 'OPTIONS') return this.#sender.preflight({ request, response });
     if (request.method !== 'GET' && request.method !== 'HEAD')
-      return this.#reject({ request, response }, 405, 'only GET and HEAD are allowed');
+      return this.#sender.reject({ request, response }, 405, 'only GET and HEAD are allowed');
     const streamRequest = { request, response, query: new URLSearchParams(search), stream: found.stream };
     if (this.#isAuthorized(streamRequest, found.wanted)) this.#serve(streamRequest, found.wanted);
-    else this.#reject(streamRequest, 403, 'this stream requires the token from the master playlist URL, or the cookie from its response');
+    else
+      this.#sender.reject(
+        streamRequest,
+        403,
+        'this stream requires the token from the master playlist URL, or the cookie from its response',
+      );
   }
 
   stop(): void {
@@ -65,10 +66,6 @@ export class HlsStreams {
 
   #nowMs(): number {
     return this.#service.clock.nowMs();
-  }
-
-  #reject({ request, response }: Pick<StreamRequest, 'request' | 'response'>, status: number, reason: string): void {
-    this.#sender.reject(request, response, status, reason);
   }
 
   #isAuthorized({ request, query, stream }: StreamRequest, resource: StreamResource): boolean {
@@ -95,18 +92,13 @@ export class HlsStreams {
       case 'key': {
         const cached = { bytes: encryptionKeyOf(options.seed, resource.group), madeAtMs: this.#nowMs() };
         const content = { rendition: 'all', kind: 'key', type: 'application/octet-stream', cached, maxAgeSeconds: 0 };
-        return this.#sender.send(streamRequest.request, streamRequest.response, content, UNTHROTTLED);
+        return this.#sender.send(streamRequest, content);
       }
       case 'playlist':
         return this.#servePlaylist(streamRequest, resource.rendition);
       case 'init': {
         const cached = this.#media.init(resource.rendition, this.#nowMs());
-        return this.#sender.send(
-          streamRequest.request,
-          streamRequest.response,
-          this.#responseOf(streamRequest, resource.rendition, 'init', cached),
-          UNTHROTTLED,
-        );
+        return this.#sender.send(streamRequest, this.#responseOf(streamRequest, resource.rendition, 'init', cached));
       }
       default:
         return this.#serveMedia(streamRequest, resource);
@@ -121,15 +113,10 @@ export class HlsStreams {
     if (streamRequest.stream.features.has('token') && token !== null) {
       // Each viewer gets a different text, so compression is not worthwhile.
       const bytes = Buffer.from(text.bytes.toString().replaceAll(TOKEN_PLACEHOLDER, token));
-      return this.#sender.send(streamRequest.request, streamRequest.response, { ...content, bytes }, UNTHROTTLED);
+      return this.#sender.send(streamRequest, { ...content, bytes });
     }
     const acceptsGzip = /\bgzip\b/.test(String(streamRequest.request.headers['accept-encoding'] ?? ''));
-    this.#sender.send(
-      streamRequest.request,
-      streamRequest.response,
-      acceptsGzip ? { ...content, cached: text.gzip, encoding: 'gzip' } : content,
-      UNTHROTTLED,
-    );
+    this.#sender.send(streamRequest, acceptsGzip ? { ...content, cached: text.gzip, encoding: 'gzip' } : content);
   }
 
   /** Returns the range of segments that playlists list: the current one, or a frozen one while stalled. */
@@ -157,7 +144,7 @@ export class HlsStreams {
     if (requestedMsn === null) return send();
     const span = this.#segmentRangeOf(stream);
     if (!(requestedMsn <= span.end + 2) || (part !== null && !(part >= 0)))
-      return this.#reject(streamRequest, 400, '_HLS_msn is too far ahead, or not a number');
+      return this.#sender.reject(streamRequest, 400, '_HLS_msn is too far ahead, or not a number');
     const isAvailable = (): boolean => {
       const { end: currentMsn, parts, isEnded } = this.#segmentRangeOf(stream);
       return isEnded || currentMsn > requestedMsn || (part !== null && currentMsn === requestedMsn && parts > part);
@@ -166,8 +153,8 @@ export class HlsStreams {
   }
 
   #hold(streamRequest: StreamRequest, dueMs: number, isAvailable: () => boolean, onAvailable: () => void): void {
-    const onTimeout = (): void => this.#reject(streamRequest, 503, 'the resource did not become available in time');
-    this.#blocked.hold(streamRequest.response, { isAvailable, dueMs: dueMs, onAvailable, onTimeout });
+    const onTimeout = (): void => this.#sender.reject(streamRequest, 503, 'the resource did not become available in time');
+    this.#blocked.hold(streamRequest.response, { isAvailable, dueMs, onAvailable, onTimeout });
   }
 
   #responseOf({ stream }: StreamRequest, { name, video }: Rendition, kind: string, cached: CachedMedia): HlsResponse {
@@ -183,7 +170,8 @@ export class HlsStreams {
     if (resource.kind === 'file') {
       const first = resource.group * GROUP_SEGMENTS;
       const count = Math.min(GROUP_SEGMENTS, span.end - first);
-      if (count <= 0 || first + GROUP_SEGMENTS <= span.oldest) return this.#reject(streamRequest, 404, 'not yet or no longer available');
+      if (count <= 0 || first + GROUP_SEGMENTS <= span.oldest)
+        return this.#sender.reject(streamRequest, 404, 'not yet or no longer available');
       const cached = this.#media.file(stream, rendition, resource.group, count, nowMs);
       const plainBytes = bytesUntil(rendition, this.#timeline.segmentation.segmentFrames);
       const [from = 0] = rangeOf(streamRequest.request.headers.range, cached.bytes.length) ?? [];
@@ -197,7 +185,7 @@ export class HlsStreams {
     // Players request parts that playlists only hint at.
     const isNext = part !== null && !span.isEnded && number === span.end;
     if (number < span.oldest || (number >= span.end && !isNext) || (part ?? 0) >= partsPerSegment(this.#timeline.segmentation)) {
-      return this.#reject(streamRequest, 404, 'not yet or no longer available');
+      return this.#sender.reject(streamRequest, 404, 'not yet or no longer available');
     }
     const send = (): void => {
       const cached =
@@ -220,12 +208,11 @@ export class HlsStreams {
     const lateFrom = settings.hlsMissingRate;
     const shortFrom = lateFrom + settings.hlsLateRate;
     const send = (isTruncated: boolean): void => {
-      if (!streamRequest.response.destroyed)
-        this.#sender.send(streamRequest.request, streamRequest.response, content, { kbps: settings.hlsKbps, isTruncated });
+      if (!streamRequest.response.destroyed) this.#sender.send(streamRequest, content, { kbps: settings.hlsKbps, isTruncated });
     };
     if (draw < lateFrom) {
       injected.missing += 1;
-      this.#reject(streamRequest, 404, 'this segment is missing: hlsMissingRate');
+      this.#sender.reject(streamRequest, 404, 'this segment is missing: hlsMissingRate');
     } else if (draw < shortFrom) {
       injected.late += 1;
       clock.after(settings.hlsLateMs, () => send(false));

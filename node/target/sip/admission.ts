@@ -1,7 +1,7 @@
 // Applies injected faults and authentication to out-of-dialog REGISTER, OPTIONS and INVITE requests. As with HTTP, the
 // outcome for the nth request derives from the seed.
 
-import { callDisposition } from '../calls/disposition.ts';
+import { callDisposition } from '../calls/seat.ts';
 import { drawAt, RANDOM_STREAMS } from '../random.ts';
 import { reply, type SipBridge } from './bridge.ts';
 import { challengeOf, type NonceRules, readCredentials, verifyCredentials } from './digest-auth.ts';
@@ -43,13 +43,10 @@ function isAuthorized(bridge: SipBridge, transaction: TargetServerTransaction): 
 export function admitSipRequest(bridge: SipBridge, transaction: TargetServerTransaction): boolean {
   const { service } = bridge;
   const { method } = transaction.request;
-  const disposition = callDisposition(
-    service,
-    service.counters.sip,
-    drawAt(service.options.seed, RANDOM_STREAMS.sipFate, bridge.arrivals++),
-  );
+  const draw = drawAt(service.options.seed, RANDOM_STREAMS.sipFate, bridge.arrivals++);
+  const disposition = callDisposition(service, service.counters.sip, draw);
   if (disposition === 'silent') {
-    bridge.transactions.ignore(transaction);
+    bridge.transactions.scheduleRemoval(transaction);
     return false;
   }
   if (disposition === 'reject' || bridge.isStopping) {

@@ -11,7 +11,7 @@ import type { TargetService } from '../service.ts';
 import type { SipBridgeCall } from './call.ts';
 import type { BridgeFlow, BridgeFlows } from './flow.ts';
 import { createRegistrar, type Registrar } from './registrar.ts';
-import { createTargetTransactions, type TargetServerTransaction, type TargetTransactions } from './transactions.ts';
+import { type TargetServerTransaction, TargetTransactions } from './transactions.ts';
 
 export interface SipBridge {
   readonly service: TargetService;
@@ -29,12 +29,6 @@ export interface SipBridge {
   isStopping: boolean;
 }
 
-export interface SipBridgeInit {
-  readonly service: TargetService;
-  readonly flows: BridgeFlows;
-  readonly media: MediaHub;
-}
-
 /** Unsupported requests get 405, 415, 416, 420 or 501 (node/protocols/sip/codec/request-check.ts). */
 export const CAPABILITIES: ServerCapabilities = {
   role: 'registrar',
@@ -49,11 +43,11 @@ export const capabilityHeaders: readonly SipHeader[] = [
   { name: 'supported', value: CAPABILITIES.extensions.join(', ') },
 ];
 
-export function createSipBridge(init: SipBridgeInit): SipBridge {
+export function createSipBridge(init: Pick<SipBridge, 'service' | 'flows' | 'media'>): SipBridge {
   const { service, flows } = init;
   return {
     ...init,
-    transactions: createTargetTransactions(service, flows),
+    transactions: new TargetTransactions(service, flows),
     registrar: createRegistrar(service.counters.sip.bindings, service.options.sipBindingsMax),
     calls: new Map(),
     tags: 0,
@@ -82,10 +76,9 @@ export function reply(
   bridge: SipBridge,
   transaction: TargetServerTransaction,
   status: number,
-  headers?: readonly SipHeader[],
+  headers: readonly SipHeader[] = [],
   reason?: string,
 ): void {
   if (transaction.request.method === 'INVITE') incrementCount(bridge.service.counters.sip.calls.rejected, status);
-  const parts = { status, toTag: nextTag(bridge), headers: headers ?? [] };
-  bridge.transactions.respond(transaction, reason === undefined ? parts : { ...parts, reason });
+  bridge.transactions.respond(transaction, { status, reason, toTag: nextTag(bridge), headers });
 }

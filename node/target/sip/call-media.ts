@@ -8,7 +8,7 @@ import type { StreamPlan, TargetMediaStream } from '../calls/media-stream.ts';
 import { incrementCount } from '../counters.ts';
 import type { SipBridge } from './bridge.ts';
 import type { CallLine, SipBridgeCall } from './call.ts';
-import { answerLines, applyAnswerToLine, type BridgeMediaLine, bridgeOfferLine, sessionDescriptionOf } from './offer-answer.ts';
+import { answerLines, applyAnswerToLine, type BridgeMediaLine, bridgeOfferLine } from './offer-answer.ts';
 
 /** Returns the session description of a request, `none` if it has none, or 400 if it is malformed. */
 export function sessionOf(bridge: SipBridge, request: SipRequest): SessionDescription | 'none' | 400 {
@@ -90,7 +90,8 @@ export function applyCallerAnswer(bridge: SipBridge, call: SipBridgeCall, answer
 export function describeCall(call: SipBridgeCall): string {
   if (call.webrtc !== null) return call.webrtc.describe();
   const media = call.lines.map((line) => line.media);
-  const write = (version: number): string => writeSdp(sessionDescriptionOf(media, call.invite.from.localHost, call.sdp.sessionId, version));
+  const session = { originUser: '-', sessionId: String(call.sdp.sessionId), host: call.invite.from.localHost, media };
+  const write = (version: number): string => writeSdp({ ...session, sessionVersion: String(version) });
   const text = write(0);
   if (text !== call.sdp.text) {
     call.sdp.text = text;

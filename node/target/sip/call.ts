@@ -129,6 +129,11 @@ export function setTimer(call: SipBridgeCall, name: TimerName, cancel: () => voi
   call.timers.set(name, cancel);
 }
 
+/** Sets a timer that runs `action` once. */
+export function startTimer(bridge: SipBridge, call: SipBridgeCall, name: TimerName, delayMs: number, action: () => void): void {
+  setTimer(call, name, bridge.service.clock.after(delayMs, action));
+}
+
 export function clearTimer(call: SipBridgeCall, name: TimerName): void {
   call.timers.get(name)?.();
   call.timers.delete(name);

@@ -2,7 +2,7 @@
 // load generator's code. Nonces are stateless: each holds its time and a keyed hash. A nonce may be reused until it
 // expires, because tracking `nc` would cost memory and a test server has nothing to protect.
 
-import { createHash } from 'node:crypto';
+import { hash as hexDigest } from 'node:crypto';
 
 export const REALM = 'quilt-target';
 
@@ -17,10 +17,7 @@ export interface NonceRules {
 /** The parameters of an Authorization header, unquoted and with lower-case names. */
 export type DigestParameters = ReadonlyMap<string, string>;
 
-const hash = (algorithm: ServerDigestAlgorithm, text: string): string =>
-  createHash(algorithm === 'md5' ? 'md5' : 'sha256')
-    .update(text)
-    .digest('hex');
+const hash = (algorithm: ServerDigestAlgorithm, text: string): string => hexDigest(algorithm === 'md5' ? 'md5' : 'sha256', text);
 
 function nonceAt({ secret, nowMs }: NonceRules): string {
   const time = Math.floor(nowMs).toString(16);

@@ -10,7 +10,7 @@ import type { TargetMeeting } from '../meetings.ts';
 import { webrtcOf } from '../webrtc/routes.ts';
 import { answerCall } from './answering.ts';
 import { contactOf, reply, type SipBridge, warningHeader } from './bridge.ts';
-import { createCall, hangUp, meetPrecondition, rejectCall, type SipBridgeCall, setTimer } from './call.ts';
+import { createCall, hangUp, meetPrecondition, rejectCall, type SipBridgeCall, setTimer, startTimer } from './call.ts';
 import { applyLines, bridgeMediaLines, sessionOf } from './call-media.ts';
 import type { BridgeMediaLine } from './offer-answer.ts';
 import { contactHeaders, userOf } from './register.ts';
@@ -113,11 +113,7 @@ function ring(bridge: SipBridge, call: SipBridgeCall, accepted: AcceptedInvite):
     rejectCall(bridge, call, 487);
   };
   sendRinging(bridge, call, isReliable);
-  setTimer(
-    call,
-    'answer',
-    service.clock.after(service.settings.sipAnswerDelayMs, () => meetPrecondition(call, 'delay')),
-  );
+  startTimer(bridge, call, 'answer', service.settings.sipAnswerDelayMs, () => meetPrecondition(call, 'delay'));
   if (call.flow.transport === 'WS') void openPeerConnection(bridge, call);
   else void openPorts(bridge, call, accepted.lines);
 }

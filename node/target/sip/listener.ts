@@ -2,15 +2,17 @@
 // is counted by kind and gets an error response where one is required. It limits the number of connections, their
 // unsent data, and how long they may pause within a message. The messages are interpreted in agent.ts.
 
+import { once } from 'node:events';
 import { createServer, type Server, type Socket } from 'node:net';
 import type { WebSocket } from 'ws';
-import type { NetAddress, UdpNetwork, UdpSocket } from '../../protocols/media/udp/udp.ts';
+import type { NetAddress, UdpSocket } from '../../protocols/media/udp/udp.ts';
 import { createSipFramer } from '../../protocols/sip/codec/framing.ts';
 import type { SipMessage, SipParseFailure } from '../../protocols/sip/codec/message.ts';
 import { parseSip } from '../../protocols/sip/codec/parse.ts';
 import { writeResponse } from '../../protocols/sip/codec/write.ts';
 import { createLocalHosts } from '../calls/local-host.ts';
 import { incrementCount } from '../counters.ts';
+import type { CallComponents } from '../dial-in.ts';
 import type { TargetService } from '../service.ts';
 import type { BridgeFlow, BridgeFlows } from './flow.ts';
 
@@ -19,11 +21,7 @@ export interface TargetSipListener extends BridgeFlows {
   close(): void;
 }
 
-export interface TargetSipListenerInit {
-  readonly service: TargetService;
-  readonly network: UdpNetwork;
-  /** IP literal to listen on. */
-  readonly host: string;
+export interface TargetSipListenerInit extends Pick<CallComponents, 'service' | 'network' | 'host'> {
   readonly onMessage: (message: SipMessage, from: BridgeFlow) => void;
 }
 
@@ -132,7 +130,7 @@ function createUdpFlows(socket: () => UdpSocket, localHostFor: (peer: string) =>
   };
 }
 
-function listenTcp(init: TargetSipListenerInit, port: number, sockets: Set<Socket>): Promise<Server> {
+async function listenTcp(init: TargetSipListenerInit, port: number, sockets: Set<Socket>): Promise<Server> {
   const { host, service } = init;
   const server = createServer((socket) => {
     sockets.add(socket);
@@ -140,10 +138,9 @@ function listenTcp(init: TargetSipListenerInit, port: number, sockets: Set<Socke
     serve(init, socket, (server.address() as { port: number }).port);
   });
   server.maxConnections = service.options.connectionsMax;
-  return new Promise((resolve, reject) => {
-    server.once('error', reject);
-    server.listen({ host, port }, () => resolve(server));
-  });
+  await once(server.listen({ host, port }), 'listening');
+  // A failure to accept one connection must not end the process.
+  return server.on('error', () => {});
 }
 
 /** Rejects with the system error if the port is in use. */

@@ -5,6 +5,7 @@
 
 import { isIP } from 'node:net';
 import type { Direction, MediaDescription, SdpCodec, SessionDescription } from '../../protocols/media/sdp/sdp.ts';
+import { directionFrom, rejectedLine } from '../../protocols/media/sdp/sdp-offer.ts';
 import type { StreamFormat, StreamPlan } from '../calls/media-stream.ts';
 
 /** One m-line of our answer: the plan for its stream, or null if it is rejected. */
@@ -38,12 +39,6 @@ function formatsOf(codec: SdpCodec, eventPayloadType: number | undefined): Map<n
   return formats;
 }
 
-function rejectedLine(media: MediaDescription): BridgeMediaLine {
-  const { kind, protocol, formats, mid } = media;
-  const defaults = { codecs: [], dtmf: [], ptimeMs: null, ssrc: null, cname: null, crypto: [], rtcp: null, isMuxed: false };
-  return { plan: null, media: { kind, protocol, formats, mid, port: 0, host: '', direction: 'inactive', ...defaults } };
-}
-
 /**
  * Combines the peer's line with our codec choice. `previous` is the stream's previous plan, whose address is kept for
  * an RFC 2543 hold (c=0.0.0.0).
@@ -73,11 +68,11 @@ export function answerLines(offer: SessionDescription, previous: readonly (Strea
     const isUnusable =
       remote.port === 0 || acceptedKinds.has(kind) || !PROTOCOLS.includes(remote.protocol.toUpperCase()) || isIP(remote.host) === 0;
     const codec = isUnusable || !isServed(kind) ? undefined : remote.codecs.find((each) => CODECS[kind].includes(keyOf(each)));
-    if (codec === undefined || !isServed(kind)) return rejectedLine(remote);
+    if (codec === undefined || !isServed(kind)) return { plan: null, media: rejectedLine(remote) };
     acceptedKinds.add(kind);
     const plan = negotiate(kind, remote, codec, previous[index] ?? null);
     const dtmf = remote.dtmf.filter(({ clockRateHz }) => clockRateHz === codec.clockRateHz).slice(0, 1);
-    const direction: Direction = plan.sends ? (plan.receives ? 'sendrecv' : 'sendonly') : plan.receives ? 'recvonly' : 'inactive';
+    const direction = directionFrom(plan.sends, plan.receives);
     const formats = [...plan.formats.keys()].join(' ');
     return { plan, media: { ...remote, formats, codecs: [codec], dtmf, direction, ssrc: null, cname: null, crypto: [], rtcp: null } };
   });
@@ -112,14 +107,4 @@ export function applyAnswerToLine(offered: MediaDescription, remote: MediaDescri
   if (kind !== offered.kind || !isServed(kind) || remote.port === 0 || isIP(remote.host) === 0) return null;
   const codec = remote.codecs.find((each) => offered.codecs.some((offeredCodec) => keyOf(offeredCodec) === keyOf(each)));
   return codec === undefined ? null : negotiate(kind, remote, codec, previous);
-}
-
-/** Builds our session description from lines that have their ports. The caller increments the version. */
-export function sessionDescriptionOf(
-  lines: readonly MediaDescription[],
-  host: string,
-  sessionId: number,
-  version: number,
-): SessionDescription {
-  return { originUser: '-', sessionId: String(sessionId), sessionVersion: String(version), host, media: lines };
 }

@@ -5,7 +5,7 @@
 import { parseSessionExpires, tokenList } from '../../protocols/sip/codec/headers.ts';
 import { headerOf, type SipHeader, type SipMessage, type SipRequest } from '../../protocols/sip/codec/message.ts';
 import type { SipBridge } from './bridge.ts';
-import { clearTimer, hangUp, type SipBridgeCall, sendInDialog, setTimer } from './call.ts';
+import { clearTimer, hangUp, type SipBridgeCall, sendInDialog, startTimer } from './call.ts';
 
 /** The minimum session interval (RFC 4028, section 5). */
 export const MIN_SE_S = 90;
@@ -33,11 +33,7 @@ export function sessionTimerOf(request: SipRequest): SessionTimer | null | 422 {
 /** Section 10: the side that is not refreshing ends the session shortly before it expires. */
 function expireLater(bridge: SipBridge, call: SipBridgeCall, seconds: number): void {
   const waitMs = (seconds - Math.min(32, seconds / 3)) * 1000;
-  setTimer(
-    call,
-    'session',
-    bridge.service.clock.after(waitMs, () => hangUp(bridge, call, 'expired')),
-  );
+  startTimer(bridge, call, 'session', waitMs, () => hangUp(bridge, call, 'expired'));
 }
 
 function refresh(bridge: SipBridge, call: SipBridgeCall, seconds: number): void {
@@ -56,11 +52,7 @@ const secondsOf = (response: SipMessage, requested: number): number =>
   Math.max(MIN_SE_S, parseSessionExpires(headerOf(response, 'session-expires') ?? '')?.seconds ?? requested);
 
 function refreshLater(bridge: SipBridge, call: SipBridgeCall, seconds: number): void {
-  setTimer(
-    call,
-    'session',
-    bridge.service.clock.after(seconds * 500, () => refresh(bridge, call, seconds)),
-  );
+  startTimer(bridge, call, 'session', seconds * 500, () => refresh(bridge, call, seconds));
 }
 
 /** Restarts the timer after a 2xx to INVITE or UPDATE. Null disables it. */

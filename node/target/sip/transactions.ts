@@ -25,26 +25,6 @@ export interface TargetServerTransaction {
   onCancel: (() => void) | null;
 }
 
-export interface TargetTransactions {
-  /**
-   * Returns the transaction of a new request. Returns null for a retransmission, which is handled here, or if there are
-   * too many transactions.
-   */
-  accept(request: SipRequest, from: BridgeFlow): TargetServerTransaction | null;
-  /** Leaves a transaction unanswered, but remembers it for the usual time. */
-  ignore(transaction: TargetServerTransaction): void;
-  /** Returns the INVITE transaction that a CANCEL, or the ACK of a rejection, refers to. */
-  inviteOf(request: SipRequest): TargetServerTransaction | undefined;
-  respond(transaction: TargetServerTransaction, parts: ResponseParts): Uint8Array;
-  /** Sends a request and reports its final response, or null on timeout. */
-  request(branch: string, bytes: Uint8Array, flow: BridgeFlow, onEnd: (response: SipResponse | null) => void): void;
-  /** Returns false if the response matches no transaction. */
-  receiveResponse(response: SipResponse): boolean;
-  pendingRequests(): number;
-  sweep(): void;
-  stop(): void;
-}
-
 /** More requests than this within 32 s are a flood. The excess is dropped and counted. */
 const TRANSACTIONS_MAX = 300_000;
 
@@ -69,90 +49,114 @@ interface ClientTransaction {
   readonly stop: () => void;
 }
 
-export function createTargetTransactions(service: TargetService, flows: BridgeFlows): TargetTransactions {
-  const { clock } = service;
-  const counters = service.counters.sip;
-  const servers = new Map<string, TargetServerTransaction>();
+export class TargetTransactions {
+  readonly #service: TargetService;
+  readonly #flows: BridgeFlows;
+  readonly #servers = new Map<string, TargetServerTransaction>();
+  readonly #clients = new Map<string, ClientTransaction>();
   /** Ordered by end time, because all are remembered equally long. */
-  let ended: { transaction: TargetServerTransaction; atMs: number }[] = [];
-  const clients = new Map<string, ClientTransaction>();
+  #ended: { transaction: TargetServerTransaction; atMs: number }[] = [];
 
-  function scheduleRemoval(transaction: TargetServerTransaction): void {
-    const { method } = transaction.request;
-    // TCP has no retransmissions, so only an INVITE must be kept, to wait for its ACK.
-    if (transaction.from.transport !== 'UDP' && method !== 'INVITE') servers.delete(transaction.key);
-    else ended.push({ transaction, atMs: clock.nowMs() });
+  constructor(service: TargetService, flows: BridgeFlows) {
+    this.#service = service;
+    this.#flows = flows;
   }
 
-  return {
-    accept(request, from) {
-      const key = transactionKey(request);
-      const existing = servers.get(key);
-      if (existing !== undefined) {
-        counters.retransmissions += 1;
-        if (existing.response !== null) existing.flow.send(existing.response);
-        return null;
-      }
-      if (servers.size >= TRANSACTIONS_MAX) {
-        incrementCount(counters.malformed, 'too-many');
-        return null;
-      }
-      const flow = responseFlow(request, from, flows);
-      const transaction: TargetServerTransaction = { key, request, from, flow, status: 0, response: null, stop: () => {}, onCancel: null };
-      servers.set(key, transaction);
-      return transaction;
-    },
-    ignore: scheduleRemoval,
-    inviteOf: (request) => servers.get(transactionKey(request, 'INVITE')),
-    respond(transaction, parts) {
-      const { request, from, flow } = transaction;
-      const response = writeResponse(request, { ...parts, receivedHost: from.host, rport: from.port });
+  /**
+   * Returns the transaction of a new request. Returns null for a retransmission, which is handled here, or if there are
+   * too many transactions.
+   */
+  accept(request: SipRequest, from: BridgeFlow): TargetServerTransaction | null {
+    const counters = this.#service.counters.sip;
+    const key = transactionKey(request);
+    const existing = this.#servers.get(key);
+    if (existing !== undefined) {
+      counters.retransmissions += 1;
+      if (existing.response !== null) existing.flow.send(existing.response);
+      return null;
+    }
+    if (this.#servers.size >= TRANSACTIONS_MAX) {
+      incrementCount(counters.malformed, 'too-many');
+      return null;
+    }
+    const flow = responseFlow(request, from, this.#flows);
+    const transaction: TargetServerTransaction = { key, request, from, flow, status: 0, response: null, stop: () => {}, onCancel: null };
+    this.#servers.set(key, transaction);
+    return transaction;
+  }
+
+  /** Remembers a transaction that gets no further response for the usual time. */
+  scheduleRemoval(transaction: TargetServerTransaction): void {
+    const { method } = transaction.request;
+    // TCP has no retransmissions, so only an INVITE must be kept, to wait for its ACK.
+    if (transaction.from.transport !== 'UDP' && method !== 'INVITE') this.#servers.delete(transaction.key);
+    else this.#ended.push({ transaction, atMs: this.#service.clock.nowMs() });
+  }
+
+  /** Returns the INVITE transaction that a CANCEL, or the ACK of a rejection, refers to. */
+  inviteOf(request: SipRequest): TargetServerTransaction | undefined {
+    return this.#servers.get(transactionKey(request, 'INVITE'));
+  }
+
+  respond(transaction: TargetServerTransaction, parts: ResponseParts): Uint8Array {
+    const { clock } = this.#service;
+    const { request, from, flow } = transaction;
+    const response = writeResponse(request, { ...parts, receivedHost: from.host, rport: from.port });
+    transaction.stop();
+    transaction.status = parts.status;
+    transaction.response = response;
+    flow.send(response);
+    if (parts.status < 200) return response;
+    this.scheduleRemoval(transaction);
+    if (request.method === 'INVITE' && parts.status >= 300 && flow.transport === 'UDP') {
+      transaction.stop = retransmit({ clock, intervalMsMax: T2_MS, resend: () => flow.send(response), onTimeout: () => {} });
+    }
+    return response;
+  }
+
+  /** Sends a request and reports its final response, or null on timeout. */
+  request(branch: string, bytes: Uint8Array, flow: BridgeFlow, onEnd: ClientTransaction['onEnd']): void {
+    const { clock } = this.#service;
+    const end = (): void => {
+      this.#clients.delete(branch);
+      onEnd(null);
+    };
+    const resend = (): void => {
+      if (flow.transport === 'UDP') flow.send(bytes);
+    };
+    this.#clients.set(branch, { onEnd, stop: retransmit({ clock, intervalMsMax: T2_MS, resend, onTimeout: end }) });
+    flow.send(bytes);
+  }
+
+  /** Returns false if the response matches no transaction. */
+  receiveResponse(response: SipResponse): boolean {
+    const client = this.#clients.get(response.via.branch);
+    if (client === undefined) return false;
+    if (response.status < 200) return true;
+    this.#clients.delete(response.via.branch);
+    client.stop();
+    client.onEnd(response);
+    return true;
+  }
+
+  pendingRequests(): number {
+    return this.#clients.size;
+  }
+
+  sweep(): void {
+    const limitMs = this.#service.clock.nowMs() - LIFETIME_MS;
+    const firstLive = this.#ended.findIndex(({ atMs }) => atMs > limitMs);
+    for (const { transaction } of this.#ended.splice(0, firstLive < 0 ? this.#ended.length : firstLive)) {
       transaction.stop();
-      transaction.status = parts.status;
-      transaction.response = response;
-      flow.send(response);
-      if (parts.status < 200) return response;
-      scheduleRemoval(transaction);
-      if (request.method === 'INVITE' && parts.status >= 300 && flow.transport === 'UDP') {
-        transaction.stop = retransmit({ clock, intervalMsMax: T2_MS, resend: () => flow.send(response), onTimeout: () => {} });
-      }
-      return response;
-    },
-    request(branch, bytes, flow, onEnd) {
-      const end = (): void => {
-        clients.delete(branch);
-        onEnd(null);
-      };
-      const resend = (): void => {
-        if (flow.transport === 'UDP') flow.send(bytes);
-      };
-      clients.set(branch, { onEnd, stop: retransmit({ clock, intervalMsMax: T2_MS, resend, onTimeout: end }) });
-      flow.send(bytes);
-    },
-    receiveResponse(response) {
-      const client = clients.get(response.via.branch);
-      if (client === undefined) return false;
-      if (response.status < 200) return true;
-      clients.delete(response.via.branch);
-      client.stop();
-      client.onEnd(response);
-      return true;
-    },
-    pendingRequests: () => clients.size,
-    sweep() {
-      const limitMs = clock.nowMs() - LIFETIME_MS;
-      const firstLive = ended.findIndex(({ atMs }) => atMs > limitMs);
-      for (const { transaction } of ended.splice(0, firstLive < 0 ? ended.length : firstLive)) {
-        transaction.stop();
-        servers.delete(transaction.key);
-      }
-    },
-    stop() {
-      for (const { stop } of clients.values()) stop();
-      for (const { stop } of servers.values()) stop();
-      clients.clear();
-      servers.clear();
-      ended = [];
-    },
-  };
+      this.#servers.delete(transaction.key);
+    }
+  }
+
+  stop(): void {
+    for (const { stop } of this.#clients.values()) stop();
+    for (const { stop } of this.#servers.values()) stop();
+    this.#clients.clear();
+    this.#servers.clear();
+    this.#ended = [];
+  }
 }

@@ -51,7 +51,6 @@ export function joinOverWebSocket(service: TargetService, channel: string, socke
     bufferedBytes: () => socket.bufferedAmount,
     end: () => socket.close(1000),
   };
-  socket.on('error', () => {});
   socket.on('close', () => session.onDisconnect(receiver));
   socket.on('message', (data) => {
     if (!publishPayload(service, channel, String(data))) session.close(3000, 'Broken framing.');

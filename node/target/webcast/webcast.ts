@@ -48,13 +48,7 @@ export class Webcast {
     return { id: this.id, viewers: this.viewers.size, events: this.#eventCount, poll: this.#poll && { id, question, choices, answers } };
   }
 
-  startPoll({
-    question = DEFAULT_POLL.question,
-    choices = DEFAULT_POLL.choices,
-  }: {
-    question?: string;
-    choices?: readonly string[];
-  }): number {
+  startPoll({ question = DEFAULT_POLL.question, choices = DEFAULT_POLL.choices }: Partial<typeof DEFAULT_POLL>): number {
     this.#pollCount += 1;
     this.#poll = { id: this.#pollCount, question, choices, answers: choices.map(() => 0), hasNewAnswers: false };
     this.#lastMs.poll = this.#service.clock.nowMs();

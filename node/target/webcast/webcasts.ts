@@ -5,6 +5,7 @@
 import type { IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
 import { countEnd, countStart } from '../counters.ts';
+import { CLOSE_CODES, parseJsonObject } from '../room-protocol.ts';
 import type { TargetService } from '../service.ts';
 import { acceptKeyFor, textFrame } from './frames.ts';
 import { viewerOfToken } from './tokens.ts';
@@ -15,8 +16,6 @@ const TICK_MS = 100;
 const SLOTS = 64;
 /** Limits the error responses that one broken client can cause. */
 const REJECTED_MESSAGES_MAX = 10;
-
-const CLOSE = { stopping: 1001, tooManyErrors: 1008 };
 
 export class Webcasts {
   readonly #service: TargetService;
@@ -70,7 +69,7 @@ export class Webcasts {
   message(viewer: WebcastViewer, text: string): void {
     const { webcast } = viewer;
     const counts = this.#service.counters.webcasts.in;
-    const message = parse(text);
+    const message = parseJsonObject(text);
     let error: string | undefined;
     switch (message?.type) {
       case 'ping':
@@ -94,7 +93,7 @@ export class Webcasts {
     webcast.sendTo(viewer, textFrame({ type: 'error', reason: error }));
     if (viewer.rejectedMessages < REJECTED_MESSAGES_MAX) return;
     this.#service.counters.webcasts.viewers.closedForErrors += 1;
-    viewer.close(CLOSE.tooManyErrors, 'too many refused messages');
+    viewer.close(CLOSE_CODES.tooManyErrors, 'too many refused messages');
   }
 
   left(viewer: WebcastViewer): void {
@@ -118,15 +117,6 @@ export class Webcasts {
 
   stop(): void {
     for (const stop of this.#stopTimers) stop();
-    for (const viewer of this.#slots.flatMap((slot) => [...slot])) viewer.close(CLOSE.stopping, 'server is stopping');
-  }
-}
-
-function parse(text: string): Record<string, unknown> | undefined {
-  try {
-    const value: unknown = JSON.parse(text);
-    return typeof value === 'object' && value !== null ? (value as Record<string, unknown>) : undefined;
-  } catch {
-    return undefined;
+    for (const viewer of this.#slots.flatMap((slot) => [...slot])) viewer.close(CLOSE_CODES.goingAway, 'server is stopping');
   }
 }

@@ -150,6 +150,12 @@ describe.each(clients)('EC2 through the %s client', (client) => {
   });
 
   describe('requests', () => {
+    it('keeps idle TCP connections tracked for five days', async () => {
+      await launch({ count: 1, machineTypes: ['c7i.large'] });
+      const [instance] = harness.account.alive();
+      expect(instance?.request.NetworkInterface).toMatchObject([{ ConnectionTrackingSpecification: { TcpEstablishedTimeout: '432000' } }]);
+    });
+
     it('terminates on shutdown, requires IMDSv2 and tags every resource', async () => {
       await launch({ count: 1, markets: ['spot'], address: 'reserved' });
       const [instance] = harness.account.alive();

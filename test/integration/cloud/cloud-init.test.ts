@@ -25,7 +25,7 @@ import { parse } from 'yaml';
 import { type BundleServer, serveBundle } from '../../../bootstrap/bundle/server.ts';
 import { bootScript, type DownloadBoot, type PeerDownloadConfig, renderUserData, shellQuote } from '../../../bootstrap/cloud-init.ts';
 import { BOOT_FOLDER } from '../../../bootstrap/kill-timer.ts';
-import { findExecutable } from '../../../node/app/doctor/checks.ts';
+import { findExecutable } from '../../../node/base/programs/find-executable.ts';
 import { type LabServedProgram, labLaunchRequests } from '../../../tools/lab/boot/launch-requests.ts';
 import { cases, fc } from '../../support/fast-check.ts';
 import { needs } from '../../support/prerequisites.ts';

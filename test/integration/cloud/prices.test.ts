@@ -6,7 +6,7 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'no
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { cacheSpotRows, currentPrices, readSpotRows } from '../../../node/app/launch/price-tables.ts';
+import { cacheSpotRows, currentPrices, readPriceCache } from '../../../node/app/launch/price-tables.ts';
 import { type FakeEc2, KEY_ID, startFakeEc2 } from '../../support/clouds/ec2.ts';
 import { hasAwsSdk } from '../../support/clouds/ec2-harness.ts';
 import { type FakePriceList, startPriceList } from '../../support/clouds/price-list.ts';
@@ -79,9 +79,9 @@ describe('cached prices', () => {
     const path = join(folder, 'kept.json');
     cacheSpotRows([row, { ...row, machineType: 'c6i.large', readWallMs: 8.64e15 }], path);
     expect(JSON.parse(readFileSync(path, 'utf8')).spot.length).toBe(2);
-    expect(readSpotRows(path).map(({ machineType }) => machineType)).toEqual(['c6i.large']);
+    expect(readPriceCache([path]).spot.map(({ machineType }) => machineType)).toEqual(['c6i.large']);
     writeFileSync(path, '{"spot": [1]}');
-    expect(readSpotRows(path)).toEqual([]);
+    expect(readPriceCache([path]).spot).toEqual([]);
   });
 
   it('are found from any folder, including those that release 0.1 stored in one', () => {
@@ -94,7 +94,7 @@ describe('cached prices', () => {
       ],
       old,
     );
-    expect(readSpotRows(old, user).map(({ machineType, spotUsdPerHour }) => [machineType, spotUsdPerHour])).toEqual([
+    expect(readPriceCache([old, user]).spot.map(({ machineType, spotUsdPerHour }) => [machineType, spotUsdPerHour])).toEqual([
       ['c7i.large', 0.05],
       ['c6i.large', 0.03],
     ]);

@@ -107,7 +107,7 @@ it('starts a run without a secret on a command line or in the run folder, and re
   expect(url).toBe(`/${MARKER}-typed/${MARKER}-file/red`);
   expect(commandLines).toContain('room=red');
   expect(commandLines).not.toContain(MARKER);
-  await expect.poll(() => catapult.isRunning(), { timeout: 60_000 }).toBe(false);
+  await expect.poll(() => catapult.startedHere()?.isRunning, { timeout: 60_000 }).toBe(false);
 
   const files = readdirSync('runs', { recursive: true, withFileTypes: true }).filter((entry) => entry.isFile());
   const paths = files.map(({ parentPath, name }) => join(parentPath, name));

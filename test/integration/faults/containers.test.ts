@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { checkWorkloads } from '../../../node/app/doctor/workloads.ts';
+import { checkWorkloads } from '../../../node/app/doctor/scout.ts';
 import { localHostRuntime } from '../../../node/app/faults/host-environment.ts';
 import { openHostFaultExecutor } from '../../../node/app/faults/host-faults.ts';
 import { planFaults } from '../../../node/app/plan/fault-plan.ts';

@@ -158,8 +158,8 @@ describe.skipIf(need.isMissing)(need.title('network faults'), () => {
       ...harness.host,
       query: ({ run }) => harness.host.query({ run: ['setpriv', '--bounding-set=-net_admin', ...run] }),
     };
-    expect(await port.missingPrerequisite(harness.host, options)).toBeNull();
-    expect(await port.missingPrerequisite(unprivileged, options)).toContain('CAP_NET_ADMIN');
+    expect(await port.missingPrerequisite?.(harness.host, options)).toBeNull();
+    expect(await port.missingPrerequisite?.(unprivileged, options)).toContain('CAP_NET_ADMIN');
   });
 });
 

@@ -4,7 +4,7 @@
 // sends, and `<` one that it receives.
 
 import { beforeAll, describe, expect, test } from 'vitest';
-import { NodeTcp } from '../../../node/protocols/h323/tcp.ts';
+import { createNodeTcp } from '../../../node/protocols/h323/tcp.ts';
 import type { H323Procedures } from '../../../node/protocols/h323/types.ts';
 import type { TargetOptions } from '../../../node/target/options.ts';
 import { startTarget } from '../../../node/target/target.ts';
@@ -121,7 +121,7 @@ async function record(name: string, callCase: CallCase): Promise<RecordedH323Mes
   // Media is off, so nothing is sent to the ports that the caller advertises.
   const target = await startTarget({ sip: 'off', h323Port: 0, sipMedia: 'none', sipAnswerDelayMs: 0, ...callCase.target });
   const sockets = {
-    tcp: recordingTcp(new NodeTcp(HOST, new ManualClock(0)), name, messages),
+    tcp: recordingTcp(createNodeTcp(HOST, new ManualClock(0)), name, messages),
     network: recordingUdp(udpNetwork(), name, messages),
   };
   const { stack, terminal, close } = await openTerminal({ procedures: callCase.procedures }, sockets);

@@ -34,9 +34,9 @@ describe.each(networkKinds)('the packet engine over %s', (kind) => {
     for (const each of totals) {
       expect(each.packetsSent).toBeGreaterThan(25);
       expect(each).toMatchObject({ lost: 0, reordered: 0, duplicates: 0 });
-      expect(each.mosMin).toBeGreaterThan(4);
       expect(each.roundTripMs).toBeLessThan(1_000);
     }
+    expect(Math.min(...series.values.mos)).toBeGreaterThan(4);
     expect(firstPacketTimes).toHaveLength(2);
     for (const firstMs of firstPacketTimes) expect(firstMs).toBeGreaterThanOrEqual(beganMs);
     expect(series.losses.lost).toBe(0);

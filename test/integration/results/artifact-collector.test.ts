@@ -227,6 +227,16 @@ describe('the artifacts of a node', { timeout: 60_000 }, () => {
     expect((await manifest()).gaps.map(({ kind, what }) => [kind, what])).toEqual([['lost', 'sim.out']]);
   });
 
+  it('are reported as a gap when there are more files than the limit', async () => {
+    for (const name of ['a.log', 'b.log', 'c.log']) writeFileSync(join(folder, name), 'one line\n');
+    await finish(await start({ limits: { filesMax: 1 } }));
+    const { gaps, fileCount } = await manifest();
+    expect(fileCount).toBe(1);
+    expect(gaps).toEqual([
+      { kind: 'lost', node: 'n1', what: 'n1', detail: 'its folder has too many files, so 2 files could not be collected' },
+    ]);
+  });
+
   it('stay on disk, and are reported, when the store does not recover in time', async () => {
     const unavailableStore: ArtifactStore = {
       ...store,

@@ -2,6 +2,7 @@
 // validates what its handler returns. test/long/webrtc/webrtc-mediasoup.test.ts uses a real mediasoup worker.
 
 import { expect, it } from 'vitest';
+import { startTarget } from '../../../node/target/target.ts';
 import { counterOf, rateOf } from '../../support/swarm/worker-harness.ts';
 import { until } from '../../support/until.ts';
 import { ORTC_PRELUDE, ortcRunner } from '../../support/webrtc/ortc-harness.ts';
@@ -76,6 +77,13 @@ const SCRIPT = `${SHARED}
         () => transport.createDataChannel({ id: 0 }),
       ]) saw(user, (await messageOf(mistake)).split(/[:,]/)[0]);
     },
+    async unconnected(user, call) {
+      const socket = await user.websocket(user.vars.signaling);
+      // The other transport does not know this one, so it answers no connectivity check.
+      await call.createTransport().setRemoteParameters(await call.createTransport().getLocalParameters());
+      await messageOf(() => call.ended());
+      await socket.close();
+    },
     async unlisted(user, call) {
       const transport = call.createTransport();
       const local = await transport.getLocalParameters();
@@ -140,6 +148,16 @@ it('a receiver without media is an error of the target, unless it is paused', as
   expect(run.errors().map(({ example }) => example.replace(/ within \d+ s/, ''))).toEqual([
     'connected, but no audio from absent; if the server has paused it, as for a muted publisher, the script must pause its consumer too',
   ]);
+});
+
+it('the time of a call that never connects is undelivered, although its signaling socket is open', async (context) => {
+  const target = await startTarget({ sip: 'off' });
+  context.onTestFinished(async () => void (await target.stop()));
+  const run = await start(context, script({ joinTimeout: '1s' }), { case: 'unconnected', signaling: target.wsUrl });
+  await run.ended();
+  const { pass: deliveredMs, total: expectedMs } = rateOf(run.metric('ep_delivered', { stream: 'connection' }));
+  expect([run.causes(), run.streams('connection', 'never')]).toEqual([['target join-timeout'], 1]);
+  expect(expectedMs - deliveredMs).toBeGreaterThan(500);
 });
 
 it('wrong arguments are named', async (context) => {

@@ -138,9 +138,9 @@ describe('responses', () => {
   it('stops a redirect loop', async () => {
     const caller = await startEndpoint();
     const looping: Endpoint = await startEndpoint({ onInvite: (call) => call.reject(302, 'Moved', [['Contact', `<${uriOf(looping)}>`]]) });
-    caller.invite(uriOf(looping), { redirectsMax: 3 });
+    caller.invite(uriOf(looping));
     await caller.waitForEvent('failed redirect-limit 302 Moved');
-    expect(looping.incoming).toHaveLength(4);
+    expect(looping.incoming).toHaveLength(6);
   });
 
   it('reports a 503 with its Retry-After', async () => {

@@ -11,9 +11,9 @@ import { fromText, type RecordingMesh, SWARM_ID, SWARM_KEY, startMesh, text } fr
 import { until } from '../../support/until.ts';
 
 const GARBAGE = randomBytes(10 * 1024 * 1024);
-const DIRECT = `/quilt/4/${SWARM_ID}/direct`;
-const CONTROL = `/quilt/4/${SWARM_ID}/control`;
-const ENTRIES = `quilt/4/${SWARM_ID}/entries`;
+const DIRECT = `/quilt/5/${SWARM_ID}/direct`;
+const CONTROL = `/quilt/5/${SWARM_ID}/control`;
+const ENTRIES = `quilt/5/${SWARM_ID}/entries`;
 
 const cleanups: (() => unknown)[] = [];
 afterEach(async () => {

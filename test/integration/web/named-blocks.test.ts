@@ -6,6 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, it, onTestFinished } from 'vitest';
+import { expectPassed } from '../../support/results/verdicts.ts';
 import { runInProcess } from '../../support/run-command.ts';
 import { builtProgram } from '../../support/shared-build.ts';
 import { counterOf, rateOf, startWorkerHarness, trendOf } from '../../support/swarm/worker-harness.ts';
@@ -106,8 +107,9 @@ it('has a row and thresholds, and counts no request twice beside the operations 
   expect(summary.requests).toMatchObject({ total: { count: 10, failed: 2 }, blocks: [{ name: 'checkout', count: 4, failed: 2 }] });
   expect(summary.requests.rows.map(({ name }: { name: string }) => name).sort()).toEqual(['GET /', 'GET /flaky', 'ping']);
   expect(summary.thresholds).toMatchObject([{ state: 'pass' }, { state: 'pass' }]);
-  expect(finished.code ?? 0).toBe(0);
+  expectPassed(finished.code ?? 0, finished.stdout, finished.stderr);
   const budget = ['--budget', 'operation_failed{name:checkout}: rate<+1000%', '--json'];
   const compared = await runInProcess(['compare', 'runs/latest', 'runs/latest', ...budget], { cwd });
-  expect(compared).toMatchObject({ status: 0, stdout: expect.stringContaining('checkout (block)') });
+  // A comparison of tainted runs exits as they did.
+  expect(compared).toMatchObject({ status: finished.code ?? 0, stdout: expect.stringContaining('checkout (block)') });
 });

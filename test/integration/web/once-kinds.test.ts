@@ -51,10 +51,10 @@ test.each<[string, () => object[], object, string[]]>([
   ['churn', () => [journey({}, { stay: '1m', pause: '10m' })], {}, ['/']],
   ['weights', () => [journey({ requests: [{ choose: [1, 9].map((weight) => ({ weight, requests: [{ url: '/' }] })) }] })], {}, ['/']],
   [
-    'a request that is repeated for hours',
+    'a repeated request, whose rounds a later step may depend on',
     () => [journey({ requests: [{ url: '/', repeat: 5000, think: '5s' }] })],
     {},
-    Array(100).fill('/'),
+    Array(5000).fill('/'),
   ],
   ['rows that are used once', () => [withRow({ iterations: 3 })], table({ unique: true, per: 'iteration' }), ['/ann']],
   [

@@ -8,9 +8,9 @@ import { systemClock } from '../../../node/target/clock.ts';
 import { faultAt } from '../../../node/target/gate.ts';
 import { checkOptions, type TargetOptions } from '../../../node/target/options.ts';
 import { createTargetService } from '../../../node/target/service.ts';
-import { serveStore } from '../../../node/target/store.ts';
 import { buildHttp, startTarget, type Target } from '../../../node/target/target.ts';
 import { GARBAGE } from '../../../node/target/traffic.ts';
+import { serveStore } from '../../../tools/lab/outage/mock-store.ts';
 
 /** Polls for an expected value. The timeout allows for a busy machine and is only reached on failure. */
 const eventually = <Value>(read: () => Value) => expect.poll(read, { timeout: 10_000, interval: 5 });

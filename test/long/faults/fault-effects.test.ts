@@ -5,8 +5,8 @@ import { existsSync, mkdirSync, mkdtempSync, rmdirSync, rmSync, writeFileSync } 
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import { findExecutable } from '../../../node/app/doctor/checks.ts';
 import { openHostFaultExecutor } from '../../../node/app/faults/host-faults.ts';
+import { findExecutable } from '../../../node/base/programs/find-executable.ts';
 import type { FaultExecutor } from '../../../node/faults/scheduler/fault-executor.ts';
 import { isWritable } from '../../../node/faults/scout/cgroups.ts';
 import { findProcesses, openDescriptorsOf, readTextOrEmpty, softFileLimitOf, trySignal } from '../../../node/faults/scout/processes.ts';

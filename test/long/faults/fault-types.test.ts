@@ -59,7 +59,7 @@ for (const type of (await loadFaultTypes()).values()) {
   async function resultOf({ skip }: TestContext, trial: FaultTrial): Promise<FaultSandboxResult> {
     skip(need.isMissing, need.reason);
     const missingPrerequisite =
-      type.actor === 'scout' ? await type.missingPrerequisite(inspectHost(), type.options.parse(type.example)) : null;
+      type.actor === 'scout' ? ((await type.missingPrerequisite?.(inspectHost(), type.options.parse(type.example))) ?? null) : null;
     skip(missingPrerequisite !== null, missingPrerequisite ?? '');
     const command = [process.execPath, SANDBOX_SCRIPT, type.type, `/quilt-test-${process.pid}`, JSON.stringify(trials)];
     sandbox ??= promisify(execFile)('unshare', [...UNSHARE_FLAGS, ...command]);

@@ -38,8 +38,8 @@ describe.skipIf(need.isMissing)(need.title('queues'), () => {
 
   it('delay and jitter', async ({ skip }) => {
     const options = { by: '200ms', jitter: '100ms' };
-    const missingPrerequisite = await delay.missingPrerequisite(harness.host, delay.options.parse(options));
-    if (missingPrerequisite !== null) skip(missingPrerequisite);
+    const missingPrerequisite = await delay.missingPrerequisite?.(harness.host, delay.options.parse(options));
+    if (missingPrerequisite) skip(missingPrerequisite);
     await harness.during(delay, options, async () => {
       await harness.there.ask('arrivals');
       await harness.here.ask('send', harness.there.address, PORTS.sip, 3000, 2);

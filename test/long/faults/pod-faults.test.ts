@@ -5,7 +5,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { parse } from 'yaml';
-import { checkWorkloads } from '../../../node/app/doctor/workloads.ts';
+import { checkWorkloads } from '../../../node/app/doctor/scout.ts';
 import { openHostFaultExecutor } from '../../../node/app/faults/host-faults.ts';
 import { isReady, type Pod } from '../../../node/faults/scout/containers/kubernetes-api.ts';
 import { type ControlPlane, startControlPlane } from '../../../tools/lab/kubernetes/control-plane.ts';

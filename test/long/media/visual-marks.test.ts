@@ -6,7 +6,7 @@ import { describe, expect, it } from 'vitest';
 import { entryPaths } from '../../../node/app/entry-paths.ts';
 import { markedConversionOf } from '../../../node/app/media/builtin-encoding.ts';
 import { convertWithFfmpeg } from '../../../node/app/media/convert-file.ts';
-import { demuxInChild } from '../../../node/app/media/import-clip.ts';
+import { runDemuxer } from '../../../node/app/media/import-clip.ts';
 import { createRng } from '../../../node/base/rng.ts';
 import { Camera } from '../../../node/protocols/media/camera.ts';
 import { BUILTIN_HEIGHTS, MARKED_CODECS, markedSourceOf } from '../../../node/protocols/media/clip/builtin.ts';
@@ -34,7 +34,7 @@ const DELAY_MS = 200;
 const FRAME_MS = 1000 / 30;
 
 function clipOf(bytes: Uint8Array): Clip {
-  const clip = readClip(bytes, { kind: 'video' }, demuxInChild);
+  const clip = readClip(bytes, { kind: 'video' }, runDemuxer);
   if (!clip.ok) throw new Error(clip.problems[0]?.message);
   return { ...clip.value, isMarked: true };
 }

@@ -11,17 +11,19 @@ import { entryPaths } from '../../../node/app/entry-paths.ts';
 import { EXIT } from '../../../node/base/errors.ts';
 import { hasProcfs } from '../../../node/base/programs/process-status.ts';
 import { haveAllExited } from '../../support/leftover-processes.ts';
-import { copyInstallation, pathTo, TIMEOUT_MS } from '../../support/npm-package.ts';
+import { giveToUser, type Installation, sharedInstallation, spawnOptions, TIMEOUT_MS } from '../../support/npm-package.ts';
 import { PROGRESS_ROW } from '../../support/progress.ts';
 import { until } from '../../support/until.ts';
 import { usePrograms } from '../../support/use-programs.ts';
 
 const WAIT_MS_MAX = 60_000;
 
-function startDemo(flags: readonly string[] = [], entry = entryPaths().node) {
+function startDemo(flags: readonly string[] = [], installation?: Installation) {
   const folder = mkdtempSync(join(tmpdir(), 'quilt-demo-'));
-  const env = { ...process.env, TMPDIR: folder };
-  const child = spawn(process.execPath, [entry, 'demo', ...flags], { cwd: folder, env, detached: true });
+  const node = installation?.systemNode ?? process.execPath;
+  const entry = installation?.command ?? entryPaths().node;
+  const options = installation === undefined ? { cwd: folder, env: process.env } : spawnOptions(node, giveToUser(folder));
+  const child = spawn(node, [entry, 'demo', ...flags], { ...options, env: { ...options.env, TMPDIR: folder }, detached: true });
   const demo = { folder, pid: child.pid!, stdout: '', stderr: '', ended: once(child, 'close') };
   for (const name of ['stdout', 'stderr'] as const) child[name].on('data', (chunk) => (demo[name] += chunk));
   onTestFinished(async () => {
@@ -42,7 +44,7 @@ describe('the demo', { timeout: TIMEOUT_MS }, () => {
     async (variant, context) => {
       const isInstalled = variant === 'the installed package';
       if (!isInstalled) usePrograms(context, 'ffmpeg');
-      const demo = isInstalled ? startDemo([], await copyInstallation(pathTo('project'))) : startDemo(['--strict-taint']);
+      const demo = isInstalled ? startDemo([], await sharedInstallation()) : startDemo(['--strict-taint']);
       const [exitCode] = await demo.ended;
       const output = demo.stderr + demo.stdout;
       expect(exitCode, output).toBe(EXIT.pass);

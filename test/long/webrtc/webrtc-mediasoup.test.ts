@@ -2,7 +2,7 @@
 
 import { readFileSync } from 'node:fs';
 import { describe, expect, it, type TestContext } from 'vitest';
-import { findExecutable } from '../../../node/app/doctor/checks.ts';
+import { findExecutable } from '../../../node/base/programs/find-executable.ts';
 import { type MediasoupServerOptions, startMediasoupServer } from '../../../tools/lab/mediasoup/server.ts';
 import { needs } from '../../support/prerequisites.ts';
 import { counterOf, trendOf } from '../../support/swarm/worker-harness.ts';

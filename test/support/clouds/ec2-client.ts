@@ -72,7 +72,7 @@ export function minimalEc2Client({ url, region, keyId, onProviderTime }: Minimal
     const headers = { date: response.headers.get('date') ?? '' };
     throw Object.assign(new Error(message), { name: code, $metadata: { httpStatusCode: response.status }, $response: { headers } });
   };
-  return send as SendToEc2;
+  return send as unknown as SendToEc2;
 }
 
 function flatten(form: URLSearchParams, prefix: string, value: unknown): void {

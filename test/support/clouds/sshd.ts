@@ -5,7 +5,7 @@ import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { findExecutable } from '../../../node/app/doctor/checks.ts';
+import { findExecutable } from '../../../node/base/programs/find-executable.ts';
 import { freePort } from '../../../tools/lab/ports.ts';
 import { needsCapability } from '../prerequisites.ts';
 import { until } from '../until.ts';

@@ -12,12 +12,13 @@ import type {
   InstancesPlan,
   InstancesRequest,
   LiveMessage,
+  PlanRequest,
   PlanView,
   RerunView,
   RunRow,
   ScenarioRow,
 } from '../../../node/console/protocol.ts';
-import type { CatapultService, PlanInput } from '../../../node/console/server/catapult.ts';
+import type { CatapultService } from '../../../node/console/server/catapult.ts';
 import { demoExamples } from './examples.ts';
 import { createDemoFeed } from './feed.ts';
 
@@ -148,7 +149,7 @@ const addedFiles = (hostile: string): AddedFilesView => ({
 });
 
 /** Returns a fixed plan, or a problem at the position of the word `broken` in the text. */
-function plan({ text, nodes, variables, machines: launchRequest, total = {} }: PlanInput): PlanView {
+function plan({ text, nodes, variables, machines: launchRequest, total = {} }: PlanRequest): PlanView {
   const machines = launchRequest === undefined ? null : demoInstancesPlan(launchRequest);
   const placementArgs = launchRequest === undefined ? `-n ${nodes}` : launchRequest.on.map((onValue) => `--on ${onValue}`).join(' ');
   const command = `quilt-swarm plan scenario.yaml ${placementArgs}`;
@@ -234,7 +235,6 @@ export function createDemoCatapult(nodes: number, hostile: string): CatapultServ
     started: () => null,
     startedHere: () => null,
     runFolder: () => null,
-    isRunning: () => false,
     interrupt: () => null,
   };
 }

@@ -13,7 +13,7 @@ import { proseOf } from './docs.ts';
 export type Mode = 'whole' | 'mentioned';
 
 /** Standard programs, whose flags are not checked. */
-const STANDARD_PROGRAMS = new Set(['cat', 'cd', 'curl', 'ffmpeg', 'git', 'jq', 'kill', 'ls', 'tail']);
+const STANDARD_PROGRAMS = new Set(['cat', 'cd', 'cp', 'curl', 'ffmpeg', 'git', 'jq', 'kill', 'ls', 'tail']);
 const NPM_BUILTINS = new Set(['link', 'ci', 'install', 'test']);
 
 export async function commandLineErrors(root: string, words: readonly string[], mode: Mode): Promise<string[]> {

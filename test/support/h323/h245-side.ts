@@ -5,15 +5,8 @@ import { createRng, type Rng } from '../../../node/base/rng.ts';
 import { type ControlMessage, MultimediaSystemControlMessage } from '../../../node/protocols/h323/codec/h245.ts';
 import { choiceName, decodePer } from '../../../node/protocols/h323/codec/per/codec.ts';
 import { encodeControl } from '../../../node/protocols/h323/control/local-capabilities.ts';
-import { createH245Session } from '../../../node/protocols/h323/control/session.ts';
-import type {
-  ChannelKind,
-  H245Event,
-  H245Request,
-  H245Session,
-  H245SessionInit,
-  H245SessionOwner,
-} from '../../../node/protocols/h323/control/types.ts';
+import { H245Session } from '../../../node/protocols/h323/control/session.ts';
+import type { ChannelKind, H245Event, H245Request, H245SessionInit, H245SessionOwner } from '../../../node/protocols/h323/control/types.ts';
 
 export const TIMEOUT_MS = 5000;
 
@@ -27,7 +20,7 @@ export const namesOf = (messages: readonly ControlMessage[]): string[] => messag
 
 export class H245Side implements H245SessionOwner {
   readonly control: H245Session;
-  readonly random: () => number;
+  readonly core: H245SessionOwner['core'];
   readonly outbox: Uint8Array[] = [];
   readonly events: H245Event[] = [];
   readonly counts: string[] = [];
@@ -38,12 +31,8 @@ export class H245Side implements H245SessionOwner {
     const stream = (codecs: readonly string[] | undefined, port: number) =>
       codecs?.length ? { codecs, bitsPerSecond: 256_000, rtp: { host, port }, rtcp: { host, port: port + 1 } } : null;
     const media = { audio: stream(audio, 5000), video: stream(video, 5002), content: stream(content, 5004), hasTelephoneEvents: true };
-    this.random = random ?? createRng(1).float;
-    this.control = createH245Session(this, { media, role, timeoutMs: TIMEOUT_MS, name: 'Room' });
-  }
-
-  nowMs(): number {
-    return this.#nowMs;
+    this.core = { nowMs: () => this.#nowMs, random: random ?? createRng(1).float, count: (kind) => this.counts.push(kind) };
+    this.control = new H245Session(this, { media, role, timeoutMs: TIMEOUT_MS, name: 'Room' });
   }
 
   sendControl(pdu: Uint8Array): void {
@@ -56,10 +45,6 @@ export class H245Side implements H245SessionOwner {
 
   onControlEnd(cause: string): void {
     this.ends.push(cause);
-  }
-
-  count(kind: string): void {
-    this.counts.push(kind);
   }
 
   begin(): this {

@@ -38,16 +38,16 @@ export function recordingTcp(tcp: Tcp, story: string, messages: RecordedH323Mess
         );
       const [sent, received] = [recorder(true), recorder(false)];
       const pipe = tcp.connect(peer, {
-        onOpen: () => reader.onOpen(),
-        onEnd: (code) => reader.onEnd(code),
-        onBytes(bytes) {
+        onOpen: (protocol) => reader.onOpen?.(protocol),
+        onEnd: (error) => reader.onEnd(error),
+        onBytes(bytes, atMs) {
           received(bytes);
-          reader.onBytes(bytes);
+          reader.onBytes(bytes, atMs);
         },
       });
       const write = pipe.write.bind(pipe);
       pipe.write = (bytes) => {
-        sent(bytes);
+        sent(bytes as Buffer);
         write(bytes);
       };
       return pipe;

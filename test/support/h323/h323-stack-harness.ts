@@ -10,16 +10,16 @@ import { choiceName, decodePer, encodePer } from '../../../node/protocols/h323/c
 import { decodeQ931, encodeQ931, Q931_TYPE, type Q931Message } from '../../../node/protocols/h323/codec/q931.ts';
 import { encodeTpkt, TpktFramer } from '../../../node/protocols/h323/codec/tpkt.ts';
 import type { H323LocalMedia, LocalStream } from '../../../node/protocols/h323/control/types.ts';
+import type { H323Stack } from '../../../node/protocols/h323/stack.ts';
 import { createH323Stack } from '../../../node/protocols/h323/stack.ts';
+import type { H323Terminal } from '../../../node/protocols/h323/terminal.ts';
 import type {
   H323Address,
   H323Call,
   H323CallEvent,
   H323IncomingCall,
   H323Procedures,
-  H323Stack,
   H323StackInit,
-  H323Terminal,
   H323TerminalInit,
   TcpStream,
 } from '../../../node/protocols/h323/types.ts';
@@ -176,24 +176,25 @@ export class H323StackHarness {
         const [first] = messagesOf(bytes);
         if (first?.type !== Q931_TYPE.setup) return;
         const { callReference } = first;
-        pipe.write(
-          response instanceof Uint8Array ? response : bytesOf(response.map((each) => ({ callReference, isFromCallee: true, ...each }))),
-        );
+        const reply =
+          response instanceof Uint8Array ? response : bytesOf(response.map((each) => ({ callReference, isFromCallee: true, ...each })));
+        pipe.write(Buffer.from(reply));
       },
     }));
   }
 
   /** Sends an additional message from the callee of the first call. */
   sendFromCallee(message: Partial<DecodedQ931Message> & Pick<DecodedQ931Message, 'type'>): void {
-    const pipe = [...this.tcp.pipes].find((each) => each.localHost() === CALLEE.host);
-    pipe?.write(bytesOf([{ callReference: this.sentByCaller()[0]?.callReference ?? 0, isFromCallee: true, ...message }]));
+    const pipe = [...this.tcp.pipes].find((each) => each.local?.host === CALLEE.host);
+    const bytes = bytesOf([{ callReference: this.sentByCaller()[0]?.callReference ?? 0, isFromCallee: true, ...message }]);
+    pipe?.write(Buffer.from(bytes));
   }
 
   /** Connects to the callee and sends only these bytes. */
   sendRaw(bytes: Uint8Array): void {
     const pipe: TcpStream = this.tcp
       .at(CALLER)
-      .connect(CALLEE, { onOpen: () => pipe.write(bytes), onBytes() {}, onEnd: () => pipe.destroy() });
+      .connect(CALLEE, { onOpen: () => pipe.write(Buffer.from(bytes)), onBytes() {}, onEnd: () => pipe.destroy() });
   }
 
   sentByCaller(): DecodedQ931Message[] {

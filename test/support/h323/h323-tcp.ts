@@ -2,10 +2,11 @@
 // they are read, as they would be in a shared buffer.
 
 import type { Clock } from '../../../node/base/clock.ts';
-import type { H323Address, Tcp, TcpStream, TcpStreamReader } from '../../../node/protocols/h323/types.ts';
+import type { H323Address, Tcp, TcpStream } from '../../../node/protocols/h323/types.ts';
+import type { StreamListener } from '../../../node/protocols/tcp/stream.ts';
 
 export class MemoryTcp {
-  readonly listeners = new Map<string, (pipe: TcpStream, from: H323Address) => TcpStreamReader | null>();
+  readonly listeners = new Map<string, (pipe: TcpStream, from: H323Address) => StreamListener | null>();
   readonly pipes = new Set<TcpStream>();
   readonly dialed: H323Address[] = [];
   /** All writes. `port` is the port that was dialed. */
@@ -35,35 +36,38 @@ export class MemoryTcp {
     };
   }
 
-  #connect(host: string, to: H323Address, reader: TcpStreamReader): TcpStream {
+  #connect(host: string, to: H323Address, reader: StreamListener): TcpStream {
     this.dialed.push(to);
-    let farReader: TcpStreamReader | null = null;
+    let farReader: StreamListener | null = null;
     const near: TcpStream = this.#pipe(host, to.port, () => (this.pipes.has(far) ? farReader : null));
     const far: TcpStream = this.#pipe(to.host, to.port, () => (this.pipes.has(near) ? reader : null));
     this.pipes.add(near);
     this.#later(() => {
       if (!this.pipes.has(near) || this.silent.has(to.host)) return;
       const onPipe = this.listeners.get(`${to.host} ${to.port}`);
-      if (onPipe === undefined) return reader.onEnd('ECONNREFUSED');
+      if (onPipe === undefined) return reader.onEnd(Object.assign(new Error('connect ECONNREFUSED'), { code: 'ECONNREFUSED' }));
       this.pipes.add(far);
       farReader = onPipe(far, { host, port: 50_000 });
       if (farReader === null) far.destroy();
-      reader.onOpen();
+      reader.onOpen?.('');
     });
     return near;
   }
 
-  #pipe(host: string, port: number, peer: () => TcpStreamReader | null): TcpStream {
+  #pipe(host: string, port: number, peer: () => StreamListener | null): TcpStream {
+    const queuedBytes = (): number => this.queuedBytes;
     const pipe: TcpStream = {
-      localHost: () => host,
-      queuedBytes: () => this.queuedBytes,
+      local: { host, port: 0 },
+      get bufferedBytes() {
+        return queuedBytes();
+      },
       write: (original) => {
-        const bytes = this.rewrite(original, port);
+        const bytes = this.rewrite(original as Buffer, port);
         this.writes.push({ host, port, bytes });
         this.#later(() => {
           for (let at = 0; at < bytes.length; at += this.chunkBytes) {
             const chunk = Buffer.from(bytes.subarray(at, at + this.chunkBytes));
-            peer()?.onBytes(chunk);
+            peer()?.onBytes(chunk, this.#clock.nowMs());
             chunk.fill(0xee);
           }
         });

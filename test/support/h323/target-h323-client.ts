@@ -4,6 +4,7 @@
 import { wallNowMs } from '../../../node/adapters/clock.ts';
 import type { ChannelKind, H323LocalMedia } from '../../../node/protocols/h323/control/types.ts';
 import { createH323Stack } from '../../../node/protocols/h323/stack.ts';
+import type { H323Terminal } from '../../../node/protocols/h323/terminal.ts';
 import type {
   H323Address,
   H323Call,
@@ -11,7 +12,6 @@ import type {
   H323Procedures,
   H323RegisterInit,
   H323StackInit,
-  H323Terminal,
   H323TerminalInit,
 } from '../../../node/protocols/h323/types.ts';
 import { createUdpNetwork } from '../../../node/protocols/media/udp/network.ts';

@@ -2,8 +2,8 @@
 
 import { monotonicNowMs } from '../../../node/adapters/clock.ts';
 import { createRng } from '../../../node/base/rng.ts';
-import { createMediaEngine } from '../../../node/protocols/media/engine/engine.ts';
-import type { MediaEngine, MediaPort, MediaStream, MediaStreamInit } from '../../../node/protocols/media/engine/engine-types.ts';
+import { createMediaEngine, type MediaEngine } from '../../../node/protocols/media/engine/engine.ts';
+import type { MediaPort, MediaStream, MediaStreamInit } from '../../../node/protocols/media/engine/engine-types.ts';
 import type { PacketNetwork } from '../../../node/protocols/media/packet-batch.ts';
 import type { PacketScript } from '../../../node/protocols/media/packet-script.ts';
 import { createUdpNetwork } from '../../../node/protocols/media/udp/network.ts';

@@ -77,7 +77,6 @@ const reliable: Stories = {
 
 const rseqOf = (s: Scene): string => /^RSeq: (\d+)/im.exec(s.lastSent('180 INVITE'))?.[1] ?? '';
 
-const timerOptions = { expiresS: 90, minS: 90, refresher: 'local', refreshBy: 'update' } as const;
 const timerAnswer = (refresher: string, ...extraHeaders: string[]) => ({
   ...answer,
   headers: [...answer.headers, `Session-Expires: 90;refresher=${refresher}`, 'Require: timer', ...extraHeaders],
@@ -95,7 +94,7 @@ const sessions: Stories = {
       call.hangUp();
       s.advanceTo(140_000);
     },
-    { agent: { sessionTimer: timerOptions } },
+    { agent: { sessionExpiresMs: 90_000 } },
   ),
   'refreshes with re-INVITE if the peer does not allow UPDATE': scene(
     (s) => {
@@ -108,7 +107,7 @@ const sessions: Stories = {
       call.hangUp();
       s.advanceTo(100_000);
     },
-    { agent: { sessionTimer: timerOptions } },
+    { agent: { sessionExpiresMs: 90_000 } },
   ),
   'retries with the required interval after 422 (7.4)': scene(
     (s) => {
@@ -121,7 +120,7 @@ const sessions: Stories = {
       s.advanceTo(100);
       s.note(`  ${/^Session-Expires: .*(?=\r)/m.exec(s.lastSent('INVITE'))?.[0]}`);
     },
-    { agent: { sessionTimer: timerOptions } },
+    { agent: { sessionExpiresMs: 90_000 } },
   ),
   'retries a refresh in time after glare': scene(
     (s) => {
@@ -136,7 +135,7 @@ const sessions: Stories = {
       call.hangUp();
       s.advanceTo(110_000);
     },
-    { agent: { sessionTimer: timerOptions } },
+    { agent: { sessionExpiresMs: 90_000 } },
   ),
   'sends BYE before the session expires if every refresh is rejected (10)': scene(
     (s) => {
@@ -148,7 +147,7 @@ const sessions: Stories = {
       s.invite();
       s.advanceTo(110_000);
     },
-    { agent: { sessionTimer: timerOptions } },
+    { agent: { sessionExpiresMs: 90_000 } },
   ),
   'sends BYE before the session expires if the peer does not refresh (10)': scene(
     (s) => {
@@ -159,7 +158,7 @@ const sessions: Stories = {
       s.invite();
       s.advanceTo(110_000);
     },
-    { agent: { sessionTimer: timerOptions } },
+    { agent: { sessionExpiresMs: 90_000 } },
   ),
   'UAS: rejects a too short interval with 422': scene(
     (s) => {
@@ -169,7 +168,7 @@ const sessions: Stories = {
       s.note(`  ${/^Min-SE: .*(?=\r)/im.exec(s.lastSent('422'))?.[0]}`);
       s.advanceTo(40_000);
     },
-    { agent: { sessionTimer: timerOptions } },
+    { agent: { sessionExpiresMs: 90_000 } },
   ),
   'UAS: keeps the call while the caller refreshes, and ends it when the refreshes stop': scene(
     (s) => {
@@ -184,7 +183,7 @@ const sessions: Stories = {
       s.request('UPDATE', { ...inDialog(s, 2), headers: timer });
       s.advanceTo(150_000);
     },
-    { agent: { sessionTimer: timerOptions } },
+    { agent: { sessionExpiresMs: 90_000 } },
   ),
 };
 

@@ -3,7 +3,7 @@
 
 import type { NetAddress, UdpNetwork, UdpSocketInit } from '../../../node/protocols/media/udp/udp.ts';
 import { parseSip } from '../../../node/protocols/sip/codec/parse.ts';
-import { createMediaHub } from '../../../node/target/calls/media.ts';
+import { MediaHub } from '../../../node/target/calls/media.ts';
 import type { TargetClock } from '../../../node/target/clock.ts';
 import { createMeeting, type TargetMeeting } from '../../../node/target/meetings.ts';
 import { checkOptions, type TargetOptions } from '../../../node/target/options.ts';
@@ -146,7 +146,7 @@ export function createTargetSipHarness(options: Partial<TargetOptions> = {}, tra
     localPort: 5070,
     send: (bytes) => sent.push(readMessage(Buffer.from(bytes).toString('utf8'))) > 0,
   };
-  const media = createMediaHub(service, network, '127.0.0.1');
+  const media = new MediaHub(service, network, '127.0.0.1');
   const bridge = createSipBridge({ service, flows: { udpTo: () => flow }, media });
   service.ports.sip = 5070;
   const created = createMeeting(service.meetings, service.options, 'lab');

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import type { AddressInfo } from 'node:net';
 import { onTestFinished } from 'vitest';
 import { type WebSocket, WebSocketServer } from 'ws';
-import type { Peer } from '../../../node/protocols/webrtc/types.ts';
+import type { PeerConnection } from '../../../node/protocols/webrtc/peer.ts';
 import { until } from '../until.ts';
 import { startParticipants } from '../webrtc/webrtc-participants.ts';
 import { openServerPeers, type ServerPeers } from '../webrtc/webrtc-server.ts';
@@ -12,7 +12,7 @@ import { type Interceptors, MockCallee } from './mock-callee.ts';
 
 export class WebSocketCallee extends MockCallee {
   readonly socket: WebSocket;
-  readonly peer: Peer;
+  readonly peer: PeerConnection;
   protected readonly via = 'SIP/2.0/WS callee.invalid';
   /** It cannot be resolved. */
   protected readonly contact = 'sip:callee.invalid;transport=ws';

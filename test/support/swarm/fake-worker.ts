@@ -7,7 +7,7 @@ import type { EndpointContext, EndpointFactory, EndpointType, GroupContext } fro
 import { makePlan } from '../../../node/plan/plan.ts';
 import type { Shard } from '../../../node/plan/plan-types.ts';
 import { endpointTypesOf } from '../../../node/runtime/registry/endpoint-registry.ts';
-import { createWorkerHost } from '../../../node/runtime/worker/host.ts';
+import { WorkerHost } from '../../../node/runtime/worker/host.ts';
 import type { FromWorker, ToWorker } from '../../../node/runtime/worker/protocol.ts';
 import { parseScenario } from '../../../node/scenario/parse.ts';
 
@@ -90,7 +90,7 @@ export async function startFakeWorker(
   const text = JSON.stringify(scenario);
   const parsed = parseScenario(text, 'fake.yaml', { endpointTypes: [type] });
   if (!parsed.ok) throw new Error(JSON.stringify(parsed.problems, null, 1));
-  const host = createWorkerHost({
+  const host = new WorkerHost({
     nowMs,
     wallNowMs: nowMs,
     send: (message) => void sent.push(message),

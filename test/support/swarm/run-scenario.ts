@@ -26,7 +26,7 @@ import { loadWorkerTypes } from '../../../node/runtime/registry/endpoint-registr
 import { RUN_FILES } from '../../../node/runtime/run-folder.ts';
 import { createRuntimeClock } from '../../../node/runtime/runtime-clock.ts';
 import { machineCores } from '../../../node/runtime/telemetry/machine-limits.ts';
-import { createWorkerHost } from '../../../node/runtime/worker/host.ts';
+import { WorkerHost } from '../../../node/runtime/worker/host.ts';
 import { isAddress } from '../../../node/scenario/quick.ts';
 import { unwrap } from '../unwrap.ts';
 
@@ -62,7 +62,7 @@ const spawnWorker: SpawnWorker = (_index, handlers) => {
     deliver('exit code 0', handlers.exit);
     hasExited = true;
   }
-  const host = createWorkerHost({
+  const host = new WorkerHost({
     wallNowMs,
     nowMs: monotonicNowMs,
     send: (message) => deliver(message, handlers.message),

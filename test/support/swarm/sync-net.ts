@@ -1,7 +1,7 @@
 // A few nodes that only exchange logs by anti-entropy (anti-entropy.ts), without elections, runs or gossip. The test chooses
 // which messages are lost. Time advances in 10 ms steps, and a message arrives in the step after it is sent.
 
-import { onSyncMessage, peerUp, requestMore, syncTick } from '../../../node/core/anti-entropy.ts';
+import { onHave, onWant, peerUp, requestMore, syncTick } from '../../../node/core/anti-entropy.ts';
 import { receiveEntries } from '../../../node/core/append.ts';
 import { noEffects } from '../../../node/core/events.ts';
 import type { Entry, Message, NodeId } from '../../../node/core/messages.ts';
@@ -64,7 +64,8 @@ export function createSyncNet(
   };
   const deliver = (from: NodeId, to: NodeId, message: Message): void =>
     stepNode(to, (state, effects) => {
-      if (message.type === 'have' || message.type === 'want') return onSyncMessage(state, effects, from, message);
+      if (message.type === 'have') return onHave(state, effects, from, message);
+      if (message.type === 'want') return onWant(state, effects, from, message);
       if (message.type !== 'entries') return;
       requestMore(state, effects, from, receiveEntries(state, effects, message.entries, from), message.entries.length);
     });

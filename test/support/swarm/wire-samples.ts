@@ -4,16 +4,15 @@
 import { identityFromSeed } from '../../../node/adapters/identity.ts';
 import { signCommand } from '../../../node/core/codec/command-signing.ts';
 import { createEntryCodec } from '../../../node/core/codec/entry-codec.ts';
-import {
-  type Capabilities,
-  ENTRY_KINDS,
-  type Entry,
-  type EntryBodies,
-  type EntryDraft,
-  type EntryKind,
-  type Gossip,
-  type Message,
-  type OperatorCommand,
+import type {
+  Capabilities,
+  Entry,
+  EntryBodies,
+  EntryDraft,
+  EntryKind,
+  Gossip,
+  Message,
+  OperatorCommand,
 } from '../../../node/core/messages.ts';
 
 export const SWARM = 'golden-swarm';
@@ -111,6 +110,37 @@ export const sampleBodies: { readonly [K in EntryKind]: EntryBodies[K] } = {
   complete: { claims: [{ shard: 7, epoch: 2 }] },
   setup: { stage: 'part', data: 'c2VjcmV0', problem: null },
 };
+
+/** The order in which the golden files list the kinds. */
+const ENTRY_KINDS = [
+  'hello',
+  'vote',
+  'lead',
+  'roster',
+  'manifest',
+  'stop',
+  'scale',
+  'fault',
+  'claim',
+  'release',
+  'meeting',
+  'ready',
+  'done',
+  'down',
+  'phase',
+  'bye',
+  'committee',
+  'accept',
+  'returned',
+  'complete',
+  'setup',
+  'addresses',
+  'redundancy',
+  'progress',
+  'trouble',
+  'yield',
+  'move',
+] as const;
 
 /** A chain of one entry per kind, in the order of ENTRY_KINDS. */
 export function sampleEntries(): Entry[] {

@@ -17,7 +17,7 @@ import {
   loadWorkerTypes,
   typesMentionedIn,
 } from '../../../node/runtime/registry/endpoint-registry.ts';
-import { createWorkerHost, type WorkerHost } from '../../../node/runtime/worker/host.ts';
+import { WorkerHost } from '../../../node/runtime/worker/host.ts';
 import type { FromWorker, ToWorker } from '../../../node/runtime/worker/protocol.ts';
 import { parseScenario } from '../../../node/scenario/parse.ts';
 import { UNKNOWN_TYPE } from '../../../node/scenario/validate/groups.ts';
@@ -106,7 +106,7 @@ export async function startWorkerHarness({
   const recorded: Series[] = [];
   const listeners = new Set<() => void>();
   const workFolder = mkdtempSync(join(tmpdir(), 'quilt-lab-'));
-  const host = createWorkerHost({
+  const host = new WorkerHost({
     wallNowMs: wallMs,
     nowMs,
     send(message) {

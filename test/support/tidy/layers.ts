@@ -122,6 +122,7 @@ const PACKAGE_RULES: readonly PackageRule[] = [
   { packages: /^mediabunny$/, allowedIn: ['node/app/media/demuxer-main.ts'] },
   { packages: /^protobufjs$/, allowedIn: ['node/results/present/outputs/otlp-protobuf.ts', REMOTE_WRITE, 'scenarios'] },
   { packages: /^snappyjs$/, allowedIn: [REMOTE_WRITE] },
+  { packages: /^get-east-asian-width$/, allowedIn: ['node/results/present/terminal/text.ts'] },
   { packages: /^pino$/, allowedIn: ['node/adapters/logger.ts'] },
   { packages: /^highs$/, allowedIn: ['node/adapters/integer-program.ts'] },
   {
@@ -133,7 +134,7 @@ const PACKAGE_RULES: readonly PackageRule[] = [
 
 /** Packages that do no I/O, read no clock and draw no random numbers. */
 const PURE_PACKAGES =
-  /^(zod|yaml|fflate|saxes|numfmt|@ipld\/dag-cbor|multiformats(\/.*)?|hdr-histogram-js|sdp-transform|hls-parser|snappyjs|protobufjs(\/.*)?|node:(assert|buffer|util|path|path\/posix|string_decoder))$/;
+  /^(zod|yaml|fflate|saxes|numfmt|@ipld\/dag-cbor|multiformats(\/.*)?|hdr-histogram-js|sdp-transform|hls-parser|get-east-asian-width|snappyjs|protobufjs(\/.*)?|node:(assert|buffer|util|path|path\/posix|string_decoder))$/;
 /** The deterministic functions of node:crypto. */
 const PURE_CRYPTO_NAMES = /^(type \w+|createHash|createHmac|createCipheriv|create(Public|Private)Key|verify|sign|timingSafeEqual|hash)$/;
 

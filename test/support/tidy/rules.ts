@@ -83,6 +83,8 @@ const pureBan =
 
 /** Matches an unconditional `...{`. Conditional spreads such as `...(x && { a })` have parentheses. */
 const freshSpread = /\.\.\.\{/g;
+/** Matches an import of zod's `z` object as a value. A bundler cannot drop the unused parts of an object. */
+const zodObjectImport = /^import (?:z|\{[^}]*(?<!type )\bz\b[^}]*\}) from 'zod'/gm;
 const linesWarning = 400;
 const needsOpeningComment = /^(node|bootstrap|scenarios|tools)\/.*\.(tsx?|mjs)$/;
 const isTypeScript = /\.tsx?$/;
@@ -106,7 +108,9 @@ class Findings {
 }
 
 function checkImports(findings: Findings, imports: readonly Import[]): void {
-  const { path } = findings.file;
+  const { path, text } = findings.file;
+  if (!path.startsWith('test/'))
+    findings.addMatches('packages', text, zodObjectImport, () => "write import * as z from 'zod', which allows tree shaking");
   for (const { specifier, line, names } of imports) {
     if (!specifier.startsWith('.')) {
       const violation = packageViolation(path, specifier, names);

@@ -2,7 +2,8 @@
 // it is small in containers. Without a GPU, Chromium would emulate one, which takes a third of a page's CPU time.
 
 import { type Browser, chromium } from 'playwright-core';
-import { chromiumProgram, findExecutable } from '../../../node/app/doctor/checks.ts';
+import { chromiumProgram } from '../../../node/app/doctor/checks.ts';
+import { findExecutable } from '../../../node/base/programs/find-executable.ts';
 
 export const launchChromium = (): Promise<Browser> =>
   chromium.launch({

@@ -3,14 +3,15 @@
 
 import { monotonicNowMs } from '../../../node/adapters/clock.ts';
 import { createRng } from '../../../node/base/rng.ts';
+import type { PeerConnection } from '../../../node/protocols/webrtc/peer.ts';
 import { openPeers } from '../../../node/protocols/webrtc/peers.ts';
 import { PUBLISH_PROFILES } from '../../../node/protocols/webrtc/profiles.ts';
-import type { Peer, PeerInit } from '../../../node/protocols/webrtc/types.ts';
+import type { PeerInit } from '../../../node/protocols/webrtc/types.ts';
 import { createAdmission } from '../../../node/runtime/worker/target-allowlist.ts';
 import { createTimers } from '../../../node/runtime/worker/timers.ts';
 
 export interface ServerPeers {
-  open(init?: Partial<PeerInit>): Peer;
+  open(init?: Partial<PeerInit>): PeerConnection;
   close(): void;
 }
 

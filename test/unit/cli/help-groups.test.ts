@@ -2,8 +2,7 @@
 
 import { expect, it } from 'vitest';
 import { FULL_HELP, runCommand } from '../../../node/app/finish.ts';
-import { commandHeadings, OTHER_COMMANDS_HEADING } from '../../../node/cli/command-groups.ts';
-import { commandTable } from '../../../node/cli/command-table.ts';
+import { commandHeadings, commandTable, OTHER_COMMANDS_HEADING } from '../../../node/cli/command-table.ts';
 
 it.each([
   ['run', 'Load options:', 'Request options for a URL:'],

@@ -5,7 +5,7 @@ import { describe, expect, it } from 'vitest';
 import { PathArgument } from '../../../node/app/options/path-argument.ts';
 import { commandTable } from '../../../node/cli/command-table.ts';
 import { command as completionCommand } from '../../../node/cli/commands/completion.ts';
-import { completionScripts } from '../../../node/cli/completion-scripts.ts';
+import { completionScript } from '../../../node/cli/completion-scripts.ts';
 
 const commands = [
   completionCommand(),
@@ -59,8 +59,7 @@ describe('help text uses standard terms', () => {
 
 describe('shell completion', () => {
   const completesPaths = (command: Command): boolean =>
-    completionScripts
-      .fish([command])
+    completionScript('fish', [command])
       .split('\n')
       .some((line) => line.endsWith(`${command.name()}' -F`));
 

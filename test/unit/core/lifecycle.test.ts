@@ -143,6 +143,15 @@ describe('a run ends', () => {
     expect(endOf(story).message).toBe('the nodes were not ready within 5 s: n1 did not finish loading the scenario and starting workers');
   });
 
+  it('when setup times out, with the group that a node was still preparing', () => {
+    const story = createStory(3, STORY_PLAN, ['load-plan']);
+    submit(story, { setupMsMax: 5000 });
+    story.until(1000);
+    for (const node of story.nodes.keys()) story.dispatch(node, { type: 'plan-loaded', plan: STORY_PLAN });
+    story.dispatch('n1', { type: 'incident', message: 'was still preparing group g' });
+    expect(endOf(story).message).toMatch(/starting workers; n1 was still preparing group g$/);
+  });
+
   it.each(['prepare', 'provision'] as const)('when setup times out: no response to %s', (what) => {
     const story = createStory(3, STORY_PLAN, [what]);
     submit(story, { setupMsMax: 5000 });

@@ -165,23 +165,23 @@ it('splits a stream into the same lines for any chunking', () => {
       (lines, size) => {
         const bytes = Buffer.from(lines.map((line) => `${line}\n`).join(''));
         const received: string[] = [];
-        const splitter = createLineSplitter(
+        const push = createLineSplitter(
           1000,
           (line) => received.push(line),
           () => received.push('TOO LONG'),
         );
-        for (let from = 0; from < bytes.length; from += size) splitter.push(bytes.subarray(from, from + size));
+        for (let from = 0; from < bytes.length; from += size) push(bytes.subarray(from, from + size));
         expect(received).toEqual(lines);
       },
     ),
   );
   let tooLong = 0;
-  const splitter = createLineSplitter(
+  const push = createLineSplitter(
     10,
     () => {},
     () => tooLong++,
   );
-  for (let index = 0; index < 5; index++) splitter.push(Buffer.from('12345'));
+  for (let index = 0; index < 5; index++) push(Buffer.from('12345'));
   expect(tooLong).toBe(1);
 });
 

@@ -115,9 +115,6 @@ describe('hash', () => {
   ])('differs with %s', (_name, change) => {
     expect(makePlan({ ...scenario, ...change }).hash).not.toBe(makePlan(scenario).hash);
   });
-  it('differs when the declared costs are overridden', () => {
-    expect(makePlan(scenario, { http: 7 }).hash).not.toBe(makePlan(scenario).hash);
-  });
 });
 
 describe('slots', () => {

@@ -8,10 +8,10 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { afterAll, describe, expect, it } from 'vitest';
 import { monotonicNowMs } from '../../../node/adapters/clock.ts';
-import { childEnvironment, environmentVariable, quiltVariables } from '../../../node/adapters/environment.ts';
+import { childEnvironment, environmentVariable } from '../../../node/adapters/environment.ts';
 import { registryFiles, scan } from '../../../node/api/registry-scan.ts';
-import { findExecutable } from '../../../node/app/doctor/checks.ts';
 import { entryPaths } from '../../../node/app/entry-paths.ts';
+import { findExecutable } from '../../../node/base/programs/find-executable.ts';
 import { type BenchResult, quantile, resultLine } from '../../../tools/bench-helpers.ts';
 import { needOf } from '../../support/prerequisites.ts';
 
@@ -141,7 +141,6 @@ describe('the system adapters', () => {
     process.env.QUILT_SCAFFOLD_TEST = '';
     expect(environmentVariable('QUILT_SCAFFOLD_TEST')).toBeUndefined();
     process.env.QUILT_SCAFFOLD_TEST = 'x';
-    expect(quiltVariables()).toContainEqual({ name: 'QUILT_SCAFFOLD_TEST', value: 'x' });
     expect(childEnvironment({ QUILT_SCAFFOLD_TEST: 'y' }).QUILT_SCAFFOLD_TEST).toBe('y');
     delete process.env.QUILT_SCAFFOLD_TEST;
     expect(environmentVariable('QUILT_SCAFFOLD_TEST')).toBeUndefined();

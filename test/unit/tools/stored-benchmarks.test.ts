@@ -10,7 +10,7 @@ import { chartOf } from '../../../tools/bench/swarm/peers/chart.ts';
 import { mergeRows, resultRowOf } from '../../../tools/bench/swarm/peers/table.ts';
 import type { ResultRow } from '../../../tools/bench-helpers.ts';
 import { benchmarksText, readResults } from '../../../tools/docs/benchmarks.ts';
-import { HEADLINES, rowsOf, withHeadlines } from '../../../tools/docs/headlines.ts';
+import { describeRatio, HEADLINES, rowOf as headlineRowOf, withHeadlines } from '../../../tools/docs/headlines.ts';
 import { read, root } from '../../support/docs/pages.ts';
 
 it('every benchmark is either published or listed as a guard', () => {
@@ -42,7 +42,7 @@ describe('the stored results', () => {
   });
 
   it('have the rows that the README selects', () => {
-    expect(HEADLINES.filter((headline) => rowsOf(headline, results).length === 0)).toEqual([]);
+    expect(HEADLINES.filter((headline) => headlineRowOf(headline, results)?.ratio === undefined)).toEqual([]);
   });
 });
 
@@ -56,17 +56,23 @@ describe('the pages', () => {
     expect(text).toContain('### peers\n\n*No result is stored.*');
   });
 
-  it('show only the stored rows in the README, with the ranges of only their ratios', () => {
-    const rowOf = (name: string, value: number): ResultRow => ({
-      part: 'https',
-      ...resultRowOf({ work: 'Requests', ours: [2000, 3000, 4000], peer: { name, values: [value, value, value] }, goal: null }),
-    });
-    const readme = withHeadlines(read('README.md'), resultsOf('peers', [rowOf('k6', 1000), rowOf('wrk', 5000)]));
-    const title = 'Tight loop, HTTP/1.1 over TLS: requests per CPU-second';
-    const cells = '3,000 | k6: 1,000; wrk: 5,000 | 3.00 (2.00 to 4.00); 0.60 (0.40 to 0.80)';
-    expect(readme).toContain(`---|\n| ${title} | ${cells} |\n\nMeasured on 2 cores.\n`);
+  it('show only the stored rows in the README, as rounded ratios', () => {
+    const peer = { name: 'SIPp', values: [1000, 1000, 1000] };
+    const row = { part: 'media-calls', ...resultRowOf({ work: 'Calls', ours: [2000, 3100, 4000], peer, goal: null }) };
+    const readme = withHeadlines(read('README.md'), resultsOf('peers', [row]));
+    expect(readme).toContain('---|\n| SIP calls with audio per core | SIPp | about 3 times as many |\n\n');
     expect(withHeadlines(readme, new Map())).not.toContain('| Measurement |');
   });
+
+  it.each([
+    [0.72, 'about 0.7 times as many'],
+    [0.91, 'about as many'],
+    [1.03, 'about as many'],
+    [1.18, 'about 1.2 times as many'],
+    [2.55, 'about 2.5 times as many'],
+    [6.4, 'about 6 times as many'],
+    [11.07, 'about 10 times as many'],
+  ])('describe the ratio %d as "%s"', (ratio, text) => expect(describeRatio(ratio, 'many')).toBe(text));
 });
 
 it('replaces only the measured rows of `peers`, and draws the stored ones too', () => {

@@ -34,8 +34,8 @@
 // reach their goal.
 
 import { out } from '../../../node/adapters/terminal.ts';
-import { findExecutable } from '../../../node/app/doctor/checks.ts';
 import { installPackages } from '../../../node/app/doctor/install.ts';
+import { findExecutable } from '../../../node/base/programs/find-executable.ts';
 import { type BenchOptions, type BenchResult, describeHardware } from '../../bench-helpers.ts';
 import { describeCores } from '../media/harness/harness.ts';
 import { selectRows } from '../shared/select-rows.ts';

@@ -2,7 +2,7 @@
 
 import { spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
-import { findExecutable } from '../../../node/app/doctor/checks.ts';
+import { findExecutable } from '../../../node/base/programs/find-executable.ts';
 import { cachedDebian } from './debian.ts';
 
 /** Debian 12 has the same cloud-init as a launch's AWS instances. Debian 13 has the unit ordering of recent Ubuntu releases. */

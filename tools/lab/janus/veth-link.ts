@@ -4,7 +4,7 @@
 
 import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { findExecutable } from '../../../node/app/doctor/checks.ts';
+import { findExecutable } from '../../../node/base/programs/find-executable.ts';
 import { inIsolatedNetwork } from '../boot/isolated-network.ts';
 
 export interface VethLink {

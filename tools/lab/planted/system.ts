@@ -6,7 +6,7 @@ import { once } from 'node:events';
 import { chmodSync, globSync, mkdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { dirname, join } from 'node:path';
-import { findExecutable } from '../../../node/app/doctor/checks.ts';
+import { findExecutable } from '../../../node/base/programs/find-executable.ts';
 import { type Daemon, whenReady } from '../daemon.ts';
 import { rabbitMqServer } from '../dependencies.ts';
 import { limitOpenFiles } from '../file-limit.ts';

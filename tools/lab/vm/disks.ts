@@ -4,7 +4,7 @@
 import { appendFileSync, copyFileSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { out } from '../../../node/adapters/terminal.ts';
-import { findExecutable } from '../../../node/app/doctor/checks.ts';
+import { findExecutable } from '../../../node/base/programs/find-executable.ts';
 import { buildOnce, cacheFolder, debianMirror } from '../boot/debian.ts';
 import { GUEST } from './addresses.ts';
 import { runStep } from './commands.ts';

@@ -88,7 +88,7 @@ export function checkOneCoordinator(world: SimWorld): Checker {
     }
   };
   const onBeginActing = (node: SimNode): void => {
-    const claimed = core.coordinatorOf(node.state!);
+    const claimed = node.state!.coordinator;
     if (claimed === null || claimed.node !== node.id)
       failGuarantee('P1', `${node.id} acts but names ${claimed?.node ?? 'nobody'} as coordinator`);
     const actor = actorOfTerm.get(claimed.term);

@@ -52,7 +52,7 @@ function takeSnapshot(world: SimWorld): Snapshot {
 
 /** A node whose run is over and whose peers have all gone. It exits within the grace period (P5). */
 const isOrphaned = (world: SimWorld, node: SimNode): boolean =>
-  world.core.phaseOf(node.state!) !== 'forming' && world.eventQueue.nowMs - node.ghost.contactMs > 2 * world.spec.timing.leaseMs;
+  node.state!.chain.phase !== 'forming' && world.eventQueue.nowMs - node.ghost.contactMs > 2 * world.spec.timing.leaseMs;
 
 /** Checks that remaining nodes that were connected then and are now hold every entry that any of them held at the snapshot. */
 function checkSnapshot(world: SimWorld, snapshot: Snapshot): void {

@@ -66,7 +66,7 @@ export function checkNothingLeft(world: SimWorld): Checker {
     if (node.status === 'paused') return void lastPausedMs.set(node, nowMs);
     // Entries without their votes leave a node forming, so the phase, which selects the bound, is the only value read
     // from the node.
-    const phase = world.core.phaseOf(node.state!);
+    const phase = node.state!.chain.phase;
     // An observer costs nothing, so until it has the verdict, only the bound of the whole simulation applies.
     if (node.spec === observer && phase !== 'sealed') return void lastOpenMs.set(node, nowMs);
     if (phase === 'forming') lastFormingMs.set(node, nowMs);

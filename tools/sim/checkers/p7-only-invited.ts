@@ -50,7 +50,7 @@ export function checkOnlyInvited(world: SimWorld): Checker {
       let checked: unknown = null;
       for (const node of world.nodes) {
         if (node.status !== 'live' || node.state === null) continue;
-        const coordinator = world.core.coordinatorOf(node.state);
+        const coordinator = node.state.coordinator;
         if (coordinator !== null && !world.nodeById.has(coordinator.node))
           failGuarantee('P7', `${node.id} follows the intruder ${coordinator.node}`);
         // The nodes of a large swarm share one assignment.
@@ -58,7 +58,7 @@ export function checkOnlyInvited(world: SimWorld): Checker {
         checked = node.state.assignment;
         for (const { owner } of owners)
           if (!world.nodeById.has(owner)) failGuarantee('P7', `${node.id} sees a shard owned by the intruder ${owner}`);
-        if (!isSealedByMember && world.core.phaseOf(node.state) === 'sealed')
+        if (!isSealedByMember && node.state.chain.phase === 'sealed')
           failGuarantee('P7', `${node.id} considers the run sealed, but no member sealed it`);
       }
     },

@@ -1,7 +1,7 @@
 // The page layout: header, tabs, connection status and theme. The URL hash selects the tab. A lost connection is shown
 // in a banner above the last known data.
 
-import { useEffect, useRef, useState } from 'preact/hooks';
+import { useEffect, useRef } from 'preact/hooks';
 import type { SessionView } from '../../protocol.ts';
 import { Banner } from './banner.tsx';
 import { Catapult } from './catapult/catapult.tsx';
@@ -17,30 +17,14 @@ import { guestRoute } from './state/sharing.ts';
 import { disconnect } from './state/socket.ts';
 import { currentTheme, setTheme, type Theme } from './state/theme.ts';
 
-const themes: ReadonlyArray<readonly [Theme, string]> = [
-  ['system', 'System'],
-  ['light', 'Light'],
-  ['dark', 'Dark'],
-];
-
 function ThemeSwitch() {
-  const [theme, setSelectedTheme] = useState(currentTheme());
   return (
     <label class="choice theme">
       <span class="hidden">Theme</span>
-      <select
-        value={theme}
-        onChange={(event) => {
-          const selected = event.currentTarget.value as Theme;
-          setTheme(selected);
-          setSelectedTheme(selected);
-        }}
-      >
-        {themes.map(([id, name]) => (
-          <option key={id} value={id}>
-            {name}
-          </option>
-        ))}
+      <select value={currentTheme()} onChange={(event) => setTheme(event.currentTarget.value as Theme)}>
+        <option value="system">System</option>
+        <option value="light">Light</option>
+        <option value="dark">Dark</option>
       </select>
     </label>
   );

@@ -1,12 +1,11 @@
 // The dialog that repeats a stored run. It shows the original command line and, for a launch, the current cost, and can
 // open the run in Catapult for editing.
 
-import { useEffect, useState } from 'preact/hooks';
-import type { RerunView } from '../../protocol.ts';
 import { CostTable, LaunchProblems } from './catapult/cost-table.tsx';
 import { ErrorNotice } from './components/components.tsx';
 import { ConfirmDialog } from './components/confirm-dialog.tsx';
 import { api } from './state/api.ts';
+import { useLoaded } from './state/loaded.ts';
 import { goTo } from './state/route.ts';
 import { displayText } from './state/text.ts';
 
@@ -21,9 +20,7 @@ interface RerunDialogProps {
 }
 
 export function RerunDialog({ id, onStart, onClose }: RerunDialogProps) {
-  const [view, setView] = useState<RerunView | null>(null);
-  const [error, setError] = useState<unknown>(null);
-  useEffect(() => void api.rerunView(id).then(setView, setError), [id]);
+  const { value: view, error } = useLoaded(id, () => api.rerunView(id));
   // The form cannot open a scenario from another folder.
   const isInFolder = view?.problems.every(({ code }) => code !== 'QUILT_CONSOLE_PATH') === true;
   return (
@@ -51,7 +48,7 @@ export function RerunDialog({ id, onStart, onClose }: RerunDialogProps) {
       )}
       {view?.cost != null && <CostTable cost={view.cost} />}
       {view !== null && <LaunchProblems problems={view.problems} />}
-      {error !== null && <ErrorNotice error={error} />}
+      <ErrorNotice error={error} />
     </ConfirmDialog>
   );
 }

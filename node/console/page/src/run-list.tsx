@@ -1,17 +1,17 @@
 // The list of stored runs, with their tags, load and latency. It can be searched, and leads to the report of a run, to
 // the comparison of two, and to the trend of a scenario.
 
-import { useState } from 'preact/hooks';
+import { useEffect, useState } from 'preact/hooks';
 import { outcomeOf } from '../../../results/present/view/outcome.ts';
 import { formatCount, formatElapsed, plural } from '../../../stats/units.ts';
 import { LISTED_RUNS_MAX } from '../../limits.ts';
 import type { RunRow } from '../../protocol.ts';
 import { Card, Chip, ErrorNotice, Loading, UntrustedText } from './components/components.tsx';
+import { InputField } from './components/fields.tsx';
 import { outcomeTone } from './report/report.tsx';
 import { RerunDialog } from './rerun-dialog.tsx';
 import { api } from './state/api.ts';
-import { useRefreshKey } from './state/freshness.ts';
-import { useLoaded } from './state/loaded.ts';
+import { useAction, useLoaded } from './state/loaded.ts';
 import { useModel } from './state/model.ts';
 import { goTo, hashOf } from './state/route.ts';
 import { baselineFor, findRuns, hasReport, tagTexts } from './state/run-rows.ts';
@@ -20,6 +20,20 @@ import { displayCount, displayMs, displayText, NONE } from './state/text.ts';
 /** Outlives the list, so that the search is still there after a visit to a report. */
 let lastSearch = '';
 
+/** Returns a key that changes when the watched run changes, starts or ends, or when the page becomes visible again. */
+function useRefreshKey(): string {
+  const { live, report } = useModel();
+  const [visits, setVisits] = useState(0);
+  useEffect(() => {
+    const listener = (): void => {
+      if (document.visibilityState === 'visible') setVisits((count) => count + 1);
+    };
+    document.addEventListener('visibilitychange', listener);
+    return () => document.removeEventListener('visibilitychange', listener);
+  }, []);
+  return [live?.runId, live?.board.phase, report?.run.runId, report?.verdict.verdict, report?.verdict.isInconclusive, visits].join(' ');
+}
+
 export function RunList() {
   const { value: runs, error } = useLoaded('runs', api.runs, useRefreshKey());
   const { session } = useModel();
@@ -27,33 +41,22 @@ export function RunList() {
   lastSearch = search;
   const [selected, setSelected] = useState<readonly string[]>([]);
   const [rerunId, setRerunId] = useState<string | null>(null);
-  const [startError, setStartError] = useState<unknown>(null);
-  const start = (id: string, agreedUsd: number | null): void => {
-    setStartError(null);
-    api.rerun(id, agreedUsd).then(() => goTo('live'), setStartError);
-  };
+  const { run: runAction, error: startError } = useAction();
+  const start = (id: string, agreedUsd: number | null): void => runAction(() => api.rerun(id, agreedUsd).then(() => goTo('live')));
   const toggle = (id: string): void =>
     setSelected(selected.includes(id) ? selected.filter((selectedId) => selectedId !== id) : [...selected, id].slice(-2));
   const found = findRuns(runs ?? [], search);
   const aside = (
     <div class="buttons">
-      <label class="choice">
-        <span>Search</span>
-        <input
-          type="search"
-          value={search}
-          placeholder="tag, scenario, verdict"
-          onInput={(event) => setSearch(event.currentTarget.value)}
-        />
-      </label>
+      <InputField class="choice" label="Search" type="search" value={search} placeholder="tag, scenario, verdict" onValue={setSearch} />
       <CompareButton runs={runs ?? []} selected={selected} />
     </div>
   );
   return (
     <Card title="Runs" aside={aside}>
       {runs === null && error === null && <Loading what="runs" />}
-      {error !== null && <ErrorNotice error={error} />}
-      {startError !== null && <ErrorNotice error={startError} />}
+      <ErrorNotice error={error} />
+      <ErrorNotice error={startError} />
       {runs !== null && found.length === 0 && <p class="dim">{runs.length === 0 ? 'No runs yet.' : 'No run matches the search.'}</p>}
       <TrendLinks runs={found} />
       {found.length > 0 && (

@@ -8,8 +8,8 @@ import { olderFirst } from '../../../results/present/view/run-pairs.ts';
 import type { Summary } from '../../../results/schemas/summary-types.ts';
 import { CommandLine, ErrorNotice, Loading } from './components/components.tsx';
 import { ExampleProvider } from './components/examples.tsx';
-import { EndedRun } from './report/ended-run.tsx';
 import { FramedReport } from './report/framed-report.tsx';
+import { EndedRun } from './report/report.tsx';
 import { ReportDownload } from './report/report-download.tsx';
 import { RunList } from './run-list.tsx';
 import { ApiError, api, pageUrls } from './state/api.ts';
@@ -71,7 +71,7 @@ function StoredRun({ id }: { id: string }) {
   return (
     <>
       <Links links={value?.summary.command?.capacity === undefined ? [] : [['Result of the capacity search', 'capacity', id]]} />
-      {error !== null && <ErrorNotice error={error} />}
+      <ErrorNotice error={error} />
       {value === null && error === null && <Loading what="the report" />}
       {value !== null && (
         <ExampleProvider key={id} id={id} isLive={false}>
@@ -98,7 +98,7 @@ function Comparison({ left, right }: { left: string; right: string }) {
           ['Report of the newer run', 'runs', newer],
         ]}
       />
-      {error !== null && <ErrorNotice error={error} />}
+      <ErrorNotice error={error} />
       {runs === null && error === null && <Loading what="the comparison" />}
       {runs !== null && <FramedReport key={`${older}/${newer}`} what="the comparison" url={pageUrls.comparison(older, newer)} />}
       <CommandLine command={shellJoin('quilt-swarm', 'compare', `runs/${older}`, `runs/${newer}`)} />

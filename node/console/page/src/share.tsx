@@ -53,7 +53,7 @@ export function ShareButton({ route, watchedRunId }: { route: readonly string[];
             Anyone with this link can view <strong>{grantText(request)}</strong>. It cannot change anything, and can be used repeatedly for
             one week.
           </p>
-          {error !== null && <ErrorNotice error={error} />}
+          <ErrorNotice error={error} />
           {shareView !== null && <LinkField link={shareView.link} />}
           {shareView?.warning !== undefined && <p class="notice warn">{shareView.warning}</p>}
           <p class="dim">In a terminal:</p>

@@ -123,7 +123,7 @@ export class SeleniumEndpoint implements Endpoint {
     const nowMs = this.#group.clock.nowMs();
     const limitMs = Math.max((nowMs - this.#loadedAtMs) / 2, ENDLESS_WAIT_MS_MIN);
     if (this.#page !== 'loaded' || this.#observer.hasHadPeerConnection || this.#wait.durationMs(nowMs) < limitMs) return;
-    this.#recordStep('script', nowMs, false);
+    this.#observer.recordStep('script', nowMs, false);
     this.#context.fail('step-failed:script', `script: no element matched ${this.#wait.selector} before the end of the stay`);
     this.#context.disconnected();
   }
@@ -136,12 +136,12 @@ export class SeleniumEndpoint implements Endpoint {
     const { selector } = this.#wait;
     const hasGivenUp = selector !== null && mentionsExpiredWait(end);
     if (end.code === 0 && !hasGivenUp) {
-      this.#recordStep('script', startMs, true);
+      this.#observer.recordStep('script', startMs, true);
       return this.#endAsIntended();
     }
     const error = scriptFailure(end, this.#page, this.#lastErrorCode);
     if (error instanceof InvalidStepError) return this.#failAsGeneratorError(error.cause, error.message);
-    this.#recordStep('script', startMs, false);
+    this.#observer.recordStep('script', startMs, false);
     // Python's TimeoutException does not say what the script was waiting for.
     if (hasGivenUp) error.message = `no element matched ${selector}: ${error.message}`;
     this.#failStep('script', error);
@@ -214,7 +214,7 @@ export class SeleniumEndpoint implements Endpoint {
     if (this.#isFinished) return response;
     const error = errorOf(response);
     if (error?.error === 'timeout') this.#failStep('open', new Error(error.message));
-    if (error === null || this.#page === 'failed') this.#recordStep('open', startMs, this.#page !== 'failed');
+    if (error === null || this.#page === 'failed') this.#observer.recordStep('open', startMs, this.#page !== 'failed');
     return response;
   }
 
@@ -250,13 +250,6 @@ export class SeleniumEndpoint implements Endpoint {
       trace?.({ kind: 'state', protocol: 'webdriver', text: `${silence}, so it is stopped` });
       this.#endAsIntended();
     });
-  }
-
-  #recordStep(name: string, startMs: number, isOk: boolean): void {
-    const { recorder, clock } = this.#group;
-    const durationMs = clock.nowMs() - startMs;
-    if (isOk) recorder.trend('browser_step_duration', { name }).record(durationMs);
-    recorder.rate('browser_step_failed', { name }).add(!isOk, 1, durationMs);
   }
 
   #failStep(name: string, error: Error): void {

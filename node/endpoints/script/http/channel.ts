@@ -6,11 +6,11 @@ import { isStatusIn } from '../../../plan/option-schemas.ts';
 import type { PathPoint } from '../../../protocols/clients/critical-path.ts';
 import { HttpClient } from '../../../protocols/http/client.ts';
 import { cookieSecrets } from '../../../protocols/http/excerpt.ts';
-import { IN_FLIGHT_MS } from '../../../protocols/http/recent-max-latency.ts';
+import { IN_FLIGHT_MS, OVERDUE_MS_MIN } from '../../../protocols/http/recent-max-latency.ts';
 import { describeResponse, requestErrorOf } from '../../../protocols/http/request-error.ts';
 import type { StreamReader } from '../../../protocols/http/stream/reader.ts';
 import type { HttpRequest, HttpResponse, HttpSendOptions, Redirection, RequestObserver } from '../../../protocols/http/types.ts';
-import { OVERDUE_MS_MIN, type Resource, type ScriptSession, userLeft } from '../session.ts';
+import { type Resource, type ScriptSession, userLeft } from '../session.ts';
 import type { HttpRoute, HttpService } from './service.ts';
 
 export interface PreparedRequest extends HttpSendOptions {

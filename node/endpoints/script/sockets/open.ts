@@ -87,16 +87,8 @@ export async function openSocket(session: ScriptSession, address: string | URL, 
     heartbeatTimeout: optionalMs(options.heartbeatTimeout),
   };
   const settings = { options: { ...timeouts, messageBytesMax: MESSAGE_BYTES_MAX, compression }, link, subprotocols, clock, trace };
-  const connect =
-    selection === null
-      ? connectorFor(kind, settings)
-      : transportConnectorFor(selection.protocol, kind, {
-          ...settings,
-          http: session.group.service(createTransportService),
-          wallNowMs,
-          onFallback: series.countFallback,
-          onUpgrade: series.countUpgrade,
-        });
+  const withTransports = () => ({ ...settings, http: session.group.service(createTransportService), wallNowMs, series });
+  const connect = selection === null ? connectorFor(kind, settings) : transportConnectorFor(selection.protocol, kind, withTransports());
   const { cookies, context } = session;
   const transports = selection === null ? undefined : transportsOf(selection, context.endpointIndex);
   const socket = new ScriptSocket({ session, series, user, options, timeoutMs, url, route: { link, clock } });

@@ -5,7 +5,7 @@ import * as z from 'zod';
 import type { DataChannelParameters, OrtcDataChannel } from '../../../api/ortc.ts';
 import { DELIVERY_INTERVAL_MS } from '../../../protocols/webrtc/expectations.ts';
 import type { NegotiatedChannel } from '../../../protocols/webrtc/link/types.ts';
-import type { Peer } from '../../../protocols/webrtc/types.ts';
+import type { PeerConnection } from '../../../protocols/webrtc/peer.ts';
 import type { Expectation } from '../../../stats/delivery-account.ts';
 import { checked } from './parameters.ts';
 import type { OrtcHost } from './types.ts';
@@ -29,7 +29,7 @@ export class Channel extends EventTarget implements OrtcDataChannel {
   readonly #onClosed: () => void;
   #isBlocked = false;
 
-  constructor(parameters: DataChannelParameters, peer: Peer, host: OrtcHost, onClosed: () => void) {
+  constructor(parameters: DataChannelParameters, peer: PeerConnection, host: OrtcHost, onClosed: () => void) {
     super();
     const init = checked(parametersSchema, parameters, 'data channel parameters');
     const { clock, client, context, series, expectations, timeoutMs } = host;

@@ -5,8 +5,8 @@ import type * as Ortc from '../../../api/ortc.ts';
 import { mergeTotals, NOTHING_RECEIVED } from '../../../protocols/clients/call-stats.ts';
 import type { ClientGuard } from '../../../protocols/clients/types.ts';
 import { isRtcMediaKind, type ReceiveParameters, receivedCodecs } from '../../../protocols/webrtc/negotiation.ts';
+import type { PeerConnection } from '../../../protocols/webrtc/peer.ts';
 import { PublisherSet, SSRCS_PER_TRACK } from '../../../protocols/webrtc/publisher-set.ts';
-import type { Peer } from '../../../protocols/webrtc/types.ts';
 import type { OpenPeerOptions } from '../types.ts';
 import { Channel } from './data-channel.ts';
 import { formatsOf, peerTransportOf, transportParametersOf } from './parameters.ts';
@@ -35,7 +35,7 @@ export class Transport extends EventTarget implements Ortc.OrtcTransport {
   readonly #senders = new Set<Sender>();
   readonly #receivers = new Map<Ortc.RtpReceiver, ReceiveParameters>();
   readonly #channels = new Set<Channel>();
-  #peer: Peer | null = null;
+  #peer: PeerConnection | null = null;
   #sentTracks = 0;
   #receivedTracks = 0;
   #isClosedByUser = false;
@@ -53,7 +53,7 @@ export class Transport extends EventTarget implements Ortc.OrtcTransport {
   }
 
   /** Runs an operation on the connection. It resolves to false if the call has ended, which the guard turns into an error. */
-  #use<Result>(operation: (peer: Peer, host: OrtcHost) => Result | Promise<Result | false>): Promise<Result> {
+  #use<Result>(operation: (peer: PeerConnection, host: OrtcHost) => Result | Promise<Result | false>): Promise<Result> {
     return this.#init.guard(async () => {
       const host = await this.#init.host;
       if (host === null || !host.isActive()) return false;

@@ -3,6 +3,7 @@
 
 import type { IncomingMessage } from 'node:http';
 import { text } from 'node:stream/consumers';
+import { tryOr } from '../../../base/errors.ts';
 import { sanitizeLine } from '../../../base/sanitize-text.ts';
 
 export interface ContainerSummary {
@@ -49,13 +50,7 @@ async function call(socketPath: string, method: 'GET' | 'POST', path: string): P
   throw new RuntimeRefusal(`the container runtime returned ${statusCode}: ${sanitizeLine(message).slice(0, MESSAGE_LENGTH_MAX)}`);
 }
 
-function parseJson<Value>(body: string | null): Value | null {
-  try {
-    return JSON.parse(body ?? '');
-  } catch {
-    return null;
-  }
-}
+const parseJson = <Value>(body: string | null): Value | null => tryOr(null, () => JSON.parse(body ?? ''));
 
 /** Returns the containers that are running or paused. Podman lists paused ones only with `all`. */
 export async function listContainers(socket: string): Promise<ContainerSummary[]> {

@@ -1,26 +1,13 @@
 // Lists, deletes and evicts pods through the Kubernetes API. Failures are thrown with Kubernetes' own message and a
 // remedy.
 
+import type { KubernetesClient, KubernetesStatus } from '../../../api/kubernetes.ts';
 import type { Result } from '../../../base/errors.ts';
 import { sanitizeLine } from '../../../base/sanitize-text.ts';
 import { labelSelectorOf, type PodSelector } from './selectors.ts';
 
-interface Status {
-  readonly code: number;
-  readonly message: string;
-}
-
-/** The part of adapters/kubernetes-client.ts that a scout uses. */
-export interface Cluster {
-  readonly context: string | null;
-  readonly namespace: string;
-  readonly server: string;
-  request<Value>(
-    method: 'GET' | 'POST' | 'DELETE',
-    path: string,
-    body?: unknown,
-  ): Promise<{ readonly ok: true; readonly value: Value } | { readonly ok: false; readonly status: Status }>;
-}
+/** The part of the client that a scout uses. */
+export type Cluster = Omit<KubernetesClient, 'portForward'>;
 
 /** How this process reaches the container runtime and Kubernetes. */
 export interface ContainerAccess {
@@ -68,7 +55,7 @@ const REMEDIES: Readonly<Record<number, string>> = {
   429: 'see kubectl get poddisruptionbudgets, or use delete-pod, which ignores them',
 };
 
-function errorOf({ code, message }: Status, { server }: Cluster): Error {
+function errorOf({ code, message }: KubernetesStatus, { server }: Cluster): Error {
   const remedy = REMEDIES[code];
   const source = code === 0 ? `Kubernetes at ${server} cannot be reached` : 'Kubernetes refused';
   return new Error(`${source}: ${sanitizeLine(message)}${remedy === undefined ? '' : ` (${remedy})`}`);

@@ -1,7 +1,7 @@
 // Deletes or evicts pods, and waits until Kubernetes has replaced them. The signal log lets any healer continue that wait.
 
+import { messageOf } from '../../../base/errors.ts';
 import { shellJoin } from '../../../base/shell-quote.ts';
-import { messageOf } from '../host-runtime.ts';
 import type { ServiceRuntime } from '../services.ts';
 import { isReady, listPods, openCluster, type Pod, removePod } from './kubernetes-api.ts';
 import { labelSelectorOf } from './selectors.ts';

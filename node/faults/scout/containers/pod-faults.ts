@@ -134,7 +134,6 @@ export const podFaultType = (by: PodRemoval['by'], summary: string): HostFaultTy
   describe: (fault) => describe(by, fault),
   isInstantaneous: () => true,
   scope: ({ pod }) => ({ processes: [pod] }),
-  missingPrerequisite: async () => null,
   checkCluster: (fault, file, access) => changeOf(by, fault, file, access, 0),
   changes: async (fault, { file, host, seed }) => ok([await changeOf(by, fault, file, host.containers, seed)]),
 });

@@ -2,15 +2,8 @@
 // trip through the thread pool would cost several times as much.
 
 import { readdirSync, readFileSync, statfsSync, statSync } from 'node:fs';
+import { tryOr } from '../../../base/errors.ts';
 import { clampedRatio, type KernelReader } from './meter.ts';
-
-function tryOr<T>(fallback: T, attempt: () => T): T {
-  try {
-    return attempt();
-  } catch {
-    return fallback;
-  }
-}
 
 function usedFraction(mount: string): number {
   const { blocks, bfree, bavail } = statfsSync(mount);

@@ -36,18 +36,8 @@ export const parseCoreTicks = (text: string): CoreTicks[] =>
 /** Parses a file in /proc/pressure. */
 export const parseStalledUs = (text: string): number => Number(/^some .*total=(\d+)/.exec(text)?.[1]);
 
-export interface DiskCounts {
-  readonly disk: string;
-  readonly requests: number;
-  readonly readSectors: number;
-  readonly writtenSectors: number;
-  readonly readMs: number;
-  readonly writeMs: number;
-  readonly busyMs: number;
-}
-
 /** Parses /proc/diskstats, omitting devices that were never used. */
-export const parseDiskStats = (text: string): DiskCounts[] =>
+export const parseDiskStats = (text: string) =>
   linesOf(text)
     .filter((line) => !/^ *\d+ +\d+ \S+ 0 0 0 0 0 /.test(line))
     .map(columnsOf)
@@ -61,15 +51,8 @@ export const parseDiskStats = (text: string): DiskCounts[] =>
       busyMs: Number(row[12]),
     }));
 
-export interface InterfaceCounts {
-  readonly name: string;
-  readonly inBytes: number;
-  readonly outBytes: number;
-  readonly drops: number;
-}
-
 /** Parses /proc/net/dev. */
-export const parseInterfaceStats = (text: string): InterfaceCounts[] =>
+export const parseInterfaceStats = (text: string) =>
   linesOf(text)
     .slice(2)
     .map((line) => columnsOf(line.replace(':', ' ')))

@@ -2,10 +2,10 @@
 // selector is resolved in the background, every few seconds and whenever a container is missing, so that a replacement
 // is followed.
 
+import { messageOf } from '../../../base/errors.ts';
 import { sum } from '../../../stats/numbers.ts';
 import { parseCgroup } from '../cgroups.ts';
 import type { Workloads } from '../containers/workloads.ts';
-import { messageOf } from '../host-runtime.ts';
 import { networkOf } from '../network-namespaces.ts';
 import { type FoundProcess, findProcesses, isProcessRunning, isSameProcess } from '../processes.ts';
 import { busyMsOf, type Cgroup, workingSetBytes } from './cgroup.ts';

@@ -39,38 +39,33 @@ async function silentDropRules({ interfaces }: ResolvedTraffic, { host, tag }: H
   };
 }
 
-async function dropChanges(
+const dropChanges = (
   traffic: TrafficSelection,
   matchesOf: (resolved: ResolvedTraffic) => Result<NftMatches>,
   mode: DropMode,
-  context: HostFaultContext,
+  outer: HostFaultContext,
   fraction = 1,
-): Changes {
-  const resolved = await resolveTraffic(traffic, context);
-  if (!resolved.ok) return resolved;
-  const matches = matchesOf(resolved.value);
-  if (!matches.ok) return matches;
-  const dropRules = mode === 'silent' ? await silentDropRules(resolved.value, context) : REJECT_RULES;
-  // A packet cannot be dropped twice, so only a partial loss has to mind tunnels.
-  const sparing = fraction < 1 ? [...tunneledAcceptRules(traffic, resolved.value), randomAcceptRule(fraction)] : [];
-  return ok([tableChange({ ...dropRules, traffic, resolved: resolved.value, matches: matches.value, sparing }, context)]);
-}
+): Changes =>
+  changesWithin(traffic.within, outer, async (context) => {
+    const resolved = await resolveTraffic(traffic, context);
+    if (!resolved.ok) return resolved;
+    const matches = matchesOf(resolved.value);
+    if (!matches.ok) return matches;
+    const dropRules = mode === 'silent' ? await silentDropRules(resolved.value, context) : REJECT_RULES;
+    // A packet cannot be dropped twice, so only a partial loss has to mind tunnels.
+    const sparing = fraction < 1 ? [...tunneledAcceptRules(traffic, resolved.value), randomAcceptRule(fraction)] : [];
+    return ok([tableChange({ ...dropRules, traffic, resolved: resolved.value, matches: matches.value, sparing }, context)]);
+  });
 
 /** `fraction` is the drop probability of each packet in each direction. */
 export const dropOnPath = (traffic: TrafficSelection, context: HostFaultContext, fraction = 1): Changes =>
-  changesWithin(traffic.within, context, (inner) =>
-    dropChanges(traffic, (resolved) => pathMatches(traffic, resolved), 'silent', inner, fraction),
-  );
+  dropChanges(traffic, (resolved) => pathMatches(traffic, resolved), 'silent', context, fraction);
 
 export const blockService = (traffic: TrafficSelection, mode: DropMode, context: HostFaultContext): Changes =>
-  changesWithin(traffic.within, context, (inner) =>
-    dropChanges(traffic, (resolved) => serviceMatches(traffic, mode, resolved), mode, inner),
-  );
+  dropChanges(traffic, (resolved) => serviceMatches(traffic, mode, resolved), mode, context);
 
 export const blockLocalPorts = (traffic: TrafficSelection, mode: DropMode, context: HostFaultContext): Changes =>
-  changesWithin(traffic.within, context, (inner) =>
-    dropChanges(traffic, (resolved) => ownPortMatches(traffic, mode, resolved), mode, inner),
-  );
+  dropChanges(traffic, (resolved) => ownPortMatches(traffic, mode, resolved), mode, context);
 
 export const missingDropPrerequisite = (host: HostProbe, fraction = 1): Promise<string | null> =>
   missingNftPrerequisite(host, fraction < 1 ? randomAcceptRule(fraction) : 'drop');

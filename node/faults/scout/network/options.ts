@@ -23,13 +23,6 @@ export function familyOf(text: string): number {
 
 const listOf = <Item>(item: z.ZodType<Item>) => z.union([item.transform((one) => [one]), z.array(item).min(1).max(LISTED_MAX)]);
 
-/** Accepts the full object, or only the value of its main key. */
-export const withShortForm = <Options>(key: string, short: z.ZodType, full: z.ZodType<Options>): z.ZodType<Options> =>
-  z.union([short.transform((value): unknown => ({ [key]: value })).pipe(full), full]);
-
-/** A short form with a unit. A bare number is accepted here, so that the later error can name the missing unit. */
-export const amountSchema = z.union([z.string(), z.number()]).transform(String);
-
 export const labelsSchema = z
   .record(z.string(), z.union([z.string(), z.number().transform(String)]))
   .refine((labels) => Object.keys(labels).length > 0, 'expected a label, such as { zone: b }');

@@ -3,6 +3,7 @@
 
 import * as z from 'zod';
 import { fail, ok, type Result } from '../../../base/errors.ts';
+import { allResults } from '../../../base/results.ts';
 import { suggestion } from '../../../base/suggest.ts';
 import { hasLabels, type Labels } from '../../../plan/fault-types.ts';
 import type { HostFaultContext, HostProbe } from '../../fault.ts';
@@ -57,9 +58,8 @@ function addressesOfNodes(selector: Labels, { peers }: HostFaultContext, ownAddr
 }
 
 async function collectResults<Item>(parts: readonly (Result<Item[]> | Promise<Result<Item[]>>)[]): Promise<Result<Item[]>> {
-  const results = await Promise.all(parts);
-  const problems = results.flatMap((result) => (result.ok ? [] : result.problems));
-  return problems.length > 0 ? fail(...problems) : ok(results.flatMap((result) => (result.ok ? result.value : [])));
+  const results = allResults(await Promise.all(parts));
+  return results.ok ? ok(results.value.flat()) : results;
 }
 
 function externalInterfacesOf(links: readonly Link[]): string[] {

@@ -4,10 +4,11 @@
 
 import { existsSync, mkdirSync, readdirSync, readFileSync, readlinkSync, rmSync, watch, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { messageOf, tryOr } from '../../../base/errors.ts';
 import { addressText } from '../../../base/host-port.ts';
 import { hasProcfs } from '../../../base/programs/process-status.ts';
 import type { HostChange } from '../../fault.ts';
-import { type HostClock, messageOf } from '../host-runtime.ts';
+import type { HostClock } from '../host-runtime.ts';
 import { type ProxyDefinition, proxyText } from './definition.ts';
 import type { ProxyEffects, ProxyFault } from './effects.ts';
 
@@ -49,13 +50,7 @@ export function proxyChange(
 }
 
 /** Returns null for a file that is still being written, or that has just been removed. */
-function readFaultFile(path: string): FaultFile | null {
-  try {
-    return JSON.parse(readFileSync(path, 'utf8'));
-  } catch {
-    return null;
-  }
-}
+const readFaultFile = (path: string): FaultFile | null => tryOr(null, () => JSON.parse(readFileSync(path, 'utf8')));
 
 /** Applies the fault files to the proxies until the returned function is called. Throws if the folder cannot be watched. */
 export function watchFaultFiles(

@@ -3,6 +3,7 @@
 
 import { createHash } from 'node:crypto';
 import { closeSync, openSync, readlinkSync, readSync } from 'node:fs';
+import { tryOr } from '../../../base/errors.ts';
 import { ancestryOf, type FoundProcess, isSameProcess, lineageOf, openDescriptorsOf, readTextOrEmpty } from '../processes.ts';
 
 export interface InstanceTraits extends FoundProcess {
@@ -27,21 +28,13 @@ const SOCKET_TABLE_BYTES = 128 * 1024;
 const TCP_LISTEN = '0A';
 
 /** A process may exit at any time, or belong to another user. */
-function orElse<Value>(fallback: Value, read: () => Value): Value {
-  try {
-    return read();
-  } catch {
-    return fallback;
-  }
-}
-
-const linkOf = (pid: number, name: string): string => orElse('', () => readlinkSync(`/proc/${pid}/${name}`));
+const linkOf = (pid: number, name: string): string => tryOr('', () => readlinkSync(`/proc/${pid}/${name}`));
 
 function readSocketTable(path: string): string[] {
   const buffer = Buffer.alloc(SOCKET_TABLE_BYTES);
   const file = openSync(path, 'r');
   let length = 0;
-  for (let count = 1; count > 0; length += count) count = orElse(0, () => readSync(file, buffer, length, buffer.length - length, null));
+  for (let count = 1; count > 0; length += count) count = tryOr(0, () => readSync(file, buffer, length, buffer.length - length, null));
   closeSync(file);
   return buffer.toString('latin1', 0, length).split('\n');
 }
@@ -50,10 +43,10 @@ function readSocketTable(path: string): string[] {
 const DESCRIPTORS_MAX = 1024;
 
 function listenersOf(pid: number): string[] {
-  const descriptors = orElse([], () => openDescriptorsOf(pid)).filter((number) => number < DESCRIPTORS_MAX);
+  const descriptors = tryOr([], () => openDescriptorsOf(pid)).filter((number) => number < DESCRIPTORS_MAX);
   const links = new Set(descriptors.map((number) => linkOf(pid, `fd/${number}`)).filter((link) => link.startsWith('socket:')));
   return (links.size === 0 ? [] : ['tcp', 'tcp6'])
-    .flatMap((table) => orElse([], () => readSocketTable(`/proc/${pid}/net/${table}`)))
+    .flatMap((table) => tryOr([], () => readSocketTable(`/proc/${pid}/net/${table}`)))
     .map((line) => line.trim().split(/\s+/))
     .flatMap((fields) => (fields[3] === TCP_LISTEN && links.has(`socket:[${fields[9]}]`) ? (fields[1] ?? []) : []));
 }

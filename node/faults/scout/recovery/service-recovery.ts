@@ -3,6 +3,7 @@
 // it only reports one that has stopped, because that may be the reaction under test, as when a cluster fences a paused primary.
 
 import { formatDuration } from '../../../base/duration.ts';
+import { messageOf } from '../../../base/errors.ts';
 import { shellJoin } from '../../../base/shell-quote.ts';
 import type { FaultOutcome } from '../../../core/fault-injection.ts';
 import type { HostChange, TargetService } from '../../fault.ts';
@@ -10,7 +11,7 @@ import { shellCommandsOf } from '../actions.ts';
 import { containerCommand } from '../containers/container-actions.ts';
 import { commandContainer, inspectContainer } from '../containers/docker-api.ts';
 import { findWorkloads, socketOf } from '../containers/workloads.ts';
-import { type HostRuntime, messageOf, pollUntil, runOrThrow } from '../host-runtime.ts';
+import { type HostRuntime, pollUntil, runOrThrow } from '../host-runtime.ts';
 import { matchesOf, withoutProcesses } from '../process-selection.ts';
 import { isProcessRunning } from '../processes.ts';
 import { CONFIRM_MS, START_TIMEOUT_MS, SUPERVISOR_MS_MAX, startService } from '../services.ts';

@@ -1,9 +1,10 @@
 // Observes the services that a fault can affect: their instances before it, and which of those are missing afterwards.
 
+import { messageOf } from '../../../base/errors.ts';
 import type { HostChange, HostCommand, HostFaultContext, TargetService } from '../../fault.ts';
 import type { ContainerAccess } from '../containers/kubernetes-api.ts';
 import { findWorkloads, selectsWorkloads } from '../containers/workloads.ts';
-import { type HostRuntime, messageOf, PROGRAM_MS_MAX, pollUntil, runOrThrow, runProgram } from '../host-runtime.ts';
+import { type HostRuntime, PROGRAM_MS_MAX, pollUntil, runOrThrow, runProgram } from '../host-runtime.ts';
 import { numberAfter } from '../meters/proc-text.ts';
 import { instancesOf, isSelectedByName, matchesOf, ownAncestry, withoutProcesses } from '../process-selection.ts';
 import { ancestryOf, isProcessRunning, readTextOrEmpty } from '../processes.ts';

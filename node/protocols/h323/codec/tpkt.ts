@@ -1,10 +1,10 @@
 // TPKT framing over TCP (RFC 1006, section 6): version 3, a reserved byte, and a 16-bit length that includes the
 // header. An empty packet is a keep-alive (H.460.18) and is skipped. An invalid header is fatal, because the next
-// packet cannot be located. Memory use follows the bytes received, not the announced length, and an idle stream uses
-// none.
+// packet cannot be located.
 
 import { assert } from '../../../base/assert.ts';
 import { read16, write16 } from '../../../base/binary/big-endian.ts';
+import { PendingBytes } from '../../../base/binary/pending-bytes.ts';
 
 const VERSION = 3;
 const HEADER_BYTES = 4;
@@ -21,7 +21,7 @@ export interface TpktReceiver {
 }
 
 /** Frames each payload as a packet, and concatenates them for one write. */
-export function encodeTpkt(payloads: readonly Uint8Array[]): Uint8Array {
+export function encodeTpkt(payloads: readonly Uint8Array[]): Buffer {
   const bytes = Buffer.allocUnsafe(payloads.reduce((sum, payload) => sum + HEADER_BYTES + payload.length, 0));
   let at = 0;
   for (const payload of payloads) {
@@ -34,12 +34,9 @@ export function encodeTpkt(payloads: readonly Uint8Array[]): Uint8Array {
   return bytes;
 }
 
-const EMPTY_BYTES = new Uint8Array(0);
-
 export class TpktFramer {
   readonly #receiver: TpktReceiver;
-  #buffer = EMPTY_BYTES;
-  #pendingBytes = 0;
+  readonly #pending = new PendingBytes();
   #failure: TpktFailure | null = null;
 
   constructor(receiver: TpktReceiver) {
@@ -48,7 +45,7 @@ export class TpktFramer {
 
   /** Bytes of the incomplete packet received so far. */
   get pendingBytes(): number {
-    return this.#pendingBytes;
+    return this.#pending.length;
   }
 
   /**
@@ -57,12 +54,8 @@ export class TpktFramer {
    */
   push(chunk: Uint8Array): TpktFailure | null {
     if (this.#failure) return this.#failure;
-    const isContinued = this.#pendingBytes > 0;
-    const bytes = isContinued ? this.#append(chunk) : chunk;
-    const consumedBytes = this.#deliverPackets(bytes);
-    if (isContinued && consumedBytes === 0) return null;
-    this.#buffer = consumedBytes === bytes.length ? EMPTY_BYTES : new Uint8Array(bytes.subarray(consumedBytes));
-    this.#pendingBytes = this.#buffer.length;
+    const bytes = this.#pending.join(chunk);
+    this.#pending.keep(bytes, this.#deliverPackets(bytes));
     return this.#failure;
   }
 
@@ -79,18 +72,5 @@ export class TpktFramer {
       at += length;
     }
     return at;
-  }
-
-  /** The capacity doubles, so that a packet received byte by byte still takes linear time. */
-  #append(chunk: Uint8Array): Uint8Array {
-    const length = this.#pendingBytes + chunk.length;
-    if (length > this.#buffer.length) {
-      const larger = new Uint8Array(Math.max(length, this.#buffer.length * 2));
-      larger.set(this.#buffer);
-      this.#buffer = larger;
-    }
-    this.#buffer.set(chunk, this.#pendingBytes);
-    this.#pendingBytes = length;
-    return this.#buffer.subarray(0, length);
   }
 }

@@ -21,7 +21,7 @@ function decodeAll(context: H245Context, items: readonly Uint8Array[]): ChannelP
   const proposals: ChannelProposal[] = [];
   for (const item of items.slice(0, PROPOSALS_MAX)) {
     const decoded = decodePer(OpenLogicalChannel, item);
-    if (!decoded.ok) context.owner.count('h245-malformed');
+    if (!decoded.ok) context.owner.core.count('h245-malformed');
     const proposal = decoded.ok ? readProposal(decoded.value, context.localCapabilities.formats) : null;
     if (proposal !== null && proposal.format.kind !== 'content') proposals.push(proposal);
   }

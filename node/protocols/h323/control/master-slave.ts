@@ -79,7 +79,7 @@ export class MasterSlaveDetermination {
   }
 
   #drawNumber(): number {
-    return Math.floor(this.#context.owner.random() * NUMBER_RANGE);
+    return Math.floor(this.#context.owner.core.random() * NUMBER_RANGE);
   }
 
   #sendRequest(): void {

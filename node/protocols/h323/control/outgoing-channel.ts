@@ -171,7 +171,7 @@ export class OutgoingChannel {
   }
 
   fail(rejection: string, detail: string): void {
-    this.failure = { rejection: rejection, detail: `${this.kind}: ${detail}` };
+    this.failure = { rejection, detail: `${this.kind}: ${detail}` };
     this.#context.settle(this.kind, rejection);
     this.close(rejection === 'timeout' ? 'lcse' : 'user');
   }

@@ -22,8 +22,6 @@ function buildH239Message(name: keyof typeof MESSAGE, values: Partial<Record<key
 }
 
 export class H239Presentation {
-  /** Assigned by an MCU: 256 times the MCU number, plus the terminal number. */
-  terminalLabel = 0;
   readonly #context: H245Context;
   readonly #sender: OutgoingChannel;
   #isWanted = false;
@@ -106,13 +104,14 @@ export class H239Presentation {
   }
 
   #identifiers(): { terminalLabel: number; channelId: number } {
-    return { terminalLabel: this.terminalLabel, channelId: this.#channelId };
+    const { mcuNumber, terminalNumber } = this.#context.terminalLabel;
+    return { terminalLabel: mcuNumber * 256 + terminalNumber, channelId: this.#channelId };
   }
 
   #requestToken(): void {
     this.#token = 'requested';
     this.#channelId = this.#sender.nextNumber();
-    this.#symmetryBreaking = 1 + Math.floor(this.#context.owner.random() * SYMMETRY_MAX);
+    this.#symmetryBreaking = 1 + Math.floor(this.#context.owner.core.random() * SYMMETRY_MAX);
     this.#context.send({
       request: { genericRequest: buildH239Message('request', { ...this.#identifiers(), symmetryBreaking: this.#symmetryBreaking }) },
     });

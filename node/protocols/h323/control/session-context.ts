@@ -32,6 +32,8 @@ export class H245Context {
   readonly init: H245SessionInit;
   readonly localCapabilities: LocalCapabilities;
   isOver = false;
+  /** Assigned by an MCU. */
+  terminalLabel = { mcuNumber: 0, terminalNumber: 0 };
   /** Oldest first. */
   readonly #waits: { readonly wait: H245Wait; readonly sinceMs: number }[] = [];
   readonly #events: H245Event[] = [];
@@ -50,7 +52,7 @@ export class H245Context {
 
   /** A wait that is already pending keeps its deadline. */
   expect(wait: H245Wait): void {
-    if (!this.isExpecting(wait)) this.#waits.push({ wait, sinceMs: this.owner.nowMs() });
+    if (!this.isExpecting(wait)) this.#waits.push({ wait, sinceMs: this.owner.core.nowMs() });
   }
 
   isExpecting(wait: H245Wait): boolean {
@@ -68,11 +70,11 @@ export class H245Context {
     const sinceMs = this.cancelWait(wait);
     const request = REQUEST_BY_WAIT[wait];
     if (sinceMs !== undefined && request !== null)
-      this.emit({ kind: 'response', request, responseMs: this.owner.nowMs() - sinceMs, rejection });
+      this.emit({ kind: 'response', request, responseMs: this.owner.core.nowMs() - sinceMs, rejection });
   }
 
   startTimers(): void {
-    this.#timersStartMs = Math.min(this.#timersStartMs, this.owner.nowMs());
+    this.#timersStartMs = Math.min(this.#timersStartMs, this.owner.core.nowMs());
   }
 
   dueMs(): number {
@@ -81,7 +83,7 @@ export class H245Context {
   }
 
   overdue(): H245Wait | undefined {
-    return this.dueMs() <= this.owner.nowMs() ? this.#waits[0]?.wait : undefined;
+    return this.dueMs() <= this.owner.core.nowMs() ? this.#waits[0]?.wait : undefined;
   }
 
   emit(event: H245Event): void {

@@ -23,8 +23,8 @@ import { OutgoingChannel } from './outgoing-channel.ts';
 import { findCachedCapabilities, type PeerCapabilities, parsePeerCapabilities } from './peer-capabilities.ts';
 import { H239Presentation } from './presentation.ts';
 import { constantPdu, H245Context, type H245Wait } from './session-context.ts';
-import { type ConferenceTerminalId, statelessResponse } from './stateless-responses.ts';
-import type { H245Session, H245SessionInit, H245SessionOwner, LogicalChannel } from './types.ts';
+import { statelessResponse } from './stateless-responses.ts';
+import type { H245SessionInit, H245SessionOwner, LogicalChannel } from './types.ts';
 
 /** Maximum number of PDUs per packet. Two bytes are enough to request the whole capability set. */
 const PDUS_MAX = 256;
@@ -36,13 +36,11 @@ const DIGITS_MAX = 256;
 const SIGNAL_MS = 100;
 /** The first three bits of an indication. */
 const INDICATION_BITS = 0b011;
-const NO_LABEL: ConferenceTerminalId = { mcuNumber: 0, terminalNumber: 0 };
 
 const endSession = constantPdu({ command: { endSessionCommand: { disconnect: null } } });
 
-export const createH245Session = (owner: H245SessionOwner, init: H245SessionInit): H245Session => new H245SessionImpl(owner, init);
-
-class H245SessionImpl implements H245Session {
+/** Events are emitted at the end of a method, so handlers may call further methods. */
+export class H245Session {
   readonly #context: H245Context;
   readonly #masterSlave: MasterSlaveDetermination;
   readonly #exchange: CapabilityExchange;
@@ -53,7 +51,6 @@ class H245SessionImpl implements H245Session {
   #phase: 'new' | 'answering' | 'started' | 'ended' = 'new';
   /** 'reopening' applies after a pause. */
   #openingState: 'not-yet' | 'requested' | 'reported' | 'reopening' = 'not-yet';
-  #terminalLabel = NO_LABEL;
   #roundTripNumber = 0;
   #malformedCount = 0;
   #queuedDigits = '';
@@ -69,21 +66,25 @@ class H245SessionImpl implements H245Session {
     this.#presentation = content ? new H239Presentation(context, content) : null;
   }
 
+  /** Caller: returns the fastStart for the Setup. */
   offerFastConnect(): Uint8Array[] {
     return offerFastConnect(this.#context);
   }
 
+  /** Callee: returns the fastStart for the response. An empty list refuses Fast Connect. */
   answerFastConnect(offers: readonly Uint8Array[]): Uint8Array[] {
     const answers = answerFastConnect(this.#context, this.#senders, this.#receivers, offers);
     this.#advance();
     return answers;
   }
 
+  /** Caller: applies the callee's fastStart. */
   applyFastConnectAnswer(accepted: readonly Uint8Array[]): void {
     applyFastConnectAnswer(this.#context, this.#senders, this.#receivers, accepted);
     this.#advance();
   }
 
+  /** Starts capability exchange and master-slave determination once PDUs can be sent. A second call resends PDUs that the peer ignored. */
   start(): void {
     const phase = this.#phase;
     if (this.#context.isOver) return;
@@ -95,12 +96,14 @@ class H245SessionImpl implements H245Session {
     if (this.#context.cancelWait('peer-TCS') !== undefined) this.#context.expect('peer-TCS');
   }
 
+  /** Called once Fast Connect is accepted or refused. The remaining channels open as soon as the session is ready. */
   openChannels(): void {
     if (this.#openingState === 'not-yet') this.#openingState = 'requested';
     this.#context.startTimers();
     this.#advance();
   }
 
+  /** Handles one or more consecutive PDUs, and starts the session if necessary. */
   receive(bytes: Uint8Array): void {
     if (this.#phase === 'new') {
       this.#phase = 'answering';
@@ -113,6 +116,7 @@ class H245SessionImpl implements H245Session {
     this.#advance();
   }
 
+  /** Returns when `expire` is due, or Infinity. */
   dueMs(): number {
     return this.#context.dueMs();
   }
@@ -176,6 +180,7 @@ class H245SessionImpl implements H245Session {
     this.#context.flush();
   }
 
+  /** Sends endSessionCommand if the session was started, even after `onControlEnd`. */
   end(): void {
     const isRunning = this.#phase === 'started' || this.#phase === 'answering';
     this.#phase = 'ended';
@@ -247,7 +252,7 @@ class H245SessionImpl implements H245Session {
     }
     const decoded = decodePer(MultimediaSystemControlMessage, bytes);
     if (!decoded.ok) {
-      this.#context.owner.count('h245-malformed');
+      this.#context.owner.core.count('h245-malformed');
       if (bytes[0]! >> 5 !== INDICATION_BITS) this.#sendNotSupported(bytes, 'syntaxError');
       if (++this.#malformedCount === MALFORMED_MAX) this.#context.endWith('protocol', `cannot decode H.245: ${decoded.failure.detail}`);
       return bytes.length;
@@ -257,7 +262,7 @@ class H245SessionImpl implements H245Session {
     const set = value.request?.terminalCapabilitySet;
     if (set) this.#onCapabilities(set.sequenceNumber, parsePeerCapabilities(set, bytes.subarray(0, byteLength)));
     else if (!this.#tryHandle(value)) {
-      this.#context.owner.count('h245-unsupported');
+      this.#context.owner.core.count('h245-unsupported');
       this.#sendNotSupported(bytes.subarray(0, byteLength), 'unknownFunction');
     }
     return byteLength;
@@ -303,7 +308,7 @@ class H245SessionImpl implements H245Session {
     else if (request.requestMode) this.#onModeRequest(request.requestMode);
     else if (request.genericRequest) return this.#presentation?.tryHandle(request.genericRequest) ?? false;
     else {
-      const response = statelessResponse(request, this.#terminalLabel, this.#context.init.name);
+      const response = statelessResponse(request, this.#context);
       if (response === null) return false;
       this.#context.send({ response });
     }
@@ -382,7 +387,6 @@ class H245SessionImpl implements H245Session {
     if (digits) this.#context.emit({ kind: 'input', digits: digits.slice(0, DIGITS_MAX) });
     if (!conferenceIndication?.terminalNumberAssign) return;
     const { mcuNumber, terminalNumber } = conferenceIndication.terminalNumberAssign;
-    this.#terminalLabel = { mcuNumber, terminalNumber };
-    if (this.#presentation) this.#presentation.terminalLabel = mcuNumber * 256 + terminalNumber;
+    this.#context.terminalLabel = { mcuNumber, terminalNumber };
   }
 }

@@ -1,4 +1,4 @@
-// Interface of a call's H.245 session, including Fast Connect. It consumes PDUs and time, and produces PDUs and events.
+// The types of a call's H.245 session, including Fast Connect. The session consumes PDUs and time, and produces PDUs and events.
 // It has no sockets or timers and is unaware of tunneling.
 
 import type { H323Address } from '../addresses.ts';
@@ -60,13 +60,11 @@ export type H245Event =
 
 /** The call that a session belongs to. */
 export interface H245SessionOwner {
-  nowMs(): number;
-  random(): number;
+  readonly core: { nowMs(): number; random(): number; count(kind: string): void };
   sendControl(pdu: Uint8Array): void;
   onControl(event: H245Event): void;
   /** The session has ended. `cause` is 'remote' for the peer's endSessionCommand, or otherwise e.g. msd-timeout or no-common-codec. */
   onControlEnd(cause: string, detail: string): void;
-  count(kind: string): void;
 }
 
 export interface H245SessionInit {
@@ -76,32 +74,4 @@ export interface H245SessionInit {
   readonly timeoutMs: number;
   /** Terminal ID returned when an MCU requests it. */
   readonly name?: string;
-}
-
-/** Created by `createH245Session` in session.ts. Events are emitted at the end of a method, so handlers may call further methods. */
-export interface H245Session {
-  /** Caller: returns the fastStart for the Setup. */
-  offerFastConnect(): Uint8Array[];
-  /** Callee: returns the fastStart for the response. An empty list refuses Fast Connect. */
-  answerFastConnect(offers: readonly Uint8Array[]): Uint8Array[];
-  /** Caller: applies the callee's fastStart. */
-  applyFastConnectAnswer(accepted: readonly Uint8Array[]): void;
-  /** Starts capability exchange and master-slave determination once PDUs can be sent. A second call resends PDUs that the peer ignored. */
-  start(): void;
-  /** Called once Fast Connect is accepted or refused. The remaining channels open as soon as the session is ready. */
-  openChannels(): void;
-  /** Handles one or more consecutive PDUs, and starts the session if necessary. */
-  receive(bytes: Uint8Array): void;
-  /** Returns when `expire` is due, or Infinity. */
-  dueMs(): number;
-  expire(): void;
-  channels(): readonly LogicalChannel[];
-  isPaused(): boolean;
-  sendInput(digits: string): void;
-  requestFastUpdate(): void;
-  setContent(isPresenting: boolean): void;
-  setHeld(isHeld: boolean): void;
-  roundTrip(): void;
-  /** Sends endSessionCommand if the session was started, even after `onControlEnd`. */
-  end(): void;
 }

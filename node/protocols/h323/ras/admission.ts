@@ -6,10 +6,11 @@ import type { TimerEntry } from '../../../base/clock.ts';
 import { fromAliases, fromTransport, toAliases, toTransport } from '../addresses.ts';
 import type { PerCallInfo, RasBody } from '../codec/ras.ts';
 import { bandwidthUnits, bitsEachWay } from '../codec/ras-messages.ts';
-import type { H323Address, H323Alias } from '../types.ts';
+import { targetFailure } from '../failure.ts';
+import type { H323Address } from '../types.ts';
 import type { RasChannel, RasOutcome } from './channel.ts';
-import { type RasFailure, rasTargetFailure } from './failure.ts';
-import type { Admission, AdmissionInit, AdmissionListener, RasComponents, RasTerminal } from './types.ts';
+import type { RasFailure } from './failure.ts';
+import type { AdmissionInit, AdmissionListener, Grant, RasComponents, RasTerminal } from './types.ts';
 
 const POINT_TO_POINT = { pointToPoint: null };
 /** Maximum number of a peer's aliases. They are copied from a Setup to the ARQ and from an ACF to the Setup, and must fit in the packet. */
@@ -42,16 +43,14 @@ export interface AdmissionOwner {
 /** The fields that identify a call in the gatekeeper's requests. */
 export type RasCallId = Pick<RasBody<'infoRequest'>, 'callReferenceValue' | 'callIdentifier'>;
 
-interface AdmissionGrant {
+interface AdmissionGrant extends Pick<Grant, 'peerAliases' | 'tokens'> {
   readonly address: H323Address | null;
-  readonly peerAliases: readonly H323Alias[];
   readonly units: number;
   readonly isRouted: boolean;
   readonly reportEveryS: number | undefined;
-  readonly tokens?: Uint8Array;
 }
 
-export class CallAdmission implements Admission {
+export class CallAdmission {
   readonly #owner: AdmissionOwner;
   readonly #init: AdmissionInit;
   readonly #listener: AdmissionListener;
@@ -119,6 +118,7 @@ export class CallAdmission implements Admission {
     this.#defer(() => this.#reject(failure));
   }
 
+  /** Sends a BRQ for an admitted call. One `onBandwidth` follows. A later request replaces a pending one. */
   requestBandwidth(bitsPerSecond: number): void {
     if (!this.isAdmitted) return;
     if (this.#admittedBinding === null)
@@ -139,6 +139,7 @@ export class CallAdmission implements Admission {
     this.#listener.onBandwidth(bitsPerSecond);
   }
 
+  /** Sends a DRQ. Safe at any time, including twice or before the gatekeeper has responded. */
   disengage(): void {
     const admittedBinding = this.#admittedBinding;
     this.discard();
@@ -148,7 +149,7 @@ export class CallAdmission implements Admission {
       disengageReason: { normalDrop: null },
       answeredCall: this.#init.direction === 'in',
     };
-    this.#owner.channel.request('DRQ', request, noop);
+    this.#owner.channel.request('DRQ', request, () => {});
   }
 
   drop(detail: string): void {
@@ -198,7 +199,7 @@ export class CallAdmission implements Admission {
     if (this.#state === 'over') return this.disengage();
     if (!outcome.ok) return this.#onFailure(binding, outcome.failure);
     const { confirm } = outcome;
-    const rewrittenAliases = fromAliases(confirm.destinationInfo).slice(0, ALIASES_MAX);
+    const rewrittenAliases = fromAliases(confirm.destinationInfo);
     this.#grant(binding, {
       address: fromTransport(confirm.destCallSignalAddress),
       peerAliases: this.#init.direction === 'out' && rewrittenAliases.length > 0 ? rewrittenAliases : this.#init.peerAliases,
@@ -222,8 +223,7 @@ export class CallAdmission implements Admission {
     const { channel, terminal } = this.#owner;
     const address = this.#init.direction === 'in' ? terminal.address : channel.checkAddress(grant.address);
     if ('cause' in address) return this.#reject(address);
-    if (grant.units === 0 && this.#bitsPerSecond > 0)
-      return this.#reject(rasTargetFailure('rejected', 'the gatekeeper granted no bandwidth'));
+    if (grant.units === 0 && this.#bitsPerSecond > 0) return this.#reject(targetFailure('rejected', 'the gatekeeper granted no bandwidth'));
     this.#state = 'admitted';
     this.#isRouted = grant.isRouted;
     this.#bitsPerSecond = Math.min(this.#bitsPerSecond, bitsEachWay(grant.units));
@@ -257,8 +257,6 @@ export class CallAdmission implements Admission {
     });
   }
 }
-
-function noop(): void {}
 
 /** Returns null if the call needs an ARQ. */
 function preGrantedAdmission(

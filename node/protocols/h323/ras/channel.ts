@@ -12,9 +12,10 @@ import type { H235Signer } from '../codec/h235-auth.ts';
 import { decodePer } from '../codec/per/codec.ts';
 import { RasMessage } from '../codec/ras.ts';
 import { encodeRas, isRasResponse, rasCommonFields, reasonName, unknownMessageResponseFor } from '../codec/ras-messages.ts';
+import { targetFailure } from '../failure.ts';
 import { traceRas } from '../trace.ts';
 import type { H323Address } from '../types.ts';
-import { type RasFailure, rasRejection, rasTargetFailure } from './failure.ts';
+import { type RasFailure, rasRejection } from './failure.ts';
 import type { RasComponents } from './types.ts';
 
 const TRANSMISSIONS_MAX = 3;
@@ -55,9 +56,9 @@ interface PendingRasRequest {
   readonly message: RasMessage;
   readonly startedMs: number;
   transmissions: number;
-  timer: TimerEntry | null;
+  timer?: TimerEntry;
   /** Reported instead of a plain timeout if a response arrived but was ignored. */
-  ignoredResponse: RasFailure | null;
+  ignoredResponse?: RasFailure;
   onOutcome(outcome: RasOutcome<RasRequestName>): void;
 }
 
@@ -101,12 +102,12 @@ export class RasChannel {
 
   /** Returns the network address if it is an allowed and usable target, and a failure otherwise. */
   checkAddress(address: H323Address | null): NetAddress | RasFailure {
-    if (address === null) return rasTargetFailure('protocol', 'the gatekeeper did not provide an IP address');
+    if (address === null) return targetFailure('protocol', 'the gatekeeper did not provide an IP address');
     try {
       this.#components.admit?.(address.host, address.port);
       return this.#components.network.address(address.host, address.port);
     } catch (error) {
-      return rasTargetFailure('redirect-refused', (error as Error).message);
+      return targetFailure('redirect-refused', (error as Error).message);
     }
   }
 
@@ -129,17 +130,8 @@ export class RasChannel {
     const number = this.nextSequenceNumber();
     const message = { [`${MESSAGE_PREFIXES[name]}Request`]: { ...body, requestSeqNum: number } };
     const startedMs = this.#components.clock.nowMs();
-    const pending = {
-      name,
-      number,
-      message,
-      startedMs,
-      transmissions: 0,
-      timer: null,
-      ignoredResponse: null,
-      onOutcome,
-    } as PendingRasRequest;
     if (this.#isClosed) return number;
+    const pending: PendingRasRequest = { name, number, message, startedMs, transmissions: 0, onOutcome };
     this.#pending.set(number, pending);
     this.#transmit(pending);
     return number;
@@ -168,7 +160,7 @@ export class RasChannel {
 
   abandon(number: number): void {
     const timer = this.#pending.get(number)?.timer;
-    if (timer != null) this.#components.clock.cancel(timer);
+    if (timer !== undefined) this.#components.clock.cancel(timer);
     this.#pending.delete(number);
   }
 
@@ -189,7 +181,7 @@ export class RasChannel {
     if (pending.transmissions === TRANSMISSIONS_MAX) {
       const address = this.#gatekeeper === null ? null : addressText(this.#gatekeeper);
       const failure: RasFailure = pending.ignoredResponse ?? {
-        ...rasTargetFailure('timeout', `${pending.name}${address === null ? '' : ` at ${address}`}: no response from the gatekeeper`),
+        ...targetFailure('timeout', `${pending.name}${address === null ? '' : ` at ${address}`}: no response from the gatekeeper`),
         fields: { stage: 'ras', request: pending.name, ...(address !== null && { address }) },
       };
       return this.#finish(pending, { ok: false, failure });
@@ -202,7 +194,7 @@ export class RasChannel {
 
   #scheduleRetransmit(pending: PendingRasRequest, untilMs: number): void {
     const { clock } = this.#components;
-    if (pending.timer !== null) clock.cancel(pending.timer);
+    if (pending.timer !== undefined) clock.cancel(pending.timer);
     pending.timer = clock.at(untilMs, () => this.#transmit(pending));
   }
 
@@ -227,11 +219,11 @@ export class RasChannel {
     const pending = isRequest ? undefined : this.#pending.get(requestSeqNum);
     if (from !== this.#gatekeeper) {
       const detail = `the response came from ${addressText(from)}, not from the gatekeeper's address`;
-      return this.#ignore('wrong-sender', pending, rasTargetFailure('timeout', detail));
+      return this.#ignore('wrong-sender', pending, targetFailure('timeout', detail));
     }
     // Rejects are not verified, because a gatekeeper that rejects the password signs with a different one.
     if (rejectReason === undefined && this.#signer?.verify(bytes, cryptoTokens) === 'forged') {
-      return this.#ignore('forged', pending, rasTargetFailure('auth-rejected', 'the gatekeeper signed with a different password'));
+      return this.#ignore('forged', pending, targetFailure('auth-rejected', 'the gatekeeper signed with a different password'));
     }
     if (pending !== undefined) this.#onResponse(pending, message, atMs);
     else if (!isRequest) this.#components.onCount('stray-response', 1);
@@ -260,7 +252,7 @@ export class RasChannel {
       return this.#finish(pending, { ok: false, failure });
     }
     if (message.unknownMessageResponse !== undefined) {
-      return this.#finish(pending, { ok: false, failure: rasTargetFailure('protocol', `the gatekeeper did not understand the ${name}`) });
+      return this.#finish(pending, { ok: false, failure: targetFailure('protocol', `the gatekeeper did not understand the ${name}`) });
     }
     if (message.requestInProgress === undefined) return this.#components.onCount('stray-response', 1);
     this.#scheduleRetransmit(pending, Math.min(atMs + message.requestInProgress.delay, pending.startedMs + PROGRESS_MS_MAX));

@@ -9,12 +9,13 @@ import { fromTransport } from '../addresses.ts';
 import { H235Signer } from '../codec/h235-auth.ts';
 import type { PerCallInfo, RasBody, RasMessage } from '../codec/ras.ts';
 import { bitsEachWay, reasonName } from '../codec/ras-messages.ts';
-import type { H323Address, H323RegisterInit } from '../types.ts';
+import { targetFailure } from '../failure.ts';
+import type { H323Address, H323RegisterInit, H323Registration } from '../types.ts';
 import { type AdmissionOwner, CallAdmission, type RasBinding, type RasCallId } from './admission.ts';
 import { type ConfirmOf, RasChannel, type RasChannelListener, type RasRequestName } from './channel.ts';
-import { isTransientRasFailure, type RasFailure, rasTargetFailure } from './failure.ts';
+import { isTransientRasFailure, type RasFailure } from './failure.ts';
 import { discoveryRequest, infoReport, type RasIdentity, registrationRequest, unregistrationRequest } from './requests.ts';
-import type { Admission, AdmissionInit, AdmissionListener, Ras, RasComponents, RasTerminal } from './types.ts';
+import type { AdmissionInit, AdmissionListener, RasComponents, RasTerminal } from './types.ts';
 
 /** Fractions of the time to live. The jitter keeps terminals that registered together from renewing in lockstep. */
 const RENEW_FRACTION_MIN = 0.7;
@@ -25,16 +26,17 @@ const REPORTED_CALLS_MAX = 16;
 const REGISTERED_MS_MIN = 1_000;
 /** A leaving terminal cannot wait for all retransmissions. Requests older than this at close count as unanswered. */
 const TEARDOWN_MS_MAX = 1_000;
-const NOT_REGISTERED = rasTargetFailure('unavailable', 'not registered with the gatekeeper');
+const NOT_REGISTERED = targetFailure('unavailable', 'not registered with the gatekeeper');
 
-export class RasClient implements Ras, AdmissionOwner, RasChannelListener {
+export class RasClient implements H323Registration, AdmissionOwner, RasChannelListener {
   readonly components: RasComponents;
   readonly terminal: RasTerminal;
+  /** Null without a password. It also signs Q.931 messages. */
   readonly signer: H235Signer | null;
   readonly channel: RasChannel;
   readonly admissions = new Set<CallAdmission>();
   readonly #init: H323RegisterInit;
-  #state: ReturnType<Ras['state']> = 'registering';
+  #state: ReturnType<H323Registration['state']> = 'registering';
   #binding: RasBinding | null = null;
   #gatekeeperId: string | undefined;
   #failover: Failover | undefined;
@@ -62,7 +64,7 @@ export class RasClient implements Ras, AdmissionOwner, RasChannelListener {
     this.#start(init.dueMs);
   }
 
-  state(): ReturnType<Ras['state']> {
+  state(): ReturnType<H323Registration['state']> {
     return this.#state;
   }
 
@@ -85,13 +87,15 @@ export class RasClient implements Ras, AdmissionOwner, RasChannelListener {
     this.#submitWaiting();
   }
 
-  admit(init: AdmissionInit, listener: AdmissionListener): Admission {
+  /** Requests admission. It waits for a pending registration, and is refused if there is no registration. */
+  admit(init: AdmissionInit, listener: AdmissionListener): CallAdmission {
     const admission = new CallAdmission(this, init, listener);
     this.admissions.add(admission);
     this.submit(admission);
     return admission;
   }
 
+  /** Silently discards all admissions and registers again. */
   cut(): void {
     for (const admission of this.admissions) admission.discard();
     if (this.#isLeaving) return;
@@ -99,6 +103,7 @@ export class RasClient implements Ras, AdmissionOwner, RasChannelListener {
     this.#start(this.components.clock.nowMs());
   }
 
+  /** Reports overdue teardown requests. After that, nothing is sent or emitted. */
   close(): void {
     const overdue = this.#state === 'unregistering' ? this.channel.requestsOlderThan(TEARDOWN_MS_MAX) : [];
     this.#enter('unregistered');
@@ -149,7 +154,7 @@ export class RasClient implements Ras, AdmissionOwner, RasChannelListener {
   }
 
   /** Enters a state and abandons the previous state's request and timer. */
-  #enter(state: ReturnType<Ras['state']>): void {
+  #enter(state: ReturnType<H323Registration['state']>): void {
     this.channel.abandon(this.#requestNumber);
     if (this.#timer !== null) this.components.clock.cancel(this.#timer);
     this.#state = state;
@@ -256,23 +261,14 @@ export class RasClient implements Ras, AdmissionOwner, RasChannelListener {
   #fail(failure: RasFailure): void {
     const isSilent = this.#state === 'registering' && failure.cause === 'timeout';
     if (isSilent && this.#failover?.advance('silent')) return this.#start(this.#dueMs, this.#failover);
-    const { side, cause, detail, fields } = failure;
+    const { reason: _, ...reported } = failure;
     const atMs = this.components.clock.nowMs();
     this.#enter('failed');
     this.#binding = null;
     this.#submitWaiting(failure);
     // Aliases and a password that worked before are not the cause, so a retry may succeed.
     const isTransient = this.#wasRegistered || isTransientRasFailure(failure);
-    this.#init.onEvent({
-      kind: 'failed',
-      side,
-      cause,
-      detail,
-      ...(fields && { fields }),
-      isTransient: isTransient,
-      atMs,
-      responseMs: atMs - this.#dueMs,
-    });
+    this.#init.onEvent({ kind: 'failed', ...reported, isTransient, atMs, responseMs: atMs - this.#dueMs });
   }
 
   #submitWaiting(failure?: RasFailure): void {
@@ -322,7 +318,7 @@ export class RasClient implements Ras, AdmissionOwner, RasChannelListener {
     const nowMs = this.components.clock.nowMs();
     const isReregistrationRequired = reason?.reregistrationRequired === null;
     this.#dueMs = nowMs;
-    const failure = rasTargetFailure('unavailable', detail);
+    const failure = targetFailure('unavailable', detail);
     if (isReregistrationRequired && nowMs - this.#startedMs >= REGISTERED_MS_MIN) this.onBindingLost(this.#binding, failure);
     else this.#fail(failure);
     for (const call of this.admissions) if (call.isAdmitted) call.drop(detail);

@@ -29,8 +29,6 @@ const HINTS: Readonly<Record<string, string>> = {
   securityWrongSyncTime: "the gatekeeper's clock and the local clock differ too much",
 };
 
-export const rasTargetFailure = (cause: string, detail: string): RasFailure => ({ side: 'target', cause, detail });
-
 const ALTERNATES_SHOWN_MAX = 3;
 
 /** `alternates` are the addresses of the alternate gatekeepers that the reject names. */

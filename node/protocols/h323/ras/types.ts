@@ -1,16 +1,13 @@
-// Interfaces of the RAS client (H.225.0, section 7), which `RasClient` in client.ts implements for one terminal. Events
+// The types of the RAS client in client.ts (H.225.0, section 7), which serves one terminal. Events
 // are never emitted synchronously from a method call. Rates are per direction, whereas the wire format has the sum of
 // both.
 
-import type { H235Signer } from '../codec/h235-auth.ts';
 import type { H323History } from '../history.ts';
-import type { H323Address, H323Alias, H323Failure, H323Registration, H323StackInit, H323TerminalInit } from '../types.ts';
+import type { CallIdentity, H323Address, H323Alias, H323Failure, H323StackInit, H323TerminalInit } from '../types.ts';
 
-/** Shared by all terminals of a stack. */
 export interface RasComponents
   extends Pick<H323StackInit, 'clock' | 'wallMs' | 'random' | 'network' | 'host' | 'product' | 'admit' | 'onCount' | 'trace'> {
   readonly rasMs: number;
-  /** Each terminal adds its own. */
   readonly history?: H323History | undefined;
 }
 
@@ -19,26 +16,7 @@ export interface RasTerminal extends Pick<H323TerminalInit, 'role' | 'aliases'> 
   readonly address: H323Address;
 }
 
-export interface Ras extends H323Registration {
-  /** Requests admission. It waits for a pending registration, and is refused if there is no registration. */
-  admit(init: AdmissionInit, listener: AdmissionListener): Admission;
-  /**
-   * Signs Q.931 messages: `nextTokens()` go into cryptoTokens, and `sign` then signs the message without its TPKT
-   * header. Null without a password.
-   */
-  readonly signer: H235Signer | null;
-  /** Silently discards all admissions and registers again. */
-  cut(): void;
-  /** Reports overdue teardown requests. After that, nothing is sent or emitted. */
-  close(): void;
-}
-
-export interface AdmissionInit {
-  readonly direction: 'out' | 'in';
-  /** Without the Q.931 call reference flag. */
-  readonly callReference: number;
-  readonly callId: Uint8Array;
-  readonly conferenceId: Uint8Array;
+export interface AdmissionInit extends Readonly<CallIdentity> {
   /** The callee of an outgoing call, or the caller of an incoming one. */
   readonly peerAliases: readonly H323Alias[];
   readonly peerAddress: H323Address | null;
@@ -66,11 +44,4 @@ export interface AdmissionListener {
   onBandwidth(bitsPerSecond: number): void;
   /** The gatekeeper has ended the call. */
   onDropped(detail: string): void;
-}
-
-export interface Admission {
-  /** Sends a BRQ for an admitted call. One `onBandwidth` follows. A later request replaces a pending one. */
-  requestBandwidth(bitsPerSecond: number): void;
-  /** Sends a DRQ. Safe at any time, including twice or before the gatekeeper has responded. */
-  disengage(): void;
 }

@@ -22,12 +22,8 @@ export interface ResponseFields {
   readonly setsCookie: boolean;
 }
 
-/** How the body is delimited. */
-type Framing =
-  | { readonly kind: 'none' }
-  | { readonly kind: 'length'; readonly bytes: number }
-  | { readonly kind: 'chunked' }
-  | { readonly kind: 'until-close' };
+/** How the body is delimited: by its length in bytes, in chunks, or by the end of the connection. */
+type Framing = number | 'chunked' | 'until-close';
 
 interface Head {
   readonly status: number;
@@ -82,8 +78,12 @@ function parseHead(head: string): Head | string {
   const statusLine = STATUS_LINE.exec(head);
   if (statusLine === null) return `not an HTTP/1 response: ${JSON.stringify(head.slice(0, 60))}`;
   const status = Number(statusLine[2]);
-  const framing = framingOf(head);
-  if (typeof framing === 'string') return framing;
+  const coding = TRANSFER_ENCODING.exec(head)?.[1];
+  // Any transfer coding takes precedence over a length, and a length over reading until close (RFC 9112, 6.3).
+  const length = coding === undefined ? CONTENT_LENGTH.exec(head)?.[1]?.trim() : undefined;
+  if (length !== undefined && !/^\d{1,15}$/.test(length)) return `invalid content-length: ${length.slice(0, 40)}`;
+  const isChunkedBody = coding !== undefined && ENDS_CHUNKED.test(coding);
+  const framing = length !== undefined ? Number(length) : isChunkedBody ? 'chunked' : 'until-close';
   const connection = CONNECTION.exec(head)?.[1]?.toLowerCase() ?? '';
   const isReusable = statusLine[1] === '1' ? !connection.includes('close') : connection.includes('keep-alive');
   const idle = IDLE_TIMEOUT.exec(head);
@@ -91,23 +91,10 @@ function parseHead(head: string): Head | string {
     text: head,
     idleMsMax: idle === null ? Number.POSITIVE_INFINITY : Number(idle[1]) * 1000,
     contentCoding: CONTENT_ENCODING.exec(head)?.[1]?.trim().toLowerCase(),
-    hasLength: framing.kind === 'length',
+    hasLength: length !== undefined,
     setsCookie: SET_COOKIE.test(head),
   };
   return { status, framing, isReusable, fields };
-}
-
-/**
- * RFC 9112 section 6.3, as far as the fields determine it: chunked takes precedence over a length, and a length over
- * reading until close.
- */
-function framingOf(head: string): Framing | string {
-  const coding = TRANSFER_ENCODING.exec(head)?.[1];
-  if (coding !== undefined) return ENDS_CHUNKED.test(coding) ? { kind: 'chunked' } : { kind: 'until-close' };
-  const length = CONTENT_LENGTH.exec(head)?.[1]?.trim();
-  if (length === undefined) return { kind: 'until-close' };
-  if (!/^\d{1,15}$/.test(length)) return `invalid content-length: ${length.slice(0, 40)}`;
-  return { kind: 'length', bytes: Number(length) };
 }
 
 /** The fields of recent heads, by their length. Keeping them with each response would cost memory during think times. */
@@ -197,14 +184,8 @@ function checkPartialHead(bytes: Buffer): string | null {
   return `not an HTTP/1 response: ${JSON.stringify(bytes.toString('latin1', 0, 60))}`;
 }
 
-interface BareLfHead {
-  readonly length: number;
-  /** The head with CRLF line endings. */
-  readonly text: string;
-}
-
-/** Finds a head with bare LF line endings (RFC 9112, 2.2). Returns undefined if it uses CRLF or is incomplete. */
-function findBareLfHead(bytes: Buffer): BareLfHead | undefined {
+/** Finds a head with bare LF line endings (RFC 9112, 2.2), and converts them. Returns undefined if it uses CRLF or is incomplete. */
+function findBareLfHead(bytes: Buffer): { readonly length: number; readonly text: string } | undefined {
   let lineEnd = 0;
   while (lineEnd < bytes.length && bytes[lineEnd] !== LF) lineEnd++;
   if (lineEnd === 0 || lineEnd === bytes.length || bytes[lineEnd - 1] === CR) return undefined;
@@ -318,12 +299,11 @@ export class ResponseParser {
     this.#head = head;
     this.#sink.onHead(head.status, head.fields);
     const { framing } = head;
-    if (this.#isBodiless || head.status === 204 || head.status === 304 || framing.kind === 'none') this.#state = 'complete';
-    else if (framing.kind === 'chunked') this.#state = 'chunk-line';
-    else if (framing.kind === 'until-close') this.#state = 'until-close';
-    else if (framing.bytes === 0) this.#state = 'complete';
+    if (this.#isBodiless || head.status === 204 || head.status === 304 || framing === 0) this.#state = 'complete';
+    else if (framing === 'chunked') this.#state = 'chunk-line';
+    else if (framing === 'until-close') this.#state = 'until-close';
     else {
-      this.#bytesLeft = framing.bytes;
+      this.#bytesLeft = framing;
       this.#state = 'length';
     }
   }

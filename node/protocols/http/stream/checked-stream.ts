@@ -15,15 +15,7 @@ import { type StreamListener, StreamReader, type StreamSettings } from './reader
 
 type EventMatcher = (type: string, event: CheckedResponse, values: TemplateValues, captured: TemplateValues) => boolean;
 
-export interface CompiledStream {
-  readonly settings: StreamSettings;
-  readonly when: EventMatcher | null;
-  readonly until: EventMatcher | null;
-  readonly failWhen: EventMatcher | null;
-  readonly countMax: number;
-  readonly checks: readonly ResponseCheck[];
-  readonly captures: readonly ResponseCapture[];
-}
+export type CompiledStream = Readonly<ReturnType<typeof compileStream>>;
 
 /** After the status 200, an event is the only way left for a server to report a failure. */
 const ERROR_EVENT = { event: 'error' };
@@ -49,7 +41,7 @@ export function compileStream(
   { format = 'sse', when, until, failWhen, count, duration, checks = [], captures = {} }: StreamOptions,
   request: { readonly name: string; readonly timeoutMs: number; readonly overdueAfterMs: number | undefined },
   recorder: Recorder,
-): CompiledStream {
+) {
   const ends = [until && 'the event of `until`', count && `event ${count}`, duration && `its duration of ${formatDuration(duration)}`];
   const isErrorExpected = when?.event === ERROR_EVENT.event || until?.event === ERROR_EVENT.event;
   return {
@@ -61,7 +53,7 @@ export function compileStream(
       durationMs: duration,
       awaited: ends.filter(Boolean).join(' or ') || undefined,
       longestWait: new RecentMaxLatency(request.overdueAfterMs),
-    },
+    } satisfies StreamSettings,
     when: compileEventCondition(when),
     until: compileEventCondition(until),
     failWhen: compileEventCondition(failWhen ?? (isErrorExpected ? undefined : ERROR_EVENT)),

@@ -5,7 +5,7 @@
 import type { Trace } from '../../../base/trace/trace.ts';
 import { EventParser, type EventParserListener, type StreamEvent, type StreamFormat } from '../codec/event-stream.ts';
 import type { BodyReader, ReadExchange } from '../exchange.ts';
-import { RecentMaxLatency } from '../recent-max-latency.ts';
+import { OVERDUE_MS_MIN, RecentMaxLatency } from '../recent-max-latency.ts';
 import { StreamError } from '../request-error.ts';
 import { codingsOf } from '../response-body.ts';
 import { traceResponseHead } from '../trace.ts';
@@ -40,8 +40,6 @@ export interface StreamListener {
 
 /** Limit for one event, and for the compressed bytes that wait to be read. */
 const HELD_BYTES_MAX = 4 * 1024 * 1024;
-/** No shorter wait counts as overdue, however fast the other events were. */
-const OVERDUE_MS_MIN = 5000;
 /** After a final event, the end of the body is awaited this long, so that the connection can be reused. */
 const LINGER_MS = 50;
 
@@ -111,8 +109,7 @@ export class StreamReader implements BodyReader, EventParserListener {
         'stream-invalid',
         `the content type is ${type.slice(0, 60)}, not text/event-stream; for NDJSON, use the format lines`,
       );
-    const codings = codingsOf(exchange.headers);
-    const coding = codings.join(', ');
+    const coding = codingsOf(exchange.headers).join(', ');
     if (coding !== '' && !canDecompress(coding)) return this.fail('stream-invalid', `unknown content-encoding ${coding.slice(0, 40)}`);
     if (coding !== '')
       this.#decompressor = new Decompressor(coding, {

@@ -117,23 +117,21 @@ function parseProxy(url: string, trust: TlsSettings): ProxyInit {
   };
 }
 
-/** Reports TLS files that are missing or invalid. `keyPrefix` locates the options in messages. */
+/** Reports TLS files that are missing or invalid. */
 export function connectionSettingsProblems(
   { tls, connections }: LinkOptions & { readonly connections?: string },
   fileAccess: ScenarioFileAccess,
-  keyPrefix = '',
 ): Problem[] {
   if (tls === undefined) return [];
   const shared = sharedTlsOptions(tls);
   const files = (['ca', 'cert', 'key', 'pfx'] as const).flatMap((name) => {
     const path = shared[name];
-    return path === undefined ? [] : [{ key: `${keyPrefix}tls.${name}`, path }];
+    return path === undefined ? [] : [{ key: `tls.${name}`, path }];
   });
-  const optionProblems = [...negotiationProblems(tls), ...groupProblems(tls)];
+  const problems = [...missingFiles(files, fileAccess), ...negotiationProblems(tls), ...groupProblems(tls)];
   if (tls.resumption === true && connections === 'shared')
-    optionProblems.push(...problem('resumption', 'shared connections would resume the sessions of other users', 'remove one of them'));
-  const problems = [...missingFiles(files, fileAccess), ...optionProblems.map((each) => ({ ...each, key: `${keyPrefix}${each.key}` }))];
-  return problems.length > 0 ? problems : tlsFileProblems(shared, fileAccess, keyPrefix);
+    problems.push(...problem('resumption', 'shared connections would resume the sessions of other users', 'remove one of them'));
+  return problems.length > 0 ? problems : tlsFileProblems(shared, fileAccess);
 }
 
 const problem = (key: string, message: string, hint: string): Problem[] => [
@@ -163,7 +161,7 @@ function negotiationProblems({ minVersion = 'TLSv1', maxVersion = 'TLSv1.3', cip
     : problem('ciphers', 'has no cipher for the chosen TLS versions', 'the names for TLSv1.3, and only those, begin with TLS_');
 }
 
-export function tlsFileProblems(tls: TlsOptions, fileAccess: ScenarioFileAccess, keyPrefix = ''): Problem[] {
+export function tlsFileProblems(tls: TlsOptions, fileAccess: ScenarioFileAccess): Problem[] {
   try {
     checkTlsOptions(tls, (path) => readOrEmpty(fileAccess, path));
     return [];
@@ -172,7 +170,7 @@ export function tlsFileProblems(tls: TlsOptions, fileAccess: ScenarioFileAccess,
       tls.pfx === undefined
         ? 'certificates and keys must be PEM files; an encrypted key needs its passphrase'
         : 'pfx must be a PKCS #12 file, with its password in passphrase; ca, cert and key must be PEM files';
-    return [{ code: 'QUILT_TLS_FILES', message: `cannot be used: ${(error as Error).message}`, hint, key: `${keyPrefix}tls` }];
+    return [{ code: 'QUILT_TLS_FILES', message: `cannot be used: ${(error as Error).message}`, hint, key: 'tls' }];
   }
 }
 

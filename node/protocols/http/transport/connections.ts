@@ -95,7 +95,9 @@ export function createHttpConnections(options: HttpConnectionsOptions, sockets: 
       for (const client of endpoint.others?.values() ?? []) drop(client);
       endpoint.others = null;
     },
-    close: () => closeAll(clients),
+    close() {
+      for (const client of clients) client.destroy();
+    },
   };
   const { connectionsMax } = options;
   const createPool = (path: HttpPath): Connection => withHttp2(path, connectionsMax, () => new Http1Pool(path, connectionsMax));
@@ -147,12 +149,8 @@ function sharedConnections(create: (origin: string) => OriginPools<Connection>, 
     },
     noteResponse: ({ user }, origin, route) => poolsByOrigin.get(origin)?.noteResponse(user, route),
     close() {
-      for (const { pools } of poolsByOrigin.values()) closeAll(pools.values());
+      for (const { pools } of poolsByOrigin.values()) for (const pool of pools.values()) pool.destroy();
       perEndpoint.close();
     },
   };
-}
-
-function closeAll(connections: Iterable<Connection>): void {
-  for (const connection of connections) connection.destroy();
 }

@@ -5,18 +5,11 @@
 import type { Clock } from '../../../base/clock.ts';
 import type { HttpExchange } from '../exchange.ts';
 
-export interface DeadlineSweeper {
-  readonly inFlight: readonly HttpExchange[];
-  readonly add: (exchange: HttpExchange) => void;
-  readonly remove: (exchange: HttpExchange) => void;
-  readonly close: () => void;
-}
-
 const PERIOD_MS = 50;
 /** Number of idle periods after which the timer stops. */
 const IDLE_PERIODS_MAX = 20;
 
-export function createDeadlineSweeper(clock: Clock): DeadlineSweeper {
+export function createDeadlineSweeper(clock: Clock) {
   /** Not a Set, which would keep reallocating its table in the old generation as requests come and go. */
   const inFlight: HttpExchange[] = [];
   let timer: NodeJS.Timeout | null = null;
@@ -42,13 +35,13 @@ export function createDeadlineSweeper(clock: Clock): DeadlineSweeper {
   };
   return {
     inFlight,
-    add(exchange) {
+    add(exchange: HttpExchange): void {
       if (exchange.sweeperIndex < 0) exchange.sweeperIndex = inFlight.push(exchange) - 1;
       if (timer !== null) return;
       idlePeriods = 0;
       timer = setInterval(onPeriod, PERIOD_MS);
     },
-    remove(exchange) {
+    remove(exchange: HttpExchange): void {
       if (exchange.sweeperIndex < 0) return;
       const last = inFlight.pop() as HttpExchange;
       if (last !== exchange) {

@@ -5,8 +5,8 @@ import type { Clock } from '../../../base/clock.ts';
 import type { Trace } from '../../../base/trace/trace.ts';
 import { pendingLookupError } from './connection-route.ts';
 import type { ConnectionSettings } from './connection-settings.ts';
-import { createHttpConnections, type HttpConnections, type HttpConnectionsOptions } from './connections.ts';
-import { createDeadlineSweeper, type DeadlineSweeper } from './deadline-sweeper.ts';
+import { createHttpConnections, type HttpConnectionsOptions } from './connections.ts';
+import { createDeadlineSweeper } from './deadline-sweeper.ts';
 import { HttpSockets, type SocketMetrics } from './sockets.ts';
 
 export interface HttpTransportInit extends HttpConnectionsOptions {
@@ -21,35 +21,19 @@ export interface HttpTransportInit extends HttpConnectionsOptions {
   readonly trace?: Trace | undefined;
 }
 
-export interface HttpTransport {
-  readonly clock: Clock;
-  readonly connections: HttpConnections;
-  readonly link: ConnectionSettings;
-  /** Returns an error if connections to the origin are still waiting for a name lookup. */
-  readonly pendingLookupError: (origin: string) => Error | null;
-  readonly sweeper: DeadlineSweeper;
-  readonly trace?: Trace | undefined;
-  readonly isAdmitted: (origin: string) => boolean;
-  /** Updates the byte counters. */
-  readonly countBytes: () => void;
-  readonly close: () => Promise<void>;
-}
+export type HttpTransport = Readonly<ReturnType<typeof createHttpTransport>>;
 
 /** Upper limit for a connection attempt, even with a longer request timeout. */
 const CONNECT_TIMEOUT_MS_MAX = 60_000;
 /** Limits the cache if a target keeps redirecting to new hosts. */
 const ORIGINS_MAX = 1000;
 
-export function createHttpTransport(init: HttpTransportInit): HttpTransport {
+export function createHttpTransport(init: HttpTransportInit) {
   const { clock, admitTarget, timeoutMs, metrics } = init;
   // The next connection of a shared pool may serve another user.
   const link = init.connections === 'shared' ? { ...init.link, resumesSessions: false } : init.link;
-  const sockets = new HttpSockets({
-    metrics,
-    clock,
-    connectTimeoutMs: Math.min(CONNECT_TIMEOUT_MS_MAX, timeoutMs),
-    link,
-  });
+  const connectTimeoutMs = Math.min(CONNECT_TIMEOUT_MS_MAX, timeoutMs);
+  const sockets = new HttpSockets({ metrics, clock, connectTimeoutMs, link });
   const connections = createHttpConnections(init, sockets);
   const sweeper = createDeadlineSweeper(clock);
   const admitted = new Map<string, boolean>();
@@ -66,9 +50,10 @@ export function createHttpTransport(init: HttpTransportInit): HttpTransport {
     connections,
     sweeper,
     link,
-    pendingLookupError: (origin) => pendingLookupError(sockets.init, origin),
+    /** Returns an error if connections to the origin are still waiting for a name lookup. */
+    pendingLookupError: (origin: string) => pendingLookupError(sockets.init, origin),
     trace: init.trace,
-    isAdmitted(origin) {
+    isAdmitted(origin: string): boolean {
       let isAllowed = admitted.get(origin);
       if (isAllowed === undefined) {
         isAllowed = isListed(origin);

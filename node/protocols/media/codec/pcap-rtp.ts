@@ -2,8 +2,10 @@
 // one, and returns its packets in sequence order, without duplicates and with their capture times. Encrypted payloads
 // are treated like any other. The media engine turns the result into a script.
 
+import { bufferOf } from '../../../base/byte-source.ts';
 import { type PcapFailureKind, readPcap } from './pcap.ts';
 import { type CapturedDatagram, datagramOf, isKnownLinkType } from './pcap-udp.ts';
+import { isRtcp, rtpPayloadStart } from './rtp.ts';
 
 export interface CapturedRtp {
   /** Milliseconds since the first packet. Non-decreasing. */
@@ -22,11 +24,7 @@ export interface CapturedStream {
   readonly isTruncated: boolean;
 }
 
-export interface RtpStreamFilter {
-  readonly ssrc?: number;
-  /** Source or destination port. */
-  readonly port?: number;
-  readonly payloadType?: number;
+export interface RtpStreamPreference {
   /** If set, the size of a stream is measured in bytes instead of packets. */
   readonly isVideo?: boolean;
   /** A stream with a higher rank is preferred to a larger one. */
@@ -50,8 +48,8 @@ interface RtpPacket extends CapturedDatagram {
 
 const fail = (kind: CaptureFailureKind, detail: string): StreamResult => ({ ok: false, failure: { kind, detail } });
 
-/** Returns the largest stream in a capture file that matches `filter`, and the others that do. Never throws. */
-export function readRtpStream(bytes: Uint8Array, filter: RtpStreamFilter = {}): StreamResult {
+/** Returns the largest stream in a capture file with the highest rank, and the others. Never throws. */
+export function readRtpStream(bytes: Uint8Array, { isVideo, rankOf }: RtpStreamPreference = {}): StreamResult {
   const capture = readPcap(bytes);
   if (!capture.ok) return capture;
   const datagrams = capture.frames.map(datagramOf).filter((datagram) => datagram !== null);
@@ -64,19 +62,19 @@ export function readRtpStream(bytes: Uint8Array, filter: RtpStreamFilter = {}): 
   const streams = new Map<string, RtpPacket[]>();
   for (const datagram of datagrams) {
     const packet = parseRtp(datagram);
-    if (packet === null || !matchesFilter(packet, filter)) continue;
+    if (packet === null) continue;
     const key = `${packet.ssrc} ${packet.payloadType} ${packet.sourcePort} ${packet.destinationPort}`;
     const packets = streams.get(key) ?? [];
     streams.set(key, packets);
     packets.push(packet);
   }
   const sizeOf = ({ packets }: CapturedStream): number =>
-    filter.isVideo === true ? packets.reduce((sum, { payload }) => sum + payload.length, 0) : packets.length;
+    isVideo ? packets.reduce((sum, { payload }) => sum + payload.length, 0) : packets.length;
   const [best, ...others] = [...streams.values()]
     .map(streamOf)
     // A single packet has no rate, and stray datagrams often look like RTP.
     .filter(({ packets }) => packets.length >= 2)
-    .map((stream) => ({ stream, rank: filter.rankOf?.(stream) ?? 0, size: sizeOf(stream) }))
+    .map((stream) => ({ stream, rank: rankOf?.(stream) ?? 0, size: sizeOf(stream) }))
     .sort((a, b) => b.rank - a.rank || b.size - a.size)
     .map(({ stream }) => stream);
   if (best === undefined) return fail('no-rtp', `no matching RTP stream in ${datagrams.length} datagrams`);
@@ -85,37 +83,25 @@ export function readRtpStream(bytes: Uint8Array, filter: RtpStreamFilter = {}): 
   return { ok: true, stream: best, others };
 }
 
-function matchesFilter({ ssrc, payloadType, sourcePort, destinationPort }: RtpPacket, filter: RtpStreamFilter): boolean {
-  if (filter.ssrc !== undefined && filter.ssrc !== ssrc) return false;
-  if (filter.payloadType !== undefined && filter.payloadType !== payloadType) return false;
-  return filter.port === undefined || filter.port === sourcePort || filter.port === destinationPort;
-}
-
 /**
  * Parses an RTP packet (RFC 3550, 5.1) and strips CSRCs, extension and padding. Returns null for RTCP (RFC 5761, 4) and
  * other non-RTP data.
  */
 function parseRtp(datagram: CapturedDatagram): RtpPacket | null {
   const { payload } = datagram;
-  if (payload.length < 12) return null;
-  const view = new DataView(payload.buffer, payload.byteOffset, payload.length);
-  const first = view.getUint8(0);
-  const second = view.getUint8(1);
-  if (first >> 6 !== 2 || (second >= 192 && second <= 223)) return null;
-  let start = 12 + 4 * (first & 0x0f);
-  if ((first & 0x10) !== 0) {
-    if (start + 4 > payload.length) return null;
-    start += 4 + 4 * view.getUint16(start + 2);
-  }
-  const end = payload.length - ((first & 0x20) !== 0 ? view.getUint8(payload.length - 1) : 0);
+  const start = rtpPayloadStart(payload, 0, payload.length);
+  const [first = 0, second = 0] = payload;
+  if (start < 0 || isRtcp(second)) return null;
+  const bytes = bufferOf(payload);
+  const end = payload.length - ((first & 0x20) !== 0 ? bytes.readUInt8(payload.length - 1) : 0);
   if (start > end) return null;
   return {
     ...datagram,
     payloadType: second & 0x7f,
     marker: second >= 0x80,
-    sequence: view.getUint16(2),
-    timestamp: view.getUint32(4),
-    ssrc: view.getUint32(8),
+    sequence: bytes.readUInt16BE(2),
+    timestamp: bytes.readUInt32BE(4),
+    ssrc: bytes.readUInt32BE(8),
     media: payload.subarray(start, end),
   };
 }

@@ -46,7 +46,6 @@ export type RtcpPacket =
   | { readonly type: 'rr'; readonly ssrc: number; readonly reports: readonly ReportBlock[] }
   | { readonly type: 'sdes'; readonly chunks: readonly { readonly ssrc: number; readonly items: readonly SdesItem[] }[] }
   | { readonly type: 'bye'; readonly ssrcs: readonly number[]; readonly reason: string | null }
-  | { readonly type: 'app'; readonly subtype: number; readonly ssrc: number; readonly name: string; readonly data: Uint8Array }
   | { readonly type: 'unknown'; readonly packetType: number; readonly count: number; readonly body: Uint8Array };
 
 export type RtcpFailure = 'truncated' | 'version' | 'first-type' | 'padding' | 'length' | 'sdes' | 'bye';
@@ -123,16 +122,8 @@ function parsePacket(packetType: number, count: number, body: DataView): RtcpPac
       return parseSdes(body, count);
     case BYE:
       return parseBye(body, count);
-    case APP:
-      if (body.byteLength < 8) return 'length';
-      return {
-        type: 'app',
-        subtype: count,
-        ssrc: body.getUint32(0),
-        name: textAt(body, 4, 4),
-        data: bytesAt(body, 8, body.byteLength - 8),
-      };
     default:
+      if (packetType === APP && body.byteLength < 8) return 'length';
       return { type: 'unknown', packetType, count, body: bytesAt(body, 0, body.byteLength) };
   }
 }
@@ -229,14 +220,11 @@ function writePacket(packet: RtcpPacket, start: number): number {
       const at = writeWords(writeHeader(start, BYE, packet.ssrcs.length), packet.ssrcs);
       return packet.reason === null ? at : writeText(at, packet.reason);
     }
-    case 'app': {
-      const nameAt = write32(scratch, writeHeader(start, APP, packet.subtype), packet.ssrc);
-      const dataAt = write32(scratch, nameAt, 0);
-      scratchText.write(packet.name, nameAt, 4);
-      return writeBytes(dataAt, packet.data);
+    case 'unknown': {
+      const at = writeHeader(start, packet.packetType, packet.count);
+      scratch.set(packet.body, at);
+      return at + packet.body.length;
     }
-    case 'unknown':
-      return writeBytes(writeHeader(start, packet.packetType, packet.count), packet.body);
   }
 }
 
@@ -275,11 +263,6 @@ function writeText(at: number, text: string): number {
   const length = scratchText.write(text, at + 1);
   scratch[at] = length;
   return at + 1 + length;
-}
-
-function writeBytes(at: number, bytes: Uint8Array): number {
-  scratch.set(bytes, at);
-  return at + bytes.length;
 }
 
 function padToWord(start: number): number {

@@ -7,7 +7,7 @@ import { decodeG711, encodeG711 } from './g711.ts';
 export type WavFailureKind = 'not-wav' | 'truncated' | 'encoding' | 'channels' | 'rate' | 'empty' | 'too-long';
 
 export type WavResult =
-  | { readonly ok: true; readonly samples: Int16Array; readonly sourceRateHz: number }
+  | { readonly ok: true; readonly samples: Int16Array }
   | { readonly ok: false; readonly failure: { readonly kind: WavFailureKind; readonly detail: string } };
 
 /** Sampling rate of the result. */
@@ -52,7 +52,7 @@ export function readWav(bytes: Uint8Array): WavResult {
   const samples = decode(data);
   const mono = channels === 1 ? samples : downmixToMono(samples);
   if (mono.length === 0) return fail('empty', 'no samples');
-  return { ok: true, samples: rateHz === SPEECH_RATE_HZ ? mono : resample(mono, rateHz), sourceRateHz: rateHz };
+  return { ok: true, samples: rateHz === SPEECH_RATE_HZ ? mono : resample(mono, rateHz) };
 }
 
 function downmixToMono(stereo: Int16Array): Int16Array {
@@ -159,8 +159,8 @@ export function writeMulawWav(samples: Int16Array): Buffer {
   header.writeUInt32LE(header.length - 8 + data.length, 4);
   header.write('WAVEfmt ', 8);
   header.writeUInt32LE(18, 16);
-  const format = { mulaw: 7, channels: 1, blockBytes: 1, sampleBits: 8 };
-  header.writeUInt16LE(format.mulaw, 20);
+  const format = { channels: 1, blockBytes: 1, sampleBits: 8 };
+  header.writeUInt16LE(FORMAT_PCMU, 20);
   header.writeUInt16LE(format.channels, 22);
   header.writeUInt32LE(SPEECH_RATE_HZ, 24);
   header.writeUInt32LE(SPEECH_RATE_HZ * format.blockBytes, 28);

@@ -2,6 +2,8 @@
 // cost more than processing a packet, and an object's fields span several lines. All other stream state is in
 // engine-stream.ts.
 
+import { copyInto } from '../tables.ts';
+
 /** EnginePort.id. */
 export const PORT = 0;
 /** Index in the engine's list of counts. */
@@ -13,60 +15,33 @@ export const REMOTE = 3;
 export const SEND_TYPE = 4;
 /** The most common incoming payload type, or -1. */
 export const RECEIVE_TYPE = 5;
-/** Payload type of telephone events, or -1 if not negotiated. */
-export const DTMF_TYPE = 6;
 /** 1 for SRTP. */
-export const IS_PROTECTED = 7;
+export const IS_PROTECTED = 6;
 /** 0 if incoming packets are ignored. */
-export const IS_RECEIVING = 8;
-export const PACKETS_SENT = 9;
+export const IS_RECEIVING = 7;
+export const PACKETS_SENT = 8;
 /** Payload octets modulo 2^32, as in RTCP (RFC 3550, 6.4.1). */
-export const OCTETS_SENT = 10;
+export const OCTETS_SENT = 9;
 /** Bytes on the wire, modulo 2^32. */
-export const BYTES_RECEIVED = 11;
+export const BYTES_RECEIVED = 10;
 /** 1 if outgoing (or incoming) packets pass through the impaired link (engine-impairment.ts). */
-export const IS_UP_IMPAIRED = 12;
-export const IS_DOWN_IMPAIRED = 13;
+export const IS_UP_IMPAIRED = 11;
+export const IS_DOWN_IMPAIRED = 12;
 /** Packets to send before the next one that carries a send time. */
-export const PACKETS_TO_STAMP = 14;
+export const PACKETS_TO_STAMP = 13;
 /** Counts down to the next received packet that the stream's tap needs. 0 if it needs none. */
-export const PACKETS_TO_TAP = 15;
+export const PACKETS_TO_TAP = 14;
 export const ROW_INTS = 16;
-
-/** Initial values of a row. Each field sets the column of the same name. */
-export interface StreamRowInit {
-  readonly port: number;
-  readonly counts: number;
-  readonly ssrc: number;
-  readonly remote: number;
-  readonly sendType: number;
-  readonly receiveType: number;
-  readonly dtmfType: number;
-  readonly isProtected: boolean;
-  readonly isReceiving: boolean;
-}
 
 export class StreamRows {
   /** Replaced when it grows, so callers must not retain it. */
   ints = new Int32Array(0);
 
-  /** Resets and initializes a row. */
-  open(row: number, init: StreamRowInit): void {
-    if ((row + 1) * ROW_INTS > this.ints.length) {
-      const grown = new Int32Array(Math.max(64, 2 ** Math.ceil(Math.log2(row + 1))) * ROW_INTS);
-      grown.set(this.ints);
-      this.ints = grown;
-    }
+  /** Sets all columns of a row to 0. */
+  open(row: number): void {
+    if ((row + 1) * ROW_INTS > this.ints.length)
+      this.ints = copyInto(this.ints, new Int32Array(Math.max(64, 2 ** Math.ceil(Math.log2(row + 1))) * ROW_INTS));
     this.ints.fill(0, row * ROW_INTS, (row + 1) * ROW_INTS);
-    this.set(row, PORT, init.port);
-    this.set(row, COUNTS, init.counts);
-    this.set(row, SSRC, init.ssrc | 0);
-    this.set(row, REMOTE, init.remote);
-    this.set(row, SEND_TYPE, init.sendType);
-    this.set(row, RECEIVE_TYPE, init.receiveType);
-    this.set(row, DTMF_TYPE, init.dtmfType);
-    this.set(row, IS_PROTECTED, init.isProtected ? 1 : 0);
-    this.set(row, IS_RECEIVING, init.isReceiving ? 1 : 0);
   }
 
   get(row: number, column: number): number {

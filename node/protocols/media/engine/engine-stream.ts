@@ -26,22 +26,26 @@ import { StreamImpairment } from './engine-impairment.ts';
 import type { EnginePort } from './engine-port.ts';
 import {
   BYTES_RECEIVED,
-  DTMF_TYPE,
+  COUNTS,
   IS_DOWN_IMPAIRED,
+  IS_PROTECTED,
   IS_RECEIVING,
   IS_UP_IMPAIRED,
   OCTETS_SENT,
   PACKETS_SENT,
   PACKETS_TO_STAMP,
   PACKETS_TO_TAP,
+  PORT,
   RECEIVE_TYPE,
   REMOTE,
+  SEND_TYPE,
+  SSRC,
 } from './engine-rows.ts';
 import { EngineTap } from './engine-tap.ts';
 import type { MediaPause, MediaStream, MediaStreamInit, MediaTotals, RemoteMedia } from './engine-types.ts';
 import { EngineVoice } from './engine-voice.ts';
 import { scratch } from './packet-copy.ts';
-import { SentDelivery } from './sent-delivery.ts';
+import { PeerReports } from './peer-reports.ts';
 import { SentHistory } from './sent-history.ts';
 import { Silence, type SilenceMode } from './silence.ts';
 import { clockRateOf, packetsBetweenStamps, payloadTypesOf, toneCodecOf } from './stream-format.ts';
@@ -58,7 +62,6 @@ export class EngineStream implements MediaStream {
   readonly demuxStream: DemuxStream;
   readonly rtcp = new RtcpSession();
   readonly sendPayloadType: number;
-  readonly ssrc: number;
   readonly srtpSender: SrtpSender | null;
   readonly srtpReceiver: SrtpReceiver | null;
   /** Video only. */
@@ -86,7 +89,7 @@ export class EngineStream implements MediaStream {
   /** The local sender report that the last round-trip time was measured with. */
   #answeredReport = 0;
   /** No reports are expected while this side sends nothing, because a peer on hold may send none. */
-  readonly #peerReports: SentDelivery;
+  readonly #peerReports: PeerReports;
   #finalTotals: MediaTotals | null = null;
 
   /** `countsIndex` is the index of `counts` in the engine's list. */
@@ -107,7 +110,6 @@ export class EngineStream implements MediaStream {
     this.#copies = new CopySender(this, shared);
     this.#store = compiled?.source ?? null;
     this.sendPayloadType = init.sendPayloadType;
-    this.ssrc = init.ssrc;
     this.history = init.script?.kind === 'video' ? new SentHistory(init.script) : null;
     this.#bitsPerSecond = compiled?.bitsPerSecond ?? receive?.expectedBitsPerSecond ?? 0;
     this.srtpSender = srtp === null ? null : new SrtpSender(srtp.send, fastestCipher());
@@ -133,7 +135,7 @@ export class EngineStream implements MediaStream {
     this.#voice = init.voice !== undefined && init.script?.kind === 'audio' ? new EngineVoice(init.voice, id, init.script, shared) : null;
     this.tap = init.listener !== undefined && receive?.codec ? new EngineTap(init.listener, receive) : null;
     if (receive?.videoCodec !== undefined) this.tap = new VideoTap(init, receive, () => this.#requestKeyframe());
-    this.#peerReports = new SentDelivery(init);
+    this.#peerReports = new PeerReports(init);
     this.#start(compiled, countsIndex);
   }
 
@@ -162,17 +164,15 @@ export class EngineStream implements MediaStream {
     const { pacer, table, rows, demux, nowMs } = this.#shared;
     const { startAtMs, firstSequence, firstTimestamp, firstPacket, receive, camera } = this.init;
     demux.add(this.demuxStream, receive !== null);
-    rows.open(this.id, {
-      port: this.port.id,
-      counts: countsIndex,
-      ssrc: this.ssrc,
-      remote: this.remote.index,
-      sendType: this.sendPayloadType,
-      receiveType: receive?.payloadTypes[0] ?? -1,
-      dtmfType: this.init.dtmfPayloadType ?? -1,
-      isProtected: this.srtpSender !== null,
-      isReceiving: receive !== null,
-    });
+    rows.open(this.id);
+    rows.set(this.id, PORT, this.port.id);
+    rows.set(this.id, COUNTS, countsIndex);
+    rows.set(this.id, SSRC, this.init.ssrc);
+    rows.set(this.id, REMOTE, this.remote.index);
+    rows.set(this.id, SEND_TYPE, this.sendPayloadType);
+    rows.set(this.id, RECEIVE_TYPE, receive?.payloadTypes[0] ?? -1);
+    rows.set(this.id, IS_PROTECTED, this.srtpSender === null ? 0 : 1);
+    rows.set(this.id, IS_RECEIVING, receive === null ? 0 : 1);
     if (this.tap !== null) rows.set(this.id, PACKETS_TO_TAP, 1);
     table.open(this.id, receive?.clockRateHz ?? clockRateOf(this.init));
     const startMs = alignToGrid(startAtMs);
@@ -274,6 +274,10 @@ export class EngineStream implements MediaStream {
 
   acceptsPayloadType(payloadType: number): boolean {
     return this.demuxStream.payloadTypes.includes(payloadType);
+  }
+
+  isDtmfType(payloadType: number): boolean {
+    return payloadType === this.init.dtmfPayloadType || payloadType === this.init.receive?.dtmfPayloadType;
   }
 
   /** Counts an RTP packet with an outcome other than ACCEPTED. `wireBytes` includes the IP and UDP headers. */
@@ -410,7 +414,7 @@ export class EngineStream implements MediaStream {
   }
 
   #requestKeyframe(): void {
-    const pli = pliOf({ from: this.ssrc, about: this.demuxStream.remoteSsrc ?? 0 });
+    const pli = pliOf({ from: this.init.ssrc, about: this.demuxStream.remoteSsrc ?? 0 });
     if (!this.#hasSentBye) this.#sendRtcp(Buffer.concat([this.rtcp.report(this.#reportInputs(this.#shared.nowMs())), pli]));
   }
 
@@ -440,7 +444,7 @@ export class EngineStream implements MediaStream {
     const { id } = this;
     return {
       nowMs,
-      ssrc: this.ssrc,
+      ssrc: this.init.ssrc,
       cname: this.init.cname,
       rtpTimestamp: pacer.timestampAt(id, nowMs, clockRateOf(this.init)),
       packetsSent: rows.get(id, PACKETS_SENT),
@@ -460,10 +464,8 @@ export class EngineStream implements MediaStream {
     pacer.setSending(this.id, isSending, nowMs());
     if (!isSending) this.#quality?.onMuted(nowMs());
     // An early report shows the peer that the silence is a pause, before it has to judge it.
-    if (!isSending && !this.#hasSentBye && rows.get(this.id, PACKETS_SENT) > 0) {
-      tasks.remove(this.id * 2 + 1);
+    if (!isSending && !this.#hasSentBye && rows.get(this.id, PACKETS_SENT) > 0)
       tasks.insert(this.id * 2 + 1, nowMs() + (SILENCE_REPORT_MS_MIN + SILENCE_MS_MIN) / 2);
-    }
     network.wake();
   }
 
@@ -525,7 +527,6 @@ export class EngineStream implements MediaStream {
     this.init = { ...this.init, receive, dtmfPayloadType: dtmfPayloadType ?? this.init.dtmfPayloadType };
     this.demuxStream.payloadTypes = payloadTypesOf(this.init);
     rows.set(this.id, RECEIVE_TYPE, receive.payloadTypes[0] ?? -1);
-    rows.set(this.id, DTMF_TYPE, this.init.dtmfPayloadType ?? -1);
     this.tap?.setFormat(receive);
     if (receive.codec === previous.codec && receive.clockRateHz === previous.clockRateHz) return;
     const wasReceiving = this.#isReceiving();
@@ -578,7 +579,6 @@ export class EngineStream implements MediaStream {
       duplicates: table.duplicates(id),
       jitterMs: table.jitterMs(id),
       roundTripMs: this.rtcp.roundTripMs,
-      mosMin: this.#quality?.mosMin ?? null,
     };
   }
 

@@ -80,6 +80,8 @@ export interface MediaStreamInit {
   /** If null, incoming RTP is rejected as coming from an unknown sender. */
   readonly receive: {
     readonly payloadTypes: readonly number[];
+    /** The payload type of incoming telephone-events. Those with the type that is sent are accepted too. */
+    readonly dtmfPayloadType?: number | null | undefined;
     readonly clockRateHz: number;
     /** Selects the E-model's Ie and Bpl. Null disables MOS (video). */
     readonly codec: string | null;
@@ -183,7 +185,6 @@ export interface MediaTotals {
   /** Interarrival jitter (RFC 3550, A.8). */
   readonly jitterMs: number;
   readonly roundTripMs: number | null;
-  readonly mosMin: number | null;
 }
 
 type Trend = { record(value: number): void };
@@ -231,14 +232,4 @@ export interface MediaEngineInit {
   /** Minimum mean interval between a stream's RTCP reports. Defaults to 5,000 (RFC 3550, 6.2). */
   readonly rtcpIntervalMs?: number;
   readonly health: { readonly taint: (reason: string) => void; readonly socketDrops: (count: number) => void };
-}
-
-export interface MediaEngine {
-  readonly network: PacketNetwork;
-  readonly openPort: (init: MediaPortInit) => Promise<MediaPort>;
-  readonly openStream: (init: MediaStreamInit) => MediaStream;
-  /** Updates the series. Called before every metrics delta. */
-  readonly flush: () => void;
-  readonly streamCount: () => number;
-  readonly close: () => void;
 }

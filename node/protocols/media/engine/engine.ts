@@ -28,7 +28,6 @@ import { type EnginePort, isRtcpTag, openEnginePort, portOfTag } from './engine-
 import {
   BYTES_RECEIVED,
   COUNTS,
-  DTMF_TYPE,
   IS_DOWN_IMPAIRED,
   IS_PROTECTED,
   IS_RECEIVING,
@@ -46,7 +45,7 @@ import {
   StreamRows,
 } from './engine-rows.ts';
 import { EngineStream } from './engine-stream.ts';
-import type { MediaEngine, MediaEngineInit, MediaPort, MediaPortInit, MediaSeries, MediaStream, MediaStreamInit } from './engine-types.ts';
+import type { MediaEngineInit, MediaPort, MediaPortInit, MediaSeries, MediaStream, MediaStreamInit } from './engine-types.ts';
 import { hashOf } from './flow-table.ts';
 import { copyPacket, scratch } from './packet-copy.ts';
 import type { SentHistory } from './sent-history.ts';
@@ -69,7 +68,7 @@ export const RECEIVE_DELAY_MS = 4;
  */
 export const LATENESS_P95_MS_MAX = 20;
 
-class Engine implements MediaEngine, PacketSink {
+export class MediaEngine implements PacketSink {
   readonly network: PacketNetwork;
   readonly #init: MediaEngineInit;
   readonly #shared: EngineShared;
@@ -310,7 +309,8 @@ class Engine implements MediaEngine, PacketSink {
   #divertRtp(id: number, offset: number, length: number, atMs: number): void {
     const impairment = this.#impairments[id] as StreamImpairment;
     const firstWord = this.#view.getInt32(offset);
-    const isDigit = ((firstWord >> 16) & 0x7f) === this.#rows.get(id, DTMF_TYPE);
+    const payloadType = (firstWord >> 16) & 0x7f;
+    const isDigit = payloadType !== this.#rows.get(id, RECEIVE_TYPE) && this.#streams[id]?.isDtmfType(payloadType) === true;
     const isHeaderEnough = firstWord >>> 24 === 0x80 && !isDigit && this.#rows.get(id, IS_PROTECTED) === 0;
     const isTapped = this.#rows.get(id, PACKETS_TO_TAP) > 0;
     if (isHeaderEnough && !isTapped && !hasStampMarker(this.#received, offset + RTP_HEADER_BYTES, offset + length))
@@ -336,9 +336,10 @@ class Engine implements MediaEngine, PacketSink {
       if (payloadEnd < 0) return counts.reject('padding');
     }
     const payloadType = (bytes[offset + 1] as number) & 0x7f;
-    const isDigit = payloadType === row[at + DTMF_TYPE];
+    const isOtherType = payloadType !== row[at + RECEIVE_TYPE];
+    const isDigit = isOtherType && this.#streams[id]?.isDtmfType(payloadType) === true;
     const timestamp = view.getInt32(offset + 4);
-    const isUnexpectedType = payloadType !== row[at + RECEIVE_TYPE] && this.#streams[id]?.acceptsPayloadType(payloadType) !== true;
+    const isUnexpectedType = isOtherType && this.#streams[id]?.acceptsPayloadType(payloadType) !== true;
     if (isUnexpectedType) {
       const isValid = this.#table.isValid(id);
       if (!isValid || payloadType !== COMFORT_NOISE) this.#streams[id]?.discard('payload-type', payloadType, atMs);
@@ -437,6 +438,7 @@ class Engine implements MediaEngine, PacketSink {
       for (const packet of parsed.packets) this.#streams[id]?.receiveRtcp(packet, from, remoteSsrc === sender, atMs);
   }
 
+  /** Updates the series. Called before every metrics delta. */
   flush(): void {
     const { health, network } = this.#init;
     for (const counts of this.#counts) counts.flush();
@@ -465,5 +467,5 @@ class Engine implements MediaEngine, PacketSink {
 
 /** Creates an engine. A network can have only one at a time, because the engine receives the packets of all engine sockets. */
 export function createMediaEngine(init: MediaEngineInit): MediaEngine {
-  return new Engine(init);
+  return new MediaEngine(init);
 }

@@ -3,43 +3,27 @@
 // several workers in one process.
 
 import { createUdpNetwork } from '../udp/network.ts';
-import { createMediaEngine } from './engine.ts';
-import type { MediaEngine, MediaEngineInit } from './engine-types.ts';
+import { createMediaEngine, type MediaEngine } from './engine.ts';
+import type { MediaEngineInit } from './engine-types.ts';
 
-interface SharedEngine {
-  readonly engine: Promise<MediaEngine>;
-  users: number;
-}
-
-const engines = new WeakMap<object, SharedEngine>();
+const engines = new WeakMap<object, { readonly engine: MediaEngine; users: number }>();
 
 /** Call `release` once, when the group is closed. */
-export async function acquireEngine(
+export function acquireEngine(
   init: Omit<MediaEngineInit, 'network'>,
   key: object,
-): Promise<{ readonly engine: MediaEngine; readonly release: () => void }> {
-  let shared = engines.get(key);
-  if (shared === undefined) {
-    shared = { engine: createEngine(init), users: 0 };
-    engines.set(key, shared);
-  }
+): { readonly engine: MediaEngine; readonly release: () => void } {
+  const shared = engines.get(key) ?? { engine: createMediaEngine({ ...init, network: createUdpNetwork({ nowMs: init.nowMs }) }), users: 0 };
   const { engine } = shared;
+  engines.set(key, shared);
   shared.users++;
-  const entry = shared;
-  const readyEngine = await engine;
   return {
-    engine: readyEngine,
+    engine,
     release() {
-      entry.users--;
-      if (entry.users > 0) return;
+      if (--shared.users > 0) return;
       engines.delete(key);
-      readyEngine.close();
-      readyEngine.network.close();
+      engine.close();
+      engine.network.close();
     },
   };
-}
-
-async function createEngine(init: Omit<MediaEngineInit, 'network'>): Promise<MediaEngine> {
-  const network = await createUdpNetwork({ nowMs: init.nowMs });
-  return createMediaEngine({ ...init, network });
 }

@@ -7,7 +7,7 @@ import type { MediaStreamInit } from './engine-types.ts';
 
 /** Returns all payload types that the stream accepts. */
 export const payloadTypesOf = ({ receive, dtmfPayloadType }: MediaStreamInit): number[] =>
-  (receive?.payloadTypes ?? []).concat(dtmfPayloadType ?? []);
+  (receive?.payloadTypes ?? []).concat(dtmfPayloadType ?? [], receive?.dtmfPayloadType ?? []);
 
 export const clockRateOf = ({ script, receive }: MediaStreamInit): number => script?.clockRateHz ?? receive?.clockRateHz ?? 8000;
 

@@ -60,6 +60,8 @@ export class AudioRecording {
         listener.onSound(atMs);
       },
       onMark: (mark) => listener.onMark(mark),
+      onLevel: (level, atMs) => listener.onLevel?.(level, atMs),
+      onGap: (fromMs, toMs) => listener.onGap?.(fromMs, toMs),
       onUndecodable: () => listener.onUndecodable?.(),
       record: (codec) => this.#record(codec),
     };

@@ -3,6 +3,7 @@
 
 import { type ExecFileException, execFile } from 'node:child_process';
 import { constants, setPriority } from 'node:os';
+import { orNull } from '../../../base/results.ts';
 import type { DecodableCodec } from '../codec/video/depacketize.ts';
 import { type DecodedExcerpt, THUMBNAIL, THUMBNAIL_BYTES } from './content.ts';
 import { COLOR_THUMBNAIL, COLOR_THUMBNAIL_BYTES } from './mark-reader.ts';
@@ -110,10 +111,5 @@ const runFfmpeg = (output: string, codec: DecodableCodec, frames: readonly Uint8
     if (child.pid !== undefined) lowerPriority(child.pid);
   });
 
-function lowerPriority(pid: number): void {
-  try {
-    setPriority(pid, constants.priority.PRIORITY_BELOW_NORMAL);
-  } catch {
-    // The process has exited, or its priority is already lower.
-  }
-}
+/** This fails if the process has exited, or if its priority is already lower. */
+const lowerPriority = (pid: number): void => void orNull(() => setPriority(pid, constants.priority.PRIORITY_BELOW_NORMAL));

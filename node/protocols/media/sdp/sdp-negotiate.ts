@@ -1,8 +1,7 @@
 // SDP offer/answer (RFC 3264) for audio and video over RTP: builds answers and derives the negotiated parameters. Each
 // m-line is answered in position, and an unacceptable one gets port 0 and a reason. Our answers select one codec (plus
 // telephone-event) with the offerer's payload types, but answers that list several codecs or renumber them are
-// understood. Security is never downgraded: a local line with a key requires SAVP unless `isSrtpOptional` is set.
-// Offers are built in sdp-offer.ts.
+// understood. Security is never downgraded: a local line with a key requires SAVP. Offers are built in sdp-offer.ts.
 
 import type { SrtpKey } from '../codec/srtp.ts';
 import { macroblockRateOfLevel, macroblocksOfLevel, parseProfileLevelId } from '../codec/video/h264-levels.ts';
@@ -147,7 +146,7 @@ function matchOffer(offered: MediaDescription, local: LocalSession, unassigned: 
   const protocol = PROTOCOLS.get(offered.protocol);
   if (protocol === undefined) return 'protocol';
   const sdes = protocol.isSecure ? (offered.crypto.find(isSupportedCrypto) ?? null) : null;
-  if (protocol.isSecure ? media.srtp === null || sdes === null : media.srtp !== null && media.isSrtpOptional !== true) return 'security';
+  if (protocol.isSecure ? media.srtp === null || sdes === null : media.srtp !== null) return 'security';
   const codec = media.codecs.map((ours) => bestMatch(ours, offered.codecs)).find((found) => found !== undefined);
   return codec === undefined ? 'codec' : { localIndex, media, codec, sdes };
 }

@@ -22,8 +22,6 @@ export interface LocalMedia {
   readonly cname?: string | null;
   /** The sending key, or null for plain RTP. */
   readonly srtp: SrtpKey | null;
-  /** Whether to accept plain RTP from a peer even though a key is set. */
-  readonly isSrtpOptional?: boolean;
   /** Offer and accept telephone-event at the clock rates of the codecs. */
   readonly dtmf: boolean;
   /** Offer and accept comfort noise (RFC 3389) for codecs at 8,000 Hz. */
@@ -37,8 +35,6 @@ export interface LocalMedia {
 }
 
 export interface LocalSession {
-  /** Defaults to '-'. */
-  readonly originUser?: string;
   /** Decimal digits, random for each session. */
   readonly sessionId: string;
   /** The local address for receiving media. */
@@ -97,8 +93,8 @@ export function makeOffer(local: LocalSession, previous?: SessionDescription): S
 
 /** Builds a local description from these lines. If it replaces `previous` and differs from it, it gets the next version. */
 export function buildDescription(local: LocalSession, media: MediaDescription[], previous?: SessionDescription): SessionDescription {
-  const { originUser = '-', sessionId, host } = local;
-  const description = { originUser, sessionId, sessionVersion: '1', host, media };
+  const { sessionId, host } = local;
+  const description = { originUser: '-', sessionId, sessionVersion: '1', host, media };
   if (previous === undefined) return description;
   const sameVersion = { ...description, sessionId: previous.sessionId, sessionVersion: previous.sessionVersion };
   if (writeSdp(sameVersion) === writeSdp(previous)) return sameVersion;

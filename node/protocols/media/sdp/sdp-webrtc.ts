@@ -4,6 +4,7 @@
 
 import { type MediaDescription as SplitMedia, parse as splitLines } from 'sdp-transform';
 import { EXTENSIONS, type ExtensionIds, type ExtensionName, NO_EXTENSIONS } from '../codec/rtp-extensions.ts';
+import type { DtmfFormat } from './sdp.ts';
 import { parseSdpInteger, readFormats, type SdpCodec, writeCodec } from './sdp.ts';
 
 type SplitSession = ReturnType<typeof splitLines>;
@@ -15,7 +16,7 @@ export interface RtcCodec extends SdpCodec {
   readonly repairType: number | null;
 }
 
-export type DtmfFormat = Pick<SdpCodec, 'payloadType' | 'clockRateHz'>;
+export type { DtmfFormat };
 
 export interface RtcSource {
   readonly ssrc: number;

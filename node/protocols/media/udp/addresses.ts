@@ -5,6 +5,7 @@
 
 import { isIP } from 'node:net';
 import { createGcTrigger } from '../../../base/gc-trigger.ts';
+import { copyInto } from '../tables.ts';
 import { formatIpv4, formatIpv6, parseIpv4, parseIpv6 } from './ip-text.ts';
 import type { NetAddress } from './udp.ts';
 
@@ -16,23 +17,13 @@ const PERMANENT_MAX = 65_536;
 const RESERVE = 32_768;
 const WORDS = 5;
 
-export interface AddressTable {
-  /** Throws a TypeError for an invalid IP literal or port, and a RangeError if the table is full. */
-  readonly intern: (host: string, port: number) => NetAddress;
-  /** Like `intern`, but returns -1 for an unknown or invalid address. */
-  readonly lookUp: (host: string, port: number) => number;
-  /** Returns the index of an address given as big-endian words (IPv4 in `word0`, the others 0), or -1 if it is unknown. */
-  readonly find: (family: 4 | 6, port: number, word0: number, word1: number, word2: number, word3: number) => number;
-  /** Like `find`, but adds a missing address. Returns -1 if the table is full. */
-  readonly add: AddressTable['find'];
-  readonly at: (index: number) => NetAddress;
-  /** Returns the four words of an address. IPv4 uses only the first. */
-  readonly words: (index: number) => readonly [number, number, number, number];
-  /** Registers a listener for when an index is reassigned, so that caches keyed by index can be invalidated. */
-  readonly onReuse: (listener: (index: number) => void) => void;
-}
+export type AddressTable = ReturnType<typeof createAddressTable>;
+/** Returns the index of an address given as big-endian words (IPv4 in `word0`, the others 0), or -1 if it is unknown. */
+type Lookup = (family: 4 | 6, port: number, word0: number, word1: number, word2: number, word3: number) => number;
+/** IPv4 uses only the first. */
+type AddressWords = readonly [number, number, number, number];
 
-export function createAddressTable({ addressesMax = ADDRESSES_MAX, lastingMax: permanentMax = PERMANENT_MAX } = {}): AddressTable {
+export function createAddressTable({ addressesMax = ADDRESSES_MAX, lastingMax: permanentMax = PERMANENT_MAX } = {}) {
   let slots = new Int32Array(512).fill(-1);
   let entries = new Int32Array(256 * WORDS);
   const indexes = createIndexes(addressesMax);
@@ -79,18 +70,17 @@ export function createAddressTable({ addressesMax = ADDRESSES_MAX, lastingMax: p
   }
 
   function grow(): void {
-    const larger = new Int32Array(entries.length * 2);
-    larger.set(entries);
-    entries = larger;
+    entries = copyInto(entries, new Int32Array(entries.length * 2));
     const oldSlots = slots;
     slots = new Int32Array(slots.length * 2).fill(-1);
     for (const index of oldSlots) if (index >= 0) slots[slotOfEntry(index)] = index;
   }
 
-  const find: AddressTable['find'] = (family, port, word0, word1, word2, word3) =>
+  const find: Lookup = (family, port, word0, word1, word2, word3) =>
     slots[slotOf(keyOf(family, port), word0 | 0, word1 | 0, word2 | 0, word3 | 0)] as number;
 
-  const add: AddressTable['find'] = (family, port, word0, word1, word2, word3) => {
+  /** Like `find`, but adds a missing address. Returns -1 if the table is full. */
+  const add: Lookup = (family, port, word0, word1, word2, word3) => {
     const key = keyOf(family, port);
     const slot = slotOf(key, word0 | 0, word1 | 0, word2 | 0, word3 | 0);
     const existing = slots[slot] as number;
@@ -104,9 +94,9 @@ export function createAddressTable({ addressesMax = ADDRESSES_MAX, lastingMax: p
     return index;
   };
 
-  const words: AddressTable['words'] = (index) => {
+  const words = (index: number): AddressWords => {
     const at = index * WORDS + 1;
-    return [entries[at], entries[at + 1], entries[at + 2], entries[at + 3]] as [number, number, number, number];
+    return [entries[at], entries[at + 1], entries[at + 2], entries[at + 3]] as AddressWords;
   };
 
   const at = (index: number): NetAddress => permanent[index] ?? transient.get(index)?.deref() ?? createObject(index);
@@ -126,9 +116,12 @@ export function createAddressTable({ addressesMax = ADDRESSES_MAX, lastingMax: p
     add,
     at,
     words,
+    /** Registers a listener for when an index is reassigned, so that caches keyed by index can be invalidated. */
     onReuse: indexes.onReuse,
-    lookUp: (host, port) => (isIP(host) === 0 ? -1 : resolveText(find, host, port)),
-    intern(host, port) {
+    /** Like `intern`, but returns -1 for an unknown or invalid address. */
+    lookUp: (host: string, port: number): number => (isIP(host) === 0 ? -1 : resolveText(find, host, port)),
+    /** Throws a TypeError for an invalid IP literal or port, and a RangeError if the table is full. */
+    intern(host: string, port: number): NetAddress {
       if (isIP(host) === 0 || host.includes('%')) throw new TypeError(`not an IP literal: ${host}`);
       if (!Number.isInteger(port) || port < 0 || port > 65_535) throw new TypeError(`invalid port: ${port}`);
       const index = resolveText(add, host, port);
@@ -140,10 +133,10 @@ export function createAddressTable({ addressesMax = ADDRESSES_MAX, lastingMax: p
 
 const keyOf = (family: 4 | 6, port: number): number => (family << 16) | port;
 
-const resolveText = (lookup: AddressTable['find'], host: string, port: number): number =>
+const resolveText = (lookup: Lookup, host: string, port: number): number =>
   isIP(host) === 4 ? lookup(4, port, parseIpv4(host), 0, 0, 0) : lookup(6, port, ...parseIpv6(host));
 
-function addressOf(index: number, key: number, words: ReturnType<AddressTable['words']>): NetAddress {
+function addressOf(index: number, key: number, words: AddressWords): NetAddress {
   const family = key >> 16 === 6 ? 6 : 4;
   return { host: family === 4 ? formatIpv4(words[0]) : formatIpv6([...words]), port: key & 0xffff, family, index };
 }

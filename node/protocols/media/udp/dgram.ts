@@ -3,6 +3,7 @@
 // generator's own.
 
 import { createSocket, type Socket } from 'node:dgram';
+import { orNull } from '../../../base/results.ts';
 import { NetworkLoop } from '../network-loop.ts';
 import type { NetworkTask, PacketNetwork, PacketSink, PacketSocket, PacketSocketInit, PayloadStore } from '../packet-batch.ts';
 import { type AddressTable, createAddressTable } from './addresses.ts';
@@ -46,11 +47,7 @@ export class DgramNetwork implements PacketNetwork {
   readonly runPass = (): void => this.#loop.runPass();
 
   senderAt(): NetAddress | null {
-    try {
-      return this.#addresses.intern(this.#senderHost, this.#senderPort);
-    } catch {
-      return null;
-    }
+    return orNull(() => this.#addresses.intern(this.#senderHost, this.#senderPort));
   }
 
   storePayloads(payloads: readonly Uint8Array[]): PayloadStore {

@@ -43,28 +43,9 @@ export interface BatchReceiverInit {
   readonly unknownSenders: 'add' | 'leave';
 }
 
-export interface BatchReceiver {
-  readonly bytes: Uint8Array;
-  /** Fills the slots from a socket and returns the number of packets. */
-  receive(fd: number): number;
-  offsetAt(slot: number): number;
-  /** Returns a view of a packet that fits its slot. */
-  packetAt(slot: number): Buffer;
-  /** Negative if the packet was longer than a slot. */
-  lengthAt(slot: number): number;
-  /** Returns the index of the sender's address, or -1 if it is unknown. */
-  fromAt(slot: number): number;
-  /** Like `fromAt` for the packet at an offset, but adds an unknown sender. Returns -1 if the table is full. */
-  addSender(offset: number): number;
-  /** Receive time on the worker's clock. */
-  receivedAtMs(slot: number): number;
-  /** When the latest batch was read. A packet without a usable timestamp has this as its receive time. */
-  readMs: number;
-  /** Returns the socket's drop counter as of this packet, or -1 if there have been no drops. */
-  dropsAt(slot: number): number;
-}
+export type BatchReceiver = ReturnType<typeof createBatchReceiver>;
 
-export function createBatchReceiver({ calls, addresses, nowMs, slots, slotBytes, unknownSenders }: BatchReceiverInit): BatchReceiver {
+export function createBatchReceiver({ calls, addresses, nowMs, slots, slotBytes, unknownSenders }: BatchReceiverInit) {
   const iovsAt = slots * MMSGHDR_BYTES;
   const namesAt = iovsAt + slots * IOVEC_BYTES;
   const controlsAt = namesAt + slots * SOCKADDR_BYTES;
@@ -91,8 +72,10 @@ export function createBatchReceiver({ calls, addresses, nowMs, slots, slotBytes,
 
   return {
     bytes: arena.bytes,
+    /** When the latest batch was read. A packet without a usable timestamp has this as its receive time. */
     readMs: Number.NaN,
-    receive(fd) {
+    /** Fills the slots from a socket and returns the number of packets. */
+    receive(fd: number): number {
       for (let slot = 0; slot < usedSlots; slot++) {
         words[slot * MMSGHDR_WORDS + MSG_NAMELEN] = SOCKADDR_IN6_BYTES;
         words[slot * MMSGHDR_WORDS + MSG_CONTROLLEN] = CONTROL_BYTES;
@@ -102,17 +85,23 @@ export function createBatchReceiver({ calls, addresses, nowMs, slots, slotBytes,
       if (usedSlots > 0) this.readMs = timestamps.begin();
       return usedSlots;
     },
-    offsetAt: (slot) => bytesAt + slot * slotBytes,
-    packetAt: (slot) => Buffer.from(buffer, bytesAt + slot * slotBytes, words[slot * MMSGHDR_WORDS + MSG_LEN]),
-    lengthAt(slot) {
+    offsetAt: (slot: number): number => bytesAt + slot * slotBytes,
+    /** Returns a view of a packet that fits its slot. */
+    packetAt: (slot: number): Buffer => Buffer.from(buffer, bytesAt + slot * slotBytes, words[slot * MMSGHDR_WORDS + MSG_LEN]),
+    /** Negative if the packet was longer than a slot. */
+    lengthAt(slot: number): number {
       const header = slot * MMSGHDR_WORDS;
       const length = words[header + MSG_LEN] as number;
       return ((words[header + MSG_FLAGS] as number) & MSG_TRUNC) === 0 ? length : -length;
     },
-    fromAt: (slot) => readSockaddr(arena, namesAt + slot * SOCKADDR_BYTES, lookup),
-    addSender: (offset) => readSockaddr(arena, namesAt + ((offset - bytesAt) / slotBytes) * SOCKADDR_BYTES, addresses.add),
-    receivedAtMs: (slot) => timestamps.receivedAtMs(words, (controlsAt + slot * CONTROL_BYTES) / 4 + TIMESTAMP_CMSG_WORD),
-    dropsAt(slot) {
+    /** Returns the index of the sender's address, or -1 if it is unknown. */
+    fromAt: (slot: number): number => readSockaddr(arena, namesAt + slot * SOCKADDR_BYTES, lookup),
+    /** Like `fromAt` for the packet at an offset, but adds an unknown sender. Returns -1 if the table is full. */
+    addSender: (offset: number): number => readSockaddr(arena, namesAt + ((offset - bytesAt) / slotBytes) * SOCKADDR_BYTES, addresses.add),
+    /** Receive time on the worker's clock. */
+    receivedAtMs: (slot: number): number => timestamps.receivedAtMs(words, (controlsAt + slot * CONTROL_BYTES) / 4 + TIMESTAMP_CMSG_WORD),
+    /** Returns the socket's drop counter as of this packet, or -1 if there have been no drops. */
+    dropsAt(slot: number): number {
       const length = words[slot * MMSGHDR_WORDS + MSG_CONTROLLEN] as number;
       const at = (controlsAt + slot * CONTROL_BYTES) / 4 + DROPS_CMSG_WORD;
       if (length <= DROPS_CMSG_WORD * 4 || words[at + CMSG_TYPE] !== SO_RXQ_OVFL) return -1;

@@ -9,12 +9,9 @@ import type { AddressTable } from './addresses.ts';
 
 const CHUNK_ADDRESSES = 1024;
 
-export interface SockaddrTable {
-  /** Writes msg_name and msg_namelen of the message header at word `at`. */
-  readonly writeName: (words: Int32Array, at: number, index: number) => void;
-}
+export type SockaddrTable = ReturnType<typeof createSockaddrTable>;
 
-export function createSockaddrTable(calls: LinuxCalls, addresses: AddressTable): SockaddrTable {
+export function createSockaddrTable(calls: LinuxCalls, addresses: AddressTable) {
   const chunks: Arena[] = [];
   let low = new Int32Array(CHUNK_ADDRESSES);
   let high = new Int32Array(CHUNK_ADDRESSES);
@@ -40,7 +37,8 @@ export function createSockaddrTable(calls: LinuxCalls, addresses: AddressTable):
   }
 
   return {
-    writeName(words, at, index) {
+    /** Writes msg_name and msg_namelen of the message header at word `at`. */
+    writeName(words: Int32Array, at: number, index: number): void {
       if (!((length[index] as number) > 0)) fill(index);
       words[at] = low[index] as number;
       words[at + 1] = high[index] as number;

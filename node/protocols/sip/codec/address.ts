@@ -1,17 +1,7 @@
 // Parses and formats name-addr and addr-spec (RFC 3261, 20.10 and 25.1): the display name, URI and parameters of From,
 // To, Contact, Route and Refer-To. The URI is only delimited here; uri.ts parses it.
 
-import {
-  formatParameters,
-  parametersFrom,
-  quoted,
-  quotedEnd,
-  type SipParameters,
-  skipSpace,
-  sliceTrimmed,
-  tokenEnd,
-  unquoted,
-} from './text.ts';
+import { formatParameters, parametersFrom, quoted, quotedEnd, type SipParameters, skipSpace, sliceTrimmed, unquoted } from './text.ts';
 
 export interface SipAddress {
   /** Without quotes and escapes. Empty if there is none. */
@@ -80,15 +70,7 @@ export function parseAddress(text: string): SipAddress | null {
 const isUri = (text: string): boolean => /^[a-z][a-z0-9+.-]*:[^\0- "<>\x7f]+$/i.test(text);
 
 /** Matches `*(token LWS)`. Non-ASCII characters are also accepted, because phones send such names unquoted and they are unambiguous. */
-function isTokens(text: string): boolean {
-  for (let at = 0; at < text.length; ) {
-    const code = text.charCodeAt(at);
-    const next = code >= 0x80 ? at + 1 : tokenEnd(text, skipSpace(text, at));
-    if (next === at) return false;
-    at = next;
-  }
-  return true;
-}
+const isTokens = (text: string): boolean => /^[\w.!%*+`'~ \t\x80-\uffff-]*$/.test(text);
 
 export function formatAddress(address: SipAddress): string {
   const name = address.displayName === '' ? '' : `${quoted(address.displayName)} `;

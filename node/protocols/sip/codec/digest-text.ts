@@ -3,20 +3,12 @@
 // (RFC 7616, 3.1, `unq`) and that is echoed back.
 
 import { assert } from '../../../base/assert.ts';
-import { quotedEnd, skipSpace, tokenEnd } from './text.ts';
-
-export type DigestAlgorithm = 'SHA-512-256' | 'SHA-512-256-sess' | 'SHA-256' | 'SHA-256-sess' | 'MD5' | 'MD5-sess';
-export type DigestQop = 'auth' | 'auth-int';
+import { quotedEnd, skipSpace, TOKEN_SOURCE, tokenEnd } from './text.ts';
 
 /** Strongest first (RFC 8760 adds the SHA-2 ones to SIP). */
-export const digestAlgorithms: readonly DigestAlgorithm[] = [
-  'SHA-512-256',
-  'SHA-512-256-sess',
-  'SHA-256',
-  'SHA-256-sess',
-  'MD5',
-  'MD5-sess',
-];
+export const digestAlgorithms = ['SHA-512-256', 'SHA-512-256-sess', 'SHA-256', 'SHA-256-sess', 'MD5', 'MD5-sess'] as const;
+export type DigestAlgorithm = (typeof digestAlgorithms)[number];
+export type DigestQop = 'auth' | 'auth-int';
 
 /** A supported WWW-Authenticate or Proxy-Authenticate challenge. */
 export interface DigestChallenge {
@@ -46,15 +38,9 @@ export interface DigestCredentials {
   readonly cnonce: string;
 }
 
-/** Authentication-Info of a response (RFC 7616, 3.5). Absent fields are null. */
-export interface AuthenticationInfo {
-  readonly nextNonce: string | null;
-  readonly responseAuth: string | null;
-}
-
-const EQUALS = 0x3d;
-const QUOTE = 0x22;
-const COMMA = 0x2c;
+const VALUE = String.raw`"((?:[^"\\]|\\.)*)"|(${TOKEN_SOURCE})`;
+/** Matches the next parameter or the end of the text. Empty list elements are skipped (RFC 9110, 5.6.1). */
+const NEXT_PARAMETER = new RegExp(String.raw`[ \t,]*(?:$|(${TOKEN_SOURCE})[ \t]*=[ \t]*(?:${VALUE})[ \t]*(?=,|$))`, 'sy');
 
 /**
  * Parses `name=value, name="value"` starting at `from`. Names are lower-cased, quotes are removed, and the first of
@@ -62,24 +48,13 @@ const COMMA = 0x2c;
  */
 function parseAuthParameters(text: string, from: number): ReadonlyMap<string, string> | null {
   const parameters = new Map<string, string>();
-  let at = from;
-  for (;;) {
-    at = skipSpace(text, at);
-    // Empty list elements are skipped (RFC 9110, 5.6.1).
-    while (text.charCodeAt(at) === COMMA) at = skipSpace(text, at + 1);
-    if (at >= text.length) return parameters;
-    const nameTo = tokenEnd(text, at);
-    const equals = skipSpace(text, nameTo);
-    if (nameTo === at || text.charCodeAt(equals) !== EQUALS) return null;
-    const valueFrom = skipSpace(text, equals + 1);
-    const isQuoted = text.charCodeAt(valueFrom) === QUOTE;
-    const valueTo = isQuoted ? quotedEnd(text, valueFrom) : tokenEnd(text, valueFrom);
-    if (valueTo <= valueFrom) return null;
-    const name = text.slice(at, nameTo).toLowerCase();
-    if (!parameters.has(name)) parameters.set(name, isQuoted ? text.slice(valueFrom + 1, valueTo - 1) : text.slice(valueFrom, valueTo));
-    at = skipSpace(text, valueTo);
-    if (at < text.length && text.charCodeAt(at) !== COMMA) return null;
+  NEXT_PARAMETER.lastIndex = from;
+  for (let match = NEXT_PARAMETER.exec(text); match !== null; match = NEXT_PARAMETER.exec(text)) {
+    const name = match[1]?.toLowerCase();
+    if (name === undefined) return parameters;
+    if (!parameters.has(name)) parameters.set(name, match[2] ?? (match[3] as string));
   }
+  return null;
 }
 
 /** Returns the parameters after the `Digest` scheme, or null for another scheme or malformed text. */
@@ -112,11 +87,8 @@ export function parseChallenge(text: string): DigestChallenge | null {
   return { realm, nonce, opaque: parameters.get('opaque') ?? null, algorithm, qop, isStale };
 }
 
-export function parseAuthenticationInfo(text: string): AuthenticationInfo | null {
-  const parameters = parseAuthParameters(text, 0);
-  if (parameters === null) return null;
-  return { nextNonce: parameters.get('nextnonce') ?? null, responseAuth: parameters.get('rspauth')?.toLowerCase() ?? null };
-}
+/** Reads the Authentication-Info of a response (RFC 7616, 3.5). */
+export const nextNonceOf = (text: string): string | undefined => parseAuthParameters(text, 0)?.get('nextnonce');
 
 /** Escapes text for use in a quoted value. */
 export const escapeQuoted = (text: string): string => text.replace(/["\\]/g, '\\$&');

@@ -3,7 +3,6 @@
 
 import { createHash } from 'node:crypto';
 import {
-  type AuthenticationInfo,
   type DigestAlgorithm,
   type DigestChallenge,
   type DigestCredentials,
@@ -13,7 +12,6 @@ import {
   ncText,
   parseChallenge,
 } from './digest-text.ts';
-import type { SipMessage } from './message.ts';
 
 const hashNames = { 'SHA-512-256': 'sha512-256', 'SHA-256': 'sha256', MD5: 'md5' } as const;
 
@@ -31,7 +29,6 @@ export function passwordHash(algorithm: DigestAlgorithm, username: string, realm
 type ResponseParts = Pick<DigestCredentials, 'algorithm' | 'nonce' | 'uri' | 'qop' | 'nc' | 'cnonce'> & {
   /** The `passwordHash`. For -sess algorithms, it is combined with the session's first nonces. */
   readonly key: string;
-  /** Empty when computing the server's `rspauth`. */
   readonly method: string;
   readonly body: Uint8Array;
 };
@@ -48,12 +45,7 @@ export function sessionKey(algorithm: DigestAlgorithm, key: string, nonce: strin
   return algorithm.endsWith('-sess') ? hashHex(algorithm, `${key}:${nonce}:${cnonce}`) : key;
 }
 
-/** Returns the strongest supported challenge of a 401 or 407 (the first if several are equal), or null. */
-export function strongestChallenge(message: SipMessage, name: 'www-authenticate' | 'proxy-authenticate'): DigestChallenge | null {
-  return strongestChallengeOf(message.headers.filter((header) => header.name === name).map(({ value }) => value));
-}
-
-/** Like `strongestChallenge`, but for header values. */
+/** Returns the strongest supported challenge among the header values of a 401 or 407 (the first if several are equal), or null. */
 export function strongestChallengeOf(values: readonly string[]): DigestChallenge | null {
   let best: DigestChallenge | null = null;
   for (const value of values) {
@@ -79,11 +71,6 @@ export interface DigestClient {
   readonly authorize: (method: string, uri: string, body?: Uint8Array) => DigestCredentials;
   /** Switches to the nextnonce from Authentication-Info. */
   readonly renew: (nonce: string) => void;
-  /**
-   * Returns whether `rspauth` proves that the server knows the password, for the request with these credentials.
-   * Returns null if there is no `rspauth`.
-   */
-  readonly isServerAuthenticated: (info: AuthenticationInfo, credentials: DigestCredentials, responseBody?: Uint8Array) => boolean | null;
 }
 
 const noBody = new Uint8Array(0);
@@ -106,10 +93,6 @@ export function createDigestClient({ challenge, username, password, cnonce }: Di
     renew(next) {
       nonce = next;
       nc = 0;
-    },
-    isServerAuthenticated({ responseAuth }, credentials, responseBody = noBody) {
-      if (responseAuth === null) return null;
-      return responseAuth === digestResponse({ ...credentials, key, method: '', body: responseBody });
     },
   };
 }

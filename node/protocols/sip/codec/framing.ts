@@ -3,10 +3,11 @@
 // cannot be located; the caller should then respond if possible and close the connection. Memory is limited by
 // `bytesMax`, and an idle stream uses none.
 
-import { bufferOf } from '../../../base/byte-source.ts';
+import { PendingBytes } from '../../../base/binary/pending-bytes.ts';
 import { readSipHead, recordHeadProblem, SIP_HEAD_BYTES_MAX, type SipHead } from './head.ts';
 import type { SipMessage, SipParseFailure } from './message.ts';
 import { finishMessage, HEAD_END } from './parse.ts';
+import { NO_BODY } from './parsed.ts';
 
 export interface SipFramerInit {
   /** The body is valid only during the callback. */
@@ -28,11 +29,10 @@ export interface SipFramer {
 
 const CR = 0x0d;
 const LF = 0x0a;
-const EMPTY_BUFFER = Buffer.alloc(0);
 
 export function createSipFramer({ onMessage, onFailure, onPing, bytesMax = 256 * 1024 }: SipFramerInit): SipFramer {
   const headBytesMax = Math.min(SIP_HEAD_BYTES_MAX, bytesMax);
-  const pending = createPendingBuffer();
+  const pending = new PendingBytes();
   /**
    * State of the incomplete message: the bytes searched for the end of its head, and then the head, the head's length
    * and the total length.
@@ -75,7 +75,7 @@ export function createSipFramer({ onMessage, onFailure, onPing, bytesMax = 256 *
     else if (messageBytes > bytesMax) recordHeadProblem(head, 'too-large', `more than ${bytesMax} bytes`, 413);
     isFatal = head.contentLength === null || head.contentLength < 0 || messageBytes > bytesMax || head.problem?.kind === 'garbage';
     if (!isFatal) return head;
-    deliver(head, EMPTY_BUFFER);
+    deliver(head, NO_BODY);
     return null;
   }
 
@@ -104,37 +104,10 @@ export function createSipFramer({ onMessage, onFailure, onPing, bytesMax = 256 *
 
   function push(bytes: Uint8Array): void {
     if (isFatal) return;
-    const chunk = pending.length() > 0 ? pending.append(bytes) : bufferOf(bytes);
-    const keepFrom = consume(chunk);
-    pending.keep(isFatal ? EMPTY_BUFFER : chunk.subarray(keepFrom));
+    const chunk = pending.join(bytes);
+    const consumedBytes = consume(chunk);
+    pending.keep(chunk, isFatal ? chunk.length : consumedBytes);
   }
 
-  return { push, pendingBytes: pending.length };
-}
-
-/** A buffer for incomplete input. Its capacity doubles, so that a message received byte by byte still takes linear time. */
-function createPendingBuffer(): { length: () => number; append: (bytes: Uint8Array) => Buffer; keep: (rest: Buffer) => void } {
-  let buffer = EMPTY_BUFFER;
-  let length = 0;
-
-  function append(bytes: Uint8Array): Buffer {
-    if (length + bytes.length > buffer.length) {
-      const larger = Buffer.allocUnsafe(Math.max(length + bytes.length, buffer.length * 2));
-      buffer.copy(larger, 0, 0, length);
-      buffer = larger;
-    }
-    buffer.set(bytes, length);
-    length += bytes.length;
-    return buffer.subarray(0, length);
-  }
-
-  /** `rest` may be a suffix of the buffer that `append` returned. */
-  function keep(rest: Buffer): void {
-    if (rest.length === 0) buffer = EMPTY_BUFFER;
-    else if (length === 0) buffer = Buffer.from(rest);
-    else if (rest.length < length) buffer.set(rest, 0);
-    length = rest.length;
-  }
-
-  return { length: () => length, append, keep };
+  return { push, pendingBytes: () => pending.length };
 }

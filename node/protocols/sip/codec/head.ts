@@ -5,7 +5,7 @@
 import { extractFieldValue, type HeaderFields, IndexedFields, SPAN_ENTRIES } from './fields.ts';
 import type { SipParseFailure } from './message.ts';
 import { nameAt } from './names.ts';
-import { isSpace, isToken, parseSipNumber, readNumber } from './text.ts';
+import { isSpace, isToken, isUriText, parseSipNumber, readNumber } from './text.ts';
 
 /** Larger heads are rejected, because a head is kept as one string and a stream could send an endless one. */
 export const SIP_HEAD_BYTES_MAX = 64 * 1024;
@@ -103,15 +103,6 @@ function readRequestLine(head: SipHead, line: string): void {
   if (!/ sip\/\d+\.\d+[ \t]*$/i.test(line) || !isToken(head.method)) recordHeadProblem(head, 'garbage', quotedExcerpt(line), null);
   else if (/ sip\/2\.0[ \t]*$/i.test(line)) recordHeadProblem(head, isVersion2(version) ? 'uri' : 'start-line', quotedExcerpt(line));
   else recordHeadProblem(head, 'version', quotedExcerpt(version), 505);
-}
-
-/** Rejects characters that no URI can contain: spaces, controls, angle brackets and quotes. uri.ts checks the scheme's grammar later. */
-function isUriText(uri: string): boolean {
-  for (let at = 0; at < uri.length; at++) {
-    const code = uri.charCodeAt(at);
-    if (code <= 0x20 || code === 0x22 || code === 0x3c || code === 0x3e || code === 0x7f) return false;
-  }
-  return uri !== '';
 }
 
 /** A bare CR or LF neither ends a line (RFC 3261, 7) nor is allowed in a value, where echoing it would inject headers. */

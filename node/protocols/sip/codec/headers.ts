@@ -4,7 +4,7 @@
 
 import { parseAddress, type SipAddress } from './address.ts';
 import { headerOf, type SipMessage } from './message.ts';
-import { parametersFrom, parseSipNumber, type SipParameters, sliceTrimmed, splitList, tokenEnd } from './text.ts';
+import { parametersFrom, parseSipNumber, type SipParameters, splitList, TOKEN_SOURCE, tokenEnd } from './text.ts';
 
 /** Seconds in Expires, Min-SE and similar headers are 32-bit (RFC 3261, 20.19). */
 const SECONDS_MAX = 2 ** 32 - 1;
@@ -68,6 +68,12 @@ export function contactsOf(message: SipMessage): readonly Contact[] | '*' | null
   return contacts;
 }
 
+/** Returns the contacts of a response, in which `*` and malformed values name no address. */
+export function responseContacts(response: SipMessage): readonly Contact[] {
+  const contacts = contactsOf(response);
+  return contacts === null || contacts === '*' ? [] : contacts;
+}
+
 /** Identifies the reliable provisional response being acknowledged (RFC 3262, 7.2). */
 export interface RAck {
   readonly rseq: number;
@@ -84,13 +90,8 @@ export function parseRAck(text: string): RAck | null {
 
 export const formatRAck = ({ rseq, cseq, method }: RAck): string => `${rseq} ${cseq} ${method}`;
 
-/** A number of seconds with parameters: Session-Expires, Min-SE, Retry-After. */
-interface SecondsWithParameters {
-  readonly seconds: number;
-  readonly parameters: SipParameters;
-}
-
-function parseSeconds(text: string): SecondsWithParameters | null {
+/** Parses a number of seconds with parameters: Session-Expires, Min-SE, Retry-After. */
+function parseSeconds(text: string): { readonly seconds: number; readonly parameters: SipParameters } | null {
   const end = tokenEnd(text, 0);
   const seconds = parseSipNumber(text.slice(0, end), SECONDS_MAX);
   const parameters = seconds < 0 ? null : parametersFrom(text, end);
@@ -116,26 +117,14 @@ export const formatSessionExpires = ({ seconds, refresher }: SessionExpires): st
 /** Returns the seconds (RFC 4028, 5), or null if malformed. */
 export const parseMinSe = (text: string): number | null => parseSeconds(text)?.seconds ?? null;
 
-/**
- * Parses Retry-After (RFC 3261, 20.33), ignoring a comment in parentheses. `durationSeconds` is how long the callee
- * will then be available.
- */
-export function parseSipRetryAfter(text: string): { readonly seconds: number; readonly durationSeconds: number | null } | null {
-  const parsed = parseSeconds(text.replace(/\([^()]*\)/, '').trim());
-  if (parsed === null) return null;
-  const duration = parseSipNumber(parsed.parameters.get('duration') ?? '', SECONDS_MAX);
-  return { seconds: parsed.seconds, durationSeconds: duration < 0 ? null : duration };
-}
+/** Returns the seconds of Retry-After (RFC 3261, 20.33), ignoring a comment in parentheses, or null if it is malformed. */
+export const parseSipRetryAfter = (text: string): number | null => parseSeconds(text.replace(/\([^()]*\)/, '').trim())?.seconds ?? null;
+
+const MEDIA_TYPE = new RegExp(String.raw`^[ \t]*(${TOKEN_SOURCE})[ \t]*/[ \t]*(${TOKEN_SOURCE})`);
 
 /** Parses a value like `application/sdp; charset=utf-8` into a lower-case type and parameters. Returns null if it is not a media type. */
 export function parseMediaType(value: string): { readonly type: string; readonly parameters: SipParameters } | null {
-  const semicolon = value.indexOf(';');
-  const end = semicolon < 0 ? value.length : semicolon;
-  const type = sliceTrimmed(value, 0, end)
-    .replace(/[ \t]*\/[ \t]*/, '/')
-    .toLowerCase();
-  const slash = type.indexOf('/');
-  const parameters = parametersFrom(value, end);
-  const isType = slash > 0 && tokenEnd(type, 0) === slash && slash + 1 < type.length && tokenEnd(type, slash + 1) === type.length;
-  return isType && parameters !== null ? { type, parameters } : null;
+  const [typeText = '', type, subtype] = MEDIA_TYPE.exec(value) ?? [];
+  const parameters = type === undefined ? null : parametersFrom(value, typeText.length);
+  return parameters && { type: `${type}/${subtype}`.toLowerCase(), parameters };
 }

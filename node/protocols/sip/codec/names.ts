@@ -101,10 +101,7 @@ function canonicalName(written: string): string | null {
  * A hash table of common spellings by length and first and last character, so that a name is recognized without
  * hashing all of it. On a collision, the first entry wins.
  */
-const commonSpellings: ({ readonly written: string; readonly canonical: string } | undefined)[] = Array.from(
-  { length: 512 },
-  () => undefined,
-);
+const commonSpellings = new Array<{ readonly written: string; readonly canonical: string } | undefined>(512).fill(undefined);
 
 const spellingHash = (text: string, from: number, to: number): number =>
   ((to - from) * 37 + text.charCodeAt(from) * 5 + text.charCodeAt(to - 1)) & 511;

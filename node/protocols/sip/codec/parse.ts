@@ -25,20 +25,20 @@ const failure = (kind: 'garbage' | 'too-large', detail: string): SipParseResult 
 });
 
 /**
- * Parses the datagram `bytes[from, to)`. The body ends after Content-Length bytes, or else at the end of the datagram,
+ * Parses a datagram. The body ends after Content-Length bytes, or else at the end of the datagram,
  * and any remainder is ignored (RFC 3261, 18.3). `body` is a view of `bytes`, so copy it to retain it. Line breaks
  * before the start line are skipped (7.5), and a datagram with nothing else, such as a keep-alive, is 'garbage'.
  */
-export function parseSip(bytes: Uint8Array, from = 0, to = bytes.length): SipParseResult {
+export function parseSip(bytes: Uint8Array): SipParseResult {
   const buffer = bufferOf(bytes);
-  const end = Math.min(to, buffer.length);
-  let start = Math.max(from, 0);
+  const end = buffer.length;
+  let start = 0;
   while (start < end && (buffer[start] === CR || buffer[start] === LF)) start++;
   if (start >= end) return failure('garbage', 'empty');
   const common = parseCommonResponse(buffer, start, end);
   if (common !== null) return { ok: true, message: common };
   const found = buffer.indexOf(HEAD_END, start);
-  const hasEnd = found >= 0 && found + HEAD_END.length <= end;
+  const hasEnd = found >= 0;
   const headTo = hasEnd ? found : end;
   if (headTo - start > SIP_HEAD_BYTES_MAX) return failure('too-large', `the headers exceed ${SIP_HEAD_BYTES_MAX} bytes`);
   const text = buffer.toString('utf8', start, headTo);

@@ -1,19 +1,19 @@
-// Stateless checks for well-formed requests that a server must still reject (RFC 3261, 8.2.1 to 8.2.3, and 16.3),
+// Stateless checks for well-formed requests that a server must still reject (RFC 3261, 8.2.1 to 8.2.3),
 // shared by the user agent and the test target. Loops, unknown users, dialogs and authentication are checked in other
 // layers. Syntax is checked first, and then the first problem in the order of 8.2 determines the response.
 
 import { parseAddress } from './address.ts';
-import { contactsOf, headerValues, numberHeader, parseMediaType } from './headers.ts';
+import { contactsOf, headerValues, parseMediaType } from './headers.ts';
 import { headerOf, type SipHeader, type SipRequest } from './message.ts';
 import { reasonPhrase } from './reasons.ts';
 import { parseUri } from './uri.ts';
 
 export interface ServerCapabilities {
-  /** A proxy ignores bodies, methods and Require. A registrar requires a SIP address of record. */
-  readonly role: 'endpoint' | 'registrar' | 'proxy';
+  /** A registrar requires a SIP address of record. */
+  readonly role: 'endpoint' | 'registrar';
   /** As in Allow. */
   readonly methods: readonly string[];
-  /** Lower-case option tags supported in Require, or in Proxy-Require for a proxy. */
+  /** Lower-case option tags supported in Require. */
   readonly extensions: readonly string[];
   /** Media types of bodies in lower case, as in Accept. */
   readonly contentTypes: readonly string[];
@@ -23,7 +23,7 @@ export interface ServerCapabilities {
 
 /** The response to send. Compatible with `ResponseParts`. */
 export interface RequestProblem {
-  readonly status: 400 | 405 | 406 | 415 | 416 | 420 | 483 | 501;
+  readonly status: 400 | 405 | 406 | 415 | 416 | 420 | 501;
   readonly reason: string;
   readonly headers: readonly SipHeader[];
 }
@@ -46,14 +46,11 @@ const badRequest = (fieldName: string): RequestProblem => ({ status: 400, reason
 /** Returns null for an acceptable request, and always for an ACK, which never gets a response. */
 export function requestProblem(request: SipRequest, capabilities: ServerCapabilities): RequestProblem | null {
   if (request.method === 'ACK') return null;
-  if (capabilities.role === 'proxy') {
-    return syntaxProblem(request) ?? hopsProblem(request) ?? extensionProblem(request, 'proxy-require', capabilities);
-  }
   return (
     syntaxProblem(request) ??
     methodProblem(request, capabilities) ??
     schemeProblem(request, capabilities) ??
-    extensionProblem(request, 'require', capabilities) ??
+    extensionProblem(request, capabilities) ??
     contentProblem(request, capabilities) ??
     acceptProblem(request, capabilities)
   );
@@ -63,29 +60,15 @@ function syntaxProblem(request: SipRequest): RequestProblem | null {
   const uri = parseUri(request.uri);
   // A Request-URI must not contain headers (RFC 3261, 19.1.1, Table 1). Honoring them would allow header injection.
   if (uri === null || (uri.kind === 'sip' && uri.headers.length > 0)) return badRequest('Request-URI');
-  for (const [name, displayName] of ADDRESS_HEADERS) {
-    const value = headerOf(request, name);
-    if (value !== undefined && !isAddress(value)) return badRequest(displayName);
-  }
+  if (isBadAddress(headerOf(request, 'from'))) return badRequest('From');
+  if (isBadAddress(headerOf(request, 'to'))) return badRequest('To');
   const contacts = contactsOf(request);
   if (contacts === null || (contacts === '*' && request.method !== 'REGISTER')) return badRequest('Contact');
   if (contacts !== '*' && !contacts.every((contact) => parseUri(contact.uri) !== null)) return badRequest('Contact');
   return null;
 }
 
-const ADDRESS_HEADERS = [
-  ['from', 'From'],
-  ['to', 'To'],
-] as const;
-
-function isAddress(value: string): boolean {
-  const address = parseAddress(value);
-  return address !== null && parseUri(address.uri) !== null;
-}
-
-/** A Max-Forwards that is not a number up to 255 counts as absent (RFC 4475, 3.1.2.4). */
-const hopsProblem = (request: SipRequest): RequestProblem | null =>
-  numberHeader(request, 'max-forwards', 255) === 0 ? problem(483) : null;
+const isBadAddress = (value: string | undefined): boolean => value !== undefined && parseUri(parseAddress(value)?.uri ?? '') === null;
 
 function methodProblem({ method }: SipRequest, { methods }: ServerCapabilities): RequestProblem | null {
   if (methods.includes(method)) return null;
@@ -103,13 +86,9 @@ function schemeProblem(request: SipRequest, { schemes, role }: ServerCapabilitie
 const schemeOf = (uri: string): string => uri.slice(0, Math.max(uri.indexOf(':'), 0)).toLowerCase();
 
 /** Checks the required extensions (RFC 3261, 8.2.2.3). They are ignored in a CANCEL. */
-function extensionProblem(
-  request: SipRequest,
-  name: 'require' | 'proxy-require',
-  { extensions }: ServerCapabilities,
-): RequestProblem | null {
+function extensionProblem(request: SipRequest, { extensions }: ServerCapabilities): RequestProblem | null {
   if (request.method === 'CANCEL') return null;
-  const unsupported = headerValues(request, name).filter((tag) => !extensions.includes(tag.toLowerCase()));
+  const unsupported = headerValues(request, 'require').filter((tag) => !extensions.includes(tag.toLowerCase()));
   return unsupported.length === 0 ? null : problem(420, [{ name: 'unsupported', value: unsupported.join(', ') }]);
 }
 

@@ -1,6 +1,6 @@
 // Lexical helpers for SIP (RFC 3261, section 25.1): tokens, quoted strings, parameters, numbers and comma-separated
-// lists. They work on index ranges of one string and avoid regular expressions, because every message passes through
-// them. Failure is returned as -1 or null.
+// lists. Most work on index ranges of one string and allocate nothing, because every message passes through them.
+// Failure is returned as -1 or null.
 
 /** A value as written: a token, a host, or a quoted string with its quotes. Null for a parameter without a value. */
 export type ParameterValue = string | null;
@@ -18,39 +18,36 @@ const LESS_THAN = 0x3c;
 const GREATER_THAN = 0x3e;
 
 /** Returns a lookup table with 1 for each ASCII character in `text`. */
-export function characterTable(text: string): Uint8Array {
+function characterTable(text: string): Uint8Array {
   const table = new Uint8Array(128);
   for (let index = 0; index < text.length; index++) table[text.charCodeAt(index)] = 1;
   return table;
 }
 
 export const PORT_MAX = 65_535;
-export const ALPHANUMERIC = '0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ';
+const ALPHANUMERIC = '0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ';
 const tokenTable = characterTable(`${ALPHANUMERIC}-.!%*_+\`'~`);
-/** The underscore is not valid in a hostname (RFC 3261, 25.1), but container names use it. */
-const hostTable = characterTable(`${ALPHANUMERIC}-._`);
-const ip6Table = characterTable('0123456789abcdefABCDEF:.');
+/** Sources for regular expressions. The underscore is not valid in a hostname (RFC 3261, 25.1), but container names use it. */
+export const TOKEN_SOURCE = "[\\w.!%*+`'~-]+";
+export const HOST_SOURCE = String.raw`\[[\da-fA-F:.]{3,}\]|[\w.-]+`;
 /** Characters that end an unquoted parameter value. Values are more lenient than tokens, because tags may be base64 with `=`. */
 const valueTerminators = characterTable('\0\t ";,<>\\');
 
-/** Returns the end of the run of `table` characters that starts at `at`. */
-export function runEnd(text: string, at: number, table: Uint8Array): number {
+export function tokenEnd(text: string, at: number): number {
   let end = at;
-  while (end < text.length && table[text.charCodeAt(end)] === 1) end++;
+  while (end < text.length && tokenTable[text.charCodeAt(end)] === 1) end++;
   return end;
 }
 
-export const tokenEnd = (text: string, at: number): number => runEnd(text, at, tokenTable);
+/** Rejects characters that no URI can contain: spaces, controls, angle brackets and quotes. uri.ts checks the scheme's grammar. */
+export const isUriText = (text: string): boolean => /^[^\0- "<>\x7f]+$/.test(text);
 
 export const isToken = (text: string): boolean => text !== '' && tokenEnd(text, 0) === text.length;
 
 export function skipSpace(text: string, at: number): number {
   let next = at;
-  for (;;) {
-    const code = text.charCodeAt(next);
-    if (code !== SPACE && code !== TAB) return next;
-    next++;
-  }
+  while (isSpace(text.charCodeAt(next))) next++;
+  return next;
 }
 
 /** Returns `text[from, to)` without surrounding whitespace. */
@@ -102,16 +99,6 @@ export function unquoted(text: string): string {
 
 export const quoted = (text: string): string => `"${text.replace(/["\\]/g, '\\$&')}"`;
 
-/** Returns the index after the host at `at` (including the brackets of an IPv6 reference), or -1 if there is none. */
-export function hostEnd(text: string, at: number): number {
-  if (text.charCodeAt(at) !== 0x5b) {
-    const end = runEnd(text, at, hostTable);
-    return end > at ? end : -1;
-  }
-  const end = runEnd(text, at + 1, ip6Table);
-  return end > at + 3 && text.charCodeAt(end) === 0x5d ? end + 1 : -1;
-}
-
 /** `[::1]` -> `::1`. */
 export const unbracketed = (host: string): string => (host.charCodeAt(0) === 0x5b ? host.slice(1, -1) : host);
 
@@ -153,7 +140,7 @@ function unquotedEnd(text: string, at: number): number {
   return end;
 }
 
-const noParameters: SipParameters = new Map();
+export const noParameters: SipParameters = new Map();
 
 /**
  * Parses all parameters from `at` to the end of `text`. The first of duplicate names wins. Returns null if they are

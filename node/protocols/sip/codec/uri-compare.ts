@@ -1,7 +1,7 @@
-// Compares URIs for equivalence (RFC 3261, 19.1.4).
+// Compares SIP URIs for equivalence (RFC 3261, 19.1.4).
 
 import type { ParameterValue, SipParameters } from './text.ts';
-import { type SipUri, type TelUri, type Uri, withoutNeedlessEscapes } from './uri.ts';
+import { type SipUri, type Uri, withoutNeedlessEscapes } from './uri.ts';
 
 /** Parameters that must be in both URIs or in neither. Others are compared only if both have them. */
 const significantParameters = ['transport', 'user', 'ttl', 'method', 'maddr'];
@@ -25,7 +25,12 @@ function headerKey(uri: SipUri): string {
   return pairs.sort().join('&');
 }
 
-function isSameSip(one: SipUri, other: SipUri): boolean {
+/**
+ * Returns whether both are SIP URIs and equivalent. An explicit port or significant parameter differs from an absent one,
+ * even if it has the default value. Hosts are compared as text, without resolving.
+ */
+export function isSameUri(one: Uri | null, other: Uri | null): boolean {
+  if (one?.kind !== 'sip' || other?.kind !== 'sip') return false;
   return (
     one.scheme === other.scheme &&
     isSameText(one.user, other.user) &&
@@ -35,20 +40,4 @@ function isSameSip(one: SipUri, other: SipUri): boolean {
     isSameParameters(one.parameters, other.parameters) &&
     headerKey(one) === headerKey(other)
   );
-}
-
-/** Visual separators are ignored, and all parameters are significant (RFC 3966, 4). */
-function telKey(uri: TelUri): string {
-  const parameters = [...uri.parameters].map(([name, value]) => `${name}=${foldCase(value)}`);
-  return `${uri.number.replace(/[-.()]/g, '').toLowerCase()};${parameters.sort().join(';')}`;
-}
-
-/**
- * Returns whether two URIs are equivalent. An explicit port or significant parameter differs from an absent one, even
- * if it has the default value. Hosts are compared as text, without resolving.
- */
-export function isSameUri(one: Uri, other: Uri): boolean {
-  if (one.kind === 'sip') return other.kind === 'sip' && isSameSip(one, other);
-  if (one.kind === 'tel') return other.kind === 'tel' && telKey(one) === telKey(other);
-  return other.kind === 'other' && one.scheme === other.scheme && one.rest === other.rest;
 }

@@ -1,16 +1,16 @@
 // Parses and formats sip, sips and tel URIs (RFC 3261, 19.1; RFC 3966). Other schemes are kept as text. Escapes are
 // preserved, because `%3b` and `;` differ in a user part; the comparison (19.1.4) normalizes the insignificant ones.
 
+import { tryOr } from '../../../base/errors.ts';
 import {
-  ALPHANUMERIC,
   bracketed,
-  characterTable,
   formatParameters,
-  hostEnd,
+  HOST_SOURCE,
+  isUriText,
+  noParameters,
   type ParameterValue,
   PORT_MAX,
-  readNumber,
-  runEnd,
+  parseSipNumber,
   type SipParameters,
   unbracketed,
 } from './text.ts';
@@ -46,101 +46,62 @@ export interface OtherUri {
 
 export type Uri = SipUri | TelUri | OtherUri;
 
-const PERCENT = 0x25;
-const COLON = 0x3a;
-const SEMICOLON = 0x3b;
+const UNRESERVED = String.raw`\w\-.!~*'()`;
+const USER_CHARACTERS = '&=+$,;?/';
+/** Returns a pattern for one unreserved character, one of `others`, or an escape. */
+const escapable = (others: string): string => String.raw`(?:[${UNRESERVED}${others}]|%[\da-fA-F]{2})`;
+const PARAMETER_CHARACTER = escapable(String.raw`[\]/:&+$`);
+const HEADER_CHARACTER = escapable(String.raw`[\]/?:+$`);
 
-const unreserved = `${ALPHANUMERIC}-_.!~*'()`;
-const escapable = (characters: string): Uint8Array => characterTable(`%${unreserved}${characters}`);
-const userTable = escapable('&=+$,;?/');
-const passwordTable = escapable('&=+$,');
-const parameterTable = escapable('[]/:&+$');
-const headerTable = escapable('[]/?:+$');
-const telNumberTable = characterTable('+0123456789abcdefABCDEF*#-.()');
-const unreservedTable = characterTable(unreserved);
-const noParameters: SipParameters = new Map();
+const USER_INFO = `(?:(${escapable(USER_CHARACTERS)}+)(?::(${escapable('&=+$,')}*))?@)?`;
+const HOST_PORT = String.raw`(${HOST_SOURCE})(?::(\d+))?`;
+const PARAMETERS = `((?:;${PARAMETER_CHARACTER}+(?:=${PARAMETER_CHARACTER}+)?)*)`;
+const HEADER = `${HEADER_CHARACTER}+=${HEADER_CHARACTER}*`;
+/** These two match what follows the scheme. */
+const SIP_URI = new RegExp(`^${USER_INFO}${HOST_PORT}${PARAMETERS}(?:[?](${HEADER}(?:&${HEADER})*))?$`);
+const TEL_URI = new RegExp(String.raw`^([+\da-fA-F*#.()-]+)${PARAMETERS}$`);
+
+const UNRESERVED_CHARACTER = new RegExp(`[${UNRESERVED}]`);
+const NOT_USER_CHARACTERS = new RegExp(`[^${UNRESERVED}${USER_CHARACTERS}]+`, 'g');
 
 /** Parses a URI as it appears in a Request-URI or between angle brackets. Returns null if it is malformed. */
 export function parseUri(text: string): Uri | null {
   const colon = text.indexOf(':');
   const scheme = colon < 0 ? '' : text.slice(0, colon).toLowerCase();
-  if (scheme === 'sip' || scheme === 'sips') return parseSipUri(text, colon + 1, scheme);
-  if (scheme === 'tel') return parseTel(text, colon + 1);
-  if (!/^[a-z][a-z0-9+.-]*$/.test(scheme) || !/^[^\0- "<>\x7f]+$/.test(text.slice(colon + 1))) return null;
-  return { kind: 'other', scheme, rest: text.slice(colon + 1) };
+  const rest = text.slice(colon + 1);
+  if (scheme === 'sip' || scheme === 'sips') return parseSipUri(rest, scheme);
+  if (scheme === 'tel') return parseTel(rest);
+  return /^[a-z][a-z0-9+.-]*$/.test(scheme) && isUriText(rest) ? { kind: 'other', scheme, rest } : null;
 }
 
-/** Whether `text` has only characters from the table, with two hexadecimal digits after each %. */
-function isValidEscaped(text: string, table: Uint8Array): boolean {
-  if (runEnd(text, 0, table) !== text.length) return false;
-  return !text.includes('%') || !/%(?![0-9a-f]{2})/i.test(text);
+function parseSipUri(text: string, scheme: 'sip' | 'sips'): SipUri | null {
+  const match = SIP_URI.exec(text);
+  if (match === null) return null;
+  const [, user = null, password = null, host = '', portText, parameterText = '', headerText] = match;
+  const port = portText === undefined ? null : parseSipNumber(portText, PORT_MAX);
+  const parameters = parseParameters(parameterText);
+  if (parameters === null || (port !== null && port <= 0)) return null;
+  const headers = headerText?.split('&').map((header) => header.split('=') as [string, string]) ?? [];
+  return { kind: 'sip', scheme, user, password, host: unbracketed(host), port, parameters, headers };
 }
 
-function parseSipUri(text: string, from: number, scheme: 'sip' | 'sips'): SipUri | null {
-  const at = text.indexOf('@', from);
-  let user: string | null = null;
-  let password: string | null = null;
-  if (at >= 0) {
-    const colon = text.indexOf(':', from);
-    user = text.slice(from, colon >= 0 && colon < at ? colon : at);
-    password = colon >= 0 && colon < at ? text.slice(colon + 1, at) : null;
-    if (user === '' || !isValidEscaped(user, userTable) || !isValidEscaped(password ?? '', passwordTable)) return null;
-  }
-  const hostFrom = at < 0 ? from : at + 1;
-  let next = hostEnd(text, hostFrom);
-  if (next < 0) return null;
-  const host = unbracketed(text.slice(hostFrom, next));
-  let port: number | null = null;
-  if (text.charCodeAt(next) === COLON) {
-    let end = next + 1;
-    while (text.charCodeAt(end) >= 0x30 && text.charCodeAt(end) <= 0x39) end++;
-    port = readNumber(text, next + 1, end, PORT_MAX);
-    if (port <= 0) return null;
-    next = end;
-  }
-  const queryStart = text.indexOf('?', next);
-  const parameters = parseParameters(text, next, queryStart < 0 ? text.length : queryStart);
-  const headers = queryStart < 0 ? [] : parseHeaders(text.slice(queryStart + 1));
-  if (parameters === null || headers === null) return null;
-  return { kind: 'sip', scheme, user, password, host, port, parameters, headers };
-}
-
-/** Parses the `;name=value` list from `from` to `to`. Duplicate names are invalid. */
-function parseParameters(text: string, from: number, to: number): SipParameters | null {
-  if (from === to) return noParameters;
-  if (text.charCodeAt(from) !== SEMICOLON) return null;
+/** Takes a match of `PARAMETERS`. Duplicate names are invalid. */
+function parseParameters(text: string): SipParameters | null {
+  if (text === '') return noParameters;
   const parameters = new Map<string, ParameterValue>();
-  for (const part of text.slice(from + 1, to).split(';')) {
+  for (const part of text.slice(1).split(';')) {
     const equals = part.indexOf('=');
-    const name = equals < 0 ? part : part.slice(0, equals);
-    const value = equals < 0 ? null : part.slice(equals + 1);
-    if (name === '' || value === '' || !isValidEscaped(name, parameterTable) || !isValidEscaped(value ?? '', parameterTable)) return null;
-    const key = withoutNeedlessEscapes(name).toLowerCase();
+    const key = withoutNeedlessEscapes(equals < 0 ? part : part.slice(0, equals)).toLowerCase();
     if (parameters.has(key)) return null;
-    parameters.set(key, value);
+    parameters.set(key, equals < 0 ? null : part.slice(equals + 1));
   }
   return parameters;
 }
 
-function parseHeaders(text: string): Array<readonly [string, string]> | null {
-  const headers: Array<readonly [string, string]> = [];
-  for (const part of text.split('&')) {
-    const equals = part.indexOf('=');
-    const name = part.slice(0, Math.max(equals, 0));
-    const value = part.slice(equals + 1);
-    if (name === '' || !isValidEscaped(name, headerTable) || !isValidEscaped(value, headerTable)) return null;
-    headers.push([name, value]);
-  }
-  return headers;
-}
-
-function parseTel(text: string, from: number): TelUri | null {
-  const semicolon = text.indexOf(';', from);
-  const end = semicolon < 0 ? text.length : semicolon;
-  const number = text.slice(from, end);
-  if (!/[0-9a-f*#]/i.test(number) || runEnd(number, 0, telNumberTable) !== number.length) return null;
-  const parameters = parseParameters(text, end, text.length);
-  return parameters === null ? null : { kind: 'tel', number, parameters };
+function parseTel(text: string): TelUri | null {
+  const [, number = '', parameterText = ''] = TEL_URI.exec(text) ?? [];
+  const parameters = parseParameters(parameterText);
+  return parameters !== null && /[0-9a-f*#]/i.test(number) ? { kind: 'tel', number, parameters } : null;
 }
 
 export function formatUri(uri: Uri): string {
@@ -157,30 +118,16 @@ export function formatUri(uri: Uri): string {
 export function withoutNeedlessEscapes(text: string): string {
   if (!text.includes('%')) return text;
   return text.replace(/%([0-9a-f]{2})/gi, (escapeSequence, hex: string) => {
-    const code = Number.parseInt(hex, 16);
-    return unreservedTable[code] === 1 ? String.fromCharCode(code) : escapeSequence.toUpperCase();
+    const character = String.fromCharCode(Number.parseInt(hex, 16));
+    return UNRESERVED_CHARACTER.test(character) ? character : escapeSequence.toUpperCase();
   });
 }
 
 /** Decodes escapes as UTF-8 (`%41` is `A`), or returns null if they are invalid. `%00` is an ordinary U+0000 (RFC 4475, 3.1.1.4). */
-export function unescaped(text: string): string | null {
-  if (!text.includes('%')) return text;
-  try {
-    return decodeURIComponent(text);
-  } catch {
-    return null;
-  }
-}
+export const unescaped = (text: string): string | null => (text.includes('%') ? tryOr(null, () => decodeURIComponent(text)) : text);
 
 /** Escapes arbitrary text for use as a user part. */
-export function escapedUser(text: string): string {
-  let escaped = '';
-  for (const byte of Buffer.from(text)) {
-    const isPlain = byte !== PERCENT && userTable[byte] === 1;
-    escaped += isPlain ? String.fromCharCode(byte) : `%${byte.toString(16).toUpperCase().padStart(2, '0')}`;
-  }
-  return escaped;
-}
+export const escapedUser = (text: string): string => text.toWellFormed().replace(NOT_USER_CHARACTERS, encodeURIComponent);
 
 /** Matches a formatted phone number, with spaces, parentheses or slashes. Hyphens and dots alone could belong to a name. */
 const FORMATTED_PHONE_NUMBER = /^(?=.*[\s\p{Cf}()/])(?=(?:\D*\d){3})[\s\p{Cf}]*\+?[\d\s\p{Cf}()/.\u2010-\u2013-]+$/u;

@@ -3,22 +3,18 @@
 
 import type { SipResponse, Via } from './message.ts';
 import {
-  hostEnd,
+  HOST_SOURCE,
   type ParameterSlot,
   PORT_MAX,
   parametersFrom,
   parseSipNumber,
-  readNumber,
   readParameter,
   type SipParameters,
-  skipSpace,
   sliceTrimmed,
-  tokenEnd,
+  TOKEN_SOURCE,
   unbracketed,
 } from './text.ts';
 
-const SLASH = 0x2f;
-const COLON = 0x3a;
 const SEMICOLON = 0x3b;
 const COMMA = 0x2c;
 
@@ -29,19 +25,6 @@ export const BRANCH_COOKIE = 'z9hG4bK';
 export function isUniqueBranch(branch: string): boolean {
   if (branch.length <= BRANCH_COOKIE.length) return false;
   return branch.startsWith(BRANCH_COOKIE) || branch.slice(0, BRANCH_COOKIE.length).toLowerCase() === 'z9hg4bk';
-}
-
-/** Returns the index of the transport name, or -1 if the value does not start with a prefix like `SIP / 2.0 /`. */
-function transportIndex(value: string): number {
-  if (value.startsWith('SIP/2.0/')) return skipSpace(value, 8);
-  let at = 0;
-  for (let part = 0; part < 2; part++) {
-    const end = tokenEnd(value, at);
-    const slash = skipSpace(value, end);
-    if (end === at || value.charCodeAt(slash) !== SLASH) return -1;
-    at = skipSpace(value, slash + 1);
-  }
-  return at;
 }
 
 /** Parses the first Via of a field value, or returns null if it is malformed. `text` excludes any further comma-separated values. */
@@ -79,34 +62,18 @@ function commonViaOf(match: RegExpExecArray): Via | null {
 
 type WritableVia = { -readonly [Key in keyof Via]: Via[Key] };
 
+const SLASH = String.raw`[ \t]*/[ \t]*`;
+const SENT_PROTOCOL = `${TOKEN_SOURCE}${SLASH}${TOKEN_SOURCE}${SLASH}(${TOKEN_SOURCE})`;
+const SENT_BY = new RegExp(String.raw`^${SENT_PROTOCOL}[ \t]+(${HOST_SOURCE})[ \t]*(?::[ \t]*(\d*)[ \t]*)?`);
+
 /** Parses only the part before the parameters, which is enough to respond even if they are malformed. `text` ends where they start. */
 export function parseSentBy(value: string): WritableVia | null {
-  const nameFrom = transportIndex(value);
-  if (nameFrom < 0) return null;
-  const nameTo = tokenEnd(value, nameFrom);
-  const hostFrom = skipSpace(value, nameTo);
-  if (nameTo === nameFrom || hostFrom === nameTo) return null;
-  const hostTo = hostEnd(value, hostFrom);
-  if (hostTo < 0) return null;
-  let at = skipSpace(value, hostTo);
-  let port: number | null = null;
-  if (value.charCodeAt(at) === COLON) {
-    const portFrom = skipSpace(value, at + 1);
-    at = portFrom;
-    while (value.charCodeAt(at) >= 0x30 && value.charCodeAt(at) <= 0x39) at++;
-    port = readNumber(value, portFrom, at, PORT_MAX);
-    if (port <= 0) return null;
-    at = skipSpace(value, at);
-  }
-  return {
-    transport: value.slice(nameFrom, nameTo).toUpperCase(),
-    host: unbracketed(value.slice(hostFrom, hostTo)),
-    port,
-    branch: '',
-    rport: undefined,
-    received: null,
-    text: value.slice(0, at),
-  };
+  const match = SENT_BY.exec(value);
+  if (match === null) return null;
+  const [text, transport = '', host = '', portText] = match;
+  const port = portText === undefined ? null : parseSipNumber(portText, PORT_MAX);
+  if (port !== null && port <= 0) return null;
+  return { transport: transport.toUpperCase(), host: unbracketed(host), port, branch: '', rport: undefined, received: null, text };
 }
 
 /** Adds the parameters to `via` and to its text. Returns false if they are malformed. */

@@ -6,20 +6,18 @@ import { assert } from '../../../base/assert.ts';
 import type { SipHeader, SipRequest, Via } from './message.ts';
 import { wirePrefix } from './names.ts';
 import { reasonPhrase } from './reasons.ts';
-import { bracketed, isToken, type ParameterSlot, readParameter } from './text.ts';
+import { bracketed, isToken, isUriText, type ParameterSlot, readParameter } from './text.ts';
 
 export interface RequestParts {
   readonly method: string;
   readonly uri: string;
-  /** Via values, topmost first. `viaText` builds one. */
-  readonly via: string | readonly string[];
+  /** `viaText` builds it. */
+  readonly via: string;
   readonly from: string;
   readonly to: string;
   readonly callId: string;
   /** The CSeq method is the request's method. */
   readonly cseq: number;
-  /** Remaining hops. Defaults to 70 (RFC 3261, 8.1.1.6). */
-  readonly maxForwards?: number;
   /** Additional headers in order, under any form of their name. Must not include Content-Length. */
   readonly headers?: readonly SipHeader[];
   /** Its Content-Type must be in `headers`. */
@@ -43,7 +41,6 @@ export interface ResponseParts {
   readonly rport?: number;
 }
 
-const noHeaders: readonly SipHeader[] = [];
 /**
  * Methods whose provisional and success responses can create a dialog, and therefore copy Record-Route (RFC 3261,
  * 12.1.1; RFC 6665; RFC 3515).
@@ -55,7 +52,7 @@ function formatHeader(name: string, value: string): string {
   return `${wirePrefix(name)}${value}\r\n`;
 }
 
-function formatExtraHeaders(headers: readonly SipHeader[]): string {
+function formatExtraHeaders(headers: readonly SipHeader[] = []): string {
   let text = '';
   for (const { name, value } of headers) {
     assert(isToken(name) && name.toLowerCase() !== 'content-length', `invalid additional header: ${JSON.stringify(name)}`);
@@ -73,14 +70,12 @@ function withBody(head: string, body: Uint8Array | string | undefined): Buffer {
 /** Serializes a request, and asserts that no part can inject other content. The result may be a view of a larger buffer. */
 export function writeRequest(parts: RequestParts): Buffer {
   const { method, uri } = parts;
-  assert(isToken(method) && /^[^\0- "<>\x7f]+$/.test(uri), `invalid request line: ${JSON.stringify([method, uri])}`);
+  assert(isToken(method) && isUriText(uri), `invalid request line: ${JSON.stringify([method, uri])}`);
   let head = `${method} ${uri} SIP/2.0\r\n`;
-  if (typeof parts.via === 'string') head += formatHeader('via', parts.via);
-  else for (const via of parts.via) head += formatHeader('via', via);
-  head += `Max-Forwards: ${parts.maxForwards ?? 70}\r\n`;
+  head += `${formatHeader('via', parts.via)}Max-Forwards: 70\r\n`;
   head += formatHeader('from', parts.from) + formatHeader('to', parts.to) + formatHeader('call-id', parts.callId);
   head += `CSeq: ${parts.cseq} ${method}\r\n`;
-  return withBody(head + formatExtraHeaders(parts.headers ?? noHeaders), parts.body);
+  return withBody(head + formatExtraHeaders(parts.headers), parts.body);
 }
 
 /** Serializes a response. `request` may be the `partial` of a failed parse, whose missing headers are omitted. */
@@ -116,7 +111,7 @@ export function writeResponse(request: SipRequest, parts: ResponseParts): Buffer
         break;
     }
   }
-  return withBody(head + formatExtraHeaders(parts.headers ?? noHeaders), parts.body);
+  return withBody(head + formatExtraHeaders(parts.headers), parts.body);
 }
 
 /** Returns the top Via for the response. `value` is the whole field, which may have further values. */

@@ -5,7 +5,6 @@ import type { Problem } from '../../../base/errors.ts';
 import { durationSchema, headersSchema } from '../../../plan/option-schemas.ts';
 import { compileTemplate, joinTemplates, type Template, type TemplateEscape } from '../../../plan/template.ts';
 import { toUserPart } from '../codec/uri.ts';
-import type { SessionTimerOptions } from '../types.ts';
 
 export const identityOptions = {
   from: z.string().optional().describe("The phone's own address. The default is `sip:${endpoint.id}@` followed by the server's host."),
@@ -74,11 +73,3 @@ export const uriProblems = (uris: Readonly<Record<string, string | undefined>>):
   Object.entries(uris)
     .filter(([, uri]) => uri !== undefined && !/^(sips?:|tel:|\$\{)/.test(uri))
     .map(([key, uri]) => ({ code: 'QUILT_SIP_URI', message: `not a SIP URI: ${uri}`, key, hint: 'use sip:USER@HOST' }));
-
-/** RFC 4028, 4. */
-const SESSION_S_MIN = 90;
-
-export function sessionTimerOf(expiresMs: number | undefined): SessionTimerOptions | null {
-  if (expiresMs === undefined) return null;
-  return { expiresS: Math.max(SESSION_S_MIN, Math.round(expiresMs / 1000)), minS: SESSION_S_MIN, refresher: 'local', refreshBy: 'update' };
-}

@@ -1,9 +1,9 @@
 // Signaling metrics of SIP endpoints, which extend the common call metrics, and their series for one group. Media
 // metrics are declared with the packet engine.
 
+import { byTag } from '../../../stats/metrics/tagged-series.ts';
 import type { MetricDeclaration, Recorder } from '../../../stats/stats-types.ts';
 import {
-  byTag,
   type CallRequestSeries,
   type CallSeries,
   callMetrics,

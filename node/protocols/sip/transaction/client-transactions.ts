@@ -13,7 +13,6 @@ import { IdMap } from '../id-map.ts';
 import type { SipPath } from '../path.ts';
 import type { Stopwatch } from '../stopwatch.ts';
 import type { NoResponseCause, SipCountKind, SipTimers } from '../types.ts';
-import { startClient, stepInviteClient, stepNonInviteClient } from './client-machines.ts';
 import { LingeringTransactions, type UnwantedDialogHandler } from './lingering-transactions.ts';
 import {
   ACK,
@@ -22,6 +21,8 @@ import {
   NEVER,
   PASS_TO_USER,
   SEND,
+  startClient,
+  stepClient,
   TERMINATED,
   TIMEOUT,
   TRANSPORT,
@@ -68,7 +69,7 @@ interface AddressAttempt {
 const reasonOf = (error: string): string => (error === CUT_CODE ? CONNECTION_CUT.example : error);
 
 export class ClientTransaction implements TransactionMachine, TimerWheelItem {
-  readonly machine: 'invite-client' | 'other-client';
+  readonly isInvite: boolean;
   state: MachineState = 'calling';
   readonly isReliable: boolean;
   retransmitAtMs = NEVER;
@@ -94,8 +95,8 @@ export class ClientTransaction implements TransactionMachine, TimerWheelItem {
   queuedMs = 0;
   write: WriteTime | undefined;
 
-  constructor(branch: string, text: string, path: SipPath, owner: ClientTransactionOwner | null, request: SipOutgoingRequest) {
-    this.machine = request.method === 'INVITE' ? 'invite-client' : 'other-client';
+  constructor(branch: string, text: string, path: SipPath, owner: ClientTransactionOwner, request: SipOutgoingRequest) {
+    this.isInvite = request.method === 'INVITE';
     this.key = keyOf(branch, request.method);
     this.method = request.method;
     this.isReliable = path.isReliable;
@@ -145,7 +146,7 @@ export class ClientTransactions {
     branch: string,
     text: string,
     path: SipPath,
-    owner: ClientTransactionOwner | null,
+    owner: ClientTransactionOwner,
     request: SipOutgoingRequest,
     recorder?: SipRecorder,
   ): ClientTransaction | null {
@@ -197,7 +198,8 @@ export class ClientTransactions {
   /** Stops waiting, for a canceled INVITE that gets no final response (RFC 3261, 9.1). */
   abandon(transaction: ClientTransaction): void {
     terminate(transaction);
-    this.#remove(transaction);
+    this.#byKey.delete(transaction.key);
+    this.#settle(transaction);
   }
 
   /** Passes any further responses to a new owner. A transaction that could ring forever is limited to 64 * T1. */
@@ -255,18 +257,19 @@ export class ClientTransactions {
 
   #step(transaction: ClientTransaction, event: MachineEvent, atMs: number, response: SipResponse | null, detail: string): void {
     const { timers, count } = this.#init;
-    const step = transaction.machine === 'invite-client' ? stepInviteClient : stepNonInviteClient;
     const wasFinal = isLingering(transaction);
-    const effects = step(transaction, event, atMs, timers);
+    const effects = stepClient(transaction, event, atMs, timers);
     if ((effects & (TIMEOUT | TRANSPORT)) !== 0 && transaction.attempt?.failOver(event === 'timer' ? null : detail)) return;
-    const isMoved =
-      transaction.machine === 'other-client' && transaction.state === 'completed' && this.#moveToLingering(transaction, transaction.method);
+    const isMoved = !transaction.isInvite && transaction.state === 'completed' && this.#moveToLingering(transaction, transaction.method);
     if (!isMoved) this.#wheel.schedule(transaction, wakeAtMs(transaction));
     if ((effects & SEND) !== 0) {
       transaction.send(atMs);
       count('retransmission-sent', 1);
     }
-    if ((effects & ACK) !== 0 && response !== null) this.#acknowledge(transaction, response, wasFinal, atMs);
+    if ((effects & ACK) !== 0) {
+      if (!wasFinal) transaction.text = derivedRequest(transaction.text, 'ACK', response);
+      transaction.send(atMs);
+    }
     if ((effects & TERMINATED) !== 0) this.#byKey.delete(transaction.key);
     if (wasFinal && response !== null) {
       if (event === 'provisional') count('late-response', 1);
@@ -280,33 +283,14 @@ export class ClientTransactions {
     if ((effects & TRANSPORT) !== 0) owner.onNoResponse(request, 'transport', reasonOf(detail), atMs);
   }
 
-  #acknowledge(transaction: ClientTransaction, response: SipResponse, isRetransmission: boolean, atMs: number): void {
-    if (!isRetransmission) transaction.text = derivedRequest(transaction.text, 'ACK', response);
-    transaction.send(atMs);
-  }
-
   /** Releases state after a final response or a timeout. Only an accepted INVITE still reports to its owner. */
   #settle(transaction: ClientTransaction): void {
     if (transaction.isReliable) this.#byStream.get(transaction.path)?.delete(transaction);
-    if (transaction.state === 'accepted') transaction.text = '';
-    else if (transaction.machine === 'other-client' || transaction.state === 'terminated') this.#release(transaction);
-    else this.#detachOwner(transaction);
-  }
-
-  #detachOwner(transaction: ClientTransaction): void {
+    // A completed INVITE keeps its text, which is the ACK for a retransmitted failure response.
+    if (!transaction.isInvite || transaction.state !== 'completed') transaction.text = '';
+    if (transaction.state === 'accepted') return;
     transaction.owner = null;
     transaction.request = null;
-  }
-
-  #release(transaction: ClientTransaction): void {
-    transaction.text = '';
-    this.#detachOwner(transaction);
-  }
-
-  #remove(transaction: ClientTransaction): void {
-    this.#byKey.delete(transaction.key);
-    this.#byStream.get(transaction.path)?.delete(transaction);
-    this.#release(transaction);
   }
 
   #trackByStream(transaction: ClientTransaction): void {

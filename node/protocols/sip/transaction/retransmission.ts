@@ -13,16 +13,11 @@ export interface Retransmission {
   readonly giveUpAtMs: number;
 }
 
-export const start2xxRetransmission = (nowMs: number, timers: SipTimers): Retransmission => ({
+export const startRetransmission = (nowMs: number, timers: SipTimers, intervalMsMax = timers.t2Ms): Retransmission => ({
   nextAtMs: nowMs + timers.t1Ms,
   intervalMs: timers.t1Ms,
-  intervalMsMax: timers.t2Ms,
+  intervalMsMax,
   giveUpAtMs: nowMs + transactionTimeoutMs(timers),
-});
-
-export const startProvisionalRetransmission = (nowMs: number, timers: SipTimers): Retransmission => ({
-  ...start2xxRetransmission(nowMs, timers),
-  intervalMsMax: Number.POSITIVE_INFINITY,
 });
 
 /** Call this at `retransmissionWakeAtMs`. */

@@ -16,6 +16,8 @@ import {
   NEVER,
   PASS_TO_USER,
   SEND,
+  startServer,
+  stepServer,
   TERMINATED,
   TIMEOUT,
   TRYING,
@@ -23,7 +25,6 @@ import {
   terminate,
   wakeAtMs,
 } from './machine.ts';
-import { startServer, stepInviteServer, stepNonInviteServer } from './server-machines.ts';
 
 export interface ServerTransactionOwner {
   /** Receives the ACK for a 2xx sent by this transaction. */
@@ -33,7 +34,7 @@ export interface ServerTransactionOwner {
 }
 
 export class ServerTransaction implements TransactionMachine, TimerWheelItem {
-  readonly machine: 'invite-server' | 'other-server';
+  readonly isInvite: boolean;
   state: MachineState = 'trying';
   readonly isReliable: boolean;
   retransmitAtMs = NEVER;
@@ -43,7 +44,6 @@ export class ServerTransaction implements TransactionMachine, TimerWheelItem {
   slot: TimerWheelSlot | null = null;
 
   readonly key: string;
-  readonly method: string;
   /** The path for responses (RFC 3261, 18.2.2; RFC 3581). */
   readonly path: SipPath;
   /** The path on which the request arrived. */
@@ -55,9 +55,8 @@ export class ServerTransaction implements TransactionMachine, TimerWheelItem {
   recorder: SipRecorder | undefined;
 
   constructor(key: string, request: SipRequest, from: SipPath, path: SipPath) {
-    this.machine = request.method === 'INVITE' ? 'invite-server' : 'other-server';
+    this.isInvite = request.method === 'INVITE';
     this.key = key;
-    this.method = request.method;
     this.path = path;
     this.from = from;
     this.isReliable = path.isReliable;
@@ -154,10 +153,7 @@ export class ServerTransactions {
   #step(transaction: ServerTransaction, event: MachineEvent, atMs: number, request: SipRequest | null): void {
     if (transaction.state === 'terminated') return;
     const { timers, count } = this.#init;
-    const effects =
-      transaction.machine === 'invite-server'
-        ? stepInviteServer(transaction, event, atMs, timers, transaction.lastResponse !== null)
-        : stepNonInviteServer(transaction, event, atMs, timers);
+    const effects = stepServer(transaction, event, atMs, timers);
     this.#wheel.schedule(transaction, wakeAtMs(transaction));
     if ((effects & SEND) !== 0 && transaction.lastResponse !== null) {
       if (event === 'timer') count('retransmission-sent', 1);

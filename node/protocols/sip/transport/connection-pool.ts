@@ -1,8 +1,9 @@
 // Pools the TCP and TLS connections of one local port, one per remote address and transport (RFC 3261, 18.1.1 and
 // 18.2.2). Connections are opened on demand and reused, as are those that peers opened. A periodic sweep closes
-// half-open connections and keeps idle ones alive. Connection failures are counted.
+// half-open connections, and failures are counted. In a TCP or TLS stack, the pool is itself the port.
 
-import { createServer, type Server, type Socket } from 'node:net';
+import { once } from 'node:events';
+import { type AddressInfo, createServer, type Server, type Socket } from 'node:net';
 import { createServer as createTlsServer } from 'node:tls';
 import type { Clock, TimerEntry } from '../../../base/clock.ts';
 import { CUT_CODE } from '../../../base/network-cause.ts';
@@ -21,18 +22,19 @@ export interface SipConnectionPoolInit {
   readonly host: string;
   readonly tls: SipTls | undefined;
   readonly limits: SipLimits;
-  /** 0 disables keep-alives. */
-  readonly keepAliveMs: number;
   readonly events: SipPortEvents;
   readonly count: (kind: SipCountKind, count: number) => void;
 }
 
 type StreamTransport = 'tcp' | 'tls';
 
-export class SipConnectionPool {
+export class SipConnectionPool implements SipPort {
+  /** Set before a pool is used as a port. */
+  local = { host: '', port: 0 };
   readonly #init: SipConnectionPoolInit;
   readonly #byAddress = new Map<string, SipConnection>();
-  readonly #connections = new Map<SipConnection, { readonly key: string; deadline: TimerEntry | null }>();
+  /** Each outgoing connection has the timer of its connect timeout. */
+  readonly #connections = new Map<SipConnection, TimerEntry | null>();
   /** The raw sockets of incoming TLS connections, from accept to close. */
   readonly #handshakes = new Set<Socket>();
   #server: Server | null = null;
@@ -43,22 +45,14 @@ export class SipConnectionPool {
     this.#init = init;
   }
 
-  /** Local IP literal for outgoing connections. */
-  get host(): string {
-    return this.#init.host;
-  }
-
   connectionCount(): number {
     return this.#connections.size;
   }
 
-  /**
-   * Resolves to the listening port, or rejects with the socket error. `owner` is a function, because the port object is
-   * created afterwards.
-   */
-  listen(transport: StreamTransport, port: number, owner: () => SipPort): Promise<number> {
+  /** Resolves to the listening port, or rejects with the socket error. */
+  async listen(transport: StreamTransport, port: number): Promise<number> {
     const { tls, host, limits } = this.#init;
-    const accept = (socket: Socket): void => this.#accept(socket, transport, owner());
+    const accept = (socket: Socket): void => this.#accept(socket, transport);
     const server =
       transport === 'tcp'
         ? createServer(accept)
@@ -67,32 +61,28 @@ export class SipConnectionPool {
     if (transport === 'tls') server.on('connection', (socket: Socket) => this.#watchHandshake(socket));
     // A client aborted its TLS handshake.
     server.on('tlsClientError', () => this.#init.count('connection-lost', 1));
-    return new Promise((resolve, reject) => {
-      server.once('error', reject);
-      server.listen({ host, port, backlog: 1024 }, () => {
-        const address = server.address();
-        resolve(typeof address === 'object' && address !== null ? address.port : port);
-      });
-    });
+    await once(server.listen({ host, port, backlog: 1024 }), 'listening');
+    // A failed accept is visible to the connecting side. The listener continues.
+    server.on('error', () => {});
+    return (server.address() as AddressInfo).port;
   }
 
   /** Throws a RangeError if the connection limit is reached. */
-  pathTo(transport: SipTransportName, host: string, port: number, owner: SipPort): SipPath {
+  pathTo(transport: SipTransportName, host: string, port: number, owner: SipPort = this): SipPath {
     if (transport === 'udp') throw new Error('this port has no UDP socket');
-    const key = keyOf(transport, host, port);
-    const existing = this.#byAddress.get(key);
+    const existing = this.#byAddress.get(keyOf(transport, host, port));
     if (existing !== undefined) return existing;
     if (this.#isClosed || this.#isFull()) throw new RangeError('too many connections');
     const { tls, limits, clock } = this.#init;
     const from = { host: this.#init.host, port: this.#prefersAdvertisedPort(transport) ? owner.local.port : 0 };
     const init = { host, port, clock, from, tls: transport === 'tls' ? tlsInitOf(tls) : undefined };
-    const connection = this.#add((listener) => dial(init, listener), transport, { host, port }, owner, key);
-    const entry = this.#connections.get(connection);
+    const connection = this.#add((listener) => dial(init, listener), transport, { host, port }, owner);
     const giveUp = (): void => (connection.isEstablished ? undefined : connection.end('connect timeout'));
-    if (entry !== undefined) entry.deadline = clock.at(clock.nowMs() + limits.connectTimeoutMs, giveUp, 'timeout');
+    this.#connections.set(connection, clock.at(clock.nowMs() + limits.connectTimeoutMs, giveUp, 'timeout'));
     return connection;
   }
 
+  /** TLS without a certificate cannot listen. If it connects from the advertised port, a caller reuses the connection (RFC 3261, 18). */
   #prefersAdvertisedPort(transport: SipTransportName): boolean {
     return transport === 'tls' && this.#init.tls?.cert === undefined;
   }
@@ -108,7 +98,7 @@ export class SipConnectionPool {
     socket.once('close', () => this.#handshakes.delete(socket));
   }
 
-  #accept(socket: Socket, transport: StreamTransport, owner: SipPort): void {
+  #accept(socket: Socket, transport: StreamTransport): void {
     const { remoteAddress: host, remotePort: port } = socket;
     if (this.#isClosed || host === undefined || port === undefined || this.#isFull()) {
       socket.on('error', () => {});
@@ -117,7 +107,7 @@ export class SipConnectionPool {
     }
     const literal = host.startsWith('::ffff:') ? host.slice(7) : host;
     const open: StreamOpener = (listener) => new NodeStream(socket.setNoDelay(true), this.#init.clock, listener);
-    this.#add(open, transport, { host: literal, port }, owner, keyOf(transport, literal, port));
+    this.#add(open, transport, { host: literal, port }, this);
   }
 
   #isFull(): boolean {
@@ -126,25 +116,22 @@ export class SipConnectionPool {
     return true;
   }
 
-  #add(open: StreamOpener, transport: StreamTransport, remote: { host: string; port: number }, port: SipPort, key: string): SipConnection {
+  #add(open: StreamOpener, transport: StreamTransport, remote: SipPath['remote'], port: SipPort): SipConnection {
     const { clock, limits, events, count } = this.#init;
     const connection = new SipConnection({
+      ...events,
       open,
       transport,
       remote,
       port,
       clock,
-      messageBytes: limits.messageBytes,
-      queueBytes: limits.connectionQueueBytes,
+      limits,
       count,
-      trace: events.trace,
       onOpen: (opened) => this.#onOpen(opened),
-      onMessage: events.onMessage,
-      onMalformed: events.onMalformed,
       onEnd: (ended, detail) => this.#onEnd(ended, detail),
     });
-    this.#byAddress.set(key, connection);
-    this.#connections.set(connection, { key, deadline: null });
+    this.#byAddress.set(keyOf(transport, remote.host, remote.port), connection);
+    this.#connections.set(connection, null);
     this.#armSweep();
     return connection;
   }
@@ -155,11 +142,11 @@ export class SipConnectionPool {
   }
 
   #onEnd(connection: SipConnection, detail: string | null): void {
-    const entry = this.#connections.get(connection);
-    if (entry === undefined) return;
+    const key = keyOf(connection.transport, connection.remote.host, connection.remote.port);
+    const deadline = this.#connections.get(connection);
     this.#connections.delete(connection);
-    if (this.#byAddress.get(entry.key) === connection) this.#byAddress.delete(entry.key);
-    if (entry.deadline !== null) this.#init.clock.cancel(entry.deadline);
+    if (this.#byAddress.get(key) === connection) this.#byAddress.delete(key);
+    if (deadline) this.#init.clock.cancel(deadline);
     if (this.#isClosed) return;
     if (!connection.isEstablished) this.#init.count('connect-failed', 1);
     else if (detail !== null) this.#init.count('connection-lost', 1);
@@ -167,26 +154,21 @@ export class SipConnectionPool {
   }
 
   #armSweep(): void {
-    const { clock, limits, keepAliveMs } = this.#init;
-    if (this.#sweepTimer !== null) return;
-    const intervalMs = Math.min(limits.partialMessageMs, keepAliveMs === 0 ? Number.POSITIVE_INFINITY : keepAliveMs) / 2;
-    const sweep = (): void => {
-      this.#sweepTimer = null;
-      this.#sweepConnections(clock.nowMs());
-      if (this.#connections.size > 0) this.#armSweep();
-    };
-    this.#sweepTimer = clock.at(clock.nowMs() + intervalMs, sweep, 'timeout');
+    const { clock, limits } = this.#init;
+    this.#sweepTimer ??= clock.at(clock.nowMs() + limits.partialMessageMs / 2, () => this.#sweep(), 'timeout');
   }
 
-  #sweepConnections(nowMs: number): void {
-    const { limits, keepAliveMs, count } = this.#init;
+  #sweep(): void {
+    const { clock, limits, count } = this.#init;
+    const nowMs = clock.nowMs();
+    this.#sweepTimer = null;
     for (const connection of [...this.#connections.keys()]) {
       const { partialSinceMs } = connection;
-      if (partialSinceMs !== null && nowMs - partialSinceMs >= limits.partialMessageMs) {
-        count('half-open', 1);
-        connection.end('half-open');
-      } else if (keepAliveMs > 0 && connection.isEstablished && nowMs - connection.activeAtMs >= keepAliveMs / 2) connection.ping();
+      if (partialSinceMs === null || nowMs - partialSinceMs < limits.partialMessageMs) continue;
+      count('half-open', 1);
+      connection.end('half-open');
     }
+    if (this.#connections.size > 0) this.#armSweep();
   }
 
   cut(): void {
@@ -208,4 +190,4 @@ function tlsInitOf({ secureContext = defaultSecureContext(), isVerified = true, 
   return { settings: { secureContext, isVerified, serverName, onHandshake }, protocols: [] };
 }
 
-const keyOf = (transport: StreamTransport, host: string, port: number): string => `${transport} ${host} ${port}`;
+const keyOf = (transport: SipTransportName, host: string, port: number): string => `${transport} ${host} ${port}`;

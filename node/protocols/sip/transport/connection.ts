@@ -2,32 +2,26 @@
 // keep-alives, and limits the send queue. It ends once, with a reason, and its pool notifies its users.
 
 import { type Clock, stalledMs } from '../../../base/clock.ts';
-import type { Trace } from '../../../base/trace/trace.ts';
 import { pendingWriteTime, type WriteTime } from '../../media/udp/udp.ts';
 import type { ByteStream, StreamListener, StreamOpener } from '../../tcp/stream.ts';
 import { createSipFramer, type SipFramer } from '../codec/framing.ts';
-import type { SipMessage, SipParseFailure } from '../codec/message.ts';
+import type { SipParseFailure } from '../codec/message.ts';
 import { bracketed } from '../codec/text.ts';
-import { type SipPath, type SipPort, transportLabel } from '../path.ts';
+import type { SipPath, SipPort, SipPortEvents } from '../path.ts';
 import { traceSipMessage, traceSipText } from '../trace.ts';
-import type { SipCountKind, SipTransportName } from '../types.ts';
+import type { SipCountKind, SipLimits, SipTransportName } from '../types.ts';
 
-const PING = '\r\n\r\n';
 const PONG = '\r\n';
 
-export interface SipConnectionInit {
+export interface SipConnectionInit extends Pick<SipPortEvents, 'trace' | 'onMessage' | 'onMalformed'> {
   readonly open: StreamOpener;
   readonly transport: SipTransportName;
   readonly remote: { readonly host: string; readonly port: number };
   readonly port: SipPort;
   readonly clock: Pick<Clock, 'nowMs' | 'stalls'>;
-  readonly messageBytes: number;
-  readonly queueBytes: number;
-  readonly trace?: Trace | undefined;
+  readonly limits: SipLimits;
   readonly count: (kind: SipCountKind, count: number) => void;
   readonly onOpen: (connection: SipConnection) => void;
-  readonly onMessage: (message: SipMessage, connection: SipConnection, atMs: number, isExact: boolean) => void;
-  readonly onMalformed: (failure: SipParseFailure, connection: SipConnection) => void;
   /** `detail` is null if the peer closed the connection normally. */
   readonly onEnd: (connection: SipConnection, detail: string | null) => void;
 }
@@ -40,8 +34,6 @@ export class SipConnection implements SipPath, StreamListener {
   readonly port: SipPort;
   local: SipPath['local'];
   isOpen = true;
-  /** Time of the last traffic in either direction. */
-  activeAtMs: number;
   /** When the current incomplete message started, or null. */
   partialSinceMs: number | null = null;
   readonly #init: SipConnectionInit;
@@ -59,11 +51,10 @@ export class SipConnection implements SipPath, StreamListener {
     this.transport = transport;
     this.remote = init.remote;
     this.port = port;
-    this.via = `SIP/2.0/${transportLabel[transport]} ${bracketed(port.local.host)}:${port.local.port}`;
-    this.activeAtMs = clock.nowMs();
+    this.via = `SIP/2.0/${transport.toUpperCase()} ${bracketed(port.local.host)}:${port.local.port}`;
     this.#stalledBeforeMs = stalledMs(clock);
     this.#framer = createSipFramer({
-      bytesMax: init.messageBytes,
+      bytesMax: init.limits.messageBytes,
       onMessage: (message, endsChunk) => {
         this.#messageCount++;
         if (init.trace !== undefined) traceSipMessage(init.trace, message, this);
@@ -100,7 +91,6 @@ export class SipConnection implements SipPath, StreamListener {
   onBytes(bytes: Buffer, atMs: number): void {
     if (!this.isOpen) return;
     this.#arrivedMs = atMs;
-    this.activeAtMs = atMs;
     const previousCount = this.#messageCount;
     this.#framer.push(Buffer.from(bytes));
     if (this.#framer.pendingBytes() === 0) this.partialSinceMs = null;
@@ -117,25 +107,20 @@ export class SipConnection implements SipPath, StreamListener {
   }
 
   send(message: string | Uint8Array): boolean {
-    const { queueBytes, count, clock, trace } = this.#init;
+    const { limits, count, trace } = this.#init;
     if (!this.isOpen) return false;
-    if (this.#stream.bufferedBytes + message.length > queueBytes) {
+    if (this.#stream.bufferedBytes + message.length > limits.connectionQueueBytes) {
       count('connection-stuck', 1);
       this.end('stuck');
       return false;
     }
     if (trace !== undefined) traceSipText(trace, 'sent', message, this);
     this.#stream.write(Buffer.from(message));
-    this.activeAtMs = clock.nowMs();
     return true;
   }
 
   writeTime(): WriteTime {
     return this.isEstablished ? { atMs: this.#stream.timing.writtenMs, uncertaintyMs: 0 } : this.#earlyWrite;
-  }
-
-  ping(): void {
-    this.send(PING);
   }
 
   end(detail: string | null): void {

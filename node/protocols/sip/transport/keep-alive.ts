@@ -10,7 +10,7 @@ import type { AgentIdentity } from '../identity.ts';
 import { sendOutOfDialogRequest } from '../out-of-dialog-request.ts';
 import type { SipPath } from '../path.ts';
 import { Stopwatch } from '../stopwatch.ts';
-import { retransmissionWakeAtMs, start2xxRetransmission, stepRetransmission } from '../transaction/retransmission.ts';
+import { retransmissionWakeAtMs, startRetransmission, stepRetransmission } from '../transaction/retransmission.ts';
 import type { SipKeepAlive, SipTiming } from '../types.ts';
 
 /** The interval that RFC 5626, 4.4.2 recommends for UDP. */
@@ -98,7 +98,7 @@ export class AgentKeepAlive {
     this.#stunId = Buffer.from(Array.from({ length: STUN_ID_BYTES }, () => random() * 256)).toString('hex');
     stunRequests.set(this.#stunId, (atMs) => this.#onResult(stopwatch.read(atMs)));
     const request = encodeStun(METHOD.binding | CLASS.request, this.#stunId, [], null);
-    const repeat = start2xxRetransmission(startedMs, timers);
+    const repeat = startRetransmission(startedMs, timers);
     const onTimer = (): void => {
       stopwatch.addLateness(clock.nowMs() - repeat.nextAtMs);
       step(stepRetransmission(repeat, clock.nowMs()));

@@ -5,11 +5,12 @@
 import { setMaxListeners } from 'node:events';
 import { isIP } from 'node:net';
 import type { Clock } from '../../../base/clock.ts';
+import { addressText, uriHost } from '../../../base/host-port.ts';
 import { isTlsError, networkCause, TLS_CODES, tlsFields } from '../../../base/network-cause.ts';
+import { succeeds } from '../../../base/results.ts';
 import { Failover } from '../../dns/failover.ts';
 import { preferFamily, resolverOf } from '../../dns/resolver.ts';
 import {
-  formatIceAddress,
   type IceAddress,
   type IceCandidate,
   type IceServerAddress,
@@ -130,7 +131,7 @@ export class AddressGate {
   /** Checks an address of the peer. `name` is the hostname that it was resolved from. */
   admits(remoteAddress: IceAddress, name = remoteAddress.host): boolean {
     if (this.#isListed(remoteAddress, name)) return true;
-    const pattern = formatIceAddress({ host: remoteAddress.host, port: '*' });
+    const pattern = `${uriHost(remoteAddress.host)}:*`;
     if (this.#rejectedPatterns.length < NOTES_MAX && !this.#rejectedPatterns.includes(pattern)) this.#rejectedPatterns.push(pattern);
     return false;
   }
@@ -172,7 +173,7 @@ export class AddressGate {
    * the failure of a TCP connection if the link had no other kind of path.
    */
   noPathFailure(tried: readonly IceAddress[], rejection: string | null, broken: LinkFailure | null, waitedMs: number): LinkFailure {
-    const addresses = [...new Set(tried.map(formatIceAddress))].slice(0, NOTES_MAX).join(', ');
+    const addresses = [...new Set(tried.map(addressText))].slice(0, NOTES_MAX).join(', ');
     const reasons = this.#notes.filter(({ cause }) => cause === 'sockets-exhausted' || cause === 'turn-peer-refused');
     if (rejection !== null)
       reasons.push(linkTargetFailure('ice-refused', `${addresses} rejected the connectivity checks with ${rejection}`));
@@ -216,14 +217,8 @@ export class AddressGate {
 
   #isListed({ host, port }: IceAddress, name: string): boolean {
     const { toward, towardAddresses, admitTarget } = this.#init;
-    return [...new Set([towardAddresses.includes(host) ? toward : name, name, host])].some((each) => {
-      try {
-        admitTarget(formatIceAddress({ host: each, port }));
-        return true;
-      } catch {
-        return false;
-      }
-    });
+    const names = new Set([towardAddresses.includes(host) ? toward : name, name, host]);
+    return [...names].some((each) => succeeds(() => admitTarget(addressText({ host: each, port }))));
   }
 
   async #resolve(name: string): Promise<string | null> {
@@ -232,7 +227,7 @@ export class AddressGate {
     // Longer names under .local are cluster names, which DNS resolves.
     const isMulticast = /^[^.]+\.local$/.test(name);
     if (isMulticast && !this.#isListed(MDNS_GROUP, MDNS_GROUP.host))
-      return this.#noteUnusable(`to resolve ${name} with mDNS, add "${formatIceAddress(MDNS_GROUP)}" to \`targets\``);
+      return this.#noteUnusable(`to resolve ${name} with mDNS, add "${addressText(MDNS_GROUP)}" to \`targets\``);
     try {
       const address = isMulticast ? await queryMdns(name, source, clock, this.signal) : (await routes.addressesOf(name))[0];
       return usableHost(address ?? '') ?? this.#noteUnusable(`no address was found for ${name}`);
@@ -249,7 +244,7 @@ export class AddressGate {
     const phase = remoteAddress.isRelay ? 'turn' : 'ice';
     // Checked before the DNS lookup, because servers advertise public ICE servers and no traffic may leak to outsiders.
     if (!this.#isListed(remoteAddress, remoteAddress.host))
-      return this.note(notAdmitted(`${phase}-not-admitted`, server.url, [formatIceAddress(remoteAddress)]));
+      return this.note(notAdmitted(`${phase}-not-admitted`, server.url, [addressText(remoteAddress)]));
     try {
       const { host, port } = remoteAddress;
       const addresses = preferFamily(await this.#init.routes.addressesOf(host), 4);

@@ -43,9 +43,6 @@ const UNUSABLE_ADDRESS = /^(?:(?:0|22[4-9]|23\d|255)\.|::$|::ffff:|ff\w\w:|fe[89
 
 const isPort = (port: number): boolean => port >= 1 && port <= 65_535;
 
-export const formatIceAddress = ({ host, port }: { readonly host: string; readonly port: number | '*' }): string =>
-  host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
-
 /** `rank` orders candidates of the same type, starting at 0 for the best. */
 export const candidatePriority = (type: keyof typeof TYPE_PREFERENCES, rank = 0): number =>
   (TYPE_PREFERENCES[type] << 24) | ((65_535 - rank) << 8) | 255;

@@ -5,6 +5,7 @@
 import { createDecipheriv, hash } from 'node:crypto';
 import { read16 } from '../../../base/binary/big-endian.ts';
 import type { Clock, TimerEntry } from '../../../base/clock.ts';
+import { orNull } from '../../../base/results.ts';
 import type { MasterKey } from '../../media/codec/srtp.ts';
 import { MASTER_KEY_BYTES, SRTP_SUITES, type SrtpSuite } from '../../media/codec/srtp-cipher.ts';
 import { DTLS_MTU_BYTES, type DtlsHandshake, type DtlsSession, type OpenSsl } from '../../media/openssl.ts';
@@ -87,11 +88,7 @@ function openAlert(record: Uint8Array, secrets: Uint8Array, isFromClient: boolea
   const decipher = createDecipheriv('aes-128-gcm', key, Buffer.concat([salt, body.subarray(0, 8)]));
   decipher.setAAD(Buffer.concat([record.subarray(3, 11), record.subarray(0, 3), Uint8Array.of(0, 2)]));
   decipher.setAuthTag(body.subarray(10));
-  try {
-    return Buffer.concat([decipher.update(body.subarray(8, 10)), decipher.final()]);
-  } catch {
-    return null;
-  }
+  return orNull(() => Buffer.concat([decipher.update(body.subarray(8, 10)), decipher.final()]));
 }
 
 export class DtlsTransport {

@@ -3,8 +3,9 @@
 // link.
 
 import { isIPv6 } from 'node:net';
+import { addressText } from '../../../base/host-port.ts';
 import { type AdmittedServer, linkFailureOfError, linkTargetFailure } from './address-gate.ts';
-import { candidatePriority, formatCandidate, formatIceAddress, type IceAddress } from './candidate.ts';
+import { candidatePriority, formatCandidate, type IceAddress } from './candidate.ts';
 import type { FramedStreamListener, StreamContext } from './framed-stream.ts';
 import type { LinkPaths, LinkPathsInit } from './paths.ts';
 import { ATTRIBUTE, METHOD, stunAddressOf } from './stun.ts';
@@ -38,8 +39,8 @@ export async function gatherServerCandidates({ iceServers, isRelayOnly, timeoutM
   const gatherFrom = async (server: AdmittedServer, rank: number): Promise<void> => {
     const type = server.isRelay ? 'relay' : 'srflx';
     const gathered = await gatherWithFailover(server, waitMs, context);
-    if (gathered === null || emitted.has(formatIceAddress(gathered))) return;
-    emitted.add(formatIceAddress(gathered));
+    if (gathered === null || emitted.has(addressText(gathered))) return;
+    emitted.add(addressText(gathered));
     onCandidate(formatCandidate(type, { ...gathered, priority: candidatePriority(type, rank) }));
   };
   await Promise.all(servers.map(gatherFrom));

@@ -6,6 +6,7 @@
 import { createRequire } from 'node:module';
 import type * as NodeDataChannel from 'node-datachannel';
 import type { TimerEntry } from '../../../base/clock.ts';
+import { succeeds } from '../../../base/results.ts';
 import type { NetAddress } from '../../media/udp/udp.ts';
 import { candidatePriority, formatCandidate } from './candidate.ts';
 import { usableFingerprints } from './dtls.ts';
@@ -69,14 +70,7 @@ export async function openLibrarySecurity(init: LinkSecurityInit, ports: LinkSoc
 }
 
 /** The library throws for objects that its threads have just closed. */
-function tryCall(call: () => void): boolean {
-  try {
-    call();
-    return true;
-  } catch {
-    return false;
-  }
-}
+const tryCall = (call: () => void): boolean => succeeds(call);
 
 const sendOn = (channel: NodeDataChannel.DataChannel, message: string | Uint8Array): boolean =>
   channel.isOpen() &&

@@ -3,16 +3,10 @@
 // selected one. A fork of a link borrows its sockets and relays, and gets its connectivity checks through it.
 
 import type { TimerEntry } from '../../../base/clock.ts';
+import { addressText } from '../../../base/host-port.ts';
 import type { NetAddress } from '../../media/udp/udp.ts';
 import { linkFailureOfError, linkTargetFailure } from './address-gate.ts';
-import {
-  candidatePriority,
-  formatCandidate,
-  formatIceAddress,
-  type IceAddress,
-  tcpCandidatePriority,
-  withNewFoundation,
-} from './candidate.ts';
+import { candidatePriority, formatCandidate, type IceAddress, tcpCandidatePriority, withNewFoundation } from './candidate.ts';
 import type { FramedStreams, StreamContext } from './framed-stream.ts';
 import { gatherServerCandidates } from './gather.ts';
 import { CONSENT_TIMEOUT_MS, IceAgent, type IceCredentials } from './ice.ts';
@@ -66,7 +60,7 @@ export class IceLink implements WebrtcLink, LinkPathOwner, DatagramCarrier {
   #isClosed = false;
 
   constructor(init: LinkInit, components: IceLinkComponents, parent?: IceLink) {
-    const { clock, network, ports, routes, gate, sharing, line, streams } = components;
+    const { ports, streams } = components;
     this.#init = init;
     this.#components = components;
     this.#listener = init.listener;
@@ -76,14 +70,8 @@ export class IceLink implements WebrtcLink, LinkPathOwner, DatagramCarrier {
     this.#ufragPrefix = parent === undefined ? ports.register(this.#onCheck) : parent.#ufragPrefix;
     this.#streamContext = { streams, stallMs: init.timeoutMs, onUnsent: () => this.#listener.unsent?.() };
     this.#paths = new LinkPaths({
-      clock,
+      ...components,
       tcp: { ...this.#streamContext, onCheck: this.#onCheck, onError: (error, base, remote) => this.#onTcpError(error, base, remote) },
-      network,
-      ports,
-      routes,
-      gate,
-      sharing,
-      line,
       impairedLink: init.impairedLink,
       isRelayOnly: init.isRelayOnly,
       owner: this,
@@ -215,7 +203,7 @@ export class IceLink implements WebrtcLink, LinkPathOwner, DatagramCarrier {
   }
 
   ended(cause: string, description: string): void {
-    if (this.#path !== null) this.#fail(linkTargetFailure(cause, `${formatIceAddress(this.#path.remote)} ${description}`));
+    if (this.#path !== null) this.#fail(linkTargetFailure(cause, `${addressText(this.#path.remote)} ${description}`));
   }
 
   onPathAdded(path: LinkPath): void {
@@ -263,7 +251,7 @@ export class IceLink implements WebrtcLink, LinkPathOwner, DatagramCarrier {
   }
 
   #onTcpError(error: Error, base: IceBase, remote: NetAddress): void {
-    const failure = linkFailureOfError('ice', `${formatIceAddress(remote)} (TCP)`, error);
+    const failure = linkFailureOfError('ice', `${addressText(remote)} (TCP)`, error);
     const path = this.#path;
     if (path?.base !== base) {
       this.#tcpFailure = failure;
@@ -319,7 +307,7 @@ export class IceLink implements WebrtcLink, LinkPathOwner, DatagramCarrier {
         this.#fail(
           linkTargetFailure(
             `consent-${reason}`,
-            `${formatIceAddress(remote)} ${reason === 'expired' ? expiredText : 'revoked consent (STUN 403)'}`,
+            `${addressText(remote)} ${reason === 'expired' ? expiredText : 'revoked consent (STUN 403)'}`,
           ),
         );
       },
@@ -335,9 +323,9 @@ export class IceLink implements WebrtcLink, LinkPathOwner, DatagramCarrier {
     this.#selectedAgent?.close();
     this.#selectedAgent = agent;
     this.#clearDeadline();
-    const directType = mapped === null || path.isTcp || formatIceAddress(mapped) === formatIceAddress(path.base.local) ? 'host' : 'srflx';
+    const directType = mapped === null || path.isTcp || addressText(mapped) === addressText(path.base.local) ? 'host' : 'srflx';
     const { transport, local } = path.base;
-    const address = { role: 'media', transport, local: formatIceAddress(local), remote: formatIceAddress(path.remote) } as const;
+    const address = { role: 'media', transport, local: addressText(local), remote: addressText(path.remote) } as const;
     this.#listener.reached(atMs, path.isRelayed ? 'relay' : directType, transport, address);
     if (!isFirst || this.#isClosed) return;
     this.#security.start(this.#remote as LinkParameters, this);

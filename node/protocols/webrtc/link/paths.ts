@@ -7,13 +7,14 @@
 import { isIP } from 'node:net';
 import type { ImpairedLink } from '../../../api/impaired-link.ts';
 import type { Clock } from '../../../base/clock.ts';
+import { addressText } from '../../../base/host-port.ts';
 import type { DelayLine } from '../../media/delay-line.ts';
 import { ImpairedPath } from '../../media/impaired-path.ts';
 import type { PacketNetwork } from '../../media/packet-batch.ts';
 import type { NetAddress } from '../../media/udp/udp.ts';
 import { ImpairedStream } from '../../tcp/impaired-stream.ts';
 import { type AddressGate, linkFailureOfError } from './address-gate.ts';
-import { formatIceAddress, type IceCandidate, isTcpTransport } from './candidate.ts';
+import { type IceCandidate, isTcpTransport } from './candidate.ts';
 import { QUEUED_BYTES_MAX } from './framed-stream.ts';
 import type { IcePath } from './ice.ts';
 import type { DatagramReceiver, IceBase, LinkSockets, SocketSharing } from './ports.ts';
@@ -190,7 +191,7 @@ export class LinkPaths {
           this.#pair(await this.socketAt(source, false), remote, priority);
       }
     } catch (error) {
-      gate.note(linkFailureOfError('ice', formatIceAddress(candidate), error));
+      gate.note(linkFailureOfError('ice', addressText(candidate), error));
     }
     for (const base of this.#usableBases) if (base.isRelay && remote !== null) this.#pair(base, remote, priority);
   }

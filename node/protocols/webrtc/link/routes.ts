@@ -11,12 +11,7 @@ const CACHE_SIZE_MAX = 1_024;
 /** No packet is sent to this port. */
 const ANY_PORT = 9;
 
-/** Both functions reject with a Node-style `code`. */
-export interface RouteCache {
-  /** Resolves to at least one address, IPv4 first. An IP literal resolves to itself. */
-  readonly addressesOf: (host: string) => Promise<readonly string[]>;
-  readonly sourceToward: (address: string) => Promise<string>;
-}
+export type RouteCache = ReturnType<typeof createRouteCache>;
 
 function withCache<T>(clock: Clock, load: (key: string) => Promise<T>): (key: string) => Promise<T> {
   const entries = new Map<string, { readonly answer: Promise<T>; readonly untilMs: number }>();
@@ -31,7 +26,10 @@ function withCache<T>(clock: Clock, load: (key: string) => Promise<T>): (key: st
   };
 }
 
-export const createRouteCache = (clock: Clock): RouteCache => ({
-  addressesOf: async (host) => (await resolverOf(clock).addressesOf(host)).toSorted((one, other) => familyOf(one) - familyOf(other)),
+/** Both functions reject with a Node-style `code`. */
+export const createRouteCache = (clock: Clock) => ({
+  /** Resolves to at least one address, IPv4 first. An IP literal resolves to itself. */
+  addressesOf: async (host: string) =>
+    (await resolverOf(clock).addressesOf(host)).toSorted((one, other) => familyOf(one) - familyOf(other)),
   sourceToward: withCache(clock, (address) => localAddressToward(address, ANY_PORT)),
 });

@@ -6,11 +6,13 @@ import { hash } from 'node:crypto';
 import { setMaxListeners } from 'node:events';
 import { read16 } from '../../../base/binary/big-endian.ts';
 import type { TimerEntry } from '../../../base/clock.ts';
+import { addressText } from '../../../base/host-port.ts';
+import { orNull } from '../../../base/results.ts';
 import type { PacketNetwork } from '../../media/packet-batch.ts';
 import { PacketScratch } from '../../media/packet-scratch.ts';
 import type { NetAddress } from '../../media/udp/udp.ts';
 import { type AdmittedServer, linkFailureOfError, linkTargetFailure } from './address-gate.ts';
-import { formatIceAddress, type IceAddress, type IceTransport, transportOfServer } from './candidate.ts';
+import { type IceAddress, type IceTransport, transportOfServer } from './candidate.ts';
 import type { FramedStreamListener } from './framed-stream.ts';
 import { type CheckHandler, type DatagramReceiver, type IceBase, isBindingRequest } from './ports.ts';
 import {
@@ -178,13 +180,7 @@ export class TurnRelay implements IceBase, FramedStreamListener {
 
   #onCheck(datagram: Uint8Array, { host, port }: IceAddress, atMs: number): void {
     const request = decodeStun(datagram);
-    const sender = (): NetAddress | null => {
-      try {
-        return this.#init.network.address(host, port);
-      } catch {
-        return null;
-      }
-    };
+    const sender = (): NetAddress | null => orNull(() => this.#init.network.address(host, port));
     if (request !== null) this.#init.onCheck(request, this, sender, atMs);
   }
 
@@ -227,7 +223,7 @@ export class TurnRelay implements IceBase, FramedStreamListener {
     ]);
     if (response?.class === CLASS.success || this.#isClosed) return;
     const cause = response === null ? 'turn-no-answer' : 'turn-peer-refused';
-    this.#init.onFailure(this.#failureOf(cause, `a channel to ${formatIceAddress(remote)}`, response), this, remote);
+    this.#init.onFailure(this.#failureOf(cause, `a channel to ${addressText(remote)}`, response), this, remote);
   }
 
   #scheduleRefresh(response: StunMessage): void {

@@ -2,7 +2,6 @@
 // owner sees the same packets as on a plain WebSocket to a Socket.IO server, and answers the pings among them.
 
 import { randomInt } from 'node:crypto';
-import { TargetTimeout } from '../../../base/target-timeout.ts';
 import type { AttemptLabel } from '../../../stats/attempt-rows.ts';
 import { type CookieFields, createCookieJar } from '../../http/cookies.ts';
 import {
@@ -26,90 +25,64 @@ import {
   type WebSocketConnectionInit,
   type WebSocketListener,
 } from '../connection.ts';
-import type { ArrivalTiming } from '../stopwatch.ts';
 import { closeFor, excerptOf, failureFor, heartbeatTimeout, sessionLost, targetFailure } from './failures.ts';
 import type { ChannelRequest, TransportGroup } from './group.ts';
 import { type ChannelFormat, type ChannelListener, HttpChannel } from './http-channel.ts';
+import { TransportConnection } from './transport-connection.ts';
 
 const STAMP_VALUES = 36 ** 8;
 
-export class EngineIoConnection implements WebSocketConnection, WebSocketListener, ChannelListener, ChannelFormat {
+export class EngineIoConnection
+  extends TransportConnection
+  implements WebSocketConnection, WebSocketListener, ChannelListener, ChannelFormat
+{
   readonly separator = PACKET_SEPARATOR.charCodeAt(0);
   readonly sendPauseMs = 0;
-  readonly #group: TransportGroup;
   readonly #init: WebSocketConnectionInit;
-  readonly #listener: WebSocketListener;
-  #state: 'connecting' | 'open' | 'closing' | 'closed' = 'connecting';
   #handshake: EngineHandshake | null = null;
-  #carrier: WebSocketConnection | HttpChannel;
+  declare protected carrier: WebSocketConnection | HttpChannel;
   /** The WebSocket of an upgrade in progress. Once the server has answered on it, polling stops and cannot resume. */
   #probe: { readonly socket: WebSocketConnection; isAnswered: boolean } | null = null;
-  /** The connect timeout, and later that of the heartbeat. */
-  #timer: TargetTimeout | null = null;
-  #receivedMs = 0;
   #closeCode = 0;
   #setupDelayMs = 0;
 
   constructor(group: TransportGroup, init: WebSocketConnectionInit, listener: WebSocketListener) {
-    this.#group = group;
+    super(group, listener);
     // A load balancer's cookie must last for the session.
     this.#init = init.cookies ? init : { ...init, cookies: createCookieJar() };
-    this.#listener = listener;
-    this.#carrier = init.transports?.[0] === 'websocket' ? this.#openWebSocket() : new HttpChannel(group, this.#init, this, this);
+    this.carrier = init.transports?.[0] === 'websocket' ? this.#openWebSocket() : new HttpChannel(group, this.#init, this, this);
     this.#watchHandshake();
   }
 
   get transport(): 'polling' | 'websocket' {
-    return this.#carrier instanceof HttpChannel ? 'polling' : 'websocket';
+    return this.carrier instanceof HttpChannel ? 'polling' : 'websocket';
   }
   get protocol(): 'socket.io' {
     return 'socket.io';
   }
-  get local(): string | undefined {
-    return this.#carrier.local;
-  }
   get server(): AttemptLabel | undefined {
-    return this.#carrier.server;
+    return this.carrier.server;
   }
   get pending(): PendingHandshake {
-    return this.#carrier.pending;
-  }
-  get isConnecting(): boolean {
-    return this.#state === 'connecting';
-  }
-  get isOpen(): boolean {
-    return this.#state === 'open';
-  }
-  get bufferedBytes(): number {
-    return this.#carrier.bufferedBytes;
-  }
-  get timing(): ArrivalTiming {
-    return this.#carrier.timing;
-  }
-  get overdueSend(): ConnectFailure | undefined {
-    return this.#carrier.overdueSend;
+    return this.carrier.pending;
   }
 
   send(data: string | Buffer): void {
     if (!this.isOpen) return;
-    if (this.#carrier instanceof HttpChannel) this.#carrier.send(encodePolled(data));
-    else this.#carrier.send(data);
-  }
-
-  ping(data: Buffer): void {
-    if (!(this.#carrier instanceof HttpChannel)) this.#carrier.ping(data);
+    if (this.carrier instanceof HttpChannel) this.carrier.send(encodePolled(data));
+    else this.carrier.send(data);
   }
 
   close(code: number): void {
     if (!this.isOpen) return;
-    this.#state = 'closing';
+    this.state = 'closing';
     this.#closeCode = code;
     // The upgrade sends what has queued up, and then closes.
     if (this.#probe?.isAnswered) return;
     this.#dropProbe();
-    const carrier = this.#carrier;
+    const carrier = this.carrier;
     if (!(carrier instanceof HttpChannel)) return carrier.close(code);
-    const end = (): void => this.#end({ code, example: 'closed by the endpoint' });
+    const end = (): void => this.end({ code, example: 'closed by the endpoint' });
     carrier.flush(() => {
       carrier.send(ENGINE_PACKET.close);
       // Another poll would reach a session that no longer exists.
@@ -118,11 +91,9 @@ export class EngineIoConnection implements WebSocketConnection, WebSocketListene
     });
   }
 
-  destroy(): void {
-    this.#state = 'closed';
-    this.#timer?.cancel();
+  override destroy(): void {
     this.#dropProbe();
-    this.#carrier.destroy();
+    super.destroy();
   }
 
   // The requests and events of long polling follow.
@@ -150,13 +121,13 @@ export class EngineIoConnection implements WebSocketConnection, WebSocketListene
     const bareType = frame.length === 1 ? frame.toString() : '';
     if (bareType === ENGINE_PACKET.noop) return;
     if (bareType === ENGINE_PACKET.close)
-      return this.#end({ code: 1000, example: `at ${address}: the target ended the session`, fields: { address } });
+      return this.end({ code: 1000, example: `at ${address}: the target ended the session`, fields: { address } });
     // A proxy's page with status 200 would otherwise count as a message, and be requested again without a pause.
     if (!/[2-4b]/.test(frame.toString('latin1', 0, 1)))
       return this.#fail(targetFailure('garbage', address, `not an Engine.IO packet: ${excerptOf(frame)}`));
     const message = decodePolled(frame);
-    const { messageBytesMax } = this.#group.options;
-    if (message.length > messageBytesMax) this.#end(messageTooLarge(messageBytesMax));
+    const { messageBytesMax } = this.group.options;
+    if (message.length > messageBytesMax) this.end(messageTooLarge(messageBytesMax));
     else this.#deliver(message, atMs);
   }
 
@@ -170,7 +141,7 @@ export class EngineIoConnection implements WebSocketConnection, WebSocketListene
   // The events of the WebSocket follow, which is either the carrier or the probe.
 
   #openWebSocket(): WebSocketConnection {
-    return this.#group.websocket({ ...this.#init, url: engineUrl(this.#init.url, 'websocket', this.#handshake?.sid) }, this);
+    return this.group.websocket({ ...this.#init, url: engineUrl(this.#init.url, 'websocket', this.#handshake?.sid) }, this);
   }
 
   onOpen(atMs: number, response: CookieFields, setup: SetupTiming): void {
@@ -185,27 +156,27 @@ export class EngineIoConnection implements WebSocketConnection, WebSocketListene
     if (data.toString() !== ENGINE_PACKET.probeResponse)
       return this.onRefused(targetFailure('garbage', this.pending.address, `not a response to the probe: ${excerptOf(data)}`));
     probe.isAnswered = true;
-    (this.#carrier as HttpChannel).pause((unsent) => this.#upgrade(probe.socket, unsent));
+    (this.carrier as HttpChannel).pause((unsent) => this.#upgrade(probe.socket, unsent));
   }
 
   onPong(data: Buffer, atMs: number): void {
-    this.#listener.onPong(data, atMs);
+    this.listener.onPong(data, atMs);
   }
 
   onClosed(closed: WebSocketClose): void {
     if (this.isConnecting || this.#probe !== null) this.onRefused(failureFor(closed));
-    else this.#end(closed);
+    else this.end(closed);
   }
 
   onRefused(failure: ConnectFailure): void {
     const canPoll = this.isConnecting ? this.#init.transports?.includes('polling') : this.#probe?.isAnswered === false;
     // Polling would hide that the generator has run out of something.
     if (!canPoll || failure.side === 'generator') return this.#fail(failure);
-    this.#traceState(`the transport websocket failed (${failure.cause})`);
-    this.#group.onFallback('websocket', failure.cause);
+    this.traceState(`the transport websocket failed (${failure.cause})`);
+    this.group.series.countFallback('websocket', failure.cause);
     if (!this.isConnecting) return this.#dropProbe();
-    this.#carrier.destroy();
-    this.#carrier = new HttpChannel(this.#group, this.#init, this, this);
+    this.carrier.destroy();
+    this.carrier = new HttpChannel(this.group, this.#init, this, this);
     this.#watchHandshake();
   }
 
@@ -215,14 +186,14 @@ export class EngineIoConnection implements WebSocketConnection, WebSocketListene
       const description = `url is not that of a Socket.IO server of version 3 or later; instead of the open packet, it sent: ${excerptOf(packet)}`;
       return this.#fail(targetFailure('not-socket-io', this.pending.address, description));
     }
-    this.#state = 'open';
+    this.state = 'open';
     this.#handshake = handshake;
     this.#init.history?.onSessionId(handshake.sid);
     this.#watchHeartbeat(atMs, handshake.silenceMsMax);
-    this.#traceState(`the session is open over ${this.transport}`);
+    this.traceState(`the session is open over ${this.transport}`);
     const mayUpgrade = (this.#init.transports?.indexOf('websocket') ?? -1) > 0;
     if (mayUpgrade && handshake.offersWebSocket) this.#startProbe();
-    this.#listener.onOpen(atMs, {}, { delayMs: this.#setupDelayMs + (this.timing.heldMs ?? 0), isExact: false });
+    this.listener.onOpen(atMs, {}, { delayMs: this.#setupDelayMs + (this.timing.heldMs ?? 0), isExact: false });
     this.#deliver(packet, atMs);
   }
 
@@ -235,14 +206,14 @@ export class EngineIoConnection implements WebSocketConnection, WebSocketListene
   }
 
   #upgrade(socket: WebSocketConnection, unsent: readonly string[]): void {
-    this.#carrier.destroy();
-    this.#carrier = socket;
+    this.carrier.destroy();
+    this.carrier = socket;
     this.#probe = null;
     socket.send(ENGINE_PACKET.upgrade);
     for (const packet of unsent) socket.send(decodePolled(packet));
-    this.#group.onUpgrade('websocket');
-    this.#traceState('the session has upgraded to websocket');
-    if (this.#state === 'closing') socket.close(this.#closeCode);
+    this.group.series.countUpgrade('websocket');
+    this.traceState('the session has upgraded to websocket');
+    if (this.state === 'closing') socket.close(this.#closeCode);
   }
 
   #dropProbe(): void {
@@ -251,44 +222,28 @@ export class EngineIoConnection implements WebSocketConnection, WebSocketListene
   }
 
   #deliver(packet: Buffer, atMs: number): void {
-    this.#receivedMs = atMs;
-    if (this.#state !== 'closed') this.#listener.onMessage(packet, atMs);
+    this.receivedMs = atMs;
+    if (this.state !== 'closed') this.listener.onMessage(packet, atMs);
   }
 
   #watchHandshake(): void {
-    const { clock, options } = this.#group;
-    this.#setTimer(clock.nowMs() + options.connectTimeout, () => {
-      const failure = timeoutFailure(this.#group, this.pending);
+    const { clock, options } = this.group;
+    this.setTimer(clock.nowMs() + options.connectTimeout, () => {
+      const failure = timeoutFailure(this.group, this.pending);
       if (this.transport === 'websocket') this.onRefused(failure);
       else this.#fail(failure);
     });
   }
 
   #watchHeartbeat(sinceMs: number, silenceMsMax: number): void {
-    this.#setTimer(sinceMs + silenceMsMax, () => {
-      if (this.#receivedMs > sinceMs) this.#watchHeartbeat(this.#receivedMs, silenceMsMax);
+    this.setTimer(sinceMs + silenceMsMax, () => {
+      if (this.receivedMs > sinceMs) this.#watchHeartbeat(this.receivedMs, silenceMsMax);
       else this.#fail(heartbeatTimeout(this.pending.address, silenceMsMax));
     });
   }
 
-  #setTimer(atMs: number, callback: () => void): void {
-    this.#timer?.cancel();
-    this.#timer = new TargetTimeout(this.#group.clock, atMs, callback);
-  }
-
   #fail(failure: ConnectFailure): void {
-    if (!this.isConnecting) return this.#end(closeFor(failure));
-    this.destroy();
-    this.#listener.onRefused(failure);
-  }
-
-  #end(closed: WebSocketClose): void {
-    if (this.#state === 'closed') return;
-    this.destroy();
-    this.#listener.onClosed(closed);
-  }
-
-  #traceState(text: string): void {
-    this.#group.trace?.({ kind: 'state', protocol: 'socket.io', text });
+    if (this.isConnecting) this.refuse(failure);
+    else this.end(closeFor(failure));
   }
 }

@@ -25,13 +25,7 @@ export const heartbeatTimeout = (address: string, timeoutMs: number): ConnectFai
   targetFailure('heartbeat-timeout', address, `no heartbeat or message for ${timeoutMs} ms`);
 
 /** Describes the end of an open session. */
-export const closeFor = ({ side, cause, example, fields }: ConnectFailure): WebSocketClose => ({
-  code: CLOSE.abnormal,
-  side,
-  cause,
-  example,
-  ...(fields && { fields }),
-});
+export const closeFor = (failure: ConnectFailure): WebSocketClose => ({ ...failure, code: CLOSE.abnormal });
 
 /** Describes a close that came before the session was open. */
 export const failureFor = ({ code, cause = `closed-${code}`, side = 'target', ...details }: WebSocketClose): ConnectFailure => ({

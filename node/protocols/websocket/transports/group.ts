@@ -1,39 +1,27 @@
 // The state that the connections of a protocol with several transports share in one worker, and the HTTP requests that
 // they make.
 
-import type { HttpTransport, HttpTransportInit } from '../../http/transport/transport.ts';
+import type { HttpTransportInit } from '../../http/transport/transport.ts';
 import { createHttpTransport } from '../../http/transport/transport.ts';
 import type { HttpRequest } from '../../http/types.ts';
 import { splitUrl, withUrlCredentials } from '../../http/url.ts';
 import type { WebSocketConnectionGroup, WebSocketConnector } from '../connection.ts';
-import type { TransportName } from './selection.ts';
-
-export interface TransportHttp {
-  /** For a single request, which a browser would send on a connection that its page has already opened. */
-  readonly pooled: HttpTransport;
-  /** The clients that are using the pool. */
-  readonly poolUsers: Set<object>;
-  /** Gives each user its own connections. */
-  readonly own: HttpTransport;
-  readonly close: () => Promise<unknown>;
-}
+import type { WebsocketSeries } from '../metrics.ts';
 
 export interface TransportGroup extends WebSocketConnectionGroup {
   readonly websocket: WebSocketConnector;
-  readonly http: TransportHttp;
+  readonly http: ReturnType<typeof createTransportHttp>;
   readonly wallNowMs: () => number;
-  /** Counts a transport that a connection gave up for another one. */
-  readonly onFallback: (transport: TransportName, cause: string) => void;
-  /** Counts a transport to which an open session has moved. */
-  readonly onUpgrade: (transport: TransportName) => void;
+  readonly series: WebsocketSeries;
 }
 
-export function createTransportHttp(init: Pick<HttpTransportInit, 'clock' | 'link' | 'admitTarget'>): TransportHttp {
+export function createTransportHttp(init: Pick<HttpTransportInit, 'clock' | 'link' | 'admitTarget'>) {
   // Requests never queue, because that would count as the target's time. Each protocol has its own timeouts.
   const common = { ...init, connectionsMax: Number.POSITIVE_INFINITY, timeoutMs: Number.POSITIVE_INFINITY, keepAlive: true, metrics: null };
+  // The pool serves a single request, which a browser would send on a connection that its page has already opened.
   const pooled = createHttpTransport({ ...common, connections: 'shared' });
   const own = createHttpTransport({ ...common, connections: 'per-endpoint', isParallel: true });
-  return { pooled, poolUsers: new Set(), own, close: () => Promise.all([pooled.close(), own.close()]) };
+  return { pooled, poolUsers: new Set<object>(), own, close: () => Promise.all([pooled.close(), own.close()]) };
 }
 
 export interface ChannelRequest {

@@ -2,7 +2,7 @@
 // failures, and slow-backends.ts which are slow.
 
 import { OTHER_BACKENDS } from '../../../stats/attempt-rows.ts';
-import { valueAtPercentile } from '../../../stats/histogram.ts';
+import { percentileOrNull } from '../../../stats/histogram.ts';
 import { formatCount, formatMs, plural } from '../../../stats/units.ts';
 import type { Aggregate } from '../../measure/aggregate.ts';
 import type { GroupAttempts } from '../../measure/attempts.ts';
@@ -16,8 +16,7 @@ const SLOW_NOTES_MAX = 3;
 
 function figuresOf(parts: readonly BackendTotals[]): Pick<BackendSummary, 'requests' | 'failures' | 'p50' | 'p95'> {
   const { attempts, failures, durations } = mergeBackendTotals(parts);
-  const at = (percentile: number): number | null => (durations.count === 0 ? null : valueAtPercentile(durations, percentile));
-  return { requests: attempts, failures, p50: at(50), p95: at(95) };
+  return { requests: attempts, failures, p50: percentileOrNull(durations, 50), p95: percentileOrNull(durations, 95) };
 }
 
 const rankOf = ({ hasMostFailures, slow }: BackendSummary): number => (hasMostFailures ? 0 : slow ? 1 : 2);

@@ -3,17 +3,13 @@
 
 import type { Dimension } from '../../../stats/attempt-rows.ts';
 import type { GroupAttempts } from '../../measure/attempts.ts';
-
-export interface Period {
-  readonly fromMs: number;
-  readonly toMs: number;
-}
+import type { TimeSpan } from '../../measure/signals/deviations.ts';
 
 /** Fewer meetings may be neighbors by chance, and are quickly checked. */
 const CONSECUTIVE_MEETINGS_MIN = 3;
 
 /** Whether most failures occurred outside all `periods`. */
-export function isMostlyOutside({ failures, failureTimes: { stepMs, counts } }: GroupAttempts, periods: readonly Period[]): boolean {
+export function isMostlyOutside({ failures, failureTimes: { stepMs, counts } }: GroupAttempts, periods: readonly TimeSpan[]): boolean {
   const outside = [...counts].filter(([atMs]) => !periods.some(({ fromMs, toMs }) => fromMs < atMs + stepMs && atMs <= toMs));
   return outside.reduce((sum, [, count]) => sum + count, 0) > failures / 2;
 }
@@ -22,7 +18,12 @@ export function isMostlyOutside({ failures, failureTimes: { stepMs, counts } }: 
  * Returns when the alternatives to the `named` values were available. `endpointMs` is the time of all endpoints of the group.
  * No period ends, because a timeout is counted long after the attempts that began with it.
  */
-export function periodsOfAlternatives(totals: GroupAttempts, dimension: Dimension, named: readonly string[], endpointMs: number): Period[] {
+export function periodsOfAlternatives(
+  totals: GroupAttempts,
+  dimension: Dimension,
+  named: readonly string[],
+  endpointMs: number,
+): TimeSpan[] {
   const counted = totals.dimensions.get(dimension);
   if (counted === undefined) return [];
   // A successful call is counted when it ends. During a ramp, the longest one takes twice the mean.

@@ -83,8 +83,127 @@ const TIMEOUT_DIAGNOSES: Readonly<Partial<Record<NonNullable<ErrorFields['stage'
   },
 };
 
-/** Causes for which a response arrived, but not the expected one. `$1` is filled in from the cause. */
-const RESPONSE_DIAGNOSES: readonly (readonly [RegExp, DiagnosisText])[] = [
+/** Causes for which a response arrived, but not the expected one. */
+const RESPONSE_DIAGNOSES: Readonly<Record<string, DiagnosisText>> = {
+  'status-404': { text: 'status 404', hint: 'check the path or address of the request' },
+  'status-405': {
+    text: 'status 405',
+    hint: SEE_EXCHANGE,
+    urlHint: 'set the method with -X; for a WHIP or WHEP endpoint, write whip:// or whep://',
+  },
+  'status-429': { text: 'status 429', hint: "the target is rate limiting; lower the rate, or raise the target's limit" },
+  'offers-failed': {
+    text: 'every WHIP or WHEP offer of the page failed',
+    hint: "check the stream's name and credentials, and that it is published while the viewers stay",
+  },
+  'redirect-refused': {
+    text: "a redirect led to a host that is not among the run's targets",
+    hint: 'add the host to `targets` if it may receive load',
+    urlHint: 'test the address to which it redirects',
+  },
+  'auth-rejected': {
+    text: 'authentication rejected',
+    hint: 'check the user and password under `auth`',
+    urlHint: 'write USER:PASSWORD@ in the address',
+  },
+  'redirect-limit': { text: 'too many redirects', hint: null },
+  'wrong-destination': { text: 'the request ended at another page than expected', hint: SEE_EXCHANGE },
+  'not-redirected': { text: 'no redirect, so the form was probably rejected', hint: SEE_EXCHANGE },
+  'unexpected-redirect': { text: 'unexpected redirect', hint: 'check the login; if the redirect is intended, add `endsAt` to the request' },
+  'missing-cookie': { text: 'a cookie that the scenario uses was not set', hint: SEE_EXCHANGE },
+  garbage: { text: 'malformed response', hint: 'check the port, and that the target uses this protocol on it' },
+  message: { text: 'a message matched `failWhen`', hint: null },
+  'not-sockjs': { text: 'no SockJS service', hint: 'set `url` to the address that the page passes to `new SockJS(...)`' },
+  'no-transport': { text: 'the server has disabled WebSocket', hint: 'add an HTTP transport to `transports`' },
+  'transport-timeout': { text: 'no transport opened in time', hint: 'if your client waits longer, set `transportTimeout`' },
+  'heartbeat-timeout': { text: "the server's heartbeats stopped", hint: `${CHECK_LOG}; ${RECONNECT}` },
+  'session-lost': { text: 'the server did not know the session', hint: 'HTTP transports need a load balancer with sticky sessions' },
+  'closed-1006': { text: 'connection lost', hint: `${CHECK_LOG}; ${RECONNECT}` },
+  'closed-1009': { text: 'a message was too large for one side', hint: '`messageBytesMax` sets the largest message that users accept' },
+  'dtls-closed': {
+    text: 'the target closed the media connection',
+    hint: `some servers do this when the publisher leaves, so let it run longer than its viewers, or ${RECONNECT}`,
+  },
+  'consent-expired': { text: 'the media server stopped responding', hint: CHECK_RUNNING },
+  'media-stopped': { text: 'media stopped', hint: 'check that the server and the publisher are still running' },
+  'media-silent': {
+    text: 'no media arrived',
+    hint: 'check that the server sends RTP to this machine, and that no NAT or firewall drops it',
+  },
+  'media-lost': { text: 'media stopped', hint: CHECK_RUNNING },
+  'goodbye-lost': { text: 'the hang-up got no response', hint: CHECK_RUNNING },
+  dropped: { text: 'the server ended the call', hint: CHECK_LOG },
+  'media-declined': { text: 'the peer declined audio or video', hint: 'enable the offered codec on the server, or change `media`' },
+  'audio-silent': {
+    text: 'listeners heard only silence',
+    hint: "check that the callers reach the same room unmuted, and that the bridge's mixer keeps up",
+  },
+  'meeting-unheard': {
+    text: 'listeners heard sound, but not their meeting',
+    hint: 'check the PIN, `media.dtmf`, and whether the room waits for a host; for long prompts, raise `meetings.verify.joinWithin`',
+  },
+  'speaker-missing': {
+    text: 'a speaker was not heard',
+    hint: 'check whether the bridge has muted the speaker in the example, or has put it into another room; if it passes one speaker at a time, set `turns`',
+  },
+  'meeting-split': {
+    text: 'a meeting was split into separate rooms',
+    hint: 'check that all members name the same room, and that a load balancer sends them to the same server',
+  },
+  crosstalk: {
+    text: 'listeners heard another meeting',
+    hint: 'check that each meeting dials a room of its own; if it does, the bridge leaks audio between rooms',
+  },
+  'own-echo': {
+    text: 'speakers heard themselves',
+    hint: 'a bridge must leave each member out of its own mix; for an echo service, remove `meetings.verify`',
+  },
+  'audio-late': {
+    text: 'audio arrived late',
+    hint: "check the bridge's CPU use and jitter buffers; `meetings.verify.maxDelay` sets the limit",
+  },
+  'audio-choppy': { text: 'audio had dropouts', hint: "check the bridge's CPU use, and the packet loss on the way to it" },
+  'audio-quiet': { text: 'a speaker was far too quiet', hint: "check the bridge's gain for the speaker and the listener in the example" },
+  'audio-noisy': { text: 'audio had loud noise', hint: "check the bridge's transcoding; `examples: { audio: true }` records the sound" },
+  'audio-clipped': { text: 'audio was heavily clipped', hint: "lower the bridge's gain" },
+  'participant-missing': {
+    text: 'a participant was not seen',
+    hint: 'if the bridge shows only some members, set `meetings.verify.video` to their number, or to `speaker`',
+  },
+  'participant-frozen': {
+    text: "a participant's video was frozen",
+    hint: 'check the packet loss, and whether the bridge still receives the sender in the example and passes on keyframe requests',
+  },
+  'speaker-unseen': {
+    text: 'the picture did not follow the speaker',
+    hint: "check the bridge's video mode; if it needs more than 3 s or real speech to switch, lengthen `turns` or send `file: builtin` as audio",
+  },
+  'video-incomplete': {
+    text: 'video frames were incomplete',
+    hint: 'check the packet loss and the MTU, and whether the bridge passes on keyframe requests',
+  },
+  'video-foreign': {
+    text: 'viewers saw another meeting',
+    hint: 'check that each meeting dials a room of its own; if it does, the bridge leaks video between rooms',
+  },
+  'video-late': {
+    text: 'video arrived late',
+    hint: "check the bridge's CPU use and video queues; `meetings.verify.maxDelay` sets the limit",
+  },
+  'video-black': { text: 'the video was black', hint: "check the source of the video, and the server's encoders" },
+  'video-frozen': {
+    text: 'the picture did not move',
+    hint: "for slides or synthetic video, set `pictures: visible`; otherwise check the server's encoders",
+  },
+  'video-undecodable': {
+    text: 'the video did not decode',
+    hint: "check the server's encoders; for end-to-end encrypted video, set `pictures: false`",
+  },
+  'restart-refused': { text: 'the ICE restart was refused', hint: 'not every server supports it; remove `ice.restartEvery`' },
+};
+
+/** The same for families of causes. The first match applies, and `$1` is filled in from the cause. */
+const RESPONSE_PATTERNS: readonly (readonly [RegExp, DiagnosisText])[] = [
   [
     /^status-(401|403|407)$/,
     {
@@ -100,181 +219,14 @@ const RESPONSE_DIAGNOSES: readonly (readonly [RegExp, DiagnosisText])[] = [
       hint: 'this is often a redirect to a login page; if the redirect is correct, add its status to `expect`',
     },
   ],
-  [/^status-404$/, { text: 'status 404', hint: 'check the path or address of the request' }],
-  [
-    /^status-405$/,
-    { text: 'status 405', hint: SEE_EXCHANGE, urlHint: 'set the method with -X; for a WHIP or WHEP endpoint, write whip:// or whep://' },
-  ],
-  [/^status-429$/, { text: 'status 429', hint: "the target is rate limiting; lower the rate, or raise the target's limit" }],
   [/^status-(480|486|600|603)$/, { text: 'status $1', hint: 'check that the called number is reachable and takes this many calls' }],
   [/^status-(5\d\d)$/, { text: 'status $1', hint: CHECK_LOG }],
   [/^status-(4\d\d)$/, { text: 'status $1', hint: SEE_EXCHANGE }],
   [/^status-(\d+)$/, { text: 'status $1', hint: null }],
   [/^check-failed:(.*)$/s, { text: "the check '$1' failed", hint: null }],
   [/^step-failed:(.*)$/s, { text: "the step '$1' failed", hint: '`quilt-swarm run --once` runs one browser and prints every step' }],
-  [
-    /^offers-failed$/,
-    {
-      text: 'every WHIP or WHEP offer of the page failed',
-      hint: "check the stream's name and credentials, and that it is published while the viewers stay",
-    },
-  ],
   [/^capture-failed:(.*)$/s, { text: "the capture '$1' found no value in the response", hint: SEE_EXCHANGE }],
-  [
-    /^redirect-refused$/,
-    {
-      text: "a redirect led to a host that is not among the run's targets",
-      hint: 'add the host to `targets` if it may receive load',
-      urlHint: 'test the address to which it redirects',
-    },
-  ],
-  [
-    /^auth-rejected$/,
-    { text: 'authentication rejected', hint: 'check the user and password under `auth`', urlHint: 'write USER:PASSWORD@ in the address' },
-  ],
-  [/^redirect-limit$/, { text: 'too many redirects', hint: null }],
-  [/^wrong-destination$/, { text: 'the request ended at another page than expected', hint: SEE_EXCHANGE }],
-  [/^not-redirected$/, { text: 'no redirect, so the form was probably rejected', hint: SEE_EXCHANGE }],
-  [
-    /^unexpected-redirect$/,
-    { text: 'unexpected redirect', hint: 'check the login; if the redirect is intended, add `endsAt` to the request' },
-  ],
-  [/^missing-cookie$/, { text: 'a cookie that the scenario uses was not set', hint: SEE_EXCHANGE }],
-  [/^garbage$/, { text: 'malformed response', hint: 'check the port, and that the target uses this protocol on it' }],
-  [/^message$/, { text: 'a message matched `failWhen`', hint: null }],
-  [/^not-sockjs$/, { text: 'no SockJS service', hint: 'set `url` to the address that the page passes to `new SockJS(...)`' }],
-  [/^no-transport$/, { text: 'the server has disabled WebSocket', hint: 'add an HTTP transport to `transports`' }],
-  [/^transport-timeout$/, { text: 'no transport opened in time', hint: 'if your client waits longer, set `transportTimeout`' }],
-  [/^heartbeat-timeout$/, { text: "the server's heartbeats stopped", hint: `${CHECK_LOG}; ${RECONNECT}` }],
-  [/^session-lost$/, { text: 'the server did not know the session', hint: 'HTTP transports need a load balancer with sticky sessions' }],
-  [/^closed-1006$/, { text: 'connection lost', hint: `${CHECK_LOG}; ${RECONNECT}` }],
-  [/^closed-1009$/, { text: 'a message was too large for one side', hint: '`messageBytesMax` sets the largest message that users accept' }],
   [/^closed-(\d+)$/, { text: 'closed by the target with code $1', hint: `${CHECK_LOG}; ${RECONNECT}` }],
-  [
-    /^dtls-closed$/,
-    {
-      text: 'the target closed the media connection',
-      hint: `some servers do this when the publisher leaves, so let it run longer than its viewers, or ${RECONNECT}`,
-    },
-  ],
-  [/^consent-expired$/, { text: 'the media server stopped responding', hint: CHECK_RUNNING }],
-  [/^media-stopped$/, { text: 'media stopped', hint: 'check that the server and the publisher are still running' }],
-  [
-    /^media-silent$/,
-    { text: 'no media arrived', hint: 'check that the server sends RTP to this machine, and that no NAT or firewall drops it' },
-  ],
-  [/^media-lost$/, { text: 'media stopped', hint: CHECK_RUNNING }],
-  [/^goodbye-lost$/, { text: 'the hang-up got no response', hint: CHECK_RUNNING }],
-  [/^dropped$/, { text: 'the server ended the call', hint: CHECK_LOG }],
-  [/^media-declined$/, { text: 'the peer declined audio or video', hint: 'enable the offered codec on the server, or change `media`' }],
-  [
-    /^audio-silent$/,
-    {
-      text: 'listeners heard only silence',
-      hint: "check that the callers reach the same room unmuted, and that the bridge's mixer keeps up",
-    },
-  ],
-  [
-    /^meeting-unheard$/,
-    {
-      text: 'listeners heard sound, but not their meeting',
-      hint: 'check the PIN, `media.dtmf`, and whether the room waits for a host; for long prompts, raise `meetings.verify.joinWithin`',
-    },
-  ],
-  [
-    /^speaker-missing$/,
-    {
-      text: 'a speaker was not heard',
-      hint: 'check whether the bridge has muted the speaker in the example, or has put it into another room; if it passes one speaker at a time, set `turns`',
-    },
-  ],
-  [
-    /^meeting-split$/,
-    {
-      text: 'a meeting was split into separate rooms',
-      hint: 'check that all members name the same room, and that a load balancer sends them to the same server',
-    },
-  ],
-  [
-    /^crosstalk$/,
-    {
-      text: 'listeners heard another meeting',
-      hint: 'check that each meeting dials a room of its own; if it does, the bridge leaks audio between rooms',
-    },
-  ],
-  [
-    /^own-echo$/,
-    {
-      text: 'speakers heard themselves',
-      hint: 'a bridge must leave each member out of its own mix; for an echo service, remove `meetings.verify`',
-    },
-  ],
-  [
-    /^audio-late$/,
-    { text: 'audio arrived late', hint: "check the bridge's CPU use and jitter buffers; `meetings.verify.maxDelay` sets the limit" },
-  ],
-  [/^audio-choppy$/, { text: 'audio had dropouts', hint: "check the bridge's CPU use, and the packet loss on the way to it" }],
-  [
-    /^audio-quiet$/,
-    { text: 'a speaker was far too quiet', hint: "check the bridge's gain for the speaker and the listener in the example" },
-  ],
-  [
-    /^audio-noisy$/,
-    { text: 'audio had loud noise', hint: "check the bridge's transcoding; `examples: { audio: true }` records the sound" },
-  ],
-  [/^audio-clipped$/, { text: 'audio was heavily clipped', hint: "lower the bridge's gain" }],
-  [
-    /^participant-missing$/,
-    {
-      text: 'a participant was not seen',
-      hint: 'if the bridge shows only some members, set `meetings.verify.video` to their number, or to `speaker`',
-    },
-  ],
-  [
-    /^participant-frozen$/,
-    {
-      text: "a participant's video was frozen",
-      hint: 'check the packet loss, and whether the bridge still receives the sender in the example and passes on keyframe requests',
-    },
-  ],
-  [
-    /^speaker-unseen$/,
-    {
-      text: 'the picture did not follow the speaker',
-      hint: "check the bridge's video mode; if it needs more than 3 s or real speech to switch, lengthen `turns` or send `file: builtin` as audio",
-    },
-  ],
-  [
-    /^video-incomplete$/,
-    {
-      text: 'video frames were incomplete',
-      hint: 'check the packet loss and the MTU, and whether the bridge passes on keyframe requests',
-    },
-  ],
-  [
-    /^video-foreign$/,
-    {
-      text: 'viewers saw another meeting',
-      hint: 'check that each meeting dials a room of its own; if it does, the bridge leaks video between rooms',
-    },
-  ],
-  [
-    /^video-late$/,
-    { text: 'video arrived late', hint: "check the bridge's CPU use and video queues; `meetings.verify.maxDelay` sets the limit" },
-  ],
-  [/^video-black$/, { text: 'the video was black', hint: "check the source of the video, and the server's encoders" }],
-  [
-    /^video-frozen$/,
-    {
-      text: 'the picture did not move',
-      hint: "for slides or synthetic video, set `pictures: visible`; otherwise check the server's encoders",
-    },
-  ],
-  [
-    /^video-undecodable$/,
-    { text: 'the video did not decode', hint: "check the server's encoders; for end-to-end encrypted video, set `pictures: false`" },
-  ],
-  [/^restart-refused$/, { text: 'the ICE restart was refused', hint: 'not every server supports it; remove `ice.restartEvery`' }],
 ];
 
 const TRUST_CA =
@@ -385,7 +337,8 @@ function responseDiagnosis(cause: string, { stage, request, code }: ErrorFields)
   if (stage === 'body') return STILL_ARRIVING;
   if (cause === 'status-404' && stage === 'signaling' && request === 'offer') return NO_STREAM;
   if (cause === 'status-400' && stage === 'upgrade') return UPGRADE_REFUSED;
-  for (const [pattern, found] of RESPONSE_DIAGNOSES) if (pattern.test(cause)) return { ...found, text: cause.replace(pattern, found.text) };
+  if (Object.hasOwn(RESPONSE_DIAGNOSES, cause)) return RESPONSE_DIAGNOSES[cause]!;
+  for (const [pattern, found] of RESPONSE_PATTERNS) if (pattern.test(cause)) return { ...found, text: cause.replace(pattern, found.text) };
   return { text: cause.replaceAll('-', ' '), hint: null };
 }
 

@@ -3,7 +3,8 @@
 // windows). Otherwise it is undecided, and the gate is inconclusive. A budget that cannot be evaluated fails: a metric has
 // no samples, or a run was stopped, tainted or received no responses.
 
-import { type ExitName, fail, ok, type Problem, type Result } from '../../../base/errors.ts';
+import { type ExitName, ok, type Result } from '../../../base/errors.ts';
+import { allResults } from '../../../base/results.ts';
 import { betterDirectionOf } from '../../../stats/direction.ts';
 import { METRIC } from '../../../stats/metrics/builtin-metrics.ts';
 import type { MetricUnit, TypeMetrics } from '../../../stats/stats-types.ts';
@@ -390,9 +391,8 @@ function worstFirst(left: BudgetResult, right: BudgetResult): number {
 
 /** Returns problems for budgets that these runs have no data for. */
 export function evaluateBudgets(init: BudgetsInit): Result<BudgetVerdict> {
-  const evaluated = init.budgets.map((budget) => evaluateBudget(budget, init));
-  const problems: readonly Problem[] = evaluated.flatMap((outcome) => (outcome.ok ? [] : outcome.problems));
-  if (problems.length > 0) return fail(...problems);
+  const evaluated = allResults(init.budgets.map((budget) => evaluateBudget(budget, init)));
+  if (!evaluated.ok) return evaluated;
   const streamResults = init.worseMax === null ? [] : evaluateStreams(init, init.worseMax);
   const requestResults = init.worseMax === null ? [] : evaluateRequests(init, init.worseMax);
   const hasCommon = streamResults.length > 0 || init.pairs.some(([first, second]) => first !== undefined && second !== undefined);
@@ -407,8 +407,7 @@ export function evaluateBudgets(init: BudgetsInit): Result<BudgetVerdict> {
       'these runs have no request name or stream in common, so there is nothing to compare',
       "name a metric to compare: --budget 'ep_join_duration: p(95)<+10%'",
     );
-  const budgetResults = evaluated.flatMap((outcome) => (outcome.ok ? [outcome.value] : []));
-  const results = [...budgetResults, ...requestResults, ...streamResults].sort(worstFirst);
+  const results = [...evaluated.value, ...requestResults, ...streamResults].sort(worstFirst);
   const obstacles = [...obstacleOf(init.second, 'second'), ...obstacleOf(init.first, 'first')];
   const isOverBudget = results.some(({ state }) => state === 'fail' || state === 'no-samples');
   const failure = obstacles[0]?.exit ?? (isOverBudget ? 'thresholdFailed' : null);

@@ -5,7 +5,7 @@ import { EMPTY_LISTS, STREAM_ENDS } from '../../../stats/metrics/journey-metrics
 import type { Tags } from '../../../stats/stats-types.ts';
 import { formatCount } from '../../../stats/units.ts';
 import type { Aggregate } from '../../measure/aggregate.ts';
-import { counterSum, selectMetric, tagValuesOf } from '../../measure/aggregate-query.ts';
+import { counterSum, ratioIn, selectMetric, tagValuesOf } from '../../measure/aggregate-query.ts';
 
 /** Fewer interrupted requests are normal at the end of a run. */
 const INTERRUPTED = { fractionMin: 0.1, countMin: 10 } as const;
@@ -14,8 +14,7 @@ export function httpNotes(aggregate: Aggregate, group: string): string[] {
   const sum = (metric: string, tags: Tags = {}): number => counterSum(aggregate, metric, { ...tags, group });
   const notes: string[] = [];
   for (const list of tagValuesOf(aggregate, EMPTY_LISTS, 'list', { group }).sort()) {
-    const empty = selectMetric(aggregate, EMPTY_LISTS, { group, list });
-    if (empty?.kind === 'rate' && empty.total > 0 && empty.pass === empty.total)
+    if (ratioIn(selectMetric(aggregate, EMPTY_LISTS, { group, list })) === 1)
       notes.push(`${list} was always empty, so its forEach sent no request; to require items, add a check such as json: '$.items[0]'`);
   }
   for (const name of tagValuesOf(aggregate, STREAM_ENDS, 'name', { group }).sort()) {

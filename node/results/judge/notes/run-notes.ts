@@ -8,15 +8,14 @@ import { isUsedBy, type TypeMetrics } from '../../../stats/stats-types.ts';
 import type { Threshold } from '../../../stats/threshold-syntax.ts';
 import { formatCount, formatPercent } from '../../../stats/units.ts';
 import type { Aggregate } from '../../measure/aggregate.ts';
-import { counterSum, selectMetric, tagValuesOf } from '../../measure/aggregate-query.ts';
+import { counterSum, counterSumsBy, selectMetric, tagValuesOf } from '../../measure/aggregate-query.ts';
 import { pictureNotes } from '../../measure/sections/pictures.ts';
 import type { GroupFacts } from '../../measure/summary-facts.ts';
-import { audienceNotes } from './audience-notes.ts';
 import { callNotes } from './call-notes.ts';
 import { httpNotes, newConnectionNotes } from './http-notes.ts';
 import { redirectNotes } from './redirect-notes.ts';
 import { scriptNotes } from './script-notes.ts';
-import { transportNotes } from './transport-notes.ts';
+import { audienceNotes, transportNotes } from './websocket-notes.ts';
 
 const FRACTION_MIN = 0.01;
 
@@ -29,12 +28,7 @@ function iterationNotes(aggregate: Aggregate, group: string): string[] {
 /** For `h323`, the kinds also show what calls were missing, such as video. The summary has only their sum. */
 function unexpectedNotes(aggregate: Aggregate, group: string): string[] {
   const metric = 'h323_unexpected';
-  const kinds = tagValuesOf(aggregate, metric, 'kind', { group })
-    .sort()
-    .flatMap((kind) => {
-      const found = selectMetric(aggregate, metric, { group, kind });
-      return found?.kind === 'counter' ? `${kind} ${formatCount(found.sum)}` : [];
-    });
+  const kinds = counterSumsBy(aggregate, metric, 'kind', { group }).map(([kind, count]) => `${kind} ${formatCount(count)}`);
   return kinds.length === 0 ? [] : [`${metric}: ${kinds.join(', ')} (${group})`];
 }
 

@@ -5,7 +5,7 @@ import { PLUGIN_ERROR, SCRIPT_ERROR, SCRIPT_METRIC, SCRIPT_MISTAKES } from '../.
 import type { ErrorCount, Tags } from '../../../stats/stats-types.ts';
 import { plural } from '../../../stats/units.ts';
 import type { Aggregate } from '../../measure/aggregate.ts';
-import { selectMetric, tagValuesOf } from '../../measure/aggregate-query.ts';
+import { counterSum, tagValuesOf } from '../../measure/aggregate-query.ts';
 
 const SHOWN_MAX = 3;
 
@@ -37,9 +37,9 @@ export function unmeasuredScriptsText(aggregate: Aggregate, groups: readonly { r
 
 export function scriptNotes(aggregate: Aggregate, group: string): string[] {
   const noteOf = (metric: string, tags: Tags, textOf: (count: number, valuesOf: (tag: string) => string[]) => string): string[] => {
-    const found = selectMetric(aggregate, metric, { group, ...tags });
+    const count = counterSum(aggregate, metric, { group, ...tags });
     const valuesOf = (tag: string): string[] => tagValuesOf(aggregate, metric, tag, { group, ...tags }).slice(0, SHOWN_MAX);
-    return found?.kind === 'counter' && found.sum > 0 ? [textOf(found.sum, valuesOf)] : [];
+    return count > 0 ? [textOf(count, valuesOf)] : [];
   };
   return [
     ...noteOf(

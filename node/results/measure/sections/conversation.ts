@@ -1,13 +1,12 @@
 // Summarizes what each group heard and saw of its meetings, in a run with `meetings.verify`.
 
-import { valueAtPercentile } from '../../../stats/histogram.ts';
 import { METRIC } from '../../../stats/metrics/builtin-metrics.ts';
 import { MEETING_METRIC } from '../../../stats/metrics/meeting-metrics.ts';
 import { VIDEO_METRIC } from '../../../stats/metrics/meeting-video-metrics.ts';
 import type { Tags } from '../../../stats/stats-types.ts';
 import type { ConversationSummary } from '../../schemas/summary-types.ts';
 import type { Aggregate } from '../aggregate.ts';
-import { selectMetric } from '../aggregate-query.ts';
+import { percentileIn, ratioIn, selectMetric } from '../aggregate-query.ts';
 import type { GroupFacts } from '../summary-facts.ts';
 
 /** Returns null if no group tried to verify its meetings. */
@@ -16,14 +15,9 @@ export function conversationSummary(aggregate: Aggregate, groups: readonly Pick<
     const found = selectMetric(aggregate, metric, tags);
     return found?.kind === 'counter' ? found.sum : null;
   };
-  const ratioOf = (metric: string, tags: Tags): number | null => {
-    const found = selectMetric(aggregate, metric, tags);
-    return found?.kind === 'rate' && found.total > 0 ? found.pass / found.total : null;
-  };
-  const percentileOf = (metric: string, tags: Tags, percentile: number): number | null => {
-    const found = selectMetric(aggregate, metric, tags);
-    return found?.kind === 'trend' && found.histogram.count > 0 ? valueAtPercentile(found.histogram, percentile) : null;
-  };
+  const ratioOf = (metric: string, tags: Tags): number | null => ratioIn(selectMetric(aggregate, metric, tags));
+  const percentileOf = (metric: string, tags: Tags, percentile: number): number | null =>
+    percentileIn(selectMetric(aggregate, metric, tags), percentile);
   // A counter that stayed at zero has no series, which is good news only if someone listened.
   const strayMarksOf = (metric: string, group: string): number | null =>
     countOf(metric, { group }) ?? (ratioOf(MEETING_METRIC.heard, { group }) === null ? null : 0);

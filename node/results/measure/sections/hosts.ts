@@ -4,7 +4,7 @@ import { SCOUT_WINDOWS_TRACK } from '../../../stats/metrics/host-metrics.ts';
 import { formatCount, plural } from '../../../stats/units.ts';
 import type { HostColumn, HostSummary } from '../../schemas/impact-types.ts';
 import type { Aggregate } from '../aggregate.ts';
-import { counterSum, tagValuesOf } from '../aggregate-query.ts';
+import { counterSum, counterSumsBy } from '../aggregate-query.ts';
 import { type HostTracks, meanOfTrack, secondsReported, sortedTracks } from '../host-tracks.ts';
 import type { SummaryFacts } from '../summary-facts.ts';
 
@@ -59,14 +59,10 @@ const PROXY_ERRORS = [
 /** No fault asked for these resets, but clients cannot tell them from a failure of the target or from a fault. */
 export function proxyErrorsText(aggregate: Aggregate): string {
   const texts = PROXY_ERRORS.flatMap(([metric, text]) =>
-    tagValuesOf(aggregate, metric, 'proxy', {})
-      .sort()
-      .flatMap((proxy) => {
-        const [failed = 0, accepted = 0] = [metric, 'host_proxy_accepted'].map((name) => counterSum(aggregate, name, { proxy }));
-        return failed === 0
-          ? []
-          : `the proxy ${proxy} ${text} ${formatCount(failed)} of ${plural(Math.max(failed, accepted), 'connection')}`;
-      }),
+    counterSumsBy(aggregate, metric, 'proxy', {}).flatMap(([proxy, failed]) => {
+      const total = Math.max(failed, counterSum(aggregate, 'host_proxy_accepted', { proxy }));
+      return failed === 0 ? [] : `the proxy ${proxy} ${text} ${formatCount(failed)} of ${plural(total, 'connection')}`;
+    }),
   );
   return texts.length === 0 ? '' : `${texts.join(', ')}; the output of the scout has the cause`;
 }

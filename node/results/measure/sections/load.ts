@@ -17,15 +17,12 @@ function peak(aggregate: Aggregate, metric: string, group?: string): number {
 }
 
 function groupSummary(aggregate: Aggregate, { group, type, sessionsDue, activePeakPlanned, meetings, pacing }: GroupFacts): GroupSummary {
-  const counted = aggregate.groups.get(group) ?? { started: 0, finished: 0, failed: 0 };
   return {
     group,
     type,
     livesDue: sessionsDue,
     activePeakPlanned,
-    started: counted.started,
-    finished: counted.finished,
-    failed: counted.failed,
+    ...(aggregate.groups.get(group) ?? { started: 0, finished: 0, failed: 0 }),
     ownedPeak: peak(aggregate, METRIC.planned, group),
     activePeak: peak(aggregate, METRIC.active, group),
     ...(meetings !== undefined && { meetings }),

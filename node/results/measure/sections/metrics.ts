@@ -11,7 +11,7 @@ import { withRolesByName } from '../../../stats/metrics/roles-by-name.ts';
 import type { MetricDeclaration, Tags, TypeMetrics } from '../../../stats/stats-types.ts';
 import type { CategorySummary, MetricSummary, MetricValues } from '../../schemas/summary-types.ts';
 import type { Aggregate, SeriesTotals } from '../aggregate.ts';
-import { type SelectedValues, selectMetric } from '../aggregate-query.ts';
+import { type SelectedValues, selectMetric, tagValuesOf } from '../aggregate-query.ts';
 import { isHostSeries } from '../host-tracks.ts';
 import { CONVERSATION_CATEGORY } from './quality-metrics.ts';
 
@@ -122,9 +122,8 @@ function mediaSummaries(aggregate: Aggregate, declared: MetricDeclaration, durat
 
 /** One row per check, so that a reader can find the failing ones. */
 function checkSummaries(aggregate: Aggregate, durationMs: number): MetricSummary[] {
-  const names = new Set<string>();
-  for (const { metric, tags } of aggregate.series.values()) if (metric === METRIC.checks && tags.check !== undefined) names.add(tags.check);
-  return [...names].sort().flatMap((check) => {
+  const names = tagValuesOf(aggregate, METRIC.checks, 'check', {});
+  return names.sort().flatMap((check) => {
     const values = metricValuesOf(selectMetric(aggregate, METRIC.checks, { check }), durationMs);
     return values === null
       ? []

@@ -2,7 +2,7 @@
 // make up the rows (results/measure/request-tally.ts). The number of rows is limited because names may come from the target. The
 // remaining requests are combined into one row, whose percentiles also come from merged histograms.
 
-import { createHistogram, type Histogram, mergeHistograms, UNITS_PER_VALUE, valueAtPercentile } from '../../../stats/histogram.ts';
+import { createHistogram, type Histogram, mergeHistograms, percentileOrNull, UNITS_PER_VALUE } from '../../../stats/histogram.ts';
 import type { TypeMetrics } from '../../../stats/stats-types.ts';
 import { plural } from '../../../stats/units.ts';
 import type { RequestSummary, RequestsSummary } from '../../schemas/summary-types.ts';
@@ -119,7 +119,6 @@ function limitRows(rows: readonly RequestTotals[], group: string | null): Reques
 function summaryOf({ name, type, group, count, judged, failed, redirects, latencies }: RequestTotals, durationMs: number): RequestSummary {
   const histogram = createHistogram();
   for (const latency of latencies) mergeHistograms(histogram, latency);
-  const percentileOf = (percentile: number): number | null => (histogram.count === 0 ? null : valueAtPercentile(histogram, percentile));
   return {
     name,
     type,
@@ -129,9 +128,9 @@ function summaryOf({ name, type, group, count, judged, failed, redirects, latenc
     failed,
     ...(judged === count ? {} : { judged }),
     ...(redirects === 0 ? {} : { redirects }),
-    p50: percentileOf(50),
-    p95: percentileOf(95),
-    p99: percentileOf(99),
+    p50: percentileOrNull(histogram, 50),
+    p95: percentileOrNull(histogram, 95),
+    p99: percentileOrNull(histogram, 99),
     max: histogram.count === 0 ? null : histogram.maxUnits / UNITS_PER_VALUE,
   };
 }
@@ -153,15 +152,13 @@ function unreachedRows(
   });
 }
 
-/** Returns a row for each named block, over all groups. */
-function blockRows(aggregate: Aggregate, types: readonly TypeMetrics[]): RequestTotals[] {
-  const rows = collectRows(aggregate, requestRules(types, 'blocks'));
-  const byName = [...Map.groupBy(rows, ({ name }) => name)];
-  return limitRows(
-    byName.map(([name, ofGroups]) => combineRows(ofGroups, { name, type: ofGroups[0]!.type, group: null })),
-    null,
-  );
-}
+const byRequest = (rows: readonly RequestTotals[]): RequestTotals[][] => [
+  ...Map.groupBy(rows, ({ type, name }) => `${type}\u001f${name}`).values(),
+];
+
+/** `rows` are those of one request. */
+const overAllGroups = (rows: readonly RequestTotals[]): RequestTotals =>
+  combineRows(rows, { name: rows[0]!.name, type: rows[0]!.type, group: null });
 
 /** Returns null if there were no requests. */
 export function summarizeRequests(
@@ -173,22 +170,15 @@ export function summarizeRequests(
   const reached = collectRows(aggregate, requestRules(types)).filter(({ count }) => count > 0);
   if (reached.length === 0) return null;
   const httpType = requestRules(types).get('http_req_duration')?.[0]?.type ?? 'http';
-  const requests = new Map<string, RequestTotals[]>();
-  for (const row of [...reached, ...unreachedRows(aggregate, reached, groups, httpType)]) {
-    const key = `${row.type}\u001f${row.name}`;
-    const existing = requests.get(key);
-    if (existing === undefined) requests.set(key, [row]);
-    else existing.push(row);
-  }
-  const overall = [...requests.values()].map((rows) => combineRows(rows, { name: rows[0]!.name, type: rows[0]!.type, group: null }));
-  const byGroup = [...requests.values()].flatMap((rows) => (rows.length > 1 ? rows : []));
-  const blocks = blockRows(aggregate, types).map((row) => summaryOf(row, durationMs));
+  const requests = byRequest([...reached, ...unreachedRows(aggregate, reached, groups, httpType)]);
+  const overall = requests.map(overAllGroups);
+  const byGroup = requests.flatMap((rows) => (rows.length > 1 ? rows : []));
+  const blockRows = byRequest(collectRows(aggregate, requestRules(types, 'blocks'))).map(overAllGroups);
+  const blocks = limitRows(blockRows, null).map((row) => summaryOf(row, durationMs));
   return {
     ...(blocks.length > 0 && { blocks }),
     rows: [...limitRows(overall, null), ...limitRows(byGroup, 'others')].map((row) => summaryOf(row, durationMs)),
     leftOut: Math.max(0, overall.length - REQUESTS_MAX),
-    ...splitTotal([...requests.values()].flat(), (rows) =>
-      summaryOf(combineRows(rows, { name: 'all', type: '', group: null }), durationMs),
-    ),
+    ...splitTotal(requests.flat(), (rows) => summaryOf(combineRows(rows, { name: 'all', type: '', group: null }), durationMs)),
   };
 }

@@ -1,12 +1,11 @@
 // Builds the sections of a summary that describe the run itself: its identity, its nodes, and the completeness of its data.
 
 import type { NodeId } from '../../../core/messages.ts';
-import { valueAtPercentile } from '../../../stats/histogram.ts';
 import { BUILTIN_METRICS, METRIC } from '../../../stats/metrics/builtin-metrics.ts';
 import type { MetricDeclaration } from '../../../stats/stats-types.ts';
 import type { IntegritySummary, NodeSummary, Summary } from '../../schemas/summary-types.ts';
 import type { Aggregate } from '../aggregate.ts';
-import { counterSum, gapsOf, selectMetric, taintedRatio, type WindowGap } from '../aggregate-query.ts';
+import { counterSum, gapsOf, percentileIn, selectMetric, taintedRatio, type WindowGap } from '../aggregate-query.ts';
 import type { NodeFacts, SummaryFacts } from '../summary-facts.ts';
 import { countUncertainSamples } from '../uncertainty.ts';
 
@@ -38,8 +37,7 @@ export function nodeSummary(aggregate: Aggregate, facts: NodeFacts, isPartial = 
 export function integritySummary(aggregate: Aggregate, facts: SummaryFacts, gaps: readonly WindowGap[]): IntegritySummary {
   const names = new Map(facts.nodes.map(({ node, name }) => [node, name]));
   const counter = (metric: string): number => counterSum(aggregate, metric, {});
-  const delays = selectMetric(aggregate, METRIC.generatorDelay, {});
-  const generatorDelayMsP99 = delays?.kind === 'trend' && delays.histogram.count > 0 ? valueAtPercentile(delays.histogram, 99) : null;
+  const generatorDelayMsP99 = percentileIn(selectMetric(aggregate, METRIC.generatorDelay, {}), 99);
   const uncertainSamples = countUncertainSamples(aggregate);
   let windows = 0;
   for (const totals of aggregate.nodes.values()) if (!totals.isScout) windows += totals.windows;

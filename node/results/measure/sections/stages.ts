@@ -1,7 +1,7 @@
 // Builds the results of each stage of the load shapes: load, rate, failures and latency.
 
 import type { NamedStage } from '../../../plan/scenario-types.ts';
-import { valueAtPercentile } from '../../../stats/histogram.ts';
+import { percentileOrNull } from '../../../stats/histogram.ts';
 import { sum } from '../../../stats/numbers.ts';
 import type { Summary } from '../../schemas/summary-types.ts';
 import type { Aggregate } from '../aggregate.ts';
@@ -23,8 +23,7 @@ function requestsOf(aggregate: Aggregate, group: string, { fromMs, toMs }: Named
   const total = createRequestTally();
   for (const tally of kinds) mergeRequestTally(total, tally);
   const count = sum(kinds.map((tally) => requestCount(tally.latency.count, tally)));
-  const latencyAt = (percentile: number): number | null =>
-    total.latency.count === 0 ? null : valueAtPercentile(total.latency, percentile);
+  const latencyAt = (percentile: number): number | null => percentileOrNull(total.latency, percentile);
   return { count, ratePerS: count / ((toMs - fromMs) / 1000), failed: total.failed, p50: latencyAt(50), p95: latencyAt(95) };
 }
 

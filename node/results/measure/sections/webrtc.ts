@@ -7,7 +7,7 @@ import { ICE_TRANSPORT_TAG } from '../../../stats/series.ts';
 import type { MetricUnit } from '../../../stats/stats-types.ts';
 import type { BrowserComparison, WebrtcSummary } from '../../schemas/summary-types.ts';
 import type { Aggregate } from '../aggregate.ts';
-import { mergeSeriesTotals } from '../aggregate-query.ts';
+import { mergeSeriesTotals, percentileIn, ratioIn } from '../aggregate-query.ts';
 import type { GroupFacts } from '../summary-facts.ts';
 
 /** Allowed difference: `absolute`, or the `relative` fraction of the browsers' value if that is larger. */
@@ -28,7 +28,7 @@ const SAMPLES_MIN = 3;
 function statisticOf(aggregate: Aggregate, metric: string, groups: ReadonlySet<string | undefined>): number | null {
   const series = [...aggregate.series.values()].filter((totals) => totals.metric === metric && groups.has(totals.tags.group));
   const merged = mergeSeriesTotals(aggregate, series);
-  if (merged?.kind === 'rate') return merged.total > 0 ? merged.pass / merged.total : null;
+  if (merged?.kind === 'rate') return ratioIn(merged);
   return merged?.kind === 'trend' && merged.histogram.count >= SAMPLES_MIN ? valueAtPercentile(merged.histogram, 50) : null;
 }
 
@@ -55,26 +55,18 @@ function transportsOf(aggregate: Aggregate, groups: ReadonlySet<string | undefin
       const selected = select(name);
       return selected?.kind === 'rate' ? selected : { pass: 0, total: 0 };
     };
-    const ratioOf = (name: string): number | null => {
-      const { pass, total } = countsOf(name);
-      return total === 0 ? null : pass / total;
-    };
-    const percentileOf = (name: string, percentile: number): number | null => {
-      const selected = select(name);
-      return selected?.kind === 'trend' && selected.histogram.count > 0 ? valueAtPercentile(selected.histogram, percentile) : null;
-    };
     const joins = countsOf('join_failed');
     return {
       transport,
       joined: joins.total - joins.pass,
       failed: Math.max(0, joins.pass + (movedFailures[transport] ?? 0)),
       dropped: countsOf('dropped').pass,
-      joinP95Ms: percentileOf('join', 95),
-      lostRatio: ratioOf('lost'),
-      roundTripP95Ms: percentileOf('rtt', 95),
-      frozenRatio: ratioOf('frozen'),
-      mosP50: percentileOf('mos', 50),
-      mosP5: percentileOf('mos', 5),
+      joinP95Ms: percentileIn(select('join'), 95),
+      lostRatio: ratioIn(select('lost')),
+      roundTripP95Ms: percentileIn(select('rtt'), 95),
+      frozenRatio: ratioIn(select('frozen')),
+      mosP50: percentileIn(select('mos'), 50),
+      mosP5: percentileIn(select('mos'), 5),
     };
   });
   return rows

@@ -1,6 +1,7 @@
 // Shows the values of stacked charts without a script. Invisible columns cover the time axis, and the style sheet reveals the
 // rule and the values of the column that is under the pointer or was tapped.
 
+import { lowerBound } from '../../../stats/numbers.ts';
 import { formatOffset } from '../../../stats/units.ts';
 import { SAMPLE_LAG_MS } from '../view/point-time.ts';
 import { type ChartInit, type ChartLine, lineKey } from './chart.ts';
@@ -11,19 +12,8 @@ import { formatPeriod, type ReportContext } from './report-context.ts';
 /** A column takes about 100 bytes for each line. In a longer run, it covers several steps and shows their range. */
 const COLUMNS_MAX = 90;
 
-/** Returns the index of the first value that is not below `ms`. */
-function indexAt(x: readonly number[], ms: number): number {
-  let [low, high] = [0, x.length];
-  while (low < high) {
-    const middle = (low + high) >> 1;
-    if ((x[middle] ?? 0) < ms) low = middle + 1;
-    else high = middle;
-  }
-  return low;
-}
-
 function rangeText({ x, y }: ChartLine, fromMs: number, toMs: number, format: (value: number) => string): string | null {
-  const [start, end] = [indexAt(x, fromMs), indexAt(x, toMs)];
+  const [start, end] = [lowerBound(x, fromMs), lowerBound(x, toMs)];
   // Media quality has longer steps, so a column may lie between two of its points.
   const isBetween = start === end && start > 0 && y[start - 1] !== null && (y[start] ?? null) !== null;
   const values = (isBetween ? y.slice(start - 1, start + 1) : y.slice(start, end)).filter((value) => value !== null);

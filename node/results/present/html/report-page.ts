@@ -18,9 +18,8 @@ import { examplesSection } from './run-examples.ts';
 import { failureBreakdowns, meetingsSection } from './run-failures.ts';
 import { latencyCharts } from './run-latency.ts';
 import { generatorCharts, hostCharts } from './run-machines.ts';
-import { groupLoadCharts, qualityCharts } from './run-metrics.ts';
 import { keyTiles, missingData, verdictBanner } from './run-outcome.ts';
-import { overviewCharts } from './run-overview.ts';
+import { groupLoadCharts, overviewCharts, qualityCharts } from './run-overview.ts';
 import { requestPanels } from './run-requests.ts';
 
 const REQUESTS_NAMED = 3;

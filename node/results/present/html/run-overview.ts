@@ -1,5 +1,6 @@
 // The charts below the verdict: load, throughput, latency, failures and media quality, stacked on one time axis so that a fault
 // lines up with its effects. A ramp also has throughput and latency against load. A chart without data is left out.
+// The sections on load and quality have the same charts in more detail.
 
 import { isConversationMetric, isMediaMetric } from '../../explain/analysis/quality.ts';
 import { RELEASED_REQUEST_SERIES } from '../../measure/request-series.ts';
@@ -11,7 +12,7 @@ import { type ChartInit, type ChartLine, chart } from './chart.ts';
 import { hoverColumns } from './chart-hover.ts';
 import { stack } from './components.ts';
 import type { Html, HtmlContent } from './html.ts';
-import { drawChart, gallery, type ReportContext, sumColumns, timeChartInit } from './report-context.ts';
+import { drawChart, gallery, type ReportContext, sumColumns, timeChart, timeChartInit } from './report-context.ts';
 
 /** Orange. */
 const FAILED_COLOR = 3;
@@ -98,10 +99,8 @@ function groupQualityChart(view: ReportContext, { metric, kind, unit, help }: Me
   return timeChartInit(view, `${metric}, ${kind === 'rate' ? 'rate' : 'mean'}`, series[0]?.unit ?? unit, lines, help);
 }
 
-export const qualityChart = (view: ReportContext, metric: MetricSummary): Html | null => drawChart(groupQualityChart(view, metric));
-
 /** Returns the scores first, and then the rates. */
-export function mediaMetrics(view: ReportContext): MetricSummary[] {
+function mediaMetrics(view: ReportContext): MetricSummary[] {
   const rank = ({ unit, kind }: MetricSummary): number => (unit === 'mos' ? 0 : kind === 'rate' ? 1 : 2);
   return view.metrics
     .filter((metric) => isMediaMetric(metric) && !isConversationMetric(metric))
@@ -142,3 +141,13 @@ export function overviewCharts(view: ReportContext): HtmlContent {
     gallery(rampCurves(columns, view.summary).flatMap(rampCharts), (drawn) => drawn),
   ];
 }
+
+export function groupLoadCharts(view: ReportContext): HtmlContent {
+  const groups = view.summary.load.groups.length > 1 ? view.timeline.groups : [];
+  return gallery(groups, (entry) => timeChart(view, entry.group, 'count', loadLines(view, [entry])), groups.length);
+}
+
+export const qualityCharts = (view: ReportContext): HtmlContent =>
+  [view.metrics.filter(isConversationMetric), mediaMetrics(view)].map((metrics) =>
+    gallery(metrics, (each) => drawChart(groupQualityChart(view, each))),
+  );

@@ -35,21 +35,12 @@ const ERRORS_S = 2;
 /** The newest seconds are excluded because their windows are still arriving. */
 const ARRIVING_S = 2;
 
-export interface DashboardFacts {
-  readonly scenario: string;
-  readonly targets?: readonly string[];
-  readonly load?: string;
-  readonly phase: DashboardView['phase'];
-  readonly elapsedMs: number;
+/** The view shows these facts as they are. */
+type ShownFact = 'scenario' | 'phase' | 'elapsedMs' | 'totalMs' | 'endpointsPeak' | 'nodesLive' | 'nodesExpected' | 'coordinator' | 'term';
+
+export interface DashboardFacts extends Pick<DashboardView, ShownFact | 'targets' | 'load' | 'voters' | 'note'> {
   /** Null until it is known. */
   readonly t0SwarmMs: number | null;
-  readonly totalMs: number | null;
-  readonly endpointsPeak: number;
-  readonly nodesLive: number;
-  readonly nodesExpected: number;
-  readonly coordinator: string | null;
-  readonly term: number;
-  readonly voters?: DashboardView['voters'];
   readonly redundancyWarning?: string | null;
   readonly groups: readonly {
     readonly group: string;
@@ -73,7 +64,6 @@ export interface DashboardFacts {
   readonly nodeTroubles?: ReadonlyMap<NodeId, readonly string[]>;
   /** The results of the latest evaluation. */
   readonly thresholds: readonly ThresholdResult[];
-  readonly note: string | null;
   /** Time until the plan is complete and the machines are shut down; null if unknown or past. */
   readonly leftMs: number | null;
 }

@@ -3,6 +3,7 @@
 // other users of the machine can read it and it is sent to other machines.
 
 import { fail, ok, type Problem, type Result } from '../../../base/errors.ts';
+import { orNull } from '../../../base/results.ts';
 
 const problem = (message: string, hint: string): { readonly ok: false; readonly problems: readonly Problem[] } =>
   fail({ code: 'QUILT_OUT', message, hint });
@@ -29,7 +30,7 @@ export function parseOutputHeaders(variable: string, text: string | undefined): 
     if (part.trim() === '') continue;
     const equalsIndex = part.indexOf('=');
     const name = part.slice(0, equalsIndex).trim().toLowerCase();
-    const value = percentDecode(part.slice(equalsIndex + 1).trim());
+    const value = orNull(() => decodeURIComponent(part.slice(equalsIndex + 1).trim()));
     // The value is not shown, because it is a secret.
     if (equalsIndex < 1 || !/^[!#$%&'*+.^_`|~0-9a-z-]+$/.test(name) || value === null || /[\r\n\0]/.test(value)) {
       return problem(`${variable} contains an invalid header`, `${variable}='authorization=Bearer%20TOKEN,x-scope=team'`);
@@ -37,12 +38,4 @@ export function parseOutputHeaders(variable: string, text: string | undefined): 
     headers[name] = value;
   }
   return ok(headers);
-}
-
-function percentDecode(text: string): string | null {
-  try {
-    return decodeURIComponent(text);
-  } catch {
-    return null;
-  }
 }

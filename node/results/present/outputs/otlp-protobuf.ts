@@ -2,6 +2,7 @@
 // (metrics/v1/metrics.proto and collector/metrics/v1/metrics_service.proto) that codec/otlp-metrics.ts uses.
 
 import protobuf from 'protobufjs/light.js';
+import { orNull } from '../../../base/results.ts';
 
 const one = (id: number, type: string) => ({ id, type });
 const many = (id: number, type: string) => ({ id, type, rule: 'repeated' });
@@ -59,9 +60,5 @@ export function encodeOtlpRequest(request: object): Uint8Array {
 /** Returns the JSON text of a response, whose message depends on whether it is a success. Returns null if it is invalid. */
 export function decodeOtlpResponse(bytes: Uint8Array, isSuccess: boolean): string | null {
   const type = root.lookupType(isSuccess ? 'ExportMetricsServiceResponse' : 'Status');
-  try {
-    return JSON.stringify(type.decode(bytes).toJSON());
-  } catch {
-    return null;
-  }
+  return orNull(() => JSON.stringify(type.decode(bytes).toJSON()));
 }

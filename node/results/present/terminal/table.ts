@@ -1,17 +1,11 @@
 // Lays out terminal tables, with each column as wide as its content. If a table is too wide, the optional columns are
 // dropped (highest `optional` first), and then the flexible column is truncated with an ellipsis.
 
+import type { TableColumn } from '../view/table.ts';
 import { displayWidth, padLeft, padRight, splitAtWidth, truncatorFor } from './text.ts';
 
-export interface TerminalColumn {
-  readonly title: string;
+export interface TerminalColumn extends Pick<TableColumn, 'title' | 'optional' | 'isFlexible' | 'widthMax'> {
   readonly align: 'left' | 'right';
-  /** The column is dropped if the table is too wide, starting with the highest number. Columns without it always stay. */
-  readonly optional?: number | undefined;
-  /** The column is truncated once no optional column is left. */
-  readonly isFlexible?: boolean;
-  /** Wider cells are truncated even if the table has room. */
-  readonly widthMax?: number | undefined;
 }
 
 export interface TerminalCell {

@@ -1,20 +1,37 @@
 // Measures, truncates and wraps text by terminal columns. Color codes have no width, and wide characters take two columns.
 
+import { eastAsianWidth } from 'get-east-asian-width';
+import { sum } from '../../../stats/numbers.ts';
+
 const ESCAPE = /\u001b\[[0-9;]*m/g;
-/** An approximation of the East Asian wide and emoji blocks. A wrong match shifts a line by only one column. */
-const WIDE =
-  /[\u1100-\u115f\u2e80-\u303e\u3041-\ua4cf\uac00-\ud7a3\uf900-\ufaff\ufe30-\ufe6f\uff00-\uff60\uffe0-\uffe6\u{1f300}-\u{1faff}\u{20000}-\u{3fffd}]/u;
-const COMBINING = /\p{Mn}|\u200b|\u200d|\ufe0f/u;
+/** Marks, joiners and the vowels and final consonants of decomposed Hangul are drawn in the cell of the preceding letter. */
+const ZERO_WIDTH = /[\p{Mn}\p{Me}\p{Cf}\u1160-\u11ff]/u;
+/** The start of a flag, a keycap, an emoji with a skin tone or presentation selector, or several joined emoji. */
+const EMOJI_SEQUENCE = /^(\p{RI}{2}|\p{Emoji}[\ufe0f\u20e3\p{Emoji_Modifier}]|\p{Extended_Pictographic}\u200d.)/u;
+/** Latin letters and the symbols that our own output uses. Each is a whole character, and takes one column. */
+const SIMPLE_TEXT = /^[ -\u00ac\u00ae-\u02ff\u2010-\u2027\u2190-\u22ff\u2500-\u25fc\u2713\u2717]*$/;
 
-const widthOf = (character: string): number => (COMBINING.test(character) ? 0 : WIDE.test(character) ? 2 : 1);
+/** Creating it takes 10 ms, which only a text with other characters should cost. */
+let segmenter: Intl.Segmenter | undefined;
 
+/** Splits text into the characters that a reader sees (grapheme clusters, UAX #29). */
+function charactersOf(text: string): string[] {
+  if (SIMPLE_TEXT.test(text)) return [...text];
+  segmenter ??= new Intl.Segmenter();
+  return Array.from(segmenter.segment(text), ({ segment }) => segment);
+}
+
+function widthOf(character: string): number {
+  if (EMOJI_SEQUENCE.test(character)) return 2;
+  const visible = [...character].filter((codePoint) => !ZERO_WIDTH.test(codePoint));
+  return sum(visible.map((codePoint) => eastAsianWidth(codePoint.codePointAt(0)!)));
+}
 export const withoutColor = (text: string): string => text.replace(ESCAPE, '');
 
 /** Returns the number of columns that `text` takes, without its color codes. */
 export function displayWidth(text: string): number {
-  let width = 0;
-  for (const character of withoutColor(text)) width += widthOf(character);
-  return width;
+  const plain = withoutColor(text);
+  return SIMPLE_TEXT.test(plain) ? plain.length : sum(charactersOf(plain).map(widthOf));
 }
 
 /** Truncates uncolored text to `width` columns, ending with an ellipsis if anything was removed. */
@@ -23,7 +40,7 @@ export function truncate(text: string, width: number): string {
   if (width <= 0) return '';
   let kept = '';
   let used = 0;
-  for (const character of text) {
+  for (const character of charactersOf(text)) {
     const next = used + widthOf(character);
     if (next > width - 1) break;
     kept += character;
@@ -36,7 +53,7 @@ export function truncate(text: string, width: number): string {
 function truncateMiddle(text: string, width: number, tailWidth: number): string {
   if (tailWidth <= 0 || displayWidth(text) <= width) return truncate(text, width);
   let tail = '';
-  for (const character of [...text].reverse()) {
+  for (const character of charactersOf(text).reverse()) {
     if (displayWidth(character + tail) > tailWidth) break;
     tail = character + tail;
   }
@@ -81,7 +98,7 @@ export const wrapItems = (items: readonly string[], width: number): string[] => 
 /** Uncolored text split into lines of at most `width` columns at any character, so that nothing is lost. */
 export function splitAtWidth(text: string, width: number): string[] {
   const lines = [''];
-  for (const character of text) {
+  for (const character of charactersOf(text)) {
     if (displayWidth(lines.at(-1) + character) > width) lines.push(character);
     else lines[lines.length - 1] += character;
   }

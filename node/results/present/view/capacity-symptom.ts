@@ -19,12 +19,15 @@ const SYMPTOMS: readonly (readonly [pattern: RegExp, text: string])[] = [
   [/^(webrtc_)?dropped$/, 'calls were dropped'],
   [/(call|join)_failed$/, 'calls failed'],
 ];
+const REJECTION = /^(status-[456]\d\d|busy|declined|unavailable|no-bandwidth|rejected)$/;
 
 /** The failed thresholds decided the step, so they come before its errors. */
 function symptomOf({ thresholds, causes = [], why }: SearchStep): string {
   const metrics = thresholds.filter(isCertainMiss).map(({ selector }) => selector.replace(/\{.*/s, ''));
   const symptoms = [...metrics, ...causes].flatMap((name) => SYMPTOMS.find(([pattern]) => pattern.test(name))?.[1] ?? []);
-  return symptoms[0] ?? `a limit was exceeded (${why})`;
+  const rejection = causes.find((cause) => REJECTION.test(cause));
+  const isRejected = metrics.length === 0 && rejection !== undefined;
+  return symptoms[0] ?? (isRejected ? `the target rejected users (${rejection})` : `a limit was exceeded (${why})`);
 }
 
 function resourceText({ resource, host, text }: ExhaustedResource): string {

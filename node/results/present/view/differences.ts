@@ -5,7 +5,7 @@ import { formatChangePercent, formatMeasured, formatPercent, formatValue } from 
 import type { BudgetResult, BudgetVerdict } from '../../judge/compare/evaluate.ts';
 import { type Difference, isPrimaryStatistic, type RunComparisonResult, SAMPLES_MIN, VERDICTS } from '../../judge/compare/runs.ts';
 import { formatPerSecond } from './metrics.ts';
-import { buildTable, type ColumnDefinition, EMPTY_CELL, type Table, type TableCell } from './table.ts';
+import { buildTable, type ColumnDefinition, EMPTY_CELL, measuredText, type Table, type TableCell } from './table.ts';
 
 const VERDICT_TONES = { worse: 'bad', better: 'good', changed: 'warn', 'cannot tell': 'dim', same: 'dim' } as const;
 
@@ -217,8 +217,6 @@ function decidingIntervalText({ first, limit, unit, decidingInterval }: BudgetRe
 
 export function budgetTable(results: readonly BudgetResult[], titles = RUN_TITLES): Table {
   const tonedCell = (result: BudgetResult, text: string): TableCell => ({ text, tone: stateOf(result).tone });
-  const measured = ({ second, limit, unit }: BudgetResult): string =>
-    second === null ? EMPTY_CELL : formatMeasured(second, limit ?? second, unit);
   // The terminal shows the state as a symbol, and only two of the symbols need an explanation.
   const explanation = (result: BudgetResult): string => (result.undecided || result.state === 'no-samples' ? stateOf(result).text : '');
   const undecidedColumns: ColumnDefinition<BudgetResult>[] = [
@@ -230,7 +228,7 @@ export function budgetTable(results: readonly BudgetResult[], titles = RUN_TITLE
     { title: 'statistic', short: '', kind: 'text', isFlexible: true, cell: ({ what }) => what },
     { title: 'budget', tone: 'dim', cell: ({ budget }) => budget },
     { title: titles[0], optional: 1, cell: ({ first, unit }) => (first === null ? EMPTY_CELL : formatValue(first, unit)) },
-    { title: titles[1], cell: (result) => tonedCell(result, measured(result)) },
+    { title: titles[1], cell: (result) => tonedCell(result, measuredText(result)) },
     { title: 'change', cell: (result) => tonedCell(result, budgetChange(result)) },
     { title: 'interval', cell: decidingIntervalText },
     { title: 'limit', tone: 'dim', cell: ({ limit, unit }) => (limit === null ? EMPTY_CELL : formatValue(limit, unit)) },

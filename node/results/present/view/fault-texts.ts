@@ -1,58 +1,17 @@
-// Formats fault injections and monitored hosts for all outputs: the table cells, and the details below each fault.
+// Describes fault injections for all outputs: the details below each fault, and the faults that are still active.
 // Names come from users and hosts, so renderers must clean or escape them.
 
 import { mayBeBroken } from '../../../core/fault-injection.ts';
 import { formatClock, formatCount, formatElapsed, formatMs, formatValue, plural } from '../../../stats/units.ts';
 import { formatNameList, formatSeconds, injectionName } from '../../measure/impact/fault-names.ts';
 import { hitsText, TARGET_FIGURE } from '../../measure/impact/hits.ts';
-import type { AffectedSet, Deviation, EndpointDeviation, HostSummary, Impact, InjectionSummary } from '../../schemas/impact-types.ts';
+import type { AffectedSet, Deviation, EndpointDeviation, Impact, InjectionSummary } from '../../schemas/impact-types.ts';
 
 const DAMAGES_SHOWN = 3;
 const STEPS_SHOWN = 8;
 const KINDS = ['delivery', 'sessions', 'errors', 'latency', 'throughput', 'media'] as const;
 
-const partOfTotal = (part: number, total: number): string => (total === 0 ? '' : `${formatCount(part)} of ${formatCount(total)}`);
-
-function recoveryText({ impact, atMs }: InjectionSummary): string {
-  if (impact === null) return atMs === null ? 'not injected' : 'not applied';
-  if (impact.outcome === 'recovered') return impact.recoveryMs === 0 ? 'immediate' : formatSeconds(impact.recoveryMs ?? 0);
-  return { unfelt: 'no effect', unknown: 'unknown', 'not-recovered': 'never' }[impact.outcome];
-}
-
-export const IMPACT_TITLES = [
-  'fault',
-  'at',
-  'for',
-  'hit',
-  'first effect',
-  'dropped',
-  'reconnected',
-  'failed starts',
-  'errors',
-  'recovery',
-] as const;
-
-export function impactCells(injection: InjectionSummary): string[] {
-  const { atMs, forMs, isLengthUnknown, hits, impact } = injection;
-  const length = forMs < 100 ? '' : formatSeconds(Math.round(forMs / 200) * 200);
-  const leadingCells = [
-    injectionName(injection),
-    atMs === null ? '' : formatClock(atMs + 500),
-    isLengthUnknown ? 'unknown' : length,
-    hits === undefined ? '' : hitsText(hits),
-  ];
-  if (impact === null) return [...leadingCells, '', '', '', '', '', recoveryText(injection)];
-  const { up, dropped, reconnected, attempts, failedStarts } = impact.sessions;
-  return [
-    ...leadingCells,
-    impact.firstEffectMs === null ? '' : formatSeconds(impact.firstEffectMs),
-    partOfTotal(dropped, up),
-    dropped === 0 ? '' : formatCount(reconnected),
-    partOfTotal(failedStarts, attempts),
-    formatCount(impact.errors),
-    recoveryText(injection),
-  ];
-}
+export const partOfTotal = (part: number, total: number): string => (total === 0 ? '' : `${formatCount(part)} of ${formatCount(total)}`);
 
 type Detail = readonly [label: string, texts: readonly string[]];
 
@@ -157,36 +116,3 @@ export const unhealedFaults = ({
       commands: commands.length === 0 ? ['quilt-swarm heal'] : commands,
     })),
   );
-
-export const HOST_TITLES = ['host', 'cpu avg', 'cpu max', 'memory max', 'in max', 'out max', 'counted'] as const;
-
-const COUNTER_LABELS: Readonly<Record<string, string>> = {
-  host_oom_kills: 'OOM kill',
-  host_tcp_retransmits: 'retransmit',
-  host_tcp_listen_drops: 'listen drop',
-  host_udp_drops: 'UDP drop',
-  host_log_lines: 'log line',
-  process_restarts: 'restart',
-};
-
-/** Returns one row for the host, followed by one for each of its processes and logs. */
-export function hostRows({ host, isLost, seconds: observedSeconds, figures }: HostSummary): string[][] {
-  return [...new Set(figures.map(({ service }) => service))].flatMap((service) => {
-    const serviceMetrics = figures.filter((figure) => figure.service === service);
-    const cell = (metricSuffix: string, field: 'mean' | 'max'): string => {
-      const found = serviceMetrics.find(({ metric }) => metric === `host_${metricSuffix}` || metric === `process_${metricSuffix}`);
-      if (found === undefined) return '';
-      return found.metric === 'process_cpu' ? `${found[field].toFixed(2)} cores` : formatValue(found[field], found.unit);
-    };
-    const counted = serviceMetrics.flatMap(({ metric, mean }) =>
-      metric in COUNTER_LABELS && mean > 0 ? plural(Math.round(mean * observedSeconds), COUNTER_LABELS[metric]!) : [],
-    );
-    const cells = [
-      cell('cpu', 'mean'),
-      ...['cpu', 'memory', 'net_in', 'net_out'].map((metricSuffix) => cell(metricSuffix, 'max')),
-      counted.join(', '),
-    ];
-    if (service === '') return [[isLost ? `${host} (lost)` : host, ...cells]];
-    return cells.every((text) => text === '') ? [] : [[`${host} ${service}`, ...cells]];
-  });
-}

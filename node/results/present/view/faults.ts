@@ -1,42 +1,50 @@
-// The tables of fault impact and of the hosts that scouts monitored. The cell texts come from results/present/view/fault-texts.ts.
+// The tables of fault impact and of the hosts that scouts monitored.
 
-import { formatElapsed } from '../../../stats/units.ts';
-import { formatNameList, injectionName, searchFindingText } from '../../measure/impact/fault-names.ts';
-import type { HostSummary, InjectionSummary } from '../../schemas/impact-types.ts';
+import { formatClock, formatCount, formatElapsed, formatValue, plural } from '../../../stats/units.ts';
+import { formatNameList, formatSeconds, injectionName, searchFindingText } from '../../measure/impact/fault-names.ts';
+import { hitsText } from '../../measure/impact/hits.ts';
+import type { HostSummary, Impact, InjectionSummary } from '../../schemas/impact-types.ts';
 import type { Summary } from '../../schemas/summary-types.ts';
 import { groupBlocks, labeledBlocks, longTableBlocks, omittedText, type SectionContent, textBlocks } from './blocks.ts';
-import { HOST_TITLES, hostRows, IMPACT_TITLES, impactCells, injectionDetails, injectionText } from './fault-texts.ts';
-import type { TableCell, TableColumn, TableSection } from './table.ts';
+import { injectionDetails, injectionText, partOfTotal } from './fault-texts.ts';
+import type { TableSection } from './table.ts';
+import { buildTable, type ColumnDefinition } from './table.ts';
 
-/** A narrow terminal drops these columns, starting with the last. */
-const OPTIONAL_COLUMNS: readonly string[] = [
-  'failed starts',
-  'first effect',
-  'for',
-  'hit',
-  'errors',
-  'reconnected',
-  'counted',
-  'in max',
-  'out max',
-];
 const RECOVERY_TONES = { unfelt: 'good', recovered: 'good', unknown: 'warn', 'not-recovered': 'bad' } as const;
 
-function columnOf(title: string, index: number): TableColumn {
-  if (index === 0) return { title, short: '', kind: 'text', isFlexible: true };
-  return {
-    title,
-    kind: title === 'counted' ? 'text' : 'number',
-    optional: OPTIONAL_COLUMNS.includes(title) ? OPTIONAL_COLUMNS.indexOf(title) : undefined,
-  };
+function recoveryText({ impact, atMs }: InjectionSummary): string {
+  if (impact === null) return atMs === null ? 'not injected' : 'not applied';
+  if (impact.outcome === 'recovered') return impact.recoveryMs === 0 ? 'immediate' : formatSeconds(impact.recoveryMs ?? 0);
+  return { unfelt: 'no effect', unknown: 'unknown', 'not-recovered': 'never' }[impact.outcome];
 }
 
-const cellOf = (text: string, index: number): TableCell => ({ text, tone: index === 0 ? 'name' : undefined });
+const lengthText = ({ forMs, isLengthUnknown }: InjectionSummary): string =>
+  isLengthUnknown ? 'unknown' : forMs < 100 ? '' : formatSeconds(Math.round(forMs / 200) * 200);
 
-const impactRow = (injection: InjectionSummary): TableCell[] =>
-  impactCells(injection).map((text, index) =>
-    IMPACT_TITLES[index] === 'recovery' ? { text, tone: RECOVERY_TONES[injection.impact?.outcome ?? 'unknown'] } : cellOf(text, index),
-  );
+/** A fault that was not applied has no impact, and leaves the column empty. */
+const impactColumn = (
+  title: string,
+  optional: number | undefined,
+  textOf: (impact: Impact) => string,
+): ColumnDefinition<InjectionSummary> => ({
+  title,
+  optional,
+  cell: ({ impact }) => (impact === null ? '' : textOf(impact)),
+});
+
+const IMPACT_COLUMNS: readonly ColumnDefinition<InjectionSummary>[] = [
+  { title: 'fault', short: '', kind: 'text', isFlexible: true, tone: 'name', cell: injectionName },
+  { title: 'at', cell: ({ atMs }) => (atMs === null ? '' : formatClock(atMs + 500)) },
+  { title: 'for', optional: 2, cell: lengthText },
+  { title: 'hit', optional: 3, cell: ({ hits }) => (hits === undefined ? '' : hitsText(hits)) },
+  impactColumn('first effect', 1, ({ firstEffectMs }) => (firstEffectMs === null ? '' : formatSeconds(firstEffectMs))),
+  impactColumn('dropped', undefined, ({ sessions }) => partOfTotal(sessions.dropped, sessions.up)),
+  impactColumn('reconnected', 5, ({ sessions }) => (sessions.dropped === 0 ? '' : formatCount(sessions.reconnected))),
+  impactColumn('failed starts', 0, ({ sessions }) => partOfTotal(sessions.failedStarts, sessions.attempts)),
+  impactColumn('errors', 4, ({ errors }) => formatCount(errors)),
+  { title: 'recovery', cell: (row) => ({ text: recoveryText(row), tone: RECOVERY_TONES[row.impact?.outcome ?? 'unknown'] }) },
+  { title: 'overlaps', kind: 'text', isFlexible: true, cell: ({ impact }) => formatNameList(impact?.overlaps ?? []) },
+];
 
 /**
  * The runs of earlier releases have no counts of hits, and no column for them. If faults overlapped, a last column says
@@ -44,18 +52,9 @@ const impactRow = (injection: InjectionSummary): TableCell[] =>
  */
 export function impactTable(injections: readonly InjectionSummary[]): TableSection {
   const hasHits = injections.some(({ hits }) => hits !== undefined);
-  const isShown = (_: unknown, index: number): boolean => hasHits || IMPACT_TITLES[index] !== 'hit';
-  const overlapsOf = ({ impact }: InjectionSummary): readonly string[] => impact?.overlaps ?? [];
-  const hasOverlaps = injections.some((injection) => overlapsOf(injection).length > 0);
-  const overlapColumns: TableColumn[] = hasOverlaps ? [{ title: 'overlaps', kind: 'text', isFlexible: true }] : [];
-  return {
-    title: 'Fault impact',
-    columns: [...IMPACT_TITLES.map(columnOf).filter(isShown), ...overlapColumns],
-    rows: injections.map((injection) => [
-      ...impactRow(injection).filter(isShown),
-      ...overlapColumns.map(() => ({ text: formatNameList(overlapsOf(injection)) })),
-    ]),
-  };
+  const hasOverlaps = injections.some(({ impact }) => impact?.overlaps.length);
+  const columns = IMPACT_COLUMNS.filter(({ title }) => (hasHits || title !== 'hit') && (hasOverlaps || title !== 'overlaps'));
+  return { title: 'Fault impact', ...buildTable(injections, columns) };
 }
 
 const INJECTIONS_SHOWN = 40;
@@ -114,9 +113,50 @@ export function briefFaultSection(summary: Summary): SectionContent {
   };
 }
 
-export const hostTable = (hosts: readonly HostSummary[]): TableSection => ({
-  title: 'Hosts',
-  note: 'measured by scouts',
-  columns: HOST_TITLES.map(columnOf),
-  rows: hosts.flatMap(hostRows).map((texts) => texts.map(cellOf)),
-});
+const COUNTER_LABELS: Readonly<Record<string, string>> = {
+  host_oom_kills: 'OOM kill',
+  host_tcp_retransmits: 'retransmit',
+  host_tcp_listen_drops: 'listen drop',
+  host_udp_drops: 'UDP drop',
+  host_log_lines: 'log line',
+  process_restarts: 'restart',
+};
+
+/** The figures of a host, or of one of its processes or logs. */
+interface HostRow extends HostSummary {
+  readonly service: string;
+}
+
+function figureText({ figures }: HostRow, metricSuffix: string, field: 'mean' | 'max'): string {
+  const found = figures.find(({ metric }) => metric === `host_${metricSuffix}` || metric === `process_${metricSuffix}`);
+  if (found === undefined) return '';
+  return found.metric === 'process_cpu' ? `${found[field].toFixed(2)} cores` : formatValue(found[field], found.unit);
+}
+
+function countedText({ figures, seconds }: HostRow): string {
+  const counted = figures.filter(({ metric, mean }) => metric in COUNTER_LABELS && mean > 0);
+  return counted.map(({ metric, mean }) => plural(Math.round(mean * seconds), COUNTER_LABELS[metric]!)).join(', ');
+}
+
+const FIGURE_COLUMNS: readonly ColumnDefinition<HostRow>[] = [
+  { title: 'cpu avg', cell: (row) => figureText(row, 'cpu', 'mean') },
+  { title: 'cpu max', cell: (row) => figureText(row, 'cpu', 'max') },
+  { title: 'memory max', cell: (row) => figureText(row, 'memory', 'max') },
+  { title: 'in max', optional: 2, cell: (row) => figureText(row, 'net_in', 'max') },
+  { title: 'out max', optional: 3, cell: (row) => figureText(row, 'net_out', 'max') },
+  { title: 'counted', kind: 'text', optional: 1, cell: countedText },
+];
+
+const rowName = ({ host, service, isLost }: HostRow): string => (service !== '' ? `${host} ${service}` : isLost ? `${host} (lost)` : host);
+
+export function hostTable(hosts: readonly HostSummary[]): TableSection {
+  const rows = hosts.flatMap((host) =>
+    [...Map.groupBy(host.figures, ({ service }) => service)].map(([service, figures]) => ({ ...host, service, figures })),
+  );
+  const shown = rows.filter((row) => row.service === '' || FIGURE_COLUMNS.some(({ cell }) => cell(row) !== ''));
+  return {
+    title: 'Hosts',
+    note: 'measured by scouts',
+    ...buildTable(shown, [{ title: 'host', short: '', kind: 'text', isFlexible: true, tone: 'name', cell: rowName }, ...FIGURE_COLUMNS]),
+  };
+}

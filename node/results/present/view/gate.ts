@@ -1,19 +1,13 @@
 // The table of the regression budgets that a run's summary records.
 
-import { formatMeasured, formatValue } from '../../../stats/units.ts';
-import type { GateBudget, Summary } from '../../schemas/summary-types.ts';
-import { buildTable, EMPTY_CELL, type TableSection } from './table.ts';
+import type { Summary } from '../../schemas/summary-types.ts';
+import { buildTable, measuredText, type TableSection, valueText } from './table.ts';
 
 const STATES = {
   met: { text: 'met', short: '✓', tone: 'good' },
   failed: { text: 'failed', short: '✗', tone: 'bad' },
   undecided: { text: 'undecided', short: '~', tone: 'warn' },
 } as const;
-
-const valueText = (value: number | null, unit: GateBudget['unit']): string => (value === null ? EMPTY_CELL : formatValue(value, unit));
-
-const measuredText = ({ second, limit, unit }: GateBudget): string =>
-  second === null ? EMPTY_CELL : formatMeasured(second, limit ?? second, unit);
 
 /** The table has no rows if the command had no budget. */
 export function gateTable({ command }: Summary): TableSection {

@@ -7,7 +7,16 @@ import { formatCount, formatPercent, formatRate, formatValue } from '../../../st
 import { CONVERSATION_CATEGORY, qualityValues } from '../../measure/sections/quality-metrics.ts';
 import type { MetricSummary, MetricValues, QualityValue, Summary } from '../../schemas/summary-types.ts';
 import { type Block, groupBlocks, labeledBlocks, omittedText, type SectionContent, tableBlocks, textBlocks } from './blocks.ts';
-import { buildTable, type ColumnDefinition, EMPTY_CELL, failureCountCell, type Table, type TableCell, type TableSection } from './table.ts';
+import {
+  buildTable,
+  type ColumnDefinition,
+  EMPTY_CELL,
+  failureCountCell,
+  type Table,
+  type TableCell,
+  type TableSection,
+  valueText,
+} from './table.ts';
 
 type Trend = Extract<MetricValues, { kind: 'trend' }>;
 
@@ -189,7 +198,6 @@ export function browserTable({ webrtc }: Summary): TableSection {
   };
 }
 
-const measured = (value: number | null, unit: MetricSummary['unit']): string => (value === null ? EMPTY_CELL : formatValue(value, unit));
 const failureCell = (count: number): TableCell => failureCountCell(count, { type: 'webrtc' });
 
 export const transportTable = ({ webrtc }: Summary): TableSection => ({
@@ -200,12 +208,12 @@ export const transportTable = ({ webrtc }: Summary): TableSection => ({
     { title: 'joined', cell: ({ joined }) => formatCount(joined) },
     { title: 'failed', cell: ({ failed }) => failureCell(failed) },
     { title: 'dropped', optional: 1, cell: ({ dropped }) => failureCell(dropped) },
-    { title: 'join p95', cell: ({ joinP95Ms }) => measured(joinP95Ms, 'ms') },
-    { title: 'loss', cell: ({ lostRatio }) => measured(lostRatio, 'percent') },
-    { title: 'RTT p95', optional: 2, cell: ({ roundTripP95Ms }) => measured(roundTripP95Ms, 'ms') },
-    { title: 'frozen', cell: ({ frozenRatio }) => measured(frozenRatio, 'percent') },
-    { title: 'MOS p50', optional: 3, cell: ({ mosP50 }) => measured(mosP50, 'mos') },
-    { title: 'MOS p5', isBold: true, cell: ({ mosP5 }) => measured(mosP5, 'mos') },
+    { title: 'join p95', cell: ({ joinP95Ms }) => valueText(joinP95Ms, 'ms') },
+    { title: 'loss', cell: ({ lostRatio }) => valueText(lostRatio, 'percent') },
+    { title: 'RTT p95', optional: 2, cell: ({ roundTripP95Ms }) => valueText(roundTripP95Ms, 'ms') },
+    { title: 'frozen', cell: ({ frozenRatio }) => valueText(frozenRatio, 'percent') },
+    { title: 'MOS p50', optional: 3, cell: ({ mosP50 }) => valueText(mosP50, 'mos') },
+    { title: 'MOS p5', isBold: true, cell: ({ mosP5 }) => valueText(mosP5, 'mos') },
   ]),
 });
 

@@ -2,7 +2,8 @@
 // decide every title, value and tone; a renderer only chooses how many rows to show and how to draw them. Texts can
 // come from users and targets, so each renderer must clean or escape them.
 
-import { formatCount } from '../../../stats/units.ts';
+import type { MetricUnit } from '../../../stats/stats-types.ts';
+import { formatCount, formatMeasured, formatValue } from '../../../stats/units.ts';
 
 /** The text of a value that was not measured. */
 export const EMPTY_CELL = '-';
@@ -106,3 +107,15 @@ export function webTable(table: Table): { readonly columns: readonly TableColumn
 /** A number of failures, which leads to the errors in its scope. */
 export const failureCountCell = (count: number, scope: Omit<ExampleQuery, 'kind'>): TableCell =>
   count > 0 ? { text: formatCount(count), tone: 'bad', examples: { kind: 'error', ...scope } } : { text: '0', tone: 'dim' };
+
+export const valueText = (value: number | null, unit: MetricUnit): string => (value === null ? EMPTY_CELL : formatValue(value, unit));
+
+interface BudgetedValue {
+  readonly second: number | null;
+  readonly limit: number | null;
+  readonly unit: MetricUnit;
+}
+
+/** Formats the second run's value with enough digits to tell it from the limit of its budget. */
+export const measuredText = ({ second, limit, unit }: BudgetedValue): string =>
+  second === null ? EMPTY_CELL : formatMeasured(second, limit ?? second, unit);

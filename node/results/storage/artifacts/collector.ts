@@ -228,7 +228,8 @@ function runCollector(init: ArtifactCollectorInit, limits: CollectorLimits, comp
   const sendList = async (isFinal: boolean, signal: AbortSignal): Promise<void> => {
     const path = join(spool, isFinal ? LIST_NAME : `interim-${LIST_NAME}`);
     if (uploader.waiting().some((file) => file.path === path)) return;
-    const list: NodeFileList = { version: 1, node: init.node, isFinal, segments: [...segments.values()], lostBytes: lostBytes() };
+    const losses = { lostBytes: lostBytes(), filesLeftOut: follower.counters().filesLeftOut };
+    const list: NodeFileList = { version: 1, node: init.node, isFinal, segments: [...segments.values()], ...losses };
     await writeFile(path, `${JSON.stringify(list)}\n`, { mode: 0o600, flush: true });
     components.send(LIST_NAME, path, await hashFile(path, signal));
   };

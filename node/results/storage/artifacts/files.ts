@@ -3,7 +3,8 @@
 
 import { createHash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
-import { mkdir, open, rename, rm, stat } from 'node:fs/promises';
+import { mkdir, mkdtemp, open, rename, rm, stat } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { type StoreProblem, type StoreResult, storeFailure, storeOk } from './store.ts';
 
@@ -93,4 +94,14 @@ export function localFileProblem(error: unknown, path: string): StoreProblem {
     ? storeFailure('full', `${path}: no space left (${code})`, 'free some disk space, or choose another location')
     : storeFailure('local-file', `${path}: ${message}`, 'check the file and the permissions of its folder');
   return problems[0] as StoreProblem;
+}
+
+/** Passes an empty folder to `action`, and deletes it afterward. */
+export async function withTempFolder<T>(action: (folder: string) => Promise<T>): Promise<T> {
+  const folder = await mkdtemp(join(tmpdir(), 'quilt-store-'));
+  try {
+    return await action(folder);
+  } finally {
+    await rm(folder, { recursive: true, force: true });
+  }
 }

@@ -4,6 +4,7 @@
 
 import { mkdir, open, readFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
+import { limitConcurrency } from '../../../base/concurrency-limit.ts';
 import { formatLedgerLine, type Ledger, type LedgerLine, readLedger } from './ledger.ts';
 
 export interface LedgerFile {
@@ -23,22 +24,14 @@ export async function openLedger(path: string): Promise<LedgerFile> {
   const file = await open(path, 'a', 0o600);
   // Terminate a truncated last line so that it does not corrupt the next record.
   if (text !== '' && !text.endsWith('\n')) await file.appendFile('\n');
-  let writing: Promise<void> = Promise.resolve();
+  const inOrder = limitConcurrency(1);
   const write = async (line: LedgerLine): Promise<void> => {
     await file.appendFile(formatLedgerLine(line));
     await file.datasync();
   };
   return {
     previousLedger: readLedger(text),
-    append(line) {
-      const written = writing.then(() => write(line));
-      // A failed write is reported to its caller and does not block the next one.
-      writing = written.catch(() => undefined);
-      return written;
-    },
-    async close() {
-      await writing;
-      await file.close();
-    },
+    append: (line) => inOrder(() => write(line)),
+    close: () => inOrder(() => file.close()),
   };
 }

@@ -3,10 +3,10 @@
 // Sizes come from the listing, and hashes from concurrent HEAD requests for the expected objects. Any machine can
 // repeat this later and gets the same text from the same store (P6).
 
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { parseJson } from '../../../base/json-path.ts';
+import { withTempFolder } from './files.ts';
 import { isSegment, SEGMENTS_MAX } from './ledger.ts';
 import {
   type ArtifactManifest,
@@ -33,23 +33,16 @@ const CONCURRENT_HEAD_REQUESTS = 16;
 /** 6 TB in segments of 64 MB. */
 const OBJECTS_MAX = 100_000;
 
-/** Builds the manifest without writing to the store. */
-export const auditRunArtifacts = (request: ManifestRequest): Promise<StoreResult<ArtifactManifest>> =>
-  withTempFolder((folder) => audit(request, folder));
-
-export const writeManifest = (request: ManifestRequest): Promise<StoreResult<ArtifactManifest>> =>
-  withTempFolder(async (folder) => {
-    const manifest = await audit(request, folder);
-    if (!manifest.ok) return manifest;
+export async function writeManifest(request: ManifestRequest): Promise<StoreResult<ArtifactManifest>> {
+  const manifest = await auditRunArtifacts(request);
+  if (!manifest.ok) return manifest;
+  const put = await withTempFolder(async (folder) => {
     const path = join(folder, MANIFEST_NAME);
     await writeFile(path, serializeManifest(manifest.value), { mode: 0o600 });
-    const put = await request.store.putFile(`${request.runId}/${MANIFEST_NAME}`, path, { signal: request.signal });
-    return put.ok ? manifest : put;
+    return request.store.putFile(`${request.runId}/${MANIFEST_NAME}`, path, { signal: request.signal });
   });
-
-/** Returns the file list of each node in the roster. Nodes that have not uploaded a list are omitted. */
-export const fetchNodeLists = (request: ManifestRequest): Promise<StoreResult<ReadonlyMap<string, NodeFileList>>> =>
-  withTempFolder((folder) => readLists(request, null, folder));
+  return put.ok ? manifest : put;
+}
 
 /** Returns the nodes in the roster whose final list is in the store. */
 export async function finishedNodes(request: ManifestRequest): Promise<StoreResult<readonly string[]>> {
@@ -57,23 +50,16 @@ export async function finishedNodes(request: ManifestRequest): Promise<StoreResu
   return lists.ok ? storeOk([...lists.value.values()].filter(({ isFinal }) => isFinal).map(({ node }) => node)) : lists;
 }
 
-async function audit(request: ManifestRequest, folder: string): Promise<StoreResult<ArtifactManifest>> {
+/** Builds the manifest without writing to the store. */
+export async function auditRunArtifacts(request: ManifestRequest): Promise<StoreResult<ArtifactManifest>> {
   const listed = await listRun(request);
   if (!listed.ok) return listed;
-  const lists = await readLists(request, listed.value, folder);
+  const hasList = (node: string): boolean => listed.value.has(`${nodePrefix(request.runId, node)}${LIST_NAME}`);
+  const lists = await fetchNodeLists({ ...request, roster: request.roster.filter(hasList) });
   if (!lists.ok) return lists;
   const stored = await fetchHashes(request, listed.value, lists.value);
   if (!stored.ok) return stored;
   return storeOk(buildManifest({ runId: request.runId, roster: request.roster, lists: lists.value, stored: stored.value }));
-}
-
-async function withTempFolder<T>(action: (folder: string) => Promise<T>): Promise<T> {
-  const folder = await mkdtemp(join(tmpdir(), 'quilt-manifest-'));
-  try {
-    return await action(folder);
-  } finally {
-    await rm(folder, { recursive: true, force: true });
-  }
 }
 
 async function listRun({ store, runId, signal }: ManifestRequest): Promise<StoreResult<ReadonlyMap<string, ListedArtifact>>> {
@@ -91,29 +77,26 @@ async function listRun({ store, runId, signal }: ManifestRequest): Promise<Store
   return storeOk(found);
 }
 
-/**
- * An unreadable list counts as missing, which is reported as a gap. An unreachable store is an error. If `listed` is
- * null, the list of every node is requested.
- */
-async function readLists(
-  { store, runId, roster, signal }: ManifestRequest,
-  listed: ReadonlyMap<string, ListedArtifact> | null,
-  folder: string,
-): Promise<StoreResult<ReadonlyMap<string, NodeFileList>>> {
-  const lists = new Map<string, NodeFileList>();
-  const path = join(folder, LIST_NAME);
-  for (const node of roster) {
-    const key = `${nodePrefix(runId, node)}${LIST_NAME}`;
-    if (listed?.has(key) === false) continue;
-    const download = await store.getFile(key, path, signal);
-    // The list was removed after the listing or is being replaced. The next attempt will find it.
-    if (!download.ok && ['corrupt', 'not-found'].includes(download.problems[0]?.cause ?? '')) continue;
-    if (!download.ok) return download;
-    const list = parseNodeList(await readFile(path, 'utf8'), node);
-    if (list !== null) lists.set(node, list);
-  }
-  return storeOk(lists);
-}
+/** Returns the file list of each node in the roster, except for those that are missing or unreadable. An unreachable store is an error. */
+export const fetchNodeLists = ({
+  store,
+  runId,
+  roster,
+  signal,
+}: ManifestRequest): Promise<StoreResult<ReadonlyMap<string, NodeFileList>>> =>
+  withTempFolder(async (folder) => {
+    const lists = new Map<string, NodeFileList>();
+    const path = join(folder, LIST_NAME);
+    for (const node of roster) {
+      const download = await store.getFile(`${nodePrefix(runId, node)}${LIST_NAME}`, path, signal);
+      // The list was removed after the listing or is being replaced. The next attempt will find it.
+      if (!download.ok && ['corrupt', 'not-found'].includes(download.problems[0]?.cause ?? '')) continue;
+      if (!download.ok) return download;
+      const list = parseNodeList(await readFile(path, 'utf8'), node);
+      if (list !== null) lists.set(node, list);
+    }
+    return storeOk(lists);
+  });
 
 function parseNodeList(text: string, node: string): NodeFileList | null {
   const value = (parseJson(text) ?? {}) as Partial<NodeFileList>;
@@ -121,7 +104,8 @@ function parseNodeList(text: string, node: string): NodeFileList | null {
   const isValid =
     version === 1 && value.node === node && Array.isArray(segments) && segments.length <= SEGMENTS_MAX && segments.every(isSegment);
   if (!isValid || typeof lostBytes !== 'object' || lostBytes === null) return null;
-  return { version: 1, node, isFinal: isFinal === true, segments, lostBytes };
+  const filesLeftOut = Number.isSafeInteger(value.filesLeftOut) ? value.filesLeftOut : 0;
+  return { version: 1, node, isFinal: isFinal === true, segments, lostBytes, filesLeftOut };
 }
 
 async function fetchHashes(

@@ -4,6 +4,7 @@
 // manifest-writer.ts.
 
 import { canonicalJson } from '../../../base/canonical-json.ts';
+import { plural } from '../../../stats/units.ts';
 import type { ArtifactsSummary } from '../../schemas/summary-types.ts';
 import type { SealedSegment } from './ledger.ts';
 
@@ -16,6 +17,8 @@ export interface NodeFileList {
   readonly segments: readonly SealedSegment[];
   /** Bytes that the node had to drop, by source. */
   readonly lostBytes: Readonly<Record<string, number>>;
+  /** The number of files beyond the node's limit, which it did not collect. Absent in the lists of earlier releases. */
+  readonly filesLeftOut?: number;
 }
 
 /** Object metadata reported by the store. The hash is null if it was not requested or is unknown. */
@@ -102,6 +105,10 @@ function gapsOfNode({ runId, lists, stored }: ManifestInput, node: string): Arti
   }
   for (const [source, bytes] of Object.entries(list.lostBytes)) {
     if (bytes > 0) gaps.push({ kind: 'lost', node, what: source, detail: `${bytes} bytes were dropped: the disk quota was exhausted` });
+  }
+  if (list.filesLeftOut) {
+    const detail = `its folder has too many files, so ${plural(list.filesLeftOut, 'file')} could not be collected`;
+    gaps.push({ kind: 'lost', node, what: node, detail });
   }
   return [...gaps, ...holesOf(list)];
 }

@@ -3,27 +3,27 @@
 // part counts as uploaded if the store lists it with the recorded ETag or with the MD5 of its bytes. The MD5 covers a
 // crash between receiving the response and recording it.
 
+import * as z from 'zod';
 import { parseJson } from '../../../base/json-path.ts';
 
-export interface UploadedFilePart {
-  /** Part number, starting at 1. */
-  readonly number: number;
-  /** The store's ETag, including any quotes. */
-  readonly tag: string;
-  readonly sizeBytes: number;
-}
+/** S3 limit on the number of parts. */
+export const PARTS_MAX = 10_000;
 
-export interface UploadState {
-  readonly version: 1;
-  readonly store: string;
-  readonly key: string;
-  readonly sizeBytes: number;
-  readonly sha256: string;
-  readonly partBytes: number;
-  readonly uploadId: string;
-  readonly parts: readonly UploadedFilePart[];
-}
+/** Parts are numbered from 1. `tag` is the store's ETag, including any quotes. */
+const partSchema = z.object({ number: z.int(), tag: z.string(), sizeBytes: z.int() });
+const uploadStateSchema = z.object({
+  version: z.literal(1),
+  store: z.string().min(1),
+  key: z.string().min(1),
+  sizeBytes: z.int(),
+  sha256: z.string().min(1),
+  partBytes: z.int(),
+  uploadId: z.string().min(1),
+  parts: z.array(partSchema).max(PARTS_MAX).readonly(),
+});
 
+export type UploadedFilePart = Readonly<z.infer<typeof partSchema>>;
+export type UploadState = Readonly<z.infer<typeof uploadStateSchema>>;
 export type UploadRequest = Omit<UploadState, 'version' | 'uploadId' | 'parts'>;
 
 export type ListedParts =
@@ -42,8 +42,6 @@ export type ResumePlan =
       readonly listed: readonly UploadedFilePart[];
     };
 
-/** S3 limit on the number of parts. */
-export const PARTS_MAX = 10_000;
 const STATE_CHARACTERS_MAX = 4_000_000;
 const MEBIBYTE = 1024 * 1024;
 
@@ -99,17 +97,5 @@ export function isEtagMismatch(tag: string, md5: string, isEncrypted: boolean): 
 /** Returns null if the text is not a valid state file: truncated, from another version, or from another program. */
 export function parseUploadState(text: string): UploadState | null {
   if (text.length > STATE_CHARACTERS_MAX) return null;
-  const value = (parseJson(text) ?? {}) as Partial<UploadState>;
-  if (value.version !== 1 || !Array.isArray(value.parts)) return null;
-  const texts = [value.store, value.key, value.sha256, value.uploadId];
-  const numbers = [value.sizeBytes, value.partBytes];
-  const isValid =
-    texts.every((field) => typeof field === 'string' && field !== '') &&
-    numbers.every((field) => Number.isSafeInteger(field)) &&
-    value.parts.length <= PARTS_MAX &&
-    value.parts.every(
-      (part: Partial<UploadedFilePart>) =>
-        Number.isSafeInteger(part?.number) && Number.isSafeInteger(part.sizeBytes) && typeof part.tag === 'string',
-    );
-  return isValid ? (value as UploadState) : null;
+  return uploadStateSchema.safeParse(parseJson(text)).data ?? null;
 }

@@ -30,9 +30,6 @@ export interface UploaderCounters {
   readonly waitingFiles: number;
   readonly waitingBytes: number;
   readonly confirmedFiles: number;
-  readonly confirmedBytes: number;
-  readonly resumedBytes: number;
-  readonly failedTries: number;
 }
 
 export interface Uploader {
@@ -55,9 +52,6 @@ export function createUploader(init: UploaderInit): Uploader {
   let idleCallbacks: (() => void)[] = [];
   let reportedCause = '';
   let confirmedFiles = 0;
-  let confirmedBytes = 0;
-  let resumedBytes = 0;
-  let failedTries = 0;
   let waitingBytes = 0;
 
   /** Returns null if the upload was confirmed. */
@@ -71,15 +65,12 @@ export function createUploader(init: UploaderInit): Uploader {
       return { cause: 'local-file', code: 'QUILT_STORE_LOCAL_FILE', message, hint: 'free some space in the data folder' };
     }
     confirmedFiles += 1;
-    confirmedBytes += file.sizeBytes;
     waitingBytes -= file.sizeBytes;
-    resumedBytes += put.value.resumedBytes;
     reportedCause = '';
     return null;
   };
 
   const reportProblem = (problem: StoreProblem, file: OutgoingFile): void => {
-    failedTries += 1;
     if (problem.cause !== reportedCause) init.onProblem(problem, file);
     reportedCause = problem.cause;
   };
@@ -120,14 +111,7 @@ export function createUploader(init: UploaderInit): Uploader {
       start();
     },
     waiting: () => [...inFlight, ...queue],
-    counters: () => ({
-      waitingFiles: inFlight.size + queue.length,
-      waitingBytes,
-      confirmedFiles,
-      confirmedBytes,
-      resumedBytes,
-      failedTries,
-    }),
+    counters: () => ({ waitingFiles: inFlight.size + queue.length, waitingBytes, confirmedFiles }),
     idle: (signal) =>
       new Promise((resolve) => {
         if (senders.size === 0 || signal.aborted) return resolve();

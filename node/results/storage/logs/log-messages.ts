@@ -3,6 +3,7 @@
 
 import { decodeCbor } from '../../../base/binary/fast-cbor.ts';
 import { bytesOf, fields, flagShape, integerOf, listShape, numberShape, type Shape, textOf } from '../../../base/binary/shape-check.ts';
+import { orNull } from '../../../base/results.ts';
 
 /** Maximum size of the text of a batch. Masking it holds the seed's main thread for some milliseconds. */
 export const BATCH_BYTES_MAX = 256 * 1024;
@@ -65,12 +66,8 @@ const responseShape = fields<LogResponse>({
 });
 
 function decode<T>(bytes: Uint8Array, shape: Shape): T | null {
-  try {
-    const value = decodeCbor(bytes);
-    return shape(value) ? (value as T) : null;
-  } catch {
-    return null;
-  }
+  const value = orNull(() => decodeCbor(bytes));
+  return shape(value) ? (value as T) : null;
 }
 
 /** These return null for a malformed message. */

@@ -92,16 +92,12 @@ export const maskLine = (text: string, redactor: Redactor): string =>
 
 export function sanitizeTrace(event: TraceEvent, redactor: Redactor): ExampleMessage | Exclude<TraceEvent, TraceMessage> {
   const line = (text: string): string => maskLine(text, redactor);
-  const sanitizeValue = (name: string, value: string | null): string | null =>
-    value && sanitizeLine(shorten(redactor.field(name, limitForScan(value)), FOUND_CHARACTERS_MAX));
+  const field = (name: string, value: string): string =>
+    sanitizeLine(shorten(redactor.field(name, limitForScan(value)), LINE_CHARACTERS_MAX));
   switch (event.kind) {
     case 'message': {
       const { kind, protocol, direction, summary, peer, headers, fields, timingsMs } = event;
-      const shownHeaders = headers
-        ?.slice(0, HEADERS_MAX)
-        .map(
-          ([name, value]) => [line(name), sanitizeLine(shorten(redactor.field(name, limitForScan(value)), LINE_CHARACTERS_MAX))] as const,
-        );
+      const shownHeaders = headers?.slice(0, HEADERS_MAX).map(([name, value]) => [line(name), field(name, value)] as const);
       if (headers !== undefined && headers.length > HEADERS_MAX)
         shownHeaders?.push(['...', `${headers.length - HEADERS_MAX} more headers`]);
       return {
@@ -117,14 +113,12 @@ export function sanitizeTrace(event: TraceEvent, redactor: Redactor): ExampleMes
       };
     }
     case 'check':
-      return { ...event, name: line(event.name), source: line(event.source), found: sanitizeValue(event.source, event.found) };
-    case 'capture':
-      return {
-        ...event,
-        name: line(event.name),
-        source: line(event.source),
-        found: event.found && sanitizeLine(shorten(redactor.text(limitForScan(event.found)), FOUND_CHARACTERS_MAX)),
-      };
+    case 'capture': {
+      const scanned = event.found && limitForScan(event.found);
+      const masked = scanned && (event.kind === 'check' ? redactor.field(event.source, scanned) : redactor.text(scanned));
+      const found = masked && sanitizeLine(shorten(masked, FOUND_CHARACTERS_MAX));
+      return { ...event, name: line(event.name), source: line(event.source), found };
+    }
     case 'state':
       return { ...event, text: line(event.text) };
   }

@@ -1,10 +1,10 @@
 // Connects the load of a claim with its progress: selects the sessions that remain after the checkpoint, and records how
 // each of them ends.
 
+import type { PlannedSession } from '../../../plan/plan-types.ts';
 import { plural } from '../../../stats/units.ts';
 import type { ClaimInit } from '../claim-load.ts';
 import type { WorkerGroup } from '../group.ts';
-import { catchUpStarts } from './catch-up.ts';
 import { expireSession, type ResumeInit, resumeShard } from './resume.ts';
 import { noDeviation, type WorkDeviation } from './shard-progress.ts';
 
@@ -43,4 +43,30 @@ export function resumeClaim(init: ResumeInit, { workCounters: counters, reportGe
     },
     onExpired: (session) => counters.countDeviation({ ...noDeviation(), skipped: expireSession(shard, session) }),
   };
+}
+
+/** The late arrivals take this multiple of their planned time, so they add a quarter to the shard's rate. */
+const STRETCH = 4;
+
+interface CatchUpInit {
+  /** Ordered by start. */
+  readonly late: readonly PlannedSession[];
+  /** The shard's last planned arrival. */
+  readonly last: PlannedSession | undefined;
+  readonly fromMs: number;
+}
+
+/**
+ * Spreads the arrivals that were due while a shard moved, so that the target does not receive them as a burst. They keep
+ * their order and relative spacing. Returns their new starts, in milliseconds from T0.
+ */
+export function catchUpStarts({ late, last, fromMs }: CatchUpInit): Map<PlannedSession, number> {
+  const [first] = late;
+  if (first === undefined || last === undefined) return new Map();
+  const backlogMs = fromMs - first.startMs;
+  const stretchedMs = Math.min(STRETCH * backlogMs, last.startMs - fromMs);
+  // After the last planned arrival, the end of the run shortens every stay, so the backlog takes no longer than it was planned to.
+  const unstretchedMs = Math.min(backlogMs, (last.stopMs - fromMs) / 2);
+  const stretch = Math.max(0, stretchedMs, unstretchedMs) / backlogMs;
+  return new Map(late.map((session) => [session, fromMs + (session.startMs - first.startMs) * stretch]));
 }

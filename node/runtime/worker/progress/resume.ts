@@ -5,6 +5,7 @@
 
 import type { Checkpoint } from '../../../plan/checkpoint.ts';
 import type { PlannedSession } from '../../../plan/plan-types.ts';
+import { sumOf } from '../../../stats/numbers.ts';
 import type { ShardIterations } from '../iterations.ts';
 import { noDeviation, type WorkDeviation } from './shard-progress.ts';
 
@@ -26,8 +27,6 @@ export interface Resumption {
 
 /** The two owners measure time on different clocks, and timers can fire early. */
 const PACE_MARGIN = { ms: 1000, factor: 1.05 } as const;
-
-const sumOver = <T>(items: readonly T[], amountOf: (item: T) => number): number => items.reduce((sum, item) => sum + amountOf(item), 0);
 
 /** Returns the work that a session has not begun, or 0 if it has no fixed amount of its own. */
 function workLeft({ group: { work }, progress }: ShardIterations, session: PlannedSession): number {
@@ -68,7 +67,7 @@ function skipUniqueRows(init: ResumeInit, open: readonly PlannedSession[], rowCo
   const lenders = total === undefined ? sessions : sessions.filter(({ startMs }) => startMs < shard.fromMs);
   const limit = usesOwnRows ? perSession * shard.group.endpointCount : (total ?? rowCount);
   if (usesOwnRows) for (const session of open) shard.progress.endSession(session);
-  return sumOver(usesOwnRows ? open : lenders, ({ endpointIndex }) => shard.discardNumbers(endpointIndex, limit));
+  return sumOf(usesOwnRows ? open : lenders, ({ endpointIndex }) => shard.discardNumbers(endpointIndex, limit));
 }
 
 /** `open` has the sessions that were due to start and had not ended at the checkpoint. Returns the skipped rows. */
@@ -92,8 +91,8 @@ function recover(init: ResumeInit, open: readonly PlannedSession[], deviation: W
     // A segment does not start again, and endless iterations cannot be repeated.
     deviation.interrupted += open.length;
   } else {
-    deviation.repeated += sumOver(current, (session) => Math.min(workLeft(shard, session), begunMax));
-    deviation.skipped += sumOver(expired, (session) => workLeft(shard, session));
+    deviation.repeated += sumOf(current, (session) => Math.min(workLeft(shard, session), begunMax));
+    deviation.skipped += sumOf(expired, (session) => workLeft(shard, session));
   }
   progress.isRenumbered = true;
   for (const session of expired) progress.endSession(session);

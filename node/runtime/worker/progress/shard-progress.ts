@@ -3,6 +3,7 @@
 // Neighboring endpoints have similar values, so it takes from a few bytes in all to about three for each endpoint.
 
 import { constants, deflateRawSync, inflateRawSync } from 'node:zlib';
+import { tryOr } from '../../../base/errors.ts';
 import type { Stripe } from '../../../plan/endpoint-sessions.ts';
 import type { PlannedSession } from '../../../plan/plan-types.ts';
 
@@ -156,10 +157,5 @@ export class ShardProgress {
 }
 
 /** Malformed data gives an empty buffer. */
-function inflated(data: Uint8Array): ArrayBuffer {
-  try {
-    return new Uint8Array(inflateRawSync(data, { maxOutputLength: ENDPOINTS_MAX * BYTES_PER_ENDPOINT })).buffer;
-  } catch {
-    return new ArrayBuffer(0);
-  }
-}
+const inflated = (data: Uint8Array): ArrayBuffer =>
+  tryOr(new ArrayBuffer(0), () => new Uint8Array(inflateRawSync(data, { maxOutputLength: ENDPOINTS_MAX * BYTES_PER_ENDPOINT })).buffer);

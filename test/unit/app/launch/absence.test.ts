@@ -9,7 +9,7 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import type { Cloud, Instance } from '../../../../bootstrap/cloud.ts';
 import type { ReportSource } from '../../../../bootstrap/fleet-record.ts';
 import { identityFromSeed } from '../../../../node/adapters/identity.ts';
-import { type AbsenceInit, createQuorumLossCheck, watchAbsence } from '../../../../node/app/launch/absence.ts';
+import { type AbsenceInit, AbsenceWatch, createQuorumLossCheck } from '../../../../node/app/launch/absence.ts';
 import {
   adoptSwarmReport,
   backUpSwarmReport,
@@ -134,7 +134,7 @@ describe('a launcher without a coordinator', () => {
     };
     const node = { status: () => ({ phase: 'running', silentMs: 5000 }), report: () => ({ summary: readJson(runFolder, 'summary.json') }) };
     const own = node.report();
-    const absence = watchAbsence({
+    const absence = new AbsenceWatch({
       seed: { node: { ...node, report: () => own }, seedState: () => world } as unknown as AbsenceInit['seed'],
       fleet: {
         clouds: new Map([['x', cloud]]),

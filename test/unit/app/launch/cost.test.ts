@@ -4,7 +4,7 @@
 import { describe, expect, it } from 'vitest';
 import { parseLaunchRequests } from '../../../../bootstrap/launch-request.ts';
 import { checkCostLimit } from '../../../../bootstrap/prices.ts';
-import { costLines, costOfLaunch, type LaunchLimits, priceFlags } from '../../../../node/app/launch/cost.ts';
+import { type CostFlags, costLines, costOfLaunch, priceFlags } from '../../../../node/app/launch/cost.ts';
 import { readScenario } from '../../../../node/app/plan/read-scenario.ts';
 import { makePlan } from '../../../../node/plan/plan.ts';
 import { spendingSeries } from '../../../../node/results/measure/spending.ts';
@@ -23,12 +23,12 @@ const read = await readScenario({ text, file: 'priced.yaml', folder: '.', variab
 if (!read.ok) throw new Error(JSON.stringify(read.problems));
 const { scenario } = read.value;
 
-function costOf(on: readonly string[], limits: LaunchLimits = {}, uplinkBps: number | null = 100_000, targets = ['https://shop.example/']) {
+function costOf(on: readonly string[], limits: CostFlags = {}, uplinkBps: number | null = 100_000, targets = ['https://shop.example/']) {
   const requests = parseLaunchRequests(on);
   if (!requests.ok) throw new Error(JSON.stringify(requests.problems));
   const traffic = uplinkBps === null ? { isPlugin: true as const } : { assume: { sent: uplinkBps, received: 1000 } };
   const sending = { ...scenario, groups: scenario.groups.map((group) => ({ ...group, ...traffic, targets })) };
-  return costOfLaunch({ scenario: sending, plan: makePlan(sending) }, requests.value, false, limits);
+  return costOfLaunch({ scenario: sending, plan: makePlan(sending) }, requests.value, limits);
 }
 const EIGHT = ['aws:eu-central-1:c7i.xlarge=8'];
 
@@ -80,7 +80,7 @@ describe('the cost of a launch', () => {
   it('never exceeds the cost limit, because the shutdown timers fire first', () => {
     const unlimited = costOf(EIGHT);
     const limit = ((unlimited.estimate.lateUsd ?? 0) + (unlimited.estimate.worstUsd ?? 0)) / 2;
-    const limited = costOf(EIGHT, { maxCostUsd: limit });
+    const limited = costOf(EIGHT, { maxCost: limit });
     expect(checkCostLimit(limited.estimate, limit)).toEqual([]);
     expect(limited.estimate.worstUsd).toBeLessThanOrEqual(limit);
     expect(limited.estimate.worstUsd).toBeGreaterThan(limit * 0.98);
@@ -90,10 +90,10 @@ describe('the cost of a launch', () => {
 
   it('lets only certain traffic get a launch rejected, and warns of the rest', () => {
     // The instances cost about 0.75 USD, and the traffic 6.75.
-    const [warned, rejected] = [5, 4].map((maxCostUsd) => costOf(EIGHT, { maxCostUsd }, 1_000_000));
+    const [warned, rejected] = [5, 4].map((maxCostUsd) => costOf(EIGHT, { maxCost: maxCostUsd }, 1_000_000));
     expect([warned!.limitProblems, costLines(warned!).at(-1)]).toEqual([[], expect.stringContaining('the run is stopped early')]);
     expect(rejected!.limitProblems).toMatchObject([{ code: 'QUILT_COST_OVER' }]);
-    expect(warned!.lifeMs).toBeLessThanOrEqual(costOf(EIGHT, { maxCostUsd: 7.8 }, 1_000_000).lifeMs);
+    expect(warned!.lifeMs).toBeLessThanOrEqual(costOf(EIGHT, { maxCost: 7.8 }, 1_000_000).lifeMs);
   });
 
   it('is no upper bound once both prices are stated', () => {
@@ -119,11 +119,11 @@ describe('the cost of a launch', () => {
     ['aws:us-east-2:g5.xlarge=2,price=1', 'exact price of traffic'],
     ['openstack:one:odd=2', 'counts as 32 vCPUs'],
   ])('of %s has an upper bound, which the timers and the nodes enforce', (on, hint) => {
-    const cost = costOf([on], { maxCostUsd: 25 });
+    const cost = costOf([on], { maxCost: 25 });
     expect(cost).toMatchObject({ limitProblems: [], estimate: { lines: [{ isUpperBound: true }] } });
     expect(cost.estimate.worstUsd).toBeLessThanOrEqual(25);
     expect(costLines(cost)).toEqual(expect.arrayContaining([expect.stringMatching(/^cost .*upper bound/), expect.stringContaining(hint)]));
-    expect(costOf([on], { maxCostUsd: 0.05 }).limitProblems).toMatchObject([{ code: 'QUILT_COST_OVER' }]);
+    expect(costOf([on], { maxCost: 0.05 }).limitProblems).toMatchObject([{ code: 'QUILT_COST_OVER' }]);
     const [request] = unwrap(parseLaunchRequests([on]));
     expect(Number(priceFlags(request!, { maxCost: 25 }, 0)[1])).toBeCloseTo(cost.usdPerHour / 2, 9);
     expect(priceFlags(request!, {}, 0)).toEqual([]);
@@ -138,13 +138,13 @@ describe('the cost of a launch', () => {
     'gce:us-east1:n2-custom-2-65536-ext=1',
     'openstack:one:gpu.large=1',
   ])('of %s has no bound, and needs a stated price', (on) => {
-    expect(costOf([on], { maxCostUsd: 25 }).limitProblems).toMatchObject([{ code: 'QUILT_PRICE_MISSING' }]);
-    const { limitProblems, usdPerHour, estimate } = costOf([`${on},price=10,egress-price=0`], { maxCostUsd: 25 });
+    expect(costOf([on], { maxCost: 25 }).limitProblems).toMatchObject([{ code: 'QUILT_PRICE_MISSING' }]);
+    const { limitProblems, usdPerHour, estimate } = costOf([`${on},price=10,egress-price=0`], { maxCost: 25 });
     expect([limitProblems, Math.round(usdPerHour), estimate.lines[0]?.egressUsd]).toEqual([[], 10, 0]);
   });
 
   it('decreases with shorter run and join time limits', () => {
-    const [unlimited, short] = [costOf(EIGHT), costOf(EIGHT, { joinWithinMs: 60_000, wallMsMax: 120_000 })];
+    const [unlimited, short] = [costOf(EIGHT), costOf(EIGHT, { joinWithin: 60_000, maxRunTime: 120_000 })];
     expect(short.estimate.totalUsd).toBeLessThan(unlimited.estimate.totalUsd);
     expect(short.lifeMs).toBe(60_000 + 120_000 + 10 * 60_000);
   });

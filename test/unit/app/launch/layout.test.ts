@@ -140,14 +140,14 @@ describe('the committee', () => {
 
   it('is priced without traffic, and at worst with its early start and its wait for the launcher', () => {
     const { requests } = unwrap(layoutOf('aws:us-east-1:c7i.large=3', { committee: 3 }));
-    const cost = costOfLaunch(short, requests, false, { joinWithinMs: 60_000 });
+    const cost = costOfLaunch(short, requests, { joinWithin: 60_000 });
     const [load, committee] = cost.estimate.lines;
     expect(cost.committeeExtraMs).toBe(60_000 + DEFAULT_TIMING.observerWaitMs);
     expect(committee).toMatchObject({ isCommittee: true, count: 3, egressUsd: 0 });
     expect(committee!.worstUsd - (load!.worstUsd - load!.egressUsd)).toBeGreaterThan((3 * 0.089 * cost.committeeExtraMs) / 3_600_000);
     expect(costLines(cost).join('\n')).toMatch(/can run 11 m 00 s longer.*3 x aws us-east-1 c7i\.large \(committee\)/s);
     const maxCostUsd = (cost.estimate.lateUsd + cost.estimate.worstUsd!) / 2;
-    expect(costOfLaunch(short, requests, false, { joinWithinMs: 60_000, maxCostUsd }).estimate.worstUsd).toBeLessThanOrEqual(maxCostUsd);
+    expect(costOfLaunch(short, requests, { joinWithin: 60_000, maxCost: maxCostUsd }).estimate.worstUsd).toBeLessThanOrEqual(maxCostUsd);
   });
 });
 
@@ -180,14 +180,14 @@ describe('disks', () => {
       [3, false, true],
       [2, false, true],
     ]);
-    const [small, large] = costOfLaunch(long, requests, false).estimate.lines.map(({ disksUsd, count }) => disksUsd / count);
+    const [small, large] = costOfLaunch(long, requests).estimate.lines.map(({ disksUsd, count }) => disksUsd / count);
     expect(large! / small!).toBeCloseTo((requests[1]!.dataGB! + 4) / 8, 2);
   });
 
   it('do not split the lines of the cost estimate', async () => {
     const long = await planFor('3h');
     const { requests } = unwrap(layoutOf('aws:us-east-1:c7i.large=600 aws:ap-southeast-1:c7i.large=100', {}, long));
-    const lines = costLines(costOfLaunch(long, requests, false));
+    const lines = costLines(costOfLaunch(long, requests));
     expect(lines).toContainEqual(expect.stringContaining('600 x aws us-east-1 c7i.large:'));
     expect(lines).toEqual([...new Set(lines)]);
   });
@@ -313,7 +313,7 @@ describe('pods', () => {
     const { requests } = unwrap(layoutOf('k8s:load:c4m3=2'));
     expect(requests[0]).toMatchObject({ isSpare: true });
     expect(plannedMembersOf(requests, [], 1)[0]?.capabilities.cores).toBe(4);
-    expect(costLines(costOfLaunch(short, requests, false))).toEqual([expect.stringMatching(/unknown, and not limited by --max-cost/)]);
+    expect(costLines(costOfLaunch(short, requests))).toEqual([expect.stringMatching(/unknown, and not limited by --max-cost/)]);
   });
 });
 

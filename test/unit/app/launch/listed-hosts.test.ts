@@ -5,8 +5,11 @@ import { createSshCloud } from '../../../../bootstrap/clouds/ssh/index.ts';
 import { inventoryFor } from '../../../../bootstrap/clouds/ssh/inventory.ts';
 import { parseCloudRegion, parseLaunchRequest } from '../../../../bootstrap/launch-request.ts';
 import { defaultNodeName } from '../../../../node/app/compose/default-name.ts';
-import { detectHost } from '../../../../node/app/launch/detect-host.ts';
 import { formatOnFlags } from '../../../../node/app/launch/instance-mix.ts';
+import { toOrphanCandidate } from '../../../../node/app/launch/orphaned-runs.ts';
+import { endedEvent, formatReapEvent } from '../../../../node/app/launch/reap-events.ts';
+import { detectHost } from '../../../../node/app/launch/return-path.ts';
+import { unconfirmedTeardown } from '../../../../node/app/launch/teardown.ts';
 import { unwrap } from '../../../support/unwrap.ts';
 
 const TEXT = 'ssh:lab1,load@lab2:2222,[2001:db8::1]';
@@ -24,6 +27,15 @@ it('finds listed hosts by their region alone', () => {
   expect(formatOnFlags([request])).toBe(`--on ${TEXT}`);
   expect(parseCloudRegion(`ssh:${region}`)).toEqual({ cloud: 'ssh', region });
   expect(inventoryFor([region, 'group'], undefined).ok).toBe(false);
+});
+
+it('names listed hosts in messages as the user wrote them, and keeps the region in the JSON of reap', () => {
+  const places = [{ cloud: 'ssh', region }];
+  const hosts = TEXT.replace('ssh:', 'ssh ');
+  expect(unconfirmedTeardown({ runId: 'r1', expiresWallMs: 0, places })[0]?.message).toContain(`did not wait for ${hosts}`);
+  const ended = endedEvent({ ...toOrphanCandidate('r1', undefined), places });
+  expect(formatReapEvent(ended)).toBe(`run r1: nothing is left in ${hosts}`);
+  expect(ended).toMatchObject({ places: [`ssh ${region}`] });
 });
 
 it.each(['ssh:', 'ssh:a,', 'ssh:a,load@a', 'ssh:-v', 'ssh:a b', 'ssh:a:70000', 'ssh:lab:host'])('rejects --on %s', (text) => {

@@ -4,13 +4,13 @@ import { afterEach, expect, it, vi } from 'vitest';
 import type { BundleServer } from '../../../../bootstrap/bundle/server.ts';
 import type { Instance } from '../../../../bootstrap/cloud.ts';
 import type { FleetPart } from '../../../../bootstrap/fleet-record.ts';
-import { watchHostAddress } from '../../../../node/app/launch/detect-host.ts';
 import {
   consoleCommands,
   diagnoseMissingInstances,
   type JoinProgress,
   watchInstanceJoins,
 } from '../../../../node/app/launch/missing-instances.ts';
+import { watchHostAddress } from '../../../../node/app/launch/return-path.ts';
 import type { NodeProcess } from '../../../../node/runtime/node-contract.ts';
 
 const bundle = { served: 0, blocks: 0, bytes: 0, refused: 0, asked: 0, fetched: 0 };

@@ -10,11 +10,12 @@ import type { LaunchRecord } from '../../../../bootstrap/launch-journal.ts';
 import type { LaunchJournals } from '../../../../bootstrap/launch-journals.ts';
 import { currentLauncher } from '../../../../bootstrap/launcher.ts';
 import { classifyRun, type TaggedRun } from '../../../../bootstrap/orphaned-runs.ts';
+import { runCommand } from '../../../../node/app/finish.ts';
 import { openJournals } from '../../../../node/app/launch/clouds.ts';
 import { type CloudOpener, reapRun, scanForRuns, toOrphanCandidate } from '../../../../node/app/launch/orphaned-runs.ts';
 import { watchRuns } from '../../../../node/app/launch/reap-watch.ts';
 import { fail, ok, type Result } from '../../../../node/base/errors.ts';
-import { run as reap } from '../../../../node/cli/commands/reap.ts';
+import { command as reapCommand } from '../../../../node/cli/commands/reap.ts';
 import { memoryCloud } from '../../../support/clouds/memory.ts';
 
 const PLACE = { cloud: 'one', region: 'here' };
@@ -72,7 +73,7 @@ it.each([
     elsewhere: { launcher: { ...launcher, folder: join(launcher.folder, 'other') } },
   };
   for (const [runId, fields] of Object.entries(records)) journals.write({ runId, expiresWallMs: Date.UTC(3000), places: [], ...fields });
-  expect(await reap(argv)).toBe(0);
+  expect(await runCommand(reapCommand(), argv)).toBe(0);
   expect(journals.read().records.map(({ runId }) => runId)).toEqual(remaining);
 });
 

@@ -1,7 +1,7 @@
 // Tests which launches are warned that their report may be lost.
 
 import { expect, it } from 'vitest';
-import { reportLossWarnings } from '../../../../node/app/launch/report-loss.ts';
+import { reportLossWarnings } from '../../../../node/app/launch/artifact-role.ts';
 
 const clouds = { typeOf: (name: string) => ({ keepsDisks: name === 'ssh' }) };
 const [aws, ssh] = [{ cloud: 'aws' }, { cloud: 'ssh' }];

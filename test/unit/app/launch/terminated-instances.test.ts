@@ -4,7 +4,7 @@
 import { expect, it } from 'vitest';
 import type { Cloud, Instance, InstanceState } from '../../../../bootstrap/cloud.ts';
 import type { CallEc2 } from '../../../../bootstrap/clouds/aws/calls.ts';
-import { terminationReasons } from '../../../../bootstrap/clouds/aws/termination-reasons.ts';
+import { terminationReasons } from '../../../../bootstrap/clouds/aws/listing.ts';
 import { type TerminationWatchOptions, watchTerminations } from '../../../../node/app/launch/terminated-instances.ts';
 import { ok } from '../../../../node/base/errors.ts';
 import { wait } from '../../../../node/runtime/runtime-clock.ts';

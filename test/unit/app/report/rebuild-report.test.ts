@@ -39,7 +39,7 @@ function writeRun(path: string, hasFacts: boolean): void {
   for (const { node, window } of WINDOWS) run.appendWindows(node, [{ number: window.number, payload: encodeWindow(window) }]);
   run.appendWindows('node-3', [{ number: 1, payload: new Uint8Array([1, 2, 3]) }]);
   const { aggregate, facts } = coordinatorResult();
-  if (hasFacts) run.writeFacts(savedFacts(facts, aggregate));
+  if (hasFacts) run.writeJson('facts', savedFacts(facts, aggregate));
   run.close();
 }
 
@@ -52,7 +52,7 @@ describe('report', () => {
     expect(rebuilt.ok && JSON.parse(JSON.stringify(rebuilt.value.summary))).toEqual(
       JSON.parse(JSON.stringify(summarize(aggregate, facts))),
     );
-    expect(rebuilt.ok && rebuilt.value.unreadableWindows).toBe(1);
+    expect(rebuilt.ok && rebuilt.value.flaws.unreadable).toBe(1);
     expect(rebuilt.ok && rebuilt.value.summary.integrity.discardedWindows).toBe(1);
   });
 

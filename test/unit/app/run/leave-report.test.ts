@@ -4,9 +4,10 @@ import { appendFileSync, cpSync, existsSync, mkdirSync, mkdtempSync, readFileSyn
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it, type MockInstance, vi } from 'vitest';
+import { runCommand } from '../../../../node/app/finish.ts';
 import { IN_PROCESS_BYTES_MAX, leaveReport } from '../../../../node/app/run/leave-report.ts';
 import { showReportPath } from '../../../../node/app/run-report.ts';
-import { run as runReportCommand } from '../../../../node/cli/commands/report.ts';
+import { command as reportCommand } from '../../../../node/cli/commands/report.ts';
 
 vi.setConfig({ testTimeout: 60_000 });
 
@@ -50,7 +51,7 @@ it.each([
   const page = readPage();
   expect(readFileSync(join(root, 'copy.html'), 'utf8')).toBe(page);
   rmSync(join(folder, 'report.html'));
-  await runReportCommand([folder]);
+  await runCommand(reportCommand(), [folder]);
   expect(readPage()).toBe(page);
 });
 

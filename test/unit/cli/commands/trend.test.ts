@@ -4,7 +4,8 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { run } from '../../../../node/cli/commands/trend.ts';
+import { runCommand } from '../../../../node/app/finish.ts';
+import { command as trendCommand } from '../../../../node/cli/commands/trend.ts';
 import type { Trend } from '../../../../node/results/explain/trend/types.ts';
 import { twoTailedPValue } from '../../../../node/results/judge/compare/student.ts';
 import type { Summary } from '../../../../node/results/schemas/summary-types.ts';
@@ -40,7 +41,7 @@ async function trend(...argv: string[]) {
   const spies = [process.stdout, process.stderr].map((stream) =>
     vi.spyOn(stream, 'write').mockImplementation((text) => output.push(String(text)) > 0),
   );
-  const code = await run(argv).finally(() => {
+  const code = await runCommand(trendCommand(), argv).finally(() => {
     for (const spy of spies) spy.mockRestore();
   });
   process.exitCode = undefined;

@@ -30,8 +30,8 @@ import {
   selectedFactor,
 } from '../../../../node/console/page/src/scoreboard/scaling.ts';
 import type { CostView, GroupFactor } from '../../../../node/console/protocol.ts';
-import { factorsOf } from '../../../../node/console/server/factors.ts';
 import { checkAcceptedCost } from '../../../../node/console/server/launches.ts';
+import { factorsOf } from '../../../../node/console/server/state.ts';
 import { wantedSlots } from '../../../../node/plan/load-profile.ts';
 import { fc } from '../../../support/fast-check.ts';
 

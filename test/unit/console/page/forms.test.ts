@@ -11,7 +11,7 @@ import {
   toNewScenarioRequest,
   validateNewScenario,
 } from '../../../../node/console/page/src/catapult/new-scenario.ts';
-import { parseTotalLoadArgs, totalLoadArgs } from '../../../../node/console/server/total.ts';
+import { parseTotalLoadArgs, totalLoadArgs } from '../../../../node/console/server/run-arguments.ts';
 
 describe('a new scenario', () => {
   it.each([

@@ -80,8 +80,8 @@ it('waits for the charts of a run that has just written its summary', async () =
   writeFileSync(socketPathOf(seed), '');
   run.writeSummary(summary.value, '');
   const pending = list.timeline('ending');
-  run.writeTimeline(charts.value.timeline);
-  run.writeHeat(charts.value.heat);
+  run.writeJson('timeline', charts.value.timeline);
+  run.writeJson('heat', charts.value.heat);
   run.close();
   expect(await pending).toMatchObject({ ok: true, value: { timeline: { atMs: [-1000, 0, 1000] } } });
 });

@@ -127,7 +127,7 @@ describe('messages', () => {
 
   it('skip and count an invalid entry', () => {
     const bytes = encodeCbor({
-      v: 4,
+      v: 5,
       type: 'entries',
       entries: [entryCodec.encode(first), forged((parts) => parts.with(4, 'coup')), entryCodec.encode(second)],
     });
@@ -136,11 +136,11 @@ describe('messages', () => {
   });
 
   it.each([
-    ['another version', { v: 5, type: 'have', have: {}, digest: 1, full: true }, 'QUILT_WIRE_VERSION'],
-    ['an unknown type', { v: 4, type: 'toString' }, 'QUILT_MESSAGE_MALFORMED'],
-    ['a missing field', { v: 4, type: 'have', have: {}, digest: 1 }, 'QUILT_MESSAGE_MALFORMED'],
-    ['an extra field', { v: 4, type: 'have', have: {}, digest: 1, full: true, more: 1 }, 'QUILT_MESSAGE_MALFORMED'],
-    ['a type of wire version 1', { v: 4, type: 'beat', term: 1, beat: 1, swarmMs: 1 }, 'QUILT_MESSAGE_MALFORMED'],
+    ['another version', { v: 6, type: 'have', have: {}, digest: 1, full: true }, 'QUILT_WIRE_VERSION'],
+    ['an unknown type', { v: 5, type: 'toString' }, 'QUILT_MESSAGE_MALFORMED'],
+    ['a missing field', { v: 5, type: 'have', have: {}, digest: 1 }, 'QUILT_MESSAGE_MALFORMED'],
+    ['an extra field', { v: 5, type: 'have', have: {}, digest: 1, full: true, more: 1 }, 'QUILT_MESSAGE_MALFORMED'],
+    ['a type of wire version 1', { v: 5, type: 'beat', term: 1, beat: 1, swarmMs: 1 }, 'QUILT_MESSAGE_MALFORMED'],
     ['a list', [1], 'QUILT_MESSAGE_MALFORMED'],
     ['nothing', null, 'QUILT_MESSAGE_MALFORMED'],
   ])('with %s are rejected', (_title, message, code) => {

@@ -102,6 +102,16 @@ async function call(
     streams.checkDeclined();
   }
 
+  /** Lets 200 ms pass while the peer sends one digit in place of its audio. */
+  function press(payloadType: number): void {
+    const event = { marker: false, payloadType, timestamp: nowMs * 8, ssrc: AUDIO_PORT, payload: Uint8Array.of(1, 10, 0, 160) };
+    for (const endMs = nowMs + 200; nowMs < endMs; nowMs += STEP_MS) {
+      const packet = writeRtp({ ...event, sequence: nowMs / STEP_MS, csrcs: [], extension: null, paddingBytes: 0 });
+      manual.receive(100, packet, manual.address(HOST, AUDIO_PORT), nowMs);
+    }
+    engine.flush();
+  }
+
   /** Sends a report without blocks to the port after the audio port. */
   function report(packetsSent: number): void {
     const packet = senderReport({ nowMs, ssrc: AUDIO_PORT, rtpTimestamp: 0, packetsSent, octetsSent: 0 }, []);
@@ -124,11 +134,26 @@ async function call(
     rejection,
     rtcpRoutes,
     play,
+    press,
     report,
     end,
     reoffer: (...lines: string[]) => sdp.answerTo(sdpOf(lines)),
   };
 }
+
+describe('a peer that renumbers telephone-event', () => {
+  it.each([
+    ['the offered payload type (RFC 3264, 6.1)', 101],
+    ['its own payload type', 121],
+  ])('may send digits with %s', async (_title, payloadType) => {
+    const { play, press, series, streams } = await call([`${AUDIO} 121`, 'a=rtpmap:121 telephone-event/8000', video(0)]);
+    play(1, AUDIO_PORT);
+    press(payloadType);
+    expect([...series.rejections]).toEqual([]);
+    expect(streams.packetsReceived()).toBe(60);
+    expect(streams.stats().jitterMs).toBe(0);
+  });
+});
 
 describe('RTCP', () => {
   it('uses the next port for each stream whose rtcp-mux is declined, and reveals one-way audio', async () => {

@@ -2,7 +2,7 @@
 // calls, gauges and response times.
 
 import { expect, it } from 'vitest';
-import { createSippStatistics, parseSippDurationMs } from '../../../../node/endpoints/sipp/statistics.ts';
+import { parseSippDurationMs, SippStatistics } from '../../../../node/endpoints/sipp/statistics.ts';
 import type { Recorder, Tags } from '../../../../node/stats/stats-types.ts';
 
 function createFixture() {
@@ -26,7 +26,7 @@ function createFixture() {
     rate: () => ({ add: () => {} }),
     gauge: (name, tags) => ({ set: () => {}, add: add(name, tags) }),
   };
-  return { sums, samples, failed, statistics: createSippStatistics(recorder, (cause) => failed.push(cause)) };
+  return { sums, samples, failed, statistics: new SippStatistics(recorder, (cause) => failed.push(cause)) };
 }
 
 const COLUMNS = [
@@ -49,7 +49,7 @@ it('records the increments of counters, and sums gauges', () => {
     sipp_unexpected: 3,
   });
   expect(samples.sipp_call_length).toEqual([...Array(6).fill(1008), ...Array(17).fill(500)]);
-  expect([statistics.active(), statistics.target(), statistics.answered()]).toEqual([2, 3, 20]);
+  expect([statistics.active, statistics.target, statistics.answered]).toEqual([2, 3, 20]);
 });
 
 it('reports the causes of failed calls, and counts those that SIPp does not explain', () => {
@@ -57,7 +57,7 @@ it('reports the causes of failed calls, and counts those that SIPp does not expl
   for (const line of [rowOf(...COLUMNS), rowOf(3, 5, 0, 0, 4, 2, 1, 0, 0, '00:00:00:000000')]) statistics.parseRow(line);
   expect(failed.sort()).toEqual(['other', 'timeout', 'timeout', 'unexpected-message']);
   expect(sums['sipp_calls_failed timeout']).toBe(2);
-  expect(statistics.failed()).toBe(4);
+  expect(statistics.failed).toBe(4);
 });
 
 it('counts calls in progress at exit as cut, and removes them from the gauge', () => {
@@ -82,7 +82,7 @@ it('records response times by timer, and takes the highest timer count as the an
   const lines = ['Date_ms;response_time_ms;rtd_no', '4.001;4;1', '5.0;12.5;1', '5.2;700;invite', '6;x;1', '6;-1;1', '6'];
   for (const line of lines) statistics.parseResponseTime(line);
   expect(samples).toEqual({ 'sipp_response_time 1': [4, 12.5], 'sipp_response_time invite': [700] });
-  expect(statistics.answered()).toBe(2);
+  expect(statistics.answered).toBe(2);
   for (let index = 0; index < 50; index++) statistics.parseResponseTime(`1;1;name${index}`);
   expect(Object.keys(samples).length).toBeLessThan(25);
   expect(samples['sipp_response_time other']?.length).toBe(32);

@@ -2,12 +2,12 @@
 
 import { expect, it } from 'vitest';
 import { VisitControls } from '../../../../node/endpoints/webrtc/controls.ts';
-import type { Peer } from '../../../../node/protocols/webrtc/types.ts';
+import type { PeerConnection } from '../../../../node/protocols/webrtc/peer.ts';
 
 it('a participant talks only in its turn and while it is not muted, also on a new connection', () => {
   const controls = new VisitControls(false);
   const states: boolean[] = [];
-  const peer = { setTalking: (isTalking: boolean) => void states.push(isTalking) } as Peer;
+  const peer = { setTalking: (isTalking: boolean) => void states.push(isTalking) } as PeerConnection;
   controls.setMuted(true);
   const turns = controls.microphoneOf(peer);
   turns.setTalking(true);

@@ -9,14 +9,8 @@ import { MultimediaSystemControlMessage, OpenLogicalChannel } from '../../../../
 import { decodePer } from '../../../../node/protocols/h323/codec/per/codec.ts';
 import { decodeQ931 } from '../../../../node/protocols/h323/codec/q931.ts';
 import { RasMessage } from '../../../../node/protocols/h323/codec/ras.ts';
-import type {
-  H323Address,
-  H323CallEvent,
-  H323IncomingCall,
-  H323TerminalInit,
-  TcpStream,
-  TcpStreamReader,
-} from '../../../../node/protocols/h323/types.ts';
+import type { H323Address, H323CallEvent, H323IncomingCall, H323TerminalInit, TcpStream } from '../../../../node/protocols/h323/types.ts';
+import type { StreamListener } from '../../../../node/protocols/tcp/stream.ts';
 import { createTpktReader, frameTpkt, PEER_MESSAGES } from '../../../support/h323/h323-peer.ts';
 import { MemoryTcp } from '../../../support/h323/h323-tcp.ts';
 import {
@@ -91,7 +85,7 @@ class ScriptedPeer {
     return this.#received.has(name);
   }
 
-  #reader(layer: 'q931' | 'h245'): TcpStreamReader {
+  #reader(layer: 'q931' | 'h245'): StreamListener {
     return {
       onOpen() {},
       onEnd() {},

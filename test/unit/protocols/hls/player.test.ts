@@ -95,7 +95,7 @@ describe('a live stream', () => {
     await clock.advance(30_000);
     expect(seen.slice(0, 3)).toEqual(['3.1 picture', '6.1 stood for 1.0', '9.1 stood for 1.0']);
     expect(seen).toContain('24.2 fell out');
-    const { playedMs, stalledMs } = player.takeTimes(clock.nowMs());
+    const { playedMs, stalledMs } = player.playback.takeTimes(clock.nowMs());
     expect(stalledMs / (playedMs + stalledMs)).toBeGreaterThan(0.3);
   });
 

@@ -50,6 +50,15 @@ describe('the audio clip', () => {
     expect(purityOf(frameAt(6000))).toBeGreaterThan(0.9);
   });
 
+  it('does not hide levels and gaps from the listener of a verified meeting', () => {
+    const heard = new Set<string>();
+    const member = { decodes: () => true, onSound() {}, onMark() {}, onLevel: () => heard.add('level'), onGap: () => heard.add('gap') };
+    const history = new MediaHistory({ audio: true, pictures: false, nowMs: () => 0 });
+    const tap = new AudioTap(history.recording?.wrap(member) as AudioListener, 'PCMU');
+    for (let index = 0; index < 20; index++) tap.packet(TONES.PCMU, 0, 160, index, 160 * index, 20 * index + (index < 10 ? 0 : 500));
+    expect([...heard]).toEqual(['level', 'gap']);
+  });
+
   it('shows how the audio stopped, since silence is worse than any score', () => {
     const { times, silentTimes } = receive('PCMU', [1, 3, null, null], (atMs) => atMs <= 9000);
     expect([times[0], silentTimes[0], silentTimes.length]).toEqual([6000, 9020, 99]);

@@ -86,7 +86,6 @@ describe('sequence validation (A.1)', () => {
     receiveAll([1_000, 1_001, 1_002 + WINDOW]);
     expect(receiveAll([1_003, 1_003, 1_002, 1_003 + WINDOW - MISORDER_MAX])).toEqual([REORDERED, DUPLICATE, TOO_LATE, TOO_LATE]);
     expect(receive(1_002 + WINDOW - MISORDER_MAX)).toBe(OUT_OF_RANGE);
-    expect(table.tooLate(ROW)).toBe(2);
   });
 
   it.each([1, 31, 32, 33, 63, 64, 65])('moves the window by %i', (by) => {

@@ -211,14 +211,7 @@ describe('files', () => {
       ]),
       {},
     ],
-    [
-      'no-rtp',
-      capture([
-        { atMs: 0, timestamp: 0 },
-        { atMs: 20, timestamp: 160 },
-      ]),
-      { choice: { port: 1 } },
-    ],
+    ['no-rtp', capture([{ atMs: 0, timestamp: 0 }]), {}],
   ])('reports %s when a capture cannot be replayed', (kind, bytes, options) => {
     expect(pcapScript({ bytes, kind: 'audio', ...options })).toMatchObject({ ok: false, failure: { kind } });
   });

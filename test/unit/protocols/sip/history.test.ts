@@ -105,10 +105,10 @@ it.each(['answered', 'unanswered'])('frees the session of a closed agent whose %
 
 it('frees an ended call whose session timer was due together with that of another', async () => {
   const { host, clock } = createSipHarness();
-  const sessionTimer = { expiresS: 1800, minS: 90, refresher: 'local', refreshBy: 'update' } as const;
-  const callee = agentInit('bob', '10.0.0.2', { sessionTimer, onInvite: (call) => call.answer(SDP) });
+  const sessionExpiresMs = 1_800_000;
+  const callee = agentInit('bob', '10.0.0.2', { sessionExpiresMs, onInvite: (call) => call.answer(SDP) });
   await (await host('10.0.0.2')).stack.createAgent(callee);
-  const agent = await (await host('10.0.0.1')).stack.createAgent(agentInit('ann', '10.0.0.1', { sessionTimer }));
+  const agent = await (await host('10.0.0.1')).stack.createAgent(agentInit('ann', '10.0.0.1', { sessionExpiresMs }));
   const dial = () => new WeakRef(agent.invite({ target: 'sip:bob@10.0.0.2', sdp: SDP, onEvent() {} }));
   const [ended, continuing] = [dial(), dial()];
   clock.runTo(clock.nowMs() + 100);

@@ -16,17 +16,8 @@ it('spreads the agents, and keeps a dialog on its address when its agent moves',
   const createAgent = () => ({ core, port }) as unknown as SipSender;
   const addressOf = (agent: SipSender, hop = { hopUri: URI } as SipHop): Promise<string> =>
     new Promise((resolve) => withPath(agent, hop, (path) => resolve('cause' in path ? path.detail : path.remote.host)));
-  const dialog = new SipDialog({
-    callId: 'c',
-    localTag: 'l',
-    remoteTag: 'r',
-    from: '',
-    to: '',
-    localSeq: 1,
-    remoteSeq: null,
-    target: URI,
-    routes: [],
-  });
+  const response = { kind: 'response', toTag: 'r', cseq: 1, fields: { indexOf: () => -1 } };
+  const dialog = new SipDialog({ callId: 'c', localTag: 'l', from: '' }, response as never, URI);
   const agent = createAgent();
   const [own, other] = [await addressOf(agent), await addressOf(createAgent())];
   expect([own, other].sort()).toEqual(['10.0.0.1', '10.0.0.2']);

@@ -48,7 +48,6 @@ describe('calls over an unreliable network', () => {
   });
 
   it.each([11, 12, 13])('end through transaction and session timers during a one-minute outage: seed %i', async (seed) => {
-    const sessionTimer = { expiresS: 90, minS: 90, refresher: 'local', refreshBy: 'update' } as const;
     const run = await simulateCalls({
       seed,
       calls: CALLS,
@@ -56,7 +55,7 @@ describe('calls over an unreliable network', () => {
       cut: [10_000, 70_000],
       startWithinMs: 20_000,
       runMs: 300_000,
-      agent: { sessionTimer, reliableProvisionals: 'supported' },
+      agent: { sessionExpiresMs: 90_000, reliableProvisionals: 'supported' },
     });
     expect(run.problems).toEqual([]);
     const ends = new Set(run.callers.map(({ events }) => events.at(-1)));

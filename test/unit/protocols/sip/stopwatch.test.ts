@@ -110,6 +110,7 @@ it('counts only the round trips of a connection setup, and trusts only the time 
   const connection = new SipConnection({
     open: () => ({ isConnected: false, timing }),
     transport: 'tls',
+    limits: {},
     port: { local: { host: '10.0.0.1', port: 5061 } },
     clock,
     onOpen() {},

@@ -2,7 +2,6 @@
 
 import { expect, it, onTestFinished } from 'vitest';
 import { createRng } from '../../../../node/base/rng.ts';
-import { sessionTimerOf } from '../../../../node/protocols/sip/endpoint/account.ts';
 import { createWebSocketSipStack } from '../../../../node/protocols/sip/stack.ts';
 import type { SipCallEvent } from '../../../../node/protocols/sip/types.ts';
 import { ManualClock } from '../../../support/manual-clock.ts';
@@ -43,7 +42,7 @@ async function runCall({ allow = 'UPDATE', refresher = 'uac', updateStatus = 200
       displayName: '',
       auth: null,
       userAgentName: 'test',
-      sessionTimer: sessionTimerOf(90_000),
+      sessionExpiresMs: 90_000,
       onInvite: () => {},
     },
   );

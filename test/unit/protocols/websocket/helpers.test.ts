@@ -9,8 +9,10 @@ import { workersToHold } from '../../../../node/plan/held-connections.ts';
 import { makePlan } from '../../../../node/plan/plan.ts';
 import type { ValidLoad } from '../../../../node/plan/scenario-types.ts';
 import { loopbackAddresses, type Source, SourceAddresses } from '../../../../node/protocols/tcp/source-addresses.ts';
+import type { WebSocketConnection, WebSocketListener } from '../../../../node/protocols/websocket/connection.ts';
 import { socketProblems } from '../../../../node/protocols/websocket/preflight.ts';
 import { reconnectWaitMs } from '../../../../node/protocols/websocket/reconnect.ts';
+import { traceMessages } from '../../../../node/protocols/websocket/trace.ts';
 import { scenarioOf } from '../../../support/scenarios.ts';
 
 it('backs off exponentially up to a maximum, with jitter', () => {
@@ -21,6 +23,16 @@ it('backs off exponentially up to a maximum, with jitter', () => {
   expect(waits({ max: 5000 })).toEqual([1000, 2000, 4000, 5000, 5000]);
   expect(waits({ max: 5000, jitter: 0.5 }, 0)).toEqual([500, 1000, 2000, 2500, 2500]);
   expect(waits({ max: 5000, jitter: 0.5 }, 1)).toEqual([1500, 3000, 6000, 7500, 7500]);
+});
+
+it('keeps the protocol and the overdue message of a traced connection visible', () => {
+  const overdueSend = { cause: 'timeout' };
+  const connect = traceMessages(
+    () => ({ protocol: 'sockjs', overdueSend }) as WebSocketConnection,
+    () => {},
+    'websocket',
+  );
+  expect(connect({ url: 'ws://127.0.0.1/', headers: [] }, {} as WebSocketListener)).toMatchObject({ protocol: 'sockjs', overdueSend });
 });
 
 it('uses one source address for few connections, and skips addresses without free ports', async () => {

@@ -5,7 +5,7 @@ import { endpointType as exec } from '../../../../node/endpoints/exec/index.ts';
 import { endpointType as sip } from '../../../../node/endpoints/sip/index.ts';
 import { httpMetrics } from '../../../../node/protocols/http/metrics.ts';
 import { createWebsocketSeries, websocketMetrics } from '../../../../node/protocols/websocket/metrics.ts';
-import { transportNotes } from '../../../../node/results/judge/notes/transport-notes.ts';
+import { transportNotes } from '../../../../node/results/judge/notes/websocket-notes.ts';
 import { type Aggregate, addWindowToAggregate, createAggregate } from '../../../../node/results/measure/aggregate.ts';
 import { liveKeyMetrics } from '../../../../node/results/measure/sections/key-metrics.ts';
 import { summarizeRequests } from '../../../../node/results/measure/sections/request-rows.ts';

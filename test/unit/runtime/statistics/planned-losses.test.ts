@@ -3,7 +3,7 @@
 import { expect, it } from 'vitest';
 import { makePlan } from '../../../../node/plan/plan.ts';
 import { loadEndpointTypes } from '../../../../node/runtime/registry/endpoint-registry.ts';
-import { sessionsLostOnPurpose } from '../../../../node/runtime/statistics/planned-losses.ts';
+import { sessionsLostOnPurpose } from '../../../../node/runtime/statistics/lost-load.ts';
 import { parseScenario } from '../../../../node/scenario/parse.ts';
 
 const text = `name: arrivals

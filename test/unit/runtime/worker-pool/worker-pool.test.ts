@@ -6,7 +6,7 @@ import type { Shard } from '../../../../node/plan/plan-types.ts';
 import type { WorkerHandlers } from '../../../../node/runtime/dependencies.ts';
 import type { EventDraft } from '../../../../node/runtime/node-loop.ts';
 import type { FromWorker, ToWorker } from '../../../../node/runtime/worker/protocol.ts';
-import { createWorkerPool } from '../../../../node/runtime/worker-pool/worker-pool.ts';
+import { WorkerPool } from '../../../../node/runtime/worker-pool/worker-pool.ts';
 import { createManualRuntimeClock } from '../../../../tools/sim/runtime/manual-runtime-clock.ts';
 
 interface FakeWorker {
@@ -30,7 +30,7 @@ function createFixture(count: number, connectionsEach = 0, spareCount = 0) {
     };
     return { pid: workers.length, send: (message: ToWorker) => void worker.sent.push(message), kill };
   };
-  const pool = createWorkerPool({
+  const pool = new WorkerPool({
     count,
     spare: { count: spareCount, groups: [{ name: 'users', expectedUse: {} } as never], graceMs: 500, onSpread: () => {} },
     grantUntilMs: 55,

@@ -2,7 +2,7 @@
 
 import { expect, it } from 'vitest';
 import type { PlannedSession } from '../../../../node/plan/plan-types.ts';
-import { catchUpStarts } from '../../../../node/runtime/worker/progress/catch-up.ts';
+import { catchUpStarts } from '../../../../node/runtime/worker/progress/claim-progress.ts';
 
 it.each([
   ['add a quarter to the rate', 600, 1, [10, 14, 18, 22]],

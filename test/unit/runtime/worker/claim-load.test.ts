@@ -1,7 +1,7 @@
 import { queryObjects } from 'node:v8';
 import { afterEach, expect, it, vi } from 'vitest';
 import type { PlannedSession, Shard } from '../../../../node/plan/plan-types.ts';
-import { type ClaimInit, createClaimLoad } from '../../../../node/runtime/worker/claim-load.ts';
+import { type ClaimInit, ClaimLoad } from '../../../../node/runtime/worker/claim-load.ts';
 import type { RunningSession } from '../../../../node/runtime/worker/endpoint-session.ts';
 import { createTimers } from '../../../../node/runtime/worker/timers.ts';
 
@@ -35,7 +35,7 @@ function beginClaim(changes: Partial<ClaimInit> = {}) {
   };
   const timers = createTimers({ nowMs: () => nowMs, onFired: () => {}, onError: (error) => expect.unreachable(String(error)) });
   const started: number[] = [];
-  const load = createClaimLoad({
+  const load = new ClaimLoad({
     id: '0.1',
     shard: { needsMeetings: false, stopMs: SESSIONS * 1000 } as Shard,
     sessions: Array.from({ length: SESSIONS }, (_, index) => new Session(index)),

@@ -7,7 +7,7 @@ import { localHostToward } from '../../../../node/target/calls/local-host.ts';
 import { createMediaPorts } from '../../../../node/target/calls/media-ports.ts';
 import { createReception, recordPacket, takeReport } from '../../../../node/target/calls/reception.ts';
 import { readCompound } from '../../../../node/target/calls/rtcp-response.ts';
-import { TONES } from '../../../../node/target/calls/tone.ts';
+import { TONES } from '../../../../node/target/calls/tone-player.ts';
 import { drawAt, RANDOM_STREAMS } from '../../../../node/target/random.ts';
 import {
   createTargetSipHarness,

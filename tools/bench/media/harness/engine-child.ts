@@ -4,8 +4,8 @@
 import { monotonicNowMs } from '../../../../node/adapters/clock.ts';
 import { ImpairedLink } from '../../../../node/api/impaired-link.ts';
 import { createRng } from '../../../../node/base/rng.ts';
-import { createMediaEngine } from '../../../../node/protocols/media/engine/engine.ts';
-import type { MediaEngine, MediaPort, MediaSeries } from '../../../../node/protocols/media/engine/engine-types.ts';
+import { createMediaEngine, type MediaEngine } from '../../../../node/protocols/media/engine/engine.ts';
+import type { MediaPort, MediaSeries } from '../../../../node/protocols/media/engine/engine-types.ts';
 import { createMediaSeries } from '../../../../node/protocols/media/metrics.ts';
 import { type PacketScript, scriptBitsPerSecond } from '../../../../node/protocols/media/packet-script.ts';
 import { profileScript } from '../../../../node/protocols/media/sources.ts';

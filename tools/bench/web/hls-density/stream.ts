@@ -9,7 +9,7 @@ import { createServer } from 'node:net';
 import { userInfo } from 'node:os';
 import { join } from 'node:path';
 import { monotonicNowMs } from '../../../../node/adapters/clock.ts';
-import { findExecutable } from '../../../../node/app/doctor/checks.ts';
+import { findExecutable } from '../../../../node/base/programs/find-executable.ts';
 import { selfSigned } from '../../../self-signed.ts';
 import { pinnedTo } from '../../media/harness/harness.ts';
 

@@ -3,10 +3,11 @@
 // the user must choose which version to keep.
 
 import { useEffect, useState } from 'preact/hooks';
-import type { PlanView, ProblemView, RerunView, ScenarioRow } from '../../../protocol.ts';
+import type { PlanRequest, PlanView, ProblemView, RerunView, ScenarioRow } from '../../../protocol.ts';
 import { Card, Chip, ErrorNotice, Loading } from '../components/components.tsx';
-import { ApiError, api, type PlanQuery, type VersionedScenario } from '../state/api.ts';
+import { ApiError, api, type VersionedScenario } from '../state/api.ts';
 import { after } from '../state/browser.ts';
+import { useAction, useLoaded } from '../state/loaded.ts';
 import { useModel } from '../state/model.ts';
 import { goTo } from '../state/route.ts';
 import { tagTexts } from '../state/run-rows.ts';
@@ -19,17 +20,15 @@ import { useFileDrop } from './file-drop.ts';
 import { ChooseFile, ImportResults } from './file-import.tsx';
 import { InstancesForm } from './instances-form.tsx';
 import { LazyEditor } from './lazy-editor.tsx';
-import { LoadFields } from './load-fields.tsx';
+import { LoadFields, TagsField } from './load-fields.tsx';
 import { emptyLoadForm, type LoadForm, parseLoadForm, parseTags, toLoadForm } from './load-form.ts';
 import { NewScenario } from './new-form.tsx';
 import { type InstancesFormValues, localOnly, toInstancesForm, toInstancesRequest } from './placements.ts';
 import { PlanCard, ProblemList } from './plan-view.tsx';
 import { ScenarioList } from './scenario-list.tsx';
-import { StartButton } from './start-button.tsx';
-import { TagsField } from './tags-field.tsx';
+import { StartButton, WhyNotStarted } from './start-button.tsx';
 import { type ImportResult, importFiles } from './upload-files.ts';
 import { VariablesForm } from './variables-form.tsx';
-import { WhyNotStarted } from './why-not-started.tsx';
 
 const PLAN_DEBOUNCE_MS = 500;
 /** The URL segment, in place of a scenario path, that opens the form for a new scenario. */
@@ -44,18 +43,19 @@ export function Catapult({ path }: { path: readonly string[] }) {
   useEffect(load, []);
   /** A scenario that was just created without notes. Its start button gets the focus. */
   const [createdPath, setCreatedPath] = useState<string | null>(null);
-  const {
-    taken: imports,
-    isBusy,
-    take: upload,
-    show,
-    forget: clear,
-  } = useImports((results) => {
+  /** The results of importing dropped, selected or pasted files. */
+  const [imports, setImports] = useState<readonly ImportResult[]>([]);
+  const show = (results: readonly ImportResult[]): void => {
+    setImports(results);
     load();
     const scenario = lastImportedPath(results);
     setCreatedPath(hasNoNotes(results) ? scenario : null);
     if (scenario !== null) goTo('catapult', ...scenario.split('/'));
-  });
+  };
+  const { run, isBusy } = useAction();
+  const upload = (files: readonly File[]): void => {
+    if (files.length > 0) run(() => importFiles(files).then(show));
+  };
   const isDraggingOver = useFileDrop(canAdd && !isBusy ? upload : null);
   const { scenario: requestedPath, again: rerunId } = parseRoute(path);
   const isEmpty = scenarios?.length === 0 && requestedPath === null;
@@ -65,10 +65,10 @@ export function Catapult({ path }: { path: readonly string[] }) {
   const hideImports = (lastImportedPath(imports) ?? chosen) !== chosen || createdPath !== null;
   return (
     <>
-      {error !== null && <ErrorNotice error={error} />}
+      <ErrorNotice error={error} />
       {scenarios === null && error === null && <Loading what="scenarios" />}
       {isDraggingOver && <p class="drop-here">Drop the file to add it to this folder</p>}
-      {imports.length > 0 && !hideImports && <ImportResults taken={imports} onClose={clear} />}
+      {imports.length > 0 && !hideImports && <ImportResults taken={imports} onClose={() => setImports([])} />}
       <div class={`catapult ${scenarios?.length === 0 ? 'alone' : ''}`}>
         {scenarios !== null && scenarios.length > 0 && <ScenarioList scenarios={scenarios} chosen={chosen} canAdd={canAdd} />}
         {isEmpty && !canAdd && <p class="empty dim">There is no scenario in this folder yet.</p>}
@@ -91,25 +91,6 @@ const lastImportedPath = (imports: readonly ImportResult[]): string | null =>
 /** Returns whether all imports succeeded without notes. */
 const hasNoNotes = (imports: readonly ImportResult[]): boolean => imports.every(({ added }) => added?.notes.length === 0);
 
-/** Tracks the results of importing dropped, selected or pasted files. */
-function useImports(onImported: (imports: readonly ImportResult[]) => void) {
-  const [imports, setImports] = useState<readonly ImportResult[]>([]);
-  const [isBusy, setBusy] = useState(false);
-  const show = (results: readonly ImportResult[]): void => {
-    setImports(results);
-    onImported(results);
-  };
-  const upload = (files: readonly File[]): void => {
-    if (files.length === 0) return;
-    setBusy(true);
-    void importFiles(files).then((results) => {
-      setBusy(false);
-      show(results);
-    });
-  };
-  return { taken: imports, isBusy, take: upload, show, forget: () => setImports([]) };
-}
-
 /** Parses the route: a scenario path, optionally followed by the run whose values fill the form. */
 function parseRoute(path: readonly string[]): { scenario: string | null; again: string | null } {
   if (path[0] === NEW_SEGMENT) return { scenario: null, again: null };
@@ -119,7 +100,7 @@ function parseRoute(path: readonly string[]): { scenario: string | null; again: 
 }
 
 /** Requests the plan of the edited text, debounced. */
-function usePlan(text: string | null, inputs: Omit<PlanQuery, 'text'>): { plan: PlanView | null; error: unknown; isStale: boolean } {
+function usePlan(text: string | null, inputs: Omit<PlanRequest, 'text'>): { plan: PlanView | null; error: unknown; isStale: boolean } {
   const [result, setResult] = useState<{ plan: PlanView | null; error: unknown; key: string }>({ plan: null, error: null, key: '' });
   const key = JSON.stringify([text, inputs]);
   useEffect(() => {
@@ -139,41 +120,29 @@ function usePlan(text: string | null, inputs: Omit<PlanQuery, 'text'>): { plan: 
   return { plan: result.plan, error: result.error, isStale: result.key !== key };
 }
 
+interface FormValues {
+  readonly variables: Readonly<Record<string, string>>;
+  /** Null until the user chooses a number. */
+  readonly nodes: number | null;
+  readonly instances: InstancesFormValues;
+  readonly load: LoadForm;
+  readonly tags: string;
+}
+
 /** Holds the form values, initialized from a stored run if one is given. */
 function useForm(rerunId: string | null) {
-  const [variables, setVariables] = useState<Readonly<Record<string, string>>>({});
-  /** Null until the user chooses a number. */
-  const [nodes, setNodes] = useState<number | null>(null);
-  const [instances, setInstances] = useState<InstancesFormValues>(localOnly);
-  const [load, setLoad] = useState<LoadForm>(emptyLoadForm);
-  const [tags, setTags] = useState('');
-  const [rerun, setRerun] = useState<RerunView | null>(null);
-  const [error, setError] = useState<unknown>(null);
-  useEffect(() => {
-    if (rerunId === null) return;
-    api.rerunView(rerunId).then((view) => {
-      setVariables(view.request.variables);
-      setNodes(view.request.nodes);
-      setLoad(toLoadForm(view.request.total));
-      setInstances(toInstancesForm(view.request.machines));
-      setTags(tagTexts(view.request).join(', '));
-      setRerun(view);
-    }, setError);
-  }, [rerunId]);
-  return {
-    variables,
-    setVariables,
-    nodes,
-    setNodes,
-    machines: instances,
-    setMachines: setInstances,
-    load,
-    setLoad,
-    tags,
-    setTags,
-    from: rerun,
-    error,
-  };
+  const [values, setValues] = useState<FormValues>({ variables: {}, nodes: null, instances: localOnly, load: emptyLoadForm, tags: '' });
+  const { value: rerun, error } = useLoaded(rerunId ?? '', async () => {
+    if (rerunId === null) return null;
+    const view = await api.rerunView(rerunId);
+    const { variables, nodes, machines, total } = view.request;
+    setValues({ variables, nodes, instances: toInstancesForm(machines), load: toLoadForm(total), tags: tagTexts(view.request).join(', ') });
+    return view;
+  });
+  const set = (changes: Partial<FormValues>): void => setValues((current) => ({ ...current, ...changes }));
+  const changeInstances = (change: (current: InstancesFormValues) => InstancesFormValues): void =>
+    setValues((current) => ({ ...current, instances: change(current.instances) }));
+  return { ...values, set, changeInstances, rerun, error };
 }
 
 interface WorkbenchProps {
@@ -193,7 +162,7 @@ function Workbench({ path, rerunId, isJustCreated, onSaved }: WorkbenchProps) {
   const { variables } = form;
   const [nodesDefault, setNodesDefault] = useState(1);
   const nodes = form.nodes ?? nodesDefault;
-  const instances = toInstancesRequest(form.machines);
+  const instances = toInstancesRequest(form.instances);
   const { total, invalidFields } = parseLoadForm(form.load);
   const tags = parseTags(form.tags);
   const inputs = {
@@ -204,9 +173,8 @@ function Workbench({ path, rerunId, isJustCreated, onSaved }: WorkbenchProps) {
     ...(total === undefined ? {} : { total }),
     ...(tags === null || Object.keys(tags).length === 0 ? {} : { tags }),
   };
-  const [error, setError] = useState<unknown>(null);
+  const { run, isBusy, error, setError } = useAction();
   const [hasSaved, setHasSaved] = useState(false);
-  const [isBusy, setBusy] = useState(false);
   const [editor, setEditor] = useState<Editor | null>(null);
   const { plan, error: planError, isStale: isPlanStale } = usePlan(text, inputs);
   const canStart = session?.canStart === true;
@@ -228,12 +196,6 @@ function Workbench({ path, rerunId, isJustCreated, onSaved }: WorkbenchProps) {
   }, [plan]);
   useEffect(() => editor?.setProblems(plan?.ok === false ? plan.problems : []), [plan, editor]);
 
-  const runAction = async (action: () => Promise<unknown>): Promise<void> => {
-    setBusy(true);
-    setError(null);
-    await action().catch(setError);
-    setBusy(false);
-  };
   /** Saves the text and returns the new version of the file. */
   const save = async (expectedVersion: string | null): Promise<string | null> => {
     if (text === null) return null;
@@ -264,19 +226,24 @@ function Workbench({ path, rerunId, isJustCreated, onSaved }: WorkbenchProps) {
   return (
     <div class="workbench">
       <Card title={displayText(path)} id="workbench" aside={isChanged ? <Chip tone="warn">changed</Chip> : null}>
-        {rerunId !== null && form.from !== null && <PrefillNotice id={rerunId} view={form.from} />}
+        {rerunId !== null && form.rerun !== null && <PrefillNotice id={rerunId} view={form.rerun} />}
         {saved === null && error === null && <Loading what="the scenario" />}
         {saved !== null && <LazyEditor key={path} text={text ?? saved.text} onChange={setText} onReady={setEditor} />}
         {plan?.ok === false && <ProblemList problems={plan.problems} command={plan.command} onGoTo={onGoTo} />}
         <EditForms plan={plan} editor={editor} isScaled={total !== undefined} />
-        <LoadFields plan={plan} load={form.load} onLoad={form.setLoad} />
-        <VariablesForm plan={plan} variables={variables} onVariables={form.setVariables} />
-        <TagsField text={form.tags} onText={form.setTags} />
-        <InstancesForm instances={form.machines} nodes={nodes} onInstances={form.setMachines} onNodes={form.setNodes} />
+        <LoadFields plan={plan} load={form.load} onLoad={(load) => form.set({ load })} />
+        <VariablesForm plan={plan} variables={variables} onVariables={(variables) => form.set({ variables })} />
+        <TagsField text={form.tags} onText={(tags) => form.set({ tags })} />
+        <InstancesForm
+          instances={form.instances}
+          nodes={nodes}
+          onInstances={form.changeInstances}
+          onNodes={(nodes) => form.set({ nodes })}
+        />
         {plan?.ok === true && plan.machines !== null && <LaunchProblems problems={plan.machines.problems} />}
         <div class="start-bar">
           <div class="buttons">
-            <button type="button" disabled={!canStart || isBusy || !isChanged} onClick={() => void runAction(() => save(savedVersion))}>
+            <button type="button" disabled={!canStart || isBusy || !isChanged} onClick={() => run(() => save(savedVersion))}>
               Save
             </button>
             <StartButton
@@ -284,7 +251,7 @@ function Workbench({ path, rerunId, isJustCreated, onSaved }: WorkbenchProps) {
               isPlanStale={isPlanStale}
               isEnabled={canStart && !isBusy && invalidFields.length === 0 && tags !== null}
               shouldFocus={isJustCreated}
-              onStart={(agreedUsd) => void runAction(() => start(agreedUsd))}
+              onStart={(agreedUsd) => run(() => start(agreedUsd))}
             />
             {!canStart && <span class="dim">This session is read-only.</span>}
             {canStart && <WhyNotStarted plan={plan} isLoadInvalid={invalidFields.length > 0} areTagsInvalid={tags === null} />}
@@ -296,13 +263,15 @@ function Workbench({ path, rerunId, isJustCreated, onSaved }: WorkbenchProps) {
               </>
             )}
           </p>
-          {[error, planError, form.error].map((problem, index) => problem !== null && <ErrorNotice key={index} error={problem} />)}
+          {[error, planError, form.error].map((problem, index) => (
+            <ErrorNotice key={index} error={problem} />
+          ))}
           {error instanceof ApiError && error.code === 'QUILT_CONSOLE_CHANGED' && (
             <div class="buttons">
-              <button type="button" disabled={isBusy} onClick={() => void runAction(reload)}>
+              <button type="button" disabled={isBusy} onClick={() => run(reload)}>
                 Reload
               </button>
-              <button type="button" class="danger" disabled={isBusy} onClick={() => void runAction(() => save(null))}>
+              <button type="button" class="danger" disabled={isBusy} onClick={() => run(() => save(null))}>
                 Overwrite
               </button>
               <span class="dim">Reloading discards your edits.</span>

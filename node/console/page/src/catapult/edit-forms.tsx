@@ -6,7 +6,8 @@ import { useRef, useState } from 'preact/hooks';
 import { parseDuration } from '../../../../base/duration.ts';
 import type { PlanView } from '../../../protocol.ts';
 import { ErrorNotice } from '../components/components.tsx';
-import { displayText } from '../state/text.ts';
+import { optionsOf, SelectField } from '../components/fields.tsx';
+import { useAction } from '../state/loaded.ts';
 import type { Editor } from './editor.ts';
 
 type ValidPlan = Extract<PlanView, { ok: true }>;
@@ -24,7 +25,7 @@ const LIMIT_EXAMPLES = { trend: '500ms', rate: '1%', counter: '10', gauge: '10' 
 
 function EditForm(props: { action: string; editor: Editor; edit: Edit; children: ComponentChildren }) {
   const { action, editor, edit, children } = props;
-  const [error, setError] = useState<unknown>(null);
+  const { run, error } = useAction();
   const submit = async (fields: FormData): Promise<void> => {
     const edits = await import('./scenario-edits.ts');
     editor.edit((text) => edit(edits, text, (name) => String(fields.get(name)).trim()));
@@ -37,24 +38,16 @@ function EditForm(props: { action: string; editor: Editor; edit: Edit; children:
         autocomplete="off"
         onSubmit={(event) => {
           event.preventDefault();
-          setError(null);
-          submit(new FormData(event.currentTarget)).catch(setError);
+          run(() => submit(new FormData(event.currentTarget)));
         }}
       >
         {children}
         <button type="submit">{action}</button>
       </form>
-      {error !== null && <ErrorNotice error={error} />}
+      <ErrorNotice error={error} />
     </>
   );
 }
-
-const options = (names: readonly string[]) =>
-  names.map((name) => (
-    <option key={name} value={name}>
-      {displayText(name)}
-    </option>
-  ));
 
 const editThreshold: Edit = ({ withThreshold }, text, field) =>
   withThreshold(text, field('metric'), field('statistic') + field('operator') + field('limit').replaceAll(' ', ''));
@@ -65,16 +58,13 @@ function ThresholdForm({ metrics, editor }: { metrics: NonNullable<ValidPlan['me
   if (metric === undefined) return null;
   return (
     <EditForm action="Set threshold" editor={editor} edit={editThreshold}>
-      <label class="double">
-        <span>Metric</span>
-        <select name="metric" value={metric.name} onChange={(event) => setChosen(event.currentTarget.value)}>
-          {options(metrics.map(({ name }) => name))}
-        </select>
-      </label>
+      <SelectField class="double" label="Metric" name="metric" value={metric.name} onValue={setChosen}>
+        {optionsOf(metrics.map(({ name }) => name))}
+      </SelectField>
       <label>
         <span>Statistic</span>
         <select name="statistic" key={metric.kind}>
-          {options(STATISTICS[metric.kind])}
+          {optionsOf(STATISTICS[metric.kind])}
         </select>
       </label>
       <label>
@@ -111,7 +101,7 @@ function SpikeForm({ plan: { groups, total }, editor }: { plan: ValidPlan; edito
     <EditForm action="Add spike" editor={editor} edit={editSpike}>
       <label class="double">
         <span>Group</span>
-        <select name="group">{options(groups.map(({ name }) => name))}</select>
+        <select name="group">{optionsOf(groups.map(({ name }) => name))}</select>
       </label>
       <label>
         <span>Spike to ({unit})</span>

@@ -28,17 +28,14 @@ export function useFileDrop(onFiles: ((files: readonly File[]) => void) | null):
       setDraggingOver(false);
       latestOnFiles.current?.([...(event.dataTransfer?.files ?? [])]);
     };
-    const listeners = [
-      ['dragenter', onDragOver],
-      ['dragover', onDragOver],
-      ['dragleave', onDragLeave],
-      ['drop', onDrop],
-    ] as const;
+    const listening = new AbortController();
     // Capture the events before the editor receives them.
-    for (const [name, listener] of listeners) addEventListener(name, listener, { capture: true });
-    return () => {
-      for (const [name, listener] of listeners) removeEventListener(name, listener, { capture: true });
-    };
+    const options = { capture: true, signal: listening.signal };
+    addEventListener('dragenter', onDragOver, options);
+    addEventListener('dragover', onDragOver, options);
+    addEventListener('dragleave', onDragLeave, options);
+    addEventListener('drop', onDrop, options);
+    return () => listening.abort();
   }, []);
   return isDraggingOver;
 }

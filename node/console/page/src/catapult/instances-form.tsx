@@ -1,10 +1,11 @@
 // The form that selects where a run executes: local nodes, specific cloud instances, or the cheapest mix in given
 // regions. The plan next to it shows the cost and any problems.
 
-import { useEffect, useState } from 'preact/hooks';
+import { useEffect, useId, useState } from 'preact/hooks';
 import { CONSOLE_NODES_MAX, PLACEMENTS_MAX } from '../../../limits.ts';
 import type { CloudRow } from '../../../protocol.ts';
 import { ErrorNotice } from '../components/components.tsx';
+import { InputField, optionsOf, SelectField } from '../components/fields.tsx';
 import { api } from '../state/api.ts';
 import { displayText } from '../state/text.ts';
 import { type InstancesFormValues, newPlacement, type PlacementRow, type RunLocation, sshPlacement } from './placements.ts';
@@ -58,6 +59,10 @@ export function InstancesForm({ instances, nodes, onInstances, onNodes }: Instan
     if (where !== 'here' && rows.length === 0 && selectableClouds.length > 0)
       setRows((current) => (current.length > 0 ? current : [defaultPlacement(selectableClouds[0])]));
   }, [where, selectableClouds.length]);
+  const setNodes = (text: string): void => {
+    const count = Number(text);
+    if (Number.isInteger(count) && count >= 1 && count <= CONSOLE_NODES_MAX) onNodes(count);
+  };
   return (
     <fieldset class="where">
       <legend>Where it runs</legend>
@@ -68,8 +73,10 @@ export function InstancesForm({ instances, nodes, onInstances, onNodes }: Instan
           </button>
         ))}
       </div>
-      {where === 'here' && <Nodes nodes={nodes} onNodes={onNodes} />}
-      {error !== null && <ErrorNotice error={error} />}
+      {where === 'here' && (
+        <InputField class="short" label="Nodes" type="number" min={1} max={CONSOLE_NODES_MAX} value={nodes} onValue={setNodes} />
+      )}
+      <ErrorNotice error={error} />
       {where !== 'here' && (
         <>
           {rows.map((row, index) => (
@@ -99,24 +106,6 @@ export function InstancesForm({ instances, nodes, onInstances, onNodes }: Instan
   );
 }
 
-function Nodes({ nodes, onNodes }: Pick<InstancesFormProps, 'nodes' | 'onNodes'>) {
-  return (
-    <label class="short">
-      <span>Nodes</span>
-      <input
-        type="number"
-        min={1}
-        max={CONSOLE_NODES_MAX}
-        value={nodes}
-        onInput={(event) => {
-          const count = event.currentTarget.valueAsNumber;
-          if (Number.isInteger(count) && count >= 1 && count <= CONSOLE_NODES_MAX) onNodes(count);
-        }}
-      />
-    </label>
-  );
-}
-
 interface RowProps {
   readonly row: PlacementRow;
   readonly clouds: readonly CloudRow[];
@@ -126,57 +115,51 @@ interface RowProps {
 }
 
 function Row({ row, clouds, isMix, onChange, onRemove }: RowProps) {
+  const id = useId();
   const cloud = clouds.find(({ name }) => name === row.cloud);
   const [regionName = ''] = row.region.split('/');
   const types =
     cloud?.regions.find(({ region }) => region === regionName)?.machineTypes ?? (row.cloud === 'local' ? ['c1', 'c2', 'c4'] : []);
   const regions = cloud?.regions.map(({ region }) => region) ?? [];
-  const textField = (name: string, value: string, suggestions: readonly string[], change: (value: string) => PlacementRow) => (
-    <Field name={name} value={value} known={suggestions} onInput={(next) => onChange(change(next))} />
+  const textField = (label: string, key: 'region' | 'hosts' | 'machineType', suggestions: readonly string[]) => (
+    <InputField label={label} value={row[key] ?? ''} list={`${id}-${key}`} onValue={(value) => onChange({ ...row, [key]: value })}>
+      <datalist id={`${id}-${key}`}>{optionsOf(suggestions, () => '')}</datalist>
+    </InputField>
   );
   const hasInstances = !isMix && row.hosts === undefined;
   const placementOf = (choice: string): PlacementRow =>
     choice === SSH_HOSTS ? sshPlacement('') : defaultPlacement(clouds.find(({ name }) => name === choice));
   return (
     <div class={`placement ${hasInstances ? '' : 'mix'}`}>
-      <label>
-        <span>Cloud</span>
-        <select
-          value={row.hosts === undefined ? row.cloud : SSH_HOSTS}
-          onChange={(event) => onChange({ ...placementOf(event.currentTarget.value), count: row.count })}
-        >
-          {cloud === undefined && <option value={row.cloud}>{displayText(row.cloud)}</option>}
-          {clouds.map(({ name, problem }) => (
-            <option key={name} value={name}>
-              {problem === null ? displayText(name) : `${displayText(name)} (not set up)`}
-            </option>
-          ))}
-          {!isMix && <option value={SSH_HOSTS}>ssh, by host name</option>}
-        </select>
-      </label>
-      {row.hosts === undefined
-        ? textField('Region', row.region, regions, (region) => ({ ...row, region }))
-        : textField('Hosts, separated by commas', row.hosts, [], (hosts) => ({ ...row, hosts }))}
-      {hasInstances && textField('Instance type', row.machineType, types, (machineType) => ({ ...row, machineType }))}
+      <SelectField
+        label="Cloud"
+        value={row.hosts === undefined ? row.cloud : SSH_HOSTS}
+        onValue={(choice) => onChange({ ...placementOf(choice), count: row.count })}
+      >
+        {cloud === undefined && <option value={row.cloud}>{displayText(row.cloud)}</option>}
+        {clouds.map(({ name, problem }) => (
+          <option key={name} value={name}>
+            {problem === null ? displayText(name) : `${displayText(name)} (not set up)`}
+          </option>
+        ))}
+        {!isMix && <option value={SSH_HOSTS}>ssh, by host name</option>}
+      </SelectField>
+      {row.hosts === undefined ? textField('Region', 'region', regions) : textField('Hosts, separated by commas', 'hosts', [])}
+      {hasInstances && textField('Instance type', 'machineType', types)}
       {hasInstances && (
-        <label>
-          <span>Instances</span>
-          <input type="number" min={1} value={row.count} onInput={(event) => onChange({ ...row, count: event.currentTarget.value })} />
-        </label>
+        <InputField label="Instances" type="number" min={1} value={row.count} onValue={(count) => onChange({ ...row, count })} />
       )}
       {hasInstances && (
-        <label>
-          <span>Market</span>
-          <select
-            value={row.market}
-            disabled={cloud?.hasSpot !== true && row.market === ''}
-            onChange={(event) => onChange({ ...row, market: event.currentTarget.value as PlacementRow['market'] })}
-          >
-            <option value="">on demand</option>
-            <option value="spot">spot</option>
-            <option value="spot+">spot, else on demand</option>
-          </select>
-        </label>
+        <SelectField
+          label="Market"
+          value={row.market}
+          disabled={cloud?.hasSpot !== true && row.market === ''}
+          onValue={(market) => onChange({ ...row, market: market as PlacementRow['market'] })}
+        >
+          <option value="">on demand</option>
+          <option value="spot">spot</option>
+          <option value="spot+">spot, else on demand</option>
+        </SelectField>
       )}
       <button
         type="button"
@@ -191,80 +174,19 @@ function Row({ row, clouds, isMix, onChange, onRemove }: RowProps) {
   );
 }
 
-/** A text field with suggestions, which also accepts other values. */
-function Field({
-  name,
-  value,
-  known: suggestions,
-  onInput,
-}: {
-  name: string;
-  value: string;
-  known: readonly string[];
-  onInput: (value: string) => void;
-}) {
-  const id = `known-${name}-${suggestions.join('-')}`.replaceAll(/[^\w-]/g, '');
-  return (
-    <label>
-      <span>{name}</span>
-      <input
-        type="text"
-        value={value}
-        list={id}
-        autocomplete="off"
-        spellcheck={false}
-        onInput={(event) => onInput(event.currentTarget.value)}
-      />
-      <datalist id={id}>
-        {suggestions.map((suggestion) => (
-          <option key={suggestion} value={suggestion} />
-        ))}
-      </datalist>
-    </label>
-  );
-}
-
 function LaunchFields({ instances, onInstances }: Pick<InstancesFormProps, 'instances' | 'onInstances'>) {
-  const { where, on, mix, host, maxCostUsd, spotSharePercent } = instances;
+  const { where, on, mix } = instances;
   const remoteRows = (where === 'mix' ? mix : on).filter(({ cloud }) => cloud !== 'local');
+  const hostPlaceholder = remoteRows.every(({ cloud }) => cloud === 'ssh') ? 'automatic' : '203.0.113.7';
+  const field = (key: 'host' | 'maxCostUsd' | 'spotSharePercent') => ({
+    value: instances[key],
+    onValue: (value: string) => onInstances((current) => ({ ...current, [key]: value })),
+  });
   return (
     <div class="values-form">
-      {remoteRows.length > 0 && (
-        <label>
-          <span>Public address of this computer</span>
-          <input
-            type="text"
-            value={host}
-            placeholder={remoteRows.every(({ cloud }) => cloud === 'ssh') ? 'automatic' : '203.0.113.7'}
-            autocomplete="off"
-            spellcheck={false}
-            onInput={({ currentTarget: { value } }) => onInstances((current) => ({ ...current, host: value }))}
-          />
-        </label>
-      )}
-      <label>
-        <span>Cost limit, USD</span>
-        <input
-          type="number"
-          min={0}
-          step="any"
-          value={maxCostUsd}
-          placeholder="no limit"
-          onInput={({ currentTarget: { value } }) => onInstances((current) => ({ ...current, maxCostUsd: value }))}
-        />
-      </label>
-      {where === 'mix' && (
-        <label>
-          <span>Spot limit, % of cores</span>
-          <input
-            type="number"
-            min={0}
-            max={100}
-            value={spotSharePercent}
-            onInput={({ currentTarget: { value } }) => onInstances((current) => ({ ...current, spotSharePercent: value }))}
-          />
-        </label>
-      )}
+      {remoteRows.length > 0 && <InputField label="Public address of this computer" placeholder={hostPlaceholder} {...field('host')} />}
+      <InputField label="Cost limit, USD" type="number" min={0} step="any" placeholder="no limit" {...field('maxCostUsd')} />
+      {where === 'mix' && <InputField label="Spot limit, % of cores" type="number" min={0} max={100} {...field('spotSharePercent')} />}
     </div>
   );
 }

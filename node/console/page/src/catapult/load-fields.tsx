@@ -1,9 +1,10 @@
 // Form fields that override the total load of any scenario without editing its text. Groups keep their proportions and
-// load shapes. An empty field keeps the scenario's value.
+// load shapes. An empty field keeps the scenario's value. Another field labels the run with tags.
 
 import { useRef } from 'preact/hooks';
 import type { PlanView } from '../../../protocol.ts';
-import { emptyLoadForm, type LoadForm, parseLoadForm, toPlannedLoadForm } from './load-form.ts';
+import { InputField } from '../components/fields.tsx';
+import { emptyLoadForm, type LoadForm, parseLoadForm, parseTags, toPlannedLoadForm } from './load-form.ts';
 
 const fields: ReadonlyArray<readonly [keyof LoadForm, string, string]> = [
   ['meetings', 'Meetings', 'Enter a whole number from 1 to 1000000'],
@@ -27,24 +28,40 @@ export function LoadFields({ plan, load, onLoad }: LoadFieldsProps) {
   return (
     <form class="values-form load-form" aria-label="Total load" onSubmit={(event) => event.preventDefault()}>
       {rows.map(([name, title, hint]) => (
-        <label key={name}>
-          <span>{title}</span>
-          <input
-            type="text"
-            inputMode={name === 'length' ? 'text' : 'decimal'}
-            value={load[name] ?? plannedValues.current[name] ?? ''}
-            autocomplete="off"
-            spellcheck={false}
-            aria-invalid={invalidFields.includes(name)}
-            onInput={({ currentTarget: { value } }) => onLoad({ ...load, [name]: value })}
-            onBlur={({ currentTarget: { value } }) => value.trim() === '' && onLoad({ ...load, [name]: null })}
-          />
+        <InputField
+          key={name}
+          label={title}
+          inputMode={name === 'length' ? 'text' : 'decimal'}
+          value={load[name] ?? plannedValues.current[name] ?? ''}
+          aria-invalid={invalidFields.includes(name)}
+          onValue={(value) => onLoad({ ...load, [name]: value })}
+          onBlur={({ currentTarget: { value } }) => value.trim() === '' && onLoad({ ...load, [name]: null })}
+        >
           {invalidFields.includes(name) && <span class="bad">{hint}</span>}
-        </label>
+        </InputField>
       ))}
       {plannedValues.current.meetings !== null && load.endpoints !== null && (
         <p class="dim">Virtual users changes the size of the meetings. To keep their size, clear that field and set Meetings.</p>
       )}
+    </form>
+  );
+}
+
+/** The list of runs can be searched by tags, such as the build. */
+export function TagsField({ text, onText }: { text: string; onText: (text: string) => void }) {
+  const isInvalid = parseTags(text) === null;
+  return (
+    <form class="values-form" onSubmit={(event) => event.preventDefault()}>
+      <InputField
+        class="wide-field"
+        label="Tags"
+        value={text}
+        placeholder="build=1234, env=staging"
+        aria-invalid={isInvalid}
+        onValue={onText}
+      >
+        {isInvalid && <span class="bad">Enter NAME=VALUE, and separate tags with commas</span>}
+      </InputField>
     </form>
   );
 }

@@ -6,6 +6,7 @@ import { useEffect, useId, useRef, useState } from 'preact/hooks';
 import type { AddedFilesView } from '../../../protocol.ts';
 import { Card, ErrorNotice } from '../components/components.tsx';
 import { ApiError, api } from '../state/api.ts';
+import { useAction } from '../state/loaded.ts';
 import { displayText } from '../state/text.ts';
 import {
   emptyForm,
@@ -61,8 +62,7 @@ interface NewScenarioProps {
 export function NewScenario({ isFirst, onAdded, children }: NewScenarioProps) {
   const [form, setForm] = useState<NewScenarioForm>(emptyForm);
   const [fieldError, setFieldError] = useState<FieldErrors>({});
-  const [error, setError] = useState<unknown>(null);
-  const [isBusy, setBusy] = useState(false);
+  const { run, isBusy, error } = useAction();
   const formElement = useRef<HTMLFormElement>(null);
 
   // Focus the first field.
@@ -75,16 +75,13 @@ export function NewScenario({ isFirst, onAdded, children }: NewScenarioProps) {
   };
   const submit = async (): Promise<void> => {
     const errors = validateNewScenario(form);
-    setError(null);
     if (Object.keys(errors).length > 0) return showErrors(errors);
     setFieldError({});
-    setBusy(true);
     await createScenario(form).then(onAdded, (problem: unknown) => {
       const field = problem instanceof ApiError ? fieldForKey(problem.key) : null;
-      if (!(problem instanceof ApiError) || field === null) return setError(problem);
+      if (!(problem instanceof ApiError) || field === null) throw problem;
       showErrors({ [field]: formatApiError(problem) });
     });
-    setBusy(false);
   };
   const field = (name: NewScenarioField, id: string) => ({
     id,
@@ -105,7 +102,7 @@ export function NewScenario({ isFirst, onAdded, children }: NewScenarioProps) {
         class="values-form"
         onSubmit={(event) => {
           event.preventDefault();
-          void submit();
+          run(submit);
         }}
       >
         <div class="wide-field">
@@ -146,7 +143,7 @@ export function NewScenario({ isFirst, onAdded, children }: NewScenarioProps) {
           <span class="dim">This does not start a run.</span>
         </div>
       </form>
-      {error !== null && <ErrorNotice error={error} />}
+      <ErrorNotice error={error} />
       {children}
     </Card>
   );

@@ -1,10 +1,10 @@
 // The plan preview: load curve, groups, nodes with shards and capacity, thresholds, targets and unplaceable load. For
 // an invalid scenario, it lists the problems by line.
 
-import { useState } from 'preact/hooks';
 import { plural } from '../../../../stats/units.ts';
 import type { InstancesPlan, PlanView, ProblemView } from '../../../protocol.ts';
-import { Bar, Card, CommandLine, Folded, UntrustedText } from '../components/components.tsx';
+import { Bar, Card, CommandLine, Figure, Folded, UntrustedText } from '../components/components.tsx';
+import { type DataColumn, DataTable, useFirstRows } from '../components/data-table.tsx';
 import { Grid } from '../components/grid.tsx';
 import { SmallCurve } from '../components/load-curve.tsx';
 import { displayCount, displayOffset, displayPercent, displayText } from '../state/text.ts';
@@ -53,12 +53,6 @@ type ValidPlan = Extract<PlanView, { ok: true }>;
 
 export function PlanCard({ plan }: { plan: ValidPlan }) {
   const { durationMs, endpointCount, activeMax, meetingCount, groups, curve, nodes, unplaceable, machines } = plan;
-  const statistics: ReadonlyArray<readonly [string, string]> = [
-    ['Duration', displayOffset(durationMs)],
-    ['Users in total', displayCount(endpointCount)],
-    ['Peak concurrent users', displayCount(activeMax)],
-    ...(meetingCount === 0 ? [] : [['Meetings', displayCount(meetingCount)] as const]),
-  ];
   return (
     <Card title="Plan">
       {unplaceable.length > 0 && (
@@ -71,12 +65,10 @@ export function PlanCard({ plan }: { plan: ValidPlan }) {
         </ul>
       )}
       <dl class="figures small">
-        {statistics.map(([name, value]) => (
-          <div class="figure" key={name}>
-            <dt>{name}</dt>
-            <dd>{value}</dd>
-          </div>
-        ))}
+        <Figure name="Duration" value={displayOffset(durationMs)} />
+        <Figure name="Users in total" value={displayCount(endpointCount)} />
+        <Figure name="Peak concurrent users" value={displayCount(activeMax)} />
+        {meetingCount > 0 && <Figure name="Meetings" value={displayCount(meetingCount)} />}
       </dl>
       <SmallCurve label="Planned endpoints" stepMs={curve.stepMs} main={curve.total} mainName="planned" />
       <h3>Groups</h3>
@@ -124,62 +116,35 @@ const INITIAL_ROWS = 24;
 /** Above this share of its cores, a node may distort its measurements. */
 const UTILIZATION_HIGH = 0.8;
 
+type PlannedNode = ValidPlan['nodes'][number];
+
+const utilizationOf = ({ cores, capacityCores }: PlannedNode): number => cores / Math.max(1e-9, capacityCores);
+
+function capacityBar(node: PlannedNode) {
+  const utilization = utilizationOf(node);
+  const tone = utilization > 1 ? 'bad' : utilization > UTILIZATION_HIGH ? 'warn' : 'accent';
+  return <Bar share={utilization} tone={tone} label={`${node.cores.toFixed(2)} of ${node.capacityCores.toFixed(2)} cores`} />;
+}
+
+const NODE_COLUMNS: readonly DataColumn<PlannedNode>[] = [
+  { title: 'Node', cell: ({ name }) => <UntrustedText text={name} max={32} /> },
+  { title: 'Shards', class: 'number', cell: ({ shards }) => shards },
+  { title: 'Peak', class: 'number', cell: ({ peak }) => displayCount(peak) },
+  { title: 'Capacity', class: 'wide', cell: capacityBar },
+  { title: 'Used', class: 'number', cell: (node) => displayPercent(utilizationOf(node)) },
+];
+
 /** Local nodes are folded while they have room. Instances are always shown, because the user pays for them. */
 function Nodes({ nodes, isLocal }: Pick<ValidPlan, 'nodes'> & { isLocal: boolean }) {
-  const [showsAll, setShowsAll] = useState(false);
+  const [rows, showAllButton] = useFirstRows(nodes, INITIAL_ROWS);
   const hasRoom = nodes.every(({ cores, capacityCores }) => cores <= capacityCores * UTILIZATION_HIGH);
   return (
     <Folded label={isLocal && hasRoom ? `The load fits on ${plural(nodes.length, 'node')}` : null}>
       <h3>Nodes</h3>
       <div class="scroll">
-        <table>
-          <caption class="hidden">Nodes</caption>
-          <thead>
-            <tr>
-              <th scope="col">Node</th>
-              <th scope="col" class="number">
-                Shards
-              </th>
-              <th scope="col" class="number">
-                Peak
-              </th>
-              <th scope="col" class="wide">
-                Capacity
-              </th>
-              <th scope="col" class="number">
-                Used
-              </th>
-            </tr>
-          </thead>
-          <tbody>
-            {(showsAll ? nodes : nodes.slice(0, INITIAL_ROWS)).map(({ name, shards, peak, cores, capacityCores }) => {
-              const utilization = cores / Math.max(1e-9, capacityCores);
-              return (
-                <tr key={name}>
-                  <th scope="row">
-                    <UntrustedText text={name} max={32} />
-                  </th>
-                  <td class="number">{shards}</td>
-                  <td class="number">{displayCount(peak)}</td>
-                  <td class="wide">
-                    <Bar
-                      share={utilization}
-                      tone={utilization > 1 ? 'bad' : utilization > UTILIZATION_HIGH ? 'warn' : 'accent'}
-                      label={`${cores.toFixed(2)} of ${capacityCores.toFixed(2)} cores`}
-                    />
-                  </td>
-                  <td class="number">{displayPercent(utilization)}</td>
-                </tr>
-              );
-            })}
-          </tbody>
-        </table>
+        <DataTable caption="Nodes" columns={NODE_COLUMNS} rows={rows} />
       </div>
-      {!showsAll && nodes.length > INITIAL_ROWS && (
-        <button type="button" class="link" onClick={() => setShowsAll(true)}>
-          Show all {nodes.length}
-        </button>
-      )}
+      {showAllButton}
     </Folded>
   );
 }

@@ -1,11 +1,12 @@
 // Draws annotations on charts and heat maps: a line for an instantaneous event and a band for a time span. Each kind
 // has its own lane at the top, so that overlapping bands can be distinguished.
 
+import type { NoteKind } from '../../../../results/measure/notes.ts';
 import { type AnnotationKind, annotationKinds, isInstant } from '../state/annotations.ts';
 import { chartWindow, currentAnnotations } from '../state/model.ts';
 import { themeColor } from '../state/theme.ts';
 
-const toneByKind: Readonly<Record<AnnotationKind, string>> = {
+export const toneByKind: Readonly<Record<AnnotationKind, string> & Partial<Record<NoteKind, string>>> = {
   election: 'mark-election',
   loss: 'bad',
   move: 'mark-move',

@@ -8,16 +8,17 @@ const ZOOM_FACTOR = 0.7;
 
 const spanMs = (): number => chartWindow.range.toMs - chartWindow.range.fromMs;
 
-/** Handles a key, and returns false if it is not a chart key. */
-export function handleChartKey(key: string): boolean {
+export function onChartKey(event: KeyboardEvent): void {
+  const { key, ctrlKey, metaKey } = event;
+  if (ctrlKey || metaKey) return;
   if (key === 'ArrowLeft') chartWindow.pan(-spanMs() * PAN_FRACTION);
   else if (key === 'ArrowRight') chartWindow.pan(spanMs() * PAN_FRACTION);
   else if (key === '+' || key === '=') chartWindow.zoom(ZOOM_FACTOR, 0.5);
   else if (key === '-') chartWindow.zoom(1 / ZOOM_FACTOR, 0.5);
   else if (key === 'Home') chartWindow.show(null);
   else if (key === 'End') chartWindow.follow();
-  else return false;
-  return true;
+  else return;
+  event.preventDefault();
 }
 
 /** Adds pointer and wheel listeners to the plot area, and returns a function that removes them. */
@@ -44,16 +45,12 @@ export function listenToPointer(area: HTMLElement): () => void {
     if (event.ctrlKey) chartWindow.zoom(event.deltaY > 0 ? 1 / ZOOM_FACTOR : ZOOM_FACTOR, event.offsetX / Math.max(1, area.clientWidth));
     else chartWindow.pan((event.deltaX / Math.max(1, area.clientWidth)) * spanMs());
   };
-  area.addEventListener('pointerdown', onPointerDown);
-  area.addEventListener('pointermove', onPointerMove);
-  area.addEventListener('pointerup', onPointerUp);
-  area.addEventListener('pointercancel', onPointerUp);
-  area.addEventListener('wheel', onWheel, { passive: false });
-  return () => {
-    area.removeEventListener('pointerdown', onPointerDown);
-    area.removeEventListener('pointermove', onPointerMove);
-    area.removeEventListener('pointerup', onPointerUp);
-    area.removeEventListener('pointercancel', onPointerUp);
-    area.removeEventListener('wheel', onWheel);
-  };
+  const listening = new AbortController();
+  const { signal } = listening;
+  area.addEventListener('pointerdown', onPointerDown, { signal });
+  area.addEventListener('pointermove', onPointerMove, { signal });
+  area.addEventListener('pointerup', onPointerUp, { signal });
+  area.addEventListener('pointercancel', onPointerUp, { signal });
+  area.addEventListener('wheel', onWheel, { signal, passive: false });
+  return () => listening.abort();
 }

@@ -7,6 +7,7 @@ import {
   ALL_GROUPS_KEY,
   type CauseSeries,
   causeKey,
+  type LoadColumn,
   loadKey,
   type MetricColumn,
   type MetricSeries,
@@ -22,12 +23,7 @@ export const seriesColors = ['series-1', 'series-2', 'series-3', 'series-4', 'se
 
 const groupsOf = (history: TimelineStore, group: string): string[] => (group === ALL_GROUPS_KEY ? history.groups : [group]);
 
-function loadSumReader(
-  history: TimelineStore,
-  group: string,
-  column: 'owned' | 'active' | 'started' | 'failed' | 'planned',
-  isPerS: boolean,
-): ChartSeries['read'] {
+function loadSumReader(history: TimelineStore, group: string, column: LoadColumn, isPerS: boolean): ChartSeries['read'] {
   return () => {
     const columns = groupsOf(history, group).map((name) => history.column(loadKey(name, column)));
     const sum = columns.length === 1 && !isPerS ? (columns[0] ?? null) : sumHistoryColumns(columns, history.length);
@@ -37,8 +33,7 @@ function loadSumReader(
 }
 
 export function loadCharts(history: TimelineStore, group: string): Record<'users' | 'arrivals' | 'failures', ChartSpec> {
-  const sum = (column: Parameters<typeof loadSumReader>[2], isPerS = false): ChartSeries['read'] =>
-    loadSumReader(history, group, column, isPerS);
+  const sum = (column: LoadColumn, isPerS = false): ChartSeries['read'] => loadSumReader(history, group, column, isPerS);
   const joins = history.metrics.filter(({ metric, kind }) => /join/.test(metric) && kind !== 'rate');
   const joinNames = [...new Set(joins.map(({ metric }) => metric))].slice(0, 2);
   const isPlanKnown = groupsOf(history, group).every((name) => history.column(loadKey(name, 'planned')) !== null);

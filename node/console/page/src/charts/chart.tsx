@@ -4,14 +4,15 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
 import uPlot from 'uplot';
 import { pointOffsetMs } from '../../../../results/present/view/point-time.ts';
+import { type DataColumn, DataTable, TableOfChart } from '../components/data-table.tsx';
 import { observeAndRedraw } from '../components/redraw.ts';
 import { valueTicks } from '../components/ticks.ts';
 import { annotationsAt, kindNames } from '../state/annotations.ts';
 import { chartedSummary, chartWindow, currentAnnotations, history } from '../state/model.ts';
-import { displayCount, displayOffset, displayText, truncateText } from '../state/text.ts';
-import { themeColor } from '../state/theme.ts';
+import { displayCount, displayOffset, displayText, NONE, truncateText } from '../state/text.ts';
+import { themeColor, toneStyle } from '../state/theme.ts';
 import { paintAnnotations } from './annotation-paint.ts';
-import { handleChartKey, listenToPointer } from './chart-input.ts';
+import { listenToPointer, onChartKey } from './chart-input.ts';
 import { type ChartSpec, valueScale } from './chart-spec.ts';
 import { downsampleColumns, isolatedIndexes } from './downsample-columns.ts';
 
@@ -33,7 +34,7 @@ const NEAR_PX = 4;
 const ANNOTATIONS_SHOWN = 3;
 export const GUTTER = 58;
 export const PADDING_RIGHT = 24;
-const TIME_STEPS_MS = [1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1800, 3600, 7200, 10_800].map((seconds) => seconds * 1000);
+export const TIME_STEPS_MS = [1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1800, 3600, 7200, 10_800].map((seconds) => seconds * 1000);
 
 interface ChartProps extends ChartSpec {
   /** The position in a stack of charts. Only the bottom one labels the time axis. */
@@ -124,7 +125,7 @@ function optionsOf(
           // Wider lines take three times as long to draw without a GPU.
           width: 1,
           ...(isDashed ? { dash: [5, 4] } : {}),
-          ...(isFilled ? { fill: () => `${themeColor(name)}1f` } : {}),
+          ...(isFilled ? { fill: () => themeColor(name).replace(')', ', 0.12)') } : {}),
           points: {
             show: false,
             size: 4,
@@ -178,10 +179,6 @@ function cursorText(plot: uPlot, atMs: number): string {
   if (annotations.length > ANNOTATIONS_SHOWN) labels.push(`${annotations.length - ANNOTATIONS_SHOWN} more`);
   return [displayOffset(atMs), ...labels].join(' · ');
 }
-
-const onKeyDown = (event: KeyboardEvent): void => {
-  if (!event.ctrlKey && !event.metaKey && handleChartKey(event.key)) event.preventDefault();
-};
 
 export function Chart(spec: ChartProps) {
   const container = useRef<HTMLDivElement>(null);
@@ -243,18 +240,20 @@ export function Chart(spec: ChartProps) {
         <dl class="values" ref={values}>
           {spec.lines.map(({ label, tone: name }) => (
             <div key={label}>
-              <dt class={`key tone-${name}`}>{displayText(label)}</dt>
+              <dt class="key" style={toneStyle(name)}>
+                {displayText(label)}
+              </dt>
               <dd />
             </div>
           ))}
         </dl>
         {spec.limit !== undefined && (
-          <p class="limit key tone-bad">
+          <p class="limit key">
             threshold {spec.format(spec.limit)}
             {isLimitOffScale && ' (above the chart)'}
           </p>
         )}
-        {spec.ramp?.knee && <p class="limit key tone-bad">{spec.ramp.knee.text}</p>}
+        {spec.ramp?.knee && <p class="limit key">{spec.ramp.knee.text}</p>}
         <small class="cursor" ref={cursorLabel} />
       </figcaption>
       <div
@@ -264,62 +263,29 @@ export function Chart(spec: ChartProps) {
         role="group"
         aria-roledescription="chart"
         aria-label={`${displayText(spec.title)}${spec.ramp ? '' : '; arrow keys pan, plus and minus zoom, End follows the run'}`}
-        {...(spec.ramp === undefined && { tabIndex: 0, onKeyDown })}
+        {...(spec.ramp === undefined && { tabIndex: 0, onKeyDown: onChartKey })}
       />
       {spec.ramp && <p class="axis-label dim">{displayText(spec.ramp.label)}</p>}
-      <ChartTable {...spec} />
+      <TableOfChart title={displayText(spec.title)}>
+        <ChartTable {...spec} />
+      </TableOfChart>
     </figure>
   );
 }
 
 const TABLE_ROWS = 24;
 
-/** The visible range as a table, rendered only when expanded. */
+/** The visible range as a table. */
 function ChartTable(spec: ChartSpec) {
-  const [isOpen, setOpen] = useState(false);
-  return (
-    <details class="table-behind" onToggle={(event) => setOpen(event.currentTarget.open)}>
-      <summary>
-        Table<span class="hidden"> of {displayText(spec.title)}</span>
-      </summary>
-      {isOpen && <Rows {...spec} />}
-    </details>
-  );
-}
-
-function Rows(spec: ChartSpec) {
-  const { title, lines, format } = spec;
-  const [times, ...columns] = dataOf(spec, TABLE_ROWS);
-  return (
-    <div class="scroll">
-      <table>
-        <caption class="hidden">{displayText(title)}</caption>
-        <thead>
-          <tr>
-            <th scope="col">{spec.ramp ? 'Load' : 'Time'}</th>
-            {lines.map(({ label }) => (
-              <th scope="col" key={label} class="number">
-                {displayText(label)}
-              </th>
-            ))}
-          </tr>
-        </thead>
-        <tbody>
-          {[...times].map((ms, row) => (
-            <tr key={ms}>
-              <th scope="row">{formatX(spec, ms)}</th>
-              {columns.map((column, element) => {
-                const value = column[row];
-                return (
-                  <td class="number" key={lines[element]?.label}>
-                    {value == null ? '–' : format(value)}
-                  </td>
-                );
-              })}
-            </tr>
-          ))}
-        </tbody>
-      </table>
-    </div>
-  );
+  const [xs, ...values] = dataOf(spec, TABLE_ROWS);
+  const format = (value: number | null | undefined): string => (value == null ? NONE : spec.format(value));
+  const columns: DataColumn<number>[] = [
+    { title: spec.ramp ? 'Load' : 'Time', cell: (row) => formatX(spec, xs[row]!) },
+    ...spec.lines.map(({ label }, line) => ({
+      title: displayText(label),
+      class: 'number',
+      cell: (row: number) => format(values[line]?.[row]),
+    })),
+  ];
+  return <DataTable caption={displayText(spec.title)} columns={columns} rows={Array.from(xs, (_, row) => row)} />;
 }

@@ -4,9 +4,10 @@
 import type { ComponentChildren } from 'preact';
 import { useEffect, useMemo, useState } from 'preact/hooks';
 import type { Summary, ThresholdResult } from '../../../../results/schemas/summary-types.ts';
+import { optionsOf, SelectField } from '../components/fields.tsx';
 import { ALL_GROUPS_KEY } from '../state/history.ts';
 import { chartedSummary, chartWindow, history } from '../state/model.ts';
-import { displayOffset, displayText } from '../state/text.ts';
+import { displayOffset } from '../state/text.ts';
 import { AnnotationLegend } from './annotation-legend.tsx';
 import { Chart } from './chart.tsx';
 import { chartedLatencyMetrics, commonCauses, latencyChart, loadCharts, mediaCharts } from './chart-list.ts';
@@ -50,17 +51,10 @@ function useChartWindow(): void {
 
 function Choice(props: { label: string; value: string; all?: string; names: readonly string[]; onChoose: (name: string) => void }) {
   return (
-    <label class="choice">
-      <span>{props.label}</span>
-      <select value={props.value} onChange={(event) => props.onChoose(event.currentTarget.value)}>
-        {props.all !== undefined && <option value={ALL_GROUPS_KEY}>{props.all}</option>}
-        {props.names.map((name) => (
-          <option value={name} key={name}>
-            {displayText(name)}
-          </option>
-        ))}
-      </select>
-    </label>
+    <SelectField class="choice" label={props.label} value={props.value} onValue={props.onChoose}>
+      {props.all !== undefined && <option value={ALL_GROUPS_KEY}>{props.all}</option>}
+      {optionsOf(props.names)}
+    </SelectField>
   );
 }
 

@@ -31,27 +31,23 @@ export function downsampleColumns(
   const first = Math.max(0, (Math.floor(from / bucketSize) - 1) * bucketSize);
   const last = Math.min(times.length, (Math.ceil(to / bucketSize) + 1) * bucketSize);
   const x: number[] = [];
-  const result: (number | null)[][] = columns.map(() => []);
-  if (bucketSize === 1) {
-    for (let index = first; index < last; index++) x.push(times[index] as number);
-    columns.forEach((column, columnIndex) => {
-      const out = result[columnIndex] as (number | null)[];
-      for (let index = first; index < last; index++) out.push(column === null ? null : numberOrNull(column[index]));
-    });
-    return { x, columns: result };
-  }
+  const starts: number[] = [];
+  const endOf = (start: number): number => Math.min(last, start + bucketSize);
   for (let start = first; start < last; start += bucketSize) {
-    const end = Math.min(last, start + bucketSize);
-    x.push(times[start] as number, ((times[start] as number) + (times[end - 1] as number)) / 2);
+    starts.push(start);
+    x.push(times[start] as number);
+    if (bucketSize > 1) x.push(((times[start] as number) + (times[endOf(start) - 1] as number)) / 2);
   }
-  columns.forEach((column, columnIndex) => {
-    const out = result[columnIndex] as (number | null)[];
-    for (let start = first; start < last; start += bucketSize) {
-      const extremes = column === null ? null : extremeIndexes(column, start, Math.min(last, start + bucketSize));
-      out.push(...(extremes?.map((index) => numberOrNull(column?.[index])) ?? [null, null]));
+  const downsample = (column: Float32Array | null): (number | null)[] => {
+    if (bucketSize === 1) return starts.map((index) => numberOrNull(column?.[index]));
+    const values: (number | null)[] = [];
+    for (const start of starts) {
+      const extremes = column === null ? null : extremeIndexes(column, start, endOf(start));
+      values.push(...(extremes?.map((index) => numberOrNull(column?.[index])) ?? [null, null]));
     }
-  });
-  return { x, columns: result };
+    return values;
+  };
+  return { x, columns: columns.map(downsample) };
 }
 
 /** Adds the columns element by element. The result is NaN where no column has a value. */

@@ -1,6 +1,8 @@
 // Computes a latency heat map: it groups timeline points into pixel columns and derives the intensity of each cell.
 // heat-map.tsx draws the result.
 
+import { lowerBound } from '../../../../stats/numbers.ts';
+
 export interface HeatGrid {
   /** Columns from left to right, with position and width as fractions of the total width. */
   readonly columns: readonly { readonly left: number; readonly width: number }[];
@@ -75,17 +77,6 @@ function intensityOf(sums: Float32Array, bands: number, first: number, count: nu
     }
   }
   return intensity;
-}
-
-function lowerBound(times: Float64Array, atMs: number): number {
-  let low = 0;
-  let high = times.length;
-  while (low < high) {
-    const middle = (low + high) >> 1;
-    if ((times[middle] as number) < atMs) low = middle + 1;
-    else high = middle;
-  }
-  return low;
 }
 
 /** Returns the label of a bucket, for an axis or a table. */

@@ -3,14 +3,15 @@
 
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { SAMPLE_LAG_MS } from '../../../../results/present/view/point-time.ts';
+import { type DataColumn, DataTable, TableOfChart } from '../components/data-table.tsx';
 import { observeAndRedraw } from '../components/redraw.ts';
 import { ALL_GROUPS_KEY } from '../state/history.ts';
 import { chartWindow, history } from '../state/model.ts';
 import { displayCount, displayMs, displayOffset, displayText } from '../state/text.ts';
 import { themeColor } from '../state/theme.ts';
-import { paintAnnotations } from './annotation-paint.ts';
-import { GUTTER, PADDING_RIGHT } from './chart.tsx';
-import { handleChartKey, listenToPointer } from './chart-input.ts';
+import { type PlotBox, paintAnnotations } from './annotation-paint.ts';
+import { GUTTER, PADDING_RIGHT, TIME_STEPS_MS } from './chart.tsx';
+import { listenToPointer, onChartKey } from './chart-input.ts';
 import { bandLabel, computeHeatGrid, type HeatGrid } from './heat-bands.ts';
 
 const HEIGHT = 168;
@@ -18,15 +19,6 @@ const BOTTOM = 26;
 const TOP = 10;
 /** Minimum column width that is still distinguishable. */
 const COLUMN_PX = 3;
-
-function heatGridOf(metric: string, group: string, columns: number): { grid: HeatGrid; boundsMs: readonly number[] } | null {
-  const heat = history.heat(metric, group);
-  if (heat === null) return null;
-  const { fromMs, toMs } = chartWindow.range;
-  const { counts, bands, boundsMs } = heat;
-  const source = { times: history.times, stepMs: history.stepMs, lagMs: SAMPLE_LAG_MS, counts, bands };
-  return { grid: computeHeatGrid(source, fromMs, toMs, columns), boundsMs };
-}
 
 function paint(canvas: HTMLCanvasElement, metric: string, group: string, width: number): void {
   const pixelRatio = devicePixelRatio;
@@ -37,9 +29,11 @@ function paint(canvas: HTMLCanvasElement, metric: string, group: string, width: 
   context.setTransform(1, 0, 0, 1, 0, 0);
   context.clearRect(0, 0, canvas.width, canvas.height);
   const plot = { left: GUTTER, top: TOP, width: width - GUTTER - PADDING_RIGHT, height: HEIGHT - TOP - BOTTOM };
-  const found = heatGridOf(metric, group, plot.width / (chartWindow.isDragging ? 2 * COLUMN_PX : COLUMN_PX));
-  if (found === null || plot.width <= 0) return;
-  const { grid, boundsMs } = found;
+  const heat = history.heat(metric, group);
+  if (heat === null || plot.width <= 0) return;
+  const { fromMs, toMs } = chartWindow.range;
+  const source = { ...heat, times: history.times, stepMs: history.stepMs, lagMs: SAMPLE_LAG_MS };
+  const grid = computeHeatGrid(source, fromMs, toMs, plot.width / (chartWindow.isDragging ? 2 * COLUMN_PX : COLUMN_PX));
   context.scale(pixelRatio, pixelRatio);
   const bandHeight = plot.height / grid.bandCount;
   context.save();
@@ -57,9 +51,8 @@ function paint(canvas: HTMLCanvasElement, metric: string, group: string, width: 
     }
   });
   context.restore();
-  paintAxes(context, plot, grid, boundsMs);
+  paintAxes(context, plot, grid, heat.boundsMs);
   context.setTransform(1, 0, 0, 1, 0, 0);
-  const { fromMs, toMs } = chartWindow.range;
   const box = {
     left: plot.left * pixelRatio,
     top: plot.top * pixelRatio,
@@ -71,7 +64,7 @@ function paint(canvas: HTMLCanvasElement, metric: string, group: string, width: 
 
 function paintAxes(
   context: CanvasRenderingContext2D,
-  plot: { left: number; top: number; width: number; height: number },
+  plot: PlotBox,
   { bandFirst, bandCount }: HeatGrid,
   boundsMs: readonly number[],
 ): void {
@@ -85,10 +78,7 @@ function paintAxes(
     const bound = boundsMs[bandFirst + band];
     if (bound !== undefined) context.fillText(displayMs(bound), plot.left - 8, plot.top + plot.height * (1 - (band + 1) / bandCount) + 1);
   }
-  const stepMs =
-    [1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1800, 3600, 7200]
-      .map((s) => s * 1000)
-      .find((ms) => (ms / (toMs - fromMs)) * plot.width >= 64) ?? 10_800_000;
+  const stepMs = TIME_STEPS_MS.find((ms) => (ms / (toMs - fromMs)) * plot.width >= 64) ?? TIME_STEPS_MS.at(-1)!;
   context.textAlign = 'center';
   for (let ms = Math.ceil(fromMs / stepMs) * stepMs; ms <= toMs; ms += stepMs)
     context.fillText(displayOffset(ms), plot.left + ((ms - fromMs) / (toMs - fromMs)) * plot.width, plot.top + plot.height + 15);
@@ -98,7 +88,6 @@ function paintAxes(
 export function HeatChart({ metric, group, title }: { metric: string; group: string; title: string }) {
   const container = useRef<HTMLDivElement>(null);
   const canvas = useRef<HTMLCanvasElement>(null);
-  const [isOpen, setOpen] = useState(false);
   const [readout, setReadout] = useState('');
   useEffect(() => {
     const element = container.current;
@@ -111,9 +100,6 @@ export function HeatChart({ metric, group, title }: { metric: string; group: str
       redrawer.stop();
     };
   }, [metric, group]);
-  const onKeyDown = (event: KeyboardEvent): void => {
-    if (!event.ctrlKey && !event.metaKey && handleChartKey(event.key)) event.preventDefault();
-  };
   const onPointerMove = (event: PointerEvent): void =>
     setReadout(readoutAt(metric, group, event.offsetX, canvas.current?.clientWidth ?? 1));
   return (
@@ -131,7 +117,7 @@ export function HeatChart({ metric, group, title }: { metric: string; group: str
         role="group"
         aria-roledescription="heat map"
         aria-label={`${displayText(title)}; arrow keys pan, plus and minus zoom, End follows the run`}
-        onKeyDown={onKeyDown}
+        onKeyDown={onChartKey}
       >
         <canvas
           class="heat"
@@ -142,12 +128,9 @@ export function HeatChart({ metric, group, title }: { metric: string; group: str
           onPointerLeave={(event) => event.pointerType !== 'touch' && setReadout('')}
         />
       </div>
-      <details class="table-behind" onToggle={(event) => setOpen(event.currentTarget.open)}>
-        <summary>
-          Table<span class="hidden"> of {displayText(title)}</span>
-        </summary>
-        {isOpen && <HeatTable metric={metric} group={group} title={title} />}
-      </details>
+      <TableOfChart title={displayText(title)}>
+        <HeatTable metric={metric} group={group} title={title} />
+      </TableOfChart>
     </figure>
   );
 }
@@ -173,27 +156,9 @@ function HeatTable({ metric, group, title }: { metric: string; group: string; ti
   for (let index = Math.max(0, history.indexAt(fromMs)); index <= history.indexAt(toMs); index++)
     for (let band = 0; band < heat.bands; band++) sums[band] = (sums[band] as number) + (heat.counts[index * heat.bands + band] as number);
   const rows = sums.map((sum, band) => ({ sum, label: bandLabel(heat.boundsMs, band, displayMs) })).filter(({ sum }) => sum > 0);
-  return (
-    <div class="scroll">
-      <table>
-        <caption class="hidden">{displayText(title)}</caption>
-        <thead>
-          <tr>
-            <th scope="col">Latency</th>
-            <th scope="col" class="number">
-              Samples
-            </th>
-          </tr>
-        </thead>
-        <tbody>
-          {rows.map(({ sum, label }) => (
-            <tr key={label}>
-              <th scope="row">{label}</th>
-              <td class="number">{displayCount(sum)}</td>
-            </tr>
-          ))}
-        </tbody>
-      </table>
-    </div>
-  );
+  const columns: DataColumn<(typeof rows)[number]>[] = [
+    { title: 'Latency', cell: ({ label }) => label },
+    { title: 'Samples', class: 'number', cell: ({ sum }) => displayCount(sum) },
+  ];
+  return <DataTable caption={displayText(title)} columns={columns} rows={rows} />;
 }

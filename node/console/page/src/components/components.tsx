@@ -11,27 +11,19 @@ import { breakableSegments, displayText, truncateSentence, truncateText } from '
 const EXPANDED_LENGTH_MAX = 20_000;
 const COMMAND_MAX = 2000;
 
-const BreakableText = ({ text }: { text: string }) => (
-  <>{breakableSegments(text).flatMap((segment, index) => (index === 0 ? [segment] : [<wbr key={index} />, segment]))}</>
-);
-
 /** Renders untrusted text with visible control characters. Text longer than `max` is truncated and can be expanded. */
 export function UntrustedText({ text, max = 200, isSentence = false }: { text: string; max?: number; isSentence?: boolean }) {
   const [isExpanded, setExpanded] = useState(false);
   const truncated = isSentence ? truncateSentence(text, max) : truncateText(text, max);
-  if (truncated === null) {
-    return (
-      <span class="foreign">
-        <BreakableText text={displayText(text, max)} />
-      </span>
-    );
-  }
+  const shown = truncated !== null && isExpanded ? displayText(text, EXPANDED_LENGTH_MAX) : displayText(truncated ?? text, max);
   return (
     <span class="foreign">
-      <BreakableText text={isExpanded ? displayText(text, EXPANDED_LENGTH_MAX) : displayText(truncated, max)} />
-      <button type="button" class="link" aria-expanded={isExpanded} onClick={() => setExpanded(!isExpanded)}>
-        {isExpanded ? 'less' : `… ${text.length - truncated.length} more`}
-      </button>
+      {breakableSegments(shown).flatMap((segment, index) => (index === 0 ? [segment] : [<wbr key={index} />, segment]))}
+      {truncated !== null && (
+        <button type="button" class="link" aria-expanded={isExpanded} onClick={() => setExpanded(!isExpanded)}>
+          {isExpanded ? 'less' : `… ${text.length - truncated.length} more`}
+        </button>
+      )}
     </span>
   );
 }
@@ -63,6 +55,19 @@ export function Folded({ label, children }: { label: string | null; children: Co
 export type Tone = 'good' | 'warn' | 'bad' | 'calm' | 'accent';
 
 export const Chip = ({ tone, children }: { tone: Tone; children: ComponentChildren }) => <span class={`chip ${tone}`}>{children}</span>;
+
+/** One value of a list with the class `figures`. */
+export function Figure({ name, value, detail, tone }: { name: string; value: string; detail?: string; tone?: Tone | undefined }) {
+  return (
+    <div class="figure">
+      <dt>{name}</dt>
+      <dd class={tone ?? ''}>
+        {value}
+        {detail !== undefined && <small> {detail}</small>}
+      </dd>
+    </div>
+  );
+}
 
 /** `mark` is the target value. Both it and `share` are fractions of the full width. */
 export function Bar({ share, mark, tone = 'accent', label }: { share: number; mark?: number; tone?: Tone; label: string }) {
@@ -98,6 +103,7 @@ export function CommandLine({ command }: { command: string }) {
 }
 
 export function ErrorNotice({ error }: { error: unknown }) {
+  if (error === null) return null;
   const message = error instanceof Error ? error.message : String(error);
   const hint = error instanceof ApiError ? error.hint : '';
   return (

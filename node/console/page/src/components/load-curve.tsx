@@ -1,6 +1,7 @@
 // A small static SVG chart of planned load, optionally with the delivered load, and a data table.
 
 import { displayCount, displayOffset } from '../state/text.ts';
+import { type DataColumn, DataTable, TableOfChart } from './data-table.tsx';
 import { timeTicks, valueTicks } from './ticks.ts';
 
 const WIDTH = 640;
@@ -33,6 +34,12 @@ export function SmallCurve({ label, stepMs, main, other = [], mainName, otherNam
     values.map((value, index) => `${index === 0 ? 'M' : 'L'}${x(index).toFixed(1)} ${y(value).toFixed(1)}`).join('');
   const baselineY = y(0).toFixed(1);
   const rowStep = Math.max(1, Math.ceil(main.length / TABLE_ROWS));
+  const rows = [...main.keys()].filter((index) => index % rowStep === 0 || index === lastIndex);
+  const columns: DataColumn<number>[] = [
+    { title: 'Time', cell: (index) => displayOffset(index * stepMs) },
+    { title: mainName, class: 'number', cell: (index) => displayCount(main[index]) },
+  ];
+  if (other.length > 0) columns.push({ title: otherName, class: 'number', cell: (index) => displayCount(other[index]) });
   return (
     <figure class="curve">
       <svg
@@ -60,42 +67,9 @@ export function SmallCurve({ label, stepMs, main, other = [], mainName, otherNam
         <path class="curve-main" d={path(main)} />
         {other.length > 0 && <path class="curve-other" d={path(other)} />}
       </svg>
-      <details class="table-behind">
-        <summary>
-          Table<span class="hidden"> of {label}</span>
-        </summary>
-        <div class="scroll">
-          <table>
-            <caption class="hidden">{label}</caption>
-            <thead>
-              <tr>
-                <th scope="col">Time</th>
-                <th scope="col" class="number">
-                  {mainName}
-                </th>
-                {other.length > 0 && (
-                  <th scope="col" class="number">
-                    {otherName}
-                  </th>
-                )}
-              </tr>
-            </thead>
-            <tbody>
-              {main.flatMap((value, index) =>
-                index % rowStep !== 0 && index !== lastIndex
-                  ? []
-                  : [
-                      <tr key={index * stepMs}>
-                        <th scope="row">{displayOffset(index * stepMs)}</th>
-                        <td class="number">{displayCount(value)}</td>
-                        {other.length > 0 && <td class="number">{displayCount(other[index])}</td>}
-                      </tr>,
-                    ],
-              )}
-            </tbody>
-          </table>
-        </div>
-      </details>
+      <TableOfChart title={label}>
+        <DataTable caption={label} columns={columns} rows={rows} />
+      </TableOfChart>
     </figure>
   );
 }

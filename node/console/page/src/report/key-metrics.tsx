@@ -2,7 +2,7 @@
 
 import type { KeyMetric } from '../../../../results/measure/sections/key-metrics.ts';
 import { targetsText } from '../../../../results/measure/sections/target-addresses.ts';
-import { UntrustedText } from '../components/components.tsx';
+import { Figure, UntrustedText } from '../components/components.tsx';
 import { displayText } from '../state/text.ts';
 
 export function TargetAddressList({ addresses = [] }: { addresses: readonly string[] | undefined }) {
@@ -22,12 +22,7 @@ export function KeyMetrics({ metrics }: { metrics: readonly KeyMetric[] }) {
   return (
     <dl class="figures key-metrics">
       {metrics.map(({ label, value, detail, isBad }) => (
-        <div class="figure" key={`${label} ${detail}`}>
-          <dt>{label}</dt>
-          <dd class={isBad === true ? 'bad' : ''}>
-            {value} <small>{displayText(detail, 60)}</small>
-          </dd>
-        </div>
+        <Figure key={`${label} ${detail}`} name={label} value={value} detail={displayText(detail, 60)} tone={isBad ? 'bad' : undefined} />
       ))}
     </dl>
   );

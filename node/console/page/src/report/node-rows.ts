@@ -1,5 +1,6 @@
 // Sorting, searching and grouping for the node table. Unknown values always sort last.
 
+import { sumOf } from '../../../../stats/numbers.ts';
 import type { NodeRow } from '../../../protocol.ts';
 
 export type NodeColumn =
@@ -91,35 +92,20 @@ export interface LabelSum {
 
 /** Sums the load nodes by label value, most endpoints first. Empty if no node has the label. */
 export function sumsByLabel(rows: readonly NodeRow[], label: string): LabelSum[] {
-  const sums = new Map<string, LabelSum>();
-  for (const row of rows) {
-    if (row.role !== 'load') continue;
-    const value = row.labels[label] ?? '';
-    const sum = sums.get(value) ?? {
-      value,
-      nodes: 0,
-      lost: 0,
-      active: 0,
-      started: 0,
-      failed: 0,
-      errors: 0,
-      cores: 0,
-      cpuCores: 0,
-      tainted: 0,
-    };
-    sums.set(value, {
-      value,
-      nodes: sum.nodes + 1,
-      lost: sum.lost + (row.state === 'lost' ? 1 : 0),
-      active: sum.active + (row.active ?? 0),
-      started: sum.started + (row.started ?? 0),
-      failed: sum.failed + (row.failed ?? 0),
-      errors: sum.errors + (row.errors ?? 0),
-      cores: sum.cores + row.cores,
-      cpuCores: sum.cpuCores + (row.cpuCores ?? 0),
-      tainted: sum.tainted + (row.tainted.length > 0 ? 1 : 0),
-    });
-  }
-  if (sums.size === 1 && sums.has('')) return [];
-  return [...sums.values()].sort((left, right) => right.active - left.active || collator.compare(left.value, right.value));
+  const loadNodes = rows.filter(({ role }) => role === 'load');
+  const byValue = Map.groupBy(loadNodes, ({ labels }) => labels[label] ?? '');
+  if (byValue.size === 1 && byValue.has('')) return [];
+  const sums = [...byValue].map(([value, nodes]) => ({
+    value,
+    nodes: nodes.length,
+    lost: nodes.filter(({ state }) => state === 'lost').length,
+    active: sumOf(nodes, ({ active }) => active ?? 0),
+    started: sumOf(nodes, ({ started }) => started ?? 0),
+    failed: sumOf(nodes, ({ failed }) => failed ?? 0),
+    errors: sumOf(nodes, ({ errors }) => errors ?? 0),
+    cores: sumOf(nodes, ({ cores }) => cores),
+    cpuCores: sumOf(nodes, ({ cpuCores }) => cpuCores ?? 0),
+    tainted: nodes.filter(({ tainted }) => tainted.length > 0).length,
+  }));
+  return sums.sort((left, right) => right.active - left.active || collator.compare(left.value, right.value));
 }

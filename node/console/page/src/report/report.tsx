@@ -12,6 +12,7 @@ import { Charts } from '../charts/charts.tsx';
 import { Chip, type Tone, UntrustedText } from '../components/components.tsx';
 import { ExamplesCard } from '../components/examples.tsx';
 import { SmallCurve } from '../components/load-curve.tsx';
+import { type ChartedRun, chartRun } from '../state/charted-run.ts';
 import { tagTexts } from '../state/run-rows.ts';
 import { displayText } from '../state/text.ts';
 import { Blocks, SectionView } from './blocks.tsx';
@@ -65,7 +66,10 @@ function StoryCard({ summary, download }: { summary: Summary; download: Componen
   );
 }
 
-export function ReportView({ summary, download, hasCharts }: { summary: Summary; download: ComponentChildren; hasCharts: boolean }) {
+/** Shows a stored run, or the watched run after its end. */
+export function EndedRun({ summary, run, download }: { summary: Summary; run: ChartedRun | null; download: ComponentChildren }) {
+  if (run !== null) chartRun(run);
+  const hasCharts = run !== null && run.history.length > 0;
   const { stepMs, active, planned } = summary.load.curve;
   const panelIds = requestPanelIds(summary);
   const { lead, body, detail } = placedSectionsOf(summary, panelIds);

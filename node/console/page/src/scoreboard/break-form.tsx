@@ -1,13 +1,15 @@
 // The dialog that injects an ad hoc fault. It takes the arguments of `quilt-swarm break` and shows the command line as
 // the user types. The server validates the input, which is kept if it is rejected.
 
-import { useEffect, useState } from 'preact/hooks';
+import { useState } from 'preact/hooks';
 import { shellJoin } from '../../../../base/shell-quote.ts';
 import { type BreakRequest, breakArgv } from '../../../../plan/fault-format.ts';
 import type { FaultTypeRow } from '../../../protocol.ts';
 import { ErrorNotice } from '../components/components.tsx';
 import { ConfirmDialog } from '../components/confirm-dialog.tsx';
+import { InputField, optionsOf, SelectField } from '../components/fields.tsx';
 import { api } from '../state/api.ts';
+import { useLoaded } from '../state/loaded.ts';
 
 const INITIAL_VALUES = { type: '', options: '', for: '30s', where: '', pick: '' };
 type FormValues = typeof INITIAL_VALUES;
@@ -46,33 +48,16 @@ interface BreakFormProps {
 }
 
 function BreakForm({ values, onValues, onBreak, onClose }: BreakFormProps) {
-  const [types, setTypes] = useState<readonly FaultTypeRow[]>([]);
-  const [error, setError] = useState<unknown>(null);
-  useEffect(() => void api.faultTypes().then(setTypes, setError), []);
+  const { value: loadedTypes, error } = useLoaded('fault-types', api.faultTypes);
+  const types = loadedTypes ?? [];
   const typeOf = (name: string) => types.find(({ type }) => type === name);
+  const setType = (type: string): void => onValues({ ...values, type, options: typeOf(type)?.example ?? '' });
   const selectedType = typeOf(values.type);
   const request = selectedType === undefined ? null : toRequest(values, selectedType);
   const field = (name: keyof FormValues, title: string, placeholder = '') => (
-    <label>
-      {title}
-      <input
-        type="text"
-        autocomplete="off"
-        spellcheck={false}
-        placeholder={placeholder}
-        value={values[name]}
-        onInput={(event) => onValues({ ...values, [name]: event.currentTarget.value })}
-      />
-    </label>
+    <InputField label={title} placeholder={placeholder} value={values[name]} onValue={(value) => onValues({ ...values, [name]: value })} />
   );
-  const options = (needsScout: boolean) =>
-    types
-      .filter((row) => row.needsScout === needsScout)
-      .map(({ type }) => (
-        <option key={type} value={type}>
-          {type}
-        </option>
-      ));
+  const options = (needsScout: boolean) => optionsOf(types.filter((row) => row.needsScout === needsScout).map(({ type }) => type));
   return (
     <ConfirmDialog
       title="Inject a fault now?"
@@ -85,17 +70,11 @@ function BreakForm({ values, onValues, onBreak, onClose }: BreakFormProps) {
       onClose={onClose}
     >
       <div class="values-form break-form">
-        <label class="wide-field">
-          Fault type
-          <select
-            value={values.type}
-            onChange={({ currentTarget: { value } }) => onValues({ ...values, type: value, options: typeOf(value)?.example ?? '' })}
-          >
-            <option value="">select a type</option>
-            <optgroup label="Virtual users and the swarm">{options(false)}</optgroup>
-            <optgroup label="Hosts with a scout">{options(true)}</optgroup>
-          </select>
-        </label>
+        <SelectField class="wide-field" label="Fault type" value={values.type} onValue={setType}>
+          <option value="">select a type</option>
+          <optgroup label="Virtual users and the swarm">{options(false)}</optgroup>
+          <optgroup label="Hosts with a scout">{options(true)}</optgroup>
+        </SelectField>
         {selectedType !== undefined && (
           <>
             <span class="wide-field">{selectedType.summary}</span>
@@ -107,7 +86,7 @@ function BreakForm({ values, onValues, onBreak, onClose }: BreakFormProps) {
         )}
       </div>
       {selectedType !== undefined && request === null && <p class="bad">Write labels as role=media, zone=b</p>}
-      {error !== null && <ErrorNotice error={error} />}
+      <ErrorNotice error={error} />
       <p class="dim">
         The steady state is not checked first.{' '}
         {selectedType?.isMoment ? 'This fault is instantaneous and cannot be undone.' : 'The fault heals automatically after its duration.'}

@@ -2,6 +2,7 @@
 
 import type { LiveState } from '../../../protocol.ts';
 import { Card, UntrustedText } from '../components/components.tsx';
+import { type DataColumn, DataTable } from '../components/data-table.tsx';
 import { type LabelSum, sumsByLabel } from '../report/node-rows.ts';
 import { displayCount, displayMs, displayPercent, displayText } from '../state/text.ts';
 
@@ -14,15 +15,22 @@ const LATENCIES_MAX = 2;
 /** The label value that latencies use for nodes without the label (node/results/measure/locations.ts). */
 const NO_LABEL = 'none';
 
-const countColumns: ReadonlyArray<readonly [name: string, of: (sum: LabelSum) => string, tone: (sum: LabelSum) => string]> = [
-  ['Nodes', ({ nodes }) => displayCount(nodes), () => ''],
-  ['Lost', ({ lost }) => displayCount(lost), ({ lost }) => (lost > 0 ? 'bad' : '')],
-  ['Active', ({ active }) => displayCount(active), () => ''],
-  ['Started', ({ started }) => displayCount(started), () => ''],
-  ['Failed', ({ failed }) => displayCount(failed), ({ failed }) => (failed > 0 ? 'bad' : '')],
-  ['Errors', ({ errors }) => displayCount(errors), ({ errors }) => (errors > 0 ? 'bad' : '')],
-  ['CPU', ({ cores, cpuCores }) => displayPercent(cores === 0 ? null : cpuCores / cores), () => ''],
-  ['Tainted', ({ tainted }) => displayCount(tainted), ({ tainted }) => (tainted > 0 ? 'warn' : '')],
+const countColumn = (title: string, field: Exclude<keyof LabelSum, 'value'>, tone = ''): DataColumn<LabelSum> => ({
+  title,
+  class: 'number',
+  cell: (sum) => displayCount(sum[field]),
+  tone: (sum) => (sum[field] > 0 ? tone : ''),
+});
+
+const COUNT_COLUMNS: readonly DataColumn<LabelSum>[] = [
+  countColumn('Nodes', 'nodes'),
+  countColumn('Lost', 'lost', 'bad'),
+  countColumn('Active', 'active'),
+  countColumn('Started', 'started'),
+  countColumn('Failed', 'failed', 'bad'),
+  countColumn('Errors', 'errors', 'bad'),
+  { title: 'CPU', class: 'number', cell: ({ cores, cpuCores }) => displayPercent(cores === 0 ? null : cpuCores / cores) },
+  countColumn('Tainted', 'tainted', 'warn'),
 ];
 
 export function LocationBreakdown({ live: { nodes, latencyByPlace } }: { live: LiveState }) {
@@ -44,42 +52,18 @@ function LocationTable(props: { name: string; sums: readonly LabelSum[]; latenci
   const metrics = [...new Set(latencies.map(({ metric }) => metric))].slice(0, LATENCIES_MAX);
   const p95 = (value: string, metric: string): number | null =>
     latencies.find((latency) => latency.metric === metric && latency.value === (value === '' ? NO_LABEL : value))?.p95Ms ?? null;
+  const columns: DataColumn<LabelSum>[] = [
+    { title: name, cell: ({ value }) => (value === '' ? <span class="dim">none</span> : <UntrustedText text={value} max={28} />) },
+    ...COUNT_COLUMNS,
+    ...metrics.map((metric) => ({
+      title: `${displayText(metric)} p95`,
+      class: 'number',
+      cell: ({ value }: LabelSum) => displayMs(p95(value, metric)),
+    })),
+  ];
   return (
     <div class="scroll">
-      <table aria-label={`Nodes by ${name.toLowerCase()}`}>
-        <thead>
-          <tr>
-            <th scope="col">{name}</th>
-            {countColumns.map(([title]) => (
-              <th scope="col" class="number" key={title}>
-                {title}
-              </th>
-            ))}
-            {metrics.map((metric) => (
-              <th scope="col" class="number" key={metric}>
-                {displayText(metric)} p95
-              </th>
-            ))}
-          </tr>
-        </thead>
-        <tbody>
-          {sums.map((sum) => (
-            <tr key={sum.value}>
-              <th scope="row">{sum.value === '' ? <span class="dim">none</span> : <UntrustedText text={sum.value} max={28} />}</th>
-              {countColumns.map(([title, format, tone]) => (
-                <td class={`number ${tone(sum)}`} key={title}>
-                  {format(sum)}
-                </td>
-              ))}
-              {metrics.map((metric) => (
-                <td class="number" key={metric}>
-                  {displayMs(p95(sum.value, metric))}
-                </td>
-              ))}
-            </tr>
-          ))}
-        </tbody>
-      </table>
+      <DataTable caption={`Nodes by ${name.toLowerCase()}`} columns={columns} rows={sums} keyOf={({ value }) => value} />
     </div>
   );
 }

@@ -1,8 +1,8 @@
 // The sections of the live dashboard below the charts. After the run has ended, they appear in a collapsed section
 // below the report. Shard ownership is omitted for a run on one machine.
 
-import { useState } from 'preact/hooks';
 import type { EventRow, LiveState, NodeRow } from '../../../protocol.ts';
+import { LazyDetails } from '../components/data-table.tsx';
 import { Thresholds } from '../report/thresholds.tsx';
 import { displayOffset } from '../state/text.ts';
 import { LocationBreakdown } from './breakdown.tsx';
@@ -39,18 +39,12 @@ export const LocationsSection = ({ live, events }: { live: LiveState; events: re
 /** The last live state of a finished run, rendered only when expanded. The report has the final thresholds. */
 export function LastLiveView(props: { live: LiveState; events: readonly EventRow[]; onLog: (node: NodeRow) => void }) {
   const { live, events, onLog } = props;
-  const [isOpen, setOpen] = useState(false);
   return (
-    <details class="last-seen" onToggle={(event) => setOpen(event.currentTarget.open)}>
-      <summary>Last live view, at {displayOffset(live.sinceT0Ms ?? live.board.elapsedMs)} into the run</summary>
-      {isOpen && (
-        <>
-          <Overview live={live} isOver />
-          <GroupTable board={live.board} />
-          <NodesSection live={live} onLog={onLog} />
-          <LocationsSection live={live} events={events} />
-        </>
-      )}
-    </details>
+    <LazyDetails class="last-seen" summary={`Last live view, at ${displayOffset(live.sinceT0Ms ?? live.board.elapsedMs)} into the run`}>
+      <Overview live={live} isOver />
+      <GroupTable board={live.board} />
+      <NodesSection live={live} onLog={onLog} />
+      <LocationsSection live={live} events={events} />
+    </LazyDetails>
   );
 }

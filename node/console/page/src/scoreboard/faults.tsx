@@ -30,14 +30,14 @@ const describeFault = ({ text, forMs }: FaultRow): string => (forMs === 0 ? text
 
 export function LiveFaults({ live, runId, canSteer }: { live: LiveState; runId: string; canSteer: boolean }) {
   const { faults = [], board } = live;
-  const { commandLines, error, isBusy, give } = useRunCommands(runId);
+  const { commandLines, error, isBusy, send } = useRunCommands(runId);
   const [confirming, setConfirming] = useState<FaultRow | null>(null);
   if (faults.length === 0) return null;
   const actionOf = (fault: FaultRow) => {
     const { name } = fault;
     if (isActive(fault))
       return (
-        <button type="button" aria-label={`Heal ${displayText(name)}`} onClick={() => void give([{ order: 'heal', fault: name }])}>
+        <button type="button" aria-label={`Heal ${displayText(name)}`} onClick={() => send([{ order: 'heal', fault: name }])}>
           Heal
         </button>
       );
@@ -54,12 +54,7 @@ export function LiveFaults({ live, runId, canSteer }: { live: LiveState; runId: 
     );
   };
   const healAll = (
-    <button
-      type="button"
-      class={faults.some(isActive) ? 'primary' : ''}
-      title="quilt-swarm heal"
-      onClick={() => void give([{ order: 'heal' }])}
-    >
+    <button type="button" class={faults.some(isActive) ? 'primary' : ''} title="quilt-swarm heal" onClick={() => send([{ order: 'heal' }])}>
       Heal all
     </button>
   );
@@ -78,7 +73,7 @@ export function LiveFaults({ live, runId, canSteer }: { live: LiveState; runId: 
           <CommandLine key={command} command={command} />
         ))}
       </div>
-      {error !== null && <ErrorNotice error={error} />}
+      <ErrorNotice error={error} />
       {confirming !== null && (
         <ConfirmDialog
           title={`Inject ${displayText(confirming.name, 64)} now?`}
@@ -86,7 +81,7 @@ export function LiveFaults({ live, runId, canSteer }: { live: LiveState; runId: 
           cancelLabel="Cancel"
           tone="danger solid"
           command={shellJoin('quilt-swarm', 'break', confirming.name)}
-          onConfirm={() => void give([{ order: 'break', fault: confirming.name }])}
+          onConfirm={() => send([{ order: 'break', fault: confirming.name }])}
           onClose={() => setConfirming(null)}
         >
           <p>

@@ -1,5 +1,7 @@
 // Parses a line of a node's log, which pino writes as one JSON object. Other lines are shown unchanged.
 
+import { orNull } from '../../../../base/results.ts';
+
 export interface LogLine {
   /** Time of day in UTC, with milliseconds. Empty if missing. */
   readonly time: string;
@@ -13,12 +15,7 @@ const levels = new Set(['debug', 'info', 'warn', 'error']);
 const TIME = /T(\d\d:\d\d:\d\d\.\d{3})/;
 
 export function parseLogLine(line: string): LogLine {
-  let value: unknown;
-  try {
-    value = JSON.parse(line);
-  } catch {
-    // The line was truncated, or is not JSON.
-  }
+  const value: unknown = orNull(() => JSON.parse(line));
   if (typeof value !== 'object' || value === null || Array.isArray(value)) return { time: '', level: 'info', message: line, rest: '' };
   const { time, level, msg, pid: _pid, node: _node, ...rest } = value as Record<string, unknown>;
   return {

@@ -4,6 +4,7 @@
 import { useMemo, useRef, useState } from 'preact/hooks';
 import type { NodeRow } from '../../../protocol.ts';
 import { Card, Chip, type Tone, UntrustedText } from '../components/components.tsx';
+import { InputField } from '../components/fields.tsx';
 import { findNodes, type NodeColumn, nodeCpuUsage, roleText, sortNodes } from '../report/node-rows.ts';
 import { displayBytes, displayCount, displayMs, displayPercent, displayText, truncateText } from '../state/text.ts';
 
@@ -108,10 +109,7 @@ export function NodeTable({ nodes, hasShards, onLog }: NodeTableProps) {
   const sortBy = (column: NodeColumn, isNumber: boolean): void =>
     setSort((previous) => ({ column, isDescending: previous.column === column ? !previous.isDescending : isNumber }));
   const aside = (
-    <label class="choice">
-      <span>Find</span>
-      <input type="search" value={search} placeholder="name, region, voter" onInput={(event) => setSearch(event.currentTarget.value)} />
-    </label>
+    <InputField class="choice" label="Find" type="search" value={search} placeholder="name, region, voter" onValue={setSearch} />
   );
   return (
     <Card

@@ -1,20 +1,15 @@
 // The notice that appears when two runs are active. The console follows the newest run in its folder, and the notice
 // keeps users from confusing the two. Operators can switch between the runs; all users are notified of a switch.
 
-import { useState } from 'preact/hooks';
-import type { WatchRequest } from '../../../protocol.ts';
 import { ErrorNotice, UntrustedText } from '../components/components.tsx';
 import { api } from '../state/api.ts';
+import { useAction } from '../state/loaded.ts';
 import { leaveRun, type PageModel } from '../state/model.ts';
 
 export function OtherRun({ started, replacedRun, session }: Pick<PageModel, 'started' | 'replacedRun' | 'session'>) {
-  const [error, setError] = useState<unknown>(null);
+  const { run, error } = useAction();
   const otherRun = session?.canStart === true ? started?.beside : undefined;
   if (otherRun === undefined && replacedRun === null) return null;
-  const watch = (run: WatchRequest['run']): void => {
-    setError(null);
-    api.watch(run).then(leaveRun, setError);
-  };
   return (
     <div class="notice warn other-run" role="alert">
       {otherRun === undefined ? (
@@ -28,12 +23,12 @@ export function OtherRun({ started, replacedRun, session }: Pick<PageModel, 'sta
             ? 'This run was started elsewhere in the same folder. The run that this console started is still active:'
             : 'A newer run is active, started elsewhere in the same folder:'}{' '}
           <UntrustedText text={otherRun.run} max={60} />{' '}
-          <button type="button" onClick={() => watch(otherRun.isOwn ? 'own' : 'newest')}>
+          <button type="button" onClick={() => run(() => api.watch(otherRun.isOwn ? 'own' : 'newest').then(leaveRun))}>
             Show it
           </button>
         </p>
       )}
-      {error !== null && <ErrorNotice error={error} />}
+      <ErrorNotice error={error} />
     </div>
   );
 }

@@ -3,7 +3,8 @@
 import { liveKeyMetrics } from '../../../../results/measure/sections/key-metrics.ts';
 import type { DashboardView } from '../../../../results/schemas/summary-types.ts';
 import type { LiveState } from '../../../protocol.ts';
-import { Bar, Card, Chip, type Tone, UntrustedText } from '../components/components.tsx';
+import { Bar, Card, Chip, Figure, type Tone, UntrustedText } from '../components/components.tsx';
+import { type DataColumn, DataTable } from '../components/data-table.tsx';
 import { ExampleLink } from '../components/examples.tsx';
 import { KeyMetrics, TargetAddressList } from '../report/key-metrics.tsx';
 import { loadKey } from '../state/history.ts';
@@ -18,18 +19,6 @@ const phaseTone: Readonly<Record<DashboardView['phase'], Tone>> = {
   draining: 'warn',
   sealed: 'good',
 };
-
-function Stat({ name, value, detail, tone }: { name: string; value: string; detail?: string; tone?: Tone | undefined }) {
-  return (
-    <div class="figure">
-      <dt>{name}</dt>
-      <dd class={tone ?? ''}>
-        {value}
-        {detail !== undefined && <small> {detail}</small>}
-      </dd>
-    </div>
-  );
-}
 
 export function Overview({ live, isOver }: { live: LiveState; isOver: boolean }) {
   const { board, term, coordinator, factors, isOneMachine } = live;
@@ -71,23 +60,25 @@ export function Overview({ live, isOver }: { live: LiveState; isOver: boolean })
         <TargetAddressList addresses={board.targets} />
         <KeyMetrics metrics={liveKeyMetrics(board)} />
         <dl class="figures secondary">
-          <Stat
+          <Figure
             name="Virtual users"
             value={displayCount(board.endpointsActive)}
             detail={plannedUsersText(board.endpointsActive, board.endpointsPlanned)}
             tone={isBelowPlan ? 'warn' : undefined}
           />
-          <Stat
+          <Figure
             name="Nodes"
             value={displayCount(board.nodesLive)}
             detail={`of ${displayCount(board.nodesExpected)}`}
             tone={board.nodesLive < board.nodesExpected && !isOver ? 'warn' : undefined}
           />
-          <Stat name="Errors" value={displayCount(errors)} detail="per second" tone={errors > 0 ? 'bad' : undefined} />
+          <Figure name="Errors" value={displayCount(errors)} detail="per second" tone={errors > 0 ? 'bad' : undefined} />
           {/* A single machine has no other node to take over, and creates no cloud instances. */}
-          {!isOneMachine && <Stat name="Coordinator" value={displayText(coordinator ?? '–')} detail={`term ${term}${votersText(board)}`} />}
+          {!isOneMachine && (
+            <Figure name="Coordinator" value={displayText(coordinator ?? '–')} detail={`term ${term}${votersText(board)}`} />
+          )}
           {(!isOneMachine || board.spending !== null) && (
-            <Stat name="Cost so far" value={displayUsd(board.spending?.usd)} {...costOf(board.spending)} />
+            <Figure name="Cost so far" value={displayUsd(board.spending?.usd)} {...costOf(board.spending)} />
           )}
         </dl>
         {board.redundancyWarning !== undefined && !isOver && (
@@ -159,61 +150,45 @@ function assignedCountOf(group: string): number | null {
   return recent.length === 0 ? null : Math.max(...recent);
 }
 
+const GROUP_COLUMNS: readonly DataColumn<DashboardView['groups'][number]>[] = [
+  {
+    title: 'Group',
+    cell: ({ group, type }) => (
+      <>
+        <UntrustedText text={group} max={32} /> <span class="dim">{displayText(type)}</span>
+      </>
+    ),
+  },
+  {
+    title: 'Active of peak',
+    class: 'wide',
+    cell: ({ active, planned, peak }) => (
+      <Bar
+        share={active / Math.max(1, peak)}
+        mark={planned / Math.max(1, peak)}
+        tone={active < planned * 0.95 ? 'warn' : 'accent'}
+        label={planned === 0 ? `${active} active` : `${active} active, ${planned} planned, peak ${peak}`}
+      />
+    ),
+  },
+  { title: 'Planned', class: 'number', cell: ({ planned, active }) => displayCount(planned === 0 && active > 0 ? null : planned) },
+  { title: 'Assigned', class: 'number', cell: ({ group }) => displayCount(assignedCountOf(group)) },
+  { title: 'Active', class: 'number', cell: ({ active }) => displayCount(active) },
+  { title: 'Rate', class: 'number', cell: ({ ratePerS }) => (ratePerS === null ? '–' : `${displayCount(ratePerS)}/s`) },
+  { title: 'p95', class: 'number', cell: ({ p95Ms }) => displayMs(p95Ms) },
+  {
+    title: 'Errors',
+    class: 'number',
+    cell: (row) => `${displayCount(row.errorsPerS)}/s`,
+    tone: (row) => (row.errorsPerS > 0 ? 'bad' : ''),
+  },
+];
+
 export function GroupTable({ board }: { board: DashboardView }) {
   return (
     <Card title="Groups" class="groups">
       <div class="scroll">
-        <table aria-label="Groups">
-          <thead>
-            <tr>
-              <th scope="col">Group</th>
-              <th scope="col" class="wide">
-                Active of peak
-              </th>
-              <th scope="col" class="number">
-                Planned
-              </th>
-              <th scope="col" class="number">
-                Assigned
-              </th>
-              <th scope="col" class="number">
-                Active
-              </th>
-              <th scope="col" class="number">
-                Rate
-              </th>
-              <th scope="col" class="number">
-                p95
-              </th>
-              <th scope="col" class="number">
-                Errors
-              </th>
-            </tr>
-          </thead>
-          <tbody>
-            {board.groups.map(({ group, type, active, planned, peak, ratePerS, p95Ms, errorsPerS }) => (
-              <tr key={group}>
-                <th scope="row">
-                  <UntrustedText text={group} max={32} /> <span class="dim">{displayText(type)}</span>
-                </th>
-                <td class="wide">
-                  <Bar
-                    share={active / Math.max(1, peak)}
-                    mark={planned / Math.max(1, peak)}
-                    tone={active < planned * 0.95 ? 'warn' : 'accent'}
-                    label={planned === 0 ? `${active} active` : `${active} active, ${planned} planned, peak ${peak}`}
-                  />
-                </td>
-                <td class="number">{displayCount(planned === 0 && active > 0 ? null : planned)}</td>
-                <td class="number">{displayCount(assignedCountOf(group))}</td>
-                <td class="number">{displayCount(active)}</td>
-                <td class="number">{ratePerS === null ? '–' : `${displayCount(ratePerS)}/s`}</td>
-                <td class="number">{displayMs(p95Ms)}</td>
-                <td class={`number ${errorsPerS > 0 ? 'bad' : ''}`}>{displayCount(errorsPerS)}/s</td>
-              </tr>
-            ))}
-          </tbody>
-        </table>
+        <DataTable caption="Groups" columns={GROUP_COLUMNS} rows={board.groups} keyOf={({ group }) => group} />
       </div>
     </Card>
   );

@@ -9,7 +9,9 @@ import { FACTOR_MAX } from '../../../limits.ts';
 import type { CommandRequest, GroupFactor, LiveState } from '../../../protocol.ts';
 import { CommandLine, ErrorNotice } from '../components/components.tsx';
 import { ConfirmDialog } from '../components/confirm-dialog.tsx';
+import { InputField, optionsOf, SelectField } from '../components/fields.tsx';
 import { api } from '../state/api.ts';
+import { useAction } from '../state/loaded.ts';
 import { currentModel, updateModel } from '../state/model.ts';
 import { displayText } from '../state/text.ts';
 import { BreakButton } from './break-form.tsx';
@@ -52,36 +54,28 @@ function applyOptimistically(order: RunCommand): void {
 /** Sends commands to a run in sequence, and keeps their equivalent command lines. */
 export function useRunCommands(runId: string) {
   const [commandLines, setCommandLines] = useState<readonly string[]>([]);
-  const [error, setError] = useState<unknown>(null);
-  const [isBusy, setBusy] = useState(false);
-  const send = async (orders: readonly RunCommand[]): Promise<void> => {
-    setBusy(true);
-    setError(null);
+  const { run, isBusy, error } = useAction();
+  const sendAll = async (orders: readonly RunCommand[]): Promise<void> => {
     const commands: string[] = [];
-    try {
-      for (const order of orders) {
-        commands.push((await api.order({ ...order, runId })).command);
-        setCommandLines([...commands]);
-        applyOptimistically(order);
-      }
-    } catch (problem) {
-      setError(problem);
+    for (const order of orders) {
+      commands.push((await api.order({ ...order, runId })).command);
+      setCommandLines([...commands]);
+      applyOptimistically(order);
     }
-    setBusy(false);
   };
-  return { commandLines, error, isBusy, give: send };
+  return { commandLines, error, isBusy, send: (orders: readonly RunCommand[]) => run(() => sendAll(orders)) };
 }
 
 export function RunControls({ live, runId }: { live: LiveState; runId: string }) {
   const [confirming, setConfirming] = useState<StopChoice | null>(null);
-  const { commandLines, error, isBusy, give: send } = useRunCommands(runId);
+  const { commandLines, error, isBusy, send } = useRunCommands(runId);
   const { board } = live;
   const canStop = board.phase !== 'sealed' && board.phase !== 'draining';
   return (
     <section class="card steer" aria-label="Run controls">
       <ScaleControls live={live} isEnabled={board.phase === 'running' && !isBusy} send={send} />
       <div class="buttons">
-        <BreakButton isEnabled={board.phase === 'running' && !isBusy} onBreak={(request) => void send([{ order: 'break', ...request }])} />
+        <BreakButton isEnabled={board.phase === 'running' && !isBusy} onBreak={(request) => send([{ order: 'break', ...request }])} />
         {stopChoices.map((stop) => (
           <button
             type="button"
@@ -102,7 +96,7 @@ export function RunControls({ live, runId }: { live: LiveState; runId: string })
           commandLines.map((command) => <CommandLine key={command} command={command} />)
         )}
       </div>
-      {error !== null && <ErrorNotice error={error} />}
+      <ErrorNotice error={error} />
       {confirming !== null && (
         <ConfirmDialog
           title={`${confirming.name}?`}
@@ -110,7 +104,7 @@ export function RunControls({ live, runId }: { live: LiveState; runId: string })
           cancelLabel="Keep running"
           tone="danger solid"
           command={confirming.command}
-          onConfirm={() => void send([confirming.request])}
+          onConfirm={() => send([confirming.request])}
           onClose={() => setConfirming(null)}
         >
           <p>{confirming.explanation}</p>
@@ -123,53 +117,38 @@ export function RunControls({ live, runId }: { live: LiveState; runId: string })
 interface ScaleControlsProps {
   readonly live: LiveState;
   readonly isEnabled: boolean;
-  readonly send: (orders: readonly RunCommand[]) => Promise<void>;
+  readonly send: (orders: readonly RunCommand[]) => void;
 }
 
 function ScaleControls({ live: { factors, board }, isEnabled, send }: ScaleControlsProps) {
   const [group, setGroup] = useState(ALL_GROUPS_CHOICE);
+  const groupNames = factors.map((entry) => entry.group);
   // The selected group may not exist in a new run.
-  const selectedGroup = factors.some((entry) => entry.group === group) ? group : ALL_GROUPS_CHOICE;
+  const selectedGroup = groupNames.includes(group) ? group : ALL_GROUPS_CHOICE;
   const commandsFor = (change: (current: GroupFactor) => number) => scaleCommands(factors, selectedGroup, change);
   const plannedPeak = peakUsers(board.groups, selectedGroup);
   const loadText = (name: string): string => (isPaused(factors, name) ? 'paused' : plural(peakUsers(board.groups, name, factors), 'user'));
-  const button = (name: string, orders: readonly RunCommand[]) => (
-    <button type="button" disabled={!isEnabled || orders.length === 0} title={titleOf(orders)} onClick={() => void send(orders)}>
-      {name}
-    </button>
-  );
+  const button = (name: string, change: (current: GroupFactor) => number) => {
+    const orders = commandsFor(change);
+    return (
+      <button type="button" disabled={!isEnabled || orders.length === 0} title={titleOf(orders)} onClick={() => send(orders)}>
+        {name}
+      </button>
+    );
+  };
   return (
     <div class="buttons">
-      <label class="choice">
-        Load of
-        <select value={selectedGroup} onChange={(event) => setGroup(event.currentTarget.value)}>
-          <option value={ALL_GROUPS_CHOICE}>all groups ({loadText(ALL_GROUPS_CHOICE)})</option>
-          {factors.map(({ group: name }) => (
-            <option key={name} value={name}>
-              {displayText(name)} ({loadText(name)})
-            </option>
-          ))}
-        </select>
-      </label>
+      <SelectField class="choice" label="Load of" value={selectedGroup} onValue={setGroup}>
+        <option value={ALL_GROUPS_CHOICE}>all groups ({loadText(ALL_GROUPS_CHOICE)})</option>
+        {optionsOf(groupNames, (name) => `${displayText(name)} (${loadText(name)})`)}
+      </SelectField>
       {isPaused(factors, selectedGroup) ? (
-        button(
-          'Resume',
-          commandsFor(({ resumeFactor }) => resumeFactor),
-        )
+        button('Resume', ({ resumeFactor }) => resumeFactor)
       ) : (
         <>
-          {button(
-            '−10 %',
-            commandsFor(({ factor }) => roundFactor(factor * (1 - SCALE_STEP))),
-          )}
-          {button(
-            '+10 %',
-            commandsFor(({ factor }) => roundFactor(factor * (1 + SCALE_STEP))),
-          )}
-          {button(
-            'Pause',
-            commandsFor(() => 0),
-          )}
+          {button('−10 %', ({ factor }) => roundFactor(factor * (1 - SCALE_STEP)))}
+          {button('+10 %', ({ factor }) => roundFactor(factor * (1 + SCALE_STEP)))}
+          {button('Pause', () => 0)}
         </>
       )}
       <UsersField
@@ -177,7 +156,7 @@ function ScaleControls({ live: { factors, board }, isEnabled, send }: ScaleContr
         current={peakUsers(board.groups, selectedGroup, factors)}
         max={plannedPeak * FACTOR_MAX}
         isEnabled={isEnabled && plannedPeak > 0}
-        onUsers={(users) => void send(commandsFor(() => factorForUsers(users, plannedPeak)))}
+        onUsers={(users) => send(commandsFor(() => factorForUsers(users, plannedPeak)))}
       />
     </div>
   );
@@ -209,17 +188,16 @@ function UsersField({ current, max, isEnabled, onUsers }: UsersFieldProps) {
         setText('');
       }}
     >
-      <label class="choice">
-        Users at peak
-        <input
-          type="number"
-          min={0}
-          max={max}
-          placeholder={String(current)}
-          value={text}
-          onInput={(event) => setText(event.currentTarget.value)}
-        />
-      </label>
+      <InputField
+        class="choice"
+        label="Users at peak"
+        type="number"
+        min={0}
+        max={max}
+        placeholder={String(current)}
+        value={text}
+        onValue={setText}
+      />
       <button type="submit" disabled={!canSubmit}>
         Set
       </button>

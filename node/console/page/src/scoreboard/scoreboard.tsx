@@ -2,10 +2,11 @@
 // collapsed below.
 
 import { useState } from 'preact/hooks';
-import type { NodeRow } from '../../../protocol.ts';
+import type { NodeRow, SessionView } from '../../../protocol.ts';
 import { Charts } from '../charts/charts.tsx';
+import { CommandLine } from '../components/components.tsx';
 import { ExampleProvider, ExamplesCard } from '../components/examples.tsx';
-import { EndedRun } from '../report/ended-run.tsx';
+import { EndedRun } from '../report/report.tsx';
 import { ReportDownload } from '../report/report-download.tsx';
 import { LiveRequests } from '../report/requests.tsx';
 import { chartRun, watchedRun } from '../state/charted-run.ts';
@@ -18,7 +19,6 @@ import { LiveFaults } from './faults.tsx';
 import { LogView } from './log-view.tsx';
 import { OtherRun } from './other-run.tsx';
 import { Alerts, Overview } from './overview.tsx';
-import { ReadOnlyNote } from './read-only-note.tsx';
 import { RunControls } from './run-controls.tsx';
 import { StartedCard } from './started-card.tsx';
 
@@ -37,6 +37,18 @@ function Empty(model: PageModel) {
       <h2>{emptyTitles[runStatusOf(model)] ?? 'No run to watch yet'}</h2>
       <p class="dim">{connection.is === 'away' ? displayText(connection.message) : hint}</p>
     </div>
+  );
+}
+
+/** Replaces the run controls in a read-only session, and explains how to get control. */
+function ReadOnlyNote({ reason }: { reason: NonNullable<SessionView['watchesBecause']> }) {
+  if (reason === 'link') return <p class="dim">This link is read-only. To control the run, you need an operator link.</p>;
+  return (
+    <p class="dim">
+      <span>This page is read-only, because its console has no operator key. With the key, control the run with</span>{' '}
+      <CommandLine command="quilt-swarm console TICKET --key operator.key" />{' '}
+      <span>or from the page of the node that created the swarm.</span>
+    </p>
   );
 }
 

@@ -6,7 +6,7 @@ import type { LiveState } from '../../../protocol.ts';
 import { Card } from '../components/components.tsx';
 import { observeAndRedraw } from '../components/redraw.ts';
 import { displayCount, displayMs, displayText } from '../state/text.ts';
-import { themeColor } from '../state/theme.ts';
+import { isDarkTheme, themeColor } from '../state/theme.ts';
 
 const HEIGHT_MAX = 220;
 /** Gives adjacent nodes very different hues. */
@@ -45,8 +45,7 @@ function paint(canvas: HTMLCanvasElement, live: LiveState, width: number, select
   context.scale(pixelRatio, pixelRatio);
   const gap = cell > 6 ? 2 : 1;
   const moved = new Set(shards.moved.map(({ shard }) => shard));
-  const lightness = themeColor('shard-light');
-  const saturation = themeColor('shard-strong');
+  const [saturation, lightness] = isDarkTheme() ? ['45%', '52%'] : ['52%', '58%'];
   shards.owners.forEach((owner, shard) => {
     context.fillStyle = isOwned(live, owner)
       ? `hsl(${((owner * GOLDEN_ANGLE) % 360).toFixed(1)} ${saturation} ${lightness})`

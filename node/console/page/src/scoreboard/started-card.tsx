@@ -56,7 +56,7 @@ export function StartedCard({ started, isForming, canStop, isStopDialogOpen, onS
         )}
       </div>
       <div aria-live="polite">{stopCommand !== null && <CommandLine command={stopCommand} />}</div>
-      {error !== null && <ErrorNotice error={error} />}
+      <ErrorNotice error={error} />
       {isStopDialogOpen && (
         <ConfirmDialog
           title="Stop this process?"

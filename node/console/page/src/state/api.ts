@@ -1,6 +1,7 @@
 // The page's API client, and the only file that may call fetch. A non-2xx response throws an ApiError with the server's
 // message and hint.
 
+import { orNull } from '../../../../base/results.ts';
 import type { Summary } from '../../../../results/schemas/summary-types.ts';
 import type { StoredExamples } from '../../../../stats/examples/example-file.ts';
 import type {
@@ -10,10 +11,10 @@ import type {
   CommandRequest,
   FaultTypeRow,
   FileRequest,
-  InstancesRequest,
   NewScenarioRequest,
   NodeLogTail,
   OkResponse,
+  PlanRequest,
   PlanView,
   RerunView,
   RunRow,
@@ -23,7 +24,6 @@ import type {
   ShareRequest,
   ShareView,
   StartRequest,
-  TotalLoadRequest,
   WatchRequest,
 } from '../../../protocol.ts';
 import type { CompletionSchema } from './completions.ts';
@@ -43,17 +43,9 @@ export class ApiError extends Error {
   }
 }
 
-function fieldsOf(body: string): Readonly<Record<string, unknown>> {
-  try {
-    return { ...JSON.parse(body) };
-  } catch {
-    return {};
-  }
-}
-
 /** `body` is that of an error response. */
 export function apiErrorOf(status: number, body: string): ApiError {
-  const fields = fieldsOf(body);
+  const fields: Readonly<Record<string, unknown>> = orNull(() => JSON.parse(body)) ?? {};
   const textOf = (name: string): string => (typeof fields[name] === 'string' ? fields[name] : '');
   const message = textOf('message') || `the console responded with status ${status}`;
   return new ApiError(status, message, textOf('hint'), textOf('code'), textOf('key'));
@@ -70,18 +62,6 @@ async function send(method: 'GET' | 'POST' | 'PUT', path: string, body?: unknown
 }
 
 const json = async <T>(response: Promise<Response>): Promise<T> => (await (await response).json()) as T;
-
-export interface PlanQuery {
-  readonly path: string;
-  readonly text: string;
-  readonly variables: Readonly<Record<string, string>>;
-  readonly nodes: number;
-  /** Omitted for a local run. */
-  readonly machines?: InstancesRequest;
-  /** Omitted to keep the load of the scenario. */
-  readonly total?: TotalLoadRequest;
-  readonly tags?: StartRequest['tags'];
-}
 
 /** A scenario as stored in its file. */
 export interface VersionedScenario {
@@ -108,7 +88,7 @@ export const api = {
     const response = await send('PUT', 'scenario', { path, text, ...(version === null ? {} : { version }) });
     return { text, version: versionOf(response) };
   },
-  plan: (query: PlanQuery) => json<PlanView>(send('POST', 'plan', query)),
+  plan: (query: PlanRequest) => json<PlanView>(send('POST', 'plan', query)),
   runs: () => json<RunRow[]>(send('GET', 'runs')),
   summary: (id: string) => json<Summary>(send('GET', `runs/${encodeURIComponent(id)}/summary`)),
   /** Null means the watched run. */

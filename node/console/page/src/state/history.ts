@@ -5,6 +5,7 @@
 
 import { RELEASED_REQUEST_SERIES, type RequestSeries } from '../../../../results/measure/request-series.ts';
 import type { HostMetricInfo } from '../../../../results/schemas/impact-types.ts';
+import { lowerBound } from '../../../../stats/numbers.ts';
 import type { HeatMap, TimelineMessage } from '../../../protocol.ts';
 
 const SEPARATOR = '\u001f';
@@ -12,8 +13,8 @@ const INITIAL_CAPACITY = 1024;
 const GROWTH = 1.5;
 const HEADROOM = 1.1;
 
-export type LoadColumn = 'owned' | 'active' | 'started' | 'failed' | 'planned';
-export type MetricColumn = 'perS' | 'p50' | 'p95' | 'p99' | 'max' | 'share';
+export type LoadColumn = (typeof loadColumns)[number];
+export type MetricColumn = (typeof metricColumns)[number];
 const loadColumns = ['planned', 'owned', 'active', 'started', 'failed'] as const;
 const metricColumns = ['perS', 'p50', 'p95', 'p99', 'max', 'share'] as const;
 
@@ -131,14 +132,9 @@ export class TimelineStore {
 
   /** Returns the index of the last point at or before `atMs`, or -1 if there is none. */
   indexAt(atMs: number): number {
-    let low = 0;
-    let high = this.length;
-    while (low < high) {
-      const middle = (low + high) >> 1;
-      if ((this.#times[middle] ?? 0) <= atMs) low = middle + 1;
-      else high = middle;
-    }
-    return low - 1;
+    const { times } = this;
+    const index = lowerBound(times, atMs);
+    return times[index] === atMs ? index : index - 1;
   }
 
   #write(timeline: TimelineMessage['timeline'], heats: readonly HeatMap[]): void {

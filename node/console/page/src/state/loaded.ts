@@ -1,4 +1,4 @@
-// A hook that loads a value from the API.
+// Hooks for requests to the API: one loads a value, and one runs what the user asked for.
 
 import { useEffect, useState } from 'preact/hooks';
 
@@ -25,4 +25,18 @@ export function useLoaded<T>(key: string, load: () => Promise<T>, refreshKey = '
     };
   }, [key, refreshKey]);
   return loaded;
+}
+
+/** `run` keeps the error of a failed action until the next one starts. */
+export function useAction() {
+  const [isBusy, setBusy] = useState(false);
+  const [error, setError] = useState<unknown>(null);
+  const run = (action: () => Promise<unknown>): void => {
+    setBusy(true);
+    setError(null);
+    void action()
+      .catch(setError)
+      .then(() => setBusy(false));
+  };
+  return { run, isBusy, error, setError };
 }

@@ -1,24 +1,12 @@
 // Hash-based routing. The route is the list of path segments after `#/`; the first one selects the tab.
 
 import { useLayoutEffect, useState } from 'preact/hooks';
+import { decodeOrKeep } from '../../../../base/percent-decode.ts';
 
-function segmentsOf(hash: string): string[] {
-  return hash
-    .replace(/^#\/?/, '')
-    .split('/')
-    .filter(Boolean)
-    .map((segment) => {
-      try {
-        return decodeURIComponent(segment);
-      } catch {
-        // Keep a segment with a malformed percent escape unchanged.
-        return segment;
-      }
-    });
-}
+const segmentsOf = (hash: string): string[] => hash.replace(/^#\/?/, '').split('/').filter(Boolean).map(decodeOrKeep);
 
 /** A name may contain a lone surrogate, which cannot be encoded. */
-const encodeSegment = (segment: string): string => encodeURIComponent(segment.replace(/\p{Surrogate}/gu, '\ufffd'));
+const encodeSegment = (segment: string): string => encodeURIComponent(segment.toWellFormed());
 
 export const hashOf = (...segments: readonly string[]): string => `#/${segments.map(encodeSegment).join('/')}`;
 

@@ -36,12 +36,19 @@ export function onThemeChange(listener: () => void): () => void {
   return () => void listeners.delete(listener);
 }
 
-/** Returns the current value of the CSS variable `--name`. */
+/** Returns the color of the CSS variable `--name` in the current theme, as `rgb(R, G, B)`. */
 export function themeColor(name: string): string {
   let value = colors.get(name);
   if (value === undefined) {
-    value = getComputedStyle(document.documentElement).getPropertyValue(`--${name}`).trim();
+    // Only a color property resolves `light-dark()`.
+    document.head.style.color = `var(--${name})`;
+    value = getComputedStyle(document.head).color;
     colors.set(name, value);
   }
   return value;
 }
+
+export const isDarkTheme = (): boolean => (currentTheme() === 'system' ? systemIsDark.matches : currentTheme() === 'dark');
+
+/** Gives the key of a legend the color of the CSS variable `--name`. */
+export const toneStyle = (name: string) => ({ '--tone': `var(--${name})` });

@@ -5,7 +5,7 @@
 import { parseJson } from '../../../../base/json-path.ts';
 import type { TemplateValues } from '../../../../plan/template.ts';
 import { type CheckedResponse, lazyJson } from '../../../../protocols/http/checks.ts';
-import type { Peer } from '../../../../protocols/webrtc/types.ts';
+import type { PeerConnection } from '../../../../protocols/webrtc/peer.ts';
 import type { IncomingWebSocketMessage } from '../../../../protocols/websocket/incoming.ts';
 import type { PendingRequest } from '../../signaling-client.ts';
 import { TrickleBuffer, type TrickleCandidate } from '../../trickle.ts';
@@ -14,7 +14,7 @@ import { requireDescription, VisitError, visitGeneratorError, visitTargetError }
 import type { CustomScript, CustomStep } from './compile.ts';
 
 interface PeerState {
-  readonly peer: Peer;
+  readonly peer: PeerConnection;
   readonly trickle: TrickleBuffer;
   /** The server's latest offer. */
   offer?: string;

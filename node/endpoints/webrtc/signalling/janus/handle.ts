@@ -1,7 +1,7 @@
 // A Janus plugin handle and its peer connection. Offers and answers travel with plugin requests, while candidates and
 // hang-ups use the core API.
 
-import type { Peer } from '../../../../protocols/webrtc/types.ts';
+import type { PeerConnection } from '../../../../protocols/webrtc/peer.ts';
 import { TrickleBuffer } from '../../trickle.ts';
 import type { OpenPeerOptions, SignalingGroup, SignalingHost } from '../../types.ts';
 import { requireDescription, visitTargetError } from '../../visit-error.ts';
@@ -35,7 +35,7 @@ export class JanusHandle {
   readonly #options: HandleOptions;
   readonly #trickle: TrickleBuffer;
   #id: number | undefined;
-  #peer: Peer | null = null;
+  #peer: PeerConnection | null = null;
 
   constructor(init: JanusPluginInit, options: HandleOptions) {
     this.#init = init;
@@ -49,7 +49,7 @@ export class JanusHandle {
   }
 
   /** The peer connection, opened on first use. */
-  get peer(): Peer {
+  get peer(): PeerConnection {
     const { host, gateway, group } = this.#init;
     this.#peer ??= host.openPeer({ ...this.#options, url: gateway.url, onCandidate: group.isTrickling ? this.#trickle.add : undefined });
     return this.#peer;

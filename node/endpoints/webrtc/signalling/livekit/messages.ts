@@ -1,6 +1,7 @@
 // Pure helpers for LiveKit messages: track announcements, user data packets, and the mapping of m-lines to participants.
 
 import type { SignalRequest, SignalResponse } from '@livekit/protocol';
+import { orNull } from '../../../../base/results.ts';
 import type { TraceDirection } from '../../../../base/trace/trace.ts';
 import type { PublishProfile } from '../../../../protocols/webrtc/types.ts';
 import type { DataEnvelope } from '../../data-messages.ts';
@@ -22,11 +23,7 @@ export function parseLivekitResponse({ SignalResponse }: LivekitProtocol, data: 
 
 /** Returns a message as JSON for the trace. A join response contains TURN credentials, which are masked only in this form. */
 export function livekitTraceText({ SignalRequest, SignalResponse }: LivekitProtocol, data: Uint8Array, direction: TraceDirection): string {
-  try {
-    return (direction === 'sent' ? SignalRequest : SignalResponse).fromBinary(data).toJsonString();
-  } catch {
-    return 'not a LiveKit message';
-  }
+  return orNull(() => (direction === 'sent' ? SignalRequest : SignalResponse).fromBinary(data).toJsonString()) ?? 'not a LiveKit message';
 }
 
 /** Builds the addTrack requests. The server matches them to the tracks in `offer` by ID. A single layer has the highest quality. */
@@ -85,11 +82,7 @@ export const parseOfferParticipants = (offer: string): { mid: string; sid: strin
 export const livekitEnvelopeOf = ({ DataPacket }: LivekitProtocol): DataEnvelope => ({
   wrap: (text) => new DataPacket({ value: { case: 'user', value: { payload: Buffer.from(text) } } }).toBinary(),
   unwrap(message) {
-    try {
-      const { value } = DataPacket.fromBinary(Buffer.from(message));
-      return value.case === 'user' ? Buffer.from(value.value.payload).toString() : null;
-    } catch {
-      return null;
-    }
+    const content = orNull(() => DataPacket.fromBinary(Buffer.from(message)).value);
+    return content?.case === 'user' ? Buffer.from(content.value.payload).toString() : null;
   },
 });

@@ -14,7 +14,7 @@ import type {
 import { getAtJsonPath, parseJson } from '../../../../base/json-path.ts';
 import type { Template } from '../../../../plan/template.ts';
 import type { IceServer } from '../../../../protocols/webrtc/link/types.ts';
-import type { Peer } from '../../../../protocols/webrtc/types.ts';
+import type { PeerConnection } from '../../../../protocols/webrtc/peer.ts';
 import { publishedKindsOf } from '../../publish-subscribe.ts';
 import { RoomRoster } from '../../roster.ts';
 import type { PendingRequest } from '../../signaling-client.ts';
@@ -40,7 +40,7 @@ interface LivekitGroup extends SignalingGroup {
 }
 
 interface PeerState {
-  readonly peer: Peer;
+  readonly peer: PeerConnection;
   readonly trickle: TrickleBuffer;
 }
 

@@ -10,7 +10,7 @@ import { isDtmfDigits } from '../../../../protocols/media/codec/dtmf.ts';
 import { readRtcDescription } from '../../../../protocols/media/sdp/sdp-webrtc.ts';
 import { type OfferAnswer, SipCallController, type SipCallListener } from '../../../../protocols/sip/endpoint/call-controller.ts';
 import type { SipAgent, SipCallEvent } from '../../../../protocols/sip/types.ts';
-import type { Peer } from '../../../../protocols/webrtc/types.ts';
+import type { PeerConnection } from '../../../../protocols/webrtc/peer.ts';
 import { UNANSWERED } from '../../../../stats/metrics/builtin-metrics.ts';
 import type { CallProgress, SignalingHost } from '../../types.ts';
 import { requireDescription, type VisitFailure, visitGeneratorError, visitTargetError } from '../../visit-error.ts';
@@ -24,7 +24,7 @@ export class WebrtcSipCall implements OfferAnswer, SipCallListener, CallScriptHo
   readonly #group: DialingGroup;
   readonly #host: SignalingHost;
   readonly #progress: CallProgress;
-  readonly #peer: Peer;
+  readonly #peer: PeerConnection;
   readonly #script: CallScript<ScriptedCall>;
   readonly #silenceFields: () => ErrorFields | undefined;
   readonly #over = Promise.withResolvers<void>();

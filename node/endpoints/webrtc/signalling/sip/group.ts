@@ -1,16 +1,14 @@
 // What the participants of a group share when they signal with SIP: the stack, the series and the templates.
 
 import { randomInt } from 'node:crypto';
-import type { Clock } from '../../../../base/clock.ts';
-import { compileTemplate, type Template } from '../../../../plan/template.ts';
+import { compileTemplate } from '../../../../plan/template.ts';
 import { urlEscape } from '../../../../plan/template-filters.ts';
 import type { ScriptedCall } from '../../../../protocols/calls/call-script.ts';
 import { recordStackCount } from '../../../../protocols/calls/metrics.ts';
-import { type CallSteps, compileCallSteps } from '../../../../protocols/calls/options.ts';
-import { type CompiledAccount, compileAccount, compileUri } from '../../../../protocols/sip/endpoint/account.ts';
-import { createSipSeries, type SipSeries } from '../../../../protocols/sip/endpoint/metrics.ts';
-import { createWebSocketSipStack, type WebSocketSipStack } from '../../../../protocols/sip/stack.ts';
-import type { PeerInit } from '../../../../protocols/webrtc/types.ts';
+import { compileCallSteps } from '../../../../protocols/calls/options.ts';
+import { compileAccount, compileUri } from '../../../../protocols/sip/endpoint/account.ts';
+import { createSipSeries } from '../../../../protocols/sip/endpoint/metrics.ts';
+import { createWebSocketSipStack } from '../../../../protocols/sip/stack.ts';
 import { receiveCountsOf } from '../../publish-subscribe.ts';
 import type { SignalingGroup } from '../../types.ts';
 import type { SipSignalingOptions } from './options.ts';
@@ -21,21 +19,9 @@ const RANDOM_VALUES = 2 ** 32;
 /** Steps without any wait would otherwise keep the worker busy. */
 const REPETITION_MS_MIN = 100;
 
-export interface DialingGroup {
-  readonly options: SipSignalingOptions;
-  readonly clock: Clock;
-  readonly timeoutMs: number;
-  readonly series: SipSeries;
-  readonly stack: WebSocketSipStack;
-  readonly url: Template;
-  readonly handshakeHeaders: CompiledAccount['headers'];
-  readonly account: CompiledAccount;
-  readonly target: Template;
-  readonly receives: PeerInit['receives'];
-  readonly steps: CallSteps<ScriptedCall>;
-}
+export type DialingGroup = ReturnType<typeof prepareDialingGroup>;
 
-export function prepareDialingGroup(options: SipSignalingOptions, group: SignalingGroup): DialingGroup {
+export function prepareDialingGroup(options: SipSignalingOptions, group: SignalingGroup) {
   const { clock, recorder, trace } = group.context;
   const { timeoutMs } = group;
   const series = createSipSeries(recorder);
@@ -57,7 +43,7 @@ export function prepareDialingGroup(options: SipSignalingOptions, group: Signali
     series,
     stack,
     url: compileTemplate(options.url, urlEscape),
-    handshakeHeaders: Object.entries(options.handshakeHeaders).map(([name, value]) => [name, compileTemplate(value)]),
+    handshakeHeaders: Object.entries(options.handshakeHeaders).map(([name, value]) => [name, compileTemplate(value)] as const),
     account: compileAccount(options, 'sip', `\${${SERVER_HOST}}`),
     target: compileUri(options.call),
     receives: { audio, video: isVideoCall ? video : 0 },

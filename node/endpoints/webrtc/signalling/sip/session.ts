@@ -7,7 +7,6 @@ import type { ErrorFields } from '../../../../base/error-fields.ts';
 import type { Template } from '../../../../plan/template.ts';
 import { RegistrationManager } from '../../../../protocols/calls/registration-manager.ts';
 import type { WriteTime } from '../../../../protocols/media/udp/udp.ts';
-import { sessionTimerOf } from '../../../../protocols/sip/endpoint/account.ts';
 import { isTransientFailure, sipCallFailure } from '../../../../protocols/sip/endpoint/failure-cause.ts';
 import type { WebSocketAgent } from '../../../../protocols/sip/stack.ts';
 import type { SipAgent, SipKeepAlive, SipRegistration, SipRegistrationEvent } from '../../../../protocols/sip/types.ts';
@@ -84,7 +83,7 @@ export class SipSession implements SignalingSession {
         // As with JsSIP, each refresh costs the server a new challenge.
         reusesNonces: false,
         userAgentName: options.userAgent,
-        sessionTimer: sessionTimerOf(options.sessionExpires),
+        sessionExpiresMs: options.sessionExpires,
         onInvite: (call) => call.reject(486),
       },
     );

@@ -4,10 +4,10 @@
 
 import { AssertionFailure, unreachable } from '../../../../base/assert.ts';
 import { PerError, type PerFailureKind, PerReader } from './reader.ts';
-import type { AsnDescriptor, AsnFields, AsnType, BitString } from './schema.ts';
-import { booleanCoder, IntegerCoder, nullCoder, oidCoder, type PerCoder, unsupportedCoder } from './simple.ts';
-import { BitsCoder, ListCoder, OctetsCoder, TextCoder } from './sized.ts';
-import { ChoiceCoder, OpenCoder, opaqueCoder, type PerMember, SequenceCoder } from './structured.ts';
+import type { AsnDescriptor, AsnFields, AsnType } from './schema.ts';
+import { booleanCoder, integerCoder, nullCoder, oidCoder, type PerCoder, unsupportedCoder } from './simple.ts';
+import { bitsCoder, listCoder, octetsCoder, textCoder } from './sized.ts';
+import { choiceCoder, opaqueCoder, openCoder, type PerMember, sequenceCoder } from './structured.ts';
 import { PerWriter } from './writer.ts';
 
 export { choiceName } from './structured.ts';
@@ -27,8 +27,6 @@ const MESSAGE_BYTES_MAX = 256 * 1024;
 const PATH_NAMES_MAX = 6;
 
 const coders = new WeakMap<AsnDescriptor, PerCoder>();
-/** Padding depends on the bit offset at which a value starts, so a constant has up to eight encodings. */
-const constants = new WeakMap<object, { readonly descriptor: AsnDescriptor; readonly encodings: BitString[] }>();
 const sharedWriter = new PerWriter();
 
 /** Encodes a value into a new buffer. */
@@ -60,33 +58,12 @@ export function decodePer<Value>(type: AsnType<Value>, bytes: Uint8Array): PerRe
 
 /** Marks a SEQUENCE value as immutable. It is encoded once, and its bits are copied into every message that contains it. */
 export function constantPer<Value extends object>(type: AsnType<Value>, value: NoInfer<Value>): Value {
-  constants.set(value, { descriptor: type.shape, encodings: [] });
+  coderOf(type).markConstant?.(value);
   return value;
 }
 
 function formatPerError({ path, reason }: PerError): string {
   return path.length === 0 ? reason : `${path.slice(0, PATH_NAMES_MAX).reverse().join('.')}: ${reason}`;
-}
-
-class SplicingCoder extends SequenceCoder {
-  readonly #descriptor: AsnDescriptor;
-
-  constructor(descriptor: AsnDescriptor & { kind: 'sequence' }) {
-    super(membersOf(descriptor.root, coderOf), descriptor.additions && membersOf(descriptor.additions, openCoderOf));
-    this.#descriptor = descriptor;
-  }
-
-  override write(writer: PerWriter, value: Record<string, unknown>): void {
-    const constant = constants.get(value);
-    const encodings = constant?.descriptor === this.#descriptor ? constant.encodings : undefined;
-    const fromBit = writer.atBit;
-    const cached = encodings?.[fromBit & 7];
-    if (cached) writer.appendBits(cached);
-    else {
-      super.write(writer, value);
-      if (encodings) encodings[fromBit & 7] = writer.bitsSince(fromBit);
-    }
-  }
 }
 
 function coderOf({ shape: descriptor }: AsnType): PerCoder {
@@ -98,7 +75,7 @@ function coderOf({ shape: descriptor }: AsnType): PerCoder {
   return coder;
 }
 
-const openCoderOf = (inner: AsnType): PerCoder => (inner.shape.kind === 'opaque' ? opaqueCoder : new OpenCoder(coderOf(inner)));
+const openCoderOf = (inner: AsnType): PerCoder => (inner.shape.kind === 'opaque' ? opaqueCoder : openCoder(coderOf(inner)));
 
 function membersOf(fields: AsnFields, toCoder: (type: AsnType) => PerCoder): PerMember[] {
   return Object.entries(fields).map(([name, type]) => ({ name, coder: toCoder(type), isOptional: 'isOptional' in type }));
@@ -115,19 +92,21 @@ function createCoder(descriptor: AsnDescriptor): PerCoder {
     case 'unsupported':
       return unsupportedCoder;
     case 'integer':
-      return new IntegerCoder(descriptor.range);
+      return integerCoder(descriptor.range);
     case 'octets':
-      return new OctetsCoder(descriptor.range);
+      return octetsCoder(descriptor.range);
     case 'bits':
-      return new BitsCoder(descriptor.range);
+      return bitsCoder(descriptor.range);
     case 'text':
-      return new TextCoder(descriptor.range, descriptor.codeMax, descriptor.alphabet);
+      return textCoder(descriptor.range, descriptor.codeMax, descriptor.alphabet);
     case 'list':
-      return new ListCoder(descriptor.range, coderOf(descriptor.item));
+      return listCoder(descriptor.range, coderOf(descriptor.item));
     case 'sequence':
-      return new SplicingCoder(descriptor);
-    case 'choice':
-      return new ChoiceCoder(membersOf(descriptor.root, coderOf), descriptor.additions && membersOf(descriptor.additions, openCoderOf));
+    case 'choice': {
+      const root = membersOf(descriptor.root, coderOf);
+      const additions = descriptor.additions && membersOf(descriptor.additions, openCoderOf);
+      return descriptor.kind === 'sequence' ? sequenceCoder(root, additions) : choiceCoder(root, additions);
+    }
     case 'open':
       return openCoderOf(descriptor.inner);
     case 'recursive': {

@@ -17,8 +17,7 @@ export type AsnDescriptor =
   | { readonly kind: 'integer' | 'octets' | 'bits'; readonly range: AsnRange }
   | { readonly kind: 'text'; readonly range: AsnRange; readonly codeMax: number; readonly alphabet?: string }
   | { readonly kind: 'list'; readonly range: AsnRange; readonly item: AsnType }
-  | { readonly kind: 'sequence'; readonly root: AsnFields; readonly additions?: AsnFields }
-  | { readonly kind: 'choice'; readonly root: AsnAlternatives; readonly additions?: AsnAlternatives }
+  | { readonly kind: 'sequence' | 'choice'; readonly root: AsnFields; readonly additions?: AsnFields }
   | { readonly kind: 'open'; readonly inner: AsnType }
   | { readonly kind: 'recursive'; readonly resolve: () => AsnType };
 
@@ -34,7 +33,6 @@ export interface AsnOptional<Value = unknown> extends AsnType<Value> {
 
 export type ValueOf<T extends AsnType> = NonNullable<T['valueType']>[0];
 export type AsnFields = Readonly<Record<string, AsnType | AsnOptional>>;
-export type AsnAlternatives = Readonly<Record<string, AsnType>>;
 
 /** The first bit is the most significant bit of the first byte. */
 export interface BitString {
@@ -63,7 +61,7 @@ export type SequenceValue<Root extends AsnFields, Added extends AsnFields> = {
 } & { [Name in OptionalNames<Root>]?: ValueOf<Root[Name]> } & PartialValues<Added> & { otherVersion?: OtherVersion };
 
 /** Exactly one key is set. Test a NULL alternative with `!== undefined`, because its value is `null`. */
-export type ChoiceValue<All extends AsnAlternatives> = PartialValues<All> & { unknownExtension?: UnknownExtension };
+export type ChoiceValue<All extends AsnFields> = PartialValues<All> & { unknownExtension?: UnknownExtension };
 
 export const NULL: AsnType<null> = { shape: { kind: 'null' } };
 export const BOOLEAN: AsnType<boolean> = { shape: { kind: 'boolean' } };
@@ -117,7 +115,7 @@ export function sequence<Root extends AsnFields, Added extends AsnFields = NoAdd
 }
 
 /** `additions` is as in `sequence`. */
-export function choice<Root extends AsnAlternatives, Added extends AsnAlternatives = NoAdditions>(
+export function choice<Root extends AsnFields, Added extends AsnFields = NoAdditions>(
   root: Root,
   additions?: Added,
 ): AsnType<ChoiceValue<Root & Added>> {

@@ -5,10 +5,12 @@ import { bytesFor, PerError, type PerReader } from './reader.ts';
 import type { AsnRange } from './schema.ts';
 import type { PerWriter } from './writer.ts';
 
-/** Both methods throw a `PerError`. */
+/** `read` and `write` throw a `PerError`. */
 export interface PerCoder<Value = unknown> {
   read(reader: PerReader): Value;
   write(writer: PerWriter, value: Value): void;
+  /** Only a SEQUENCE has it. See `constantPer`. */
+  markConstant?(value: Value): void;
 }
 
 export const nullCoder: PerCoder<null> = { read: () => null, write: () => undefined };
@@ -28,31 +30,25 @@ export function writeExtensionBit(writer: PerWriter, { min, max, isExtensible }:
   return isInRange;
 }
 
-export class IntegerCoder implements PerCoder<number> {
-  readonly #range: AsnRange;
-
-  constructor(range: AsnRange) {
-    this.#range = range;
-  }
-
-  read(reader: PerReader): number {
-    const { min, max, isExtensible } = this.#range;
-    if ((isExtensible && reader.flag()) || min === -Infinity) {
-      const byteCount = reader.length();
-      const value = reader.unsigned(byteCount);
-      return value * 2 < 256 ** byteCount ? value : value - 256 ** byteCount;
-    }
-    return min + (max === Infinity ? reader.unsigned(reader.length()) : reader.constrainedNumber(max - min));
-  }
-
-  write(writer: PerWriter, value: number): void {
-    if (!Number.isSafeInteger(value)) throw new PerError('invalid', `${value} is not an integer`);
-    const { min, max } = this.#range;
-    const isSigned = !writeExtensionBit(writer, this.#range, value, 'value') || min === -Infinity;
-    if (isSigned) writer.numberWithLength(value, bytesFor(2 * (value < 0 ? -value - 1 : value)));
-    else if (max === Infinity) writer.numberWithLength(value - min);
-    else writer.constrainedNumber(value - min, max - min);
-  }
+export function integerCoder(range: AsnRange): PerCoder<number> {
+  const { min, max, isExtensible } = range;
+  return {
+    read(reader) {
+      if ((isExtensible && reader.flag()) || min === -Infinity) {
+        const byteCount = reader.length();
+        const value = reader.unsigned(byteCount);
+        return value * 2 < 256 ** byteCount ? value : value - 256 ** byteCount;
+      }
+      return min + (max === Infinity ? reader.unsigned(reader.length()) : reader.constrainedNumber(max - min));
+    },
+    write(writer, value) {
+      if (!Number.isSafeInteger(value)) throw new PerError('invalid', `${value} is not an integer`);
+      const isSigned = !writeExtensionBit(writer, range, value, 'value') || min === -Infinity;
+      if (isSigned) writer.numberWithLength(value, bytesFor(2 * (value < 0 ? -value - 1 : value)));
+      else if (max === Infinity) writer.numberWithLength(value - min);
+      else writer.constrainedNumber(value - min, max - min);
+    },
+  };
 }
 
 /** Decoding an arc takes quadratic time. An arc that holds a UUID has 19 bytes. */

@@ -2,9 +2,9 @@
 // length-prefixed, so one that is unknown or has unsupported content is kept as bytes and re-encoded in place.
 
 import { FRAGMENT_SIZE, PerError, type PerReader } from './reader.ts';
-import type { OtherVersion, UnknownExtension } from './schema.ts';
+import type { BitString, OtherVersion, UnknownExtension } from './schema.ts';
 import type { PerCoder } from './simple.ts';
-import { OctetsCoder } from './sized.ts';
+import { octetsCoder } from './sized.ts';
 import type { PerWriter } from './writer.ts';
 
 export interface PerMember {
@@ -18,16 +18,10 @@ type Sequence = Record<string, unknown> & { otherVersion?: OtherVersion };
 type Choice = Record<string, unknown> & { unknownExtension?: UnknownExtension };
 
 /** An open type that is not decoded. */
-export const opaqueCoder = new OctetsCoder({ min: 0, max: Infinity });
+export const opaqueCoder = octetsCoder({ min: 0, max: Infinity });
 
-export class OpenCoder implements PerCoder {
-  readonly #inner: PerCoder;
-
-  constructor(inner: PerCoder) {
-    this.#inner = inner;
-  }
-
-  read(reader: PerReader): unknown {
+export const openCoder = (inner: PerCoder): PerCoder => ({
+  read(reader) {
     const { bytes, atBit, endBit } = reader;
     const byteCount = reader.length();
     let fromBit = 0;
@@ -42,19 +36,18 @@ export class OpenCoder implements PerCoder {
     const nextBit = reader.atBit;
     reader.atBit = fromBit;
     try {
-      return this.#inner.read(reader);
+      return inner.read(reader);
     } finally {
       reader.bytes = bytes;
       reader.atBit = nextBit;
       reader.endBit = endBit;
     }
-  }
-
+  },
   /** Writes in place after a one-byte length, and moves the encoding if the length needs more bytes. */
-  write(writer: PerWriter, value: unknown): void {
+  write(writer, value) {
     writer.align();
     const lengthAt = writer.reserve(8) >> 3;
-    this.#inner.write(writer, value);
+    inner.write(writer, value);
     const byteCount = writer.finishEncoding(lengthAt + 1);
     if (byteCount < 0x80) writer.replaceByte(lengthAt, byteCount);
     else {
@@ -62,8 +55,8 @@ export class OpenCoder implements PerCoder {
       writer.atBit = lengthAt * 8;
       opaqueCoder.write(writer, encoding);
     }
-  }
-}
+  },
+});
 
 function addPathSegment(name: string, thrown: unknown): unknown {
   if (thrown instanceof PerError) thrown.path.push(name);
@@ -104,43 +97,41 @@ function tryReadAddition(reader: PerReader, member: PerMember | undefined, targe
 /** The longest H.323 sequence has about thirty. */
 const ADDITIONS_MAX = 256;
 
-export class SequenceCoder implements PerCoder<Sequence> {
-  readonly #root: readonly PerMember[];
-  readonly #additions: readonly PerMember[] | undefined;
-  readonly #optionalCount: number;
-
-  constructor(root: readonly PerMember[], additions: readonly PerMember[] | undefined) {
-    this.#root = root;
-    this.#additions = additions;
-    this.#optionalCount = root.filter((member) => member.isOptional).length;
-  }
-
-  read(reader: PerReader): Sequence {
-    reader.enter();
-    const value: Sequence = {};
-    const additions = this.#additions;
-    const isExtended = additions !== undefined && reader.flag();
-    let presenceBit = reader.skip(this.#optionalCount);
-    for (const member of this.#root) if (!member.isOptional || reader.isSet(presenceBit++)) readMember(reader, member, value);
-    if (isExtended) readAdditions(reader, additions, value);
-    reader.leave();
-    return value;
-  }
-
-  write(writer: PerWriter, value: Sequence): void {
-    const additions = this.#additions;
-    const extensionBit = writer.reserve(additions ? 1 : 0);
-    let presenceBit = writer.reserve(this.#optionalCount);
-    for (const member of this.#root) {
-      const field = value[member.name];
-      if (field !== undefined) {
-        if (member.isOptional) writer.set(presenceBit);
-        writeMember(writer, member, field);
-      } else if (!member.isOptional) throw new PerError('invalid', `${member.name} is missing`);
-      if (member.isOptional) presenceBit++;
-    }
-    if (additions && maybeWriteAdditions(writer, additions, value)) writer.set(extensionBit);
-  }
+export function sequenceCoder(root: readonly PerMember[], additions: readonly PerMember[] | undefined): PerCoder<Sequence> {
+  const optionalCount = root.filter((member) => member.isOptional).length;
+  /** Padding depends on the bit offset at which a value starts, so a constant has up to eight encodings. */
+  const constantEncodings = new WeakMap<object, BitString[]>();
+  return {
+    read(reader) {
+      reader.enter();
+      const value: Sequence = {};
+      const isExtended = additions !== undefined && reader.flag();
+      let presenceBit = reader.skip(optionalCount);
+      for (const member of root) if (!member.isOptional || reader.isSet(presenceBit++)) readMember(reader, member, value);
+      if (isExtended) readAdditions(reader, additions, value);
+      reader.leave();
+      return value;
+    },
+    write(writer, value) {
+      const fromBit = writer.atBit;
+      const encodings = constantEncodings.get(value);
+      const cached = encodings?.[fromBit & 7];
+      if (cached) return writer.appendBits(cached);
+      const extensionBit = writer.reserve(additions ? 1 : 0);
+      let presenceBit = writer.reserve(optionalCount);
+      for (const member of root) {
+        const field = value[member.name];
+        if (field !== undefined) {
+          if (member.isOptional) writer.set(presenceBit);
+          writeMember(writer, member, field);
+        } else if (!member.isOptional) throw new PerError('invalid', `${member.name} is missing`);
+        if (member.isOptional) presenceBit++;
+      }
+      if (additions && maybeWriteAdditions(writer, additions, value)) writer.set(extensionBit);
+      if (encodings) encodings[fromBit & 7] = writer.bitsSince(fromBit);
+    },
+    markConstant: (value) => constantEncodings.set(value, []),
+  };
 }
 
 function readAdditions(reader: PerReader, additions: readonly PerMember[], target: Sequence): void {
@@ -183,47 +174,37 @@ export function choiceName<Value extends object>(value: Value): keyof Value & st
   throw new PerError('invalid', 'no alternative is chosen');
 }
 
-export class ChoiceCoder implements PerCoder<Choice> {
-  /** The root alternatives, followed by the additions. */
-  readonly #members: readonly PerMember[];
-  readonly #indexes: ReadonlyMap<string, number>;
-  readonly #rootCount: number;
-  readonly #isExtensible: boolean;
-
-  constructor(root: readonly PerMember[], additions: readonly PerMember[] | undefined) {
-    this.#members = root.concat(additions ?? []);
-    this.#indexes = new Map(this.#members.map(({ name }, index) => [name, index]));
-    this.#rootCount = root.length;
-    this.#isExtensible = additions !== undefined;
-  }
-
-  read(reader: PerReader): Choice {
-    reader.enter();
-    const value: Choice = {};
-    if (this.#isExtensible && reader.flag()) {
-      const index = reader.smallNumber();
-      const isKnown = tryReadAddition(reader, this.#members[this.#rootCount + index], value);
-      if (!isKnown) value.unknownExtension = { index, bytes: opaqueCoder.read(reader) };
-    } else readMember(reader, this.#members[reader.constrainedNumber(this.#rootCount - 1)] as PerMember, value);
-    reader.leave();
-    return value;
-  }
-
-  write(writer: PerWriter, value: Choice): void {
-    const name = choiceName(value);
-    const index = this.#indexes.get(name);
-    if (index !== undefined) {
-      this.#writeIndex(writer, index);
-      writeMember(writer, this.#members[index] as PerMember, value[name]);
-    } else if (this.#isExtensible && value.unknownExtension) {
-      this.#writeIndex(writer, this.#rootCount + value.unknownExtension.index);
-      opaqueCoder.write(writer, value.unknownExtension.bytes);
-    } else throw new PerError('invalid', `${name} is not an alternative of this choice`);
-  }
-
-  #writeIndex(writer: PerWriter, index: number): void {
-    if (this.#isExtensible) writer.flag(index >= this.#rootCount);
-    if (index < this.#rootCount) writer.constrainedNumber(index, this.#rootCount - 1);
-    else writer.smallNumber(index - this.#rootCount);
-  }
+export function choiceCoder(root: readonly PerMember[], additions: readonly PerMember[] | undefined): PerCoder<Choice> {
+  const members = root.concat(additions ?? []);
+  const indexes = new Map(members.map(({ name }, index) => [name, index]));
+  const isExtensible = additions !== undefined;
+  const writeIndex = (writer: PerWriter, index: number): void => {
+    if (isExtensible) writer.flag(index >= root.length);
+    if (index < root.length) writer.constrainedNumber(index, root.length - 1);
+    else writer.smallNumber(index - root.length);
+  };
+  return {
+    read(reader) {
+      reader.enter();
+      const value: Choice = {};
+      if (isExtensible && reader.flag()) {
+        const index = reader.smallNumber();
+        const isKnown = tryReadAddition(reader, additions[index], value);
+        if (!isKnown) value.unknownExtension = { index, bytes: opaqueCoder.read(reader) };
+      } else readMember(reader, root[reader.constrainedNumber(root.length - 1)] as PerMember, value);
+      reader.leave();
+      return value;
+    },
+    write(writer, value) {
+      const name = choiceName(value);
+      const index = indexes.get(name);
+      if (index !== undefined) {
+        writeIndex(writer, index);
+        writeMember(writer, members[index] as PerMember, value[name]);
+      } else if (isExtensible && value.unknownExtension) {
+        writeIndex(writer, root.length + value.unknownExtension.index);
+        opaqueCoder.write(writer, value.unknownExtension.bytes);
+      } else throw new PerError('invalid', `${name} is not an alternative of this choice`);
+    },
+  };
 }

@@ -82,7 +82,8 @@ export class Http2Client {
   #unreadAcks = 0;
   #isGoingAway = false;
   #hasSettings = false;
-  #isRetired = false;
+  /** The server has sent GOAWAY after it accepted at least one request. */
+  isRetired = false;
   /** The last parsed response headers. The decoder usually returns the same list for the same fields. */
   #lastResponse: Http2ResponseHead = parseResponseHead([]);
 
@@ -103,15 +104,11 @@ export class Http2Client {
 
   /** Number of further requests that may be sent now. */
   get availableStreams(): number {
-    return this.#isGoingAway || this.#nextId > WINDOW_MAX ? 0 : Math.max(0, this.#streamsMax - this.#streams.size);
+    return this.isExhausted ? 0 : Math.max(0, this.#streamsMax - this.#streams.size);
   }
   /** The server accepts no more requests, or the stream IDs are exhausted. */
   get isExhausted(): boolean {
     return this.#isGoingAway || this.#nextId > WINDOW_MAX;
-  }
-  /** The server has sent GOAWAY after it accepted at least one request. */
-  get isRetired(): boolean {
-    return this.#isRetired;
   }
   get activeStreams(): number {
     return this.#streams.size;
@@ -332,7 +329,7 @@ export class Http2Client {
   #onGoaway(payload: Buffer): string | null {
     if (payload.length < 8) return 'a GOAWAY frame is truncated';
     const lastStreamId = payload.readUInt32BE(0) & WINDOW_MAX;
-    this.#isRetired = lastStreamId > 0 && lastStreamId < this.#nextId;
+    this.isRetired = lastStreamId > 0 && lastStreamId < this.#nextId;
     this.#isGoingAway = true;
     for (const stream of this.#streams.values()) {
       if (stream.id <= lastStreamId) continue;

@@ -5,6 +5,7 @@ import { bufferOf } from '../../../../base/byte-source.ts';
 import { ok, type Result } from '../../../../base/errors.ts';
 import { BitReader } from '../../codec/video/bits.ts';
 import { readSequenceParameters } from '../../codec/video/h264-units.ts';
+import { annexBUnits } from '../../codec/video/packetize-h264.ts';
 import {
   damaged,
   FRAME_COUNT_MAX,
@@ -26,30 +27,19 @@ const SPS_ID_MAX = 31;
 /** Baseline, Main and High. */
 const PROFILES = [66, 77, 100];
 const START_CODE = Buffer.of(0, 0, 0, 1);
-const SHORT_START_CODE = START_CODE.subarray(1);
+const SHORT_START_CODE_BYTES = 3;
 const BAD_UNIT = damaged('has a damaged H.264 frame');
 
 const typeOf = (unit: Uint8Array): number => (unit[0] ?? 0) & 0x1f;
 const isSlice = (unit: Uint8Array): boolean => typeOf(unit) === SLICE || typeOf(unit) === IDR_SLICE;
-
-/** Yields each NAL unit with the offset of its start code. */
-function* annexBUnits(bytes: Buffer): Generator<{ unit: Buffer; at: number }> {
-  for (let at = bytes.indexOf(SHORT_START_CODE); at >= 0; ) {
-    const start = at + SHORT_START_CODE.length;
-    const next = bytes.indexOf(SHORT_START_CODE, start);
-    let end = next < 0 ? bytes.length : next;
-    while (end > start && bytes[end - 1] === 0) end--;
-    if (end > start) yield { unit: bytes.subarray(start, end), at };
-    at = next;
-  }
-}
 
 /** Splits the stream into access units (7.4.1.2.3). The stream's own frame rate takes precedence over `defaultRate`. */
 export function readAnnexB(bytes: Buffer, defaultRate: number | undefined): Result<Track> {
   const starts = [0];
   let statedRate: number | undefined;
   let hasSlice = false;
-  for (const { unit, at } of annexBUnits(bytes)) {
+  for (const unit of annexBUnits(bytes)) {
+    const at = unit.byteOffset - bytes.byteOffset - SHORT_START_CODE_BYTES;
     // A first bit of 1 means that first_mb_in_slice is 0.
     const beginsFrame = isSlice(unit) ? (unit[1] ?? 0) >= 0x80 : typeOf(unit) === SPS || typeOf(unit) === PPS;
     if (hasSlice && beginsFrame && starts.push(at) > FRAME_COUNT_MAX) return TOO_LONG;
@@ -110,7 +100,7 @@ export function createH264Reader(configuration: Uint8Array | undefined): FrameRe
   let configured = record ? configuredUnits(record) : [];
 
   const unitsOf = (packet: Buffer): Buffer[] | undefined =>
-    record ? prefixedUnits(packet, ((record[4] ?? 3) & 3) + 1)?.units : Array.from(annexBUnits(packet), ({ unit }) => unit);
+    record ? prefixedUnits(packet, ((record[4] ?? 3) & 3) + 1)?.units : [...annexBUnits(packet)];
 
   return (packet) => {
     const units = unitsOf(bufferOf(packet));

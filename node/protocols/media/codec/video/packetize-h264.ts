@@ -14,18 +14,16 @@ const FU_HEADER_BYTES = 2;
 const LENGTH_BYTES = 2;
 const START_CODE = Uint8Array.of(0, 0, 1);
 
-/** Returns the NAL units of a byte stream (H.264, Annex B), without start codes and trailing zeros. */
-export function annexBUnits(stream: Uint8Array): Uint8Array[] {
+/** Yields the NAL units of a byte stream (H.264, Annex B), without start codes and trailing zeros. */
+export function* annexBUnits(stream: Uint8Array): Generator<Buffer> {
   const bytes = bufferOf(stream);
-  const units: Uint8Array[] = [];
   for (let code = bytes.indexOf(START_CODE); code >= 0; ) {
     const start = code + START_CODE.length;
     code = bytes.indexOf(START_CODE, start);
     let end = code < 0 ? bytes.length : code;
     while (end > start && bytes[end - 1] === 0) end--;
-    if (end > start) units.push(bytes.subarray(start, end));
+    if (end > start) yield bytes.subarray(start, end);
   }
-  return units;
 }
 
 /** Returns the payloads for the NAL units of one frame. */

@@ -31,7 +31,7 @@ export interface EncodedFrame {
 /** Returns the payloads of one frame. H.264 uses packetization-mode 1. */
 export function packetizeFrame(frame: EncodedFrame, options: PayloadOptions): Uint8Array[] {
   const { codec, payloadBytesMax } = options;
-  if (codec === 'H264') return h264Payloads(annexBUnits(frame.data), payloadBytesMax);
+  if (codec === 'H264') return h264Payloads([...annexBUnits(frame.data)], payloadBytesMax);
   if (codec === 'AV1') return av1Payloads(frame.data, frame.isKey, payloadBytesMax);
   return codec === 'VP8' ? vp8Payloads(frame, options) : vp9Payloads(frame, options);
 }

@@ -46,36 +46,25 @@ function toSeries({ extremes, ...line }: BufferedSeries, durationMs: number): { 
 /** Selects the series with the highest peaks, which are the ones of interest among hundreds of hosts. */
 function selectSeries(buffered: ReadonlyMap<string, BufferedSeries>, gaps: MissingData[]): BufferedSeries[] {
   const { charts: chartsMax, linesInChart } = READING_LIMITS;
-  const charts = new Map<string, { line: BufferedSeries; peak: number }[]>();
-  for (const key of [...buffered.keys()].sort()) {
-    const line = buffered.get(key)!;
-    if (!charts.has(line.name)) charts.set(line.name, []);
-    charts.get(line.name)!.push({ line, peak: peakOf(line.extremes) });
-  }
+  const all = [...buffered.keys()].sort().map((key) => buffered.get(key)!);
+  const charts = Map.groupBy(all, ({ name }) => name);
   if (charts.size > chartsMax) gaps.push(gapOf(`only the first ${chartsMax} of ${charts.size} metrics are shown`));
   return [...charts].slice(0, chartsMax).flatMap(([name, lines]) => {
-    if (lines.length > linesInChart) {
-      gaps.push(gapOf(`${name}: showing the ${linesInChart} of ${lines.length} series with the highest peaks`));
-      lines.sort((left, right) => right.peak - left.peak);
-    }
-    return lines.slice(0, linesInChart).map(({ line }) => line);
+    if (lines.length <= linesInChart) return lines;
+    gaps.push(gapOf(`${name}: showing the ${linesInChart} of ${lines.length} series with the highest peaks`));
+    const ranked = lines.map((line) => ({ line, peak: peakOf(line.extremes) })).sort((left, right) => right.peak - left.peak);
+    return ranked.slice(0, linesInChart).map(({ line }) => line);
   });
 }
 
 /** Merges identical gaps, so that a silent host is reported once rather than for each of its series. */
 function sampleGaps(converted: readonly ReturnType<typeof toSeries>[]): MissingData[] {
-  const bySpan = new Map<string, { hole: SourceTimeRange; first: string; count: number }>();
-  for (const { series, holes } of converted) {
-    for (const hole of holes) {
-      const key = `${hole.fromMs} ${hole.toMs}`;
-      const entry = bySpan.get(key) ?? { hole, first: seriesLabel(series.name, series.tags), count: 0 };
-      bySpan.set(key, { ...entry, count: entry.count + 1 });
-    }
-  }
-  return [...bySpan.values()].map(({ hole, first, count }) => ({
-    text: `no samples of ${first}${count > 1 ? ` and ${count - 1} more` : ''}`,
-    ...hole,
-  }));
+  const all = converted.flatMap(({ series, holes }) => holes.map((hole) => ({ series, hole })));
+  return [...Map.groupBy(all, ({ hole }) => `${hole.fromMs} ${hole.toMs}`).values()].map((same) => {
+    const { series, hole } = same[0]!;
+    const others = same.length > 1 ? ` and ${same.length - 1} more` : '';
+    return { text: `no samples of ${seriesLabel(series.name, series.tags)}${others}`, ...hole };
+  });
 }
 
 /** `span` is the time range of the run on the source's clock. */

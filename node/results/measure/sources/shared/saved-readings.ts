@@ -6,6 +6,7 @@ import { hash } from 'node:crypto';
 import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as z from 'zod';
+import { orNull } from '../../../../base/results.ts';
 import type { MetricSourceData } from '../../../schemas/analysis-types.ts';
 import type { ChosenSource } from './pull.ts';
 import { gapOf } from './reading-builder.ts';
@@ -49,12 +50,8 @@ const sizeOf = ({ reading }: PulledReading): number =>
 /** Returns null if the file is corrupt, or belongs to another run or version. */
 function readSaved(path: string, runId: string): PulledReading[] | null {
   if (!existsSync(path)) return [];
-  try {
-    const saved = SAVED.parse(JSON.parse(readFileSync(path, 'utf8')));
-    return saved.runId === runId ? saved.pulled : null;
-  } catch {
-    return null;
-  }
+  const saved = orNull(() => SAVED.parse(JSON.parse(readFileSync(path, 'utf8'))));
+  return saved?.runId === runId ? saved.pulled : null;
 }
 
 /** Merges the saved readings with the fresh ones, saves the better of each, and returns the readings to show. */

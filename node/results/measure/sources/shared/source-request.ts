@@ -3,6 +3,7 @@
 // user-facing messages.
 
 import { exponentialBackoff, parseRetryAfterMs } from '../../../../base/backoff.ts';
+import { tryOr } from '../../../../base/errors.ts';
 import { getAtJsonPath } from '../../../../base/json-path.ts';
 import { networkDetail } from '../../../../base/network-cause.ts';
 import type { SourceRequest, SourceResponse } from '../metric.ts';
@@ -38,13 +39,7 @@ async function textOf({ body }: Response): Promise<string> {
 }
 
 /** Returns undefined for invalid JSON. Large numbers, such as nanosecond timestamps, lose precision but remain numbers. */
-function jsonOf(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
-}
+const jsonOf = (text: string): unknown => tryOr<unknown>(undefined, () => JSON.parse(text));
 
 async function requestOnce({ url, headers, body }: SourceRequest, signal: AbortSignal): Promise<SourceResponse & { status: number }> {
   try {

@@ -3,6 +3,7 @@
 // enums are numbers. It uses cumulative temporality since the node's start and explicit-bucket histograms, with the
 // node as the resource.
 
+import { orNull } from '../../../../base/results.ts';
 import { type FamilySeries, histogramSumOf, type MetricFamily, NODE_INFO } from '../../../../stats/metrics/metric-families.ts';
 import type { MetricLabel } from '../../../../stats/metrics/metric-names.ts';
 import { type MetricSnapshot, sourceLabels } from '../../../../stats/metrics/metric-snapshot.ts';
@@ -76,12 +77,7 @@ export function otlpMetrics(snapshot: MetricSnapshot): object {
 
 /** Parses a partial success response. Returns null if all points were accepted or the response is not understood. */
 export function otlpRejection(response: string): { readonly points: number; readonly why: string } | null {
-  let parsed: unknown;
-  try {
-    parsed = JSON.parse(response);
-  } catch {
-    return null;
-  }
+  const parsed: unknown = orNull(() => JSON.parse(response));
   const partial = (parsed as { partialSuccess?: { rejectedDataPoints?: unknown; errorMessage?: unknown } } | null)?.partialSuccess;
   const points = Number(partial?.rejectedDataPoints ?? 0);
   return points > 0 ? { points, why: String(partial?.errorMessage ?? '').slice(0, 200) } : null;

@@ -2,6 +2,7 @@
 // bar is the group's own planned peak.
 
 import { sanitizeLine } from '../../../../base/sanitize-text.ts';
+import { sum, sumOf } from '../../../../stats/numbers.ts';
 import { formatCount, formatMs, formatRate, plural } from '../../../../stats/units.ts';
 import { endpointNoun } from '../../../measure/endpoint-noun.ts';
 import type { DashboardGroup } from '../../../schemas/summary-types.ts';
@@ -54,31 +55,24 @@ const groupCells = (group: DashboardGroup): Cells => ({
 
 export function groupLines(groups: readonly DashboardGroup[], columns: number, style: Style, history: DashboardHistory): string[] {
   const cells = groups.map(groupCells);
-  const widest = (read: (cell: Cells) => string): number => cells.reduce((width, cell) => Math.max(width, displayWidth(read(cell))), 0);
-  const widths = { name: widest(({ name }) => name), type: widest(({ type }) => type), count: widest(({ count }) => count) };
+  const widest = (field: keyof Cells): number => Math.max(0, ...cells.map((cell) => displayWidth(cell[field])));
+  const widths = { name: widest('name'), type: widest('type'), count: widest('count') };
   // Minimum widths keep the columns from shifting as the values grow.
-  const rateWidth = Math.max(
-    9,
-    widest(({ rate }) => rate),
-  );
-  const latencyWidth = Math.max(
-    11,
-    widest(({ latency }) => latency),
-  );
-  const errorWidth = widest(({ errors }) => errors);
-  const fixedWidth = (withType: boolean, withErrors: boolean): number =>
-    1 +
-    widths.name +
-    (withType ? 2 + widths.type : 0) +
-    2 +
-    2 +
-    widths.count +
-    2 +
-    rateWidth +
-    2 +
-    latencyWidth +
-    (withErrors ? 2 + errorWidth : 0) +
-    1;
+  const rateWidth = Math.max(9, widest('rate'));
+  const latencyWidth = Math.max(11, widest('latency'));
+  const errorWidth = widest('errors');
+  // Two spaces separate the columns, including the bar, and each side has a margin of one.
+  const fixedWidth = (withType: boolean, withErrors: boolean): number => {
+    const shown = [
+      widths.name,
+      widths.count,
+      rateWidth,
+      latencyWidth,
+      ...(withType ? [widths.type] : []),
+      ...(withErrors ? [errorWidth] : []),
+    ];
+    return sum(shown) + 2 * shown.length + 2;
+  };
   const hasErrors = errorWidth > 0 && columns - fixedWidth(false, true) >= BAR_MIN;
   const hasType = columns - fixedWidth(true, hasErrors) >= BAR_MIN + 4;
   const spareWidth = columns - fixedWidth(hasType, hasErrors) - (SPARK_COLUMNS + 2);
@@ -89,11 +83,7 @@ export function groupLines(groups: readonly DashboardGroup[], columns: number, s
     const parts = [padRight(style.name(cell.name), widths.name)];
     if (hasType) parts.push(padRight(style.dim(cell.type), widths.type));
     if (barWidth >= BAR_MIN) parts.push(bar(group.active, group.planned, group.peak, barWidth, style));
-    parts.push(
-      padLeft(cell.count, widths.count),
-      padLeft(cell.rate, rateWidth),
-      padRight(padLeft(cell.latency, latencyWidth), latencyWidth),
-    );
+    parts.push(padLeft(cell.count, widths.count), padLeft(cell.rate, rateWidth), padLeft(cell.latency, latencyWidth));
     if (hasSparks) parts.push(style.dim(padRight(sparkline(history.groups.get(group.group) ?? []), SPARK_COLUMNS)));
     if (hasErrors) parts.push(style.bad(padLeft(cell.errors, errorWidth)));
     const line = ` ${parts.join('  ')}`.trimEnd();
@@ -102,7 +92,7 @@ export function groupLines(groups: readonly DashboardGroup[], columns: number, s
 }
 
 export function hiddenGroupsLine(hidden: readonly DashboardGroup[], columns: number, style: Style): string {
-  const active = hidden.reduce((sum, group) => sum + group.active, 0);
-  const planned = hidden.reduce((sum, group) => sum + group.planned, 0);
+  const active = sumOf(hidden, (group) => group.active);
+  const planned = sumOf(hidden, (group) => group.planned);
   return style.dim(truncate(` … ${plural(hidden.length, 'more group')}, ${endpointsNoun(hidden)} ${countText(active, planned)}`, columns));
 }

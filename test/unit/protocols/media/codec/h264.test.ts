@@ -46,7 +46,7 @@ const unit = (header: number, bytes: number): Uint8Array => Buffer.alloc(bytes, 
 
 it('a byte stream splits at short and long start codes, without trailing zeros', () => {
   const stream = Buffer.from('0000000167420000030100000168ce00000000000165b8', 'hex');
-  expect(annexBUnits(stream).map(hex)).toEqual(['674200000301', '68ce', '65b8']);
+  expect([...annexBUnits(stream)].map(hex)).toEqual(['674200000301', '68ce', '65b8']);
 });
 
 describe('packets', () => {

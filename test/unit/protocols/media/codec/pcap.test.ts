@@ -5,7 +5,7 @@
 import { gzipSync } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
 import { readPcap } from '../../../../../node/protocols/media/codec/pcap.ts';
-import { type RtpStreamFilter, readRtpStream } from '../../../../../node/protocols/media/codec/pcap-rtp.ts';
+import { type RtpStreamPreference, readRtpStream } from '../../../../../node/protocols/media/codec/pcap-rtp.ts';
 import { datagramOf } from '../../../../../node/protocols/media/codec/pcap-udp.ts';
 import {
   buildPcap,
@@ -23,12 +23,12 @@ import {
   udp,
 } from '../../../../support/media/captures.ts';
 
-function stream(bytes: Uint8Array, filter?: RtpStreamFilter) {
+function stream(bytes: Uint8Array, filter?: RtpStreamPreference) {
   const result = readRtpStream(bytes, filter);
   if (!result.ok) throw new Error(`${result.failure.kind}: ${result.failure.detail}`);
   return result.stream;
 }
-const failureOf = (bytes: Uint8Array, filter?: RtpStreamFilter): string => {
+const failureOf = (bytes: Uint8Array, filter?: RtpStreamPreference): string => {
   const result = readRtpStream(bytes, filter);
   return result.ok ? 'read' : result.failure.kind;
 };
@@ -133,10 +133,8 @@ describe('the stream', () => {
     const many = frames([1, 2, 3].map((sequence) => rtp({ sequence })));
     const bytes = buildPcap([...few, ...many, ...frames([rtp({ sequence: 9, type: 101 }), rtp({ sequence: 10, type: 101 })])]);
     expect(stream(bytes)).toMatchObject({ ssrc: 7, payloadType: 0 });
-    expect(stream(bytes, { ssrc: 8 })).toMatchObject({ ssrc: 8, payloadType: 96 });
-    expect(stream(bytes, { port: 6002 })).toMatchObject({ ssrc: 8 });
-    expect(stream(bytes, { payloadType: 101 })).toMatchObject({ ssrc: 7, payloadType: 101 });
-    expect(failureOf(bytes, { port: 7000 })).toBe('no-rtp');
+    expect(stream(bytes, { rankOf: ({ ssrc }) => ssrc })).toMatchObject({ ssrc: 8, payloadType: 96 });
+    expect(stream(bytes, { rankOf: ({ payloadType }) => payloadType })).toMatchObject({ ssrc: 7, payloadType: 101 });
   });
 
   it('has payloads without CSRCs, extension and padding, and no RTCP', () => {

@@ -49,7 +49,7 @@ describe('RTCP', () => {
           },
         ],
       },
-      { type: 'app', subtype: 3, ssrc: 7, name: 'quil', data: Uint8Array.of(1, 2, 3, 4) },
+      { type: 'unknown', packetType: 204, count: 3, body: Uint8Array.of(0, 0, 0, 7, ...Buffer.from('quil'), 1, 2, 3, 4) },
       { type: 'unknown', packetType: 205, count: 1, body: new Uint8Array(8) },
       { type: 'bye', ssrcs: [7, 8], reason: 'done' },
       { type: 'bye', ssrcs: [], reason: null },

@@ -307,11 +307,9 @@ describe('security', () => {
     expect(answered.ok && answered.answer.media[0]?.crypto.map(({ tag }) => tag)).toEqual([5]);
   });
 
-  it('rejects an unencrypted offer unless SRTP is optional', () => {
+  it('rejects an unencrypted offer', () => {
     const plain = parseLines('m=audio 6000 RTP/AVP 0');
     expect(rejectionOf(plain, local(audio({ srtp: key(1) })))).toBe('security');
-    const answered = answerOffer(plain, local(audio({ srtp: key(1), isSrtpOptional: true })));
-    expect(answered.ok && [accepted(answered.agreed[0]).srtp, answered.answer.media[0]?.crypto]).toEqual([null, []]);
   });
 
   it('rejects an answer with a different tag or without a key', () => {

@@ -1,13 +1,13 @@
 // Tests digest authentication against the examples of the RFCs, between our client and server, and with malformed input.
 
 import { describe, expect, it } from 'vitest';
-import { createDigestClient, passwordHash, strongestChallenge } from '../../../../../node/protocols/sip/codec/digest.ts';
+import { createDigestClient, passwordHash, strongestChallengeOf } from '../../../../../node/protocols/sip/codec/digest.ts';
 import {
   type DigestAlgorithm,
   type DigestChallenge,
   digestAlgorithms,
   formatCredentials,
-  parseAuthenticationInfo,
+  nextNonceOf,
   parseChallenge,
 } from '../../../../../node/protocols/sip/codec/digest-text.ts';
 import { parseSip } from '../../../../../node/protocols/sip/codec/parse.ts';
@@ -56,7 +56,7 @@ describe('challenges', () => {
       const fields = challenges.map((text) => `WWW-Authenticate: ${text}`).join('\r\n');
       const result = parseSip(sipBytes(unauthorized.replace(/WWW-Auth.*\r\nWWW-Auth.*/, fields)));
       if (!result.ok) throw new Error(result.failure.detail);
-      return strongestChallenge(result.message, 'www-authenticate');
+      return strongestChallengeOf(result.message.headers.filter(({ name }) => name === 'www-authenticate').map(({ value }) => value));
     };
     const digest = (nonce: string, extraParameters = '') => `Digest realm="r", nonce="${nonce}"${extraParameters}`;
     expect(choose(digest('a'), digest('b', ',algorithm=sha-256'), digest('c', ',algorithm=SHA-256'))?.nonce).toBe('b');
@@ -120,10 +120,7 @@ describe('client and server', () => {
     expect(isAuthorized({ ...credentials, nonce: 'n1' }, key, 'INVITE', body)).toBe(false);
     expect(isAuthorized(credentials, key, 'INVITE', Buffer.from('v=1'))).toBe(!qop.includes('auth-int'));
     expect(isAuthorized(credentials, passwordHash(algorithm, credentials.username, credentials.realm, 'x'), 'INVITE', body)).toBe(false);
-    const info = parseAuthenticationInfo(authenticationInfo(credentials, key, body, 'n9'));
-    expect(info?.nextNonce).toBe('n9');
-    expect(info !== null && client.isServerAuthenticated(info, authorization, body)).toBe(true);
-    expect(info !== null && client.isServerAuthenticated({ ...info, responseAuth: 'ff' }, authorization, body)).toBe(false);
+    expect(nextNonceOf(authenticationInfo(credentials, key, body, 'n9'))).toBe('n9');
   });
 
   it('increment the nonce count for each request, and reset it for a new nonce', () => {
@@ -138,9 +135,6 @@ describe('client and server', () => {
     ]);
     expect(new Set(authorizations.map(({ response }) => response)).size).toBe(3);
     expect(authorizations.map(formatCredentials)[1]).toMatch(/, cnonce="c", qop=auth, nc=00000002$/);
-    expect(
-      client.isServerAuthenticated({ nextNonce: null, responseAuth: null }, authorizations[0] ?? client.authorize('A', 'sip:x')),
-    ).toBeNull();
   });
 
   it('prefer auth to auth-int', () => {
@@ -181,7 +175,7 @@ describe('credentials', () => {
   });
 
   it('allow an Authentication-Info header without nextnonce or rspauth', () => {
-    expect(parseAuthenticationInfo('qop=auth')).toEqual({ nextNonce: null, responseAuth: null });
-    expect(parseAuthenticationInfo('nextnonce')).toBeNull();
+    expect(nextNonceOf('qop=auth')).toBeUndefined();
+    expect(nextNonceOf('nextnonce')).toBeUndefined();
   });
 });

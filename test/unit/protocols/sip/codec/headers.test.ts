@@ -95,8 +95,8 @@ describe('values', () => {
     [parseMinSe, '90;x', 90],
     [parseMinSe, '', null],
     [parseSipRetryAfter, '120 (in (a meeting);duration=60', null],
-    [parseSipRetryAfter, '120 (in a meeting) ;duration=60', { seconds: 120, durationSeconds: 60 }],
-    [parseSipRetryAfter, '5', { seconds: 5, durationSeconds: null }],
+    [parseSipRetryAfter, '120 (in a meeting) ;duration=60', 120],
+    [parseSipRetryAfter, '5', 5],
     [parseSipRetryAfter, 'Fri, 1 Jan', null],
     [parseMediaType, 'Application / SDP ;charset=utf-8', { type: 'application/sdp', parameters: new Map([['charset', 'utf-8']]) }],
     [parseMediaType, 'application', null],
@@ -153,12 +153,6 @@ describe('request validation', () => {
     ['ignores Accept in OPTIONS', ['Accept: text/plain'], {}, undefined],
   ] as const)('%s', (_title, lines, options, status) => {
     expect(problem(lines, options)?.status).toBe(status);
-  });
-
-  it('a proxy checks Max-Forwards, but not methods or bodies', () => {
-    const proxy = { role: 'proxy' } as const;
-    expect(problem(['Require: x', 'Content-Type: x/y', 'Max-Forwards: 1'], { method: 'WEAVE', body: 'x' }, proxy)).toBeNull();
-    expect(problem(['Max-Forwards: 0'], {}, proxy)).toEqual({ status: 483, reason: 'Too Many Hops', headers: [] });
   });
 
   it('checks syntax first', () => {

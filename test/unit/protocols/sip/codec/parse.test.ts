@@ -58,7 +58,7 @@ describe('messages', () => {
   it('are parsed from a byte range at any buffer offset', () => {
     const padded = Buffer.concat([Buffer.from('xxxx'), sipBytes(invite), Buffer.from('yyyy')]);
     const view = new Uint8Array(padded.buffer, padded.byteOffset + 2, padded.length - 2);
-    const result = parseSip(view, 2, view.length - 4);
+    const result = parseSip(view.subarray(2, view.length - 4));
     expect(result).toMatchObject({ ok: true, message: { method: 'INVITE' } });
     expect(result.ok && Buffer.from(result.message.body).toString()).toMatch(/^v=0\r\n.*8000\r\n$/s);
   });
@@ -180,7 +180,7 @@ describe('Via', () => {
 const parts: RequestParts = {
   method: 'INFO',
   uri: 'sip:a@b.example;lr',
-  via: [viaText('UDP', '::1', 5062, 'z9hG4bK1'), 'SIP/2.0/TCP other.example'],
+  via: viaText('UDP', '::1', 5062, 'z9hG4bK1'),
   from: '"É, <x>" <sip:c@d.example>;tag=1',
   to: '<sip:a@b.example>;tag=2',
   callId: 'id@host',
@@ -195,10 +195,9 @@ const parts: RequestParts = {
 describe('written requests', () => {
   it('parse back to the same values', () => {
     const text = writeRequest(parts).toString();
-    expect(text.split('\r\n').slice(0, 4)).toEqual([
+    expect(text.split('\r\n').slice(0, 3)).toEqual([
       'INFO sip:a@b.example;lr SIP/2.0',
       'Via: SIP/2.0/UDP [::1]:5062;branch=z9hG4bK1;rport',
-      'Via: SIP/2.0/TCP other.example',
       'Max-Forwards: 70',
     ]);
     expect(text).toMatch(/\r\nContent-Type: application\/dtmf-relay\r\nX-Own: ü\r\nContent-Length: 24\r\n\r\nSignal=5/);
@@ -215,7 +214,7 @@ describe('written requests', () => {
     ['callId', { callId: 'a\r\nX: y' }],
     ['from', { from: 'a\nb' }],
     ['to', { to: 'a\rb' }],
-    ['via', { via: ['SIP/2.0/UDP a\r\n'] }],
+    ['via', { via: 'SIP/2.0/UDP a\r\n' }],
     ['method', { method: 'IN FO' }],
     ['uri with a space', { uri: 'sip:a SIP/2.0' }],
     ['uri with a line break', { uri: 'sip:a\r\nX: y' }],

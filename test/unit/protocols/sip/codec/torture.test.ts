@@ -33,7 +33,6 @@ const endpoint: ServerCapabilities = {
   schemes: ['sip', 'sips', 'tel'],
 };
 const registrar: ServerCapabilities = { ...endpoint, role: 'registrar' };
-const proxy: ServerCapabilities = { ...endpoint, role: 'proxy', extensions: [] };
 
 const caseByLabel = (label: string): TortureCase => {
   const found = cases.find((one) => one.label === label);
@@ -240,7 +239,6 @@ describe('3.1.2, invalid', () => {
     const contacts = contactsOf(partial);
     expect(contacts === '*' || contacts?.[0]?.expiresSeconds).toBeUndefined();
     expect([numberHeader(partial, 'expires'), numberHeader(partial, 'max-forwards', 255)]).toEqual([null, null]);
-    expect(requestProblem(partial, proxy)).toBeNull();
   });
 
   it('scalarlg: its other numbers are rejected too', () => {
@@ -284,9 +282,8 @@ describe('3.2 to 3.4, semantics', () => {
     expect(requestProblem(requestOf('unksm2'), registrar)?.reason).toBe('Bad Address of Record');
   });
 
-  it('bext01: each role lists its own unsupported extensions', () => {
+  it('bext01: an endpoint lists its unsupported extensions', () => {
     expect(requestProblem(requestOf('bext01'), endpoint)?.headers).toEqual([{ name: 'unsupported', value: 'pruning, grafting' }]);
-    expect(requestProblem(requestOf('bext01'), proxy)?.headers).toEqual([{ name: 'unsupported', value: 'hedge, fence' }]);
     const withExtensions = { ...endpoint, extensions: ['pruning', 'grafting'] };
     expect(requestProblem(requestOf('bext01'), withExtensions)).toBeNull();
   });
@@ -305,10 +302,6 @@ describe('3.2 to 3.4, semantics', () => {
     const wellRouted = messageOf('noreason');
     expect(misrouted.kind === 'response' && isMisrouted(misrouted)).toBe(true);
     expect(wellRouted.kind === 'response' && isMisrouted(wellRouted)).toBe(false);
-  });
-
-  it('zeromf: a proxy responds with Too Many Hops', () => {
-    expect(requestProblem(requestOf('zeromf'), proxy)?.status).toBe(483);
   });
 
   it('cparam01, cparam02, regescrt: Contact parameters are separated from URI parameters', () => {

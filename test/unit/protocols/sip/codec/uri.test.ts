@@ -114,8 +114,6 @@ describe('comparison', () => {
       'sip:q.example;method=REGISTER;transport=tcp?to=sip:bo%40q.example',
     ],
     ['sip:ana@q.example?subject=x%20y&priority=urgent', 'sip:ana@q.example?priority=urgent&subject=x%20y'],
-    ['tel:+1(201)555-0177;ext=4;isub=2', 'tel:+12015550177;isub=2;ext=4'],
-    ['URN:a:b', 'urn:a:b'],
   ])('%s = %s', (one, other) => {
     expect([isSameUri(uriOf(one), uriOf(other)), isSameUri(uriOf(other), uriOf(one))]).toEqual([true, true]);
   });

@@ -334,6 +334,11 @@ describe('the answer of a search by meetings', () => {
     expect(answerOf({ limit, bottleneck })).toBe(`${capacity} audio became choppy, and the CPU of bridge-1 was full`);
   });
 
+  it('names the status with which the target rejected users', () => {
+    const rejected = { ...limit, thresholds: [], causes: ['status-503'] };
+    expect(answerOf({ limit: rejected })).toBe(`${capacity} the target rejected users (status-503)`);
+  });
+
   it('prefers the threshold that failed, and quotes one that it cannot describe', () => {
     const thresholds = limit.thresholds.map((each) => ({ ...each, selector: 'meeting_delay{group:phones}' }));
     expect(answerOf({ limit: { ...limit, thresholds } })).toBe(`${capacity} audio arrived late`);

@@ -232,11 +232,11 @@ describe('a run with callers and a scout', () => {
     onTestFinished(() => rmSync(path, { recursive: true }));
     const folder = openRunFolder(path);
     for (const { node, window } of windows) folder.appendWindows(node, [{ number: window.number, payload: encodeWindow(window) }]);
-    folder.writeInjections(injections);
+    folder.writeJson('injections', injections);
     folder.close();
     const { regions: _, ...impact } = impactOf(summary);
     expect(await rebuildReport(path)).toMatchObject({ value: { summary: { faults: { plays: [{ impact }] }, hosts: summary.hosts } } });
-    folder.writeFacts({ factsVersion: 1, facts: factsOf(facts), claimsLost: [] });
+    folder.writeJson('facts', { factsVersion: 1, facts: factsOf(facts), claimsLost: [] });
     expect(await rebuildReport(path)).toMatchObject({ value: { summary: { faults: summary.faults } } });
   });
 });
