@@ -20,6 +20,8 @@ export interface SearchState {
 
 /** A failure at one eighth of the initial load is not caused by load. */
 const STEPS_DOWN_MAX = 3;
+/** If fewer requests are expected in an interval, it can have none by chance. */
+const STEADY_REQUESTS_MIN = 10;
 
 export function createSearchState(rules: SearchConfig, change: LoadChange): SearchState {
   const trial = beginTrial({
@@ -86,6 +88,7 @@ function moveTo(search: SearchState, load: number, afterRecovery: number | null,
   const { rules, steps, trial } = search;
   const { carries } = bracketOf(steps);
   const lastStepHeld = search.afterRecovery === null && steps.at(-1) === carries;
+  const wasSteady = trial.counted.every(({ throughputPerS }) => throughputPerS * rules.holdS >= STEADY_REQUESTS_MIN);
   search.afterRecovery = afterRecovery;
   search.trial = beginTrial({
     rules,
@@ -93,7 +96,7 @@ function moveTo(search: SearchState, load: number, afterRecovery: number | null,
     change: ports.setLoad(load),
     mustConfirm: load === carries?.load || hadLateFailure(search),
     mayBeBacklog: carries === null,
-    hasSteadyTraffic: trial.hasSteadyTraffic || (lastStepHeld && trial.interval.every(({ throughputPerS }) => throughputPerS > 0)),
+    hasSteadyTraffic: trial.hasSteadyTraffic || (lastStepHeld && wasSteady),
     previousThresholds: carries?.thresholds ?? [],
   });
 }

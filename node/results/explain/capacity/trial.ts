@@ -30,7 +30,7 @@ export interface TrialInit {
   readonly mustConfirm: boolean;
   /** Until a load has held, a failure may be caused by the backlog of the previous step. */
   readonly mayBeBacklog: boolean;
-  /** Requests continued at a load that held, so they are not made only when endpoints start. */
+  /** Even the quietest second of a load that held had so many requests that an interval without any is no accident. */
   readonly hasSteadyTraffic: boolean;
   /** Threshold results of the highest load that held. */
   readonly previousThresholds: readonly EvaluatedThreshold[];

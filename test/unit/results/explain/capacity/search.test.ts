@@ -52,11 +52,8 @@ function bridge(ports: number, crashes: boolean): SecondOverride {
 }
 
 /** Runs a search against an unbounded queue whose latency must stay below 200 ms. */
-function runSearch(capacity: number, override: SecondOverride = () => ({}), need?: number, evaluator = byLatency): Sizing {
-  const search = createSearchState(
-    { from: 50, upTo: 1000, isWhole: true, precision: 0.05, holdS: 10, patienceS: 60 },
-    { beginS: 0, fullS: 1 },
-  );
+function runSearch(capacity: number, override: SecondOverride = () => ({}), need?: number, evaluator = byLatency, holdS = 10): Sizing {
+  const search = createSearchState({ from: 50, upTo: 1000, isWhole: true, precision: 0.05, holdS, patienceS: 60 }, { beginS: 0, fullS: 1 });
   const rng = createRng(capacity);
   const seconds: SwarmSecond[] = [];
   const ports: SearchPorts = {
@@ -217,6 +214,13 @@ describe('the search', () => {
   it('ends when the target hangs permanently', () => {
     const sizing = runSearch(5000, (_, atS) => (atS > 21 ? { latencyMs: null, throughputPerS: 0 } : {}));
     expect(sizing).toMatchObject({ ending: 'not-recovered', carries: { load: 100 }, limit: { why: 'no request succeeds' } });
+  });
+
+  it.each([4, 6])('does not take a pause between sparse calls for a hang, with a hold of %d s', (holdS) => {
+    const sparseCalls: SecondOverride = (_, atS) => ({ throughputPerS: atS % 17 < 9 ? 1 : 0 });
+    const { steps, carries } = runSearch(5000, sparseCalls, undefined, byLatency, holdS);
+    expect(steps.map(({ why }) => why).join()).not.toContain('no request succeeds');
+    expect(carries?.load).toBe(1000);
   });
 
   it('gives up on a target that fails at any load', () => {
