@@ -22,7 +22,7 @@ import { openSources } from '../../app/report/sources.ts';
 import { readStartRecord } from '../../app/report/start-record.ts';
 import { fail, ok, type Result } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/sanitize-text.ts';
-import { incompletenessOf } from '../../results/judge/compare/evaluate.ts';
+import { flawOf, INCOMPLETE } from '../../results/judge/compare/evaluate.ts';
 import type { ComparedRun } from '../../results/judge/compare/runs.ts';
 import { runWithoutSecrets } from '../../results/judge/compare/secrets.ts';
 import { seriesLabel } from '../../stats/series.ts';
@@ -43,8 +43,8 @@ function describeRun({ summary: { run, verdict }, profile }: ComparedRun): strin
 }
 
 async function reasonNotToSave(store: BaselineStore, name: string, { label, summary }: ComparedRun): Promise<string | null> {
-  const flaw = incompletenessOf(summary) ?? (summary.run.end === 'completed' ? null : `it ended early (${summary.run.end})`);
-  if (flaw !== null) return `${label} is not a complete measurement: ${flaw}`;
+  const flaw = flawOf(summary) ?? (summary.run.end === 'completed' ? null : `${INCOMPLETE}: it ended early (${summary.run.end})`);
+  if (flaw !== null) return `${label} ${flaw}`;
   if (!store.names.includes(name)) return null;
   const existing = await readBaseline(store, name);
   if (!existing.ok) return `the existing ${name} in ${store.location} cannot be read as a baseline`;

@@ -119,29 +119,27 @@ const VANISHED_SAMPLES_MIN = 10;
 /** Verdict reasons that do not invalidate the measurement. */
 const VALID_MEASUREMENT_REASONS: ReadonlySet<string> = new Set(['threshold-failed', 'requests-failed', 'teardown-failed']);
 
+export const INCOMPLETE = 'is not a complete measurement';
+
 interface Obstacle {
   readonly text: string;
   readonly exit: ExitName;
 }
 
-/** Returns why a run is not a complete measurement, or null if it is one. */
-export function incompletenessOf({ verdict, warmUp }: Summary): string | null {
+/** Says why a run is no valid side of a comparison, in words that follow the run's name. Returns null if it is valid. */
+export function flawOf({ verdict, warmUp }: Summary, incomplete = INCOMPLETE): string | null {
   const decisive = verdict.reasons.find(({ level }) => level !== 'note');
-  if (decisive !== undefined && !VALID_MEASUREMENT_REASONS.has(decisive.code)) return decisive.message;
-  return warmUp !== undefined && warmUp.after === undefined ? 'it ended during its warm-up' : null;
+  if (decisive !== undefined && !VALID_MEASUREMENT_REASONS.has(decisive.code))
+    return `${verdict.exit === 'thresholdFailed' ? 'failed' : incomplete}: ${decisive.message}`;
+  return warmUp !== undefined && warmUp.after === undefined ? `${incomplete}: it ended during its warm-up` : null;
 }
 
 function obstacleOf(summary: Summary, position: 'first' | 'second'): Obstacle[] {
-  const reason = incompletenessOf(summary);
-  if (reason === null) return [];
+  const flaw = flawOf(summary);
+  if (flaw === null) return [];
   // A failure that the target caused in the second run is a regression. Anything else is a missing measurement.
   const isCausedByTarget = position === 'second' && summary.verdict.exit === 'thresholdFailed';
-  return [
-    {
-      text: `the ${position} run is not a complete measurement: ${reason}`,
-      exit: isCausedByTarget ? 'thresholdFailed' : 'generatorOverloaded',
-    },
-  ];
+  return [{ text: `the ${position} run ${flaw}`, exit: isCausedByTarget ? 'thresholdFailed' : 'generatorOverloaded' }];
 }
 
 interface BudgetRule extends Pick<BudgetResult, 'what' | 'name' | 'statistic' | 'budget' | 'unit'> {

@@ -18,16 +18,7 @@ import type { MetricSummary, RequestSummary, Summary } from '../../schemas/summa
 import { LATENESS } from '../../schemas/taint-causes.ts';
 import { confounderNotes, confounderOf } from './confounders.ts';
 import { comparedStreams, deliveryEstimate, deliveryTrials, requestCountOf, streamName, streamSubject } from './delivery.ts';
-import {
-  type BudgetsInit,
-  GATE_ALPHA,
-  hasAllRequests,
-  hasVanished,
-  IGNORED_MS,
-  IGNORED_RATE,
-  incompletenessOf,
-  MET_ALPHA,
-} from './evaluate.ts';
+import { type BudgetsInit, flawOf, GATE_ALPHA, hasAllRequests, hasVanished, IGNORED_MS, IGNORED_RATE, MET_ALPHA } from './evaluate.ts';
 import { type ConfidenceInterval, confidenceIntervalOf, confidenceOf } from './interval.ts';
 import { isBrieflyLate, rangeOnTime } from './lateness.ts';
 import {
@@ -307,9 +298,8 @@ function lateSecondsNotes({ label, summary, onTime }: ComparedRun): string[] {
 function notesOf(first: ComparedRun, second: ComparedRun): string[] {
   const notes = scenarioNotes(first, second);
   for (const { label, summary } of [first, second]) {
-    const incompleteness = incompletenessOf(summary);
-    const problem = summary.verdict.verdict === 'tainted' ? 'is tainted, so no conclusion is possible' : 'is not a complete measurement';
-    if (incompleteness !== null) notes.push(`${label} ${problem}: ${incompleteness}`);
+    const flaw = flawOf(summary, summary.verdict.verdict === 'tainted' ? 'is tainted, so no conclusion is possible' : undefined);
+    if (flaw !== null) notes.push(`${label} ${flaw}`);
   }
   const warmUps = [first, second].map(({ summary }) => formatElapsed(summary.warmUp?.durationMs ?? 0));
   if (warmUps[0] !== warmUps[1]) notes.push(`the runs leave out different warm-ups: ${warmUps.join(' and ')}`);
@@ -327,15 +317,20 @@ function notesOf(first: ComparedRun, second: ComparedRun): string[] {
   return notes;
 }
 
-/** Ranks lost service first, then requests before the metrics that sum them up, and what users felt before what servers spent. */
-function rankOf({ verdict, statistic, of, second, isServer }: Difference): number {
-  if (verdict !== 'worse' || (isServer && second !== null)) return VERDICTS.indexOf(verdict);
-  return (second === null ? -6 : statistic === 'share' ? -4 : -2) + (of === 'metric' ? 1 : 0);
+/** Returns the part of a regression that is certain. 1 stands for a value that has doubled, or for one percentage point of a rate. */
+function certainChange({ verdict, interval, first, unit, statistic }: Difference): number {
+  if (verdict !== 'worse' || interval === null) return 0;
+  const scale = statistic === 'share' ? 0.01 : unit === 'percent' ? 1 : first || 1;
+  return Math.max(interval.low, -interval.high) / scale;
 }
 
-/** Returns the part of a regression that is certain, relative to the first run unless it is a rate. */
-const certainChange = ({ verdict, interval, first, unit }: Difference): number =>
-  verdict !== 'worse' || interval === null ? 0 : Math.max(interval.low, -interval.high) / (unit === 'percent' ? 1 : first || 1);
+/** Ranks lost service first, then requests before the metrics that sum them up, and what users felt before what servers spent. */
+function rankOf(difference: Difference): number {
+  const { verdict, statistic, of, second, isServer } = difference;
+  if (verdict !== 'worse' || (isServer && second !== null)) return VERDICTS.indexOf(verdict);
+  const isLostService = statistic === 'share' && certainChange(difference) >= 1;
+  return (second === null ? -6 : isLostService ? -4 : -2) + (of === 'metric' ? 1 : 0);
+}
 
 /** A metric improves when its worst samples are missing, so it is not better if the second run lost a request or a stream. */
 function withoutSurvivorBias(differences: readonly Difference[]): { differences: Difference[]; notes: string[] } {

@@ -126,7 +126,8 @@ describe('a budget', () => {
     const second = { ...run, verdict };
     const found = unwrap(evaluate(['http_req_duration: p95<+10%'], { second }));
     expect(found.exit).toBe(expected);
-    expect(found.obstacles).toEqual(expected === 'pass' ? [] : ['the second run is not a complete measurement: why']);
+    const flaw = exit === 'thresholdFailed' ? 'failed' : 'is not a complete measurement';
+    expect(found.obstacles).toEqual(expected === 'pass' ? [] : [`the second run ${flaw}: why`]);
   });
 });
 

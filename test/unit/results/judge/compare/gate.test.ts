@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { baselineText, parseRun } from '../../../../../node/app/history/compared-run.ts';
 import { evaluateRuns, readRegressionLimits } from '../../../../../node/app/history/gate.ts';
 import type { GateFlags } from '../../../../../node/app/history/gate-flags.ts';
-import type { ComparedRun } from '../../../../../node/results/judge/compare/runs.ts';
+import { type ComparedRun, compareRuns } from '../../../../../node/results/judge/compare/runs.ts';
 import { comparableRun } from '../../../../../node/results/judge/compare/secrets.ts';
 import { junitComparison } from '../../../../../node/results/present/outputs/junit.ts';
 import { budgetDetails, budgetOutcome, budgetSentence, comparisonHeadline } from '../../../../../node/results/present/view/differences.ts';
@@ -109,6 +109,26 @@ it('leaves the warm-up out of a comparison, also with a baseline or a summary al
 });
 
 describe('the headline', () => {
+  it.each([
+    [0.003, 20, /^(buy|list) is [\d,]+ % slower/],
+    [0.2, 1.2, /^meeting_dropouts rate rose/],
+  ])('weighs a rate that rose to %d against requests that take %d times as long', (rate, factor, headline) => {
+    const dropouts = (pass: number): Series[] => [{ metric: 'meeting_dropouts', tags: {}, data: { kind: 'rate', pass, total: 100_000 } }];
+    const second = shortRun(1, { seriesAt: () => dropouts(rate * 100_000), slowerAt: () => factor });
+    const comparison = compareRuns(shortRun(1, { seriesAt: () => dropouts(0) }), second);
+    expect(comparison.differences.find(({ name }) => name === 'meeting_dropouts')?.verdict).toBe('worse');
+    expect(comparisonHeadline(comparison)).toMatch(headline);
+  });
+
+  it('does not call a run incomplete whose users the target rejected', async () => {
+    const healthy = shortRun(1);
+    const reasons = [{ code: 'not-in', level: 'fail', message: 'group phones: 6 of 15 calls failed' }] as const;
+    const verdict = { verdict: 'fail', exit: 'thresholdFailed', exitCode: 99, reasons } as const;
+    const { exit, sentence, comparison } = await gate(healthy, { ...healthy, label: 'latest', summary: { ...healthy.summary, verdict } });
+    expect([exit, sentence]).toEqual(['thresholdFailed', 'the second run failed']);
+    expect(comparison.notes).toContain('latest failed: group phones: 6 of 15 calls failed');
+  });
+
   it('of a gate names no request without a budget', async () => {
     const [first, slower] = [shortRun(1), shortRun(1, { slowerAt: () => 1.5 })];
     expect((await gate(first, slower, { budget: ['http_req_duration: p(95)<+200%'] })).sentence).toBe('no worse than the budget allows');
