@@ -1,14 +1,13 @@
 // Endpoint type `exec`: endpoints implemented by an external program, in any language, that exchanges JSON lines over
-// stdio. The messages are defined in protocol.ts. process-pool.ts assigns endpoints to processes, and program.ts
-// manages one process.
+// stdio. The messages are defined in protocol.ts. This file assigns endpoints to processes, and program.ts manages one process.
 
-import type { EndpointFactory, EndpointType, GroupContext, ValidationEnvironment } from '../../api/endpoint.ts';
+import type { EndpointContext, EndpointFactory, EndpointType, GroupContext, ValidationEnvironment } from '../../api/endpoint.ts';
 import { programArguments, programFiles, programNeeds, programProblems, programWarnings } from '../../api/program-options.ts';
 import type { Problem } from '../../base/errors.ts';
 import { mediaProblems, sippRequirementsOf } from '../../base/programs/sipp-scenario.ts';
 import type { MetricDeclaration } from '../../stats/stats-types.ts';
 import { type ExecOptions, optionsSchema } from './options.ts';
-import { ExecProcessPool } from './process-pool.ts';
+import { ExecProcess } from './program.ts';
 
 function check(options: ExecOptions, environment: ValidationEnvironment): Problem[] {
   const problems = programProblems(options, environment);
@@ -33,8 +32,22 @@ function metricsOf(options: ExecOptions): MetricDeclaration[] {
 
 async function prepare(group: GroupContext<ExecOptions>): Promise<EndpointFactory> {
   for (const target of group.options.targets) if (!target.includes('${')) group.admitTarget(target);
-  const pool = new ExecProcessPool(group);
-  return { create: (context) => ({ run: () => pool.runSession(context) }), close: () => pool.close() };
+  const processes = new Set<ExecProcess>();
+  let startedCount = 0;
+  const spawn = (): ExecProcess => {
+    const child: ExecProcess = new ExecProcess(group, startedCount++, () => processes.delete(child));
+    processes.add(child);
+    return child;
+  };
+  const runSession = async (context: EndpointContext): Promise<void> => {
+    if (context.signal.aborted) return;
+    const free = processes.values().find((child) => child.hasFreeSlot);
+    await (free ?? spawn()).runSession(context);
+  };
+  return {
+    create: (context) => ({ run: () => runSession(context) }),
+    close: async () => void (await Promise.all([...processes].map((child) => child.kill()))),
+  };
 }
 
 export const endpointType: EndpointType<ExecOptions> = {

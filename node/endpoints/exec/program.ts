@@ -11,8 +11,7 @@ import { ExecEndpointAccount } from './endpoint-account.ts';
 import { createLineSplitter } from './line-splitter.ts';
 import type { ExecOptions } from './options.ts';
 import { type FromProgram, parseProgramLine, type ToProgram } from './protocol.ts';
-import type { SampleSink } from './samples.ts';
-import { createSampleSink } from './samples.ts';
+import { createSampleSink, type SampleSink } from './samples.ts';
 
 interface HostedEndpoint {
   readonly context: EndpointContext;
@@ -20,6 +19,8 @@ interface HostedEndpoint {
   readonly done: () => void;
 }
 
+/** How often the start timeout, the heartbeat and the idle time are checked. */
+const CHECK_INTERVAL_MS = 250;
 /** Fraction of the grace period that the program may use before it is killed. */
 const GRACE_FRACTION = 0.9;
 /**
@@ -44,6 +45,7 @@ export class ExecProcess {
   /** By the ID of the endpoint within this process. IDs are never reused. */
   readonly #slots = new Map<number, HostedEndpoint>();
   readonly #secrets: string[] = [];
+  readonly #checkTimer: NodeJS.Timeout;
   readonly #startedMs: number;
   #lastOutputMs: number;
   /** The lines of the current second. */
@@ -65,6 +67,7 @@ export class ExecProcess {
     this.#startedMs = clock.nowMs();
     this.#lastOutputMs = this.#startedMs;
     this.#window = { startMs: this.#startedMs, lineCount: 0 };
+    this.#checkTimer = setInterval(() => this.#checkSilence(), CHECK_INTERVAL_MS);
     const { stdout, stderr, ended } = this.#program;
     if (trace !== undefined) createInterface({ input: stderr }).on('line', (line) => this.#trace('stderr', line));
     const onTooLong = (): void => this.#end('simulator-garbage', `a line longer than ${lineBytesMax} bytes`);
@@ -102,7 +105,8 @@ export class ExecProcess {
     });
   }
 
-  checkSilence(nowMs: number): void {
+  #checkSilence(): void {
+    const nowMs = this.#group.clock.nowMs();
     const { startTimeout, heartbeat } = this.#group.options;
     const silentMs = nowMs - this.#lastOutputMs;
     if (!this.#isReady && nowMs - this.#startedMs > startTimeout) {
@@ -143,6 +147,7 @@ export class ExecProcess {
   #end(cause: string | null, example: string): void {
     if (this.#isEnded) return;
     this.#isEnded = true;
+    clearInterval(this.#checkTimer);
     if (cause !== null) this.#program.kill();
     for (const { context, account, done } of this.#slots.values()) {
       account.generatorFailed();

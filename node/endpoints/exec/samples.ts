@@ -43,8 +43,6 @@ export function createSampleSink(metrics: ExecOptions['metrics'], recorder: Reco
     },
     close() {
       for (const reset of gaugeResets) reset();
-      gaugeResets.length = 0;
-      recordersBySeries.clear();
     },
   };
 }

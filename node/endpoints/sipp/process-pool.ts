@@ -50,22 +50,19 @@ export function createSippProcessPool(group: GroupContext<SippOptions>) {
   const control = createSocket('udp4').unref();
   const pooledProcesses = new Set<PooledProcess>();
   let startedCount = 0;
-  let timer: NodeJS.Timeout | null = null;
   let isClosed = false;
 
-  const poll = (): void => {
-    for (const pooled of pooledProcesses) {
-      pooled.process.poll();
-      updateSlots(pooled);
-      reportDelivery(pooled, clock.nowMs());
-      if (pooled.process.statistics.rows > 0 || clock.nowMs() - pooled.startedMs <= options.startTimeout) continue;
-      handleExit(pooled, {
-        side: 'generator',
-        cause: 'simulator-silent',
-        example: `no statistics within ${options.startTimeout} ms of starting`,
-      });
-      pooled.process.kill();
-    }
+  const poll = (pooled: PooledProcess): void => {
+    pooled.process.poll();
+    updateSlots(pooled);
+    reportDelivery(pooled, clock.nowMs());
+    if (pooled.process.statistics.rows > 0 || clock.nowMs() - pooled.startedMs <= options.startTimeout) return;
+    handleExit(pooled, {
+      side: 'generator',
+      cause: 'simulator-silent',
+      example: `no statistics within ${options.startTimeout} ms of starting`,
+    });
+    pooled.process.kill();
   };
   /** Calls made by exited processes, per partition of the injection rows. */
   const used = new Map<number, number>();
@@ -90,15 +87,13 @@ export function createSippProcessPool(group: GroupContext<SippOptions>) {
     const outcomes = new CallOutcomes(options.calls);
     const pooled: PooledProcess = { key, process, slots, leaving, unjoined: new Set(), startedMs, outcomes, answered: 0, isClosing: false };
     pooledProcesses.add(pooled);
-    timer ??= setInterval(poll, POLL_MS);
+    const timer = setInterval(() => poll(pooled), POLL_MS);
     process.ended.then((outcome) => {
       updateSlots(pooled);
       used.set(rowPartition.index, (used.get(rowPartition.index) ?? 0) + process.statistics.started);
       handleExit(pooled, outcome);
       pooledProcesses.delete(pooled);
-      if (pooledProcesses.size > 0 || timer === null) return;
       clearInterval(timer);
-      timer = null;
     });
     return pooled;
   };
@@ -111,7 +106,7 @@ export function createSippProcessPool(group: GroupContext<SippOptions>) {
         !pooled.isClosing && pooled.key === key && pooled.slots.size < options.endpointsPerProcess;
       return occupySlot([...pooledProcesses].find(isFree) ?? spawnProcess(destination, key, rowPartition), context, clock);
     },
-    flush: poll,
+    flush: () => pooledProcesses.forEach(poll),
     async close() {
       const all = [...pooledProcesses];
       for (const { process } of all) process.kill();

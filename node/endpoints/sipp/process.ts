@@ -6,8 +6,7 @@ import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, 
 import { basename, dirname, join, resolve } from 'node:path';
 import { type GroupContext, PRIVATE_FILE_PREFIX } from '../../api/endpoint.ts';
 import { findFreePort } from '../../base/programs/free-port.ts';
-import type { Program } from '../../base/programs/program.ts';
-import { startProgram } from '../../base/programs/program.ts';
+import { type Program, startProgram } from '../../base/programs/program.ts';
 import { openRedactedLog } from '../../base/programs/redacted-log.ts';
 import { normalizeSippXml } from '../../base/programs/sipp-scenario.ts';
 import {
