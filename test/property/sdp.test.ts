@@ -41,9 +41,6 @@ const crypto: fc.Arbitrary<SdpCrypto> = fc.record({
   tag: fc.integer({ min: 0, max: 999_999_999 }),
   suite: fc.stringMatching(/^[A-Z0-9_]{1,30}$/),
   keyAndSalt: fc.uint8Array({ minLength: 1, maxLength: 60 }),
-  lifetimePackets: fc.option(fc.nat()),
-  mki: fc.option(fc.record({ value: fc.nat(999), bytes: fc.integer({ min: 1, max: 128 }) })),
-  sessionParameters: fc.option(token),
 });
 
 const media: fc.Arbitrary<MediaDescription> = fc

@@ -158,8 +158,8 @@ function bestMatch(ours: SdpCodec, offered: readonly SdpCodec[]): SdpCodec | und
 }
 
 /** MKIs and session parameters change the packet format, and are not supported. */
-const isSupportedCrypto = ({ suite, keyAndSalt, mki, sessionParameters }: SdpCrypto): boolean =>
-  suite === SUITE && keyAndSalt.length === SUITE_KEY_BYTES && mki === null && sessionParameters === null;
+const isSupportedCrypto = ({ suite, keyAndSalt, changesPacketFormat }: SdpCrypto): boolean =>
+  suite === SUITE && keyAndSalt.length === SUITE_KEY_BYTES && !changesPacketFormat;
 
 /** H.264 must also match in packetization-mode (RFC 6184, 8.2.2). Any profile and level can be received, because nothing is decoded. */
 function isSameCodec(a: SdpCodec, b: SdpCodec): boolean {

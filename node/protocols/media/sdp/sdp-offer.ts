@@ -146,14 +146,7 @@ function dtmfFormats(codecs: readonly SdpCodec[]): DtmfFormat[] {
   });
 }
 
-export const cryptoLine = ({ suite, keyAndSalt }: SrtpKey, tag: number): SdpCrypto => ({
-  tag,
-  suite,
-  keyAndSalt,
-  lifetimePackets: null,
-  mki: null,
-  sessionParameters: null,
-});
+export const cryptoLine = ({ suite, keyAndSalt }: SrtpKey, tag: number): SdpCrypto => ({ tag, suite, keyAndSalt });
 
 /** Returns a rejected m-line: port 0, with only the formats repeated (RFC 3264, 6). */
 export const rejectedLine = ({ kind, protocol, formats, mid }: MediaDescription): MediaDescription => ({

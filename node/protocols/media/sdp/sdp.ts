@@ -32,12 +32,8 @@ export interface SdpCrypto {
   readonly suite: string;
   /** Master key and salt. */
   readonly keyAndSalt: Uint8Array;
-  /** Key lifetime in packets, or null if unspecified. */
-  readonly lifetimePackets: number | null;
-  /** The master key identifier that every packet would carry, or null. */
-  readonly mki: { readonly value: number; readonly bytes: number } | null;
-  /** Parameters such as UNENCRYPTED_SRTP, which change the packet format. */
-  readonly sessionParameters: string | null;
+  /** The peer asks for a master key identifier, or for a parameter such as UNENCRYPTED_SRTP. Neither is ever written. */
+  readonly changesPacketFormat?: true;
 }
 
 export interface MediaDescription {
@@ -262,19 +258,11 @@ export function readFormats(lines: SplitMedia): Pick<MediaDescription, 'codecs' 
 /** RFC 4568, section 9.2: inline:key[|lifetime][|MKI:bytes]. A line with several keys or an unreadable key is ignored. */
 function readCrypto(line: NonNullable<SplitMedia['crypto']>[number]): SdpCrypto[] {
   const tag = parseSdpInteger(line.id, 999_999_999);
-  const parts = /^inline:([A-Za-z0-9+/]{1,200}={0,2})(?:\|(2\^)?(\d{1,15}))?(?:\|(\d{1,9}):(\d{1,3}))?$/.exec(String(line.config));
+  const parts = /^inline:([A-Za-z0-9+/]{1,200}={0,2})(?:\|(?:2\^)?\d{1,15})?(\|\d{1,9}:\d{1,3})?$/.exec(String(line.config));
   if (tag === null || parts === null) return [];
-  const [, key, power, lifetime, mki, mkiBytes] = parts;
-  return [
-    {
-      tag,
-      suite: String(line.suite),
-      keyAndSalt: Uint8Array.from(Buffer.from(key as string, 'base64')),
-      lifetimePackets: lifetime === undefined ? null : power === undefined ? Number(lifetime) : 2 ** Number(lifetime),
-      mki: mki === undefined ? null : { value: Number(mki), bytes: Number(mkiBytes) },
-      sessionParameters: line.sessionConfig === undefined ? null : String(line.sessionConfig),
-    },
-  ];
+  const [, key = '', mki] = parts;
+  const crypto = { tag, suite: String(line.suite), keyAndSalt: Uint8Array.from(Buffer.from(key, 'base64')) };
+  return [mki === undefined && line.sessionConfig === undefined ? crypto : { ...crypto, changesPacketFormat: true }];
 }
 
 const addressOf = (host: string): string => (host.includes(':') ? `IN IP6 ${host}` : `IN IP4 ${host}`);
@@ -317,10 +305,6 @@ export function writeCodec({ payloadType, name, clockRateHz, channels, fmtp }: S
   return fmtp === undefined ? rtpmap : `${rtpmap}a=fmtp:${payloadType} ${fmtp}\r\n`;
 }
 
-function writeCrypto({ tag, suite, keyAndSalt, lifetimePackets, mki, sessionParameters }: SdpCrypto): string {
-  const key = bufferOf(keyAndSalt).toString('base64');
-  let text = `a=crypto:${tag} ${suite} inline:${key}`;
-  if (lifetimePackets !== null) text += `|${lifetimePackets}`;
-  if (mki !== null) text += `|${mki.value}:${mki.bytes}`;
-  return sessionParameters === null ? `${text}\r\n` : `${text} ${sessionParameters}\r\n`;
+function writeCrypto({ tag, suite, keyAndSalt }: SdpCrypto): string {
+  return `a=crypto:${tag} ${suite} inline:${bufferOf(keyAndSalt).toString('base64')}\r\n`;
 }

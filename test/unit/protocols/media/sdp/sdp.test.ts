@@ -114,14 +114,15 @@ describe('reading', () => {
   });
 
   it.each([
-    ['inline:PS1uQCVeeCFCanVmcjkpPywjNWhcYD0mXXtxaVBR', { lifetimePackets: null, mki: null }],
-    ['inline:PS1uQCVeeCFCanVmcjkpPywjNWhcYD0mXXtxaVBR|2^20|1:32', { lifetimePackets: 1_048_576, mki: { value: 1, bytes: 32 } }],
-    ['inline:PS1uQCVeeCFCanVmcjkpPywjNWhcYD0mXXtxaVBR|1000', { lifetimePackets: 1000, mki: null }],
-    ['inline:PS1uQCVeeCFCanVmcjkpPywjNWhcYD0mXXtxaVBR|1:4', { lifetimePackets: null, mki: { value: 1, bytes: 4 } }],
-    ['inline:PS1uQCVeeCFCanVmcjkpPywjNWhcYD0mXXtxaVBR UNENCRYPTED_SRTCP', { sessionParameters: 'UNENCRYPTED_SRTCP' }],
-  ])('reads the key %s (RFC 4568)', (key, expected) => {
+    ['inline:PS1uQCVeeCFCanVmcjkpPywjNWhcYD0mXXtxaVBR', undefined],
+    ['inline:PS1uQCVeeCFCanVmcjkpPywjNWhcYD0mXXtxaVBR|2^20|1:32', true],
+    ['inline:PS1uQCVeeCFCanVmcjkpPywjNWhcYD0mXXtxaVBR|1000', undefined],
+    ['inline:PS1uQCVeeCFCanVmcjkpPywjNWhcYD0mXXtxaVBR|1:4', true],
+    ['inline:PS1uQCVeeCFCanVmcjkpPywjNWhcYD0mXXtxaVBR UNENCRYPTED_SRTCP', true],
+  ])('reads the key %s (RFC 4568)', (key, changesPacketFormat) => {
     const [crypto] = firstMedia('m=audio 9000 RTP/SAVP 0', `a=crypto:7 AES_CM_128_HMAC_SHA1_80 ${key}`).crypto;
-    expect(crypto).toMatchObject({ tag: 7, suite: 'AES_CM_128_HMAC_SHA1_80', ...expected });
+    expect(crypto).toMatchObject({ tag: 7, suite: 'AES_CM_128_HMAC_SHA1_80' });
+    expect(crypto?.changesPacketFormat).toBe(changesPacketFormat);
     expect(Buffer.from(crypto?.keyAndSalt ?? []).toString('base64')).toBe('PS1uQCVeeCFCanVmcjkpPywjNWhcYD0mXXtxaVBR');
   });
 
@@ -177,9 +178,7 @@ describe('writing', () => {
       ssrc: 5,
       cname: 'x@y',
       mid: 'a',
-      crypto: [
-        { tag: 1, suite: 'S', keyAndSalt: Uint8Array.of(1, 2, 3), lifetimePackets: 4, mki: { value: 5, bytes: 6 }, sessionParameters: 'P' },
-      ],
+      crypto: [{ tag: 1, suite: 'S', keyAndSalt: Uint8Array.of(1, 2, 3) }],
     };
     const sdp = {
       originUser: '-',
@@ -201,7 +200,7 @@ describe('writing', () => {
       'a=rtpmap:101 telephone-event/8000',
       'a=fmtp:101 0-15',
       'a=ptime:20',
-      'a=crypto:1 S inline:AQID|4|5:6 P',
+      'a=crypto:1 S inline:AQID',
       'a=rtcp:4005',
       'a=rtcp-mux',
       'a=ssrc:5 cname:x@y',
