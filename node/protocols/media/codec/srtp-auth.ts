@@ -3,6 +3,8 @@
 // node:crypto cannot reuse a keyed state, and calling createHmac per packet takes ten times as long (13 µs against 1.1
 // µs for 172 bytes). Do not use it for anything else.
 
+import { write32 } from '../../../base/binary/big-endian.ts';
+
 /** Tag length: 80 of the 160 bits. */
 export const TAG_BYTES = 10;
 
@@ -82,13 +84,6 @@ function compress(bytes: Uint8Array, start: number): void {
   state[4] = (state[4] as number) + e;
 }
 
-function putUint32(bytes: Uint8Array, at: number, value: number): void {
-  bytes[at] = value >>> 24;
-  bytes[at + 1] = value >>> 16;
-  bytes[at + 2] = value >>> 8;
-  bytes[at + 3] = value;
-}
-
 type Sha1State = [number, number, number, number, number];
 
 /** Returns the chaining value after the key block, which is the key XORed with `pad`. */
@@ -116,15 +111,15 @@ export function createAuthenticator(key: Uint8Array): Authenticator {
     const tailBytes = rest + 13 <= BLOCK_BYTES ? BLOCK_BYTES : 2 * BLOCK_BYTES;
     tail.fill(0);
     for (let index = 0; index < rest; index++) tail[index] = bytes[at + index] as number;
-    putUint32(tail, rest, suffix);
+    write32(tail, rest, suffix);
     tail[rest + 4] = 0x80;
-    putUint32(tail, tailBytes - 4, (BLOCK_BYTES + end - start + 4) * 8);
+    write32(tail, tailBytes - 4, (BLOCK_BYTES + end - start + 4) * 8);
     compress(tail, 0);
     if (tailBytes > BLOCK_BYTES) compress(tail, BLOCK_BYTES);
     outerMessage.fill(0);
-    for (let index = 0; index < 5; index++) putUint32(outerMessage, 4 * index, state[index] as number);
+    for (let index = 0; index < 5; index++) write32(outerMessage, 4 * index, state[index] as number);
     outerMessage[20] = 0x80;
-    putUint32(outerMessage, BLOCK_BYTES - 4, (BLOCK_BYTES + 20) * 8);
+    write32(outerMessage, BLOCK_BYTES - 4, (BLOCK_BYTES + 20) * 8);
     state.set(outer);
     compress(outerMessage, 0);
   }

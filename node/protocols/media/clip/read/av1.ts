@@ -4,6 +4,7 @@
 import { ok, type Result } from '../../../../base/errors.ts';
 import { skipOperatingPoints } from '../../codec/video/av1.ts';
 import { BitReader } from '../../codec/video/bits.ts';
+import { HAS_SIZE, type Obu, splitObus } from '../../codec/video/packetize-av1.ts';
 import { damaged, type FrameReader, NOT_8_BIT_420, type PictureFormat, unsupported } from './track.ts';
 
 const SEQUENCE_HEADER = 1;
@@ -11,40 +12,11 @@ const FRAME_HEADER = 3;
 const FRAME = 6;
 /** Frame headers, tile groups, metadata and frames. RTP carries no temporal delimiters, and decoders ignore padding. */
 const PICTURE_TYPES = [FRAME_HEADER, 4, 5, FRAME];
-const HAS_EXTENSION = 0x04;
-const HAS_SIZE = 0x02;
 /** show_existing_frame is 0, frame_type is KEY_FRAME, and show_frame is 1. */
 const SHOWN_KEY_FRAME = 0b0001;
 /** The fields of av1C that precede its OBUs. */
 const CONFIGURATION_BYTES = 4;
-/** Several frames with the most tile groups that the levels allow. */
-const OBU_COUNT_MAX = 4096;
 const BAD_UNIT = damaged('has a damaged AV1 frame');
-
-interface Obu {
-  readonly type: number;
-  readonly header: Uint8Array;
-  readonly payload: Uint8Array;
-}
-
-function splitObus(bytes: Uint8Array): Obu[] | null {
-  const obus: Obu[] = [];
-  for (let at = 0; at < bytes.length; ) {
-    const first = bytes[at] as number;
-    const header = bytes.subarray(at, at + (first & HAS_EXTENSION ? 2 : 1));
-    at += first & HAS_EXTENSION ? 2 : 1;
-    let size = first & HAS_SIZE ? 0 : bytes.length - at;
-    for (let weight = 1, hasMore = (first & HAS_SIZE) !== 0; hasMore; weight *= 128) {
-      const byte = bytes[at++] ?? 0;
-      size += (byte & 0x7f) * weight;
-      hasMore = byte >= 0x80;
-    }
-    if (first >= 0x80 || !(size >= 0 && at + size <= bytes.length) || obus.length === OBU_COUNT_MAX) return null;
-    obus.push({ type: first >> 3, header, payload: bytes.subarray(at, at + size) });
-    at += size;
-  }
-  return obus;
-}
 
 function withSizeField({ header, payload }: Obu): Uint8Array[] {
   const prefix = [(header[0] as number) | HAS_SIZE, ...header.subarray(1)];

@@ -3,21 +3,14 @@
 
 import { BitReader } from './bits.ts';
 import { AV1_KEY, AV1_REPEAT, AV1_SEQUENCE } from './gray-frames.ts';
+import { COUNT_SHIFT, HAS_EXTENSION, HAS_SIZE, IS_CONTINUATION, NEW_SEQUENCE, WILL_CONTINUE } from './packetize-av1.ts';
 import { byHeight, createZeroPaddedPacketizer } from './payload-helpers.ts';
 import type { PictureWidth, VideoPayloadFormat } from './types.ts';
-
-// The aggregation header: Z, Y, the position of W, and N.
-const IS_CONTINUATION = 0x80;
-const WILL_CONTINUE = 0x40;
-const COUNT_SHIFT = 4;
-const NEW_SEQUENCE = 0x08;
 
 // Fields of an OBU header.
 const OBU_TYPE_MASK = 0x78;
 const SEQUENCE_HEADER = 1 << 3;
 const FRAME = 6 << 3;
-const HAS_EXTENSION = 0x04;
-const HAS_SIZE = 0x02;
 
 const KEYFRAME_OBUS = byHeight((height) =>
   Buffer.of(1 + AV1_SEQUENCE[height].length, SEQUENCE_HEADER, ...AV1_SEQUENCE[height], FRAME, ...AV1_KEY[height]),
