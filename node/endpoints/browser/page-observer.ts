@@ -6,8 +6,10 @@ import type { Page, Request, Response } from 'playwright-core';
 import type { EndpointContext, GroupContext } from '../../api/endpoint.ts';
 import { unreachable } from '../../base/assert.ts';
 import type { ErrorFields } from '../../base/error-fields.ts';
+import { messageOf, tryOr } from '../../base/errors.ts';
 import { hostPortOf } from '../../base/host-port.ts';
 import { networkCause } from '../../base/network-cause.ts';
+import { succeeds } from '../../base/results.ts';
 import { mediaHistoryOf } from '../../protocols/media/history/media-history.ts';
 import type { PairQuality } from '../../protocols/webrtc/types.ts';
 import type { Expectation } from '../../stats/delivery-account.ts';
@@ -31,7 +33,7 @@ const CAUSES: readonly (readonly [RegExp, string])[] = [
   [/INVALID|PROTOCOL/, 'garbage'],
 ];
 
-export const firstLineOf = (error: unknown): string => (error instanceof Error ? error.message : String(error)).split('\n', 1).join();
+export const firstLineOf = (error: unknown): string => messageOf(error).split('\n', 1).join();
 
 export class PageObserver implements AllowlistProxyInit {
   hasHadPeerConnection = false;
@@ -223,12 +225,7 @@ export class PageObserver implements AllowlistProxyInit {
   }
 
   isTarget(hostPort: string): boolean {
-    try {
-      this.#group.admitTarget(hostPort);
-      return true;
-    } catch {
-      return false;
-    }
+    return succeeds(() => this.#group.admitTarget(hostPort));
   }
 
   #recordBlockedHost(hostPort: string): void {
@@ -256,10 +253,6 @@ export class PageObserver implements AllowlistProxyInit {
 }
 
 export function isTopLevelNavigation(request: Request): boolean {
-  try {
-    return request.isNavigationRequest() && request.frame().parentFrame() === null;
-  } catch {
-    // The navigation request of a pop-up has no frame yet.
-    return false;
-  }
+  // The navigation request of a pop-up has no frame yet.
+  return tryOr(false, () => request.isNavigationRequest() && request.frame().parentFrame() === null);
 }

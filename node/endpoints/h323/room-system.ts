@@ -9,10 +9,10 @@ import type { MediaPorts } from '../../protocols/calls/media-group.ts';
 import type { NamedServer } from '../../protocols/calls/named-server.ts';
 import { type RegistrationBinder, RegistrationManager } from '../../protocols/calls/registration-manager.ts';
 import { CallStreams } from '../../protocols/calls/streams.ts';
-import type { CallSignaling, IncomingCallHandler } from '../../protocols/calls/types.ts';
+import type { CallSignaling, IncomingCallHandler, RegistrationBinding } from '../../protocols/calls/types.ts';
 import type { H323Stack } from '../../protocols/h323/stack.ts';
 import type { H323Terminal } from '../../protocols/h323/terminal.ts';
-import type { H323Alias, H323IncomingCall, H323Procedures, H323Registration, H323RegistrationEvent } from '../../protocols/h323/types.ts';
+import type { H323Alias, H323IncomingCall, H323Procedures, H323RegistrationEvent } from '../../protocols/h323/types.ts';
 import { H323CallAdapter, type H323CallGroup, IncomingH323CallAdapter, recordResponse, toCallFailure } from './call-adapter.ts';
 import type { CompiledH323 } from './compile.ts';
 import { type H323HostPort, parseCallee, parseDialedAlias } from './dial-string.ts';
@@ -86,7 +86,7 @@ export class RoomSystem implements CallSignaling<H323CallAdapter>, RegistrationB
     return parsed;
   }
 
-  bind(manager: RegistrationManager): H323Registration | null {
+  bind(manager: RegistrationManager): RegistrationBinding | null {
     const { options, from, auth, gatekeeper } = this.#group;
     const user =
       auth === null

@@ -11,8 +11,9 @@ import { admitUnderNames, NamedServer } from '../../protocols/calls/named-server
 import { connectionSettingsOf } from '../../protocols/http/transport/connection-settings.ts';
 import { fastestCipher } from '../../protocols/media/openssl-ciphers.ts';
 import { createSipSeries, type SipSeries } from '../../protocols/sip/endpoint/metrics.ts';
+import type { SipStack } from '../../protocols/sip/stack.ts';
 import { createSipStack } from '../../protocols/sip/stack.ts';
-import type { SipStack, SipTls } from '../../protocols/sip/types.ts';
+import type { SipTls } from '../../protocols/sip/types.ts';
 import type { SipCallAdapter } from './call-adapter.ts';
 import { type CompiledSip, compileSip } from './compile.ts';
 import { LateReplies } from './late-replies.ts';

@@ -3,13 +3,15 @@
 
 import type { EndpointContext } from '../../api/endpoint.ts';
 import { addressText } from '../../base/host-port.ts';
+import { succeeds } from '../../base/results.ts';
 import { renderOrReport, reportCallError } from '../../protocols/calls/error-reporting.ts';
 import type { MediaPorts } from '../../protocols/calls/media-group.ts';
 import { type RegistrationBinder, RegistrationManager } from '../../protocols/calls/registration-manager.ts';
-import type { CallRegistration, CallSignaling, IncomingCallHandler } from '../../protocols/calls/types.ts';
+import type { CallRegistration, CallSignaling, IncomingCallHandler, RegistrationBinding } from '../../protocols/calls/types.ts';
+import type { SipAgent } from '../../protocols/sip/agent.ts';
 import { parseUri } from '../../protocols/sip/codec/uri.ts';
 import { isTransientFailure, sipCallFailure } from '../../protocols/sip/endpoint/failure-cause.ts';
-import type { HeaderPair, ReferTarget, SipAgent, SipIncomingCall, SipKeepAlive, SipRegistration } from '../../protocols/sip/types.ts';
+import type { HeaderPair, ReferTarget, SipIncomingCall, SipKeepAlive } from '../../protocols/sip/types.ts';
 import type { Expectation } from '../../stats/delivery-account.ts';
 import { IncomingSipCallAdapter, SipCallAdapter } from './call-adapter.ts';
 import type { SipGroup } from './group.ts';
@@ -69,7 +71,7 @@ export class SipPhone implements CallSignaling<SipCallAdapter>, RegistrationBind
     return true;
   }
 
-  bind(manager: RegistrationManager): SipRegistration | null {
+  bind(manager: RegistrationManager): RegistrationBinding | null {
     const { options, compiled } = this.group;
     const registrar = renderOrReport(compiled.registrar, this.context);
     if (registrar === null || this.#agent === null) return null;
@@ -134,12 +136,7 @@ export class SipPhone implements CallSignaling<SipCallAdapter>, RegistrationBind
     const own = [this.#aor, compiled.call?.render(this.context.values) ?? ''].map(parseUri);
     const host = address.host.toLowerCase();
     if (own.some((uri) => uri?.kind === 'sip' && uri.host.toLowerCase() === host && (uri.port ?? 5060) === address.port)) return true;
-    try {
-      media.admitTarget(addressText({ host, port: address.port }));
-      return true;
-    } catch {
-      return false;
-    }
+    return succeeds(() => media.admitTarget(addressText({ host, port: address.port })));
   }
 
   #onInvite(call: SipIncomingCall, handler: IncomingCallHandler<SipCallAdapter>): void {

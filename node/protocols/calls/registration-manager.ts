@@ -8,18 +8,11 @@ import type { Clock, TimerEntry } from '../../base/clock.ts';
 import type { Expectation } from '../../stats/delivery-account.ts';
 import { reportCallError, UNANSWERED_MS } from './error-reporting.ts';
 import type { CallRequestSeries, CallSeries } from './metrics.ts';
-import type { CallFailure, CallRegistration, ResponseTiming } from './types.ts';
+import type { CallFailure, CallRegistration, RegistrationBinding, ResponseTiming } from './types.ts';
 
 /** Exponential backoff between attempts (RFC 5626, 4.5). Jitter shortens each delay by up to half. */
 const RETRY_MS_FIRST = 30_000;
 const RETRY_MS_MAX = 1_800_000;
-
-/** A registration as maintained by the protocol stack. */
-export interface RegistrationBinding {
-  state(): 'registering' | 'registered' | 'failed' | 'unregistering' | 'unregistered';
-  refresh(): void;
-  unregister(): void;
-}
 
 export interface RegistrationBinder {
   /** Starts registering and reports the results to `manager`. Returns null, after reporting the error, if it cannot start. */

@@ -62,6 +62,14 @@ export interface CallRegistration {
   unregister(): Promise<void>;
 }
 
+/** A registration as maintained by the protocol stack. */
+export interface RegistrationBinding {
+  state(): 'registering' | 'registered' | 'failed' | 'unregistering' | 'unregistered';
+  /** Refreshes immediately, or retries after a failure. */
+  refresh(): void;
+  unregister(): void;
+}
+
 export interface IncomingCallHandler<C extends Call = Call> {
   /** True during a call. Signaling then rejects further calls as busy. */
   isBusy(): boolean;

@@ -25,15 +25,9 @@ const defaultLimits: H323Limits = {
   connectionQueueBytes: 256 * 1024,
 };
 
-export interface H323Stack {
-  /** Rejects with a socket error. */
-  createTerminal(init: H323TerminalInit): Promise<H323Terminal>;
-  gauges(): { readonly terminals: number; readonly calls: number; readonly connections: number };
-  /** Stops all further messages and events. */
-  close(): Promise<void>;
-}
+export type H323Stack = ReturnType<typeof createH323Stack>;
 
-export function createH323Stack(init: H323StackInit): H323Stack {
+export function createH323Stack(init: H323StackInit) {
   const core = createCore(init);
   const endpointTypes = {
     terminal: constantPer(EndpointType, endpointTypeOf('terminal', init.product)),
@@ -41,7 +35,8 @@ export function createH323Stack(init: H323StackInit): H323Stack {
   };
   let isClosed = false;
   return {
-    async createTerminal(terminalInit) {
+    /** Rejects with a socket error. */
+    async createTerminal(terminalInit: H323TerminalInit): Promise<H323Terminal> {
       const { role, listenPort, onCall } = terminalInit;
       const terminal = new H323Terminal(core, endpointTypes[role], terminalInit);
       if (listenPort !== undefined || onCall !== undefined) await terminal.listen(listenPort ?? 0);
@@ -53,6 +48,7 @@ export function createH323Stack(init: H323StackInit): H323Stack {
       return terminal;
     },
     gauges: () => ({ terminals: core.terminals.size, calls: core.callCount, connections: core.connections.size }),
+    /** Stops all further messages and events. */
     async close() {
       isClosed = true;
       for (const terminal of core.terminals) terminal.close();

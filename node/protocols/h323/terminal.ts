@@ -3,6 +3,7 @@
 // else.
 
 import { assert } from '../../base/assert.ts';
+import type { RegistrationBinding } from '../calls/types.ts';
 import { isWildcard } from './addresses.ts';
 import type { EndpointType } from './codec/h225-common.ts';
 import { TpktConnection, type TpktConnectionOwner } from './connection.ts';
@@ -12,16 +13,7 @@ import { AnsweringCall } from './incoming-call.ts';
 import { OutgoingCall } from './outgoing-call.ts';
 import { RasClient } from './ras/client.ts';
 import { readSignal } from './signal.ts';
-import type {
-  H323Address,
-  H323Call,
-  H323CallInit,
-  H323RegisterInit,
-  H323Registration,
-  H323TerminalInit,
-  TcpListener,
-  TcpStream,
-} from './types.ts';
+import type { H323Address, H323Call, H323CallInit, H323RegisterInit, H323TerminalInit, TcpListener, TcpStream } from './types.ts';
 
 /** Call references have 15 bits, and 0 means all calls. */
 const CALL_REFERENCE_MAX = 0x7fff;
@@ -56,7 +48,7 @@ export class H323Terminal implements TerminalContext, TpktConnectionOwner {
   }
 
   /** Registers with a gatekeeper. Later calls request admission. */
-  register(init: H323RegisterInit): H323Registration {
+  register(init: H323RegisterInit): RegistrationBinding {
     const { address } = this;
     assert(address !== null && !isWildcard(address.host), 'a terminal that registers must listen on a specific address');
     this.ras?.close();

@@ -134,12 +134,6 @@ export type H323RegistrationEvent =
       readonly failure?: H323Failure;
     };
 
-export interface H323Registration {
-  state(): 'registering' | 'registered' | 'failed' | 'unregistering' | 'unregistered';
-  refresh(): void;
-  unregister(): void;
-}
-
 export interface CallIdentity {
   readonly direction: 'out' | 'in';
   /** Without the Q.931 call reference flag. */

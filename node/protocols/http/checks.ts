@@ -3,6 +3,7 @@
 // check if it should be JSON. The body is parsed at most once per response.
 
 import { formatDuration } from '../../base/duration.ts';
+import { tryOr } from '../../base/errors.ts';
 import { findAtJsonPath, isJsonText } from '../../base/json-index.ts';
 import { getAtJsonPath, type JsonPath, jsonText, parseJson, parseJsonPath } from '../../base/json-path.ts';
 import { type ComparisonRules, compileComparison } from '../../plan/comparison.ts';
@@ -210,11 +211,7 @@ function compilePattern(regex: string, flags: string): (response: CheckedRespons
   }
   return (response) => {
     const rendered = response.render(template);
-    try {
-      return rendered === undefined ? undefined : new RegExp(rendered, flags);
-    } catch {
-      return undefined;
-    }
+    return rendered === undefined ? undefined : tryOr(undefined, () => new RegExp(rendered, flags));
   };
 }
 

@@ -2,6 +2,7 @@
 // out-of-dialog requests. Closing it drops all of these at once.
 
 import { assert } from '../../base/assert.ts';
+import type { RegistrationBinding } from '../calls/types.ts';
 import { BaseSipCall } from './call.ts';
 import { headerOf, type SipHeader, type SipRequest } from './codec/message.ts';
 import type { SipCore, StackAgent } from './core.ts';
@@ -14,9 +15,9 @@ import { parseReplaces } from './refer.ts';
 import { AgentRegistration } from './registration.ts';
 import { INTERVAL_S_MIN, negotiateSessionTimer } from './session-timer.ts';
 import type { ServerTransaction } from './transaction/server-transactions.ts';
-import type { InviteInit, SipAgent, SipAgentInit, SipOutgoingCall, SipRegisterInit, SipRegistration, SipRequestInit } from './types.ts';
+import type { InviteInit, SipAgentInit, SipOutgoingCall, SipRegisterInit, SipRequestInit } from './types.ts';
 
-export class Agent implements SipAgent, StackAgent {
+export class SipAgent implements StackAgent {
   readonly capabilityHeaders: readonly SipHeader[];
   readonly #core: SipCore;
   readonly #identity: AgentIdentity;
@@ -29,7 +30,7 @@ export class Agent implements SipAgent, StackAgent {
     this.capabilityHeaders = this.#identity.capabilityHeaders;
   }
 
-  register(init: SipRegisterInit): SipRegistration {
+  register(init: SipRegisterInit): RegistrationBinding {
     assert(!this.#isClosed, 'register on a closed agent');
     const registration = new AgentRegistration(this.#identity, init);
     this.#registrations.add(registration);
@@ -100,6 +101,7 @@ export class Agent implements SipAgent, StackAgent {
     this.#identity.addCall(call);
   }
 
+  /** Simulates a brief network outage: calls and dedicated connections end without notifying the peer, and the agent registers again. */
   cut(): void {
     const { init, port, calls } = this.#identity;
     for (const call of [...calls]) call.cut();
@@ -107,6 +109,7 @@ export class Agent implements SipAgent, StackAgent {
     for (const registration of this.#registrations) if (registration.state() === 'registered') registration.refresh();
   }
 
+  /** Silently drops all calls and registrations, and closes a dedicated socket. For a graceful close, hang up and unregister first. */
   close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;

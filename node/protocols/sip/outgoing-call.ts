@@ -3,6 +3,7 @@
 // dialog, and those from other forks get an ACK and a BYE (13.2.2.4). A CANCEL is sent as early as allowed.
 
 import { isIP } from 'node:net';
+import { succeeds } from '../../base/results.ts';
 import { contentTypeOf, decliningAnswerTo, sdpOf } from './body.ts';
 import { BaseSipCall, type EndedBy } from './call.ts';
 import { responseContacts } from './codec/headers.ts';
@@ -318,11 +319,5 @@ export class SipDialingCall extends BaseSipCall implements OutgoingCallFace, Sip
  */
 function isDirect(core: SipCore, target: string): boolean {
   const uri = parseUri(target);
-  if (uri?.kind !== 'sip' || isIP(uri.host) === 0) return false;
-  try {
-    core.admit(uri.host, uri.port ?? 5060);
-    return true;
-  } catch {
-    return false;
-  }
+  return uri?.kind === 'sip' && isIP(uri.host) !== 0 && succeeds(() => core.admit(uri.host, uri.port ?? 5060));
 }

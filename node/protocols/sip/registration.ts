@@ -3,6 +3,7 @@
 // `refresh` is called. Incoming calls use the binding's connection, so the agent registers again if that breaks.
 
 import type { TimerEntry, TimerKind } from '../../base/clock.ts';
+import type { RegistrationBinding } from '../calls/types.ts';
 import { numberHeader, responseContacts } from './codec/headers.ts';
 import type { SipResponse } from './codec/message.ts';
 import { parseUri } from './codec/uri.ts';
@@ -17,7 +18,7 @@ import { Stopwatch } from './stopwatch.ts';
 import type { ClientTransactionOwner, SipOutgoingRequest } from './transaction/client-transactions.ts';
 import { transmit } from './transmit.ts';
 import { AgentKeepAlive, startKeepAlive, stopKeepAlive } from './transport/keep-alive.ts';
-import type { NoResponseCause, SipFailure, SipRegisterInit, SipRegistration } from './types.ts';
+import type { NoResponseCause, SipFailure, SipRegisterInit } from './types.ts';
 
 const REFRESH_FRACTION = 0.8;
 /** The refresh of a shorter binding does not wait its turn after a stall, because the binding could expire meanwhile. */
@@ -27,7 +28,7 @@ const RETRIES_MAX = 5;
 /** A restarting registrar drops all connections at once, so re-registrations are spread over this time. */
 const REREGISTER_JITTER_MS = 2000;
 
-export class AgentRegistration implements SipRegistration, ClientTransactionOwner, SipHop, PathBinding {
+export class AgentRegistration implements RegistrationBinding, ClientTransactionOwner, SipHop, PathBinding {
   readonly callId: string;
   readonly from: string;
   readonly to: string;
@@ -36,7 +37,7 @@ export class AgentRegistration implements SipRegistration, ClientTransactionOwne
   hopUri: string;
   readonly #identity: AgentIdentity;
   #init: SipRegisterInit;
-  #state: ReturnType<SipRegistration['state']> = 'registering';
+  #state: ReturnType<RegistrationBinding['state']> = 'registering';
   #expiresS: number;
   #cseq = 0;
   #isRefresh = false;

@@ -1,22 +1,26 @@
 // Creates a SIP stack: opens its sockets and connects them to the shared state.
 
 import { findFreePort } from '../../base/programs/free-port.ts';
-import { Agent } from './agent.ts';
+import { SipAgent } from './agent.ts';
 import { SipCore, type SipCoreInit } from './core.ts';
 import { dispatchSipMessage, handleMalformedMessage } from './inbound.ts';
 import type { SipPort, SipPortEvents } from './path.ts';
 import { SipConnectionPool } from './transport/connection-pool.ts';
 import { UdpPort } from './transport/udp-port.ts';
 import { type SipWebSocket, WebSocketPort } from './transport/websocket-port.ts';
-import type { SipAgent, SipAgentInit, SipStack, SipStackInit } from './types.ts';
+import type { SipAgentInit, SipStackInit } from './types.ts';
+
+export type SipStack = Awaited<ReturnType<typeof createSipStack>>;
 
 /** Rejects with the socket error if the local address cannot be bound. */
-export async function createSipStack(init: SipStackInit): Promise<SipStack> {
+export async function createSipStack(init: SipStackInit) {
   const core = new SipCore(init, init.local.transport, init.network);
   const events = portEventsOf(core, init.trace);
   const shared = await openPort(init, core, events, null);
   return {
+    /** Host and port of the shared socket, as used in Via and Contact. */
     local: shared.local,
+    /** Creates an agent, with a dedicated socket if requested. Rejects with the socket error. */
     async createAgent(agentInit: SipAgentInit) {
       const hasOwnSocket = agentInit.localSocket === 'own';
       const port = hasOwnSocket ? await openPort(init, core, events, shared) : shared;
@@ -24,7 +28,7 @@ export async function createSipStack(init: SipStackInit): Promise<SipStack> {
         if (hasOwnSocket) await port.close();
         throw new Error('the stack is closed');
       }
-      const agent = new Agent(core, port, agentInit);
+      const agent = new SipAgent(core, port, agentInit);
       core.agents.set(agentInit.contactUser, agent);
       if (hasOwnSocket) core.agentsByPort.set(port, agent);
       return agent;
@@ -35,6 +39,7 @@ export async function createSipStack(init: SipStackInit): Promise<SipStack> {
       transactions: core.clients.size + core.servers.size,
       connections: [shared, ...core.agentsByPort.keys()].reduce((sum, port) => sum + port.connectionCount(), 0),
     }),
+    /** Stops all messages and callbacks, closes the sockets and cancels the timers. */
     async close() {
       if (core.isClosed) return;
       const ports = [shared, ...core.agentsByPort.keys()];
@@ -51,18 +56,13 @@ export interface WebSocketAgent {
 }
 
 /** A stack without sockets of its own. Each agent brings an open WebSocket, and must be closed when that closes. */
-export interface WebSocketSipStack {
-  readonly attach: (socket: SipWebSocket, init: Omit<SipAgentInit, 'localSocket' | 'outboundProxy'>) => WebSocketAgent;
-  readonly close: () => void;
-}
-
-export function createWebSocketSipStack(init: SipCoreInit): WebSocketSipStack {
+export function createWebSocketSipStack(init: SipCoreInit) {
   const core = new SipCore(init, 'tcp');
   const events = portEventsOf(core, init.trace);
   return {
-    attach(socket, agentInit) {
+    attach(socket: SipWebSocket, agentInit: Omit<SipAgentInit, 'localSocket' | 'outboundProxy'>): WebSocketAgent {
       const port = new WebSocketPort(socket, events);
-      const agent = new Agent(core, port, { ...agentInit, localSocket: 'own', outboundProxy: null });
+      const agent = new SipAgent(core, port, { ...agentInit, localSocket: 'own', outboundProxy: null });
       core.agents.set(agentInit.contactUser, agent);
       core.agentsByPort.set(port, agent);
       return { agent, receive: (message, atMs = core.clock.nowMs(), isExact = false) => port.receive(message, atMs, isExact) };

@@ -96,16 +96,6 @@ export interface SipStackInit {
   readonly onReply?: (latenessMs: number) => void;
 }
 
-export interface SipStack {
-  /** Creates an agent, with a dedicated socket if requested. Rejects with the socket error. */
-  readonly createAgent: (init: SipAgentInit) => Promise<SipAgent>;
-  /** Host and port of the shared socket, as used in Via and Contact. */
-  readonly local: { readonly host: string; readonly port: number };
-  readonly gauges: () => Readonly<Record<'agents' | 'calls' | 'transactions' | 'connections', number>>;
-  /** Stops all messages and callbacks, closes the sockets and cancels the timers. */
-  readonly close: () => Promise<void>;
-}
-
 export interface SipAgentInit {
   /** The session that may ask for the agent's recent messages. */
   readonly session?: SessionHistory | undefined;
@@ -127,17 +117,6 @@ export interface SipAgentInit {
   readonly reliableProvisionals?: 'off' | 'supported' | 'required';
   /** If absent, calls are rejected with 480. */
   readonly onInvite?: ((call: SipIncomingCall) => void) | undefined;
-}
-
-export interface SipAgent {
-  readonly register: (init: SipRegisterInit) => SipRegistration;
-  readonly invite: (init: InviteInit) => SipOutgoingCall;
-  /** Sends an out-of-dialog request. */
-  readonly request: (init: SipRequestInit) => void;
-  /** Simulates a brief network outage: calls and dedicated connections end without notifying the peer, and the agent registers again. */
-  readonly cut: () => void;
-  /** Silently drops all calls and registrations, and closes a dedicated socket. For a graceful close, hang up and unregister first. */
-  readonly close: () => void;
 }
 
 /** The cause of a failure, as it appears in the report. */
@@ -228,13 +207,6 @@ export type SipRegistrationEvent =
   | { readonly kind: 'lost'; readonly atMs: number }
   /** The last event: the response to `unregister`, or its failure, in which case the binding expires later. */
   | { readonly kind: 'unregistered'; readonly atMs: number; readonly status: number | null };
-
-export interface SipRegistration {
-  readonly state: () => 'registering' | 'registered' | 'failed' | 'unregistering' | 'unregistered';
-  /** Refreshes immediately, or retries after a failure. */
-  readonly refresh: () => void;
-  readonly unregister: () => void;
-}
 
 export interface InviteInit {
   /** Request-URI. */

@@ -2,15 +2,8 @@
 // transcript of messages, events and counters. '>' marks a message from the stack, and '<' one from the peer.
 
 import type { NetAddress } from '../../../node/protocols/media/udp/udp.ts';
-import type {
-  InviteInit,
-  SipAgent,
-  SipAgentInit,
-  SipCall,
-  SipCallEvent,
-  SipIncomingCall,
-  SipStackInit,
-} from '../../../node/protocols/sip/types.ts';
+import type { SipAgent } from '../../../node/protocols/sip/agent.ts';
+import type { InviteInit, SipAgentInit, SipCall, SipCallEvent, SipIncomingCall, SipStackInit } from '../../../node/protocols/sip/types.ts';
 import { agentInit, createSipHarness } from './sipstack-harness.ts';
 import type { Story } from './sipstack-stories.ts';
 import { peerRequest, type ReplyParts, type RequestParts, readTag, replyText, SDP, summarize } from './sipstack-wire.ts';

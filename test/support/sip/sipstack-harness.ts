@@ -4,8 +4,9 @@
 import type { TimerEntry } from '../../../node/base/clock.ts';
 import { createRng, type Rng } from '../../../node/base/rng.ts';
 import type { NetAddress, UdpNetwork, UdpSocketInit } from '../../../node/protocols/media/udp/udp.ts';
+import type { SipStack } from '../../../node/protocols/sip/stack.ts';
 import { createSipStack } from '../../../node/protocols/sip/stack.ts';
-import type { SipAgentInit, SipStack, SipStackInit } from '../../../node/protocols/sip/types.ts';
+import type { SipAgentInit, SipStackInit } from '../../../node/protocols/sip/types.ts';
 
 export interface SimClock {
   nowMs(): number;

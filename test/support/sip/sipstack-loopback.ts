@@ -5,17 +5,10 @@ import { createSocket } from 'node:dgram';
 import { connect, type Socket } from 'node:net';
 import { createRng } from '../../../node/base/rng.ts';
 import { createUdpNetwork } from '../../../node/protocols/media/udp/network.ts';
+import type { SipAgent } from '../../../node/protocols/sip/agent.ts';
+import type { SipStack } from '../../../node/protocols/sip/stack.ts';
 import { createSipStack } from '../../../node/protocols/sip/stack.ts';
-import type {
-  InviteInit,
-  SipAgent,
-  SipAgentInit,
-  SipCall,
-  SipCallEvent,
-  SipIncomingCall,
-  SipStack,
-  SipStackInit,
-} from '../../../node/protocols/sip/types.ts';
+import type { InviteInit, SipAgentInit, SipCall, SipCallEvent, SipIncomingCall, SipStackInit } from '../../../node/protocols/sip/types.ts';
 import { createTimers } from '../../../node/runtime/worker/timers.ts';
 import { stallFreeNowMs } from '../stall-free-clock.ts';
 import { until } from '../until.ts';

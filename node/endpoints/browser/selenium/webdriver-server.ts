@@ -23,12 +23,6 @@ export interface WebDriverError {
   readonly message: string;
 }
 
-export interface WebDriverServer {
-  readonly url: string;
-  readonly secret: string;
-  readonly close: () => void;
-}
-
 type Handler = (command: WebDriverCommand) => Promise<WebDriverResponse>;
 
 /** Uploads arrive in one body, as Base64. */
@@ -68,7 +62,7 @@ function withTrace(handle: Handler, trace: Trace): Handler {
   };
 }
 
-export async function startWebDriverServer(handler: Handler, trace?: Trace): Promise<WebDriverServer> {
+export async function startWebDriverServer(handler: Handler, trace?: Trace) {
   const handle = trace === undefined ? handler : withTrace(handler, trace);
   const secret = randomBytes(16).toString('hex');
   const respond = async (request: IncomingMessage): Promise<WebDriverResponse> => {

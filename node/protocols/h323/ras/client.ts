@@ -4,13 +4,14 @@
 
 import type { TimerEntry } from '../../../base/clock.ts';
 import { networkCause } from '../../../base/network-cause.ts';
+import type { RegistrationBinding } from '../../calls/types.ts';
 import type { Failover } from '../../dns/failover.ts';
 import { fromTransport } from '../addresses.ts';
 import { H235Signer } from '../codec/h235-auth.ts';
 import type { PerCallInfo, RasBody, RasMessage } from '../codec/ras.ts';
 import { bitsEachWay, reasonName } from '../codec/ras-messages.ts';
 import { targetFailure } from '../failure.ts';
-import type { H323Address, H323RegisterInit, H323Registration } from '../types.ts';
+import type { H323Address, H323RegisterInit } from '../types.ts';
 import { type AdmissionOwner, CallAdmission, type RasBinding, type RasCallId } from './admission.ts';
 import { type ConfirmOf, RasChannel, type RasChannelListener, type RasRequestName } from './channel.ts';
 import { isTransientRasFailure, type RasFailure } from './failure.ts';
@@ -28,7 +29,7 @@ const REGISTERED_MS_MIN = 1_000;
 const TEARDOWN_MS_MAX = 1_000;
 const NOT_REGISTERED = targetFailure('unavailable', 'not registered with the gatekeeper');
 
-export class RasClient implements H323Registration, AdmissionOwner, RasChannelListener {
+export class RasClient implements RegistrationBinding, AdmissionOwner, RasChannelListener {
   readonly components: RasComponents;
   readonly terminal: RasTerminal;
   /** Null without a password. It also signs Q.931 messages. */
@@ -36,7 +37,7 @@ export class RasClient implements H323Registration, AdmissionOwner, RasChannelLi
   readonly channel: RasChannel;
   readonly admissions = new Set<CallAdmission>();
   readonly #init: H323RegisterInit;
-  #state: ReturnType<H323Registration['state']> = 'registering';
+  #state: ReturnType<RegistrationBinding['state']> = 'registering';
   #binding: RasBinding | null = null;
   #gatekeeperId: string | undefined;
   #failover: Failover | undefined;
@@ -64,7 +65,7 @@ export class RasClient implements H323Registration, AdmissionOwner, RasChannelLi
     this.#start(init.dueMs);
   }
 
-  state(): ReturnType<H323Registration['state']> {
+  state(): ReturnType<RegistrationBinding['state']> {
     return this.#state;
   }
 
@@ -154,7 +155,7 @@ export class RasClient implements H323Registration, AdmissionOwner, RasChannelLi
   }
 
   /** Enters a state and abandons the previous state's request and timer. */
-  #enter(state: ReturnType<H323Registration['state']>): void {
+  #enter(state: ReturnType<RegistrationBinding['state']>): void {
     this.channel.abandon(this.#requestNumber);
     if (this.#timer !== null) this.components.clock.cancel(this.#timer);
     this.#state = state;

@@ -2,6 +2,7 @@
 // deadline sweeper, and a cache of target allowlist decisions.
 
 import type { Clock } from '../../../base/clock.ts';
+import { succeeds } from '../../../base/results.ts';
 import type { Trace } from '../../../base/trace/trace.ts';
 import { pendingLookupError } from './connection-route.ts';
 import type { ConnectionSettings } from './connection-settings.ts';
@@ -37,14 +38,7 @@ export function createHttpTransport(init: HttpTransportInit) {
   const connections = createHttpConnections(init, sockets);
   const sweeper = createDeadlineSweeper(clock);
   const admitted = new Map<string, boolean>();
-  const isListed = (origin: string): boolean => {
-    try {
-      admitTarget(origin);
-      return true;
-    } catch {
-      return false;
-    }
-  };
+  const isListed = (origin: string): boolean => succeeds(() => admitTarget(origin));
   return {
     clock,
     connections,

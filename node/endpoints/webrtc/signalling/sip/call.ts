@@ -8,8 +8,9 @@ import { reportCallError } from '../../../../protocols/calls/error-reporting.ts'
 import type { CallError, CallFailure, GeneratorShare } from '../../../../protocols/calls/types.ts';
 import { isDtmfDigits } from '../../../../protocols/media/codec/dtmf.ts';
 import { readRtcDescription } from '../../../../protocols/media/sdp/sdp-webrtc.ts';
+import type { SipAgent } from '../../../../protocols/sip/agent.ts';
 import { type OfferAnswer, SipCallController, type SipCallListener } from '../../../../protocols/sip/endpoint/call-controller.ts';
-import type { SipAgent, SipCallEvent } from '../../../../protocols/sip/types.ts';
+import type { SipCallEvent } from '../../../../protocols/sip/types.ts';
 import type { PeerConnection } from '../../../../protocols/webrtc/peer.ts';
 import { UNANSWERED } from '../../../../stats/metrics/builtin-metrics.ts';
 import type { CallProgress, SignalingHost } from '../../types.ts';

@@ -6,10 +6,12 @@ import { stalledMs } from '../../../../base/clock.ts';
 import type { ErrorFields } from '../../../../base/error-fields.ts';
 import type { Template } from '../../../../plan/template.ts';
 import { RegistrationManager } from '../../../../protocols/calls/registration-manager.ts';
+import type { RegistrationBinding } from '../../../../protocols/calls/types.ts';
 import type { WriteTime } from '../../../../protocols/media/udp/udp.ts';
+import type { SipAgent } from '../../../../protocols/sip/agent.ts';
 import { isTransientFailure, sipCallFailure } from '../../../../protocols/sip/endpoint/failure-cause.ts';
 import type { WebSocketAgent } from '../../../../protocols/sip/stack.ts';
-import type { SipAgent, SipKeepAlive, SipRegistration, SipRegistrationEvent } from '../../../../protocols/sip/types.ts';
+import type { SipKeepAlive, SipRegistrationEvent } from '../../../../protocols/sip/types.ts';
 import type { SignalingHost, SignalingSession } from '../../types.ts';
 import { type VisitFailure, visitTargetError } from '../../visit-error.ts';
 import { WebrtcSipCall } from './call.ts';
@@ -24,7 +26,7 @@ export class SipSession implements SignalingSession {
   readonly #host: SignalingHost;
   readonly #registered = Promise.withResolvers<void>();
   #connection: WebSocketAgent | null = null;
-  #binding: SipRegistration | null = null;
+  #binding: RegistrationBinding | null = null;
   /** Takes over once the first registration has succeeded. A failed refresh does not end the call. */
   #manager: RegistrationManager | null = null;
   #call: WebrtcSipCall | null = null;
