@@ -127,9 +127,6 @@ export interface CloudLaunchRequest extends InstancePolicy {
 export const openPortsOf = ({ meshPort, bundlePort = 0 }: CloudLaunchRequest): number[] =>
   [meshPort, bundlePort].filter((port) => port > 0);
 
-/** Describes the sources that the run's own firewall admits. */
-export const allowedSourcesText = ({ allowFrom }: InstancePolicy): string => allowFrom?.join(', ') ?? 'anywhere';
-
 /** Name suffixes of a run's firewalls in a region: one for the load instances and one for the committee. */
 export const FIREWALL_SUFFIXES = ['', '-committee'] as const;
 export const firewallSuffixOf = ({ bundlePort }: CloudLaunchRequest): string => FIREWALL_SUFFIXES[bundlePort === undefined ? 0 : 1];
@@ -164,14 +161,6 @@ export const isAlive = ({ state }: Pick<Instance, 'state'>): boolean => state ==
 
 export const isOnHost = ({ id }: Pick<Instance, 'id'>, { host }: Pick<CloudError, 'host'>): boolean =>
   host !== undefined && id.startsWith(`${host}/`);
-
-/** The API calls that a launch would make. Planning costs nothing. */
-export interface LaunchPlan {
-  /** Instance count of each API call, in order. The sum is the requested count. */
-  readonly batches: readonly number[];
-  /** Notes for the operator: which other resources are created (security groups, addresses) and how they are tagged. */
-  readonly notes: readonly string[];
-}
 
 /** `instances` may hold fewer than requested. `errors` then gives the reasons, and the caller either continues or rolls back. */
 export interface LaunchOutcome {
@@ -258,7 +247,6 @@ export interface Cloud {
    * holds the preceding requests of the same launch at this provider, which count against the same quotas.
    */
   validate(request: CloudLaunchRequest, earlier?: readonly CloudLaunchRequest[]): Promise<readonly CloudError[]>;
-  plan(request: CloudLaunchRequest): LaunchPlan;
   /**
    * Launches in batches, with limited concurrency. An abort stops further calls; instances created until then are in
    * the outcome or are found by `list`.

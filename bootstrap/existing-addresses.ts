@@ -26,12 +26,6 @@ export interface AddressScope {
 export const allocatesAddresses = ({ address, existingAddresses }: CloudLaunchRequest): boolean =>
   address === 'reserved' && existingAddresses === undefined;
 
-/** Describes the reserved addresses of a request for its launch plan. */
-export const reservedAddressesNote = ({ count, existingAddresses }: CloudLaunchRequest, pluralNoun: string): string =>
-  existingAddresses === undefined
-    ? `${count} ${pluralNoun}, released at teardown`
-    : `existing ${pluralNoun} ${existingAddresses.join(', ')}, kept at teardown`;
-
 export const addressError = (message: string, hint: string): CloudError => ({
   code: 'QUILT_LAUNCH_ADDRESS',
   message,

@@ -1,8 +1,11 @@
-// The checks of a launch request that need no API call and that GCE and OpenStack have in common.
+// The checks of a launch request that need no API call. Each provider lists its own, and GCE and OpenStack share some.
 
-import type { CloudLaunchRequest } from './cloud.ts';
+import type { CloudError, CloudLaunchRequest } from './cloud.ts';
 
 export type RequestRule = readonly [isBroken: boolean, message: string, hint: string];
+
+export const errorsOfRules = (rules: readonly RequestRule[], toError: (message: string, hint: string) => CloudError): CloudError[] =>
+  rules.filter(([isBroken]) => isBroken).map(([, message, hint]) => toError(message, hint));
 
 const INSTANCES_MAX = 1000;
 

@@ -22,8 +22,8 @@ const CHECKSUM_BYTES = 32;
 type Chunks = Iterable<Buffer> | AsyncIterable<Buffer>;
 
 /** Cuts at fixed offsets, so that the pieces do not depend on how the content was read. */
-async function* piecesOf(chunks: Chunks): AsyncGenerator<Buffer> {
-  let [piece, filled] = [Buffer.allocUnsafe(PIECE_BYTES), 0];
+export async function* piecesOf(chunks: Chunks, pieceBytes: number): AsyncGenerator<Buffer> {
+  let [piece, filled] = [Buffer.allocUnsafe(pieceBytes), 0];
   for await (const bytes of chunks) {
     for (let offset = 0; offset < bytes.length; ) {
       const copied = bytes.copy(piece, filled, offset);
@@ -31,7 +31,7 @@ async function* piecesOf(chunks: Chunks): AsyncGenerator<Buffer> {
       filled += copied;
       if (filled < piece.length) continue;
       yield piece;
-      [piece, filled] = [Buffer.allocUnsafe(PIECE_BYTES), 0];
+      [piece, filled] = [Buffer.allocUnsafe(pieceBytes), 0];
     }
   }
   if (filled > 0) yield piece.subarray(0, filled);
@@ -77,7 +77,7 @@ async function cachedMember(piece: Buffer, folder: string): Promise<Buffer> {
 
 /** The output is the same with and without a cache. */
 export const compress = (chunks: Chunks, cacheFolder: string | null): AsyncIterable<Buffer> =>
-  Readable.from(piecesOf(chunks), { highWaterMark: 1 }).map(
+  Readable.from(piecesOf(chunks, PIECE_BYTES), { highWaterMark: 1 }).map(
     (piece: Buffer) => (cacheFolder === null ? compressPiece(piece) : cachedMember(piece, cacheFolder)),
     { concurrency: CONCURRENCY },
   );

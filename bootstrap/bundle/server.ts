@@ -7,12 +7,12 @@
 
 import { createHash, randomBytes } from 'node:crypto';
 import { createReadStream, readFileSync } from 'node:fs';
-import { type FileHandle, open } from 'node:fs/promises';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { monotonicNowMs } from '../../node/adapters/clock.ts';
 import { fail, ok, type Result } from '../../node/base/errors.ts';
 import { type BlockList, blockBytesFor, blockRange, encodeBlockList } from './blocks.ts';
+import { piecesOf } from './compression.ts';
 import { bundleName, type ProgramBundle } from './program-bundle.ts';
 import { createTracker, parseReport, type Tracker } from './tracker.ts';
 
@@ -156,23 +156,12 @@ function createRouter(state: ServerState): (subpath: string, request: IncomingMe
 async function readBlockList({ path, sizeBytes }: ProgramBundle): Promise<BlockList> {
   const blockBytes = blockBytesFor(sizeBytes);
   const sha256: string[] = [];
-  let file: FileHandle | undefined;
-  try {
-    file = await open(path);
-    const bytes = Buffer.alloc(blockBytes);
-    for (
-      let range = blockRange({ sizeBytes, blockBytes }, 0);
-      range !== null;
-      range = blockRange({ sizeBytes, blockBytes }, sha256.length)
-    ) {
-      const length = range.end - range.start + 1;
-      const { bytesRead } = await file.read(bytes, 0, length, range.start);
-      if (bytesRead !== length) throw new Error(`${path} is shorter than the ${sizeBytes} bytes that were packed`);
-      sha256.push(createHash('sha256').update(bytes.subarray(0, length)).digest('hex'));
-    }
-  } finally {
-    await file?.close();
+  let readBytes = 0;
+  for await (const block of piecesOf(createReadStream(path, { end: sizeBytes - 1, highWaterMark: blockBytes }), blockBytes)) {
+    sha256.push(createHash('sha256').update(block).digest('hex'));
+    readBytes += block.length;
   }
+  if (readBytes !== sizeBytes) throw new Error(`${path} is shorter than the ${sizeBytes} bytes that were packed`);
   return { sizeBytes, blockBytes, sha256 };
 }
 

@@ -7,6 +7,7 @@
 // about itself delay the others at most until they count as stalled.
 
 import * as z from 'zod';
+import { orNull } from '../../node/base/results.ts';
 import { BLOCKS_MAX } from './blocks.ts';
 
 /** Limit on tracked instances, including any that a third party with the token impersonates. */
@@ -96,14 +97,7 @@ interface TrackedInstance {
 
 /** Returns null unless the text is a valid report for a bundle of `blockCount` blocks. */
 export function parseReport(text: string, blockCount: number): PeerReport | null {
-  let value: unknown;
-  try {
-    value = JSON.parse(text);
-  } catch (error) {
-    if (error instanceof SyntaxError) return null;
-    throw error;
-  }
-  const parsed = reportSchema.safeParse(value);
+  const parsed = reportSchema.safeParse(orNull(() => JSON.parse(text)));
   if (!parsed.success || parsed.data.have.length !== 2 * Math.ceil(blockCount / 8)) return null;
   return parsed.data;
 }

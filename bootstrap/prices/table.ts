@@ -3,7 +3,6 @@
 // rows. A price without a source is omitted, and estimates use the table's upper bound instead (upper-bound.ts).
 
 import * as z from 'zod';
-import { fail, ok, type Problem, type Result } from '../../node/base/errors.ts';
 import awsTable from './aws.json' with { type: 'json' };
 import gceTable from './gce.json' with { type: 'json' };
 import k8sTable from './k8s.json' with { type: 'json' };
@@ -99,36 +98,20 @@ export const publicPricesSchema = z.strictObject({
 });
 export type PublicPrices = z.infer<typeof publicPricesSchema>;
 
-/** Fails with one QUILT_PRICE_TABLE problem per error. */
-export function parsePriceTable(value: unknown): Result<PriceTable> {
-  const parsed = priceTableSchema.safeParse(value);
-  if (!parsed.success) {
-    const problems = parsed.error.issues.map(({ path, message }) => invalidTable(message, path.join('.')));
-    return fail(...problems);
-  }
-  const { provider, regions, machines } = parsed.data;
+/** Throws for an invalid table. Only bundled tables are parsed, so that is a programming error. */
+export function parsePriceTable(value: unknown): PriceTable {
+  const table = priceTableSchema.parse(value);
+  const { provider, regions, machines } = table;
   const keys = [...regions.map(({ region }) => region), ...machines.map(({ region, machineType }) => `${region} ${machineType}`)];
   const duplicate = keys.find((key, index) => keys.indexOf(key) !== index);
-  return duplicate === undefined ? ok(parsed.data) : fail(invalidTable(`${provider} has two prices for ${duplicate}`, 'machines'));
+  if (duplicate !== undefined) throw new Error(`${provider} has two prices for ${duplicate}`);
+  return table;
 }
 
-const invalidTable = (message: string, key: string): Problem => ({
-  code: 'QUILT_PRICE_TABLE',
-  message,
-  key,
-  hint: 'see the tables in bootstrap/prices/ for the format',
-});
-
-/** Returns the bundled tables by provider. Throws for an invalid table, which is a programming error. */
+/** Returns the bundled tables by provider. */
 export function bundledPriceTables(): ReadonlyMap<string, PriceTable> {
-  const tables = [awsTable, gceTable, k8sTable, localTable, openstackTable, { ...openstackTable, provider: 'rackspace' }, sshTable].map(
-    (table) => {
-      const parsed = parsePriceTable(table);
-      if (!parsed.ok) throw new Error(`price table ${table.provider}: ${parsed.problems.map(({ message }) => message).join('; ')}`);
-      return [parsed.value.provider, parsed.value] as const;
-    },
-  );
-  return new Map(tables);
+  const tables = [awsTable, gceTable, k8sTable, localTable, openstackTable, { ...openstackTable, provider: 'rackspace' }, sshTable];
+  return new Map(tables.map((table) => [table.provider, parsePriceTable(table)]));
 }
 
 const familyOf = ({ machineType }: InstancePrice): string => machineType.replace(/[.-][^.-]*$/, '');

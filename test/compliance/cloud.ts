@@ -98,9 +98,8 @@ export function cloudCompliance(type: CloudType, openHarness: () => Promise<Clou
       expect(type.joinFlags(harness.machineType).every((word) => typeof word === 'string')).toBe(true);
     });
 
-    it('accepts a valid request and plans all of it', async () => {
+    it('accepts a valid request without launching anything', async () => {
       expect(await harness.cloud.validate(launchRequest())).toEqual([]);
-      expect(harness.cloud.plan(launchRequest()).batches.reduce((sum, size) => sum + size, 0)).toBe(3);
       expect(await harness.count()).toBe(0);
     });
 

@@ -4,13 +4,14 @@
 // both the next attempt and the teardown look for such addresses first. Attempts are sequential, so an unassociated
 // address is free to use. Only a running instance can be associated, so all instances are awaited first.
 
-import type { CloudComponents, CloudError, CloudLaunchRequest, Instance } from '../../cloud.ts';
+import type { CloudError, CloudLaunchRequest, Instance } from '../../cloud.ts';
 import { TAG_KEYS } from '../../cloud.ts';
 import { addressError, checkExistingAddresses } from '../../existing-addresses.ts';
 import { type ElasticIp, tagOf } from './api-types.ts';
 import { type CallEc2, type Ec2Result, hasEc2ErrorCode, isAmbiguousEc2Error, mapEc2Calls } from './calls.ts';
 import type { Ec2Error } from './errors.ts';
 import { ec2TagsOf, listInstances, runTagFilters } from './listing.ts';
+import type { Ec2LaunchOptions } from './run-instances.ts';
 
 const ALREADY_ASSOCIATED = 'Resource.AlreadyAssociated';
 const ASSOCIATE_RETRY_CODES = [
@@ -45,12 +46,6 @@ export interface AddressOutcome {
   readonly errors: readonly Ec2Error[];
 }
 
-export interface AddressInit extends Pick<CloudComponents, 'sleep'> {
-  readonly call: CallEc2;
-  readonly request: CloudLaunchRequest;
-  readonly signal: AbortSignal;
-}
-
 /** Ten minutes in total, as in botocore's "instance running" waiter. */
 const RUNNING_POLLS_MAX = 120;
 const RUNNING_POLL_MS = 5_000;
@@ -60,7 +55,7 @@ const RUNNING_POLL_MS = 5_000;
  * an abort or when EC2 stops responding.
  */
 async function waitUntilRunning(
-  { call, request, sleep, signal }: AddressInit,
+  { call, request, sleep, signal }: Ec2LaunchOptions,
   launchedInstances: readonly Instance[],
 ): Promise<Map<string, Ec2Error>> {
   const errors = new Map(launchedInstances.filter(({ state }) => state !== 'running').map(({ id }) => [id, notRunningError(id)]));
@@ -91,7 +86,7 @@ const ATTEMPTS_MAX = 3;
 /** Time for a new address to become visible in EC2's eventually consistent API. */
 const VISIBILITY_DELAY_MS = 3_000;
 
-export async function assignElasticIps(init: AddressInit, launchedInstances: readonly Instance[]): Promise<AddressOutcome> {
+export async function assignElasticIps(init: Ec2LaunchOptions, launchedInstances: readonly Instance[]): Promise<AddressOutcome> {
   const startErrors = await waitUntilRunning(init, launchedInstances);
   const instances: Instance[] = [];
   let withoutAddress = launchedInstances;
@@ -120,7 +115,7 @@ interface Assignment {
 }
 
 async function assignOnce(
-  { call, request, signal }: AddressInit,
+  { call, request, signal }: Ec2LaunchOptions,
   launchedInstances: readonly Instance[],
   startErrors: ReadonlyMap<string, Ec2Error>,
 ): Promise<readonly Assignment[]> {

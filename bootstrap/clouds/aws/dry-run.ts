@@ -5,9 +5,8 @@ import type { CloudError, CloudLaunchRequest } from '../../cloud.ts';
 import { allocatesAddresses } from '../../existing-addresses.ts';
 import type { PrintNote } from '../../validation-notes.ts';
 import { type CallEc2, type Ec2Result, mapEc2Calls } from './calls.ts';
-import type { Ec2LaunchOptions } from './launch.ts';
 import { ec2TagsOf } from './listing.ts';
-import { buildRunInstancesInput, type Ec2Placement, ec2PlacementsOf } from './run-instances.ts';
+import { buildRunInstancesInput, type Ec2LaunchOptions, type Ec2Placement, ec2PlacementsOf } from './run-instances.ts';
 import { groupInputOf } from './security-group.ts';
 
 type DryRunOptions = Pick<Ec2LaunchOptions, 'call' | 'request' | 'network' | 'rootVolume'>;

@@ -6,16 +6,7 @@
 // wraps the AWS SDK.
 
 import { fail, ok, type Result } from '../../../node/base/errors.ts';
-import {
-  allowedSourcesText,
-  type Cloud,
-  type CloudComponents,
-  type CloudLaunchRequest,
-  type CloudType,
-  type LaunchPlan,
-  openPortsOf,
-} from '../../cloud.ts';
-import { reservedAddressesNote } from '../../existing-addresses.ts';
+import type { Cloud, CloudComponents, CloudType } from '../../cloud.ts';
 import { createNotePrinter } from '../../validation-notes.ts';
 import type { OnProviderTime, SendToEc2 } from './api-types.ts';
 import { type CallEc2, createEc2Caller } from './calls.ts';
@@ -27,7 +18,6 @@ import { launchEc2Instances } from './launch.ts';
 import {
   type AwsLaunchSettings,
   checkInstanceRole,
-  launchSettingsNotes,
   readLaunchSettings,
   validateLaunchTemplate,
   withLaunchSettings,
@@ -39,9 +29,8 @@ import { listAwsNetworkResources } from './network-resources.ts';
 import { renderPolicy } from './permissions.ts';
 import { readPriceList } from './price-list.ts';
 import { rootVolumeFor } from './root-volume.ts';
-import { batchesOf, ec2ArchitectureOf, ec2PlacementsOf } from './run-instances.ts';
+import { ec2ArchitectureOf } from './run-instances.ts';
 import { loadAwsSdk, openAwsClient, openLogin } from './sdk.ts';
-import { groupNameOf } from './security-group.ts';
 import { fetchSpotPrices } from './spot-prices.ts';
 import { terminateRun } from './terminate.ts';
 import { EC2_USER_DATA_BYTES_MAX, validateEc2Request, validateEc2RequestOffline } from './validate.ts';
@@ -90,7 +79,6 @@ export function createAwsCloud(init: AwsCloudInit): Cloud {
       ]);
       return refusals.flat();
     },
-    plan: (request) => planOf(request, settings, subnetIds),
     async launch(request, signal) {
       const call = callerFor(request.region);
       const network = await findEc2Network(call, request.region, subnetIds);
@@ -120,25 +108,6 @@ export function createAwsCloud(init: AwsCloudInit): Cloud {
       return error === null ? [] : [error];
     },
     spotPrices: (region, machineTypes) => fetchSpotPrices(callerFor(region), machineTypes, components.wallNowMs()),
-  };
-}
-
-function planOf(request: CloudLaunchRequest, settings: AwsLaunchSettings, subnetIds: readonly string[]): LaunchPlan {
-  const { count, region, address } = request;
-  const placements = ec2PlacementsOf(request).map(
-    ({ market, machineType, zone }) => `${machineType} ${market}${zone === null ? '' : ` in ${zone}`}`,
-  );
-  return {
-    batches: batchesOf(count),
-    notes: [
-      request.firewalls !== undefined
-        ? `existing security groups ${request.firewalls.join(', ')}`
-        : `security group ${groupNameOf(request)} in ${region}, open to TCP ${openPortsOf(request).join(' and ')} from ${allowedSourcesText(request)}`,
-      ...(address === 'reserved' ? [reservedAddressesNote(request, 'Elastic IP addresses')] : []),
-      ...launchSettingsNotes(settings),
-      ...(subnetIds.length === 0 ? [] : [`subnets ${subnetIds.join(', ')}, if they are in ${region}, in this order`]),
-      `tried in this order: ${placements.join('; ')}`,
-    ],
   };
 }
 

@@ -107,24 +107,6 @@ const withCustomTags = (specifications: unknown, customTags: readonly Ec2Tag[]):
     Tags: [...Tags.filter((tag) => !customTags.some(({ Key }) => Key === tag.Key)), ...customTags],
   }));
 
-/** Describes the settings for the launch plan. */
-export const launchSettingsNotes = ({
-  KeyName,
-  IamInstanceProfile,
-  LaunchTemplate,
-  tags = [],
-  sshFrom = [],
-}: AwsLaunchSettings): string[] => [
-  ...(KeyName === undefined ? [] : [`key pair ${KeyName}`]),
-  ...(KeyName === undefined || sshFrom.length > 0 ? [] : ['SSH is closed: set QUILT_AWS_SSH_FROM=ADDRESS to open port 22 to that address']),
-  ...(sshFrom.length === 0 ? [] : [`TCP ${SSH_PORT} open to ${sshFrom.join(', ')}`]),
-  ...(tags.length === 0 ? [] : [`tags ${tags.map(({ Key, Value }) => `${Key}=${Value}`).join(', ')}`]),
-  ...(IamInstanceProfile === undefined ? [] : [`instance profile ${IamInstanceProfile.Name ?? IamInstanceProfile.Arn}`]),
-  ...(LaunchTemplate === undefined
-    ? []
-    : [`launch template ${LaunchTemplate.LaunchTemplateName ?? LaunchTemplate.LaunchTemplateId}, version ${LaunchTemplate.Version}`]),
-];
-
 const NO_ROLE: CloudError = {
   code: 'QUILT_AWS_ROLE',
   message: 'aws instances have no IAM role, so they cannot write to the bucket',

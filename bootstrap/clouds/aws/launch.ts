@@ -6,27 +6,24 @@
 // placements. A restarted launcher gets the same instances through the client tokens (run-instances.ts), and any
 // surplus from a different fallback path is terminated.
 
-import type { CloudComponents, CloudError, CloudLaunchRequest, Instance, LaunchOutcome } from '../../cloud.ts';
+import type { CloudError, CloudLaunchRequest, Instance, LaunchOutcome } from '../../cloud.ts';
 import { isAlive } from '../../cloud.ts';
 import { assignElasticIps } from './addresses.ts';
-import type { BlockDevice, Ec2Instance } from './api-types.ts';
-import { type CallEc2, isAmbiguousEc2Error, mapEc2Calls } from './calls.ts';
+import type { Ec2Instance } from './api-types.ts';
+import { isAmbiguousEc2Error, mapEc2Calls } from './calls.ts';
 import { CAPACITY_HINT, codeOfStateReason, NO_GROUP, toEc2Error } from './errors.ts';
 import { describeNewInstances, instanceOf, listInstances, runTagFilters } from './listing.ts';
-import type { AwsNetwork } from './network.ts';
-import { batchesOf, buildRunInstancesInput, clientTokenOf, type Ec2Placement, ec2PlacementsOf } from './run-instances.ts';
+import {
+  batchesOf,
+  buildRunInstancesInput,
+  clientTokenOf,
+  type Ec2LaunchOptions,
+  type Ec2Placement,
+  ec2PlacementsOf,
+} from './run-instances.ts';
 import { ensureSecurityGroup } from './security-group.ts';
 import { terminateInstances } from './terminate.ts';
 import { fetchOfferedZones } from './validate.ts';
-
-export interface Ec2LaunchOptions extends Pick<CloudComponents, 'wallNowMs' | 'sleep'> {
-  readonly call: CallEc2;
-  readonly request: CloudLaunchRequest;
-  readonly network: AwsNetwork;
-  /** Null keeps the root volume of the image or launch template. */
-  readonly rootVolume: BlockDevice | null;
-  readonly signal: AbortSignal;
-}
 
 /** State that all batches of a request share. */
 interface Progress {

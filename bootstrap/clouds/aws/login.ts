@@ -5,6 +5,7 @@
 
 export interface AwsKeys {
   readonly accessKeyId: string;
+  readonly secretAccessKey: string;
   readonly sessionToken?: string | undefined;
 }
 

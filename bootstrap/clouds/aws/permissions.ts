@@ -62,14 +62,6 @@ export const permissionRows = [
   { action: 'servicequotas:GetServiceQuota', scope: 'any', why: 'checks the vCPU quota' },
 ] as const satisfies readonly PermissionRow[];
 
-interface Statement {
-  readonly Sid: string;
-  readonly Effect: 'Allow';
-  readonly Action: readonly string[];
-  readonly Resource: string | readonly string[];
-  readonly Condition?: Readonly<Record<string, Readonly<Record<string, string | readonly string[]>>>>;
-}
-
 const actionsOf = (scope: PermissionScope): readonly string[] =>
   permissionRows.filter((row) => row.scope === scope).map(({ action }) => action);
 const CREATE_ACTIONS = ['RunInstances', 'CreateSecurityGroup', 'AllocateAddress'];
@@ -89,10 +81,10 @@ const USED_RESOURCES = [
 ];
 const arnsOf = (kinds: readonly string[]): readonly string[] => kinds.map((kind) => `arn:*:ec2:*:*:${kind}/*`);
 
-/** Returns the statements of the IAM policy. */
-function policyStatements(): readonly Statement[] {
+/** Returns the least-privilege policy as IAM JSON. */
+export function renderPolicy(): string {
   const hasRunTag = (conditionKey: 'RequestTag' | 'ResourceTag') => ({ Null: { [`aws:${conditionKey}/${TAG_KEYS.run}`]: 'false' } });
-  return [
+  const Statement = [
     { Sid: 'AnyResource', Effect: 'Allow', Action: actionsOf('any'), Resource: '*' },
     {
       Sid: 'ReadImageParameters',
@@ -124,12 +116,8 @@ function policyStatements(): readonly Statement[] {
     },
     { Sid: 'ManageTagged', Effect: 'Allow', Action: actionsOf('tagged'), Resource: '*', Condition: hasRunTag('ResourceTag') },
   ];
+  return JSON.stringify({ Version: '2012-10-17', Statement }, null, 2);
 }
 
 /** The ARNs of images and snapshots have no account ID. */
 const withoutAccountId = (arn: string): string => arn.replace(/:\*:(image|snapshot)\//, '::$1/').replace('ec2::', 'ec2:*::');
-
-/** Returns the least-privilege policy as IAM JSON. */
-export function renderPolicy(): string {
-  return JSON.stringify({ Version: '2012-10-17', Statement: policyStatements() }, null, 2);
-}

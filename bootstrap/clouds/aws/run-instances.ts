@@ -6,16 +6,26 @@
 // other types, then other markets, because the market matters most to the operator and the zone least.
 
 import { createHash } from 'node:crypto';
-import type { CloudLaunchRequest, Market } from '../../cloud.ts';
-import type { RunInstancesInput, TagSpecification } from './api-types.ts';
+import type { CloudComponents, CloudLaunchRequest, Market } from '../../cloud.ts';
+import type { BlockDevice, RunInstancesInput, TagSpecification } from './api-types.ts';
+import type { CallEc2 } from './calls.ts';
 import { ec2TagsOf } from './listing.ts';
-import type { Subnet } from './network.ts';
+import type { AwsNetwork, Subnet } from './network.ts';
 
 /** Instances per call. Larger batches fail as a whole more often; smaller ones use more of the API rate limit. */
 const BATCH_SIZE = 20;
 
 export const batchesOf = (count: number): readonly number[] =>
   Array.from({ length: Math.ceil(count / BATCH_SIZE) }, (_, index) => Math.min(BATCH_SIZE, count - index * BATCH_SIZE));
+
+export interface Ec2LaunchOptions extends Pick<CloudComponents, 'wallNowMs' | 'sleep'> {
+  readonly call: CallEc2;
+  readonly request: CloudLaunchRequest;
+  readonly network: AwsNetwork;
+  /** Null keeps the root volume of the image or launch template. */
+  readonly rootVolume: BlockDevice | null;
+  readonly signal: AbortSignal;
+}
 
 export interface Ec2Placement {
   readonly market: Market;

@@ -5,7 +5,7 @@
 
 import { fail, ok, type Result } from '../../../node/base/errors.ts';
 import type { CloudComponents } from '../../cloud.ts';
-import type { OnProviderTime, SendToEc2 } from './api-types.ts';
+import type { ActionName, OnProviderTime, SendToEc2 } from './api-types.ts';
 import { type AwsKeys, type AwsKeysProvider, type AwsLogin, createLogin, isCredentialError } from './login.ts';
 
 export interface SdkInit extends Pick<CloudComponents, 'environment' | 'prompt' | 'agents'> {
@@ -21,33 +21,12 @@ export interface SdkInit extends Pick<CloudComponents, 'environment' | 'prompt' 
 const CONNECT_TIMEOUT_MS = 10_000;
 const REQUEST_TIMEOUT_MS = 60_000;
 
-interface HandlerOutput {
-  readonly response?: { readonly headers?: Readonly<Record<string, string | undefined>> };
-}
-type Handler = (request: unknown) => Promise<HandlerOutput>;
-
-/** The part of the SDK that is used: a regional client, and a command class per action. */
-interface AwsSdk {
-  readonly EC2Client: new (
-    config: object,
-  ) => {
-    send(command: unknown): Promise<unknown>;
-    readonly middlewareStack: { add(middleware: (next: Handler) => Handler, options: object): void };
-    readonly config: {
-      credentials(): Promise<AwsKeys>;
-      serviceConfiguredEndpoint(): Promise<string | undefined>;
-      /** Returns the @smithy/core signer for a service's signing name. */
-      signer(scheme: never): Promise<{ sign(request: never): Promise<{ readonly headers: Readonly<Record<string, string>> }> }>;
-    };
-  };
-  readonly commands: Readonly<Record<string, (new (input: unknown) => unknown) | undefined>>;
-}
+type AwsSdk = typeof import('@aws-sdk/client-ec2');
 
 /** Fails with QUILT_AWS_LIBRARY. */
 export async function loadAwsSdk(): Promise<Result<AwsSdk>> {
   try {
-    const sdk = await import('@aws-sdk/client-ec2');
-    return ok({ EC2Client: sdk.EC2Client as unknown as AwsSdk['EC2Client'], commands: sdk as unknown as AwsSdk['commands'] });
+    return ok(await import('@aws-sdk/client-ec2'));
   } catch (error) {
     const message = `aws: cannot load the AWS SDK: ${(error as Error).message}`;
     return fail({ code: 'QUILT_AWS_LIBRARY', message, hint: 'install @aws-sdk/client-ec2 next to quilt-swarm' });
@@ -63,7 +42,7 @@ export interface AwsClient {
 }
 
 /** Trims the values, because a key pasted into CI settings often ends in a line break. */
-function keysFromEnvironment(environment: SdkInit['environment']): (AwsKeys & { readonly secretAccessKey: string }) | null {
+function keysFromEnvironment(environment: SdkInit['environment']): AwsKeys | null {
   const [accessKeyId, secretAccessKey, sessionToken] = ['AWS_ACCESS_KEY_ID', 'AWS_SECRET_ACCESS_KEY', 'AWS_SESSION_TOKEN'].map((name) =>
     environment(name)?.trim(),
   );
@@ -110,18 +89,17 @@ export function openAwsClient(sdk: AwsSdk, init: SdkInit): AwsClient {
     // This flag stops the SDK from caching the credentials itself.
     credentials: Object.assign(() => login.keys(), { memoized: true }),
   });
-  const reportServerTime =
-    (next: Handler): Handler =>
-    async (request) => {
+  client.middlewareStack.add(
+    (next) => async (request) => {
       const output = await next(request);
-      const wallMs = Date.parse(output.response?.headers?.date ?? '');
+      const wallMs = Date.parse((output.response as { headers?: { date?: string } } | undefined)?.headers?.date ?? '');
       if (!Number.isNaN(wallMs)) onProviderTime?.(wallMs);
       return output;
-    };
-  client.middlewareStack.add(reportServerTime, { step: 'deserialize', name: 'reportServerTime' });
-  const send = async (name: string, input: unknown): Promise<unknown> => {
-    const Command = sdk.commands[`${name}Command`];
-    if (Command === undefined) throw new Error(`the AWS SDK has no ${name}Command`);
+    },
+    { step: 'deserialize', name: 'reportServerTime' },
+  );
+  const send = async (name: ActionName, input: never): Promise<unknown> => {
+    const Command = sdk[`${name}Command`] as AwsSdk['RunInstancesCommand'];
     const keys = await login.keys();
     try {
       return await client.send(new Command(input));
@@ -132,14 +110,14 @@ export function openAwsClient(sdk: AwsSdk, init: SdkInit): AwsClient {
   };
   return {
     send: send as unknown as SendToEc2,
-    configuredEndpoint: () => client.config.serviceConfiguredEndpoint(),
+    configuredEndpoint: async () => client.config.serviceConfiguredEndpoint?.(),
     async sign(service, url, body, extraHeaders) {
       const scheme = { name: 'sigv4', signingName: service, signingRegion: region, properties: {} };
-      const signer = await client.config.signer(scheme as never);
+      const signer = await client.config.signer(scheme);
       const { protocol, hostname, port, host, pathname: path } = url;
       const headers = { host, 'content-type': 'application/x-www-form-urlencoded; charset=utf-8', ...extraHeaders };
       const endpointParts = { protocol, hostname, path, query: {}, ...(port === '' ? {} : { port: Number(port) }) };
-      return (await signer.sign({ method: 'POST', ...endpointParts, headers, body } as never)).headers;
+      return (await signer.sign({ method: 'POST', ...endpointParts, headers, body })).headers;
     },
   };
 }

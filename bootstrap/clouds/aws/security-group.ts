@@ -2,13 +2,13 @@
 // of peers at other providers are not known in advance. Several launch requests may ask for the group concurrently. A
 // group with the same name but without the run's tags is not touched.
 
-import { type CloudComponents, type CloudLaunchRequest, firewallSuffixOf, openPortsOf, TAG_KEYS } from '../../cloud.ts';
+import { type CloudLaunchRequest, firewallSuffixOf, openPortsOf, TAG_KEYS } from '../../cloud.ts';
 import type { Ec2Input } from './api-types.ts';
 import { type IpPermission, type SecurityGroup, tagOf } from './api-types.ts';
 import { type CallEc2, type Ec2Result, fetchPages, hasEc2ErrorCode } from './calls.ts';
 import { NO_GROUP } from './errors.ts';
 import { ec2TagsOf, runTagFilters } from './listing.ts';
-import type { AwsNetwork } from './network.ts';
+import type { Ec2LaunchOptions } from './run-instances.ts';
 
 /** A small page suffices, because a run has at most two groups in a region. */
 const PAGE_SIZE = 100;
@@ -27,15 +27,8 @@ export async function listSecurityGroups(
   return pages.ok ? { ok: true, value: pages.value.flatMap(({ SecurityGroups = [] }) => SecurityGroups) } : pages;
 }
 
-export interface SecurityGroupOptions extends Pick<CloudComponents, 'sleep'> {
-  readonly call: CallEc2;
-  readonly request: CloudLaunchRequest;
-  readonly network: AwsNetwork;
-  readonly signal: AbortSignal;
-}
-
 /** Returns the group's ID, and creates the group if it does not exist. Returns null if the request names existing groups. */
-export async function ensureSecurityGroup(init: SecurityGroupOptions): Promise<Ec2Result<string | null>> {
+export async function ensureSecurityGroup(init: Ec2LaunchOptions): Promise<Ec2Result<string | null>> {
   const { call, request, signal } = init;
   if (request.firewalls !== undefined) return { ok: true, value: null };
   const { allowFrom = ['0.0.0.0/0', '::/0'] } = request;
@@ -71,7 +64,7 @@ export const groupInputOf = (request: CloudLaunchRequest, vpcId: string | null, 
   TagSpecifications: [{ ResourceType: 'security-group', Tags: ec2TagsOf(request) }],
 });
 
-async function createGroup({ call, request, network: { vpcId }, signal, sleep }: SecurityGroupOptions): Promise<Ec2Result<string>> {
+async function createGroup({ call, request, network: { vpcId }, signal, sleep }: Ec2LaunchOptions): Promise<Ec2Result<string>> {
   const { runId } = request;
   const created = await call('CreateSecurityGroup', groupInputOf(request, vpcId, `quilt-swarm run ${runId}`), { signal });
   if (created.ok) return { ok: true, value: created.value.GroupId ?? '' };

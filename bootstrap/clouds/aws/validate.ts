@@ -5,6 +5,7 @@ import { suggestion } from '../../../node/base/suggest.ts';
 import type { CloudError, CloudLaunchRequest } from '../../cloud.ts';
 import { allocatesAddresses } from '../../existing-addresses.ts';
 import { networkError, rangeContains } from '../../network-checks.ts';
+import { errorsOfRules, type RequestRule } from '../../request-rules.ts';
 import { type PrintNote, refuseUnlessIgnored } from '../../validation-notes.ts';
 import { checkElasticIps } from './addresses.ts';
 import type { CallEc2, Ec2Result } from './calls.ts';
@@ -26,27 +27,24 @@ const notFound = (message: string, hint: string): CloudError => requestError(mes
 /** Runs the checks that need no API call. */
 export function validateEc2RequestOffline(request: CloudLaunchRequest): readonly CloudError[] {
   const { region, count, markets, machineTypes, image, userData, meshPort, runId, orderId } = request;
-  const errors: CloudError[] = [];
-  if (!isRegion(region))
-    errors.push(notFound(`aws has no region '${region}'`, 'use a region name such as us-east-1, without a zone letter'));
-  if (count < 1 || count > COUNT_MAX || !Number.isInteger(count))
-    errors.push(requestError(`cannot launch ${count} instances in one request`, `use a count from 1 to ${COUNT_MAX}`));
-  if (machineTypes.length === 0) errors.push(requestError('no instance type was given', 'specify one, such as c7i.large'));
-  if (markets.length === 0) errors.push(requestError('no market was given', 'use on-demand, spot or both'));
   const bytes = Buffer.byteLength(userData);
-  if (bytes > EC2_USER_DATA_BYTES_MAX)
-    errors.push(
-      requestError(
-        `the user data is too large: ${bytes} bytes`,
-        `EC2 allows ${EC2_USER_DATA_BYTES_MAX}; download large content at boot instead`,
-      ),
-    );
-  if (image !== null && !IMAGE.test(image))
-    errors.push(requestError(`'${image}' is not a valid image`, 'use ami-..., or resolve:ssm: followed by a parameter name'));
-  if (!(meshPort >= 1 && meshPort <= 65_535)) errors.push(requestError(`invalid port ${meshPort}`, 'use a port from 1 to 65535'));
-  if (!RUN_ID.test(runId) || !REQUEST_ID.test(orderId))
-    errors.push(requestError(`'${runId}' and '${orderId}' are not valid tag values`, 'use only letters, digits and -'));
-  return errors;
+  const isCountValid = Number.isInteger(count) && count >= 1 && count <= COUNT_MAX;
+  const sizeHint = `EC2 allows ${EC2_USER_DATA_BYTES_MAX}; download large content at boot instead`;
+  const rules: RequestRule[] = [
+    [!isCountValid, `cannot launch ${count} instances in one request`, `use a count from 1 to ${COUNT_MAX}`],
+    [machineTypes.length === 0, 'no instance type was given', 'specify one, such as c7i.large'],
+    [markets.length === 0, 'no market was given', 'use on-demand, spot or both'],
+    [bytes > EC2_USER_DATA_BYTES_MAX, `the user data is too large: ${bytes} bytes`, sizeHint],
+    [image !== null && !IMAGE.test(image), `'${image}' is not a valid image`, 'use ami-..., or resolve:ssm: followed by a parameter name'],
+    [!(meshPort >= 1 && meshPort <= 65_535), `invalid port ${meshPort}`, 'use a port from 1 to 65535'],
+    [
+      !RUN_ID.test(runId) || !REQUEST_ID.test(orderId),
+      `'${runId}' and '${orderId}' are not valid tag values`,
+      'use only letters, digits and -',
+    ],
+  ];
+  const unknownRegion = notFound(`aws has no region '${region}'`, 'use a region name such as us-east-1, without a zone letter');
+  return [...(isRegion(region) ? [] : [unknownRegion]), ...errorsOfRules(rules, requestError)];
 }
 
 /** Validates a request against the EC2 API. It must have passed `validateEc2RequestOffline`. */

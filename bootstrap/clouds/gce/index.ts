@@ -6,24 +6,10 @@
 // QUILT_GCE_NETWORK, QUILT_GCE_SUBNETWORK, QUILT_GCE_SERVICE_ACCOUNT and QUILT_GCE_ENDPOINT.
 
 import { fail, ok } from '../../../node/base/errors.ts';
-import { plural } from '../../../node/stats/units.ts';
-import {
-  allowedSourcesText,
-  type Cloud,
-  type CloudError,
-  type CloudLaunchRequest,
-  type CloudType,
-  firewallSuffixOf,
-  type InstanceFilter,
-  isAlive,
-  type LaunchPlan,
-  openPortsOf,
-  type TerminateOutcome,
-} from '../../cloud.ts';
-import { reservedAddressesNote } from '../../existing-addresses.ts';
+import { type Cloud, type CloudError, type CloudType, type InstanceFilter, isAlive, type TerminateOutcome } from '../../cloud.ts';
 import { createNotePrinter, type PrintNote } from '../../validation-notes.ts';
 import { type GceContext, type ListedGceInstance, listGceInstances, openGceContext } from './context.ts';
-import { firewallRuleName, gceArchitectureOf } from './instance.ts';
+import { gceArchitectureOf } from './instance.ts';
 import { watchInstances } from './instance-watch.ts';
 import { launchGceInstances } from './launch.ts';
 import { deleteGceResource, listGceNetworkResources, releaseGceNetworkResources } from './network-resources.ts';
@@ -48,7 +34,6 @@ function createGceCloud(context: GceContext, printNote: PrintNote): Cloud {
       if (errors.length > 0) return errors;
       return (await Promise.all([checkPolicies(request), validateGceNetwork(context, request, printNote)])).flat();
     },
-    plan: (request) => planOf(context, request),
     async launch(request, signal) {
       const offlineErrors = validateGceRequestOffline(request);
       if (offlineErrors.length > 0 || signal.aborted) return { instances: [], errors: offlineErrors };
@@ -76,24 +61,6 @@ function createGceCloud(context: GceContext, printNote: PrintNote): Cloud {
     account: async () => ok(context.project),
     check: (region) => checkGceRegion(context, region),
   };
-}
-
-function planOf({ project, network, subnetwork, serviceAccount }: GceContext, request: CloudLaunchRequest): LaunchPlan {
-  const { count, runId, region, meshPort, address, wallMsMax, markets } = request;
-  const rule = firewallRuleName(runId, region, firewallSuffixOf(request));
-  const notes = [
-    `${plural(count, 'instance')} in project ${project}, ${network === null ? `subnetwork ${subnetwork}` : `network ${network}`}, one call each; Google deletes each after ${Math.ceil(wallMsMax / 60_000)} minutes`,
-    `labels quilt-run, quilt-order and quilt-expires on each instance, ${serviceAccount === null ? 'no service account' : `service account ${serviceAccount}`}`,
-  ];
-  if (request.firewalls !== undefined) notes.push(`existing firewall rules: ${request.firewalls.join(', ')}`);
-  else if (meshPort > 0)
-    notes.push(
-      `firewall rule ${rule}: TCP port ${openPortsOf(request).join(' and ')} of these instances, open to ${allowedSourcesText(request)}`,
-    );
-  else notes.push('no firewall rule: without a mesh port, nodes only make outbound connections');
-  if (address === 'reserved') notes.push(reservedAddressesNote(request, 'static IP addresses'));
-  if (markets.includes('spot')) notes.push('spot instances may be preempted with 30 seconds of notice');
-  return { batches: Array.from({ length: count }, () => 1), notes };
 }
 
 /** Also deletes stopped instances, because their disks are billed and their names stay in use. */

@@ -5,7 +5,7 @@
 import type { CloudError, CloudFinding, CloudLaunchRequest, CloudResult } from '../../cloud.ts';
 import { failedFinding } from '../../cloud.ts';
 import type { RequestRule } from '../../request-rules.ts';
-import { commonRequestRules } from '../../request-rules.ts';
+import { commonRequestRules, errorsOfRules } from '../../request-rules.ts';
 import { type PrintNote, refuseUnlessIgnored } from '../../validation-notes.ts';
 import { findGceNetwork, type GceContext, type GceListing, listGceInstances } from './context.ts';
 import { checkStaticAddresses } from './existing-addresses.ts';
@@ -47,8 +47,7 @@ export function validateGceRequestOffline(request: CloudLaunchRequest): readonly
     [!isLifetimeValid, `invalid instance lifetime of ${runS} s`, `set --max-run-time between ${RUN_S_MIN} s and 120 days`],
     [image !== null && !IMAGE.test(image), `'${image}' is not a valid image`, `for example ${DEFAULT_IMAGE}; it must have cloud-init`],
   ];
-  const broken = rules.filter(([isBroken]) => isBroken);
-  return broken.map(([, message, hint]) => ({ code: 'QUILT_GCE_ORDER', message: `gce: ${message}`, hint, cause: 'invalid' }));
+  return errorsOfRules(rules, (message, hint) => ({ code: 'QUILT_GCE_ORDER', message: `gce: ${message}`, hint, cause: 'invalid' }));
 }
 
 export async function validateGceRequest(

@@ -10,7 +10,7 @@ import { type Admission, checkAdmission } from './admission.ts';
 import { CALLS, createNamespaceApi, type Job, kubernetesError, minimumRole, type NamespaceApi, type Outcome, PERMISSIONS } from './api.ts';
 import { launchPods } from './launch.ts';
 import { endOf, listIndexes, selectorOf } from './listing.ts';
-import { GRACE_S, type JobRequest, jobManifest, jobNameOf } from './manifests.ts';
+import { GRACE_S, type JobRequest, jobManifest } from './manifests.ts';
 import { isMapping } from './pod-template.ts';
 import { openTunnel } from './tunnel.ts';
 
@@ -204,7 +204,6 @@ function createKubernetesCloud(components: CloudComponents): Cloud {
       return errors;
     },
     bootLog: ({ id, region, runId }) => query(region, (api) => readPodLog(api, runId, id)),
-    plan: (request) => ({ batches: [request.count], notes: [`the indexed Job ${jobNameOf(request)}, and a Secret that it owns`] }),
     launch: (request, signal) =>
       inNamespace(
         request.region,

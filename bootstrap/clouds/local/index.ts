@@ -11,6 +11,7 @@ import { plural } from '../../../node/stats/units.ts';
 import type { Cloud, CloudComponents, CloudError, CloudLaunchRequest, CloudType, Instance } from '../../cloud.ts';
 import { newInstance } from '../../cloud.ts';
 import { REPORT_PATH } from '../../cloud-init.ts';
+import { errorsOfRules, type RequestRule } from '../../request-rules.ts';
 import { createNotePrinter, refuseUnlessIgnored } from '../../validation-notes.ts';
 import {
   deleteProgramFiles,
@@ -41,7 +42,6 @@ function createLocalCloud({ environment, sleep, onProgress }: CloudComponents): 
     async validate(request) {
       return [...validateRequest(request), ...refuseUnlessIgnored(request, checkDiskSpace(request, folder), printNote)];
     },
-    plan: ({ count }) => ({ batches: [count], notes: [`${count} process groups on this computer, listed in ${folder}`] }),
     async launch(request, signal) {
       const known = readLocalInstances(folder).filter(({ runId, orderId }) => runId === request.runId && orderId === request.orderId);
       const instances: Instance[] = [];
@@ -115,18 +115,16 @@ function createLocalCloud({ environment, sleep, onProgress }: CloudComponents): 
 const invalid = (message: string, hint: string): CloudError => ({ code: 'QUILT_LOCAL_ORDER', message, hint, cause: 'invalid' });
 
 function validateRequest({ machineTypes, markets, address, count, zones, userData }: CloudLaunchRequest): CloudError[] {
-  const errors: CloudError[] = [];
   const invalidType = machineTypes.find((type) => coresOf(type) === 0);
-  if (invalidType !== undefined)
-    errors.push(invalid(`local has no instance type '${invalidType}'`, 'use c1 for one core, c4 for four, and so on'));
-  if (!markets.includes('on-demand')) errors.push(invalid('local has no spot market', 'omit @spot, or use @spot+'));
-  if (address === 'reserved') errors.push(invalid('local cannot reserve addresses', 'omit --reserve-addresses'));
-  if (zones.length > 0) errors.push(invalid('local has no zones', 'specify only the region'));
-  if (count < 1 || count > INSTANCES_MAX)
-    errors.push(invalid(`cannot run ${count} instances on one computer`, `use a count from 1 to ${INSTANCES_MAX}`));
-  if (Buffer.byteLength(userData) > USER_DATA_BYTES_MAX)
-    errors.push(invalid('the boot script is too long', `at most ${USER_DATA_BYTES_MAX} bytes`));
-  return errors;
+  const rules: RequestRule[] = [
+    [invalidType !== undefined, `local has no instance type '${invalidType}'`, 'use c1 for one core, c4 for four, and so on'],
+    [!markets.includes('on-demand'), 'local has no spot market', 'omit @spot, or use @spot+'],
+    [address === 'reserved', 'local cannot reserve addresses', 'omit --reserve-addresses'],
+    [zones.length > 0, 'local has no zones', 'specify only the region'],
+    [count < 1 || count > INSTANCES_MAX, `cannot run ${count} instances on one computer`, `use a count from 1 to ${INSTANCES_MAX}`],
+    [Buffer.byteLength(userData) > USER_DATA_BYTES_MAX, 'the boot script is too long', `at most ${USER_DATA_BYTES_MAX} bytes`],
+  ];
+  return errorsOfRules(rules, invalid);
 }
 
 /** The instances of a request share the file system of `folder`, which may not exist yet. */

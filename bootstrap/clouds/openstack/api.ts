@@ -46,8 +46,6 @@ export interface FindOrCreateOptions<T> {
 }
 
 export interface OpenStackApi {
-  readonly provider: string;
-  readonly region: string;
   call<T>(init: OpenStackCallOptions): Promise<OpenStackResult<T>>;
   /** Fetches all pages of a list, using limit and marker. `key` names the response field that holds the rows. */
   list<T extends { readonly id?: string }>(init: OpenStackCallOptions, key: string): Promise<OpenStackResult<readonly T[]>>;
@@ -104,16 +102,11 @@ export function createOpenStackApi(init: OpenStackApiOptions): OpenStackApi {
       const isStaleToken = openStackErrorCause(error) === 'credentials' && token !== '' && attempt === 1;
       if (isStaleToken) sessions.invalidate(token);
       const cloudError = toOpenStackError(provider, isLogin ? 'log in' : options.action, error);
-      const failure = {
-        ok: false as const,
-        error: cloudError,
-        isAmbiguous: isAmbiguousOpenStackError(error) && !isLogin,
-        reason: error.reason,
-      };
       const isRetrySafe = isLogin || options.method !== 'POST' || options.isIdempotent === true;
       // Only server creation waits that long, because it can be canceled (`isWanted`), whereas teardown has a deadline.
       const pauseMs = isStaleToken ? 0 : retryDelayMs(error, attempt, isRetrySafe, options.isWanted !== undefined);
-      if (pauseMs === null) return failure;
+      if (pauseMs === null)
+        return { ok: false, error: cloudError, isAmbiguous: isAmbiguousOpenStackError(error) && !isLogin, reason: error.reason };
       if (!isStaleToken) await components.sleep(pauseMs);
     }
   };
@@ -127,8 +120,6 @@ export function createOpenStackApi(init: OpenStackApiOptions): OpenStackApi {
     }
   };
   return {
-    provider,
-    region,
     call,
     session,
     list: (options, key) => listPages(provider, call, options, key),

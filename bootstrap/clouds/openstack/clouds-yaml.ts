@@ -7,6 +7,7 @@ import { readFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fail, ok, type Result } from '../../../node/base/errors.ts';
+import { orNull } from '../../../node/base/results.ts';
 import { parseYaml } from '../../../node/base/yaml/aliases.ts';
 import type { CloudComponents } from '../../cloud.ts';
 
@@ -27,12 +28,8 @@ const searchPaths = (environment: Environment): readonly string[] => {
 
 /** Returns null if the file does not exist. Throws if it is not valid YAML. */
 function readClouds(path: string): Values | null {
-  let text: string;
-  try {
-    text = readFileSync(path, 'utf8');
-  } catch {
-    return null;
-  }
+  const text = orNull(() => readFileSync(path, 'utf8'));
+  if (text === null) return null;
   const file: unknown = parseYaml(text);
   return isRecord(file) && isRecord(file.clouds) ? file.clouds : {};
 }

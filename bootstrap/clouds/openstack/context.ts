@@ -22,7 +22,6 @@ export interface OpenStackContext {
 export interface ListedServer {
   readonly id: string;
   readonly name: string;
-  readonly created: string;
   readonly instance: Instance;
   readonly status: string;
   readonly isDeleting: boolean;
@@ -43,8 +42,8 @@ export async function listServers(
   for (const row of rows.value) {
     const instance = instanceFromNova(row, region);
     if (instance === null || (runId ?? instance.runId) !== instance.runId) continue;
-    const { name = '', created = '', status = '' } = row;
-    servers.push({ id: instance.id, name, created, instance, status, isDeleting: isDeleting(row) });
+    const { name = '', status = '' } = row;
+    servers.push({ id: instance.id, name, instance, status, isDeleting: isDeleting(row) });
   }
   return { ok: true, value: servers };
 }
@@ -65,24 +64,18 @@ interface FlavorRow {
   readonly disk?: number;
 }
 
-/** Looks up each flavor by ID or name. The value is null if it does not exist. */
-export async function findFlavors(
-  { api, region }: OpenStackContext,
-  types: readonly string[],
-): Promise<OpenStackResult<ReadonlyMap<string, Flavor | null>>> {
+/** Returns the flavors by ID and by name. An ID wins over a name, and of two flavors with one name the first does. */
+export async function findFlavors({ api, region }: OpenStackContext): Promise<OpenStackResult<ReadonlyMap<string, Flavor>>> {
   const rows = await api.list<FlavorRow>({ service: 'compute', path: '/flavors/detail', action: `list flavors in ${region}` }, 'flavors');
   if (!rows.ok) return rows;
   const all = rows.value.map(({ id = '', name = '', vcpus = 0, ram = 0, disk = 0 }) => ({ id, name, vcpus, ramMb: ram, diskGb: disk }));
-  return {
-    ok: true,
-    value: new Map(types.map((type) => [type, all.find(({ id }) => id === type) ?? all.find(({ name }) => name === type) ?? null])),
-  };
+  const byIdOrName = new Map([...all.map((each) => [each.name, each] as const).reverse(), ...all.map((each) => [each.id, each] as const)]);
+  return { ok: true, value: byIdOrName };
 }
 
 interface ImageRow {
   readonly id?: string;
   readonly name?: string;
-  readonly status?: string;
   readonly min_disk?: number;
   /** Disk size in bytes, or null if Glance has not inspected the image. */
   readonly virtual_size?: number | null;
@@ -147,22 +140,21 @@ export async function resolveLaunchResources(
   request: CloudLaunchRequest,
 ): Promise<OpenStackResult<LaunchResources & { readonly floatingNetwork: string | null }>> {
   const [flavors, image, networks] = await Promise.all([
-    findFlavors(context, request.machineTypes),
+    findFlavors(context),
     findImage(context, request.image, request.arch),
     findNetworks(context),
   ]);
   if (!flavors.ok) return flavors;
   if (!image.ok) return image;
   if (!networks.ok) return networks;
-  const missing = request.machineTypes.find((type) => (flavors.value.get(type) ?? null) === null);
+  const missing = request.machineTypes.find((type) => !flavors.value.has(type));
   if (missing !== undefined) return { ok: false, error: flavorNotFoundError(context, missing) };
-  const found = new Map([...flavors.value].flatMap(([type, flavor]) => (flavor === null ? [] : [[type, flavor] as const])));
   const needsFloating = allocatesAddresses(request) && !context.settings.isClassic;
   const floating = needsFloating ? floatingNetworkOf(context, networks.value.all) : null;
   if (floating?.ok === false) return floating;
   return {
     ok: true,
-    value: { flavors: found, image: image.value, networks: networks.value.chosen, floatingNetwork: floating?.value ?? null },
+    value: { flavors: flavors.value, image: image.value, networks: networks.value.chosen, floatingNetwork: floating?.value ?? null },
   };
 }
 

@@ -6,19 +6,7 @@
 // or RACKSPACE_* (profiles.ts), QUILT_OS_NETWORK, QUILT_OS_FLOATING_NETWORK and QUILT_OS_IMAGE.
 
 import { fail, ok, type Result } from '../../../node/base/errors.ts';
-import { plural } from '../../../node/stats/units.ts';
-import {
-  allowedSourcesText,
-  type Cloud,
-  type CloudComponents,
-  type CloudError,
-  type CloudLaunchRequest,
-  type CloudType,
-  failedFinding,
-  type LaunchPlan,
-  openPortsOf,
-} from '../../cloud.ts';
-import { reservedAddressesNote } from '../../existing-addresses.ts';
+import { type Cloud, type CloudComponents, type CloudError, type CloudType, failedFinding } from '../../cloud.ts';
 import { createNotePrinter, type PrintNote } from '../../validation-notes.ts';
 import { createOpenStackApi } from './api.ts';
 import { fetchServerConsole } from './console-output.ts';
@@ -26,7 +14,7 @@ import { listServers, type OpenStackContext } from './context.ts';
 import { checkOpenStackRegion } from './doctor.ts';
 import { createKeystoneSessions, type KeystoneLogin, type KeystoneSessions } from './identity.ts';
 import { launchOpenStackInstances } from './launch.ts';
-import { groupName, listOpenStackNetworkResources } from './network-resources.ts';
+import { listOpenStackNetworkResources } from './network-resources.ts';
 import { renderAccessRules } from './permissions.ts';
 import { openstackSettings, rackspaceSettings, type SettingsForRegion } from './profiles.ts';
 import { NOVA_USER_DATA_BYTES_MAX } from './server.ts';
@@ -46,11 +34,6 @@ function createCloud(provider: string, openRegion: OpenRegion, printNote: PrintN
       const offlineErrors = validateOpenStackRequestOffline(provider, context.value.settings.isClassic, request);
       const errors = offlineErrors.length > 0 ? offlineErrors : await validateOpenStackRequest(context.value, request, earlier, printNote);
       return errors.length > 0 ? errors : validateOpenStackNetwork(context.value, request, printNote);
-    },
-    plan(request) {
-      const context = openRegion(request.region);
-      const { isClassic = false, login } = context.ok ? context.value.settings : {};
-      return planOf(request, isClassic, login?.canDelegate === true);
     },
     async launch(request, signal) {
       const context = openRegion(request.region);
@@ -89,31 +72,6 @@ function createCloud(provider: string, openRegion: OpenRegion, printNote: PrintN
       return context.errors.map((error) => failedFinding('settings', error));
     },
   };
-}
-
-function planOf(request: CloudLaunchRequest, isClassic: boolean, canDelegate: boolean): LaunchPlan {
-  const { count, meshPort, address } = request;
-  const notes = [`${plural(count, 'instance')}, one call each; metadata quilt-run, quilt-order and quilt-expires on each`];
-  if (canDelegate)
-    notes.push(
-      'each instance gets an application credential that can only delete that instance, and expires an hour after the instance does',
-    );
-  else notes.push('a powered-off instance is still billed until it is deleted, at the end of the launch or by quilt-swarm reap');
-  if (isClassic)
-    notes.push("no firewall: Rackspace's classic cloud has none for public addresses, so the image must keep its ports closed");
-  else if (request.firewalls !== undefined) notes.push(`existing security groups ${request.firewalls.join(', ')}`);
-  else if (meshPort > 0)
-    notes.push(
-      `security group ${groupName(request)}: TCP port ${openPortsOf(request).join(' and ')}, open to ${allowedSourcesText(request)}`,
-    );
-  else notes.push(`security group ${groupName(request)}: no inbound traffic; without a mesh port, nodes only make outbound connections`);
-  if (address === 'reserved' && isClassic) notes.push('each instance has a dedicated public address for its lifetime');
-  else if (address === 'reserved') notes.push(reservedAddressesNote(request, 'floating IP addresses'));
-  else if (!isClassic)
-    notes.push(
-      'addresses come from the network; if it is private, peers are reached through relays, unless --reserve-addresses adds floating IPs',
-    );
-  return { batches: Array.from({ length: count }, () => 1), notes };
 }
 
 function createRegionOpener(

@@ -20,7 +20,6 @@ export interface NovaServer {
   readonly id?: string;
   readonly name?: string;
   readonly status?: string;
-  readonly created?: string;
   readonly metadata?: Readonly<Record<string, string>>;
   readonly addresses?: Readonly<Record<string, readonly Address[]>>;
   readonly accessIPv4?: string;
@@ -53,8 +52,7 @@ export interface NovaPlacement {
 export interface LaunchResources {
   readonly flavors: ReadonlyMap<string, { readonly id: string; readonly diskGb: number }>;
   readonly image: { readonly id: string; readonly minDiskGb: number };
-  /** Null lets Nova choose. */
-  readonly networks: readonly string[] | null;
+  readonly networks: readonly string[];
 }
 
 export const serverName = ({ runId, orderId }: Pick<CloudLaunchRequest, 'runId' | 'orderId'>, index: number): string =>
@@ -93,7 +91,7 @@ export function serverBody(
       // The metadata service may be missing or slow, whereas the config drive is available at boot.
       config_drive: true,
       ...(zone === null ? {} : { availability_zone: zone }),
-      ...(resources.networks === null ? {} : { networks: resources.networks.map((uuid) => ({ uuid })) }),
+      networks: resources.networks.map((uuid) => ({ uuid })),
       ...(groups === undefined ? {} : { security_groups: groups.map((name) => ({ name })) }),
     },
   };

@@ -6,7 +6,7 @@ import type { CloudError, CloudLaunchRequest } from '../../cloud.ts';
 import { bootDiskGB } from '../../disk-size.ts';
 import { allocatesAddresses } from '../../existing-addresses.ts';
 import type { RequestRule } from '../../request-rules.ts';
-import { commonRequestRules } from '../../request-rules.ts';
+import { commonRequestRules, errorsOfRules } from '../../request-rules.ts';
 import { type PrintNote, refuseUnlessIgnored } from '../../validation-notes.ts';
 import { type Flavor, findFlavors, flavorNotFoundError, type OpenStackContext, resolveLaunchResources } from './context.ts';
 import { openStackError } from './errors.ts';
@@ -22,7 +22,7 @@ export function validateOpenStackRequestOffline(provider: string, isClassic: boo
     [!markets.includes('on-demand'), 'spot instances are not available', 'omit @spot'],
     [isClassic && zones.length > 0, "Rackspace's classic cloud has no zones", 'specify only the region'],
   ];
-  return rules.filter(([isBroken]) => isBroken).map(([, message, hint]) => openStackError(provider, 'invalid', message, hint));
+  return errorsOfRules(rules, (message, hint) => openStackError(provider, 'invalid', message, hint));
 }
 
 export async function validateOpenStackRequest(
@@ -32,20 +32,20 @@ export async function validateOpenStackRequest(
   printNote: PrintNote,
 ): Promise<readonly CloudError[]> {
   const [flavors, resources, zones, addressErrors] = await Promise.all([
-    findFlavors(context, request.machineTypes),
+    findFlavors(context),
     resolveLaunchResources(context, request),
     checkZones(context, request),
     checkFloatingIps(context, request),
   ]);
   if (!flavors.ok) return [flavors.error];
-  const missing = [...flavors.value].flatMap(([type, flavor]) => (flavor === null ? [flavorNotFoundError(context, type)] : []));
-  const preferredFlavor = flavors.value.get(request.machineTypes[0] ?? '') ?? null;
-  const quotas =
-    preferredFlavor === null ? [] : await checkQuotas(context, [...earlier.filter(({ region }) => region === request.region), request]);
+  const types = [...new Set(request.machineTypes)];
+  const missing = types.filter((type) => !flavors.value.has(type)).map((type) => flavorNotFoundError(context, type));
+  const requestsInRegion = [...earlier.filter(({ region }) => region === request.region), request];
+  const quotas = flavors.value.has(types[0] ?? '') ? await checkQuotas(context, requestsInRegion, flavors.value) : [];
   const finalUserData = await userDataFor(context, request);
   const userDataErrors =
     finalUserData.ok && Buffer.byteLength(finalUserData.value) > SENT_BYTES_MAX ? [userDataTooLargeError(context, request)] : [];
-  const diskErrors = [...flavors.value].flatMap(([type, flavor]) => (flavor === null ? [] : checkDiskSize(context, request, type, flavor)));
+  const diskErrors = types.flatMap((type) => checkDiskSize(context, request, type, flavors.value.get(type)?.diskGb));
   return [
     ...missing,
     ...refuseUnlessIgnored(request, diskErrors, printNote),
@@ -58,7 +58,7 @@ export async function validateOpenStackRequest(
 }
 
 /** A flavor's disk has a fixed size. A flavor without one boots from a volume, which is created with the required size. */
-function checkDiskSize({ provider }: OpenStackContext, { dataGB }: CloudLaunchRequest, type: string, { diskGb }: Flavor): CloudError[] {
+function checkDiskSize({ provider }: OpenStackContext, { dataGB }: CloudLaunchRequest, type: string, diskGb = 0): CloudError[] {
   const neededGB = bootDiskGB(dataGB, diskGb);
   if (diskGb === 0 || neededGB === diskGb) return [];
   const message = `the flavor ${type} has a disk of ${diskGb} GB, but this run needs ${neededGB} GB`;
@@ -117,14 +117,16 @@ export const quotasOf = ({ limits }: NovaLimits): readonly OpenStackQuota[] =>
  * `requests` holds the launch's requests in this region, which share its quotas. An unknown flavor is reported when its
  * own request is validated.
  */
-async function checkQuotas(context: OpenStackContext, requests: readonly CloudLaunchRequest[]): Promise<readonly CloudError[]> {
+async function checkQuotas(
+  context: OpenStackContext,
+  requests: readonly CloudLaunchRequest[],
+  flavors: ReadonlyMap<string, Flavor>,
+): Promise<readonly CloudError[]> {
   const { api, provider, region, settings } = context;
   const result = await api.call<NovaLimits>({ service: 'compute', path: '/limits', action: `get the quotas of ${region}` });
   if (!result.ok) return [result.error];
-  const flavors = await findFlavors(context, [...new Set(requests.flatMap(({ machineTypes }) => machineTypes.slice(0, 1)))]);
-  if (!flavors.ok) return [flavors.error];
-  const total = (each: (flavor: Flavor | null | undefined, request: CloudLaunchRequest) => number): number =>
-    requests.reduce((sum, request) => sum + request.count * each(flavors.value.get(request.machineTypes[0] ?? ''), request), 0);
+  const total = (each: (flavor: Flavor | undefined, request: CloudLaunchRequest) => number): number =>
+    requests.reduce((sum, request) => sum + request.count * each(flavors.get(request.machineTypes[0] ?? ''), request), 0);
   const needs = [total(() => 1), total((flavor) => flavor?.vcpus ?? 0), total((flavor) => flavor?.ramMb ?? 0)];
   const quotas = quotasOf(result.value).map((quota, index) => ({ ...quota, needed: needs[index] ?? 0 }));
   const reserved = total((_flavor, request) => Number(allocatesAddresses(request)));

@@ -2,6 +2,7 @@
 // disk space, and by the run that occupies it.
 
 import { hostname, userInfo } from 'node:os';
+import { orNull } from '../../../node/base/results.ts';
 import { sanitizeLine } from '../../../node/base/sanitize-text.ts';
 import { ARCHITECTURES, type Architecture, defaultArchitecture, linuxPlatform, unameOf } from '../../bundle/platform.ts';
 import type { CloudError, CloudLaunchRequest } from '../../cloud.ts';
@@ -97,15 +98,8 @@ function diskError({ host, freeKiB = '' }: Inspection, request: CloudLaunchReque
 export const mismatchOf = (inspection: Inspection, request: CloudLaunchRequest, printNote: PrintNote): CloudError | null =>
   platformError(inspection, request.arch) ?? readinessError(inspection, request) ?? diskError(inspection, request, printNote);
 
-/** Returns the USER@MACHINE that an instance records. */
-export function currentOperator(): string {
-  try {
-    return `${userInfo().username}@${hostname()}`;
-  } catch {
-    // The user has no entry in /etc/passwd.
-    return `${process.getuid?.()}@${hostname()}`;
-  }
-}
+/** Returns the USER@MACHINE that an instance records. A user without an entry in /etc/passwd has only an ID. */
+export const currentOperator = (): string => `${orNull(() => userInfo().username) ?? process.getuid?.()}@${hostname()}`;
 
 /** The hint never suggests `reap`, because the run may be a colleague's, even under the same account. */
 export function busyError({ name }: Host, occupant: string): CloudError {

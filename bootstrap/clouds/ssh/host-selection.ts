@@ -6,6 +6,7 @@ import { plural } from '../../../node/stats/units.ts';
 import { defaultArchitecture } from '../../bundle/platform.ts';
 import type { CloudError, CloudLaunchRequest } from '../../cloud.ts';
 import { regionText } from '../../host-list.ts';
+import { errorsOfRules, type RequestRule } from '../../request-rules.ts';
 import type { PrintNote } from '../../validation-notes.ts';
 import { mapConcurrently } from './host-call.ts';
 import type { HostConnection } from './host-connection.ts';
@@ -133,31 +134,28 @@ export function validateRequest(request: CloudLaunchRequest, inventory: Inventor
   const { region, machineTypes, zones, count, markets, userData, runId, orderId, wallMsMax, image } = request;
   const hosts = inventory.get(region);
   if (hosts === undefined) return [unknownGroupError(region, inventory)];
-  const errors: CloudError[] = [];
   const invalidType = machineTypes.find((type) => type !== 'host' && !CORES_TYPE.test(type));
   const found = candidatesFor(request, hosts).size;
   const labels = new Set(hosts.flatMap((host) => Object.values(host.labels)));
   const unknownLabel = zones.find((zone) => !labels.has(zone));
-  if (invalidType !== undefined)
-    errors.push(invalid(`ssh has no instance type '${invalidType}'`, 'use host for a whole host, or c8 for eight of its cores'));
-  if (unknownLabel !== undefined)
-    errors.push(invalid(`no host of ${regionText(region)} has the label '${unknownLabel}'`, suggestion(unknownLabel, [...labels])));
-  if (count < 1) errors.push(invalid(`cannot launch ${count} instances`, 'launch at least one'));
-  else if (invalidType === undefined && count > found)
-    errors.push(
-      invalid(
-        `${plural(count, 'instance')} ${count === 1 ? 'was' : 'were'} requested, but only ${found} hosts of ${regionText(region)} match`,
-        'launch fewer instances, or add hosts (type cN requires `cores` in the inventory)',
-      ),
-    );
-  if (!markets.includes('on-demand')) errors.push(invalid('ssh has no spot market', 'omit @spot, or use @spot+'));
-  if (image !== null) errors.push(invalid('ssh hosts cannot boot an image', 'omit --image'));
-  if (Buffer.byteLength(userData) > USER_DATA_BYTES_MAX)
-    errors.push(invalid('the boot script is too long', `at most ${USER_DATA_BYTES_MAX} bytes`));
-  if (userData !== '' && !userData.startsWith('#!')) errors.push(invalid('the boot script is not a script', 'it must start with #!'));
-  if (userData.includes('\0')) errors.push(invalid('the boot script contains a zero byte', 'a shell script must be text'));
-  if (!RUN_ID.test(runId) || !isFolderName(instanceFolderName(request)))
-    errors.push(invalid(`'${runId}' and '${orderId}' are not valid tag values`, 'use only letters, digits and -'));
-  if (!(wallMsMax > 0)) errors.push(invalid(`invalid kill timer: ${wallMsMax} ms`, 'use a duration above 0'));
-  return errors;
+  const areTagsValid = RUN_ID.test(runId) && isFolderName(instanceFolderName(request));
+  const place = regionText(region);
+  const rules: RequestRule[] = [
+    [invalidType !== undefined, `ssh has no instance type '${invalidType}'`, 'use host for a whole host, or c8 for eight of its cores'],
+    [unknownLabel !== undefined, `no host of ${place} has the label '${unknownLabel}'`, suggestion(unknownLabel ?? '', [...labels])],
+    [count < 1, `cannot launch ${count} instances`, 'launch at least one'],
+    [
+      invalidType === undefined && count > found,
+      `${plural(count, 'instance')} ${count === 1 ? 'was' : 'were'} requested, but only ${found} hosts of ${place} match`,
+      'launch fewer instances, or add hosts (type cN requires `cores` in the inventory)',
+    ],
+    [!markets.includes('on-demand'), 'ssh has no spot market', 'omit @spot, or use @spot+'],
+    [image !== null, 'ssh hosts cannot boot an image', 'omit --image'],
+    [Buffer.byteLength(userData) > USER_DATA_BYTES_MAX, 'the boot script is too long', `at most ${USER_DATA_BYTES_MAX} bytes`],
+    [userData !== '' && !userData.startsWith('#!'), 'the boot script is not a script', 'it must start with #!'],
+    [userData.includes('\0'), 'the boot script contains a zero byte', 'a shell script must be text'],
+    [!areTagsValid, `'${runId}' and '${orderId}' are not valid tag values`, 'use only letters, digits and -'],
+    [!(wallMsMax > 0), `invalid kill timer: ${wallMsMax} ms`, 'use a duration above 0'],
+  ];
+  return errorsOfRules(rules, invalid);
 }

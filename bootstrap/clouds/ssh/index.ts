@@ -26,7 +26,7 @@ import { regionText } from '../../host-list.ts';
 import { createNotePrinter, type PrintNote } from '../../validation-notes.ts';
 import { skippingDeadHosts } from './dead-hosts.ts';
 import { callHost, type HostCall, mapConcurrently } from './host-call.ts';
-import { CONCURRENT_LOGINS_MAX, connectionTo, type HostConnection } from './host-connection.ts';
+import { connectionTo, type HostConnection } from './host-connection.ts';
 import { downloadFiles } from './host-download.ts';
 import {
   architectureOf,
@@ -106,12 +106,6 @@ export function createSshCloud(
       if (tooFew.length > 0 || !needsAll || checkCombinedCapacity(request.region, checked, 'available').length === 0) return tooFew;
       return checked.flatMap(({ unavailable }) => unavailable);
     },
-    plan: ({ count, region }) => ({
-      batches: Array.from({ length: count }, () => 1),
-      notes: [
-        `one instance on each of ${count} of the ${hostsOf(region).length} hosts of ${regionText(region)}, with up to ${CONCURRENT_LOGINS_MAX} concurrent ssh logins`,
-      ],
-    }),
     launch: async (request, signal) => launch(request, await findUsableHosts(request), access, signal),
     list: (filter) => list(hostsOf(filter.region), call, filter),
     async terminate({ region, runId }, ids) {

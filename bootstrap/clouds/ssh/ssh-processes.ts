@@ -5,6 +5,7 @@ import { type ChildProcess, type ChildProcessWithoutNullStreams, spawn } from 'n
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { succeeds } from '../../../node/base/results.ts';
 
 /**
  * A socket's path has at most 104 bytes on macOS (unix(4)), and ssh first binds it with a suffix of 17. ssh would also expand
@@ -37,14 +38,6 @@ process.on('exit', () => {
   for (const each of running) each.stop();
 });
 
-function attempt(action: () => void): void {
-  try {
-    action();
-  } catch {
-    // The process group is gone, or the disk is full. ssh also ends when its input closes.
-  }
-}
-
 function createSocketFolder(): SocketFolder | null {
   for (const parent of [tmpdir(), '/tmp', '/dev/shm'].filter((each) => USABLE_PARENT.test(each))) {
     try {
@@ -60,7 +53,7 @@ function createSocketFolder(): SocketFolder | null {
 
 /** The watchdog repeats the removal, which fails if an ending ssh creates or deletes its socket at the same time. */
 function removeSocketFolder({ path, watchdog }: SocketFolder): void {
-  attempt(() => rmSync(path, { recursive: true, force: true }));
+  succeeds(() => rmSync(path, { recursive: true, force: true }));
   watchdog.stdin?.destroy();
   folder = null;
 }
@@ -73,10 +66,11 @@ export function startSsh(args: readonly string[]): SshProcess {
   const child = spawn('ssh', [...sharing, ...args], { detached: true });
   const { pid } = child;
   const groupFile = folder && pid !== undefined ? join(folder.path, `${pid}.group`) : null;
-  if (groupFile !== null) attempt(() => writeFileSync(groupFile, ''));
+  if (groupFile !== null) succeeds(() => writeFileSync(groupFile, ''));
   const stop = (): void => {
     if (!running.delete(started)) return;
-    if (pid !== undefined) attempt(() => process.kill(-pid, 'SIGTERM'));
+    // The process group may be gone. ssh also ends when its input closes.
+    if (pid !== undefined) succeeds(() => process.kill(-pid, 'SIGTERM'));
     if (groupFile !== null) rmSync(groupFile, { force: true });
     if (running.size === 0 && folder !== null) removeSocketFolder(folder);
   };

@@ -42,15 +42,12 @@ const openWith = (settings: AwsLaunchSettings, subnetIds: readonly string[] = []
   });
 const environment = (values: Readonly<Record<string, string>>) => (name: string) => values[name];
 
-it('applies the options to every instance and lists them in the plan', async () => {
+it('applies the options to every instance', async () => {
   const values = { QUILT_AWS_KEY_NAME: 'mine', QUILT_AWS_INSTANCE_PROFILE: 'quilt-evidence', QUILT_AWS_LAUNCH_TEMPLATE: 'ours:3' };
   const settings = readLaunchSettings(environment(values));
   if ('code' in settings) throw new Error(settings.message);
   const cloud = openWith(settings);
   expect(await cloud.validate(launchRequest)).toEqual([]);
-  expect(cloud.plan(launchRequest).notes).toEqual(
-    expect.arrayContaining(['key pair mine', 'instance profile quilt-evidence', 'launch template ours, version 3']),
-  );
   const { instances, errors } = await cloud.launch(launchRequest, neverAborted);
   expect(errors).toEqual([]);
   expect(instances.length).toBe(2);

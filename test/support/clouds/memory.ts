@@ -73,7 +73,6 @@ export function memoryCloud({ capacity, listingDelay = 0, killer, invalid = fals
     },
     validate: async () =>
       invalid ? [{ code: 'QUILT_CLOUD_REGION', message: 'no such region', cause: 'not-found', hint: 'another one' }] : [],
-    plan: ({ count }) => ({ batches: [count], notes: [] }),
     async launch(request, signal) {
       const instances: Instance[] = [];
       for (let index = 0; index < request.count; index++) {

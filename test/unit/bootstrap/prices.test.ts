@@ -18,9 +18,7 @@ const table = {
     { region: 'here', machineType: 'large', vcpus: 4, memoryGiB: 8, networkGbitS: 1, onDemandUsdPerHour: 0.72 },
   ],
 };
-const parsed = parsePriceTable(table);
-if (!parsed.ok) throw new Error('invalid test price table');
-const tables = new Map([['nimbus', parsed.value]]);
+const tables = new Map([['nimbus', parsePriceTable(table)]]);
 
 const costInput = (requestChanges: Partial<CostInput['request']> = {}, changes: Partial<CostInput> = {}): CostInput => ({
   cloud: 'nimbus',
@@ -120,8 +118,7 @@ describe('a price table', () => {
     ['two prices for one type', { machines: [table.machines[0], table.machines[0]] }],
     ['no content', null],
   ])('with %s is rejected', (_title, changes) => {
-    const result = parsePriceTable(changes === null ? null : { ...table, ...changes });
-    expect(result).toMatchObject({ ok: false, problems: [{ code: 'QUILT_PRICE_TABLE' }] });
+    expect(() => parsePriceTable(changes === null ? null : { ...table, ...changes })).toThrow();
   });
 });
 

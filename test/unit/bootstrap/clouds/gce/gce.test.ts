@@ -479,13 +479,6 @@ describe('a launch request', () => {
   it("may specify an image from the user's project", async () => {
     expect(await (await open()).validate(launchRequest({ image: 'projects/lab-123456/global/images/own' }))).toEqual([]);
   });
-
-  it('is described in a plan before it is sent', async () => {
-    const { notes } = (await open()).plan(launchRequest({ address: 'reserved', markets: ['spot'] }));
-    expect(notes.join('\n')).toMatch(
-      /3 instances in project lab-123456[\s\S]*quilt-run1-us-central1[\s\S]*3 static IP addresses[\s\S]*preempted/,
-    );
-  });
 });
 
 it('a check shows the quotas and flags an exhausted one', async () => {

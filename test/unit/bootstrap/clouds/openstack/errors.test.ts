@@ -32,7 +32,7 @@ describe('an error', () => {
   });
 
   it('is thrown for a flavor that was not resolved', () => {
-    const resources = { flavors: new Map(), image: { id: 'i', minDiskGb: 1 }, networks: null };
+    const resources = { flavors: new Map(), image: { id: 'i', minDiskGb: 1 }, networks: [] };
     expect(() => serverBody(openStackLaunchRequest('v3'), 0, { zone: null, machineType: 'x' }, resources, null)).toThrow(
       /was not resolved/,
     );

@@ -158,7 +158,6 @@ describe('a login', () => {
     const other = await openCloudOn(fake, environment);
     expect((await launch({ count: 1 }, other)).errors).toEqual([]);
     expect(Buffer.from(String(postedServer().user_data), 'base64').toString()).toBe('#cloud-config\n');
-    expect(other.plan(openStackLaunchRequest('v3')).notes.join()).toContain('still billed');
   });
 
   it('is retried when the identity service fails briefly', async () => {
@@ -405,7 +404,6 @@ describe('Rackspace', () => {
     });
     expect((postedServer().networks as Json[]).map(({ uuid }) => String(uuid).slice(0, 8))).toEqual(['00000000', '11111111']);
     expect(postedServer()).not.toHaveProperty('security_groups');
-    expect(cloud.plan(openStackLaunchRequest('classic')).notes.join()).toMatch(/still billed.*no firewall/);
     expect(await cloud.validate(openStackLaunchRequest('classic', { zones: ['a'] }))).toMatchObject([
       { message: expect.stringContaining('zones') },
     ]);
