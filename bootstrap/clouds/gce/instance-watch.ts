@@ -6,13 +6,7 @@ import type { CloudError, CloudResult, Instance } from '../../cloud.ts';
 import type { OperationProgress } from './compute-api.ts';
 import { type GceContext, type ListedGceInstance, listGceInstances } from './context.ts';
 
-export interface InstanceWatch {
-  /** Both methods wait for the next list. `id` is an `Instance.id`. */
-  created(id: string): Promise<OperationProgress>;
-  deleted(id: string): Promise<OperationProgress>;
-  /** Returns the instance as it last appeared in a list. */
-  lastSeen(id: string): Instance | undefined;
-}
+export type InstanceWatch = ReturnType<typeof watchInstances>;
 
 interface Snapshot {
   readonly instancesById: ReadonlyMap<string, ListedGceInstance>;
@@ -27,7 +21,7 @@ interface WatchInit {
   readonly untilWallMs?: number | undefined;
 }
 
-export function watchInstances(context: GceContext, { region, runId, signal, untilWallMs }: WatchInit): InstanceWatch {
+export function watchInstances(context: GceContext, { region, runId, signal, untilWallMs }: WatchInit) {
   const seen = new Map<string, Instance>();
   let pending: Promise<CloudResult<Snapshot>> | null = null;
   let polls = 0;
@@ -46,15 +40,17 @@ export function watchInstances(context: GceContext, { region, runId, signal, unt
     return pending;
   };
   return {
-    lastSeen: (id) => seen.get(id),
-    async created(id) {
+    /** Returns the instance as it last appeared in a list. */
+    lastSeen: (id: string): Instance | undefined => seen.get(id),
+    /** This and `deleted` wait for the next list. `id` is an `Instance.id`. */
+    async created(id: string): Promise<OperationProgress> {
       const snapshot = await next();
       if (!snapshot.ok) return snapshot.error;
       const state = snapshot.value.instancesById.get(id)?.instance.state;
       if (state === 'running') return 'done';
       return state === 'pending' ? 'running' : 'unknown';
     },
-    async deleted(id) {
+    async deleted(id: string): Promise<OperationProgress> {
       const snapshot = await next();
       if (!snapshot.ok) return snapshot.error;
       const entry = snapshot.value.instancesById.get(id);

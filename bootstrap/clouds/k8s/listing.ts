@@ -1,7 +1,7 @@
 // Presents Jobs and pods as instances. An instance is one index of a Job, so it has an ID before its pod is created and
 // after the pod is deleted.
 
-import { type Instance, type InstanceState, TAG_KEYS } from '../../cloud.ts';
+import { type Instance, type InstanceState, newInstance, TAG_KEYS } from '../../cloud.ts';
 import type { Job, NamespaceApi, Outcome, Pod } from './api.ts';
 import { TYPE_LABEL } from './manifests.ts';
 import { NODE_CONTAINER } from './pod-template.ts';
@@ -59,19 +59,11 @@ export async function listIndexes(api: NamespaceApi, runId: string | null, order
       const { name, labels = {} } = job.metadata;
       const id = `${name}-${index}`;
       const pod = podOf.get(id);
-      const instance: Instance = {
-        id,
-        runId: labels[TAG_KEYS.run] ?? '',
-        orderId: labels[TAG_KEYS.order] ?? '',
-        expiresWallMs: Number(labels[TAG_KEYS.expires]) || null,
-        region: api.region,
-        zone: null,
-        machineType: labels[TYPE_LABEL] ?? '',
-        market: 'on-demand',
-        state: stateOf(job, index, pod),
-        publicAddress: null,
-        privateAddress: pod?.status?.podIP ?? null,
-      };
+      const expiresWallMs = Number(labels[TAG_KEYS.expires]) || null;
+      const instance = newInstance(
+        { runId: labels[TAG_KEYS.run] ?? '', orderId: labels[TAG_KEYS.order] ?? '', expiresWallMs, region: api.region },
+        { id, machineType: labels[TYPE_LABEL] ?? '', state: stateOf(job, index, pod), privateAddress: pod?.status?.podIP ?? null },
+      );
       return { instance, job, pod };
     }),
   );

@@ -31,13 +31,6 @@ export type CollectionEvent =
   /** `artifacts` is the address of the run's artifact store, if one is known. */
   | { readonly event: 'not-collected'; readonly run: string; readonly reason: string; readonly artifacts: string | null };
 
-export interface ReapCollector {
-  /** Returns the collector for the teardown at one provider. They share one connection to the swarm. */
-  collectorFor(fleet: FleetComponents): ReportCollector;
-  /** Call after the teardown. Returns what there is to say about the run's results. */
-  finish(): Promise<CollectionEvent[]>;
-}
-
 /** Why a report was not fetched from the nodes. */
 const REASONS = {
   noFolder: 'this computer does not have its run folder',
@@ -82,7 +75,7 @@ function lossEvents(runId: string, runFolder: string | null, reason: string): Co
   return [{ event: 'not-collected', run: runId, reason, artifacts }];
 }
 
-export function createReapCollector(runId: string, record: LaunchRecord | null): ReapCollector {
+export function createReapCollector(runId: string, record: LaunchRecord | null) {
   const runFolder = record && runFolderOf(record);
   const disks = createDiskCollector({ runId, runFolder, createFolder: () => createRunFolder(RUNS_FOLDER, runId, wallNowMs()) });
   const isDetached = runFolder !== null && readDetachedSwarm(runFolder) !== null;
@@ -122,14 +115,16 @@ export function createReapCollector(runId: string, record: LaunchRecord | null):
     await fetching;
   };
   return {
-    collectorFor: (fleet) => ({
+    /** Returns the collector for the teardown at one provider. They share one connection to the swarm. */
+    collectorFor: (fleet: FleetComponents): ReportCollector => ({
       fromDisks: disks.fromDisks,
       fromSwarm: () => fromSwarm(fleet),
       onDisksLost() {
         areDisksLost = true;
       },
     }),
-    async finish() {
+    /** Call after the teardown. Returns what there is to say about the run's results. */
+    async finish(): Promise<CollectionEvent[]> {
       finished.abort();
       await target?.close();
       const folder = disks.savedIn() ?? runFolder;

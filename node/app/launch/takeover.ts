@@ -7,14 +7,9 @@ import type { Phase } from '../../core/messages.ts';
 
 const POLL_MS = 250;
 
-export interface Takeover {
-  /** The launch must write through this journal, so that a late provider response does not erase the flag. */
-  readonly journal: FleetJournal;
-  /** Resolves to true once the swarm has its roster and the flag is written, or to false if the run ends first. */
-  watch(phase: () => Phase, isCancelled: () => boolean): Promise<boolean>;
-}
+export type Takeover = ReturnType<typeof createTakeover>;
 
-export function createTakeover({ journal: base, sleep, onProgress }: Pick<FleetComponents, 'journal' | 'sleep' | 'onProgress'>): Takeover {
+export function createTakeover({ journal: base, sleep, onProgress }: Pick<FleetComponents, 'journal' | 'sleep' | 'onProgress'>) {
   let latest: FleetRecord | null = null;
   let hasTakenOver = false;
   const journal: FleetJournal = {
@@ -25,8 +20,10 @@ export function createTakeover({ journal: base, sleep, onProgress }: Pick<FleetC
     remove: (runId) => base.remove(runId),
   };
   return {
+    /** The launch must write through this journal, so that a late provider response does not erase the flag. */
     journal,
-    async watch(phase, isCancelled) {
+    /** Resolves to true once the swarm has its roster and the flag is written, or to false if the run ends first. */
+    async watch(phase: () => Phase, isCancelled: () => boolean): Promise<boolean> {
       // An observer leaves the roster to its successor, so a roster proves that the committee leads and has the scenario.
       while (!isCancelled() && phase() === 'forming') await sleep(POLL_MS);
       hasTakenOver = !isCancelled() && phase() !== 'sealed';

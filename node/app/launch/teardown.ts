@@ -22,39 +22,26 @@ const REQUEST_GRACE_MS = 5_000;
 /** Time for canceled launch requests to report what they created. After that, their instances are looked up in the providers' lists. */
 const CANCEL_MS_MAX = 15_000;
 
-interface TeardownWait {
-  /** Marks the start of the teardown. */
-  begin(): void;
-  /** Marks that the user no longer wants to wait. */
-  giveUp(): void;
-  /** Resolves after both, once the providers have had a moment to receive the requests. */
-  readonly expired: Promise<void>;
-}
-
-function createTeardownWait(sleep: FleetComponents['sleep']): TeardownWait {
+function createTeardownWait(sleep: FleetComponents['sleep']) {
   const gracePassed = Promise.withResolvers<void>();
   const givenUp = Promise.withResolvers<void>();
   let hasBegun = false;
   return {
-    begin() {
+    /** Marks the start of the teardown. */
+    begin(): void {
       if (!hasBegun) void sleep(REQUEST_GRACE_MS).then(gracePassed.resolve);
       hasBegun = true;
     },
-    giveUp: () => givenUp.resolve(),
+    /** Marks that the user no longer wants to wait. */
+    giveUp: (): void => givenUp.resolve(),
+    /** Resolves after both, once the providers have had a moment to receive the requests. */
     expired: Promise.all([gracePassed.promise, givenUp.promise]).then(() => {}),
   };
 }
 
-export interface LaunchTeardown {
-  /** Terminates the instances immediately, even if `end` is still waiting for them to shut down. */
-  terminateNow(): void;
-  /** Stops waiting, so that `end` returns within seconds. */
-  giveUp(): void;
-  /** Runs the teardown. Returns a problem for whatever may remain. */
-  end(awaitShutdown: boolean): Promise<readonly Problem[]>;
-}
+export type LaunchTeardown = ReturnType<typeof createLaunchTeardown>;
 
-export function createLaunchTeardown(fleet: FleetComponents, record: FleetRecord, open?: PendingLaunch): LaunchTeardown {
+export function createLaunchTeardown(fleet: FleetComponents, record: FleetRecord, open?: PendingLaunch) {
   const teardownWait = createTeardownWait(fleet.sleep);
   const waitSkipped = Promise.withResolvers<void>();
   let termination: Promise<readonly Problem[]> | null = null;
@@ -70,9 +57,12 @@ export function createLaunchTeardown(fleet: FleetComponents, record: FleetRecord
     return termination;
   };
   return {
-    terminateNow: () => void startTermination(),
+    /** Terminates the instances immediately, even if `end` is still waiting for them to shut down. */
+    terminateNow: (): void => void startTermination(),
+    /** Stops waiting, so that `end` returns within seconds. */
     giveUp: teardownWait.giveUp,
-    async end(awaitShutdown) {
+    /** Runs the teardown. Returns a problem for whatever may remain. */
+    async end(awaitShutdown: boolean): Promise<readonly Problem[]> {
       open?.cancel();
       if (awaitShutdown && termination === null) {
         const selfTerminated = awaitSelfTermination(fleet, record, SHUTDOWN_POLLS_MAX).catch(() => false);
@@ -107,20 +97,13 @@ export const unconfirmedTeardown = ({ runId, places }: FleetRecord): Problem[] =
   },
 ];
 
-export interface LaunchInterrupts {
-  /** Aborts at the first interrupt. */
-  readonly signal: AbortSignal;
-  /** Resolves when the launcher stops waiting for the rollback. */
-  readonly abandoned: Promise<null>;
-  /** Stops handling signals, so that the run can take over. */
-  release(): void;
-}
+export type LaunchInterrupts = ReturnType<typeof handleLaunchInterrupts>;
 
 /**
  * Handles Ctrl-C while instances are being launched and no run exists yet. The first interrupt starts a rollback, which
  * takes as long as the providers need. The third exits without waiting for it.
  */
-export function handleLaunchInterrupts(sleep: FleetComponents['sleep']): LaunchInterrupts {
+export function handleLaunchInterrupts(sleep: FleetComponents['sleep']) {
   const interrupt = new AbortController();
   const teardownWait = createTeardownWait(sleep);
   let interrupts = 0;
@@ -135,9 +118,12 @@ export function handleLaunchInterrupts(sleep: FleetComponents['sleep']): LaunchI
     if (interrupts > 2) teardownWait.giveUp();
   });
   return {
+    /** Aborts at the first interrupt. */
     signal: interrupt.signal,
+    /** Resolves when the launcher stops waiting for the rollback. */
     abandoned: teardownWait.expired.then(() => null),
-    release() {
+    /** Stops handling signals, so that the run can take over. */
+    release(): void {
       isLaunching = false;
     },
   };

@@ -6,14 +6,7 @@ import { createMeetingRegistry, type MeetingRegistryInit } from '../../runtime/w
 import type { FromWorker } from '../../runtime/worker/protocol.ts';
 import type { OnceEventLog } from './event-log.ts';
 
-export interface SingleMeeting {
-  /** Resolves with the reason for a failure, or with null. */
-  readonly provision: () => Promise<string | null>;
-  /** Null unless the meeting was provisioned. */
-  readonly facts: () => MeetingFacts | null;
-  /** Also releases the connections. Resolves with false if the meeting could not be removed. */
-  readonly tearDown: () => Promise<boolean>;
-}
+export type SingleMeeting = ReturnType<typeof createSingleMeeting>;
 
 /** These take the place of a group name in events. A group name cannot contain parentheses. */
 export const PROVISION = '(provision)';
@@ -21,7 +14,7 @@ const TEARDOWN = '(teardown)';
 
 const NOT_TORN_DOWN = 'The target accepted the request, so the meeting may exist there; it was not torn down.';
 
-export function createSingleMeeting(init: Omit<MeetingRegistryInit, 'send' | 'trace'>, log: OnceEventLog): SingleMeeting {
+export function createSingleMeeting(init: Omit<MeetingRegistryInit, 'send' | 'trace'>, log: OnceEventLog) {
   let phase = PROVISION;
   const provisioned = Promise.withResolvers<string | null>();
   const tornDown = Promise.withResolvers<boolean>();
@@ -35,12 +28,15 @@ export function createSingleMeeting(init: Omit<MeetingRegistryInit, 'send' | 'tr
   const trace: Trace = (event) => log.add(phase, event);
   const registry = createMeetingRegistry({ ...init, send, trace });
   return {
-    provision() {
+    /** Resolves with the reason for a failure, or with null. */
+    provision(): Promise<string | null> {
       registry.provision('once', [0]);
       return provisioned.promise;
     },
-    facts: () => registry.factsOf(0),
-    async tearDown() {
+    /** Null unless the meeting was provisioned. */
+    facts: (): MeetingFacts | null => registry.factsOf(0),
+    /** Also releases the connections. Resolves with false if the meeting could not be removed. */
+    async tearDown(): Promise<boolean> {
       phase = TEARDOWN;
       const facts = registry.factsOf(0);
       if (facts === null) tornDown.resolve(true);

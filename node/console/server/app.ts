@@ -9,11 +9,11 @@ import fastifyRateLimit from '@fastify/rate-limit';
 import fastifyStatic from '@fastify/static';
 import fastify, { type FastifyError, type FastifyInstance } from 'fastify';
 import { type WebSocket, WebSocketServer } from 'ws';
+import { within } from '../../runtime/runtime-clock.ts';
 import { ERROR_STATUSES, type ErrorStatus } from '../schemas/problems.ts';
 import { sendApiError, toErrorResponse } from './error-response.ts';
 import { guestSender, NOT_SHARED } from './guest-access.ts';
 import type { LiveFeed } from './live-feed.ts';
-import { waitAtMost } from './live-feed.ts';
 import { LOGIN_SCRIPT, LOGIN_STYLE, loginPage } from './login-page.ts';
 import { describeApi } from './openapi.ts';
 import { type ApiContext, registerRoutes } from './route.ts';
@@ -78,12 +78,9 @@ const HEADERS: Readonly<Record<string, string>> = {
   'cross-origin-resource-policy': 'same-origin',
 };
 
-export interface ConsoleServer {
-  readonly app: FastifyInstance;
-  close(): Promise<void>;
-}
+export type ConsoleServer = Awaited<ReturnType<typeof createConsole>>;
 
-export async function createConsole(init: ConsoleInit): Promise<ConsoleServer> {
+export async function createConsole(init: ConsoleInit) {
   const options = { bodyLimit: BODY_BYTES_MAX, forceCloseConnections: true } as const;
   const app = (init.tls === null ? fastify(options) : fastify({ ...options, https: init.tls })) as unknown as FastifyInstance;
   await app.register(fastifyCookie);
@@ -104,7 +101,7 @@ export async function createConsole(init: ConsoleInit): Promise<ConsoleServer> {
   const sockets = createLiveSocketServer(app, init, guards);
   return {
     app,
-    async close() {
+    async close(): Promise<void> {
       await closeSockets(sockets, init.after);
       await app.close();
     },
@@ -117,7 +114,7 @@ async function closeSockets(sockets: WebSocketServer, after: ConsoleInit['after'
   sockets.close();
   const closed = openSockets.map((socket) => new Promise((resolve) => socket.once('close', resolve)));
   for (const socket of openSockets) socket.close(GOING_AWAY);
-  await waitAtMost(Promise.all(closed), CLOSE_MS_MAX, after);
+  await within({ after }, CLOSE_MS_MAX, Promise.all(closed));
   for (const socket of openSockets) socket.terminate();
 }
 

@@ -6,26 +6,13 @@ import type { LiveMessage } from '../protocol.ts';
 import type { EventFeed, EventFeedClient } from './event-feed.ts';
 import type { RunCache } from './run-cache.ts';
 
-export interface Broadcaster {
-  readonly size: () => number;
-  /** Returns a function that removes the watcher. */
-  add(watcher: EventFeedClient): () => void;
-  broadcast(message: LiveMessage): void;
-  /** Sends a serialized message to operators only. */
-  sendToOperators(text: string): void;
-  /** Broadcasts a timeline part that was just merged. `isWhole` means that it is the full timeline. */
-  broadcastTimeline(part: LiveTimeline, isWhole: boolean): void;
-  /** Broadcasts new events, with times relative to `t0SwarmMs`. */
-  broadcastEvents(t0SwarmMs: number): void;
-  /** Marks all watchers as needing the full timeline again. */
-  reset(): void;
-}
+export type Broadcaster = ReturnType<typeof createBroadcaster>;
 
 const timelineText = (timeline: LiveTimeline, isWhole: boolean): string =>
   JSON.stringify({ type: 'timeline', isWhole, ...timeline } satisfies LiveMessage);
 
 /** `unreachableMessage` returns the message for an unreachable swarm, or null if the swarm responds. */
-export function createBroadcaster(cache: RunCache, events: EventFeed, unreachableMessage: () => LiveMessage | null): Broadcaster {
+export function createBroadcaster(cache: RunCache, events: EventFeed, unreachableMessage: () => LiveMessage | null) {
   /** A watcher is 'needs-full' until it has received the full timeline. */
   const watchers = new Map<EventFeedClient, 'needs-full' | 'up-to-date'>();
 
@@ -34,8 +21,9 @@ export function createBroadcaster(cache: RunCache, events: EventFeed, unreachabl
   };
 
   return {
-    size: () => watchers.size,
-    add(watcher) {
+    size: (): number => watchers.size,
+    /** Returns a function that removes the watcher. */
+    add(watcher: EventFeedClient): () => void {
       watchers.set(watcher, 'needs-full');
       const send = (message: LiveMessage): boolean => watcher.send(JSON.stringify(message));
       const { state, timeline } = cache;
@@ -48,14 +36,16 @@ export function createBroadcaster(cache: RunCache, events: EventFeed, unreachabl
       if (unreachable !== null) send(unreachable);
       return () => void watchers.delete(watcher);
     },
-    broadcast(message) {
+    broadcast(message: LiveMessage): void {
       const text = JSON.stringify(message);
       for (const watcher of watchers.keys()) watcher.send(text);
     },
-    sendToOperators(text) {
+    /** Sends a serialized message to operators only. */
+    sendToOperators(text: string): void {
       for (const watcher of watchers.keys()) if (watcher.isOperator) watcher.send(text);
     },
-    broadcastTimeline(part, isWhole) {
+    /** Broadcasts a timeline part that was just merged. `isWhole` means that it is the full timeline. */
+    broadcastTimeline(part: LiveTimeline, isWhole: boolean): void {
       if (watchers.size === 0) return;
       const partText = timelineText(part, isWhole);
       let fullText = isWhole ? partText : null;
@@ -68,8 +58,10 @@ export function createBroadcaster(cache: RunCache, events: EventFeed, unreachabl
         }
       }
     },
-    broadcastEvents: (t0SwarmMs) => events.send(t0SwarmMs, watchers),
-    reset() {
+    /** Broadcasts new events, with times relative to `t0SwarmMs`. */
+    broadcastEvents: (t0SwarmMs: number): void => events.send(t0SwarmMs, watchers),
+    /** Marks all watchers as needing the full timeline again. */
+    reset(): void {
       for (const watcher of watchers.keys()) watchers.set(watcher, 'needs-full');
     },
   };

@@ -19,23 +19,21 @@ import { writeTotal } from '../../scenario/total.ts';
 import { CONSOLE_NODES_MAX } from '../limits.ts';
 import type {
   ActionResponse,
-  CloudRow,
   InstancesPlan,
   OkResponse,
   PlanRequest,
   PlanView,
   ProblemView,
   RerunView,
-  StartedProcessView,
   StartRequest,
   WatchRequest,
 } from '../protocol.ts';
 import { problemView } from './error-response.ts';
 import { checkAcceptedCost, cloudRows, launchArgs, planArgs, planOnInstances } from './launches.ts';
-import { createNewFiles, type NewFiles } from './new-files.ts';
+import { createNewFiles } from './new-files.ts';
 import { buildPlanView, declaredVariables } from './plan-view.ts';
 import { parseTagArgs, parseTotalLoadArgs, tagArgs, totalLoadArgs, totalOf } from './run-arguments.ts';
-import { createRunList, type RunList } from './run-list.ts';
+import { createRunList } from './run-list.ts';
 import { createRunProcess } from './run-process.ts';
 import { findSecretsInText, notRecordedProblem, type RunVariables, resolveRunVariables } from './run-variables.ts';
 import { createScenarioFolder, type ScenarioFolder } from './scenario-folder.ts';
@@ -43,25 +41,7 @@ import { createScenarioFolder, type ScenarioFolder } from './scenario-folder.ts'
 const variableArgs = (variables: Readonly<Record<string, string>>): string[] =>
   Object.entries(variables).flatMap(([name, value]) => ['-e', `${name}=${value}`]);
 
-export interface CatapultService extends ScenarioFolder, NewFiles, Omit<RunList, 'startRecord'> {
-  plan(input: PlanRequest, isOperator: boolean): Promise<PlanView>;
-  clouds(): Promise<readonly CloudRow[]>;
-  start(request: StartRequest): Promise<Result<ActionResponse>>;
-  /** Returns the arguments with which a stored run was started. */
-  rerunInfo(id: string): Promise<Result<RerunView>>;
-  /** Repeats a stored run. */
-  rerun(id: string, agreedUsd: number | undefined): Promise<Result<ActionResponse>>;
-  /** Returns the process state of the watched run, or null if it adds nothing to the swarm's state or report. */
-  started(): StartedProcessView | null;
-  /** Returns the process that this console started last, even if a newer run exists, or null if there is none. */
-  startedHere(): StartedProcessView | null;
-  /** Returns the folder of the watched run, or null if it does not exist yet. */
-  runFolder(): string | null;
-  /** Selects which of two concurrent runs is watched. */
-  watch(run: WatchRequest['run']): Result<OkResponse>;
-  /** Sends the equivalent of Ctrl-C to the started process. Returns null if none is running. */
-  interrupt(): ActionResponse | null;
-}
+export type CatapultService = ReturnType<typeof createCatapult>;
 
 const BUSY: Problem = { code: 'QUILT_CONSOLE_BUSY', message: 'a run started by this console is still in progress', hint: 'stop it first' };
 const NO_OWN_RUN: Problem = {
@@ -185,7 +165,7 @@ async function rerunViewOf(
   };
 }
 
-export function createCatapult(folder: string): CatapultService {
+export function createCatapult(folder: string) {
   const root = realpathSync(folder);
   const files = createScenarioFolder(root);
   const { startRecord: startRecordOf, ...storedRuns } = createRunList(root);
@@ -221,30 +201,37 @@ export function createCatapult(folder: string): CatapultService {
     ...createNewFiles(root, files),
     ...storedRuns,
     clouds: cloudRows,
+    /** Returns the process state of the watched run, or null if it adds nothing to the swarm's state or report. */
     started: run.watched,
+    /** Returns the process that this console started last, even if a newer run exists, or null if there is none. */
     startedHere: run.view,
+    /** Returns the folder of the watched run, or null if it does not exist yet. */
     runFolder: run.runFolder,
-    watch: (choice) => (run.watch(choice) ? ok({ ok: true }) : fail(NO_OWN_RUN)),
-    plan: (input, isOperator) => planEditorText(root, files, input, isOperator),
-    start(request) {
+    /** Selects which of two concurrent runs is watched. */
+    watch: (choice: WatchRequest['run']): Result<OkResponse> => (run.watch(choice) ? ok({ ok: true }) : fail(NO_OWN_RUN)),
+    plan: (input: PlanRequest, isOperator: boolean): Promise<PlanView> => planEditorText(root, files, input, isOperator),
+    start(request: StartRequest): Promise<Result<ActionResponse>> {
       const path = pathInFolder(request.path);
       return startRun({ ...request, path }, startArgs({ ...request, path }));
     },
-    async rerunInfo(id) {
+    /** Returns the arguments with which a stored run was started. */
+    async rerunInfo(id: string): Promise<Result<RerunView>> {
       const stored = startRecordOf(id);
       if (!stored.ok) return stored;
       const { record, text } = stored.value;
       const path = pathInFolder(record.scenario);
       return ok(await rerunViewOf(root, files, record, text, { ...storedRequestOf(id, record), path }));
     },
-    async rerun(id, agreedUsd) {
+    /** Repeats a stored run. */
+    async rerun(id: string, agreedUsd: number | undefined): Promise<Result<ActionResponse>> {
       const stored = startRecordOf(id);
       if (!stored.ok) return stored;
       const { record } = stored.value;
       const request = storedRequestOf(id, record);
       return startRun(agreedUsd === undefined ? request : { ...request, agreedUsd }, rerunArgs(record), record);
     },
-    interrupt() {
+    /** Sends the equivalent of Ctrl-C to the started process. Returns null if none is running. */
+    interrupt(): ActionResponse | null {
       const pid = run.interrupt();
       return pid === null ? null : { command: shellJoin('kill', '-INT', String(pid)) };
     },

@@ -12,20 +12,12 @@ export interface EventFeedClient {
   send(serialize: string): boolean;
 }
 
-export interface EventFeed {
-  /** Adds a node's notes, ignoring duplicates. A different run ID clears the log first. */
-  add(received: { readonly node: string; readonly notes: readonly EventNote[]; readonly runId?: string | null }): void;
-  /** Sends pending events to the given watchers, and forgets all others. */
-  send(t0SwarmMs: number, watchers: ReadonlyMap<EventFeedClient, unknown>): void;
-  /** Sends all events broadcast so far to a new watcher. */
-  sendAll(watcher: EventFeedClient): void;
-  clear(): void;
-}
+export type EventFeed = ReturnType<typeof createEventFeed>;
 
 /** T0 varies between responses by the clock differences in the swarm. Smaller changes than this are ignored. */
 const T0_TOLERANCE_MS = 500;
 
-export function createEventFeed(): EventFeed {
+export function createEventFeed() {
   const log = createEventLog();
   /** The watchers that have all events up to `sentCount`. */
   const upToDate = new Set<EventFeedClient>();
@@ -42,15 +34,26 @@ export function createEventFeed(): EventFeed {
 
   return {
     clear,
-    add({ node, notes, runId = null }) {
+    /** Adds a node's notes, ignoring duplicates. A different run ID clears the log first. */
+    add({
+      node,
+      notes,
+      runId = null,
+    }: {
+      readonly node: string;
+      readonly notes: readonly EventNote[];
+      readonly runId?: string | null;
+    }): void {
       if (runId !== null && currentRunId !== null && runId !== currentRunId) clear();
       currentRunId = runId ?? currentRunId;
       log.add(node, notes);
     },
-    sendAll(watcher) {
+    /** Sends all events broadcast so far to a new watcher. */
+    sendAll(watcher: EventFeedClient): void {
       if (sentCount > 0 && log.version === version && watcher.send(serialize(true))) upToDate.add(watcher);
     },
-    send(t0SwarmMs, watchers) {
+    /** Sends pending events to the given watchers, and forgets all others. */
+    send(t0SwarmMs: number, watchers: ReadonlyMap<EventFeedClient, unknown>): void {
       if (log.version !== version || Math.abs(t0SwarmMs - t0Ms) > T0_TOLERANCE_MS) {
         [sentCount, version, t0Ms] = [0, log.version, t0SwarmMs];
         upToDate.clear();

@@ -6,22 +6,10 @@ import type { EventNote } from '../../runtime/event-notes.ts';
 import { EVENTS_MAX } from '../limits.ts';
 import type { EventRow } from '../protocol.ts';
 
-export interface EventLog {
-  /** Adds a node's notes, ignoring duplicates. */
-  add(node: string, notes: readonly EventNote[]): void;
-  /** Returns the rows from index `from`, oldest first, with times relative to `t0SwarmMs`. */
-  rows(t0SwarmMs: number, from?: number): EventRow[];
-  /** Number of notes so far, including dropped ones. */
-  readonly count: number;
-  /** Changes when older notes are inserted, so that the rows already sent are no longer a prefix of the list. */
-  readonly version: number;
-  clear(): void;
-}
-
 /** Notes with the same text within this time are duplicates from different nodes. */
 const DUPLICATE_WINDOW_MS = 5000;
 
-export function createEventLog(): EventLog {
+export function createEventLog() {
   let notes: EventNote[] = [];
   let dropped = 0;
   let version = 0;
@@ -44,13 +32,16 @@ export function createEventLog(): EventLog {
   };
 
   return {
+    /** Number of notes so far, including dropped ones. */
     get count() {
       return dropped + notes.length;
     },
+    /** Changes when older notes are inserted, so that the rows already sent are no longer a prefix of the list. */
     get version() {
       return version;
     },
-    add(node, received) {
+    /** Adds a node's notes, ignoring duplicates. */
+    add(node: string, received: readonly EventNote[]): void {
       if (node !== source) {
         source = node;
         seen.clear();
@@ -61,7 +52,8 @@ export function createEventLog(): EventLog {
       const unique = Number.isFinite(sinceSwarmMs) ? newNotes.filter((note) => !isDuplicate(note)) : newNotes;
       if (unique.length > 0) add(unique);
     },
-    rows: (t0SwarmMs, from = 0) =>
+    /** Returns the rows from index `from`, oldest first, with times relative to `t0SwarmMs`. */
+    rows: (t0SwarmMs: number, from = 0): EventRow[] =>
       notes.slice(Math.max(0, from - dropped)).map(({ atSwarmMs, level, text, kind, spans }) => ({
         atMs: Math.round(atSwarmMs - t0SwarmMs),
         level,
@@ -69,7 +61,7 @@ export function createEventLog(): EventLog {
         kind,
         ...(spans === undefined ? {} : { spans }),
       })),
-    clear() {
+    clear(): void {
       [notes, dropped, source, sinceSwarmMs] = [[], 0, '', Number.NEGATIVE_INFINITY];
       seen.clear();
       version += 1;

@@ -6,6 +6,7 @@
 
 import type { Result } from '../../base/errors.ts';
 import type { NodeLogTail, StatusView } from '../../runtime/control-handler.ts';
+import { within } from '../../runtime/runtime-clock.ts';
 import type { LiveTimeline, RunReport, TimelineResponse } from '../../runtime/statistics/collector.ts';
 import type { StoredExamples } from '../../stats/examples/example-file.ts';
 import type { LiveMessage, StartedProcessView } from '../protocol.ts';
@@ -84,14 +85,6 @@ const FAILED_POLLS_MAX = 60;
  */
 const FULL_RELOAD_POLLS: ReadonlySet<number> = new Set([5, 15, 30]);
 
-/** Resolves with `work`, or after `ms` if that is earlier. */
-export async function waitAtMost(work: Promise<unknown>, ms: number, after: FeedInit['after']): Promise<void> {
-  const timeout = Promise.withResolvers<void>();
-  const cancel = after(ms, timeout.resolve);
-  await Promise.race([work, timeout.promise]);
-  cancel();
-}
-
 export function createLiveFeed(init: FeedInit): LiveFeed {
   const { source, after } = init;
   const cache = new RunCache();
@@ -157,7 +150,7 @@ export function createLiveFeed(init: FeedInit): LiveFeed {
       cancel();
       if (broadcaster.size() === 0) return;
       const last = (polling ?? Promise.resolve()).then(() => poller.pollOnce(true));
-      await waitAtMost(last, FINISH_MS_MAX, after);
+      await within(init, FINISH_MS_MAX, last);
     },
     close() {
       isClosed = true;
@@ -166,27 +159,21 @@ export function createLiveFeed(init: FeedInit): LiveFeed {
   };
 }
 
-interface TimelinePoller {
-  poll(feedSource: FeedSource): Promise<void>;
-  /** Fetches the stored timeline after the nodes have exited, until it succeeds once. */
-  loadStored(feedSource: FeedSource): Promise<void>;
-  reset(): void;
-}
-
 /** Polls the timeline incrementally, and fetches it in full when older points may have changed. */
-function createTimelinePoller(dependencies: { cache: RunCache; events: EventFeed; broadcaster: Broadcaster }): TimelinePoller {
+function createTimelinePoller(dependencies: { cache: RunCache; events: EventFeed; broadcaster: Broadcaster }) {
   const { cache, events, broadcaster } = dependencies;
   let respondingNode: string | undefined;
   /** Number of polls since the responding node changed. */
   let polls = Number.POSITIVE_INFINITY;
   let hasLoadedStored = false;
   return {
-    reset() {
+    reset(): void {
       hasLoadedStored = false;
       respondingNode = undefined;
       polls = Number.POSITIVE_INFINITY;
     },
-    async loadStored(feedSource) {
+    /** Fetches the stored timeline after the nodes have exited, until it succeeds once. */
+    async loadStored(feedSource: FeedSource): Promise<void> {
       // A remote swarm has no stored timeline on this machine.
       if (hasLoadedStored || (feedSource.isRemote && cache.timeline !== null)) return;
       const stored = await feedSource.timeline(undefined);
@@ -196,7 +183,7 @@ function createTimelinePoller(dependencies: { cache: RunCache; events: EventFeed
       cache.add({ timeline, heat }, true);
       broadcaster.broadcastTimeline({ timeline, heat }, true);
     },
-    async poll(feedSource) {
+    async poll(feedSource: FeedSource): Promise<void> {
       const cached = cache.timeline?.timeline;
       const toMs = cached?.atMs.at(-1);
       polls += 1;

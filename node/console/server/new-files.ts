@@ -23,13 +23,6 @@ import { BAD_REQUEST } from './error-response.ts';
 import { totalOf } from './run-arguments.ts';
 import type { ScenarioFolder } from './scenario-folder.ts';
 
-export interface NewFiles {
-  /** Creates a scenario for a URL. */
-  createScenario(request: NewScenarioRequest): Promise<Result<AddedFilesView>>;
-  /** Adds an uploaded file. */
-  addFile(request: FileRequest): Result<AddedFilesView>;
-}
-
 const NAME_SUFFIX_MAX = 99;
 const STEM_LENGTH_MAX = 80;
 /** The name that importers use for text without a file. */
@@ -156,7 +149,7 @@ function withSecretsFile(root: string, added: AddedFilesView, secrets: Readonly<
 }
 
 /** `root` must be a real path, without symbolic links. */
-export function createNewFiles(root: string, { resolveInside }: Pick<ScenarioFolder, 'resolveInside'>): NewFiles {
+export function createNewFiles(root: string, { resolveInside }: Pick<ScenarioFolder, 'resolveInside'>) {
   const resolveScenarioPath = (path: string): Result<string> => {
     const real = resolveInside(path);
     if (real !== null && !basename(path).startsWith('-')) return ok(real);
@@ -225,7 +218,8 @@ export function createNewFiles(root: string, { resolveInside }: Pick<ScenarioFol
   };
 
   return {
-    async createScenario({ path, address: given, endpoints, forMs }) {
+    /** Creates a scenario for a URL. */
+    async createScenario({ path, address: given, endpoints, forMs }: NewScenarioRequest): Promise<Result<AddedFilesView>> {
       const address = given.trim();
       const problem = addressProblem(address);
       if (problem !== null) return fail(problem);
@@ -238,7 +232,8 @@ export function createNewFiles(root: string, { resolveInside }: Pick<ScenarioFol
       const relativePath = relative(root, target.value);
       return written.ok ? ok({ path: relativePath, files: [relativePath], notes: [], command: null }) : written;
     },
-    addFile(request) {
+    /** Adds an uploaded file. */
+    addFile(request: FileRequest): Result<AddedFilesView> {
       const name = safeFileName(request.name ?? 'scenario.txt');
       const bytes = Buffer.from(request.base64, 'base64');
       if (TABLE_EXTENSION.test(name)) return addTable(name, bytes);

@@ -27,23 +27,7 @@ const CHARTS_WAIT_MS_MAX = 10_000;
 const CHARTS_POLL_MS = 100;
 const NO_RUN: Problem = { code: 'QUILT_NO_RUN', message: 'no such run', hint: 'GET /api/v1/runs lists them' };
 
-export interface RunList {
-  runs(): readonly RunRow[];
-  /** The path of the run's folder. */
-  folder(id: string): Result<string>;
-  summary(id: string): Promise<Result<Summary>>;
-  /** Returns the per-second timeline of a run. */
-  timeline(id: string): Promise<Result<LiveTimeline>>;
-  examples(id: string): Result<StoredExamples>;
-  /** Returns the HTML page of a capacity search. */
-  capacityPage(id: string): Result<string>;
-  /** Returns the HTML page of a scenario's trend. */
-  trendPage(scenario: string): Promise<Result<string>>;
-  /** Returns the start record and the scenario text of a run. The text is null if it was not stored. */
-  startRecord(id: string): Result<{ readonly record: StartRecord; readonly text: string | null }>;
-}
-
-export function createRunList(root: string): RunList {
+export function createRunList(root: string) {
   const folderOf = (id: string): string | null =>
     /^[\w.-]+$/.test(id) && !id.startsWith('.') && existsSync(join(root, RUNS_FOLDER, id)) ? join(root, RUNS_FOLDER, id) : null;
   const withFolder = <T>(id: string, use: (folder: string) => Result<T>): Result<T> => {
@@ -51,7 +35,7 @@ export function createRunList(root: string): RunList {
     return folder === null ? fail({ ...NO_RUN, code: 'QUILT_NO_SUMMARY' }) : use(folder);
   };
   return {
-    runs() {
+    runs(): readonly RunRow[] {
       const runsFolder = join(root, RUNS_FOLDER);
       if (!existsSync(runsFolder)) return [];
       const names = readdirSync(runsFolder).filter((name) => name !== 'latest' && statSync(join(runsFolder, name)).isDirectory());
@@ -65,24 +49,29 @@ export function createRunList(root: string): RunList {
         return baselineNames.length === 0 ? row : { ...row, baselines: baselineNames };
       });
     },
-    capacityPage: (id) => withFolder(id, capacityPageOf),
-    trendPage: (scenario) => trendPageOf(root, scenario),
-    folder: (id) => withFolder(id, ok),
-    async summary(id) {
+    /** Returns the HTML page of a capacity search. */
+    capacityPage: (id: string): Result<string> => withFolder(id, capacityPageOf),
+    /** Returns the HTML page of a scenario's trend. */
+    trendPage: (scenario: string): Promise<Result<string>> => trendPageOf(root, scenario),
+    /** The path of the run's folder. */
+    folder: (id: string): Result<string> => withFolder(id, ok),
+    async summary(id: string): Promise<Result<Summary>> {
       const folder = folderOf(id);
       const stored = folder === null ? null : await reportOf(folder);
       if (stored === null)
         return fail({ code: 'QUILT_NO_SUMMARY', message: `run ${id} has no summary`, hint: 'the run may still be in progress' });
       return ok(stored.summary);
     },
-    async timeline(id) {
+    /** Returns the per-second timeline of a run. */
+    async timeline(id: string): Promise<Result<LiveTimeline>> {
       const folder = folderOf(id);
       if (folder === null) return fail(NO_RUN);
       await waitForCharts(folder);
       return timelineOf(folder, id);
     },
-    examples: (id) => withFolder(id, (folder) => ok(examplesOf(folder))),
-    startRecord(id) {
+    examples: (id: string): Result<StoredExamples> => withFolder(id, (folder) => ok(examplesOf(folder))),
+    /** Returns the start record and the scenario text of a run. The text is null if it was not stored. */
+    startRecord(id: string): Result<{ readonly record: StartRecord; readonly text: string | null }> {
       const folder = folderOf(id);
       const record = folder === null ? null : readStartRecord(folder);
       if (folder === null || record === null)

@@ -37,22 +37,6 @@ export interface ProcessInit {
   readonly variables: Readonly<Record<string, string>>;
 }
 
-export interface RunProcess {
-  start(init: ProcessInit): void;
-  /** Returns the form's values of a run that was started here. They include secrets, which the run folder lacks. */
-  variablesOf(run: string): ProcessInit['variables'];
-  view(): StartedProcessView | null;
-  /** Returns the process of the watched run. For a newer run that was started elsewhere, returns null if it ended before it was seen. */
-  watched(): StartedProcessView | null;
-  isRunning(): boolean;
-  /** Returns the folder of the watched run, or null while the process started here has none yet. */
-  runFolder(): string | null;
-  /** Returns false if the console's own run is requested but does not exist. */
-  watch(run: WatchRequest['run']): boolean;
-  /** Sends SIGINT and returns the process ID, or null if no process is running. */
-  interrupt(): number | null;
-}
-
 function openUnlinkedFile(): number {
   const folder = mkdtempSync(join(tmpdir(), 'quilt-said-'));
   const fd = openSync(join(folder, 'said'), 'a+', 0o600);
@@ -123,7 +107,7 @@ function recordedViewOf(folder: string, isRunning: boolean): StartedProcessView 
 }
 
 /** `root` is the working folder of the started processes. */
-export function createRunProcess(root: string): RunProcess {
+export function createRunProcess(root: string) {
   let last: StartedProcess | null = null;
   let previousRun: string | null = null;
   /** The run folder of the process started here: the first folder that appeared while it was running. */
@@ -184,22 +168,26 @@ export function createRunProcess(root: string): RunProcess {
   };
 
   return {
+    /** Returns the folder of the watched run, or null while the process started here has none yet. */
     runFolder,
     isRunning,
     view,
-    watched() {
+    /** Returns the process of the watched run. For a newer run that was started elsewhere, returns null if it ended before it was seen. */
+    watched(): StartedProcessView | null {
       const ownView = view();
       const folder = runFolder();
       const watchedView = folder === null || folder === ownRun ? ownView : externalViewOf(folder);
       return watchedView === null ? null : { ...watchedView, ...concurrentRunOf(folder) };
     },
-    watch(run) {
+    /** Returns false if the console's own run is requested but does not exist. */
+    watch(run: WatchRequest['run']): boolean {
       if (ownRun === null) return run === 'newest';
       skippedRun = run === 'own' ? newestRun() : null;
       return true;
     },
-    variablesOf: (run) => variablesByRun.get(run) ?? {},
-    start(init) {
+    /** Returns the form's values of a run that was started here. They include secrets, which the run folder lacks. */
+    variablesOf: (run: string): ProcessInit['variables'] => variablesByRun.get(run) ?? {},
+    start(init: ProcessInit): void {
       if (last !== null) closeSync(last.fd);
       previousRun = newestRun();
       ownRun = null;
@@ -211,7 +199,8 @@ export function createRunProcess(root: string): RunProcess {
         if (last === started) findOwnRun();
       });
     },
-    interrupt() {
+    /** Sends SIGINT and returns the process ID, or null if no process is running. */
+    interrupt(): number | null {
       if (last === null || !isRunning() || last.child.pid === undefined) return null;
       last.child.kill('SIGINT');
       return last.child.pid;

@@ -15,16 +15,7 @@ import { SCENARIO_LENGTH_MAX } from '../schemas/folder.ts';
 const SCENARIOS_MAX = 200;
 const FOLDERS = ['', 'scenarios'];
 
-export interface ScenarioFolder {
-  scenarios(): readonly ScenarioRow[];
-  read(path: string): Result<string>;
-  /** Returns the text and the folder that its relative paths refer to. If `version` is given, the file must match it. */
-  source(path: string, version?: string): Result<{ readonly text: string; readonly folder: string }>;
-  /** Writes a scenario. If `version` is given, the existing file must match it. */
-  save(path: string, text: string, version?: string): Result<{ readonly command: string }>;
-  /** Returns the real path of a scenario, which need not exist, or null if the path is not allowed. */
-  resolveInside(path: string): string | null;
-}
+export type ScenarioFolder = ReturnType<typeof createScenarioFolder>;
 
 const NOT_FOUND: Problem = {
   code: 'QUILT_CONSOLE_PATH',
@@ -50,7 +41,7 @@ function checkVersion(version: string | undefined, path: string, text: string | 
 }
 
 /** `root` must be a real path, without symbolic links. */
-export function createScenarioFolder(root: string): ScenarioFolder {
+export function createScenarioFolder(root: string) {
   const resolveInside = (path: string): string | null => {
     if (!/\.ya?ml$/.test(path) || path.includes('\0')) return null;
     const fullPath = resolve(root, path);
@@ -78,8 +69,9 @@ export function createScenarioFolder(root: string): ScenarioFolder {
   };
 
   return {
+    /** Returns the real path of a scenario, which need not exist, or null if the path is not allowed. */
     resolveInside,
-    scenarios: () =>
+    scenarios: (): readonly ScenarioRow[] =>
       FOLDERS.flatMap((name) => {
         const folderPath = join(root, name);
         if (!existsSync(folderPath) || !statSync(folderPath).isDirectory()) return [];
@@ -92,19 +84,21 @@ export function createScenarioFolder(root: string): ScenarioFolder {
         .map(rowOf)
         // Skip YAML files that are not scenarios.
         .filter(({ isValid }) => isValid),
-    read(path) {
+    read(path: string): Result<string> {
       const realPath = resolveInside(path);
       if (realPath === null || !existsSync(realPath) || statSync(realPath).size > SCENARIO_LENGTH_MAX) return fail(NOT_FOUND);
       return ok(readText(realPath));
     },
-    source(path, version) {
+    /** Returns the text and the folder that its relative paths refer to. If `version` is given, the file must match it. */
+    source(path: string, version?: string): Result<{ readonly text: string; readonly folder: string }> {
       const realPath = resolveInside(path);
       if (realPath === null || !existsSync(realPath)) return fail(NOT_FOUND);
       const text = readText(realPath);
       const conflict = checkVersion(version, path, text);
       return conflict === null ? ok({ text, folder: dirname(realPath) }) : fail(conflict);
     },
-    save(path, text, version) {
+    /** Writes a scenario. If `version` is given, the existing file must match it. */
+    save(path: string, text: string, version?: string): Result<{ readonly command: string }> {
       const realPath = resolveInside(path);
       if (realPath === null) return fail(NOT_FOUND);
       const conflict = checkVersion(version, path, existsSync(realPath) ? readText(realPath) : null);

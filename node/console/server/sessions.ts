@@ -19,26 +19,7 @@ export interface GuestScope {
   readonly watchedRunId: string | null;
 }
 
-export interface ConsoleSessions {
-  /** Creates a login code for a link. */
-  code(role: ConsoleRole): string;
-  /** Creates a login code that grants only these runs. */
-  guestCode(scope: GuestScope): string;
-  isGuestCode(code: string): boolean;
-  /** Returns a session token, or null if the code is invalid, used or expired. */
-  login(code: string): string | null;
-  /** Returns null for a guest, who has no role. */
-  roleOf(token: string | undefined): ConsoleRole | null;
-  /** Returns null unless the session is that of a guest. */
-  scopeOf(token: string | undefined): GuestScope | null;
-  logout(token: string): void;
-  /** Creates a bearer token for a script, valid until it expires or is revoked. */
-  token(role: ConsoleRole): string;
-  roleOfToken(token: string | undefined): ConsoleRole | null;
-  revokeToken(token: string): void;
-  /** Revokes all sessions, codes and tokens. */
-  revokeAll(): void;
-}
+export type ConsoleSessions = ReturnType<typeof createSessions>;
 
 /** Persists one text across restarts. */
 export interface ConsoleSessionStore {
@@ -90,7 +71,7 @@ function parseGrantTable(rows: unknown): GrantTable {
   return table;
 }
 
-export function createSessions({ wallNowMs, store }: ConsoleSessionsInit): ConsoleSessions {
+export function createSessions({ wallNowMs, store }: ConsoleSessionsInit) {
   const storedText = store?.load() ?? '';
   // Unreadable data is discarded, so users must log in again.
   const stored: Readonly<Record<string, unknown>> = orNull(() => JSON.parse(storedText)) ?? {};
@@ -114,26 +95,33 @@ export function createSessions({ wallNowMs, store }: ConsoleSessionsInit): Conso
     return found === undefined || found.untilMs <= wallNowMs() ? null : found;
   };
   return {
-    code: (role) => addGrant(codes, { role }, role === 'reader' ? READER_CODE_MS_MAX : CODE_MS_MAX, CODES_MAX),
-    guestCode: (scope) => addGrant(codes, { scope }, READER_CODE_MS_MAX, CODES_MAX),
-    isGuestCode: (code) => lookUp(codes, code)?.scope !== undefined,
-    login(code) {
+    /** Creates a login code for a link. */
+    code: (role: ConsoleRole): string => addGrant(codes, { role }, role === 'reader' ? READER_CODE_MS_MAX : CODE_MS_MAX, CODES_MAX),
+    /** Creates a login code that grants only these runs. */
+    guestCode: (scope: GuestScope): string => addGrant(codes, { scope }, READER_CODE_MS_MAX, CODES_MAX),
+    isGuestCode: (code: string): boolean => lookUp(codes, code)?.scope !== undefined,
+    /** Returns a session token, or null if the code is invalid, used or expired. */
+    login(code: string): string | null {
       const found = lookUp(codes, code);
       if (found === null) return null;
       if (found.role === 'operator') codes.delete(hashOf(code));
       return addGrant(sessions, found, SESSION_MS_MAX, SESSIONS_MAX);
     },
-    roleOf: (token) => lookUp(sessions, token)?.role ?? null,
-    scopeOf: (token) => lookUp(sessions, token)?.scope ?? null,
-    logout(token) {
+    /** Returns null for a guest, who has no role. */
+    roleOf: (token: string | undefined): ConsoleRole | null => lookUp(sessions, token)?.role ?? null,
+    /** Returns null unless the session is that of a guest. */
+    scopeOf: (token: string | undefined): GuestScope | null => lookUp(sessions, token)?.scope ?? null,
+    logout(token: string): void {
       if (sessions.delete(hashOf(token))) save();
     },
-    token: (role) => addGrant(tokens, { role }, TOKEN_MS_MAX, TOKENS_MAX),
-    roleOfToken: (token) => lookUp(tokens, token)?.role ?? null,
-    revokeToken(token) {
+    /** Creates a bearer token for a script, valid until it expires or is revoked. */
+    token: (role: ConsoleRole): string => addGrant(tokens, { role }, TOKEN_MS_MAX, TOKENS_MAX),
+    roleOfToken: (token: string | undefined): ConsoleRole | null => lookUp(tokens, token)?.role ?? null,
+    revokeToken(token: string): void {
       if (tokens.delete(hashOf(token))) save();
     },
-    revokeAll() {
+    /** Revokes all sessions, codes and tokens. */
+    revokeAll(): void {
       for (const table of [codes, sessions, tokens]) table.clear();
       save();
     },

@@ -15,35 +15,24 @@ export interface SwarmInterval {
   readonly untilMs: number;
 }
 
-export interface RecentWindows {
-  add(node: NodeId, window: Window, nowSwarmMs: number): void;
-  aggregate(interval: SwarmInterval): Aggregate;
-  /** Returns true if windows up to this time have arrived from every node that was reporting just before it. */
-  hasArrived(untilMs: number): boolean;
-  /** Returns a host whose last windows had the selected metric, but had all ended by this time. */
-  silentHost(selector: MetricSelector, fromMs: number): string | undefined;
-}
+export type RecentWindows = ReturnType<typeof createRecentWindows>;
 
 /** A node whose last window ended longer than this before an interval's end was already waited for. */
 const REPORTING_MS = 2000;
 
-export function createRecentWindows(
-  selectors: readonly MetricSelector[],
-  metrics: readonly MetricDeclaration[],
-  retentionMs: number,
-): RecentWindows {
+export function createRecentWindows(selectors: readonly MetricSelector[], metrics: readonly MetricDeclaration[], retentionMs: number) {
   const names = new Set(selectors.flatMap(({ metric }) => recordedNames(metric, metrics)));
   const windowsByNode = new Map<NodeId, Window[]>();
   const scouts = new Set<NodeId>();
   return {
-    add(node, window, nowSwarmMs) {
+    add(node: NodeId, window: Window, nowSwarmMs: number): void {
       const isRecent = ({ startMs }: Window): boolean => Math.abs(nowSwarmMs - startMs) <= retentionMs;
       if (names.size === 0 || !isRecent(window)) return;
       if (window.series.some(isHostSeries)) scouts.add(node);
       const series = window.series.filter(({ metric }) => names.has(metric));
       windowsByNode.set(node, [...(windowsByNode.get(node) ?? []).filter(isRecent), { ...window, series }]);
     },
-    aggregate({ fromMs, untilMs }) {
+    aggregate({ fromMs, untilMs }: SwarmInterval): Aggregate {
       const aggregate = createAggregate({
         isWinner: () => true,
         isScout: (node) => scouts.has(node),
@@ -55,13 +44,15 @@ export function createRecentWindows(
           if (window.startMs >= fromMs && window.startMs < untilMs) addWindowToAggregate(aggregate, node, window);
       return aggregate;
     },
-    hasArrived(untilMs) {
+    /** Returns true if windows up to this time have arrived from every node that was reporting just before it. */
+    hasArrived(untilMs: number): boolean {
       const endsMs = [...windowsByNode.values()]
         .map((windows) => Math.max(...windows.map(({ startMs, durationMs }) => startMs + durationMs)))
         .filter((endMs) => endMs >= untilMs - REPORTING_MS);
       return endsMs.length > 0 && endsMs.every((endMs) => endMs >= untilMs);
     },
-    silentHost: ({ metric, tags }, fromMs) =>
+    /** Returns a host whose last windows had the selected metric, but had all ended by this time. */
+    silentHost: ({ metric, tags }: MetricSelector, fromMs: number): string | undefined =>
       [...windowsByNode.values()]
         .filter((windows) => windows.every(({ startMs, durationMs }) => startMs + durationMs <= fromMs))
         .flatMap((windows) => windows.flatMap(({ series }) => series))

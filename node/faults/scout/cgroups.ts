@@ -5,6 +5,7 @@
 import { accessSync, constants } from 'node:fs';
 import { join, relative } from 'node:path';
 import { ok, type Result } from '../../base/errors.ts';
+import { succeeds } from '../../base/results.ts';
 import type { HogLoad, HostChange, HostFaultContext } from '../fault.ts';
 import { requireOneContainer, type TargetProcesses, targetProcessesOf } from './fault-targets.ts';
 import { faultRejection } from './process-selection.ts';
@@ -38,14 +39,7 @@ export function parseCgroup(memberships: string, mountinfo: string, controller: 
 export const cgroupOf = (pid: number, controller: string): Cgroup | null =>
   parseCgroup(readTextOrEmpty(`/proc/${pid}/cgroup`), readTextOrEmpty('/proc/self/mountinfo'), controller);
 
-export function isWritable(path: string): boolean {
-  try {
-    accessSync(path, constants.W_OK);
-    return true;
-  } catch {
-    return false;
-  }
-}
+export const isWritable = (path: string): boolean => succeeds(() => accessSync(path, constants.W_OK));
 
 /** `within` names a process whose cgroup limits the hog shares. */
 export function hogChanges(hog: HogLoad, within: string | undefined, context: HostFaultContext): Result<HostChange[]> {

@@ -18,7 +18,8 @@ const table = {
     { region: 'here', machineType: 'large', vcpus: 4, memoryGiB: 8, networkGbitS: 1, onDemandUsdPerHour: 0.72 },
   ],
 };
-const tables = new Map([['nimbus', parsePriceTable(table)]]);
+const parsed = parsePriceTable(table);
+const tables = new Map([['nimbus', parsed]]);
 
 const costInput = (requestChanges: Partial<CostInput['request']> = {}, changes: Partial<CostInput> = {}): CostInput => ({
   cloud: 'nimbus',
@@ -187,9 +188,9 @@ describe('an estimate', () => {
   });
 
   it('includes disks that have a price, and reports those that do not', () => {
-    const [region] = parsed.value.regions;
+    const [region] = parsed.regions;
     if (region === undefined) throw new Error('no region');
-    const withDisks = { ...parsed.value, diskGB: 73, regions: [{ ...region, diskUsdPerGBMonth: 0.1 }] };
+    const withDisks = { ...parsed, diskGB: 73, regions: [{ ...region, diskUsdPerGBMonth: 0.1 }] };
     expect(estimateCost(new Map([['nimbus', withDisks]]), [costInput()])).toMatchObject({ excluded: [], lines: [{ disksUsd: 0.05 }] });
     expect(estimateCost(tables, [costInput()])).toMatchObject({ excluded: ['disks of nimbus here'], lines: [{ disksUsd: 0 }] });
     const withoutPrice = estimateCost(new Map([['nimbus', { ...withDisks, regions: [region] }]]), [costInput()]);
@@ -263,7 +264,7 @@ describe("a provider's public price list", () => {
   };
 
   it("replaces the region's prices, and its new types are never selected automatically", () => {
-    const merged = withPublicPrices(parsed.value, 'here', listed);
+    const merged = withPublicPrices(parsed, 'here', listed);
     expect(merged.regions).toEqual([{ region: 'here', asOf: '2026-06-01', egressUsdPerGB: 0.2, addressUsdPerHour: 0.02 }]);
     expect(merged.machines).toEqual([
       { ...machine, machineType: 'odd', isNamedOnly: true },
@@ -277,16 +278,16 @@ describe("a provider's public price list", () => {
   });
 
   it('adds prices for a new region, but only together with traffic prices', () => {
-    const withNewRegion = withPublicPrices(parsed.value, 'there', listed);
+    const withNewRegion = withPublicPrices(parsed, 'there', listed);
     expect(estimateCost(new Map([['nimbus', withNewRegion]]), [costInput({ region: 'there' })]).expectedUsd).toBeCloseTo(2.5, 12);
     const { egressUsdPerGB: _none, ...rest } = listed;
-    const withoutEgress = withPublicPrices(parsed.value, 'there', rest);
+    const withoutEgress = withPublicPrices(parsed, 'there', rest);
     expect(estimateCost(new Map([['nimbus', withoutEgress]]), [costInput({ region: 'there' })]).missing).toEqual([
       'no price for traffic and addresses of nimbus there',
     ]);
   });
 
   it('that is older than the table changes nothing', () => {
-    expect(withPublicPrices(parsed.value, 'here', { ...listed, asOf: '2025-06-01' })).toBe(parsed.value);
+    expect(withPublicPrices(parsed, 'here', { ...listed, asOf: '2025-06-01' })).toBe(parsed);
   });
 });

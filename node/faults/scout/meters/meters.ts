@@ -29,14 +29,6 @@ export interface HostMetersInit {
   readonly extraMeters?: readonly Meter[];
 }
 
-export interface HostMeters {
-  /** `elapsedMs` is the time since the previous call. */
-  take(elapsedMs: number): Series[];
-  /** Resolves when the exporter scrapes and log reads started by the last `take` have finished or failed. */
-  settled(): Promise<void>;
-  close(): Promise<void>;
-}
-
 const ERRORS_MAX = 200;
 const HOST_METERS = [cpuMeter, memoryMeter, pressureMeter, diskMeter, diskUsageMeter, interfaceMeter, protocolMeter];
 
@@ -58,7 +50,7 @@ function deduplicate(reportError: ReportMeterError): ReportMeterError {
   };
 }
 
-export function openHostMeters(init: HostMetersInit): HostMeters {
+export function openHostMeters(init: HostMetersInit) {
   const { file, labels, kernel = localKernel } = init;
   const reportError = deduplicate(init.reportError);
   if (kernel.read('/proc/stat') === '') reportError('this host has no Linux /proc: only exporters and logs are measured');
@@ -84,7 +76,8 @@ export function openHostMeters(init: HostMetersInit): HostMeters {
   let samples = new Map<number, SeriesData>();
 
   return {
-    take(elapsedMs) {
+    /** `elapsedMs` is the time since the previous call. */
+    take(elapsedMs: number): Series[] {
       const series: Series[] = [];
       const previous = { counters, samples };
       counters = new Map();
@@ -113,10 +106,11 @@ export function openHostMeters(init: HostMetersInit): HostMeters {
       for (const meter of meters) meter(readings);
       return series;
     },
-    async settled() {
+    /** Resolves when the exporter scrapes and log reads started by the last `take` have finished or failed. */
+    async settled(): Promise<void> {
       await Promise.all(pending);
     },
-    async close() {
+    async close(): Promise<void> {
       await Promise.all(logs.map((log) => log.close()));
     },
   };

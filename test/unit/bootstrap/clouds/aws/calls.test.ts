@@ -59,7 +59,7 @@ describe('a provider that does not respond', () => {
 });
 
 describe('renewed credentials', () => {
-  const keysOf = (accessKeyId: string): AwsKeys => ({ accessKeyId });
+  const keysOf = (accessKeyId: string): AwsKeys => ({ accessKeyId, secretAccessKey: 'secret' });
 
   it('are loaded when the old ones are rejected, once for all calls', async () => {
     let file = keysOf('old');
