@@ -77,12 +77,7 @@ export interface TrackerInit {
   readonly random: () => number;
 }
 
-export interface Tracker {
-  /** Returns null if the limit on tracked instances is reached. */
-  report(report: PeerReport, fromAddress: string, nowMs: number): TrackerResponse | null;
-  /** Returns the number of instances that have completed the download. */
-  complete(): number;
-}
+export type Tracker = ReturnType<typeof createTracker>;
 
 interface TrackedInstance {
   readonly host: string;
@@ -105,7 +100,7 @@ export function parseReport(text: string, blockCount: number): PeerReport | null
 const hasBlock = (bits: Buffer, block: number): boolean => (((bits[block >> 3] as number) >> (block & 7)) & 1) === 1;
 const addressOf = ({ host, port }: TrackedInstance): string => `${host}:${port}`;
 
-export function createTracker({ blockCount, expected, random }: TrackerInit): Tracker {
+export function createTracker({ blockCount, expected, random }: TrackerInit) {
   const instances = new Map<string, TrackedInstance>();
   const completed = new Set<string>();
   const blocks = Array.from({ length: blockCount }, (_, block) => block);
@@ -141,8 +136,10 @@ export function createTracker({ blockCount, expected, random }: TrackerInit): Tr
   }
 
   return {
-    complete: () => completed.size,
-    report({ id, port, host, have, taking, avoid }, fromAddress, nowMs) {
+    /** Returns the number of instances that have completed the download. */
+    complete: (): number => completed.size,
+    /** Returns null if the limit on tracked instances is reached. */
+    report({ id, port, host, have, taking, avoid }: PeerReport, fromAddress: string, nowMs: number): TrackerResponse | null {
       for (const [each, { seenMs }] of instances) if (nowMs - seenMs > REPORT_TIMEOUT_MS) instances.delete(each);
       const previous = instances.get(id);
       if (previous === undefined && instances.size >= INSTANCES_MAX) return null;

@@ -1,5 +1,6 @@
 // Compiles the operators of the condition language (comparison-schema.ts) for checks, `if` and message conditions.
 
+import { tryOr } from '../base/errors.ts';
 import { jsonText } from '../base/json-path.ts';
 import type { ComparisonOptions } from './comparison-schema.ts';
 import { compileJsonTemplate, compileTemplate, type Template, type TemplateValues } from './template.ts';
@@ -82,13 +83,7 @@ function patternTest<Scope>(operand: Template, rules: ComparisonRules<Scope>): V
 }
 
 /** A placeholder's value can make the pattern invalid, which then matches nothing. */
-function matchesRendered(text: string, pattern: string): boolean {
-  try {
-    return new RegExp(pattern).test(text);
-  } catch {
-    return false;
-  }
-}
+const matchesRendered = (text: string, pattern: string): boolean => tryOr(false, () => new RegExp(pattern).test(text));
 
 /** Returns NaN unless the value is a number or the text of one. */
 function numberOf(value: unknown): number {

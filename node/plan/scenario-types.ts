@@ -3,6 +3,7 @@
 // groups' options from it. Strings that still contain ${meeting.x}, ${data.x}, ${endpoint.x} or ${group.name} are
 // templates for substitute.ts. Renaming a field needs a new version of the plan hash.
 
+import type * as z from 'zod';
 import type { Problem } from '../base/errors.ts';
 import type { DefaultThreshold } from '../stats/default-thresholds.ts';
 import type { StreamPolicies } from '../stats/delivery-account.ts';
@@ -16,6 +17,7 @@ import type { NamedValueOptions } from './named-values.ts';
 import type { DurationDistribution } from './option-schemas.ts';
 import type { NodeLossPolicy } from './plan-types.ts';
 import type { ScenarioSettings } from './run-settings.ts';
+import type { verifySchema } from './verify-schema.ts';
 
 /** One segment of a piecewise linear curve, over [fromMs, toMs). Segments are contiguous in time, but the level may jump between them. */
 export interface LoadSegment {
@@ -216,14 +218,7 @@ export type MeetingCall = HttpCallOptions &
 export type MeetingView = 'all' | 'speaker' | number;
 
 /** Durations are in milliseconds. */
-export interface VerifyOptions {
-  /** The fraction of the Opus listeners whose audio is decoded. */
-  readonly sample: number;
-  readonly maxDelay: number;
-  readonly joinWithin: number;
-  /** One view for all groups, or views by group name. False turns the verification of video off. */
-  readonly video?: MeetingView | Readonly<Record<string, MeetingView>> | false | undefined;
-}
+export type VerifyOptions = Readonly<z.output<typeof verifySchema>>;
 
 export interface ValidMeetings {
   /** Absent if it is off, so that the plan hash of such a scenario does not depend on this field. */

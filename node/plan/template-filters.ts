@@ -1,6 +1,7 @@
 // Template filters, as in `${name | url}`. Each one encodes or decodes a value for the context in which it is inserted.
 
 import { percentDecode } from '../base/percent-decode.ts';
+import { succeeds } from '../base/results.ts';
 
 export type Filter = (value: string) => string;
 
@@ -12,7 +13,7 @@ export const filters: Readonly<Record<string, Filter>> = {
   html: (value) => value.replace(ENTITY, decodeEntity),
   xml: (value) => value.replace(/[&<>"']/g, (character) => `&#${character.charCodeAt(0)};`),
   /** Formats the value as JSON: valid JSON such as a number stays as it is, and other text is quoted. */
-  json: (value) => (isJson(value) ? value : JSON.stringify(value)),
+  json: (value) => (succeeds(() => JSON.parse(value)) ? value : JSON.stringify(value)),
   /** Keeps a generated number a string in JSON. */
   string: (value) => value,
 };
@@ -24,15 +25,6 @@ function decodeEntity(entity: string, decimal?: string, hex?: string, name?: str
   if (name !== undefined) return NAMED_ENTITIES[name.toLowerCase()] ?? entity;
   const code = decimal === undefined ? Number.parseInt(hex ?? '', 16) : Number(decimal);
   return code > 0 && code <= 0x10ffff ? String.fromCodePoint(code) : entity;
-}
-
-function isJson(text: string): boolean {
-  try {
-    JSON.parse(text);
-    return true;
-  } catch {
-    return false;
-  }
 }
 
 /** Matches a URL prefix that ends in a query value, after `?name=` or `&name=`. */

@@ -4,7 +4,6 @@
 
 import { spawnSync } from 'node:child_process';
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { wallNowMs, wallStepMs } from '../../adapters/clock.ts';
@@ -12,6 +11,7 @@ import { systemPath } from '../../adapters/environment.ts';
 import { openFilesMax } from '../../adapters/open-files.ts';
 import { probeStore } from '../../adapters/store-probe.ts';
 import { findExecutable } from '../../base/programs/find-executable.ts';
+import { findFreePort } from '../../base/programs/free-port.ts';
 import { CHROMEDRIVER, CHROMIUM, type ExternalProgram, FFMPEG, SIPP } from '../../base/programs/known-programs.ts';
 import { probeSetpriv } from '../../base/programs/setpriv.ts';
 import { probeDriver } from '../../endpoints/browser/selenium/versions.ts';
@@ -117,11 +117,10 @@ function probeMachine(): ProbeResult {
 }
 
 function probeLoopback(): Promise<ProbeResult> {
-  return new Promise((resolve) => {
-    const server = createServer();
-    server.once('error', (error) => resolve({ isOk: false, detail: error.message }));
-    server.listen(0, '127.0.0.1', () => server.close(() => resolve({ isOk: true, detail: 'can listen on 127.0.0.1' })));
-  });
+  return findFreePort('tcp', '127.0.0.1').then(
+    () => ({ isOk: true, detail: 'can listen on 127.0.0.1' }),
+    (error) => ({ isOk: false, detail: error.message }),
+  );
 }
 
 function probeRunFolder(): ProbeResult {

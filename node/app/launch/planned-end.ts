@@ -24,12 +24,9 @@ export interface PlannedEndInit {
   readonly sinceT0Ms: () => number | null;
 }
 
-export interface PlannedEnd {
-  isOverdue(): boolean;
-  cancel(): void;
-}
+export type PlannedEnd = ReturnType<typeof watchPlannedEnd>;
 
-export function watchPlannedEnd({ fleet, plan, timeLimitMs, lingerMs, sinceT0Ms }: PlannedEndInit): PlannedEnd {
+export function watchPlannedEnd({ fleet, plan, timeLimitMs, lingerMs, sinceT0Ms }: PlannedEndInit) {
   const afterLoadMs = plan.gracefulStopMs + (plan.setup?.teardownMsMax ?? 0) + lingerMs;
   let loadEndWallMs = fleet.wallNowMs() + timeLimitMs;
   let isStartKnown = false;
@@ -51,7 +48,7 @@ export function watchPlannedEnd({ fleet, plan, timeLimitMs, lingerMs, sinceT0Ms 
   void watch();
   return {
     isOverdue,
-    cancel() {
+    cancel(): void {
       isCancelled = true;
     },
   };

@@ -7,17 +7,13 @@ import { learnCredentials, roundMs } from '../../runtime/worker/examples/sanitiz
 import type { LoggedEvent, OnceEvent } from './events.ts';
 import { sanitize } from './sanitize.ts';
 
-export interface OnceEventLog {
-  readonly add: (group: string | null, event: OnceEvent) => void;
-  /** Prints the events that are waiting. */
-  readonly flush: () => void;
-}
+export type OnceEventLog = ReturnType<typeof createOnceEventLog>;
 
 /** A target that floods its endpoint must not fill a CI log. Events beyond the limit still count toward the result. */
 const EVENTS_PER_GROUP_MAX = 2000;
 const UNLIMITED_KINDS = new Set<OnceEvent['kind']>(['result', 'verdict', 'endpoint', 'request-end']);
 
-export function createOnceEventLog(clock: Clock, redactor: Redactor, print: (events: LoggedEvent[]) => void): OnceEventLog {
+export function createOnceEventLog(clock: Clock, redactor: Redactor, print: (events: LoggedEvent[]) => void) {
   const startMs = clock.nowMs();
   const counts = new Map<string | null, number>();
   const waiting: { readonly atMs: number; readonly group: string | null; readonly event: OnceEvent }[] = [];
@@ -29,7 +25,7 @@ export function createOnceEventLog(clock: Clock, redactor: Redactor, print: (eve
     if (waiting.push({ atMs: roundMs(nowMs - startMs), group, event }) === 1) clock.at(nowMs, flush);
   };
   return {
-    add(group, event) {
+    add(group: string | null, event: OnceEvent): void {
       if (UNLIMITED_KINDS.has(event.kind)) return enqueue(group, event);
       const count = (counts.get(group) ?? 0) + 1;
       counts.set(group, count);
@@ -40,6 +36,7 @@ export function createOnceEventLog(clock: Clock, redactor: Redactor, print: (eve
       // Clients reuse their buffers.
       enqueue(group, event.kind === 'message' && event.body instanceof Uint8Array ? { ...event, body: Buffer.from(event.body) } : event);
     },
+    /** Prints the events that are waiting. */
     flush,
   };
 }

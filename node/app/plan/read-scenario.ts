@@ -12,6 +12,7 @@ import type { Result } from '../../base/errors.ts';
 import { fail, ok, type Problem } from '../../base/errors.ts';
 import { hostOf } from '../../base/host-port.ts';
 import { createRedactor, redactStrings } from '../../base/redactor.ts';
+import { succeeds } from '../../base/results.ts';
 import { renderNote } from '../../base/yaml/problems.ts';
 import { SCENARIO_BYTES_MAX, tooLargeProblem } from '../../base/yaml/source-map.ts';
 import { targetsOf } from '../../plan/allowed-targets.ts';
@@ -58,14 +59,7 @@ function isInputFile(path: string): boolean {
   return isFile;
 }
 
-function isExecutable(path: string): boolean {
-  try {
-    accessSync(path, constants.X_OK);
-    return isInputFile(path);
-  } catch {
-    return false;
-  }
-}
+const isExecutable = (path: string): boolean => succeeds(() => accessSync(path, constants.X_OK)) && isInputFile(path);
 
 /** Limit for files from --with. All other files must fit into the bundle that every node fetches. */
 const EXTRA_BYTES_MAX = 256 * 1024 * 1024;

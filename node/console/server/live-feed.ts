@@ -51,19 +51,7 @@ export interface FeedInit {
   readonly after: (ms: number, callback: () => void) => () => void;
 }
 
-export interface LiveFeed {
-  /** Sends the watcher all known data and then updates. Returns a function that unsubscribes. */
-  watch(watcher: EventFeedClient): () => void;
-  /** Returns the ID of the run to which the messages belong, or null if there is none yet. */
-  runId(): string | null;
-  /** The last known data of the watched run, for clients that poll. */
-  readonly cache: Pick<RunCache, 'swarmId' | 'timeline' | 'report'>;
-  /** Resets the feed for another swarm. */
-  restart(): void;
-  /** Polls and broadcasts one last time, before the node that serves the console exits. */
-  finish(): Promise<void>;
-  close(): void;
-}
+export type LiveFeed = ReturnType<typeof createLiveFeed>;
 
 const POLL_MS = 1000;
 /** Windows can arrive this late, so the last points may still change and are sent again. */
@@ -85,7 +73,7 @@ const FAILED_POLLS_MAX = 60;
  */
 const FULL_RELOAD_POLLS: ReadonlySet<number> = new Set([5, 15, 30]);
 
-export function createLiveFeed(init: FeedInit): LiveFeed {
+export function createLiveFeed(init: FeedInit) {
   const { source, after } = init;
   const cache = new RunCache();
   const poller = createPoller(init, cache);
@@ -126,13 +114,16 @@ export function createLiveFeed(init: FeedInit): LiveFeed {
 
   pollNext();
   return {
+    /** The last known data of the watched run, for clients that poll. */
     get cache() {
       // Polling stops while no page is open, so the cache may still hold an earlier run.
       poller.followNewest();
       return cache;
     },
-    runId: () => (cache.state === null ? (cache.report?.summary.run.runId ?? null) : cache.state.runId),
-    watch(watcher) {
+    /** Returns the ID of the run to which the messages belong, or null if there is none yet. */
+    runId: (): string | null => (cache.state === null ? (cache.report?.summary.run.runId ?? null) : cache.state.runId),
+    /** Sends the watcher all known data and then updates. Returns a function that unsubscribes. */
+    watch(watcher: EventFeedClient): () => void {
       poller.followNewest();
       const stop = broadcaster.add(watcher);
       if (init.started() !== null && watcher.isOperator && startedText !== null) watcher.send(startedText);
@@ -140,19 +131,21 @@ export function createLiveFeed(init: FeedInit): LiveFeed {
       pollNext();
       return stop;
     },
-    restart() {
+    /** Resets the feed for another swarm. */
+    restart(): void {
       poller.restart();
       // Notify pages immediately, or they would show the previous run until the new one responds.
       if (source() === null) poller.reportUnreachable(init.waitingMessage());
     },
-    async finish() {
+    /** Polls and broadcasts one last time, before the node that serves the console exits. */
+    async finish(): Promise<void> {
       isClosed = true;
       cancel();
       if (broadcaster.size() === 0) return;
       const last = (polling ?? Promise.resolve()).then(() => poller.pollOnce(true));
       await within(init, FINISH_MS_MAX, last);
     },
-    close() {
+    close(): void {
       isClosed = true;
       cancel();
     },

@@ -21,15 +21,9 @@ export interface Visitor {
   readonly secret: string | undefined;
 }
 
-export interface Guards {
-  readonly visitorOf: (headers: IncomingHttpHeaders) => Visitor;
-  /** Checks the Host and Origin headers. `isModifying` is true for modifying requests and WebSocket upgrades. */
-  readonly isAllowedOrigin: (headers: IncomingHttpHeaders, isModifying: boolean) => boolean;
-  readonly reader: (request: FastifyRequest, reply: FastifyReply) => Promise<void>;
-  readonly operator: (request: FastifyRequest, reply: FastifyReply) => Promise<void>;
-}
+export type Guards = ReturnType<typeof createGuards>;
 
-export function createGuards(app: FastifyInstance, sessions: ConsoleSessions, hosts: readonly string[]): Guards {
+export function createGuards(app: FastifyInstance, sessions: ConsoleSessions, hosts: readonly string[]) {
   const visitorOf = ({ authorization, cookie }: IncomingHttpHeaders): Visitor => {
     if (authorization === undefined) {
       const secret = app.parseCookie(cookie ?? '')[SESSION_COOKIE];
@@ -58,7 +52,8 @@ export function createGuards(app: FastifyInstance, sessions: ConsoleSessions, ho
   };
   return {
     visitorOf,
-    isAllowedOrigin({ host = '', origin, authorization }, isModifying) {
+    /** Checks the Host and Origin headers. `isModifying` is true for modifying requests and WebSocket upgrades. */
+    isAllowedOrigin({ host = '', origin, authorization }: IncomingHttpHeaders, isModifying: boolean): boolean {
       const address = app.server.address();
       const port = typeof address === 'object' && address !== null ? address.port : 0;
       const allowedHosts = [...new Set(['127.0.0.1', 'localhost', '[::1]', ...hosts])].flatMap((name) => [`${name}:${port}`, name]);

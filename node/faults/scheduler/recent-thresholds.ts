@@ -30,10 +30,7 @@ export interface RecentEvaluations extends SwarmInterval {
   readonly breach: StopBreach | null;
 }
 
-export interface RecentThresholds {
-  add(node: NodeId, window: Window, nowSwarmMs: number): void;
-  evaluate(interval: SwarmInterval): RecentEvaluations;
-}
+export type RecentThresholds = ReturnType<typeof createRecentThresholds>;
 
 const PASSING: RecentThresholdResult = { violation: null, hasNoSamples: false };
 
@@ -54,7 +51,7 @@ function summarizeResults(results: readonly ThresholdResult[], elapsedMs: number
   return { violation: `${selector} ${expression}, ${observedText} in ${formatElapsed(elapsedMs)}`, hasNoSamples: observed === null };
 }
 
-export function createRecentThresholds(schedule: FaultSchedule, run: MonitoredRun): RecentThresholds {
+export function createRecentThresholds(schedule: FaultSchedule, run: MonitoredRun) {
   const { steady, steadyWindowMs, stop } = schedule;
   const { metrics } = run;
   const triggers = triggersOf(schedule);
@@ -62,11 +59,11 @@ export function createRecentThresholds(schedule: FaultSchedule, run: MonitoredRu
   const windows = createRecentWindows(allThresholds, metrics, steadyWindowMs + WINDOW_LAG_MS * 2);
   const monitor = stop && createStopMonitor(stop, run);
   return {
-    add(node, window, nowSwarmMs) {
+    add(node: NodeId, window: Window, nowSwarmMs: number): void {
       windows.add(node, window, nowSwarmMs);
       monitor?.add(node, window, nowSwarmMs);
     },
-    evaluate({ fromMs, untilMs }) {
+    evaluate({ fromMs, untilMs }: SwarmInterval): RecentEvaluations {
       const aggregate = windows.aggregate({ fromMs, untilMs });
       const elapsedMs = Math.max(0, untilMs - fromMs);
       const evaluate = (thresholds: readonly Threshold[]): RecentThresholdResult =>

@@ -36,11 +36,6 @@ export interface MonitoredRun {
   readonly scales: () => readonly ScaleCommand[];
 }
 
-export interface StopMonitor extends Pick<RecentWindows, 'add'> {
-  /** Evaluates the seconds that have become complete, and returns the first breach of the run. Call it at least once per second. */
-  check(nowSwarmMs: number): StopBreach | null;
-}
-
 type Groups = MonitoredRun['groups'];
 
 interface Evaluation extends SwarmInterval {
@@ -145,7 +140,7 @@ function breachOf(evaluation: Evaluation, condition: Threshold): StopBreach | nu
   return unserved === undefined || isCountKnown ? null : withoutSamples(`most endpoints of the group ${unserved} were not being served`);
 }
 
-export function createStopMonitor({ thresholds, windowMs }: StopConditions, run: MonitoredRun): StopMonitor {
+export function createStopMonitor({ thresholds, windowMs }: StopConditions, run: MonitoredRun) {
   const selectors = [...thresholds, { metric: METRIC.delivered, tags: {} }, { metric: METRIC.latencyUncertainty, tags: {} }];
   const windows = createRecentWindows(selectors, run.metrics, windowMs + CATCH_UP_MS + SECOND_MS);
   const roundUp = (ms: number): number => Math.ceil(ms / SECOND_MS) * SECOND_MS;
@@ -155,7 +150,8 @@ export function createStopMonitor({ thresholds, windowMs }: StopConditions, run:
   let breach: StopBreach | null = null;
   return {
     add: windows.add,
-    check(nowMs) {
+    /** Evaluates the seconds that have become complete, and returns the first breach of the run. Call it at least once per second. */
+    check(nowMs: number): StopBreach | null {
       const t0Ms = run.t0SwarmMs();
       if (t0Ms === null) return null;
       checkedMs = [...new Set([...checkedMs, roundUp(nowMs)])].slice(-WAIT_S - 1);

@@ -6,6 +6,7 @@
 import { randomBytes } from 'node:crypto';
 import { assert } from '../../base/assert.ts';
 import { messageOf } from '../../base/errors.ts';
+import { succeeds } from '../../base/results.ts';
 import { type FaultOutcome, type FaultTask, type PeerContext, WITHDRAWALS } from '../../core/fault-injection.ts';
 import type { Fault } from '../../plan/fault-types.ts';
 import type { FaultRegistry, HostChange, HostFaultType, TargetService } from '../fault.ts';
@@ -151,11 +152,8 @@ class ScoutExecutor implements FaultExecutor {
     this.#closeReason = WITHDRAWALS.shutdown;
     for (const { task } of this.#jobs.keys()) this.heal(task.id, this.#closeReason);
     await Promise.all(this.#jobs.values());
-    try {
-      if (this.#hasClaim) this.#init.journal.remove(this.#claimTag);
-    } catch {
-      // A claim expires anyway when its process exits.
-    }
+    // A claim that cannot be removed expires when its process exits.
+    if (this.#hasClaim) succeeds(() => this.#init.journal.remove(this.#claimTag));
   }
 
   async #authorize(fault: Fault, { runId }: PeerContext): Promise<AllowedFault> {

@@ -7,20 +7,15 @@ import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { healingMsMax } from '../../core/fault-injection.ts';
 import { type HostRuntime, withFaultTag } from './host-runtime.ts';
-import { type FoundProcess, isProcessStopped, processOf } from './processes.ts';
+import { isProcessStopped, processOf } from './processes.ts';
 import { graceMsOf } from './undo.ts';
 import type { WatchdogCommand, WatchdogMessage } from './watchdog.ts';
 
-export interface WatchdogProcess {
-  readonly watchdog: FoundProcess;
-  send(command: WatchdogCommand): void;
-  /** Messages from the watchdog. The iterator ends when the process has exited. */
-  readonly messages: AsyncIterable<WatchdogMessage>;
-}
+export type WatchdogProcess = Awaited<ReturnType<typeof startWatchdog>>;
 
 const CHECK_INTERVAL_MS = 500;
 
-export async function startWatchdog(tag: string, folder: string, deadlineMs: number, runtime: HostRuntime): Promise<WatchdogProcess> {
+export async function startWatchdog(tag: string, folder: string, deadlineMs: number, runtime: HostRuntime) {
   const { clock, environment, watchdogPath } = withFaultTag(runtime, tag);
   // The watchdog does not inherit the scout's terminal or pipes, which may be closed or blocked when it must heal.
   const child = spawn(process.execPath, [watchdogPath, tag, folder, String(deadlineMs)], {
@@ -52,8 +47,9 @@ export async function startWatchdog(tag: string, folder: string, deadlineMs: num
   }
   return {
     watchdog,
+    /** Messages from the watchdog. The iterator ends when the process has exited. */
     messages: messages(),
-    send(command) {
+    send(command: WatchdogCommand): void {
       if ('turn' in command) graceMs = graceMsOf(command.turn.changes);
       if ('heal' in command) dueMs = Math.min(dueMs, clock.nowMs());
       child.stdin.write(`${JSON.stringify(command)}\n`);

@@ -5,6 +5,7 @@
 
 import { writeFileSync } from 'node:fs';
 import { messageOf } from '../../base/errors.ts';
+import { succeeds } from '../../base/results.ts';
 import { type FaultHits, type FaultOutcome, WITHDRAWALS } from '../../core/fault-injection.ts';
 import type { HostAction, HostChange } from '../fault.ts';
 import { performAction } from './actions.ts';
@@ -65,14 +66,7 @@ const LAST_READING_MS_MAX = 1000;
 const OOM_SCORE = '/proc/self/oom_score_adj';
 
 /** Lowering the score needs a privilege that not every scout has. */
-function maybeSetOomScore(score: string): boolean {
-  try {
-    writeFileSync(OOM_SCORE, score);
-    return true;
-  } catch {
-    return false;
-  }
-}
+const maybeSetOomScore = (score: string): boolean => succeeds(() => writeFileSync(OOM_SCORE, score));
 
 export class Watchdog {
   readonly #init: WatchdogInit;

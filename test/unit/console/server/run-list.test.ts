@@ -5,7 +5,7 @@ import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { createRunList, type RunList } from '../../../../node/console/server/run-list.ts';
+import { createRunList } from '../../../../node/console/server/run-list.ts';
 import { socketPathOf } from '../../../../node/runtime/control.ts';
 import { openRunFolder, RUN_FILES } from '../../../../node/runtime/run-folder.ts';
 import { encodeWindow } from '../../../../node/stats/window-codec.ts';
@@ -16,7 +16,7 @@ const ID = '2026-11-28T10-00-00-mine';
 const UNUSED_PID = 2 ** 22 + 1;
 
 let root: string;
-let list: RunList;
+let list: ReturnType<typeof createRunList>;
 beforeEach(() => {
   root = mkdtempSync(join(tmpdir(), 'quilt-list-'));
   list = createRunList(root);

@@ -14,14 +14,7 @@ import type { ProblemView } from '../../../protocol.ts';
 import { type CompletionSchema, completionsAt } from '../state/completions.ts';
 import { displayText } from '../state/text.ts';
 
-export interface Editor {
-  setText(text: string): void;
-  /** Applies a change that the user can undo, and scrolls to it. */
-  edit(change: (text: string) => string): void;
-  setProblems(problems: readonly ProblemView[]): void;
-  goTo(line: number, column: number): void;
-  destroy(): void;
-}
+export type Editor = ReturnType<typeof createEditor>;
 
 const theme = EditorView.theme({
   '&': { height: '100%', fontSize: '13px', color: 'var(--text)', backgroundColor: 'transparent' },
@@ -72,7 +65,7 @@ function toDiagnostic(state: EditorState, { message, hint, line, column }: Probl
   return { from, to: from + tokenLength, severity: 'error', message: displayText(hint === null ? message : `${message} — ${hint}`) };
 }
 
-export function createEditor(container: HTMLElement, schema: CompletionSchema, onChange: (text: string) => void): Editor {
+export function createEditor(container: HTMLElement, schema: CompletionSchema, onChange: (text: string) => void) {
   const root = container.shadowRoot ?? container.attachShadow({ mode: 'open' });
   const indentKeys = [
     { key: 'Mod-]', run: indentMore },
@@ -112,27 +105,28 @@ export function createEditor(container: HTMLElement, schema: CompletionSchema, o
   });
   return {
     // Exclude from the undo history, or undo would empty the editor.
-    setText: (text) =>
+    setText: (text: string): void =>
       view.dispatch({ changes: { from: 0, to: view.state.doc.length, insert: text }, annotations: Transaction.addToHistory.of(false) }),
-    edit(change) {
+    /** Applies a change that the user can undo, and scrolls to it. */
+    edit(change: (text: string) => string): void {
       const before = view.state.doc.toString();
       const after = change(before);
       let from = 0;
       while (from < before.length && before[from] === after[from]) from += 1;
       view.dispatch({ changes: { from, to: before.length, insert: after.slice(from) }, selection: { anchor: from }, scrollIntoView: true });
     },
-    setProblems: (problems) =>
+    setProblems: (problems: readonly ProblemView[]): void =>
       view.dispatch(
         setDiagnostics(
           view.state,
           problems.map((problem) => toDiagnostic(view.state, problem)),
         ),
       ),
-    goTo(line, column) {
+    goTo(line: number, column: number): void {
       const docLine = view.state.doc.line(Math.min(view.state.doc.lines, Math.max(1, line)));
       view.dispatch({ selection: { anchor: Math.min(docLine.to, docLine.from + Math.max(0, column - 1)) }, scrollIntoView: true });
       view.focus();
     },
-    destroy: () => view.destroy(),
+    destroy: (): void => view.destroy(),
   };
 }
