@@ -1,13 +1,13 @@
 // Stores named baselines: as NAME.json in a folder (by default `baselines` next to the scenario), or as
 // baseline.NAME.json at the root of an artifact store, where it cannot be mistaken for a run.
 
-import { existsSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { existsSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { InvalidArgumentError, Option } from 'commander';
 import { noteInput } from '../../adapters/whole-file.ts';
 import { DISK_FULL, fail, isDiskFull, ok, type Result } from '../../base/errors.ts';
 import { suggestion } from '../../base/suggest.ts';
+import { withTempFolder } from '../../results/storage/artifacts/files.ts';
 import type { ArtifactStore } from '../../results/storage/artifacts/store.ts';
 import { makeFolder } from '../../runtime/make-folder.ts';
 import { openConfiguredStore } from '../options/artifact-store.ts';
@@ -59,34 +59,26 @@ function folderBaselineStore(location: string): BaselineStore {
   };
 }
 
-async function withArtifactBaselineStore<T>(
-  store: ArtifactStore,
-  use: (baselines: BaselineStore) => Promise<Result<T>>,
-): Promise<Result<T>> {
+/** `folder` holds a baseline during its transfer. */
+async function artifactBaselineStore(store: ArtifactStore, folder: string): Promise<Result<BaselineStore>> {
   const signal = (): AbortSignal => AbortSignal.timeout(STORE_MS_MAX);
   const keyOf = (name: string): string => `${KEY_PREFIX}${name}.json`;
-  const folder = mkdtempSync(join(tmpdir(), 'quilt-baseline-'));
   const path = join(folder, 'baseline.json');
-  try {
-    const listed = await store.list(KEY_PREFIX, '', signal());
-    if (!listed.ok) return listed;
-    return await use({
-      location: store.address,
-      names: namesOf(listed.value.items.map(({ key }) => key.slice(KEY_PREFIX.length))),
-      async read(name) {
-        const downloaded = await store.getFile(keyOf(name), path, signal());
-        return downloaded.ok ? ok(readFileSync(path)) : downloaded;
-      },
-      write(name, text) {
-        writeFileSync(path, text);
-        return store.putFile(keyOf(name), path, { signal: signal() });
-      },
-      remove: (name) => store.delete(keyOf(name), signal()),
-    });
-  } finally {
-    store.close();
-    rmSync(folder, { recursive: true, force: true });
-  }
+  const listed = await store.list(KEY_PREFIX, '', signal());
+  if (!listed.ok) return listed;
+  return ok({
+    location: store.address,
+    names: namesOf(listed.value.items.map(({ key }) => key.slice(KEY_PREFIX.length))),
+    async read(name) {
+      const downloaded = await store.getFile(keyOf(name), path, signal());
+      return downloaded.ok ? ok(readFileSync(path)) : downloaded;
+    },
+    write(name, text) {
+      writeFileSync(path, text);
+      return store.putFile(keyOf(name), path, { signal: signal() });
+    },
+    remove: (name) => store.delete(keyOf(name), signal()),
+  });
 }
 
 /** `scenario` is the path of the scenario file. If it is unknown or missing, the working folder is used in place of its folder. */
@@ -98,8 +90,13 @@ export async function withBaselineStore<T>(
   const location = flags.baselines ?? join(scenario !== undefined && existsSync(scenario) ? dirname(scenario) : '.', 'baselines');
   const opened = await openConfiguredStore({ ...flags, artifacts: isStoreAddress(location) ? location : undefined, artifactsEvery: 0 });
   if (!opened.ok) return opened;
+  const store = opened.value?.store;
   try {
-    return await (opened.value === undefined ? use(folderBaselineStore(location)) : withArtifactBaselineStore(opened.value.store, use));
+    if (store === undefined) return await use(folderBaselineStore(location));
+    return await withTempFolder(async (folder) => {
+      const baselines = await artifactBaselineStore(store, folder);
+      return baselines.ok ? use(baselines.value) : baselines;
+    }).finally(() => store.close());
   } catch (error) {
     if (!(error instanceof Error && 'code' in error)) throw error;
     return fail({

@@ -7,10 +7,9 @@ import { basename, dirname, join, resolve } from 'node:path';
 import { ok, type Result } from '../../base/errors.ts';
 import type { FactsJson } from '../../results/measure/facts-json.ts';
 import type { ServerLogSummary } from '../../results/schemas/summary-types.ts';
-import { fetchRun, listNamesBelow } from '../../results/storage/artifacts/fetch-run.ts';
+import { fetchRun } from '../../results/storage/artifacts/fetch-run.ts';
 import type { SealedSegment } from '../../results/storage/artifacts/ledger.ts';
 import { nodePrefix } from '../../results/storage/artifacts/manifest.ts';
-import { fetchNodeLists } from '../../results/storage/artifacts/manifest-writer.ts';
 import { decompressFile } from '../../results/storage/artifacts/segment-writer.ts';
 import { RUN_FILES } from '../../runtime/run-folder.ts';
 import { readServerLogIndex, serverLogIndexIn } from '../../runtime/server-logs/log-index.ts';
@@ -101,25 +100,22 @@ export function logsInFolder(folder: string): RunLogs {
 
 export async function logsInStore(run: StoredRun): Promise<Result<RunLogs & { readonly unfinishedNodes: readonly string[] }>> {
   const { store, runId, tempFolder, signal } = run;
-  const nodes = await listNamesBelow(store, `${runId}/`, signal);
-  if (!nodes.ok) return nodes;
-  const lists = await fetchNodeLists({ store, runId, roster: nodes.value, signal });
-  if (!lists.ok) return lists;
   const [isFacts, isIndex] = [isSource(RUN_FILES.facts), isSource(RUN_FILES.serverLogIndex)];
   const fetched = await fetchRun({ store, runId, isWanted: (source) => isFacts(source) || isIndex(source), folder: tempFolder, signal });
   if (!fetched.ok) return fetched;
+  const { nodes, lists } = fetched.value;
   const files = fetched.value.files.filter(({ isComplete }) => isComplete);
   const facts = readRunFacts(files.findLast(({ source }) => isFacts(source))?.path);
   let downloadCount = 0;
-  const sources = [...lists.value].flatMap(([node, { segments }]) =>
+  const sources = [...lists].flatMap(([node, { segments }]) =>
     [...Map.groupBy(segments, ({ source }) => source)].flatMap(([path, ofFile]) =>
       sourcesAt(path, node, node.slice(-ID_TAIL_LENGTH), facts, (onGap) =>
         readSegments(run, node, ofFile, join(tempFolder, `segment-${downloadCount++}`), onGap),
       ),
     ),
   );
-  const unfinishedNodes = nodes.value
-    .filter((node) => lists.value.get(node)?.isFinal !== true)
+  const unfinishedNodes = nodes
+    .filter((node) => lists.get(node)?.isFinal !== true)
     .map((node) => facts.nodes.find((each) => each.node === node)?.name ?? node.slice(-ID_TAIL_LENGTH));
   const serverLogs = readServerLogIndex(files.findLast(({ source }) => isIndex(source))?.path).logs;
   return ok({ sources, startedUnixMs: facts.startedUnixMs, serverLogs, unfinishedNodes });

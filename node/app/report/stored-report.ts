@@ -4,7 +4,7 @@
 // The store is surveyed again for missing artifacts, and the summary is built as for a run folder (rebuild-report.ts).
 // With a valid checkpoint, only the windows that it may lack are fetched.
 
-import { copyFileSync, existsSync, mkdirSync, mkdtempSync, readFileSync, statSync } from 'node:fs';
+import { copyFileSync, existsSync, mkdirSync, mkdtempSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { fail, ok, type Result } from '../../base/errors.ts';
 import { addNumber, createNumberSet, hasNumber, holesUpTo, type NumberSet } from '../../base/number-set.ts';
@@ -26,6 +26,7 @@ import { readWindowFile } from '../../runtime/statistics/window-file.ts';
 import { type ArtifactFlags, openConfiguredStore } from '../options/artifact-store.ts';
 import { type AggregateRunOptions, resumeFetched } from './aggregate-run.ts';
 import { type RebuiltReport, readFacts, rebuildReport } from './rebuild-report.ts';
+import { readJson } from './run-metadata.ts';
 import { withUploadedVerdict } from './uploaded-verdict.ts';
 
 export const isStoreAddress = (text: string): boolean => /^(dir|s3):/.test(text);
@@ -201,14 +202,10 @@ function assembleFacts(folder: string, files: readonly FetchedFile[]): void {
   if (fullest !== undefined) copyFileSync(fullest, join(folder, RUN_FILES.injections));
 }
 
-function readCoordinator(path: string): string | null {
-  try {
-    const { facts } = JSON.parse(readFileSync(path, 'utf8')) as SavedFacts;
-    // A coordinator may leave before it knows its successor.
-    if (facts.isPartial === true) return null;
-    return facts.nodes.find(({ isCoordinator }) => isCoordinator)?.node ?? null;
-  } catch {
-    // An invalid file is ignored, and the report then uses the windows alone.
-    return null;
-  }
+/** An invalid file is ignored, and the report then uses the windows alone. */
+function readCoordinator(path: string): string | undefined {
+  const facts = readJson<SavedFacts>(path)?.facts;
+  // A coordinator may leave before it knows its successor.
+  if (!Array.isArray(facts?.nodes) || facts.isPartial === true) return undefined;
+  return facts.nodes.find((each) => each?.isCoordinator)?.node;
 }

@@ -4,14 +4,14 @@
 // compressor per sink plus the upload buffers. After a crash, `startCollector` uploads unconfirmed segments, salvages
 // partial ones and resumes.
 
-import { mkdir, rename, rm, writeFile } from 'node:fs/promises';
+import { rename, rm, writeFile } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { assert } from '../../../base/assert.ts';
 import { sum } from '../../../stats/numbers.ts';
 import { validateKey } from './address.ts';
 import { createFileFollower, listFilesRecursively } from './file-follower.ts';
 import { type HashedFile, hashFile } from './files.ts';
-import type { Ledger, SealedSegment } from './ledger.ts';
+import type { SealedSegment } from './ledger.ts';
 import { type LedgerFile, openLedger } from './ledger-file.ts';
 import { LIST_NAME, type NodeFileList, nodePrefix } from './manifest.ts';
 import { createPacer } from './pacer.ts';
@@ -19,7 +19,7 @@ import { isArtifactFile, type RotationRules, segmentKey } from './rotation.ts';
 import { openPathOf, salvageSegment } from './segment-writer.ts';
 import { type ArtifactSink, createArtifactSink } from './sink.ts';
 import type { ArtifactClock, ArtifactStore, StoreProblem } from './store.ts';
-import { createUploader, type OutgoingFile, type UploaderCounters } from './uploader.ts';
+import { createUploader } from './uploader.ts';
 
 export interface ArtifactCollectorInit {
   /** The node's data folder. The spool and the ledger are kept in its `.artifacts` subfolder. */
@@ -39,46 +39,18 @@ export interface CollectorLimits extends RotationRules {
   /** Maximum compressed bytes on disk that the store has not yet confirmed. */
   readonly spoolBytesMax: number;
   readonly filesMax: number;
-  readonly concurrentFiles: number;
   /** Read rate limit in uncompressed bits per second. Limits the CPU that compression takes from load generation. */
   readonly readBps: number;
   readonly scanMs: number;
 }
 
-export interface CollectorCounters extends UploaderCounters {
-  /** Bytes left in their source files because the spool is full. */
-  readonly heldBackBytes: number;
-  readonly filesLeftOut: number;
-  /** Files that could not be read or compressed. The reasons are reported through `onNote`. */
-  readonly troubledFiles: number;
-  readonly lostBytes: number;
-}
-
-export interface CollectorResult {
-  /** True if the store has confirmed everything, including the final list. */
-  readonly isComplete: boolean;
-  /** Files that were not uploaded and remain on this machine. */
-  readonly remaining: readonly OutgoingFile[];
-  readonly counters: CollectorCounters;
-}
-
-export interface ArtifactCollector {
-  /**
-   * Returns a sink for output that must not be written to disk uncompressed. `path` is a virtual file name that must
-   * not exist in the folder. The same path returns the same sink.
-   */
-  sink(path: string): ArtifactSink;
-  counters(): CollectorCounters;
-  /** Collects the remainder of every file and waits for the uploads until `signal` aborts. Call it only once. */
-  finish(signal: AbortSignal): Promise<CollectorResult>;
-}
+export type ArtifactCollector = ReturnType<typeof runCollector>;
 
 const DEFAULT_LIMITS: CollectorLimits = {
   segmentBytes: 64 * 1024 * 1024,
   ageMsMax: 30_000,
   spoolBytesMax: 1024 * 1024 * 1024,
   filesMax: 5_000,
-  concurrentFiles: 1,
   readBps: 160_000_000,
   scanMs: 1_000,
 };
@@ -95,10 +67,9 @@ const SINK_SEGMENTS_FOLDER = 'sinks';
 export async function startCollector(init: ArtifactCollectorInit): Promise<ArtifactCollector> {
   const limits = { ...DEFAULT_LIMITS, ...init.limits };
   const spool = join(init.folder, SPOOL_FOLDER);
-  await mkdir(spool, { recursive: true, mode: 0o700 });
   const ledger = await openLedger(join(spool, LEDGER_NAME));
   const components = createComponents(init, limits, spool, ledger);
-  await recoverSpool(components, init, ledger.previousLedger);
+  await recoverSpool(components, init);
   return runCollector(init, limits, components);
 }
 
@@ -115,7 +86,6 @@ function createComponents(init: ArtifactCollectorInit, limits: CollectorLimits, 
     store,
     clock,
     random: init.random,
-    concurrentFiles: limits.concurrentFiles,
     onNote: init.onNote,
     onProblem: init.onProblem,
     async onConfirmed({ key, path }) {
@@ -169,10 +139,10 @@ function createComponents(init: ArtifactCollectorInit, limits: CollectorLimits, 
  * can be rebuilt from their source file.
  */
 async function recoverSpool(
-  { spool, onSegmentSealed, send }: CollectorComponents,
+  { spool, ledger, onSegmentSealed, send }: CollectorComponents,
   { onNote }: ArtifactCollectorInit,
-  previousLedger: Ledger,
 ): Promise<void> {
+  const { previousLedger } = ledger;
   for (const subfolder of [FILE_SEGMENTS_FOLDER, SINK_SEGMENTS_FOLDER]) {
     const folder = join(spool, subfolder);
     for (const name of await listFilesRecursively(folder)) {
@@ -209,7 +179,7 @@ async function salvage(
   await onSegmentSealed({ key, ...hashed, source, generation: 0, fromByte, toByte: fromByte + rawBytes }, sinkInode(source), path);
 }
 
-function runCollector(init: ArtifactCollectorInit, limits: CollectorLimits, components: CollectorComponents): ArtifactCollector {
+function runCollector(init: ArtifactCollectorInit, limits: CollectorLimits, components: CollectorComponents) {
   const { clock, onNote } = init;
   const { uploader, follower, sinks, segments, spool } = components;
   const stopController = new AbortController();
@@ -219,7 +189,7 @@ function runCollector(init: ArtifactCollectorInit, limits: CollectorLimits, comp
   let listedCount = segments.size;
 
   const lostBytes = (): Record<string, number> => Object.fromEntries([...sinks].map(([path, sink]) => [path, sink.lostBytes()]));
-  const counters = (): CollectorCounters => ({
+  const counters = () => ({
     ...uploader.counters(),
     ...follower.counters(),
     lostBytes: sum(Object.values(lostBytes())),
@@ -253,14 +223,22 @@ function runCollector(init: ArtifactCollectorInit, limits: CollectorLimits, comp
   schedule();
 
   return {
-    sink(path) {
+    /**
+     * Returns a sink for output that must not be written to disk uncompressed. `path` is a virtual file name that must
+     * not exist in the folder. The same path returns the same sink.
+     */
+    sink(path: string): ArtifactSink {
       assert(validateKey(path) === null, `a sink name must be a valid key: ${path}`);
       const sink = sinks.get(path) ?? components.createSink(path);
       sinks.set(path, sink);
       return sink;
     },
     counters,
-    async finish(signal) {
+    /**
+     * Collects the remainder of every file and waits for the uploads until `signal` aborts. Call it only once. The result
+     * is complete if the store has confirmed everything, including the final list. The remaining files stay on this machine.
+     */
+    async finish(signal: AbortSignal) {
       stopController.abort();
       cancelTimer();
       await scanning;
@@ -270,17 +248,17 @@ function runCollector(init: ArtifactCollectorInit, limits: CollectorLimits, comp
         await uploader.idle(signal);
       } while (follower.counters().heldBackBytes > 0 && !signal.aborted);
       const isComplete = uploader.waiting().length === 0 && follower.counters().troubledFiles === 0;
-      const isListed = await sendList(isComplete, signal)
-        .then(() => true)
-        .catch((error) => {
-          onNote(`artifacts: could not write the file list: ${error.message}`);
-          return false;
-        });
+      const listError: Error | undefined = await sendList(isComplete, signal).catch((error) => error);
+      if (listError) onNote(`artifacts: could not write the file list: ${listError.message}`);
       await uploader.idle(signal);
       await uploader.stop();
       await components.ledger.close();
       const remaining = uploader.waiting();
-      return { isComplete: isListed && remaining.length === 0 && follower.counters().troubledFiles === 0, remaining, counters: counters() };
+      return {
+        isComplete: !listError && remaining.length === 0 && follower.counters().troubledFiles === 0,
+        remaining,
+        counters: counters(),
+      };
     },
   };
 }

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { createZstdDecompress } from 'node:zlib';
 import type { SealedSegment } from './ledger.ts';
-import { nodePrefix } from './manifest.ts';
+import { type NodeFileList, nodePrefix } from './manifest.ts';
 import { fetchNodeLists } from './manifest-writer.ts';
 import { type ArtifactStore, type StoreResult, storeOk } from './store.ts';
 
@@ -34,6 +34,7 @@ export interface FetchedFile {
 export interface FetchedRun {
   /** All nodes that have objects in the store. */
   readonly nodes: readonly string[];
+  readonly lists: ReadonlyMap<string, NodeFileList>;
   /** Sorted by node, source and generation. */
   readonly files: readonly FetchedFile[];
 }
@@ -42,7 +43,7 @@ export interface FetchedRun {
 const NAMES_MAX = 5_000;
 
 /** Lists the names directly below `prefix`, with one request per name that skips the keys below it. */
-export async function listNamesBelow(store: ArtifactStore, prefix: string, signal: AbortSignal): Promise<StoreResult<readonly string[]>> {
+async function listNamesBelow(store: ArtifactStore, prefix: string, signal: AbortSignal): Promise<StoreResult<readonly string[]>> {
   const names: string[] = [];
   for (let after = ''; names.length < NAMES_MAX; ) {
     const page = await store.list(prefix, after, signal, 1);
@@ -80,7 +81,7 @@ export async function fetchRun(request: FetchRunRequest): Promise<StoreResult<Fe
       files.push({ node, source, generation, path, isComplete: fetched.value });
     }
   }
-  return storeOk({ nodes: nodes.value, files });
+  return storeOk({ nodes: nodes.value, lists: lists.value, files });
 }
 
 /** Returns whether the file is complete. */

@@ -29,26 +29,17 @@ export interface FileFollowerInit {
   readonly onNote: (note: string) => void;
 }
 
-export interface FileFollower {
-  /**
-   * Compresses all data that is due. With `isFinal`, every file is treated as closed, so all data is due. An error in
-   * one file is reported and does not block the others.
-   */
-  scan(nowMs: number, isFinal: boolean, signal: AbortSignal): Promise<void>;
-  /** Records that the store has the segment. Deletes the source file if it was rotated and this was its last unconfirmed segment. */
-  confirmed(segment: SealedSegment): Promise<void>;
-  counters(): { readonly heldBackBytes: number; readonly filesLeftOut: number; readonly troubledFiles: number };
-}
-
 const MEBIBYTE = 1024 * 1024;
 const READ_BYTES = 256 * 1024;
 
-export function createFileFollower(init: FileFollowerInit): FileFollower {
+export function createFileFollower(init: FileFollowerInit) {
   const { rules } = init;
   const sources = createFollowedFiles(init.folder, init.previousLedger);
+  /** Bytes left in their source files because the spool is full. */
   let heldBackBytes = 0;
   let filesLeftOut = 0;
-  let failedFiles = 0;
+  /** Files that could not be read or compressed. */
+  let troubledFiles = 0;
 
   const spoolRange = async (source: FollowedFile, bytes: number, signal: AbortSignal): Promise<void> => {
     const fromByte = source.takenBytes;
@@ -84,29 +75,34 @@ export function createFileFollower(init: FileFollowerInit): FileFollower {
   };
 
   return {
-    async scan(nowMs, isFinal, signal) {
+    /**
+     * Compresses all data that is due. With `isFinal`, every file is treated as closed, so all data is due. An error in
+     * one file is reported and does not block the others.
+     */
+    async scan(nowMs: number, isFinal: boolean, signal: AbortSignal): Promise<void> {
       const paths = (await listFilesRecursively(init.folder)).filter(init.isWanted);
       filesLeftOut = Math.max(0, paths.length - init.filesMax);
       heldBackBytes = 0;
-      failedFiles = 0;
+      troubledFiles = 0;
       for (const path of paths.slice(0, init.filesMax)) {
         if (signal.aborted) return;
         try {
           await spoolDue(path, nowMs, isFinal, signal);
         } catch (error) {
           if (signal.aborted) return;
-          failedFiles += 1;
+          troubledFiles += 1;
           init.onNote(`could not collect ${path}, will retry: ${(error as Error).message}`);
         }
       }
     },
-    async confirmed({ source: name, generation, fromByte, toByte }) {
+    /** Records that the store has the segment. Deletes the source file if it was rotated and this was its last unconfirmed segment. */
+    async confirmed({ source: name, generation, fromByte, toByte }: SealedSegment): Promise<void> {
       const source = sources.find(name, generation);
       if (source === undefined) return;
       source.confirmedBytes += toByte - fromByte;
       await deleteIfUploaded(source);
     },
-    counters: () => ({ heldBackBytes, filesLeftOut, troubledFiles: failedFiles }),
+    counters: () => ({ heldBackBytes, filesLeftOut, troubledFiles }),
   };
 }
 

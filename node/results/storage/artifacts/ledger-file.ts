@@ -5,17 +5,12 @@
 import { mkdir, open, readFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { limitConcurrency } from '../../../base/concurrency-limit.ts';
-import { formatLedgerLine, type Ledger, type LedgerLine, readLedger } from './ledger.ts';
+import { formatLedgerLine, type LedgerLine, readLedger } from './ledger.ts';
 
-export interface LedgerFile {
-  /** Contents of the ledger when the file was opened. */
-  readonly previousLedger: Ledger;
-  append(line: LedgerLine): Promise<void>;
-  close(): Promise<void>;
-}
+export type LedgerFile = Awaited<ReturnType<typeof openLedger>>;
 
 /** Throws file system errors. */
-export async function openLedger(path: string): Promise<LedgerFile> {
+export async function openLedger(path: string) {
   await mkdir(dirname(path), { recursive: true, mode: 0o700 });
   const text = await readFile(path, 'utf8').catch((error: NodeJS.ErrnoException) => {
     if (error.code === 'ENOENT') return '';
@@ -30,8 +25,9 @@ export async function openLedger(path: string): Promise<LedgerFile> {
     await file.datasync();
   };
   return {
+    /** Contents of the ledger when the file was opened. */
     previousLedger: readLedger(text),
-    append: (line) => inOrder(() => write(line)),
+    append: (line: LedgerLine) => inOrder(() => write(line)),
     close: () => inOrder(() => file.close()),
   };
 }

@@ -4,21 +4,19 @@
 import { assert } from '../../../base/assert.ts';
 import { type ArtifactClock, abortableDelay } from './store.ts';
 
-export interface UploadPacer {
-  /** Resolves when the bytes may be processed, or when `signal` aborts. */
-  take(bytes: number, signal?: AbortSignal): Promise<void>;
-}
+export type UploadPacer = ReturnType<typeof createPacer>;
 
 /** A larger value allows a burst after a pause; a smaller one loses throughput when a timer fires late. */
 const BURST_MS = 100;
 const neverAborted = new AbortController().signal;
 
-export function createPacer(clock: ArtifactClock, rateBps: number): UploadPacer {
+export function createPacer(clock: ArtifactClock, rateBps: number) {
   assert(rateBps > 0, 'the rate must be greater than zero bits per second');
   /** Time until which the bytes already released use up the rate. */
   let busyUntilMs = Number.NEGATIVE_INFINITY;
   return {
-    take(bytes, signal = neverAborted) {
+    /** Resolves when the bytes may be processed, or when `signal` aborts. */
+    take(bytes: number, signal = neverAborted): Promise<void> {
       const nowMs = clock.nowMs();
       busyUntilMs = Math.max(busyUntilMs, nowMs - BURST_MS) + (bytes * 8_000) / rateBps;
       return abortableDelay(clock, busyUntilMs - nowMs, signal);

@@ -16,22 +16,12 @@ const ZSTD_LEVEL = 1;
 /** Each chunk is a round trip to the thread pool, which takes longer than decompressing the default of 16 kB. */
 const DECOMPRESSED_CHUNK_BYTES = 256 * 1024;
 
-export interface OpenSegment {
-  /** Uncompressed bytes written so far. */
-  readonly rawBytes: () => number;
-  write(chunk: Uint8Array): Promise<void>;
-  /** Flushes the compressor, so that the data written so far can be salvaged. */
-  flush(): Promise<void>;
-  /** Finishes the file, syncs it and gives it its final name. */
-  seal(): Promise<HashedFile>;
-  /** Deletes the partial file. */
-  discard(): Promise<void>;
-}
+export type OpenSegment = Awaited<ReturnType<typeof openSegment>>;
 
 /** Returns the temporary path of a segment while it is being written. */
 export const openPathOf = (path: string): string => join(dirname(path), `.${basename(path)}.open`);
 
-export async function openSegment(path: string): Promise<OpenSegment> {
+export async function openSegment(path: string) {
   await mkdir(dirname(path), { recursive: true, mode: 0o700 });
   const openPath = openPathOf(path);
   const compressor = createZstdCompress({
@@ -58,19 +48,23 @@ export async function openSegment(path: string): Promise<OpenSegment> {
       }),
     ]);
   return {
+    /** Uncompressed bytes written so far. */
     rawBytes: () => rawBytes,
-    async write(chunk) {
+    async write(chunk: Uint8Array): Promise<void> {
       rawBytes += chunk.byteLength;
       await awaitCallback((finished) => compressor.write(chunk, finished));
     },
+    /** Flushes the compressor, so that the data written so far can be salvaged. */
     flush: () => awaitCallback((finished) => compressor.flush(constants.ZSTD_e_flush, finished)),
-    async seal() {
+    /** Finishes the file, syncs it and gives it its final name. */
+    async seal(): Promise<HashedFile> {
       compressor.end();
       await done;
       await rename(openPath, path);
       return { sizeBytes, sha256: hash.digest('hex') };
     },
-    async discard() {
+    /** Deletes the partial file. */
+    async discard(): Promise<void> {
       compressor.destroy();
       await done.catch(() => undefined);
       await rm(openPath, { force: true });

@@ -19,19 +19,12 @@ export interface ArtifactSinkInit {
   readonly onProblem: (error: unknown) => void;
 }
 
-export interface ArtifactSink {
-  /** Returns false if the chunk was dropped. */
-  write(chunk: Uint8Array): boolean;
-  /** Seals the current segment if it is old enough, and otherwise flushes it so that it can be salvaged. */
-  tick(): Promise<void>;
-  close(): Promise<void>;
-  lostBytes(): number;
-}
+export type ArtifactSink = ReturnType<typeof createArtifactSink>;
 
 /** Maximum bytes queued for the compressor. A simulator that writes more than 4 MB during one disk write loses lines. */
 const QUEUE_BYTES_MAX = 4 * 1024 * 1024;
 
-export function createArtifactSink(init: ArtifactSinkInit): ArtifactSink {
+export function createArtifactSink(init: ArtifactSinkInit) {
   const { rules, nowMs } = init;
   let segment: OpenSegment | null = null;
   let fromByte = init.fromByte;
@@ -75,7 +68,8 @@ export function createArtifactSink(init: ArtifactSinkInit): ArtifactSink {
   };
 
   return {
-    write(chunk) {
+    /** Returns false if the chunk was dropped. */
+    write(chunk: Uint8Array): boolean {
       const isDropped = isClosed || queuedBytes + chunk.byteLength > QUEUE_BYTES_MAX || init.freeBytes() < rules.segmentBytes;
       if (isDropped) {
         lostBytes += chunk.byteLength;
@@ -85,6 +79,7 @@ export function createArtifactSink(init: ArtifactSinkInit): ArtifactSink {
       void enqueue(() => append(chunk));
       return true;
     },
+    /** Seals the current segment if it is old enough, and otherwise flushes it so that it can be salvaged. */
     tick: () =>
       enqueue(async () => {
         if (segment === null) return;

@@ -16,15 +16,7 @@ export interface FollowedFile extends SourcePosition {
   waitingSinceMs: number;
 }
 
-export interface FollowedFiles {
-  /** Updates and returns the state of the file, or null if the file no longer exists. */
-  refresh(path: string, nowMs: number): Promise<FollowedFile | null>;
-  find(source: string, generation: number): FollowedFile | undefined;
-  /** Removes a source whose file was deleted. */
-  forget(source: FollowedFile): void;
-}
-
-export function createFollowedFiles(folder: string, previousLedger: Ledger): FollowedFiles {
+export function createFollowedFiles(folder: string, previousLedger: Ledger) {
   const sources = new Map<string, FollowedFile>();
   const generations = new Map<string, number>();
   const confirmedBytesByFile = new Map<string, number>();
@@ -47,6 +39,7 @@ export function createFollowedFiles(folder: string, previousLedger: Ledger): Fol
     return source;
   };
 
+  /** Updates and returns the state of the file, or null if the file no longer exists. */
   const refresh = async (path: string, nowMs: number): Promise<FollowedFile | null> => {
     const found = await stat(join(folder, path), { bigint: true }).catch((error: NodeJS.ErrnoException) => {
       if (error.code === 'ENOENT') return null;
@@ -66,7 +59,9 @@ export function createFollowedFiles(folder: string, previousLedger: Ledger): Fol
 
   return {
     refresh,
-    find: (name, generation) => [...sources.values()].find((followed) => followed.source === name && followed.generation === generation),
-    forget: (source) => void sources.delete(source.inode),
+    find: (name: string, generation: number) =>
+      [...sources.values()].find((followed) => followed.source === name && followed.generation === generation),
+    /** Removes a source whose file was deleted. */
+    forget: (source: FollowedFile) => void sources.delete(source.inode),
   };
 }

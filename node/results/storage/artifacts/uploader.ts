@@ -1,8 +1,9 @@
-// Uploads finished files with limited concurrency, and notifies the owner only after the store has confirmed a file.
+// Uploads finished files one at a time, and notifies the owner only after the store has confirmed a file.
 // Retries are unlimited and use exponential backoff with jitter: files stay on disk while the store is down, slow or
 // full, and an operator can fix a configuration error (access denied, missing bucket) during the run. The producer
 // limits disk use. A problem is reported when it first occurs and when its cause changes, not on every retry.
 
+import { once } from 'node:events';
 import type { HashedFile } from './files.ts';
 import { uploadBackoffMs } from './rotation.ts';
 import { type ArtifactClock, type ArtifactStore, abortableDelay, type StoreProblem } from './store.ts';
@@ -18,38 +19,18 @@ export interface UploaderInit {
   readonly clock: ArtifactClock;
   /** Returns a number in [0, 1). */
   readonly random: () => number;
-  /** Maximum concurrent uploads. Each one holds the store's part buffers. */
-  readonly concurrentFiles: number;
   /** Called when the store has confirmed the file. If the promise rejects, the file is uploaded again. */
   readonly onConfirmed: (file: OutgoingFile) => Promise<void>;
-  readonly onProblem: (problem: StoreProblem, file: OutgoingFile) => void;
+  readonly onProblem: (problem: StoreProblem) => void;
   readonly onNote: (note: string) => void;
 }
 
-export interface UploaderCounters {
-  readonly waitingFiles: number;
-  readonly waitingBytes: number;
-  readonly confirmedFiles: number;
-}
-
-export interface Uploader {
-  add(file: OutgoingFile): void;
-  /** Returns the unconfirmed files, starting with those in flight. */
-  waiting(): readonly OutgoingFile[];
-  counters(): UploaderCounters;
-  /** Resolves when nothing is waiting, or `signal` aborts. */
-  idle(signal: AbortSignal): Promise<void>;
-  /** Aborts the uploads in flight. Their files stay on disk and resume when they are added again. */
-  stop(): Promise<void>;
-}
-
-export function createUploader(init: UploaderInit): Uploader {
+export function createUploader(init: UploaderInit) {
   const { store, clock } = init;
+  /** The unconfirmed files. A file stays at the front while it is in flight. */
   const queue: OutgoingFile[] = [];
-  const inFlight = new Set<OutgoingFile>();
-  const senders = new Set<Promise<void>>();
   const stopping = new AbortController();
-  let idleCallbacks: (() => void)[] = [];
+  let sending = Promise.resolve();
   let reportedCause = '';
   let confirmedFiles = 0;
   let waitingBytes = 0;
@@ -70,57 +51,35 @@ export function createUploader(init: UploaderInit): Uploader {
     return null;
   };
 
-  const reportProblem = (problem: StoreProblem, file: OutgoingFile): void => {
-    if (problem.cause !== reportedCause) init.onProblem(problem, file);
-    reportedCause = problem.cause;
-  };
-
-  const work = async (): Promise<void> => {
+  const sendAll = async (): Promise<void> => {
     let failures = 0;
-    while (!stopping.signal.aborted) {
-      const file = queue.shift();
-      if (file === undefined) return;
-      inFlight.add(file);
+    while (queue.length > 0 && !stopping.signal.aborted) {
+      const file = queue[0]!;
       const problem = await send(file);
-      inFlight.delete(file);
+      queue.shift();
       failures = problem === null ? 0 : failures + 1;
       if (problem === null) continue;
       queue.push(file);
-      if (problem.cause !== 'aborted') reportProblem(problem, file);
+      if (problem.cause !== 'aborted' && problem.cause !== reportedCause) init.onProblem(problem);
+      reportedCause = problem.cause;
       await abortableDelay(clock, uploadBackoffMs(failures, init.random()), stopping.signal);
     }
   };
 
-  const start = (): void => {
-    if (senders.size >= init.concurrentFiles || stopping.signal.aborted) return;
-    const sender = work().finally(() => {
-      senders.delete(sender);
-      // A file may have been added after the last check of the queue.
-      if (queue.length > 0) start();
-      if (senders.size > 0) return;
-      for (const callback of idleCallbacks) callback();
-      idleCallbacks = [];
-    });
-    senders.add(sender);
-  };
-
   return {
-    add(file) {
+    add(file: OutgoingFile): void {
       waitingBytes += file.sizeBytes;
       queue.push(file);
-      start();
+      if (queue.length === 1) sending = sendAll();
     },
-    waiting: () => [...inFlight, ...queue],
-    counters: () => ({ waitingFiles: inFlight.size + queue.length, waitingBytes, confirmedFiles }),
-    idle: (signal) =>
-      new Promise((resolve) => {
-        if (senders.size === 0 || signal.aborted) return resolve();
-        idleCallbacks.push(resolve);
-        signal.addEventListener('abort', () => resolve(), { once: true });
-      }),
-    async stop() {
+    waiting: (): readonly OutgoingFile[] => [...queue],
+    counters: () => ({ waitingFiles: queue.length, waitingBytes, confirmedFiles }),
+    /** Resolves when nothing is waiting, or `signal` aborts. */
+    idle: async (signal: AbortSignal): Promise<unknown> => signal.aborted || Promise.race([sending, once(signal, 'abort')]),
+    /** Aborts the upload in flight. Its file stays on disk and resumes when it is added again. */
+    stop(): Promise<void> {
       stopping.abort();
-      await Promise.all(senders);
+      return sending;
     },
   };
 }
