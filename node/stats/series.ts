@@ -1,7 +1,6 @@
 // Builds the canonical key of a series from its metric name and tags, and merges two time spans of the same series. Tag
 // order never matters.
 
-import { unreachable } from '../base/assert.ts';
 import { createHistogram, encodeHistogram, exactStatsOf, mergeEncoded } from './histogram.ts';
 import type { SeriesData, Tags } from './stats-types.ts';
 
@@ -60,19 +59,20 @@ function isInClass(name: string, value = '', wanted = ''): boolean {
   return value.slice(0, -2) === wanted.slice(0, -2) && /\d\d$/.test(value);
 }
 
+export function mergeTrends(parts: readonly SeriesData[]): SeriesData {
+  const histogram = createHistogram();
+  for (const data of parts) if (data.kind === 'trend') mergeEncoded(histogram, data.histogram, data);
+  return { kind: 'trend', histogram: encodeHistogram(histogram), ...exactStatsOf(histogram) };
+}
+
 /**
  * Merges two time spans of one series. `left` is the earlier span, which matters for a gauge's last value. Returns null
  * if the kinds differ.
  */
 export function mergeData(left: SeriesData, right: SeriesData): SeriesData | null {
   switch (left.kind) {
-    case 'trend': {
-      if (right.kind !== 'trend') return null;
-      const histogram = createHistogram();
-      mergeEncoded(histogram, left.histogram, left);
-      mergeEncoded(histogram, right.histogram, right);
-      return { kind: 'trend', histogram: encodeHistogram(histogram), ...exactStatsOf(histogram) };
-    }
+    case 'trend':
+      return right.kind === 'trend' ? mergeTrends([left, right]) : null;
     case 'counter':
       return right.kind === 'counter' ? { kind: 'counter', sum: left.sum + right.sum } : null;
     case 'rate':
@@ -81,8 +81,6 @@ export function mergeData(left: SeriesData, right: SeriesData): SeriesData | nul
       return right.kind === 'gauge'
         ? { kind: 'gauge', last: right.last, min: Math.min(left.min, right.min), max: Math.max(left.max, right.max) }
         : null;
-    default:
-      return unreachable(left);
   }
 }
 

@@ -48,25 +48,7 @@ const EXAMPLE_SOURCE_LENGTH_MAX = 2048;
 
 export type StatisticsLimits = Readonly<Record<keyof typeof STATISTICS_LIMITS, number>>;
 
-export interface Statistics extends Recorder {
-  /** Declares the metrics' units, before anything is recorded. An undeclared trend is assumed to hold durations. */
-  readonly declare: (metrics: readonly MetricDeclaration[]) => void;
-  /** Names what thresholds select, before any series is resolved. */
-  readonly protect: (selectors: readonly MetricSelector[]) => void;
-  /** Makes the requests of a group count in the stage in which they were due. */
-  readonly followStages: (group: string, plan: StagePlan) => void;
-  /** Sets how tags, causes and examples are redacted, before any series is resolved. */
-  readonly redactWith: (redactor: Redactor, redactTag: TagRedactor) => void;
-  /** Redacts a series that was not recorded here. */
-  readonly redacted: (series: Series) => Series;
-  /** Returns a recorder that adds these tags to every series, e.g. { group: 'viewers' }. Tags given later take precedence. */
-  readonly tagged: (tags: Tags) => Recorder;
-  /** Counts an error under its group, side and short stable cause. */
-  readonly error: (side: ErrorCount['side'], group: string, cause: string, example: string, fields?: ErrorFields) => void;
-  /** Returns everything since the last snapshot. Trends, counters, rates and errors are reset, and gauges keep their value. */
-  readonly snapshot: () => { series: Series[]; errors: ErrorCount[] };
-  readonly seriesCount: () => number;
-}
+export type Statistics = ReturnType<typeof createStatistics>;
 
 /** The mutable state of one series, private to this file. */
 type Cell =
@@ -82,27 +64,29 @@ interface ErrorTally {
   readonly byRequest: Map<string, number>;
 }
 
-interface Store {
-  readonly limits: StatisticsLimits;
-  readonly cells: Map<string, Cell>;
-  readonly overflowCells: Map<string, Cell>;
+type Store = ReturnType<typeof createStore>;
+
+const createStore = (limits: StatisticsLimits) => ({
+  limits,
+  cells: new Map<string, Cell>(),
+  overflowCells: new Map<string, Cell>(),
   /** Trends that are not durations, such as ratios and sizes. */
-  readonly nonDurationTrends: Set<string>;
+  nonDurationTrends: new Set<string>(),
   /** Trends whose value is the age of their request. */
-  readonly requestLatencies: Set<string>;
+  requestLatencies: new Set<string>(),
   /** By group. */
-  readonly stageFinders: Map<string, StageFinder>;
+  stageFinders: new Map<string, StageFinder>(),
   /** The parts of a cell that name their stage, by the stage's position. They last until the next snapshot. */
-  readonly stageCells: Map<Cell, Map<number, Cell>>;
-  stageCellCount: number;
-  readonly errors: Map<string, Map<string, ErrorTally>>;
-  selectors: readonly MetricSelector[];
-  redactor: Redactor;
-  redactTag: TagRedactor;
-  overflowed: number;
-  errorsOverflowed: number;
-  requestErrorRows: number;
-}
+  stageCells: new Map<Cell, Map<number, Cell>>(),
+  stageCellCount: 0,
+  errors: new Map<string, Map<string, ErrorTally>>(),
+  selectors: [] as readonly MetricSelector[],
+  redactor: NO_REDACTION,
+  redactTag: (_tag: string, value: string) => value,
+  overflowed: 0,
+  errorsOverflowed: 0,
+  requestErrorRows: 0,
+});
 
 function createCell(kind: MetricKind, metric: string, tags: Tags): Cell {
   switch (kind) {
@@ -339,39 +323,32 @@ function recorderOf(store: Store, base: Tags): Recorder {
 }
 
 /** Creates a worker's recorder. Series handles remain valid across snapshots. */
-export function createStatistics(limits: Partial<StatisticsLimits> = {}): Statistics {
-  const store: Store = {
-    limits: { ...STATISTICS_LIMITS, ...limits },
-    cells: new Map(),
-    overflowCells: new Map(),
-    nonDurationTrends: new Set(),
-    requestLatencies: new Set(),
-    stageFinders: new Map(),
-    stageCells: new Map(),
-    stageCellCount: 0,
-    errors: new Map(),
-    selectors: [],
-    redactor: NO_REDACTION,
-    redactTag: (_, value) => value,
-    overflowed: 0,
-    errorsOverflowed: 0,
-    requestErrorRows: 0,
-  };
+export function createStatistics(limits: Partial<StatisticsLimits> = {}) {
+  const store = createStore({ ...STATISTICS_LIMITS, ...limits });
   return {
     ...recorderOf(store, {}),
-    declare(metrics) {
+    /** Declares the metrics' units, before anything is recorded. An undeclared trend is assumed to hold durations. */
+    declare(metrics: readonly MetricDeclaration[]): void {
       for (const { name, kind, unit } of metrics) if (kind === 'trend' && unit !== 'ms') store.nonDurationTrends.add(name);
       for (const { name, requests } of metrics) if (requests !== undefined) store.requestLatencies.add(name);
     },
-    followStages: (group, plan) => stageFinderOf(store, group).follow(plan),
-    protect(selectors) {
+    /** Makes the requests of a group count in the stage in which they were due. */
+    followStages: (group: string, plan: StagePlan): void => stageFinderOf(store, group).follow(plan),
+    /** Names what thresholds select, before any series is resolved. */
+    protect(selectors: readonly MetricSelector[]): void {
       store.selectors = selectors;
     },
-    redactWith: (redactor, redactTag) => void Object.assign(store, { redactor, redactTag }),
-    redacted: (series) => ({ ...series, tags: redactTags(series.tags, store.redactTag) }),
-    tagged: (tags) => recorderOf(store, tags),
-    error: (side, group, cause, example, fields) => countError(store, side, group, cause, example, fields),
+    /** Sets how tags, causes and examples are redacted, before any series is resolved. */
+    redactWith: (redactor: Redactor, redactTag: TagRedactor): void => void Object.assign(store, { redactor, redactTag }),
+    /** Redacts a series that was not recorded here. */
+    redacted: (series: Series): Series => ({ ...series, tags: redactTags(series.tags, store.redactTag) }),
+    /** Returns a recorder that adds these tags to every series, e.g. { group: 'viewers' }. Tags given later take precedence. */
+    tagged: (tags: Tags): Recorder => recorderOf(store, tags),
+    /** Counts an error under its group, side and short stable cause. */
+    error: (side: ErrorCount['side'], group: string, cause: string, example: string, fields?: ErrorFields): void =>
+      countError(store, side, group, cause, example, fields),
+    /** Returns everything since the last snapshot. Trends, counters, rates and errors are reset, and gauges keep their value. */
     snapshot: () => drainAll(store),
-    seriesCount: () => store.cells.size + store.overflowCells.size,
+    seriesCount: (): number => store.cells.size + store.overflowCells.size,
   };
 }

@@ -12,8 +12,15 @@ export type Aggregation =
   | { readonly name: 'avg' | 'min' | 'max' | 'med' | 'count' | 'rate' | 'value' }
   | { readonly name: 'p'; readonly percentile: number };
 
-export const OPERATORS = ['<', '<=', '>', '>=', '==', '!='] as const;
-export type Operator = (typeof OPERATORS)[number];
+const OPERATORS = {
+  '<': (observed, limit) => observed < limit,
+  '<=': (observed, limit) => observed <= limit,
+  '>': (observed, limit) => observed > limit,
+  '>=': (observed, limit) => observed >= limit,
+  '==': (observed, limit) => observed === limit,
+  '!=': (observed, limit) => observed !== limit,
+} satisfies Record<string, (observed: number, limit: number) => boolean>;
+export type Operator = keyof typeof OPERATORS;
 
 export interface MetricSelector {
   readonly metric: string;
@@ -196,19 +203,4 @@ function checkUnit(metric: string, measured: MetricUnit, { unit }: ThresholdExpr
 }
 
 /** Whether an observed value satisfies the threshold. */
-export function satisfiesThreshold(operator: Operator, observed: number, limit: number): boolean {
-  switch (operator) {
-    case '<':
-      return observed < limit;
-    case '<=':
-      return observed <= limit;
-    case '>':
-      return observed > limit;
-    case '>=':
-      return observed >= limit;
-    case '==':
-      return observed === limit;
-    case '!=':
-      return observed !== limit;
-  }
-}
+export const satisfiesThreshold = (operator: Operator, observed: number, limit: number): boolean => OPERATORS[operator](observed, limit);

@@ -108,40 +108,23 @@ export const formatDecibels = (ratio: number): string => `${Math.round(decibelsO
 /** Formats dollars with two decimals, or four below ten cents so that a small run does not appear to be free. */
 export const formatUsd = (usd: number): string => `${usd.toFixed(usd !== 0 && Math.abs(usd) < 0.1 ? 4 : 2)} USD`;
 
-/** Formats a metric value with its unit. A `percent` value is a ratio from 0 to 1. */
-export function formatValue(value: number, unit: MetricUnit): string {
-  switch (unit) {
-    case 'ms':
-      return formatMs(value);
-    case 'bytes':
-      return formatBytes(value);
-    case 'percent':
-      return formatPercent(value);
-    case 'bps':
-      return `${formatBytes(value).replace('B', 'bit')}/s`;
-    case 'mos':
-      return value.toFixed(2);
-    case 'usd':
-      return formatUsd(value);
-    case 'count':
-      return formatNumber(value);
-  }
-}
-
-/** The scale factor and suffix of each base unit, for values that need all their digits. */
-const PLAIN_UNITS: Readonly<Record<MetricUnit, { readonly perUnit: number; readonly suffix: string }>> = {
-  ms: { perUnit: 1, suffix: ' ms' },
-  bytes: { perUnit: 1, suffix: ' B' },
-  percent: { perUnit: 100, suffix: ' %' },
-  bps: { perUnit: 1, suffix: ' bit/s' },
-  mos: { perUnit: 1, suffix: '' },
-  usd: { perUnit: 1, suffix: ' USD' },
-  count: { perUnit: 1, suffix: '' },
+/** The scale factor and the suffix are those of the base unit, for values that need all their digits. */
+const UNITS: Readonly<Record<MetricUnit, { format: (value: number) => string; perUnit: number; suffix: string }>> = {
+  ms: { format: formatMs, perUnit: 1, suffix: ' ms' },
+  bytes: { format: formatBytes, perUnit: 1, suffix: ' B' },
+  percent: { format: formatPercent, perUnit: 100, suffix: ' %' },
+  bps: { format: (bps) => `${formatBytes(bps).replace('B', 'bit')}/s`, perUnit: 1, suffix: ' bit/s' },
+  mos: { format: (score) => score.toFixed(2), perUnit: 1, suffix: '' },
+  usd: { format: formatUsd, perUnit: 1, suffix: ' USD' },
+  count: { format: formatNumber, perUnit: 1, suffix: '' },
 };
+
+/** Formats a metric value with its unit. A `percent` value is a ratio from 0 to 1. */
+export const formatValue = (value: number, unit: MetricUnit): string => UNITS[unit].format(value);
 
 /** Formats a value that `formatValue` would round away, such as 0.0015 or 2e-6 ms. Returns null for any other value. */
 export function formatTiny(value: number, unit: MetricUnit): string | null {
-  const { perUnit, suffix } = PLAIN_UNITS[unit];
+  const { perUnit, suffix } = UNITS[unit];
   const plain = Number((value * perUnit).toPrecision(3));
   if (plain === 0 || Math.abs(plain) >= 0.01) return null;
   return `${Math.abs(plain) < 1e-4 ? plain.toExponential() : plain}${suffix}`;
@@ -158,7 +141,7 @@ const normalizeNumber = (text: string): string => text.replace(/^-?[\d,.]+/, (nu
 export function formatMeasured(value: number, limit: number, unit: MetricUnit): string {
   const text = formatValue(value, unit);
   if (value === limit || normalizeNumber(text) !== normalizeNumber(formatValue(limit, unit))) return text;
-  const { perUnit, suffix } = PLAIN_UNITS[unit];
+  const { perUnit, suffix } = UNITS[unit];
   for (let digits = 0; digits <= DIGITS_MAX; digits++) {
     const [whole = '', fraction] = (value * perUnit).toFixed(digits).split('.');
     if (Number((value * perUnit).toFixed(digits)) === Number((limit * perUnit).toFixed(digits))) continue;

@@ -8,7 +8,7 @@
 
 import { decodeCbor, encodeCbor } from '../base/binary/fast-cbor.ts';
 import { boundedFields, type ErrorFields } from '../base/error-fields.ts';
-import { fail, ok, type Problem, type Result } from '../base/errors.ts';
+import { fail, ok, type Problem, type Result, tryOr } from '../base/errors.ts';
 import { encodedCount, isLayer, joinBytes, splitLayers } from './histogram.ts';
 import { METRIC } from './metrics/builtin-metrics.ts';
 import type { ErrorCount, GeneratorHealth, GroupLoad, Series, SeriesData, Tags, Window } from './stats-types.ts';
@@ -205,11 +205,7 @@ function readError(row: unknown): ErrorCount | null {
 function parseFieldsRow(row: ErrorCount, error: ErrorCount): ErrorFields | null {
   const isSameKey = row.side === error.side && row.group === error.group && row.cause === error.cause;
   if (row.count !== 0 || !isSameKey || !row.example.startsWith(`${fieldsMarker(error.example)}{`)) return null;
-  try {
-    return boundedFields(JSON.parse(row.example.slice(1)) as Record<string, unknown>);
-  } catch {
-    return null;
-  }
+  return tryOr(null, () => boundedFields(JSON.parse(row.example.slice(1)) as Record<string, unknown>));
 }
 
 function joinFields(rows: readonly ErrorCount[]): ErrorCount[] {

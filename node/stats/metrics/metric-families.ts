@@ -6,9 +6,10 @@
 import { withoutDueStages } from '../due-stage.ts';
 import { addToBuckets, toUnits, UNITS_PER_VALUE } from '../histogram.ts';
 import { isMachineRow } from '../machine-rows.ts';
+import { isMergeMarker } from '../merged-rows.ts';
 import { OVERFLOW_TAGS, seriesKey } from '../series.ts';
 import { isSessionRow } from '../session-rows.ts';
-import type { MetricDeclaration, MetricKind, Series, Tags, Window } from '../stats-types.ts';
+import type { MetricDeclaration, MetricKind, Series, SeriesData, Tags, Window } from '../stats-types.ts';
 import { BYTES_PER_MB } from '../units.ts';
 import { isPairSeries } from '../worst-pairs.ts';
 import { BUILTIN_METRICS, isLoadLevel, METRIC } from './builtin-metrics.ts';
@@ -135,13 +136,7 @@ function familyOf(registry: MetricFamilies, metric: string, kind: MetricKind, pa
   return created;
 }
 
-function seriesOf(
-  registry: MetricFamilies,
-  metric: string,
-  kind: MetricKind,
-  tags: Tags,
-  part = '',
-): { family: MetricFamily; cell: FamilySeries } | null {
+function seriesOf(registry: MetricFamilies, metric: string, kind: MetricKind, tags: Tags, part = '') {
   const family = familyOf(registry, metric, kind, part);
   if (family === null) {
     countOverflow(registry);
@@ -198,20 +193,27 @@ function addSeries(registry: MetricFamilies, { metric, tags, data }: Series): vo
   buckets.sumUnits += toUnits(data.sum);
 }
 
-/** A group that this window does not mention has no active endpoints. */
-function addLoad(registry: MetricFamilies, window: Window): void {
-  for (const metric of [METRIC.active, METRIC.planned]) {
-    const family = familyOf(registry, metric, 'gauge', '');
-    for (const cell of family?.series.values() ?? []) cell.value = 0;
-  }
-  for (const { group, active, owned, started, finished, failed } of window.load) {
-    setGauge(registry, METRIC.active, { group }, active);
-    setGauge(registry, METRIC.planned, { group }, owned);
-    addCounter(registry, METRIC.started, { group }, started);
-    addCounter(registry, METRIC.finished, { group }, finished);
-    addCounter(registry, METRIC.failed, { group }, failed);
-  }
+/** Converts the window's load and error tables to the series that thresholds use for them. */
+export function derivedSeriesOf({ load, errors }: Window): Series[] {
+  const gauge = (value: number): SeriesData => ({ kind: 'gauge', last: value, min: value, max: value });
+  const counter = (sum: number): SeriesData => ({ kind: 'counter', sum });
+  return [
+    ...load.flatMap(({ group, active, owned, started, finished, failed }) => [
+      { metric: METRIC.active, tags: { group }, data: gauge(active) },
+      { metric: METRIC.planned, tags: { group }, data: gauge(owned) },
+      { metric: METRIC.started, tags: { group }, data: counter(started) },
+      { metric: METRIC.finished, tags: { group }, data: counter(finished) },
+      { metric: METRIC.failed, tags: { group }, data: counter(failed) },
+    ]),
+    ...errors.map(({ group, side, cause, count }) => ({ metric: METRIC.errors, tags: { group, side, cause }, data: counter(count) })),
+  ];
 }
+
+const isMetric = (series: Series): boolean =>
+  !isLoadLevel(series) && !isPairSeries(series) && !isSessionRow(series) && !isMachineRow(series) && !isMergeMarker(series);
+
+/** Leaves out the rows that travel among a window's series but are not metrics. */
+export const recordedSeriesOf = (window: Window): Series[] => withoutDueStages(window).series.filter(isMetric);
 
 /** Adds one closed window of this node. Duplicates are not detected, so each window must be added only once. */
 export function addWindowToFamilies(registry: MetricFamilies, window: Window): void {
@@ -223,10 +225,10 @@ export function addWindowToFamilies(registry: MetricFamilies, window: Window): v
   setGauge(registry, NODE_METRIC.loopDelay, {}, health.loopDelayMsMax);
   setGauge(registry, NODE_METRIC.lateness, {}, health.latenessMsP99);
   addCounter(registry, NODE_METRIC.socketDrops, {}, health.socketDrops);
-  addLoad(registry, window);
-  for (const { group, side, cause, count } of window.errors) addCounter(registry, METRIC.errors, { group, side, cause }, count);
-  for (const series of withoutDueStages(window).series)
-    if (!isLoadLevel(series) && !isPairSeries(series) && !isSessionRow(series) && !isMachineRow(series)) addSeries(registry, series);
+  // A group that this window does not mention has no active endpoints.
+  for (const metric of [METRIC.active, METRIC.planned])
+    for (const cell of familyOf(registry, metric, 'gauge', '')?.series.values() ?? []) cell.value = 0;
+  for (const series of [...derivedSeriesOf(window), ...recordedSeriesOf(window)]) addSeries(registry, series);
 }
 
 /** Returns the sum of a histogram in the exported unit. */

@@ -23,9 +23,9 @@ export const csv: RunOutputType = {
     write(`${HEADER}\n`);
     return (merged) => {
       const timestamp = Math.floor(merged.startWallMs / 1000);
-      for (const { metric, value, figures, tags } of rowsOf(merged)) {
+      for (const { metric, figures, tags } of rowsOf(merged)) {
         const parts = AGGREGATES.map((name) => figures[name] ?? '');
-        write(`${[csvField(metric), timestamp, value, ...parts, csvField(tagText(tags))].join(',')}\n`);
+        write(`${[csvField(metric), timestamp, figures.value, ...parts, csvField(tagText(tags))].join(',')}\n`);
       }
     };
   },

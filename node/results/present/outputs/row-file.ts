@@ -16,10 +16,7 @@ export interface RowFile {
   readonly isFollowed?: boolean;
 }
 
-export interface RowWriter {
-  add(text: string): void;
-  flush(): void;
-}
+export type RowWriter = ReturnType<typeof createRowWriter>;
 
 /** About one write per window of a large node. Buffered text is lost if the process dies. */
 const BUFFER_CHARS_MAX = 64 * 1024;
@@ -31,7 +28,7 @@ export function openRowFile(name: string, path: string): Result<RowFile> {
 }
 
 /** As in k6, an existing file is overwritten. */
-export function createRowWriter({ name, path, fd }: RowFile, note: OutputComponents['note']): RowWriter {
+export function createRowWriter({ name, path, fd }: RowFile, note: OutputComponents['note']) {
   let buffered: string[] = [];
   let chars = 0;
   let hasFailed = false;
@@ -64,7 +61,7 @@ export function createRowWriter({ name, path, fd }: RowFile, note: OutputCompone
     });
   };
   return {
-    add(text) {
+    add(text: string): void {
       if (hasFailed) return;
       buffered.push(text);
       chars += text.length;

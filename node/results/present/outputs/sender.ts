@@ -4,6 +4,7 @@
 // never show headers or the URL's query, which may contain tokens.
 
 import { exponentialBackoff, parseRetryAfterMs } from '../../../base/backoff.ts';
+import { sumOf } from '../../../stats/numbers.ts';
 import { abortableDelay } from '../../storage/artifacts/store.ts';
 import type { OutputComponents } from './output.ts';
 
@@ -81,8 +82,7 @@ export function retryDelayFromHeader(text: string | null, wallMs: number): numbe
 export class BatchSender {
   readonly #init: BatchSenderInit;
   readonly #deadline = new AbortController();
-  #queue: Uint8Array[] = [];
-  #bytes = 0;
+  readonly #queue: Uint8Array[] = [];
   /** The queued batch that is in flight. */
   #current: Uint8Array | null = null;
   #pumping: Promise<void> | null = null;
@@ -150,8 +150,7 @@ export class BatchSender {
 
   #add(body: Uint8Array): void {
     this.#queue.push(body);
-    this.#bytes += body.length;
-    while (this.#queue.length > BODIES_MAX || (this.#bytes > BYTES_MAX && this.#queue.length > 1)) {
+    while (this.#queue.length > BODIES_MAX || (sumOf(this.#queue, ({ length }) => length) > BYTES_MAX && this.#queue.length > 1)) {
       const oldest = this.#queue.find((queued) => queued !== this.#current);
       if (oldest === undefined) return;
       this.#drop(oldest);
@@ -165,9 +164,7 @@ export class BatchSender {
 
   #remove(body: Uint8Array): void {
     const index = this.#queue.indexOf(body);
-    if (index < 0) return;
-    this.#queue.splice(index, 1);
-    this.#bytes -= body.length;
+    if (index >= 0) this.#queue.splice(index, 1);
   }
 
   async #pump(): Promise<void> {

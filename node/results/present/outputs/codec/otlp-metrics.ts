@@ -36,18 +36,12 @@ function resourceOf({ source, run, version }: MetricSnapshot): Attribute[] {
   return attributesOf(labels.filter(([, value]) => value !== ''));
 }
 
-/**
- * The node's labels are repeated on each point, because receivers that store resources in a separate table would
- * otherwise not show them.
- */
-function pointOf(cell: FamilySeries, base: readonly MetricLabel[], times: object): object {
-  return { attributes: attributesOf([...base, ...cell.labels]), ...times };
-}
-
 function metricOf(family: MetricFamily, base: readonly MetricLabel[], times: object): object {
   const descriptor = { name: family.name, description: family.help, unit: UCUM_UNITS[family.unit] ?? '' };
   const cells = [...family.series.values()];
-  const numbers = (): object[] => cells.map((cell) => ({ ...pointOf(cell, base, times), asDouble: cell.value }));
+  // The node's labels are repeated on each point, because some receivers store resources in a separate table.
+  const pointOf = ({ labels }: FamilySeries): object => ({ attributes: attributesOf([...base, ...labels]), ...times });
+  const numbers = (): object[] => cells.map((cell) => ({ ...pointOf(cell), asDouble: cell.value }));
   if (family.type === 'gauge') return { ...descriptor, gauge: { dataPoints: numbers() } };
   if (family.type === 'counter')
     return { ...descriptor, sum: { aggregationTemporality: CUMULATIVE, isMonotonic: true, dataPoints: numbers() } };
@@ -56,7 +50,7 @@ function metricOf(family: MetricFamily, base: readonly MetricLabel[], times: obj
     if (buckets === null) return [];
     const bucketCounts = buckets.counts.map(String);
     const stats = { count: String(buckets.count), sum: histogramSumOf(family, buckets), bucketCounts, explicitBounds: family.bounds };
-    return [{ ...pointOf(cell, base, times), ...stats }];
+    return [{ ...pointOf(cell), ...stats }];
   });
   return { ...descriptor, histogram: { aggregationTemporality: CUMULATIVE, dataPoints } };
 }
