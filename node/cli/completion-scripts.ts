@@ -15,31 +15,20 @@ function completionOf({ flags, argChoices }: Option): Completion {
 const completionOfArgument = (argument: Argument): Completion =>
   argument.argChoices ?? (argument instanceof PathArgument ? 'file' : 'nothing');
 
-interface Flag {
-  /** Including dashes, with the short name first. */
-  readonly names: readonly string[];
-  readonly description: string;
-  /** Null if the flag takes no value or an optional one, so the next word may be an argument. */
-  readonly value: Completion | null;
-}
+type CommandSpec = ReturnType<typeof specOf>;
 
-interface CommandSpec {
-  readonly name: string;
-  readonly description: string;
-  readonly flags: readonly Flag[];
-  readonly arguments: Completion;
-}
-
-const specOf = (command: Command): CommandSpec => ({
+const specOf = (command: Command) => ({
   name: command.name(),
   description: command.description(),
   flags: new Help().visibleOptions(command).map((option) => ({
+    /** Including dashes, with the short name first. */
     names: [option.short, option.long].filter((name) => name !== undefined),
     description: option.description,
+    /** Null if the flag takes no value or an optional one, so the next word may be an argument. */
     value: option.required ? completionOf(option) : null,
   })),
   // One completion for all positions. In commands with several arguments, the later ones or all of them are paths.
-  arguments: command.registeredArguments.map(completionOfArgument).find((completion) => completion !== 'nothing') ?? 'nothing',
+  arguments: command.registeredArguments.map(completionOfArgument).find((each) => each !== 'nothing') ?? ('nothing' as const),
 });
 
 const shellQuote = (text: string): string => `'${text.replaceAll("'", String.raw`'\''`)}'`;

@@ -35,13 +35,7 @@ async function healHere(journal?: string): Promise<void> {
   if (!leftovers.ok) return finishWithProblems(leftovers.problems, 'faultNotReverted');
   if (leftovers.value.length === 0) print(`no faults remain on this host, according to the journal ${journal ?? journalFolder()}`);
   for (const { name, runId, touched, outcome } of leftovers.value) {
-    const result = {
-      ...outcome,
-      state: outcome.is,
-      touched,
-      why: outcome.why ?? '',
-      commands: outcome.is === 'stuck' ? outcome.commands : [],
-    };
+    const result = { state: outcome.is, touched, why: '', commands: [], ...outcome };
     for (const line of hostResultLines(`${name} of run ${runId}`, result)) print(line);
     if (outcome.is === 'stuck') finish('faultNotReverted');
   }

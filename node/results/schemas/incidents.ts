@@ -1,9 +1,9 @@
 // Schemas of a run's incidents, and of the findings with which its summary leads.
 
 import * as z from 'zod';
-import { IDENTIFIER_KINDS } from '../../base/trace/session-history.ts';
 import { count, flag, type Infer, ms, named, nullable, numeric, rows, text, texts } from './builders.ts';
 import { damagesSchema, serverChangeFields } from './impact.ts';
+import { identifierSchema } from './summary-sections.ts';
 
 export const RESOURCES = ['core', 'cpu', 'memory', 'descriptors', 'threads', 'disk', 'pool', 'queue'] as const;
 
@@ -79,10 +79,7 @@ export const incidentSchema = named(
       cause: text('Error cause.'),
       count: count('Occurrences during the incident.'),
       exampleId: text('ID of an example session that had this error during the incident, if one was kept.').optional(),
-      identifier: z
-        .strictObject({ kind: z.enum(IDENTIFIER_KINDS).describe('Kind of the identifier.'), value: text('The identifier.') })
-        .describe("An identifier of that session to search for in the target's logs.")
-        .optional(),
+      identifier: identifierSchema.describe("An identifier of that session to search for in the target's logs.").optional(),
     }),
     damages: damagesSchema,
     servers: rows('The metrics of servers that changed with the incident, the most likely cause first.', {

@@ -7,7 +7,7 @@ import { ATTEMPT_UNITS, DIMENSIONS } from '../../stats/attempt-rows.ts';
 import { count, flag, labels, ms, named, nullable, numeric, rows, text, texts } from './builders.ts';
 import { metricUnitSchema, metricValuesSchema } from './metrics.ts';
 
-const identifierSchema = z.strictObject({
+export const identifierSchema = z.strictObject({
   kind: z.enum(IDENTIFIER_KINDS).describe('Kind of the identifier.'),
   value: text('The identifier.'),
 });

@@ -4,8 +4,8 @@
 
 import * as z from 'zod';
 import { EXIT, type ExitCode, type ExitName } from '../../base/errors.ts';
-import type { EndReason } from '../../core/messages.ts';
-import { count, labels, ms, named, nullable, numbers, rows, schemaOf, text, texts, wallMs } from './builders.ts';
+import { END_REASONS } from '../../core/messages.ts';
+import { count, labels, ms, named, nullable, numbers, rows, text, texts, wallMs } from './builders.ts';
 import { faultsSummarySchema, hostSummarySchema } from './impact.ts';
 import { findingSchema, incidentSchema, rampSchema } from './incidents.ts';
 import { metricSummarySchema, spendingSchema, thresholdResultSchema } from './metrics.ts';
@@ -29,28 +29,7 @@ import {
 } from './summary-sections.ts';
 import { TAINT_CAUSE_NAMES } from './taint-causes.ts';
 
-const endReasonSchema = schemaOf<EndReason>()(
-  'EndReason',
-  'The reason why a run ended.',
-  z.enum([
-    'completed',
-    'stopped',
-    'aborted-by-threshold',
-    'aborted-by-scenario',
-    'node-lost',
-    'coordinator-lost',
-    'quorum-lost',
-    'setup-failed',
-    'unplaceable',
-    'capacity-never-reached',
-    'wall-limit',
-    'cost-limit',
-    'contract-broken',
-    'internal-fault',
-    'storage-failed',
-    'target-unresolved',
-  ]),
-);
+const endReasonSchema = named('EndReason', 'The reason why a run ended.', z.enum(END_REASONS));
 
 const stopConditionSchema = named(
   'StopCondition',

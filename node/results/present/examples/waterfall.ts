@@ -12,13 +12,9 @@ const PHASES = ['queued', 'lookup', 'connecting', 'tls', 'waiting', 'receiving']
 /** The longest pause that is drawn, as a fraction of the longest request. Think times would reduce every bar to a sliver. */
 const PAUSE_FRACTION_MAX = 0.25;
 
-interface Bar extends Pick<Exchange, 'request' | 'response' | 'failure'> {
-  readonly phases: readonly { readonly name: string; readonly ms: number }[];
-  readonly fromMs: number;
-  readonly durationMs: number;
-}
+type Bar = ReturnType<typeof barOf>;
 
-function barOf(exchange: Exchange): Bar {
+function barOf(exchange: Exchange) {
   const { request, response, failure } = exchange;
   const endMs = (response ?? failure ?? request).atMs;
   const phases = PHASES.map((name) => ({ name, ms: response?.timingsMs?.[name] ?? 0 })).filter(({ ms }) => ms > 0);

@@ -14,14 +14,7 @@ const COLUMNS_MAX = 120;
 const SHADES = 8;
 const TICKS_MAX = 6;
 
-interface Cell {
-  readonly band: number;
-  readonly fromMs: number;
-  readonly toMs: number;
-  readonly count: number;
-}
-
-function cellsOf({ timeline: { atMs, stepMs }, endMs }: ReportContext, groups: readonly HeatColumns[]): Cell[] {
+function cellsOf({ timeline: { atMs, stepMs }, endMs }: ReportContext, groups: readonly HeatColumns[]) {
   const widthMs = Math.max(1, Math.ceil(endMs / stepMs / COLUMNS_MAX)) * stepMs;
   const points = atMs.map((startMs, index) => ({ startMs, index })).filter(({ startMs }) => startMs + stepMs > 0);
   return [...Map.groupBy(points, ({ startMs }) => Math.floor(startMs / widthMs)).values()].flatMap((column) => {
@@ -47,7 +40,7 @@ export function heatMap(view: ReportContext, metric: string): Html | null {
   const ticks = [...floorsMs.keys()].filter((band) => (band - min) % Math.ceil((max - min) / TICKS_MAX) === 0);
   const x = scaleOf(view.time.x, []);
   const y = scaleOf({ min, max, ticks, format: (band) => unitAxis('ms').format(floorsMs[band] ?? 0) }, []);
-  const box = ({ band, fromMs, toMs }: Cell): string => {
+  const box = ({ band, fromMs, toMs }: (typeof cells)[number]): string => {
     const left = toSvgX(x.positionOf(fromMs));
     return `M${left} ${toSvgY(y.positionOf(band))}H${toSvgX(x.positionOf(toMs))}V${toSvgY(y.positionOf(band + 1))}H${left}z`;
   };

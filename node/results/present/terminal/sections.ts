@@ -8,7 +8,7 @@ import { renderTables, type TableInit, type TerminalColumn, type TerminalRow } f
 import { displayWidth } from './text.ts';
 
 /** Selects the terminal's columns and short texts, removes control characters, and turns tones into colors. */
-export function terminalTable(table: Table, style: Style): { columns: TerminalColumn[]; rows: TerminalRow[] } {
+function terminalTable(table: Table, style: Style): { columns: TerminalColumn[]; rows: TerminalRow[] } {
   const { columns, rows } = filterColumns(table, ({ only }) => only !== 'document');
   return {
     columns: columns.map((column) => ({

@@ -15,16 +15,10 @@ import { buildTable, type CellTone, EMPTY_CELL, type TableCell, type TableSectio
 
 type Format = (value: number) => string;
 
-interface Statistic {
-  readonly name: string;
-  readonly text: string;
-  /** The value from which the change is computed; null if there is none. */
-  readonly value: number | null;
-  /** Set if the comparison found it to be better or worse. */
-  readonly tone: CellTone | undefined;
-}
+type Statistic = ReturnType<typeof statistic>;
 
-function statistic(name: string, value: number | null, format: Format, tone?: CellTone): Statistic {
+/** The change is computed from `value`. `tone` is set if the comparison found it to be better or worse. */
+function statistic(name: string, value: number | null, format: Format, tone?: CellTone) {
   return { name, value, tone, text: value === null ? EMPTY_CELL : format(value) };
 }
 
@@ -45,13 +39,7 @@ function changeCell(first: number | null, second: number | null, tone: CellTone 
   return { text, tone, isBold: first === 0 };
 }
 
-interface ComparedRow {
-  readonly label: TableCell;
-  readonly name: string;
-  readonly first: string;
-  readonly second: string;
-  readonly change: TableCell;
-}
+type ComparedRow = ReturnType<typeof comparedRows>[number];
 
 const sideBySide = (title: string, rows: readonly ComparedRow[]): TableSection => ({
   title,
@@ -65,7 +53,7 @@ const sideBySide = (title: string, rows: readonly ComparedRow[]): TableSection =
 });
 
 /** Pairs the statistics of one subject by name. The terminal prints the label only in the first row. */
-function comparedRows(label: TableCell, before: readonly Statistic[], after: readonly Statistic[]): ComparedRow[] {
+function comparedRows(label: TableCell, before: readonly Statistic[], after: readonly Statistic[]) {
   const names = new Set([...before, ...after].map(({ name }) => name));
   return [...names].map((name, index) => {
     const [first, second] = [before, after].map((statistics) => statistics.find((candidate) => candidate.name === name));

@@ -8,7 +8,7 @@ import type { ErrorsSummary, Summary, VerdictReason } from '../../schemas/summar
 import { longTableBlocks, type SectionContent, textBlocks } from './blocks.ts';
 import { searchText } from './identifiers.ts';
 import { overallRequests } from './requests.ts';
-import { buildTable, type TableCell, type TableSection } from './table.ts';
+import { buildTable, type TableCell } from './table.ts';
 
 type CauseSummary = ErrorsSummary['causes'][number];
 
@@ -53,33 +53,6 @@ const TRACE_COLUMN = {
   cell: ({ fields }: CauseSummary) => traceText(fields),
 } as const;
 
-export function errorTable({ targetTotal, generatorTotal, causes }: ErrorsSummary): TableSection {
-  const totals = [
-    ...(targetTotal > 0 ? [`${formatCount(targetTotal)} from the target`] : []),
-    ...(generatorTotal > 0 ? [`${formatCount(generatorTotal)} from the load generator`] : []),
-  ];
-  const sideCell = (side: string): TableCell => (side === 'generator' ? { text: side, tone: 'warn' } : { text: side, short: '' });
-  return {
-    title: 'Errors',
-    note: totals.join(', '),
-    ...buildTable(causes, [
-      { title: 'count', short: '', isBold: true, cell: ({ count }) => formatCount(count) },
-      {
-        title: 'cause',
-        short: '',
-        kind: 'text',
-        tone: 'bad',
-        cell: ({ cause, side, group }) => ({ text: cause, examples: { kind: 'error', cause, side, group } }),
-      },
-      { title: 'side', short: '', kind: 'text', cell: ({ side }) => sideCell(side) },
-      { title: 'group', short: '', kind: 'text', tone: 'name', cell: ({ group }) => group },
-      ...(causes.some(isSharedCause) ? [REQUESTS_COLUMN] : []),
-      { title: 'example', short: '', kind: 'prose', isFlexible: true, tone: 'dim', cell: messageOf },
-      ...(causes.some(({ fields }) => traceIdOf(fields)) ? [TRACE_COLUMN] : []),
-    ]),
-  };
-}
-
 /** Returns what to search for in the target's logs, or an empty text. */
 const searchHint = ({ identifier, culprit, exampleId }: Pick<CauseSummary, 'identifier' | 'culprit' | 'exampleId'>): string =>
   identifier === undefined ? '' : `${searchText(identifier, culprit)} (example ${exampleId})`;
@@ -93,10 +66,30 @@ function identifierTexts(error: CauseSummary): string[] {
   return identified.map((each) => `${cause} of ${each.request}: ${searchHint(each)}`);
 }
 
-export function errorSection({ errors }: Summary): SectionContent {
-  const section = errorTable(errors);
-  const identifiers = errors.causes.slice(0, CAUSES_SHOWN).flatMap(identifierTexts);
-  return { ...section, blocks: [...longTableBlocks(section, CAUSES_SHOWN, 'cause'), ...textBlocks(identifiers, 'dim')] };
+export function errorSection({ errors: { targetTotal, generatorTotal, causes } }: Summary): SectionContent {
+  const totals = [
+    ...(targetTotal > 0 ? [`${formatCount(targetTotal)} from the target`] : []),
+    ...(generatorTotal > 0 ? [`${formatCount(generatorTotal)} from the load generator`] : []),
+  ];
+  const sideCell = (side: string): TableCell => (side === 'generator' ? { text: side, tone: 'warn' } : { text: side, short: '' });
+  const table = buildTable(causes, [
+    { title: 'count', short: '', isBold: true, cell: ({ count }) => formatCount(count) },
+    {
+      title: 'cause',
+      short: '',
+      kind: 'text',
+      tone: 'bad',
+      cell: ({ cause, side, group }) => ({ text: cause, examples: { kind: 'error', cause, side, group } }),
+    },
+    { title: 'side', short: '', kind: 'text', cell: ({ side }) => sideCell(side) },
+    { title: 'group', short: '', kind: 'text', tone: 'name', cell: ({ group }) => group },
+    ...(causes.some(isSharedCause) ? [REQUESTS_COLUMN] : []),
+    { title: 'example', short: '', kind: 'prose', isFlexible: true, tone: 'dim', cell: messageOf },
+    ...(causes.some(({ fields }) => traceIdOf(fields)) ? [TRACE_COLUMN] : []),
+  ]);
+  const identifiers = causes.slice(0, CAUSES_SHOWN).flatMap(identifierTexts);
+  const blocks = [...longTableBlocks(table, CAUSES_SHOWN, 'cause'), ...textBlocks(identifiers, 'dim')];
+  return { title: 'Errors', note: totals.join(', '), blocks };
 }
 
 /** Returns true if every request failed or, in a run without requests, every user. */
@@ -108,15 +101,10 @@ export function isAllFailed(summary: Summary): boolean {
     : total.failed >= total.started;
 }
 
-interface MergedCause {
-  /** The cause in the group that had it most often. */
-  readonly first: CauseSummary;
-  readonly groups: readonly string[];
-  readonly count: number;
-}
+type MergedCause = ReturnType<typeof causesOverGroups>[number];
 
-/** Sums each cause at one address over all groups, the most frequent first. */
-export const causesOverGroups = (causes: readonly CauseSummary[]): MergedCause[] =>
+/** Sums each cause at one address over all groups, the most frequent first. `first` is the group that had it most often. */
+export const causesOverGroups = (causes: readonly CauseSummary[]) =>
   [...Map.groupBy(causes, (error) => `${error.side} ${error.cause} ${diagnoseError(error).address}`).values()]
     .map((same) => ({ first: same[0]!, groups: same.map(({ group }) => group), count: sum(same.map(({ count }) => count)) }))
     .sort((left, right) => right.count - left.count);

@@ -15,7 +15,6 @@ export const partOfTotal = (part: number, total: number): string => (total === 0
 
 type Detail = readonly [label: string, texts: readonly string[]];
 
-const labeled = (label: string, texts: readonly string[]): Detail[] => (texts.length === 0 ? [] : [[label, texts]]);
 const truncateDetails = (texts: readonly string[], count: number): readonly string[] =>
   texts.length <= count + 1 ? texts : [...texts.slice(0, count), `… ${texts.length - count} more in summary.json`];
 
@@ -46,20 +45,16 @@ function reconnectText({ sessions: { dropped, reconnected, reconnectMs } }: Impa
 function impactDetails(impact: Impact): Detail[] {
   const { damages, cascade, overlaps, outcome } = impact;
   const steps = cascade.map((step) => `+${formatElapsed(step.afterMs)} ${`${step.host} ${step.service}`.trim()}: ${deviationText(step)}`);
+  const damagesOf = (kind: string): string[] =>
+    damages.filter((damage) => damage.kind === kind).map((damage) => `${damage.group}: ${deviationText(damage)}`);
   return [
-    ...labeled(
-      'unknown',
-      outcome === 'unknown' ? ['there was too little load before, during or after the fault to measure its full impact'] : [],
-    ),
-    ...labeled('affected', scopeText(impact, 'felt')),
-    ...labeled('unaffected', scopeText(impact, 'spared')),
-    ...KINDS.flatMap((kind) => {
-      const texts = damages.filter((damage) => damage.kind === kind).map((damage) => `${damage.group}: ${deviationText(damage)}`);
-      return labeled(kind, truncateDetails(texts, DAMAGES_SHOWN));
-    }),
-    ...labeled('reconnected', reconnectText(impact)),
-    ...labeled('cascade', truncateDetails(steps, STEPS_SHOWN)),
-    ...labeled('overlaps', overlaps.length === 0 ? [] : [`${formatNameList(overlaps)}: effects during the overlap count for each fault`]),
+    ['unknown', outcome === 'unknown' ? ['there was too little load before, during or after the fault to measure its full impact'] : []],
+    ['affected', scopeText(impact, 'felt')],
+    ['unaffected', scopeText(impact, 'spared')],
+    ...KINDS.map((kind): Detail => [kind, truncateDetails(damagesOf(kind), DAMAGES_SHOWN)]),
+    ['reconnected', reconnectText(impact)],
+    ['cascade', truncateDetails(steps, STEPS_SHOWN)],
+    ['overlaps', overlaps.length === 0 ? [] : [`${formatNameList(overlaps)}: effects during the overlap count for each fault`]],
   ];
 }
 
@@ -83,17 +78,14 @@ export function injectionDetails({ type, skipped, miss, hosts, impact, settled }
       ? []
       : [settled.isSteady ? `restored at ${formatClock(Math.round(settled.atMs / 1000) * 1000)}` : `not restored: ${settled.why}`];
   return [
-    ...labeled('skipped', skipped === null ? [] : [skipped.why]),
-    ...labeled('not applied', miss === undefined ? [] : [miss.why]),
-    ...labeled('hit', hostHits.length === 0 ? [] : [formatNameList(hostHits)]),
-    ...labeled(
-      'killed',
-      hosts.flatMap(({ name, killed }) => (killed === undefined ? [] : `${name}: ${killed}`)),
-    ),
-    ...labeled('hosts', truncateDetails(hostNotes, DAMAGES_SHOWN)),
+    ['skipped', skipped === null ? [] : [skipped.why]],
+    ['not applied', miss === undefined ? [] : [miss.why]],
+    ['hit', hostHits.length === 0 ? [] : [formatNameList(hostHits)]],
+    ['killed', hosts.flatMap(({ name, killed }) => (killed === undefined ? [] : `${name}: ${killed}`))],
+    ['hosts', truncateDetails(hostNotes, DAMAGES_SHOWN)],
     ...(impact === null ? [] : impactDetails(impact)),
-    ...labeled('load', type === 'lose-node' && impact !== null ? ['the endpoints of the lost node are not counted as dropped'] : []),
-    ...labeled('steady', steady),
+    ['load', type === 'lose-node' && impact !== null ? ['the endpoints of the lost node are not counted as dropped'] : []],
+    ['steady', steady],
   ];
 }
 

@@ -135,18 +135,14 @@ const SCALAR_COLUMNS: readonly ColumnDefinition<MetricRow>[] = [
   { title: 'description', kind: 'prose', only: 'document', cell: ({ help }) => help },
 ];
 
-/** `scalars` holds counters, rates and gauges. Each metric is followed by the rows of at most `groupsMax` groups. */
-export function metricTables(metrics: readonly MetricSummary[], groupsMax = 0): Record<'trends' | 'scores' | 'scalars', Table> {
+/** Returns the tables of trends, of scores and of all other kinds. Each metric is followed by the rows of at most `groupsMax` groups. */
+export function metricTables(metrics: readonly MetricSummary[], groupsMax = 0): Table[] {
   const rowsOf = (matches: (values: MetricValues) => boolean): MetricRow[] =>
     metrics.filter(({ values }) => matches(values)).flatMap((metric) => metricRows(metric, groupsMax));
   const trends = rowsOf((values) => values.kind === 'trend' && values.low === undefined);
   const scores = rowsOf((values) => values.kind === 'trend' && values.low !== undefined);
   const scalars = rowsOf(({ kind }) => kind !== 'trend');
-  return {
-    trends: buildTable(trends, TREND_COLUMNS),
-    scores: buildTable(scores, SCORE_COLUMNS),
-    scalars: buildTable(scalars, SCALAR_COLUMNS),
-  };
+  return [buildTable(trends, TREND_COLUMNS), buildTable(scores, SCORE_COLUMNS), buildTable(scalars, SCALAR_COLUMNS)];
 }
 
 const GROUPS_SHOWN = 8;
@@ -155,7 +151,7 @@ const PROGRAM_METRICS_SHOWN = 6;
 const PROGRAM_CATEGORIES: readonly string[] = ['exec', 'other'];
 
 export const metricBlocks = (metrics: readonly MetricSummary[], groupsMax = 0): Block[] =>
-  Object.values(metricTables(metrics, groupsMax)).flatMap((table) => tableBlocks(table));
+  metricTables(metrics, groupsMax).flatMap((table) => tableBlocks(table));
 
 export const metricSection = ({ categories }: Summary): SectionContent => ({
   title: 'Metrics',

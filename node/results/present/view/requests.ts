@@ -2,7 +2,7 @@
 
 import { formatCount, formatMs, formatPercent, formatRate } from '../../../stats/units.ts';
 import type { RequestSummary, Summary } from '../../schemas/summary-types.ts';
-import { buildTable, type ColumnDefinition, EMPTY_CELL, type ExampleQuery, type TableCell, type TableSection } from './table.ts';
+import { buildTable, type ColumnDefinition, EMPTY_CELL, type ExampleQuery, type Table, type TableCell } from './table.ts';
 
 /** Returns null if the endpoint type does not report whether these requests failed. */
 export const failureRate = ({ failed, count, judged = count }: Pick<RequestSummary, 'failed' | 'count' | 'judged'>): number | null =>
@@ -64,10 +64,7 @@ const COLUMNS: readonly ColumnDefinition<RequestSummary>[] = [
 ];
 
 /** `chartsIds` names the panels of the requests that have charts. */
-export function requestTable(requests: readonly RequestSummary[], chartsIds?: ReadonlyMap<RequestSummary, string>): TableSection {
+export function requestTable(requests: readonly RequestSummary[], chartsIds?: ReadonlyMap<RequestSummary, string>): Table {
   const cell = (request: RequestSummary): TableCell => ({ ...nameCell(request), chartsId: chartsIds?.get(request) });
-  return {
-    title: 'Requests',
-    ...buildTable(requests, [{ title: 'request', short: '', kind: 'text', isFlexible: true, cell }, ...COLUMNS]),
-  };
+  return buildTable(requests, [{ title: 'request', short: '', kind: 'text', isFlexible: true, cell }, ...COLUMNS]);
 }

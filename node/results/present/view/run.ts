@@ -13,7 +13,7 @@ import {
 import type { EventSummary, GroupSummary, Summary, ThresholdResult } from '../../schemas/summary-types.ts';
 import { omittedText, type SectionContent, tableBlocks, textBlocks } from './blocks.ts';
 import { outcomeOf } from './outcome.ts';
-import { buildTable, type CellTone, failureCountCell, type TableCell, type TableSection } from './table.ts';
+import { buildTable, type CellTone, failureCountCell, type Table, type TableCell, type TableSection } from './table.ts';
 
 export const THRESHOLD_STATES = {
   pass: { text: 'met', short: '✓' },
@@ -116,17 +116,14 @@ export function loadTable(summary: Summary): TableSection {
 
 const EVENT_TONES = { info: undefined, warning: 'warn', error: 'bad' } as const;
 
-export function eventTable(events: readonly (Pick<EventSummary, 'atMs' | 'level' | 'text'> & { readonly kind?: string })[]): TableSection {
+export function eventTable(events: readonly (Pick<EventSummary, 'atMs' | 'level' | 'text'> & { readonly kind?: string })[]): Table {
   const seconds = (atMs: number): string => `${atMs < 0 ? '-' : '+'}${(Math.abs(atMs) / 1000).toFixed(1)} s`;
-  return {
-    title: 'Events',
-    ...buildTable(events, [
-      { title: 'time', short: '', tone: 'dim', cell: ({ atMs }) => ({ text: formatOffset(atMs), short: seconds(atMs) }) },
-      { title: 'level', kind: 'status', only: 'document', cell: ({ level }) => ({ text: level, tone: EVENT_TONES[level] }) },
-      { title: 'kind', kind: 'text', only: 'document', cell: ({ kind = '' }) => kind },
-      { title: 'event', short: '', kind: 'prose', isFlexible: true, cell: ({ level, text }) => ({ text, tone: EVENT_TONES[level] }) },
-    ]),
-  };
+  return buildTable(events, [
+    { title: 'time', short: '', tone: 'dim', cell: ({ atMs }) => ({ text: formatOffset(atMs), short: seconds(atMs) }) },
+    { title: 'level', kind: 'status', only: 'document', cell: ({ level }) => ({ text: level, tone: EVENT_TONES[level] }) },
+    { title: 'kind', kind: 'text', only: 'document', cell: ({ kind = '' }) => kind },
+    { title: 'event', short: '', kind: 'prose', isFlexible: true, cell: ({ level, text }) => ({ text, tone: EVENT_TONES[level] }) },
+  ]);
 }
 
 const EVENTS_SHOWN = 16;
@@ -154,13 +151,11 @@ export function eventSection(summary: Summary): SectionContent {
   return { title: 'Events', blocks: tableBlocks(eventTable(relevantEventsOf(summary)), { excerpt }) };
 }
 
-export const fileTable = ({ files }: Summary): TableSection => ({
-  title: 'Files',
-  ...buildTable(files, [
+export const fileTable = ({ files }: Summary): Table =>
+  buildTable(files, [
     { title: 'content', short: '', kind: 'text', tone: 'dim', cell: ({ what }) => what },
     { title: 'path', short: '', kind: 'text', cell: ({ path }) => path },
-  ]),
-});
+  ]);
 
 const GAPS_SHOWN = 6;
 
@@ -181,9 +176,10 @@ export function artifactSection({ artifacts }: Summary): SectionContent {
   };
 }
 
-/** Returns null if no machine has a price. Summaries of the first release lack the field. */
-export function costText({ spending }: Summary): string | null {
-  if (spending === null || spending === undefined) return null;
+/** It is empty if no machine has a price. Summaries of the first release lack the field. */
+export function costSection({ spending }: Summary): SectionContent {
+  if (!spending) return { title: 'Cost', note: '', blocks: [] };
   const limit = spending.limitUsd === null ? '' : ` of at most ${formatUsd(spending.limitUsd)}`;
-  return `${formatUsd(spending.usd)}${limit} · ${plural(spending.machines, 'machine')} · estimated from price tables`;
+  const text = `${formatUsd(spending.usd)}${limit} · ${plural(spending.machines, 'machine')} · estimated from price tables`;
+  return { title: 'Cost', note: `${formatUsd(spending.usdPerHour)} per hour at the end`, blocks: textBlocks([text]) };
 }

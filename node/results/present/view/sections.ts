@@ -2,7 +2,6 @@
 // section has a full form, and may have a brief one for the default summary. The HTML report and the console add their
 // charts and panels by a section's ID.
 
-import { formatUsd } from '../../../stats/units.ts';
 import type { RequestSummary, Summary } from '../../schemas/summary-types.ts';
 import { backendTable, differingBackends } from './backends.ts';
 import { longTableBlocks, type SectionContent, tableBlocks, textBlocks } from './blocks.ts';
@@ -18,7 +17,7 @@ import { browserTable, metricSection, programMetricSection, qualitySection, tran
 import { locationTable, nodeSection } from './nodes.ts';
 import { pictureTable } from './pictures.ts';
 import { briefRequestSection, requestSection } from './request-rows.ts';
-import { artifactSection, costText, eventSection, fileTable, loadTable, thresholdSection } from './run.ts';
+import { artifactSection, costSection, eventSection, fileTable, loadTable, thresholdSection } from './run.ts';
 import { serverLogsText } from './server-logs.ts';
 import { distinctStages, stageTable } from './stages.ts';
 import type { TableSection } from './table.ts';
@@ -72,11 +71,6 @@ const reasonSection = (summary: Summary): SectionContent => ({
 function namedStageSection(summary: Summary): SectionContent | null {
   const stages = distinctStages(summary).filter(({ count }) => count > 0);
   return stages.some(({ name, kind }) => name !== kind) ? long(stageTable(summary, stages), 'stage') : null;
-}
-
-function costSection(summary: Summary): SectionContent {
-  const hourly = summary.spending ? `${formatUsd(summary.spending.usdPerHour)} per hour at the end` : '';
-  return { title: 'Cost', note: hourly, blocks: textBlocks([costText(summary)]) };
 }
 
 const serverLogSection = (summary: Summary): SectionContent => ({ title: 'Server logs', blocks: textBlocks([serverLogsText(summary)]) });

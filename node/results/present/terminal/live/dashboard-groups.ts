@@ -35,16 +35,7 @@ export const endpointsNoun = (groups: readonly DashboardGroup[]): string =>
 const countText = (active: number, planned: number): string =>
   planned === 0 && active > 0 ? formatCount(active) : `${formatCount(active)}/${formatCount(planned)}`;
 
-interface Cells {
-  readonly name: string;
-  readonly type: string;
-  readonly count: string;
-  readonly rate: string;
-  readonly latency: string;
-  readonly errors: string;
-}
-
-const groupCells = (group: DashboardGroup): Cells => ({
+const groupCells = (group: DashboardGroup) => ({
   name: truncate(sanitizeLine(group.group), 18),
   type: truncate(sanitizeLine(group.type), 10),
   count: countText(group.active, group.planned),
@@ -55,7 +46,7 @@ const groupCells = (group: DashboardGroup): Cells => ({
 
 export function groupLines(groups: readonly DashboardGroup[], columns: number, style: Style, history: DashboardHistory): string[] {
   const cells = groups.map(groupCells);
-  const widest = (field: keyof Cells): number => Math.max(0, ...cells.map((cell) => displayWidth(cell[field])));
+  const widest = (field: keyof (typeof cells)[number]): number => Math.max(0, ...cells.map((cell) => displayWidth(cell[field])));
   const widths = { name: widest('name'), type: widest('type'), count: widest('count') };
   // Minimum widths keep the columns from shifting as the values grow.
   const rateWidth = Math.max(9, widest('rate'));

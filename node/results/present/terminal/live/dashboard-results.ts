@@ -2,15 +2,15 @@
 
 import { sanitizeLine } from '../../../../base/sanitize-text.ts';
 import { formatMs, formatPercent, formatRate, plural } from '../../../../stats/units.ts';
-import type { DashboardRequest, DashboardTotal } from '../../../measure/recent-requests.ts';
+import type { DashboardTotal } from '../../../measure/recent-requests.ts';
 import { sentPartOf } from '../../../measure/request-tally.ts';
 import { type DashboardView, RECENT_S } from '../../../schemas/summary-types.ts';
 import { qualityText } from '../../view/metrics.ts';
 import { thresholdTable } from '../../view/run.ts';
+import { buildTable, type Table } from '../../view/table.ts';
 import { hangingLines } from '../blocks.ts';
-import { terminalTable } from '../sections.ts';
+import { tableLines } from '../sections.ts';
 import type { Style } from '../style.ts';
-import { renderTable, type TerminalColumn, type TerminalRow } from '../table.ts';
 import { displayWidth, padLeft, padRight, truncate, withoutColor } from '../text.ts';
 import { type DashboardSection, listSection } from './dashboard-layout.ts';
 import { type DashboardHistory, SPARK_S, sparkline } from './sparkline.ts';
@@ -71,14 +71,8 @@ export function totalSection(view: DashboardView, { totals }: DashboardHistory, 
 }
 
 /** Drops the colors of a line that is still too wide, because only plain text can be truncated. */
-function tableLines(
-  tableColumns: readonly TerminalColumn[],
-  rows: readonly TerminalRow[],
-  columns: number,
-  style: Style,
-  hasTitles: boolean,
-): string[] {
-  const lines = renderTable({ columns: tableColumns, width: columns - 1, indent: 1, paintTitle: style.dim, hasTitles }, rows);
+function fittedLines(table: Table, columns: number, style: Style, hasTitles: boolean): string[] {
+  const lines = tableLines(table, { width: columns, truncateAt: columns, style }, { width: columns - 1, indent: 1, hasTitles });
   return lines.map((line) => (displayWidth(line) <= columns ? line : truncate(withoutColor(line), columns)));
 }
 
@@ -89,20 +83,15 @@ const moreLine = (noun: string, columns: number, style: Style) => (hidden: numbe
 export function requestSection({ requests = [] }: DashboardView, columns: number, style: Style): DashboardSection {
   if (columns < TABLE_COLUMNS_MIN) return EMPTY;
   const hasTypes = new Set(requests.map(({ type }) => type)).size > 1;
-  const row = (request: DashboardRequest): TerminalRow => [
-    { text: sanitizeLine(request.name) },
-    { text: hasTypes ? sanitizeLine(request.type) : '', paint: style.dim },
-    { text: formatRate(request.ratePerS).padStart(CELL_WIDTH) },
-    { text: failedText(request).padStart(CELL_WIDTH), paint: request.failedPerS > 0 ? style.bad : style.dim },
-    { text: p95Text(request).padStart(CELL_WIDTH) },
-  ];
-  const tableColumns: TerminalColumn[] = [
-    { title: `REQUESTS, ${RECENT_LABEL}`, align: 'left', isFlexible: true },
-    { title: '', align: 'left', optional: 1 },
-    ...['per s', 'failed', 'p95'].map((title): TerminalColumn => ({ title, align: 'right' })),
-  ];
   const sorted = requests.toSorted((left, right) => Number(right.failedPerS > 0) - Number(left.failedPerS > 0));
-  const lines = tableLines(tableColumns, sorted.map(row), columns, style, true);
+  const table = buildTable(sorted, [
+    { title: `REQUESTS, ${RECENT_LABEL}`, kind: 'text', isFlexible: true, cell: ({ name }) => name },
+    { title: '', kind: 'text', optional: 1, tone: 'dim', cell: ({ type }) => (hasTypes ? type : '') },
+    { title: 'per s', cell: ({ ratePerS }) => formatRate(ratePerS).padStart(CELL_WIDTH) },
+    { title: 'failed', cell: (row) => ({ text: failedText(row).padStart(CELL_WIDTH), tone: row.failedPerS > 0 ? 'bad' : 'dim' }) },
+    { title: 'p95', cell: (row) => p95Text(row).padStart(CELL_WIDTH) },
+  ]);
+  const lines = fittedLines(table, columns, style, true);
   return listSection(lines.slice(0, 1), lines.slice(1), moreLine('request', columns, style));
 }
 
@@ -125,11 +114,10 @@ export function qualitySection({ quality = [] }: DashboardView, columns: number,
 export function thresholdSection({ thresholds = [] }: DashboardView, columns: number, style: Style): DashboardSection {
   const failing = thresholds.filter(({ state }) => state === 'fail');
   const section = thresholdTable(thresholds, [...failing, ...thresholds.filter(({ state }) => state !== 'fail')], 'dim');
-  const table = terminalTable(section, style);
   const title = truncate(` THRESHOLDS, ${section.note} so far${failing.length === 0 ? '' : `, ${failing.length} failing`}`, columns);
   return listSection(
     [failing.length === 0 ? style.dim(title) : style.bad(title)],
-    tableLines(table.columns, table.rows, columns, style, false),
+    fittedLines(section, columns, style, false),
     moreLine('threshold', columns, style),
   );
 }

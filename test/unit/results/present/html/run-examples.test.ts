@@ -26,7 +26,7 @@ it.each([
   ['webrtc_video_score', {}, scores, []],
 ])('leads from %s %j %j to %j', (metric, tags, values, expected) => {
   const summary = { metric, tags, values, unit: 'mos', help: '', groups: [] } as unknown as MetricSummary;
-  const cells = Object.values(metricTables([summary])).flatMap(({ rows }) => rows.flat());
+  const cells = metricTables([summary]).flatMap(({ rows }) => rows.flat());
   const topics = topicsOf(demoExamples());
   expect(cells.flatMap(({ examples }) => findTopic(topics, examples)?.examples[0]?.id ?? [])).toEqual(expected);
 });
