@@ -63,13 +63,7 @@ export async function evaluateRuns(
     const budgets = renamed.map((each) => budgetWithoutSecrets(each, secrets));
     const [first, second] = [base.summary, other.summary];
     const pairs = requestPairs(first, second);
-    const windowData = {
-      intervals: gateIntervals(base, other),
-      sparseKeys: sparseKeysOf(base, other),
-      aggregates: [base.aggregate, other.aggregate],
-      onTimeAggregates: [base.onTimeAggregate, other.onTimeAggregate],
-      serverRuns: [base, other] as const,
-    };
+    const windowData = { intervals: gateIntervals(base, other), sparseKeys: sparseKeysOf(base, other), runs: [base, other] as const };
     const budget = isGate ? evaluateBudgets({ ...limits, budgets, first, second, pairs, types, ...windowData }) : ok(null);
     if (!budget.ok)
       return fail(...scenarioNotes(base, other).map((message): Problem => ({ code: 'QUILT_BASELINE', message })), ...budget.problems);

@@ -13,24 +13,8 @@ import type { SummaryFacts } from '../measure/summary-facts.ts';
 import type { FaultsSummary, InjectionSummary } from '../schemas/impact-types.ts';
 import { REVISION, revisionOf } from '../schemas/revision.ts';
 
-export type FaultCode =
-  | 'fault-stuck'
-  | 'steady-not-back'
-  | 'not-steady'
-  | 'fault-not-applied'
-  | 'fault-unconfirmed'
-  | 'fault-forced-kill'
-  | 'fault-ended-early'
-  | 'fault-uncounted'
-  | 'fault-refused'
-  | 'fault-missed'
-  | 'fault-not-recovered'
-  | 'fault-search'
-  | 'lost-on-purpose'
-  | 'scouts-lost';
-
 /** An empty message means that the reason does not apply. */
-export type FaultReasons = Readonly<Record<FaultCode, string>>;
+export type FaultReasons = NonNullable<ReturnType<typeof faultReasons>>;
 
 /** Time from the loss of a node until others run its load: an election, a lease and the restart ramp, plus a margin. */
 const TAKEOVER_MS = 30_000;
@@ -111,7 +95,7 @@ function missingRecoveryText(facts: SummaryFacts, injections: readonly Injection
 }
 
 /** Returns undefined for a run without faults and scouts. */
-export function faultReasons(facts: SummaryFacts, faults: FaultsSummary | null): FaultReasons | undefined {
+export function faultReasons(facts: SummaryFacts, faults: FaultsSummary | null) {
   if (faults === null && facts.absentHosts === undefined && !facts.nodes.some(({ isScout }) => isScout)) return undefined;
   const { plays = [], searches = [] } = faults ?? {};
   const scouts = facts.nodes.filter(({ isScout }) => isScout);

@@ -3,12 +3,11 @@
 
 import { sum } from '../../stats/numbers.ts';
 import type { Aggregate, TaintedWindow } from '../measure/aggregate.ts';
+import { WINDOW_MS } from '../measure/signals/deviations.ts';
 import type { SummaryFacts } from '../measure/summary-facts.ts';
 import { REVISION, revisionOf } from '../schemas/revision.ts';
 import { isOnlyLateness, isShortOfCpu, mostFrequentTaintCause, type TaintCause } from '../schemas/taint-causes.ts';
 import { VERDICT_LIMITS } from './limits.ts';
-
-const WINDOW_MS = 1000;
 
 const areAllTaintsKept = ({ tainted, taintedCount }: Aggregate): boolean => tainted.length === taintedCount;
 

@@ -7,7 +7,7 @@ import { sum } from '../../stats/numbers.ts';
 import type { MetricDeclaration } from '../../stats/stats-types.ts';
 import { formatPercent } from '../../stats/units.ts';
 import type { Aggregate } from '../measure/aggregate.ts';
-import { mergeSeriesTotals } from '../measure/aggregate-query.ts';
+import { selectMetric } from '../measure/aggregate-query.ts';
 import type { VerdictFacts } from './facts.ts';
 import { VERDICT_LIMITS } from './limits.ts';
 
@@ -17,8 +17,7 @@ const CAUSES_OF_WAITING: readonly string[] = ['timeout', 'unanswered', 'never-se
 
 /** Returns the sum of a group's counter, or the maximum of its trend. */
 function amountOf(aggregate: Aggregate, group: string, name: string): number {
-  const series = [...aggregate.series.values()].filter(({ metric, tags }) => metric === name && tags.group === group);
-  const values = mergeSeriesTotals(aggregate, series);
+  const values = selectMetric(aggregate, name, { group });
   if (values?.kind === 'trend') return values.histogram.maxUnits;
   return values?.kind === 'counter' ? values.sum : 0;
 }

@@ -6,15 +6,16 @@ import { plural } from '../../stats/units.ts';
 import type { VerdictReason } from '../schemas/summary-types.ts';
 import type { TaintCause } from '../schemas/taint-causes.ts';
 import type { GroupVerdictFacts, TargetCode, VerdictFacts } from './facts.ts';
-import type { FaultCode } from './fault-reasons.ts';
+import type { FaultReasons } from './fault-reasons.ts';
 
-export interface VerdictRule {
+export interface VerdictRow {
   readonly code: string;
   /** The condition in one sentence, for the manual. */
   readonly description: string;
-  readonly when: (facts: VerdictFacts) => boolean;
-  readonly level: VerdictReason['level'];
-  readonly exit: ExitName;
+  /** By default, the row applies if its message is not empty. */
+  readonly when?: (facts: VerdictFacts) => boolean;
+  /** A note has none. */
+  readonly exit?: ExitName;
   readonly message: (facts: VerdictFacts) => string;
   readonly cause?: (facts: VerdictFacts) => TaintCause | undefined;
 }
@@ -28,24 +29,26 @@ export const withEndMessage =
   (facts: VerdictFacts): string =>
     facts.endMessage === '' ? text : `${text}: ${facts.endMessage}`;
 
-/** A row that applies if its message is not empty. */
-export const textRow = (code: string, exit: ExitName, description: string, message: VerdictRule['message']): VerdictRule => ({
+export function ruleOf({ exit = 'pass', message, when = (facts) => message(facts) !== '', ...row }: VerdictRow) {
+  const level: VerdictReason['level'] = exit === 'pass' ? 'note' : exit === 'generatorOverloaded' ? 'taint' : 'fail';
+  return { ...row, exit, level, when, message };
+}
+
+export const textRow = (code: string, exit: ExitName, description: string, message: VerdictRow['message']): VerdictRow => ({
   code,
   description,
-  when: (facts) => message(facts) !== '',
-  level: exit === 'pass' ? 'note' : 'fail',
   exit,
   message,
 });
 
-export const targetRow = (code: TargetCode, description: string): VerdictRule =>
+export const targetRow = (code: TargetCode, description: string): VerdictRow =>
   textRow(code, 'thresholdFailed', description, ({ target }) => target.failures[code] ?? '');
 
-export const faultRow = (code: FaultCode, exit: ExitName, description: string): VerdictRule =>
+export const faultRow = (code: keyof FaultReasons, exit: ExitName, description: string): VerdictRow =>
   textRow(code, exit, description, ({ faults }) => faults?.[code] ?? '');
 
 /** A row that applies if the run ended for this reason. */
-export const endRow = (end: EndReason, exit: ExitName, description: string, text: string): VerdictRule =>
+export const endRow = (end: EndReason, exit: ExitName, description: string, text: string): VerdictRow =>
   textRow(end, exit, description, (facts) => (facts.end === end ? withEndMessage(text)(facts) : ''));
 
 /** Describes the first few groups. */

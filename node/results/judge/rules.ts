@@ -18,35 +18,34 @@ import {
   startedText,
 } from './load-reasons.ts';
 import { NOTE_RULES } from './note-rules.ts';
-import { endedBy, endRow, faultRow, targetRow, textRow, type VerdictRule, withEndMessage } from './rule.ts';
+import { endedBy, endRow, faultRow, ruleOf, targetRow, textRow, type VerdictRow, withEndMessage } from './rule.ts';
 import { failedThresholdsText, unmetThresholds } from './target-reasons.ts';
 
 export const STORAGE_FAILED = 'the results could not be written to disk';
 
 /** Gives k6's exit code to a setup or teardown that the target broke. A run that was cut short keeps the code of its end. */
-const hookRow = (cause: string, exit: ExitName, action: string): VerdictRule => ({
+const hookRow = (cause: string, exit: ExitName, action: string): VerdictRow => ({
   code: cause,
   description: `The setup or teardown of a k6 script ${action} after a failure of the target.`,
   when: (facts) => facts.hookFailure === cause && endedBy('setup-failed', 'completed')(facts),
-  level: 'fail',
   exit,
   message: ({ end }) => `the k6 script ${action} after the target had failed${end === 'completed' ? ' in teardown()' : ''}`,
 });
 
-const partialRow = (code: string, end: EndReason, exit: ExitName, event: string): VerdictRule =>
+const partialRow = (code: string, end: EndReason, exit: ExitName, event: string): VerdictRow =>
   textRow(code, exit, `The report is partial, because its node ${event} before the run ended, so no later rule applies.`, (facts) =>
     facts.isPartial === true && facts.end === end
       ? `this report is partial and is not the verdict of the run: ${facts.soleReporter ?? 'the seed'} ${event} before the run ended`
       : '',
   );
 
-export const PARTIAL_RULES: readonly VerdictRule[] = [
+export const PARTIAL_RULES: readonly VerdictRow[] = [
   partialRow('partial-left', 'stopped', 'stoppedByOperator', 'left'),
   partialRow('partial-lost', 'coordinator-lost', 'quorumLost', 'was lost'),
 ];
 
 /** Ordered by precedence: the first matching row determines the verdict and exit code. */
-export const VERDICT_TABLE: readonly VerdictRule[] = [
+const ROWS: readonly VerdictRow[] = [
   // A pipeline reads only the exit code, and must learn that a host may be broken whatever else went wrong.
   faultRow('fault-stuck', 'faultNotReverted', 'A host reported that it could not heal a fault.'),
   faultRow('fault-unconfirmed', 'faultNotReverted', 'A host never confirmed that it had healed a fault.'),
@@ -55,7 +54,6 @@ export const VERDICT_TABLE: readonly VerdictRule[] = [
     code: 'fault-not-reverted',
     description: 'A fault could not be reverted, and the run does not record on which host.',
     when: (facts) => facts.faultsNotReverted > 0 && !facts.faults?.['fault-stuck'],
-    level: 'fail',
     exit: 'faultNotReverted',
     message: (facts) => `${plural(facts.faultsNotReverted, 'fault')} could not be reverted and may still affect the target`,
   },
@@ -76,7 +74,6 @@ export const VERDICT_TABLE: readonly VerdictRule[] = [
     code: 'contract-broken',
     description: 'An endpoint program violated its contract.',
     when: (facts) => facts.end === 'contract-broken' || facts.contractBreaks > 0,
-    level: 'fail',
     exit: 'simulatorBrokeContract',
     message: (facts) =>
       facts.contractBreaks > 0
@@ -101,7 +98,6 @@ export const VERDICT_TABLE: readonly VerdictRule[] = [
     code: 'aborted-by-scenario',
     description: 'A script aborted the run.',
     when: (facts) => facts.end === 'aborted-by-scenario' || facts.abortReason !== undefined,
-    level: 'fail',
     exit: 'abortedByScenario',
     message: (facts) => withEndMessage('the scenario aborted the run')({ ...facts, endMessage: facts.abortReason ?? facts.endMessage }),
   },
@@ -112,7 +108,6 @@ export const VERDICT_TABLE: readonly VerdictRule[] = [
     code: 'aborted-by-threshold',
     description: 'A threshold with abortOnFail failed during the run.',
     when: (facts) => facts.end === 'aborted-by-threshold' && facts.stopCondition === undefined,
-    level: 'fail',
     exit: 'thresholdFailed',
     message: withEndMessage('a threshold with abortOnFail failed'),
   },
@@ -122,8 +117,6 @@ export const VERDICT_TABLE: readonly VerdictRule[] = [
   {
     code: 'pool-exhausted',
     description: `The run failed with slow or unanswered requests, and more than ${limitText(VERDICT_LIMITS.taintedFractionMax)} of a group's requests had waited for a shared HTTP/1.1 connection, which made them slower than any response of the target.`,
-    when: ({ exhaustedPools = '' }) => exhaustedPools !== '',
-    level: 'taint',
     exit: 'generatorOverloaded',
     message: ({ exhaustedPools = '' }) => exhaustedPools,
   },
@@ -131,8 +124,6 @@ export const VERDICT_TABLE: readonly VerdictRule[] = [
     code: 'connections-dropped',
     description:
       'The run failed, all its errors are timeouts or failed lookups, and EC2 dropped as many packets of new connections or lookups.',
-    when: ({ droppedConnections = '' }) => droppedConnections !== '',
-    level: 'taint',
     exit: 'generatorOverloaded',
     message: ({ droppedConnections = '' }) => droppedConnections,
     cause: () => 'network-allowance',
@@ -146,7 +137,6 @@ export const VERDICT_TABLE: readonly VerdictRule[] = [
     code: 'tainted',
     description: `The generator fell behind in more than ${limitText(VERDICT_LIMITS.taintedFractionMax)} of the seconds with load, and \`briefly-late\` does not apply.`,
     when: (facts) => facts.taintedShare > VERDICT_LIMITS.taintedFractionMax && facts.isBrieflyLate !== true,
-    level: 'taint',
     exit: 'generatorOverloaded',
     message: (facts) =>
       `the generator fell behind in ${formatPercent(facts.taintedShare)} of the seconds with load${causeSuffix(facts.taintCause)}`,
@@ -156,7 +146,6 @@ export const VERDICT_TABLE: readonly VerdictRule[] = [
     code: 'windows-missing',
     description: `More than ${limitText(VERDICT_LIMITS.missingFractionMax)} of the windows of the surviving nodes never arrived.`,
     when: (facts) => missingWindowFraction(facts) > VERDICT_LIMITS.missingFractionMax,
-    level: 'taint',
     exit: 'generatorOverloaded',
     message: (facts) =>
       `${plural(facts.windowsMissing, 'second')} of measurements from surviving nodes never arrived, so the results are incomplete`,
@@ -165,7 +154,6 @@ export const VERDICT_TABLE: readonly VerdictRule[] = [
     code: 'merged-claim-lost',
     description: 'Two nodes claimed the same shard after its samples had been merged with others.',
     when: (facts) => facts.hasInseparableClaims === true,
-    level: 'taint',
     exit: 'generatorOverloaded',
     message: () => 'two nodes claimed the same shard after its samples had been merged with others, so the totals may be wrong',
   },
@@ -173,7 +161,6 @@ export const VERDICT_TABLE: readonly VerdictRule[] = [
     code: 'load-short',
     description: `More than ${limitText(VERDICT_LIMITS.shortfallFractionMax)} of a group's sessions never started, beyond what the loss policy tolerates.`,
     when: (facts) => facts.end === 'completed' && shortGroups(facts).length > 0,
-    level: 'taint',
     exit: 'generatorOverloaded',
     message: (facts) => `only ${startedText(shortGroups(facts))} were started${causeSuffix(shortfallCause(facts))}`,
     cause: shortfallCause,
@@ -182,7 +169,6 @@ export const VERDICT_TABLE: readonly VerdictRule[] = [
     code: 'load-missing',
     description: `More than ${limitText(VERDICT_LIMITS.missingLoadFractionMax)} of a group's planned load did not run, beyond what the loss policy tolerates.`,
     when: (facts) => missingGroups(facts, true).length > 0,
-    level: 'taint',
     exit: 'generatorOverloaded',
     message: (facts) => `${missingText(facts, true)}${facts.isLoadUnknown ? '' : causeSuffix(shortfallCause(facts))}`,
     cause: (facts) => (facts.isLoadUnknown ? undefined : shortfallCause(facts)),
@@ -191,7 +177,6 @@ export const VERDICT_TABLE: readonly VerdictRule[] = [
     code: 'generator-errors',
     description: 'The load generator had at least one error of its own.',
     when: (facts) => facts.generatorErrors > 0,
-    level: 'taint',
     exit: 'generatorOverloaded',
     message: (facts) =>
       `${plural(facts.generatorErrors, 'error')} in the load generator, not in the target: ${facts.generatorErrorSummary}`,
@@ -213,7 +198,6 @@ export const VERDICT_TABLE: readonly VerdictRule[] = [
     code: 'threshold-failed',
     description: 'A threshold was not met, or had no samples in a completed run.',
     when: (facts) => unmetThresholds(facts).length > 0,
-    level: 'fail',
     exit: 'thresholdFailed',
     message: failedThresholdsText,
   },
@@ -222,7 +206,6 @@ export const VERDICT_TABLE: readonly VerdictRule[] = [
     code: 'ambiguous-exceptions',
     description: 'A k6 script threw more exceptions than the target had errors, so either may be the cause.',
     when: ({ ambiguousExceptions = [] }) => ambiguousExceptions.length > 0,
-    level: 'taint',
     exit: 'generatorOverloaded',
     message: ({ ambiguousExceptions = [] }) => {
       const total = ambiguousExceptions.reduce((sum, { count }) => sum + count, 0);
@@ -233,7 +216,6 @@ export const VERDICT_TABLE: readonly VerdictRule[] = [
     code: 'teardown-failed',
     description: 'A teardown failed or did not finish.',
     when: (facts) => facts.teardownFailures > 0 || facts.teardownProblem !== undefined,
-    level: 'fail',
     exit: 'teardownFailed',
     message: ({ teardownFailures, teardownProblem }) =>
       [teardownFailures > 0 && `${plural(teardownFailures, 'meeting')} could not be torn down`, teardownProblem].filter(Boolean).join('; '),
@@ -243,8 +225,6 @@ export const VERDICT_TABLE: readonly VerdictRule[] = [
     code: 'latency-uncertain',
     description:
       'A threshold or stop condition on a latency was missed, but could hold with `ep_latency_uncertainty` subtracted. So could one on a latency or on packet loss without the packets of `net_allowance_exceeded`.',
-    when: ({ thresholds, stopCondition }) => uncertainMissesText(thresholds, stopCondition) !== '',
-    level: 'taint',
     exit: 'generatorOverloaded',
     message: ({ thresholds, stopCondition }) => uncertainMissesText(thresholds, stopCondition),
     cause: ({ thresholds, stopCondition, taintCause }) => {
@@ -254,3 +234,5 @@ export const VERDICT_TABLE: readonly VerdictRule[] = [
   },
   ...NOTE_RULES,
 ];
+
+export const VERDICT_TABLE = ROWS.map(ruleOf);

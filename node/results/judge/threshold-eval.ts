@@ -7,7 +7,7 @@
 
 import { unreachable } from '../../base/assert.ts';
 import { metricsNamed, recordedNames } from '../../stats/call-metric-aliases.ts';
-import { type Histogram, UNITS_PER_VALUE, valueAtPercentile } from '../../stats/histogram.ts';
+import { exactStatsOf, type Histogram, UNITS_PER_VALUE, valueAtPercentile } from '../../stats/histogram.ts';
 import { HOOK_DURATION, METRIC, SEGMENT_DURATION } from '../../stats/metrics/builtin-metrics.ts';
 import { FAULT_METRICS } from '../../stats/metrics/fault-metrics.ts';
 import { HOST_METRICS } from '../../stats/metrics/host-metrics.ts';
@@ -18,11 +18,18 @@ import { effectiveLimit } from '../../stats/percent-limit.ts';
 import type { MetricDeclaration, MetricUnit } from '../../stats/stats-types.ts';
 import { type Aggregation, satisfiesThreshold, type Threshold } from '../../stats/threshold-syntax.ts';
 import type { Aggregate } from '../measure/aggregate.ts';
-import { mayLackSamples, mergeSeriesTotals, type SelectedValues, selectMetric } from '../measure/aggregate-query.ts';
+import {
+  mayLackSamples,
+  mergeSeriesTotals,
+  percentileOf,
+  type SelectedValues,
+  selectMetric,
+  seriesOf,
+} from '../measure/aggregate-query.ts';
 import type { MeasuredInjection } from '../measure/impact/measure.ts';
 import { faultSamples } from '../measure/impact/samples.ts';
 import { stageTime } from '../measure/stages.ts';
-import { isCertainMiss, isMissUncertain, seriesOf } from '../measure/uncertainty.ts';
+import { isCertainMiss, isMissUncertain } from '../measure/uncertainty.ts';
 import { partAfterWarmUp } from '../measure/warm-up.ts';
 import type { ThresholdResult } from '../schemas/summary-types.ts';
 import { allowanceExplanation } from './network-allowance.ts';
@@ -57,21 +64,10 @@ function trendValue(selected: Extract<SelectedValues, { kind: 'trend' }>, aggreg
   const { histogram } = selected;
   if (aggregation.name === 'count') return histogram.count;
   if (histogram.count === 0) return null;
-  switch (aggregation.name) {
-    case 'p':
-      return valueAtPercentile(histogram, aggregation.percentile);
-    case 'med':
-      return valueAtPercentile(histogram, 50);
-    case 'avg':
-      return histogram.sumUnits / histogram.count / UNITS_PER_VALUE;
-    case 'min':
-      return histogram.minUnits / UNITS_PER_VALUE;
-    case 'max':
-      return histogram.maxUnits / UNITS_PER_VALUE;
-    case 'rate':
-    case 'value':
-      return null;
-  }
+  const percentile = percentileOf(aggregation);
+  if (percentile !== undefined) return valueAtPercentile(histogram, percentile);
+  if (aggregation.name === 'avg') return histogram.sumUnits / histogram.count / UNITS_PER_VALUE;
+  return aggregation.name === 'min' || aggregation.name === 'max' ? exactStatsOf(histogram)[aggregation.name] : null;
 }
 
 /** Returns the value of an aggregation. Returns null without samples, or for a combination that validation rejects before the run. */
@@ -122,8 +118,8 @@ export function k6DurationMs(aggregate: Aggregate, { tags: { group } }: Pick<Thr
 /** k6 reads every limit as written. Without samples, it skips a rate and takes anything else as 0. */
 function withK6Rules(result: ThresholdResult, threshold: Threshold, selected: SelectedValues | null, isRate: boolean): ThresholdResult {
   const { aggregation, operator, limit } = threshold;
-  const percentile = aggregation.name === 'p' ? aggregation.percentile : aggregation.name === 'med' ? 50 : null;
-  const isInterpolated = percentile !== null && selected?.kind === 'trend' && result.observed !== null;
+  const percentile = percentileOf(aggregation);
+  const isInterpolated = percentile !== undefined && selected?.kind === 'trend' && result.observed !== null;
   const observed = isInterpolated ? interpolatedPercentile(selected.histogram, percentile) : result.observed;
   const isMet = (observed === null && isRate) || satisfiesThreshold(operator, observed ?? 0, limit);
   const tableValue = isInterpolated ? { nearestRank: valueAtPercentile(selected.histogram, percentile) } : {};

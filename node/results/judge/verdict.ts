@@ -28,7 +28,7 @@ export function computeVerdict(facts: VerdictFacts): Verdict {
 function applyTable(facts: VerdictFacts): Verdict {
   const matching = VERDICT_TABLE.filter((row) => row.when(facts));
   // A node that did not see the end cannot judge the load, the thresholds or the teardown.
-  const partialIndex = matching.findIndex((row) => PARTIAL_RULES.includes(row));
+  const partialIndex = matching.findIndex((row) => PARTIAL_RULES.some(({ code }) => code === row.code));
   const isPartial = partialIndex >= 0;
   const rows = isPartial ? matching.slice(0, partialIndex + 1) : matching;
   const decisive = rows.find(({ level }) => level !== 'note');

@@ -11,6 +11,7 @@ import { sumOf } from '../../stats/numbers.ts';
 import { mayHideSamples } from '../../stats/overflow.ts';
 import { matchesTags, SOURCE_TAG } from '../../stats/series.ts';
 import type { Tags } from '../../stats/stats-types.ts';
+import type { Aggregation } from '../../stats/threshold-syntax.ts';
 import { hasLostPart, LOST_PART } from '../schemas/lost-parts.ts';
 import type { Aggregate, SeriesTotals } from './aggregate.ts';
 import { PEAK_OF_ALL_GROUPS, peakLevelOf } from './peaks.ts';
@@ -133,6 +134,13 @@ function selectDerived(aggregate: Aggregate, metric: string, tags: Tags): Select
   }
 }
 
+/** Returns the series of the whole run, whatever stage or nodes a threshold selects. */
+export function seriesOf({ series }: Aggregate, names: readonly string[], tags: Tags): SeriesTotals[] {
+  const selected: SeriesTotals[] = [];
+  for (const totals of series.values()) if (names.includes(totals.metric) && matchesTags(totals.tags, tags)) selected.push(totals);
+  return selected;
+}
+
 /** Merges all series of `metric` that have every one of `tags`. Returns null if there are no samples. */
 export function selectMetric(
   aggregate: Aggregate,
@@ -142,11 +150,12 @@ export function selectMetric(
 ): SelectedValues | null {
   const derived = selectDerived(aggregate, metric, tags);
   if (derived !== undefined) return derived;
-  const allTotals: SeriesTotals[] = [];
-  for (const totals of aggregate.series.values())
-    if (recordedAs.includes(totals.metric) && matchesTags(totals.tags, tags)) allTotals.push(totals);
-  return mergeSeriesTotals(aggregate, allTotals);
+  return mergeSeriesTotals(aggregate, seriesOf(aggregate, recordedAs, tags));
 }
+
+/** Returns undefined for an aggregation that is not a percentile. */
+export const percentileOf = (aggregation: Aggregation): number | undefined =>
+  aggregation.name === 'p' ? aggregation.percentile : aggregation.name === 'med' ? 50 : undefined;
 
 /** Returns null unless the selection is a trend with samples. */
 export const percentileIn = (selected: SelectedValues | null, percentile: number): number | null =>
@@ -293,12 +302,9 @@ export function taintedRatio(aggregate: Aggregate): number {
   return loadWindows === 0 ? 0 : tainted / loadWindows;
 }
 
-export function tagValuesOf(aggregate: Aggregate, metric: string, tag: string, filter: Readonly<Record<string, string>>): string[] {
-  const series = [...aggregate.series.values()].filter(
-    ({ metric: seriesMetric, tags }) => seriesMetric === metric && Object.entries(filter).every(([name, value]) => tags[name] === value),
-  );
-  return [...new Set(series.flatMap(({ tags }) => tags[tag] ?? []))];
-}
+export const tagValuesOf = (aggregate: Aggregate, metric: string, tag: string, filter: Tags): string[] => [
+  ...new Set(seriesOf(aggregate, [metric], filter).flatMap(({ tags }) => tags[tag] ?? [])),
+];
 
 /** Returns the sum of a counter for each value of a tag, sorted by that value. */
 export const counterSumsBy = (aggregate: Aggregate, metric: string, tag: string, filter: Tags): [value: string, sum: number][] =>

@@ -7,7 +7,8 @@ import { seriesKey } from '../../stats/series.ts';
 import type { Series } from '../../stats/stats-types.ts';
 import type { Infer } from '../schemas/builders.ts';
 import type { spendingSchema } from '../schemas/metrics.ts';
-import type { Aggregate, GaugeReading } from './aggregate.ts';
+import type { Aggregate, SeriesTotals } from './aggregate.ts';
+import { mergeSeriesTotals } from './aggregate-query.ts';
 
 export interface MachinePrice {
   /** Price of the instance and its public address. */
@@ -29,9 +30,6 @@ const HOUR_MS = 3_600_000;
 export const WIND_DOWN_MS = 90_000;
 /** A decimal gigabyte. Providers bill by GiB, so estimates are up to 7 % too high. */
 export const GB_BYTES = 1e9;
-/** A reading this much older than the newest one is from a node that left or was lost, whose instance shuts down too. */
-const STALE_MS = 5000;
-
 export interface OutboundTraffic {
   readonly bytes: number;
   /** Bytes sent in the last `spanMs`. */
@@ -55,18 +53,15 @@ export function spendingSeries(price: MachinePrice, wallMs: number, sent: Outbou
   return [gauge(METRIC.cost, usd), gauge(METRIC.costPerHour, usdPerHour + (usdPerGB * bytesPerHour) / GB_BYTES)];
 }
 
-function gaugeReadingsOf(aggregate: Aggregate, metric: string): readonly GaugeReading[] {
-  const aggregation = aggregate.series.get(`gauge:${seriesKey(metric, {})}`);
-  return aggregation?.kind === 'gauge' ? [...aggregation.byNode.values()] : [];
-}
-
 /** Returns the cost of the swarm, or null if there is neither a price nor a limit. */
 export function spendingOf(aggregate: Aggregate, limitUsd: number | null): Spending | null {
-  const spent = gaugeReadingsOf(aggregate, METRIC.cost);
-  if (spent.length === 0 && limitUsd === null) return null;
-  const live = gaugeReadingsOf(aggregate, METRIC.costPerHour).filter(({ startMs }) => startMs >= aggregate.newestStartMs - STALE_MS);
-  const sum = (gaugeReadings: readonly GaugeReading[]): number => gaugeReadings.reduce((total, { last }) => total + last, 0);
-  return { usd: sum(spent), usdPerHour: sum(live), limitUsd, machines: spent.length };
+  const [spent, hourly] = [METRIC.cost, METRIC.costPerHour].map((metric) => aggregate.series.get(`gauge:${seriesKey(metric, {})}`));
+  if (spent === undefined && limitUsd === null) return null;
+  const totalOf = (gauge: SeriesTotals | undefined): number => {
+    const merged = mergeSeriesTotals(aggregate, gauge ? [gauge] : []);
+    return merged?.kind === 'gauge' ? merged.value : 0;
+  };
+  return { usd: totalOf(spent), usdPerHour: totalOf(hourly), limitUsd, machines: spent?.kind === 'gauge' ? spent.byNode.size : 0 };
 }
 
 export const withProjectedCost = (spending: Spending, remainingMs: number): Spending => ({

@@ -40,7 +40,6 @@ export interface PointLoad {
   ownedMs: number;
   activeMs: number;
   started: number;
-  finished: number;
   failed: number;
 }
 
@@ -196,7 +195,7 @@ export function addCell(point: TimelinePoint, key: string, data: SeriesData): vo
 function loadCell(point: TimelinePoint, group: string): PointLoad {
   const found = point.load.get(group);
   if (found !== undefined) return found;
-  const created: PointLoad = { ownedMs: 0, activeMs: 0, started: 0, finished: 0, failed: 0 };
+  const created: PointLoad = { ownedMs: 0, activeMs: 0, started: 0, failed: 0 };
   point.load.set(group, created);
   return created;
 }
@@ -210,7 +209,6 @@ function mergePoints(into: TimelinePoint, from: TimelinePoint): void {
     target.ownedMs += load.ownedMs;
     target.activeMs += load.activeMs;
     target.started += load.started;
-    target.finished += load.finished;
     target.failed += load.failed;
   }
 }
@@ -286,7 +284,6 @@ export function addLoadToTimeline(timeline: Timeline, startMs: number, durationM
   const to = from + Math.min(Math.round(durationMs), 60_000);
   const events = loadCell(pointAt(timeline, from), load.group);
   events.started += load.started;
-  events.finished += load.finished;
   events.failed += load.failed;
   for (let at = from; at < to; ) {
     const cell = loadCell(pointAt(timeline, at), load.group);

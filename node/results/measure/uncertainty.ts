@@ -7,13 +7,12 @@ import { forEachCount, type Histogram, UNITS_PER_VALUE } from '../../stats/histo
 import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
 import { isInScope, PARTIAL_SCOPES } from '../../stats/metrics/generator-delay.ts';
 import { sum } from '../../stats/numbers.ts';
-import { matchesTags } from '../../stats/series.ts';
 import type { Tags } from '../../stats/stats-types.ts';
 import { satisfiesThreshold, type Threshold } from '../../stats/threshold-syntax.ts';
 import type { ThresholdResult } from '../schemas/summary-types.ts';
 import { isTargetLatency } from '../schemas/target-latencies.ts';
 import type { Aggregate, SeriesTotals } from './aggregate.ts';
-import { mergeSeriesTotals } from './aggregate-query.ts';
+import { mergeSeriesTotals, percentileOf, seriesOf } from './aggregate-query.ts';
 import { uncertaintySelectorText } from './locations.ts';
 
 interface Bucket {
@@ -61,7 +60,7 @@ function holdsWithGain({ aggregation, operator, limit }: Threshold, samples: His
   if (aggregation.name === 'avg') return isMet((samples.sumUnits / UNITS_PER_VALUE - gain) / samples.count);
   const withinLimit = gain + sum(bucketsOf(samples).map(({ valueMs, count }) => (isMet(valueMs) ? count : 0)));
   if (aggregation.name === 'min') return withinLimit > 0;
-  const percentile = aggregation.name === 'p' ? aggregation.percentile : aggregation.name === 'med' ? 50 : 100;
+  const percentile = percentileOf(aggregation) ?? 100;
   return withinLimit > 0 && withinLimit * 100 >= percentile * samples.count;
 }
 
@@ -76,10 +75,6 @@ const mayBeSameRequest = (left: Tags, right: Tags): boolean =>
 /** Whether the threshold sets an upper limit on a latency that excludes the generator's delay. */
 export const limitsTargetLatency = ({ metric, aggregation, operator, isK6 }: Threshold): boolean =>
   isTargetLatency(metric) && aggregation.name !== 'count' && operator.startsWith('<') && isK6 !== true;
-
-/** Returns the series of the whole run, whatever stage or nodes the threshold selects. */
-export const seriesOf = ({ series }: Aggregate, names: readonly string[], tags: Tags): SeriesTotals[] =>
-  [...series.values()].filter((totals) => names.includes(totals.metric) && matchesTags(totals.tags, tags));
 
 export const isCertainMiss = ({ state, isUncertain }: ThresholdResult): boolean => state === 'fail' && isUncertain !== true;
 

@@ -2,8 +2,7 @@
 
 import { mean } from '../../stats/numbers.ts';
 import type { Aggregate } from './aggregate.ts';
-
-const WINDOW_MS = 1000;
+import { WINDOW_MS } from './signals/deviations.ts';
 
 export interface MeasuredPart {
   readonly aggregate: Aggregate;

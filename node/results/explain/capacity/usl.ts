@@ -52,13 +52,8 @@ function fitModel(points: readonly Point[]): UslModel {
   return models.reduce((best, model) => (isBetter(model, best) ? model : best));
 }
 
-export interface FittedUsl {
-  readonly fit: UslFit;
-  throughputAt(load: number): Estimate;
-}
-
 /** Returns null if there are too few points. The model is defined for loads of 1 and above. The result is deterministic. */
-export function fitUsl(steps: readonly Point[]): FittedUsl | null {
+export function fitUsl(steps: readonly Point[]): { fit: UslFit; throughputAt(load: number): Estimate } | null {
   const points = steps.filter(({ load, throughputPerS }) => load >= 1 && throughputPerS > 0);
   if (points.length < FIT_POINTS_MIN) return null;
   const model = fitModel(points);

@@ -5,13 +5,11 @@ import { METRIC } from '../../../stats/metrics/builtin-metrics.ts';
 import { sum } from '../../../stats/numbers.ts';
 import { seriesLabel } from '../../../stats/series.ts';
 import type { StreamDelivery, Summary } from '../../schemas/summary-types.ts';
+import { RESPONSE_STREAM } from '../account/outcomes.ts';
 import { proportionEstimate, type StatisticEstimate } from './sampling-error.ts';
 
 type Stream = Pick<StreamDelivery, 'group' | 'stream'>;
 type StreamTimes = Pick<StreamDelivery, 'stream' | 'expectedMs' | 'deliveredMs'>;
-
-/** The stream whose state changes only when a request ends. */
-const RESPONSE_STREAM = 'response';
 
 export const streamSubject = ({ group, stream }: Stream): string => seriesLabel(METRIC.delivered, { group, stream });
 export const streamName = ({ group, stream }: Stream): string => `${stream} of ${group}`;

@@ -8,21 +8,20 @@ import { allResults } from '../../../base/results.ts';
 import { betterDirectionOf } from '../../../stats/direction.ts';
 import { METRIC } from '../../../stats/metrics/builtin-metrics.ts';
 import type { MetricUnit, TypeMetrics } from '../../../stats/stats-types.ts';
-import type { Aggregate } from '../../measure/aggregate.ts';
+import { percentileOf } from '../../measure/aggregate-query.ts';
 import { measuredMsOf } from '../../measure/sections/warm-up.ts';
 import { planIdentityOf } from '../../schemas/plan-identity.ts';
-import type { RequestSummary, Summary } from '../../schemas/summary-types.ts';
+import type { RequestSummary, StreamDelivery, Summary } from '../../schemas/summary-types.ts';
 import { type Budget, budgetProblem } from './budget.ts';
 import { comparedStreams, deliveryEstimate, deliveryTrials, requestCountOf, streamName, streamSubject } from './delivery.ts';
 import type { ConfidenceInterval } from './interval.ts';
 import { rangeOnTime } from './lateness.ts';
 import { changedMeaningOf, type Quantity, requestQuantity } from './meaning.ts';
-import type { OnTimeAggregate } from './on-time.ts';
 import { requestSubject, statisticKey } from './profile.ts';
 import { exactEstimate, STANDARD_ERRORS, type StatisticEstimate } from './sampling-error.ts';
 import { isServerBudget, type ServerBudgetEstimates, serverBudgetEstimates } from './server-budgets.ts';
 import type { ServerRun } from './server-selection.ts';
-import { budgetEstimates, failureRateEstimate, latencyEstimate } from './statistics.ts';
+import { type BudgetRun, budgetEstimates, failureRateEstimate, latencyEstimate } from './statistics.ts';
 
 /** What it would take to decide a budget. */
 export interface Undecided {
@@ -94,12 +93,8 @@ export interface BudgetsInit {
   readonly intervals?: (key: string, claim: 'exceeded' | 'met') => ConfidenceInterval | null;
   /** The `statisticKey` of each statistic that has few samples. */
   readonly sparseKeys?: ReadonlySet<string>;
-  /** The aggregates of the first and the second run, if their windows are available. */
-  readonly aggregates?: readonly (Aggregate | undefined)[];
-  /** Their trends without the late seconds, for a run that leaves any out. */
-  readonly onTimeAggregates?: readonly (OnTimeAggregate | undefined)[];
-  /** The two runs with the series of their servers. */
-  readonly serverRuns?: readonly [ServerRun, ServerRun];
+  /** The two runs with their windows and servers. By default, only their summaries are available. */
+  readonly runs?: readonly [BudgetRun & ServerRun, BudgetRun & ServerRun];
 }
 
 /** Smaller latency differences are attributed to the machine, however large they are relative to a fast response. */
@@ -321,14 +316,9 @@ function evaluateStreams(init: BudgetsInit, worseMax: number): BudgetResult[] {
       quantity: { metric: METRIC.delivered, name: rows[0]!.stream },
       key: statisticKey(subject, 'share'),
     };
-    const earlier = deliveryEstimate(
-      before.filter((row) => streamSubject(row) === subject),
-      requestCountOf(first),
-    );
-    const later = deliveryEstimate(
-      after.filter((row) => streamSubject(row) === subject),
-      requestCountOf(second),
-    );
+    const isOfStream = (row: StreamDelivery): boolean => streamSubject(row) === subject;
+    const earlier = deliveryEstimate(before.filter(isOfStream), requestCountOf(first));
+    const later = deliveryEstimate(after.filter(isOfStream), requestCountOf(second));
     if (earlier === null) return evaluateNew(rule, later, init);
     return later === null
       ? evaluateAbsent(rule, earlier, deliveryTrials(rows, requestCountOf(first)), init)
@@ -338,19 +328,10 @@ function evaluateStreams(init: BudgetsInit, worseMax: number): BudgetResult[] {
 
 function evaluateBudget(budget: Budget, init: BudgetsInit): Result<BudgetResult> {
   const { selectorText, expressionText, isUpperLimit, change, isPercent } = budget;
-  const runs = [init.first, init.second].map((summary, index) => ({
-    summary,
-    aggregate: init.aggregates?.[index],
-    onTimeAggregate: init.onTimeAggregates?.[index],
-  }));
-  const {
-    serverRuns = [
-      { summary: init.first, profile: null },
-      { summary: init.second, profile: null },
-    ],
-  } = init;
-  const estimated: Result<ServerBudgetEstimates> = isServerBudget(budget, serverRuns, init.types)
-    ? serverBudgetEstimates(budget, ...serverRuns)
+  const summaryAlone = (summary: Summary) => ({ summary, profile: null });
+  const runs = init.runs ?? ([summaryAlone(init.first), summaryAlone(init.second)] as const);
+  const estimated: Result<ServerBudgetEstimates> = isServerBudget(budget, runs, init.types)
+    ? serverBudgetEstimates(budget, runs[0], runs[1])
     : budgetEstimates(budget, runs, init.types);
   if (!estimated.ok) return estimated;
   const { kind, unit, key, before, after, gap, intervalAt } = estimated.value;
@@ -358,13 +339,7 @@ function evaluateBudget(budget: Budget, init: BudgetsInit): Result<BudgetResult>
   const limitOf = (value: number): number => (isRelative ? value * (1 + change) : value + change);
   const rule = { what: selectorText, budget: expressionText, unit: kind === 'rate' ? 'percent' : unit, isUpperLimit, limitOf, key };
   const { metric, tags, aggregation } = budget;
-  const percentile = aggregation.name === 'p' ? aggregation.percentile : undefined;
-  const quantity = {
-    metric,
-    name: tags.name ?? tags.stream,
-    percentile: aggregation.name === 'med' ? 50 : percentile,
-    statistic: aggregation.name,
-  };
+  const quantity = { metric, name: tags.name ?? tags.stream, percentile: percentileOf(aggregation), statistic: aggregation.name };
   const intervals: BudgetsInit['intervals'] =
     intervalAt === undefined
       ? init.intervals

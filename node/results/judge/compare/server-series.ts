@@ -1,5 +1,6 @@
 // Brings what is known about the servers into one form: the metrics of scouts, of monitoring sources and of faults. A
 // series is small enough to store in a baseline. Comparisons, budgets, trends and capacity searches all read this form.
+// Spans are relative to T0.
 
 import { FAULT_METRIC } from '../../../stats/metrics/fault-metrics.ts';
 import { HOST_METRICS, SCOUT_WINDOWS_TRACK } from '../../../stats/metrics/host-metrics.ts';
@@ -7,6 +8,7 @@ import { mean, sum } from '../../../stats/numbers.ts';
 import type { MetricUnit, Tags } from '../../../stats/stats-types.ts';
 import { type HostTracks, meanOfTrack, SERVICE_TAGS, sortedTracks } from '../../measure/host-tracks.ts';
 import { measuredMsOf } from '../../measure/sections/warm-up.ts';
+import type { TimeSpan } from '../../measure/signals/deviations.ts';
 import type { ExternalSeries, MetricSourceData } from '../../schemas/analysis-types.ts';
 import type { HostMetricInfo, Impact } from '../../schemas/impact-types.ts';
 import type { Summary } from '../../schemas/summary-types.ts';
@@ -39,12 +41,6 @@ export interface ServerSeries {
   readonly gap?: string | undefined;
 }
 
-/** A span of time relative to T0. */
-export interface Span {
-  readonly fromMs: number;
-  readonly toMs: number;
-}
-
 export interface ScoutTracks {
   readonly tracks: HostTracks;
   readonly t0SwarmMs: number;
@@ -58,7 +54,7 @@ const CURVE_SAMPLES_MIN = 10;
 export const knownValues = (curve: Curve): number[] => curve.filter((value) => value !== null);
 const rounded = (value: number | null): number | null => (value === null ? null : Number(value.toPrecision(5)));
 
-export function curveOver({ fromMs, toMs }: Span, meanOver: (fromMs: number, toMs: number) => number | null): Curve {
+export function curveOver({ fromMs, toMs }: TimeSpan, meanOver: (fromMs: number, toMs: number) => number | null): Curve {
   const blockMs = (toMs - fromMs) / PROFILE_BLOCKS;
   return Array.from({ length: PROFILE_BLOCKS }, (_, block) => rounded(meanOver(fromMs + block * blockMs, fromMs + (block + 1) * blockMs)));
 }
@@ -73,7 +69,7 @@ function identityOf({ host, service, metric, unit, kind }: HostMetricInfo, { hos
 }
 
 /** Without the tracks, the series come from the summary, and cover the whole run. */
-export function scoutSeriesOf(summary: Summary, scouts: ScoutTracks | undefined, span: Span): ServerSeries[] {
+export function scoutSeriesOf(summary: Summary, scouts: ScoutTracks | undefined, span: TimeSpan): ServerSeries[] {
   if (scouts === undefined)
     return (summary.hosts ?? []).flatMap(({ host, figures }) =>
       figures.map((figure) => ({ ...identityOf({ ...figure, host }, summary), mean: figure.mean, max: figure.max })),
@@ -90,7 +86,7 @@ export function scoutSeriesOf(summary: Summary, scouts: ScoutTracks | undefined,
   });
 }
 
-function sourceSeries(source: string, { name, tags, unit, atMs, values }: ExternalSeries, span: Span): ServerSeries[] {
+function sourceSeries(source: string, { name, tags, unit, atMs, values }: ExternalSeries, span: TimeSpan): ServerSeries[] {
   const between = (fromMs: number, toMs: number): number[] =>
     knownValues(values.filter((_, index) => atMs[index]! >= fromMs && atMs[index]! <= toMs));
   const samples = between(span.fromMs, span.toMs);
@@ -106,7 +102,7 @@ function sourceSeries(source: string, { name, tags, unit, atMs, values }: Extern
   return [{ ...identity, kind: 'level', ...statistics }];
 }
 
-export const sourceSeriesOf = (readings: readonly MetricSourceData[], span: Span): ServerSeries[] =>
+export const sourceSeriesOf = (readings: readonly MetricSourceData[], span: TimeSpan): ServerSeries[] =>
   readings.flatMap(({ source, series }) => series.flatMap((each) => sourceSeries(source, each, span)));
 
 /** Follows the rules for thresholds on the same metrics (impact/samples.ts). */
@@ -151,7 +147,7 @@ function faultSeries(summary: Summary): ServerSeries[] {
 }
 
 /** The time after the warm-up. */
-export const measuredSpanOf = (summary: Summary): Span => ({
+export const measuredSpanOf = (summary: Summary): TimeSpan => ({
   fromMs: summary.run.durationMs - measuredMsOf(summary),
   toMs: summary.run.durationMs,
 });

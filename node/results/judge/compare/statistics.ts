@@ -14,7 +14,7 @@ import { matchesTags, seriesLabel } from '../../../stats/series.ts';
 import type { MetricDeclaration, TypeMetrics } from '../../../stats/stats-types.ts';
 import { type Aggregation, checkExpression, type MetricSelector } from '../../../stats/threshold-syntax.ts';
 import type { Aggregate } from '../../measure/aggregate.ts';
-import { selectMetric } from '../../measure/aggregate-query.ts';
+import { percentileOf, selectMetric } from '../../measure/aggregate-query.ts';
 import { rowsWithBlocks, rulesWithBlocks } from '../../measure/request-tally.ts';
 import { metricValuesOf, UNCATEGORIZED_METRICS } from '../../measure/sections/metrics.ts';
 import { measuredMsOf } from '../../measure/sections/warm-up.ts';
@@ -22,7 +22,7 @@ import type { MetricValues, RequestSummary, Summary } from '../../schemas/summar
 import { type Budget, budgetProblem } from './budget.ts';
 import { deliveryEstimate, requestCountOf, streamSubject } from './delivery.ts';
 import { comparedEstimate, isBrieflyLate, longestDelayMsOf } from './lateness.ts';
-import { type ComparedRow, type OnTimeAggregate, sampleCountOf } from './on-time.ts';
+import { type ComparedRow, type OnTimePart, sampleCountOf } from './on-time.ts';
 import { requestSubject, statisticKey } from './profile.ts';
 import {
   countEstimate,
@@ -150,7 +150,7 @@ function findRequest(
 }
 
 function estimateOf(found: SummaryEntry, aggregation: Aggregation, seconds: number): StatisticEstimate | null | undefined {
-  const percentile = aggregation.name === 'med' ? 50 : aggregation.name === 'p' ? aggregation.percentile : null;
+  const percentile = percentileOf(aggregation);
   if ('delivered' in found) return found.delivered;
   if ('row' in found) {
     const { row, part } = found;
@@ -161,7 +161,7 @@ function estimateOf(found: SummaryEntry, aggregation: Aggregation, seconds: numb
   const { values } = found;
   switch (values.kind) {
     case 'trend': {
-      if (percentile !== null)
+      if (percentile !== undefined)
         return percentilePointsOf(values).some(([known]) => known === percentile) ? trendEstimate(values, percentile) : undefined;
       if (aggregation.name === 'avg')
         return rowEstimate(values, (of, samples) => meanEstimate(percentilePointsOf(of), samples, of.avg), true);
@@ -190,10 +190,9 @@ function keyOf(found: SummaryEntry | null, aggregation: Aggregation, isShare: bo
   return statisticKey(subject, aggregation.name === 'med' ? 'p50' : aggregation.name);
 }
 
-interface BudgetRun {
+export interface BudgetRun extends OnTimePart {
   readonly summary: Summary;
-  readonly aggregate: Aggregate | undefined;
-  readonly onTimeAggregate: OnTimeAggregate | undefined;
+  readonly aggregate?: Aggregate | undefined;
 }
 
 interface HistogramRow extends ComparedRow<HistogramRow> {

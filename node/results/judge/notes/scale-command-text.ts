@@ -1,7 +1,7 @@
 // Describes the operator commands that changed the load, for events and the verdict.
 
 import type { ScaleCommand } from '../../../plan/plan-types.ts';
-import { formatElapsed, plural } from '../../../stats/units.ts';
+import { formatElapsed, plural, truncatedList } from '../../../stats/units.ts';
 
 const COMMANDS_SHOWN = 4;
 
@@ -17,6 +17,6 @@ export const scaleCommandText = (command: Pick<ScaleCommand, 'group' | 'factor'>
 /** Returns an empty string if the load followed the plan until the end. */
 export function scaleCommandsText(commands: readonly ScaleCommand[], endMs: number): string {
   const applied = commands.filter(({ atMs }) => atMs < endMs);
-  const shown = applied.slice(0, COMMANDS_SHOWN).map((command) => `${scaleCommandText(command)} from ${formatElapsed(command.atMs)}`);
-  return [...shown, ...(applied.length > COMMANDS_SHOWN ? [plural(applied.length - COMMANDS_SHOWN, 'more change')] : [])].join(', ');
+  const texts = applied.map((command) => `${scaleCommandText(command)} from ${formatElapsed(command.atMs)}`);
+  return truncatedList(texts, COMMANDS_SHOWN, (rest) => `, ${plural(rest, 'more change')}`);
 }

@@ -63,19 +63,7 @@ export interface MeasuredInjection {
   readonly recovery: Recovery;
 }
 
-interface ImpactContext {
-  readonly aggregate: Aggregate;
-  readonly facts: SummaryFacts;
-  readonly stepMs: number;
-  readonly moments: readonly LoadedPoint[];
-  /** Also includes the points in which the load ends and the endpoints leave. */
-  readonly allMoments: readonly LoadedPoint[];
-  readonly groups: readonly string[];
-  readonly regions: readonly string[];
-  readonly signalsOfGroups: readonly EndpointSignal[];
-  readonly signalsOfRegions: readonly EndpointSignal[];
-}
-
+type ImpactContext = ReturnType<typeof createImpactContext>;
 type Findings = readonly DamageFinding<EndpointSignal>[];
 
 /** Returns null if no host applied the fault. On a host that may still be broken, the fault counts as active until the end. */
@@ -230,24 +218,16 @@ function impactOf(
   return { impact, reconnects };
 }
 
-function createImpactContext(aggregate: Aggregate, facts: SummaryFacts, t0Ms: number, endMs: number): ImpactContext {
+function createImpactContext(aggregate: Aggregate, facts: SummaryFacts, t0Ms: number, endMs: number) {
   const moments = loadedPointsOf(aggregate, t0Ms, endMs);
   const groups = [...aggregate.groups.keys()].sort();
   const regions = [...new Set(facts.nodes.flatMap(({ role, labels }) => (role === 'load' ? (labels.region ?? []) : [])))].sort();
   const signalsOfGroups = groups.flatMap((group) => groupSignals(aggregate, facts, moments, group));
   const signalsOfRegions = regions.flatMap((region) => regionSignals(aggregate, facts, moments, region));
+  // These also include the points in which the load ends and the endpoints leave.
   const allMoments = loadedPointsOf(aggregate, t0Ms, Number.POSITIVE_INFINITY);
-  return {
-    aggregate,
-    facts,
-    stepMs: aggregate.timeline.stepS * 1000,
-    moments,
-    allMoments,
-    groups,
-    regions,
-    signalsOfGroups,
-    signalsOfRegions,
-  };
+  const stepMs = aggregate.timeline.stepS * 1000;
+  return { aggregate, facts, stepMs, moments, allMoments, groups, regions, signalsOfGroups, signalsOfRegions };
 }
 
 /**

@@ -1,7 +1,7 @@
 // Adds the artifact upload status to a finished summary. The last files reach the store only after the swarm has sealed
 // the verdict, so missing artifacts add a note and never change the verdict.
 
-import { plural } from '../../../stats/units.ts';
+import { plural, truncatedList } from '../../../stats/units.ts';
 import type { ArtifactsSummary, Summary, VerdictReason } from '../../schemas/summary-types.ts';
 
 const CODE = 'artifacts-missing';
@@ -17,10 +17,6 @@ function missingArtifactsReason({ store, gaps, gapsLeftOut, problem }: Artifacts
   const count = gaps.length + gapsLeftOut;
   if (count === 0) return null;
   const names = [...new Set(gaps.map(({ name }) => name))];
-  const shown = `${names.slice(0, 3).join(', ')}${names.length > 3 ? ` and ${plural(names.length - 3, 'more node')}` : ''}`;
-  return {
-    code: CODE,
-    level: 'note',
-    message: `artifacts are missing in ${store}: ${plural(count, 'gap')} from ${shown}`,
-  };
+  const shown = truncatedList(names, 3, (rest) => ` and ${plural(rest, 'more node')}`);
+  return { code: CODE, level: 'note', message: `artifacts are missing in ${store}: ${plural(count, 'gap')} from ${shown}` };
 }

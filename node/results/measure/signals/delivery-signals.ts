@@ -1,9 +1,9 @@
 // The signals of endpoints that do not get what they expect, for every endpoint type. They come from the delivery
 // account, which counts time rather than events, so endpoints that hang show up although they record nothing.
 
-import { exactStatsOf } from '../../../stats/histogram.ts';
 import { METRIC } from '../../../stats/metrics/builtin-metrics.ts';
 import { mean } from '../../../stats/numbers.ts';
+import { maxLatencyOf } from '../outages.ts';
 import { cellAt, rollupKey, type Timeline, type TimelinePoint } from '../timeline.ts';
 import { mergedRate } from '../timeline-merged.ts';
 import { deliveryKey } from '../traces.ts';
@@ -47,8 +47,7 @@ export function longestWaitsOf({ points, stepS }: Timeline, durationKeys: readon
   for (const [index, point] of points) {
     const maxima = durationKeys.flatMap((key) => {
       const cell = cellAt(point, key);
-      if (cell?.kind !== 'trend') return [];
-      return cell.open === null ? cell.packed.map(({ extremes }) => extremes.max) : exactStatsOf(cell.open).max;
+      return cell?.kind === 'trend' ? maxLatencyOf(cell) : [];
     });
     if (maxima.length === 0) continue;
     const waitMs = Math.max(...maxima);

@@ -14,7 +14,7 @@ export const NORMAL_MS_MIN = 3000;
 /** An event is recorded in a window that began up to this long before it. */
 export const WINDOW_MS = 1000;
 
-/** A span of swarm time. */
+/** A span of swarm time, unless its user names another clock. */
 export interface TimeSpan {
   readonly fromMs: number;
   readonly toMs: number;

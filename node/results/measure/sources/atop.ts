@@ -8,7 +8,8 @@ import { open, readFile, stat } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { formatDuration } from '../../../base/duration.ts';
 import type { MetricUnit, Tags } from '../../../stats/stats-types.ts';
-import type { PullContext, PulledSource, SourceContext, SourceTimeRange } from './metric.ts';
+import type { TimeSpan } from '../signals/deviations.ts';
+import type { PullContext, PulledSource, SourceContext } from './metric.ts';
 
 const LABELS = 'CPU,CPL,MEM,DSK,NET';
 const RAW_MAGIC = 0xfeedbeef;
@@ -96,10 +97,7 @@ async function isRawLog(path: string): Promise<boolean> {
 const minuteOf = (atMs: number): string => new Date(atMs).toISOString().replace(/\D/g, '').slice(0, 12);
 
 /** Returns the output even if atop fails, because a log that was copied while it was being written ends in a partial sample. */
-function replay(
-  { settings, env, signal }: SourceContext,
-  { fromMs, toMs }: SourceTimeRange,
-): Promise<{ text: string; failure: Error | null }> {
+function replay({ settings, env, signal }: SourceContext, { fromMs, toMs }: TimeSpan): Promise<{ text: string; failure: Error | null }> {
   const args = ['-r', resolve(settings.from), '-P', LABELS, '-b', minuteOf(fromMs), '-e', minuteOf(toMs + TRAILING_SAMPLE_MS)];
   const options = { env: { PATH: env('PATH'), TZ: 'UTC' }, signal, killSignal: 'SIGKILL', maxBuffer: TEXT_MIB_MAX * 2 ** 20 } as const;
   return new Promise((done) => {

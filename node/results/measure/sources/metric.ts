@@ -5,6 +5,7 @@
 
 import type { MetricUnit, Tags, Window } from '../../../stats/stats-types.ts';
 import type { Summary } from '../../schemas/summary-types.ts';
+import type { TimeSpan } from '../signals/deviations.ts';
 
 /** One series of a chart. Series with the same name share a chart. As everywhere, `percent` is a fraction from 0 to 1. */
 export interface SourceSeriesId {
@@ -18,12 +19,7 @@ export interface ReadingSink {
   addSeries(series: SourceSeriesId): (atMs: number, value: number) => void;
   annotate(atMs: number, kind: string, text: string): void;
   /** Reports a gap in the data. */
-  reportGap(text: string, span?: SourceTimeRange): void;
-}
-
-export interface SourceTimeRange {
-  readonly fromMs: number;
-  readonly toMs: number;
+  reportGap(text: string, span?: TimeSpan): void;
 }
 
 export interface SourceQuery {
@@ -66,7 +62,7 @@ export interface SourceContext {
 
 export interface PullContext extends SourceContext {
   /** The time range of the run, in Unix time on the source's clock. */
-  readonly span: SourceTimeRange;
+  readonly span: TimeSpan;
   readonly findings: ReadingSink;
   /** Runs one part of the pull. If it fails, a gap with this name is reported and the pull continues. */
   readonly runStep: (name: string, work: () => Promise<void>) => Promise<void>;

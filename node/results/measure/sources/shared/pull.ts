@@ -6,7 +6,8 @@ import { ZodError } from 'zod';
 import { formatDuration } from '../../../../base/duration.ts';
 import { fail, ok, type Result } from '../../../../base/errors.ts';
 import type { MetricSourceData } from '../../../schemas/analysis-types.ts';
-import type { PulledSource, SourceContext, SourceSettings, SourceTimeRange } from '../metric.ts';
+import type { TimeSpan } from '../../signals/deviations.ts';
+import type { PulledSource, SourceContext, SourceSettings } from '../metric.ts';
 import { beginReading, gapOf, NO_DATA_MESSAGE, safeText } from './reading-builder.ts';
 import { requestSource } from './source-request.ts';
 
@@ -80,7 +81,7 @@ export const checkSource = (chosen: ChosenSource, components: PullComponents): P
   withSession(chosen, components, (session) => probe(chosen.source, session, components.wallNowMs));
 
 /** `run` is in Unix time, by the coordinator's clock. */
-export function pullSource(chosen: ChosenSource, run: SourceTimeRange, components: PullComponents): Promise<MetricSourceData> {
+export function pullSource(chosen: ChosenSource, run: TimeSpan, components: PullComponents): Promise<MetricSourceData> {
   return withSession(chosen, components, async (session) => {
     const { context, secrets, reasonOf } = session;
     const probed = await probe(chosen.source, session, components.wallNowMs);

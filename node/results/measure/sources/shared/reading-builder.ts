@@ -6,7 +6,8 @@ import { createRedactor } from '../../../../base/redactor.ts';
 import { sanitizeLine } from '../../../../base/sanitize-text.ts';
 import { seriesKey, seriesLabel } from '../../../../stats/series.ts';
 import type { ExternalSeries, Marker, MetricSourceData, MissingData } from '../../../schemas/analysis-types.ts';
-import type { ReadingSink, SourceSeriesId, SourceTimeRange } from '../metric.ts';
+import type { TimeSpan } from '../../signals/deviations.ts';
+import type { ReadingSink, SourceSeriesId } from '../metric.ts';
 import { addSample, createMinMaxSeries, type MinMaxSeries, peakOf, pointsOf, type TimedValue } from './min-max-series.ts';
 
 export const READING_LIMITS = { linesHeld: 5000, charts: 40, linesInChart: 12, markers: 200, gaps: 30, tags: 12, textLength: 300 } as const;
@@ -25,7 +26,7 @@ export const NO_DATA_MESSAGE = 'no data for the time range of the run';
 
 export const gapOf = (text: string): MissingData => ({ text, fromMs: null, toMs: null });
 
-function findHoles(points: readonly TimedValue[], stepMs: number, durationMs: number): SourceTimeRange[] {
+function findHoles(points: readonly TimedValue[], stepMs: number, durationMs: number): TimeSpan[] {
   if (points.length < 3) return [];
   const times = [0, ...points.map(([atMs]) => atMs), durationMs];
   const spans = times.slice(1).map((toMs, index) => ({ fromMs: times[index]!, toMs }));
@@ -34,7 +35,7 @@ function findHoles(points: readonly TimedValue[], stepMs: number, durationMs: nu
   return spans.filter(({ fromMs, toMs }) => toMs - fromMs > HOLE_INTERVALS_MIN * medianMs);
 }
 
-function toSeries({ extremes, ...line }: BufferedSeries, durationMs: number): { series: ExternalSeries; holes: SourceTimeRange[] } {
+function toSeries({ extremes, ...line }: BufferedSeries, durationMs: number): { series: ExternalSeries; holes: TimeSpan[] } {
   const points = pointsOf(extremes);
   const holes = findHoles(points, extremes.stepMs, durationMs);
   const breaks = holes.map(({ fromMs, toMs }) => [Math.round((fromMs + toMs) / 2), null] as const);
@@ -68,11 +69,7 @@ function sampleGaps(converted: readonly ReturnType<typeof toSeries>[]): MissingD
 }
 
 /** `span` is the time range of the run on the source's clock. */
-export function beginReading(
-  source: string,
-  span: SourceTimeRange,
-  secrets: readonly string[] = [],
-): ReadingSink & { end(): MetricSourceData } {
+export function beginReading(source: string, span: TimeSpan, secrets: readonly string[] = []): ReadingSink & { end(): MetricSourceData } {
   const durationMs = Math.round(span.toMs - span.fromMs);
   const buffered = new Map<string, BufferedSeries>();
   const markers: Marker[] = [];

@@ -27,7 +27,7 @@ function gate(first: ComparedRun, second: ComparedRun, text: string) {
   const runs = { first: first.summary, second: second.summary, intervals: gateIntervals(first, second) };
   const evaluated = evaluateBudgets({
     ...runs,
-    aggregates: [first.aggregate, second.aggregate],
+    runs: [first, second],
     budgets: budget.ok ? [budget.value] : [],
     worseMax: null,
     pairs: [],
