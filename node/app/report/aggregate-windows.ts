@@ -11,9 +11,8 @@ import {
   isOutsideRunTime,
   type OnWindow,
   type RunAggregation,
-  withoutLosingClaims,
 } from '../../results/explain/analysis/run-aggregation.ts';
-import { addWindowToAggregate, hasWindow } from '../../results/measure/aggregate.ts';
+import { addWindowToAggregate, hasWindow, withoutLosingClaims } from '../../results/measure/aggregate.ts';
 import { compactTimeline } from '../../results/measure/timeline.ts';
 import { type ReadOptions, readWindowFile } from '../../runtime/statistics/window-file.ts';
 

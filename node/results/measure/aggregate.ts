@@ -250,7 +250,7 @@ export function isWinner(aggregate: Aggregate, claimId: string, node: NodeId): b
 const wonClaims = new WeakMap<NodeTotals, Map<string, readonly string[]>>();
 
 /** Returns true if the node won every claim of this load. */
-export function hasWon(aggregate: Aggregate, node: NodeId, { group, claims }: GroupLoad): boolean {
+function hasWon(aggregate: Aggregate, node: NodeId, { group, claims }: GroupLoad): boolean {
   const totals = aggregate.nodes.get(node);
   const won = totals && wonClaims.get(totals);
   const previous = won?.get(group);
@@ -258,6 +258,19 @@ export function hasWon(aggregate: Aggregate, node: NodeId, { group, claims }: Gr
   if (!claims.every((claimId) => isWinner(aggregate, claimId, node))) return false;
   if (totals !== undefined && claims.length > 0) wonClaims.set(totals, (won ?? new Map()).set(group, claims));
   return true;
+}
+
+const losersOf = (aggregate: Aggregate, node: NodeId, window: Window): GroupLoad[] =>
+  window.load.filter((load) => !hasWon(aggregate, node, load));
+
+export const withoutLosingClaims = (aggregate: Aggregate, node: NodeId, window: Window): Window =>
+  withoutGroups(window, losersOf(aggregate, node, window));
+
+function withoutGroups(window: Window, losers: readonly GroupLoad[]): Window {
+  if (losers.length === 0) return window;
+  const isCounted = ({ group }: { readonly group?: string }): boolean => losers.every((loser) => loser.group !== group);
+  const series = window.series.filter(({ tags }) => isCounted(tags));
+  return { ...window, series, errors: window.errors.filter(isCounted), load: window.load.filter(isCounted) };
 }
 
 /** Returns true if an earlier decision on a claim no longer holds. The caller must then rebuild the aggregate from the stored windows. */
@@ -453,45 +466,32 @@ function addScoutWindow(aggregate: Aggregate, node: NodeId, totals: NodeTotals, 
   addToHostTracks(aggregate.hosts, window);
 }
 
-function addToRegion(
-  { init, timeline }: Aggregate,
-  node: NodeId,
-  window: Window,
-  isGroupCounted: (group: string | undefined) => boolean,
-): void {
+function addToRegion({ init, timeline }: Aggregate, node: NodeId, window: Window): void {
   const region = init.places?.labelsOf(node).region;
   if (region === undefined) return;
   const series = window.series.filter(
     ({ metric }) => metric === SESSION_ROW.dropped || metric === METRIC.delivered || init.places?.isKept(metric),
   );
-  traceRegion(timeline, region, { ...window, series }, isGroupCounted);
+  traceRegion(timeline, region, { ...window, series });
 }
 
-/** Returns the stages of the series that count. */
-function addByStage(aggregate: Aggregate, window: Window, isGroupCounted: (group: string | undefined) => boolean): StageLookup | undefined {
+function addByStage(aggregate: Aggregate, window: Window): StageLookup | undefined {
   const [schedule, types] = [aggregate.init.stages?.(), aggregate.init.types?.()];
   if (schedule === undefined || types === undefined || window.series.length === 0) return undefined;
   const stageOf = stagesIn(schedule, window);
-  const countedStageOf: StageLookup = (tags) => (isGroupCounted(tags.group) ? stageOf(tags) : undefined);
   aggregate.stages ??= new Map();
-  addToStages(aggregate.stages, cachedRequestRules(types), countedStageOf, window);
-  return countedStageOf;
+  addToStages(aggregate.stages, cachedRequestRules(types), stageOf, window);
+  return stageOf;
 }
 
-function addByLabels(
-  aggregate: Aggregate,
-  node: NodeId,
-  window: Window,
-  isGroupCounted: (group: string | undefined) => boolean,
-  stageOf: StageLookup | undefined,
-): void {
+function addByLabels(aggregate: Aggregate, node: NodeId, window: Window, stageOf: StageLookup | undefined): void {
   const { places } = aggregate.init;
   if (places?.selectors === undefined) return;
   for (const { selectorText, nodeLabels, stage, metrics, tags } of places.selectors()) {
     if (!matchesTags(places.labelsOf(node), nodeLabels)) continue;
     let totals = aggregate.byLabels?.get(selectorText) ?? null;
     for (const series of window.series) {
-      if (!metrics.includes(series.metric) || !isGroupCounted(series.tags.group) || !matchesTags(series.tags, tags)) continue;
+      if (!metrics.includes(series.metric) || !matchesTags(series.tags, tags)) continue;
       if (stage !== undefined && stageOf?.(series.tags)?.name !== stage) continue;
       totals ??= createTotals(series.metric, tags, series.data.kind);
       addToTotals(totals, node, window, series);
@@ -539,40 +539,32 @@ export function addWindowToAggregate(aggregate: Aggregate, node: NodeId, recorde
   if (isNewest) updateNewestStart(aggregate, totals, window.startMs);
   aggregate.oldestStartMs = Math.min(aggregate.oldestStartMs, window.startMs);
 
-  const losingGroups = new Set<string>();
-  for (const load of window.load) {
-    if (hasWon(aggregate, node, load)) continue;
-    losingGroups.add(load.group);
-    aggregate.discarded.started += load.started;
-  }
-  if (losingGroups.size > 0) aggregate.discarded.windows += 1;
-  if (losingGroups.size > 0 && isMerged(window)) aggregate.discarded.merged = (aggregate.discarded.merged ?? 0) + 1;
-
-  const isGroupCounted = (group: string | undefined): boolean => group === undefined || !losingGroups.has(group);
-  for (const series of window.series) {
+  const losers = losersOf(aggregate, node, window);
+  for (const { started } of losers) aggregate.discarded.started += started;
+  if (losers.length > 0) aggregate.discarded.windows += 1;
+  if (losers.length > 0 && isMerged(window)) aggregate.discarded.merged = (aggregate.discarded.merged ?? 0) + 1;
+  const counted = withoutGroups(window, losers);
+  for (const series of counted.series) {
     // The level over all groups includes the load of losing claims.
-    const isCounted =
-      isGroupCounted(series.tags.group) && (losingGroups.size === 0 || series.tags.group !== undefined || !isLoadLevel(series));
-    if (isCounted) addSeries(aggregate, node, window, series);
+    if (losers.length === 0 || series.tags.group !== undefined || !isLoadLevel(series)) addSeries(aggregate, node, window, series);
   }
-  for (const error of window.errors) {
-    if (!isGroupCounted(error.group)) continue;
+  for (const error of counted.errors) {
     addError(aggregate, window, error);
     if (error.side === 'target') totals.errorsTarget += error.count;
   }
-  const load = window.load.filter(({ group }) => isGroupCounted(group));
-  for (const part of load) {
+  for (const part of counted.load) {
     addLoad(aggregate, window, part);
     totals.started += part.started;
     totals.failed += part.failed;
   }
-  if (aggregate.init.places !== undefined) addToLocations(aggregate.places, aggregate.init.places, node, window, load, isGroupCounted);
-  addNodeErrors(aggregate.nodeErrors, node, window, isGroupCounted);
-  addToRegion(aggregate, node, window, isGroupCounted);
-  addByLabels(aggregate, node, recorded, isGroupCounted, addByStage(aggregate, recorded, isGroupCounted));
+  if (aggregate.init.places !== undefined) addToLocations(aggregate.places, aggregate.init.places, node, counted);
+  addNodeErrors(aggregate.nodeErrors, node, counted);
+  addToRegion(aggregate, node, counted);
+  const withDueStages = { ...recorded, series: withoutGroups(recorded, losers).series };
+  addByLabels(aggregate, node, withDueStages, addByStage(aggregate, withDueStages));
   if (isNewest) {
     totals.health = window.health;
-    totals.load = new Map(load.map(({ group, owned, active }) => [group, { startMs: window.startMs, owned, active }]));
+    totals.load = new Map(counted.load.map(({ group, owned, active }) => [group, { startMs: window.startMs, owned, active }]));
   }
   addHealth(aggregate, node, totals, window);
   return 'absorbed';

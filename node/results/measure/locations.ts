@@ -7,7 +7,7 @@ import type { NodeId } from '../../core/messages.ts';
 import { recordedNames } from '../../stats/call-metric-aliases.ts';
 import { createHistogram, type Histogram, mergeEncoded, valueAtPercentile } from '../../stats/histogram.ts';
 import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
-import type { GroupLoad, Series, Tags, TypeMetrics, Window } from '../../stats/stats-types.ts';
+import type { Series, Tags, TypeMetrics, Window } from '../../stats/stats-types.ts';
 import type { Threshold } from '../../stats/threshold-syntax.ts';
 import type { Infer } from '../schemas/builders.ts';
 import type { locationLatencySchema } from '../schemas/metrics.ts';
@@ -135,30 +135,21 @@ function createMetricAggregate(kind: Series['data']['kind']): MetricAggregate | 
   return kind === 'rate' ? { kind, pass: 0, total: 0 } : null;
 }
 
-/** Adds a window to its node's locations. `counts` selects the groups whose data in this window is valid (P3). */
-export function addToLocations(
-  locations: LocationAggregates,
-  rules: LocationRules,
-  node: NodeId,
-  window: Window,
-  load: readonly GroupLoad[],
-  counts: (group: string | undefined) => boolean,
-): void {
+export function addToLocations(locations: LocationAggregates, rules: LocationRules, node: NodeId, window: Window): void {
   const labels = rules.labelsOf(node);
   for (const label of LOCATION_LABELS) {
     const location = getOrCreateLocation(locations, label, labels[label] ?? NO_LABEL);
     location.windows += 1;
     if (window.health.tainted.length > 0) location.windowsTainted += 1;
-    for (const { started, finished, failed } of load) {
+    for (const { started, finished, failed } of window.load) {
       location.started += started;
       location.finished += finished;
       location.failed += failed;
     }
-    for (const { side, group, count } of window.errors) {
-      if (!counts(group)) continue;
+    for (const { side, count } of window.errors) {
       if (side === 'target') location.errorsTarget += count;
       else location.errorsGenerator += count;
     }
-    for (const series of window.series) if (rules.isKept(series.metric) && counts(series.tags.group)) addSeries(location, series);
+    for (const series of window.series) if (rules.isKept(series.metric)) addSeries(location, series);
   }
 }

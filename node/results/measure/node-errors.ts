@@ -45,15 +45,15 @@ function groupOf(groups: NodeErrors, name: string): GroupErrors | undefined {
   return groups.get(name);
 }
 
-export function addNodeErrors(groups: NodeErrors, node: NodeId, window: Window, isGroupCounted: (group: string) => boolean): void {
+export function addNodeErrors(groups: NodeErrors, node: NodeId, window: Window): void {
   for (const { group, owned, started } of window.load) {
     // A short session can begin and end within one window.
     const endpointMs = Math.round(Math.max(owned, started) * window.durationMs);
-    const tallies = endpointMs > 0 && isGroupCounted(group) ? groupOf(groups, group)?.endpointMs : undefined;
+    const tallies = endpointMs > 0 ? groupOf(groups, group)?.endpointMs : undefined;
     if (tallies !== undefined) addTo(tallies, node, window, endpointMs);
   }
   for (const { group, cause, count } of window.errors) {
-    const byCause = !IGNORED_CAUSES.has(cause) && isGroupCounted(group) ? groupOf(groups, group)?.byCause : undefined;
+    const byCause = IGNORED_CAUSES.has(cause) ? undefined : groupOf(groups, group)?.byCause;
     if (byCause?.has(cause) === false && byCause.size < CAUSES_MAX) byCause.set(cause, new Map());
     const tallies = byCause?.get(cause);
     if (tallies !== undefined) addTo(tallies, node, window, count);

@@ -56,21 +56,15 @@ function traceLevel(timeline: Timeline, key: string, level: number, fromMs: numb
  * Keeps only the mean of a trend, as a rate of thousandths, because histograms by region and second would be larger
  * than all other data.
  */
-export function traceRegion(
-  timeline: Timeline,
-  region: string,
-  window: Window,
-  isGroupCounted: (group: string | undefined) => boolean,
-): void {
+export function traceRegion(timeline: Timeline, region: string, window: Window): void {
   const add = (metric: string, data: SeriesData): void => addTrace(timeline, window.startMs, rollupKey(metric, regionScope(region)), data);
-  for (const { group, active } of window.load) if (isGroupCounted(group)) add(METRIC.active, { kind: 'counter', sum: active });
-  for (const { group, side, cause, count } of window.errors) {
-    if (side !== 'target' || !isGroupCounted(group)) continue;
+  for (const { active } of window.load) add(METRIC.active, { kind: 'counter', sum: active });
+  for (const { side, cause, count } of window.errors) {
+    if (side !== 'target') continue;
     add(METRIC.errors, { kind: 'counter', sum: count });
     if (cause === CONNECTION_CUT.cause) add(CUT_ERRORS_KEY, { kind: 'counter', sum: count });
   }
-  for (const { metric, tags, data } of window.series) {
-    if (!isGroupCounted(tags.group)) continue;
+  for (const { metric, data } of window.series) {
     add(metric, data.kind === 'trend' ? { kind: 'rate', pass: Math.round(data.sum * UNITS_PER_VALUE), total: data.count } : data);
   }
 }

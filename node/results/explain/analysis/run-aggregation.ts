@@ -4,7 +4,7 @@
 // no Uint8Array that is modified in place.
 
 import type { Window } from '../../../stats/stats-types.ts';
-import { type Aggregate, type AggregateInit, hasWon } from '../../measure/aggregate.ts';
+import { type Aggregate, type AggregateInit, withoutLosingClaims } from '../../measure/aggregate.ts';
 import type { AnalysisPeriod } from '../../schemas/analysis-types.ts';
 import { type AggregatePreconditions, createPreconditions, recordLoadTimes, recordRules } from './aggregate-preconditions.ts';
 import { addWindowDetails, createWindowDetails, type WindowDetails } from './details.ts';
@@ -71,14 +71,6 @@ export const hasLoad = ({ load }: Window): boolean => load.some(({ active, start
 
 export const isOutsideRunTime = (window: Window, { fromMs, toMs }: AnalysisPeriod): boolean =>
   hasLoad(window) && (window.startMs + window.durationMs < fromMs || window.startMs > toMs);
-
-export function withoutLosingClaims(aggregate: Aggregate, node: string, window: Window): Window {
-  const losers = window.load.filter((load) => !hasWon(aggregate, node, load));
-  if (losers.length === 0) return window;
-  const isCounted = ({ group }: { readonly group?: string }): boolean => losers.every((loser) => loser.group !== group);
-  const series = window.series.filter(({ tags }) => isCounted(tags));
-  return { ...window, series, errors: window.errors.filter(isCounted), load: window.load.filter(isCounted) };
-}
 
 /**
  * Collects the additional data from the window that was just added to the aggregate. Returns the part of the window
