@@ -2,6 +2,7 @@
 
 import type { z } from 'zod';
 import type { ScenarioFinding } from '../../base/yaml/schema-problems.ts';
+import { meanDurationOf } from '../../plan/arrivals.ts';
 import type { ValidGroup, ValidMeetings, VerifyOptions } from '../../plan/scenario-types.ts';
 import type { CallStreamOptions } from '../../protocols/calls/media-options.ts';
 import { isMarkCodec } from '../../protocols/media/marks/format.ts';
@@ -14,6 +15,9 @@ import { type Findings, keyFinding } from './schema.ts';
 const PHONE_TYPES: readonly string[] = ['sip', 'h323'];
 const VERIFIED_TYPES: readonly string[] = [...PHONE_TYPES, 'webrtc'];
 const UNVERIFIED_MEDIA_TYPES: readonly string[] = ['browser', 'sipp', 'rtp'];
+
+/** Shorter calls end before a listener has missed enough marks of a speaker for an error. */
+const CALL_MS_MIN = 15_000;
 
 type Behavior = Pick<ValidGroup, 'type' | 'behavior'>;
 
@@ -62,9 +66,13 @@ export function checkVerifiedMeetings(
   { findings, warnings }: Findings,
 ): void {
   const members = groups.filter(({ meetings }) => meetings !== null);
-  if (!members.flatMap(behaviorsOf).some(({ type }) => VERIFIED_TYPES.includes(type))) {
+  const verified = members.filter((group) => behaviorsOf(group).some(({ type }) => VERIFIED_TYPES.includes(type)));
+  if (verified.length === 0) {
     const hint = 'set perMeeting on a group with sip, h323 or webrtc calls';
     findings.push(findingAt(['meetings', 'verify'], 'the meetings have no member whose audio can be verified', hint));
+  } else if (verified.every(({ stay }) => stay !== null && meanDurationOf(stay) < CALL_MS_MIN)) {
+    const message = 'calls this short can end before a speaker who is not heard is noticed';
+    warnings.push(findingAt(['meetings', 'verify'], message, `set stay to at least ${CALL_MS_MIN / 1000}s`));
   }
   findings.push(...videoFindings(verify, thresholds, members));
   for (const group of members) {

@@ -1,5 +1,5 @@
 // Follows docs/start/tutorial.md against a real Asterisk. The configuration, the commands and the expected output come from
-// the page, and only the ports differ. The search has a bridge of its own, so that it runs beside the other steps.
+// the page, and only the ports differ. Each test has a bridge of its own, so that they run side by side.
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -26,7 +26,7 @@ const PAGE_PORTS = [5070, 8080, 18080];
 /** An ordinary installation loads all of its modules. */
 const MODULES = [
   'res_sorcery_memory res_sorcery_astdb res_pjsip res_pjsip_session res_pjsip_pubsub res_pjsip_sdp_rtp chan_pjsip',
-  'res_pjsip_endpoint_identifier_anonymous app_confbridge bridge_softmix bridge_simple res_curl func_curl func_strings',
+  'res_pjsip_endpoint_identifier_anonymous app_confbridge bridge_softmix bridge_simple res_curl func_curl func_strings func_logic func_cut',
 ];
 
 const blocks = blocksOf(read(guide('tutorial')));
@@ -62,7 +62,7 @@ async function startAsterisk(configuration: string, firstRtpPort: number): Promi
 }
 
 /** Follows the two sections that prepare the test. Returns the reader's folder, and a function that runs commands in it. */
-async function prepare({ onTestFinished }: TestContext, firstRtpPort: number) {
+async function prepare({ onTestFinished }: TestContext, firstRtpPort: number, configuration = blockOf('Prepare Asterisk', 'ini')) {
   const harness = await createSwarmHarness();
   onTestFinished(() => harness.close());
   const ports = new Map<string, number>();
@@ -88,7 +88,7 @@ async function prepare({ onTestFinished }: TestContext, firstRtpPort: number) {
     return { code, output };
   }
 
-  const asterisk = await startAsterisk(withFreePorts(blockOf('Prepare Asterisk', 'ini')), firstRtpPort);
+  const asterisk = await startAsterisk(withFreePorts(configuration), firstRtpPort);
   onTestFinished(asterisk.stop);
   const copied = await shell(`${blockOf('Prepare the test', 'sh')}pwd`, harness.folder);
   expect(copied.code, copied.output).toBe(0);
@@ -122,6 +122,17 @@ describe.skipIf(need.isMissing).concurrent(need.title('the tutorial'), { timeout
     }
     expect(code, output).toBe(EXIT.pass);
     expectExcerpt('Size the bridge', output);
+  });
+
+  it('has calls that are long enough to fail a bridge that mutes every third caller', async (context) => {
+    const muting = blockOf('Prepare Asterisk', 'ini')
+      .replace('ConfBridge(${EXTEN},,tutorial)', 'ConfBridge(${EXTEN},,${IF($[${CUT(UNIQUEID,.,2)} % 3 = 0]?muted:tutorial)})')
+      .replace('quiet=yes', 'quiet=yes\n[muted]\ntype=user\nquiet=yes\nstartmuted=yes');
+    const { latestRun, run } = await prepare(context, 14_000, muting);
+    const { code, output } = await run('quilt-swarm run meetings.yaml --scout scout.yaml');
+    const summary = readSummaryText(latestRun);
+    expect(JSON.parse(summary).errors.causes, output).toContainEqual(expect.objectContaining({ cause: 'speaker-missing' }));
+    expectFailed(code, summary, 'stream-lost', output);
   });
 
   it('saves a baseline, breaks the dependency, names the cause, and compares the runs', async (context) => {

@@ -31,6 +31,13 @@ it('skips its thresholds only when it is switched off with enabled', () => {
   expect(off).not.toHaveProperty('value.meetings.verify');
 });
 
+it.each([
+  ['{ uniform: [4s, 12s] }', 'warning: calls this short can end before a speaker who is not heard is noticed'],
+  ['15s', ''],
+])('says whether calls that last %s are too short', (stay, messages) => {
+  expect(messagesOf(VERIFIED, `perMeeting: 3, stay: ${stay}`)).toBe(messages);
+});
+
 it('names a codec that cannot be verified', () => {
   expect(messagesOf(VERIFIED)).toBe('');
   expect(messagesOf(VERIFIED, undefined, '{ audio: { accept: [G729] } }')).toMatch(/warning: .*G729 .* unverified/);
