@@ -50,13 +50,13 @@ export function sizingHeadline({ carries, limit, unit, meetingSize, bottleneck }
   return `The target sustains ${load}, but not ${formatNumber(limit.load)}`;
 }
 
-function formatLimitStep({ load, outcome, why }: SearchStep, unit: Sizing['unit']): string {
+function formatLimitStep({ load, outcome, why, causes = [] }: SearchStep, unit: Sizing['unit']): string {
   const at = `At ${formatSearchLoad(load, unit)}`;
   if (outcome === 'generator')
     return `${at} the generator was the limit (${why}). This does not show the target's limit. Use more or larger machines.`;
   if (outcome === 'unsettled') return `${at} the thresholds held, but there was no steady state: ${why}.`;
   if (outcome === 'unjudged') return `${at} a threshold could not be evaluated: ${why}. Increase --hold, or remove the threshold.`;
-  return `${at}: ${why}.`;
+  return causes.length === 0 ? `${at}: ${why}.` : `${at}: ${why}. Errors: ${causes.join(', ')}.`;
 }
 
 /** Returns the caveats that weaken the result. */
@@ -155,7 +155,7 @@ export function formatSizing(sizing: Sizing): string {
   const parts = [
     [sizingHeadline(sizing), [...limitLines(sizing), ...requiredCapacityLines(sizing)]],
     ['Bottleneck', bottleneckLines(sizing)],
-    ['Universal Scalability Law', fitLines(sizing)],
+    ['Universal Scalability Law', sizing.fit === null ? [] : fitLines(sizing)],
     ['Load generator', generatorLines(sizing)],
     ['Notes', sizing.notes],
   ] as const;

@@ -332,6 +332,12 @@ describe('the answer of a search by meetings', () => {
   const limit = { ...sizing.limit!, causes: ['reset', 'audio-choppy'] };
   const capacity = `The target sustains ${sizing.carries?.load} meetings of 10; above that,`;
 
+  it('names the errors if no load held', () => {
+    const text = formatSizing({ ...sizing, carries: null, fit: null, limit: { ...limit, causes: ['status-603'] } });
+    expect(text).toMatch(/did not hold at any tested load\n.* Errors: status-603\./);
+    expect(text).not.toContain('Scalability');
+  });
+
   it('names the symptom and the exhausted resource', () => {
     const cpu = { resource: 'cpu', host: 'bridge-1', metric: 'host_cpu', tags: {}, unit: 'percent', value: 1, text: 'Full.' } as const;
     const bottleneck = { load: limit.load, isMeasured: true, resources: [cpu], leftOut: 0 };
