@@ -109,6 +109,7 @@ export async function buildLibrary(folder: string, plugins: Plugin[]): Promise<v
   for (const [source, text] of libraryDeclarations()) {
     const path = join(folder, 'types', source.replace(/^node\//, '').replace(/\.ts$/, '.d.ts'));
     mkdirSync(dirname(path), { recursive: true });
-    writeFileSync(path, text);
+    // TypeScript loads the installed type packages only on request.
+    writeFileSync(path, text.includes("'node:") ? `/// <reference types="node" />\n${text}` : text);
   }
 }

@@ -143,7 +143,7 @@ function loadEsbuild(folder: string): typeof Esbuild | null {
 export async function bundleSource(folder: string, specifier: string, provided: ProvidedModules): Promise<Result<BundledSource>> {
   const esbuild = loadEsbuild(folder);
   if (esbuild === null) {
-    const hint = "reinstall quilt-swarm with its optional dependencies, or run npm install esbuild in the scenario's folder";
+    const hint = "install quilt-swarm with npm, including its optional dependencies, or run npm install esbuild in the scenario's folder";
     return fail({ code: 'QUILT_CODE_COMPILER', message: `compiling ${specifier} needs esbuild, which is not installed`, hint });
   }
   const absWorkingDir = realpathSync(folder);
