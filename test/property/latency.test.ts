@@ -6,7 +6,7 @@ import { Pace } from '../../node/base/pace.ts';
 import { compileJourney } from '../../node/endpoints/http/compile.ts';
 import { JourneyEndpoint } from '../../node/endpoints/http/journey.ts';
 import { optionsSchema } from '../../node/endpoints/http/options.ts';
-import { RecentMaxLatency } from '../../node/protocols/http/recent-max-latency.ts';
+import { createIterationSeries } from '../../node/protocols/http/iteration-series.ts';
 import { RequestTiming } from '../../node/protocols/http/request-timing.ts';
 import { Http1Pool } from '../../node/protocols/http/transport/http1-pool.ts';
 import { HttpSockets } from '../../node/protocols/http/transport/sockets.ts';
@@ -54,15 +54,13 @@ async function simulate(steps: readonly Step[], behavior: object, userCount = 1)
   const options = optionsSchema.parse({ repeat: steps.length / userCount, timeout: '60s', requests: [{ url: ORIGIN }], ...behavior });
   const connections = { dispatcherOf: () => pool, release() {} };
   const lateness = vi.fn();
+  const recorder = { counter: series, rate: series, trend: series };
   const group = {
     options,
-    journey: compileJourney(options, { counter: series, rate: series, trend: series } as never, () => expect.unreachable()),
+    journey: compileJourney(options, recorder as never, () => expect.unreachable()),
     transport: { clock, link, connections, isAdmitted: () => true, sweeper: { add() {}, remove() {} } },
+    ...createIterationSeries({ recorder, health: {} } as never),
     delays: { onLate: lateness, recordUncertainty() {} },
-    iterations: series('iterations'),
-    journeysCompleted: { add: () => {} },
-    iterationDuration: series('iteration_duration'),
-    recentMaxIteration: new RecentMaxLatency(),
     active: new Set(),
   };
   const context = {

@@ -23,18 +23,7 @@ const PROFILE_PACKET_MS = 20;
  */
 const SCORED_AS: Readonly<Record<string, string>> = { G722: 'PCMU', G7221: 'PCMU' };
 
-export interface H323MediaOffers {
-  /** Call rate in one direction, excluding content. */
-  readonly bitsPerSecond: number;
-  /** Returns the local media for the given ports. The object is cached, so that the stack encodes it only once. */
-  readonly forPorts: (ports: MediaPorts) => H323LocalMedia;
-  /**
-   * Whether the send rate exceeds the peer's limit from its capabilities or from flow control. A limit of 0 is obeyed,
-   * and so is never exceeded.
-   */
-  readonly isAboveLimit: (channel: LogicalChannel) => boolean;
-}
-
+export type H323MediaOffers = Readonly<ReturnType<typeof createOffers>>;
 type StreamCapability = Omit<LocalStream, 'rtp' | 'rtcp'>;
 
 const packetMsOf = ({ media: { audio } }: H323Options): number => (typeof audio === 'object' ? audio.packetTime : PROFILE_PACKET_MS);
@@ -51,19 +40,25 @@ function capabilityOf(configured: StreamOptions): StreamCapability {
 const toLocalStream = (capability: StreamCapability, port: MediaPort | null): LocalStream | null =>
   port && { ...capability, rtp: port.rtp, rtcp: port.rtcp };
 
-export function createOffers(options: H323Options, streams: Required<CallStreamOptions>): H323MediaOffers {
+export function createOffers(options: H323Options, streams: Required<CallStreamOptions>) {
   const audio = { ...capabilityOf(streams.audio), ptimeMs: packetMsOf(options) };
   const video = capabilityOf(streams.video);
   const content = capabilityOf(streams.content);
   const offersByPorts = new WeakMap<MediaPorts, H323LocalMedia>();
   return {
+    /** Call rate in one direction, excluding content. */
     bitsPerSecond: options.bandwidth ?? Math.ceil((audio.bitsPerSecond + video.bitsPerSecond) / RATE_STEP_BPS) * RATE_STEP_BPS,
-    isAboveLimit({ kind, bitsPerSecondMax = 0, macroblocksPerSecondMax }) {
+    /**
+     * Whether the send rate exceeds the peer's limit from its capabilities or from flow control. A limit of 0 is obeyed,
+     * and so is never exceeded.
+     */
+    isAboveLimit({ kind, bitsPerSecondMax = 0, macroblocksPerSecondMax }: LogicalChannel): boolean {
       const clip = clipOfStream(options.media[kind]);
       if (clip !== undefined && exceedsRates(clip, { macroblocksPerSecondMax })) return true;
       return kind !== 'audio' && bitsPerSecondMax > 0 && bitsPerSecondMax < (kind === 'video' ? video : content).bitsPerSecond;
     },
-    forPorts(ports) {
+    /** Returns the local media for the given ports. The object is cached, so that the stack encodes it only once. */
+    forPorts(ports: MediaPorts): H323LocalMedia {
       const offer = offersByPorts.get(ports) ?? {
         audio: toLocalStream(audio, ports.audio),
         video: toLocalStream(video, ports.video),

@@ -3,17 +3,14 @@
 
 import { compileTemplate, type Template } from '../../plan/template.ts';
 import type { CallStreamOptions } from '../../protocols/calls/media-options.ts';
-import { type CallBehavior, compileCalls, type ProtocolStep } from '../../protocols/calls/options.ts';
+import { compileCalls, type ProtocolStep } from '../../protocols/calls/options.ts';
 import type { StreamOptions } from '../../protocols/media/stream-options.ts';
 import type { H323CallAdapter } from './call-adapter.ts';
-import { CALL_PORT, type H323HostPort, parseH323HostPort, RAS_PORT } from './dial-string.ts';
+import { CALL_PORT, parseH323HostPort, RAS_PORT } from './dial-string.ts';
 import { type H323Options, type H323Step, h323VideoSchema } from './options.ts';
 
 /** Parses the server and gatekeeper addresses. Each is null if invalid, and the gatekeeper also if the endpoints do not register. */
-export function parseServerAddresses(options: H323Options): {
-  readonly server: H323HostPort | null;
-  readonly gatekeeper: H323HostPort | null;
-} {
+export function parseServerAddresses(options: H323Options) {
   const { register } = options;
   const server = parseH323HostPort(options.server, CALL_PORT);
   if (register?.gatekeeper !== undefined) return { server, gatekeeper: parseH323HostPort(register.gatekeeper, RAS_PORT) };
@@ -37,14 +34,7 @@ export const h323StreamsOf = ({ media }: H323Options): Required<CallStreamOption
 /** H.245 does not signal SSRCs, so calls between two shared ports could not be distinguished. */
 export const portModeOf = ({ media, call }: H323Options): 'shared' | 'own' => media.ports ?? (call === undefined ? 'own' : 'shared');
 
-export interface CompiledH323 {
-  readonly from: readonly Template[];
-  readonly displayName: Template;
-  readonly auth: { readonly user: Template | null; readonly password: Template } | null;
-  /** Null if the participants only wait for incoming calls. */
-  readonly call: Template | null;
-  readonly behavior: CallBehavior<H323CallAdapter>;
-}
+export type CompiledH323 = Readonly<ReturnType<typeof compileH323>>;
 
 function compileH323Step(step: H323Step): ProtocolStep<H323CallAdapter> {
   if ('content' in step) return { think: step.content, toggle: (adapter, isOn, done) => adapter.present(isOn, done) };
@@ -53,12 +43,13 @@ function compileH323Step(step: H323Step): ProtocolStep<H323CallAdapter> {
 
 const templateOf = (text: string | undefined): Template | null => (text === undefined ? null : compileTemplate(text));
 
-export function compileH323(options: H323Options): CompiledH323 {
+export function compileH323(options: H323Options) {
   const { auth, call, from = '${endpoint.id}', displayName = '' } = options;
   return {
     from: [from].flat().map((alias) => compileTemplate(alias)),
     displayName: compileTemplate(displayName),
     auth: auth === undefined ? null : { user: templateOf(auth.user), password: compileTemplate(auth.password) },
+    /** Null if the participants only wait for incoming calls. */
     call: templateOf(call),
     behavior: compileCalls(options, call !== undefined, compileH323Step),
   };

@@ -2,25 +2,24 @@
 // and connects the components. The scenario options are in options.ts, and the endpoint's behavior
 // is in journey.ts.
 
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import type { EndpointFactory, EndpointType, GroupContext } from '../../api/endpoint.ts';
 import type { Problem } from '../../base/errors.ts';
 import { getAtJsonPath, parseJsonPath } from '../../base/json-path.ts';
 import { BODY_KEYS } from '../../plan/http-call-schema.ts';
 import { contradictionErrors, contradictionWarnings } from '../../protocols/http/contradictions.ts';
 import { iterationPlanOf, iterationProblems } from '../../protocols/http/iteration-options.ts';
+import { createIterationSeries } from '../../protocols/http/iteration-series.ts';
 import { createSocketMetrics, httpMetrics } from '../../protocols/http/metrics.ts';
-import { OVERDUE_MS_MIN, RecentMaxLatency } from '../../protocols/http/recent-max-latency.ts';
+import { OVERDUE_MS_MIN } from '../../protocols/http/recent-max-latency.ts';
 import {
   connectionSettingsOf,
   connectionSettingsProblems,
+  fileReaderOf,
   type ScenarioFileAccess,
 } from '../../protocols/http/transport/connection-settings.ts';
 import { createHttpTransport } from '../../protocols/http/transport/transport.ts';
 import { splitUrl } from '../../protocols/http/url.ts';
-import { createIterationDelays } from '../../stats/metrics/generator-delay.ts';
-import { EMPTY_LISTS, JOURNEYS_COMPLETED } from '../../stats/metrics/journey-metrics.ts';
+import { EMPTY_LISTS } from '../../stats/metrics/journey-metrics.ts';
 import { BLOCK_METRICS } from '../../stats/metrics/operation-metrics.ts';
 import { byTag } from '../../stats/metrics/tagged-series.ts';
 import { allRequestsOf, blockNamesOf, compileJourney, tagValuesOf } from './compile.ts';
@@ -70,9 +69,8 @@ function harmlessWaitMs(options: HttpOptions): number {
 }
 
 async function prepare(groupContext: GroupContext<HttpOptions>): Promise<EndpointFactory> {
-  const { options, recorder, clock, health, admitTarget, scenarioFolder, trace } = groupContext;
-  const readFile = (path: string): Buffer => readFileSync(join(scenarioFolder, path));
-  const journey = compileJourney(options, recorder, readFile, trace);
+  const { options, recorder, clock, admitTarget, scenarioFolder, trace } = groupContext;
+  const journey = compileJourney(options, recorder, fileReaderOf(scenarioFolder), trace);
   const hookRequests = [...journey.before, ...journey.after].map(({ call }) => call);
   for (const { parsedUrl } of [...hookRequests, ...listCompiledRequests(journey.program)])
     if (parsedUrl !== undefined) admitTarget(parsedUrl.origin);
@@ -85,11 +83,7 @@ async function prepare(groupContext: GroupContext<HttpOptions>): Promise<Endpoin
     options,
     journey,
     transport,
-    delays: createIterationDelays(recorder, health.lateness),
-    iterations: recorder.counter('iterations'),
-    journeysCompleted: recorder.rate(JOURNEYS_COMPLETED),
-    iterationDuration: recorder.trend('iteration_duration'),
-    recentMaxIteration: new RecentMaxLatency(),
+    ...createIterationSeries(groupContext),
     emptyListsOf: byTag((list) => recorder.rate(EMPTY_LISTS, { list })),
     active: new Set(),
   };

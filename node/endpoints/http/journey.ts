@@ -9,11 +9,10 @@ import type { Clock } from '../../base/clock.ts';
 import { Pace } from '../../base/pace.ts';
 import { createCookieJar } from '../../protocols/http/cookies.ts';
 import { HttpSession } from '../../protocols/http/http-session.ts';
-import type { RecentMaxLatency } from '../../protocols/http/recent-max-latency.ts';
+import type { IterationSeries } from '../../protocols/http/iteration-series.ts';
 import { performRequestSteps } from '../../protocols/http/request-steps.ts';
 import { ResponseAccount } from '../../protocols/http/response-account.ts';
 import type { HttpTransport } from '../../protocols/http/transport/transport.ts';
-import type { IterationDelays } from '../../stats/metrics/generator-delay.ts';
 import type { Recorder } from '../../stats/stats-types.ts';
 import type { CompiledJourney } from './compile.ts';
 import type { HttpOptions } from './options.ts';
@@ -21,16 +20,10 @@ import { listCompiledRequests } from './program.ts';
 import { JourneyRunner, type ProgramEnd, RETRY_PAUSE_MS_MIN, type RunnerOwner } from './runner.ts';
 
 /** State shared by the endpoints of a group. */
-export interface JourneyGroup {
+export interface JourneyGroup extends IterationSeries {
   readonly options: HttpOptions;
   readonly journey: CompiledJourney;
   readonly transport: HttpTransport;
-  readonly delays: IterationDelays;
-  readonly iterations: ReturnType<Recorder['counter']>;
-  readonly journeysCompleted: ReturnType<Recorder['rate']>;
-  readonly iterationDuration: ReturnType<Recorder['trend']>;
-  /** The duration of the longest recent iteration. */
-  readonly recentMaxIteration: RecentMaxLatency;
   readonly emptyListsOf: (list: string) => ReturnType<Recorder['rate']>;
   readonly active: Set<JourneyEndpoint>;
 }
@@ -151,7 +144,7 @@ export class JourneyEndpoint implements Endpoint, RunnerOwner {
 
   /** Returns false if the endpoint ended in the middle of an iteration. */
   async #runIterations(): Promise<boolean> {
-    const { options, journey, iterations, journeysCompleted, iterationDuration, recentMaxIteration } = this.#group;
+    const { options, journey, count, completed, recordDuration } = this.#group;
     const { clock } = this;
     const { signal, iterations: progress } = this.context;
     const session = this.#session;
@@ -183,33 +176,24 @@ export class JourneyEndpoint implements Endpoint, RunnerOwner {
       pace?.advance(this.#runner.endMs, session.generatorDelayMs, session.uncertaintyMs);
       isCutShort = end === 'session-ended';
       const wasAskedToLeave = isCutShort && signal.aborted;
-      if (!wasAskedToLeave || progress.mustFinish) journeysCompleted.add(end === 'complete');
+      if (!wasAskedToLeave || progress.mustFinish) completed.add(end === 'complete');
       if (!isCutShort) progress.end?.();
       if (end !== 'complete') {
-        this.#recordUnfinished(startMs);
+        recordDuration(false, session.lastEndMs - startMs - session.generatorDelayMs, session.lastEndMs);
         continue;
       }
-      iterations.add(1);
+      count.add(1);
       const hasNextIteration = pace === null && index + 1 < iterationsMax && progress.left !== 0;
       const isThinking = this.#runner.dueMs > this.#session.lastEndMs;
       // The think time after the last request counts only if another iteration waits for it, and only until the endpoint is asked to leave.
       if (isThinking && hasNextIteration) await clock.until(this.#runner.dueMs, signal, 'load');
       const waitedUntilMs = hasNextIteration ? this.#runner.dueMs : this.#runner.endMs;
       const endMs = isThinking ? Math.max(session.lastEndMs, Math.min(waitedUntilMs, clock.nowMs())) : session.lastEndMs;
-      const durationMs = endMs - startMs - session.generatorDelayMs;
-      iterationDuration.record(durationMs);
+      recordDuration(true, endMs - startMs - session.generatorDelayMs, endMs);
       this.#group.delays.recordUncertainty(session.uncertaintyMs);
-      recentMaxIteration.record(durationMs, endMs);
     }
     if (pace !== null && signal.aborted) this.#recordUnsent(pace, iterationsMax - index);
     return !isCutShort;
-  }
-
-  /** An unfinished iteration has no duration, but leaving out one that took longer than the complete ones would flatter the target. */
-  #recordUnfinished(startMs: number): void {
-    const { iterationDuration, recentMaxIteration } = this.#group;
-    const elapsedMs = this.#session.lastEndMs - startMs - this.#session.generatorDelayMs;
-    if (recentMaxIteration.ms > 0 && elapsedMs > recentMaxIteration.ms) iterationDuration.record(elapsedMs);
   }
 
   /**

@@ -3,7 +3,8 @@
 
 import type { EndpointFactory, EndpointType, GroupContext } from '../../api/endpoint.ts';
 import type { DerivedFiles } from '../../api/user-code.ts';
-import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
+import { ok, type Problem, type Result } from '../../base/errors.ts';
+import { allResults } from '../../base/results.ts';
 import { createRng } from '../../base/rng.ts';
 import { compileTemplate } from '../../plan/template.ts';
 import type { MediaPort } from '../../protocols/media/engine/engine-types.ts';
@@ -25,7 +26,7 @@ import { PICTURE_METRICS } from '../../stats/metrics/picture-metrics.ts';
 import { byTag } from '../../stats/metrics/tagged-series.ts';
 import { sum } from '../../stats/numbers.ts';
 import { optionsSchema, type RtpOptions, type RtpStreamOptions } from './options.ts';
-import { type CompiledStream, type RtpGroup, RtpParticipant } from './participant.ts';
+import { type CompiledStream, HOST_PORT, type RtpGroup, RtpParticipant } from './participant.ts';
 
 /** The same CPU cost per packet as for `sip`. */
 const MILLICORES_PER_PACKET = 0.009;
@@ -38,14 +39,11 @@ const configuredMediaOf = ({ audio, video }: RtpStreamOptions) =>
 const kindOf = ({ audio }: RtpStreamOptions): 'audio' | 'video' => (audio ? 'audio' : 'video');
 
 function resolveFiles(options: RtpOptions, environment: DerivedFiles): Result<RtpOptions> {
-  const problems: Problem[] = [];
-  const streams = options.streams.map((stream, index) => {
-    const kind = kindOf(stream);
-    const resolved = resolveStream(stream[kind], `streams[${index}].${kind}`, environment);
-    if (!resolved.ok) problems.push(...resolved.problems);
-    return resolved.ok ? { ...stream, [kind]: resolved.value } : stream;
-  });
-  return problems.length > 0 ? fail(...problems) : ok({ ...options, streams });
+  const resolved = allResults(
+    options.streams.map((stream, index) => resolveStream(stream[kindOf(stream)], `streams[${index}].${kindOf(stream)}`, environment)),
+  );
+  if (!resolved.ok) return resolved;
+  return ok({ ...options, streams: options.streams.map((stream, index) => ({ ...stream, [kindOf(stream)]: resolved.value[index] })) });
 }
 
 function check({ streams }: RtpOptions, fileAccess: MediaFileAccess): Problem[] {
@@ -53,7 +51,7 @@ function check({ streams }: RtpOptions, fileAccess: MediaFileAccess): Problem[] 
   streams.forEach((stream, index) => {
     for (const key of ['to', 'rtcpTo'] as const) {
       const address = stream[key];
-      if (address === undefined || address.includes('${') || /^(\[[^\]]+\]|[^:]+):\d{1,5}$/.test(address)) continue;
+      if (address === undefined || address.includes('${') || HOST_PORT.test(address)) continue;
       const hint = 'use host:port, e.g. 10.0.0.6:40000';
       problems.push({ code: 'QUILT_RTP_ADDRESS', message: `not an address: ${address}`, key: `streams[${index}].${key}`, hint });
     }

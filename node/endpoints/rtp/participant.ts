@@ -36,7 +36,7 @@ export interface RtpGroup extends GroupContext<RtpOptions> {
   readonly countFailure: (cause: string) => void;
 }
 
-const HOST_PORT = /^(?:\[([^\]]+)\]|([^:]+)):(\d{1,5})$/;
+export const HOST_PORT = /^(?:\[([^\]]+)\]|([^:]+)):(\d{1,5})$/;
 
 export class RtpParticipant implements Endpoint {
   readonly #group: RtpGroup;

@@ -4,9 +4,7 @@
 import type { Endpoint, EndpointContext } from '../../api/endpoint.ts';
 import type { TimerEntry } from '../../base/clock.ts';
 import { Pace } from '../../base/pace.ts';
-import type { RecentMaxLatency } from '../../protocols/http/recent-max-latency.ts';
-import type { IterationDelays } from '../../stats/metrics/generator-delay.ts';
-import type { Recorder } from '../../stats/stats-types.ts';
+import type { IterationSeries } from '../../protocols/http/iteration-series.ts';
 import type { ScriptGroup } from './group.ts';
 import type { User } from './public.ts';
 import { runAsUser } from './rated-failures.ts';
@@ -16,14 +14,9 @@ import { ScriptUser } from './user.ts';
 export type ScriptFunction = (user: User, setupData: unknown) => unknown;
 
 /** What the iterations of a group share. */
-export interface IterationState {
+export interface IterationState extends IterationSeries {
   readonly iterate: ScriptFunction;
   readonly setupData: unknown;
-  readonly count: ReturnType<Recorder['counter']>;
-  readonly completed: ReturnType<Recorder['rate']>;
-  readonly duration: ReturnType<Recorder['trend']>;
-  readonly recentMaxDuration: RecentMaxLatency;
-  readonly delays: IterationDelays;
 }
 
 /** The fractions of the grace period at which each stage ends. */
@@ -148,7 +141,7 @@ export class ScriptEndpoint extends ScriptRunner implements Endpoint {
     const { session } = this;
     const { context } = session;
     const { options, clock } = session.group.context;
-    const { iterate, setupData, completed, delays } = this.#state;
+    const { iterate, setupData, count, completed, delays, recordDuration } = this.#state;
     const countMax = options.repeat === 'until leave' ? Number.POSITIVE_INFINITY : options.repeat;
     const pace = options.every === undefined ? null : new Pace(context.dueMs, options.every, delays);
     let dueMs = context.dueMs;
@@ -169,7 +162,11 @@ export class ScriptEndpoint extends ScriptRunner implements Endpoint {
         session.abortIteration();
       }
       const end = session.path.point();
-      this.#record(isComplete, end.idealMs - dueMs, end.atMs);
+      recordDuration(isComplete, end.idealMs - dueMs, end.atMs);
+      if (isComplete) {
+        count.add(1);
+        session.completeIteration();
+      }
       const uncertaintyMs = end.idealMs - end.earliestMs;
       delays.recordUncertainty(uncertaintyMs);
       const backgroundMs = Math.min(session.path.backgroundMs, uncertaintyMs);
@@ -182,19 +179,6 @@ export class ScriptEndpoint extends ScriptRunner implements Endpoint {
       dueMs = pace?.dueMs ?? (pauseMs > 0 ? end.atMs + pauseMs : end.dueMs);
     }
     if (pace !== null && context.leaving !== null) this.#recordUnsent(pace, countMax - index);
-  }
-
-  #record(isComplete: boolean, elapsedMs: number, endMs: number): void {
-    const { count, duration, recentMaxDuration } = this.#state;
-    if (!isComplete) {
-      // An unfinished iteration has no duration, but leaving out one that took longer than the complete ones would flatter the target.
-      if (recentMaxDuration.ms > 0 && elapsedMs > recentMaxDuration.ms) duration.record(elapsedMs);
-      return;
-    }
-    count.add(1);
-    duration.record(elapsedMs);
-    recentMaxDuration.record(elapsedMs, endMs);
-    this.session.completeIteration();
   }
 
   /** The wait of iterations that the target kept from beginning counts as latency, which avoids coordinated omission. */

@@ -9,13 +9,11 @@ import { ok, type Problem } from '../../base/errors.ts';
 import type { ExpectedUse } from '../../plan/scenario-types.ts';
 import { contradictionErrors, contradictionWarnings } from '../../protocols/http/contradictions.ts';
 import { ARRIVAL_MARGIN_MS, arrivalIterationsOf, iterationPlanOf, iterationProblems } from '../../protocols/http/iteration-options.ts';
+import { createIterationSeries } from '../../protocols/http/iteration-series.ts';
 import { httpMetrics } from '../../protocols/http/metrics.ts';
-import { RecentMaxLatency } from '../../protocols/http/recent-max-latency.ts';
 import { connectionSettingsProblems } from '../../protocols/http/transport/connection-settings.ts';
 import { splitUrl } from '../../protocols/http/url.ts';
 import { asOwnMetric, INTENDED_REQUESTS, RATED_FAILURES } from '../../stats/metrics/excused-requests.ts';
-import { createIterationDelays } from '../../stats/metrics/generator-delay.ts';
-import { JOURNEYS_COMPLETED } from '../../stats/metrics/journey-metrics.ts';
 import type { MetricDeclaration } from '../../stats/stats-types.ts';
 import { captureConsole } from './console.ts';
 import { descriptionOf } from './description.ts';
@@ -93,15 +91,7 @@ async function prepare(context: GroupContext<ScriptOptions>): Promise<EndpointFa
   const group = new ScriptGroup(context);
   const stopCounting = countGlobalFetch(group);
   const setupData = (): unknown => (context.setupData?.() as SetupResult | undefined)?.data;
-  const createState = (): IterationState => ({
-    iterate: script.default,
-    setupData: setupData(),
-    count: recorder.counter('iterations'),
-    completed: recorder.rate(JOURNEYS_COMPLETED),
-    duration: recorder.trend('iteration_duration'),
-    delays: createIterationDelays(recorder, context.health.lateness),
-    recentMaxDuration: new RecentMaxLatency(),
-  });
+  const createState = (): IterationState => ({ iterate: script.default, setupData: setupData(), ...createIterationSeries(context) });
   return {
     create: (endpoint) => new ScriptEndpoint(group, endpoint, group.service(createState)),
     ...(script.setup && { setup: (endpoint) => runOnce(group, endpoint, script.setup, undefined) }),

@@ -1,14 +1,14 @@
 // Compiles SIP options once per group: the server address, templates for URIs and headers, and the SIP-specific steps.
 
 import { uriHost } from '../../base/host-port.ts';
-import { compileTemplate, type Template } from '../../plan/template.ts';
-import { type CallBehavior, compileCalls, type ProtocolStep } from '../../protocols/calls/options.ts';
-import { type CompiledAccount, compileAccount, compileUri } from '../../protocols/sip/endpoint/account.ts';
+import { compileTemplate } from '../../plan/template.ts';
+import { compileCalls, type ProtocolStep } from '../../protocols/calls/options.ts';
+import { compileAccount, compileUri } from '../../protocols/sip/endpoint/account.ts';
 import type { SipTransportName } from '../../protocols/sip/types.ts';
 import type { SipCallAdapter } from './call-adapter.ts';
 import type { SipOptions, SipStep } from './options.ts';
 
-export interface SipServerAddress {
+interface SipServerAddress {
   readonly scheme: 'sip' | 'sips';
   /** Hostname or IP literal as written, without brackets. */
   readonly host: string;
@@ -29,13 +29,6 @@ export function parseServer(text: string): SipServerAddress | null {
   return { scheme, host: (match[2] as string).replace(/^\[|\]$/g, ''), port, transport };
 }
 
-export interface CompiledSip extends CompiledAccount {
-  readonly server: SipServerAddress;
-  /** Null if the participants only wait for incoming calls. */
-  readonly call: Template | null;
-  readonly behavior: CallBehavior<SipCallAdapter>;
-}
-
 function compileSipStep(step: SipStep): ProtocolStep<SipCallAdapter> {
   if ('options' in step) return { text: null, perform: (line, _text, done) => line.options(done) };
   if ('transfer' in step) return { transferTo: compileUri(step.transfer.to), consult: step.transfer.consult ?? null };
@@ -44,12 +37,13 @@ function compileSipStep(step: SipStep): ProtocolStep<SipCallAdapter> {
 }
 
 /** Compiles the options. They must have passed check(), so the server address is valid. */
-export function compileSip(options: SipOptions): CompiledSip {
+export function compileSip(options: SipOptions) {
   const server = parseServer(options.server) as SipServerAddress;
   const { call } = options;
   return {
     server,
     ...compileAccount(options, server.scheme, uriHost(server.host)),
+    /** Null if the participants only wait for incoming calls. */
     call: call === undefined ? null : compileUri(call),
     behavior: compileCalls(options, call !== undefined, compileSipStep),
   };

@@ -4,39 +4,26 @@
 import { isIP } from 'node:net';
 import type { GroupContext } from '../../api/endpoint.ts';
 import { uriHost } from '../../base/host-port.ts';
-import type { CallGroup } from '../../protocols/calls/conversation.ts';
-import { type MediaGroup, prepareMedia } from '../../protocols/calls/media-group.ts';
+import { prepareMedia } from '../../protocols/calls/media-group.ts';
 import { recordStackCount } from '../../protocols/calls/metrics.ts';
 import { admitUnderNames, NamedServer } from '../../protocols/calls/named-server.ts';
 import { connectionSettingsOf } from '../../protocols/http/transport/connection-settings.ts';
 import { fastestCipher } from '../../protocols/media/openssl-ciphers.ts';
-import { createSipSeries, type SipSeries } from '../../protocols/sip/endpoint/metrics.ts';
-import type { SipStack } from '../../protocols/sip/stack.ts';
+import { createSipSeries } from '../../protocols/sip/endpoint/metrics.ts';
 import { createSipStack } from '../../protocols/sip/stack.ts';
 import type { SipTls } from '../../protocols/sip/types.ts';
-import type { SipCallAdapter } from './call-adapter.ts';
-import { type CompiledSip, compileSip } from './compile.ts';
+import { compileSip } from './compile.ts';
 import { LateReplies } from './late-replies.ts';
 import type { SipOptions } from './options.ts';
 
-export interface SipGroup extends CallGroup<SipCallAdapter> {
-  readonly options: SipOptions;
-  readonly compiled: CompiledSip;
-  readonly series: SipSeries;
-  readonly stack: SipStack;
-  readonly media: MediaGroup;
-  /** URI of the server, used as the Route of all requests. */
-  readonly serverUri: string;
-  readonly flush: () => void;
-  readonly close: () => Promise<void>;
-}
+export type SipGroup = Readonly<Awaited<ReturnType<typeof prepareSipGroup>>>;
 
 function loadTls(context: GroupContext<SipOptions>, host: string): SipTls {
   const settings = connectionSettingsOf(context, context.options);
   return { ...settings, serverName: settings.serverName ?? (isIP(host) === 0 ? host : '') };
 }
 
-export async function prepareSipGroup(context: GroupContext<SipOptions>): Promise<SipGroup> {
+export async function prepareSipGroup(context: GroupContext<SipOptions>) {
   const { options, recorder, clock } = context;
   const compiled = compileSip(options);
   const { server, behavior } = compiled;
@@ -78,6 +65,7 @@ export async function prepareSipGroup(context: GroupContext<SipOptions>): Promis
       onReply: lateReplies.record,
       stack,
       media,
+      /** URI of the server, used as the Route of all requests. */
       serverUri,
       flush: () => media.engine.flush(),
       async close() {

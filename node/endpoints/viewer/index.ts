@@ -1,8 +1,6 @@
 // Endpoint type `viewer`: a webcast attendee that logs in, watches the stream, and at the same time keeps a WebSocket
 // open for events, chat and polls. It combines the components of the `hls` and `websocket` types.
 
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import type { EndpointFactory, EndpointType, GroupContext, OncePlan, ValidationEnvironment } from '../../api/endpoint.ts';
 import type { Problem } from '../../base/errors.ts';
 import { hostPortOf } from '../../base/host-port.ts';
@@ -12,8 +10,9 @@ import { NO_TRAFFIC, sessionRequests, totalTraffic } from '../../plan/traffic.ts
 import { createHlsSeries, hlsMetrics } from '../../protocols/hls/metrics.ts';
 import { HlsViewerGroup } from '../../protocols/hls/playback-session.ts';
 import { PLAYER_CONNECTIONS, playerTraffic } from '../../protocols/hls/traffic.ts';
+import { streamProblems } from '../../protocols/hls/viewer.ts';
 import { compileSetupRequests } from '../../protocols/http/setup-requests.ts';
-import { connectionSettingsOf, connectionSettingsProblems } from '../../protocols/http/transport/connection-settings.ts';
+import { connectionSettingsOf, connectionSettingsProblems, fileReaderOf } from '../../protocols/http/transport/connection-settings.ts';
 import { MESSAGE_NAMES } from '../../protocols/websocket/compile.ts';
 import { websocketMetrics } from '../../protocols/websocket/metrics.ts';
 import { sessionOnce } from '../../protocols/websocket/once.ts';
@@ -31,10 +30,7 @@ const prefixKeys = (key: string, problems: readonly Problem[]): Problem[] =>
   problems.map((problem) => ({ ...problem, key: problem.key === undefined ? key : `${key}.${problem.key}` }));
 
 function check({ stream, socket }: ViewerOptions, environment: ValidationEnvironment): Problem[] {
-  const problems = prefixKeys('stream', connectionSettingsProblems(stream, environment));
-  if (!stream.url.includes('${') && !/^https?:\/\//.test(stream.url)) {
-    problems.push({ code: 'QUILT_HLS_URL', message: `not an http(s) URL: ${stream.url}`, key: 'stream.url' });
-  }
+  const problems = prefixKeys('stream', streamProblems(stream, environment));
   if (socket === undefined) return problems;
   return [...problems, ...prefixKeys('socket', [...socketProblems(socket), ...connectionSettingsProblems(socket, environment)])];
 }
@@ -72,21 +68,16 @@ function once({ before, after, stream, socket }: ViewerOptions, stayMs: number):
 }
 
 async function prepare(groupContext: GroupContext<ViewerOptions>): Promise<EndpointFactory> {
-  const { options, recorder, clock, wallNowMs, admitTarget, scenarioFolder, trace, plan } = groupContext;
-  const readFile = (path: string): Buffer => readFileSync(join(scenarioFolder, path));
+  const { options, recorder, admitTarget, scenarioFolder } = groupContext;
+  const readFile = fileReaderOf(scenarioFolder);
   for (const target of targetsOf(options)) if (hostPortOf(target) !== null && !target.includes('${')) admitTarget(target);
   const { stream, socket } = options;
-  const shared = { recorder, clock, wallNowMs, admitTarget, trace };
-  const hlsGroup = new HlsViewerGroup({
-    ...shared,
-    options: stream,
-    series: createHlsSeries(recorder),
-    link: connectionSettingsOf(groupContext, stream),
-  });
+  const link = connectionSettingsOf(groupContext, stream);
+  const hlsGroup = new HlsViewerGroup({ ...groupContext, options: stream, series: createHlsSeries(recorder), link });
   const group: ViewerGroup = {
     hlsGroup,
     socketGroup:
-      socket === undefined ? null : createSocketGroup(socket, { ...shared, plan, link: connectionSettingsOf(groupContext, socket) }),
+      socket === undefined ? null : createSocketGroup(socket, { ...groupContext, link: connectionSettingsOf(groupContext, socket) }),
     before: compileSetupRequests(options.before, recorder, 'hls_http_req_duration', readFile),
     after: compileSetupRequests(options.after, recorder, 'hls_http_req_duration', readFile),
   };

@@ -2,12 +2,11 @@
 // endpoint leaves or the stream ends, and then the `after` requests. The viewer has joined when playback starts. Losing
 // the socket does not stop playback.
 
-import type { Endpoint, EndpointContext, LeaveReason } from '../../api/endpoint.ts';
-import { expectPlayback, type HlsViewerGroup, PlaybackSession } from '../../protocols/hls/playback-session.ts';
-import { createCookieJar } from '../../protocols/http/cookies.ts';
-import { HttpSession } from '../../protocols/http/http-session.ts';
-import { Login } from '../../protocols/http/login.ts';
-import { performRequestSteps, type RequestStep } from '../../protocols/http/request-steps.ts';
+import type { EndpointContext, LeaveReason } from '../../api/endpoint.ts';
+import type { HlsViewerGroup } from '../../protocols/hls/playback-session.ts';
+import { HlsViewer } from '../../protocols/hls/viewer.ts';
+import { performAfterRequests } from '../../protocols/http/login.ts';
+import type { RequestStep } from '../../protocols/http/request-steps.ts';
 import { ReconnectingSocket, type SocketGroup } from '../../protocols/websocket/reconnecting-socket.ts';
 import type { WebSocketSessionContext } from '../../protocols/websocket/session.ts';
 import type { Expectation } from '../../stats/delivery-account.ts';
@@ -20,84 +19,52 @@ export interface ViewerGroup {
   readonly after: readonly RequestStep[];
 }
 
-/** Fraction of the grace period available to the `after` requests. */
-const AFTER_GRACE_FRACTION = 0.4;
-
-export class ViewerEndpoint implements Endpoint {
+export class ViewerEndpoint extends HlsViewer {
   readonly #group: ViewerGroup;
-  readonly #context: EndpointContext;
-  readonly #cookies = createCookieJar();
-  readonly #httpSession: HttpSession;
-  readonly #login: Login;
-  #playback: PlaybackSession | null = null;
   #socket: ReconnectingSocket | null = null;
   /** True if the stream ended before the viewer was asked to leave. */
   #hasStreamEnded = false;
 
   constructor(group: ViewerGroup, context: EndpointContext) {
+    super(group.hlsGroup, group.before, context);
     this.#group = group;
-    this.#context = context;
-    this.#httpSession = new HttpSession(group.hlsGroup.transport, context, this.#cookies);
-    this.#login = new Login(group.before, { caller: this.#httpSession, clock: group.hlsGroup.init.clock, context });
   }
 
-  leave(): void {
-    this.#login.leave();
-    if (this.#context.leaving === 'now') this.#httpSession.leaveBy(this.#group.hlsGroup.init.clock.nowMs());
-    this.#playback?.leave();
+  override leave(): void {
+    super.leave();
     this.#socket?.leave();
   }
 
-  cut(): void {
-    this.#httpSession.cut();
-    this.#playback?.cut();
+  override cut(): void {
+    super.cut();
     this.#socket?.cut();
   }
 
-  async run(): Promise<void> {
+  protected override async watch(dueMs: number): Promise<'over' | 'left'> {
     const { after, hlsGroup } = this.#group;
-    const { clock } = hlsGroup.init;
-    const context = this.#context;
-    const caller = this.#httpSession;
     try {
-      const dueMs = await this.#login.perform(context.dueMs);
-      if (context.leaving !== null) return;
-      if (dueMs === null) {
-        context.session?.('lost');
-        return void expectPlayback(context);
-      }
       const socketDone = this.#runSocket(dueMs);
-      this.#playback = new PlaybackSession(hlsGroup, {
-        context,
-        login: this.#login,
-        cookies: this.#cookies,
-        loginDelayMs: caller.generatorDelayMs,
-      });
-      const end = await this.#playback.run(dueMs, context.joined);
-      if (end === 'over') {
-        this.#hasStreamEnded = true;
-        this.#socket?.leave();
-      }
+      const end = await super.watch(dueMs);
+      this.#hasStreamEnded = end === 'over';
+      if (this.#hasStreamEnded) this.#socket?.leave();
       await socketDone;
-      if (context.leaving === 'now' || after.length === 0) return;
-      caller.leaveBy(clock.nowMs() + context.graceMs * AFTER_GRACE_FRACTION);
-      await performRequestSteps(after, { caller, clock, context, dueMs: clock.nowMs(), phase: 'after' });
+      await performAfterRequests(after, { caller: this.httpSession, clock: hlsGroup.init.clock, context: this.context });
+      return end;
     } finally {
       this.#socket?.stopListening();
-      caller.release();
     }
   }
 
   #runSocket(dueMs: number): Promise<void> {
     const { socketGroup } = this.#group;
     if (socketGroup === null) return Promise.resolve();
-    const { values, endpointIndex, sessionIndex } = this.#context;
-    const connection = this.#context.expect('data');
+    const { values, endpointIndex, sessionIndex } = this.context;
+    const connection = this.context.expect('data');
     return new Promise((resolve) => {
       this.#socket = new ReconnectingSocket(socketGroup, {
         context: this.#socketContext(connection),
-        login: this.#login,
-        cookies: this.#cookies,
+        login: this.login,
+        cookies: this.cookies,
         idPrefix: () => `${values['endpoint.id'] ?? endpointIndex}.${sessionIndex}.`,
         onOver(isDisconnected) {
           if (!isDisconnected) connection.close();
@@ -110,7 +77,7 @@ export class ViewerEndpoint implements Endpoint {
 
   /** A viewer joins only when playback starts, so the socket's events go to its own expectation, `connection`. */
   #socketContext(connection: Expectation): WebSocketSessionContext {
-    const context = this.#context;
+    const { context } = this;
     const leaving = (): LeaveReason | null => context.leaving ?? (this.#hasStreamEnded ? 'leave' : null);
     const { endpointIndex, values, rng, runStartMs, stopAtMs, partition, fail, reportGeneratorError, tcpLink, serverAddresses } = context;
     return {

@@ -1,8 +1,6 @@
 // Resources shared by a group's WebRTC participants in one worker: the peer connection engine, HTTP connections,
 // compiled calls and the signaling.
 
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import type { GroupContext } from '../../api/endpoint.ts';
 import { hostPortOf } from '../../base/host-port.ts';
 import type { HttpCallOptions } from '../../plan/http-call-schema.ts';
@@ -11,7 +9,7 @@ import { isClient } from '../../protocols/clients/types.ts';
 import { type CompiledRequest, compileRequest, type RequestMetrics } from '../../protocols/http/compile-request.ts';
 import type { RequestStep } from '../../protocols/http/request-steps.ts';
 import type { SetupRequestOptions } from '../../protocols/http/setup-requests.ts';
-import { connectionSettingsOf } from '../../protocols/http/transport/connection-settings.ts';
+import { connectionSettingsOf, fileReaderOf } from '../../protocols/http/transport/connection-settings.ts';
 import { createHttpTransport } from '../../protocols/http/transport/transport.ts';
 import { PictureSample } from '../../protocols/media/pictures/picture-sample.ts';
 import { isRelayTransport } from '../../protocols/webrtc/link/candidate.ts';
@@ -40,7 +38,7 @@ export async function prepareWebrtcGroup(context: GroupContext<WebrtcOptions>, o
   const sends = loadPublishProfile(options, scenarioFolder);
   const { ice, data, timeout: timeoutMs } = options;
   for (const target of webrtcTargetsOf(options)) if (hostPortOf(target) !== null) admitTarget(target);
-  const readFile = (path: string): Buffer => readFileSync(join(scenarioFolder, path));
+  const readFile = fileReaderOf(scenarioFolder);
   const { headers, socket } = signalingOptions as { readonly headers?: object; readonly socket?: { readonly headers?: object } };
   const link = connectionSettingsOf(context, { ...options, headers: headers ?? socket?.headers });
   const metricsOf = (name: string): RequestMetrics => ({

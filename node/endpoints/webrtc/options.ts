@@ -9,19 +9,11 @@ import { percentageSchema } from '../../plan/option-schemas.ts';
 import { picturesSchema } from '../../protocols/media/pictures/options.ts';
 import { expectReportsSchema } from '../../protocols/media/stream-options.ts';
 import { parseIceServerUrl } from '../../protocols/webrtc/link/candidate.ts';
-import type { PublishProfile } from '../../protocols/webrtc/types.ts';
 import { reconnectSchema } from '../../protocols/websocket/options.ts';
-import {
-  type PublishedClips,
-  publishProfileOf,
-  publishSchema,
-  type Subscription,
-  subscribeSchema,
-  subscriptionOf,
-} from './publish-subscribe.ts';
+import { type PublishedClips, publishProfileOf, publishSchema, subscribeSchema, subscriptionOf } from './publish-subscribe.ts';
 import { periodSchema } from './schemas.ts';
 import { transportSchema } from './transports.ts';
-import type { SignalingCapabilities, SignalingProtocol } from './types.ts';
+import type { SignalingProtocol } from './types.ts';
 
 const signalingProtocols = (await scan('signalling')).map(({ file, module }) => {
   const { signalling } = module as { signalling?: SignalingProtocol };
@@ -149,16 +141,7 @@ export const optionsSchema: z.ZodType<WebrtcOptions> = z
   });
 
 /** The options, completed with the defaults and capabilities of the chosen signaling. */
-export interface WebrtcBehavior {
-  readonly signaling: SignalingProtocol;
-  /** The signaling protocol's options. */
-  readonly signalingOptions: unknown;
-  readonly capabilities: SignalingCapabilities;
-  readonly sends: PublishProfile;
-  readonly subscription: Subscription;
-}
-
-export function webrtcBehaviorOf(options: WebrtcOptions): WebrtcBehavior {
+export function webrtcBehaviorOf(options: WebrtcOptions) {
   const signaling = configuredProtocols(options)[0] as SignalingProtocol;
   const signalingOptions = options[signaling.name];
   const capabilities = signaling.capabilities(signalingOptions);

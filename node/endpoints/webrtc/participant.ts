@@ -4,16 +4,13 @@
 import type { Endpoint, EndpointContext } from '../../api/endpoint.ts';
 import { type CookieJar, createCookieJar } from '../../protocols/http/cookies.ts';
 import { HttpSession } from '../../protocols/http/http-session.ts';
-import { loginGraceMs } from '../../protocols/http/login.ts';
+import { loginGraceMs, performAfterRequests } from '../../protocols/http/login.ts';
 import { performRequestSteps } from '../../protocols/http/request-steps.ts';
 import { TrackExpectations } from '../../protocols/webrtc/expectations.ts';
 import { reconnectWaitMs } from '../../protocols/websocket/reconnect.ts';
 import type { VisitControls } from './controls.ts';
 import type { WebrtcGroup } from './group.ts';
-import { TEARDOWN_GRACE_FRACTION, Visit } from './visit.ts';
-
-/** Fraction of the grace period remaining after teardown that the `after` calls may use. */
-const AFTER_GRACE_FRACTION = 0.8;
+import { Visit } from './visit.ts';
 
 export class WebrtcParticipant implements Endpoint {
   readonly controls: VisitControls | undefined;
@@ -51,9 +48,7 @@ export class WebrtcParticipant implements Endpoint {
       if (dueMs === null && context.leaving === null) context.session?.('lost');
       if (dueMs === null) return;
       await this.#runVisits(dueMs);
-      if (context.leaving === 'now' || after.length === 0) return;
-      caller.leaveBy(clock.nowMs() + context.graceMs * (1 - TEARDOWN_GRACE_FRACTION) * AFTER_GRACE_FRACTION);
-      await performRequestSteps(after, { caller, clock, context, dueMs: clock.nowMs(), phase: 'after' });
+      await performAfterRequests(after, { caller, clock, context });
     } finally {
       this.controls?.close();
       caller.release();

@@ -1,12 +1,11 @@
 // The media files of `publish`. The operator's machine checks them and summarizes them in the options, from which the
 // profile gets its codec, sizes and bitrates. A worker then adds their frames to the profile.
 
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import type { ValidationEnvironment } from '../../api/endpoint.ts';
 import type { DerivedFiles } from '../../api/user-code.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import { allResults, problemsIn } from '../../base/results.ts';
+import { fileReaderOf } from '../../protocols/http/transport/connection-settings.ts';
 import { loadClip } from '../../protocols/media/clip/load.ts';
 import { isBuiltinVideo } from '../../protocols/media/clip/options.ts';
 import { clipWarnings, resolveClip } from '../../protocols/media/clip/resolve.ts';
@@ -102,7 +101,7 @@ export const publishedFileWarnings = (options: WebrtcOptions, _rawOptions: unkno
 function loadAudio(stream: AudioOptions, scenarioFolder: string): FrameLoop {
   const clip = clipOfStream(stream);
   if (clip !== undefined) return loadClip(clip, scenarioFolder);
-  const scripts = scriptsOf(stream, (path) => readFileSync(join(scenarioFolder, path)));
+  const scripts = scriptsOf(stream, fileReaderOf(scenarioFolder));
   const { packets, cycleTicks, clockRateHz } = scripts.get(stream.codec) as PacketScript;
   return { frames: packets.map(({ payload, timestamp }) => ({ data: payload, isKey: true, ticks: timestamp })), cycleTicks, clockRateHz };
 }

@@ -9,7 +9,7 @@ import { hostPortOf } from '../../base/host-port.ts';
 import { missingNames, type Template, type TemplateValues } from '../../plan/template.ts';
 import { HttpClient } from '../../protocols/http/client.ts';
 import type { CompiledRequest } from '../../protocols/http/compile-request.ts';
-import { type CookieJar, withCookies } from '../../protocols/http/cookies.ts';
+import type { CookieJar } from '../../protocols/http/cookies.ts';
 import { cookieSecrets } from '../../protocols/http/excerpt.ts';
 import { HttpSession, type HttpSessionContext } from '../../protocols/http/http-session.ts';
 import { describeResponse, requestErrorOf } from '../../protocols/http/request-error.ts';
@@ -17,7 +17,6 @@ import { retryAfterMs } from '../../protocols/http/retry-after.ts';
 import type { ConnectionSettings } from '../../protocols/http/transport/connection-settings.ts';
 import type { HttpTransport } from '../../protocols/http/transport/transport.ts';
 import type { HttpRequest, HttpResponse } from '../../protocols/http/types.ts';
-import { splitUrl } from '../../protocols/http/url.ts';
 import { WebrtcHistory } from '../../protocols/webrtc/history.ts';
 import { connectorFor } from '../../protocols/websocket/connect.ts';
 import type { WebSocketConnection, WebSocketListener } from '../../protocols/websocket/connection.ts';
@@ -294,8 +293,7 @@ export class SignalingClient {
     const connect = connectorFor('prompt', { options, link, subprotocols, clock, trace });
     try {
       admitTarget(url);
-      const urlParts = splitUrl(url.replace(/^ws/i, 'http')) ?? { origin: url, path: '/' };
-      this.#socket = connect({ url, headers: withCookies(headers, urlParts, cookies, clock.nowMs()), network: this.#network }, listener);
+      this.#socket = connect({ url, headers, cookies, network: this.#network }, listener);
     } catch (error) {
       const { name, message } = error as Error;
       opening.reject(visitGeneratorError(name === 'TargetRefused' ? 'target-refused' : 'invalid-request', message));

@@ -53,7 +53,7 @@ export interface VisitEnd {
 }
 
 /** Fraction of the grace period that the teardown may use. */
-export const TEARDOWN_GRACE_FRACTION = 0.5;
+const TEARDOWN_GRACE_FRACTION = 0.5;
 /** Anything outstanding for this long when the participant leaves counts as a server failure. */
 const OVERDUE_MS = 2_000;
 /** Delay between the leave request and closing the peer connections, after which the server may forget the session. */

@@ -2,8 +2,6 @@
 // responses and messages from other participants. The scenario options are in options.ts, and one session is in
 // participant.ts.
 
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import type { EndpointFactory, EndpointType, GroupContext, ValidationEnvironment } from '../../api/endpoint.ts';
 import type { Problem } from '../../base/errors.ts';
 import { hostPortOf } from '../../base/host-port.ts';
@@ -11,7 +9,7 @@ import { withoutThinkTimes } from '../../plan/short-waits.ts';
 import { sessionRequests, totalTraffic } from '../../plan/traffic.ts';
 import { requestNameOf } from '../../protocols/http/compile-request.ts';
 import { compileSetupRequests } from '../../protocols/http/setup-requests.ts';
-import { connectionSettingsOf, connectionSettingsProblems } from '../../protocols/http/transport/connection-settings.ts';
+import { connectionSettingsOf, connectionSettingsProblems, fileReaderOf } from '../../protocols/http/transport/connection-settings.ts';
 import { createHttpTransport } from '../../protocols/http/transport/transport.ts';
 import { MESSAGE_NAMES } from '../../protocols/websocket/compile.ts';
 import { websocketMetrics } from '../../protocols/websocket/metrics.ts';
@@ -42,8 +40,8 @@ function targetsOf(options: WebsocketOptions): string[] {
 }
 
 async function prepare(groupContext: GroupContext<WebsocketOptions>): Promise<EndpointFactory> {
-  const { options, recorder, clock, admitTarget, scenarioFolder, trace } = groupContext;
-  const readFile = (path: string): Buffer => readFileSync(join(scenarioFolder, path));
+  const { options, recorder, clock, admitTarget, trace, scenarioFolder } = groupContext;
+  const readFile = fileReaderOf(scenarioFolder);
   const link = connectionSettingsOf(groupContext, options);
   for (const target of targetsOf(options)) if (hostPortOf(target) !== null && !target.includes('${')) admitTarget(target);
   const transport = createHttpTransport({

@@ -4,10 +4,9 @@
 import type { Endpoint, EndpointContext } from '../../api/endpoint.ts';
 import { type CookieJar, createCookieJar } from '../../protocols/http/cookies.ts';
 import { HttpSession } from '../../protocols/http/http-session.ts';
-import { Login } from '../../protocols/http/login.ts';
-import { performRequestSteps, type RequestStep } from '../../protocols/http/request-steps.ts';
+import { Login, performAfterRequests } from '../../protocols/http/login.ts';
+import type { RequestStep } from '../../protocols/http/request-steps.ts';
 import type { HttpTransport } from '../../protocols/http/transport/transport.ts';
-import { CLOSE_GRACE_FRACTION } from '../../protocols/websocket/connection-attempt.ts';
 import { ReconnectingSocket, type SocketGroup } from '../../protocols/websocket/reconnecting-socket.ts';
 
 export interface WebSocketEndpointGroup {
@@ -16,9 +15,6 @@ export interface WebSocketEndpointGroup {
   readonly before: readonly RequestStep[];
   readonly after: readonly RequestStep[];
 }
-
-/** Fraction of the grace period remaining after the close handshake that the `after` requests may use. */
-const AFTER_GRACE_FRACTION = 0.8;
 
 /** Most participants of a large audience make no HTTP requests, so that path avoids allocating additional promises. */
 export class WebSocketEndpoint implements Endpoint {
@@ -63,9 +59,7 @@ export class WebSocketEndpoint implements Endpoint {
       if (dueMs === null && context.leaving === null) context.session?.('lost');
       if (dueMs === null) return;
       await this.#runSocket(dueMs, cookies);
-      if (context.leaving === 'now' || after.length === 0) return;
-      caller.leaveBy(clock.nowMs() + context.graceMs * (1 - CLOSE_GRACE_FRACTION) * AFTER_GRACE_FRACTION);
-      await performRequestSteps(after, { caller, clock, context, dueMs: clock.nowMs(), phase: 'after' });
+      await performAfterRequests(after, { caller, clock, context });
     } finally {
       caller.release();
     }

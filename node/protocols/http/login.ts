@@ -1,5 +1,5 @@
-// The `before` requests of an endpoint that holds a stream or a socket. They run at the start of the session, and again
-// whenever the endpoint needs new credentials, as when a user reloads a page.
+// The `before` and `after` requests of an endpoint that holds a stream or a socket. The former run at the start of the
+// session, and again whenever the endpoint needs new credentials, as when a user reloads a page.
 
 import type { EndpointContext } from '../../api/endpoint.ts';
 import type { TemplateValues } from '../../plan/template.ts';
@@ -18,11 +18,18 @@ interface LoginInit extends Pick<RequestStepsInit, 'caller' | 'clock'> {
   readonly context: RequestStepsInit['context'] & LeavingContext;
 }
 
-/** The rest of the grace period is for closing connections and for the `after` requests. */
+/** Applies to each list of requests. Closing a stream or a socket may take half of the grace period. */
 const GRACE_FRACTION = 0.4;
 
 /** Returns how long a `before` request in flight may continue once its endpoint leaves, to get its response or its timeout. */
 export const loginGraceMs = ({ leaving, graceMs }: LeavingContext): number => (leaving === 'now' ? 0 : graceMs * GRACE_FRACTION);
+
+export async function performAfterRequests(steps: readonly RequestStep[], init: LoginInit): Promise<void> {
+  const { caller, clock, context } = init;
+  if (context.leaving === 'now' || steps.length === 0) return;
+  caller.leaveBy(clock.nowMs() + loginGraceMs(context));
+  await performRequestSteps(steps, { ...init, dueMs: clock.nowMs(), phase: 'after' });
+}
 
 export class Login implements Credentials {
   captured: TemplateValues = {};

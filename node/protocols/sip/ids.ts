@@ -5,11 +5,7 @@
 
 import { BRANCH_COOKIE } from './codec/via.ts';
 
-export interface SipIdGenerator {
-  readonly branch: () => string;
-  readonly tag: () => string;
-  readonly callId: () => string;
-}
+export type SipIdGenerator = Readonly<ReturnType<typeof createSipIdGenerator>>;
 
 const codesOf = (text: string): number[] => Array.from(text, (character) => character.charCodeAt(0));
 
@@ -40,7 +36,7 @@ function writeWord(codes: number[], at: number, value: number): void {
   for (let digit = 0; digit < WORD.length; digit++) codes[at + WORD.length - 1 - digit] = DIGITS[(value >>> (5 * digit)) & 31] as number;
 }
 
-export function createSipIdGenerator(random: () => number): SipIdGenerator {
+export function createSipIdGenerator(random: () => number) {
   const writeRandomWord = (codes: number[], at: number): void => writeWord(codes, at, (random() * 2 ** 32) | 0);
   const randomPrefix = (): string => {
     const codes = codesOf(WORD + WORD);

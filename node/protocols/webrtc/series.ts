@@ -1,5 +1,6 @@
 // Resolves the series of metrics.ts once per group. Per-packet counts accumulate in plain numbers until `flush`.
 
+import { retagged } from '../../stats/metrics/tagged-series.ts';
 import { ICE_TRANSPORT_TAG } from '../../stats/series.ts';
 import type { Recorder } from '../../stats/stats-types.ts';
 import { createFrameSeries } from '../media/pictures/frame-metrics.ts';
@@ -66,13 +67,7 @@ export function seriesByTransport<Series>(recorder: Recorder, create: (recorder:
   function of(transport: IceTransport | undefined): Series {
     const existing = all.get(transport);
     if (existing !== undefined) return existing;
-    const tag = { [ICE_TRANSPORT_TAG]: String(transport) };
-    const series = create({
-      trend: (metric, tags) => recorder.trend(metric, { ...tags, ...tag }),
-      counter: (metric, tags) => recorder.counter(metric, { ...tags, ...tag }),
-      rate: (metric, tags) => recorder.rate(metric, { ...tags, ...tag }),
-      gauge: recorder.gauge,
-    });
+    const series = create(retagged(recorder, (tags) => ({ ...tags, [ICE_TRANSPORT_TAG]: String(transport) })));
     all.set(transport, series);
     return series;
   }

@@ -12,13 +12,7 @@ import type { Recorder } from '../../stats/stats-types.ts';
 import { compileCapture, compileCheck, type ResponseCapture, type ResponseCheck } from '../http/checks.ts';
 import { compileCondition, type MessageMatcher } from '../http/message-condition.ts';
 import { RecentMaxLatency } from '../http/recent-max-latency.ts';
-import {
-  listSocketSteps,
-  type MessagePayload,
-  type SocketStepOptions,
-  type WebSocketConnectionOptions,
-  type WebSocketSessionOptions,
-} from './options.ts';
+import { listSocketSteps, type MessagePayload, type SocketOptions, type SocketStepOptions } from './options.ts';
 import { withProtocol } from './protocols.ts';
 
 export const MESSAGE_NAMES = ['message.id', 'message.seq', 'message.sentAtMs', 'message.padding'] as const;
@@ -64,7 +58,7 @@ const compileSelection = ({ when, id }: { readonly when: MessageCondition; reado
   id: id === undefined ? null : pathOf(id),
 });
 
-export function compileWebsocket(configured: WebSocketConnectionOptions & WebSocketSessionOptions, recorder?: Recorder) {
+export function compileWebsocket(configured: SocketOptions, recorder?: Recorder) {
   const options = withProtocol(configured);
   const { send, roundTrip, delivery, joinedWhen, failWhen, subprotocols, jsonPrefix = '', replies = [] } = options;
   const compilePayload = (payload: MessagePayload): CompiledMessage => compileMessage(payload, jsonPrefix);

@@ -5,7 +5,7 @@ import { withCookies } from '../http/cookies.ts';
 import { startTrace, traceparentIn, withTraceparent } from '../http/trace-context.ts';
 import type { ReassemblyBudget } from './codec/websocket.ts';
 import { cookieUrlOf, type WebSocketConnectionGroup, type WebSocketConnectionInit, type WebSocketConnector } from './connection.ts';
-import type { WebSocketConnectionOptions, WebSocketSessionOptions } from './options.ts';
+import type { SocketOptions } from './options.ts';
 import { ThinConnection } from './thin-connection.ts';
 import { traceHandshake, traceMessages } from './trace.ts';
 import { WsConnection } from './ws-connection.ts';
@@ -19,11 +19,7 @@ const MESSAGE_MEMORY_BYTES_MAX = 256 * 1024 * 1024;
  */
 export type WebSocketClientKind = 'thin' | 'prompt' | 'ws';
 
-export function clientKindFor({
-  send,
-  compression,
-  steps,
-}: Pick<WebSocketConnectionOptions & WebSocketSessionOptions, 'send' | 'compression' | 'steps'>): WebSocketClientKind {
+export function clientKindFor({ send, compression, steps }: Pick<SocketOptions, 'send' | 'compression' | 'steps'>): WebSocketClientKind {
   if (compression === true) return 'ws';
   return send === undefined && steps === undefined ? 'thin' : 'prompt';
 }

@@ -25,7 +25,7 @@ import {
   type WebSocketListener,
 } from './connection.ts';
 import type { WebsocketSeries } from './metrics.ts';
-import type { WebSocketConnectionOptions, WebSocketSessionOptions } from './options.ts';
+import type { SocketOptions } from './options.ts';
 import { suggestsNamespace } from './protocols.ts';
 import { WebSocketSession, type WebSocketSessionGroup, type WebSocketSessionInit } from './session.ts';
 import { SocketHistory } from './socket-history.ts';
@@ -33,7 +33,7 @@ import { Stopwatch } from './stopwatch.ts';
 import { type TransportName, type TransportSelection, transportsOf } from './transports/selection.ts';
 
 export interface ConnectionAttemptGroup extends WebSocketSessionGroup {
-  readonly options: WebSocketConnectionOptions & WebSocketSessionOptions;
+  readonly options: SocketOptions;
   readonly link: ConnectionSettings;
   readonly connect: WebSocketConnector;
   readonly closeQueue: CloseQueue;
@@ -78,7 +78,7 @@ interface Joining {
 /** Fraction of the grace period in which a leaving endpoint awaits the outcome of what is in flight. */
 const DRAIN_GRACE_FRACTION = 0.4;
 /** Fraction of the grace period at which the closing handshake ends. The rest is for the endpoint's later work. */
-export const CLOSE_GRACE_FRACTION = 0.5;
+const CLOSE_GRACE_FRACTION = 0.5;
 
 /** A class that uses callbacks instead of promises, because a worker holds tens of thousands of idle instances. */
 export class ConnectionAttempt implements WebSocketListener, Closable {

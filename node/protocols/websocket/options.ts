@@ -306,4 +306,5 @@ export const reconnectSchema = z.strictObject({
 export type ReconnectOptions = z.output<typeof reconnectSchema>;
 export type WebSocketConnectionOptions = z.output<z.ZodObject<typeof connectionFields>>;
 export type WebSocketSessionOptions = z.output<z.ZodObject<typeof sessionFields>>;
+export type SocketOptions = WebSocketConnectionOptions & WebSocketSessionOptions;
 export type MessagePayload = z.output<typeof payloadSchema>;

@@ -15,10 +15,8 @@ import {
 } from '../../plan/traffic.ts';
 import { sum } from '../../stats/numbers.ts';
 import { clientKindFor } from './connect.ts';
-import { listSocketSteps, type MessagePayload, type WebSocketConnectionOptions, type WebSocketSessionOptions } from './options.ts';
+import { listSocketSteps, type MessagePayload, type SocketOptions } from './options.ts';
 import { httpShareOf, selectTransports, transportsProblem } from './transports/selection.ts';
-
-type SocketOptions = WebSocketConnectionOptions & WebSocketSessionOptions;
 
 /** Millicores per message per second, sent or received. Measured on one core of an AMD EPYC. */
 const MILLICORES_PER_MESSAGE = 0.03;
@@ -33,11 +31,11 @@ const UPGRADE_BYTES = 250;
 /** Assumed rate of steps that repeat without think times. */
 const STEPS_PER_S_UNPACED = 100;
 
-const repeatedSteps = (steps: WebSocketSessionOptions['steps']): ReturnType<typeof listSocketSteps> =>
+const repeatedSteps = (steps: SocketOptions['steps']): ReturnType<typeof listSocketSteps> =>
   listSocketSteps(listSocketSteps(steps).flatMap(({ step }) => (step.repeat === undefined ? [] : [step])));
 
 /** Estimates the messages per second of repeated steps. */
-export function stepRate(steps: WebSocketSessionOptions['steps']): number {
+export function stepRate(steps: SocketOptions['steps']): number {
   const repeated = repeatedSteps(steps);
   const thinkMs = repeated.reduce((sum, { step: { think } }) => sum + (think === undefined ? 0 : drawThinkMs(think, () => 0.5)), 0);
   return repeated.length === 0 ? 0 : Math.min(STEPS_PER_S_UNPACED, (repeated.length * 1000) / thinkMs);

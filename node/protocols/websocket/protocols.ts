@@ -2,12 +2,11 @@
 // which the server disconnects. Each preset is expressed in the ordinary options, and the scenario's own settings take
 // precedence.
 
-import type { MessagePayload, WebSocketConnectionOptions, WebSocketSessionOptions } from './options.ts';
+import type { MessagePayload, SocketOptions } from './options.ts';
 
-type Options = WebSocketConnectionOptions & WebSocketSessionOptions;
-type ProtocolPreset = Pick<Options, 'joinedWhen' | 'failWhen' | 'jsonPrefix'> & {
-  readonly subprotocols?: Options['subprotocols'];
-  readonly replies: NonNullable<Options['replies']>;
+type ProtocolPreset = Pick<SocketOptions, 'joinedWhen' | 'failWhen' | 'jsonPrefix'> & {
+  readonly subprotocols?: SocketOptions['subprotocols'];
+  readonly replies: NonNullable<SocketOptions['replies']>;
   /** The default handshake message. One from the scenario, for example with a token, replaces it. */
   readonly opening: MessagePayload;
   readonly isOpening: (message: MessagePayload) => boolean;
@@ -27,7 +26,7 @@ export const suggestsNamespace = (url: string, cause: string): boolean =>
   (cause === 'reset' || cause === 'status-404') && !url.includes('/socket.io/');
 
 /** Every packet of a namespace names it after the packet type, as in the handshake `40/live,`. */
-function socketIo({ onOpen }: Options): ProtocolPreset {
+function socketIo({ onOpen }: SocketOptions): ProtocolPreset {
   const isOpening = ({ text = '' }: MessagePayload): boolean => text.startsWith('40');
   const name = /^40(\/[^,]+)/.exec(onOpen.find(isOpening)?.text ?? '')?.[1];
   // A namespace that varies by endpoint must be written into the scenario's messages.
@@ -43,7 +42,7 @@ function socketIo({ onOpen }: Options): ProtocolPreset {
   };
 }
 
-const protocols: Readonly<Record<Exclude<Options['protocol'], 'sockjs' | undefined>, (options: Options) => ProtocolPreset>> = {
+const protocols: Readonly<Record<Exclude<SocketOptions['protocol'], 'sockjs' | undefined>, (options: SocketOptions) => ProtocolPreset>> = {
   'socket.io': socketIo,
   'graphql-ws': () => ({
     subprotocols: ['graphql-transport-ws'],
@@ -57,8 +56,8 @@ const protocols: Readonly<Record<Exclude<Options['protocol'], 'sockjs' | undefin
 
 /** Returns the options merged with the protocol's preset. SockJS has none, because its connection hides all of its frames. */
 export function withProtocol(
-  options: Options,
-): Options & { readonly onJoin: Options['onOpen']; readonly disconnectMessage: string | null } {
+  options: SocketOptions,
+): SocketOptions & { readonly onJoin: SocketOptions['onOpen']; readonly disconnectMessage: string | null } {
   if (options.protocol === undefined || options.protocol === 'sockjs') return { ...options, onJoin: [], disconnectMessage: null };
   const preset = protocols[options.protocol](options);
   const { opening, isOpening, subprotocols = [], replies, joinedWhen, failWhen, jsonPrefix, disconnectMessage = null } = preset;

@@ -3,7 +3,7 @@
 
 import { compileTemplate, type TemplateValues } from '../../plan/template.ts';
 import type { MessageId } from './gap-detector.ts';
-import type { WebSocketConnectionOptions, WebSocketSessionOptions } from './options.ts';
+import type { SocketOptions } from './options.ts';
 import type { TransportName } from './transports/selection.ts';
 
 /** The variables that cannot put the endpoints of one meeting into different rooms. */
@@ -78,7 +78,7 @@ export class Rooms {
   readonly #usesMeeting: boolean;
   readonly #byKey = new Map<string, Room>();
 
-  constructor({ url, headers, onOpen, replies, steps }: WebSocketConnectionOptions & WebSocketSessionOptions) {
+  constructor({ url, headers, onOpen, replies, steps }: SocketOptions) {
     const [path, ...query] = url.split('?');
     this.hasOwnPaths = differsByEndpoint(path);
     this.isAmbiguous = differsByEndpoint([query, headers, onOpen, replies, steps]);

@@ -10,7 +10,7 @@ import { DeliveryTracker } from './delivery-tracker.ts';
 import { MessageIdParser } from './gap-detector.ts';
 import { MessageReader } from './incoming.ts';
 import { createWebsocketSeries, type WebsocketSeries } from './metrics.ts';
-import type { ReconnectOptions, WebSocketConnectionOptions, WebSocketSessionOptions } from './options.ts';
+import type { ReconnectOptions, SocketOptions } from './options.ts';
 import type { SocketGroup } from './reconnecting-socket.ts';
 import { Rooms } from './rooms.ts';
 import { LATE_MS } from './socket-account.ts';
@@ -19,8 +19,7 @@ import { createTransportHttp } from './transports/group.ts';
 import { selectTransports } from './transports/selection.ts';
 import { UnsentMessages } from './unsent-messages.ts';
 
-export type ReconnectingSocketOptions = WebSocketConnectionOptions &
-  WebSocketSessionOptions & { readonly reconnect?: ReconnectOptions | undefined };
+export type ReconnectingSocketOptions = SocketOptions & { readonly reconnect?: ReconnectOptions | undefined };
 
 interface SocketGroupInit extends Pick<GroupContext<unknown>, 'recorder' | 'clock' | 'wallNowMs' | 'trace' | 'plan' | 'admitTarget'> {
   readonly link: ConnectionSettings;

@@ -2,7 +2,7 @@
 
 import type { EndpointContext } from '../../../api/endpoint.ts';
 import { compileTemplate, missingNames, type Template } from '../../../plan/template.ts';
-import { absoluteUrl, type RequestMetrics } from '../../../protocols/http/compile-request.ts';
+import { absoluteUrl } from '../../../protocols/http/compile-request.ts';
 import type { HeaderSpellings } from '../../../protocols/http/header-spellings.ts';
 import { createRequestMetrics, createSocketMetrics } from '../../../protocols/http/metrics.ts';
 import { RecentMaxLatency } from '../../../protocols/http/recent-max-latency.ts';
@@ -13,15 +13,16 @@ import type { Recorder } from '../../../stats/stats-types.ts';
 import type { ScriptGroup } from '../group.ts';
 import { Routes } from '../routes.ts';
 
-export interface HttpRoute {
-  readonly name: string;
-  readonly recorder: Recorder;
-  readonly metrics: RequestMetrics;
-  readonly recentMaxLatency: RecentMaxLatency;
+const createRoute = (recorder: Recorder, name: string, method: string, followsRedirects: boolean) => ({
+  name,
+  recorder,
+  metrics: createRequestMetrics(recorder, name, method, followsRedirects),
+  recentMaxLatency: new RecentMaxLatency(),
   /** The longest recent wait for an event of a stream. */
-  readonly longestWait: RecentMaxLatency;
-  readonly descriptions: ResponseDescriptions;
-}
+  longestWait: new RecentMaxLatency(),
+  descriptions: new ResponseDescriptions(),
+});
+export type HttpRoute = Readonly<ReturnType<typeof createRoute>>;
 
 /** `values` are read only if the template needs them, because a session creates them on first use. */
 function render(template: Template, context: EndpointContext): string {
@@ -48,14 +49,7 @@ export class HttpService {
     const link = connectionSettingsOf(group.context, options);
     const metrics = createSocketMetrics(recorder);
     this.transport = createHttpTransport({ clock, admitTarget, connections, connectionsMax, keepAlive, link, timeoutMs, metrics, trace });
-    this.routes = new Routes(group, (tagged, name, method) => ({
-      name,
-      recorder: tagged,
-      metrics: createRequestMetrics(tagged, name, method, options.redirects > 0),
-      recentMaxLatency: new RecentMaxLatency(),
-      longestWait: new RecentMaxLatency(),
-      descriptions: new ResponseDescriptions(),
-    }));
+    this.routes = new Routes(group, (tagged, name, method) => createRoute(tagged, name, method, options.redirects > 0));
     const headers = { 'user-agent': 'quilt-swarm', ...options.headers, ...(!keepAlive && { connection: 'close' }) };
     this.spellings = link.spellings;
     this.#baseUrl = options.baseUrl === undefined ? undefined : compileTemplate(options.baseUrl);

@@ -67,29 +67,24 @@ function spanOf(timestamps: readonly number[]): MediaTimes {
   return { fromS: (first + low) / TICKS_PER_S, toS: (first + high + step) / TICKS_PER_S };
 }
 
-interface Box {
-  readonly type: string;
-  readonly bytes: DataView;
-}
-
 /** Stops silently at a truncated box. */
-function* iterateBoxes(view: DataView): Generator<Box> {
+function findBoxes(view: DataView, wanted: string): DataView[] {
+  const found: DataView[] = [];
   for (let at = 0; at + 8 <= view.byteLength; ) {
     const size32 = view.getUint32(at);
     const hasLargeSize = size32 === 1 && at + 16 <= view.byteLength;
     const length = hasLargeSize ? Number(view.getBigUint64(at + 8)) : size32 === 0 ? view.byteLength - at : size32;
     const begin = at + (hasLargeSize ? 16 : 8);
     const end = at + length;
-    if (end < begin || end > view.byteLength) return;
+    if (end < begin || end > view.byteLength) break;
     const type = String.fromCharCode(view.getUint8(at + 4), view.getUint8(at + 5), view.getUint8(at + 6), view.getUint8(at + 7));
-    yield { type, bytes: new DataView(view.buffer, view.byteOffset + begin, end - begin) };
+    if (type === wanted) found.push(new DataView(view.buffer, view.byteOffset + begin, end - begin));
     at = end;
   }
+  return found;
 }
 
 const viewOf = (bytes: Uint8Array): DataView => new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-const findBoxes = (view: DataView, type: string): DataView[] =>
-  [...iterateBoxes(view)].filter((box) => box.type === type).map((box) => box.bytes);
 const first = (view: DataView | undefined, type: string): DataView | undefined =>
   view === undefined ? undefined : findBoxes(view, type)[0];
 

@@ -82,9 +82,13 @@ interface ConnectionOptions extends LinkOptions {
 /** Without a recorder, handshakes are not reported. */
 type ConnectionContext = Partial<Pick<GroupContext<unknown>, 'settings' | 'recorder' | 'trace'>>;
 
+export function fileReaderOf(scenarioFolder: string): FileReader {
+  return (path) => readFileSync(join(scenarioFolder, path));
+}
+
 /** Builds the connection settings of a group from the run's settings and from its options, or a part of them. */
 export const connectionSettingsOf = (context: GroupContext<unknown>, options: ConnectionOptions): ConnectionSettings =>
-  loadConnectionSettings(options, (path) => readFileSync(join(context.scenarioFolder, path)), context);
+  loadConnectionSettings(options, fileReaderOf(context.scenarioFolder), context);
 
 export function loadConnectionSettings(
   { insecureTls = false, tls = {}, proxy, http2 = false, headers = {} }: ConnectionOptions,

@@ -36,14 +36,6 @@ type AccountOptions = z.output<z.ZodObject<typeof identityOptions & typeof invit
   readonly register?: z.output<z.ZodObject<typeof registerOptions>> | undefined;
 };
 
-export interface CompiledAccount {
-  readonly from: Template;
-  readonly displayName: Template;
-  readonly auth: { readonly user: Template; readonly password: Template } | null;
-  readonly registrar: Template;
-  readonly headers: readonly (readonly [string, Template])[];
-}
-
 /** Compiles a URI template. Values inserted before the @ are normalized as a user part; a value that is the whole URI is left unchanged. */
 export function compileUri(uri: string): Template {
   const escapeUserPart: TemplateEscape = (prefix) =>
@@ -56,7 +48,7 @@ const compileSingleLine = (text: string): Template =>
   joinTemplates([compileTemplate(text)], ([line = '']) => line.trim().replace(/\s*[\r\n]\s*/g, ' '));
 
 /** `host` is the server's host as it is written in a URI. */
-export function compileAccount(options: AccountOptions, scheme: 'sip' | 'sips', host: string): CompiledAccount {
+export function compileAccount(options: AccountOptions, scheme: 'sip' | 'sips', host: string) {
   const { auth, displayName = '', from = `${scheme}:\${endpoint.id}@${host}` } = options;
   const domain = /@([^;>?]+)/.exec(from)?.[1] ?? host;
   return {

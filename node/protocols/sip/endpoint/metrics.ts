@@ -3,17 +3,7 @@
 
 import { byTag } from '../../../stats/metrics/tagged-series.ts';
 import type { MetricDeclaration, Recorder } from '../../../stats/stats-types.ts';
-import {
-  type CallRequestSeries,
-  type CallSeries,
-  callMetrics,
-  createCallSeries,
-  createRequestSeries,
-  type LatencyTrend,
-  latencyTrend,
-  registerMetrics,
-  requestMetrics,
-} from '../../calls/metrics.ts';
+import { callMetrics, createCallSeries, createRequestSeries, latencyTrend, registerMetrics, requestMetrics } from '../../calls/metrics.ts';
 
 const TRANSFER_ROLES = ['transferor', 'transferee', 'target'] as const;
 export type TransferRole = (typeof TRANSFER_ROLES)[number];
@@ -61,18 +51,14 @@ export const sipSignalingMetrics: readonly MetricDeclaration[] = [
   ...requestMetrics('sip'),
 ];
 
-export interface SipSeries extends CallSeries, CallRequestSeries {
-  readonly reinviteDuration: LatencyTrend;
-  readonly callRejected: (direction: 'in' | 'out') => ReturnType<Recorder['rate']>;
-  readonly transfer: (role: TransferRole) => { duration: LatencyTrend; failed: ReturnType<Recorder['rate']> };
-}
+export type SipSeries = Readonly<ReturnType<typeof createSipSeries>>;
 
-export const createSipSeries = (recorder: Recorder): SipSeries => ({
+export const createSipSeries = (recorder: Recorder) => ({
   ...createCallSeries(recorder, 'sip'),
   ...createRequestSeries(recorder, 'sip'),
   reinviteDuration: latencyTrend(recorder, 'sip_reinvite_duration'),
-  callRejected: byTag((direction) => recorder.rate('sip_call_rejected', { direction })),
-  transfer: byTag((role) => ({
+  callRejected: byTag((direction: 'in' | 'out') => recorder.rate('sip_call_rejected', { direction })),
+  transfer: byTag((role: TransferRole) => ({
     duration: latencyTrend(recorder, 'sip_transfer_duration', { role }),
     failed: recorder.rate('sip_transfer_failed', { role }),
   })),

@@ -2,16 +2,12 @@
 // them depends on the transport.
 
 import { handshakeConnectorFor, type WebSocketClientKind } from '../connect.ts';
-import type { WebSocketConnection, WebSocketConnectionInit, WebSocketConnector, WebSocketListener } from '../connection.ts';
+import type { WebSocketConnector } from '../connection.ts';
 import { traceMessages } from '../trace.ts';
 import { EngineIoConnection } from './engine-io-connection.ts';
 import type { TransportGroup } from './group.ts';
 import type { TransportProtocol } from './selection.ts';
 import { SockJsConnection } from './sockjs-connection.ts';
-
-type ConnectionClass = new (group: TransportGroup, init: WebSocketConnectionInit, listener: WebSocketListener) => WebSocketConnection;
-
-const CONNECTIONS: Readonly<Record<TransportProtocol, ConnectionClass>> = { sockjs: SockJsConnection, 'socket.io': EngineIoConnection };
 
 /** `kind` is the client for the transport `websocket`. The trace shows messages without the transport's framing. */
 export function transportConnectorFor(
@@ -20,6 +16,7 @@ export function transportConnectorFor(
   settings: Omit<TransportGroup, 'websocket'>,
 ): WebSocketConnector {
   const group = { ...settings, websocket: handshakeConnectorFor(kind, settings) };
-  const connect: WebSocketConnector = (init, listener) => new CONNECTIONS[protocol](group, init, listener);
+  const Connection = protocol === 'sockjs' ? SockJsConnection : EngineIoConnection;
+  const connect: WebSocketConnector = (init, listener) => new Connection(group, init, listener);
   return group.trace === undefined ? connect : traceMessages(connect, group.trace, protocol);
 }

@@ -6,8 +6,7 @@ import { ScriptGroup } from '../../../../node/endpoints/script/group.ts';
 import { createHttpService } from '../../../../node/endpoints/script/http/service.ts';
 import { optionsSchema } from '../../../../node/endpoints/script/options.ts';
 import type { User } from '../../../../node/endpoints/script/public.ts';
-import { RecentMaxLatency } from '../../../../node/protocols/http/recent-max-latency.ts';
-import { createIterationDelays } from '../../../../node/stats/metrics/generator-delay.ts';
+import { createIterationSeries } from '../../../../node/protocols/http/iteration-series.ts';
 import { createSessionAccount } from '../../../support/session-account.ts';
 import { StallingClock } from '../../../support/web/stalling-clock.ts';
 
@@ -51,11 +50,8 @@ async function run(script: (user: User, clock: StallingClock) => Promise<unknown
   const endpoint = new ScriptEndpoint(group, context as never, {
     iterate: (user) => script(user, clock),
     setupData: undefined,
-    count: series('iterations'),
+    ...createIterationSeries(group.context),
     completed: { add: (isComplete) => series('ep_journeys_completed').add(Number(isComplete)) },
-    duration: series('iteration_duration'),
-    delays: createIterationDelays(group.context.recorder, group.context.health.lateness),
-    recentMaxDuration: new RecentMaxLatency(),
   });
   const running = endpoint.run();
   await clock.advance(3000);

@@ -1,14 +1,11 @@
 // Compiles the steps of custom signaling once per group.
 
-import * as z from 'zod';
-import type { MessageCondition } from '../../../../plan/stream-schema.ts';
 import { compileJsonTemplate, compileTemplate, type Template } from '../../../../plan/template.ts';
 import { urlEscape } from '../../../../plan/template-filters.ts';
 import { compileCapture, type ResponseCapture } from '../../../../protocols/http/checks.ts';
 import type { CompiledRequest } from '../../../../protocols/http/compile-request.ts';
 import type { MessageMatcher } from '../../../../protocols/http/message-condition.ts';
-import { compileWebsocket } from '../../../../protocols/websocket/compile.ts';
-import { connectionFields, sessionFields } from '../../../../protocols/websocket/options.ts';
+import { compileCondition } from '../../../../protocols/http/message-condition.ts';
 import { receiveCountsOf } from '../../publish-subscribe.ts';
 import type { SignalingGroup } from '../../types.ts';
 import { allSteps, type CustomSignalingOptions, type CustomStepOptions, stepUsesVariable } from './options.ts';
@@ -25,19 +22,13 @@ export interface CustomStep {
   readonly description: 'offer' | 'answer' | undefined;
 }
 
-const DEFAULT_SOCKET_OPTIONS = z.object({ ...connectionFields, ...sessionFields }).parse({ url: 'ws:' });
-
-/** Conditions have the same meaning as in the `websocket` type. */
-const matcherOf = (failWhen: MessageCondition | undefined): MessageMatcher | null =>
-  compileWebsocket({ ...DEFAULT_SOCKET_OPTIONS, failWhen }).failWhen;
-
 function compileStep(configured: CustomStepOptions, defaultName: string, group: SignalingGroup): CustomStep {
   const { name = defaultName, url, json, text, until, peer } = configured;
   const description = (['offer', 'answer'] as const).find((type) => stepUsesVariable(configured, `sdp.${type}`));
   const captures = Object.entries(configured.captures).map(([captureName, source]) => compileCapture(captureName, source));
   if (url === undefined) {
     const message = text !== undefined ? compileTemplate(text) : json !== undefined ? compileJsonTemplate(json) : null;
-    return { name, peer, description, captures, message, call: null, until: matcherOf(until) };
+    return { name, peer, description, captures, message, call: null, until: until === undefined ? null : compileCondition(until) };
   }
   const headers = { ...(text === `\${sdp.${description}}` && { 'content-type': 'application/sdp' }), ...configured.headers };
   const request = group.compileCall({ ...configured, name, url, headers, captures: 'when' in configured ? {} : configured.captures });
@@ -57,14 +48,14 @@ export function compileCustomSignaling(options: CustomSignalingOptions, group: S
     steps: compileSteps(options.steps, 'step'),
     replies: options.replies.map((reply, index) => ({
       ...compileStep(reply, `reply ${index + 1}`, group),
-      when: matcherOf(reply.when) as MessageMatcher,
+      when: compileCondition(reply.when),
     })),
     trickle: compileSteps(options.trickle, 'trickle'),
     restart: compileSteps(options.restart, 'restart'),
     // The steps keep their released names, which thresholds and baselines refer to.
     onClose: compileSteps(options.onClose, 'goodbye'),
     keepAlive: keepAlive && { everyMs: keepAlive.every, step: compileStep(keepAlive, 'keep alive', group) },
-    failWhen: matcherOf(options.failWhen),
+    failWhen: options.failWhen && compileCondition(options.failWhen),
     receives: receiveCountsOf(group.subscription),
     /** The peer connection whose offers request the streams in `receives`. */
     receiver: allSteps(options).some(([, { peer }]) => peer === 'second') ? 'second' : 'first',
