@@ -1,35 +1,20 @@
 // The node's log file: one pino JSON object per line, in the node's data folder. Secrets are redacted (tickets by
 // pattern, some fields by name, byte arrays replaced by their length), and the file is capped at `bytesMax`. If the
-// disk is full or missing, lines are dropped and counted, and the node keeps running.
+// disk is full or missing, lines are dropped, and the node keeps running.
 //
 // Lines are written synchronously, which is cheap at a few lines per second. pino's worker transports lose the last
 // lines at exit, and its synchronous destination spins forever on a full disk (pino 10, sonic-boom flushSync).
 
 import { fsyncSync, openSync, writeSync } from 'node:fs';
 import pino from 'pino';
+import { succeeds } from '../base/results.ts';
 import { isSecretName } from '../base/secrets.ts';
-
-export type LogFields = Readonly<Record<string, unknown>>;
-export type LogLevel = 'debug' | 'info' | 'warn' | 'error';
-
-export interface Logger {
-  debug(fields: LogFields, message: string): void;
-  info(fields: LogFields, message: string): void;
-  warn(fields: LogFields, message: string): void;
-  error(fields: LogFields, message: string): void;
-  /** Syncs the file to disk, so that logged lines survive a machine crash. They survive a process crash regardless. */
-  flush(): void;
-  /** Returns the number of lines that could not be written. */
-  lost(): number;
-  /** Returns the most recent lines, oldest first and without line endings, for display on other machines. */
-  tail(): readonly string[];
-}
+import type { RuntimeLog, RuntimeLogFields } from '../core/ports.ts';
 
 export interface LoggerInit {
   readonly path: string;
   /** Fields added to every line, such as the node's short name. */
-  readonly fields?: LogFields;
-  readonly level?: LogLevel;
+  readonly fields?: RuntimeLogFields;
   /** Maximum file size. Code that logs in a loop must not fill the disk that the store uses. */
   readonly bytesMax?: number;
 }
@@ -44,10 +29,9 @@ const SWARM_SECRETS = new Set(['ticket', 'seed']);
 const TICKET = /quilt\d+-[A-Za-z0-9_-]{16,}/g;
 
 /** Throws if the file cannot be opened, which is unexpected because the caller has just created the folder. */
-export function createLogger({ path, fields = {}, level = 'info', bytesMax = BYTES_MAX }: LoggerInit): Logger {
+export function createLogger({ path, fields = {}, bytesMax = BYTES_MAX }: LoggerInit): RuntimeLog {
   const file = openSync(path, 'a', 0o600);
   const tail: string[] = [];
-  let lostLines = 0;
   let writtenBytes = 0;
   const write = (line: string): void => {
     const text = line.replace(TICKET, '[ticket]');
@@ -55,15 +39,10 @@ export function createLogger({ path, fields = {}, level = 'info', bytesMax = BYT
     if (tail.length > TAIL_LINES) tail.shift();
     const bytes = Buffer.from(text);
     writtenBytes += bytes.byteLength;
-    try {
-      if (writtenBytes > bytesMax || writeSync(file, bytes) < bytes.byteLength) lostLines += 1;
-    } catch {
-      lostLines += 1;
-    }
+    if (writtenBytes <= bytesMax) succeeds(() => writeSync(file, bytes));
   };
   const logger = pino(
     {
-      level,
       base: { pid: process.pid, ...fields },
       timestamp: pino.stdTimeFunctions.isoTime,
       formatters: {
@@ -74,18 +53,11 @@ export function createLogger({ path, fields = {}, level = 'info', bytesMax = BYT
     { write },
   );
   return {
-    debug: (entryFields, message) => logger.debug(entryFields, message),
     info: (entryFields, message) => logger.info(entryFields, message),
     warn: (entryFields, message) => logger.warn(entryFields, message),
     error: (entryFields, message) => logger.error(entryFields, message),
-    flush() {
-      try {
-        fsyncSync(file);
-      } catch {
-        // The disk is unavailable, so the error cannot be logged either.
-      }
-    },
-    lost: () => lostLines,
+    // If the disk is unavailable, the error cannot be logged either.
+    flush: () => void succeeds(() => fsyncSync(file)),
     tail: () => tail,
   };
 }

@@ -8,6 +8,8 @@ import type { Connection, Stream } from '@libp2p/interface';
 import { fail, ok, type Problem, type Result } from '../base/errors.ts';
 import { tcpPartsOf } from '../base/multiaddr.ts';
 import { type NodeId, WIRE_VERSION } from '../core/messages.ts';
+import type { GossipTopic } from '../core/ports.ts';
+import { GOSSIP_TOPICS, REQUEST_PROTOCOLS } from '../core/ports.ts';
 import { createConnectionMonitor } from './mesh/connection-monitor.ts';
 import { bestConnection, sleep } from './mesh/connections.ts';
 import { announceProblem, createAddressBook, dialableAddresses, parsePeer, peerOf, versionProblem } from './mesh/dial.ts';
@@ -25,17 +27,9 @@ import { ConnectionRecovery } from './mesh/recovery.ts';
 import { Relays } from './mesh/relays.ts';
 import { requestOnStream } from './mesh/request.ts';
 import { createSeedConnector } from './mesh/seeds.ts';
-import {
-  GOSSIP_TOPICS,
-  type GossipTopic,
-  type Mesh,
-  type MeshInit,
-  type MeshLimits,
-  newCounters,
-  REQUEST_PROTOCOLS,
-} from './mesh/types.ts';
+import { type Mesh, type MeshInit, type MeshLimits, newCounters } from './mesh/types.ts';
 
-export type { GossipTopic, Mesh, MeshCounters, MeshHandlers, MeshInit, MeshLimits, RequestProtocol } from './mesh/types.ts';
+export type { Mesh, MeshCounters, MeshInit, MeshLimits } from './mesh/types.ts';
 
 /** Creates the components of the mesh, which are not yet started. */
 async function createContext(init: MeshInit) {

@@ -15,29 +15,13 @@ import { assert } from '../base/assert.ts';
 import { DISK_FULL, fail, ok, type Problem, type Result } from '../base/errors.ts';
 import type { EntryCodec } from '../core/codec/entry-codec.ts';
 import type { RestoredState } from '../core/events.ts';
-import type { Entry, NodeId, WindowFrame } from '../core/messages.ts';
+import type { Entry, NodeId } from '../core/messages.ts';
+import type { RuntimeStore } from '../core/ports.ts';
 import { Reserve, readReserve, type StoredPair } from './store/reserve.ts';
 
-/**
- * A write that fails rejects with a StoreFailure: QUILT_STORE_FULL, _READONLY, _CORRUPT or _FAILED. Reads from an
- * intact database do not fail.
- */
-export interface Store {
-  /** Writes this node's entries and resolves after fsync, so that a crash cannot undo an entry that was already published. */
-  appendOwn(entries: readonly Entry[]): Promise<void>;
-  /** Writes other nodes' entries without fsync. Anti-entropy repairs any that a crash loses. */
-  appendReplicated(entries: readonly Entry[]): Promise<void>;
-  /** Idempotent by (node, number). Synced. */
-  putWindows(node: NodeId, windows: readonly WindowFrame[]): Promise<void>;
-  /** Returns the stored windows with numbers in [from, to], in order. */
-  windows(node: NodeId, from: number, to: number): Promise<WindowFrame[]>;
-  /** Deletes the windows with numbers in [from, to], and frees their disk space, except for at most one write buffer. */
-  removeWindows(node: NodeId, from: number, to: number): Promise<void>;
+export interface Store extends RuntimeStore {
   /** Loads the persisted state when node `self` restarts. Skips entries that fail to decode or verify, because peers have copies. */
   restore(self: NodeId): Promise<RestoredState>;
-  /** The listener is called at the first write that the database rejects, even if the reserve takes it. */
-  onFailure(listener: (message: string) => void): void;
-  close(): Promise<void>;
 }
 
 export class StoreFailure extends Error {

@@ -29,9 +29,10 @@ export interface HeldWindows {
   readonly handedOverTo: NodeId | null;
 }
 
-export type NodeEvent = UntimedEvent & { readonly nowMs: number };
+export type NodeEvent = EventDraft & { readonly nowMs: number };
 
-type UntimedEvent =
+/** An event that is not yet timestamped. */
+export type EventDraft =
   /** Sent by the runtime at least every 50 ms, and by NodeState.wakeAtMs where possible. */
   | { readonly type: 'tick' }
   /** The addresses at which other nodes should dial this one, best first. */

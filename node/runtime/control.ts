@@ -10,7 +10,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { fail, ok, type Result } from '../base/errors.ts';
 import { parseJson } from '../base/json-path.ts';
-import type { RuntimeMesh } from './dependencies.ts';
+import type { RuntimeMesh } from '../core/ports.ts';
 
 export const CONTROL_REQUEST_TYPES = ['status', 'order', 'report', 'timeline', 'log', 'members', 'location', 'follow', 'examples'] as const;
 export interface ControlRequest {

@@ -5,10 +5,11 @@
 import { existsSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
 import { join } from 'node:path';
+import type { RuntimeMesh } from '../core/ports.ts';
 import type { FactsJson } from '../results/measure/facts-json.ts';
 import type { Analysis } from '../results/schemas/analysis-types.ts';
 import type { FileSummary } from '../results/schemas/summary-types.ts';
-import type { RuntimeClock, RuntimeMesh } from './dependencies.ts';
+import type { RuntimeClock } from './dependencies.ts';
 import { decodeFilePart, type FilePart, PART_BYTES, type RunFileRequest, SERVE_REPORT_MS_MAX } from './run-files.ts';
 import { RUN_FILES, replaceFile } from './run-folder.ts';
 import { wait } from './runtime-clock.ts';

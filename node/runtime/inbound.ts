@@ -4,9 +4,10 @@
 // signature check.
 
 import type { MessageCodec } from '../core/codec/message-codec.ts';
+import type { EventDraft } from '../core/events.ts';
 import type { Entry, NodeId } from '../core/messages.ts';
-import type { MeshTopic } from './dependencies.ts';
-import type { DecodeMessage, EventDraft, NodeLoop } from './node-loop.ts';
+import type { GossipTopic } from '../core/ports.ts';
+import type { DecodeMessage, NodeLoop } from './node-loop.ts';
 
 export interface InboundInit {
   readonly codec: Pick<MessageCodec, 'decodeGossip' | 'decodeMessage'>;
@@ -49,7 +50,7 @@ export function createInbound(init: InboundInit) {
     return valid;
   };
 
-  const decodeGossip = (from: NodeId, topic: MeshTopic, bytes: Uint8Array): EventDraft | null => {
+  const decodeGossip = (from: NodeId, topic: GossipTopic, bytes: Uint8Array): EventDraft | null => {
     if (topic === 'activity') return init.onActivity?.(from, bytes) ? null : reject(from, 'bad-activity');
     const decoded = init.codec.decodeGossip(bytes);
     if (!decoded.ok) return reject(from, 'malformed-gossip');
@@ -78,7 +79,8 @@ export function createInbound(init: InboundInit) {
   };
 
   return {
-    gossip: (from: NodeId, topic: MeshTopic, bytes: Uint8Array): void => void enqueue(from, bytes, () => decodeGossip(from, topic, bytes)),
+    gossip: (from: NodeId, topic: GossipTopic, bytes: Uint8Array): void =>
+      void enqueue(from, bytes, () => decodeGossip(from, topic, bytes)),
     /** Returns false if the sender's queue is full. */
     message: (from: NodeId, bytes: Uint8Array): boolean => enqueue(from, bytes, () => decodeMessage(from, bytes)),
     /** Returns the rejection counts, keyed by `${reason} ${peer}`. */

@@ -6,6 +6,7 @@
 
 import { isAbsolute, relative, sep } from 'node:path';
 import type { NodeId, WindowFrame } from '../core/messages.ts';
+import type { RuntimeLog, RuntimeMesh } from '../core/ports.ts';
 import type { NodeState } from '../core/state.ts';
 import type { ArtifactsSummary, Summary } from '../results/schemas/summary-types.ts';
 import { type ArtifactCollector, startCollector } from '../results/storage/artifacts/collector.ts';
@@ -14,7 +15,7 @@ import { auditRunArtifacts, finishedNodes, type ManifestRequest, writeManifest }
 import { isArtifactFile } from '../results/storage/artifacts/rotation.ts';
 import { type ArtifactStore, abortableDelay, isTransientStoreProblem, type StoreProblem } from '../results/storage/artifacts/store.ts';
 import { formatBytes, formatCount } from '../stats/units.ts';
-import type { RuntimeClock, RuntimeLog, RuntimeMesh } from './dependencies.ts';
+import type { RuntimeClock } from './dependencies.ts';
 import type { EventNote } from './event-notes.ts';
 import { RUN_FILES, windowRecord } from './run-folder.ts';
 

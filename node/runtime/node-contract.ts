@@ -6,13 +6,14 @@ import type { MessageCodec } from '../core/codec/message-codec.ts';
 import type { NodeConfig } from '../core/config.ts';
 import type { Departure, NodeReportEvent, RestoredState, SignalMode } from '../core/events.ts';
 import type { Entry, NodeId, SignedCommand } from '../core/messages.ts';
+import type { MeshHandlers, RuntimeLog, RuntimeMesh, RuntimeStore } from '../core/ports.ts';
 import type { CommandLabels, FaultExecutor } from '../faults/scheduler/fault-executor.ts';
 import type { LogOutbox } from '../faults/scout/logs/log-outbox.ts';
 import type { Summary } from '../results/schemas/summary-types.ts';
 import type { Series } from '../stats/stats-types.ts';
 import type { ControlRequest, ControlResponse } from './control.ts';
 import type { StatusView } from './control-handler.ts';
-import type { RuntimeClock, RuntimeLog, RuntimeMesh, RuntimeMeshHandlers, RuntimeStore, SpawnWorker } from './dependencies.ts';
+import type { RuntimeClock, SpawnWorker } from './dependencies.ts';
 import type { ReadScenario } from './load-run.ts';
 import type { ArtifactsOptions } from './node-artifacts.ts';
 import type { RunFolder } from './run-folder.ts';
@@ -76,7 +77,7 @@ export interface NodeProcessInit {
 
 export interface NodeProcess {
   readonly self: NodeId;
-  readonly handlers: RuntimeMeshHandlers;
+  readonly handlers: MeshHandlers;
   readonly exited: Promise<NodeExit>;
   /** Stores a bundle so that peers can fetch it, and returns its hash. */
   putBundle(bytes: Uint8Array): string;

@@ -6,14 +6,10 @@
 // Events are timestamped when they are processed, not when they arrive, so that leases are checked against the current
 // time even after a backlog or a pause. Any exception is a bug: the loop stops permanently and calls `onInternalError`.
 
-import type { Effects, NodeEvent } from '../core/events.ts';
+import type { Effects, EventDraft, NodeEvent } from '../core/events.ts';
 import type { NodeId } from '../core/messages.ts';
 import type { RuntimeClock } from './dependencies.ts';
 import { Inbox } from './inbox.ts';
-
-type WithoutTime<E> = E extends NodeEvent ? Omit<E, 'nowMs'> : never;
-/** An event that is not yet timestamped. */
-export type EventDraft = WithoutTime<NodeEvent>;
 
 /** Decodes and verifies a received message. Returns null if it is rejected. */
 export type DecodeMessage = () => EventDraft | null;
@@ -106,7 +102,7 @@ export function createNodeLoop(init: NodeLoopInit) {
   };
 
   const stepOne = async (draft: EventDraft): Promise<void> => {
-    const event = { ...draft, nowMs: clock.nowMs() } as NodeEvent;
+    const event = { ...draft, nowMs: clock.nowMs() };
     if (event.type === 'tick') tickedAtMs = event.nowMs;
     const effects = init.step(event);
     if (event.type === 'message') inbox.charge(event.from, responseBytes(effects));

@@ -8,9 +8,10 @@ import { bootId } from '../base/programs/boot-id.ts';
 import { createRedactor } from '../base/redactor.ts';
 import { createProver, ed25519Keys } from '../core/codec/delivery-proofs.ts';
 import { isLargeSwarm, isObserver } from '../core/config.ts';
-import type { Departure, NodeReportEvent, SignalMode, StartEffect } from '../core/events.ts';
+import type { Departure, EventDraft, NodeReportEvent, SignalMode, StartEffect } from '../core/events.ts';
 import type { Entry, Manifest, NodeId } from '../core/messages.ts';
 import { createNode, exitOfSignal, step } from '../core/node.ts';
+import type { RequestProtocol, RuntimeLogFields } from '../core/ports.ts';
 import { setupProgress } from '../core/provisioning.ts';
 import type { NodeState } from '../core/state.ts';
 import { canSwarmSurvive } from '../faults/scheduler/host-selection.ts';
@@ -21,7 +22,6 @@ import { ActivityRelay, activityBatchMs } from './activity-relay.ts';
 import { blobsFolderOf, createBlobStore } from './blobs.ts';
 import { type ControlRequest, type ControlResponse, parseControlRequest, requestOverMesh } from './control.ts';
 import { buildNodeStatus, handleControlRequest, type StatusView } from './control-handler.ts';
-import type { MeshProtocol, RuntimeLogFields } from './dependencies.ts';
 import { noteInContext } from './event-notes.ts';
 import { NodeExamples } from './examples/node-examples.ts';
 import { createClientFaultExecutor } from './faults/client-fault-executor.ts';
@@ -35,7 +35,7 @@ import { MemberDirectory } from './members/member-directory.ts';
 import { ReportCopier } from './members/report-copier.ts';
 import { createNodeArtifacts, type NodeArtifacts, surveyRunArtifacts, UPLOAD_MS_MAX } from './node-artifacts.ts';
 import type { NodeExit, NodeProcess, NodeProcessInit } from './node-contract.ts';
-import { createNodeLoop, type EventDraft, type NodeLoop } from './node-loop.ts';
+import { createNodeLoop, type NodeLoop } from './node-loop.ts';
 import { createNoteList, type NoteList } from './note-list.ts';
 import { createPerformer } from './perform-effects.ts';
 import { encryptedEvent, ProvisioningRelay } from './provisioning-relay.ts';
@@ -238,7 +238,7 @@ class RunningNode {
         gossip: this.#inbound.gossip,
         message: this.#inbound.message,
         delivery: (from, bytes) => this.#delivery.receive(from, bytes),
-        peerUp: (peer, isRelayed = false) => this.#push({ type: 'peer-up', peer, isRelayed }),
+        peerUp: (peer, isRelayed) => this.#push({ type: 'peer-up', peer, isRelayed }),
         peerUnreachable: (peer) => this.#push({ type: 'peer-unreachable', peer }),
         addressesChanged: (addresses) => this.#push({ type: 'addresses-changed', addresses }),
         peerDown: (peer) => this.#push({ type: 'peer-down', peer }),
@@ -442,7 +442,7 @@ class RunningNode {
     if (exit !== null) this.#end(exit);
   }
 
-  async #onRequest(from: NodeId, protocol: MeshProtocol, bytes: Uint8Array): Promise<Uint8Array> {
+  async #onRequest(from: NodeId, protocol: RequestProtocol, bytes: Uint8Array): Promise<Uint8Array> {
     if (protocol === 'examples') return this.#examples.respond(from, bytes);
     if (protocol === 'logs') return this.#serverLogs.respond(from, bytes);
     if (protocol === 'blob') return this.#blobs.serve(from, bytes);

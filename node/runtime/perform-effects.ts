@@ -6,7 +6,7 @@
 import type { MessageCodec } from '../core/codec/message-codec.ts';
 import type { Effects, NodeReportEvent, StartEffect, StopEffect } from '../core/events.ts';
 import type { Entry, Gossip, Message, NodeId } from '../core/messages.ts';
-import type { RuntimeMesh, RuntimeStore } from './dependencies.ts';
+import type { RuntimeMesh, RuntimeStore } from '../core/ports.ts';
 
 export interface PerformInit {
   readonly mesh: Pick<RuntimeMesh, 'publish' | 'send' | 'learn' | 'dial'>;

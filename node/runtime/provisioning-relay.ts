@@ -1,11 +1,10 @@
 // Carries the setup's result and the meetings' values between the core, whose log holds them encrypted, and the
 // workers, which need them in plain text.
 
-import type { StartEffect } from '../core/events.ts';
+import type { EventDraft, StartEffect } from '../core/events.ts';
 import { provisionedMeetings } from '../core/provisioning.ts';
 import type { NodeState } from '../core/state.ts';
 import { meetingFactsOf } from '../core/view.ts';
-import type { EventDraft } from './node-loop.ts';
 import type { ValueCipher } from './value-cipher.ts';
 import type { WorkerPool } from './worker-pool/worker-pool.ts';
 

@@ -1,7 +1,7 @@
 // Runs a node's shutdown steps in sequence. A step that fails, for example on a full disk, is logged and does not
 // prevent the others.
 
-import type { RuntimeLog } from './dependencies.ts';
+import type { RuntimeLog } from '../core/ports.ts';
 
 export async function runShutdownSteps(log: RuntimeLog, steps: readonly (() => Promise<void> | undefined | void)[]): Promise<void> {
   for (const step of steps) {

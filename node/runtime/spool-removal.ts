@@ -5,8 +5,8 @@
 import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ExitName } from '../base/errors.ts';
+import type { RuntimeStore } from '../core/ports.ts';
 import type { NodeState } from '../core/state.ts';
-import type { RuntimeStore } from './dependencies.ts';
 import { BATCH_LOG_FILE } from './statistics/replica-runner.ts';
 import { hasFailed } from './surviving-report.ts';
 

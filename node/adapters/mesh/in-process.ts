@@ -9,8 +9,9 @@ import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import { tcpPartsOf } from '../../base/multiaddr.ts';
 import type { NodeId } from '../../core/messages.ts';
+import type { GossipTopic, MeshHandlers, RequestProtocol } from '../../core/ports.ts';
 import { REFUSED } from './request.ts';
-import { type GossipTopic, type Mesh, type MeshHandlers, type MeshInit, newCounters, type RequestProtocol } from './types.ts';
+import { type Mesh, type MeshInit, newCounters } from './types.ts';
 
 /** The nodes of one swarm in this process, including those that have stopped. */
 export type InProcessPeers = Map<NodeId, InProcessMesh>;

@@ -5,8 +5,9 @@
 
 import type { Connection, Stream } from '@libp2p/interface';
 import type { NodeId } from '../../core/messages.ts';
+import type { MeshHandlers, RequestProtocol } from '../../core/ports.ts';
 import { createFrameDecoder, encodeFrame, type FrameDecoder } from './frames.ts';
-import type { MeshCounters, MeshHandlers, MeshLimits, RequestProtocol } from './types.ts';
+import type { MeshCounters, MeshLimits } from './types.ts';
 
 /** Number of sweeps within which a request must arrive. For 1 MiB at the default sweep interval of 5 s, this requires 35 KB/s. */
 const REQUEST_SWEEPS_MAX = 6;

@@ -1,44 +1,9 @@
-// The interface between the mesh and the rest of the node: peers are node IDs, payloads are opaque bytes, and no libp2p
-// type is exposed. `publish` is a best-effort broadcast whose losses anti-entropy repairs, `send` delivers to one peer
-// in order while the stream lasts, and `request` returns one response or one problem. Expected failures are returned as
-// values.
+// The settings, limits and counters of the mesh, and what it offers to commands beyond core/ports.ts. No libp2p type is exposed.
 
 import type { Connector } from '../../api/outbound.ts';
-import type { Problem, Result } from '../../base/errors.ts';
+import type { Problem } from '../../base/errors.ts';
 import type { NodeId } from '../../core/messages.ts';
-
-export const GOSSIP_TOPICS = ['entries', 'heartbeats', 'activity'] as const;
-export type GossipTopic = (typeof GOSSIP_TOPICS)[number];
-
-/** `control` carries small requests from operator commands. `blob` carries content-addressed bulk data (the scenario bundle). */
-export const REQUEST_PROTOCOLS = ['control', 'blob', 'examples', 'logs'] as const;
-export type RequestProtocol = (typeof REQUEST_PROTOCOLS)[number];
-
-/**
- * Handlers for inbound traffic. All except `request` are synchronous and should only enqueue into the bounded inbox.
- * They must reject malformed input without throwing, because an exception terminates the process.
- */
-export interface MeshHandlers {
-  /**
-   * `from` is the author, whose signature the mesh has verified, not the neighbor that forwarded the message. Never
-   * called for this node's messages.
-   */
-  gossip(from: NodeId, topic: GossipTopic, bytes: Uint8Array): void;
-  /** This handler and `delivery` return false if the sender's queue is full. The mesh then pauses that stream for one second. */
-  message(from: NodeId, bytes: Uint8Array): unknown;
-  /** Receives messages from `sendDelivery`. Omitted by peers that do not take part in a run. */
-  delivery?(from: NodeId, bytes: Uint8Array): unknown;
-  /** If the promise rejects, the requester receives QUILT_REQUEST_REFUSED. */
-  request(from: NodeId, protocol: RequestProtocol, bytes: Uint8Array): Promise<Uint8Array>;
-  /** Called when the first connection to a peer opens, and again when its best connection changes between relayed and direct. */
-  peerUp(peer: NodeId, isRelayed: boolean): void;
-  /** Called when the last connection to a peer closes. */
-  peerDown(peer: NodeId): void;
-  /** Called when no direct address of a dialed peer accepts a connection. A peer that is only busy still accepts them. */
-  peerUnreachable?(peer: NodeId): void;
-  /** Called when this node's direct addresses change, or when it starts or stops needing a relay. */
-  addressesChanged?(addresses: readonly string[]): void;
-}
+import type { MeshHandlers, RuntimeMesh } from '../../core/ports.ts';
 
 export interface MeshLimits {
   /** Maximum size of a gossip message. Each message costs every node its size times the mesh degree. */
@@ -148,8 +113,7 @@ export const newCounters = () => ({
 });
 export type MeshCounters = ReturnType<typeof newCounters>;
 
-export interface Mesh {
-  readonly self: NodeId;
+export interface Mesh extends RuntimeMesh {
   /** Returns the multiaddrs, with /p2p/ID, at which peers should dial this node, best first (own-addresses.ts). */
   addresses(): string[];
   /** Returns `addresses`, followed by those of the standby port, so that a ticket remains valid after a handover of the port. */
@@ -158,22 +122,6 @@ export interface Mesh {
   listenAddresses(): string[];
   /** Resolves once `addresses` reflects the first dial-back, or no seed is reachable, and within limits.sweepMs. */
   addressesSettled(): Promise<void>;
-  /** Connects to a peer unless it is connected directly. Resolves when any connection is open, and within limits.dialMsMax. */
-  dial(peer: NodeId, addresses: readonly string[]): Promise<Result<null>>;
-  /** Resolves to true if gossipsub accepted the message, even if it has no peers yet, and to false if the message is too large. */
-  publish(topic: GossipTopic, bytes: Uint8Array): Promise<boolean>;
-  /**
-   * Sends a message on the long-lived stream to `peer`, dialing from the address book if necessary. Order is preserved
-   * per peer. Resolves to true once the message is written, which does not imply delivery, and to false if it is
-   * dropped.
-   */
-  send(peer: NodeId, bytes: Uint8Array): Promise<boolean>;
-  /** Like `send`, but with a separate stream and queue, so that heartbeats never wait behind windows. */
-  sendDelivery(peer: NodeId, bytes: Uint8Array): Promise<boolean>;
-  request(peer: NodeId, protocol: RequestProtocol, bytes: Uint8Array): Promise<Result<Uint8Array>>;
-  /** Records a member's addresses, replacing earlier ones. The member is assumed to use this wire version. */
-  learn(peer: NodeId, addresses: readonly string[], isRelay?: boolean): void;
-  peers(): NodeId[];
   disconnect(peer: NodeId): Promise<void>;
   /**
    * Returns whether a peer with this wire version is connected and, if not, why no seed was reachable. `problem` is
@@ -181,5 +129,4 @@ export interface Mesh {
    */
   seedState(): { readonly connected: boolean; readonly problem: Problem | null };
   counters(): MeshCounters;
-  stop(): Promise<void>;
 }

@@ -1,15 +1,15 @@
 // Holds the events of the mesh until the node exists. The mesh starts first, because the node's hello carries the
 // addresses that it finds, and a seed sends the first part of its log as soon as it is connected.
 
-import type { RuntimeMeshHandlers } from '../../runtime/dependencies.ts';
+import type { MeshHandlers } from '../../core/ports.ts';
 
 /** Further messages are dropped, and anti-entropy repairs the loss. */
 const EARLY_MESSAGES_MAX = 8;
 
-export function bufferedHandlers(): RuntimeMeshHandlers & { bind(handlers: RuntimeMeshHandlers): void } {
-  let target: RuntimeMeshHandlers | null = null;
+export function bufferedHandlers(): MeshHandlers & { bind(handlers: MeshHandlers): void } {
+  let target: MeshHandlers | null = null;
   let latestAddresses: readonly string[] | null = null;
-  const isRelayedByPeer = new Map<string, boolean | undefined>();
+  const isRelayedByPeer = new Map<string, boolean>();
   const earlyMessages: { readonly from: string; readonly bytes: Uint8Array }[] = [];
   return {
     bind(handlers) {

@@ -3,6 +3,7 @@
 
 import { zstdCompressSync, zstdDecompressSync } from 'node:zlib';
 import type { NodeId } from '../../core/messages.ts';
+import type { RuntimeMesh } from '../../core/ports.ts';
 import { isExample, isExampleHead } from '../../stats/examples/example-file.ts';
 import {
   EXAMPLES_MAX,
@@ -15,7 +16,7 @@ import {
 } from '../../stats/examples/example-set.ts';
 import type { Example } from '../../stats/examples/example-types.ts';
 import { batchesOf } from '../batches.ts';
-import type { RuntimeClock, RuntimeMesh } from '../dependencies.ts';
+import type { RuntimeClock } from '../dependencies.ts';
 
 /** A batch ends with the example that reaches this size. A heartbeat on the same connection waits for at most one batch. */
 const BATCH_BYTES = 64_000;

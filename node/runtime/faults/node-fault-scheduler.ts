@@ -2,6 +2,7 @@
 // fault executor. It is idle in a run without faults, scouts or stop conditions. Its fault reports are appended to the
 // log through the core.
 
+import type { EventDraft } from '../../core/events.ts';
 import type { FaultOutcome, FaultTask, Injection } from '../../core/fault-injection.ts';
 import type { NodeState } from '../../core/state.ts';
 import { faultLeaseUntilMs, isActing } from '../../core/view.ts';
@@ -27,7 +28,6 @@ import type { FaultSchedule } from '../../plan/fault-types.ts';
 import { stopBreachText } from '../../results/judge/breaches.ts';
 import type { Note } from '../../results/measure/notes.ts';
 import type { RuntimeClock } from '../dependencies.ts';
-import type { EventDraft } from '../node-loop.ts';
 import { loadFaultTypes } from '../registry/fault-registry.ts';
 
 export interface NodeFaultSchedulerInit {

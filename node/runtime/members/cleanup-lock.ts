@@ -3,7 +3,8 @@
 // to a cleanup in progress and to the claim of a lower node ID. A node that does not respond counts as gone.
 
 import type { NodeId } from '../../core/messages.ts';
-import type { RuntimeClock, RuntimeMesh } from '../dependencies.ts';
+import type { RuntimeMesh } from '../../core/ports.ts';
+import type { RuntimeClock } from '../dependencies.ts';
 import { wait, within } from '../runtime-clock.ts';
 
 /** A node that has vanished delays the cleanup by this time. */

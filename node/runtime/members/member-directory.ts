@@ -6,11 +6,12 @@ import { resolve } from 'node:path';
 import { fields, flagShape, listShape, nullOr, oneOf, textOf } from '../../base/binary/shape-check.ts';
 import { hasLeft } from '../../core/leader.ts';
 import type { NodeId, Phase } from '../../core/messages.ts';
+import type { RuntimeMesh } from '../../core/ports.ts';
 import { addressesOf } from '../../core/reachability/addresses.ts';
 import { firstManifest, type NodeState } from '../../core/state.ts';
 import { coordinatorSilentMs, nodeName } from '../../core/view.ts';
 import { requestOverMesh } from '../control.ts';
-import type { RuntimeClock, RuntimeMesh } from '../dependencies.ts';
+import type { RuntimeClock } from '../dependencies.ts';
 import { within } from '../runtime-clock.ts';
 
 export interface ReportLocation {

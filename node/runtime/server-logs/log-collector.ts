@@ -3,6 +3,7 @@
 
 import { encodeCbor } from '../../base/binary/fast-cbor.ts';
 import type { NodeId } from '../../core/messages.ts';
+import type { RuntimeMesh } from '../../core/ports.ts';
 import type { NodeState } from '../../core/state.ts';
 import { nodeName } from '../../core/view.ts';
 import { serverLogProblemText } from '../../results/explain/server-logs.ts';
@@ -10,7 +11,7 @@ import type { ServerLogSummary } from '../../results/schemas/summary-types.ts';
 import { abortableDelay } from '../../results/storage/artifacts/store.ts';
 import { hostFolderOf } from '../../results/storage/logs/log-format.ts';
 import { decodeLogResponse, type LogResponse } from '../../results/storage/logs/log-messages.ts';
-import type { RuntimeClock, RuntimeMesh } from '../dependencies.ts';
+import type { RuntimeClock } from '../dependencies.ts';
 import { wait, within } from '../runtime-clock.ts';
 import type { LogRedactor } from './log-redactor.ts';
 import { ScoutLogCopy, type ScoutLogCopyInit } from './scout-log-copy.ts';

@@ -3,6 +3,7 @@
 
 import { join } from 'node:path';
 import { encodeCbor } from '../../base/binary/fast-cbor.ts';
+import type { EventDraft } from '../../core/events.ts';
 import type { NodeId } from '../../core/messages.ts';
 import type { NodeState } from '../../core/state.ts';
 import type { LogOutbox } from '../../faults/scout/logs/log-outbox.ts';
@@ -11,7 +12,6 @@ import { logQuestionsOf } from '../../results/explain/log-lines.ts';
 import type { ServerLogSummary, Summary } from '../../results/schemas/summary-types.ts';
 import { decodeLogRequest } from '../../results/storage/logs/log-messages.ts';
 import type { NodeProcessInit } from '../node-contract.ts';
-import type { EventDraft } from '../node-loop.ts';
 import { RUN_FILES } from '../run-folder.ts';
 import { wait } from '../runtime-clock.ts';
 import { LogCollector, SILENCE_MS_MAX, TRANSFER_MS_MAX } from './log-collector.ts';

@@ -6,6 +6,7 @@ import { statSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { NodeId } from '../../core/messages.ts';
+import type { RuntimeLog } from '../../core/ports.ts';
 import {
   ANY_TIME,
   collectWindowData,
@@ -17,7 +18,7 @@ import {
 } from '../../results/explain/analysis/run-aggregation.ts';
 import type { Aggregate } from '../../results/measure/aggregate.ts';
 import type { Window } from '../../stats/stats-types.ts';
-import type { RuntimeClock, RuntimeLog } from '../dependencies.ts';
+import type { RuntimeClock } from '../dependencies.ts';
 import { loadWindowSources } from '../registry/metric-registry.ts';
 import { RUN_FILES, type RunFolder } from '../run-folder.ts';
 import { CHECKPOINT_WINDOWS_MIN, fileFingerprintOf, writeCheckpoint } from './checkpoint-file.ts';

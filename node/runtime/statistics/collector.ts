@@ -10,6 +10,7 @@ import type { NodeWindow, WindowGroup } from '../../core/delivery/merge-windows.
 import { completeGroups, type DecodedWindow } from '../../core/delivery/window-groups.ts';
 import type { MissingWindows } from '../../core/events.ts';
 import type { EndReason, NodeId } from '../../core/messages.ts';
+import type { RuntimeLog } from '../../core/ports.ts';
 import type { NodeState } from '../../core/state.ts';
 import { type GroupStages, stagesOfGroups } from '../../plan/named-stages.ts';
 import type { RunAggregation } from '../../results/explain/analysis/run-aggregation.ts';
@@ -43,7 +44,7 @@ import type { Analysis } from '../../results/schemas/analysis-types.ts';
 import type { DashboardView, Summary, ThresholdResult, TimelineReport } from '../../results/schemas/summary-types.ts';
 import { summarize } from '../../results/summarize.ts';
 import { formatMeasured, formatUsd } from '../../stats/units.ts';
-import type { RuntimeClock, RuntimeLog } from '../dependencies.ts';
+import type { RuntimeClock } from '../dependencies.ts';
 import type { EventNote } from '../event-notes.ts';
 import { type LoadedRun, runMetricsOf } from '../load-run.ts';
 import { RUN_FILES, type RunFolder, readWindows, replaceFile } from '../run-folder.ts';

@@ -6,10 +6,11 @@ import type { Prover } from '../../core/codec/delivery-proofs.ts';
 import { checkArrival, type DeliveryGate, shouldThrottle } from '../../core/delivery/gate.ts';
 import { type DeliveryView, EMPTY_VIEW } from '../../core/delivery/messages.ts';
 import { keepsLog, watchDeliveryView } from '../../core/delivery/view.ts';
+import type { EventDraft } from '../../core/events.ts';
 import type { NodeId, WindowFrame } from '../../core/messages.ts';
+import type { RuntimeMesh, RuntimeStore } from '../../core/ports.ts';
 import type { NodeState } from '../../core/state.ts';
-import type { RuntimeClock, RuntimeMesh, RuntimeStore } from '../dependencies.ts';
-import type { EventDraft } from '../node-loop.ts';
+import type { RuntimeClock } from '../dependencies.ts';
 import { type FromReplica, queueBytes, type ToReplica } from './replica-runner.ts';
 import { createWindowSender, type WindowSender } from './window-sender.ts';
 

@@ -4,6 +4,7 @@
 
 import { closeSync } from 'node:fs';
 import type { WindowGroup } from '../../core/delivery/merge-windows.ts';
+import type { EventDraft } from '../../core/events.ts';
 import type { NodeId } from '../../core/messages.ts';
 import type { NodeState } from '../../core/state.ts';
 import { isActing, nodeName } from '../../core/view.ts';
@@ -24,7 +25,6 @@ import type { CauseExample } from '../../stats/examples/cause-examples.ts';
 import type { Leftovers } from '../leftovers.ts';
 import type { LoadedRun } from '../load-run.ts';
 import type { NodeProcess, NodeProcessInit } from '../node-contract.ts';
-import type { EventDraft } from '../node-loop.ts';
 import type { NoteList } from '../note-list.ts';
 import { RUN_FILES, readWindows } from '../run-folder.ts';
 import { within } from '../runtime-clock.ts';

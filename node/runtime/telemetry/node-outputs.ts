@@ -3,6 +3,7 @@
 // results/present/outputs/output.ts defines outputs, and runtime/statistics/output-files.ts writes the file outputs.
 
 import type { NodeConfig } from '../../core/config.ts';
+import type { RuntimeLog } from '../../core/ports.ts';
 import { firstManifest, type NodeState } from '../../core/state.ts';
 import { nodeName } from '../../core/view.ts';
 import type { NodeOutput, OpenNodeOutput, RunOutputTypes } from '../../results/present/outputs/output.ts';
@@ -13,7 +14,7 @@ import { addWindowToFamilies, createFamilies, type MetricFamily } from '../../st
 import type { MetricSnapshot } from '../../stats/metrics/metric-snapshot.ts';
 import type { MetricDeclaration, Window } from '../../stats/stats-types.ts';
 import type { StatusView } from '../control-handler.ts';
-import type { RuntimeClock, RuntimeLog } from '../dependencies.ts';
+import type { RuntimeClock } from '../dependencies.ts';
 import type { EventNote } from '../event-notes.ts';
 import type { LoadedRun } from '../load-run.ts';
 import { declarationsOf, sourceOf, withRunTags } from './output-labels.ts';

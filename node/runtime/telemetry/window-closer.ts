@@ -5,6 +5,7 @@
 // A node's `done` entry names the first window that closed after its load stopped. The end of a claim is therefore not
 // reported to the core while a window is being closed, because that window took its samples before the end.
 
+import type { EventDraft } from '../../core/events.ts';
 import type { WindowFrame } from '../../core/messages.ts';
 import { LOST_PART } from '../../results/schemas/lost-parts.ts';
 import { LATENESS } from '../../results/schemas/taint-causes.ts';
@@ -14,7 +15,6 @@ import { encodeWindow } from '../../stats/window-codec.ts';
 import { followingSpan } from '../../stats/window-span.ts';
 import { levelsOf, mergeWorkerDeltas, type WorkerDelta } from '../../stats/worker-deltas.ts';
 import type { RuntimeClock } from '../dependencies.ts';
-import type { EventDraft } from '../node-loop.ts';
 import type { HealthMonitor } from './health.ts';
 
 export interface WindowCloserInit {

@@ -3,12 +3,12 @@
 
 import type { Problem } from '../../base/errors.ts';
 import { createRedactor } from '../../base/redactor.ts';
+import type { EventDraft } from '../../core/events.ts';
 import type { NodeState } from '../../core/state.ts';
 import { troublesOf } from '../../core/trouble/trouble-facts.ts';
 import type { Trouble } from '../../core/trouble/work.ts';
 import type { ErrorCount } from '../../stats/stats-types.ts';
 import type { LoadedRun } from '../load-run.ts';
-import type { EventDraft } from '../node-loop.ts';
 import type { WorkerPool } from '../worker-pool/worker-pool.ts';
 import { preflightTroubles } from './preflight.ts';
 

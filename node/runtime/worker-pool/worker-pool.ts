@@ -6,7 +6,7 @@
 // latest checkpoints through the ramp limiter. A worker that does not stop in time is killed, because the
 // owner must generate no load after its deadline (P3).
 
-import type { StartEffect, StopEffect } from '../../core/events.ts';
+import type { EventDraft, StartEffect, StopEffect } from '../../core/events.ts';
 import type { Claim } from '../../core/messages.ts';
 import { MOVED_STARTS_PER_S } from '../../core/rebalance.ts';
 import { UNKNOWN_PROGRESS } from '../../plan/checkpoint.ts';
@@ -17,7 +17,6 @@ import type { Example } from '../../stats/examples/example-types.ts';
 import { sumOf } from '../../stats/numbers.ts';
 import type { GroupLoad } from '../../stats/stats-types.ts';
 import type { RuntimeClock, SpawnWorker } from '../dependencies.ts';
-import type { EventDraft } from '../node-loop.ts';
 import type { ClaimId, FromWorker, TimedClientFault, ToWorker, WorkerCheckpoint } from '../worker/protocol.ts';
 import { SpareWorkers } from './spare-workers.ts';
 import { createWorkerSlot, factMessages, type RunningLoad, type WorkerSlot } from './worker-slot.ts';

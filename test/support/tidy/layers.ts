@@ -53,6 +53,7 @@ const IMPURE: readonly string[] = [
     (name) => `node/base/${name}`,
   ),
   ...['storage/artifacts', 'measure/sources', 'present/outputs', 'present/terminal'].map((folder) => `node/results/${folder}`),
+  'node/core/ports.ts',
   'node/faults/scheduler/fault-executor.ts',
 ];
 

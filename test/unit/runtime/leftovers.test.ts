@@ -2,7 +2,7 @@
 
 import { expect, it, vi } from 'vitest';
 import { type ExitName, fail } from '../../../node/base/errors.ts';
-import type { RuntimeLog } from '../../../node/runtime/dependencies.ts';
+import type { RuntimeLog } from '../../../node/core/ports.ts';
 import type { LeftMeetingsInit } from '../../../node/runtime/left-meetings.ts';
 import { Leftovers } from '../../../node/runtime/leftovers.ts';
 import type { NodeProcessInit } from '../../../node/runtime/node-contract.ts';

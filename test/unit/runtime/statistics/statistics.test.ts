@@ -13,6 +13,7 @@ import { reportHtmlOf } from '../../../../node/app/report/report-html.ts';
 import { encodeDelivery } from '../../../../node/core/codec/delivery-codec.ts';
 import { mergeWindows, type NodeWindow } from '../../../../node/core/delivery/merge-windows.ts';
 import { EMPTY_VIEW } from '../../../../node/core/delivery/messages.ts';
+import type { EventDraft } from '../../../../node/core/events.ts';
 import type { NodeState } from '../../../../node/core/state.ts';
 import { nodeName } from '../../../../node/core/view.ts';
 import type { RecentEvaluations } from '../../../../node/faults/scheduler/recent-thresholds.ts';
@@ -24,7 +25,6 @@ import { type OutputRow, rowsOf } from '../../../../node/results/present/outputs
 import { summarize } from '../../../../node/results/summarize.ts';
 import type { RuntimeClock } from '../../../../node/runtime/dependencies.ts';
 import type { LoadedRun } from '../../../../node/runtime/load-run.ts';
-import type { EventDraft } from '../../../../node/runtime/node-loop.ts';
 import { createNoteList } from '../../../../node/runtime/note-list.ts';
 import { openRunFolder, RUN_FILES, type RunFolder, readWindows } from '../../../../node/runtime/run-folder.ts';
 import { createRuntimeClock } from '../../../../node/runtime/runtime-clock.ts';

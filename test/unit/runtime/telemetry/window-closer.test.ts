@@ -2,8 +2,8 @@
 // a dead one, claim ends emitted between windows, gapless numbers, and reporting of a full disk.
 
 import { describe, expect, it } from 'vitest';
+import type { EventDraft } from '../../../../node/core/events.ts';
 import { LOST_PART } from '../../../../node/results/schemas/lost-parts.ts';
-import type { EventDraft } from '../../../../node/runtime/node-loop.ts';
 import { createWindowCloser } from '../../../../node/runtime/telemetry/window-closer.ts';
 import type { GeneratorHealth, GroupLoad, Window } from '../../../../node/stats/stats-types.ts';
 import { decodeWindow } from '../../../../node/stats/window-codec.ts';

@@ -2,9 +2,9 @@
 // worker's death, and killing a worker that does not stop.
 
 import { describe, expect, it } from 'vitest';
+import type { EventDraft } from '../../../../node/core/events.ts';
 import type { Shard } from '../../../../node/plan/plan-types.ts';
 import type { WorkerHandlers } from '../../../../node/runtime/dependencies.ts';
-import type { EventDraft } from '../../../../node/runtime/node-loop.ts';
 import type { FromWorker, ToWorker } from '../../../../node/runtime/worker/protocol.ts';
 import { WorkerPool } from '../../../../node/runtime/worker-pool/worker-pool.ts';
 import { createManualRuntimeClock } from '../../../../tools/sim/runtime/manual-runtime-clock.ts';

@@ -8,7 +8,6 @@ import { createDirectChannel, type DirectChannel } from '../../../../node/adapte
 import { createHost, type Libp2pHost } from '../../../../node/adapters/mesh/host.ts';
 import { createInboundStreams } from '../../../../node/adapters/mesh/inbound.ts';
 import { DEFAULT_MESH_LIMITS } from '../../../../node/adapters/mesh/limits.ts';
-import type { MeshHandlers } from '../../../../node/adapters/mesh/types.ts';
 import { newCounters } from '../../../../node/adapters/mesh/types.ts';
 import { decodeDelivery } from '../../../../node/core/codec/delivery-codec.ts';
 import { createProver, ed25519Keys, type Prover } from '../../../../node/core/codec/delivery-proofs.ts';
@@ -24,6 +23,7 @@ import {
   type NodeId,
   WIRE_VERSION,
 } from '../../../../node/core/messages.ts';
+import type { MeshHandlers } from '../../../../node/core/ports.ts';
 
 /** A long dial timeout, because all senders and voters share two cores. */
 const LIMITS = { ...DEFAULT_MESH_LIMITS, dialMsMax: 60_000 };

@@ -15,7 +15,8 @@ import { createEntryCodec } from '../../../../node/core/codec/entry-codec.ts';
 import { createMessageCodec } from '../../../../node/core/codec/message-codec.ts';
 import { DEFAULT_TIMING, type NodeConfig, type Timing, timingFor } from '../../../../node/core/config.ts';
 import type { NodeId, WindowFrame } from '../../../../node/core/messages.ts';
-import type { RuntimeLog, RuntimeMeshHandlers, RuntimeStore, SpawnWorker, WorkerHandlers } from '../../../../node/runtime/dependencies.ts';
+import type { MeshHandlers, RuntimeLog, RuntimeStore } from '../../../../node/core/ports.ts';
+import type { SpawnWorker, WorkerHandlers } from '../../../../node/runtime/dependencies.ts';
 import type { NodeProcess } from '../../../../node/runtime/node-contract.ts';
 import { startNode } from '../../../../node/runtime/node-process.ts';
 import type { RunFolder } from '../../../../node/runtime/run-folder.ts';
@@ -65,7 +66,7 @@ export async function startBenchNode(swarm: BenchSwarmConfig, index: number, see
   const isSeed = index === 0;
   const self = identityFromSeed(randomBytes(32));
   const codec = createEntryCodec(swarm.swarmId);
-  const bound: { handlers: RuntimeMeshHandlers | null } = { handlers: null };
+  const bound: { handlers: MeshHandlers | null } = { handlers: null };
   const earlyPeers: NodeId[] = [];
   const mesh = await createMesh({
     privateKey: self.seed,
