@@ -21,16 +21,12 @@ import {
   storeOk,
 } from '../results/storage/artifacts/store.ts';
 
-export interface DirStoreInit {
-  readonly path: string;
-}
-
 const META_FOLDER = '.quilt';
 /** With less free space than this, a run would fill the disk before it ends. */
 const FREE_BYTES_MIN = 64 * 1024 * 1024;
 const PROBE_KEY = 'quilt-probe';
 
-export function createDirStore({ path: root }: DirStoreInit): ArtifactStore {
+export function createDirStore({ path: root }: { readonly path: string }): ArtifactStore {
   const pathOf = (key: string): string => join(root, ...key.split('/'));
   const metaPathOf = (key: string): string => join(root, META_FOLDER, `${key}.json`);
   const guarded = async <T>(key: string, signal: AbortSignal, operation: () => Promise<StoreResult<T>>): Promise<StoreResult<T>> => {

@@ -29,14 +29,10 @@ export async function solveIntegerProgram(lpText: string): Promise<Result<Readon
     if (solution.Status === 'Infeasible') return ok(null);
     if (solution.Status === 'Optimal') return ok(new Map(Object.entries(solution.Columns).map(([name, { Primal }]) => [name, Primal])));
     if (solution.Status === 'Time limit reached') return fail(TIMEOUT_PROBLEM);
-    return fail(solverProblem(`it ended with '${solution.Status}'`));
+    return solverFailure(`it ended with '${solution.Status}'`, 'choose instances manually with --on, or reinstall the solver with npm ci');
   } catch (error) {
     loading = null;
-    return fail({
-      code: 'QUILT_SOLVER_FAILED',
-      message: `the solver failed: ${(error as Error).message}`,
-      hint: 'run npm install, then try again',
-    });
+    return solverFailure((error as Error).message, 'run npm install, then try again');
   }
 }
 
@@ -45,8 +41,5 @@ const TIMEOUT_PROBLEM: Problem = {
   message: `no provably optimal solution found within ${SOLVE_S_MAX} s`,
   hint: 'allow fewer instance types or regions',
 };
-const solverProblem = (reason: string): Problem => ({
-  code: 'QUILT_SOLVER_FAILED',
-  message: `the solver failed: ${reason}`,
-  hint: 'choose instances manually with --on, or reinstall the solver with npm ci',
-});
+const solverFailure = (reason: string, hint: string): Result<never> =>
+  fail({ code: 'QUILT_SOLVER_FAILED', message: `the solver failed: ${reason}`, hint });

@@ -109,16 +109,12 @@ async function handleProtocols({ init, limits, counters, host, inbound }: MeshCo
   // Allow two direct streams per connection: a reconnecting sender may open the new stream before the old one's close
   // arrives.
   const longLived = { maxInboundStreams: 2, maxOutboundStreams: 2, runOnLimitedConnection: true };
-  await host.handle(protocolName(init.swarmId, 'direct'), inbound.onDirect, longLived);
-  await host.handle(protocolName(init.swarmId, 'delivery'), inbound.onDelivery, longLived);
+  await host.handle(protocolName(init.swarmId, 'direct'), inbound.onMessages.bind(null, 'message'), longLived);
+  await host.handle(protocolName(init.swarmId, 'delivery'), inbound.onMessages.bind(null, 'delivery'), longLived);
   await host.handle(protocolName(init.swarmId, 'dial-back'), serveDialBacks(limits, counters), { maxInboundStreams: 1 });
   const options = { maxInboundStreams: limits.requestsPerPeerMax, maxOutboundStreams: 64, runOnLimitedConnection: true };
   for (const protocol of REQUEST_PROTOCOLS) {
-    await host.handle(
-      protocolName(init.swarmId, protocol),
-      (stream, connection) => inbound.onRequest(protocol, stream, connection),
-      options,
-    );
+    await host.handle(protocolName(init.swarmId, protocol), inbound.onRequest.bind(null, protocol), options);
   }
 }
 
@@ -151,7 +147,8 @@ function assemble(context: MeshContext, direct: DirectChannel, delivery: DirectC
   const sweeper = setInterval(() => {
     inbound.sweep();
     sweepGossip();
-    monitor.sweep(host.getConnections(), (connection) => reopenGossip(host.services.gossip, connection));
+    monitor.sweepSilent();
+    monitor.sweepGossipless(host.getConnections(), (connection) => reopenGossip(host.services.gossip, connection));
     void seeds.ensureConnected();
     ownAddresses.sweep();
   }, limits.sweepMs);

@@ -5,18 +5,13 @@ import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { tryOr } from '../base/errors.ts';
 
-export interface PersistedText {
-  load(): string | null;
-  save(text: string): void;
-}
-
 /** `onProblem` is called once, with the reason for the first failed write. */
-export function createPersistedText(path: string, onProblem: (message: string) => void): PersistedText {
+export function createPersistedText(path: string, onProblem: (message: string) => void) {
   let hasFailed = false;
   return {
     // The file may not exist yet, or be unreadable.
     load: () => tryOr(null, () => readFileSync(path, 'utf8')),
-    save(text) {
+    save(text: string): void {
       try {
         mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
         writeFileSync(`${path}.part`, text, { mode: 0o600 });

@@ -89,7 +89,7 @@ export async function uploadFile(init: UploadInit): Promise<{ resumedBytes: numb
     return { resumedBytes: tracker.resumedBytes() };
   } catch (error) {
     abort();
-    await tracker.settle();
+    await tracker.whenSaved();
     if (isUploadLost(error) || error instanceof UploadCorruptedError) await rm(statePath, { force: true });
     throw error;
   } finally {
@@ -155,16 +155,9 @@ async function abortUpload({ client, bucket, objectKey, signal, note }: UploadIn
   }
 }
 
-interface PartTracker {
-  readonly client: S3Client;
-  resumedBytes(): number;
-  /** Resolves once pending state writes have finished. */
-  settle(): Promise<void>;
-}
-
 type Send = (command: unknown, options?: object) => Promise<Record<string, unknown>>;
 
-function createPartTracker(init: UploadInit, plan: ResumePlan, statePath: string): PartTracker {
+function createPartTracker(init: UploadInit, plan: ResumePlan, statePath: string) {
   const { client, uploadRequest, signal } = init;
   const send: Send = (command) => (client.send as unknown as Send).call(client, command, { abortSignal: signal });
   const parts = new Map<number, UploadedFilePart>();
@@ -212,7 +205,7 @@ function createPartTracker(init: UploadInit, plan: ResumePlan, statePath: string
     return send(command);
   };
   const facade = Object.create(client, { send: { value: trackingSend } }) as S3Client;
-  return { client: facade, resumedBytes: () => resumedBytes, settle: async () => void (await pendingWrite.catch(() => undefined)) };
+  return { client: facade, resumedBytes: () => resumedBytes, whenSaved: () => pendingWrite.catch(() => undefined) };
 }
 
 /** Sends a body with its Content-MD5, verifies the returned ETag, and returns it. */

@@ -8,17 +8,11 @@
 import { writeUnredacted } from '../base/programs/redacted-stream.ts';
 import { sanitizeLine } from '../base/sanitize-text.ts';
 
-interface Sink {
-  write: (text: string) => void;
-  flushed: () => Promise<void>;
-  isBroken: () => boolean;
-}
-
-function createSink(stream: NodeJS.WriteStream): Sink {
+function createSink(stream: NodeJS.WriteStream) {
   let isBroken = false;
   let hasErrorHandler = false;
   return {
-    write(text) {
+    write(text: string): void {
       if (isBroken) return;
       if (!hasErrorHandler) {
         hasErrorHandler = true;
@@ -30,7 +24,7 @@ function createSink(stream: NodeJS.WriteStream): Sink {
     },
     isBroken: () => isBroken,
     flushed: () =>
-      new Promise((resolve) => {
+      new Promise<void>((resolve) => {
         if (isBroken || stream.writableLength === 0) return resolve();
         const end = (): void => {
           stream.off('error', end);

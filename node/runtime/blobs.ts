@@ -5,10 +5,11 @@
 // multiplies.
 
 import { createHash } from 'node:crypto';
-import { closeSync, existsSync, mkdirSync, openSync, readSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { closeSync, existsSync, mkdirSync, openSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fail, ok, type Problem, type Result } from '../base/errors.ts';
 import type { NodeId } from '../core/messages.ts';
+import { readRange } from './read-range.ts';
 import { BUNDLE_BYTES_MAX, readBytes, sha256Hex } from './scenario-bundle.ts';
 
 /** Writes a blob to `path`, and returns the hash of what it wrote. */
@@ -161,19 +162,9 @@ export function createBlobStore(folder: string, requestBlob: BlobRequest, nowMs:
       const { size } = statSync(path);
       const from = Number(offset);
       if (size > SMALL_BYTES_MAX && !mayUpload(peer, from === 0, from + BLOB_CHUNK_BYTES > size)) return new Uint8Array(0);
-      return readChunk(path, from, Math.max(0, Math.min(BLOB_CHUNK_BYTES, size - from)));
+      return readRange(path, from, Math.max(0, Math.min(BLOB_CHUNK_BYTES, size - from)));
     },
   };
 }
 
 export type BlobStore = ReturnType<typeof createBlobStore>;
-
-function readChunk(path: string, from: number, bytes: number): Uint8Array {
-  const file = openSync(path, 'r');
-  try {
-    const chunk = new Uint8Array(bytes);
-    return chunk.subarray(0, readSync(file, chunk, 0, bytes, from));
-  } finally {
-    closeSync(file);
-  }
-}

@@ -10,6 +10,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { fail, ok, type Result } from '../base/errors.ts';
 import { parseJson } from '../base/json-path.ts';
+import { orNull } from '../base/results.ts';
 import type { RuntimeMesh } from '../core/ports.ts';
 
 export const CONTROL_REQUEST_TYPES = ['status', 'order', 'report', 'timeline', 'log', 'members', 'location', 'follow', 'examples'] as const;
@@ -62,14 +63,10 @@ export const nodeLeaving = { ok: false, code: 'QUILT_NODE_LEAVING', message: 'th
 
 /** Fails if the request should go to another node. */
 function parseControlResponse(text: string): Result<ControlResponse> {
-  try {
-    const response = JSON.parse(text) as ControlResponse;
-    if (response.ok === true) return ok(response);
-    if (response.code === nodeLeaving.code) return fail({ code: nodeLeaving.code, message: nodeLeaving.message });
-    if (response.ok === false && typeof response.message === 'string') return ok(response);
-  } catch {
-    // Reported below.
-  }
+  const response = orNull<ControlResponse>(() => JSON.parse(text));
+  if (response?.ok === true) return ok(response);
+  if (response?.code === nodeLeaving.code) return fail({ code: nodeLeaving.code, message: nodeLeaving.message });
+  if (response?.ok === false && typeof response.message === 'string') return ok(response);
   return fail({ code: 'QUILT_NODE_AWAY', message: 'the response of the node is invalid' });
 }
 

@@ -50,85 +50,73 @@ interface TransferLimit {
   readonly isOptional: boolean;
 }
 
-/** The transfer of one file, with several parts in flight. */
-class Transfer {
-  readonly #init: FetchInit;
-  readonly #file: string;
-  readonly #ended = Promise.withResolvers<boolean>();
-  readonly #beganMs: number;
-  #isEnded = false;
-  #sizeBytes = Number.POSITIVE_INFINITY;
-  #requestedBytes = 0;
-  #doneBytes = 0;
-  #inFlight = 0;
-  #inFlightMax: number = IN_FLIGHT.first;
-  #cancelTimer: () => void = () => {};
+/** Transfers one file, with several parts in flight. Resolves to whether the whole file has arrived. */
+function download({ clock, request }: FetchInit, file: string, tempFile: FileHandle, limit: TransferLimit): Promise<boolean> {
+  const ended = Promise.withResolvers<boolean>();
+  const beganMs = clock.nowMs();
+  let isEnded = false;
+  let sizeBytes = Number.POSITIVE_INFINITY;
+  let requestedBytes = 0;
+  let doneBytes = 0;
+  let inFlight = 0;
+  let inFlightMax: number = IN_FLIGHT.first;
+  let cancelTimer: () => void = () => {};
 
-  constructor(init: FetchInit, file: string) {
-    this.#init = init;
-    this.#file = file;
-    this.#beganMs = init.clock.nowMs();
+  function end(isComplete: boolean): void {
+    isEnded = true;
+    cancelTimer();
+    ended.resolve(isComplete);
   }
 
-  /** Resolves to whether the whole file has arrived. */
-  downloadTo(tempFile: FileHandle, limit: TransferLimit): Promise<boolean> {
-    this.#watch(limit);
-    this.#requestMore(tempFile);
-    return this.#ended.promise;
+  function watch(): void {
+    const [elapsedMs, remainingMs] = [clock.nowMs() - beganMs, limit.untilMs - clock.nowMs()];
+    const isTooSlow = (RATE_TOLERANCE_FACTOR * doneBytes * remainingMs) / elapsedMs < sizeBytes - doneBytes;
+    if (remainingMs <= 0 || (limit.isOptional && elapsedMs >= RATE_SAMPLE_MS_MIN && isTooSlow)) end(false);
+    else cancelTimer = clock.after(POLL_MS, watch);
   }
 
-  #end(isComplete: boolean): void {
-    this.#isEnded = true;
-    this.#cancelTimer();
-    this.#ended.resolve(isComplete);
-  }
-
-  #watch(limit: TransferLimit): void {
-    const { clock } = this.#init;
-    const [elapsedMs, remainingMs] = [clock.nowMs() - this.#beganMs, limit.untilMs - clock.nowMs()];
-    const isTooSlow = (RATE_TOLERANCE_FACTOR * this.#doneBytes * remainingMs) / elapsedMs < this.#sizeBytes - this.#doneBytes;
-    if (remainingMs <= 0 || (limit.isOptional && elapsedMs >= RATE_SAMPLE_MS_MIN && isTooSlow)) this.#end(false);
-    else this.#cancelTimer = clock.after(POLL_MS, () => this.#watch(limit));
-  }
-
-  #requestMore(tempFile: FileHandle): void {
-    while (!this.#isEnded && this.#inFlight < this.#inFlightMax && this.#requestedBytes < this.#sizeBytes) {
-      this.#inFlight += 1;
-      this.#fetchPart(tempFile, this.#requestedBytes).catch(() => this.#end(false));
-      this.#requestedBytes += PART_BYTES;
+  function requestMore(): void {
+    while (!isEnded && inFlight < inFlightMax && requestedBytes < sizeBytes) {
+      inFlight += 1;
+      fetchPart(requestedBytes).catch(() => end(false));
+      requestedBytes += PART_BYTES;
     }
   }
 
-  async #requestPart(offset: number): Promise<FilePart | null> {
-    for (let attempt = 0; attempt < ATTEMPTS_MAX && !this.#isEnded; attempt++) {
-      const encoded = await this.#init.request({ file: this.#file, offset });
+  async function requestPart(offset: number): Promise<FilePart | null> {
+    for (let attempt = 0; attempt < ATTEMPTS_MAX && !isEnded; attempt++) {
+      const encoded = await request({ file, offset });
       if (encoded !== null) return decodeFilePart(encoded);
-      await wait(this.#init.clock, POLL_MS);
+      await wait(clock, POLL_MS);
     }
     return null;
   }
 
-  async #fetchPart(tempFile: FileHandle, offset: number): Promise<void> {
-    const part = await this.#requestPart(offset);
-    if (this.#isEnded) return;
-    if (part === null || part.sizeBytes === 0) return this.#end(false);
+  async function fetchPart(offset: number): Promise<void> {
+    const part = await requestPart(offset);
+    if (isEnded) return;
+    if (part === null || part.sizeBytes === 0) return end(false);
     // Late windows may still extend the file. The first reported size applies.
-    if (this.#sizeBytes === Number.POSITIVE_INFINITY) this.#sizeBytes = part.sizeBytes;
-    const length = Math.max(0, Math.min(PART_BYTES, this.#sizeBytes - offset));
-    if (part.bytes.length < length || (await tempFile.write(part.bytes, 0, length, offset)).bytesWritten < length) return this.#end(false);
-    this.#doneBytes += length;
-    if (this.#doneBytes === this.#sizeBytes) return this.#end(true);
-    this.#inFlight -= 1;
-    this.#inFlightMax = Math.min(IN_FLIGHT.max, this.#inFlightMax + 1);
-    this.#requestMore(tempFile);
+    if (sizeBytes === Number.POSITIVE_INFINITY) sizeBytes = part.sizeBytes;
+    const length = Math.max(0, Math.min(PART_BYTES, sizeBytes - offset));
+    if (part.bytes.length < length || (await tempFile.write(part.bytes, 0, length, offset)).bytesWritten < length) return end(false);
+    doneBytes += length;
+    if (doneBytes === sizeBytes) return end(true);
+    inFlight -= 1;
+    inFlightMax = Math.min(IN_FLIGHT.max, inFlightMax + 1);
+    requestMore();
   }
+
+  watch();
+  requestMore();
+  return ended.promise;
 }
 
 /** Replaces the local file atomically, so the local copy stays unless the download completes. */
 async function fetchFile(init: FetchInit, file: string, limit: TransferLimit, localName = file): Promise<boolean> {
   const tempPath = join(init.folder, `.${localName}.part`);
   const tempFile = await open(tempPath, 'w', 0o600);
-  const isComplete = await new Transfer(init, file).downloadTo(tempFile, limit);
+  const isComplete = await download(init, file, tempFile, limit);
   await tempFile.close();
   if (isComplete) renameSync(tempPath, join(init.folder, localName));
   else rmSync(tempPath);

@@ -403,11 +403,9 @@ class RunningNode {
           this.#windows.addError({ side: 'generator', group, cause: 'worker-died', count: active, example: description });
         }
       },
-      onSlowSetup: (message) => this.#push({ type: 'incident', message }),
       onActivity: (report) => this.#activity?.fromWorker(report),
       onExamples: (examples) => this.#examples.fromWorker(examples),
       onExamplesPending: (worker, isPending) => this.#examples.setPending(worker, isPending),
-      onAbortWanted: (message) => this.#push({ type: 'abort-wanted', reason: 'aborted-by-scenario', message }),
       onNote: (level, message) => log[level]({ part: 'worker' }, message),
     });
     this.#relay = new ProvisioningRelay(this.#state, this.#cipher, this.#pool);

@@ -9,11 +9,6 @@ import type { EventNote } from './event-notes.ts';
 /** Number of notes retained for the status and the summary. */
 const NOTES_MAX = 500;
 
-export interface NoteList {
-  readonly notes: readonly EventNote[];
-  add(note: Note): void;
-}
-
 interface LocalNote extends Note {
   readonly number: number;
   readonly localMs: number;
@@ -28,7 +23,7 @@ function inSwarmTime({ clock, bootedMs }: NodeState, { localMs, occurredSwarmMs,
   return { ...note, atSwarmMs, ...(spans && { spans }) };
 }
 
-export function createNoteList(state: NodeState, nowMs: () => number): NoteList {
+export function createNoteList(state: NodeState, nowMs: () => number) {
   const settled: EventNote[] = [];
   const pending: LocalNote[] = [];
   let numberLast = 0;
@@ -40,11 +35,11 @@ export function createNoteList(state: NodeState, nowMs: () => number): NoteList 
   }
 
   return {
-    get notes() {
+    get notes(): readonly EventNote[] {
       settle();
       return [...settled, ...pending.map((note) => inSwarmTime(state, note))];
     },
-    add(note) {
+    add(note: Note): void {
       numberLast += 1;
       pending.push({ ...note, number: numberLast, localMs: nowMs() });
       settle();
@@ -52,3 +47,5 @@ export function createNoteList(state: NodeState, nowMs: () => number): NoteList 
     },
   };
 }
+
+export type NoteList = ReturnType<typeof createNoteList>;

@@ -76,27 +76,6 @@ export const REPORT_PAGE = 'report.html';
 /** The files of a run that give access to its swarm, in the syntax of .gitignore. */
 const IGNORED_SECRETS = [RUN_FILES.operatorKey, RUN_FILES.ticket, RUN_FILES.members, RUN_FILES.nodes].map((name) => `/${name}\n`).join('');
 
-/** No write throws. The first one that fails is recorded, so that the node can end in order and still print its report. */
-export interface RunFolder {
-  readonly path: string;
-  /** Returns why the first write failed, or null. */
-  failure(): string | null;
-  onFailure(listener: (message: string) => void): void;
-  writeJson(file: 'manifest' | 'facts' | 'injections' | 'timeline' | 'heat', value: unknown): void;
-  writeScenario(text: string): void;
-  writePlan(plan: Plan): void;
-  appendEntries(entries: readonly Entry[]): void;
-  appendWindows(node: NodeId, windows: readonly WindowFrame[]): void;
-  /** Replaces the windows that an earlier process left with an empty file. */
-  clearWindows(): void;
-  writeSummary(summary: unknown, text: string): void;
-  /** Makes appended data visible to readers. */
-  flush(): void;
-  /** Syncs appended data to disk and closes the files. */
-  close(): void;
-  isClosed(): boolean;
-}
-
 /** Write buffer size. Entries arrive one at a time, and a system call for each would dominate their cost. */
 const BUFFER_BYTES_MAX = 64 * 1024;
 /** Buffered data is lost if the process is killed. */
@@ -174,7 +153,8 @@ export function removeResults(path: string): void {
     rmSync(join(path, name), { force: true });
 }
 
-export function openRunFolder(path: string): RunFolder {
+/** No write throws. The first one that fails is recorded, so that the node can end in order and still print its report. */
+export function openRunFolder(path: string) {
   makeFolder(path, 0o700);
   let failure: string | null = null;
   const listeners: ((message: string) => void)[] = [];
@@ -197,32 +177,35 @@ export function openRunFolder(path: string): RunFolder {
   return {
     path,
     isClosed: () => isClosed,
+    /** Returns why the first write failed, or null. */
     failure: () => failure,
-    onFailure: (listener) => void listeners.push(listener),
+    onFailure: (listener: (message: string) => void): void => void listeners.push(listener),
     // The per-second columns are too large to be indented.
-    writeJson: (file, value) =>
+    writeJson: (file: 'manifest' | 'facts' | 'injections' | 'timeline' | 'heat', value: unknown) =>
       replace(RUN_FILES[file], file === 'timeline' || file === 'heat' ? JSON.stringify(value) : prettyJson(value)),
-    writeScenario: (text) => replace(RUN_FILES.scenario, text),
-    writePlan: ({ shards, ...plan }) => replace(RUN_FILES.plan, prettyJson({ ...plan, shardCount: shards.length, shards })),
-    appendEntries(added) {
+    writeScenario: (text: string) => replace(RUN_FILES.scenario, text),
+    writePlan: ({ shards, ...plan }: Plan) => replace(RUN_FILES.plan, prettyJson({ ...plan, shardCount: shards.length, shards })),
+    appendEntries(added: readonly Entry[]): void {
       if (!isClosed) for (const entry of added) entries.add(Buffer.from(jsonLine(entry)));
     },
-    appendWindows(node, frames) {
-      if (isClosed) return;
-      for (const frame of frames) windows.add(windowRecord(node, frame));
+    appendWindows(node: NodeId, frames: readonly WindowFrame[]): void {
+      if (!isClosed) for (const frame of frames) windows.add(windowRecord(node, frame));
     },
+    /** Replaces the windows that an earlier process left with an empty file. */
     clearWindows() {
       if (isClosed || !statSync(windowsPath, { throwIfNoEntry: false })?.size) return;
       windows.close();
       replaceFile(windowsPath, '', 0o600);
       windows = createAppender(windowsPath, tryWrite);
     },
-    writeSummary: (summary, text) => void tryWrite(() => writeSummaryTo(path, summary, text)),
+    writeSummary: (summary: unknown, text: string): void => void tryWrite(() => writeSummaryTo(path, summary, text)),
+    /** Makes appended data visible to readers. */
     flush() {
       if (isClosed) return;
       entries.flush();
       windows.flush();
     },
+    /** Syncs appended data to disk and closes the files. */
     close() {
       if (isClosed) return;
       isClosed = true;
@@ -231,6 +214,8 @@ export function openRunFolder(path: string): RunFolder {
     },
   };
 }
+
+export type RunFolder = ReturnType<typeof openRunFolder>;
 
 /** Yields all windows of a run folder in arrival order. The same (node, number) may appear twice after a change of coordinator. */
 export function* readWindows(folder: string): Generator<StoredWindow, void, undefined> {

@@ -10,22 +10,14 @@ const KEY_BYTES = 32;
 const NONCE_BYTES = 12;
 const TAG_BYTES = 16;
 
-export interface ValueCipher {
-  readonly encryptText: (text: string) => string;
-  /** Returns null if the text was not encrypted with this swarm's key. */
-  readonly decryptText: (text: string) => string | null;
-  readonly encrypt: (facts: MeetingFacts) => MeetingFacts;
-  /** Omits a value that was not encrypted with this swarm's key, so that an endpoint that needs it reports it as missing. */
-  readonly decrypt: (facts: MeetingFacts) => MeetingFacts;
-}
-
-export function createValueCipher(swarmKey: Uint8Array): ValueCipher {
+export function createValueCipher(swarmKey: Uint8Array) {
   const key = Buffer.from(hkdfSync('sha256', swarmKey, '', 'quilt-swarm meeting values', KEY_BYTES));
   const encryptText = (text: string): string => {
     const nonce = randomBytes(NONCE_BYTES);
     const cipher = createCipheriv(ALGORITHM, key, nonce);
     return Buffer.concat([nonce, cipher.update(text), cipher.final(), cipher.getAuthTag()]).toString('base64');
   };
+  /** Returns null if the text was not encrypted with this swarm's key. */
   const decryptText = (text: string): string | null => {
     const bytes = Buffer.from(text, 'base64');
     try {
@@ -36,6 +28,7 @@ export function createValueCipher(swarmKey: Uint8Array): ValueCipher {
       return null;
     }
   };
+  /** Omits a value that cannot be decrypted, so that an endpoint that needs it reports it as missing. */
   const convertWith =
     (convert: (text: string) => string | null) =>
     ({ meeting, values }: MeetingFacts): MeetingFacts => {
@@ -44,3 +37,5 @@ export function createValueCipher(swarmKey: Uint8Array): ValueCipher {
     };
   return { encryptText, decryptText, encrypt: convertWith(encryptText), decrypt: convertWith(decryptText) };
 }
+
+export type ValueCipher = ReturnType<typeof createValueCipher>;

@@ -16,16 +16,8 @@ interface MonitoredConnection {
   silentSweeps: number;
 }
 
-export interface ConnectionMonitor {
-  readonly gater: ConnectionGater;
-  /** Calls `reopenGossip` for each connection whose peer gets no gossip. If that does not help, the connection is closed. */
-  sweep(connections: readonly Connection[], reopenGossip: (connection: Connection) => void): void;
-  /** Updates the counters with the bytes of all sockets, open and closed. */
-  updateWireCounters(): void;
-}
-
 /** `onToken` receives, in hexadecimal, the content of each inbound connection that looks like a dial-back. */
-export function createConnectionMonitor(limits: MeshLimits, counters: MeshCounters, onToken: (token: string) => void): ConnectionMonitor {
+export function createConnectionMonitor(limits: MeshLimits, counters: MeshCounters, onToken: (token: string) => void) {
   const watched = new Map<MultiaddrConnection, MonitoredConnection>();
   const upgraded = new WeakSet<MultiaddrConnection>();
   const gossiplessSweeps = new WeakMap<Connection, number>();
@@ -60,7 +52,8 @@ export function createConnectionMonitor(limits: MeshLimits, counters: MeshCounte
     }
   };
 
-  const sweepGossipless: ConnectionMonitor['sweep'] = (connections, reopenGossip) => {
+  /** Calls `reopenGossip` for each connection whose peer gets no gossip. If that does not help, the connection is closed. */
+  const sweepGossipless = (connections: readonly Connection[], reopenGossip: (connection: Connection) => void): void => {
     // After a simultaneous dial, gossipsub uses one of the two connections. The other is idle but healthy.
     const gossiping = new Set(connections.filter(carriesGossip).map(({ remotePeer }) => remotePeer.toString()));
     for (const connection of connections) {
@@ -81,11 +74,10 @@ export function createConnectionMonitor(limits: MeshLimits, counters: MeshCounte
         upgraded.add(wire);
         return false;
       },
-    },
-    sweep(connections, reopenGossip) {
-      sweepSilent();
-      sweepGossipless(connections, reopenGossip);
-    },
+    } satisfies ConnectionGater,
+    sweepSilent,
+    sweepGossipless,
+    /** Updates the counters with the bytes of all sockets, open and closed. */
     updateWireCounters() {
       counters.wireInBytes = closedTotals.inBytes;
       counters.wireOutBytes = closedTotals.outBytes;

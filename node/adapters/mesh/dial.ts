@@ -62,25 +62,22 @@ export function dialableAddresses(addresses: readonly string[]): string[] {
   return remote.length > 0 ? remote : [...addresses];
 }
 
-export interface AddressBook {
-  learn(peer: NodeId, addresses: readonly string[]): void;
-  lookUp(peer: NodeId): readonly string[];
-}
-
 /** Creates an address book of at most `peersMax` peers, which evicts the least recently updated one. */
-export function createAddressBook(peersMax: number): AddressBook {
+export function createAddressBook(peersMax: number) {
   const book = new Map<NodeId, readonly string[]>();
   return {
-    learn(peer, addresses) {
+    learn(peer: NodeId, addresses: readonly string[]): void {
       if (addresses.length === 0) return;
       book.delete(peer);
       book.set(peer, addresses.slice(0, ADDRESSES_PER_PEER_MAX));
       const oldest = book.size > peersMax ? book.keys().next().value : undefined;
       if (oldest !== undefined) book.delete(oldest);
     },
-    lookUp: (peer) => book.get(peer) ?? [],
+    lookUp: (peer: NodeId): readonly string[] => book.get(peer) ?? [],
   };
 }
+
+export type AddressBook = ReturnType<typeof createAddressBook>;
 
 export const NO_ADDRESS: Problem = {
   code: 'QUILT_DIAL_NO_ADDRESS',

@@ -29,14 +29,7 @@ export interface DirectChannelInit {
   readonly outage: (peer: NodeId) => Promise<void> | undefined;
 }
 
-export interface DirectChannel {
-  send(peer: NodeId, bytes: Uint8Array): Promise<boolean>;
-  /** Call when the last connection to the peer has closed. */
-  forget(peer: NodeId): void;
-  stop(): void;
-}
-
-export function createDirectChannel({ limits, counters, open, outage }: DirectChannelInit): DirectChannel {
+export function createDirectChannel({ limits, counters, open, outage }: DirectChannelInit) {
   const outboxes = new Map<NodeId, Outbox>();
   let stopped = false;
 
@@ -106,7 +99,7 @@ export function createDirectChannel({ limits, counters, open, outage }: DirectCh
   };
 
   return {
-    send(peer, bytes) {
+    send(peer: NodeId, bytes: Uint8Array): Promise<boolean> {
       if (stopped) return Promise.resolve(false);
       if (bytes.byteLength > limits.messageBytesMax) {
         counters.refusedOwn += 1;
@@ -124,7 +117,8 @@ export function createDirectChannel({ limits, counters, open, outage }: DirectCh
         if (!outbox.pumping) void pump(peer, outbox);
       });
     },
-    forget(peer) {
+    /** Call when the last connection to the peer has closed. */
+    forget(peer: NodeId): void {
       const outbox = outboxes.get(peer);
       if (outbox === undefined || outbox.pumping) return;
       dropAll(outbox);
@@ -137,3 +131,5 @@ export function createDirectChannel({ limits, counters, open, outage }: DirectCh
     },
   };
 }
+
+export type DirectChannel = ReturnType<typeof createDirectChannel>;

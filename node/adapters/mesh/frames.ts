@@ -5,14 +5,6 @@
 
 const HEADER_BYTES = 4;
 
-export interface FrameDecoder {
-  /** Returns the frames completed by this chunk, in order. Frames may be views into the chunk. */
-  push(chunk: Uint8Array): Uint8Array[];
-  readonly malformed: boolean;
-  /** Buffered bytes of the incomplete frame, including its header. */
-  readonly bufferedBytes: number;
-}
-
 /** Encodes a frame into a single buffer, so that a small message costs one encryption and one write. */
 export function encodeFrame(message: Uint8Array): Uint8Array {
   const frame = new Uint8Array(HEADER_BYTES + message.byteLength);
@@ -21,7 +13,7 @@ export function encodeFrame(message: Uint8Array): Uint8Array {
   return frame;
 }
 
-export function createFrameDecoder(messageBytesMax: number): FrameDecoder {
+export function createFrameDecoder(messageBytesMax: number) {
   let parts: Uint8Array[] = [];
   let heldBytes = 0;
   let malformed = false;
@@ -44,7 +36,8 @@ export function createFrameDecoder(messageBytesMax: number): FrameDecoder {
   let neededBytes = HEADER_BYTES;
 
   return {
-    push(chunk) {
+    /** Returns the frames completed by this chunk, in order. Frames may be views into the chunk. */
+    push(chunk: Uint8Array): Uint8Array[] {
       const frames: Uint8Array[] = [];
       if (malformed || chunk.byteLength === 0) return frames;
       parts.push(chunk);
@@ -73,8 +66,11 @@ export function createFrameDecoder(messageBytesMax: number): FrameDecoder {
     get malformed() {
       return malformed;
     },
+    /** Buffered bytes of the incomplete frame, including its header. */
     get bufferedBytes() {
       return heldBytes;
     },
   };
 }
+
+export type FrameDecoder = ReturnType<typeof createFrameDecoder>;

@@ -32,14 +32,7 @@ interface InboundStream {
   sweeps: number;
 }
 
-export interface InboundStreams {
-  onDirect(stream: Stream, connection: Connection): void;
-  onDelivery(stream: Stream, connection: Connection): void;
-  onRequest(protocol: RequestProtocol, stream: Stream, connection: Connection): void;
-  sweep(): void;
-}
-
-export function createInboundStreams(limits: MeshLimits, counters: MeshCounters, handlers: MeshHandlers): InboundStreams {
+export function createInboundStreams(limits: MeshLimits, counters: MeshCounters, handlers: MeshHandlers) {
   const openStreams = new Set<InboundStream>();
   const activeRequests = new Map<NodeId, number>();
 
@@ -94,19 +87,16 @@ export function createInboundStreams(limits: MeshLimits, counters: MeshCounters,
     }
   };
 
-  const onMessages = (stream: Stream, connection: Connection, handler: 'message' | 'delivery'): void => {
-    const from = connection.remotePeer.toString();
-    track(stream, limits.messageBytesMax, false, (frame) => {
-      counters.directInMessages += 1;
-      counters.directInBytes += frame.byteLength;
-      if (handlers[handler]?.(from, frame) === false) throttle(stream);
-    });
-  };
-
   return {
-    onDirect: (stream, connection) => onMessages(stream, connection, 'message'),
-    onDelivery: (stream, connection) => onMessages(stream, connection, 'delivery'),
-    onRequest(protocol, stream, connection) {
+    onMessages(handler: 'message' | 'delivery', stream: Stream, connection: Connection): void {
+      const from = connection.remotePeer.toString();
+      track(stream, limits.messageBytesMax, false, (frame) => {
+        counters.directInMessages += 1;
+        counters.directInBytes += frame.byteLength;
+        if (handlers[handler]?.(from, frame) === false) throttle(stream);
+      });
+    },
+    onRequest(protocol: RequestProtocol, stream: Stream, connection: Connection): void {
       const from = connection.remotePeer.toString();
       counters.requestsIn += 1;
       if ((activeRequests.get(from) ?? 0) >= limits.requestsPerPeerMax) {
@@ -114,12 +104,8 @@ export function createInboundStreams(limits: MeshLimits, counters: MeshCounters,
         stream.abort(new Error('too many concurrent requests'));
         return;
       }
-      let isReceived = false;
       const inbound = track(stream, limits.requestBytesMax, true, (frame) => {
-        if (isReceived) return;
-        isReceived = true;
-        openStreams.delete(inbound);
-        void respond(from, protocol, stream, frame);
+        if (openStreams.delete(inbound)) void respond(from, protocol, stream, frame);
       });
     },
     sweep() {

@@ -20,15 +20,7 @@ export interface SeedConnectorInit {
   readonly dial: (peer: NodeId, addresses: readonly string[]) => Promise<Result<null>>;
 }
 
-export interface SeedConnector {
-  ensureConnected(): Promise<void>;
-  /** Repeats the first round after short pauses until a seed is connected, or `pause` resolves to false. */
-  connectFirst(pause: (ms: number) => Promise<boolean>): Promise<void>;
-  /** Returns the problem of the last failed dial in the most recent round. */
-  problem(): Problem | null;
-}
-
-export function createSeedConnector({ self, seeds, isConnected, dial }: SeedConnectorInit): SeedConnector {
+export function createSeedConnector({ self, seeds, isConnected, dial }: SeedConnectorInit) {
   const addresses = Map.groupBy(seeds, peerOf);
   const rankOf = (peer: NodeId): number => hashString(peer, hashString(self));
   const rankedSeeds = [...addresses.keys()]
@@ -37,8 +29,8 @@ export function createSeedConnector({ self, seeds, isConnected, dial }: SeedConn
   let isDialing = false;
   let problem: Problem | null = rankedSeeds.length > 0 || seeds.length === 0 ? null : NO_ADDRESS;
 
-  const connector: SeedConnector = {
-    async ensureConnected() {
+  const connector = {
+    async ensureConnected(): Promise<void> {
       const disconnectedSeeds = rankedSeeds.filter((peer) => !isConnected(peer));
       const dialCount = Math.min(SEED_CONNECTIONS, rankedSeeds.length) - (rankedSeeds.length - disconnectedSeeds.length);
       if (isDialing || dialCount <= 0) return;
@@ -55,13 +47,15 @@ export function createSeedConnector({ self, seeds, isConnected, dial }: SeedConn
       problem = failure;
       isDialing = false;
     },
-    async connectFirst(pause) {
+    /** Repeats the first round after short pauses until a seed is connected, or `pause` resolves to false. */
+    async connectFirst(pause: (ms: number) => Promise<boolean>): Promise<void> {
       await connector.ensureConnected();
       for (let retry = 0; retry < FIRST_RETRIES.count; retry++) {
         if (rankedSeeds.length === 0 || rankedSeeds.some(isConnected) || !(await pause(FIRST_RETRIES.pauseMs))) return;
         await connector.ensureConnected();
       }
     },
+    /** Returns the problem of the last failed dial in the most recent round. */
     problem: () => problem,
   };
   return connector;

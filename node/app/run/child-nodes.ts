@@ -13,7 +13,8 @@ import { orNull } from '../../base/results.ts';
 import { blobsFolderOf } from '../../runtime/blobs.ts';
 import type { RuntimeClock } from '../../runtime/dependencies.ts';
 import { removeBundles } from '../../runtime/remove-bundles.ts';
-import { wait } from '../../runtime/runtime-clock.ts';
+import { within } from '../../runtime/runtime-clock.ts';
+import { isRunning } from '../../runtime/worker-pool/worker-process.ts';
 import { entryPaths } from '../entry-paths.ts';
 
 export interface ChildNodesInit {
@@ -35,18 +36,6 @@ export interface ChildNode {
   readonly exited: Promise<string>;
   /** Returns everything that the process has printed. */
   readonly output: () => string;
-}
-
-export interface ChildNodes {
-  readonly nodes: readonly ChildNode[];
-  /** Sends the ticket to the children. Until then they only load their code. */
-  sendTicket(ticket: string): void;
-  /** Calls the listener with the node ID of each child whose process exits. */
-  onExit(listener: (node: string) => void): void;
-  /** Hard-links a blob from this data folder into the children's. If that fails, they fetch it like any other node. */
-  linkBlob(dataFolder: string, hash: string): void;
-  /** Resolves when all children have exited. Waits `graceMs`, then requests an immediate exit, and finally kills them. */
-  end(graceMs: number): Promise<void>;
 }
 
 /** A node exits within 5 s of a request to leave immediately. The rest is a margin for a busy machine. */
@@ -80,33 +69,29 @@ export function linkBlob(fromFolder: string, toFolder: string, hash: string): vo
   }
 }
 
-export function startChildNodes(init: ChildNodesInit): ChildNodes {
+export function startChildNodes(init: ChildNodesInit) {
   const children = init.children.map(({ name, args }) => ({ name, child: startChild(init, name, args) }));
   // A child that is killed cannot delete its bundle itself.
   for (const { name, child } of children) child.on('exit', () => removeBundles(join(init.folder, name)));
-  const isRunning = (child: ChildProcess): boolean => child.pid !== undefined && child.exitCode === null && child.signalCode === null;
-  const POLL_MS = 20;
-  const waitForExit = async (limitMs: number): Promise<boolean> => {
-    const untilMs = init.clock.nowMs() + limitMs;
-    while (children.some(({ child }) => isRunning(child))) {
-      if (init.clock.nowMs() > untilMs) return false;
-      await wait(init.clock, POLL_MS);
-    }
-    return true;
-  };
+  const exited = Promise.all(children.map(({ child }) => exitOf(child)));
+  const waitForExit = async (limitMs: number): Promise<boolean> => (await within(init.clock, limitMs, exited)) !== null;
   return {
-    nodes: children.map(({ name, child }) => ({
-      name,
-      pid: child.pid ?? -1,
-      isRunning: () => isRunning(child),
-      exitCode: () => child.exitCode,
-      exited: exitOf(child),
-      output: () => readOutput(join(init.folder, name, OUTPUT_FILE)),
-    })),
-    sendTicket(ticket) {
+    nodes: children.map(
+      ({ name, child }): ChildNode => ({
+        name,
+        pid: child.pid ?? -1,
+        isRunning: () => isRunning(child),
+        exitCode: () => child.exitCode,
+        exited: exitOf(child),
+        output: () => readOutput(join(init.folder, name, OUTPUT_FILE)),
+      }),
+    ),
+    /** Sends the ticket to the children. Until then they only load their code. */
+    sendTicket(ticket: string): void {
       for (const { child } of children) child.stdin?.write(`${ticket}\n`);
     },
-    onExit(listener) {
+    /** Calls the listener with the node ID of each child whose process exits. */
+    onExit(listener: (node: string) => void): void {
       for (const { name, child } of children) {
         child.on('exit', () => {
           const identity = loadIdentity(join(init.folder, name, 'node.key'));
@@ -114,10 +99,12 @@ export function startChildNodes(init: ChildNodesInit): ChildNodes {
         });
       }
     },
-    linkBlob(dataFolder, hash) {
+    /** Hard-links a blob from this data folder into the children's. If that fails, they fetch it like any other node. */
+    linkBlob(dataFolder: string, hash: string): void {
       for (const { name } of children.filter(({ child }) => isRunning(child))) linkBlob(dataFolder, join(init.folder, name), hash);
     },
-    async end(graceMs) {
+    /** Resolves when all children have exited. Waits `graceMs`, then requests an immediate exit, and finally kills them. */
+    async end(graceMs: number): Promise<void> {
       if (await waitForExit(graceMs)) return;
       for (const { child } of children) child.stdin?.end();
       if (await waitForExit(LEAVE_MS_MAX)) return;
@@ -126,3 +113,5 @@ export function startChildNodes(init: ChildNodesInit): ChildNodes {
     },
   };
 }
+
+export type ChildNodes = ReturnType<typeof startChildNodes>;

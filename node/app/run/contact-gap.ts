@@ -18,18 +18,7 @@ export interface ContactGapInit {
   readonly coordinatorTimeoutMs?: number | undefined;
 }
 
-export interface ContactGapWatch {
-  /** Call it when this machine's node has exited. */
-  stop(): void;
-  /** Returns the lines that explain an end for this reason, if a gap can have caused it. */
-  explain(end: EndReason | undefined, isReelecting: boolean): string[];
-}
-
-export function watchContactGaps({
-  clock,
-  status,
-  coordinatorTimeoutMs = COORDINATOR_TIMEOUT_MS.default,
-}: ContactGapInit): ContactGapWatch {
+export function watchContactGaps({ clock, status, coordinatorTimeoutMs = COORDINATOR_TIMEOUT_MS.default }: ContactGapInit) {
   // Only the wall clock advances while a machine sleeps.
   let tickWallMs = clock.wallMs();
   let wasInRun = false;
@@ -58,11 +47,13 @@ export function watchContactGaps({
   };
   let cancel = clock.after(TICK_MS, tick);
   return {
+    /** Call it when this machine's node has exited. */
     stop() {
       cancel();
       measure();
     },
-    explain(end, isReelecting) {
+    /** Returns the lines that explain an end for this reason, if a gap can have caused it. */
+    explain(end: EndReason | undefined, isReelecting: boolean): string[] {
       const toleratedMs = coordinatorTimeoutMs + RETURN_MARGIN_MS;
       const isOwn = ownGapMs >= toleratedMs;
       // A sole voter never lacks a coordinator. If it goes offline, it declares the other nodes lost.

@@ -28,7 +28,7 @@ export function createSwarmFaultExecutor({
   const pendingCancels = new Map<string, (why: string) => void>();
   const scheduleAt = (atMs: number, callback: () => void): (() => void) => clock.after(Math.max(0, atMs - clock.nowMs()), callback);
   return {
-    preflight: (fault, peers) => clientExecutor.preflight(fault, peers),
+    ...clientExecutor,
     apply(task, onOutcome) {
       const { id, fault } = task;
       const isPermanent = fault.type === 'lose-node';
@@ -50,7 +50,6 @@ export function createSwarmFaultExecutor({
       });
     },
     heal: (id, why) => (pendingCancels.has(id) ? pendingCancels.get(id)?.(why) : clientExecutor.heal(id, why)),
-    renew: (untilMs) => clientExecutor.renew(untilMs),
     async close() {
       for (const cancelPending of [...pendingCancels.values()]) cancelPending('this node is leaving');
       await clientExecutor.close();

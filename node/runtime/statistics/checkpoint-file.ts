@@ -8,7 +8,7 @@
 // has its own section, because serializing all together would block for many seconds.
 
 import { createHash } from 'node:crypto';
-import { closeSync, openSync, readFileSync, readSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { rename, rm, statfs, writeFile } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { DefaultDeserializer, DefaultSerializer } from 'node:v8';
@@ -17,6 +17,7 @@ import { fail, ok, type Result } from '../../base/errors.ts';
 import type { StoredRunAggregation } from '../../results/explain/analysis/run-aggregation.ts';
 import type { TimelinePoint } from '../../results/measure/timeline.ts';
 import { batchesOf } from '../batches.ts';
+import { readRange } from '../read-range.ts';
 
 // Documented by Node.js, but missing from its type declarations.
 declare module 'v8' {
@@ -49,15 +50,10 @@ export interface Checkpoint {
 /** Hashes samples spread over the first `bytes`, including both ends. Detects a different file, but not every changed byte. */
 export function fileFingerprintOf(path: string, bytes: number): string {
   const hash = createHash('sha256');
-  const sample = Buffer.alloc(Math.min(bytes, SAMPLE_BYTES));
-  const fd = openSync(path, 'r');
-  try {
-    for (let index = 0; index < SAMPLES; index++) {
-      const at = Math.floor(((bytes - sample.length) * index) / (SAMPLES - 1));
-      hash.update(sample.subarray(0, readSync(fd, sample, 0, sample.length, at)));
-    }
-  } finally {
-    closeSync(fd);
+  const sampleBytes = Math.min(bytes, SAMPLE_BYTES);
+  for (let index = 0; index < SAMPLES; index++) {
+    const at = Math.floor(((bytes - sampleBytes) * index) / (SAMPLES - 1));
+    hash.update(readRange(path, at, sampleBytes));
   }
   return hash.digest('hex');
 }

@@ -17,15 +17,6 @@ import { tryOr } from '../../base/errors.ts';
 import { ALLOWANCE_LIMITS } from '../../results/schemas/taint-causes.ts';
 import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
 import { createStatistics } from '../../stats/stats.ts';
-import type { Series } from '../../stats/stats-types.ts';
-
-export interface AllowanceMonitor {
-  /** Returns the counters that taint the time between the last two readings, and starts the next reading without waiting for it. */
-  take(): string[];
-  /** Returns the packets above each allowance since the last call. */
-  takeSeries(): readonly Series[];
-  close(): void;
-}
 
 export interface AllowanceInit {
   /** Called once if the counters cannot be read. */
@@ -61,11 +52,7 @@ function isTainting(allowance: string, exceeded: number, packets: number): boole
 }
 
 /** Returns null on a machine without an ENA interface. */
-export function monitorAllowances({
-  warn,
-  interfacesFolder = '/sys/class/net',
-  ethtool = 'ethtool',
-}: AllowanceInit): AllowanceMonitor | null {
+export function monitorAllowances({ warn, interfacesFolder = '/sys/class/net', ethtool = 'ethtool' }: AllowanceInit) {
   const names = enaInterfaces(interfacesFolder);
   if (names.length === 0) return null;
   const reader = spawn('/bin/sh', ['-c', READER_SCRIPT, ethtool, ...names], { stdio: ['pipe', 'pipe', 'ignore'] });
@@ -109,6 +96,7 @@ export function monitorAllowances({
   if (reader.stdout) createInterface({ input: reader.stdout }).on('line', onLine);
   request();
   return {
+    /** Returns the counters that taint the time between the last two readings, and starts the next reading without waiting for it. */
     take() {
       const counters = [...tainting];
       tainting.clear();
@@ -120,6 +108,7 @@ export function monitorAllowances({
       request();
       return counters;
     },
+    /** Returns the packets above each allowance since the last call. */
     takeSeries: () => statistics.snapshot().series,
     close() {
       reader.stdin?.end();
@@ -128,3 +117,5 @@ export function monitorAllowances({
     },
   };
 }
+
+export type AllowanceMonitor = NonNullable<ReturnType<typeof monitorAllowances>>;

@@ -4,13 +4,6 @@
 import type { RuntimeClock, SpawnWorker, WorkerHandlers, WorkerLink } from '../dependencies.ts';
 import { within } from '../runtime-clock.ts';
 
-export interface EarlyWorkers {
-  /** Adopts the early worker with this index, or starts a new one if there is none. */
-  readonly spawn: SpawnWorker;
-  /** Kills the workers that nobody adopted, and resolves when all workers have exited. Their pool must end the others. */
-  close(clock: Pick<RuntimeClock, 'after'>): Promise<void>;
-}
-
 interface EarlyWorker {
   readonly link: WorkerLink;
   handlers: WorkerHandlers | null;
@@ -23,7 +16,7 @@ const CLOSE_MS_MAX = 5_000;
  * A worker sends nothing before its setup message. If one exits before it is adopted, the pool starts another, and
  * reports a failure only if that one fails too. `types` names the endpoint types of the run, if they are already known.
  */
-export function startWorkersEarly(spawnProcess: SpawnWorker, count: number, types?: readonly string[]): EarlyWorkers {
+export function startWorkersEarly(spawnProcess: SpawnWorker, count: number, types?: readonly string[]) {
   const pendingExits = new Set<Promise<void>>();
   const spawn: SpawnWorker = (index, handlers) => {
     const exited = Promise.withResolvers<void>();
@@ -52,17 +45,21 @@ export function startWorkersEarly(spawnProcess: SpawnWorker, count: number, type
     unadopted.set(index, worker);
   }
   return {
-    spawn(index, handlers) {
+    /** Adopts the early worker with this index, or starts a new one if there is none. */
+    spawn(index: number, handlers: WorkerHandlers): WorkerLink {
       const worker = unadopted.get(index);
       if (worker === undefined) return spawn(index, handlers);
       unadopted.delete(index);
       worker.handlers = handlers;
       return worker.link;
     },
-    async close(clock) {
+    /** Kills the workers that nobody adopted, and resolves when all workers have exited. Their pool must end the others. */
+    async close(clock: Pick<RuntimeClock, 'after'>): Promise<void> {
       for (const { link } of unadopted.values()) link.kill();
       unadopted.clear();
       await within(clock, CLOSE_MS_MAX, Promise.all(pendingExits));
     },
   };
 }
+
+export type EarlyWorkers = ReturnType<typeof startWorkersEarly>;

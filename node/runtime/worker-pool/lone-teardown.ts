@@ -28,7 +28,6 @@ export async function runLoneTeardown({ setupResult, msMax, signal, ...poolInit 
       emit: (event) => event.type === 'hook-finished' && finished.resolve(event.problem),
       onDelta: ignore,
       onDeath: ignore,
-      onAbortWanted: ignore,
     });
     pool.shareSetup(setupResult);
     pool.runHook('teardown');

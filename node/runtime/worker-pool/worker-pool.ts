@@ -46,11 +46,9 @@ export interface WorkerPoolInit {
   readonly emit: (event: EventDraft) => void;
   readonly onDelta: (workerIndex: number, delta: WorkerDeltaMessage) => void;
   readonly onDeath: (workerIndex: number, description: string, lost: readonly Pick<GroupLoad, 'group' | 'active'>[]) => void;
-  readonly onSlowSetup?: (message: string) => void;
   readonly onActivity?: (report: Uint8Array) => void;
   readonly onExamples?: (examples: readonly Example[]) => void;
   readonly onExamplesPending?: (workerIndex: number, isPending: boolean) => void;
-  readonly onAbortWanted: (message: string) => void;
   readonly onNote: (level: 'info' | 'warn' | 'error', message: string) => void;
 }
 
@@ -395,7 +393,7 @@ export class WorkerPool {
         this.#failUnstartedHook();
         return this.#emitPrepared();
       case 'setup-slow':
-        return this.#init.onSlowSetup?.(message.message);
+        return this.#init.emit({ type: 'incident', message: message.message });
       case 'segment-prepared': {
         const segment = this.#segments.get(message.id);
         if (segment !== undefined) segment.stage = 'prepared';
@@ -429,8 +427,6 @@ export class WorkerPool {
         return this.#init.onExamples?.(message.examples);
       case 'examples-pending':
         return this.#init.onExamplesPending?.(slot.index, message.isPending);
-      case 'abort-wanted':
-        return this.#init.onAbortWanted(message.message);
       case 'note':
         return this.#init.onNote(message.level, message.message);
     }

@@ -3,14 +3,15 @@
 // stuck in a loop.
 
 import { type ChildProcess, spawn } from 'node:child_process';
-import { appendFileSync, closeSync, fstatSync, openSync, readSync } from 'node:fs';
+import { appendFileSync, closeSync, fstatSync, openSync, statSync } from 'node:fs';
 import { stripVTControlCharacters } from 'node:util';
 import { tryOr } from '../../base/errors.ts';
 import { v8FlagsFastPath } from '../../base/fast-paths/v8-flags.ts';
-import { exitStatusText } from '../../base/programs/exit-status.ts';
+import { exitOf, exitStatusText } from '../../base/programs/exit-status.ts';
 import { killedWithParent } from '../../base/programs/setpriv.ts';
 import { v8PoolFlag } from '../../base/programs/v8-threads.ts';
 import { OUT_OF_MEMORY, type SpawnWorker } from '../dependencies.ts';
+import { readRange } from '../read-range.ts';
 
 export interface WorkerProcessInit {
   /** worker.ts, or worker.mjs next to the bundle. */
@@ -62,17 +63,11 @@ function firstLines(output: string): string {
 
 /** Reads the first or the last part of what was added to the log after `offset`. */
 function readLog(logPath: string, offset: number, part: 'first' | 'last'): string {
-  const buffer = Buffer.alloc(READ_BYTES_MAX);
-  try {
-    const fd = openSync(logPath, 'r');
-    const position = part === 'first' ? offset : Math.max(offset, fstatSync(fd).size - buffer.length);
-    const length = readSync(fd, buffer, 0, buffer.length, position);
-    closeSync(fd);
-    return buffer.toString('utf8', 0, length);
-  } catch {
-    // The exit must be reported even if the log has been removed.
-    return '';
-  }
+  // The exit must be reported even if the log has been removed.
+  return tryOr('', () => {
+    const position = part === 'first' ? offset : Math.max(offset, statSync(logPath).size - READ_BYTES_MAX);
+    return new TextDecoder().decode(readRange(logPath, position, READ_BYTES_MAX));
+  });
 }
 
 function startProcess(init: Omit<WorkerProcessInit, 'logPath'>, output: number | 'pipe'): ChildProcess {
@@ -83,10 +78,11 @@ function startProcess(init: Omit<WorkerProcessInit, 'logPath'>, output: number |
 
 export function startIdleWorker(init: Omit<WorkerProcessInit, 'logPath'>): IdleWorker {
   const child = startProcess(init, 'pipe');
-  return { child, exited: new Promise((resolve) => child.on('exit', resolve).on('error', resolve)) };
+  return { child, exited: exitOf(child) };
 }
 
-const isRunning = ({ pid, exitCode, signalCode }: ChildProcess): boolean => pid !== undefined && exitCode === null && signalCode === null;
+export const isRunning = ({ pid, exitCode, signalCode }: ChildProcess): boolean =>
+  pid !== undefined && exitCode === null && signalCode === null;
 
 /** A full disk loses the output, as it does for a worker that writes to the file itself. */
 const appendToLog = (logPath: string, bytes: Buffer): void => tryOr(undefined, () => appendFileSync(logPath, bytes, { mode: 0o600 }));
@@ -121,9 +117,7 @@ export function createWorkerSpawner(init: WorkerProcessInit, idleWorker?: IdleWo
       send: (message) => {
         if (child.connected) child.send(message, () => {});
       },
-      kill: () => {
-        child.kill('SIGKILL');
-      },
+      kill: () => void child.kill('SIGKILL'),
     };
   };
 }

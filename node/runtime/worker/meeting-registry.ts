@@ -10,7 +10,7 @@ import type { MeetingFacts } from '../../plan/plan-types.ts';
 import { type MeetingCall, meetingCalls, type ValidScenario } from '../../plan/scenario-types.ts';
 import { meetingValues } from '../../plan/substitute.ts';
 import type { ClaimId, FromWorker } from './protocol.ts';
-import { createProvisioner, type Provisioner } from './provision.ts';
+import { createProvisioner } from './provision.ts';
 import type { SetupData } from './setup-data.ts';
 
 export interface MeetingRegistryInit {
@@ -44,7 +44,7 @@ export function createMeetingRegistry({ scenario, setupData, send, ...shared }: 
     warnedMeetings.add(meeting);
     send({ type: 'note', level: 'warn', message: `meeting ${meeting} may have a copy on the target that is not torn down: ${problem}` });
   };
-  const provisionerOf = (calls: readonly MeetingCall[], isCreating: boolean): Provisioner | null => {
+  const provisionerOf = (calls: readonly MeetingCall[], isCreating: boolean) => {
     if (calls.length === 0) return null;
     const valuesOf = (meeting: number) =>
       Object.assign(meetingValues(scenario, meeting, isCreating ? null : (known.get(meeting) ?? null)), setupData?.values);

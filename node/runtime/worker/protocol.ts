@@ -127,7 +127,6 @@ export type FromWorker =
   /** Explains why the worker is blocked or about to exit. Any later delta shows that it has recovered. */
   | { readonly type: 'failing'; readonly message: string }
   | { readonly type: 'activity'; readonly report: Uint8Array }
-  | { readonly type: 'abort-wanted'; readonly message: string }
   | { readonly type: 'note'; readonly level: 'info' | 'warn' | 'error'; readonly message: string };
 
 export interface WorkerHealth {

@@ -42,27 +42,6 @@ export interface ProvisionInit {
   readonly onUnanswered?: ((meeting: number, problem: string) => void) | undefined;
 }
 
-export interface CallResults {
-  readonly failures: number;
-  readonly message: string | null;
-  /** Failed calls that the target accepted, with the values that could be captured. */
-  readonly accepted: readonly MeetingFacts[];
-}
-
-export interface Provisioner {
-  /**
-   * Makes the calls for every meeting, and calls `onDone` after each success. Resolves to the number of failures and the
-   * first one's message.
-   */
-  readonly callAll: (
-    meetings: readonly number[],
-    onDone: (facts: MeetingFacts) => void,
-    /** While this returns true, no further call is started. */
-    isHalted?: () => boolean,
-  ) => Promise<CallResults>;
-  readonly close: () => Promise<void>;
-}
-
 /** Maximum concurrent calls, so that requests do not pile up at a slow API. */
 const CONCURRENT_MAX = 20;
 const ATTEMPTS_MAX = 4;
@@ -79,12 +58,6 @@ interface Sequence {
   readonly cookies: CookieJar;
 }
 
-/** One of the calls, with its own connections and rate limit. */
-interface Caller {
-  readonly perform: (sequence: Sequence) => Promise<CallOutcome>;
-  readonly close: () => Promise<void>;
-}
-
 /** As the first problem of a call, these mean that its status was as expected. Another attempt would create another meeting. */
 const CONTENT_CAUSES = /^(check-failed:|capture-failed:|body-unreadable$)/;
 
@@ -96,7 +69,7 @@ const SAFE_METHODS: readonly string[] = ['GET', 'HEAD'];
 const STOPPED = { problem: 'stopped', isFinal: true, retryAfterMs: 0 };
 
 /** `stopsAtFailure` is set for provisioning, which ends at the first failure. Teardown continues. */
-export function createProvisioner(init: ProvisionInit, stopsAtFailure: boolean): Provisioner {
+export function createProvisioner(init: ProvisionInit, stopsAtFailure: boolean) {
   const callers = init.calls.map((call) => createCaller(init, call));
   const created = new Map<number, MeetingFacts>();
 
@@ -119,11 +92,16 @@ export function createProvisioner(init: ProvisionInit, stopsAtFailure: boolean):
   };
 
   return {
-    async callAll(meetings, onDone, isHalted = () => false) {
+    /**
+     * Makes the calls for every meeting, and calls `onDone` after each success. No call starts while `isHalted` returns true.
+     * Resolves to the number of failures and the first one's message.
+     */
+    async callAll(meetings: readonly number[], onDone: (facts: MeetingFacts) => void, isHalted = (): boolean => false) {
+      /** Failed calls that the target accepted, with the values that could be captured. */
       const accepted: MeetingFacts[] = [];
       const queue = [...meetings];
       let failures = 0;
-      let message: string | null = null;
+      let message = null as string | null;
       const work = async (): Promise<void> => {
         for (let meeting = queue.shift(); meeting !== undefined && !isHalted(); meeting = queue.shift()) {
           const outcome = await callOne(meeting);
@@ -143,7 +121,8 @@ export function createProvisioner(init: ProvisionInit, stopsAtFailure: boolean):
   };
 }
 
-function createCaller(init: ProvisionInit, options: MeetingCall): Caller {
+/** Prepares one of the calls, with its own connections and rate limit. */
+function createCaller(init: ProvisionInit, options: MeetingCall) {
   const { clock, admitTarget, signal, readFile } = init;
   const { method, timeout: timeoutMs, expect, rate, json } = options;
   // An empty `json:` means no body here.

@@ -76,8 +76,8 @@ export async function createIngestSender({ swarmId, swarmKey }: Ticket, listener
   const host = await createHost({ privateKey: self.seed, swarmKey, swarmId, listen: [], seeds: [], handlers }, LIMITS, [], {});
   const inbound = createInboundStreams(LIMITS, newCounters(), handlers);
   const prefix = `/quilt/${WIRE_VERSION}/${swarmId}`;
-  await host.handle(`${prefix}/direct`, inbound.onDirect);
-  await host.handle(`${prefix}/delivery`, inbound.onDelivery);
+  await host.handle(`${prefix}/direct`, inbound.onMessages.bind(null, 'message'));
+  await host.handle(`${prefix}/delivery`, inbound.onMessages.bind(null, 'delivery'));
   await host.start();
   // Without a subscription, gossipsub's heartbeat sends nothing, and 1,000 heartbeat timers would only take CPU from
   // the voters.
