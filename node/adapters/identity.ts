@@ -106,30 +106,20 @@ export function saveIdentity(path: string, identity: Identity): Result<null> {
   }
 }
 
-/** Verifies a signature against the key embedded in a node ID. */
-export function verifyByNode(node: NodeId, bytes: Uint8Array, signature: Uint8Array): boolean {
-  const key = cachedKey(node, () => publicKeyObject(publicKeyOfNode(node)));
-  return isSignedWith(key, bytes, signature);
-}
-
-/** Verifies a signature against a 32-byte public key, such as the operator's. */
-export function verifyByKey(publicKey: Uint8Array, bytes: Uint8Array, signature: Uint8Array): boolean {
-  const key = cachedKey(Buffer.from(publicKey).toString('latin1'), () => publicKeyObject(publicKey));
-  return isSignedWith(key, bytes, signature);
-}
-
 /** Node IDs arrive from the network, so the cache is cleared at this size. Each KeyObject holds about 1 KB outside the heap. */
 const CACHED_KEYS_MAX = 8192;
-const keyCache = new Map<string, KeyObject | null>();
+const keyCache = new Map<NodeId, KeyObject | null>();
 
-function cachedKey(name: string, create: () => KeyObject | null): KeyObject | null {
-  const cachedValue = keyCache.get(name);
-  if (cachedValue !== undefined) return cachedValue;
-  const created = create();
+/** Verifies a signature against the key embedded in a node ID. */
+export function verifyByNode(node: NodeId, bytes: Uint8Array, signature: Uint8Array): boolean {
   if (keyCache.size >= CACHED_KEYS_MAX) keyCache.clear();
-  keyCache.set(name, created);
-  return created;
+  if (!keyCache.has(node)) keyCache.set(node, publicKeyObject(publicKeyOfNode(node)));
+  return isSignedWith(keyCache.get(node) ?? null, bytes, signature);
 }
+
+/** Verifies a signature against a 32-byte public key. Only the operator's commands need this, so the key is not cached. */
+export const verifyByKey = (publicKey: Uint8Array, bytes: Uint8Array, signature: Uint8Array): boolean =>
+  isSignedWith(publicKeyObject(publicKey), bytes, signature);
 
 function identityOf(privateKey: KeyObject): Identity {
   const publicKey = publicKeyOf(privateKey);

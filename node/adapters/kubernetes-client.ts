@@ -16,6 +16,7 @@ import type { KubernetesClient, KubernetesResponse } from '../api/kubernetes.ts'
 import type { ProxyAgents } from '../api/outbound.ts';
 import { fail, ok, type Result } from '../base/errors.ts';
 import { inheritedVariables } from '../base/programs/program.ts';
+import { orNull } from '../base/results.ts';
 
 export interface KubernetesClientInit {
   readonly environment: (name: string) => string | undefined;
@@ -158,13 +159,11 @@ const revisionOf = (paths: readonly string[]): string =>
 
 /** Returns null unless the context still leads to the same server, because another cluster would list no pods of the run. */
 function reloadKubeconfig(original: KubeConfig, paths: readonly string[]): KubeConfig | null {
-  try {
+  return orNull(() => {
     const config = loadKubeconfig(paths);
     config.setCurrentContext(original.currentContext);
     return config.getCurrentCluster()?.server === original.getCurrentCluster()?.server ? config : null;
-  } catch {
-    return null;
-  }
+  });
 }
 
 /** Repeats a rejected call if a new login has rewritten the kubeconfig. */

@@ -24,15 +24,6 @@ export interface Store extends RuntimeStore {
   restore(self: NodeId): Promise<RestoredState>;
 }
 
-export class StoreFailure extends Error {
-  override readonly name = 'StoreFailure';
-  readonly problem: Problem;
-  constructor(problem: Problem) {
-    super(`${problem.code}: ${problem.message}`);
-    this.problem = problem;
-  }
-}
-
 export interface StoreInit {
   readonly folder: string;
   readonly codec: EntryCodec;
@@ -95,7 +86,7 @@ function assemble(database: Database, openReserve: Reserve | null, { folder, cod
       failure ??= storeProblem(error, folder);
       for (const listener of listeners.splice(0)) listener(failure.message);
     }
-    if (!sync || reserve?.append(pairs) !== true) throw new StoreFailure(failure);
+    if (!sync || reserve?.append(pairs) !== true) throw new Error(`${failure.code}: ${failure.message}`);
   };
   const entryPuts = (entries: readonly Entry[]): StoredPair[] =>
     entries.map((entry) => [keyPrefixOf('e', entry.author) + padNumber(entry.seq), codec.encode(entry)]);

@@ -13,7 +13,7 @@ import type { Effects } from './events.ts';
 import { heldSeq } from './log.ts';
 import type { Entry, Message, NodeId } from './messages.ts';
 import { addressesOf } from './reachability/addresses.ts';
-import type { NodeState, PeerSync, SyncState } from './state.ts';
+import { createPeerSync, type NodeState, type PeerSync } from './state.ts';
 import { idlePeriodMs, isAwaited, nextRoundAtMs, RESPONSE_MS_MAX } from './sync/pace.ts';
 import { hasLeftOrFailed, refer, sample } from './sync/referral.ts';
 
@@ -35,34 +35,9 @@ const FORGET_PERIODS = 4;
 const UNREACHABLE_PERIODS = 2;
 const RETRY_PERIODS = 12;
 
-export const createSyncState = (): SyncState => ({
-  connected: new Set(),
-  peers: new Map(),
-  requested: new Map(),
-  announceAtMs: Number.POSITIVE_INFINITY,
-  idleAtMs: 0,
-  neighborsDirty: true,
-  unreachable: new Map(),
-  referrals: new Map(),
-  responseMs: 0,
-  lastRoundMs: Number.NEGATIVE_INFINITY,
-  greetedAtMs: Number.NEGATIVE_INFINITY,
-  isServed: false,
-});
-
 function ensurePeerSync(state: NodeState, peer: NodeId): PeerSync {
-  let sync = state.sync.peers.get(peer);
-  if (sync === undefined) {
-    sync = {
-      known: new Map(),
-      unannounced: new Set(),
-      chosen: false,
-      lastReceivedMs: state.nowMs,
-      lastSentMs: Number.NEGATIVE_INFINITY,
-      comparedAtMs: Number.NEGATIVE_INFINITY,
-    };
-    state.sync.peers.set(peer, sync);
-  }
+  const sync = state.sync.peers.get(peer) ?? createPeerSync(state.nowMs);
+  state.sync.peers.set(peer, sync);
   return sync;
 }
 

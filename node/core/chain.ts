@@ -209,24 +209,25 @@ function afterJoin(plan: Plan, previous: Assignment, entry: EntryOf<'roster'>, n
 }
 
 /** An assignment with the state needed to update it incrementally, so that a decision costs only the shards that it affects. */
-export interface AssignmentState {
-  readonly plan: Plan;
+const createAssignmentState = (plan: Plan) => ({
+  plan,
   /**
    * The number of decisions applied, and the last of them. Each decision references its predecessor, so a chain with
    * `last` at that position shares the whole prefix.
    */
-  count: number;
-  last: DecisionEntry | null;
-  readonly roster: Map<NodeId, RosterMember>;
-  readonly down: Set<NodeId>;
+  count: 0,
+  last: null as DecisionEntry | null,
+  roster: new Map<NodeId, RosterMember>(),
+  down: new Set<NodeId>(),
   /** Whether load has started. From then on, the node loss policy applies to a lost node's shards; before, they are always reassigned. */
-  started: boolean;
-  assignment: Assignment | null;
+  started: false,
+  assignment: null as Assignment | null,
   /** Maps `${shard}.${epoch}` to its owner, including past epochs. */
-  readonly holders: Map<string, NodeId>;
+  holders: new Map<string, NodeId>(),
   /** By the same key, how a claim ended during the load, in the terms of a `down` decision. */
-  readonly departures: Map<string, EntryOf<'down'>['body']['nodes'][number]>;
-}
+  departures: new Map<string, EntryOf<'down'>['body']['nodes'][number]>(),
+});
+export type AssignmentState = ReturnType<typeof createAssignmentState>;
 
 function noteDepartures({ departures }: AssignmentState, { owners, epochs }: Assignment, entry: EntryOf<'down'>): void {
   const byNode = new Map(entry.body.nodes.map((departure) => [departure.node, departure]));
@@ -293,19 +294,7 @@ function applyDecision(derived: AssignmentState, entry: DecisionEntry, policy: N
  */
 export function assignmentOf(plan: Plan, chain: ChainView, policy: NodeLossPolicy, cached: AssignmentState | null): AssignmentState {
   const isPrefix = cached !== null && cached.plan === plan && cached.count > 0 && chain.decisions[cached.count - 1] === cached.last;
-  const derived = isPrefix
-    ? cached
-    : {
-        plan,
-        count: 0,
-        last: null,
-        roster: new Map(),
-        down: new Set<NodeId>(),
-        started: false,
-        assignment: null,
-        holders: new Map(),
-        departures: new Map(),
-      };
+  const derived = isPrefix ? cached : createAssignmentState(plan);
   for (const entry of chain.decisions.slice(derived.count)) applyDecision(derived, entry, policy);
   return derived;
 }

@@ -7,37 +7,17 @@ import { nodeLoadsOf } from './assign.ts';
 import type { Effects } from './events.ts';
 import { claimKey, refKey, refOf } from './facts.ts';
 import { type NodeId, RELEASED_SHARDS } from './messages.ts';
+import { sinceT0Ms } from './owned-shards.ts';
 import { isJoint } from './quorum.ts';
-import { type Handover, type NodeState, type ReportedState, swarmNow } from './state.ts';
+import type { Handover, NodeState } from './state.ts';
 import { reportStatusSoon } from './status-report.ts';
-
-export const createReportedState = (): ReportedState => ({
-  hasWarnedOfOverload: false,
-  phase: null,
-  endReason: null,
-  assignment: null,
-  coordinator: null,
-  coordinatorSinceMs: Number.NEGATIVE_INFINITY,
-  isSilent: false,
-  committee: null,
-  silentSinceMs: new Map(),
-  down: null,
-  commands: new Set(),
-  handovers: 0,
-  open: new Set(),
-  moved: new Map(),
-});
 
 /** Maximum number of (from, to) pairs reported individually per decision. A wave of joiners takes shards from every node. */
 const REPORTED_PAIRS_MAX = 12;
 
-interface Moves {
-  readonly id: number;
-  readonly pairs: Map<string, { shards: number; from: NodeId; to: NodeId }>;
-}
+type MovedPair = { shards: number; from: NodeId; to: NodeId };
 
-function reportPairs(effects: Effects, { id, pairs }: Moves): void {
-  const allPairs = [...pairs.values()];
+function reportPairs(effects: Effects, id: number, allPairs: readonly MovedPair[]): void {
   const isTruncated = allPairs.length > REPORTED_PAIRS_MAX;
   const reported = isTruncated ? allPairs.slice(0, REPORTED_PAIRS_MAX - 1) : allPairs;
   for (const pair of reported) effects.report.push({ event: 'moved', ...pair, handover: id, isFirst: pair === reported[0] });
@@ -63,22 +43,22 @@ function reportMoves(state: NodeState, effects: Effects): void {
   reported.assignment = assignment;
   reportOverload(state, effects);
   if (before === null || assignment === null || before.owners.length !== assignment.owners.length) return;
-  const moves: Moves = { id: reported.handovers + 1, pairs: new Map() };
+  const pairs = new Map<string, MovedPair>();
   const pending: Handover['pending'][number][] = [];
   assignment.owners.forEach((to, shard) => {
     const from = before.owners[shard] ?? null;
     if (from === null || to === null || from === to) return;
-    const move = moves.pairs.get(`${from} ${to}`) ?? { shards: 0, from, to };
+    const move = pairs.get(`${from} ${to}`) ?? { shards: 0, from, to };
     move.shards += 1;
-    moves.pairs.set(`${from} ${to}`, move);
+    pairs.set(`${from} ${to}`, move);
     pending.push({ shard, epoch: assignment.epochs[shard] ?? 0, to });
     reported.moved.set(shard, { from, atMs: state.nowMs });
   });
   if (pending.length > 0) {
-    reported.handovers = moves.id;
-    const from = new Set([...moves.pairs.values()].map((move) => move.from));
-    reported.open.add({ id: moves.id, beganMs: state.nowMs, count: pending.length, from, pending });
-    reportPairs(effects, moves);
+    const id = ++reported.handovers;
+    const from = new Set(pairs.values().map((move) => move.from));
+    reported.open.add({ id, beganMs: state.nowMs, count: pending.length, from, pending });
+    reportPairs(effects, id, [...pairs.values()]);
   }
   // An unplaceable shard leaves a gap in the load of a continuing run. The coordinator reports it once.
   const [unplaced, ...otherUnplaced] = assignment.unplaceable.filter(({ shard }) => before.owners[shard] !== null);
@@ -145,18 +125,14 @@ function reportCommands(state: NodeState, effects: Effects): void {
   const { reported, facts, chain } = state;
   const runId = chain.manifest?.runId;
   if (runId === undefined || reported.commands.size === facts.commands.length) return;
-  const sinceT0Ms = chain.t0SwarmMs === null ? null : swarmNow(state) - chain.t0SwarmMs;
   for (const { entry, signed } of facts.commands) {
     const key = refKey(refOf(entry));
     if (reported.commands.has(key)) continue;
     reported.commands.add(key);
     const { order } = signed;
-    if (order.order === 'manifest' || order.runId !== runId) continue;
-    if (order.order === 'scale') {
-      const { group, factor, atMs } = order.scale;
-      const agoMs = sinceT0Ms === null ? 0 : Math.round(sinceT0Ms - atMs);
-      effects.report.push({ event: 'scaled', group, factor, fromMs: atMs, agoMs });
-    }
+    if (order.order !== 'scale' || order.runId !== runId) continue;
+    const { group, factor, atMs } = order.scale;
+    effects.report.push({ event: 'scaled', group, factor, fromMs: atMs, agoMs: Math.round((sinceT0Ms(state) ?? atMs) - atMs) });
   }
 }
 

@@ -4,44 +4,6 @@
 
 import type { Capabilities, Entry, EntryDraft, NodeId, NodeRole, SignedCommand } from './messages.ts';
 
-export interface Timing {
-  /** Interval between the coordinator's heartbeats. Voters acknowledge each one. */
-  readonly heartbeatMs: number;
-  /** Interval between a node's status reports. The coordinator handles one per node per interval. */
-  readonly statusReportMs: number;
-  /**
-   * After receiving a heartbeat, a voter does not vote for another candidate for this long. The coordinator may act for
-   * this long after it SENT the heartbeat.
-   */
-  readonly leaseMs: number;
-  /** Delay between voters' campaigns, which follow the committee's order. Less than a round trip would split votes. */
-  readonly electionStepMs: number;
-  /** Random extra delay before a repeated campaign. A smaller value causes more split votes, and a larger one slows failover. */
-  readonly electionJitterMs: number;
-  /** A coordinator that returns within this time neither ends the run nor interrupts any load. */
-  readonly coordinatorTimeoutMs: number;
-  /** An owner may run load for this long after it SENT its last acknowledged status report. It covers the coordinator timeout. */
-  readonly ownerLeaseMs: number;
-  /** Time within which an owner stops its load after its lease expires. Its workers enforce this. */
-  readonly stopMs: number;
-  /** Safety margin added to ownerLeaseMs + stopMs before `down`: clock drift (1% on each side) plus scheduling delay. */
-  readonly downMarginMs: number;
-  /** Delay before new entries are announced to neighbors. A larger value batches more but converges later. */
-  readonly syncMs: number;
-  /** Interval at which neighbors exchange digests even when nothing has changed. */
-  readonly syncIdleMs: number;
-  /** Maximum time from the `running` decision to T0. start-lead.ts shortens it if nodes respond quickly. */
-  readonly startLeadMs: number;
-  /** A node without a coordinator for this long exits with code 112. */
-  readonly graceMs: number;
-  /** Maximum time that the coordinator waits for `done` entries and windows after draining. */
-  readonly flushMs: number;
-  /** The expected nodes must join within this time, or the run exits with code 113. */
-  readonly formMsMax: number;
-  /** How long the coordinator of a finished run keeps the report for a disconnected observer. */
-  readonly observerWaitMs: number;
-}
-
 /**
  * How long a coordinator may be unreachable before it counts as lost. Tickets omit the default, so changing it changes
  * the meaning of existing tickets.
@@ -58,29 +20,50 @@ const LEASE_MS = 2500;
 /** If a coordinator loses its lease just after a heartbeat was delivered, no successor can be elected for another lease. */
 const GAP_MS_MIN = 2 * LEASE_MS;
 
-export function timingFor(swarm: { readonly expectNodes: number; readonly coordinatorTimeoutMs?: number | undefined }): Timing {
+export function timingFor(swarm: { readonly expectNodes: number; readonly coordinatorTimeoutMs?: number | undefined }) {
   const { coordinatorTimeoutMs = COORDINATOR_TIMEOUT_MS.default } = swarm;
   const statusReportMs = isLargeSwarm(swarm) ? 2000 : 1000;
   const ownerLeaseMs = Math.max(coordinatorTimeoutMs, GAP_MS_MIN) + statusReportMs + RENEWAL_MS;
   return {
+    /** Interval between the coordinator's heartbeats. Voters acknowledge each one. */
     heartbeatMs: 1000,
+    /** Interval between a node's status reports. The coordinator handles one per node per interval. */
     statusReportMs,
+    /**
+     * After receiving a heartbeat, a voter does not vote for another candidate for this long. The coordinator may act for
+     * this long after it SENT the heartbeat.
+     */
     leaseMs: LEASE_MS,
+    /** Delay between voters' campaigns, which follow the committee's order. Less than a round trip would split votes. */
     electionStepMs: 400,
+    /** Random extra delay before a repeated campaign. A smaller value causes more split votes, and a larger one slows failover. */
     electionJitterMs: 800,
+    /** A coordinator that returns within this time neither ends the run nor interrupts any load. */
     coordinatorTimeoutMs,
+    /** An owner may run load for this long after it SENT its last acknowledged status report. It covers the coordinator timeout. */
     ownerLeaseMs,
+    /** Time within which an owner stops its load after its lease expires. Its workers enforce this. */
     stopMs: 1000,
+    /** Safety margin added to ownerLeaseMs + stopMs before `down`: clock drift (1% on each side) plus scheduling delay. */
     downMarginMs: 190 + Math.ceil(ownerLeaseMs * 0.02),
+    /** Delay before new entries are announced to neighbors. A larger value batches more but converges later. */
     syncMs: 100,
+    /** Interval at which neighbors exchange digests even when nothing has changed. */
     syncIdleMs: 5000,
+    /** Maximum time from the `running` decision to T0. start-lead.ts shortens it if nodes respond quickly. */
     startLeadMs: 1500,
+    /** A node without a coordinator for this long exits with code 112. */
     graceMs: Math.max(12_000, ownerLeaseMs + RENEWAL_MS),
+    /** Maximum time that the coordinator waits for `done` entries and windows after draining. */
     flushMs: 10_000,
+    /** The expected nodes must join within this time, or the run exits with code 113. */
     formMsMax: 60_000,
+    /** How long the coordinator of a finished run keeps the report for a disconnected observer. */
     observerWaitMs: 600_000,
   };
 }
+
+export type Timing = Readonly<ReturnType<typeof timingFor>>;
 
 export const DEFAULT_TIMING: Timing = timingFor({ expectNodes: 1 });
 

@@ -13,30 +13,12 @@ import { hasVotes } from './leadership.ts';
 import { entryAt } from './log.ts';
 import type { ChainPosition, Entry, Message, NodeId, VoteRequest } from './messages.ts';
 import { hasQuorum, isSoleVoter } from './quorum.ts';
-import type { ElectionState, NodeState } from './state.ts';
+import type { NodeState } from './state.ts';
 
 /** Maximum factor by which the jitter grows after repeated split votes. */
 const JITTER_FACTOR_MAX = 3;
 /** Maximum term increase accepted from a peer. A larger one is a bug or an attack. */
 const TERM_JUMP_MAX = 1000;
-
-export function createElection(nowMs: number, isRestored: boolean, leaseMs: number): ElectionState {
-  return {
-    // A restarted node may have made a lease promise just before it crashed.
-    promisedUntilMs: isRestored ? nowMs + leaseMs : nowMs,
-    promisedTerm: 0,
-    heartbeatTerm: 0,
-    lastHeartbeat: 0,
-    lastHeartbeatMs: Number.NEGATIVE_INFINITY,
-    campaignAtMs: nowMs,
-    attempts: 0,
-    campaign: null,
-    termMax: 0,
-    votedTerm: 0,
-    ackedHeartbeat: 0,
-    dialed: { committee: null, againAtMs: nowMs },
-  };
-}
 
 const highestKnownTerm = (state: NodeState): number =>
   Math.max(state.election.termMax, state.coordinator?.term ?? 0, state.election.votedTerm);

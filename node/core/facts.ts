@@ -184,7 +184,7 @@ export function applyEntry(facts: LogFacts, entry: Entry, verifyCommand: (comman
     case 'progress':
       return applyToRecords(facts.claimRecords, entry);
     case 'release':
-      for (const claim of entry.body.claims) facts.releases.add(`${claimKey(claim.shard, claim.epoch)}/${entry.author}`);
+      for (const claim of entry.body.claims) facts.releases.add(recordKey(claim, entry.author));
       facts.leaving.add(entry.author);
       facts.version += 1;
       return;
@@ -192,7 +192,7 @@ export function applyEntry(facts: LogFacts, entry: Entry, verifyCommand: (comman
       for (const claim of entry.body.claims) facts.yields.set(recordKey(claim, entry.author), entry.seq);
       return;
     case 'complete':
-      for (const claim of entry.body.claims) facts.completions.add(`${claimKey(claim.shard, claim.epoch)}/${entry.author}`);
+      for (const claim of entry.body.claims) facts.completions.add(recordKey(claim, entry.author));
       return;
     case 'meeting':
       facts.meetings.push(entry);

@@ -12,7 +12,7 @@ import { heldSeq } from './log.ts';
 import { type EntryBodies, type Heartbeat, type Message, type NodeId, RELEASED_SHARDS } from './messages.ts';
 import { appendHeldProgress, returnProgressIfRestarted } from './progress/checkpoints.ts';
 import { quorumValue } from './quorum.ts';
-import { type LeaderState, type NodeState, swarmNow } from './state.ts';
+import { createLeaderState, type LeaderState, type NodeState, swarmNow } from './state.ts';
 
 /** Clocks may drift by 1% at each end, so the coordinator relies on a correspondingly shorter lease than its voters promise. */
 const LEASE_SAFETY_FACTOR = 0.97;
@@ -51,41 +51,10 @@ export function becomeLeader(state: NodeState, effects: Effects, term: number, c
   const { nowMs, config } = state;
   const { ownerLeaseMs, stopMs, downMarginMs } = config.timing;
   const settledAtMs = Math.max(nowMs, unknownLeasesUntilMs(state, term) + ownerLeaseMs + stopMs + downMarginMs);
-  const ackedMs = new Map<NodeId, number>();
+  state.leader = createLeaderState(term, nowMs, settledAtMs, state.clock.term);
   // Votes are promises made after the vote request was sent, so they count as the first acknowledgments.
-  for (const [voter, vote] of state.facts.votes.get(term) ?? []) if (vote.candidate === config.self) ackedMs.set(voter, campaignSentMs);
-  state.leader = {
-    term,
-    sinceMs: nowMs,
-    settledAtMs,
-    clockTerm: state.clock.term,
-    heartbeat: 0,
-    nextHeartbeatMs: nowMs,
-    heartbeatSentMs: new Map(),
-    ackedMs,
-    grantedMs: new Map(),
-    departedCount: 0,
-    lastDepartureMs: nowMs,
-    doneCount: 0,
-    doneMs: nowMs,
-    leaseUntilMs: Number.NEGATIVE_INFINITY,
-    leaseCommittee: null,
-    exits: new Map(),
-    nominees: [],
-    committeeStepMs: nowMs,
-    checking: new Set(),
-    readyFor: new Map(),
-    admittedMs: Number.NEGATIVE_INFINITY,
-    nextReviewMs: nowMs,
-    resigned: false,
-    abort: null,
-    evaluation: 'no',
-    verdict: null,
-    joined: { count: 0, sinceMs: nowMs, assignment: null },
-    claimingSinceMs: Number.POSITIVE_INFINITY,
-    probe: null,
-    sealedMs: Number.POSITIVE_INFINITY,
-  };
+  for (const [voter, vote] of state.facts.votes.get(term) ?? [])
+    if (vote.candidate === config.self) state.leader.ackedMs.set(voter, campaignSentMs);
   becomeTimeSource(state.clock, term);
   effects.report.push({ event: 'became-coordinator', term });
 }
@@ -237,23 +206,20 @@ export function declareDown(state: NodeState, effects: Effects, leader: LeaderSt
   append(state, effects, 'down', { term: leader.term, previous: state.chain.tip, nodes });
 }
 
+function reasonToResign(state: NodeState, { term }: LeaderState): string | null {
+  const { coordinator, planFailed, chain } = state;
+  if (coordinator !== null && coordinator.term > term) return `node ${coordinator.node} leads term ${coordinator.term}`;
+  if (planFailed !== null && chain.phase === 'running') return `the scenario cannot be loaded here: ${planFailed}`;
+  // A sealed run only has its verdict left to serve, which needs no majority.
+  return isActingLeader(state) || chain.phase === 'sealed' ? null : 'no majority responded within the lease';
+}
+
 /** Periodic coordinator work. Returns the time of the next wakeup. */
 export function leaderTick(state: NodeState, effects: Effects): number {
   const { leader } = state;
   if (leader === null || leader.resigned) return Number.POSITIVE_INFINITY;
-  if (state.coordinator !== null && state.coordinator.term > leader.term) {
-    resign(state, effects, leader, `node ${state.coordinator.node} leads term ${state.coordinator.term}`);
-    return Number.POSITIVE_INFINITY;
-  }
-  if (state.planFailed !== null && state.chain.phase === 'running') {
-    resign(state, effects, leader, `the scenario cannot be loaded here: ${state.planFailed}`);
-    return Number.POSITIVE_INFINITY;
-  }
-  // A sealed run only has its verdict left to serve, which needs no majority.
-  if (!isActingLeader(state) && state.chain.phase !== 'sealed') {
-    resign(state, effects, leader, 'no majority responded within the lease');
-    return Number.POSITIVE_INFINITY;
-  }
-  if (state.nowMs >= leader.nextHeartbeatMs) sendHeartbeat(state, effects, leader);
-  return leader.nextHeartbeatMs;
+  const reason = reasonToResign(state, leader);
+  if (reason !== null) resign(state, effects, leader, reason);
+  else if (state.nowMs >= leader.nextHeartbeatMs) sendHeartbeat(state, effects, leader);
+  return leader.resigned ? Number.POSITIVE_INFINITY : leader.nextHeartbeatMs;
 }

@@ -14,13 +14,13 @@ import type { Effects } from './events.ts';
 import { refKey } from './facts.ts';
 import { applicants, formingBlocker } from './forming.ts';
 import { declareDown, isActingLeader, isResponsive, noteAdmitted } from './leader.ts';
-import type { EndReason, EntryBodies, NodeId, Phase } from './messages.ts';
+import type { EndReason, EntryBodies, NodeId } from './messages.ts';
 import { lastOwnershipDecision } from './owned-shards.ts';
 import { drainMsMax, isSetUp, isTeardownDue, provisionedMeetings, setupProblem, teardownWaitMs } from './provisioning.ts';
 import { assessBeforeStart } from './reachability/redundancy.ts';
 import { moveYieldedShards } from './rebalance.ts';
 import { measureStartLeadMs } from './start-lead.ts';
-import { firstManifest, type LeaderState, type NodeState, operatorCommandsOf, swarmNow } from './state.ts';
+import { type Ending, firstManifest, type LeaderState, type NodeState, operatorCommandsOf, swarmNow } from './state.ts';
 import { confirmExclusions, strandedWorkProblem } from './trouble/exclusions.ts';
 import { nodeLossProblem } from './trouble/node-loss.ts';
 import { nodeName } from './view.ts';
@@ -51,21 +51,12 @@ export const EXIT_OF_REASON: Readonly<Record<EndReason, ExitName>> = {
   'internal-fault': 'internalFault',
 };
 
-function decidePhase(
-  state: NodeState,
-  effects: Effects,
-  leader: LeaderState,
-  phase: Phase,
-  atSwarmMs: number,
-  reason: EndReason | null,
-  message: string,
-  exit: ExitName | null,
-): void {
-  append(state, effects, 'phase', { term: leader.term, previous: state.chain.tip, phase, atSwarmMs, reason, message, exit });
-}
+const STOPPED: Ending = { reason: 'stopped', message: 'stopped by the operator' };
 
-function endRun(state: NodeState, effects: Effects, leader: LeaderState, reason: EndReason, message: string): void {
-  decidePhase(state, effects, leader, 'draining', swarmNow(state), reason, message, null);
+/** Ends the load. With an exit status, it also seals the run. */
+function endRun(state: NodeState, effects: Effects, { term }: LeaderState, { reason, message }: Ending, exit?: ExitName): void {
+  const end = { phase: exit === undefined ? 'draining' : 'sealed', atSwarmMs: swarmNow(state), reason, message } as const;
+  append(state, effects, 'phase', { term, previous: state.chain.tip, ...end, exit: exit ?? null });
 }
 
 function admit(state: NodeState, effects: Effects, leader: LeaderState, roster: Omit<EntryBodies['roster'], 'term' | 'previous'>): void {
@@ -76,9 +67,8 @@ function admit(state: NodeState, effects: Effects, leader: LeaderState, roster: 
 
 function advanceForming(state: NodeState, effects: Effects, leader: LeaderState): void {
   const submitted = firstManifest(state);
-  if (submitted !== null && operatorCommandsOf(state, submitted.manifest.runId).stop !== 'no') {
-    return decidePhase(state, effects, leader, 'sealed', swarmNow(state), 'stopped', 'stopped by the operator', 'stoppedByOperator');
-  }
+  if (submitted !== null && operatorCommandsOf(state, submitted.manifest.runId).stop !== 'no')
+    return endRun(state, effects, leader, STOPPED, 'stoppedByOperator');
   const members = applicants(state);
   const obstacle = formingBlocker(state, leader, members);
   // An observer leaves the roster to its successor, which then has no earlier leases to wait for.
@@ -86,7 +76,7 @@ function advanceForming(state: NodeState, effects: Effects, leader: LeaderState)
     return admit(state, effects, leader, { manifest: submitted.ref, add: members, movableFromMs: 0 });
   const message = submitted === null ? 'no scenario was submitted' : obstacle;
   if (message === null || state.nowMs - state.bootedMs <= state.config.timing.formMsMax) return;
-  decidePhase(state, effects, leader, 'sealed', swarmNow(state), 'capacity-never-reached', message, 'capacityNeverReached');
+  endRun(state, effects, leader, { reason: 'capacity-never-reached', message }, 'capacityNeverReached');
 }
 
 const usableLoadNodes = (state: NodeState): NodeId[] =>
@@ -98,11 +88,11 @@ const usableLoadNodes = (state: NodeState): NodeId[] =>
  * Checks the end conditions that apply in every phase before draining: operator stop, time limit, abort, node loss
  * under a strict policy, and work that no node can do.
  */
-function commonEndCondition(state: NodeState, leader: LeaderState): { reason: EndReason; message: string } | null {
+function commonEndCondition(state: NodeState, leader: LeaderState): Ending | null {
   const { manifest } = state.chain;
   if (manifest === null) return null;
   if (leader.abort !== null) return leader.abort;
-  if (operatorCommandsOf(state, manifest.runId).stop !== 'no') return { reason: 'stopped', message: 'stopped by the operator' };
+  if (operatorCommandsOf(state, manifest.runId).stop !== 'no') return STOPPED;
   if (state.nowMs - state.manifestSeenMs > manifest.wallMsMax) {
     return { reason: 'wall-limit', message: `the time limit is ${Math.round(manifest.wallMsMax / 1000)} s` };
   }
@@ -112,7 +102,7 @@ function commonEndCondition(state: NodeState, leader: LeaderState): { reason: En
 }
 
 /** Returns null once every live load node is ready for the latest decision, otherwise 'waiting' or a reason to end the run. */
-function readinessObstacle(state: NodeState, leader: LeaderState): { reason: EndReason; message: string } | 'waiting' | null {
+function readinessObstacle(state: NodeState, leader: LeaderState): Ending | 'waiting' | null {
   const { plan, assignment } = state;
   if (state.planFailed !== null) return { reason: 'setup-failed', message: state.planFailed };
   if (plan === null || assignment === null) return 'waiting';
@@ -143,8 +133,8 @@ function startRun(state: NodeState, effects: Effects, leader: LeaderState, leadM
     0,
     leader.settledAtMs - state.nowMs + (leader.settledAtMs > leader.sinceMs ? state.config.timing.statusReportMs : 0),
   );
-  const t0SwarmMs = swarmNow(state) + unsettledMs + leadMs;
-  decidePhase(state, effects, leader, 'running', t0SwarmMs, null, message, null);
+  const start = { phase: 'running', atSwarmMs: swarmNow(state) + unsettledMs + leadMs, reason: null, message, exit: null } as const;
+  append(state, effects, 'phase', { term: leader.term, previous: state.chain.tip, ...start });
 }
 
 /** A node whose workers hang at startup never finishes its preflight. Its latest incident may name the group that hangs. */
@@ -161,7 +151,7 @@ function checkingSuffix(state: NodeState, { checking }: LeaderState): string {
 
 function advanceClaiming(state: NodeState, effects: Effects, leader: LeaderState): void {
   const endCondition = commonEndCondition(state, leader);
-  if (endCondition !== null) return endRun(state, effects, leader, endCondition.reason, endCondition.message);
+  if (endCondition !== null) return endRun(state, effects, leader, endCondition);
   const obstacle = readinessObstacle(state, leader);
   const { manifest } = state.chain;
   if (obstacle === null) {
@@ -174,7 +164,7 @@ function advanceClaiming(state: NodeState, effects: Effects, leader: LeaderState
     return;
   }
   leader.probe = null;
-  if (obstacle !== 'waiting') return endRun(state, effects, leader, obstacle.reason, obstacle.message);
+  if (obstacle !== 'waiting') return endRun(state, effects, leader, obstacle);
   leader.claimingSinceMs = Math.min(leader.claimingSinceMs, state.nowMs);
   const setupMs = state.nowMs - leader.claimingSinceMs;
   if (manifest !== null && setupMs > manifest.setupMsMax) {
@@ -183,7 +173,7 @@ function advanceClaiming(state: NodeState, effects: Effects, leader: LeaderState
     const message = isSetUp(state)
       ? `the nodes were not ready ${limit}${blockerSuffix}`
       : `the setup did not finish ${limit} (setupTimeout)`;
-    endRun(state, effects, leader, 'setup-failed', message);
+    endRun(state, effects, leader, { reason: 'setup-failed', message });
   }
 }
 
@@ -207,7 +197,7 @@ function advanceRunning(state: NodeState, effects: Effects, leader: LeaderState)
   const { chain, plan } = state;
   const lost = lostTerm(state);
   const endCondition = lost === null ? commonEndCondition(state, leader) : coordinatorLossEnd(state, lost);
-  if (endCondition !== null) return endRun(state, effects, leader, endCondition.reason, endCondition.message);
+  if (endCondition !== null) return endRun(state, effects, leader, endCondition);
   // A coordinator that cannot load the plan resigns, and must not move T0 before it does.
   if (plan === null || chain.t0SwarmMs === null) return;
   // T0 refers to the clock of a coordinator that was lost before this node synchronized with it. On this node's clock,
@@ -217,8 +207,8 @@ function advanceRunning(state: NodeState, effects: Effects, leader: LeaderState)
     return startRun(state, effects, leader, state.config.timing.startLeadMs, message);
   }
   if (swarmNow(state) >= chain.t0SwarmMs + plan.durationMs) {
-    endRun(state, effects, leader, 'completed', 'the planned load is complete');
-  } else if (isLoadComplete(state, plan)) endRun(state, effects, leader, 'completed', 'every endpoint has finished');
+    endRun(state, effects, leader, { reason: 'completed', message: 'the planned load is complete' });
+  } else if (isLoadComplete(state, plan)) endRun(state, effects, leader, { reason: 'completed', message: 'every endpoint has finished' });
   else moveYieldedShards(state, effects, leader);
 }
 
@@ -232,7 +222,7 @@ function advanceDraining(state: NodeState, effects: Effects, leader: LeaderState
   // A coordinator that disappeared shortly before the planned end still gets its full timeout to return.
   if (reason === 'completed' && leader.evaluation === 'no' && absentTerms(state).length > 0) {
     const lost = lostTerm(state);
-    if (lost !== null) endRun(state, effects, leader, 'coordinator-lost', coordinatorLossEnd(state, lost).message);
+    if (lost !== null) endRun(state, effects, leader, { ...coordinatorLossEnd(state, lost), reason: 'coordinator-lost' });
     return;
   }
   if (leader.evaluation === 'no') {
@@ -243,7 +233,7 @@ function advanceDraining(state: NodeState, effects: Effects, leader: LeaderState
   }
   if (leader.verdict !== null && leader.evaluation !== 'done') {
     leader.evaluation = 'done';
-    decidePhase(state, effects, leader, 'sealed', swarmNow(state), reason, leader.verdict.message, leader.verdict.exit);
+    endRun(state, effects, leader, { reason, message: leader.verdict.message }, leader.verdict.exit);
   }
 }
 

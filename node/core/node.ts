@@ -6,17 +6,17 @@
 import { unreachable } from '../base/assert.ts';
 import type { ExitName } from '../base/errors.ts';
 import { createRng } from '../base/rng.ts';
-import { createSyncState, onHave, onWant, peerDown, peerUp, requestMore, syncTick } from './anti-entropy.ts';
+import { onHave, onWant, peerDown, peerUp, requestMore, syncTick } from './anti-entropy.ts';
 import { append, appendHello, receiveEntries, refreshDerived } from './append.ts';
 import { emptyChain } from './chain.ts';
-import { createReportedState, reportChanges } from './change-events.ts';
+import { reportChanges } from './change-events.ts';
 import { createClockState } from './clock.ts';
 import { onTimeMessage, requestTimeIfLost } from './clock-recovery.ts';
 import { committeeTick } from './committee.ts';
 import type { NodeConfig } from './config.ts';
 import { noteOwnStall, supersededTermsTick } from './coordinator-loss.ts';
 import { leaveSwarm, needsHandover } from './drain.ts';
-import { createElection, electionTick, onVoteRequest, onVoteResponse } from './election.ts';
+import { electionTick, onVoteRequest, onVoteResponse } from './election.ts';
 import { type Departure, type Effects, type NodeEvent, noEffects, type RestoredState, type SignalMode } from './events.ts';
 import { discountSuspension, exitConditionsTick } from './exit-conditions.ts';
 import { applyEntry, createLogFacts } from './facts.ts';
@@ -24,7 +24,7 @@ import { leaderTick, noteExit, onStatusReport } from './leader.ts';
 import { lifecycleTick } from './lifecycle.ts';
 import { createLog, ingest } from './log.ts';
 import { type Gossip, type Message, type NodeId, type SignedCommand, wrapFaultReport } from './messages.ts';
-import { createOwnerState, expireLeaseIfDue } from './owned-shards.ts';
+import { expireLeaseIfDue } from './owned-shards.ts';
 import { onLocalEvent, ownerTick } from './owner.ts';
 import { onPeerCheckpoints, onWorkerCheckpoints } from './progress/checkpoints.ts';
 import { createProgressState } from './progress/records.ts';
@@ -33,11 +33,20 @@ import { announceAddressesIfDue, onAddressesChanged } from './reachability/annou
 import { noteConnection, noteUnreachable, onProbeRequest } from './reachability/probe.ts';
 import { createReachabilityState } from './reachability/state.ts';
 import { onProbeResult } from './reachability/survey.ts';
-import { countRejected, firstManifest, type NodeState } from './state.ts';
+import {
+  countRejected,
+  createElection,
+  createOwnerState,
+  createReportedState,
+  createSyncState,
+  createWindowsState,
+  firstManifest,
+  type NodeState,
+} from './state.ts';
 import { onHeartbeat, onStatusAck, statusReportTick } from './status-report.ts';
 import { finishPreflight, reportIncident } from './trouble/own-troubles.ts';
 import { onStorageDegraded, onStorageFailed } from './trouble/storage.ts';
-import { createWindowsState, onWindowsHeld, restoreRunAge } from './window-tracking.ts';
+import { onWindowsHeld, restoreRunAge } from './window-tracking.ts';
 
 /** Maximum sleep between steps. Limits how late a deadline without a scheduled wakeup is noticed. */
 const TICK_MS_MAX = 250;
@@ -109,14 +118,6 @@ export function createNode(config: NodeConfig, nowMs: number, restored?: Restore
   // The run's time limit counts from the manifest, and a restart must not reset it.
   if (restored !== undefined && firstManifest(state) !== null) restoreRunAge(state, restored.windowLast);
   return state;
-}
-
-/** Appends a `hello` at first start and for each new incarnation. */
-function appendHelloIfNeeded(state: NodeState, effects: Effects): void {
-  const { config, facts } = state;
-  const known = facts.hellos.get(config.self);
-  if (known !== undefined && known.body.incarnation >= config.incarnation) return;
-  appendHello(state, effects);
 }
 
 function onCommand(state: NodeState, effects: Effects, command: SignedCommand): void {
@@ -268,7 +269,7 @@ function maybeLoadPlan(state: NodeState, effects: Effects): void {
   state.manifestSeenMs = Math.min(state.manifestSeenMs, state.nowMs);
   if (state.planRequestedHash === manifest.planHash) return;
   state.planRequestedHash = manifest.planHash;
-  const author = state.facts.commands.find(({ signed }) => signed.order.order === 'manifest')?.entry.author;
+  const author = firstManifest(state)?.ref.author;
   const from = [author, state.coordinator?.node, ...state.sync.peers.keys()].filter(
     (node) => node !== undefined && node !== state.config.self,
   );
@@ -286,7 +287,8 @@ export function step(state: NodeState, event: NodeEvent): Effects {
   }
   state.nowMs = Math.max(state.nowMs, event.nowMs);
   expireLeaseIfDue(state, effects);
-  appendHelloIfNeeded(state, effects);
+  const hello = state.facts.hellos.get(state.config.self);
+  if (hello === undefined || hello.body.incarnation < state.config.incarnation) appendHello(state, effects);
   const wasForming = state.chain.phase === 'forming';
   handle(state, effects, event);
   // Forming has its own time limit. If that wait counted toward the grace period, a node would exit on receiving a late roster.

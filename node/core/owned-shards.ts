@@ -7,36 +7,7 @@ import type { Effects } from './events.ts';
 import { refOf } from './facts.ts';
 import type { Claim, DecisionRef } from './messages.ts';
 import { recordKey } from './progress/records.ts';
-import { type NodeState, type OwnedShard, type OwnerState, swarmNow } from './state.ts';
-
-export const createOwnerState = (windowLast: number): OwnerState => ({
-  owned: new Map(),
-  leaving: new Set(),
-  grantUntilMs: Number.NEGATIVE_INFINITY,
-  isSettled: false,
-  settledTerm: 0,
-  balanced: { chain: null, key: '' },
-  wasBehind: false,
-  wasMember: false,
-  reconciledFor: null,
-  isChecked: false,
-  readyFor: '',
-  reportedReadyFor: null,
-  problem: null,
-  startedT0SwarmMs: null,
-  confirmedT0SwarmMs: null,
-  scalesForwarded: 0,
-  windowLast,
-  nextReportMs: 0,
-  lastWindowAfter: 0,
-  doneWritten: false,
-  teardownFailures: 0,
-  setup: 'idle',
-  isTearingDown: false,
-  sharedSetupId: null,
-  formedMs: Number.POSITIVE_INFINITY,
-  isLeaseExpired: false,
-});
+import { type NodeState, type OwnedShard, swarmNow } from './state.ts';
 
 /** Returns the last decision that changes shard owners, which `ready` entries refer to. */
 export function lastOwnershipDecision(state: NodeState): DecisionRef | null {

@@ -12,9 +12,12 @@ import type { Departure } from './events.ts';
 import type { LogFacts } from './facts.ts';
 import type { Coordinator } from './leadership.ts';
 import type { LogState } from './log.ts';
-import type { Claim, Committee, DecisionRef, Manifest, NodeId } from './messages.ts';
+import type { Claim, Committee, DecisionRef, EndReason, Manifest, NodeId } from './messages.ts';
 import type { ProgressState } from './progress/records.ts';
 import type { ReachabilityState } from './reachability/state.ts';
+
+/** Why a run ends. */
+export type Ending = { readonly reason: EndReason; readonly message: string };
 
 /** provisioning.ts: the provisioned and torn-down meetings. */
 export interface Meetings {
@@ -48,142 +51,147 @@ export interface Handover {
 }
 
 /** change-events.ts: the state as last reported, so that each change is reported once. */
-export interface ReportedState {
+export const createReportedState = () => ({
   /** Whether this node, as the coordinator, has warned that the load exceeds the estimated capacity. */
-  hasWarnedOfOverload: boolean;
-  phase: ChainView['phase'] | null;
-  endReason: ChainView['endReason'];
-  assignment: Assignment | null;
-  coordinator: Coordinator | null;
+  hasWarnedOfOverload: false,
+  phase: null as ChainView['phase'] | null,
+  endReason: null as ChainView['endReason'],
+  assignment: null as Assignment | null,
+  coordinator: null as Coordinator | null,
   /** Local time at which this coordinator became known. It cannot have been silent for longer. */
-  coordinatorSinceMs: number;
-  isSilent: boolean;
-  committee: Committee | null;
+  coordinatorSinceMs: Number.NEGATIVE_INFINITY,
+  isSilent: false,
+  committee: null as Committee | null,
   /** Silent coordinators, and when their silence began. */
-  readonly silentSinceMs: Map<NodeId, number>;
+  silentSinceMs: new Map<NodeId, number>(),
   /** Null before the first complete chain, so that a late joiner does not report earlier losses. */
-  down: ReadonlySet<NodeId> | null;
-  readonly commands: Set<string>;
-  handovers: number;
-  readonly open: Set<Handover>;
+  down: null as ReadonlySet<NodeId> | null,
+  commands: new Set<string>(),
+  handovers: 0,
+  open: new Set<Handover>(),
   /** By shard: its previous owner, and the local time of the move. */
-  readonly moved: Map<ShardId, { readonly from: NodeId; readonly atMs: number }>;
-}
+  moved: new Map<ShardId, { readonly from: NodeId; readonly atMs: number }>(),
+});
+export type ReportedState = ReturnType<typeof createReportedState>;
 
 /** anti-entropy.ts: anti-entropy state for one peer. */
-export interface PeerSync {
+export const createPeerSync = (nowMs: number) => ({
   /** The highest seq by author that the peer is known to hold. Kept only while it exceeds what this node holds. */
-  readonly known: Map<NodeId, number>;
+  known: new Map<NodeId, number>(),
   /** Authors whose progress has not been announced to the peer. */
-  readonly unannounced: Set<NodeId>;
+  unannounced: new Set<NodeId>(),
   /** True while this node has chosen the peer as a neighbor. Other peers are served as long as they send requests. */
-  chosen: boolean;
-  lastReceivedMs: number;
-  lastSentMs: number;
+  chosen: false,
+  lastReceivedMs: nowMs,
+  lastSentMs: Number.NEGATIVE_INFINITY,
   /** When either side last requested the other's whole version vector. */
-  comparedAtMs: number;
-}
+  comparedAtMs: Number.NEGATIVE_INFINITY,
+});
+export type PeerSync = ReturnType<typeof createPeerSync>;
 
-export interface SyncState {
-  readonly connected: Set<NodeId>;
-  readonly peers: Map<NodeId, PeerSync>;
+export const createSyncState = () => ({
+  connected: new Set<NodeId>(),
+  peers: new Map<NodeId, PeerSync>(),
   /** Outstanding requests by author. The same range is not requested from another peer in the meantime. */
-  readonly requested: Map<NodeId, { seq: number; atMs: number }>;
-  announceAtMs: number;
-  idleAtMs: number;
-  neighborsDirty: boolean;
+  requested: new Map<NodeId, { seq: number; atMs: number }>(),
+  announceAtMs: Number.POSITIVE_INFINITY,
+  idleAtMs: 0,
+  neighborsDirty: true,
   /** Neighbors that were dialed but stayed silent, each with the time until which it is not chosen again. */
-  readonly unreachable: Map<NodeId, number>;
+  unreachable: new Map<NodeId, number>(),
   /** Nodes that requested the log while this node was at its peer limit: since when, and whether a referral was sent. */
-  readonly referrals: Map<NodeId, { readonly atMs: number; isSent: boolean }>;
+  referrals: new Map<NodeId, { readonly atMs: number; isSent: boolean }>(),
   /** Smoothed time from a request to its entries. */
-  responseMs: number;
+  responseMs: 0,
   /** The time of the last round of announcements. */
-  lastRoundMs: number;
+  lastRoundMs: Number.NEGATIVE_INFINITY,
   /** When this node last greeted its connected peers for lack of a responsive neighbor. */
-  greetedAtMs: number;
+  greetedAtMs: Number.NEGATIVE_INFINITY,
   /** Whether any peer has agreed to exchange logs with this node. A greeting is no such promise. */
-  isServed: boolean;
-}
+  isServed: false,
+});
+export type SyncState = ReturnType<typeof createSyncState>;
 
 /** election.ts: the state of this node as a voter and candidate. */
-export interface ElectionState {
-  /** A voter does not vote for another candidate until this time. */
-  promisedUntilMs: number;
+export const createElection = (nowMs: number, isRestored: boolean, leaseMs: number) => ({
+  /** A voter does not vote for another candidate until this time. A restarted node may have promised so before it crashed. */
+  promisedUntilMs: isRestored ? nowMs + leaseMs : nowMs,
   /** Term of the coordinator or candidate that holds this promise. */
-  promisedTerm: number;
+  promisedTerm: 0,
   /** Term, number and arrival time of the last heartbeat received. */
-  heartbeatTerm: number;
-  lastHeartbeat: number;
-  lastHeartbeatMs: number;
+  heartbeatTerm: 0,
+  lastHeartbeat: 0,
+  lastHeartbeatMs: Number.NEGATIVE_INFINITY,
   /** When to campaign next, unless a heartbeat arrives. */
-  campaignAtMs: number;
+  campaignAtMs: nowMs,
   /** Campaigns since the last heartbeat. Scales the jitter, so that colliding candidates spread out. */
-  attempts: number;
+  attempts: 0,
   /** The campaign in progress: first the pre-vote, then the vote. */
-  campaign: { term: number; pre: boolean; sentMs: number; readonly granted: Set<NodeId> } | null;
+  campaign: null as { term: number; pre: boolean; sentMs: number; readonly granted: Set<NodeId> } | null,
   /** The highest term reported in rejected vote responses. */
-  termMax: number;
-  votedTerm: number;
+  termMax: 0,
+  votedTerm: 0,
   /** The last heartbeat of `heartbeatTerm` that a status report has acknowledged. */
-  ackedHeartbeat: number;
+  ackedHeartbeat: 0,
   /** committee.ts: the committee whose members were dialed last, and when to redial missing connections. */
-  dialed: { readonly committee: Committee | null; readonly againAtMs: number };
-}
+  dialed: { committee: null as Committee | null, againAtMs: nowMs },
+});
+export type ElectionState = ReturnType<typeof createElection>;
 
 /** leader.ts: exists while this node leads a term. */
-export interface LeaderState {
-  readonly term: number;
-  readonly sinceMs: number;
+export const createLeaderState = (term: number, nowMs: number, settledAtMs: number, clockTerm: number) => ({
+  term,
+  sinceMs: nowMs,
   /** When the leases of earlier terms will have expired. From then on, decisions may move shards and load may start. */
-  readonly settledAtMs: number;
+  settledAtMs,
   /** The last term whose swarm time this node had sampled or defined when it was elected. */
-  readonly clockTerm: number;
-  heartbeat: number;
-  nextHeartbeatMs: number;
+  clockTerm,
+  heartbeat: 0,
+  nextHeartbeatMs: nowMs,
   /** Send times of recent heartbeats, by number. */
-  readonly heartbeatSentMs: Map<number, number>;
+  heartbeatSentMs: new Map<number, number>(),
   /** By node: the send time of the last heartbeat that it acknowledged. */
-  readonly ackedMs: Map<NodeId, number>;
+  ackedMs: new Map<NodeId, number>(),
   /** By node: the arrival time of its last status report that was granted a lease. */
-  readonly grantedMs: Map<NodeId, number>;
+  grantedMs: new Map<NodeId, number>(),
   /**
    * The number of departed nodes, and the time of the last departure or of this election. Other voters may hold windows
    * of those nodes that have not arrived yet.
    */
-  departedCount: number;
-  lastDepartureMs: number;
+  departedCount: 0,
+  lastDepartureMs: nowMs,
   /** The number of nodes that have appended `done`, and when the last one did. */
-  doneCount: number;
-  doneMs: number;
+  doneCount: 0,
+  doneMs: nowMs,
   /** By node: the incarnation whose process is known to have exited, and when that became known. */
-  readonly exits: Map<NodeId, { readonly incarnation: number; readonly atMs: number }>;
+  exits: new Map<NodeId, { readonly incarnation: number; readonly atMs: number }>(),
   /** Cached lease expiry, and the committee that it was computed for. */
-  leaseUntilMs: number;
-  leaseCommittee: Committee | null;
+  leaseUntilMs: Number.NEGATIVE_INFINITY,
+  leaseCommittee: null as Committee | null,
   /** committee.ts: nodes that are about to become voters, and when the current step of that change began. */
-  nominees: readonly NodeId[];
-  committeeStepMs: number;
+  nominees: [] as readonly NodeId[],
+  committeeStepMs: nowMs,
   /** The nodes whose preflight was in progress at their last status report. */
-  readonly checking: Set<NodeId>;
+  checking: new Set<NodeId>(),
   /** The decision for which each node is ready, according to its last status report. */
-  readonly readyFor: Map<NodeId, DecisionRef>;
+  readyFor: new Map<NodeId, DecisionRef>(),
   /** When joiners were last admitted. */
-  admittedMs: number;
+  admittedMs: Number.NEGATIVE_INFINITY,
   /** When lifecycle.ts next reviews the swarm. */
-  nextReviewMs: number;
-  resigned: boolean;
-  abort: { reason: NonNullable<ChainView['endReason']>; message: string } | null;
-  evaluation: 'no' | 'requested' | 'done';
-  verdict: { exit: ExitName; message: string } | null;
+  nextReviewMs: nowMs,
+  resigned: false,
+  abort: null as Ending | null,
+  evaluation: 'no' as 'no' | 'requested' | 'done',
+  verdict: null as { exit: ExitName; message: string } | null,
   /** forming.ts: how many load nodes have joined, since when, and the shards that do not fit on them (null = not checked). */
-  joined: { readonly count: number; readonly sinceMs: number; assignment: Assignment | null };
+  joined: { count: 0, sinceMs: nowMs, assignment: null as Assignment | null },
   /** The latest heartbeat that measures the lead time before T0 (start-lead.ts). Null while any node is not ready. */
-  probe: { readonly sentMs: number; readonly round: number; leadMs?: number } | null;
+  probe: null as { readonly sentMs: number; readonly round: number; leadMs?: number } | null,
   /** When this coordinator began waiting for all nodes to be ready. */
-  claimingSinceMs: number;
-  sealedMs: number;
-}
+  claimingSinceMs: Number.POSITIVE_INFINITY,
+  sealedMs: Number.POSITIVE_INFINITY,
+});
+export type LeaderState = ReturnType<typeof createLeaderState>;
 
 export type ClaimStage = 'claimed' | 'ready' | 'running' | 'stopping' | 'finished';
 
@@ -202,72 +210,74 @@ export interface OwnedShard {
   isYielding?: true;
 }
 
-export interface OwnerState {
-  readonly owned: Map<ShardId, OwnedShard>;
+export const createOwnerState = (windowLast: number) => ({
+  owned: new Map<ShardId, OwnedShard>(),
   /** Claims whose load is still being stopped although the shard is no longer owned. */
-  readonly leaving: Set<string>;
+  leaving: new Set<string>(),
   /** Local time until which load may run. */
-  grantUntilMs: number;
+  grantUntilMs: Number.NEGATIVE_INFINITY,
   /**
    * Whether the lease was granted after all leases of earlier terms had expired, and has not expired since. If so, no
    * other node can be running this node's shards, even after a change of coordinator.
    */
-  isSettled: boolean;
+  isSettled: false,
   /** The last term whose coordinator is known to have outlasted all earlier leases, and can therefore move shards. */
-  settledTerm: number;
+  settledTerm: 0,
   /** rebalance.ts: the chain that was examined last, and the numbers of its scale commands and late admissions. */
-  balanced: { readonly chain: ChainView | null; readonly key: string };
+  balanced: { chain: null as ChainView | null, key: '' },
   /** The last acknowledgment named a decision that this node did not have. */
-  wasBehind: boolean;
+  wasBehind: false,
   /** This node was a live member of the roster in the last step. */
-  wasMember: boolean;
+  wasMember: false,
   /** The chain, assignment and release count that `owned` was last reconciled with. */
-  reconciledFor: { readonly chain: ChainView; readonly assignment: Assignment; readonly releases: number } | null;
+  reconciledFor: null as { readonly chain: ChainView; readonly assignment: Assignment; readonly releases: number } | null,
   /** Whether this process has finished its preflight. */
-  isChecked: boolean;
+  isChecked: false,
   /** The decision for which `ready` was written. */
-  readyFor: string;
+  readyFor: '',
   /** The decision that this node's status reports declare it ready for, until the load starts. */
-  reportedReadyFor: DecisionRef | null;
-  problem: string | null;
+  reportedReadyFor: null as DecisionRef | null,
+  problem: null as string | null,
   /** The T0 under which load was started. */
-  startedT0SwarmMs: number | null;
+  startedT0SwarmMs: null as number | null,
   /** The T0 that was in force when this node last had contact with a coordinator. */
-  confirmedT0SwarmMs: number | null;
+  confirmedT0SwarmMs: null as number | null,
   /** Number of scale commands already forwarded to the workers. */
-  scalesForwarded: number;
+  scalesForwarded: 0,
   /** Number of the last closed window. */
-  windowLast: number;
-  nextReportMs: number;
+  windowLast,
+  nextReportMs: 0,
   /** While draining: the number of the first window that may be the last. 0 until the load has stopped. */
-  lastWindowAfter: number;
-  doneWritten: boolean;
-  teardownFailures: number;
+  lastWindowAfter: 0,
+  doneWritten: false,
+  teardownFailures: 0,
   /** What this process has asked its workers to do. */
-  setup: 'idle' | 'running' | 'stopping';
-  isTearingDown: boolean;
+  setup: 'idle' as 'idle' | 'running' | 'stopping',
+  isTearingDown: false,
   /** The ID of the setup's result that the workers have. */
-  sharedSetupId: string | null;
+  sharedSetupId: null as string | null,
   /** When this node learned that the swarm had formed. */
-  formedMs: number;
-  isLeaseExpired: boolean;
-}
+  formedMs: Number.POSITIVE_INFINITY,
+  isLeaseExpired: false,
+});
+export type OwnerState = ReturnType<typeof createOwnerState>;
 
 /** window-tracking.ts: the state that window delivery (node/core/delivery) has reported. */
-export interface WindowsState {
+export const createWindowsState = () => ({
   /** The valid windows on this node, by author. */
-  readonly held: Map<NodeId, NumberSet>;
+  held: new Map<NodeId, NumberSet>(),
   /** True if no responsive voter has a batch that this node lacks. */
-  isCaughtUp: boolean;
+  isCaughtUp: true,
   /** When this node fell behind. Infinity while it is caught up. */
-  behindSinceMs: number;
+  behindSinceMs: Number.POSITIVE_INFINITY,
   /** The coordinator that has every batch of this node. */
-  handedOverTo: NodeId | null;
+  handedOverTo: null as NodeId | null,
   /** The coordinator that acknowledged this node's windows, and up to which number. */
-  confirmed: { readonly by: NodeId; readonly upTo: number } | null;
+  confirmed: null as { readonly by: NodeId; readonly upTo: number } | null,
   /** True if the node restarted during a run and has no spool from which to derive the run's age. */
-  isRunAgeUnknown: boolean;
-}
+  isRunAgeUnknown: false,
+});
+export type WindowsState = ReturnType<typeof createWindowsState>;
 
 /** clock.ts: the estimate of swarm time. */
 export interface ClockState {

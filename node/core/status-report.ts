@@ -91,8 +91,7 @@ export function onStatusAck(state: NodeState, effects: Effects, from: NodeId, ac
 /** An acting coordinator has a majority, so it grants itself the same owner lease as every other node. */
 function grantSelf(state: NodeState, effects: Effects): void {
   const { leader } = state;
-  if (leader === null || !isActingLeader(state)) return;
-  if (!state.chain.roster.has(state.config.self) || state.chain.down.has(state.config.self)) return;
+  if (leader === null || !isActingLeader(state) || !isMember(state)) return;
   extendGrant(state, effects, state.nowMs + state.config.timing.ownerLeaseMs);
   if (state.nowMs < leader.settledAtMs) return;
   state.owner.isSettled = true;

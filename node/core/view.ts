@@ -2,7 +2,7 @@
 
 import type { MeetingFacts } from '../plan/plan-types.ts';
 import { isActingLeader } from './leader.ts';
-import type { Capabilities, NodeId, NodeRole } from './messages.ts';
+import type { NodeId } from './messages.ts';
 import { provisionedMeetings } from './provisioning.ts';
 import { hasQuorum } from './quorum.ts';
 import type { NodeState } from './state.ts';
@@ -57,37 +57,25 @@ export const hasLostFaultLease = ({ config, leader, nowMs }: NodeState, node: No
 export const faultLeaseUntilMs = ({ owner, config }: NodeState): number =>
   owner.grantUntilMs - Math.max(0, config.timing.ownerLeaseMs - FAULT_LEASE_MS);
 
-export interface NodeView {
-  readonly node: NodeId;
-  readonly role: NodeRole;
-  readonly voter: boolean;
-  readonly inRoster: boolean;
-  readonly down: boolean;
-  readonly left: boolean;
-  readonly shards: number;
-  readonly capabilities: Capabilities;
-}
-
 /** Returns every node that has appended a hello, sorted by ID. */
-export function nodesOf(state: NodeState): NodeView[] {
+export function nodesOf(state: NodeState) {
   const shards = new Map<NodeId, number>();
   for (const owner of state.assignment?.owners ?? []) if (owner !== null) shards.set(owner, (shards.get(owner) ?? 0) + 1);
   return [...state.facts.hellos.values()]
-    .map((hello): NodeView => {
-      const node = hello.author;
-      return {
-        node,
-        role: hello.body.role,
-        voter: state.chain.voters.has(node),
-        inRoster: state.chain.roster.has(node),
-        down: state.chain.down.has(node),
-        left: state.facts.byes.has(node),
-        shards: shards.get(node) ?? 0,
-        capabilities: hello.body.capabilities,
-      };
-    })
+    .map(({ author: node, body: { role, capabilities } }) => ({
+      node,
+      role,
+      voter: state.chain.voters.has(node),
+      inRoster: state.chain.roster.has(node),
+      down: state.chain.down.has(node),
+      left: state.facts.byes.has(node),
+      shards: shards.get(node) ?? 0,
+      capabilities,
+    }))
     .sort((a, b) => (a.node < b.node ? -1 : 1));
 }
+
+export type NodeView = ReturnType<typeof nodesOf>[number];
 
 export const meetingFactsOf = (state: NodeState): MeetingFacts[] =>
   [...provisionedMeetings(state).facts.values()].map(({ facts }) => facts);

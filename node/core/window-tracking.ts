@@ -7,20 +7,11 @@ import type { HeldWindows, MissingWindows } from './events.ts';
 import { departedNodes } from './leader.ts';
 import type { NodeId } from './messages.ts';
 import { drainMsMax, isTeardownMeasured, teardownWaitMs } from './provisioning.ts';
-import type { LeaderState, NodeState, WindowsState } from './state.ts';
+import type { LeaderState, NodeState } from './state.ts';
 
 const WINDOW_MS = 1000;
 /** Within this many heartbeats, every responsive voter has reported its batches to the coordinator. */
 const GATHER_HEARTBEATS = 3;
-
-export const createWindowsState = (): WindowsState => ({
-  held: new Map(),
-  isCaughtUp: true,
-  behindSinceMs: Number.POSITIVE_INFINITY,
-  handedOverTo: null,
-  confirmed: null,
-  isRunAgeUnknown: false,
-});
 
 /** A node closes one window per second from when it learns of the manifest, so the length of its spool gives the run's age. */
 export function restoreRunAge(state: NodeState, windowLast: number): void {

@@ -31,7 +31,6 @@ export type ControlResponse =
 export type ControlHandler = (request: ControlRequest) => Promise<ControlResponse>;
 
 export interface ControlServer {
-  readonly path: string;
   close(): Promise<void>;
 }
 
@@ -117,7 +116,6 @@ export async function serveControl(path: string, handle: ControlHandler): Promis
   });
   chmodSync(path, 0o600);
   return {
-    path,
     close: () =>
       new Promise((resolveClosed) => {
         server.close(() => resolveClosed());

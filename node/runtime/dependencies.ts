@@ -1,3 +1,5 @@
+// The clock and the worker processes that the runtime gets injected. The mesh, the store and the log are in core/ports.ts.
+
 import type { FromWorker, ToWorker } from './worker/protocol.ts';
 
 export interface RuntimeClock {

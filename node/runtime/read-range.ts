@@ -1,4 +1,4 @@
-// Reads a part of a file.
+// Reads a range of bytes from a file, without loading the rest of it.
 
 import { closeSync, openSync, readSync } from 'node:fs';
 

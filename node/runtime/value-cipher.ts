@@ -3,6 +3,7 @@
 // from the swarm key (HKDF, RFC 5869), which no artifact store holds.
 
 import { createCipheriv, createDecipheriv, hkdfSync, randomBytes } from 'node:crypto';
+import { orNull } from '../base/results.ts';
 import type { MeetingFacts } from '../plan/plan-types.ts';
 
 const ALGORITHM = 'aes-256-gcm';
@@ -20,13 +21,11 @@ export function createValueCipher(swarmKey: Uint8Array) {
   /** Returns null if the text was not encrypted with this swarm's key. */
   const decryptText = (text: string): string | null => {
     const bytes = Buffer.from(text, 'base64');
-    try {
+    return orNull(() => {
       const decipher = createDecipheriv(ALGORITHM, key, bytes.subarray(0, NONCE_BYTES), { authTagLength: TAG_BYTES });
       decipher.setAuthTag(bytes.subarray(-TAG_BYTES));
       return Buffer.concat([decipher.update(bytes.subarray(NONCE_BYTES, -TAG_BYTES)), decipher.final()]).toString();
-    } catch {
-      return null;
-    }
+    });
   };
   /** Omits a value that cannot be decrypted, so that an endpoint that needs it reports it as missing. */
   const convertWith =

@@ -16,8 +16,8 @@ import {
   type ProvenWindowGroup,
   splitFrames,
 } from '../../node/core/delivery/messages.ts';
-import { applyBatch, createReplica, type ReplicaEvent, stepReplica } from '../../node/core/delivery/replica.ts';
-import type { ReplicaConfig, ReplicaEffects, ReplicaState } from '../../node/core/delivery/replica-state.ts';
+import { applyBatch, type ReplicaEvent, stepReplica } from '../../node/core/delivery/replica.ts';
+import { createReplica, type ReplicaConfig, type ReplicaEffects, type ReplicaState } from '../../node/core/delivery/replica-state.ts';
 import { createSender, type SenderEvent, type SenderState, stepSender } from '../../node/core/delivery/sender.ts';
 import { createStatusTracker, type StatusTracker, takeStatus } from '../../node/core/delivery/status.ts';
 import { keepsLog, watchDeliveryView } from '../../node/core/delivery/view.ts';

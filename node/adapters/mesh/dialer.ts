@@ -9,9 +9,8 @@ import { isRelayedAddress } from '../../base/multiaddr.ts';
 import type { NodeId } from '../../core/messages.ts';
 import { AddressRace, type AddressRaceInit } from './address-race.ts';
 import { bestConnection, sleep } from './connections.ts';
-import { type AddressBook, dialProblem, isRefused, NO_ADDRESS, parseAddresses, parsePeer, peerOf, relayAddressOf } from './dial.ts';
-import type { Libp2pHost } from './host.ts';
-import type { MeshCounters, MeshLimits } from './types.ts';
+import { dialProblem, isRefused, NO_ADDRESS, parseAddresses, parsePeer, peerOf, relayAddressOf } from './dial.ts';
+import type { RelaysInit } from './relays.ts';
 
 /** Eight addresses are all tried within a second. This and the following times are multiples of `limits.responseMsMax`. */
 const STAGGER_FACTOR = 0.125;
@@ -20,11 +19,7 @@ const PRIVATE_ADDRESS_FACTOR = 0.25;
 /** A kernel accepts connections even if its machine is busy. This time allows for one lost SYN. */
 const UNREACHABLE_FACTOR = 2;
 
-export interface DialerInit {
-  readonly host: Libp2pHost;
-  readonly limits: MeshLimits;
-  readonly counters: MeshCounters;
-  readonly addressBook: AddressBook;
+export interface DialerInit extends RelaysInit {
   readonly tunnels: readonly string[];
   /** Returns the addresses, ending in /p2p-circuit, of the relays that are connected. */
   readonly relayRoutes: () => readonly string[];

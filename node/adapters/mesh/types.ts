@@ -4,36 +4,9 @@ import type { Connector } from '../../api/outbound.ts';
 import type { Problem } from '../../base/errors.ts';
 import type { NodeId } from '../../core/messages.ts';
 import type { MeshHandlers, RuntimeMesh } from '../../core/ports.ts';
+import type { DEFAULT_MESH_LIMITS } from './limits.ts';
 
-export interface MeshLimits {
-  /** Maximum size of a gossip message. Each message costs every node its size times the mesh degree. */
-  readonly gossipBytesMax: number;
-  /** Maximum size of a direct message, and so the most that a peer can make this node buffer per stream. */
-  readonly messageBytesMax: number;
-  /** Maximum sizes of a request and a response. The largest response is a scenario bundle with its CSV files. */
-  readonly requestBytesMax: number;
-  readonly responseBytesMax: number;
-  /** Maximum number of concurrent requests per peer. */
-  readonly requestsPerPeerMax: number;
-  /** Maximum number of direct messages queued for one slow or unreachable peer. Further messages are dropped and counted. */
-  readonly queueMessagesMax: number;
-  readonly queueBytesMax: number;
-  /**
-   * Maximum number of open connections. Every node connects directly to the coordinator to send status reports, so this
-   * limits the swarm size.
-   */
-  readonly connectionsMax: number;
-  /** Maximum number of peers in the address book. */
-  readonly addressBookPeersMax: number;
-  readonly dialMsMax: number;
-  /** A peer that sends nothing for this long after a direct message is pinged, and then probed (recovery.ts). */
-  readonly responseMsMax: number;
-  readonly requestMsMax: number;
-  /** Interval of the housekeeping timer. A frame that makes no progress for two intervals is aborted. */
-  readonly sweepMs: number;
-  /** A connection that receives nothing for this long, not even pings, is closed so that it can be redialed. */
-  readonly silenceMsMax: number;
-}
+export type MeshLimits = Readonly<typeof DEFAULT_MESH_LIMITS>;
 
 /** All IPv4 and IPv6 addresses, with a port that is replaced by a free one if it is in use. */
 export interface DefaultListen {

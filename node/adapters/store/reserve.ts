@@ -2,7 +2,7 @@
 // last records here, and moves them to the database when it is opened again. Each record is a length, a CRC-32, and the
 // key and value pairs of one write. A copy-on-write file system needs new space even for this, and the write then fails.
 
-import { closeSync, fdatasyncSync, openSync, readFileSync, rmSync, writeFileSync, writeSync } from 'node:fs';
+import { closeSync, existsSync, fdatasyncSync, openSync, readFileSync, rmSync, writeFileSync, writeSync } from 'node:fs';
 import { crc32 } from 'node:zlib';
 import { decodeCbor, encodeCbor } from '../../base/binary/fast-cbor.ts';
 
@@ -14,13 +14,8 @@ const HEADER_BYTES = 8;
 
 /** Returns what an earlier process wrote, up to the first damaged record. */
 export function readReserve(path: string): StoredPair[] {
-  let file: Buffer;
-  try {
-    file = readFileSync(path);
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return [];
-    throw error;
-  }
+  if (!existsSync(path)) return [];
+  const file = readFileSync(path);
   const pairs: StoredPair[] = [];
   for (let at = 0; at + HEADER_BYTES <= file.length; ) {
     const body = file.subarray(at + HEADER_BYTES, at + HEADER_BYTES + file.readUInt32BE(at));

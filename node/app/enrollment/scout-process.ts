@@ -16,15 +16,6 @@ export interface ScoutStart {
   readonly link: AgentLink;
 }
 
-export interface ScoutProcess {
-  /** `output` holds the scout's last lines. */
-  readonly exited: Promise<{ readonly code: number | null; readonly output: string }>;
-  /** Makes the scout heal its faults, report that and leave. */
-  leave(): void;
-  /** Makes the scout heal its faults and exit without waiting for the swarm. */
-  abandon(): void;
-}
-
 const LINES_KEPT = 3;
 /** The proxies' counts lag by up to this time in the scout's metrics. */
 const COUNTS_MS = 100;
@@ -35,7 +26,7 @@ export function startScoutProcess(
   { ticket, dataFolder, link }: ScoutStart,
   proxies: HostProxies,
   clock: RuntimeClock,
-): ScoutProcess {
+) {
   const args = ['scout', ...hostArgs, '--data', dataFolder, '--agent', JSON.stringify(link), '--with-parent'];
   const child = spawn(process.execPath, [entryPaths().node, ...args], {
     stdio: ['pipe', 'ignore', 'pipe'],
@@ -54,11 +45,16 @@ export function startScoutProcess(
     lines = [...lines, line.trim()].filter(Boolean).slice(-LINES_KEPT);
   });
   return {
-    exited: new Promise((resolve) => {
+    /** `output` holds the scout's last lines. */
+    exited: new Promise<{ readonly code: number | null; readonly output: string }>((resolve) => {
       child.on('error', ({ message }) => resolve({ code: null, output: message }));
       child.on('close', (code) => resolve({ code, output: lines.join('; ') }));
     }),
-    leave: () => void child.kill('SIGTERM'),
-    abandon: () => void child.stdin.end(),
+    /** Makes the scout heal its faults, report that and leave. */
+    leave: (): void => void child.kill('SIGTERM'),
+    /** Makes the scout heal its faults and exit without waiting for the swarm. */
+    abandon: (): void => void child.stdin.end(),
   };
 }
+
+export type ScoutProcess = ReturnType<typeof startScoutProcess>;

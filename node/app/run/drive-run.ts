@@ -227,20 +227,11 @@ interface StopperInit {
   readonly managed: ManagedNodes | null;
 }
 
-interface Stopper {
-  interrupt(): void;
-  count: number;
-  /** Whether this node has left. The others may still be uploading artifacts. */
-  hasLeft: boolean;
-  /** Whether nothing is left to stop. */
-  hasEnded: boolean;
-}
-
 /** Time that a seed waits for the other nodes after "stop now". */
 const STOP_MS_MAX = 5_000;
 
 /** The first interrupt drains, the second stops immediately, and the third makes this node leave without waiting for the others. */
-function createStopper({ node, runId, sendCommand, print, managed }: StopperInit): Stopper {
+function createStopper({ node, runId, sendCommand, print, managed }: StopperInit) {
   const interrupt = (): void => {
     if (stopper.hasEnded) return;
     stopper.count += 1;
@@ -262,9 +253,12 @@ function createStopper({ node, runId, sendCommand, print, managed }: StopperInit
       if (phase === 'forming') node.signal('now');
     }
   };
-  const stopper: Stopper = { interrupt, count: 0, hasLeft: false, hasEnded: false };
+  // After this node has left, the others may still be uploading artifacts. `hasEnded` means that nothing is left to stop.
+  const stopper = { interrupt, count: 0, hasLeft: false, hasEnded: false };
   return stopper;
 }
+
+type Stopper = ReturnType<typeof createStopper>;
 
 /** Fetches the coordinator's status through the seed, which is itself the coordinator unless there was a failover. */
 async function fetchStatus({ node }: Seed): Promise<StatusView | null> {

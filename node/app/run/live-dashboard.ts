@@ -18,13 +18,6 @@ export interface LiveDashboardInit {
   readonly plain: boolean;
 }
 
-export interface LiveDashboard {
-  /** Prints a persistent line above the dashboard. */
-  print(line: string): void;
-  /** Removes the dashboard from the screen. */
-  stop(): void;
-}
-
 const REDRAW_MS = 1000;
 /** Number of polls after the seal before the wait is explained. Most runs finish sooner. */
 const QUIET_POLLS = 4;
@@ -34,7 +27,7 @@ export const wantsColor = (flag: boolean): boolean => flag && isTty() && !isColo
 /** Without a terminal, progress goes to standard error, because standard output is for results. */
 const writeProgress = (text: string): void => err(text.replace(/\n$/, ''));
 
-export function startLiveDashboard({ clock, status, color, plain }: LiveDashboardInit): LiveDashboard {
+export function startLiveDashboard({ clock, status, color, plain }: LiveDashboardInit) {
   const isLive = isTty() && !plain;
   const dashboard = createScoreboard({
     mode: isLive ? 'live' : 'plain',
@@ -92,7 +85,9 @@ export function startLiveDashboard({ clock, status, color, plain }: LiveDashboar
   };
   cancel = clock.after(0, tick);
   return {
-    print: (line) => dashboard.print(line),
+    /** Prints a persistent line above the dashboard. */
+    print: (line: string) => dashboard.print(line),
+    /** Removes the dashboard from the screen. */
     stop() {
       isStopped = true;
       cancel();

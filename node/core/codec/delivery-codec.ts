@@ -7,6 +7,7 @@ import { encode as encodeCbor } from '@ipld/dag-cbor';
 import { SIGNATURE_BYTES } from '../../base/binary/ed25519.ts';
 import { decodeCbor } from '../../base/binary/fast-cbor.ts';
 import { bytesOf, fields, integerOf, listShape, oneOf, recordOf, type Shape, textOf, tupleOf } from '../../base/binary/shape-check.ts';
+import { orNull } from '../../base/results.ts';
 import {
   type AckMessage,
   DELIVERY_LIMITS,
@@ -63,12 +64,8 @@ type BatchRow = [origin: string, seq: number, groups: WindowRow[][], signature: 
 export const deliveryTypeOf = (bytes: Uint8Array): DeliveryMessage['type'] | undefined => TYPES[bytes[0] ?? -1];
 
 function decodeAs<T>(bytes: Uint8Array, shape: Shape): T | null {
-  try {
-    const value = decodeCbor(bytes);
-    return shape(value) ? (value as T) : null;
-  } catch {
-    return null;
-  }
+  const value = orNull(() => decodeCbor(bytes));
+  return shape(value) ? (value as T) : null;
 }
 
 function encodeTagged(type: DeliveryMessage['type'], value: unknown): Uint8Array {

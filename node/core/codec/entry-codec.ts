@@ -10,6 +10,7 @@
 import { createHash } from 'node:crypto';
 import { decode as decodeCbor, encode as encodeCbor } from '@ipld/dag-cbor';
 import { assert } from '../../base/assert.ts';
+import { SIGNATURE_BYTES } from '../../base/binary/ed25519.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import { type Entry, type EntryDraft, type EntryHash, WIRE_VERSION } from '../messages.ts';
 import { bodyShapes, countShape, isEntryKind, nodeShape } from './entry-validators.ts';
@@ -21,19 +22,8 @@ export const ENTRY_BYTES_MAX = 1024 * 1024;
 const RECENT_MAX = 4096;
 const RECENT_BYTES_MAX = 4096;
 const HASH_BYTES = 32;
-const SIGNATURE_BYTES = 64;
 
-export interface EntryCodec {
-  /** Hashes and signs a draft, deterministically. `sign` receives the 32-byte hash. */
-  seal(draft: EntryDraft, sign: (hash: Uint8Array) => Uint8Array): Entry;
-  encode(entry: Entry): Uint8Array;
-  /** Problems: QUILT_ENTRY_TOO_LARGE, _MALFORMED, _UNKNOWN_KIND, _NOT_CANONICAL. Checks the signature's length but does not verify it. */
-  decode(bytes: Uint8Array): Result<Entry>;
-  /** Verifies the author's signature with the given function (verifyByNode in identity.ts). */
-  isSigned(entry: Entry, verify: (author: string, hash: Uint8Array, signature: Uint8Array) => boolean): boolean;
-}
-
-export function createEntryCodec(swarmId: string): EntryCodec {
+export function createEntryCodec(swarmId: string) {
   const domain = Buffer.from(`quilt entry ${WIRE_VERSION} ${swarmId}\n`);
   // Entries are relayed several times and stored, so their encoding is cached for their lifetime.
   const encodingCache = new WeakMap<Entry, Uint8Array>();
@@ -50,7 +40,8 @@ export function createEntryCodec(swarmId: string): EntryCodec {
   };
 
   return {
-    seal(draft, sign) {
+    /** Hashes and signs a draft, deterministically. `sign` receives the 32-byte hash. */
+    seal(draft: EntryDraft, sign: (hash: Uint8Array) => Uint8Array): Entry {
       const content = encodeContent(draft);
       const hash = hashOf(content);
       const sealed = { ...draft, hash: Buffer.from(hash).toString('hex'), sig: sign(hash) };
@@ -64,7 +55,8 @@ export function createEntryCodec(swarmId: string): EntryCodec {
       return sealed;
     },
     encode,
-    decode(bytes) {
+    /** Problems: QUILT_ENTRY_TOO_LARGE, _MALFORMED, _UNKNOWN_KIND, _NOT_CANONICAL. Checks the signature's length but does not verify it. */
+    decode(bytes: Uint8Array): Result<Entry> {
       if (bytes.byteLength > ENTRY_BYTES_MAX) return fail(TOO_LARGE);
       const key = Buffer.from(bytes.subarray(-SIGNATURE_BYTES)).toString('latin1');
       const cachedEntry = recentEntries.get(key);
@@ -93,9 +85,13 @@ export function createEntryCodec(swarmId: string): EntryCodec {
       }
       return ok(entry);
     },
-    isSigned: (entry, verify) => verify(entry.author, Buffer.from(entry.hash, 'hex'), entry.sig),
+    /** Verifies the author's signature with the given function (verifyByNode in identity.ts). */
+    isSigned: (entry: Entry, verify: (author: string, hash: Uint8Array, signature: Uint8Array) => boolean) =>
+      verify(entry.author, Buffer.from(entry.hash, 'hex'), entry.sig),
   };
 }
+
+export type EntryCodec = ReturnType<typeof createEntryCodec>;
 
 type Content = readonly [author: string, seq: number, prev: Uint8Array, lamport: number, kind: Entry['kind'], body: unknown];
 

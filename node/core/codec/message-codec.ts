@@ -17,6 +17,7 @@ import {
   type Shape,
 } from '../../base/binary/shape-check.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
+import { orNull } from '../../base/results.ts';
 import { splitBySize } from '../../base/split-by-size.ts';
 import { CORE_LIMITS } from '../config.ts';
 import { type Entry, type Gossip, type Message, WIRE_VERSION } from '../messages.ts';
@@ -27,19 +28,6 @@ import { checkpointsShape, countShape, decisionShape, nodeShape } from './entry-
 export interface DecodedMessage<T> {
   readonly message: T;
   readonly rejectedEntries: number;
-}
-
-export interface MessageCodec {
-  encodeGossip(gossip: Gossip): Uint8Array;
-  encodeMessage(message: Message): Uint8Array;
-  /** Problems: QUILT_MESSAGE_MALFORMED, QUILT_WIRE_VERSION. */
-  decodeGossip(bytes: Uint8Array): Result<DecodedMessage<Gossip>>;
-  decodeMessage(bytes: Uint8Array): Result<DecodedMessage<Message>>;
-  /**
-   * Splits entries into as many `entries` messages as needed to keep each below `bytesMax`, with at least one entry in
-   * each. Gossip and direct messages have the same encoding.
-   */
-  encodeEntries(entries: readonly Entry[], bytesMax: number): Uint8Array[];
 }
 
 /** A message's signatures are verified without yielding, so this limit blocks the loop for at most 100 ms. */
@@ -91,7 +79,7 @@ const messageShapes: { readonly [T in Message['type']]: Shape } = {
   }),
 };
 
-export function createMessageCodec(entryCodec: EntryCodec): MessageCodec {
+export function createMessageCodec(entryCodec: EntryCodec) {
   const encode = (outgoing: Gossip | Message): Uint8Array =>
     encodeCbor(outgoing.type === 'entries' ? envelopeOf(outgoing.entries.map(entryCodec.encode)) : { v: WIRE_VERSION, ...outgoing });
 
@@ -122,14 +110,21 @@ export function createMessageCodec(entryCodec: EntryCodec): MessageCodec {
   return {
     encodeGossip: encode,
     encodeMessage: encode,
-    decodeGossip: (bytes) => decode<Gossip>(bytes, gossipShapes),
-    decodeMessage: (bytes) => decode<Message>(bytes, messageShapes),
-    encodeEntries(entries, bytesMax) {
+    /** Problems: QUILT_MESSAGE_MALFORMED, QUILT_WIRE_VERSION. */
+    decodeGossip: (bytes: Uint8Array) => decode<Gossip>(bytes, gossipShapes),
+    decodeMessage: (bytes: Uint8Array) => decode<Message>(bytes, messageShapes),
+    /**
+     * Splits entries into as many `entries` messages as needed to keep each below `bytesMax`, with at least one entry in
+     * each. Gossip and direct messages have the same encoding.
+     */
+    encodeEntries(entries: readonly Entry[], bytesMax: number): Uint8Array[] {
       const parts = splitBySize(entries.map(entryCodec.encode), bytesMax - ENVELOPE_BYTES, (bytes) => bytes.byteLength + PREFIX_BYTES);
       return parts.map((part) => encodeCbor(envelopeOf(part)));
     },
   };
 }
+
+export type MessageCodec = ReturnType<typeof createMessageCodec>;
 
 /** Upper bounds on the overhead of the envelope and of each entry's length prefix. */
 const ENVELOPE_BYTES = 64;
@@ -140,12 +135,8 @@ function envelopeOf(entries: readonly Uint8Array[]): { v: number; type: string; 
 }
 
 function decodeEnvelope(bytes: Uint8Array): Record<string, unknown> | null {
-  try {
-    const value: unknown = decodeCbor(bytes);
-    return typeof value === 'object' && value !== null && !Array.isArray(value) ? (value as Record<string, unknown>) : null;
-  } catch {
-    return null;
-  }
+  const value: unknown = orNull(() => decodeCbor(bytes));
+  return typeof value === 'object' && !Array.isArray(value) ? (value as Record<string, unknown> | null) : null;
 }
 
 const MALFORMED: Problem = {

@@ -16,16 +16,7 @@ import {
   type WindowBatch,
   type WindowsMessage,
 } from './messages.ts';
-import {
-  type AckDue,
-  type AuthorState,
-  type Intake,
-  isCoordinator,
-  isReplica,
-  logOf,
-  type ReplicaEffects,
-  type ReplicaState,
-} from './replica-state.ts';
+import { type AckDue, type AuthorState, isCoordinator, isReplica, logOf, type ReplicaEffects, type ReplicaState } from './replica-state.ts';
 
 const MIB = 1024 * 1024;
 
@@ -44,18 +35,6 @@ const AUTHOR_CREDIT_BYTES_MAX = 4 * MIB;
 const CREDIT_BYTES_MAX = 16 * MIB;
 const GRANT_MS = 2000;
 const TYPICAL_WINDOW_BYTES = 11 * 1024;
-
-export const createIntake = (): Intake => ({
-  authors: new Map(),
-  mergeable: [],
-  raw: [],
-  closed: [],
-  acksDue: new Map(),
-  pendingBytes: 0,
-  closeAtMs: Number.POSITIVE_INFINITY,
-  grants: new Map(),
-  grantedBytes: 0,
-});
 
 function ensureAuthorState({ intake, nowMs }: ReplicaState, node: NodeId): AuthorState {
   const author = intake.authors.get(node) ?? {

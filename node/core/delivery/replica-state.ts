@@ -4,16 +4,16 @@
 import type { NumberSet } from '../../base/number-set.ts';
 import type { NodeId } from '../messages.ts';
 import type * as report from './merge-windows.ts';
-import type {
-  AckMessage,
-  BatchOrigin,
-  BatchVector,
-  DeliveryProofs,
-  DeliveryView,
-  ProgressMessage,
-  ProvenWindow,
-  ProvenWindowGroup,
-  WindowBatch,
+import {
+  type AckMessage,
+  type BatchOrigin,
+  type BatchVector,
+  type DeliveryProofs,
+  EMPTY_VIEW,
+  type ProgressMessage,
+  type ProvenWindow,
+  type ProvenWindowGroup,
+  type WindowBatch,
 } from './messages.ts';
 
 export interface ReplicaConfig {
@@ -55,60 +55,67 @@ export interface AckDue {
   readonly last: number;
 }
 
-export interface Intake {
-  readonly authors: Map<NodeId, AuthorState>;
-  mergeable: ProvenWindow[];
-  raw: ProvenWindow[];
+const createIntake = () => ({
+  authors: new Map<NodeId, AuthorState>(),
+  mergeable: [] as ProvenWindow[],
+  raw: [] as ProvenWindow[],
   /** The windows of the write in progress. */
-  readonly closed: { readonly node: NodeId; readonly number: number; readonly bytes: number }[];
-  acksDue: Map<NodeId, AckDue>;
-  pendingBytes: number;
+  closed: [] as { readonly node: NodeId; readonly number: number; readonly bytes: number }[],
+  acksDue: new Map<NodeId, AckDue>(),
+  pendingBytes: 0,
   /** When the waiting windows become a batch. */
-  closeAtMs: number;
+  closeAtMs: Number.POSITIVE_INFINITY,
   /** Credit for retransmissions, oldest first. */
-  readonly grants: Map<NodeId, { readonly bytes: number; readonly untilMs: number }>;
-  grantedBytes: number;
-}
+  grants: new Map<NodeId, { readonly bytes: number; readonly untilMs: number }>(),
+  grantedBytes: 0,
+});
+export type Intake = ReturnType<typeof createIntake>;
 
-export interface ReplicaPeer {
-  lastReceivedMs: number;
+export const createPeer = (incarnation: number, nowMs: number) => ({
+  lastReceivedMs: Number.NEGATIVE_INFINITY,
   /** Its latest progress message; null before the first. */
-  progress: ProgressMessage | null;
+  progress: null as ProgressMessage | null,
   /** By origin, the last batch that was sent for its current request. */
-  readonly sent: Map<BatchOrigin, number>;
-  pushAtMs: number;
+  sent: new Map<BatchOrigin, number>(),
+  pushAtMs: nowMs,
   /** The origins that this replica requests from the peer. */
-  want: readonly BatchOrigin[];
-  request: number;
-  unacknowledgedBytes: number;
-  progressAtMs: number;
+  want: [] as readonly BatchOrigin[],
+  /** Differs from every request of earlier incarnations of this node. */
+  request: incarnation * 2 ** 32,
+  unacknowledgedBytes: 0,
+  progressAtMs: nowMs,
   /** Set once the peer has sent a forged batch. Nothing more is copied from it. */
-  isDistrusted: boolean;
-}
+  isDistrusted: false,
+});
+export type ReplicaPeer = ReturnType<typeof createPeer>;
 
-export interface ReplicaState {
-  readonly config: ReplicaConfig;
-  readonly origin: BatchOrigin;
-  view: DeliveryView;
-  nowMs: number;
-  wakeAtMs: number;
+const originOf = ({ self, incarnation }: ReplicaConfig): BatchOrigin => `${self}/${incarnation}`;
+
+export const createReplica = (config: ReplicaConfig, nowMs: number) => ({
+  config,
+  origin: originOf(config),
+  view: EMPTY_VIEW,
+  nowMs,
+  wakeAtMs: Number.POSITIVE_INFINITY,
   /** The counted windows, by author. */
-  readonly held: Map<NodeId, NumberSet>;
-  readonly logs: Map<BatchOrigin, OriginLog>;
+  held: new Map<NodeId, NumberSet>(),
+  /** Peers subscribe to the empty log, so that its first batch is pushed immediately. */
+  logs: new Map<BatchOrigin, OriginLog>([[originOf(config), { endBytes: [0], received: 0 }]]),
   /** By voter and author, the bytes in the logs (budget.ts). */
-  readonly accounts: Map<NodeId, Map<NodeId, number>>;
-  readonly intake: Intake;
-  readonly peers: Map<NodeId, ReplicaPeer>;
+  accounts: new Map<NodeId, Map<NodeId, number>>(),
+  intake: createIntake(),
+  peers: new Map<NodeId, ReplicaPeer>(),
   /** Batches of other origins waiting for the next write, and the size of all copies not yet on disk. */
-  copies: WindowBatch[];
-  copyBytes: number;
+  copies: [] as WindowBatch[],
+  copyBytes: 0,
   /** The single write in progress, with the acknowledgments that wait for it. */
-  writing: { readonly batches: readonly WindowBatch[]; readonly acksDue: ReadonlyMap<NodeId, AckDue> } | null;
+  writing: null as { readonly batches: readonly WindowBatch[]; readonly acksDue: ReadonlyMap<NodeId, AckDue> } | null,
   /** Until this time, other replicas may still supply missing windows, so no retransmission is requested. */
-  catchingUpUntilMs: number;
+  catchingUpUntilMs: nowMs,
   /** By node, how often a duplicate window invalidated a merged group. */
-  readonly conflicts: Map<NodeId, { readonly count: number; readonly atMs: number }>;
-}
+  conflicts: new Map<NodeId, { readonly count: number; readonly atMs: number }>(),
+});
+export type ReplicaState = ReturnType<typeof createReplica>;
 
 export interface Offense {
   readonly kind: 'over-budget' | 'forgery';

@@ -5,17 +5,9 @@
 import { addNumber, createNumberSet, hasNumber } from '../../base/number-set.ts';
 import type { NodeId } from '../messages.ts';
 import { charge, chargesOf } from './budget.ts';
-import { closeBatches, createIntake, finishBatches, onWindows } from './intake.ts';
-import {
-  batchBytes,
-  type DeliveryView,
-  EMPTY_VIEW,
-  type ProvenWindowGroup,
-  type ReplicaMessage,
-  voterOf,
-  type WindowBatch,
-} from './messages.ts';
-import { logOf, type ReplicaConfig, type ReplicaEffects, type ReplicaState, storedCount } from './replica-state.ts';
+import { closeBatches, finishBatches, onWindows } from './intake.ts';
+import { batchBytes, type DeliveryView, type ProvenWindowGroup, type ReplicaMessage, voterOf, type WindowBatch } from './messages.ts';
+import { logOf, type ReplicaEffects, type ReplicaState, storedCount } from './replica-state.ts';
 import { acknowledgeCopies, CATCH_UP_MS, onBatches, onProgress, replicationTick, updateSubscriptions } from './replication.ts';
 
 /** Conflicts of one node within this time count as one incident. */
@@ -30,28 +22,6 @@ export type ReplicaEvent =
   | { readonly type: 'written' }
   /** Stop waiting for more windows to merge. */
   | { readonly type: 'flush' };
-
-export function createReplica(config: ReplicaConfig, nowMs: number): ReplicaState {
-  const origin = `${config.self}/${config.incarnation}`;
-  return {
-    config,
-    origin,
-    view: EMPTY_VIEW,
-    nowMs,
-    wakeAtMs: Number.POSITIVE_INFINITY,
-    held: new Map(),
-    // Peers subscribe to the empty log, so that its first batch is pushed immediately.
-    logs: new Map([[origin, { endBytes: [0], received: 0 }]]),
-    accounts: new Map(),
-    intake: createIntake(),
-    peers: new Map(),
-    copies: [],
-    copyBytes: 0,
-    writing: null,
-    catchingUpUntilMs: nowMs,
-    conflicts: new Map(),
-  };
-}
 
 function noteConflict({ conflicts, nowMs }: ReplicaState, node: NodeId): void {
   const previous = conflicts.get(node);

@@ -16,6 +16,7 @@ import {
 } from './messages.ts';
 import {
   batchVectorOf,
+  createPeer,
   isCoordinator,
   isReplica,
   logOf,
@@ -45,18 +46,7 @@ const isPeerAlive = ({ nowMs }: ReplicaState, peer: ReplicaPeer): boolean => now
 const peerBatchCount = (peer: ReplicaPeer, origin: BatchOrigin): number => peer.progress?.have[origin] ?? 0;
 
 function ensurePeer(state: ReplicaState, node: NodeId): ReplicaPeer {
-  const peer = state.peers.get(node) ?? {
-    lastReceivedMs: Number.NEGATIVE_INFINITY,
-    progress: null,
-    sent: new Map(),
-    pushAtMs: state.nowMs,
-    want: [],
-    // Differs from every request of earlier incarnations of this node.
-    request: state.config.incarnation * 2 ** 32,
-    unacknowledgedBytes: 0,
-    progressAtMs: state.nowMs,
-    isDistrusted: false,
-  };
+  const peer = state.peers.get(node) ?? createPeer(state.config.incarnation, state.nowMs);
   state.peers.set(node, peer);
   return peer;
 }

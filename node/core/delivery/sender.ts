@@ -41,43 +41,28 @@ interface Offer {
   isAcknowledged: boolean;
 }
 
-export interface SenderState {
-  view: DeliveryView;
-  serial: number;
-  last: number;
-  closedMs: number;
-  /** The first unsent window that was closed while the view was deferring. */
-  deferredFrom: number | null;
-  /** Offers of the last TRANSIT_MS, oldest first. */
-  offers: Offer[];
-  readonly avoidedUntilMs: Map<NodeId, number>;
-  /** The current coordinator has counted every window up to this number. */
-  confirmed: number;
-  /** Windows up to this number may be lost, so the node polls often until they are confirmed. */
-  doubtful: number;
-  polledMs: number;
-  /** The highest window and the serial of the latest retransmission. */
-  resentUpTo: number;
-  resentSerial: number;
-  wakeAtMs: number;
-}
-
 /** `last` is the highest number in the spool. An earlier incarnation may have offered those windows, so this one does not. */
-export const createSender = (last: number, nowMs: number): SenderState => ({
+export const createSender = (last: number, nowMs: number) => ({
   view: EMPTY_VIEW,
   serial: 0,
   last,
   closedMs: nowMs,
-  deferredFrom: null,
-  offers: [],
-  avoidedUntilMs: new Map(),
+  /** The first unsent window that was closed while the view was deferring. */
+  deferredFrom: null as number | null,
+  /** Offers of the last TRANSIT_MS, oldest first. */
+  offers: [] as Offer[],
+  avoidedUntilMs: new Map<NodeId, number>(),
+  /** The current coordinator has counted every window up to this number. */
   confirmed: 0,
+  /** Windows up to this number may be lost, so the node polls often until they are confirmed. */
   doubtful: last,
   polledMs: nowMs,
+  /** The highest window and the serial of the latest retransmission. */
   resentUpTo: 0,
   resentSerial: 0,
   wakeAtMs: Number.POSITIVE_INFINITY,
 });
+export type SenderState = ReturnType<typeof createSender>;
 
 function transmit(state: SenderState, to: NodeId, ranges: readonly WindowRange[], isFirstOffer: boolean): Transmission {
   state.serial += 1;

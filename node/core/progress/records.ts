@@ -10,27 +10,19 @@ export interface ClaimRecord {
   openClaims: number;
 }
 
-export interface ProgressState {
+export const createProgressState = (nowMs: number) => ({
   /** The latest checkpoint of each shard that this process has started. */
-  readonly own: Map<ShardId, ClaimCheckpoint>;
-  hasChanged: boolean;
-  /** When changed checkpoints may be sent next, and when unchanged ones are. */
-  sendAtMs: number;
-  resendAtMs: number;
-  /** On a voter: the latest checkpoints of other nodes. */
-  readonly held: Map<NodeId, { readonly incarnation: number; readonly checkpoints: readonly ClaimCheckpoint[] }>;
-  /** By former owner: the last of its entries that this node needs, since when, and when to request it next. */
-  readonly awaited: Map<NodeId, { readonly seq: number; readonly sinceMs: number; requestAtMs: number }>;
-}
-
-export const createProgressState = (nowMs: number): ProgressState => ({
-  own: new Map(),
+  own: new Map<ShardId, ClaimCheckpoint>(),
   hasChanged: false,
+  /** When changed checkpoints may be sent next, and when unchanged ones are. */
   sendAtMs: nowMs,
   resendAtMs: nowMs,
-  held: new Map(),
-  awaited: new Map(),
+  /** On a voter: the latest checkpoints of other nodes. */
+  held: new Map<NodeId, { readonly incarnation: number; readonly checkpoints: readonly ClaimCheckpoint[] }>(),
+  /** By former owner: the last of its entries that this node needs, since when, and when to request it next. */
+  awaited: new Map<NodeId, { readonly seq: number; readonly sinceMs: number; requestAtMs: number }>(),
 });
+export type ProgressState = ReturnType<typeof createProgressState>;
 
 export const recordKey = ({ shard, epoch }: Claim, author: NodeId): string => `${shard}.${epoch}/${author}`;
 

@@ -40,14 +40,8 @@ function hasVoidClaim({ facts, assignmentState }: NodeState, shard: number, epoc
   return [...(facts.claims.get(key) ?? [])].some((author) => author !== assignmentState?.holders.get(key));
 }
 
-interface ClaimProgress {
-  readonly checkpoint: Checkpoint | null;
-  /** Whether the holder is known to have done nothing beyond the checkpoint. */
-  readonly isComplete: boolean;
-}
-
-/** Returns null while the entries of a holder that left are still expected. */
-function progressOf(state: NodeState, effects: Effects, claim: Claim, isCurrent: boolean): ClaimProgress | null {
+/** Returns null while a former holder's entries are expected. `isComplete` means that it did nothing beyond the checkpoint. */
+function progressOf(state: NodeState, effects: Effects, claim: Claim, isCurrent: boolean) {
   const { assignmentState, facts, config, progress } = state;
   const key = claimKey(claim.shard, claim.epoch);
   const holder = assignmentState?.holders.get(key) ?? config.self;

@@ -7,20 +7,13 @@ import type { Effects } from '../events.ts';
 import type { NodeId, ProbeResult } from '../messages.ts';
 import { countRejected, type NodeState } from '../state.ts';
 import { addressesOf } from './addresses.ts';
-import type { Probe } from './state.ts';
+import { newProbe, type Probe } from './state.ts';
 
 /** A failure counts only after this time, in which the peer can dial this node or announce a better address. */
 const FAILURE_DELAY_MS = 3000;
 /** However often the coordinator asks, the same addresses are dialed at most once in this time. */
 const REDIAL_MS_MIN = 900;
 const CHECK_MS = 200;
-
-const newProbe = (): Probe => ({
-  sinceMs: Number.POSITIVE_INFINITY,
-  dialedMs: Number.NEGATIVE_INFINITY,
-  dialedAddresses: null,
-  hasFailed: false,
-});
 
 export function noteConnection({ reachability, nowMs }: NodeState, peer: NodeId, isDirect: boolean): void {
   if (isDirect) reachability.direct.add(peer);

@@ -6,9 +6,9 @@ import { append } from '../append.ts';
 import { canRun } from '../assign.ts';
 import { isLargeSwarm } from '../config.ts';
 import type { Effects } from '../events.ts';
-import type { EndReason, RosterMember } from '../messages.ts';
+import type { RosterMember } from '../messages.ts';
 import { sinceT0Ms } from '../owned-shards.ts';
-import type { LeaderState, NodeState } from '../state.ts';
+import type { Ending, LeaderState, NodeState } from '../state.ts';
 import { nodeName } from '../view.ts';
 import { combinedWork, HOOK_WORK, includesWork, isExcluded, TROUBLE_LIMITS } from './work.ts';
 
@@ -44,12 +44,7 @@ export function confirmExclusions(state: NodeState, effects: Effects, leader: Le
   append(state, effects, 'roster', { term, previous: chain.tip, manifest: null, add, movableFromMs });
 }
 
-interface StrandedWork {
-  readonly reason: EndReason;
-  readonly message: string;
-}
-
-function explain(state: NodeState, members: readonly RosterMember[], part: number): StrandedWork | null {
+function explain(state: NodeState, members: readonly RosterMember[], part: number): Ending | null {
   const nodes = members
     .filter((member) => isExcluded(member, part))
     .map(({ node }) => {
@@ -65,7 +60,7 @@ function explain(state: NodeState, members: readonly RosterMember[], part: numbe
 }
 
 /** Returns why the run must end if troubles leave remaining work without a node, and otherwise null. */
-export function strandedWorkProblem(state: NodeState): StrandedWork | null {
+export function strandedWorkProblem(state: NodeState): Ending | null {
   const { plan, assignment, chain, facts } = state;
   if (plan === null || assignment === null || facts.troubles.size === 0) return null;
   const members = troubledMembers(state);

@@ -3,7 +3,7 @@
 
 import { tmpdir } from 'node:os';
 import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';
-import type { EndpointContext, EndpointFactory, EndpointType } from '../../api/endpoint.ts';
+import type { EndpointContext, EndpointType } from '../../api/endpoint.ts';
 import { createRng } from '../../base/rng.ts';
 import { createAdmission } from '../../runtime/worker/target-allowlist.ts';
 import { createTimers } from '../../runtime/worker/timers.ts';
@@ -11,22 +11,6 @@ import { DeliveryAccount, type OpenExpectation } from '../../stats/delivery-acco
 import { BUILTIN_METRICS, METRIC } from '../../stats/metrics/builtin-metrics.ts';
 import { createStatistics } from '../../stats/stats.ts';
 import type { ErrorCount, MetricKind, Recorder, Tags } from '../../stats/stats-types.ts';
-
-export interface EndpointHarness {
-  /** The failures with their fields. */
-  readonly errors: Required<Pick<ErrorCount, 'cause' | 'example' | 'fields'>>[];
-  readonly factory: EndpointFactory;
-  /** The values recorded so far, keyed by METRIC and by METRIC:VALUE for each tag. */
-  readonly recorded: Map<string, number[]>;
-  /** Violations of the metric declarations. */
-  readonly violations: string[];
-  readonly failures: string[];
-  readonly broken: string[];
-  /** Returns the number of sessions that are currently joined. */
-  readonly joined: () => number;
-  readonly run: (graceMs: number) => RunningEndpoint;
-  readonly close: () => Promise<void>;
-}
 
 export interface RunningEndpoint {
   /** Resolves to the time from the abort to the end, or to null if it ended earlier. Rejects if run() does. */
@@ -99,10 +83,10 @@ export async function openEndpointHarness(
   options: unknown,
   targets: readonly string[],
   { group = 'sample', scenarioFolder = tmpdir() } = {},
-): Promise<EndpointHarness> {
+) {
   const recorded = new Map<string, number[]>();
   const [violations, failures, broken]: [string[], string[], string[]] = [[], [], []];
-  const errors: EndpointHarness['errors'] = [];
+  const errors: Required<Pick<ErrorCount, 'cause' | 'example' | 'fields'>>[] = [];
   const joined = new Set<number>();
   let runs = 0;
   const clock = createTimers({ nowMs: monotonicNowMs, onFired: () => {}, onError: (error) => broken.push(String(error)) });
@@ -165,11 +149,14 @@ export async function openEndpointHarness(
   };
   return {
     factory,
+    /** The values recorded so far, keyed by METRIC and by METRIC:VALUE for each tag. */
     recorded,
     violations,
     failures,
+    /** The failures with their fields. */
     errors,
     broken,
+    /** Returns the number of sessions that are currently joined. */
     joined: () => joined.size,
     run,
     async close() {
@@ -178,3 +165,5 @@ export async function openEndpointHarness(
     },
   };
 }
+
+export type EndpointHarness = Awaited<ReturnType<typeof openEndpointHarness>>;

@@ -9,17 +9,6 @@ import { type AddressInfo, createServer, type Socket } from 'node:net';
 export const SERVER_MODES = ['well', 'silent', 'resetting', 'garbage', 'half'] as const;
 export type ServerMode = (typeof SERVER_MODES)[number];
 
-export interface MisbehavingServer {
-  readonly port: number;
-  mode: ServerMode;
-  /** The number of connections and datagrams accepted since the start, and of connections that are open now. */
-  readonly accepted: () => number;
-  readonly open: () => number;
-  /** Stops responding, also on the connections that are open. */
-  readonly freeze: () => void;
-  readonly close: () => Promise<void>;
-}
-
 /** Returns a UDP socket on the server's port. A port that is free for TCP may be in use for UDP; then another is tried. */
 async function listenOnTcpAndUdp(server: ReturnType<typeof createServer>): Promise<ReturnType<typeof createSocket>> {
   await once(server.listen(0, '127.0.0.1'), 'listening');
@@ -42,7 +31,7 @@ function misbehave(mode: Exclude<ServerMode, 'well'>, socket: Socket): void {
 }
 
 /** `serve` handles the connections of a healthy target. */
-export async function openMisbehavingServer(serve: (socket: Socket) => void): Promise<MisbehavingServer> {
+export async function openMisbehavingServer(serve: (socket: Socket) => void) {
   const sockets = new Set<Socket>();
   let accepted = 0;
   const server = createServer((socket) => {
@@ -60,16 +49,18 @@ export async function openMisbehavingServer(serve: (socket: Socket) => void): Pr
     if (self.mode === 'well') datagrams.send(bytes, from.port, from.address);
     if (self.mode === 'garbage') datagrams.send(Buffer.from([0x80, 0, 255]), from.port, from.address);
   });
-  const self: MisbehavingServer = {
+  const self = {
     port: (server.address() as AddressInfo).port,
-    mode: 'well',
+    mode: 'well' as ServerMode,
+    /** The number of connections and datagrams accepted since the start, and of connections that are open now. */
     accepted: () => accepted,
     open: () => sockets.size,
-    freeze() {
+    /** Stops responding, also on the connections that are open. */
+    freeze(): void {
       self.mode = 'silent';
       for (const socket of sockets) socket.cork();
     },
-    async close() {
+    async close(): Promise<void> {
       if (!server.listening) return;
       for (const socket of sockets) socket.destroy();
       datagrams.close();
@@ -78,3 +69,5 @@ export async function openMisbehavingServer(serve: (socket: Socket) => void): Pr
   };
   return self;
 }
+
+export type MisbehavingServer = Awaited<ReturnType<typeof openMisbehavingServer>>;

@@ -6,8 +6,14 @@ import { join } from 'node:path';
 import { isDiskFull } from '../../base/errors.ts';
 import { decodeDelivery, encodeBatches, encodeDelivery } from '../../core/codec/delivery-codec.ts';
 import type { DeliveryView, ProvenWindowGroup } from '../../core/delivery/messages.ts';
-import { applyBatch, createReplica, type ReplicaEvent, stepReplica } from '../../core/delivery/replica.ts';
-import type { Offense, ReplicaConfig, ReplicaEffects, ReplicaState } from '../../core/delivery/replica-state.ts';
+import { applyBatch, type ReplicaEvent, stepReplica } from '../../core/delivery/replica.ts';
+import {
+  createReplica,
+  type Offense,
+  type ReplicaConfig,
+  type ReplicaEffects,
+  type ReplicaState,
+} from '../../core/delivery/replica-state.ts';
 import { createStatusTracker, takeStatus } from '../../core/delivery/status.ts';
 import type { HeldWindows } from '../../core/events.ts';
 import type { NodeId } from '../../core/messages.ts';

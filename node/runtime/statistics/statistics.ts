@@ -34,8 +34,7 @@ import { OutputFiles } from './output-files.ts';
 import type { FromReplica } from './replica-runner.ts';
 import { dashboardFacts, silentVotersOf } from './run-facts.ts';
 import { type HostEvent, StatisticsLink } from './statistics-link.ts';
-import type { ToHost } from './statistics-messages.ts';
-import { logSnapshotOf } from './statistics-messages.ts';
+import { logSnapshotOf, type ToHost } from './statistics-messages.ts';
 import { storeSummary } from './store-summary.ts';
 
 export interface StatisticsInit

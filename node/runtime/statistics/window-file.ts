@@ -4,6 +4,7 @@
 
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
 import { decodeCbor } from '../../base/binary/fast-cbor.ts';
+import { orNull } from '../../base/results.ts';
 import type { NodeId, WindowFrame } from '../../core/messages.ts';
 
 export interface StoredWindow {
@@ -19,13 +20,11 @@ const RECORD_BYTES_MAX = 9 * 1024 * 1024;
 const CBOR_ARRAY_OF_THREE = 0x83;
 
 function recordOf(bytes: Uint8Array): StoredWindow | null {
-  try {
+  return orNull(() => {
     const [node, number, payload] = decodeCbor(bytes) as unknown[];
     const isRecord = typeof node === 'string' && typeof number === 'number' && payload instanceof Uint8Array;
     return isRecord ? { node, frame: { number, payload } } : null;
-  } catch {
-    return null;
-  }
+  });
 }
 
 export interface ReadOptions {

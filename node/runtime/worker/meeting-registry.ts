@@ -1,28 +1,18 @@
 // A worker's registry of meetings: the facts received from the log, and its own requests to create or remove meetings.
 // Results are sent in chunks, so that endpoints elsewhere can start while the remaining meetings are being created.
 
-import type { RunValues } from '../../api/value-source.ts';
-import type { Clock } from '../../base/clock.ts';
-import type { FileReader } from '../../base/file-reader.ts';
-import type { Redactor } from '../../base/redactor.ts';
-import type { Trace } from '../../base/trace/trace.ts';
 import type { MeetingFacts } from '../../plan/plan-types.ts';
 import { type MeetingCall, meetingCalls, type ValidScenario } from '../../plan/scenario-types.ts';
 import { meetingValues } from '../../plan/substitute.ts';
 import type { ClaimId, FromWorker } from './protocol.ts';
-import { createProvisioner } from './provision.ts';
+import { createProvisioner, type ProvisionInit } from './provision.ts';
 import type { SetupData } from './setup-data.ts';
 
-export interface MeetingRegistryInit {
+export interface MeetingRegistryInit
+  extends Pick<ProvisionInit, 'runValues' | 'redactor' | 'clock' | 'admitTarget' | 'readFile' | 'trace'> {
   readonly scenario: ValidScenario;
-  readonly runValues: RunValues;
   readonly setupData?: Pick<SetupData, 'values'>;
-  readonly redactor: Redactor;
-  readonly clock: Clock;
-  readonly admitTarget: (url: string) => void;
   readonly send: (message: FromWorker) => void;
-  readonly readFile: FileReader;
-  readonly trace?: Trace | undefined;
 }
 
 interface Provisioning {

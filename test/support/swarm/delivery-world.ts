@@ -16,8 +16,8 @@ import {
   splitFrames,
   type WindowBatch,
 } from '../../../node/core/delivery/messages.ts';
-import { applyBatch, createReplica, type ReplicaEvent, stepReplica } from '../../../node/core/delivery/replica.ts';
-import type { Offense, ReplicaState } from '../../../node/core/delivery/replica-state.ts';
+import { applyBatch, type ReplicaEvent, stepReplica } from '../../../node/core/delivery/replica.ts';
+import { createReplica, type Offense, type ReplicaState } from '../../../node/core/delivery/replica-state.ts';
 import { createSender, type SenderEvent, type SenderState, stepSender } from '../../../node/core/delivery/sender.ts';
 import type { NodeId, WindowFrame } from '../../../node/core/messages.ts';
 import { createEventQueue } from '../../../tools/sim/event-queue.ts';

@@ -2,8 +2,7 @@
 // persisting before publishing, and stopping on an exception.
 
 import { describe, expect, it, vi } from 'vitest';
-import type { EventDraft } from '../../../node/core/events.ts';
-import { type Effects, type NodeEvent, noEffects } from '../../../node/core/events.ts';
+import { type Effects, type EventDraft, type NodeEvent, noEffects } from '../../../node/core/events.ts';
 import type { Entry } from '../../../node/core/messages.ts';
 import { INBOX_LIMITS, Inbox } from '../../../node/runtime/inbox.ts';
 import { createNodeLoop } from '../../../node/runtime/node-loop.ts';

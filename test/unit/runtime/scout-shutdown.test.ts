@@ -52,7 +52,6 @@ async function shutDown(mode: SignalMode, hasLogs: boolean): Promise<{ healedMs:
     log: { info: ignore, warn: ignore, error: ignore, flush: ignore, tail: () => [] },
     mesh: {
       self: 'scout0',
-      addresses: () => [],
       peers: () => ['seed'],
       counters: () => ({}),
       learn: ignore,

@@ -14,8 +14,8 @@ import {
   type ReplicaMessage,
   type WindowBatch,
 } from '../../../../node/core/delivery/messages.ts';
-import { applyBatch, createReplica, stepReplica } from '../../../../node/core/delivery/replica.ts';
-import type { ReplicaEffects } from '../../../../node/core/delivery/replica-state.ts';
+import { applyBatch, stepReplica } from '../../../../node/core/delivery/replica.ts';
+import { createReplica, type ReplicaEffects } from '../../../../node/core/delivery/replica-state.ts';
 import { isCaughtUp, isHandedOver } from '../../../../node/core/delivery/replication.ts';
 
 const MIB = 1024 * 1024;

@@ -43,7 +43,6 @@ function createFixture(count: number, connectionsEach = 0, spareCount = 0) {
     emit: (event) => events.push(event),
     onDelta: () => {},
     onDeath: (...death) => deaths.push(death),
-    onAbortWanted: () => {},
     onNote: () => {},
   });
   const ready = (): void => {

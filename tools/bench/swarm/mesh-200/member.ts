@@ -81,7 +81,7 @@ export async function startBenchNode(swarm: BenchSwarmConfig, index: number, see
       message: (from, bytes) => bound.handlers?.message(from, bytes),
       delivery: (from, bytes) => bound.handlers?.delivery?.(from, bytes),
       request: (from, protocol, bytes) => bound.handlers?.request(from, protocol, bytes) ?? Promise.reject(new Error('not ready')),
-      peerUp: (peer) => (bound.handlers === null ? earlyPeers.push(peer) : bound.handlers.peerUp(peer)),
+      peerUp: (peer, isRelayed) => (bound.handlers === null ? earlyPeers.push(peer) : bound.handlers.peerUp(peer, isRelayed)),
       peerDown: (peer) => bound.handlers?.peerDown(peer),
     },
   });
@@ -131,7 +131,7 @@ export async function startBenchNode(swarm: BenchSwarmConfig, index: number, see
     ownSeries: () => [],
   });
   bound.handlers = node.handlers;
-  for (const peer of earlyPeers) node.handlers.peerUp(peer);
+  for (const peer of earlyPeers) node.handlers.peerUp(peer, false);
   return { node, mesh: mesh.value, tracker };
 }
 
