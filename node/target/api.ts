@@ -2,17 +2,7 @@
 // bodies and coerces numbers to strings, so that a scenario can use ${passcode} unquoted. The reference describes them.
 
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
-import { countStart } from './counters.ts';
-import {
-  addParticipant,
-  createMeeting,
-  findMeeting,
-  listMeetings,
-  loginTokenOf,
-  type MeetingError,
-  type TargetMeeting,
-  userOfLoginToken,
-} from './meetings.ts';
+import { loginTokenOf, type MeetingError, type TargetMeeting, userOfLoginToken } from './meetings.ts';
 import { dismissParticipant, endMeeting, meetingUri, type TargetService } from './service.ts';
 import { addShopRoutes } from './shop.ts';
 import { addSockJsRoutes } from './sockjs/routes.ts';
@@ -67,13 +57,13 @@ interface MeetingBody {
 }
 
 function addMeetingRoutes(scope: FastifyInstance, service: TargetService): void {
+  const { byId } = service.meetings;
   scope.post<{ Body: MeetingBody }>('/api/meetings', { schema: { body: MEETING_BODY } }, (request, reply) => {
-    const created = createMeeting(service.meetings, service.options, request.body.title, request.body.passcode);
-    if (!created.ok) return reject(reply, created.error);
-    countStart(service.counters.meetings);
-    created.value.wantsMix = request.body.mix === true;
-    created.value.switchesVideo = request.body.switchVideo === true;
-    const { id, title, passcode } = created.value;
+    const meeting = service.meetings.create(request.body.title, request.body.passcode);
+    if (typeof meeting === 'string') return reject(reply, meeting);
+    meeting.wantsMix = request.body.mix === true;
+    meeting.switchesVideo = request.body.switchVideo === true;
+    const { id, title, passcode } = meeting;
     const joinUrl = `http://${request.host}/api/meetings/${id}/participants`;
     const sipUri = meetingUri(service, 'sip', id, request.hostname);
     const h323Uri = meetingUri(service, 'h323', id, request.hostname);
@@ -85,20 +75,22 @@ function addMeetingRoutes(scope: FastifyInstance, service: TargetService): void 
     { schema: { querystring: PAGE_QUERY } },
     (request, reply) => {
       const { offset, limit } = request.query;
-      const total = service.meetings.byId.size;
-      const meetings = listMeetings(service.meetings, offset, limit).map((meeting) => summaryOf(service, meeting));
+      const total = byId.size;
+      const meetings = Array.from(byId.values().drop(offset).take(limit), (meeting) => summaryOf(service, meeting));
       return reply.send({ meetings, total, offset, limit, nextOffset: offset + limit < total ? offset + limit : null });
     },
   );
 
   scope.get<{ Params: { id: string } }>('/api/meetings/:id', (request, reply) => {
-    const found = findMeeting(service.meetings, request.params.id);
-    return found.ok ? reply.send(summaryOf(service, found.value)) : reject(reply, found.error);
+    const meeting = byId.get(request.params.id);
+    return meeting === undefined ? reject(reply, 'unknown_meeting') : reply.send(summaryOf(service, meeting));
   });
 
   scope.delete<{ Params: { id: string } }>('/api/meetings/:id', (request, reply) => {
-    const ended = endMeeting(service, request.params.id);
-    return ended.ok ? reply.code(204).send() : reject(reply, ended.error);
+    const meeting = byId.get(request.params.id);
+    if (meeting === undefined) return reject(reply, 'unknown_meeting');
+    endMeeting(service, meeting);
+    return reply.code(204).send();
   });
 }
 
@@ -108,17 +100,16 @@ function addParticipantRoutes(scope: FastifyInstance, service: TargetService): v
     { schema: { body: PARTICIPANT_BODY } },
     (request, reply) => {
       const { name, passcode } = request.body;
-      const added = addParticipant(service.meetings, service.options, request.params.id, name, passcode);
-      if (!added.ok) return reject(reply, added.error);
-      countStart(service.counters.participants);
-      const { id: participantId, token } = added.value;
+      const added = service.meetings.addParticipant(request.params.id, name, passcode);
+      if (typeof added === 'string') return reject(reply, added);
+      const { id: participantId, token } = added;
       return reply.code(201).send({ participantId, token, roomUrl: `${roomUrlOf(request, request.params.id)}?token=${token}` });
     },
   );
 
   scope.delete<{ Params: { id: string; participantId: string } }>('/api/meetings/:id/participants/:participantId', (request, reply) => {
-    const removed = dismissParticipant(service, request.params.id, request.params.participantId);
-    return removed.ok ? reply.code(204).send() : reject(reply, removed.error);
+    const error = dismissParticipant(service, request.params.id, request.params.participantId);
+    return error === null ? reply.code(204).send() : reject(reply, error);
   });
 }
 

@@ -3,6 +3,7 @@
 
 import type { WebSocket } from 'ws';
 import { parseJson } from '../base/json-path.ts';
+import { sendOrDrop } from './rooms.ts';
 import type { TargetService } from './service.ts';
 
 const ENGINE_SETTINGS = { upgrades: [], pingInterval: 25_000, pingTimeout: 20_000, maxPayload: 1_000_000 };
@@ -22,7 +23,7 @@ export class Board {
   enter(socket: WebSocket): void {
     const sid = `client-${++this.#clients}`;
     const channels = new Set<string>();
-    const stopPings = this.#service.clock.every(ENGINE_SETTINGS.pingInterval, () => this.#send(socket, '2'));
+    const stopPings = this.#service.clock.every(ENGINE_SETTINGS.pingInterval, () => sendOrDrop(this.#service, socket, '2'));
     socket.on('close', () => {
       stopPings();
       for (const channel of channels) {
@@ -32,13 +33,13 @@ export class Board {
     });
     socket.on('message', (data) => {
       const text = String(data);
-      if (/^40(\{|$)/.test(text)) return this.#send(socket, `40${JSON.stringify({ sid })}`);
+      if (/^40(\{|$)/.test(text)) return sendOrDrop(this.#service, socket, `40${JSON.stringify({ sid })}`);
       const [, ackId = '', json = ''] = EVENT.exec(text) ?? [];
       const [event, argument] = (parseJson(json) as unknown[] | undefined) ?? [];
       const result = this.#handle(socket, channels, event, argument);
-      if (ackId !== '') this.#send(socket, `43${ackId}${JSON.stringify([result])}`);
+      if (ackId !== '') sendOrDrop(this.#service, socket, `43${ackId}${JSON.stringify([result])}`);
     });
-    this.#send(socket, `0${JSON.stringify({ sid, ...ENGINE_SETTINGS })}`);
+    sendOrDrop(this.#service, socket, `0${JSON.stringify({ sid, ...ENGINE_SETTINGS })}`);
   }
 
   /** Returns the argument of the acknowledgment. */
@@ -54,13 +55,7 @@ export class Board {
     if (!channels.has(channel)) return { ok: false, error: 'not_joined' };
     const id = ++this.#cards;
     const message = `42${JSON.stringify(['cardCreated', { id, channel, title }])}`;
-    for (const member of this.#members.get(channel) ?? []) this.#send(member, message);
+    for (const member of this.#members.get(channel) ?? []) sendOrDrop(this.#service, member, message);
     return { ok: true, id };
-  }
-
-  /** A client that reads too slowly is dropped, as in a room. */
-  #send(socket: WebSocket, text: string): void {
-    if (socket.bufferedAmount > this.#service.options.bufferedBytesMax) socket.terminate();
-    else socket.send(text);
   }
 }

@@ -11,10 +11,7 @@ export interface ActivityCounter {
 
 type Table = Record<string, number>;
 
-function createActivityCounter(): ActivityCounter {
-  return { active: 0, peak: 0, total: 0 };
-}
-
+const createActivityCounter = (): ActivityCounter => ({ active: 0, peak: 0, total: 0 });
 const createTable = (): Table => ({});
 const createNestedTable = (): Record<string, Table> => ({});
 
@@ -135,9 +132,9 @@ export type HlsStats = TargetCounters['hls'];
 export type WebcastStats = TargetCounters['webcasts'];
 export type WebrtcStats = TargetCounters['webrtc'];
 
-export function countStart(counter: ActivityCounter): void {
-  counter.active += 1;
-  counter.total += 1;
+export function countStart(counter: ActivityCounter, count = 1): void {
+  counter.active += count;
+  counter.total += count;
   if (counter.active > counter.peak) counter.peak = counter.active;
 }
 

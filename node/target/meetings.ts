@@ -2,6 +2,7 @@
 // status codes. IDs are sequential, and passcodes and tokens derive from the seed, so runs are repeatable. Tokens are
 // therefore predictable, which is acceptable only in a test target.
 
+import { countEnd, countStart, type TargetCounters } from './counters.ts';
 import type { TargetOptions } from './options.ts';
 import { bitsAt, RANDOM_STREAMS } from './random.ts';
 
@@ -22,22 +23,12 @@ export interface TargetMeeting {
   participants: Map<string, TargetParticipant>;
 }
 
-export interface MeetingStore {
-  byId: Map<string, TargetMeeting>;
-  participantsTotal: number;
-  meetingsCreated: number;
-  participantsCreated: number;
-}
-
 export type MeetingError = 'unknown_meeting' | 'unknown_participant' | 'wrong_passcode' | 'too_many_meetings' | 'too_many_participants';
-export type MeetingResult<Value> = { ok: true; value: Value } | { ok: false; error: MeetingError };
 
 /** Nine digits, like common meeting IDs, so that they are not mistaken for counts. */
 const FIRST_MEETING_ID = 100_000_000;
-
-export function createMeetingStore(): MeetingStore {
-  return { byId: new Map(), participantsTotal: 0, meetingsCreated: 0, participantsCreated: 0 };
-}
+/** A meeting that is created on the first call, so that callers can dial in without creating one. */
+export const OPEN_MEETING = 'echo';
 
 /** Six digits without a leading zero, so that the passcode survives as an unquoted JSON number. */
 function passcodeAt(seed: number, index: number): string {
@@ -48,65 +39,63 @@ function hexAt(seed: number, index: number): string {
   return bitsAt(seed, RANDOM_STREAMS.token, index).toString(16).padStart(8, '0');
 }
 
-export function createMeeting(store: MeetingStore, options: TargetOptions, title: string, passcode?: string): MeetingResult<TargetMeeting> {
-  if (store.byId.size >= options.meetingsMax) return { ok: false, error: 'too_many_meetings' };
-  const index = store.meetingsCreated;
-  store.meetingsCreated += 1;
-  const meeting: TargetMeeting = {
-    id: String(FIRST_MEETING_ID + index),
-    title,
-    passcode: passcode ?? passcodeAt(options.seed, index),
-    participants: new Map(),
-  };
-  store.byId.set(meeting.id, meeting);
-  return { ok: true, value: meeting };
-}
+/** It keeps the counters of meetings and participants, and enforces its limits with them. */
+export class MeetingStore {
+  readonly byId = new Map<string, TargetMeeting>();
+  readonly #options: TargetOptions;
+  readonly #counters: TargetCounters;
+  #createdCount = 0;
 
-export function findMeeting(store: MeetingStore, meetingId: string): MeetingResult<TargetMeeting> {
-  const meeting = store.byId.get(meetingId);
-  return meeting === undefined ? { ok: false, error: 'unknown_meeting' } : { ok: true, value: meeting };
-}
+  constructor(options: TargetOptions, counters: TargetCounters) {
+    this.#options = options;
+    this.#counters = counters;
+  }
 
-export function listMeetings(store: MeetingStore, offset: number, limit: number): TargetMeeting[] {
-  return store.byId.values().drop(offset).take(limit).toArray();
-}
+  create(title: string, passcode?: string): TargetMeeting | MeetingError {
+    if (this.byId.size >= this.#options.meetingsMax) return 'too_many_meetings';
+    const index = this.#createdCount++;
+    return this.#add(String(FIRST_MEETING_ID + index), title, passcode ?? passcodeAt(this.#options.seed, index));
+  }
 
-export function deleteMeeting(store: MeetingStore, meetingId: string): MeetingResult<TargetMeeting> {
-  const found = findMeeting(store, meetingId);
-  if (!found.ok) return found;
-  store.byId.delete(meetingId);
-  store.participantsTotal -= found.value.participants.size;
-  return found;
-}
+  /** Returns the meeting that a caller reaches with this number. */
+  dial(id: string): TargetMeeting | undefined {
+    return this.byId.get(id) ?? (id === OPEN_MEETING ? this.#add(id, id, '0000') : undefined);
+  }
 
-export function addParticipant(
-  store: MeetingStore,
-  options: TargetOptions,
-  meetingId: string,
-  name: string,
-  passcode: string,
-): MeetingResult<TargetParticipant> {
-  const found = findMeeting(store, meetingId);
-  if (!found.ok) return found;
-  if (found.value.passcode !== passcode) return { ok: false, error: 'wrong_passcode' };
-  const isFull = found.value.participants.size >= options.participantsMax || store.participantsTotal >= options.participantsTotalMax;
-  if (isFull) return { ok: false, error: 'too_many_participants' };
-  store.participantsCreated += 1;
-  const id = `p${store.participantsCreated}`;
-  const participant: TargetParticipant = { id, name, token: `${id}.${hexAt(options.seed, store.participantsCreated)}` };
-  found.value.participants.set(id, participant);
-  store.participantsTotal += 1;
-  return { ok: true, value: participant };
-}
+  delete(meeting: TargetMeeting): void {
+    this.byId.delete(meeting.id);
+    countEnd(this.#counters.meetings);
+    countEnd(this.#counters.participants, meeting.participants.size);
+  }
 
-export function removeParticipant(store: MeetingStore, meetingId: string, participantId: string): MeetingResult<TargetParticipant> {
-  const found = findMeeting(store, meetingId);
-  if (!found.ok) return found;
-  const participant = found.value.participants.get(participantId);
-  if (participant === undefined) return { ok: false, error: 'unknown_participant' };
-  found.value.participants.delete(participantId);
-  store.participantsTotal -= 1;
-  return { ok: true, value: participant };
+  addParticipant(meetingId: string, name: string, passcode: string): TargetParticipant | MeetingError {
+    const { participantsMax, participantsTotalMax, seed } = this.#options;
+    const counter = this.#counters.participants;
+    const meeting = this.byId.get(meetingId);
+    if (meeting === undefined) return 'unknown_meeting';
+    if (meeting.passcode !== passcode) return 'wrong_passcode';
+    if (meeting.participants.size >= participantsMax || counter.active >= participantsTotalMax) return 'too_many_participants';
+    countStart(counter);
+    const id = `p${counter.total}`;
+    const participant = { id, name, token: `${id}.${hexAt(seed, counter.total)}` };
+    meeting.participants.set(id, participant);
+    return participant;
+  }
+
+  removeParticipant(meetingId: string, participantId: string): MeetingError | null {
+    const meeting = this.byId.get(meetingId);
+    if (meeting === undefined) return 'unknown_meeting';
+    if (!meeting.participants.delete(participantId)) return 'unknown_participant';
+    countEnd(this.#counters.participants);
+    return null;
+  }
+
+  #add(id: string, title: string, passcode: string): TargetMeeting {
+    const meeting: TargetMeeting = { id, title, passcode, participants: new Map() };
+    this.byId.set(id, meeting);
+    countStart(this.#counters.meetings);
+    return meeting;
+  }
 }
 
 /** Returns the participant that a token admits to this meeting, if any. The token starts with the participant's ID. */

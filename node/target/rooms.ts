@@ -2,7 +2,7 @@
 // socket is dropped and counted if it reads too slowly (bufferedBytesMax), is silent for two heartbeats, or sends ten
 // invalid messages. upgrade.ts handles admission.
 
-import { WebSocket } from 'ws';
+import { type RawData, WebSocket } from 'ws';
 import { countEnd, countStart } from './counters.ts';
 import { drawAt, RANDOM_STREAMS } from './random.ts';
 import { CLOSE_CODES, parseClientMessage, type ServerMessage } from './room-protocol.ts';
@@ -23,6 +23,12 @@ const REJECTED_MESSAGES_MAX = 10;
 
 function encode(message: ServerMessage): Buffer {
   return Buffer.from(JSON.stringify(message), 'utf8');
+}
+
+/** For the sockets of other services: a client that reads too slowly is dropped as in a room, but is not counted. */
+export function sendOrDrop({ options }: TargetService, socket: WebSocket, data: RawData | string, binary = false): void {
+  if (socket.bufferedAmount > options.bufferedBytesMax) socket.terminate();
+  else socket.send(data, { binary });
 }
 
 /** Returns true if the bytes were passed to the socket. */
@@ -122,8 +128,6 @@ export function joinRoom(service: TargetService, meetingId: string, participantI
   socket.on('pong', () => {
     member.heardSinceHeartbeat = true;
   });
-  // ws emits protocol errors and resets here and then closes. The `close` handler updates the counters.
-  socket.on('error', () => {});
   socket.on('close', () => {
     countEnd(service.counters.sockets);
     removeMember(service, member);

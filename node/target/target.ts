@@ -15,10 +15,10 @@ import { loadMixerCodecs } from './mixer/codecs.ts';
 import { checkOptions, type TargetOptions } from './options.ts';
 import { CLOSE_CODES } from './room-protocol.ts';
 import { sweepRooms } from './rooms.ts';
-import { createTargetService, type TargetService } from './service.ts';
+import { TargetService } from './service.ts';
 import { closeChannels } from './sockjs/channels.ts';
 import { holdStoreSession } from './store.ts';
-import { attachUpgradeHandler } from './upgrade.ts';
+import { UpgradeHandler } from './upgrade.ts';
 import { Webcasts } from './webcast/webcasts.ts';
 import { stopWebrtc, webrtcOf } from './webrtc/routes.ts';
 
@@ -67,14 +67,14 @@ export function buildHttp(service: TargetService): FastifyInstance {
 export async function startTarget(options: Partial<TargetOptions> = {}, clock: TargetClock = systemClock): Promise<Target> {
   const checked = checkOptions(options);
   if (!checked.ok) throw new TypeError(checked.errors.join('; '));
-  const service = createTargetService(checked.value, clock);
+  const service = new TargetService(checked.value, clock);
   const http = buildHttp(service);
   const server = http.server as Server;
   server.maxConnections = service.options.connectionsMax;
   server.on('drop', () => {
     service.counters.refused.connections += 1;
   });
-  const upgrades = attachUpgradeHandler(service, server);
+  const upgrades = new UpgradeHandler(service, server);
   const streams = openStreams(service, server);
   const { host, port, storeHost, storePort } = service.options;
   const dialIn = await startDialIn(service);
@@ -99,8 +99,8 @@ export async function startTarget(options: Partial<TargetOptions> = {}, clock: T
     stopSweeping();
     await mediaStopped;
     if (isDrained) return { requestsCut: 0, socketsCut: 0 };
-    const report = { requestsCut: service.counters.requests.active, socketsCut: upgrades.openSockets() };
-    upgrades.terminate();
+    const report = { requestsCut: service.counters.requests.active, socketsCut: upgrades.openSockets.size };
+    for (const socket of upgrades.openSockets) socket.destroy();
     server.closeAllConnections();
     await closed;
     return report;

@@ -24,11 +24,14 @@ export function decideRequest(service: TargetService): GateDecision {
   return decision;
 }
 
-/** The status and JSON body for a request that the gate rejects. */
-export const GATE_REJECTIONS = {
-  store_gone: { status: 503, body: { error: 'store_gone', message: 'the store is not responding' } },
-  error: { status: 503, body: { error: 'injected_error', message: 'this error was injected by errorRate' } },
-  over_capacity: { status: 429, body: { error: 'over_capacity', message: 'more requests than capacity, try again later' } },
+export const errorBody = (error: string, message: string): string => JSON.stringify({ error, message });
+
+/** The responses that the gate sends itself. A transient one has a Retry-After header. */
+export const GATE_RESPONSES = {
+  store_gone: { status: 503, isTransient: true, body: errorBody('store_gone', 'the store is not responding') },
+  error: { status: 503, isTransient: true, body: errorBody('injected_error', 'this error was injected by errorRate') },
+  over_capacity: { status: 429, isTransient: true, body: errorBody('over_capacity', 'more requests than capacity, try again later') },
+  garbage: { status: 200, isTransient: false, body: GARBAGE },
 } as const;
 
 function outcomeOf(reply: FastifyReply, disposition: GateDecision['disposition']): string {
@@ -49,24 +52,10 @@ export function gateHook(service: TargetService) {
 }
 
 function applyDecision(decision: GateDecision, request: FastifyRequest, reply: FastifyReply, proceed: () => void): void {
-  switch (decision.disposition) {
-    case 'serve':
-      proceed();
-      break;
-    case 'error':
-    case 'store_gone':
-    case 'over_capacity': {
-      const rejection = GATE_REJECTIONS[decision.disposition];
-      reply.code(rejection.status).header('retry-after', decision.retryAfterSeconds).send(rejection.body);
-      break;
-    }
-    case 'garbage':
-      reply.code(200).type('application/json').send(GARBAGE);
-      break;
-    case 'reset':
-      request.raw.socket.resetAndDestroy();
-      break;
-    case 'hang':
-      break;
-  }
+  if (decision.disposition === 'serve') return proceed();
+  if (decision.disposition === 'reset') return void request.raw.socket.resetAndDestroy();
+  if (decision.disposition === 'hang') return;
+  const { status, isTransient, body } = GATE_RESPONSES[decision.disposition];
+  if (isTransient) reply.header('retry-after', decision.retryAfterSeconds);
+  reply.code(status).type('application/json').send(body);
 }

@@ -2,10 +2,12 @@
 // an address in the peer's subnet, then the first non-loopback address, then loopback.
 
 import { BlockList, isIPv6 } from 'node:net';
-import type { NetworkInterfaceInfo } from 'node:os';
-import { networkInterfaces } from 'node:os';
+import { type NetworkInterfaceInfo, networkInterfaces } from 'node:os';
 
 type LocalAddress = Pick<NetworkInterfaceInfo, 'address' | 'family' | 'internal' | 'cidr'>;
+
+/** A socket on :: reports IPv4 peers as IPv4-mapped IPv6 addresses. */
+export const unmapIpv4 = (address: string): string => address.replace(/^::ffff:(?=\d+\.)/, '');
 
 function isInSubnet(peer: string, { cidr, family }: LocalAddress): boolean {
   const [network = '', prefix = ''] = (cidr ?? '').split('/');

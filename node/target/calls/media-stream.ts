@@ -32,6 +32,12 @@ export interface StreamOwner {
   readonly onDigit: (digit: string) => void;
 }
 
+/** Counts a digit that arrived as an RFC 4733 event, and passes it on. */
+export function receiveEventDigit(owner: StreamOwner, digit: string): void {
+  owner.stats.digits.event += 1;
+  owner.onDigit(digit);
+}
+
 export interface TargetMediaStream {
   readonly owner: StreamOwner;
   plan: StreamPlan;

@@ -12,7 +12,7 @@ import { isMixed, type TargetService } from '../service.ts';
 import type { ImpairedRtpSender } from './impairment.ts';
 import { createImpairedRtpSender } from './impairment.ts';
 import { createMediaPorts, type PortPair, type RemotePair, type TargetMediaPorts } from './media-ports.ts';
-import { formatsOutOf, type StreamOwner, type StreamPlan, type TargetMediaStream } from './media-stream.ts';
+import { formatsOutOf, receiveEventDigit, type StreamOwner, type StreamPlan, type TargetMediaStream } from './media-stream.ts';
 import { createMeetingMedia, leaveMeeting, type MeetingMedia, payloadTypeFor, tryAcquireSpeakerSlot } from './meeting-media.ts';
 import { ownAudioPacket } from './own-audio.ts';
 import { createReception, recordPacket } from './reception.ts';
@@ -150,10 +150,7 @@ export class MediaHub {
     recordPacket(stream.reception, read32(bytes, 8) >>> 0, sequence, read32(bytes, 4) >>> 0, nowMs * (format.clockRateHz / 1000));
     if (format.name === 'TELEPHONE-EVENT') {
       const digit = readDigit(stream, bytes, headerBytes);
-      if (digit !== undefined) {
-        stream.owner.stats.digits.event += 1;
-        stream.owner.onDigit(digit);
-      }
+      if (digit !== undefined) receiveEventDigit(stream.owner, digit);
     }
     if (!stream.isJoined) return;
     this.#updateMixing(stream);

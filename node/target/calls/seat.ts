@@ -2,8 +2,8 @@
 // on a wrong or missing passcode, a full meeting, the end of the meeting, or the removal of the participant. The
 // protocols handle digit transport and hang-up.
 
-import { type CallStats, countStart } from '../counters.ts';
-import { addParticipant, type TargetMeeting } from '../meetings.ts';
+import type { CallStats } from '../counters.ts';
+import type { TargetMeeting } from '../meetings.ts';
 import { dismissParticipant, type TargetService } from '../service.ts';
 
 export type HangUpReason = 'meeting' | 'participant' | 'dropped' | 'wrong-pin' | 'no-pin' | 'full';
@@ -18,16 +18,6 @@ export interface Caller {
 
 const PIN_DIGITS_MAX = 32;
 const NAME_CHARACTERS_MAX = 200;
-/** A meeting that is created on the first call, so that callers can dial in without creating one. */
-export const OPEN_MEETING = 'echo';
-
-export function dialedMeeting({ meetings: { byId }, counters }: TargetService, id: string): TargetMeeting | undefined {
-  if (id === OPEN_MEETING && !byId.has(id)) {
-    byId.set(id, { id, title: id, passcode: '0000', participants: new Map() });
-    countStart(counters.meetings);
-  }
-  return byId.get(id);
-}
 
 /** Decides whether a new request is served, ignored or rejected, and counts injected faults. `draw` is in [0, 1). */
 export function callDisposition(
@@ -123,15 +113,11 @@ export class Seat {
 
   /** Admits the caller, or returns the reason for the rejection. */
   #admit(passcode: string): HangUpReason | null {
-    const { meetings, options, counters, callers } = this.#service;
-    const added = addParticipant(meetings, options, this.#meeting.id, this.#name, passcode);
-    if (added.ok) {
-      countStart(counters.participants);
-      this.#participantId = added.value.id;
-      callers.byParticipant.set(added.value.id, this.#caller);
-      return null;
-    }
-    if (added.error === 'wrong_passcode') return 'wrong-pin';
-    return added.error === 'too_many_participants' ? 'full' : 'meeting';
+    const added = this.#service.meetings.addParticipant(this.#meeting.id, this.#name, passcode);
+    if (added === 'wrong_passcode') return 'wrong-pin';
+    if (typeof added === 'string') return added === 'too_many_participants' ? 'full' : 'meeting';
+    this.#participantId = added.id;
+    this.#service.callers.byParticipant.set(added.id, this.#caller);
+    return null;
   }
 }

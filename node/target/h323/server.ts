@@ -5,11 +5,11 @@ import { createH323Stack } from '../../protocols/h323/stack.ts';
 import type { H323Alias, H323IncomingCall, H323RejectReason, H323StackInit } from '../../protocols/h323/types.ts';
 import { createTimers } from '../../runtime/worker/timers.ts';
 import { createLocalHosts } from '../calls/local-host.ts';
-import { callDisposition, dialedMeeting, OPEN_MEETING } from '../calls/seat.ts';
+import { callDisposition } from '../calls/seat.ts';
 import { waitUntilDone } from '../clock.ts';
 import { incrementCount } from '../counters.ts';
 import type { CallComponents, CallServer } from '../dial-in.ts';
-import type { TargetMeeting } from '../meetings.ts';
+import { OPEN_MEETING, type TargetMeeting } from '../meetings.ts';
 import { drawAt, RANDOM_STREAMS } from '../random.ts';
 import type { TargetService } from '../service.ts';
 import { type H323Bridge, H323BridgeCall } from './call.ts';
@@ -22,7 +22,7 @@ type StackEnvironment = Pick<H323StackInit, 'clock' | 'wallMs' | 'network' | 'ho
 /** Room systems dial `ID`, `ID@HOST` or `h323:ID@HOST`. A call to the bare address joins the open meeting. */
 function meetingOf(service: TargetService, aliases: readonly H323Alias[]): TargetMeeting | undefined {
   const ids = aliases.length === 0 ? [OPEN_MEETING] : aliases.map(({ text }) => text.replace(/^h323:|@.*/gi, ''));
-  return ids.map((id) => dialedMeeting(service, id)).find((meeting) => meeting !== undefined);
+  return ids.map((id) => service.meetings.dial(id)).find((meeting) => meeting !== undefined);
 }
 
 function routeSetup(bridge: H323Bridge, incoming: H323IncomingCall): TargetMeeting | H323RejectReason | 'silent' {

@@ -4,51 +4,36 @@ import type { SipMessage, SipRequest } from '../../protocols/sip/codec/message.t
 import { requestProblem } from '../../protocols/sip/codec/request-check.ts';
 import { incrementCount } from '../counters.ts';
 import { admitSipRequest } from './admission.ts';
-import { receiveAck } from './answering.ts';
-import { CAPABILITIES, capabilityHeaders, reply, type SipBridge } from './bridge.ts';
-import { callOf } from './call.ts';
+import { CAPABILITIES, capabilityHeaders, type SipBridge } from './bridge.ts';
+import { dialogKey } from './call.ts';
 import type { BridgeFlow } from './flow.ts';
-import { receiveInDialog } from './in-dialog.ts';
 import { receiveInvite } from './invite.ts';
 import { receiveRegister } from './register.ts';
 import type { TargetServerTransaction } from './transactions.ts';
 
+const OPTIONS_HEADERS = [...capabilityHeaders, { name: 'accept', value: CAPABILITIES.contentTypes.join(', ') }];
+
+/** The handlers of the requests that need no dialog. */
+const OUT_OF_DIALOG = new Map<string, typeof receiveInvite>([
+  ['INVITE', receiveInvite],
+  ['REGISTER', receiveRegister],
+  ['OPTIONS', (bridge, transaction) => bridge.reply(transaction, 200, OPTIONS_HEADERS)],
+]);
+
 /** Dispatches an ACK for a rejected INVITE or for a call's 2xx. Other ACKs are only counted, because an ACK never gets a response. */
 function dispatchAck(bridge: SipBridge, ack: SipRequest): void {
   const invite = bridge.transactions.inviteOf(ack);
-  const call = callOf(bridge, ack);
+  const call = bridge.calls.get(dialogKey(ack, ack.toTag));
   if (invite !== undefined && invite.status >= 300) invite.stop();
-  else if (call !== undefined) receiveAck(bridge, call, ack);
+  else if (call !== undefined) call.receiveAck(ack);
   else bridge.service.counters.sip.unknownDialogs += 1;
 }
 
 /** RFC 3261, 9.2. */
 function receiveCancel(bridge: SipBridge, transaction: TargetServerTransaction): void {
   const invite = bridge.transactions.inviteOf(transaction.request);
-  reply(bridge, transaction, invite === undefined ? 481 : 200);
-  const cancel = invite?.onCancel;
-  if (invite === undefined || !cancel) return;
-  invite.onCancel = null;
-  cancel();
-}
-
-function dispatchOutOfDialog(bridge: SipBridge, transaction: TargetServerTransaction): void {
-  const { method } = transaction.request;
-  switch (method) {
-    case 'CANCEL':
-      return receiveCancel(bridge, transaction);
-    case 'INVITE':
-      return admitSipRequest(bridge, transaction) ? receiveInvite(bridge, transaction) : undefined;
-    case 'REGISTER':
-      return admitSipRequest(bridge, transaction) ? receiveRegister(bridge, transaction) : undefined;
-    case 'OPTIONS': {
-      const headers = [...capabilityHeaders, { name: 'accept', value: CAPABILITIES.contentTypes.join(', ') }];
-      return admitSipRequest(bridge, transaction) ? reply(bridge, transaction, 200, headers) : undefined;
-    }
-    default:
-      bridge.service.counters.sip.unknownDialogs += 1;
-      return reply(bridge, transaction, 481);
-  }
+  bridge.reply(transaction, invite === undefined ? 481 : 200);
+  invite?.onCancel?.();
 }
 
 export function receiveMessage(bridge: SipBridge, message: SipMessage, from: BridgeFlow): void {
@@ -65,11 +50,14 @@ export function receiveMessage(bridge: SipBridge, message: SipMessage, from: Bri
   if (transaction === null) return;
   incrementCount(counters.requests, CAPABILITIES.methods.includes(message.method) ? message.method : 'other');
   const problem = requestProblem(message, CAPABILITIES);
-  if (problem !== null) return reply(bridge, transaction, problem.status, problem.headers, problem.reason);
+  if (problem !== null) return bridge.reply(transaction, problem.status, problem.headers, problem.reason);
   // A CANCEL carries the tags of the INVITE that it cancels, so its To tag does not identify a dialog.
-  const call = message.method === 'CANCEL' ? undefined : callOf(bridge, message);
-  if (call !== undefined) return receiveInDialog(bridge, call, transaction);
-  if (message.toTag === '' || message.method === 'CANCEL') return dispatchOutOfDialog(bridge, transaction);
-  counters.unknownDialogs += 1;
-  reply(bridge, transaction, 481);
+  if (message.method === 'CANCEL') return receiveCancel(bridge, transaction);
+  const call = bridge.calls.get(dialogKey(message, message.toTag));
+  if (call !== undefined) return call.receive(transaction);
+  const handle = message.toTag === '' ? OUT_OF_DIALOG.get(message.method) : undefined;
+  if (handle === undefined) {
+    counters.unknownDialogs += 1;
+    bridge.reply(transaction, 481);
+  } else if (admitSipRequest(bridge, transaction)) handle(bridge, transaction);
 }

@@ -8,25 +8,45 @@ import type { MediaHub } from '../calls/media.ts';
 import { incrementCount } from '../counters.ts';
 import { bitsAt, RANDOM_STREAMS } from '../random.ts';
 import type { TargetService } from '../service.ts';
-import type { SipBridgeCall } from './call.ts';
+import type { SipCall } from './call.ts';
 import type { BridgeFlow, BridgeFlows } from './flow.ts';
-import { createRegistrar, type Registrar } from './registrar.ts';
+import { Registrar } from './registrar.ts';
 import { type TargetServerTransaction, TargetTransactions } from './transactions.ts';
 
-export interface SipBridge {
+export class SipBridge {
   readonly service: TargetService;
   readonly flows: BridgeFlows;
   readonly media: MediaHub;
   readonly transactions: TargetTransactions;
   readonly registrar: Registrar;
-  /** Keyed by Call-ID and local tag. */
-  readonly calls: Map<string, SipBridgeCall>;
+  /** By `dialogKey`. */
+  readonly calls = new Map<string, SipCall>();
   /** Number of tags issued. */
-  tags: number;
+  tags = 0;
   /** Number of requests so far, which is the index of the next fault draw. */
-  arrivals: number;
+  arrivals = 0;
   /** When true, new requests get 503. */
-  isStopping: boolean;
+  isStopping = false;
+
+  constructor(service: TargetService, flows: BridgeFlows, media: MediaHub) {
+    this.service = service;
+    this.flows = flows;
+    this.media = media;
+    this.transactions = new TargetTransactions(service, flows);
+    this.registrar = new Registrar(service);
+  }
+
+  /** Returns a tag that is unique for this server and the same in every run with this seed. */
+  nextTag(): string {
+    const number = this.tags++;
+    return `${bitsAt(this.service.options.seed, RANDOM_STREAMS.sipTag, number).toString(36)}-${number}`;
+  }
+
+  /** Sends a final response outside of any call. */
+  reply(transaction: TargetServerTransaction, status: number, headers?: readonly SipHeader[], reason?: string): void {
+    if (transaction.request.method === 'INVITE') incrementCount(this.service.counters.sip.calls.rejected, status);
+    this.transactions.respond(transaction, { status, reason, toTag: this.nextTag(), headers });
+  }
 }
 
 /** Unsupported requests get 405, 415, 416, 420 or 501 (node/protocols/sip/codec/request-check.ts). */
@@ -43,42 +63,15 @@ export const capabilityHeaders: readonly SipHeader[] = [
   { name: 'supported', value: CAPABILITIES.extensions.join(', ') },
 ];
 
-export function createSipBridge(init: Pick<SipBridge, 'service' | 'flows' | 'media'>): SipBridge {
-  const { service, flows } = init;
-  return {
-    ...init,
-    transactions: new TargetTransactions(service, flows),
-    registrar: createRegistrar(service.counters.sip.bindings, service.options.sipBindingsMax),
-    calls: new Map(),
-    tags: 0,
-    arrivals: 0,
-    isStopping: false,
-  };
-}
+export const RETRY_SOON: SipHeader = { name: 'retry-after', value: '1' };
 
-/** Returns a tag that is unique for this server and the same in every run with this seed. */
-export function nextTag(bridge: SipBridge): string {
-  const number = bridge.tags++;
-  return `${bitsAt(bridge.service.options.seed, RANDOM_STREAMS.sipTag, number).toString(36)}-${number}`;
-}
-
-export const contactOf = ({ localHost, localPort, transport }: BridgeFlow): string =>
-  `<sip:bridge@${bracketed(localHost)}:${localPort}${transport === 'UDP' ? '' : `;transport=${transport.toLowerCase()}`}>`;
+export const contactHeader = ({ localHost, localPort, transport }: BridgeFlow): SipHeader => ({
+  name: 'contact',
+  value: `<sip:bridge@${bracketed(localHost)}:${localPort}${transport === 'UDP' ? '' : `;transport=${transport.toLowerCase()}`}>`,
+});
 
 /** Builds a Warning header that explains a rejection (RFC 3261, 20.43). */
 export const warningHeader = (code: number, text: string): SipHeader => ({
   name: 'warning',
   value: `${code} target "${text.replace(/["\\\r\n]/g, ' ')}"`,
 });
-
-/** Sends a final response outside of any call. */
-export function reply(
-  bridge: SipBridge,
-  transaction: TargetServerTransaction,
-  status: number,
-  headers: readonly SipHeader[] = [],
-  reason?: string,
-): void {
-  if (transaction.request.method === 'INVITE') incrementCount(bridge.service.counters.sip.calls.rejected, status);
-  bridge.transactions.respond(transaction, { status, reason, toTag: nextTag(bridge), headers });
-}

@@ -2,45 +2,30 @@
 // load generator's code. Nonces are stateless: each holds its time and a keyed hash. A nonce may be reused until it
 // expires, because tracking `nc` would cost memory and a test server has nothing to protect.
 
-import { hash as hexDigest } from 'node:crypto';
+import { hash } from 'node:crypto';
+import type { SipRequest } from '../../protocols/sip/codec/message.ts';
+import type { TargetService } from '../service.ts';
 
-export const REALM = 'quilt-target';
+const REALM = 'quilt-target';
 
-export type ServerDigestAlgorithm = 'md5' | 'sha-256';
+/** With `sipAuthLoop` alone, the algorithm is MD5. */
+const algorithmOf = ({ settings }: TargetService): string => (settings.sipAuth === 'sha-256' ? 'SHA-256' : 'MD5');
 
-export interface NonceRules {
-  readonly secret: string;
-  readonly nowMs: number;
-  readonly nonceMs: number;
-}
-
-/** The parameters of an Authorization header, unquoted and with lower-case names. */
-export type DigestParameters = ReadonlyMap<string, string>;
-
-const hash = (algorithm: ServerDigestAlgorithm, text: string): string => hexDigest(algorithm === 'md5' ? 'md5' : 'sha256', text);
-
-function nonceAt({ secret, nowMs }: NonceRules): string {
-  const time = Math.floor(nowMs).toString(16);
-  return `${time}.${hash('sha-256', `${time}:${secret}`).slice(0, 24)}`;
-}
-
-/** Returns the age of a nonce in milliseconds, or null if this server did not issue it. */
-function ageOf(nonce: string, rules: NonceRules): number | null {
-  const issuedMs = Number.parseInt(nonce, 16);
-  if (!Number.isFinite(issuedMs) || nonceAt({ ...rules, nowMs: issuedMs }) !== nonce) return null;
-  return rules.nowMs - issuedMs;
+function nonceAt({ options }: TargetService, issuedMs: number): string {
+  const time = Math.floor(issuedMs).toString(16);
+  return `${time}.${hash('sha256', `${time}:${options.seed} ${options.sipPassword}`).slice(0, 24)}`;
 }
 
 /** Returns the value of the WWW-Authenticate header. */
-export function challengeOf(algorithm: ServerDigestAlgorithm, rules: NonceRules, isStale: boolean): string {
+export function challengeOf(service: TargetService, isStale: boolean): string {
   const stale = isStale ? ', stale=true' : '';
-  return `Digest realm="${REALM}", nonce="${nonceAt(rules)}", algorithm=${algorithm === 'md5' ? 'MD5' : 'SHA-256'}, qop="auth"${stale}`;
+  return `Digest realm="${REALM}", nonce="${nonceAt(service, service.clock.nowMs())}", algorithm=${algorithmOf(service)}, qop="auth"${stale}`;
 }
 
 const PARAMETER = /([a-z-]+)\s*=\s*(?:"((?:[^"\\]|\\.)*)"|([^\s,"]+))\s*(?:,\s*|$)/iy;
 
-/** Parses `Digest a="b", c=d`. Returns null for anything else. */
-export function readCredentials(value: string): DigestParameters | null {
+/** Parses `Digest a="b", c=d` to unquoted values by lower-case name. Returns null for anything else. */
+function readCredentials(value: string): Map<string, string> | null {
   const scheme = /^Digest\s+/i.exec(value);
   if (scheme === null) return null;
   const parameters = new Map<string, string>();
@@ -53,31 +38,26 @@ export function readCredentials(value: string): DigestParameters | null {
   return parameters;
 }
 
-export interface DigestContext {
-  readonly algorithm: ServerDigestAlgorithm;
-  readonly rules: NonceRules;
-  readonly method: string;
-  /** The Request-URI. Credentials for another URI are rejected (RFC 7616, 3.4.6). */
-  readonly uri: string;
-  readonly password: string;
-}
-
-/** `stale`: valid except that the nonce has expired. `foreign`: for another realm, algorithm or URI, so not counted as an attempt. */
-export type AuthVerdict = 'ok' | 'stale' | 'wrong' | 'foreign';
-
-export function verifyCredentials(credentials: DigestParameters, context: DigestContext): AuthVerdict {
-  const { algorithm, rules, method, uri, password } = context;
-  const parameter = (name: string): string => credentials.get(name) ?? '';
-  const requestedAlgorithm = (parameter('algorithm') || 'MD5').toLowerCase();
-  if (parameter('realm') !== REALM || requestedAlgorithm !== algorithm || parameter('uri') !== uri) return 'foreign';
-  const age = ageOf(parameter('nonce'), rules);
-  if (age === null) return 'foreign';
-  const secret = hash(algorithm, `${parameter('username')}:${REALM}:${password}`);
-  const request = hash(algorithm, `${method}:${uri}`);
-  const middle =
-    parameter('qop') === '' ? parameter('nonce') : [parameter('nonce'), parameter('nc'), parameter('cnonce'), parameter('qop')].join(':');
-  if (parameter('qop') !== '' && (parameter('qop') !== 'auth' || !/^[0-9a-f]{8}$/i.test(parameter('nc')) || parameter('cnonce') === ''))
-    return 'wrong';
-  if (hash(algorithm, `${secret}:${middle}:${request}`) !== parameter('response').toLowerCase()) return 'wrong';
-  return age > rules.nonceMs ? 'stale' : 'ok';
+/**
+ * Verifies the value of an Authorization header. `stale`: valid except that the nonce has expired. `foreign`: for another
+ * realm, algorithm or Request-URI (RFC 7616, 3.4.6), so not counted as an attempt.
+ */
+export function verifyCredentials(
+  service: TargetService,
+  { method, uri }: SipRequest,
+  value: string,
+): 'ok' | 'stale' | 'wrong' | 'foreign' {
+  const credentials = readCredentials(value);
+  const parameter = (name: string): string => credentials?.get(name) ?? '';
+  const algorithm = (parameter('algorithm') || 'MD5').toUpperCase();
+  if (parameter('realm') !== REALM || algorithm !== algorithmOf(service) || parameter('uri') !== uri) return 'foreign';
+  const issuedMs = Number.parseInt(parameter('nonce'), 16);
+  if (!Number.isFinite(issuedMs) || nonceAt(service, issuedMs) !== parameter('nonce')) return 'foreign';
+  const hasQop = parameter('qop') !== '';
+  if (hasQop && (parameter('qop') !== 'auth' || !/^[0-9a-f]{8}$/i.test(parameter('nc')) || parameter('cnonce') === '')) return 'wrong';
+  const digest = (...parts: string[]): string => hash(algorithm === 'MD5' ? 'md5' : 'sha256', parts.join(':'));
+  const secret = digest(parameter('username'), REALM, service.options.sipPassword);
+  const nonces = (hasQop ? ['nonce', 'nc', 'cnonce', 'qop'] : ['nonce']).map(parameter);
+  if (digest(secret, ...nonces, digest(method, uri)) !== parameter('response').toLowerCase()) return 'wrong';
+  return service.clock.nowMs() - issuedMs > service.settings.sipNonceMs ? 'stale' : 'ok';
 }

@@ -9,8 +9,8 @@ export interface BridgeFlow {
   /** The local address for Via and Contact. */
   readonly localHost: string;
   readonly localPort: number;
-  /** Copies the bytes if it must retain them. Returns false if the connection is closed. */
-  send(bytes: Uint8Array): boolean;
+  /** Copies the bytes if it must retain them. A closed connection drops them. */
+  send(bytes: Uint8Array): void;
 }
 
 export interface BridgeFlows {

@@ -3,14 +3,15 @@
 // unsent data, and how long they may pause within a message. The messages are interpreted in agent.ts.
 
 import { once } from 'node:events';
-import { createServer, type Server, type Socket } from 'node:net';
+import { type AddressInfo, createServer, type Socket } from 'node:net';
 import type { WebSocket } from 'ws';
+import { tryOr } from '../../base/errors.ts';
 import type { NetAddress, UdpSocket } from '../../protocols/media/udp/udp.ts';
 import { createSipFramer } from '../../protocols/sip/codec/framing.ts';
 import type { SipMessage, SipParseFailure } from '../../protocols/sip/codec/message.ts';
 import { parseSip } from '../../protocols/sip/codec/parse.ts';
 import { writeResponse } from '../../protocols/sip/codec/write.ts';
-import { createLocalHosts } from '../calls/local-host.ts';
+import { createLocalHosts, unmapIpv4 } from '../calls/local-host.ts';
 import { incrementCount } from '../counters.ts';
 import type { CallComponents } from '../dial-in.ts';
 import type { TargetService } from '../service.ts';
@@ -46,48 +47,37 @@ function rejectMalformed(service: TargetService, failure: SipParseFailure, from:
   from.send(writeResponse(partial, { status: responseStatus, reason, toTag: 'malformed', receivedHost: from.host, rport: from.port }));
 }
 
-const unmapIpv4 = (address: string): string => address.replace(/^::ffff:(?=\d+\.)/, '');
+function receiveWhole({ service, onMessage }: TargetSipListenerInit, bytes: Uint8Array, from: BridgeFlow): void {
+  const parsed = parseSip(bytes);
+  if (parsed.ok) onMessage(parsed.message, from);
+  else rejectMalformed(service, parsed.failure, from);
+}
+
+const connectionFlow = (transport: 'TCP' | 'WS', socket: Socket, send: BridgeFlow['send']): BridgeFlow => ({
+  transport,
+  host: unmapIpv4(socket.remoteAddress ?? ''),
+  port: socket.remotePort ?? 0,
+  localHost: unmapIpv4(socket.localAddress ?? ''),
+  localPort: socket.localPort ?? 0,
+  send,
+});
 
 /** Serves one WebSocket (RFC 7118), on which each message is one SIP message. `socket` is its TCP connection. */
-export function serveWebSocket({ service, onMessage }: TargetSipListenerInit, webSocket: WebSocket, socket: Socket): void {
-  const flow: BridgeFlow = {
-    transport: 'WS',
-    host: unmapIpv4(socket.remoteAddress ?? ''),
-    port: socket.remotePort ?? 0,
-    localHost: unmapIpv4(socket.localAddress ?? ''),
-    localPort: socket.localPort ?? 0,
-    send(bytes) {
-      if (webSocket.bufferedAmount > UNSENT_BYTES_MAX) webSocket.terminate();
-      if (webSocket.readyState !== webSocket.OPEN) return false;
-      webSocket.send(Buffer.from(bytes).toString());
-      return true;
-    },
-  };
-  webSocket.on('message', (bytes: Buffer) => {
-    if (bytes.equals(PING)) return void flow.send(PONG);
-    const parsed = parseSip(bytes);
-    if (parsed.ok) onMessage(parsed.message, flow);
-    else rejectMalformed(service, parsed.failure, flow);
+export function serveWebSocket(init: TargetSipListenerInit, webSocket: WebSocket, socket: Socket): void {
+  const flow = connectionFlow('WS', socket, (bytes) => {
+    if (webSocket.bufferedAmount > UNSENT_BYTES_MAX) webSocket.terminate();
+    if (webSocket.readyState === webSocket.OPEN) webSocket.send(Buffer.from(bytes).toString());
   });
+  webSocket.on('message', (bytes: Buffer) => (bytes.equals(PING) ? flow.send(PONG) : receiveWhole(init, bytes, flow)));
 }
 
 /** Serves one TCP connection, with its flow and its framer. */
-function serve({ service, onMessage }: TargetSipListenerInit, socket: Socket, port: number): void {
-  const { remoteAddress, remotePort, localAddress } = socket;
-  if (remoteAddress === undefined || remotePort === undefined || localAddress === undefined) return void socket.destroy();
-  const flow: BridgeFlow = {
-    transport: 'TCP',
-    host: unmapIpv4(remoteAddress),
-    port: remotePort,
-    localHost: unmapIpv4(localAddress),
-    localPort: port,
-    send(bytes) {
-      if (socket.destroyed || !socket.writable) return false;
-      socket.write(bytes);
-      if (socket.writableLength > UNSENT_BYTES_MAX) socket.destroy();
-      return !socket.destroyed;
-    },
-  };
+function serve({ service, onMessage }: TargetSipListenerInit, socket: Socket): void {
+  const flow = connectionFlow('TCP', socket, (bytes) => {
+    if (socket.writable) socket.write(bytes);
+    if (socket.writableLength > UNSENT_BYTES_MAX) socket.destroy();
+  });
+  if (flow.host === '' || flow.localHost === '') return void socket.destroy();
   const framer = createSipFramer({
     onMessage: (message) => onMessage(message, flow),
     onFailure(failure, isDead) {
@@ -108,85 +98,57 @@ function serve({ service, onMessage }: TargetSipListenerInit, socket: Socket, po
   });
 }
 
-function createUdpFlows(socket: () => UdpSocket, localHostFor: (peer: string) => string): (peer: NetAddress) => BridgeFlow {
-  const flows = new WeakMap<NetAddress, BridgeFlow>();
-  return (peer) => {
-    const cached = flows.get(peer);
-    if (cached !== undefined) return cached;
-    const { host, port } = peer;
-    const flow: BridgeFlow = {
-      transport: 'UDP',
-      host,
-      port,
-      localHost: localHostFor(host),
-      localPort: socket().local.port,
-      send(bytes) {
-        socket().send(bytes, peer);
-        return true;
-      },
-    };
-    flows.set(peer, flow);
-    return flow;
-  };
-}
-
-async function listenTcp(init: TargetSipListenerInit, port: number, sockets: Set<Socket>): Promise<Server> {
-  const { host, service } = init;
-  const server = createServer((socket) => {
-    sockets.add(socket);
-    socket.once('close', () => sockets.delete(socket));
-    serve(init, socket, (server.address() as { port: number }).port);
-  });
-  server.maxConnections = service.options.connectionsMax;
-  await once(server.listen({ host, port }), 'listening');
-  // A failure to accept one connection must not end the process.
-  return server.on('error', () => {});
-}
-
 /** Rejects with the system error if the port is in use. */
 export async function openTargetSipListener(init: TargetSipListenerInit): Promise<TargetSipListener> {
-  const { service, network, host, onMessage } = init;
-  const { sipPort } = service.options;
+  const { service, network, host } = init;
+  const { sipPort, connectionsMax } = service.options;
+  const localHostToward = createLocalHosts(host);
   const sockets = new Set<Socket>();
-  let udp: UdpSocket | undefined;
-  const flowOf = createUdpFlows(() => udp!, createLocalHosts(host));
+  const udpFlows = new WeakMap<NetAddress, BridgeFlow>();
+  let udp: UdpSocket;
+
+  function flowOf(peer: NetAddress): BridgeFlow {
+    const cached = udpFlows.get(peer);
+    if (cached !== undefined) return cached;
+    const local = { localHost: localHostToward(peer.host), localPort: udp.local.port };
+    const flow: BridgeFlow = { transport: 'UDP', host: peer.host, port: peer.port, ...local, send: (bytes) => udp.send(bytes, peer) };
+    udpFlows.set(peer, flow);
+    return flow;
+  }
 
   function onPacket(bytes: Uint8Array, peer: NetAddress): void {
     // Ignore keep-alives: CRLFs (RFC 5626), or the four zero bytes that some phones send.
-    if (bytes.length <= 4) return;
-    const parsed = parseSip(bytes);
-    if (parsed.ok) onMessage(parsed.message, flowOf(peer));
-    else rejectMalformed(service, parsed.failure, flowOf(peer));
+    if (bytes.length > 4) receiveWhole(init, bytes, flowOf(peer));
   }
 
-  async function bind(): Promise<Server> {
-    for (let attempt = 1; ; attempt += 1) {
-      const server = await listenTcp(init, sipPort, sockets);
-      const { port } = server.address() as { port: number };
-      try {
-        udp = await network.open({ host, port, receiveBufferBytes: BUFFER_BYTES, sendBufferBytes: BUFFER_BYTES, onPacket });
-        return server;
-      } catch (error) {
-        server.close();
-        if (sipPort !== 0 || (error as NodeJS.ErrnoException).code !== 'EADDRINUSE' || attempt === BIND_ATTEMPTS) throw error;
-      }
-    }
+  function onConnection(socket: Socket): void {
+    sockets.add(socket);
+    socket.once('close', () => sockets.delete(socket));
+    serve(init, socket);
   }
 
-  const server = await bind();
-  return {
-    port: (server.address() as { port: number }).port,
-    udpTo(toHost, toPort) {
-      try {
-        return flowOf(network.address(toHost, toPort));
-      } catch {
-        return null;
-      }
-    },
-    close() {
+  for (let attempt = 1; ; attempt += 1) {
+    const server = createServer(onConnection);
+    server.maxConnections = connectionsMax;
+    await once(server.listen({ host, port: sipPort }), 'listening');
+    // A failure to accept one connection must not end the process.
+    server.on('error', () => {});
+    const { port } = server.address() as AddressInfo;
+    try {
+      udp = await network.open({ host, port, receiveBufferBytes: BUFFER_BYTES, sendBufferBytes: BUFFER_BYTES, onPacket });
+    } catch (error) {
       server.close();
-      for (const socket of sockets) socket.destroy();
-      udp?.close();
-    },
-  };
+      if (sipPort !== 0 || (error as NodeJS.ErrnoException).code !== 'EADDRINUSE' || attempt === BIND_ATTEMPTS) throw error;
+      continue;
+    }
+    return {
+      port,
+      udpTo: (toHost, toPort) => tryOr(null, () => flowOf(network.address(toHost, toPort))),
+      close() {
+        server.close();
+        for (const socket of sockets) socket.destroy();
+        udp.close();
+      },
+    };
+  }
 }

@@ -4,7 +4,7 @@
 // allocated in media.ts.
 
 import { isIP } from 'node:net';
-import type { Direction, MediaDescription, SdpCodec, SessionDescription } from '../../protocols/media/sdp/sdp.ts';
+import type { MediaDescription, SdpCodec, SessionDescription } from '../../protocols/media/sdp/sdp.ts';
 import { directionFrom, rejectedLine } from '../../protocols/media/sdp/sdp-offer.ts';
 import type { StreamFormat, StreamPlan } from '../calls/media-stream.ts';
 
@@ -21,12 +21,6 @@ const CODECS: Readonly<Record<'audio' | 'video', readonly string[]>> = {
 };
 const TELEPHONE_EVENT = 'TELEPHONE-EVENT';
 const PROTOCOLS = ['RTP/AVP', 'RTP/AVPF'];
-const MIRRORED: Readonly<Record<Direction, Direction>> = {
-  sendrecv: 'sendrecv',
-  sendonly: 'recvonly',
-  recvonly: 'sendonly',
-  inactive: 'inactive',
-};
 
 const keyOf = ({ name, clockRateHz }: SdpCodec): string => `${name.toUpperCase()}/${clockRateHz}`;
 const isServed = (kind: string): kind is 'audio' | 'video' => kind === 'audio' || kind === 'video';
@@ -44,7 +38,6 @@ function formatsOf(codec: SdpCodec, eventPayloadType: number | undefined): Map<n
  * an RFC 2543 hold (c=0.0.0.0).
  */
 function negotiate(kind: 'audio' | 'video', remote: MediaDescription, codec: SdpCodec, previous: StreamPlan | null): StreamPlan {
-  const direction = MIRRORED[remote.direction];
   const isLegacyHold = isUnspecified(remote.host);
   const events = remote.dtmf.find(({ clockRateHz }) => clockRateHz === codec.clockRateHz);
   const rtcpPort = remote.isMuxed ? null : (remote.rtcp?.port ?? Math.min(remote.port + 1, 65_535));
@@ -52,18 +45,19 @@ function negotiate(kind: 'audio' | 'video', remote: MediaDescription, codec: Sdp
     kind,
     formats: formatsOf(codec, events?.payloadType),
     remote: isLegacyHold && previous !== null ? previous.remote : { host: remote.host, port: remote.port, rtcpPort },
-    sends: direction.includes('send') && !isLegacyHold,
-    receives: direction.includes('recv'),
+    sends: remote.direction.includes('recv') && !isLegacyHold,
+    receives: remote.direction.includes('send'),
   };
 }
 
 /**
- * Answers an offer line by line. `previous` holds the plans of the existing streams in a re-INVITE. If all lines are
- * rejected, the caller responds with 488.
+ * Answers an offer line by line, or makes one if `offer` is null. `previous` holds the plans of the existing streams in a
+ * re-INVITE. Returns null if no line is acceptable.
  */
-export function answerLines(offer: SessionDescription, previous: readonly (StreamPlan | null)[]): BridgeMediaLine[] {
+export function bridgeMediaLines(offer: SessionDescription | null, previous: readonly (StreamPlan | null)[]): BridgeMediaLine[] | null {
+  if (offer === null) return [bridgeOfferLine()];
   const acceptedKinds = new Set<string>();
-  return offer.media.map((remote, index) => {
+  const lines = offer.media.map((remote, index): BridgeMediaLine => {
     const { kind } = remote;
     const isUnusable =
       remote.port === 0 || acceptedKinds.has(kind) || !PROTOCOLS.includes(remote.protocol.toUpperCase()) || isIP(remote.host) === 0;
@@ -76,10 +70,11 @@ export function answerLines(offer: SessionDescription, previous: readonly (Strea
     const formats = [...plan.formats.keys()].join(' ');
     return { plan, media: { ...remote, formats, codecs: [codec], dtmf, direction, ssrc: null, cname: null, crypto: [], rtcp: null } };
   });
+  return acceptedKinds.size > 0 ? lines : null;
 }
 
 /** Returns our offer for an INVITE without a body. */
-export function bridgeOfferLine(): BridgeMediaLine {
+function bridgeOfferLine(): BridgeMediaLine {
   const codecs: SdpCodec[] = [
     { payloadType: 0, name: 'PCMU', clockRateHz: 8000 },
     { payloadType: 8, name: 'PCMA', clockRateHz: 8000 },

@@ -1,8 +1,10 @@
-// The registrar's location service (RFC 3261, section 10.3), as plain state: a limited set of contacts per user, each
+// The registrar's location service (RFC 3261, section 10.3): a limited set of contacts per user, each
 // with its expiry. A user is identified by the user part of the address alone, because a test has only one domain.
 // Parsing and responses are in register.ts.
 
-import { type ActivityCounter, countEnd, countStart } from '../counters.ts';
+import type { SipHeader, SipRequest } from '../../protocols/sip/codec/message.ts';
+import { countEnd, countStart } from '../counters.ts';
+import type { TargetService } from '../service.ts';
 
 interface Binding {
   uri: string;
@@ -11,68 +13,69 @@ interface Binding {
   cseq: number;
 }
 
-export interface Registrar {
-  readonly users: Map<string, Binding[]>;
-  readonly counter: ActivityCounter;
-  readonly bindingsMax: number;
-}
-
 /** The change that one Contact of a REGISTER requests. */
 export interface ContactChange {
   readonly uri: string;
   readonly expiresS: number;
 }
 
-export type RegisteredContact = ContactChange;
-
-/** Shorter intervals get a 423, because they would overload a registrar with a million phones. Zero removes a binding. */
-export const EXPIRES_S_MIN = 10;
-export const EXPIRES_S_MAX = 86_400;
 const BINDINGS_PER_USER_MAX = 20;
 
-export const createRegistrar = (counter: ActivityCounter, bindingsMax: number): Registrar => ({ users: new Map(), counter, bindingsMax });
+export class Registrar {
+  readonly #service: TargetService;
+  readonly #users = new Map<string, readonly Binding[]>();
 
-/** Returns a user's current contacts, newest first, and removes the expired ones. */
-export function registeredContactsOf(registrar: Registrar, user: string, nowMs: number): RegisteredContact[] {
-  const bindings = registrar.users.get(user) ?? [];
-  const live = bindings.filter(({ expiresAtMs }) => expiresAtMs > nowMs);
-  storeBindings(registrar, user, live, bindings.length);
-  return live.toReversed().map(({ uri, expiresAtMs }) => ({ uri, expiresS: Math.ceil((expiresAtMs - nowMs) / 1000) }));
-}
-
-function storeBindings(registrar: Registrar, user: string, bindings: Binding[], before: number): void {
-  if (bindings.length === 0) registrar.users.delete(user);
-  else registrar.users.set(user, bindings);
-  if (before > bindings.length) countEnd(registrar.counter, before - bindings.length);
-}
-
-/** Removes all expired bindings, so that phones that never return use no memory. */
-export function sweepRegistrar(registrar: Registrar, nowMs: number): void {
-  for (const user of registrar.users.keys()) registeredContactsOf(registrar, user, nowMs);
-}
-
-/**
- * Applies a REGISTER atomically (10.3, step 7). Null `changes` removes every contact (`*`). `out-of-order` means that a
- * later request with the same Call-ID has already been applied.
- */
-export function applyRegister(
-  registrar: Registrar,
-  request: { user: string; callId: string; cseq: number },
-  changes: readonly ContactChange[] | null,
-  nowMs: number,
-): 'done' | 'out-of-order' | 'full' {
-  registeredContactsOf(registrar, request.user, nowMs);
-  const { user, callId, cseq } = request;
-  const before = registrar.users.get(user) ?? [];
-  const isAffected = (uri: string): boolean => changes === null || changes.some((change) => change.uri === uri);
-  if (before.some((each) => isAffected(each.uri) && each.callId === callId && each.cseq >= cseq)) return 'out-of-order';
-  const after = before.filter(({ uri }) => !isAffected(uri));
-  for (const { uri, expiresS } of changes ?? []) {
-    if (expiresS > 0) after.push({ uri, expiresAtMs: nowMs + expiresS * 1000, callId, cseq });
+  constructor(service: TargetService) {
+    this.#service = service;
   }
-  const added = after.length - before.length;
-  if (after.length > BINDINGS_PER_USER_MAX || (added > 0 && registrar.counter.active + added > registrar.bindingsMax)) return 'full';
-  for (let index = 0; index < added; index += 1) countStart(registrar.counter);
-  storeBindings(registrar, user, after, before.length);
-  return 'done';
+
+  /** Returns a user's current contacts, newest first. */
+  contactHeaders(user: string): SipHeader[] {
+    const nowMs = this.#service.clock.nowMs();
+    return this.#liveBindings(user, nowMs)
+      .toReversed()
+      .map(({ uri, expiresAtMs }) => ({ name: 'contact', value: `<${uri}>;expires=${Math.ceil((expiresAtMs - nowMs) / 1000)}` }));
+  }
+
+  /** Removes all expired bindings, so that phones that never return use no memory. */
+  sweep(): void {
+    const nowMs = this.#service.clock.nowMs();
+    for (const user of this.#users.keys()) this.#liveBindings(user, nowMs);
+  }
+
+  /**
+   * Applies a REGISTER atomically (10.3, step 7). Null `changes` removes every contact (`*`). `out-of-order` means that a
+   * later request with the same Call-ID has already been applied.
+   */
+  apply(user: string, { callId, cseq }: SipRequest, changes: readonly ContactChange[] | null): 'done' | 'out-of-order' | 'full' {
+    const { clock, counters, options } = this.#service;
+    const nowMs = clock.nowMs();
+    const before = this.#liveBindings(user, nowMs);
+    const isAffected = (uri: string): boolean => changes === null || changes.some((change) => change.uri === uri);
+    if (before.some((each) => isAffected(each.uri) && each.callId === callId && each.cseq >= cseq)) return 'out-of-order';
+    const after = before.filter(({ uri }) => !isAffected(uri));
+    for (const { uri, expiresS } of changes ?? []) {
+      if (expiresS > 0) after.push({ uri, expiresAtMs: nowMs + expiresS * 1000, callId, cseq });
+    }
+    const total = counters.sip.bindings.active + after.length - before.length;
+    if (after.length > BINDINGS_PER_USER_MAX || total > options.sipBindingsMax) return 'full';
+    this.#store(user, after, before.length);
+    return 'done';
+  }
+
+  /** Removes the user's expired bindings, and returns the others. */
+  #liveBindings(user: string, nowMs: number): readonly Binding[] {
+    const bindings = this.#users.get(user) ?? [];
+    const live = bindings.filter(({ expiresAtMs }) => expiresAtMs > nowMs);
+    this.#store(user, live, bindings.length);
+    return live;
+  }
+
+  #store(user: string, bindings: readonly Binding[], previousCount: number): void {
+    if (bindings.length === 0) this.#users.delete(user);
+    else this.#users.set(user, bindings);
+    const counter = this.#service.counters.sip.bindings;
+    if (bindings.length > previousCount) countStart(counter, bindings.length - previousCount);
+    else countEnd(counter, previousCount - bindings.length);
+  }
 }

@@ -3,22 +3,13 @@
 
 import type { TargetClock } from '../clock.ts';
 
-export const T1_MS = 500;
-export const T2_MS = 4_000;
+const T1_MS = 500;
+const T2_MS = 4_000;
 /** 64 * T1: the time for which a transaction waits and is remembered. */
 export const LIFETIME_MS = 64 * T1_MS;
 
-export interface RetransmitOptions {
-  readonly clock: TargetClock;
-  /** Maximum interval, or Infinity where the RFC has none. */
-  readonly intervalMsMax: number;
-  readonly resend: () => void;
-  /** Called after LIFETIME_MS. */
-  readonly onTimeout: () => void;
-}
-
 /** Schedules the retransmissions and returns a function that stops them. The caller sends the first copy. */
-export function retransmit({ clock, intervalMsMax, resend, onTimeout }: RetransmitOptions): () => void {
+export function retransmit(clock: TargetClock, resend: () => void, onTimeout = (): void => {}, intervalMsMax = T2_MS): () => void {
   const endsAtMs = clock.nowMs() + LIFETIME_MS;
   let cancel = (): void => {};
   const schedule = (intervalMs: number): void => {

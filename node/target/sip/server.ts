@@ -4,10 +4,8 @@
 import { waitUntilDone } from '../clock.ts';
 import type { CallComponents, CallServer } from '../dial-in.ts';
 import { receiveMessage } from './agent.ts';
-import { createSipBridge } from './bridge.ts';
-import { hangUp } from './call.ts';
+import { SipBridge } from './bridge.ts';
 import { openTargetSipListener, serveWebSocket, type TargetSipListenerInit } from './listener.ts';
-import { sweepRegistrar } from './registrar.ts';
 
 const SWEEP_MS = 1_000;
 
@@ -19,15 +17,15 @@ export async function startSip({ service, network, media, host }: CallComponents
   const listener = await openTargetSipListener(init);
   service.acceptSipSocket = (webSocket, socket) => serveWebSocket(init, webSocket, socket);
   service.ports.sip = listener.port;
-  const bridge = createSipBridge({ service, flows: listener, media });
+  const bridge = new SipBridge(service, listener, media);
   const stopSweeping = clock.every(SWEEP_MS, () => {
     bridge.transactions.sweep();
-    sweepRegistrar(bridge.registrar, clock.nowMs());
+    bridge.registrar.sweep();
   });
 
   async function stop(): Promise<void> {
     bridge.isStopping = true;
-    for (const call of bridge.calls.values()) hangUp(bridge, call, 'stopped', true);
+    for (const call of bridge.calls.values()) call.hangUp('stopped', true);
     await waitUntilDone(clock, options.drainMsMax, () => bridge.transactions.pendingRequests() === 0);
     stopSweeping();
     bridge.transactions.stop();

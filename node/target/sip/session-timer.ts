@@ -4,11 +4,10 @@
 
 import { parseSessionExpires, tokenList } from '../../protocols/sip/codec/headers.ts';
 import { headerOf, type SipHeader, type SipMessage, type SipRequest } from '../../protocols/sip/codec/message.ts';
-import type { SipBridge } from './bridge.ts';
-import { clearTimer, hangUp, type SipBridgeCall, sendInDialog, startTimer } from './call.ts';
 
 /** The minimum session interval (RFC 4028, section 5). */
-export const MIN_SE_S = 90;
+const MIN_SE_S = 90;
+export const MIN_SE_HEADER: SipHeader = { name: 'min-se', value: String(MIN_SE_S) };
 
 export interface SessionTimer {
   readonly seconds: number;
@@ -30,34 +29,11 @@ export function sessionTimerOf(request: SipRequest): SessionTimer | null | 422 {
   return { seconds, refresher, headers: refresher === 'uac' ? [header, { name: 'require', value: 'timer' }] : [header] };
 }
 
-/** Section 10: the side that is not refreshing ends the session shortly before it expires. */
-function expireLater(bridge: SipBridge, call: SipBridgeCall, seconds: number): void {
-  const waitMs = (seconds - Math.min(32, seconds / 3)) * 1000;
-  startTimer(bridge, call, 'session', waitMs, () => hangUp(bridge, call, 'expired'));
-}
+/** Returns the headers of the UPDATE with which the target refreshes a session. */
+export const refreshHeaders = (seconds: number): SipHeader[] => [
+  { name: 'session-expires', value: `${seconds};refresher=uac` },
+  { name: 'supported', value: 'timer' },
+];
 
-function refresh(bridge: SipBridge, call: SipBridgeCall, seconds: number): void {
-  const headers = [
-    { name: 'session-expires', value: `${seconds};refresher=uac` },
-    { name: 'supported', value: 'timer' },
-  ];
-  sendInDialog(bridge, call, 'UPDATE', headers, (response) => {
-    if (call.state !== 'answered') return;
-    if (response === null || response.status >= 300) hangUp(bridge, call, 'expired');
-    else refreshLater(bridge, call, secondsOf(response, seconds));
-  });
-}
-
-const secondsOf = (response: SipMessage, requested: number): number =>
+export const refreshedSecondsOf = (response: SipMessage, requested: number): number =>
   Math.max(MIN_SE_S, parseSessionExpires(headerOf(response, 'session-expires') ?? '')?.seconds ?? requested);
-
-function refreshLater(bridge: SipBridge, call: SipBridgeCall, seconds: number): void {
-  startTimer(bridge, call, 'session', seconds * 500, () => refresh(bridge, call, seconds));
-}
-
-/** Restarts the timer after a 2xx to INVITE or UPDATE. Null disables it. */
-export function startSessionTimer(bridge: SipBridge, call: SipBridgeCall, timer: SessionTimer | null): void {
-  if (timer === null) clearTimer(call, 'session');
-  else if (timer.refresher === 'uac') expireLater(bridge, call, timer.seconds);
-  else refreshLater(bridge, call, timer.seconds);
-}

@@ -9,7 +9,7 @@ import { type ResponseParts, writeResponse } from '../../protocols/sip/codec/wri
 import { incrementCount } from '../counters.ts';
 import type { TargetService } from '../service.ts';
 import type { BridgeFlow, BridgeFlows } from './flow.ts';
-import { LIFETIME_MS, retransmit, T2_MS } from './retransmit.ts';
+import { LIFETIME_MS, retransmit } from './retransmit.ts';
 
 export interface TargetServerTransaction {
   readonly key: string;
@@ -99,7 +99,6 @@ export class TargetTransactions {
   }
 
   respond(transaction: TargetServerTransaction, parts: ResponseParts): Uint8Array {
-    const { clock } = this.#service;
     const { request, from, flow } = transaction;
     const response = writeResponse(request, { ...parts, receivedHost: from.host, rport: from.port });
     transaction.stop();
@@ -107,16 +106,16 @@ export class TargetTransactions {
     transaction.response = response;
     flow.send(response);
     if (parts.status < 200) return response;
+    transaction.onCancel = null;
     this.scheduleRemoval(transaction);
     if (request.method === 'INVITE' && parts.status >= 300 && flow.transport === 'UDP') {
-      transaction.stop = retransmit({ clock, intervalMsMax: T2_MS, resend: () => flow.send(response), onTimeout: () => {} });
+      transaction.stop = retransmit(this.#service.clock, () => flow.send(response));
     }
     return response;
   }
 
   /** Sends a request and reports its final response, or null on timeout. */
   request(branch: string, bytes: Uint8Array, flow: BridgeFlow, onEnd: ClientTransaction['onEnd']): void {
-    const { clock } = this.#service;
     const end = (): void => {
       this.#clients.delete(branch);
       onEnd(null);
@@ -124,7 +123,7 @@ export class TargetTransactions {
     const resend = (): void => {
       if (flow.transport === 'UDP') flow.send(bytes);
     };
-    this.#clients.set(branch, { onEnd, stop: retransmit({ clock, intervalMsMax: T2_MS, resend, onTimeout: end }) });
+    this.#clients.set(branch, { onEnd, stop: retransmit(this.#service.clock, resend, end) });
     flow.send(bytes);
   }
 

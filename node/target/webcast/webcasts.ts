@@ -3,7 +3,6 @@
 // pinged at a time.
 
 import type { IncomingMessage } from 'node:http';
-import type { Socket } from 'node:net';
 import { countEnd, countStart } from '../counters.ts';
 import { CLOSE_CODES, parseJsonObject } from '../room-protocol.ts';
 import type { TargetService } from '../service.ts';
@@ -40,7 +39,7 @@ export class Webcasts {
   }
 
   /** Handles an upgrade request. Returns 101, or the status with which to reject it. */
-  enter(id: string, token: string | null, { method, headers }: IncomingMessage, socket: Socket, head: Buffer): 101 | 400 | 401 {
+  enter(id: string, token: string | null, { method, headers, socket }: IncomingMessage, head: Buffer): 101 | 400 | 401 {
     const viewerId = viewerOfToken(this.#service.options.seed, token);
     if (viewerId === undefined) return 401;
     const key = headers['sec-websocket-key'] ?? '';

@@ -5,18 +5,13 @@ import { createDtmfDetector } from '../../protocols/media/codec/dtmf.ts';
 import type { RtcSection } from '../../protocols/media/sdp/sdp-webrtc.ts';
 import { checkLinkParameters } from '../../protocols/webrtc/link/parameters.ts';
 import type { WebrtcLink, WebrtcLinks } from '../../protocols/webrtc/link/types.ts';
+import { receiveEventDigit, type StreamOwner } from '../calls/media-stream.ts';
 import { isMixed, type TargetService } from '../service.ts';
 import { readBundledDescription, ServerPeerConnection } from './connection.ts';
 import type { InboundStream } from './inbound.ts';
 import { negotiateLine } from './media-sections.ts';
 import { connectToMixer } from './mixed-audio.ts';
 import type { OutboundStream } from './outbound.ts';
-
-export interface WebrtcCallInit {
-  readonly meetingId: string;
-  readonly onDigit: (digit: string) => void;
-  readonly onClosed: () => void;
-}
 
 interface CallStreams {
   readonly inbound: InboundStream;
@@ -25,7 +20,7 @@ interface CallStreams {
 
 export class WebrtcCall {
   readonly #service: TargetService;
-  readonly #init: WebrtcCallInit;
+  readonly #owner: StreamOwner;
   readonly #connection: ServerPeerConnection;
   /** By MID. */
   readonly #streams = new Map<string, CallStreams>();
@@ -34,15 +29,15 @@ export class WebrtcCall {
   #isAdmitted = false;
   #leaveMixer: (() => void) | null = null;
 
-  constructor(service: TargetService, links: WebrtcLinks, init: WebrtcCallInit) {
+  constructor(service: TargetService, links: WebrtcLinks, owner: StreamOwner, onClosed: () => void) {
     this.#service = service;
-    this.#init = init;
+    this.#owner = owner;
     this.#connection = new ServerPeerConnection(service, links, {
       secured: () => this.#route(),
       closed: () => {
         this.#isAdmitted = false;
         this.#route();
-        init.onClosed();
+        onClosed();
       },
     });
   }
@@ -99,13 +94,13 @@ export class WebrtcCall {
     const events = section.dtmf?.[0];
     const line = { ...negotiated, stream: 'target', dtmf: events && [events] };
     const inbound = connection.receive(line);
-    if (events !== undefined) inbound.dtmf = createDtmfDetector(events.clockRateHz, this.#init.onDigit);
+    if (events !== undefined) inbound.dtmf = createDtmfDetector(events.clockRateHz, (digit) => receiveEventDigit(this.#owner, digit));
     this.#streams.set(line.mid, { inbound, outbound: connection.send(line) });
   }
 
   #route(): void {
     const service = this.#service;
-    const { meetingId } = this.#init;
+    const { meetingId } = this.#owner;
     const isPlaying = this.#isAdmitted && this.#connection.isSecured && service.settings.sipMedia !== 'none';
     for (const [mid, { inbound, outbound }] of this.#streams) {
       const isWanted = isPlaying && this.#offered.some((section) => section.mid === mid && section.receives);

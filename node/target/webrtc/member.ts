@@ -9,6 +9,7 @@ import type { RtcDescription } from '../../protocols/media/sdp/sdp-webrtc.ts';
 import type { WebrtcLink, WebrtcLinks } from '../../protocols/webrtc/link/types.ts';
 import { RTC_MEDIA_KINDS } from '../../protocols/webrtc/negotiation.ts';
 import type { RtcMediaKind } from '../../protocols/webrtc/types.ts';
+import { sendOrDrop } from '../rooms.ts';
 import type { TargetService } from '../service.ts';
 import { NEGOTIATION_TIMEOUT_MS, type PeerConnectionOwner, readBundledDescription, ServerPeerConnection } from './connection.ts';
 import { type MediaLine, negotiateLine, offerSection } from './media-sections.ts';
@@ -86,9 +87,7 @@ export class SfuMember implements PeerConnectionOwner {
   }
 
   notify(message: object): void {
-    const { socket } = this.#client;
-    if (socket.bufferedAmount > this.#service.options.bufferedBytesMax) socket.terminate();
-    else socket.send(JSON.stringify(message));
+    sendOrDrop(this.#service, this.#client.socket, JSON.stringify(message));
   }
 
   /** Forwards the negotiated streams, and sends a new offer if the slots have changed. */

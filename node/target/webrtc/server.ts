@@ -6,8 +6,9 @@ import type { WebSocket } from 'ws';
 import { createUdpNetwork } from '../../protocols/media/udp/network.ts';
 import { createLinks } from '../../protocols/webrtc/link/links.ts';
 import { createTimers } from '../../runtime/worker/timers.ts';
+import type { StreamOwner } from '../calls/media-stream.ts';
 import { isMixed, type TargetService } from '../service.ts';
-import { WebrtcCall, type WebrtcCallInit } from './call.ts';
+import { WebrtcCall } from './call.ts';
 import { isFull } from './connection.ts';
 import { rejectSocket, SfuMember } from './member.ts';
 import { SfuRoom } from './room.ts';
@@ -20,16 +21,9 @@ const OTHERS_DEFAULT = 4;
 const OTHERS_MAX = 50;
 const NAME_CHARACTERS_MAX = 100;
 
-export interface WebrtcServer {
-  readonly whipSessions: WhipSessions;
-  /** Accepts a WebSocket for /sfu/ROOM. `address` is the client's address. */
-  join(socket: WebSocket, address: string, url: URL): void;
-  /** Returns null at the limit of peer connections. */
-  createCall(init: WebrtcCallInit): WebrtcCall | null;
-  stop(): void;
-}
+export type WebrtcServer = ReturnType<typeof startWebrtc>;
 
-export function startWebrtc(service: TargetService): WebrtcServer {
+export function startWebrtc(service: TargetService) {
   const nowMs = (): number => service.clock.nowMs();
   const clock = createTimers({
     nowMs,
@@ -43,6 +37,7 @@ export function startWebrtc(service: TargetService): WebrtcServer {
   const whipSessions = new WhipSessions(service, links, new TestStream(clock, service.options));
   const rooms = new Map<string, SfuRoom>();
 
+  /** Accepts a WebSocket for /sfu/ROOM. `address` is the client's address. */
   function join(socket: WebSocket, address: string, { pathname, searchParams }: URL): void {
     const name = searchParams.get('name') || `guest-${service.nextViewer()}`;
     const others = Number(searchParams.get('others') ?? OTHERS_DEFAULT);
@@ -60,6 +55,10 @@ export function startWebrtc(service: TargetService): WebrtcServer {
     void member.open();
   }
 
+  /** Returns null at the limit of peer connections. */
+  const createCall = (owner: StreamOwner, onClosed: () => void): WebrtcCall | null =>
+    isFull(service) ? null : new WebrtcCall(service, links, owner, onClosed);
+
   function stop(): void {
     whipSessions.stop();
     for (const room of rooms.values()) room.stop();
@@ -68,5 +67,5 @@ export function startWebrtc(service: TargetService): WebrtcServer {
     clock.close();
   }
 
-  return { whipSessions, join, createCall: (init) => (isFull(service) ? null : new WebrtcCall(service, links, init)), stop };
+  return { whipSessions, join, createCall, stop };
 }

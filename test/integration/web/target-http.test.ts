@@ -7,7 +7,7 @@ import { afterEach, describe, expect, test } from 'vitest';
 import { systemClock } from '../../../node/target/clock.ts';
 import { faultAt } from '../../../node/target/gate.ts';
 import { checkOptions, type TargetOptions } from '../../../node/target/options.ts';
-import { createTargetService } from '../../../node/target/service.ts';
+import { TargetService } from '../../../node/target/service.ts';
 import { buildHttp, startTarget, type Target } from '../../../node/target/target.ts';
 import { GARBAGE } from '../../../node/target/traffic.ts';
 import { serveStore } from '../../../tools/lab/outage/mock-store.ts';
@@ -203,7 +203,7 @@ describe('faults', () => {
   test('rejects settings changes from remote hosts', async () => {
     const checked = checkOptions({});
     if (!checked.ok) throw new Error('expected valid options');
-    const http = buildHttp(createTargetService(checked.value, systemClock));
+    const http = buildHttp(new TargetService(checked.value, systemClock));
     cleanups.push(() => http.close());
     const patch = (remoteAddress: string) =>
       http.inject({ method: 'PATCH', url: '/api/settings', payload: { errorRate: 1 }, remoteAddress });

@@ -5,11 +5,11 @@ import type { NetAddress, UdpNetwork, UdpSocketInit } from '../../../node/protoc
 import { parseSip } from '../../../node/protocols/sip/codec/parse.ts';
 import { MediaHub } from '../../../node/target/calls/media.ts';
 import type { TargetClock } from '../../../node/target/clock.ts';
-import { createMeeting, type TargetMeeting } from '../../../node/target/meetings.ts';
+import type { TargetMeeting } from '../../../node/target/meetings.ts';
 import { checkOptions, type TargetOptions } from '../../../node/target/options.ts';
-import { createTargetService, meetingUri, type TargetService } from '../../../node/target/service.ts';
+import { meetingUri, TargetService } from '../../../node/target/service.ts';
 import { receiveMessage } from '../../../node/target/sip/agent.ts';
-import { createSipBridge, type SipBridge } from '../../../node/target/sip/bridge.ts';
+import { SipBridge } from '../../../node/target/sip/bridge.ts';
 import type { BridgeFlow } from '../../../node/target/sip/flow.ts';
 import { type ReceivedSipMessage, readMessage, requestText, type SipRequestParts } from './target-sip-messages.ts';
 
@@ -136,7 +136,7 @@ export function createTargetSipHarness(options: Partial<TargetOptions> = {}, tra
   if (!checked.ok) throw new Error(checked.errors.join('; '));
   const clock = createTargetTestClock();
   const network = createTargetTestNetwork();
-  const service = createTargetService(checked.value, clock);
+  const service = new TargetService(checked.value, clock);
   const sent: ReceivedSipMessage[] = [];
   const flow: BridgeFlow = {
     transport,
@@ -144,14 +144,14 @@ export function createTargetSipHarness(options: Partial<TargetOptions> = {}, tra
     port: 5060,
     localHost: '192.0.2.1',
     localPort: 5070,
-    send: (bytes) => sent.push(readMessage(Buffer.from(bytes).toString('utf8'))) > 0,
+    send: (bytes) => sent.push(readMessage(Buffer.from(bytes).toString('utf8'))),
   };
   const media = new MediaHub(service, network, '127.0.0.1');
-  const bridge = createSipBridge({ service, flows: { udpTo: () => flow }, media });
+  const bridge = new SipBridge(service, { udpTo: () => flow }, media);
   service.ports.sip = 5070;
-  const created = createMeeting(service.meetings, service.options, 'lab');
-  if (!created.ok) throw new Error(created.error);
-  const uri = meetingUri(service, 'sip', created.value.id, '192.0.2.1')!;
+  const meeting = service.meetings.create('lab');
+  if (typeof meeting === 'string') throw new Error(meeting);
+  const uri = meetingUri(service, 'sip', meeting.id, '192.0.2.1')!;
   const receive = async (text: string): Promise<void> => {
     const parsed = parseSip(Buffer.from(text, 'utf8'));
     if (!parsed.ok) throw new Error(`${parsed.failure.kind}: ${parsed.failure.detail}`);
@@ -163,7 +163,7 @@ export function createTargetSipHarness(options: Partial<TargetOptions> = {}, tra
     bridge,
     clock,
     network,
-    meeting: created.value,
+    meeting,
     uri,
     sent,
     flow,

@@ -4,17 +4,7 @@ import { describe, expect, test } from 'vitest';
 import { isLoopbackClient } from '../../../node/target/control.ts';
 import { beginRequest, createCounters, endRequest, statsOf } from '../../../node/target/counters.ts';
 import { admitRequest, createGate, faultAt } from '../../../node/target/gate.ts';
-import {
-  addParticipant,
-  createMeeting,
-  createMeetingStore,
-  deleteMeeting,
-  listMeetings,
-  loginTokenOf,
-  participantOfToken,
-  removeParticipant,
-  userOfLoginToken,
-} from '../../../node/target/meetings.ts';
+import { loginTokenOf, MeetingStore, participantOfToken, userOfLoginToken } from '../../../node/target/meetings.ts';
 import { checkOptions, checkSettings, DEFAULT_OPTIONS, targetSettingsOf } from '../../../node/target/options.ts';
 import { drawAt, RANDOM_STREAMS } from '../../../node/target/random.ts';
 import { parseClientMessage } from '../../../node/target/room-protocol.ts';
@@ -107,40 +97,42 @@ describe('options', () => {
 describe('meetings', () => {
   const options = { ...DEFAULT_OPTIONS, meetingsMax: 2, participantsMax: 2, participantsTotalMax: 3 };
 
+  function accepted<Value extends object>(result: Value | string): Value {
+    if (typeof result === 'string') throw new Error(result);
+    return result;
+  }
+
   test('limits on meetings and participants are enforced, and leaving frees capacity', () => {
-    const state = createMeetingStore();
-    const first = createMeeting(state, options, 'a', '1');
-    const second = createMeeting(state, options, 'b', '2');
-    if (!first.ok || !second.ok) throw new Error('expected two meetings');
-    expect(createMeeting(state, options, 'c')).toEqual({ ok: false, error: 'too_many_meetings' });
-    const add = (id: string, passcode: string) => addParticipant(state, options, id, 'someone', passcode);
-    expect(add(first.value.id, 'wrong')).toEqual({ ok: false, error: 'wrong_passcode' });
-    expect(add('0', '1')).toEqual({ ok: false, error: 'unknown_meeting' });
-    const one = add(first.value.id, '1');
-    expect(add(first.value.id, '1').ok).toBe(true);
-    expect(add(first.value.id, '1')).toEqual({ ok: false, error: 'too_many_participants' });
-    expect(add(second.value.id, '2').ok).toBe(true);
-    expect(add(second.value.id, '2')).toEqual({ ok: false, error: 'too_many_participants' });
-    if (!one.ok) throw new Error('expected a participant');
-    expect(removeParticipant(state, first.value.id, one.value.id).ok).toBe(true);
-    expect(removeParticipant(state, first.value.id, one.value.id)).toEqual({ ok: false, error: 'unknown_participant' });
-    expect(add(second.value.id, '2').ok).toBe(true);
-    expect(deleteMeeting(state, second.value.id).ok).toBe(true);
-    expect(state.participantsTotal).toBe(1);
-    expect(listMeetings(state, 0, 10).map((meeting) => meeting.title)).toEqual(['a']);
+    const counters = createCounters();
+    const store = new MeetingStore(options, counters);
+    const first = accepted(store.create('a', '1'));
+    const second = accepted(store.create('b', '2'));
+    expect(store.create('c')).toBe('too_many_meetings');
+    const add = (id: string, passcode: string) => store.addParticipant(id, 'someone', passcode);
+    expect(add(first.id, 'wrong')).toBe('wrong_passcode');
+    expect(add('0', '1')).toBe('unknown_meeting');
+    const one = accepted(add(first.id, '1'));
+    accepted(add(first.id, '1'));
+    expect(add(first.id, '1')).toBe('too_many_participants');
+    accepted(add(second.id, '2'));
+    expect(add(second.id, '2')).toBe('too_many_participants');
+    expect(store.removeParticipant(first.id, one.id)).toBeNull();
+    expect(store.removeParticipant(first.id, one.id)).toBe('unknown_participant');
+    accepted(add(second.id, '2'));
+    store.delete(second);
+    expect(counters.participants.active).toBe(1);
+    expect([...store.byId.values()]).toEqual([first]);
   });
 
   test('a token admits its participant to its meeting only', () => {
-    const state = createMeetingStore();
-    const first = createMeeting(state, options, 'a', '1');
-    const second = createMeeting(state, options, 'b', '1');
-    if (!first.ok || !second.ok) throw new Error('expected two meetings');
-    const one = addParticipant(state, options, first.value.id, 'one', '1');
-    const other = addParticipant(state, options, second.value.id, 'other', '1');
-    if (!one.ok || !other.ok) throw new Error('expected two participants');
-    expect(participantOfToken(first.value, one.value.token)).toBe(one.value);
-    for (const token of [null, '', '.', one.value.id, `${one.value.id}.`, other.value.token]) {
-      expect(participantOfToken(first.value, token)).toBeUndefined();
+    const store = new MeetingStore(options, createCounters());
+    const first = accepted(store.create('a', '1'));
+    const second = accepted(store.create('b', '1'));
+    const one = accepted(store.addParticipant(first.id, 'one', '1'));
+    const other = accepted(store.addParticipant(second.id, 'other', '1'));
+    expect(participantOfToken(first, one.token)).toBe(one);
+    for (const token of [null, '', '.', one.id, `${one.id}.`, other.token]) {
+      expect(participantOfToken(first, token)).toBeUndefined();
     }
   });
 

@@ -6,7 +6,7 @@ import type { Socket } from 'node:net';
 import { monotonicNowMs } from '../../../node/adapters/clock.ts';
 import { systemClock } from '../../../node/target/clock.ts';
 import { DEFAULT_OPTIONS } from '../../../node/target/options.ts';
-import { createTargetService } from '../../../node/target/service.ts';
+import { TargetService } from '../../../node/target/service.ts';
 import { buildHttp } from '../../../node/target/target.ts';
 
 export interface Arrival {
@@ -24,7 +24,7 @@ export interface RecordingTarget {
 }
 
 export async function startRecordingTarget(): Promise<RecordingTarget> {
-  const http = buildHttp(createTargetService(DEFAULT_OPTIONS, systemClock));
+  const http = buildHttp(new TargetService(DEFAULT_OPTIONS, systemClock));
   const arrivals: Arrival[] = [];
   const connections = new WeakMap<Socket, number>();
   let connectionCount = 0;

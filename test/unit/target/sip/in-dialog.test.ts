@@ -32,7 +32,7 @@ describe('within a call', () => {
     const target = harness();
     const toTag = await establishCall(target, 'c1', offer);
     const [call] = target.bridge.calls.values();
-    const plan = () => call!.lines[0]!.stream!.plan;
+    const plan = () => call!.rtp.lines[0]!.stream!.plan;
     const version = () => /^o=- \d+ (\d+) /m.exec(target.last().body)?.[1];
     const firstVersion = version();
     let cseq = 1;
@@ -74,7 +74,7 @@ describe('within a call', () => {
     await target.request('INVITE', { callId: 'c1', toTag, cseq: 4, ...withSdp(sdpText({ formats: '18' })) });
     expect(target.last().status).toBe(488);
     const [call] = target.bridge.calls.values();
-    expect(call!.lines.map(({ stream }) => stream?.plan.kind)).toEqual(['audio', undefined]);
+    expect(call!.rtp.lines.map(({ stream }) => stream?.plan.kind)).toEqual(['audio', undefined]);
   });
 
   test('UPDATE changes media without an ACK and refreshes without a body; an offer while ringing must be retried', async () => {
