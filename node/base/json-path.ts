@@ -70,7 +70,7 @@ export function parseJson(text: string): unknown {
 
 /** Not yet in the compiler's library: the reviver's access to source text, and JSON.rawJSON. */
 type Reviver = (key: string, value: unknown, context: { readonly source?: string }) => unknown;
-const { rawJSON } = JSON as unknown as { readonly rawJSON: (text: string) => unknown };
+export const { rawJSON, isRawJSON } = JSON as unknown as { rawJSON(text: string): unknown; isRawJSON(value: unknown): boolean };
 const keepDigits: Reviver = (_key, value, { source = '' }) =>
   Number.isInteger(value) && !Number.isSafeInteger(value) && hasLongNumber(source) ? rawJSON(source) : value;
 

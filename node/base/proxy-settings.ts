@@ -2,6 +2,7 @@
 // precedence, and decides which destinations use a proxy. Loopback and cloud metadata services never do.
 
 import { fail, ok, type Result } from './errors.ts';
+import { succeeds } from './results.ts';
 
 /** The URLs may hold passwords, so messages name only their `host`. */
 export interface ProxySettings {
@@ -45,12 +46,7 @@ function parseProxy(text: string): URL | null {
   // An unencoded delimiter in a password, or a mistyped scheme, moves the real host behind the parsed one.
   const rest = `${url.pathname}${url.search}${url.hash}`;
   if (/[@:]/.test(rest) || (!hasScheme && rest !== '/')) return null;
-  try {
-    credentialsOf(url);
-    return url;
-  } catch {
-    return null;
-  }
+  return succeeds(() => credentialsOf(url)) ? url : null;
 }
 
 /** Returns USER:PASSWORD, or null if the address has neither. */

@@ -161,7 +161,7 @@ function criteriaOf(
   metrics: ScenarioMetrics,
   kinds: readonly EndpointKind[],
 ): Pick<ValidScenario, 'defaultThresholds'> & { thresholds: ValidScenario['thresholds'] } {
-  const thresholds = [...ownThresholds(groups, kinds), ...checkThresholds(state, state.tree.thresholds, metrics)];
+  const thresholds = [...ownThresholds(groups, kinds), ...checkThresholds(state, state.tree.thresholds, ['thresholds'], metrics)];
   const defaultThresholds = checkDefaultThresholds(state, state.tree.defaultThresholds, { metrics, groups, thresholds });
   return { thresholds, ...(defaultThresholds.length > 0 && { defaultThresholds }) };
 }

@@ -26,11 +26,8 @@ import { STREAM_POLICIES } from '../stats/delivery-account.ts';
 const nameSchema = z
   .string()
   .regex(/^[A-Za-z_][\w-]{0,62}$/, 'must be a name: letters, digits, _ and -, not starting with a digit, at most 63 characters');
-const labelsSchema = z.record(nameSchema, z.union([z.string(), z.number(), z.boolean()]).transform(String));
-
-/** A positive duration. */
-
 const scalarSchema = z.union([z.string(), z.number(), z.boolean()]);
+const labelsSchema = z.record(nameSchema, z.union([z.string(), z.number(), z.boolean()]).transform(String));
 
 export const variableSchema = z.union([
   scalarSchema.describe('Short for {default: ...}.'),

@@ -9,13 +9,9 @@ export const hasProcfs = (): boolean => existsSync('/proc/self/stat');
 
 /** Returns the fields of /proc/PID/stat from the third (the state), or none for a missing process. */
 export function statFieldsOf(pid: number | 'self'): string[] {
-  try {
-    const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
-    // The name in parentheses may contain anything; the fields after the last parenthesis do not.
-    return stat.slice(stat.lastIndexOf(')') + 2).split(' ');
-  } catch {
-    return [];
-  }
+  const stat = tryOr('', () => readFileSync(`/proc/${pid}/stat`, 'utf8'));
+  // The name in parentheses may contain anything; the fields after the last parenthesis do not.
+  return stat === '' ? [] : stat.slice(stat.lastIndexOf(')') + 2).split(' ');
 }
 
 /**

@@ -6,6 +6,7 @@
 import { type ChildProcessByStdio, spawn } from 'node:child_process';
 import type { Readable, Writable } from 'node:stream';
 import { StringDecoder } from 'node:string_decoder';
+import { tryOr } from '../errors.ts';
 import type { Redactor } from '../redactor.ts';
 import { isSecretName, looseName } from '../secrets.ts';
 import { exitStatusText } from './exit-status.ts';
@@ -141,12 +142,8 @@ function killDescendants({ pid }: Child, { killsSession }: ProgramInit): void {
 }
 
 function killGroup(groupId: number | undefined): void {
-  if (groupId === undefined) return;
-  try {
-    process.kill(-groupId, 'SIGKILL');
-  } catch {
-    // The group has already exited.
-  }
+  // The group may have exited already.
+  if (groupId !== undefined) tryOr(false, () => process.kill(-groupId, 'SIGKILL'));
 }
 
 function captureStderr(child: Child, { logPath, logBytesMax, redactor }: ProgramInit): void {

@@ -73,16 +73,8 @@ function findingsOfIssue(issue: Issue, schema: ZodType, value: unknown, base: re
     return [{ path, part: 'value', code: 'QUILT_SCENARIO_TYPE', ...unitlessDuration(found) }];
   const hint = issue.code === 'custom' ? hintOf(issue.params) : hintFor(issue, found, path);
   const code = issue.code === 'invalid_type' ? 'QUILT_SCENARIO_TYPE' : 'QUILT_SCENARIO_VALUE';
-  return [
-    {
-      path,
-      part: 'value',
-      code,
-      isMissing: found === undefined && issue.code === 'custom',
-      message: messageOf(issue, found),
-      ...(hint === undefined ? {} : { hint }),
-    },
-  ];
+  const isMissing = found === undefined && issue.code === 'custom';
+  return [{ path, part: 'value', code, isMissing, message: messageOf(issue, found), ...(hint !== undefined && { hint }) }];
 }
 
 const QUOTE_HINT_PREFIX = 'quote it: ';

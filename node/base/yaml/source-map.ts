@@ -4,7 +4,7 @@
 
 import { type Document, isMap, isNode, isPair, isScalar, isSeq, LineCounter, type Pair, visit, type YAMLError, type YAMLMap } from 'yaml';
 import { withLineFeeds } from '../decode-text.ts';
-import type { Problem, Result } from '../errors.ts';
+import { fail, ok, type Problem, type Result } from '../errors.ts';
 import { exactNumber } from '../exact-number.ts';
 import { AliasError, expandAliases } from './aliases.ts';
 import { AMBIGUOUS_THOUSANDS } from './coerce.ts';
@@ -41,11 +41,11 @@ const LAST_FENCE = /\n```(\s*)$/;
 
 export function parseYamlSource(rawText: string, file: string): Result<YamlSource> {
   const text = withLineFeeds(rawText).replace(SPECIAL_SPACES, ' ').replace(FIRST_FENCE, '$1').replace(LAST_FENCE, '\n$1');
-  if (text.length > SCENARIO_BYTES_MAX) return { ok: false, problems: [tooLargeProblem(file)] };
+  if (text.length > SCENARIO_BYTES_MAX) return fail(tooLargeProblem(file));
   // U+FFFD results from decoding bytes that are not UTF-8, such as a binary file or UTF-16.
   if (text.includes('\0') || text.startsWith('\uFFFD')) {
     const hint = 'save it as UTF-8, without NUL bytes';
-    return { ok: false, problems: [{ code: 'QUILT_SCENARIO_NOT_TEXT', file, message: 'the file is not UTF-8 text', hint }] };
+    return fail({ code: 'QUILT_SCENARIO_NOT_TEXT', file, message: 'the file is not UTF-8 text', hint });
   }
   const tooDeepProblem: Problem = {
     code: 'QUILT_YAML',
@@ -54,39 +54,37 @@ export function parseYamlSource(rawText: string, file: string): Result<YamlSourc
     hint: `use fewer levels: the limit is ${LEVELS_MAX.toLocaleString('en-US')}, or less if the parser runs out of stack`,
   };
   const lineCounter = new LineCounter();
+  const placeAt = (offset: number) => {
+    const { line, col } = lineCounter.linePos(offset);
+    return { line: Math.max(1, line), column: Math.max(1, col) };
+  };
   let document: Document.Parsed;
   let value: unknown;
   let spellings: Spellings;
   const problems: Problem[] = [];
   try {
     const parsed = parseShallowDocument(text, lineCounter);
-    if (parsed === null) return { ok: false, problems: [tooDeepProblem] };
+    if (parsed === null) return fail(tooDeepProblem);
     document = parsed;
     const syntaxErrors = [...document.errors, ...document.warnings];
     problems.push(...selectErrorsToShow(syntaxErrors, lineCounter).map((error) => syntaxProblem(error, text, file, lineCounter)));
     if (syntaxErrors.length > 0) return { ok: false, problems };
-    problems.push(...duplicateKeys(document).map((at) => duplicateProblem(at, file, lineCounter)));
+    for (const at of duplicateKeys(document))
+      problems.push({ code: 'QUILT_YAML_DUPLICATE_KEY', file, ...placeAt(at), message: 'duplicate key', hint: 'keep one of them' });
     spellings = keepSpellings(document);
     expandAliases(document);
     value = document.toJS();
   } catch (error) {
     // Any other error is a stack overflow.
-    if (!(error instanceof AliasError)) return { ok: false, problems: [tooDeepProblem] };
-    const { line, col: column } = lineCounter.linePos(error.offset);
-    return { ok: false, problems: [{ code: 'QUILT_YAML', file, line, column, message: error.message, hint: error.hint }] };
+    if (!(error instanceof AliasError)) return fail(tooDeepProblem);
+    return fail({ code: 'QUILT_YAML', file, ...placeAt(error.offset), message: error.message, hint: error.hint });
   }
-  if (isTooDeep(value)) return { ok: false, problems: [tooDeepProblem] };
-  const positionOf = (path: readonly PropertyKey[], part: 'key' | 'value') => {
-    const { line, col } = lineCounter.linePos(offsetOf(document, path, part));
-    return { line: Math.max(1, line), column: Math.max(1, col) };
-  };
+  if (isTooDeep(value)) return fail(tooDeepProblem);
+  const positionOf: YamlSource['positionOf'] = (path, part) => placeAt(offsetOf(document, path, part));
   const notes = spellings.odd.map(
     ({ path, message, hint }): Problem => ({ code: 'QUILT_ODD_VALUE', file, ...positionOf(path, 'value'), message, hint }),
   );
-  return {
-    ok: true,
-    value: { value, problems, notes, spellingOf: (path) => spellings.numbers.get(path.map(String).join('.')), positionOf },
-  };
+  return ok({ value, problems, notes, spellingOf: (path) => spellings.numbers.get(path.map(String).join('.')), positionOf });
 }
 
 /** Returns the offsets of duplicate keys. The parser's own check takes quadratic time. */
@@ -103,11 +101,6 @@ function duplicateKeys(document: Document.Parsed): number[] {
     },
   });
   return found.slice(0, SYNTAX_PROBLEMS_MAX);
-}
-
-function duplicateProblem(at: number, file: string, lineCounter: LineCounter): Problem {
-  const { line, col } = lineCounter.linePos(at);
-  return { code: 'QUILT_YAML_DUPLICATE_KEY', file, line, column: col, message: 'duplicate key', hint: 'keep one of them' };
 }
 
 interface Spellings {
@@ -187,14 +180,7 @@ function syntaxProblem(error: YAMLError, text: string, file: string, lineCounter
     : isUnquoted
       ? "within { } quote it: '${...}'"
       : SYNTAX_HINTS[error.code];
-  return {
-    code: 'QUILT_YAML',
-    file,
-    line,
-    column: col,
-    message,
-    ...(hint === undefined ? {} : { hint }),
-  };
+  return { code: 'QUILT_YAML', file, line, column: col, message, ...(hint !== undefined && { hint }) };
 }
 
 /** Replacements for library messages that are too technical. */

@@ -1,7 +1,7 @@
 // Converts a recorded request body to scenario keys. It uses `json` or `form` if that reproduces the body exactly, and
 // `text` otherwise.
 
-import { parseJson } from '../../base/json-path.ts';
+import { isRawJSON, parseJson } from '../../base/json-path.ts';
 import { isNestedDeeper } from './json-list.ts';
 import type { RecordedBody, RecordedPart } from './recording.ts';
 import { JSON_FILTER, type ValueCorrelator } from './value-correlator.ts';
@@ -50,8 +50,6 @@ function roundTrips(text: string, json: unknown): boolean {
     json.replace(/"(?:[^"\\]|\\.)*"|\s+/g, (part) => (part[0] === '"' ? JSON.stringify(JSON.parse(part)) : ''));
   return compact(text) === JSON.stringify(json);
 }
-
-const { isRawJSON } = JSON as unknown as { readonly isRawJSON: (value: unknown) => boolean };
 
 function jsonOf(json: unknown, location: ValueLocation, values: ValueCorrelator): unknown {
   if (typeof json === 'string') return values.write(json, location);

@@ -10,8 +10,7 @@ import { collapseRedirects } from './har-redirects.ts';
 import { selectHarEntries } from './har-selection.ts';
 import { collapseSessions } from './har-sessions.ts';
 import { thinkTimes } from './har-times.ts';
-import type { ImportedScenario, Importer, ImportOptions, ImportSource } from './importer.ts';
-import { formatShortList, importError } from './importer.ts';
+import { formatShortList, type ImportedScenario, type Importer, type ImportOptions, type ImportSource, importError } from './importer.ts';
 import { journeyScenario } from './journey.ts';
 import { isNestedDeeper, itemsAt } from './json-list.ts';
 import type { RecordedRequest } from './recording.ts';
@@ -125,25 +124,18 @@ function missingDataNotes(entries: readonly HarEntry[], { cookie, isSanitized }:
   const [files, fields] = [[...uploads.keys()], [...uploads].map(([file, name]) => `${name}: { file: './${file}' }`)];
   const bodiless = entries.filter((entry) => entry.body === null && entry.hasBody);
   const unanswered = entries.filter((entry) => entry.method === 'POST' && isResponseLost(entry));
-  return [
-    ...(unanswered.length === 0
-      ? []
-      : [
-          `the recording lacks the response to ${formatShortList(unanswered.map(labelOf))}: check with run --once that later requests use its IDs`,
-        ]),
-    ...(cookie === '' ? [] : ['the recording starts logged in, and its cookies will expire: record again, starting with the login']),
-    ...(isSanitized
-      ? ['the recording has no Authorization headers: if your service needs them, export the HAR from Chromium with sensitive data']
-      : []),
-    ...(files.length === 0
-      ? []
-      : [
-          `the recording lacks the uploaded files: put ${formatShortList(files)} next to the scenario, and add ${formatShortList(fields)} under multipart`,
-        ]),
-    ...(bodiless.length === 0
-      ? []
-      : [`the recording lacks the body of ${formatShortList(bodiless.map(labelOf))}: add it under multipart, form or json`]),
+  const labels = (listed: readonly HarEntry[]): string => formatShortList(listed.map(labelOf));
+  const notes = [
+    unanswered.length > 0 &&
+      `the recording lacks the response to ${labels(unanswered)}: check with run --once that later requests use its IDs`,
+    cookie !== '' && 'the recording starts logged in, and its cookies will expire: record again, starting with the login',
+    isSanitized &&
+      'the recording has no Authorization headers: if your service needs them, export the HAR from Chromium with sensitive data',
+    files.length > 0 &&
+      `the recording lacks the uploaded files: put ${formatShortList(files)} next to the scenario, and add ${formatShortList(fields)} under multipart`,
+    bodiless.length > 0 && `the recording lacks the body of ${labels(bodiless)}: add it under multipart, form or json`,
   ];
+  return notes.filter((note) => note !== false);
 }
 
 const labelOf = ({ method, url }: HarEntry): string => `${method} ${URL.parse(url)?.pathname}`;

@@ -2,7 +2,7 @@
 // page, and inside the URLs that these contain. Each comes with the capture that extracts it. value-origins.ts decides
 // which of them are used.
 
-import { jsonText, parseJson } from '../../base/json-path.ts';
+import { isRawJSON, jsonText, parseJson } from '../../base/json-path.ts';
 import { pageValuesOf } from './page-values.ts';
 import type { RecordedResponse } from './recording.ts';
 import { isUrl, urlValuesOf } from './url-values.ts';
@@ -52,7 +52,6 @@ interface JsonPlace {
   readonly item?: { readonly listPath: string; readonly path: string; readonly json: unknown };
 }
 
-const { isRawJSON } = JSON as unknown as { readonly isRawJSON: (value: unknown) => boolean };
 const isContainer = (json: unknown): json is object => typeof json === 'object' && json !== null && !isRawJSON(json);
 const isPlainKey = (key: string): boolean => /^[A-Za-z_$][\w$-]*$/.test(key);
 

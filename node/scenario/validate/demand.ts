@@ -5,28 +5,21 @@ import type { HeldConnectionsByUrl } from '../../plan/held-connections.ts';
 import type { ValidGroup } from '../../plan/scenario-types.ts';
 import { isSecureUrl, TLS_CPU_MS } from '../../plan/tls-cost.ts';
 import { sum } from '../../stats/numbers.ts';
-import type { EndpointKind } from '../endpoint-kind.ts';
-
-interface Behavior {
-  readonly kind: EndpointKind;
-  readonly options: unknown;
-}
+import type { ParsedBehavior } from './groups.ts';
 
 type Demand = Pick<ValidGroup, 'costMillicores' | 'expectedUse' | 'connections' | 'targets'>;
 
-const ownDemand = ({ kind, options }: Behavior): Demand => ({
+const ownDemand = ({ kind, options }: ParsedBehavior): Demand => ({
   costMillicores: kind.costMillicores(options),
   connections: kind.connections?.(options) ?? null,
   targets: kind.targets(options),
 });
 
-type BehaviorWithClients = Behavior & { readonly clients?: readonly Behavior[] };
-
 const placesOf = ({ connections, targets }: Demand): NonNullable<HeldConnectionsByUrl['places']> =>
   connections === null ? [] : ((connections as HeldConnectionsByUrl).places ?? [{ ...connections, url: targets[0] ?? '' }]);
 
 /** Returns what one user needs. Arrivals keep opening connections, so their handshakes are part of the steady load. */
-export function demandOf(behavior: BehaviorWithClients, isArrival: boolean): Demand {
+export function demandOf(behavior: ParsedBehavior, isArrival: boolean): Demand {
   const demand = runningDemandOf(behavior, isArrival);
   const handshakes = sum(placesOf(demand).map(({ url, each }) => (isSecureUrl(url) ? each : 0)));
   if (!isArrival || handshakes === 0) return demand;
@@ -35,7 +28,7 @@ export function demandOf(behavior: BehaviorWithClients, isArrival: boolean): Dem
 }
 
 /** A user is assumed to hold one session of every client all the time. */
-function runningDemandOf(behavior: BehaviorWithClients, isArrival: boolean): Demand {
+function runningDemandOf(behavior: ParsedBehavior, isArrival: boolean): Demand {
   if (behavior.clients === undefined) {
     const expectedUse = behavior.kind.expectedUse?.(behavior.options, isArrival);
     return { ...ownDemand(behavior), ...(expectedUse && { expectedUse }) };

@@ -33,7 +33,7 @@ import {
   type ValidationContext,
   valueFinding,
 } from './schema.ts';
-import { checkConditions, type ScenarioMetrics } from './thresholds.ts';
+import { checkThresholds, type ScenarioMetrics } from './thresholds.ts';
 
 export interface FaultScheduleCheckContext {
   readonly types: FaultRegistry;
@@ -93,7 +93,7 @@ export function checkFaultSchedule(
     : metrics.groupMetrics.map(({ group, type, clientFaults = [] }) => ({ name: group, type, clientFaults }));
   const scoutsExpected = checkValue(validation, faultScheduleSections.scouts, tree.scouts, ['scouts']) ?? 0;
   const steadyWindowMs = checkValue(validation, faultScheduleSections.steadyWindow, tree.steadyWindow, ['steadyWindow']) ?? 0;
-  const steady = checkConditions(validation, tree.steady, ['steady'], metrics);
+  const steady = checkThresholds(validation, tree.steady, ['steady'], metrics);
   const hasSteady = Object.keys(mappingOf(tree.steady)).length > 0;
   const paths = new Map<PlannedFault, KeyPath>();
   for (const rawFault of rawFaults) {
@@ -140,7 +140,7 @@ function stopConditionsOf(
   tree: Mapping,
   { metrics, loadMs }: FaultScheduleCheckContext,
 ): StopConditions | null {
-  const thresholds = checkConditions(validation, tree.stopConditions, ['stopConditions'], metrics);
+  const thresholds = checkThresholds(validation, tree.stopConditions, ['stopConditions'], metrics);
   const windowMs = checkValue(validation, faultScheduleSections.stopWindow, tree.stopWindow, ['stopWindow']) ?? STOP_WINDOW_MS_DEFAULT;
   if (tree.stopWindow !== undefined && tree.stopConditions === undefined)
     return reportFaultError(validation, ['stopWindow'], 'has no effect', 'add stopConditions: { http_req_failed: rate<0.25 }');
@@ -178,7 +178,7 @@ function timeOf(
   }
   const [trigger, triggerPath] = [written[key], [...path, key]];
   if (key === 'after' && Object.keys(mappingOf(trigger)).length > 0)
-    return { kind: 'after-thresholds', thresholds: checkConditions(validation, trigger, triggerPath, context), waitMs };
+    return { kind: 'after-thresholds', thresholds: checkThresholds(validation, trigger, triggerPath, context), waitMs };
   if (typeof trigger !== 'string') {
     const [alternative, example] = key === 'after' ? [', or thresholds', '{ host_cpu: avg>0.7 }'] : ['', 'during: store-gone'];
     return reportFaultError(validation, triggerPath, `must be the name of a fault${alternative}`, `e.g. ${example}`);

@@ -7,8 +7,7 @@ import { cumulativeTotal, evenPoints, forEachArrival } from '../../plan/arrivals
 import { tableSharesOf } from '../../plan/data-rows.ts';
 import { curveEndMs, curvePeak, wantedSlots } from '../../plan/load-profile.ts';
 import type { DurationDistribution } from '../../plan/option-schemas.ts';
-import type { DataTable, TableShare } from '../../plan/scenario-types.ts';
-import { type HookCalls, hasTeardown, type ValidGroup } from '../../plan/scenario-types.ts';
+import { type DataTable, type HookCalls, hasTeardown, type TableShare, type ValidGroup } from '../../plan/scenario-types.ts';
 import { mappingOf, valueFinding } from './schema.ts';
 
 /**

@@ -58,33 +58,20 @@ export interface ScenarioMetrics {
 
 type RawThresholdList = z.output<typeof thresholdListSchema>;
 
-interface Section {
-  readonly path: KeyPath;
-  /** True if the section is evaluated on the last seconds during the run, rather than on the whole run. */
-  readonly isLive: boolean;
-}
+/** Whether a section is evaluated on the last seconds during the run, rather than on the whole run. */
+const isLiveAt = ([section]: KeyPath): boolean => section !== 'thresholds';
 
-export const checkThresholds = (validation: ValidationContext, raw: unknown, scenarioMetrics: ScenarioMetrics): Threshold[] =>
-  checkSection(validation, raw, { path: ['thresholds'], isLive: false }, scenarioMetrics);
-
-/** Validates the thresholds of `steady:`, `stopConditions:` or a fault's `after:`. */
-export const checkConditions = (
-  validation: ValidationContext,
-  raw: unknown,
-  path: KeyPath,
-  scenarioMetrics: ScenarioMetrics,
-): Threshold[] => checkSection(validation, raw, { path, isLive: true }, scenarioMetrics);
-
-function checkSection(validation: ValidationContext, raw: unknown, section: Section, scenarioMetrics: ScenarioMetrics): Threshold[] {
-  const { path, isLive } = section;
+/** Validates `thresholds:`, or else those of `steady:`, `stopConditions:` or a fault's `after:`. */
+export function checkThresholds(validation: ValidationContext, raw: unknown, path: KeyPath, scenarioMetrics: ScenarioMetrics): Threshold[] {
   if (raw === undefined || raw === null) return [];
   if (!isMapping(raw)) {
     validation.findings.push(valueFinding(path, 'QUILT_SCENARIO_TYPE', 'must be a map: metric{tag:value}: p(95)<200'));
     return [];
   }
+  const schema = isLiveAt(path) ? conditionListSchema : thresholdListSchema;
   return Object.entries(raw).flatMap(([selector, value]) => {
-    const list = checkValue<RawThresholdList>(validation, isLive ? conditionListSchema : thresholdListSchema, value, [...path, selector]);
-    return list === undefined ? [] : checkList(validation, selector, list, section, scenarioMetrics);
+    const list = checkValue<RawThresholdList>(validation, schema, value, [...path, selector]);
+    return list === undefined ? [] : checkList(validation, selector, list, [...path, selector], scenarioMetrics);
   });
 }
 
@@ -107,11 +94,10 @@ function checkList(
   { findings, warnings }: ValidationContext,
   selectorText: string,
   raw: RawThresholdList,
-  section: Section,
+  path: KeyPath,
   scenarioMetrics: ScenarioMetrics,
 ): Threshold[] {
-  const { isLive } = section;
-  const path = [...section.path, selectorText];
+  const isLive = isLiveAt(path);
   const selector = parseSelector(selectorText);
   if (!selector.ok) {
     for (const { code, message, hint } of selector.problems) findings.push(keyFinding(path, code, message, hint));

@@ -16,10 +16,7 @@ export function unresolvedProblems(
 ): Problem[] {
   if (unresolved.size === 0) return [];
   const source = parseYamlSource(text, file);
-  const references: { path: string[]; url: string }[] = Object.entries(scenario.targets).map(([name, url]) => ({
-    path: ['targets', name],
-    url,
-  }));
+  const references = Object.entries(scenario.targets).map(([name, url]) => ({ path: ['targets', name], url }));
   for (const call of ['provision', 'teardown'] as const) {
     const calls = scenario.meetings?.[call];
     for (const { url } of meetingCalls(calls)) references.push({ path: ['meetings', call, ...(Array.isArray(calls) ? [] : ['url'])], url });
@@ -37,15 +34,7 @@ export function unresolvedProblems(
     const position = source.ok ? source.value.positionOf(path, 'value') : {};
     const hint =
       'check the spelling, or that this machine is on the right network; with seed and launch, only the load machines must resolve it';
-    return [
-      {
-        code: 'QUILT_TARGET_UNRESOLVED',
-        file,
-        ...position,
-        key: keyText(path),
-        message: `the host ${host} does not resolve: ${reason}`,
-        hint,
-      },
-    ];
+    const message = `the host ${host} does not resolve: ${reason}`;
+    return [{ code: 'QUILT_TARGET_UNRESOLVED', file, ...position, key: keyText(path), message, hint }];
   });
 }

@@ -163,7 +163,7 @@ it.each(['stage', 'region', 'vendor'])('keeps the meaning of the tag %s that a g
   const groupMetrics = [{ group: 'users', type: 'script', metrics: [...httpMetrics, ...tagged], tags: {}, tagValues: {} }];
   const validation = { findings: [], warnings: [] } as unknown as ValidationContext;
   const scenario = { groups: ['users'], groupMetrics, stages: [], isIncomplete: false, faults: [] };
-  const [threshold] = checkThresholds(validation, { [`http_req_duration{${tag}:own}`]: 'max<5' }, scenario);
+  const [threshold] = checkThresholds(validation, { [`http_req_duration{${tag}:own}`]: 'max<5' }, ['thresholds'], scenario);
   expect([validation.findings, threshold?.tags]).toEqual([[], { [tag]: 'own' }]);
 });
 
