@@ -14,16 +14,13 @@ export interface GateDecision {
   retryAfterSeconds: number;
 }
 
-export interface RequestGate {
+export const createGate = () => ({
   /** Number of requests so far, which is the index of the next request's random draws. */
-  arrivals: number;
+  arrivals: 0,
   /** Time at which the virtual server will have served all accepted requests. */
-  freeAtMs: number;
-}
-
-export function createGate(): RequestGate {
-  return { arrivals: 0, freeAtMs: 0 };
-}
+  freeAtMs: 0,
+});
+type RequestGate = ReturnType<typeof createGate>;
 
 /**
  * Returns the fault injected into request number `index`, if any. A single draw makes the faults mutually exclusive, so

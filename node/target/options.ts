@@ -2,31 +2,9 @@
 // entry point and PATCH /api/settings validate against it and report all errors together. "Settings" are the options
 // that may change while the target runs.
 
-interface FieldBase {
-  key: string;
-  flag: string;
-  setting?: boolean;
-  about: string;
-}
-
-interface NumberField extends FieldBase {
-  initial: number | null;
-  min: number;
-  max: number;
-  integer?: boolean;
-}
-
-interface ChoiceField extends FieldBase {
-  initial: string;
-  choices: readonly string[];
-}
-
-interface TextField extends FieldBase {
-  initial: string;
-  charactersMax: number;
-}
-
-type AnyField = NumberField | ChoiceField | TextField;
+type NumberLimits = { initial: number | null; min: number; max: number; integer?: boolean };
+type TextLimits = { initial: string } & ({ choices: readonly string[] } | { charactersMax: number });
+type AnyField = { key: string; flag: string; setting?: boolean; about: string } & (NumberLimits | TextLimits);
 
 // biome-ignore format: a table reads by rows
 export const TARGET_FIELDS = [
@@ -151,32 +129,28 @@ function errorOf(field: AnyField, value: unknown): string | undefined {
   return undefined;
 }
 
-function check(current: object, patch: object, keys: readonly string[]): string[] {
-  const errors: string[] = [];
-  for (const [key, value] of Object.entries(patch)) {
-    const field = TARGET_FIELDS.find((candidate) => candidate.key === key);
-    if (!keys.includes(key)) errors.push(`${key}: unknown option; expected one of ${keys.join(', ')}`);
-    else if (field !== undefined) errors.push(...[errorOf(field, value)].filter((error) => error !== undefined));
-  }
-  const merged = { ...current, ...patch } as TargetSettings;
+/** Returns `current` with the patch, which may have only the keys that `current` has, or else all errors. */
+function patched<Value extends TargetSettings>(current: Value, patch: object): TargetOptionsResult<Value> {
+  const keys = Object.keys(current);
+  const errors = Object.entries(patch).flatMap(([key, value]) => {
+    const field = TARGET_FIELDS.find((candidate) => candidate.key === key && keys.includes(key));
+    return field === undefined ? `${key}: unknown option; expected one of ${keys.join(', ')}` : (errorOf(field, value) ?? []);
+  });
+  const value = { ...current, ...patch };
   for (const rates of EXCLUSIVE_RATES) {
-    const sum = rates.reduce((total, key) => total + merged[key], 0);
+    const sum = rates.reduce((total, key) => total + value[key], 0);
     if (sum > 1 + 1e-9) errors.push(`${rates.join(' + ')}: expected at most 1, got ${sum}`);
   }
-  return errors;
+  return errors.length > 0 ? { ok: false, errors } : { ok: true, value };
 }
 
 /** Merges options with the defaults, or returns all errors. */
 export function checkOptions(options: Partial<TargetOptions>): TargetOptionsResult<TargetOptions> {
-  const knownKeys = TARGET_FIELDS.map((field) => field.key);
-  const provided = Object.fromEntries(Object.entries(options).filter(([, value]) => value !== undefined));
-  const errors = check(DEFAULT_OPTIONS, provided, knownKeys);
-  return errors.length > 0 ? { ok: false, errors } : { ok: true, value: { ...DEFAULT_OPTIONS, ...provided } };
+  return patched(DEFAULT_OPTIONS, Object.fromEntries(Object.entries(options).filter(([, value]) => value !== undefined)));
 }
 
 /** Applies a patch to the settings atomically, or returns all errors. */
 export function checkSettings(current: TargetSettings, patch: unknown): TargetOptionsResult<TargetSettings> {
   if (typeof patch !== 'object' || patch === null || Array.isArray(patch)) return { ok: false, errors: ['expected a JSON object'] };
-  const errors = check(current, patch, SETTING_KEYS);
-  return errors.length > 0 ? { ok: false, errors } : { ok: true, value: { ...current, ...patch } };
+  return patched(current, patch);
 }

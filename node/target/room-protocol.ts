@@ -1,6 +1,8 @@
 // The message format of signaling rooms. Malformed input is parsed to an `invalid` message with a reason for the
 // client. README.md lists the messages.
 
+import { tryOr } from '../base/errors.ts';
+
 export type ClientMessage =
   | { type: 'message'; id: string | number; sentAt?: number; body: unknown }
   | { type: 'ping'; id: string | number }
@@ -30,12 +32,8 @@ function isId(value: unknown): value is string | number {
 
 /** Returns undefined unless the text is a JSON object. */
 export function parseJsonObject(text: string): Record<string, unknown> | undefined {
-  try {
-    const value = JSON.parse(text);
-    return typeof value === 'object' && value !== null ? value : undefined;
-  } catch {
-    return undefined;
-  }
+  const value = tryOr(null, () => JSON.parse(text));
+  return typeof value === 'object' && value !== null ? value : undefined;
 }
 
 export function parseClientMessage(raw: Buffer, isBinary: boolean, messageBytesMax: number): ClientMessage {

@@ -28,15 +28,6 @@ export interface RemotePair {
   readonly rtcp: NetAddress | null;
 }
 
-export interface TargetMediaPorts<Stream> {
-  /** Allocates a pair for a stream. Returns null if every pair already has a stream from the same address. */
-  allocate(stream: Stream, remote: RemotePair | null): Promise<PortPair<Stream> | null>;
-  /** Changes the remote address. Returns false if the pair already has a stream from that address. */
-  move(pair: PortPair<Stream>, stream: Stream, from: RemotePair | null, to: RemotePair): boolean;
-  release(pair: PortPair<Stream>, remote: RemotePair | null): void;
-  close(): void;
-}
-
 /** The neighbor of a free port is almost always free. */
 const BIND_ATTEMPTS = 20;
 const BUFFER_BYTES = 262_144;
@@ -91,67 +82,72 @@ function closePair<Stream>(pair: PortPair<Stream>): void {
   pair.rtcp.close();
 }
 
-export function createMediaPorts<Stream>(init: MediaPortsInit<Stream>): TargetMediaPorts<Stream> {
+export class MediaPorts<Stream> {
+  readonly #init: MediaPortsInit<Stream>;
   /** The stream count of each open pair, least recently allocated first, so that sharing spreads the load. */
-  const streamCounts = new Map<PortPair<Stream>, number>();
-  const idle = new Set<PortPair<Stream>>();
-  const opening = new Set<Promise<PortPair<Stream>>>();
-  let isClosed = false;
+  readonly #streamCounts = new Map<PortPair<Stream>, number>();
+  readonly #idle = new Set<PortPair<Stream>>();
+  readonly #opening = new Set<Promise<PortPair<Stream>>>();
+  #isClosed = false;
 
-  function claim(pair: PortPair<Stream>, stream: Stream, remote: RemotePair | null): PortPair<Stream> {
-    const streams = streamCounts.get(pair) ?? 0;
-    streamCounts.delete(pair);
-    streamCounts.set(pair, streams + 1);
-    idle.delete(pair);
+  constructor(init: MediaPortsInit<Stream>) {
+    this.#init = init;
+  }
+
+  /** Allocates a pair for a stream. Returns null if every pair already has a stream from the same address. */
+  async allocate(stream: Stream, remote: RemotePair | null): Promise<PortPair<Stream> | null> {
+    const counts = this.#streamCounts;
+    while (!this.#isClosed) {
+      const [longestIdle] = this.#idle;
+      if (longestIdle !== undefined) return this.#claim(longestIdle, stream, remote);
+      if (counts.size + this.#opening.size < this.#init.portsMax) return this.#openAnother(stream, remote);
+      // A stream with an unknown address is safe only on a pair without senders. H.323 calls hold pairs that they never use.
+      const unused = remote === null ? counts.keys().find((pair) => pair.rtpStreams.size === 0) : undefined;
+      const shared = unused ?? counts.keys().find((pair) => isFree(pair, remote));
+      if (shared !== undefined) return this.#claim(shared, stream, remote);
+      const [pendingPair] = this.#opening;
+      if (pendingPair === undefined) break;
+      // The caller that opened the pair receives the error. Here it only means that the pair cannot be shared.
+      await pendingPair.catch(() => undefined);
+    }
+    return null;
+  }
+
+  /** Changes the remote address. Returns false if the pair already has a stream from that address. */
+  move(pair: PortPair<Stream>, stream: Stream, from: RemotePair | null, to: RemotePair): boolean {
+    unbind(pair, from);
+    const isPossible = isFree(pair, to);
+    bind(pair, stream, isPossible ? to : from);
+    return isPossible;
+  }
+
+  release(pair: PortPair<Stream>, remote: RemotePair | null): void {
+    unbind(pair, remote);
+    const streams = this.#streamCounts.get(pair)! - 1;
+    this.#streamCounts.set(pair, streams);
+    if (streams === 0) this.#idle.add(pair);
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    for (const pair of this.#streamCounts.keys()) closePair(pair);
+  }
+
+  #claim(pair: PortPair<Stream>, stream: Stream, remote: RemotePair | null): PortPair<Stream> {
+    const streams = this.#streamCounts.get(pair) ?? 0;
+    this.#streamCounts.delete(pair);
+    this.#streamCounts.set(pair, streams + 1);
+    this.#idle.delete(pair);
     bind(pair, stream, remote);
     return pair;
   }
 
-  async function openAnother(stream: Stream, remote: RemotePair | null): Promise<PortPair<Stream> | null> {
-    const promise = openPair(init);
-    opening.add(promise);
-    const pair = await promise.finally(() => opening.delete(promise));
-    if (!isClosed) return claim(pair, stream, remote);
+  async #openAnother(stream: Stream, remote: RemotePair | null): Promise<PortPair<Stream> | null> {
+    const promise = openPair(this.#init);
+    this.#opening.add(promise);
+    const pair = await promise.finally(() => this.#opening.delete(promise));
+    if (!this.#isClosed) return this.#claim(pair, stream, remote);
     closePair(pair);
     return null;
   }
-
-  return {
-    async allocate(stream, remote) {
-      for (;;) {
-        if (isClosed) return null;
-        const [longestIdle] = idle;
-        if (longestIdle !== undefined) return claim(longestIdle, stream, remote);
-        if (streamCounts.size + opening.size < init.portsMax) return openAnother(stream, remote);
-        // A stream with an unknown address is safe only on a pair without senders. H.323 calls hold pairs that they
-        // never use.
-        const unused = remote === null ? streamCounts.keys().find((pair) => pair.rtpStreams.size === 0) : undefined;
-        const shared = unused ?? streamCounts.keys().find((pair) => isFree(pair, remote));
-        if (shared !== undefined) return claim(shared, stream, remote);
-        const [pendingPair] = opening;
-        if (pendingPair === undefined) return null;
-        // The caller that opened the pair receives the error. Here it only means that the pair cannot be shared.
-        await pendingPair.catch(() => undefined);
-      }
-    },
-    move(pair, stream, from, to) {
-      unbind(pair, from);
-      const isPossible = isFree(pair, to);
-      bind(pair, stream, isPossible ? to : from);
-      return isPossible;
-    },
-    release(pair, remote) {
-      unbind(pair, remote);
-      const streams = (streamCounts.get(pair) ?? 1) - 1;
-      if (isClosed) return;
-      streamCounts.set(pair, streams);
-      if (streams === 0) idle.add(pair);
-    },
-    close() {
-      isClosed = true;
-      for (const pair of streamCounts.keys()) closePair(pair);
-      streamCounts.clear();
-      idle.clear();
-    },
-  };
 }

@@ -4,12 +4,22 @@
 import type { CallStats } from '../counters.ts';
 import type { MixerChannel } from '../mixer/channel.ts';
 import type { PortPair, RemotePair } from './media-ports.ts';
-import type { Reception } from './reception.ts';
+import { createReception } from './reception.ts';
 
 export interface StreamFormat {
   /** The encoding name as in SDP, in upper case: PCMU, OPUS, TELEPHONE-EVENT. */
   readonly name: string;
   readonly clockRateHz: number;
+}
+
+/** Returns the formats of a codec and, if they are negotiated, of its telephone events. */
+export function formatsOf(
+  { name, clockRateHz }: StreamFormat,
+  payloadType: number,
+  eventPayloadType?: number | null,
+): StreamPlan['formats'] {
+  const formats = new Map([[payloadType, { name: name.toUpperCase(), clockRateHz }]]);
+  return eventPayloadType == null ? formats : formats.set(eventPayloadType, { name: 'TELEPHONE-EVENT', clockRateHz });
 }
 
 /** The negotiated parameters of one SDP m-line, or of the H.245 channels of one media kind. */
@@ -38,26 +48,33 @@ export function receiveEventDigit(owner: StreamOwner, digit: string): void {
   owner.onDigit(digit);
 }
 
-export interface TargetMediaStream {
+export class TargetMediaStream {
   readonly owner: StreamOwner;
   plan: StreamPlan;
-  pair: PortPair<TargetMediaStream> | null;
+  pair: PortPair<TargetMediaStream> | null = null;
   remote: RemotePair | null;
   /** Whether the stream has joined its meeting. Until then, during PIN entry, its packets are only received. */
-  isJoined: boolean;
+  isJoined = false;
   /** A packet that is held back to be sent after the next one, for reordering. */
-  held: Uint8Array | null;
-  readonly reception: Reception;
+  held: Uint8Array | null = null;
+  readonly reception = createReception();
   /** RTP timestamp of the last telephone event, which all packets of the event share (RFC 4733, 2.5.1.2). */
-  eventTimestamp: number;
+  eventTimestamp = -1;
   /** The bridge's SSRC, for its own audio, for switched video and for reports. */
   readonly ssrc: number;
   /** The tone's start time and next packet number. Null before the first packet. */
-  tone: { readonly sinceMs: number; next: number } | null;
+  tone: { readonly sinceMs: number; next: number } | null = null;
   /** What has been sent under `ssrc`, for sender reports. Null before the first packet. */
-  ownRtp: { readonly sinceMs: number; ticksPerMs: number; packets: number; octets: number } | null;
+  ownRtp: { readonly sinceMs: number; ticksPerMs: number; packets: number; octets: number } | null = null;
   /** Null unless the stream is part of a mix. */
-  mixerChannel: MixerChannel | null;
+  mixerChannel: MixerChannel | null = null;
+
+  constructor(owner: StreamOwner, plan: StreamPlan, remote: RemotePair | null, ssrc: number) {
+    this.owner = owner;
+    this.plan = plan;
+    this.remote = remote;
+    this.ssrc = ssrc;
+  }
 }
 
 export const formatsOutOf = ({ plan }: TargetMediaStream): ReadonlyMap<number, StreamFormat> => plan.formatsOut ?? plan.formats;

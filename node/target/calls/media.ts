@@ -3,41 +3,29 @@
 // is passed on to the video's sender. Packets from an address that no caller announced are counted as `stranger`.
 
 import { read16, read32 } from '../../base/binary/big-endian.ts';
-import { isRtcp, RTP_HEADER_BYTES } from '../../protocols/media/codec/rtp.ts';
+import { parseDtmf } from '../../protocols/media/codec/dtmf.ts';
+import { isRtcp, RTP_BAD_VERSION, rtpPayloadStart } from '../../protocols/media/codec/rtp.ts';
 import type { NetAddress, UdpNetwork } from '../../protocols/media/udp/udp.ts';
 import { incrementCount } from '../counters.ts';
 import { isMixerCodec } from '../mixer/codecs.ts';
 import { bitsAt, RANDOM_STREAMS } from '../random.ts';
 import { isMixed, type TargetService } from '../service.ts';
-import type { ImpairedRtpSender } from './impairment.ts';
-import { createImpairedRtpSender } from './impairment.ts';
-import { createMediaPorts, type PortPair, type RemotePair, type TargetMediaPorts } from './media-ports.ts';
-import { formatsOutOf, receiveEventDigit, type StreamOwner, type StreamPlan, type TargetMediaStream } from './media-stream.ts';
-import { createMeetingMedia, leaveMeeting, type MeetingMedia, payloadTypeFor, tryAcquireSpeakerSlot } from './meeting-media.ts';
+import { createImpairedRtpSender, type ImpairedRtpSender } from './impairment.ts';
+import { MediaPorts, type PortPair, type RemotePair } from './media-ports.ts';
+import { formatsOutOf, receiveEventDigit, type StreamOwner, type StreamPlan, TargetMediaStream } from './media-stream.ts';
+import { MeetingMedia, payloadTypeFor } from './meeting-media.ts';
 import { ownAudioPacket } from './own-audio.ts';
-import { createReception, recordPacket } from './reception.ts';
+import { recordPacket } from './reception.ts';
 import { keyframeRequestTo, readCompound, respondToRtcp } from './rtcp-response.ts';
-import type { TonePlayer } from './tone-player.ts';
-import { createTonePlayer } from './tone-player.ts';
+import { startTones } from './tone-player.ts';
 import { VideoRing } from './video-ring.ts';
-
-const DIGITS = '0123456789*#ABCD';
-
-/** Returns the header length including CSRCs and extension (RFC 3550, 5.1 and 5.3.1), or 0 if the packet is truncated. */
-function headerBytesOf(bytes: Uint8Array): number {
-  if (bytes.length < RTP_HEADER_BYTES) return 0;
-  const first = bytes[0]!;
-  let end = RTP_HEADER_BYTES + 4 * (first & 0x0f);
-  if ((first & 0x10) !== 0) end += 4 + 4 * (((bytes[end + 2] ?? 0) << 8) | (bytes[end + 3] ?? 0));
-  return end <= bytes.length ? end : 0;
-}
 
 /** Returns one digit per event, however many packets carry it (RFC 4733, 2.3). */
 function readDigit(stream: TargetMediaStream, bytes: Uint8Array, headerBytes: number): string | undefined {
   const timestamp = read32(bytes, 4) >>> 0;
   if (bytes.length < headerBytes + 4 || stream.eventTimestamp === timestamp) return undefined;
   stream.eventTimestamp = timestamp;
-  return DIGITS[bytes[headerBytes]!];
+  return parseDtmf(bytes.subarray(headerBytes))?.digit;
 }
 
 /** Returns the names of the incoming and the outgoing codec. A direction without an open channel has none. */
@@ -48,8 +36,8 @@ export class MediaHub {
   readonly #service: TargetService;
   readonly #network: UdpNetwork;
   readonly #sender: ImpairedRtpSender;
-  readonly #tones: TonePlayer;
-  readonly #ports: TargetMediaPorts<TargetMediaStream>;
+  readonly #stopTones: () => void;
+  readonly #ports: MediaPorts<TargetMediaStream>;
   readonly #meetings = new Map<string, MeetingMedia>();
   #streamCount = 0;
 
@@ -57,27 +45,15 @@ export class MediaHub {
     this.#service = service;
     this.#network = network;
     this.#sender = createImpairedRtpSender(service);
-    this.#tones = createTonePlayer(service, this.#sender);
+    this.#stopTones = startTones(service, this.#sender, () => this.#joinedStreams());
     const { sipPortsMax } = service.options;
-    this.#ports = createMediaPorts({ network, host, portsMax: sipPortsMax, onPacket: (...packet) => this.#receive(...packet) });
+    this.#ports = new MediaPorts({ network, host, portsMax: sipPortsMax, onPacket: (...packet) => this.#receive(...packet) });
   }
 
   /** Opens a stream, or returns null if no port is available. Rejects with the system error if a socket cannot be opened. */
   async open(plan: StreamPlan, owner: StreamOwner): Promise<TargetMediaStream | null> {
-    const stream: TargetMediaStream = {
-      owner,
-      plan,
-      pair: null,
-      remote: this.#remoteOf(plan),
-      isJoined: false,
-      held: null,
-      reception: createReception(),
-      eventTimestamp: -1,
-      ssrc: bitsAt(this.#service.options.seed, RANDOM_STREAMS.ssrc, this.#streamCount++),
-      tone: null,
-      ownRtp: null,
-      mixerChannel: null,
-    };
+    const ssrc = bitsAt(this.#service.options.seed, RANDOM_STREAMS.ssrc, this.#streamCount++);
+    const stream = new TargetMediaStream(owner, plan, this.#remoteOf(plan), ssrc);
     stream.pair = await this.#ports.allocate(stream, stream.remote);
     return stream.pair === null ? null : stream;
   }
@@ -96,32 +72,32 @@ export class MediaHub {
 
   join(stream: TargetMediaStream): void {
     stream.isJoined = true;
-    const meeting = this.#meetings.get(stream.owner.meetingId) ?? createMeetingMedia(this.#newRing(stream.owner.meetingId));
+    const meeting = this.#meetings.get(stream.owner.meetingId) ?? new MeetingMedia(this.#newRing(stream.owner.meetingId));
     this.#meetings.set(stream.owner.meetingId, meeting);
     meeting.streams.add(stream);
     if (stream.plan.kind === 'video') meeting.ring?.add(stream);
-    this.#tones.add(stream);
     this.#updateMixing(stream);
   }
 
   close(stream: TargetMediaStream): void {
-    this.#tones.remove(stream);
     this.#leaveMixer(stream);
     const meeting = this.#meetings.get(stream.owner.meetingId);
-    if (meeting !== undefined) {
-      leaveMeeting(meeting, stream);
-      if (meeting.streams.size === 0) this.#meetings.delete(stream.owner.meetingId);
-    }
+    meeting?.leave(stream);
+    if (meeting?.streams.size === 0) this.#meetings.delete(stream.owner.meetingId);
     if (stream.pair !== null) this.#ports.release(stream.pair, stream.remote);
     stream.pair = null;
   }
 
   /** Also closes the ports. */
   stop(): void {
-    for (const { streams } of this.#meetings.values()) for (const stream of streams) this.#leaveMixer(stream);
-    this.#tones.stop();
+    for (const stream of this.#joinedStreams()) this.#leaveMixer(stream);
+    this.#stopTones();
     this.#sender.close();
     this.#ports.close();
+  }
+
+  #joinedStreams(): Iterable<TargetMediaStream> {
+    return this.#meetings.values().flatMap(({ streams }) => streams);
   }
 
   #newRing(meetingId: string): VideoRing | null {
@@ -138,9 +114,8 @@ export class MediaHub {
   }
 
   #receiveRtp(stream: TargetMediaStream, bytes: Uint8Array): void {
-    const headerBytes = headerBytesOf(bytes);
-    if (headerBytes === 0) return this.#reject(stream, 'truncated');
-    if (bytes[0]! >> 6 !== 2) return this.#reject(stream, 'version');
+    const headerBytes = rtpPayloadStart(bytes, 0, bytes.length);
+    if (headerBytes < 0) return this.#reject(stream, headerBytes === RTP_BAD_VERSION ? 'version' : 'truncated');
     const format = stream.plan.formats.get(bytes[1]! & 0x7f);
     if (format === undefined) return this.#reject(stream, 'payload-type');
     if (!stream.plan.receives) return this.#reject(stream, 'on-hold');
@@ -193,7 +168,7 @@ export class MediaHub {
 
   #forward(stream: TargetMediaStream, bytes: Uint8Array, nowMs: number): void {
     const meeting = this.#meetings.get(stream.owner.meetingId);
-    if (meeting === undefined || !tryAcquireSpeakerSlot(meeting, stream, nowMs)) return;
+    if (meeting === undefined || !meeting.tryAcquireSpeakerSlot(stream, nowMs)) return;
     for (const receiver of meeting.streams) {
       if (receiver !== stream && receiver.plan.kind === stream.plan.kind) this.#relay(stream, receiver, bytes);
     }

@@ -13,43 +13,37 @@ interface Speaker {
   lastAtMs: number;
 }
 
-export interface MeetingMedia {
-  readonly streams: Set<TargetMediaStream>;
-  readonly speakers: Record<StreamPlan['kind'], Speaker[]>;
+export class MeetingMedia {
+  readonly streams = new Set<TargetMediaStream>();
+  readonly speakers: Record<StreamPlan['kind'], Speaker[]> = { audio: [], video: [], content: [] };
   /** Null unless the meeting switches video. */
   readonly ring: VideoRing | null;
-}
 
-export const createMeetingMedia = (ring: VideoRing | null): MeetingMedia => ({
-  streams: new Set(),
-  speakers: { audio: [], video: [], content: [] },
-  ring,
-});
+  constructor(ring: VideoRing | null) {
+    this.ring = ring;
+  }
 
-export function leaveMeeting(meeting: MeetingMedia, stream: TargetMediaStream): void {
-  meeting.streams.delete(stream);
-  meeting.ring?.remove(stream);
-  const { kind } = stream.plan;
-  meeting.speakers[kind] = meeting.speakers[kind].filter((speaker) => speaker.stream !== stream);
-}
+  leave(stream: TargetMediaStream): void {
+    this.streams.delete(stream);
+    this.ring?.remove(stream);
+    const { kind } = stream.plan;
+    this.speakers[kind] = this.speakers[kind].filter((speaker) => speaker.stream !== stream);
+  }
 
-/** Returns whether the stream holds or acquires a speaker slot. */
-export function tryAcquireSpeakerSlot(meeting: MeetingMedia, stream: TargetMediaStream, nowMs: number): boolean {
-  const speakers = meeting.speakers[stream.plan.kind];
-  for (const speaker of speakers) {
-    if (speaker.stream !== stream) continue;
-    speaker.lastAtMs = nowMs;
+  /** Returns whether the stream holds or acquires a speaker slot. */
+  tryAcquireSpeakerSlot(stream: TargetMediaStream, nowMs: number): boolean {
+    const speakers = this.speakers[stream.plan.kind];
+    let slot = speakers.find((speaker) => speaker.stream === stream);
+    if (slot === undefined && speakers.length < SPEAKERS_MAX) {
+      speakers.push({ stream, lastAtMs: nowMs });
+      return true;
+    }
+    slot ??= speakers.find(({ lastAtMs }) => nowMs - lastAtMs > SILENCE_MS);
+    if (slot === undefined) return false;
+    slot.stream = stream;
+    slot.lastAtMs = nowMs;
     return true;
   }
-  if (speakers.length < SPEAKERS_MAX) {
-    speakers.push({ stream, lastAtMs: nowMs });
-    return true;
-  }
-  const silent = speakers.find(({ lastAtMs }) => nowMs - lastAtMs > SILENCE_MS);
-  if (silent === undefined) return false;
-  silent.stream = stream;
-  silent.lastAtMs = nowMs;
-  return true;
 }
 
 /** Returns the receiver's payload type for the sender's format, or undefined if the receiver did not negotiate it. */

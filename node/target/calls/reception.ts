@@ -4,39 +4,29 @@
 
 import type { ReportBlock } from '../../protocols/media/codec/rtcp.ts';
 
-export interface Reception {
-  ssrc: number;
-  /** The first sequence number. `highest` is the extended highest sequence number. */
-  base: number;
-  highest: number;
-  received: number;
-  expectedBefore: number;
-  receivedBefore: number;
-  transit: number;
-  jitter: number;
+/** `base` is the first sequence number, and `highest` the extended highest one. */
+export const createReception = (ssrc = -1, sequence = 0) => ({
+  ssrc,
+  base: sequence,
+  highest: sequence,
+  received: 0,
+  expectedBefore: 0,
+  receivedBefore: 0,
+  transit: Number.NaN,
+  jitter: 0,
   /** Middle 32 bits of the last sender report's NTP time, 0 before the first. */
-  lastReport: number;
-  lastReportAtMs: number;
-}
+  lastReport: 0,
+  lastReportAtMs: 0,
+});
+type Reception = ReturnType<typeof createReception>;
 
 /** A larger jump means that the source has restarted (RFC 3550, A.1). */
 const MAX_DROPOUT = 3000;
 
-function start(reception: Reception, ssrc: number, sequence: number): void {
-  Object.assign(reception, { ssrc, base: sequence, highest: sequence, received: 0, expectedBefore: 0, receivedBefore: 0 });
-  Object.assign(reception, { transit: Number.NaN, jitter: 0, lastReport: 0, lastReportAtMs: 0 });
-}
-
-export function createReception(): Reception {
-  const reception = {} as Reception;
-  start(reception, -1, 0);
-  return reception;
-}
-
 /** Records a packet. `arrivalTicks` is its arrival time in RTP timestamp units. */
 export function recordPacket(reception: Reception, ssrc: number, sequence: number, timestamp: number, arrivalTicks: number): void {
   const delta = ((sequence - reception.highest) << 16) >> 16;
-  if (ssrc !== reception.ssrc || Math.abs(delta) > MAX_DROPOUT) start(reception, ssrc, sequence);
+  if (ssrc !== reception.ssrc || Math.abs(delta) > MAX_DROPOUT) Object.assign(reception, createReception(ssrc, sequence));
   else if (delta > 0) reception.highest += delta;
   reception.received += 1;
   // Both clocks are 32 bits wide, so the difference wraps too.

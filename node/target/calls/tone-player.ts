@@ -15,19 +15,16 @@ const laws: readonly G711Law[] = ['PCMU', 'PCMA'];
 /** Payloads by SDP codec name. Other codecs get no tone. */
 export const TONES: ReadonlyMap<string, Uint8Array> = new Map(laws.map((law) => [law, encodeG711(law, samples)]));
 
-export interface TonePlayer {
-  add(stream: TargetMediaStream): void;
-  remove(stream: TargetMediaStream): void;
-  stop(): void;
-}
-
 const PACKET_MS = 20;
 /** Maximum number of packets to catch up. After a longer pause, older packets are skipped. */
 const BURST_MAX = 5;
 
-export function createTonePlayer(service: TargetService, sender: ImpairedRtpSender): TonePlayer {
-  const streams = new Set<TargetMediaStream>();
-
+/** Returns a function that stops the tones. */
+export function startTones(
+  service: TargetService,
+  sender: ImpairedRtpSender,
+  joinedStreams: () => Iterable<TargetMediaStream>,
+): () => void {
   function play(stream: TargetMediaStream, nowMs: number): void {
     const [format] = formatsOutOf(stream).values();
     const payload = format === undefined ? undefined : TONES.get(format.name);
@@ -42,17 +39,9 @@ export function createTonePlayer(service: TargetService, sender: ImpairedRtpSend
       sender.send(stream, ownAudioPacket(stream, payload, tone.sinceMs + number * PACKET_MS));
   }
 
-  const stopTimer = service.clock.every(PACKET_MS, () => {
+  return service.clock.every(PACKET_MS, () => {
     if (service.settings.sipMedia !== 'tone') return;
     const nowMs = service.clock.nowMs();
-    for (const stream of streams) play(stream, nowMs);
+    for (const stream of joinedStreams()) play(stream, nowMs);
   });
-
-  return {
-    add(stream) {
-      if (stream.plan.kind === 'audio') streams.add(stream);
-    },
-    remove: (stream) => void streams.delete(stream),
-    stop: stopTimer,
-  };
 }

@@ -2,7 +2,7 @@
 // logical channels. The bridge decodes nothing, so it accepts every codec that the stack supports.
 
 import type { ChannelKind, H323LocalMedia, LocalStream, LogicalChannel } from '../../protocols/h323/control/types.ts';
-import type { StreamFormat, StreamPlan, TargetMediaStream } from '../calls/media-stream.ts';
+import { formatsOf, type StreamPlan, type TargetMediaStream } from '../calls/media-stream.ts';
 
 export const BRIDGE_MEDIA_KINDS: readonly ChannelKind[] = ['audio', 'video', 'content'];
 
@@ -23,13 +23,8 @@ export function localMediaOf(streams: readonly TargetMediaStream[], host: string
   return { audio: local('audio'), video: local('video'), content: local('content'), hasTelephoneEvents: true };
 }
 
-function formatsOf(channel: LogicalChannel | undefined): Map<number, StreamFormat> {
-  if (channel === undefined) return new Map();
-  const { name, clockRateHz } = channel.codec;
-  const formats = new Map([[channel.payloadType, { name: name.toUpperCase(), clockRateHz }]]);
-  if (channel.dtmfPayloadType !== null) formats.set(channel.dtmfPayloadType, { name: 'TELEPHONE-EVENT', clockRateHz });
-  return formats;
-}
+const formatsIn = (channel: LogicalChannel | undefined): StreamPlan['formats'] =>
+  channel === undefined ? new Map() : formatsOf(channel.codec, channel.payloadType, channel.dtmfPayloadType);
 
 /** A stream whose channels are closed keeps `previousRemote`, so that it keeps its port. */
 export function streamPlanOf(kind: ChannelKind, channels: readonly LogicalChannel[], previousRemote: StreamPlan['remote']): StreamPlan {
@@ -38,8 +33,8 @@ export function streamPlanOf(kind: ChannelKind, channels: readonly LogicalChanne
   const activeChannel = sendChannel ?? receiveChannel;
   return {
     kind,
-    formats: formatsOf(receiveChannel),
-    formatsOut: formatsOf(sendChannel),
+    formats: formatsIn(receiveChannel),
+    formatsOut: formatsIn(sendChannel),
     remote:
       activeChannel === undefined
         ? previousRemote

@@ -3,6 +3,7 @@
 
 import { createCipheriv } from 'node:crypto';
 import { gzipSync } from 'node:zlib';
+import type { TargetClock } from '../clock.ts';
 import { bitsAt, RANDOM_STREAMS } from '../random.ts';
 import { fragmentSegment, initSegment } from './fragments.ts';
 import { transportSegment } from './mpeg-ts.ts';
@@ -55,18 +56,20 @@ export class ServedPlaylistCache {
 export class MediaStore {
   readonly #segmentation: Segmentation;
   readonly #seed: number;
+  readonly #clock: TargetClock;
   readonly #cache = new Map<string, CachedMedia>();
   #cacheBytes = 0;
 
-  constructor(segmentation: Segmentation, seed: number) {
+  constructor(segmentation: Segmentation, seed: number, clock: TargetClock) {
     this.#segmentation = segmentation;
+    this.#clock = clock;
     this.#seed = seed;
   }
 
-  #getOrCreate(name: string, nowMs: number, make: () => Buffer): CachedMedia {
+  #getOrCreate(name: string, make: () => Buffer): CachedMedia {
     const cached = this.#cache.get(name);
     if (cached !== undefined) return cached;
-    const created = { bytes: make(), madeAtMs: nowMs };
+    const created = { bytes: make(), madeAtMs: this.#clock.nowMs() };
     this.#cache.set(name, created);
     this.#cacheBytes += created.bytes.length;
     for (const [oldestName, { bytes }] of this.#cache) {
@@ -77,32 +80,32 @@ export class MediaStore {
     return created;
   }
 
-  init(rendition: Rendition, nowMs: number): CachedMedia {
-    return this.#getOrCreate(`init ${rendition.name}`, nowMs, () => initSegment(rendition));
+  init(rendition: Rendition): CachedMedia {
+    return this.#getOrCreate(`init ${rendition.name}`, () => initSegment(rendition));
   }
 
-  segment({ container, features }: HlsStream, rendition: Rendition, number: number, nowMs: number): CachedMedia {
+  segment({ container, features }: HlsStream, rendition: Rendition, number: number): CachedMedia {
     // Timestamps restart after a discontinuity, so the same segments repeat.
     const timelineNumber = features.has('cuts') ? number % GROUP_SEGMENTS : number;
     const make = container === 'ts' ? transportSegment : fragmentSegment;
     const name = `${container} ${rendition.name} ${timelineNumber}`;
-    const plain = (): CachedMedia => this.#getOrCreate(name, nowMs, () => make(rendition, this.#segmentation, timelineNumber));
+    const plain = (): CachedMedia => this.#getOrCreate(name, () => make(rendition, this.#segmentation, timelineNumber));
     if (!features.has('aes')) return plain();
-    return this.#getOrCreate(`${name} ${number}`, nowMs, () => encryptSegment(plain().bytes, this.#seed, number));
+    return this.#getOrCreate(`${name} ${number}`, () => encryptSegment(plain().bytes, this.#seed, number));
   }
 
-  part(stream: HlsStream, rendition: Rendition, number: number, part: number, nowMs: number): CachedMedia {
-    const { bytes } = this.segment(stream, rendition, number, nowMs);
+  part(stream: HlsStream, rendition: Rendition, number: number, part: number): CachedMedia {
+    const { bytes } = this.segment(stream, rendition, number);
     const { partFrames, segmentFrames } = this.#segmentation;
     const end = Math.min(segmentFrames, (part + 1) * partFrames);
     const slice = (): Buffer => bytes.subarray(bytesUntil(rendition, part * partFrames), bytesUntil(rendition, end));
-    return this.#getOrCreate(`${stream.name} ${rendition.name} ${number}.${part}`, nowMs, slice);
+    return this.#getOrCreate(`${stream.name} ${rendition.name} ${number}.${part}`, slice);
   }
 
   /** Returns the first `count` segments of a group as one file. */
-  file(stream: HlsStream, rendition: Rendition, group: number, count: number, nowMs: number): CachedMedia {
+  file(stream: HlsStream, rendition: Rendition, group: number, count: number): CachedMedia {
     const segments = (): Buffer[] =>
-      Array.from({ length: count }, (_, index) => this.segment(stream, rendition, group * GROUP_SEGMENTS + index, nowMs).bytes);
-    return this.#getOrCreate(`${stream.name} ${rendition.name} file ${group} ${count}`, nowMs, () => Buffer.concat(segments()));
+      Array.from({ length: count }, (_, index) => this.segment(stream, rendition, group * GROUP_SEGMENTS + index).bytes);
+    return this.#getOrCreate(`${stream.name} ${rendition.name} file ${group} ${count}`, () => Buffer.concat(segments()));
   }
 }

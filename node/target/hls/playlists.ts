@@ -3,13 +3,16 @@
 
 import { GROUP_SEGMENTS, type HlsStream } from './paths.ts';
 import { bytesUntil, FRAME_MS, partsPerSegment, RENDITIONS, type Rendition } from './renditions.ts';
-import { type HlsTimeline, type SegmentRange, segmentStartMs } from './timeline.ts';
+import type { HlsTimeline, SegmentRange } from './timeline.ts';
 
 /** A placeholder for each viewer's token. */
 export const TOKEN_PLACEHOLDER = '%TOKEN%';
 
-/** Returns the size after PKCS#7 padding, which adds a full block to aligned input. */
-export const encryptedBytes = (bytes: number): number => bytes + 16 - (bytes % 16);
+/** Returns the size of a segment as it is served. Encryption pads it with PKCS#7, which adds a full block to aligned input. */
+export function segmentBytes({ segmentation }: HlsTimeline, { features }: HlsStream, rendition: Rendition): number {
+  const bytes = bytesUntil(rendition, segmentation.segmentFrames);
+  return features.has('aes') ? bytes + 16 - (bytes % 16) : bytes;
+}
 
 /** Profile and level as in h264-frames.ts. */
 const CODECS = { picture: 'avc1.42c01f', sound: 'mp4a.40.2' };
@@ -64,7 +67,7 @@ function versionOf({ features, container }: HlsStream): number {
   return features.has('ranges') ? 4 : 3;
 }
 
-const targetSeconds = ({ segmentation }: HlsTimeline): number => Math.ceil((segmentation.segmentFrames * FRAME_MS) / 1_000);
+const targetSeconds = ({ segmentMs }: HlsTimeline): number => Math.ceil(segmentMs / 1_000);
 
 function headerLines({ timeline, stream, span }: PlaylistContext): string[] {
   const { segmentation } = timeline;
@@ -101,14 +104,13 @@ function segmentLines(context: PlaylistContext, number: number, isFirst: boolean
   if (stream.features.has('aes') && (isFirst || inGroup === 0)) {
     lines.push(`#EXT-X-KEY:METHOD=AES-128,URI="${uriOf(stream, `../key-${group}`)}"`);
   }
-  if (stream.kind !== 'vod') lines.push(`#EXT-X-PROGRAM-DATE-TIME:${new Date(segmentStartMs(timeline, stream, number)).toISOString()}`);
-  const partsFrom = span.end - (PART_TARGETS * 1_000 * targetSeconds(timeline)) / (segmentFrames * FRAME_MS);
+  if (stream.kind !== 'vod') lines.push(`#EXT-X-PROGRAM-DATE-TIME:${new Date(timeline.segmentStartMs(stream, number)).toISOString()}`);
+  const partsFrom = span.end - (PART_TARGETS * 1_000 * targetSeconds(timeline)) / timeline.segmentMs;
   if (stream.features.has('ll') && !span.isEnded && number >= partsFrom)
     lines.push(...partLines(context, number, partsPerSegment(timeline.segmentation)));
   lines.push(`#EXTINF:${seconds(segmentFrames)},`);
   if (!stream.features.has('ranges')) return [...lines, uriOf(stream, `${number}.${stream.container}`)];
-  const plainBytes = bytesUntil(rendition, segmentFrames);
-  const bytes = stream.features.has('aes') ? encryptedBytes(plainBytes) : plainBytes;
+  const bytes = segmentBytes(timeline, stream, rendition);
   return [...lines, `#EXT-X-BYTERANGE:${bytes}@${inGroup * bytes}`, uriOf(stream, `file-${group}.${stream.container}`)];
 }
 
@@ -126,7 +128,7 @@ function edgeLines(context: PlaylistContext): string[] {
 /** Formats a media playlist. With `isDelta`, old segments are skipped if there are enough of them. */
 export function mediaPlaylist(context: PlaylistContext, isDelta = false): string {
   const { timeline, stream, span } = context;
-  const keptCount = Math.ceil((SKIP_TARGETS * targetSeconds(timeline) * 1_000) / (timeline.segmentation.segmentFrames * FRAME_MS));
+  const keptCount = Math.ceil((SKIP_TARGETS * targetSeconds(timeline) * 1_000) / timeline.segmentMs);
   const skipped = isDelta && stream.features.has('ll') ? Math.max(0, span.end - span.first - keptCount) : 0;
   const lines = headerLines(context);
   if (skipped > 0) lines.push(`#EXT-X-SKIP:SKIPPED-SEGMENTS=${skipped}`);

@@ -8,14 +8,14 @@ import { viewerOfToken, viewerToken } from '../webcast/tokens.ts';
 import { BlockingRequests } from './blocking-requests.ts';
 import { type CachedMedia, encryptionKeyOf, MediaStore, ServedPlaylistCache } from './media.ts';
 import { GROUP_SEGMENTS, type HlsStream, isStreamPath, resolveStreamPath, type StreamResource } from './paths.ts';
-import { encryptedBytes, masterPlaylist, mediaPlaylist, TOKEN_PLACEHOLDER } from './playlists.ts';
-import { bytesUntil, FRAME_MS, partsPerSegment, RENDITIONS, type Rendition, segmentationOf } from './renditions.ts';
-import type { HttpExchange } from './sender.ts';
-import { type HlsResponse, HlsSender, rangeOf } from './sender.ts';
-import { availableAtMs, type HlsTimeline, type SegmentRange, segmentRangeAt } from './timeline.ts';
+import { masterPlaylist, mediaPlaylist, segmentBytes, TOKEN_PLACEHOLDER } from './playlists.ts';
+import { partsPerSegment, RENDITIONS, type Rendition } from './renditions.ts';
+import { type HlsResponse, HlsSender, type HttpExchange, rangeOf } from './sender.ts';
+import { HlsTimeline, type SegmentRange } from './timeline.ts';
 
 const PLAYLIST_CONTENT_TYPE = 'application/vnd.apple.mpegurl';
 const COOKIE_NAME = 'viewer';
+const UNAUTHORIZED = 'this stream requires the token from the master playlist URL, or the cookie from its response';
 
 interface StreamRequest extends HttpExchange {
   readonly query: URLSearchParams;
@@ -35,12 +35,10 @@ export class HlsStreams {
   constructor(service: TargetService) {
     const { options, clock, counters } = service;
     this.#service = service;
-    const segmentation = segmentationOf(options.hlsSegmentMs, options.hlsPartMs);
-    const lengths = { window: options.hlsWindow, event: options.hlsEventSegments, vod: options.hlsVodSegments };
-    this.#timeline = { segmentation, lengths, startedAtMs: clock.epochMs + clock.nowMs() };
-    this.#media = new MediaStore(segmentation, options.seed);
+    this.#timeline = new HlsTimeline(options, clock.epochMs + clock.nowMs());
+    this.#media = new MediaStore(this.#timeline.segmentation, options.seed, clock);
     this.#sender = new HlsSender(clock, counters.hls);
-    this.#blocked = new BlockingRequests(clock, counters.hls.held, segmentation.segmentFrames * FRAME_MS);
+    this.#blocked = new BlockingRequests(clock, counters.hls.held, this.#timeline.segmentMs);
   }
 
   handle(request: IncomingMessage, response: ServerResponse): void {
@@ -52,20 +50,11 @@ export class HlsStreams {
       return this.#sender.reject({ request, response }, 405, 'only GET and HEAD are allowed');
     const streamRequest = { request, response, query: new URLSearchParams(search), stream: found.stream };
     if (this.#isAuthorized(streamRequest, found.wanted)) this.#serve(streamRequest, found.wanted);
-    else
-      this.#sender.reject(
-        streamRequest,
-        403,
-        'this stream requires the token from the master playlist URL, or the cookie from its response',
-      );
+    else this.#sender.reject(streamRequest, 403, UNAUTHORIZED);
   }
 
   stop(): void {
     this.#blocked.stop();
-  }
-
-  #nowMs(): number {
-    return this.#service.clock.nowMs();
   }
 
   #isAuthorized({ request, query, stream }: StreamRequest, resource: StreamResource): boolean {
@@ -85,19 +74,19 @@ export class HlsStreams {
         const cookie = stream.features.has('cookie')
           ? `${COOKIE_NAME}=${viewerToken(options.seed, viewer)}; Path=/${stream.name}`
           : undefined;
-        return this.#serveText(streamRequest, { rendition: 'all', kind: 'master', maxAgeSeconds: 60, ...(cookie && { cookie }) }, '', () =>
+        return this.#serveText(streamRequest, { rendition: 'all', kind: 'master', maxAgeSeconds: 60, cookie }, '', () =>
           masterPlaylist(stream),
         );
       }
       case 'key': {
-        const cached = { bytes: encryptionKeyOf(options.seed, resource.group), madeAtMs: this.#nowMs() };
+        const cached = { bytes: encryptionKeyOf(options.seed, resource.group), madeAtMs: this.#service.clock.nowMs() };
         const content = { rendition: 'all', kind: 'key', type: 'application/octet-stream', cached, maxAgeSeconds: 0 };
         return this.#sender.send(streamRequest, content);
       }
       case 'playlist':
         return this.#servePlaylist(streamRequest, resource.rendition);
       case 'init': {
-        const cached = this.#media.init(resource.rendition, this.#nowMs());
+        const cached = this.#media.init(resource.rendition);
         return this.#sender.send(streamRequest, this.#responseOf(streamRequest, resource.rendition, 'init', cached));
       }
       default:
@@ -107,7 +96,7 @@ export class HlsStreams {
 
   #serveText(streamRequest: StreamRequest, metadata: Omit<HlsResponse, 'type' | 'cached'>, version: string, write: () => string): void {
     const name = `${streamRequest.stream.name} ${metadata.rendition} ${metadata.kind} ${streamRequest.query.has('_HLS_skip')}`;
-    const text = this.#playlists.get(name, version, this.#nowMs(), write);
+    const text = this.#playlists.get(name, version, this.#service.clock.nowMs(), write);
     const content = { ...metadata, type: PLAYLIST_CONTENT_TYPE, cached: text };
     const token = streamRequest.query.get('token');
     if (streamRequest.stream.features.has('token') && token !== null) {
@@ -125,7 +114,7 @@ export class HlsStreams {
     const nowMs = clock.nowMs();
     if (settings.hlsStall === 'off') this.#stalledAtMs = null;
     else this.#stalledAtMs ??= nowMs;
-    return segmentRangeAt(this.#timeline, stream, clock.epochMs + (this.#stalledAtMs ?? nowMs));
+    return this.#timeline.rangeAt(stream, clock.epochMs + (this.#stalledAtMs ?? nowMs));
   }
 
   #servePlaylist(streamRequest: StreamRequest, rendition: Rendition): void {
@@ -149,7 +138,7 @@ export class HlsStreams {
       const { end: currentMsn, parts, isEnded } = this.#segmentRangeOf(stream);
       return isEnded || currentMsn > requestedMsn || (part !== null && currentMsn === requestedMsn && parts > part);
     };
-    this.#hold(streamRequest, availableAtMs(this.#timeline, stream, requestedMsn, part), isAvailable, send);
+    this.#hold(streamRequest, this.#timeline.availableAtMs(stream, requestedMsn, part), isAvailable, send);
   }
 
   #hold(streamRequest: StreamRequest, dueMs: number, isAvailable: () => boolean, onAvailable: () => void): void {
@@ -165,17 +154,16 @@ export class HlsStreams {
   #serveMedia(streamRequest: StreamRequest, resource: Extract<StreamResource, { kind: 'segment' | 'part' | 'file' }>): void {
     const { stream } = streamRequest;
     const { rendition } = resource;
-    const nowMs = this.#nowMs();
-    const span = segmentRangeAt(this.#timeline, stream, this.#service.clock.epochMs + nowMs);
+    const { clock } = this.#service;
+    const span = this.#timeline.rangeAt(stream, clock.epochMs + clock.nowMs());
     if (resource.kind === 'file') {
       const first = resource.group * GROUP_SEGMENTS;
       const count = Math.min(GROUP_SEGMENTS, span.end - first);
       if (count <= 0 || first + GROUP_SEGMENTS <= span.oldest)
         return this.#sender.reject(streamRequest, 404, 'not yet or no longer available');
-      const cached = this.#media.file(stream, rendition, resource.group, count, nowMs);
-      const plainBytes = bytesUntil(rendition, this.#timeline.segmentation.segmentFrames);
+      const cached = this.#media.file(stream, rendition, resource.group, count);
       const [from = 0] = rangeOf(streamRequest.request.headers.range, cached.bytes.length) ?? [];
-      const number = first + Math.floor(from / (stream.features.has('aes') ? encryptedBytes(plainBytes) : plainBytes));
+      const number = first + Math.floor(from / segmentBytes(this.#timeline, stream, rendition));
       const content = this.#responseOf(streamRequest, rendition, 'segment', cached);
       // A file that is still growing must not be cached for long.
       return this.#withFaults(streamRequest, number, count < GROUP_SEGMENTS ? { ...content, maxAgeSeconds: 1 } : content);
@@ -188,15 +176,11 @@ export class HlsStreams {
       return this.#sender.reject(streamRequest, 404, 'not yet or no longer available');
     }
     const send = (): void => {
-      const cached =
-        part === null
-          ? this.#media.segment(stream, rendition, number, this.#nowMs())
-          : this.#media.part(stream, rendition, number, part, this.#nowMs());
+      const cached = part === null ? this.#media.segment(stream, rendition, number) : this.#media.part(stream, rendition, number, part);
       this.#withFaults(streamRequest, number, this.#responseOf(streamRequest, rendition, resource.kind, cached));
     };
     if (!isNext) return send();
-    const { clock } = this.#service;
-    const dueMs = availableAtMs(this.#timeline, stream, number, part);
+    const dueMs = this.#timeline.availableAtMs(stream, number, part);
     this.#hold(streamRequest, dueMs, () => clock.epochMs + clock.nowMs() >= dueMs, send);
   }
 

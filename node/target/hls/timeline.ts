@@ -2,18 +2,12 @@
 // serve the same live stream, like the servers of a CDN. An event stream starts with the target and has an end; a VOD
 // stream is always complete.
 
+import type { TargetOptions } from '../options.ts';
 import type { HlsStream } from './paths.ts';
-import { FRAME_MS, type Segmentation } from './renditions.ts';
+import { FRAME_MS, type Segmentation, segmentationOf } from './renditions.ts';
 
 /** The start of all live streams: 2026-01-01T00:00Z. */
 const ORIGIN_MS = 1_767_225_600_000;
-
-export interface StreamLengths {
-  /** Segments in a live playlist. */
-  readonly window: number;
-  readonly event: number;
-  readonly vod: number;
-}
 
 export interface SegmentRange {
   /** The first segment in the playlist. */
@@ -27,42 +21,40 @@ export interface SegmentRange {
   readonly oldest: number;
 }
 
-export interface HlsTimeline {
+export class HlsTimeline {
   readonly segmentation: Segmentation;
-  readonly lengths: StreamLengths;
-  /** The wall-clock time at which the target started. */
-  readonly startedAtMs: number;
-}
+  readonly segmentMs: number;
+  readonly #options: TargetOptions;
+  /** The wall-clock start of segment 0 of an event, one playlist window before the target's start. */
+  readonly #eventStartMs: number;
 
-const segmentMs = ({ segmentation }: HlsTimeline): number => segmentation.segmentFrames * FRAME_MS;
-
-/** Returns the wall-clock start of segment 0. An event starts one playlist window before the target. */
-function streamStartMs(timeline: HlsTimeline, { kind }: HlsStream): number {
-  if (kind !== 'event') return ORIGIN_MS;
-  const length = segmentMs(timeline);
-  return ORIGIN_MS + length * (Math.floor((timeline.startedAtMs - ORIGIN_MS) / length) - timeline.lengths.window);
-}
-
-export const segmentStartMs = (timeline: HlsTimeline, stream: HlsStream, number: number): number =>
-  streamStartMs(timeline, stream) + number * segmentMs(timeline);
-
-/** Returns the time at which this part, or the whole segment, becomes available. */
-export function availableAtMs(timeline: HlsTimeline, stream: HlsStream, number: number, part: number | null): number {
-  const { segmentFrames, partFrames } = timeline.segmentation;
-  const frames = part === null ? segmentFrames : Math.min(segmentFrames, (part + 1) * partFrames);
-  return segmentStartMs(timeline, stream, number) + frames * FRAME_MS;
-}
-
-export function segmentRangeAt(timeline: HlsTimeline, stream: HlsStream, wallMs: number): SegmentRange {
-  const { segmentation, lengths } = timeline;
-  if (stream.kind === 'vod') return { first: 0, end: lengths.vod, parts: 0, isEnded: true, oldest: 0 };
-  const frames = Math.max(0, Math.floor((wallMs - streamStartMs(timeline, stream)) / FRAME_MS));
-  const end = Math.floor(frames / segmentation.segmentFrames);
-  const parts = Math.floor((frames % segmentation.segmentFrames) / segmentation.partFrames);
-  if (stream.kind === 'live') {
-    const first = Math.max(0, end - lengths.window);
-    return { first, end, parts, isEnded: false, oldest: Math.max(0, first - lengths.window) };
+  constructor(options: TargetOptions, startedAtMs: number) {
+    this.segmentation = segmentationOf(options.hlsSegmentMs, options.hlsPartMs);
+    this.segmentMs = this.segmentation.segmentFrames * FRAME_MS;
+    this.#options = options;
+    this.#eventStartMs = ORIGIN_MS + this.segmentMs * (Math.floor((startedAtMs - ORIGIN_MS) / this.segmentMs) - options.hlsWindow);
   }
-  const isEnded = end >= lengths.event;
-  return { first: 0, end: isEnded ? lengths.event : end, parts: isEnded ? 0 : parts, isEnded, oldest: 0 };
+
+  segmentStartMs({ kind }: HlsStream, number: number): number {
+    return (kind === 'event' ? this.#eventStartMs : ORIGIN_MS) + number * this.segmentMs;
+  }
+
+  /** Returns the time at which this part, or the whole segment, becomes available. */
+  availableAtMs(stream: HlsStream, number: number, part: number | null): number {
+    const { segmentFrames, partFrames } = this.segmentation;
+    const frames = part === null ? segmentFrames : Math.min(segmentFrames, (part + 1) * partFrames);
+    return this.segmentStartMs(stream, number) + frames * FRAME_MS;
+  }
+
+  rangeAt(stream: HlsStream, wallMs: number): SegmentRange {
+    const { segmentFrames, partFrames } = this.segmentation;
+    const { hlsVodSegments, hlsEventSegments, hlsWindow } = this.#options;
+    if (stream.kind === 'vod') return { first: 0, end: hlsVodSegments, parts: 0, isEnded: true, oldest: 0 };
+    const frames = Math.max(0, Math.floor((wallMs - this.segmentStartMs(stream, 0)) / FRAME_MS));
+    const end = Math.floor(frames / segmentFrames);
+    if (stream.kind === 'event' && end >= hlsEventSegments) return { first: 0, end: hlsEventSegments, parts: 0, isEnded: true, oldest: 0 };
+    const first = stream.kind === 'live' ? Math.max(0, end - hlsWindow) : 0;
+    const parts = Math.floor((frames % segmentFrames) / partFrames);
+    return { first, end, parts, isEnded: false, oldest: Math.max(0, first - hlsWindow) };
+  }
 }

@@ -6,7 +6,7 @@
 import { isIP } from 'node:net';
 import type { MediaDescription, SdpCodec, SessionDescription } from '../../protocols/media/sdp/sdp.ts';
 import { directionFrom, rejectedLine } from '../../protocols/media/sdp/sdp-offer.ts';
-import type { StreamFormat, StreamPlan } from '../calls/media-stream.ts';
+import { formatsOf, type StreamPlan } from '../calls/media-stream.ts';
 
 /** One m-line of our answer: the plan for its stream, or null if it is rejected. */
 export interface BridgeMediaLine {
@@ -19,19 +19,11 @@ const CODECS: Readonly<Record<'audio' | 'video', readonly string[]>> = {
   audio: ['PCMU/8000', 'PCMA/8000', 'OPUS/48000'],
   video: ['H264/90000', 'VP8/90000', 'VP9/90000', 'AV1/90000'],
 };
-const TELEPHONE_EVENT = 'TELEPHONE-EVENT';
 const PROTOCOLS = ['RTP/AVP', 'RTP/AVPF'];
 
 const keyOf = ({ name, clockRateHz }: SdpCodec): string => `${name.toUpperCase()}/${clockRateHz}`;
 const isServed = (kind: string): kind is 'audio' | 'video' => kind === 'audio' || kind === 'video';
 const isUnspecified = (host: string): boolean => host === '0.0.0.0' || host === '::';
-
-function formatsOf(codec: SdpCodec, eventPayloadType: number | undefined): Map<number, StreamFormat> {
-  const { clockRateHz } = codec;
-  const formats = new Map([[codec.payloadType, { name: codec.name.toUpperCase(), clockRateHz }]]);
-  if (eventPayloadType !== undefined) formats.set(eventPayloadType, { name: TELEPHONE_EVENT, clockRateHz });
-  return formats;
-}
 
 /**
  * Combines the peer's line with our codec choice. `previous` is the stream's previous plan, whose address is kept for
@@ -43,7 +35,7 @@ function negotiate(kind: 'audio' | 'video', remote: MediaDescription, codec: Sdp
   const rtcpPort = remote.isMuxed ? null : (remote.rtcp?.port ?? Math.min(remote.port + 1, 65_535));
   return {
     kind,
-    formats: formatsOf(codec, events?.payloadType),
+    formats: formatsOf(codec, codec.payloadType, events?.payloadType),
     remote: isLegacyHold && previous !== null ? previous.remote : { host: remote.host, port: remote.port, rtcpPort },
     sends: remote.direction.includes('recv') && !isLegacyHold,
     receives: remote.direction.includes('send'),
@@ -92,7 +84,7 @@ function bridgeOfferLine(): BridgeMediaLine {
     codecs,
     dtmf,
   };
-  const plan: StreamPlan = { kind: 'audio', formats: formatsOf(codecs[0]!, 101), remote: null, sends: true, receives: true };
+  const plan: StreamPlan = { kind: 'audio', formats: formatsOf(codecs[0]!, 0, 101), remote: null, sends: true, receives: true };
   return { plan, media };
 }
 

@@ -1,7 +1,7 @@
 // WebSocket framing (RFC 6455, section 5) for sockets that mostly receive. A server message is framed once and written
 // to all clients. Client data is buffered only while a frame is incomplete.
 
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 
 export const OPCODES = { continuation: 0, text: 1, binary: 2, close: 8, ping: 9, pong: 10 } as const;
 
@@ -19,8 +19,7 @@ export interface ParsedFrames {
   readonly breach: 1002 | 1009 | null;
 }
 
-export const acceptKeyFor = (key: string): string =>
-  createHash('sha1').update(`${key}258EAFA5-E914-47DA-95CA-C5AB0DC85B11`).digest('base64');
+export const acceptKeyFor = (key: string): string => hash('sha1', `${key}258EAFA5-E914-47DA-95CA-C5AB0DC85B11`, 'base64');
 
 export function frameOf(opcode: number, payload: Buffer): Buffer {
   const { length } = payload;
@@ -47,8 +46,7 @@ export function closeFrame(code: number, reason = ''): Buffer {
 export function readClientFrames(bytes: Buffer, payloadBytesMax: number): ParsedFrames {
   const frames: ClientFrame[] = [];
   let at = 0;
-  for (;;) {
-    if (bytes.length - at < 2) break;
+  while (bytes.length - at >= 2) {
     const first = bytes[at]!;
     const second = bytes[at + 1]!;
     const length7 = second & 0x7f;

@@ -4,17 +4,7 @@
 import type { Socket } from 'node:net';
 import { closeFrame, frameOf, OPCODES, readClientFrames } from './frames.ts';
 import type { Webcast } from './webcast.ts';
-
-export interface ViewerPlacement {
-  readonly webcast: Webcast;
-  /** The viewer's slot in the heartbeat cycle. */
-  readonly slot: number;
-}
-
-export interface ViewerEvents {
-  message(viewer: WebcastViewer, text: string): void;
-  left(viewer: WebcastViewer): void;
-}
+import type { Webcasts } from './webcasts.ts';
 
 /** The socket refers to its viewer, so that all sockets can share their listeners. */
 interface ViewerSocket extends Socket {
@@ -29,9 +19,10 @@ const PING = frameOf(OPCODES.ping, Buffer.alloc(0));
 export class WebcastViewer {
   readonly id: number;
   readonly webcast: Webcast;
+  /** The viewer's slot in the heartbeat cycle. */
   readonly slot: number;
   readonly socket: Socket;
-  readonly events: ViewerEvents;
+  readonly owner: Webcasts;
   readonly bytesMax: number;
   isResponsive = true;
   isClosing = false;
@@ -41,12 +32,12 @@ export class WebcastViewer {
   #rest: Buffer | null = null;
   #fragments: Buffer | null = null;
 
-  constructor(id: number, { webcast, slot }: ViewerPlacement, socket: Socket, events: ViewerEvents, bytesMax: number) {
+  constructor(id: number, webcast: Webcast, slot: number, socket: Socket, owner: Webcasts, bytesMax: number) {
     this.id = id;
     this.webcast = webcast;
     this.slot = slot;
     this.socket = socket;
-    this.events = events;
+    this.owner = owner;
     this.bytesMax = bytesMax;
     (socket as ViewerSocket).viewer = this;
     socket.on('data', onData);
@@ -85,7 +76,7 @@ export class WebcastViewer {
     const message = this.#fragments === null ? payload : Buffer.concat([this.#fragments, payload]);
     if (message.length > this.bytesMax) return this.close(1009);
     this.#fragments = isFinal ? null : message;
-    if (isFinal) this.events.message(this, message.toString());
+    if (isFinal) this.owner.message(this, message.toString());
   }
 }
 
@@ -99,5 +90,5 @@ function onEnd(this: ViewerSocket): void {
 }
 
 function onClose(this: ViewerSocket): void {
-  this.viewer?.events.left(this.viewer);
+  this.viewer?.owner.left(this.viewer);
 }

@@ -48,9 +48,9 @@ export class Webcasts {
     const webcast = this.#byId.get(id) ?? new Webcast(this.#service, id);
     this.#byId.set(id, webcast);
     const { viewers } = this.#service.counters.webcasts;
-    const placement = { webcast, slot: viewers.total % SLOTS };
-    const viewer = new WebcastViewer(viewerId, placement, socket, this, this.#service.options.messageBytesMax);
-    this.#slots[placement.slot]!.add(viewer);
+    const slot = viewers.total % SLOTS;
+    const viewer = new WebcastViewer(viewerId, webcast, slot, socket, this, this.#service.options.messageBytesMax);
+    this.#slots[slot]!.add(viewer);
     countStart(viewers);
     webcast.viewers.add(viewer);
     const lines = [

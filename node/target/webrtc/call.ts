@@ -3,11 +3,10 @@
 
 import { createDtmfDetector } from '../../protocols/media/codec/dtmf.ts';
 import type { RtcSection } from '../../protocols/media/sdp/sdp-webrtc.ts';
-import { checkLinkParameters } from '../../protocols/webrtc/link/parameters.ts';
 import type { WebrtcLink, WebrtcLinks } from '../../protocols/webrtc/link/types.ts';
 import { receiveEventDigit, type StreamOwner } from '../calls/media-stream.ts';
 import { isMixed, type TargetService } from '../service.ts';
-import { readBundledDescription, ServerPeerConnection } from './connection.ts';
+import { readOffer, ServerPeerConnection } from './connection.ts';
 import type { InboundStream } from './inbound.ts';
 import { negotiateLine } from './media-sections.ts';
 import { connectToMixer } from './mixed-audio.ts';
@@ -44,10 +43,8 @@ export class WebrtcCall {
 
   /** Takes the first offer from the address `client`. Returns why it is not acceptable, or null. */
   async open(sdp: string, client: string): Promise<string | null> {
-    const offer = readBundledDescription(sdp);
-    if ('cause' in offer) return offer.detail;
-    const problem = checkLinkParameters(offer.transport);
-    if (problem !== null) return problem.detail;
+    const offer = readOffer(sdp);
+    if (typeof offer === 'string') return offer;
     for (const section of offer.sections) this.#addStreams(section);
     if (this.#streams.size === 0) return `the offer has neither Opus nor ${this.#service.options.webrtcCodec}`;
     this.#offered = offer.sections;
@@ -59,8 +56,8 @@ export class WebrtcCall {
 
   /** Returns false if the offer is not acceptable. */
   applyLaterOffer(sdp: string): boolean {
-    const offer = readBundledDescription(sdp);
-    if ('cause' in offer || checkLinkParameters(offer.transport) !== null) return false;
+    const offer = readOffer(sdp);
+    if (typeof offer === 'string') return false;
     this.#offered = offer.sections;
     this.#connection.setRemote(offer);
     this.#route();

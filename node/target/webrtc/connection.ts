@@ -13,9 +13,11 @@ import {
   writeRtcDescription,
 } from '../../protocols/media/sdp/sdp-webrtc.ts';
 import { CongestionFeedback } from '../../protocols/webrtc/congestion-feedback.ts';
+import { checkLinkParameters } from '../../protocols/webrtc/link/parameters.ts';
 import type { LinkFailure, LinkListener, LinkParameters, WebrtcLink, WebrtcLinks } from '../../protocols/webrtc/link/types.ts';
 import { PUBLISH_PROFILES } from '../../protocols/webrtc/profiles.ts';
 import { RtcpSender } from '../../protocols/webrtc/rtcp-sender.ts';
+import { unmapIpv4 } from '../calls/local-host.ts';
 import { countEnd, countStart, incrementCount, type WebrtcStats } from '../counters.ts';
 import { drawAt, RANDOM_STREAMS } from '../random.ts';
 import type { TargetService } from '../service.ts';
@@ -29,6 +31,12 @@ export function readBundledDescription(text: string): RtcDescription | RtcSdpRej
   const description = readRtcDescription(text);
   if ('cause' in description || description.bundles === undefined) return description;
   return { cause: 'sdp-refused', detail: 'an m-line is outside a=group:BUNDLE: all media must share one transport' };
+}
+
+/** Returns a client's offer, or why it is not acceptable. */
+export function readOffer(text: string): RtcDescription | string {
+  const offer = readBundledDescription(text);
+  return 'cause' in offer ? offer.detail : (checkLinkParameters(offer.transport)?.detail ?? offer);
 }
 
 /** Timeout for an SDP answer, for ICE and for DTLS. */
@@ -78,7 +86,7 @@ export class ServerPeerConnection implements LinkListener, RtpOutput {
     try {
       this.#link = await this.#links.open({
         offered,
-        toward: client.replace(/^::ffff:/, ''),
+        toward: unmapIpv4(client),
         iceServers: [],
         isRelayOnly: false,
         ports: 'own',

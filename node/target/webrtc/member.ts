@@ -15,6 +15,7 @@ import { NEGOTIATION_TIMEOUT_MS, type PeerConnectionOwner, readBundledDescriptio
 import { type MediaLine, negotiateLine, offerSection } from './media-sections.ts';
 import { connectToMixer } from './mixed-audio.ts';
 import type { OutboundStream } from './outbound.ts';
+import type { SfuRoom } from './room.ts';
 
 export interface SfuClient {
   readonly socket: WebSocket;
@@ -26,13 +27,6 @@ export interface SfuClient {
   readonly mixedMeetingId: string | null;
   /** It receives itself while there is no other publisher. */
   readonly hasSelfView: boolean;
-}
-
-export interface MemberRoom {
-  /** Members whose media is available, in order of arrival. */
-  readonly publishers: ReadonlySet<SfuMember>;
-  entered(member: SfuMember): void;
-  left(member: SfuMember): void;
 }
 
 interface SubscriptionSlot {
@@ -52,7 +46,7 @@ export class SfuMember implements PeerConnectionOwner {
   readonly connection: ServerPeerConnection;
   readonly #service: TargetService;
   readonly #client: SfuClient;
-  readonly #room: MemberRoom;
+  readonly #room: SfuRoom;
   readonly #slots: (SubscriptionSlot | null)[] = [];
   readonly #forwardedKinds: readonly RtcMediaKind[];
   readonly #mix: OutboundStream | null;
@@ -62,7 +56,7 @@ export class SfuMember implements PeerConnectionOwner {
   /** Set while an offer is awaiting its answer. */
   #cancelAnswerTimeout: (() => void) | null = null;
 
-  constructor(service: TargetService, links: WebrtcLinks, room: MemberRoom, client: SfuClient) {
+  constructor(service: TargetService, links: WebrtcLinks, room: SfuRoom, client: SfuClient) {
     this.name = client.name;
     this.connection = new ServerPeerConnection(service, links, this);
     this.#service = service;

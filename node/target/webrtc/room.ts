@@ -2,7 +2,7 @@
 // packets (RFC 6464). member.ts decides which streams each member receives.
 
 import type { TargetClock } from '../clock.ts';
-import type { MemberRoom, SfuMember } from './member.ts';
+import type { SfuMember } from './member.ts';
 
 const SPEAKER_INTERVAL_MS = 300;
 /**
@@ -11,8 +11,9 @@ const SPEAKER_INTERVAL_MS = 300;
  */
 const SPEAKER_WEIGHT = 1.5;
 
-export class SfuRoom implements MemberRoom {
+export class SfuRoom {
   readonly members = new Set<SfuMember>();
+  /** Members whose media is available, in order of arrival. */
   readonly publishers = new Set<SfuMember>();
   readonly #onEmpty: () => void;
   readonly #stopSpeakerDetection: () => void;

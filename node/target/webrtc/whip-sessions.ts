@@ -6,7 +6,7 @@ import type { RtcSection } from '../../protocols/media/sdp/sdp-webrtc.ts';
 import { checkLinkParameters } from '../../protocols/webrtc/link/parameters.ts';
 import type { LinkParameters, WebrtcLink, WebrtcLinks } from '../../protocols/webrtc/link/types.ts';
 import type { TargetService } from '../service.ts';
-import { isFull, readBundledDescription, ServerPeerConnection } from './connection.ts';
+import { isFull, readOffer, ServerPeerConnection } from './connection.ts';
 import { type MediaLineDirection, negotiateLine } from './media-sections.ts';
 import type { TestStream } from './test-stream.ts';
 
@@ -45,10 +45,8 @@ export class WhipSessions {
   /** Starts a session with the first supported audio and video section of the offer. */
   async begin(room: string, direction: MediaLineDirection, client: string, text: string): Promise<WhipOutcome> {
     const { webrtcCodec } = this.#service.options;
-    const offer = readBundledDescription(text);
-    if ('cause' in offer) return { status: 400, error: 'bad_offer', message: offer.detail };
-    const problem = checkLinkParameters(offer.transport);
-    if (problem !== null) return { status: 400, error: 'bad_offer', message: problem.detail };
+    const offer = readOffer(text);
+    if (typeof offer === 'string') return { status: 400, error: 'bad_offer', message: offer };
     const lines = offer.sections.map((section) => negotiateLine(section, direction, webrtcCodec));
     if (lines.every((line) => line === null)) {
       const message = `the offer ${direction === 'in' ? 'sends' : 'receives'} neither Opus nor ${webrtcCodec} (--webrtc-codec)`;

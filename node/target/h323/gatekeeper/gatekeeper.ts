@@ -33,35 +33,68 @@ const REQUEST_ABBREVIATIONS: Readonly<Record<string, string>> = {
   infoRequestResponse: 'IRR',
 };
 
-interface Server extends GatekeeperContext {
-  readonly socket: UdpSocket;
-  readonly passwords: PasswordCheck | null;
-  /** Sequence number of the gatekeeper's last request. */
-  requestSeqNum: number;
-}
-
 /** Starts the gatekeeper. Rejects with the system error if a port is unavailable. */
 export async function startGatekeeper(init: GatekeeperInit): Promise<Gatekeeper> {
   const { clock, wallMs, network, host, port, password } = init;
   const zone = new GatekeeperZone(Math.floor((init.bitsPerSecondMax ?? Infinity) / UNIT_BITS));
   const passwords = password === null ? null : new PasswordCheck({ password, senderId: GATEKEEPER_ID, wallMs });
   const relay = init.isRouted ? await startRelay(init, zone, passwords) : null;
-  let server: Server | null = null;
   let socket: UdpSocket;
   try {
-    socket = await network.open({ host, port, onPacket: (bytes, from) => server !== null && receive(server, bytes, from) });
+    socket = await network.open({ host, port, onPacket });
   } catch (error) {
     await relay?.close();
     throw error;
   }
-  let idCount = 0;
-  const nextId = (): string => `terminal-${++idCount}`;
-  server = { init, zone, socket, passwords, nextId, rasPort: socket.local.port, relayPort: relay?.port ?? null, requestSeqNum: 0 };
-  const sweep = (): void => {
-    if (server !== null) expire(server);
-    timer = clock.at(clock.nowMs() + SWEEP_MS, sweep);
-  };
+  const context: GatekeeperContext = { init, zone, rasPort: socket.local.port, relayPort: relay?.port ?? null };
+  /** Sequence number of the gatekeeper's last request. */
+  let ownSeqNum = 0;
   let timer = clock.at(clock.nowMs() + SWEEP_MS, sweep);
+
+  function onPacket(bytes: Uint8Array, from: NetAddress): void {
+    const decoded = decodePer(RasMessage, bytes);
+    if (!decoded.ok) return init.onCount('malformed');
+    const message = decoded.value;
+    const name = REQUEST_ABBREVIATIONS[choiceName(message)];
+    if (name === undefined) {
+      if (!isRasResponse(message)) socket.send(encodeRas(unknownMessageResponseFor(message, bytes), null), from);
+      return;
+    }
+    init.onCount(name);
+    const { requestSeqNum = 1, cryptoTokens, endpointIdentifier } = rasCommonFields(message);
+    const check = name === 'GRQ' ? null : passwords;
+    const securityError = check?.verify(bytes, cryptoTokens) ?? null;
+    if (securityError !== null) {
+      init.onCount(securityError);
+      const denial = denialOf(message, requestSeqNum, securityError);
+      // Send it unsigned, because a signature would allow an offline password attack.
+      if (denial !== null) socket.send(encodeRas(denial, null), from);
+      return;
+    }
+    const response = handleRasMessage(context, message, from);
+    if (response === null) return;
+    const { rejectReason, endpointIdentifier: receiverId = endpointIdentifier } = rasCommonFields(response);
+    if (rejectReason !== undefined) init.onCount(reasonName(rejectReason));
+    socket.send(encodeRas(response, check?.signerFor(receiverId) ?? null), from);
+  }
+
+  /** Notifies each expired terminal once. A terminal that misses the URQ finds out from the response to its next request. */
+  function sweep(): void {
+    for (const { id, signalAddress, rasAddress } of zone.expire(clock.nowMs())) {
+      init.onCount('expired');
+      ownSeqNum = (ownSeqNum % SEQUENCE_NUMBER_MAX) + 1;
+      const unregistrationRequest = {
+        requestSeqNum: ownSeqNum,
+        callSignalAddress: [toTransport(signalAddress)],
+        endpointIdentifier: id,
+        gatekeeperIdentifier: GATEKEEPER_ID,
+        reason: { ttlExpired: null },
+      };
+      socket.send(encodeRas({ unregistrationRequest }, passwords?.signerFor(id) ?? null), rasAddress);
+    }
+    timer = clock.at(clock.nowMs() + SWEEP_MS, sweep);
+  }
+
   return {
     port: socket.local.port,
     gauges() {
@@ -69,55 +102,9 @@ export async function startGatekeeper(init: GatekeeperInit): Promise<Gatekeeper>
       return { registrations, calls, bitsPerSecond: units * UNIT_BITS };
     },
     async close() {
-      server = null;
       clock.cancel(timer);
       socket.close();
       await relay?.close();
     },
   };
-}
-
-function receive(server: Server, bytes: Uint8Array, from: NetAddress): void {
-  const { init, socket, passwords } = server;
-  const decoded = decodePer(RasMessage, bytes);
-  if (!decoded.ok) return init.onCount('malformed');
-  const message = decoded.value;
-  const name = REQUEST_ABBREVIATIONS[choiceName(message)];
-  if (name === undefined) {
-    if (!isRasResponse(message)) socket.send(encodeRas(unknownMessageResponseFor(message, bytes), null), from);
-    return;
-  }
-  init.onCount(name);
-  const { requestSeqNum = 1, cryptoTokens, endpointIdentifier } = rasCommonFields(message);
-  const check = name === 'GRQ' ? null : passwords;
-  const securityError = check?.verify(bytes, cryptoTokens) ?? null;
-  if (securityError !== null) {
-    init.onCount(securityError);
-    const denial = denialOf(message, requestSeqNum, securityError);
-    // Send it unsigned, because a signature would allow an offline password attack.
-    if (denial !== null) socket.send(encodeRas(denial, null), from);
-    return;
-  }
-  const response = handleRasMessage(server, message, from);
-  if (response === null) return;
-  const { rejectReason, endpointIdentifier: receiverId = endpointIdentifier } = rasCommonFields(response);
-  if (rejectReason !== undefined) init.onCount(reasonName(rejectReason));
-  socket.send(encodeRas(response, check?.signerFor(receiverId) ?? null), from);
-}
-
-/** Notifies each expired terminal once. A terminal that misses the URQ finds out from the response to its next request. */
-function expire(server: Server): void {
-  const { init, zone, socket, passwords } = server;
-  for (const { id, signalAddress, rasAddress } of zone.expire(init.clock.nowMs())) {
-    init.onCount('expired');
-    server.requestSeqNum = (server.requestSeqNum % SEQUENCE_NUMBER_MAX) + 1;
-    const unregistrationRequest = {
-      requestSeqNum: server.requestSeqNum,
-      callSignalAddress: [toTransport(signalAddress)],
-      endpointIdentifier: id,
-      gatekeeperIdentifier: GATEKEEPER_ID,
-      reason: { ttlExpired: null },
-    };
-    socket.send(encodeRas({ unregistrationRequest }, passwords?.signerFor(id) ?? null), rasAddress);
-  }
 }

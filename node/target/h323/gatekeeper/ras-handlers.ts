@@ -9,6 +9,7 @@ import type { RasBody, RasMessage } from '../../../protocols/h323/codec/ras.ts';
 import { bandwidthUnits } from '../../../protocols/h323/codec/ras-messages.ts';
 import type { H323Address } from '../../../protocols/h323/types.ts';
 import type { NetAddress } from '../../../protocols/media/udp/udp.ts';
+import { unmapIpv4 } from '../../calls/local-host.ts';
 import type { RasSecurityError } from './password-check.ts';
 import type { GatekeeperInit } from './types.ts';
 import type { GatekeeperZone, ZoneMember } from './zone.ts';
@@ -46,7 +47,6 @@ export interface GatekeeperContext {
   readonly rasPort: number;
   /** Null for direct call signaling. */
   readonly relayPort: number | null;
-  readonly nextId: () => string;
 }
 
 type CallIdFields = Pick<RasBody<'admissionRequest'>, 'callIdentifier' | 'conferenceID'>;
@@ -54,10 +54,8 @@ type CallIdFields = Pick<RasBody<'admissionRequest'>, 'callIdentifier' | 'confer
 /** Version 1 has no call identifier. */
 export const callIdOf = ({ callIdentifier, conferenceID }: CallIdFields): string => hexOf(callIdentifier?.guid ?? conferenceID);
 
-/** A socket on :: reports IPv4 peers as IPv4-mapped IPv6 addresses. */
-const hostOf = (from: NetAddress): string => from.host.replace(/^::ffff:(?=\d+\.)/, '');
 const localAddress = ({ init }: GatekeeperContext, from: NetAddress, port: number): H323Address => ({
-  host: init.localHost(hostOf(from)),
+  host: init.localHost(unmapIpv4(from.host)),
   port,
 });
 
@@ -120,7 +118,7 @@ function findOrRegister(
   const { zone, init } = context;
   if (request.keepAlive === true) return zone.member(request.endpointIdentifier, from) ?? { fullRegistrationRequired: null };
   if ((request.gatekeeperIdentifier ?? GATEKEEPER_ID) !== GATEKEEPER_ID) return { discoveryRequired: null };
-  const signalAddress = request.callSignalAddress.map(fromTransport).find((address) => address?.host === hostOf(from));
+  const signalAddress = request.callSignalAddress.map(fromTransport).find((address) => address?.host === unmapIpv4(from.host));
   if (signalAddress == null) return { invalidCallSignalAddress: null };
   const aliases = fromAliases(request.terminalAlias);
   if (aliases.length > ALIASES_MAX) return { invalidAlias: null };
@@ -131,7 +129,7 @@ function findOrRegister(
   if (previous !== undefined) zone.remove(previous);
   if (zone.counts().registrations >= init.registrationsMax) return { resourceUnavailable: null };
   const member: ZoneMember = {
-    id: previous?.id ?? context.nextId(),
+    id: previous?.id ?? zone.nextId(),
     rasAddress: from,
     signalAddress,
     aliases,

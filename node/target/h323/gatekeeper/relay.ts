@@ -22,11 +22,6 @@ const BACKLOG = 4_096;
 /** Connections allowed beyond the admitted calls, for those being rejected or closed. */
 const SPARE_CONNECTIONS = 256;
 
-export interface Relay {
-  readonly port: number;
-  close(): Promise<void>;
-}
-
 interface RelayContext {
   readonly init: GatekeeperInit;
   readonly zone: GatekeeperZone;
@@ -43,7 +38,7 @@ interface IncomingSetup {
 
 type Reason = 'noPermission' | 'securityDenied' | 'unreachableDestination';
 
-export async function startRelay(init: GatekeeperInit, zone: GatekeeperZone, passwords: PasswordCheck | null): Promise<Relay> {
+export async function startRelay(init: GatekeeperInit, zone: GatekeeperZone, passwords: PasswordCheck | null) {
   const context: RelayContext = { init, zone, passwords, sockets: new Set(), relayed: new WeakSet() };
   const server = createServer({ noDelay: true }, (caller) => awaitSetup(context, caller));
   server.maxConnections = init.callsMax + SPARE_CONNECTIONS;

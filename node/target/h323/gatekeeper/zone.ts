@@ -34,6 +34,7 @@ export class GatekeeperZone {
   readonly #calls = new Map<string, ZoneCall>();
   readonly #unitsMax: number;
   #units = 0;
+  #idCount = 0;
 
   constructor(unitsMax: number) {
     this.#unitsMax = unitsMax;
@@ -59,6 +60,10 @@ export class GatekeeperZone {
 
   call(id: string): ZoneCall | undefined {
     return this.#calls.get(id);
+  }
+
+  nextId(): string {
+    return `terminal-${++this.#idCount}`;
   }
 
   add(member: ZoneMember): void {

@@ -4,7 +4,7 @@
 import { afterEach, describe, expect, test } from 'vitest';
 import { decodeG711, encodeG711 } from '../../../../node/protocols/media/codec/g711.ts';
 import { localHostToward } from '../../../../node/target/calls/local-host.ts';
-import { createMediaPorts } from '../../../../node/target/calls/media-ports.ts';
+import { MediaPorts } from '../../../../node/target/calls/media-ports.ts';
 import { createReception, recordPacket, takeReport } from '../../../../node/target/calls/reception.ts';
 import { readCompound } from '../../../../node/target/calls/rtcp-response.ts';
 import { TONES } from '../../../../node/target/calls/tone-player.ts';
@@ -324,7 +324,7 @@ describe('ports', () => {
   test('another pair is tried if the adjacent port is taken, and none stays open after closing', async () => {
     const network = createTargetTestNetwork();
     await network.open({ host: '127.0.0.1', port: 20_001, onPacket: () => {} });
-    const ports = createMediaPorts<string>({ network, host: '127.0.0.1', portsMax: 4, onPacket: () => {} });
+    const ports = new MediaPorts<string>({ network, host: '127.0.0.1', portsMax: 4, onPacket: () => {} });
     const [pair, other] = await Promise.all([ports.allocate('a', null), ports.allocate('b', null)]);
     expect(pair!.rtp.local.port % 2).toBe(0);
     expect(pair!.rtcp.local.port).toBe(pair!.rtp.local.port + 1);
