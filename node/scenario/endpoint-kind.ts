@@ -14,6 +14,14 @@ export interface EndpointKind extends Omit<EndpointType<AnyOptions>, 'summary' |
   clients?(options: AnyOptions): Readonly<Record<string, Readonly<Record<string, unknown>>>> | undefined;
 }
 
+/** An endpoint type with its options as parsed by its schema. */
+export interface ParsedBehavior {
+  readonly kind: EndpointKind;
+  readonly options: unknown;
+  /** Absent if it has none. */
+  readonly clients?: readonly (ParsedBehavior & { readonly name: string })[];
+}
+
 /** Paths are relative to the scenario file. */
 export interface ScenarioFiles extends ValidationEnvironment {
   /** Returns the absolute path without symbolic links, or undefined if nothing exists there. A bundle has no links, and omits it. */

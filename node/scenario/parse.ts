@@ -18,7 +18,7 @@ import type { ValidGroup, ValidPolicies, ValidScenario } from '../plan/scenario-
 import { BodyTemplates } from './body-templates.ts';
 import { selectedTableNames, selectedTables } from './data/group-tables.ts';
 import { derivedFilesOf } from './derived-files.ts';
-import { type EndpointKind, NO_FILES, type ScenarioFiles } from './endpoint-kind.ts';
+import { type EndpointKind, NO_FILES, type ParsedBehavior, type ScenarioFiles } from './endpoint-kind.ts';
 import { withMeetingTotal } from './meeting-total.ts';
 import { markReleasedImports } from './released-imports.ts';
 import { groupSchema, scalarSections, scenarioSchema } from './schema.ts';
@@ -36,7 +36,6 @@ import {
   type GroupCheckContext,
   kindOfGroup,
   metricsOfBehavior,
-  type ParsedBehavior,
   type RawGroup,
   withArrivalRepeat,
 } from './validate/groups.ts';

@@ -5,7 +5,7 @@ import type { HeldConnectionsByUrl } from '../../plan/held-connections.ts';
 import type { ValidGroup } from '../../plan/scenario-types.ts';
 import { isSecureUrl, TLS_CPU_MS } from '../../plan/tls-cost.ts';
 import { sum } from '../../stats/numbers.ts';
-import type { ParsedBehavior } from './groups.ts';
+import type { ParsedBehavior } from '../endpoint-kind.ts';
 
 type Demand = Pick<ValidGroup, 'costMillicores' | 'expectedUse' | 'connections' | 'targets'>;
 

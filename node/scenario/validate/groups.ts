@@ -22,7 +22,7 @@ import { connectionSettingsProblems } from '../../protocols/http/transport/conne
 import { BUILTIN_METRICS, METRIC } from '../../stats/metrics/builtin-metrics.ts';
 import type { MetricDeclaration } from '../../stats/stats-types.ts';
 import { selectedTables } from '../data/group-tables.ts';
-import type { EndpointKind } from '../endpoint-kind.ts';
+import type { EndpointKind, ParsedBehavior } from '../endpoint-kind.ts';
 import type { groupSchema } from '../schema.ts';
 import { demandOf } from './demand.ts';
 import { checkLoad } from './load.ts';
@@ -59,14 +59,6 @@ export interface GroupCheckContext extends RequestFileContext {
   readonly gracefulStopMs: number;
   readonly deadlineMs: number | null;
   readonly tags: Readonly<Record<string, string>>;
-}
-
-/** An endpoint type with its options as parsed by its schema. */
-export interface ParsedBehavior {
-  readonly kind: EndpointKind;
-  readonly options: unknown;
-  /** Absent if it has none. */
-  readonly clients?: readonly (ParsedBehavior & { readonly name: string })[];
 }
 
 export function kindOfGroup(
