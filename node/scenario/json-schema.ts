@@ -105,8 +105,7 @@ function allowVariables(copy: Json): Json {
   const isPatterned = copy.type === 'string' && copy.pattern !== undefined;
   if (!NON_STRING_TYPES.has(copy.type) && !isPatterned) return copy;
   const { description, default: initial, deprecated, ...strict } = copy;
-  const annotations = { ...(description === undefined ? {} : { description }), ...(initial === undefined ? {} : { default: initial }) };
-  return { ...annotations, ...(deprecated === undefined ? {} : { deprecated }), anyOf: [strict, VARIABLE] };
+  return { description, default: initial, deprecated, anyOf: [strict, VARIABLE] };
 }
 
 function objectAt(json: Json, ...path: readonly string[]): Json {

@@ -185,22 +185,13 @@ function addStreamRoute(scope: FastifyInstance, { clock }: TargetService): void 
   );
 }
 
-/** The index page, which links to the main routes. */
-function addIndexRoute(scope: FastifyInstance): void {
-  scope.get('/', (request, reply) =>
-    reply.send({
-      meetings: `http://${request.host}/api/meetings`,
-      echo: `ws://${request.host}/`,
-      stream: `http://${request.host}/live/master.m3u8`,
-    }),
-  );
-}
-
 /** Registers all load routes behind the gate. Unknown paths also count as load, as `other`, and get 404. */
 export async function loadRoutes(scope: FastifyInstance, { service }: { service: TargetService }): Promise<void> {
   scope.addHook('onRequest', gateHook(service));
   scope.setNotFoundHandler((_request, reply) => reply.code(404).send({ error: 'not_found', message: 'there is no such route' }));
-  addIndexRoute(scope);
+  scope.get('/', ({ host }, reply) =>
+    reply.send({ meetings: `http://${host}/api/meetings`, echo: `ws://${host}/`, stream: `http://${host}/live/master.m3u8` }),
+  );
   addMeetingRoutes(scope, service);
   addParticipantRoutes(scope, service);
   addLoginRoutes(scope, service);

@@ -5,11 +5,7 @@ import { drawAt, RANDOM_STREAMS } from '../random.ts';
 import type { TargetService } from '../service.ts';
 import type { TargetMediaStream } from './media-stream.ts';
 
-export interface ImpairedRtpSender {
-  /** Sends an RTP packet to the stream's remote address, subject to the impairments. The caller may reuse `bytes` after the call. */
-  send(stream: TargetMediaStream, bytes: Uint8Array): void;
-  close(): void;
-}
+export type ImpairedRtpSender = ReturnType<typeof createImpairedRtpSender>;
 
 interface DelayedPacket {
   stream: TargetMediaStream;
@@ -20,7 +16,7 @@ interface DelayedPacket {
 /** Maximum number of delayed packets. Further packets are dropped and counted as lost, as in a full queue. */
 const DELAYED_MAX = 200_000;
 
-export function createImpairedRtpSender(service: TargetService): ImpairedRtpSender {
+export function createImpairedRtpSender(service: TargetService) {
   const { clock, options } = service;
   const delayed: DelayedPacket[] = [];
   let head = 0;
@@ -62,7 +58,8 @@ export function createImpairedRtpSender(service: TargetService): ImpairedRtpSend
   }
 
   return {
-    send(stream, bytes) {
+    /** Sends an RTP packet to the stream's remote address, subject to the impairments. The caller may reuse `bytes` after the call. */
+    send(stream: TargetMediaStream, bytes: Uint8Array): void {
       const { rtpLossRate, rtpDuplicateRate, rtpReorderRate, rtpDelayMs } = service.settings;
       const draw = drawAt(options.seed, RANDOM_STREAMS.rtpFate, packetCount++);
       const { injected } = stream.owner.stats;

@@ -36,23 +36,11 @@ const MATRIX = uint32s(0x10000, 0, 0, 0, 0x10000, 0, 0, 0, 0x40000000);
 
 /** Builds the AVC sample entry (ISO/IEC 14496-15, section 5.3.3). */
 function videoEntry(picture: SolidFrame): Buffer {
-  const [sequence, parameters] = parameterSets(picture);
-  const sets = [
-    1,
-    H264_PROFILE,
-    H264_CONSTRAINTS,
-    H264_LEVEL,
-    0xff,
-    0xe1,
-    ...uint16s(sequence.length),
-    ...sequence,
-    1,
-    ...uint16s(parameters.length),
-    ...parameters,
-  ];
+  const [sequence, parameters] = parameterSets(picture).map((unit) => [...uint16s(unit.length), ...unit]);
+  const configuration = box('avcC', [1, H264_PROFILE, H264_CONSTRAINTS, H264_LEVEL, 0xff, 0xe1], sequence!, [1], parameters!);
   const size = uint16s(picture.width, picture.height);
   const visualFields = [uint32s(0x480000, 0x480000, 0), uint16s(1), zeros(32), uint16s(24, 0xffff)];
-  return box('avc1', zeros(6), uint16s(1), zeros(16), size, ...visualFields, box('avcC', sets));
+  return box('avc1', zeros(6), uint16s(1), zeros(16), size, ...visualFields, configuration);
 }
 
 /** AAC-LC, 48 kHz, stereo: ISO/IEC 14496-14, section 5.6. */

@@ -41,8 +41,6 @@ function programMapOf(hasVideo: boolean): Buffer {
   return withChecksum([2, 0xb0, 13 + streams.length, 0, 1, 0xc1, 0, 0, 0xe0 | (clock >> 8), clock & 0xff, 0xf0, 0, ...streams]);
 }
 
-const PROGRAM_MAPS = { picture: programMapOf(true), sound: programMapOf(false) };
-
 /** Builds a PES packet with a 33-bit presentation timestamp (section 2.4.3.6). */
 function pesPacket(streamId: number, ticks: number, payload: readonly Buffer[]): Buffer {
   const high = Math.floor(ticks / 2 ** 30) & 7;
@@ -138,7 +136,7 @@ function writeSegment(packets: TsPacketWriter, rendition: Rendition, segmentatio
     const ticks = ((first + frame) * FRAME_TICKS) % 2 ** 33;
     if (inPart === 0) {
       packets.write(PAT_PID, PAT);
-      packets.write(PMT_PID, video === null ? PROGRAM_MAPS.sound : PROGRAM_MAPS.picture);
+      packets.write(PMT_PID, programMapOf(video !== null));
     }
     if (video === null) packets.clock(AUDIO_PID, ticks);
     else {

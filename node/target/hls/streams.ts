@@ -38,7 +38,7 @@ export class HlsStreams {
     this.#timeline = new HlsTimeline(options, clock.epochMs + clock.nowMs());
     this.#media = new MediaStore(this.#timeline.segmentation, options.seed, clock);
     this.#sender = new HlsSender(clock, counters.hls);
-    this.#blocked = new BlockingRequests(clock, counters.hls.held, this.#timeline.segmentMs);
+    this.#blocked = new BlockingRequests(clock, counters.hls.held, this.#sender, this.#timeline.segmentMs);
   }
 
   handle(request: IncomingMessage, response: ServerResponse): void {
@@ -138,12 +138,7 @@ export class HlsStreams {
       const { end: currentMsn, parts, isEnded } = this.#segmentRangeOf(stream);
       return isEnded || currentMsn > requestedMsn || (part !== null && currentMsn === requestedMsn && parts > part);
     };
-    this.#hold(streamRequest, this.#timeline.availableAtMs(stream, requestedMsn, part), isAvailable, send);
-  }
-
-  #hold(streamRequest: StreamRequest, dueMs: number, isAvailable: () => boolean, onAvailable: () => void): void {
-    const onTimeout = (): void => this.#sender.reject(streamRequest, 503, 'the resource did not become available in time');
-    this.#blocked.hold(streamRequest.response, { isAvailable, dueMs, onAvailable, onTimeout });
+    this.#blocked.hold(streamRequest, this.#timeline.availableAtMs(stream, requestedMsn, part), isAvailable, send);
   }
 
   #responseOf({ stream }: StreamRequest, { name, video }: Rendition, kind: string, cached: CachedMedia): HlsResponse {
@@ -181,7 +176,7 @@ export class HlsStreams {
     };
     if (!isNext) return send();
     const dueMs = this.#timeline.availableAtMs(stream, number, part);
-    this.#hold(streamRequest, dueMs, () => clock.epochMs + clock.nowMs() >= dueMs, send);
+    this.#blocked.hold(streamRequest, dueMs, () => clock.epochMs + clock.nowMs() >= dueMs, send);
   }
 
   #withFaults(streamRequest: StreamRequest, number: number, content: HlsResponse): void {

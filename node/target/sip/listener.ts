@@ -15,12 +15,7 @@ import { createLocalHosts, unmapIpv4 } from '../calls/local-host.ts';
 import { incrementCount } from '../counters.ts';
 import type { CallComponents } from '../dial-in.ts';
 import type { TargetService } from '../service.ts';
-import type { BridgeFlow, BridgeFlows } from './flow.ts';
-
-export interface TargetSipListener extends BridgeFlows {
-  readonly port: number;
-  close(): void;
-}
+import type { BridgeFlow } from './flow.ts';
 
 export interface TargetSipListenerInit extends Pick<CallComponents, 'service' | 'network' | 'host'> {
   readonly onMessage: (message: SipMessage, from: BridgeFlow) => void;
@@ -99,7 +94,7 @@ function serve({ service, onMessage }: TargetSipListenerInit, socket: Socket): v
 }
 
 /** Rejects with the system error if the port is in use. */
-export async function openTargetSipListener(init: TargetSipListenerInit): Promise<TargetSipListener> {
+export async function openTargetSipListener(init: TargetSipListenerInit) {
   const { service, network, host } = init;
   const { sipPort, connectionsMax } = service.options;
   const localHostToward = createLocalHosts(host);
@@ -143,7 +138,7 @@ export async function openTargetSipListener(init: TargetSipListenerInit): Promis
     }
     return {
       port,
-      udpTo: (toHost, toPort) => tryOr(null, () => flowOf(network.address(toHost, toPort))),
+      udpTo: (toHost: string, toPort: number) => tryOr(null, () => flowOf(network.address(toHost, toPort))),
       close() {
         server.close();
         for (const socket of sockets) socket.destroy();

@@ -14,17 +14,17 @@ export const PACKET_HISTORY_SIZE = 256;
 const BURST_PACKETS = 16;
 const KEY_GAP_MS_MIN = 300;
 
-export interface FeedPacket {
+export class FeedPacket {
   /** Extended sequence number, not limited to 16 bits. */
-  sequence: number;
-  timestamp: number;
-  hasMarker: boolean;
+  sequence = 0;
+  timestamp = 0;
+  hasMarker = false;
   /** True if a decoder can start at this packet. */
-  isEntry: boolean;
+  isEntry = false;
   /** The payload is bytes[start, end). */
-  readonly bytes: Buffer;
-  start: number;
-  end: number;
+  readonly bytes = Buffer.alloc(FEED_PAYLOAD_BYTES_MAX);
+  start = 0;
+  end = 0;
 }
 
 export interface FeedSubscriber {
@@ -49,15 +49,7 @@ export class MediaFeed {
   /** Returns a packet buffer. Write the payload at offset 0 and then call `publish`. */
   claim(sequence: number, timestamp: number, hasMarker: boolean): FeedPacket {
     const slot = this.#codec === null ? 0 : sequence % PACKET_HISTORY_SIZE;
-    this.#history[slot] ??= {
-      sequence,
-      timestamp,
-      hasMarker,
-      isEntry: false,
-      bytes: Buffer.alloc(FEED_PAYLOAD_BYTES_MAX),
-      start: 0,
-      end: 0,
-    };
+    this.#history[slot] ??= new FeedPacket();
     const packet = this.#history[slot];
     packet.sequence = sequence;
     packet.timestamp = timestamp;
