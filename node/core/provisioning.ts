@@ -8,7 +8,7 @@ import { CORE_LIMITS } from './config.ts';
 import type { Effects, NodeEvent } from './events.ts';
 import type { NodeId } from './messages.ts';
 import { isJoint } from './quorum.ts';
-import type { Meetings, MeetingsCache, NodeState, SetupProgress } from './state.ts';
+import type { Meetings, NodeState, SetupProgress } from './state.ts';
 import { mayTakeWork } from './trouble/own-troubles.ts';
 import { HOOK_WORK, isExcluded } from './trouble/work.ts';
 
@@ -20,7 +20,7 @@ const REELECTING_VOTERS_MIN = 3;
 const COMMITTEE_WAIT_MAX = { leases: 2, setupFraction: 0.25 } as const;
 
 /** If a meeting has several entries because its provisioning moved to another node, the latest by (lamport, author) counts. */
-function collectMeetings(state: NodeState): MeetingsCache {
+function collectMeetings(state: NodeState): Meetings {
   const facts = new Map<number, { facts: MeetingFacts; lamport: number; author: NodeId }>();
   const torndown = new Set<number>();
   const incomplete = new Set<number>();

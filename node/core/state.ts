@@ -24,10 +24,7 @@ export interface Meetings {
   readonly facts: ReadonlyMap<number, { readonly facts: MeetingFacts; readonly lamport: number; readonly author: NodeId }>;
   readonly torndown: ReadonlySet<number>;
   readonly incomplete: ReadonlySet<number>;
-}
-
-/** Adds the cache key: the number of entries and the identity of the roster. */
-export interface MeetingsCache extends Meetings {
+  /** The cache key: the number of entries and the identity of the roster. */
   readonly entries: number;
   readonly roster: NodeState['chain']['roster'];
 }
@@ -339,7 +336,7 @@ export interface NodeState {
   readonly supersededMs: Map<number, number>;
   readonly windows: WindowsState;
   /** provisioning.ts: the cached result. */
-  meetings: MeetingsCache | null;
+  meetings: Meetings | null;
   setup: (SetupProgress & { readonly entries: number; readonly chain: ChainView }) | null;
   leave: 'no' | 'requested' | 'released' | 'now';
   /** Why this node was asked to leave, or null if no reason was given. */
