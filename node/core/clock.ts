@@ -9,8 +9,6 @@ const SAMPLES_MAX = 32;
 /** Maximum relative drift of two machines' clocks: 100 ppm each (RFC 5905 assumes 15). A larger value discards good samples sooner. */
 const DRIFT_RATIO = 0.0002;
 
-export const createClockState = (): ClockState => ({ offsetMs: 0, errorMs: Number.POSITIVE_INFINITY, term: 0, samples: [] });
-
 /** Returns whether this node has learned or established swarm time. If a node without it led a run that has a T0, swarm time would jump. */
 export const hasSwarmTime = (clock: ClockState): boolean => clock.errorMs < Number.POSITIVE_INFINITY;
 

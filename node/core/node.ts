@@ -10,7 +10,6 @@ import { onHave, onWant, peerDown, peerUp, requestMore, syncTick } from './anti-
 import { append, appendHello, receiveEntries, refreshDerived } from './append.ts';
 import { emptyChain } from './chain.ts';
 import { reportChanges } from './change-events.ts';
-import { createClockState } from './clock.ts';
 import { onTimeMessage, requestTimeIfLost } from './clock-recovery.ts';
 import { committeeTick } from './committee.ts';
 import type { NodeConfig } from './config.ts';
@@ -35,6 +34,7 @@ import { createReachabilityState } from './reachability/state.ts';
 import { onProbeResult } from './reachability/survey.ts';
 import {
   countRejected,
+  createClockState,
   createElection,
   createOwnerState,
   createReportedState,

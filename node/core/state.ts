@@ -277,15 +277,16 @@ export const createWindowsState = () => ({
 export type WindowsState = ReturnType<typeof createWindowsState>;
 
 /** clock.ts: the estimate of swarm time. */
-export interface ClockState {
+export const createClockState = () => ({
   /** Swarm time = local clock + offsetMs. */
-  offsetMs: number;
+  offsetMs: 0,
   /** Error bound of the offset: half the round trip of the best sample, plus drift since then. */
-  errorMs: number;
+  errorMs: Number.POSITIVE_INFINITY,
   /** The term whose coordinator the samples refer to. Samples from another coordinator are discarded. */
-  term: number;
-  readonly samples: { rttMs: number; receivedMs: number; offsetMs: number }[];
-}
+  term: 0,
+  samples: [] as { rttMs: number; receivedMs: number; offsetMs: number }[],
+});
+export type ClockState = ReturnType<typeof createClockState>;
 
 export interface NodeState {
   readonly config: NodeConfig;

@@ -2,7 +2,8 @@
 // the error.
 
 import { describe, expect, it } from 'vitest';
-import { addClockSample, becomeTimeSource, createClockState, hasSwarmTime } from '../../../node/core/clock.ts';
+import { addClockSample, becomeTimeSource, hasSwarmTime } from '../../../node/core/clock.ts';
+import { createClockState } from '../../../node/core/state.ts';
 
 describe('the clock', () => {
   it('starts unsynchronized', () => {
