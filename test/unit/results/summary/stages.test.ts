@@ -128,7 +128,7 @@ it('keeps the tag of a stage out of the series of the run and of the outputs', (
   expect([...aggregate.series.values()].map(({ tags }) => tags)).toEqual(Array(2).fill({ group: 'viewers', name: 'list' }));
   const source = { id: 'a', name: 'a', vendor: '', region: '' };
   const rows = rowsOf({ source, run: 'r1', window: windows[22]!, startWallMs: 0, declarations: new Map() });
-  expect(rows.filter(({ metric }) => metric === 'http_req_failed')).toMatchObject([{ value: 0.5 }]);
+  expect(rows.filter(({ metric }) => metric === 'http_req_failed')).toMatchObject([{ figures: { pass: 1, total: 2 } }]);
 });
 
 it('does not pass the threshold of a stage that the run never reached', () => {
