@@ -42,9 +42,13 @@ export const HEADLINES: readonly Headline[] = [
 export const rowOf = ({ benchmark, part, measurement }: Headline, results: StoredResults): ResultRow | undefined =>
   results.get(benchmark)?.rows.find((row) => row.part === part && (measurement?.test(row.measurement) ?? true));
 
-/** Rounds to one significant digit, or to halves between 1 and 5, where one digit would be too coarse. */
+/**
+ * Rounds to one significant digit, or to halves between 1 and 5, where one digit would be too coarse. Larger ratios differ
+ * by half between machines, so they get a range.
+ */
 export function describeRatio(ratio: number, comparative: Headline['comparative']): string {
   if (Math.abs(ratio - 1) < EQUAL_WITHIN) return `about as ${comparative}`;
+  if (ratio >= 5 && ratio < 15) return `about 5 to 10 times as ${comparative}`;
   const usesHalves = ratio >= 1.25 && ratio < 5;
   const digits = ratio > 1 && ratio < 1.25 ? 2 : 1;
   const rounded = usesHalves ? Math.round(ratio * 2) / 2 : Number(ratio.toPrecision(digits));

@@ -70,8 +70,9 @@ describe('the pages', () => {
     [1.03, 'about as many'],
     [1.18, 'about 1.2 times as many'],
     [2.55, 'about 2.5 times as many'],
-    [6.4, 'about 6 times as many'],
-    [11.07, 'about 10 times as many'],
+    [6.4, 'about 5 to 10 times as many'],
+    [11.07, 'about 5 to 10 times as many'],
+    [18, 'about 20 times as many'],
   ])('describe the ratio %d as "%s"', (ratio, text) => expect(describeRatio(ratio, 'many')).toBe(text));
 });
 
