@@ -25,6 +25,8 @@ const DIAL_MS_MAX = 5_000;
 /** Expires first, because libp2p would replace the connector's error, which has the proxy's answer. */
 const CONNECT_MS_MAX = DIAL_MS_MAX - 500;
 const CONNECTIONS_MAX = 1024;
+/** A paused stream still receives one window, and libp2p aborts it if its read buffer exceeds 4 MiB. */
+const STREAM_WINDOW_BYTES_MAX = 1024 * 1024;
 
 interface KeyPair {
   readonly seed: Uint8Array;
@@ -46,7 +48,7 @@ const createEndpoint = (key: KeyPair, listen: string[], admits: (peer: string) =
     addresses: { listen },
     transports: [tcpTransport({}, connector)],
     connectionEncrypters: [noiseEncrypter],
-    streamMuxers: [yamux()],
+    streamMuxers: [yamux({ streamOptions: { maxStreamWindowSize: STREAM_WINDOW_BYTES_MAX } })],
     connectionGater: { denyInboundEncryptedConnection: (peer) => !admits(peer.toString()) },
     connectionManager: { maxConnections: CONNECTIONS_MAX, maxDialQueueLength: CONNECTIONS_MAX, inboundConnectionThreshold: 50 },
     // Its pings time out under a network fault.
@@ -66,10 +68,15 @@ function splice(stream: Stream, socket: Socket): void {
     }
   });
   stream.addEventListener('drain', () => socket.resume());
+  const pauseIfFull = (): void => {
+    if (socket.writableNeedDrain && stream.readStatus === 'readable') stream.pause();
+  };
   stream.addEventListener('message', ({ data }) => {
-    if (socket.writable && !socket.write(data.subarray()) && stream.readStatus === 'readable') stream.pause();
+    // resume() delivers the buffered data before it opens the window, so it would undo a pause that is not deferred.
+    if (socket.writable && !socket.write(data.subarray())) queueMicrotask(pauseIfFull);
   });
-  for (const event of ['remoteCloseWrite', 'close'] as const) stream.addEventListener(event, () => socket.destroySoon());
+  // Unlike remoteCloseWrite, end follows the data that a paused stream still holds.
+  for (const event of ['end', 'close'] as const) stream.addEventListener(event, () => socket.destroySoon());
 }
 
 /** An operator's connection, as the agent sees it. */

@@ -2,9 +2,10 @@
 
 import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
-import { type AddressInfo, connect, createServer } from 'node:net';
+import { type AddressInfo, connect, createServer, type Server, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it, onTestFinished } from 'vitest';
 import { parseAllDocuments } from 'yaml';
 import { wallNowMs } from '../../../node/adapters/clock.ts';
@@ -123,19 +124,37 @@ it('tells an operator who revokes its key that a fault remains', async () => {
   expect(codesOf(await ann.request({ type: 'revoke' }))).toEqual(['QUILT_HOST_UNHEALED']);
 });
 
-it('carries more data to the seed and back than any buffer holds', async () => {
+/** Returns a socket that leads to this seed through an agent and its operator. */
+async function tunnelTo(seed: Server): Promise<Socket> {
   const { clientOf, scouts } = await openHost();
-  const seed = createServer((socket) => socket.on('error', () => {}).pipe(socket));
   await once(seed.listen(0, '127.0.0.1'), 'listening');
   onTestFinished(() => void seed.close());
-  unwrap(
-    await (await clientOf('ann')).request(invitation(), { tunnel: { host: '127.0.0.1', port: (seed.address() as AddressInfo).port } }),
-  );
+  const tunnel = { host: '127.0.0.1', port: (seed.address() as AddressInfo).port };
+  unwrap(await (await clientOf('ann')).request(invitation(), { tunnel }));
+  return connect(scouts[0]!.link.tunnel!.port, '127.0.0.1');
+}
+
+it('carries more data to the seed and back than any buffer holds', async () => {
+  const socket = await tunnelTo(createServer((socket) => socket.on('error', () => {}).pipe(socket)));
   const sent = Buffer.alloc(12_000_000, 'seventeen letters');
-  const socket = connect(scouts[0]!.link.tunnel!.port, '127.0.0.1');
   socket.write(sent);
   const chunks: Buffer[] = [];
   for await (const chunk of socket) if (chunks.push(chunk) && socket.bytesRead - socket.readableLength >= sent.length) break;
+  expect(Buffer.concat(chunks).equals(sent)).toBe(true);
+});
+
+it('delivers all that the seed sent before it closed to a scout that reads slowly', async () => {
+  const sent = Buffer.alloc(30_000_000, 'seventeen letters');
+  const socket = await tunnelTo(createServer((socket) => socket.on('error', () => {}).end(sent)));
+  const chunks: Buffer[] = [];
+  let receivedBytes = 0;
+  for await (const chunk of socket) {
+    chunks.push(chunk);
+    receivedBytes += chunk.length;
+    const hasPassedMark = receivedBytes % 2_000_000 < chunk.length;
+    if (hasPassedMark) await sleep(100);
+  }
+  expect(receivedBytes).toBe(sent.length);
   expect(Buffer.concat(chunks).equals(sent)).toBe(true);
 });
 
