@@ -4,6 +4,10 @@
 /** A larger shift means that the node follows a different clock, as after a partition, and is not smoothed. */
 const CLOCK_SHIFT_MS_MAX = 500;
 
+const SECOND_MS = 1000;
+/** A window that is this much longer than a second was only closed late. A longer one covers a pause. */
+const LATE_CLOSE_MS_MAX = 250;
+
 export interface WindowSpan {
   readonly startMs: number;
   readonly durationMs: number;
@@ -13,5 +17,10 @@ export interface WindowSpan {
 export function followingSpan(endedMs: number | null, openedMs: number, closedMs: number): WindowSpan {
   const follows = endedMs !== null && Math.abs(openedMs - endedMs) <= CLOCK_SHIFT_MS_MAX && endedMs < closedMs;
   const startMs = follows ? endedMs : openedMs;
-  return { startMs, durationMs: closedMs - startMs };
+  // Results count a window in the second in which it starts. If a late close moved the next start across the end of a
+  // second, that second would be empty, and the one after it would have two windows.
+  const nextStartMsMax = (Math.floor(startMs / SECOND_MS) + 2) * SECOND_MS - 1;
+  const coversPause = closedMs - startMs > SECOND_MS + LATE_CLOSE_MS_MAX;
+  const endMs = coversPause ? closedMs : Math.min(closedMs, nextStartMsMax);
+  return { startMs, durationMs: endMs - startMs };
 }
