@@ -156,7 +156,7 @@ function criteriaOf(scenario: ValidScenario, types: ScenarioWithTypes['types']):
  */
 export async function prepareSearch(file: string, flags: SearchFlags, extras: Extras, nodes = 0): Promise<Result<PreparedSearch>> {
   const location = { isLoadRemote: nodes > 0 };
-  const scenarioFile = await readScenarioFile(file, { ...flags, ...location }, extras.folder);
+  const scenarioFile = await readScenarioFile(file, { ...flags, ...location, mayContactTarget: true }, extras.folder);
   if (!scenarioFile.ok) return scenarioFile;
   const { scenario, types, variables } = scenarioFile.value;
   const { groups } = scenario;

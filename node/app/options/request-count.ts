@@ -4,8 +4,11 @@
 import { QUICK_USERS } from '../../scenario/quick.ts';
 import { NODES_MAX } from './node-options.ts';
 
-/** Far more nodes than a test can use on one machine, so that no working command is refused. */
+/** More nodes than this on one machine are refused, unless each of them would have load. */
 const PLAUSIBLE_NODES = { max: 48, perCoreMax: 6 } as const;
+
+/** No machine holds this many times the plausible number, whatever the load. */
+const IMPOSSIBLE_FACTOR = 4;
 
 export interface RequestCountAdvice {
   readonly message: string;
@@ -27,10 +30,13 @@ export function requestCountAdvice(commandName: string, words: readonly string[]
   // Those tools take the number of users with -c, which a URL run refuses anyway.
   const concurrency = lastValueOf(/^-c(?=\d*$)/, words);
   const localMax = commandName === 'run' ? Math.max(PLAUSIBLE_NODES.max, PLAUSIBLE_NODES.perCoreMax * cores) : NODES_MAX;
-  const isImplausible = commandName !== 'plan' && count > Math.min(localMax, NODES_MAX);
+  const rate = lastValueOf(/^--rate(=|$)/, words);
+  const isLarge = commandName !== 'plan' && count > Math.min(localMax, NODES_MAX);
+  const exceedsLoad = count > (rate === undefined ? users : Number.parseFloat(rate));
+  const isImplausible = isLarge && (exceedsLoad || count > IMPOSSIBLE_FACTOR * localMax);
   const isRefused = count > 0 && (isImplausible || concurrency !== undefined);
-  const hasIdleNodes = count > users && !words.some((word) => /^--rate(=|$)/.test(word));
-  if (!isRefused && !hasIdleNodes) return undefined;
+  const hasIdleNodes = exceedsLoad && rate === undefined;
+  if (!isRefused && !isLarge && !hasIdleNodes) return undefined;
   const usersFlag = /^\d+$/.test(concurrency ?? '') ? ` --users ${concurrency}` : '';
   const forNodes = count > NODES_MAX && isRefused ? '' : `; for that many processes, write --nodes ${count}`;
   return {

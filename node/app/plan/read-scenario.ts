@@ -42,7 +42,7 @@ import { type K6Flags, totalWithK6Flags, urlLoadWithK6Flags } from '../options/k
 import type { RequestFlags } from '../options/request-flags.ts';
 import { missingScenarioHint } from '../options/scenario-argument.ts';
 import { givenVariableNames, readVariables, type VariableFlags } from '../options/variable-sources.ts';
-import { readRequest, requestFlagsWithoutUrl, requestOptionsOf, urlLoadProblems } from './read-request.ts';
+import { readRequest, requestFlagsWithoutUrl, requestOptionsOf, type UrlRequest, urlLoadProblems } from './read-request.ts';
 import {
   atOptionsKey,
   type GeneratedScenario,
@@ -188,13 +188,31 @@ function addressProblems(address: string, problems: readonly Problem[]): Problem
   return redactStrings([...problems], createRedactor().name);
 }
 
+interface AddressFlags extends VariableFlags, RequestFlags {
+  /** The command is about to load the target, so it may send a request beforehand. */
+  readonly mayContactTarget?: boolean;
+}
+
+const PAGE_NOTE = 'note: the URL answers GET like a page, so it is loaded over HTTP; for WebRTC, write whip:// or whep://';
+
+/** Loads a URL whose path suggests WebRTC over plain HTTP if its server returns a page. */
+async function checkedRequest(request: UrlRequest, { insecure = false, mayContactTarget }: AddressFlags): Promise<UrlRequest> {
+  const isGuess = /^http/i.test(request.address) && schemeOf(request.address, request).startsWith('wh');
+  if (!isGuess || !mayContactTarget) return request;
+  const { isOrdinaryPage } = await import('./ordinary-page.ts');
+  if (!(await isOrdinaryPage(request, insecure))) return request;
+  err(PAGE_NOTE);
+  return { ...request, isPlainHttp: true };
+}
+
 /** Generates the scenario of a URL run. Its files may be anywhere, or pipes, so they enter the bundle as built files. */
-async function readAddress(address: string, flags: VariableFlags & RequestFlags, extrasFolder: string | null, load: QuickInit) {
+async function readAddress(address: string, flags: AddressFlags, extrasFolder: string | null, load: QuickInit) {
   const loadProblems = urlLoadProblems(address, flags, load);
   if (loadProblems.length > 0) return fail(...loadProblems);
   const request = await readRequest(address, flags);
   if (!request.ok) return request;
-  const { text, variables: credentials } = quickRun(request.value.address, { ...load, request: request.value });
+  const checked = load.only === undefined ? await checkedRequest(request.value, flags) : request.value;
+  const { text, variables: credentials } = quickRun(checked.address, { ...load, request: checked });
   const given = await readVariables(flags, text);
   if (!given.ok) return given;
   // The request flags override the environment. The password in a URL may be a placeholder for a variable.
@@ -229,7 +247,7 @@ export interface LoadLocation {
  */
 export async function readScenarioFile(
   path: string,
-  flags: VariableFlags & RequestFlags & K6Flags & LoadLocation & { readonly target?: readonly string[] | undefined },
+  flags: AddressFlags & K6Flags & LoadLocation & { readonly target?: readonly string[] | undefined },
   extrasFolder: string | null = null,
   total: LoadTotal & Pick<QuickInit, 'only'> = {},
 ) {

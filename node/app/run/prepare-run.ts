@@ -61,7 +61,8 @@ export interface ScenarioFlags extends AssumeFlags, VariableFlags, K6Flags, Load
 
 export async function prepareRun(file: string, flags: ScenarioFlags, extras: Extras | null = null): Promise<Result<PreparedRun>> {
   const { tag: tags, users: endpoints, meetings, rate, for: forMs, only } = flags;
-  const read = await readScenarioFile(file, flags, extras?.folder ?? null, { endpoints, meetings, rate, for: forMs, only });
+  const total = { endpoints, meetings, rate, for: forMs, only };
+  const read = await readScenarioFile(file, { ...flags, mayContactTarget: true }, extras?.folder ?? null, total);
   const parsed = read.ok ? withAssumptions(read.value, flags) : read;
   return parsed.ok ? prepareParsedRun(file, parsed.value, tags, extras, flags) : parsed;
 }
