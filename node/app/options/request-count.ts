@@ -7,9 +7,6 @@ import { NODES_MAX } from './node-options.ts';
 /** More nodes than this on one machine are refused, unless each of them would have load. */
 const PLAUSIBLE_NODES = { max: 48, perCoreMax: 6 } as const;
 
-/** No machine holds this many times the plausible number, whatever the load. */
-const IMPOSSIBLE_FACTOR = 4;
-
 export interface RequestCountAdvice {
   readonly message: string;
   readonly hint: string;
@@ -33,7 +30,7 @@ export function requestCountAdvice(commandName: string, words: readonly string[]
   const rate = lastValueOf(/^--rate(=|$)/, words);
   const isLarge = commandName !== 'plan' && count > Math.min(localMax, NODES_MAX);
   const exceedsLoad = count > (rate === undefined ? users : Number.parseFloat(rate));
-  const isImplausible = isLarge && (exceedsLoad || count > IMPOSSIBLE_FACTOR * localMax);
+  const isImplausible = isLarge && (exceedsLoad || count > NODES_MAX);
   const isRefused = count > 0 && (isImplausible || concurrency !== undefined);
   const hasIdleNodes = exceedsLoad && rate === undefined;
   if (!isRefused && !isLarge && !hasIdleNodes) return undefined;
