@@ -27,7 +27,8 @@ it.each([
   [405, 'method not allowed', 'webrtc'],
 ])('loads a URL that answers GET with %i and %j as %s', async (status, body, type) => {
   const { origin, tokens } = await serve(status, body);
-  const prepared = await prepareRun(`${origin}/products/whip`, { tag: {}, header: ['X-Token: open-sesame'] });
+  const flags = { tag: {}, header: ['X-Token: open-sesame'] };
+  const prepared = await prepareRun(`${origin}/products/whip`, flags);
   expect(prepared).toMatchObject({ value: { scenario: { groups: [{ type }] } } });
   expect(tokens).toEqual(['open-sesame']);
 });

@@ -196,11 +196,11 @@ interface AddressFlags extends VariableFlags, RequestFlags {
 const PAGE_NOTE = 'note: the URL answers GET like a page, so it is loaded over HTTP; for WebRTC, write whip:// or whep://';
 
 /** Loads a URL whose path suggests WebRTC over plain HTTP if its server returns a page. */
-async function checkedRequest(request: UrlRequest, { insecure = false, mayContactTarget }: AddressFlags): Promise<UrlRequest> {
+async function checkedRequest(request: UrlRequest, { insecure, mayContactTarget }: AddressFlags): Promise<UrlRequest> {
   const isGuess = /^http/i.test(request.address) && schemeOf(request.address, request).startsWith('wh');
   if (!isGuess || !mayContactTarget) return request;
   const { isOrdinaryPage } = await import('./ordinary-page.ts');
-  if (!(await isOrdinaryPage(request, insecure))) return request;
+  if (!(await isOrdinaryPage(request, insecure === true))) return request;
   err(PAGE_NOTE);
   return { ...request, isPlainHttp: true };
 }
