@@ -230,7 +230,7 @@ export function runFolderName(scenarioName: string, wallMs: number): string {
     .toLowerCase()
     .replaceAll(/[^a-z0-9.]+/g, '-')
     .slice(0, 60);
-  return `${time}-${name}`;
+  return `${time}-${name === '-' ? 'run' : name}`;
 }
 
 /** Parses a run's start time from its folder name. Returns null if the name has none. */

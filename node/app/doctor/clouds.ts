@@ -7,7 +7,7 @@ import { failedFinding } from '../../../bootstrap/cloud.ts';
 import { loadCloudType } from '../../../bootstrap/cloud-registry.ts';
 import { regionText } from '../../../bootstrap/host-list.ts';
 import { parseCloudRegion } from '../../../bootstrap/launch-request.ts';
-import { isPodRequest } from '../../../bootstrap/pod-request.ts';
+import { CURRENT_NAMESPACE, isPodRequest } from '../../../bootstrap/pod-request.ts';
 import { bundledPriceTables } from '../../../bootstrap/prices/table.ts';
 import { environmentVariable } from '../../adapters/environment.ts';
 import { err, print } from '../../adapters/terminal.ts';
@@ -69,7 +69,7 @@ export async function minimumPermissionsText(specs: readonly string[]): Promise<
 export function printCloudReports(reports: readonly CloudReport[]): void {
   for (const { cloud, region, findings } of reports) {
     const width = Math.max(...findings.map(({ name }) => name.length)) + 2;
-    print(`${cloud} in ${regionText(region)}`);
+    print(`${cloud} in ${region === CURRENT_NAMESPACE ? 'the current namespace' : regionText(region)}`);
     for (const { isOk, name, detail, remedy } of findings) {
       print(`${(isOk ? 'ok' : 'BROKEN').padEnd(8)}${name.padEnd(width)}${detail}`);
       if (!isOk && remedy !== undefined && remedy !== '')

@@ -14,6 +14,10 @@ function makeParent(): string {
   return parent;
 }
 
+it('names the folder of a scenario without Latin letters', () => {
+  expect(basename(createRunFolder(makeParent(), '会議', 0))).toBe('1970-01-01T00-00-00-run');
+});
+
 it('leaves no folder, and keeps the latest run, if the disk is full at the start', () => {
   const parent = makeParent();
   const earlier = basename(createRunFolder(parent, 'smoke', 0));
