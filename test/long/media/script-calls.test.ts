@@ -10,6 +10,10 @@ import { startTarget } from '../../../node/target/target.ts';
 import { createSwarmHarness, SWARM_TIMEOUT_MS, type SwarmHarness } from '../../support/swarm/swarm-harness.ts';
 import { writeScenario } from '../../support/web/once-helpers.ts';
 
+// A call expects `audio-out` only after the target has answered its first RTCP report, which is sent at a random time
+// between 1.25 and 3.75 s. Calls break well after that, so that chance does not decide which streams they lose.
+const CALL_BREAKS_AFTER_MS = 6000;
+
 let harness: SwarmHarness;
 beforeAll(async () => {
   harness = await createSwarmHarness();
@@ -20,18 +24,19 @@ test('broken calls and players fail a run as they do in groups of their own type
   const serve = async (options: Partial<TargetOptions>) => {
     const target = await startTarget({ h323Port: 0, ...options });
     onTestFinished(async () => void (await target.stop()));
-    const media = { firstPacketTimeout: '1s' };
+    const media = { firstPacketTimeout: `${CALL_BREAKS_AFTER_MS}ms` };
     return {
       sip: { server: `sip:127.0.0.1:${target.sipPort}`, call: 'sip:echo@127.0.0.1', media },
       h323: { server: `h323:127.0.0.1:${target.h323Port}`, call: 'echo', media },
       webrtc: { whep: { url: `${target.url}/whep/stage` }, publish: 'viewer', timeout: '3s' },
-      hls: { url: `${target.url}/live/master.m3u8` },
+      // The player retries a missing segment for 31 s. On a live stream, that time depends on the phase of the playlist.
+      hls: { url: `${target.url}/vod/master.m3u8` },
     };
   };
   const { hls: _, ...silent } = await serve({ sipMedia: 'none', rtpLossRate: 1 });
-  const { sip, h323 } = await serve({ sipDropAfterMs: 1000 });
+  const { sip, h323 } = await serve({ sipDropAfterMs: CALL_BREAKS_AFTER_MS });
   const cases = { refused: await serve({ sipRejectRate: 1, errorRate: 1, hlsMissingRate: 1 }), silent, dropped: { sip, h323 } };
-  const load = { endpoints: 1, shape: [{ step: 1, for: '7s' }] };
+  const load = { endpoints: 1, shape: [{ step: 1, for: '12s' }] };
   const groups: Record<string, object> = {};
   for (const [name, behaviors] of Object.entries(cases)) {
     for (const [type, behavior] of Object.entries(behaviors)) {
@@ -53,6 +58,10 @@ test('broken calls and players fail a run as they do in groups of their own type
     expect(lostIn(name), name).not.toEqual([]);
     expect(lostIn(`${name}-script`), name).toEqual(lostIn(name));
   }
+  for (const name of ['silent-sip', 'silent-h323', 'dropped-sip', 'dropped-h323']) {
+    expect(lostIn(name), name).toEqual(['audio-in', 'audio-out', 'connection']);
+  }
+  expect(lostIn('refused-hls')).toEqual(['playback']);
   expect(summary.verdict.reasons.map(({ code }) => code)).toContain('stream-lost');
   expect(summary.categories.map(({ category }) => category)).toEqual(expect.arrayContaining(['sip', 'h323', 'webrtc', 'hls']));
 });
