@@ -5,7 +5,7 @@
 #
 # `--target full` adds Chromium, Selenium and ffmpeg. docs/operate/container-image.md has the other options.
 
-ARG BUILD_IMAGE=node:24-bookworm-slim
+ARG BUILD_IMAGE=node:26-bookworm-slim
 ARG BASE_IMAGE=debian:bookworm-slim
 
 FROM ${BUILD_IMAGE} AS build
@@ -21,7 +21,7 @@ RUN npm start --silent -- bundle --out /bundle.tar.gz && mkdir /program && tar -
 FROM ${BASE_IMAGE} AS base
 RUN apt-get update \
   && apt-get install --yes --no-install-recommends \
-    ca-certificates curl git iproute2 libfaketime nftables openssh-client python3 redis-tools sip-tester \
+    ca-certificates curl git iproute2 libatomic1 libfaketime nftables openssh-client python3 redis-tools sip-tester \
   && rm -rf /var/lib/apt/lists/* \
   && useradd --uid 10001 --user-group --home-dir /tmp --no-create-home quilt-swarm \
   && install --directory --mode 1777 /work

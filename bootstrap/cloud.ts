@@ -17,15 +17,7 @@ import type { PublicPrices } from './prices/table.ts';
  * market, or is rolled back.
  */
 export type CloudErrorCause =
-  | 'capacity'
-  | 'quota'
-  | 'throttled'
-  | 'credentials'
-  | 'permission'
-  | 'not-found'
-  | 'invalid'
-  | 'unreachable'
-  | 'vendor';
+  'capacity' | 'quota' | 'throttled' | 'credentials' | 'permission' | 'not-found' | 'invalid' | 'unreachable' | 'vendor';
 export interface CloudError extends Problem {
   readonly cause: CloudErrorCause;
   /** Set if the error concerns one existing host, and not the provider. The IDs of that host's instances begin with `HOST/`. */
@@ -34,8 +26,7 @@ export interface CloudError extends Problem {
 
 /** The result of a call within a provider. */
 export type CloudResult<Value, Failure = CloudError> =
-  | { readonly ok: true; readonly value: Value }
-  | { readonly ok: false; readonly error: Failure };
+  { readonly ok: true; readonly value: Value } | { readonly ok: false; readonly error: Failure };
 
 /** Returns the reason why `fetch` failed, which it keeps in the error's cause. */
 export const fetchFailureOf = ({ message, cause }: Error): string => (cause instanceof Error ? cause.message : message);

@@ -1,7 +1,7 @@
 #!/usr/bin/env node
 // The bin entry. It is plain JavaScript that Node 18 can parse, because it runs before the runtime version is known. It
 // prefers the pinned runtime (an optional dependency), and on that version it imports the program into this process.
-// Any other Node from 24 up replaces itself with that runtime. An older one runs it as a child with
+// Any other Node from 26 up replaces itself with that runtime. An older one runs it as a child with
 // the same stdio and arguments, forwards signals, and exits with the child's status.
 //
 // It runs the bundle dist/quilt-swarm.mjs unless a source file is newer, in which case it runs node/main.ts. An edited
@@ -14,7 +14,7 @@ import { dirname, join } from 'node:path';
 import { isatty } from 'node:tty';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 
-const testedMajor = 24;
+const testedMajor = 26;
 const selfPath = fileURLToPath(import.meta.url);
 const rootPath = dirname(dirname(selfPath));
 const bundlePath = join(rootPath, 'dist', 'quilt-swarm.mjs');
@@ -74,7 +74,7 @@ function findRuntime() {
 }
 
 /**
- * Replaces this process with the pinned runtime. Returns if that runtime is missing, is not Node 24, is this version, or does not
+ * Replaces this process with the pinned runtime. Returns if that runtime is missing, is not Node 26, is this version, or does not
  * start on this system (as with musl) or with this process's Node options.
  */
 function switchToPinnedRuntime() {
@@ -159,7 +159,9 @@ if (!useBundle && !hasSources) {
 } else {
   const runtimePath = launchedBy === undefined ? findRuntime() : undefined;
   if (runtimePath === undefined) {
-    const hint = hasSources ? `run npm ci in ${rootPath}` : 'install Node 24, or reinstall quilt-swarm with its optional dependencies';
+    const hint = hasSources
+      ? `run npm ci in ${rootPath}`
+      : `install Node ${testedMajor}, or reinstall quilt-swarm with its optional dependencies`;
     giveUp(`needs Node ${testedMajor} or newer (this is ${process.version}), and the bundled runtime is not installed: ${hint}`);
   } else {
     runOn(runtimePath);

@@ -8,14 +8,14 @@ import { hash } from 'node:crypto';
 import { mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join, resolve } from 'node:path';
-import { create, extract } from 'tar';
+import { createSync, extractSync } from 'tar';
 import { environmentVariable } from '../node/adapters/environment.ts';
 import { err } from '../node/adapters/terminal.ts';
 import manifest from '../package.json' with { type: 'json' };
 
 const rootPath = resolve(import.meta.dirname, '..');
 
-/** Scripts and plug-ins in a user's project may import these without installing them. Each has no dependencies, and runs on Node 20. */
+/** Scripts and plug-ins in a user's project may import these without installing them. Each has no dependencies. */
 const IMPORTED_BY_USERS = ['ws', 'yaml', 'zod'] as const;
 /** dist/node_modules has their JavaScript, so only their binaries are installed. npm would also warn about their install scripts. */
 const LOADERS = ['esbuild', 'koffi', 'node-datachannel'];
@@ -45,9 +45,9 @@ function rewriteArchive(path: string): void {
   const partialPath = `${path}.partial`;
   try {
     const names: string[] = [];
-    extract({ file: path, cwd: folder, sync: true, chmod: true, processUmask: 0, onReadEntry: (entry) => names.push(entry.path) });
+    extractSync({ file: path, cwd: folder, chmod: true, processUmask: 0, onEntry: (entry) => names.push(entry.path) });
     writeFileSync(join(folder, 'package', 'package.json'), installedManifest());
-    create({ file: partialPath, cwd: folder, sync: true, portable: true, mtime: FILE_DATE, gzip: { level: 9 } }, names);
+    createSync({ file: partialPath, cwd: folder, portable: true, mtime: FILE_DATE, gzip: { level: 9 } }, names);
     renameSync(partialPath, path);
   } finally {
     for (const each of [folder, partialPath]) rmSync(each, { recursive: true, force: true });

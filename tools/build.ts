@@ -1,6 +1,6 @@
 // `npm run build`: bundles the node into dist/quilt-swarm.mjs, the worker into dist/worker.mjs, and each cloud provider
 // into dist/clouds. The build starts several times faster than the sources and uses a third less memory. dist/ is
-// self-contained: it runs on any machine with Node 24, without node_modules, and is what `npm pack` packs (build-archive.ts).
+// self-contained: it runs on any machine with Node 26, without node_modules, and is what `npm pack` packs (build-archive.ts).
 //
 // `npm ci` also runs this script. `--out` selects another output folder, whose content is replaced. `--no-page` omits
 // the console's page.
@@ -319,7 +319,7 @@ async function bundleEntries(entries: readonly Entry[]): Promise<void> {
     outExtension: { '.js': '.mjs' },
     platform: 'node',
     format: 'esm',
-    target: 'node24',
+    target: 'node26',
     // Names are kept for readable stack traces. Removing comments and white space saves 6 MB per node.
     minifyWhitespace: true,
     minifySyntax: true,

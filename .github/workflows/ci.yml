@@ -17,8 +17,8 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 90
     container:
-      # The counterparts are Debian 12 packages, and Node 20 is the oldest version that can install quilt-swarm.
-      image: node:20-bookworm
+      # The counterparts are Debian 12 packages.
+      image: node:26-bookworm
       # The fault tests create namespaces, and other tests need an init process that reaps orphans.
       options: --privileged --init
     steps:

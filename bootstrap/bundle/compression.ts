@@ -25,7 +25,7 @@ type Chunks = Iterable<Buffer> | AsyncIterable<Buffer>;
 export async function* piecesOf(chunks: Chunks, pieceBytes: number): AsyncGenerator<Buffer> {
   let [piece, filled] = [Buffer.allocUnsafe(pieceBytes), 0];
   for await (const bytes of chunks) {
-    for (let offset = 0; offset < bytes.length; ) {
+    for (let offset = 0; offset < bytes.length;) {
       const copied = bytes.copy(piece, filled, offset);
       offset += copied;
       filled += copied;

@@ -90,7 +90,7 @@ export const emptyChain = (founder: NodeId): ChainView => ({
 /** Returns the decisions from the first to `tip`, or null if one has not arrived yet. */
 function collectDecisions(facts: LogFacts, tip: DecisionRef | null): DecisionEntry[] | null {
   const decisions: DecisionEntry[] = [];
-  for (let ref = tip; ref !== null; ) {
+  for (let ref = tip; ref !== null;) {
     const entry = facts.decisions.get(refKey(ref));
     if (entry === undefined || decisions.length > facts.decisions.size) return null;
     decisions.push(entry);

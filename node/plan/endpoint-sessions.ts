@@ -90,7 +90,7 @@ function withChurn(seed: number, group: ValidGroup, partition: Stripe, visit: Se
   return (slot, fromMs, toMs) => {
     const position = (slot - partition.stripe) / partition.stripes;
     let session = sessionCounts[position] ?? 0;
-    for (let startMs = fromMs; startMs < toMs; ) {
+    for (let startMs = fromMs; startMs < toMs;) {
       // A session lasts at least one millisecond, or a zero stay would loop forever.
       const leaveMs = stay === null ? toMs : startMs + Math.max(1, drawDuration(stay, mixKey(mixKey(stayKey, slot), session)));
       visit(slot, session, startMs, Math.min(leaveMs, toMs));

@@ -89,9 +89,7 @@ export interface ScaleCommand {
 }
 
 export type NodeLossPolicy =
-  | { readonly kind: 'reassign' }
-  | { readonly kind: 'tolerate'; readonly percent: number }
-  | { readonly kind: 'fail' };
+  { readonly kind: 'reassign' } | { readonly kind: 'tolerate'; readonly percent: number } | { readonly kind: 'fail' };
 
 /** Work that runs once for the whole swarm. */
 export type Hook = 'setup' | 'teardown';

@@ -89,7 +89,7 @@ export function createBlobStore(folder: string, requestBlob: BlobRequest, nowMs:
     const file = openSync(partPath, 'w', 0o600);
     const digest = createHash('sha256');
     try {
-      for (let size = 0; size <= sizeBytesMax; ) {
+      for (let size = 0; size <= sizeBytesMax;) {
         const chunk = await sendRequest(peer, `${hash} ${size}`);
         if (!chunk.ok) return chunk.problems;
         if (size === 0 && chunk.value.byteLength === 0) return [{ code: 'QUILT_BLOB_BUSY', message: `${peer} is busy with other uploads` }];

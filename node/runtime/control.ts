@@ -26,8 +26,7 @@ export interface ControlRequest {
   readonly direct?: boolean;
 }
 export type ControlResponse =
-  | { readonly ok: true; readonly value: unknown }
-  | { readonly ok: false; readonly code: string; readonly message: string };
+  { readonly ok: true; readonly value: unknown } | { readonly ok: false; readonly code: string; readonly message: string };
 export type ControlHandler = (request: ControlRequest) => Promise<ControlResponse>;
 
 export interface ControlServer {

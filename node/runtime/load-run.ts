@@ -103,7 +103,7 @@ async function fetchWithRetries<T>(
   attempt: (peers: readonly NodeId[]) => Promise<Result<T>>,
 ): Promise<Result<T>> {
   const busyDeadlineMs = clock.nowMs() + BUSY_MS_MAX;
-  for (let failures = 0; ; ) {
+  for (let failures = 0; ;) {
     const fetched = await attempt([...new Set(from())].slice(0, SOURCE_PEERS_MAX));
     if (fetched.ok) return fetched;
     const isBusy = fetched.problems.some(({ code }) => code === 'QUILT_BLOB_BUSY') && clock.nowMs() < busyDeadlineMs;

@@ -362,7 +362,7 @@ function encodePages(pages: Pages, scale: number): Uint8Array {
 /** Splits an encoding into the ordinary counts and the layers. Each part is a complete encoded histogram. */
 export function splitLayers(bytes: Uint8Array): Uint8Array[] {
   const parts: Uint8Array[] = [];
-  for (let at = 0; at + HEADER_BYTES <= bytes.length; ) {
+  for (let at = 0; at + HEADER_BYTES <= bytes.length;) {
     const end = at + HEADER_BYTES + Math.max(0, new DataView(bytes.buffer, bytes.byteOffset + at).getInt32(4));
     parts.push(bytes.subarray(at, end));
     at = end;
@@ -423,7 +423,7 @@ function unpack(bytes: Uint8Array): number {
   const end = bytes.length;
   let found = 0;
   let index = 0;
-  for (let at = HEADER_BYTES; at < end; ) {
+  for (let at = HEADER_BYTES; at < end;) {
     let byte = bytes[at++]!;
     // In the zig-zag encoding, the lowest bit distinguishes a run of zeros from a count.
     const isZeros = (byte & 1) === 1;

@@ -9,8 +9,7 @@ import { FAULT_METRICS } from './metrics/fault-metrics.ts';
 import type { MetricDeclaration, MetricKind, MetricUnit } from './stats-types.ts';
 
 export type Aggregation =
-  | { readonly name: 'avg' | 'min' | 'max' | 'med' | 'count' | 'rate' | 'value' }
-  | { readonly name: 'p'; readonly percentile: number };
+  { readonly name: 'avg' | 'min' | 'max' | 'med' | 'count' | 'rate' | 'value' } | { readonly name: 'p'; readonly percentile: number };
 
 const OPERATORS = {
   '<': (observed, limit) => observed < limit,
@@ -74,7 +73,7 @@ export function parseSelector(text: string): Result<MetricSelector> {
   const tags: Record<string, string> = {};
   const inner = (match[2] ?? '').trim();
   let at = 0;
-  for (let hasMore = inner !== ''; hasMore; ) {
+  for (let hasMore = inner !== ''; hasMore;) {
     TAG.lastIndex = at;
     const tag = TAG.exec(inner);
     const value = tag?.[2] ?? tag?.[3] ?? tag?.[4] ?? '';

@@ -102,7 +102,7 @@ export function artifactStoreCompliance(title: string, openHarness: () => Promis
       const keys = Array.from({ length: 7 }, (_, index) => `pages/${index}`);
       for (const key of keys) unwrapResult(await store.putFile(key, path, { signal: neverAborted }));
       const found: string[] = [];
-      for (let after: string | null = ''; after !== null; ) {
+      for (let after: string | null = ''; after !== null;) {
         const page: ArtifactPage = unwrapResult(await store.list('pages/', after, neverAborted, 3));
         expect(page.items.length).toBeLessThanOrEqual(3);
         found.push(...page.items.map(({ key }) => key));

@@ -43,8 +43,8 @@ const clusters = fc.record({
 const chainTopology = (nodes: readonly NodeId[]) => (node: NodeId) => nodes.slice(nodes.indexOf(node) + 1, nodes.indexOf(node) + 2);
 
 describe('anti-entropy', () => {
-  it('converges connected nodes on the same log, and then goes quiet', () => {
-    fc.assert(
+  it('converges connected nodes on the same log, and then goes quiet', async () => {
+    await fc.assert(
       fc.property(clusters, ({ logs, draws, size }) => {
         const nodes = NAMES.slice(0, size);
         const net = createSyncNet(initialEntries(logs, nodes, draws), chainTopology(nodes));
@@ -60,8 +60,8 @@ describe('anti-entropy', () => {
     );
   });
 
-  it('converges after a period of message loss', () => {
-    fc.assert(
+  it('converges after a period of message loss', async () => {
+    await fc.assert(
       fc.property(clusters, fc.integer(), fc.double({ min: 0.1, max: 1, noNaN: true }), ({ logs, draws, size }, seed, loss) => {
         const nodes = NAMES.slice(0, size);
         const net = createSyncNet(initialEntries(logs, nodes, draws), chainTopology(nodes));

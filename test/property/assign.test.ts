@@ -38,8 +38,8 @@ const shardIdsWhere = (shardPlan: Plan, wanted: (id: ShardId) => boolean): Set<S
   new Set(shardPlan.shards.map(({ id }) => id).filter((id) => wanted(id)));
 
 describe('assign', () => {
-  it('assigns every shard that has an eligible node to one of them', () => {
-    fc.assert(
+  it('assigns every shard that has an eligible node to one of them', async () => {
+    await fc.assert(
       fc.property(plan, roster, (shardPlan, nodes) => {
         const assignment = assign(shardPlan, nodes);
         expectValidAssignment(shardPlan, nodes, assignment);
@@ -56,8 +56,8 @@ describe('assign', () => {
     );
   });
 
-  it("exceeds a node's capacity only with a shard for which no other node has room", () => {
-    fc.assert(
+  it("exceeds a node's capacity only with a shard for which no other node has room", async () => {
+    await fc.assert(
       fc.property(plan, roster, (shardPlan, nodes) => {
         const assignment = assign(shardPlan, nodes);
         const load = loadByNode(shardPlan, assignment);
@@ -74,8 +74,8 @@ describe('assign', () => {
     );
   });
 
-  it('does not depend on the order of the roster', () => {
-    fc.assert(
+  it('does not depend on the order of the roster', async () => {
+    await fc.assert(
       fc.property(plan, roster, fc.nat(), (shardPlan, nodes, rotation) => {
         const rotated = [...nodes.slice(rotation % nodes.length), ...nodes.slice(0, rotation % nodes.length)].reverse();
         expect(assign(shardPlan, rotated)).toEqual(assign(shardPlan, nodes));
@@ -84,10 +84,10 @@ describe('assign', () => {
     );
   });
 
-  it('exceeds the proportional load of a node by at most one shard', () => {
+  it('exceeds the proportional load of a node by at most one shard', async () => {
     const shardCosts = fc.array(fc.integer({ min: 1, max: 100 }), { minLength: 1, maxLength: 60 });
     const capacities = fc.array(fc.integer({ min: 1000, max: 8000 }), { minLength: 1, maxLength: 12 });
-    fc.assert(
+    await fc.assert(
       fc.property(shardCosts, capacities, (costs, sizes) => {
         const shardPlan = planOf(costs.map((costMillicores, id) => shardOf(id, { costMillicores })));
         const nodes = sizes.map((size, index) => memberOf(`node-${index}`, size));
@@ -117,8 +117,8 @@ describe('assign', () => {
 });
 
 describe('place, when a node is lost', () => {
-  it("moves only that node's shards, and increments their epochs", () => {
-    fc.assert(
+  it("moves only that node's shards, and increments their epochs", async () => {
+    await fc.assert(
       fc.property(plan, roster, fc.nat(), (shardPlan, nodes, pick) => {
         const lost = nodes[pick % nodes.length]?.node ?? '';
         const rest = nodes.filter(({ node }) => node !== lost);
@@ -165,8 +165,8 @@ describe('place, when nodes join', () => {
     expectValidAssignment(shardPlan, nodes, after);
   });
 
-  it('moves only movable shards, and only to joiners', () => {
-    fc.assert(
+  it('moves only movable shards, and only to joiners', async () => {
+    await fc.assert(
       fc.property(plan, roster, fc.nat(), fc.integer({ min: 0, max: 60_000 }), (shardPlan, nodes, pick, fromMs) => {
         const joiners = new Set(nodes.filter((_, index) => (pick >> index) % 2 === 1).map(({ node }) => node));
         const before = nodes.filter(({ node }) => !joiners.has(node));

@@ -74,7 +74,7 @@ function exhaustiveMinCost(offers: readonly MixOffer[], requirements: MixRequire
 describe('the cheapest mix', () => {
   it('has the same cost as the best mix of an exhaustive search', async () => {
     await fc.assert(
-      fc.asyncProperty(fc.array(offer, { minLength: 1, maxLength: 4 }), requirementsArbitrary, async (offers, requirements) => {
+      fc.property(fc.array(offer, { minLength: 1, maxLength: 4 }), requirementsArbitrary, async (offers, requirements) => {
         const best = exhaustiveMinCost(offers, requirements);
         const mix = await cheapestMix(offers, requirements, solveIntegerProgram);
         if (best === null) {

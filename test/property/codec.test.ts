@@ -34,8 +34,8 @@ const corrupted = (originals: readonly Uint8Array[]) =>
     });
 
 describe('corrupted entries', () => {
-  it('never throw, and never have a valid signature', () => {
-    fc.assert(
+  it('never throw, and never have a valid signature', async () => {
+    await fc.assert(
       fc.property(corrupted(encodedEntries), ({ original, bytes }) => {
         const decoded = entryCodec.decode(bytes);
         if (!decoded.ok || Buffer.compare(original, bytes) === 0) return;
@@ -64,8 +64,8 @@ describe('corrupted entries', () => {
 });
 
 describe('corrupted messages', () => {
-  it('never throw', () => {
-    fc.assert(
+  it('never throw', async () => {
+    await fc.assert(
       fc.property(corrupted(encodedMessages), ({ bytes }) => {
         messageCodec.decodeGossip(bytes);
         messageCodec.decodeMessage(bytes);
@@ -76,7 +76,7 @@ describe('corrupted messages', () => {
 });
 
 describe('arbitrary bytes and data', () => {
-  it('never throw', () => {
+  it('never throw', async () => {
     const data = fc.anything({ withNullPrototype: false, withTypedArray: false, maxDepth: 4 });
     const asCbor = data.map((value) => {
       try {
@@ -85,7 +85,7 @@ describe('arbitrary bytes and data', () => {
         return new Uint8Array([0xf6]);
       }
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof(fc.uint8Array({ maxLength: 300 }), asCbor), (bytes) => {
         entryCodec.decode(bytes);
         entryCodec.decode(encodeCbor([bytes, new Uint8Array(64)]));
@@ -121,8 +121,8 @@ describe('well-formed entries', () => {
     }),
   );
 
-  it('survive a round trip, and the same draft gives the same entry', () => {
-    fc.assert(
+  it('survive a round trip, and the same draft gives the same entry', async () => {
+    await fc.assert(
       fc.property(bodies, fc.integer({ min: 2, max: 2 ** 40 }), count, ({ kind, body }, seq, lamport) => {
         const draft = { author: author.nodeId, seq, prev: 'ab'.repeat(32), lamport, kind, body } as EntryDraft;
         fc.pre(!JSON.stringify(body).includes('__proto__'));
@@ -139,8 +139,8 @@ describe('well-formed entries', () => {
 });
 
 describe('frames', () => {
-  it('are decoded intact and in order for any chunking of the stream', () => {
-    fc.assert(
+  it('are decoded intact and in order for any chunking of the stream', async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.uint8Array({ maxLength: 200 }), { maxLength: 10 }),
         fc.array(fc.integer({ min: 1, max: 50 })),
@@ -162,8 +162,8 @@ describe('frames', () => {
     );
   });
 
-  it('buffer at most one frame for arbitrary bytes, and stop at the first oversized frame', () => {
-    fc.assert(
+  it('buffer at most one frame for arbitrary bytes, and stop at the first oversized frame', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.uint8Array({ maxLength: 100 })), (chunks) => {
         const decoder = createFrameDecoder(64);
         for (const chunk of chunks) {

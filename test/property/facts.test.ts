@@ -34,9 +34,9 @@ const snapshotOf = (state: NodeState) => [
 ];
 
 describe('facts', () => {
-  it('give the same view for every interleaving of authors and every batch size', () => {
+  it('give the same view for every interleaving of authors and every batch size', async () => {
     const draws = fc.array(fc.nat(3), { minLength: 1, maxLength: 30 });
-    fc.assert(
+    await fc.assert(
       fc.property(chains, draws, draws, fc.integer({ min: 1, max: 9 }), (logs, one, other, every) => {
         expect(snapshotOf(ingestAll(interleave(logs, one), every))).toEqual(snapshotOf(ingestAll(interleave(logs, other), 1)));
       }),

@@ -160,8 +160,8 @@ const response = fc
 const sizes = fc.array(fc.integer({ min: 1, max: 30 }), { minLength: 1, maxLength: 10 });
 
 describe('properties', () => {
-  it('parses the same responses for any chunking', () => {
-    fc.assert(
+  it('parses the same responses for any chunking', async () => {
+    await fc.assert(
       fc.property(fc.array(response, { minLength: 1, maxLength: 4 }), sizes, (answers, cuts) => {
         const bytes = Buffer.from(answers.map(({ text }) => text).join(''), 'latin1');
         const { parsedResponses, problem } = parseChunks(bytes, cuts, { answers: answers.length });
@@ -173,7 +173,7 @@ describe('properties', () => {
     );
   });
 
-  it('never throws on arbitrary input', () => {
+  it('never throws on arbitrary input', async () => {
     const fragments = fc.constantFrom(
       'HTTP/1.1 200 OK\r\n',
       'content-length: 3\r\n',
@@ -186,7 +186,7 @@ describe('properties', () => {
     const bytes = fc
       .array(fc.oneof(fragments, fc.string({ unit: 'binary-ascii', maxLength: 8 })), { maxLength: 20 })
       .map((parts) => Buffer.from(parts.join(''), 'latin1'));
-    fc.assert(
+    await fc.assert(
       fc.property(bytes, sizes, (all, cuts) => void parseChunks(all, cuts)),
       cases(500),
     );
@@ -206,7 +206,7 @@ describe("compared with Node's client", () => {
 
   it('parses the same response as Node', async () => {
     await fc.assert(
-      fc.asyncProperty(response, sizes, async (one, cuts) => {
+      fc.property(response, sizes, async (one, cuts) => {
         text = one.text;
         const call = request({ port: (server.address() as AddressInfo).port, host: '127.0.0.1', agent: false }).end();
         const [response] = (await once(call, 'response')) as [

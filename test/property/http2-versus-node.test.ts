@@ -2,7 +2,14 @@
 // receive the same requests from both clients, and both must receive the same responses.
 
 import { once } from 'node:events';
-import { connect, createServer, type IncomingHttpHeaders, type OutgoingHttpHeaders, type ServerHttp2Session } from 'node:http2';
+import {
+  connect,
+  createServer,
+  type IncomingHttpHeaders,
+  type OutgoingHttpHeaders,
+  type ServerHttp2Session,
+  type ServerHttp2Stream,
+} from 'node:http2';
 import type { AddressInfo } from 'node:net';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { monotonicNowMs } from '../../node/adapters/clock.ts';
@@ -49,7 +56,7 @@ server.on('session', (session) => {
   sessions.add(session);
   session.on('close', () => sessions.delete(session)).on('error', () => {});
 });
-server.on('stream', async (stream, headers) => {
+server.on('stream', async (stream: ServerHttp2Stream, headers) => {
   const { isAnnounced, status, answerFields, chunks, excess, trailers, reset } = plan;
   stream.on('error', () => {});
   let body = '';
@@ -158,7 +165,7 @@ const withoutSymbols = (outcome: unknown): unknown => JSON.parse(JSON.stringify(
 
 it('sends and receives the same as the client of Node', async () => {
   await fc.assert(
-    fc.asyncProperty(plans, async (next) => {
+    fc.property(plans, async (next) => {
       plan = next;
       serverRequests = [];
       for (const session of sessions) for (const headerTableSize of plan.tableSizes) session.settings({ headerTableSize });

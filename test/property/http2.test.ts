@@ -24,8 +24,8 @@ describe('header compression', () => {
   const block = fc.array(fc.tuple(name, bytes), { maxLength: 8 });
   const limits = fc.array(fc.constantFrom(0, 40, 100, 4096, 65_536), { maxLength: 3 });
 
-  it('round-trips fields while the dynamic table changes and is resized', () => {
-    fc.assert(
+  it('round-trips fields while the dynamic table changes and is resized', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.record({ block, limits }), { maxLength: 30 }), name, (turns, unindexedName) => {
         const [encoder, decoder] = [new HpackEncoder(), new HpackDecoder()];
         for (const { block: fields, limits: all } of turns) {
@@ -73,8 +73,8 @@ describe('header compression', () => {
     expect(decode(6, 0)).toEqual([[':scheme', literal.toString('latin1')]]);
   });
 
-  it('decodes or rejects arbitrary bytes without throwing', () => {
-    fc.assert(
+  it('decodes or rejects arbitrary bytes without throwing', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.uint8Array({ maxLength: 40 }), { maxLength: 5 }), (blocks) => {
         const decoder = new HpackDecoder();
         for (const each of blocks) if (decoder.decode(Buffer.from(each)) === null) return;
@@ -157,7 +157,7 @@ const conversation = fc
       }),
       { minLength: 3, maxLength: 3 },
     ),
-    order: fc.infiniteStream(fc.nat(2)),
+    order: fc.iterator(fc.nat(2), { minLength: Number.POSITIVE_INFINITY }),
   })
   .map(({ answers, order }) => {
     const encoder = new HpackEncoder();
@@ -192,8 +192,8 @@ const conversation = fc
   });
 
 describe('conversations', () => {
-  it('are parsed identically for any chunking', () => {
-    fc.assert(
+  it('are parsed identically for any chunking', async () => {
+    await fc.assert(
       fc.property(conversation, sizes, ({ frames, expected }, chunkSizes) => {
         expect(parseChunks(Buffer.concat(frames), chunkSizes)).toMatchObject({ problem: null, outcomes: expected });
       }),
@@ -201,7 +201,7 @@ describe('conversations', () => {
     );
   });
 
-  it('never throw when corrupted', () => {
+  it('never throw when corrupted', async () => {
     const anyFrame = fc
       .tuple(fc.nat(11), fc.nat(255), fc.constantFrom(0, 1, 2, 3, 5, 7, 2 ** 31 - 1), fc.uint8Array({ maxLength: 20 }))
       .map(([type, flags, stream, payload]) => frame(type, flags, stream, Buffer.from(payload)));
@@ -217,7 +217,7 @@ describe('conversations', () => {
         for (const [at, byte] of changes) all[at % all.length] = byte;
         return all;
       });
-    fc.assert(
+    await fc.assert(
       fc.property(corrupted, sizes, (all, chunkSizes) => {
         const { outcomes, written } = parseChunks(all, chunkSizes);
         for (const { end } of outcomes) expect(end).toMatch(/^(whole|the .*)?$/);

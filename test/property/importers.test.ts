@@ -29,8 +29,8 @@ const anyJson = fc.dictionary(
 const SEED = 4711;
 const options = cases(60, SEED);
 
-it('preserves text from a HAR file', () => {
-  fc.assert(
+it('preserves text from a HAR file', async () => {
+  await fc.assert(
     fc.property(
       anyAddress,
       anyField,
@@ -73,10 +73,10 @@ const shells: Readonly<Record<string, (text: string) => string>> = {
   },
 };
 
-it.each(Object.keys(shells))('preserves text from a curl command with %s', (shell) => {
+it.each(Object.keys(shells))('preserves text from a curl command with %s', async (shell) => {
   const quoted = shells[shell] as (text: string) => string;
   const isWindows = shell.includes('Windows');
-  fc.assert(
+  await fc.assert(
     fc.property(anyAddress, anyField, anyArgument, (url, field, argument) => {
       // The Windows command line turns every line ending into a line feed.
       const text = isWindows ? argument.replace(/\r\n?/g, '\n') : argument;

@@ -38,7 +38,7 @@ it('keeps the digits of a long number that the index finds', () => {
   expect(jsonText(lookUp('{"id":9007199254740993}', ['id']).value)).toBe('9007199254740993');
 });
 
-it('finds what JSON.parse does, and accepts exactly the same texts', () => {
+it('finds what JSON.parse does, and accepts exactly the same texts', async () => {
   const name = fc.constantFrom('a', 'b', 'ab', '', 'é', '"', '0', 'length');
   const scalar = fc.oneof(fc.integer(), fc.double(), fc.boolean(), fc.constant(null), fc.string({ unit: 'binary', maxLength: 4 }));
   const { value } = fc.letrec((tie) => ({
@@ -55,5 +55,5 @@ it('finds what JSON.parse does, and accepts exactly the same texts', () => {
     expect(lookUp(json, steps).value).toEqual(getAtJsonPath(parsed, steps));
     expect(lookUp(json, []).isIndexed).toBe(parsed !== undefined);
   });
-  fc.assert(law, cases(3000));
+  await fc.assert(law, cases(3000));
 });

@@ -95,26 +95,26 @@ describe.each([
 ])('latency %s', (_, delayMs) => {
   const anySteps = fc.array(fc.record({ serviceMs: durationMs, timerMs: delayMs, readMs: delayMs }), { minLength: 1, maxLength: 10 });
 
-  it('at a fixed pace', () =>
-    fc.assert(
-      fc.asyncProperty(anySteps, durationMs, async (steps, everyMs) => {
+  it('at a fixed pace', async () =>
+    await fc.assert(
+      fc.property(anySteps, durationMs, async (steps, everyMs) => {
         const { samples } = await simulate(steps, { every: `${everyMs}ms` });
         expect(samples.http_req_duration).toEqual(queueLatencies(steps, everyMs));
         expect(samples.iteration_duration).toEqual(queueLatencies(steps, everyMs));
       }),
     ));
 
-  it('with think times', () =>
-    fc.assert(
-      fc.asyncProperty(anySteps, durationMs, async (steps, thinkMs) => {
+  it('with think times', async () =>
+    await fc.assert(
+      fc.property(anySteps, durationMs, async (steps, thinkMs) => {
         const { samples } = await simulate(steps, { think: `${thinkMs}ms` });
         expect(samples.http_req_duration).toEqual(steps.map(({ serviceMs }) => serviceMs));
       }),
     ));
 
-  it('in the queue of a connection', () =>
-    fc.assert(
-      fc.asyncProperty(anySteps, async (steps) => {
+  it('in the queue of a connection', async () =>
+    await fc.assert(
+      fc.property(anySteps, async (steps) => {
         const { samples } = await simulate(steps, {}, steps.length);
         expect(samples.http_req_duration).toEqual(queueLatencies(steps, 0));
       }),

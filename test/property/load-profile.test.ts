@@ -15,8 +15,8 @@ function activeAt(sessions: readonly { startMs: number; stopMs: number }[], atMs
 }
 
 describe('concurrent endpoints', () => {
-  it('follow the curve exactly at any time between two changes', () => {
-    fc.assert(
+  it('follow the curve exactly at any time between two changes', async () => {
+    await fc.assert(
       fc.property(anySegments, fc.double({ min: 0, max: 1, noNaN: true }), (segments, fraction) => {
         const scenario = scenarioOf({ load: { unit: 'endpoints', arrivals: 'even', segments } });
         const sessions: { slot: number; startMs: number; stopMs: number }[] = [];
@@ -38,8 +38,8 @@ describe('concurrent endpoints', () => {
     );
   });
 
-  it('have non-overlapping, consecutively numbered sessions in each slot', () => {
-    fc.assert(
+  it('have non-overlapping, consecutively numbered sessions in each slot', async () => {
+    await fc.assert(
       fc.property(anySegments, fc.integer({ min: 200, max: 4000 }), fc.integer({ min: 0, max: 3000 }), (segments, stayMs, pauseMs) => {
         const scenario = scenarioOf({
           load: { unit: 'endpoints', arrivals: 'even', segments },
@@ -63,8 +63,8 @@ describe('concurrent endpoints', () => {
 });
 
 describe('arrivals', () => {
-  it('equal the integral of the rate and occur in order within the curve', () => {
-    fc.assert(
+  it('equal the integral of the rate and occur in order within the curve', async () => {
+    await fc.assert(
       fc.property(anySegments, (segments) => {
         let count = 0;
         let last = 0;
@@ -82,13 +82,13 @@ describe('arrivals', () => {
 });
 
 describe('scaling', () => {
-  it('multiplies the level by the most recent factor', () => {
+  it('multiplies the level by the most recent factor', async () => {
     const command = fc.record({
       group: fc.constant('*'),
       factor: hundredths(5),
       atMs: fc.integer({ min: 0, max: 60_000 }),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(
         anySegments,
         fc.array(command, { maxLength: 4 }),

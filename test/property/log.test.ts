@@ -38,8 +38,8 @@ const delivery = chains.chain((logs) => {
 });
 
 describe('the log', () => {
-  it('accepts valid chains and converges for any delivery order and duplication', () => {
-    fc.assert(
+  it('accepts valid chains and converges for any delivery order and duplication', async () => {
+    await fc.assert(
       fc.property(delivery, ({ logs, order }) => {
         const inOrder = ingestAll(interleave(logs, [0]));
         const shuffled = ingestAll(order);
@@ -51,8 +51,8 @@ describe('the log', () => {
     );
   });
 
-  it('delivers the entries of each author in chain order', () => {
-    fc.assert(
+  it('delivers the entries of each author in chain order', async () => {
+    await fc.assert(
       fc.property(delivery, ({ order }) => {
         const next = new Map<string, number>();
         for (const { author, seq } of ingestAll(order).accepted) {
@@ -64,8 +64,8 @@ describe('the log', () => {
     );
   });
 
-  it('rejects an entry that does not continue its chain and does not keep it pending', () => {
-    fc.assert(
+  it('rejects an entry that does not continue its chain and does not keep it pending', async () => {
+    await fc.assert(
       fc.property(delivery, fc.nat(), fc.constantFrom('prev', 'lamport', 'fork'), fc.nat(), ({ logs, order }, pick, corruption, at) => {
         const entries = logs.flat();
         const target = entries[pick % entries.length];

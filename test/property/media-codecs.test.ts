@@ -66,9 +66,9 @@ function fuzz(count: number, seed: number, corpus: readonly Buffer[], check: (by
 }
 
 describe('SRTP', () => {
-  it('unprotects any packet that it protected', () => {
+  it('unprotects any packet that it protected', async () => {
     const body = fc.uint8Array({ maxLength: 1400 });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(body, { minLength: 1, maxLength: 40 }), fc.nat(0xffff), (bodies, first) => {
         const sender = createSrtpSender(key);
         const receiver = createSrtpReceiver(key);

@@ -103,9 +103,9 @@ const sizesOf = (windows: readonly NodeWindow[], rules: MergeRules): number[] =>
 const three = ['a', 'b', 'c'].map((node) => busyWindow(node, 1));
 
 describe('merged windows', () => {
-  it('aggregate to the same state as the raw windows', () => {
+  it('aggregate to the same state as the raw windows', async () => {
     let merged = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(swarmWindows, (raw) => {
         const groups = mergeWindows(raw, RULES);
         merged += groups.filter(({ length }) => length > 1).length;

@@ -23,7 +23,7 @@ function copiesOf(delaysMs: number[][][]) {
 }
 
 it('counts each message once, and only real loss, in any order of arrival', async () => {
-  const property = fc.asyncProperty(senders, fc.boolean(), async (delaysMs, broadcast) => {
+  const property = fc.property(senders, fc.boolean(), async (delaysMs, broadcast) => {
     const fixture = createListenerFixture({ delivery: { when: { json: '$.id' }, id: '$.id', sentAt: '$.at', broadcast } });
     await fixture.connectListeners();
     const copies = copiesOf(delaysMs);

@@ -56,8 +56,8 @@ const keyOf = ({ endpointIndex, sessionIndex }: PlannedSession): string => `${en
 const isSameTime = (oneMs: number, otherMs: number): boolean => Math.abs(oneMs - otherMs) < 5e-7;
 
 describe('the union of all shards', () => {
-  it('is the same for any shard size, scaled or not', () => {
-    fc.assert(
+  it('is the same for any shard size, scaled or not', async () => {
+    await fc.assert(
       fc.property(anyScenario, anyScales, (scenario, scales) => {
         const unsharded = sorted(sessionsOfScenario({ ...scenario, shardEndpoints: 10_000 }, scales));
         expect(sorted(sessionsOfScenario(scenario, scales))).toEqual(unsharded);
@@ -67,8 +67,8 @@ describe('the union of all shards', () => {
     );
   });
 
-  it('adds up to the totals of the plan', () => {
-    fc.assert(
+  it('adds up to the totals of the plan', async () => {
+    await fc.assert(
       fc.property(anyScenario, (scenario) => {
         const plan = makePlan(scenario);
         const sessions = sessionsOfScenario(scenario);
@@ -95,8 +95,8 @@ describe('the union of all shards', () => {
     );
   });
 
-  it('matches plannedActive under any scale commands', () => {
-    fc.assert(
+  it('matches plannedActive under any scale commands', async () => {
+    await fc.assert(
       fc.property(anyScenario, anyScales, fc.double({ min: 0, max: 1.2, noNaN: true }), (scenario, scales, fraction) => {
         const atMs = fraction * curveEndMs(scenario.groups[0]!.load.segments) + 0.0137;
         const sessions = sessionsOfScenario(scenario, scales);
@@ -112,8 +112,8 @@ describe('the union of all shards', () => {
 });
 
 describe('a scale command', () => {
-  it('affects earlier sessions only by changing when the running ones end', () => {
-    fc.assert(
+  it('affects earlier sessions only by changing when the running ones end', async () => {
+    await fc.assert(
       fc.property(
         anyScenario,
         fc.double({ min: 0, max: 4, noNaN: true }),

@@ -19,7 +19,7 @@ function referenceOf(compressed: Buffer): string {
   }
 }
 
-it('decompresses what node:zlib does, and fails with its message', () => {
+it('decompresses what node:zlib does, and fails with its message', async () => {
   const size = fc.oneof(fc.nat(100), fc.nat(20_000), fc.constantFrom(256 * 1024, 256 * 1024 + 1));
   const member = fc.tuple(size, fc.string()).map(([bytes, fill]) => gzipSync(Buffer.alloc(bytes, fill)));
   const damage = fc.constantFrom('none', 'cut', 'flip');
@@ -30,5 +30,5 @@ it('decompresses what node:zlib does, and fails with its message', () => {
     const compressed = kind === 'cut' ? whole.subarray(0, at) : whole;
     expect(decompressedBody(compressed, { 'content-encoding': 'gzip' }).toString('latin1')).toBe(referenceOf(compressed));
   });
-  fc.assert(law, cases(150));
+  await fc.assert(law, cases(150));
 });

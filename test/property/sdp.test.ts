@@ -107,8 +107,8 @@ function read(sdp: SessionDescription): SessionDescription {
   return result.description;
 }
 
-it('round-trips a description', () => {
-  fc.assert(
+it('round-trips a description', async () => {
+  await fc.assert(
     fc.property(description, (sdp) => {
       expect(read(sdp)).toEqual(sdp);
     }),
@@ -116,8 +116,8 @@ it('round-trips a description', () => {
   );
 });
 
-it('gives both sides the same result for an offer/answer exchange and a following hold', () => {
-  fc.assert(
+it('gives both sides the same result for an offer/answer exchange and a following hold', async () => {
+  await fc.assert(
     fc.property(session, session, (caller, callee) => {
       const offer = makeOffer(caller);
       const answered = answerOffer(read(offer), callee);
@@ -175,11 +175,11 @@ const browserSdp = [
   '',
 ].join('\r\n');
 
-it('parses or rejects 20,000 corrupted descriptions', () => {
+it('parses or rejects 20,000 corrupted descriptions', async () => {
   const rng = createRng(seedOr(20_260));
-  const random = fc.sample(description, { numRuns: 30, seed: seedOr(4) }).map(writeSdp);
+  const random = (await fc.sample(description, { numRuns: 30, seed: seedOr(4) })).map(writeSdp);
   const samples = [browserSdp, ...random].map((text) => Buffer.from(text));
-  const [local] = fc.sample(session, { numRuns: 1, seed: seedOr(5) }) as [LocalSession];
+  const [local] = (await fc.sample(session, { numRuns: 1, seed: seedOr(5) })) as [LocalSession];
   const kinds = new Map<string, number>();
   for (let turn = 0; turn < scaledCases(20_000); turn++) {
     const result = parseSdp(mutated(rng, samples).toString('utf8'));

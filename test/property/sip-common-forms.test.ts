@@ -40,7 +40,7 @@ function readResponse(text: string): unknown {
 }
 
 describe('common forms', () => {
-  it('of a response are parsed as by the general parser, which alone accepts a lower-case version', () => {
+  it('of a response are parsed as by the general parser, which alone accepts a lower-case version', async () => {
     const head = RESPONSE_LINES.join('\r\n');
     const bytes = Buffer.from(`SIP/2.0 ${head}\r\n\r\nv=0`);
     expect(parseCommonResponse(bytes, 0, bytes.length)).toMatchObject({ status: 200, toTag: '2', cseq: 4 });
@@ -52,7 +52,7 @@ describe('common forms', () => {
       const edited = edits.reduce((text, [at, removed, added]) => text.slice(0, at) + added + text.slice(at + removed), head);
       expect(readResponse(`SIP/2.0 ${edited}\r\n\r\nv=0\r\n`)).toEqual(readResponse(`sip/2.0 ${edited}\r\n\r\nv=0\r\n`));
     });
-    fc.assert(property, cases(2_000));
+    await fc.assert(property, cases(2_000));
   });
 
   it.each([
@@ -70,7 +70,7 @@ describe('common forms', () => {
     expect(readResponse(`SIP/2.0 ${rest}`)).toEqual(readResponse(`sip/2.0 ${rest}`));
   });
 
-  it('of Via are parsed as by the general parser', () => {
+  it('of Via are parsed as by the general parser', async () => {
     const received = oneOf('', '', ';received=10.0.0.1', ';received=10.0.0.2', ';received=[::1]');
     const rport = oneOf('', ';rport', ';rport=0', ';rport=5060', ';rport=65536', ';rport=');
     const sentBy = joined(oneOf('UDP ', 'tls '), oneOf('a_b.example', '10.0.0.1'), oneOf('', ':0', ':5060', ':65535', ':65536'));
@@ -81,10 +81,10 @@ describe('common forms', () => {
     const property = fc.property(joined(sentBy, received, oneOf(';branch=z9hG4bK-1', ';branch='), rport, received), (rest) => {
       expect(fieldsOf(`SIP/2.0/${rest}`)).toEqual(fieldsOf(`SIP /2.0/${rest}`));
     });
-    fc.assert(property, cases(1_000));
+    await fc.assert(property, cases(1_000));
   });
 
-  it('of To are parsed as by the general parser', () => {
+  it('of To are parsed as by the general parser', async () => {
     const noise = fc.string({ unit: oneOf('"', '\\', '<', '>', ';', ' ', 'a'), maxLength: 3 });
     const tagOf = (to: string): string | null => {
       const head = `SIP/2.0 200 OK\r\nv: SIP/2.0/UDP a\r\nf: <sip:a>\r\nt: ${to}\r\ni: 1\r\nCSeq: 1 BYE\r\n\r\n`;
@@ -94,6 +94,6 @@ describe('common forms', () => {
     const property = fc.property(joined(oneOf('', '"'), noise, oneOf('', '" '), oneOf('<sip:b'), noise), (address) => {
       expect(tagOf(`${address}>;tag=1`)).toBe(tagOf(`${address}>;tag =1`));
     });
-    fc.assert(property, cases(1_000));
+    await fc.assert(property, cases(1_000));
   });
 });

@@ -71,7 +71,7 @@ const sipUri: fc.Arbitrary<SipUri> = fc.record({
 });
 
 describe('round trips', () => {
-  it('requests', () => {
+  it('requests', async () => {
     const parts = fc.record({
       method: token,
       uri: sipUri.map(formatUri),
@@ -83,7 +83,7 @@ describe('round trips', () => {
       headers: fc.array(fc.record({ name: token.map((name) => `x-${name.toLowerCase()}`), value: line }), { maxLength: 4 }),
       body: fc.uint8Array({ maxLength: 50 }),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(parts, (original) => {
         const result = parseSip(writeRequest(original));
         if (!result.ok || result.message.kind !== 'request') throw new Error(JSON.stringify(result));
@@ -105,8 +105,8 @@ describe('round trips', () => {
     );
   });
 
-  it('URIs and addresses', () => {
-    fc.assert(
+  it('URIs and addresses', async () => {
+    await fc.assert(
       fc.property(sipUri, line, parameters(fc.option(word)), (uri, displayName, headerParameters) => {
         const text = formatUri(uri);
         const read = parseUri(text);
@@ -118,16 +118,16 @@ describe('round trips', () => {
     );
   });
 
-  it('user parts with any text', () => {
-    fc.assert(fc.property(fc.string({ unit: 'grapheme' }), (text) => void expect(unescaped(escapedUser(text))).toBe(text)));
+  it('user parts with any text', async () => {
+    await fc.assert(fc.property(fc.string({ unit: 'grapheme' }), (text) => void expect(unescaped(escapedUser(text))).toBe(text)));
   });
 
-  it('digest challenges and credentials', () => {
+  it('digest challenges and credentials', async () => {
     const quotable = fc.string({ unit: 'grapheme', maxLength: 20 }).map(escapeQuoted);
     const common = { realm: quotable, nonce: quotable, opaque: fc.option(quotable), algorithm: fc.constantFrom(...digestAlgorithms) };
     const qop = fc.constantFrom('auth' as const, 'auth-int' as const);
     const challenge = fc.record({ ...common, qop: fc.uniqueArray(qop), isStale: fc.boolean() });
-    fc.assert(fc.property(challenge, (original) => void expect(parseChallenge(formatChallenge(original))).toEqual(original)));
+    await fc.assert(fc.property(challenge, (original) => void expect(parseChallenge(formatChallenge(original))).toEqual(original)));
     const response = fc.stringMatching(/^[0-9a-f]{32}$/);
     const old = fc.record({
       ...common,
@@ -141,16 +141,16 @@ describe('round trips', () => {
     const cnonce = quotable.filter((text) => text !== '');
     const nc = fc.integer({ min: 0, max: 2 ** 32 - 1 });
     const counted = fc.record({ ...common, username: quotable, uri: quotable, response, qop, nc, cnonce });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof(old, counted), (original) => void expect(parseCredentials(formatCredentials(original))).toEqual(original)),
     );
   });
 
-  it('streams in any chunks', () => {
+  it('streams in any chunks', async () => {
     const text = sipSamples.join('\r\n\r\n');
     const unchunked = parseStream(sipBytes(text), [text.length]);
     expect(unchunked.received).toHaveLength(sipSamples.length);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.integer({ min: 1, max: 400 }), { minLength: 1, maxLength: 20 }), (sizes) => {
         expect(parseStream(sipBytes(text), sizes)).toEqual(unchunked);
       }),

@@ -26,8 +26,8 @@ const histogramOf = (samples: readonly number[]) => {
 const stateOf = (histogram: ReturnType<typeof createHistogram>) => [encodeHistogram(histogram), exactStatsOf(histogram)];
 
 describe('histograms', () => {
-  it('merge as if all values had been recorded in one, in any order and grouping', () => {
-    fc.assert(
+  it('merge as if all values had been recorded in one, in any order and grouping', async () => {
+    await fc.assert(
       fc.property(values, values, values, (a, b, c) => {
         const left = histogramOf(a);
         mergeHistograms(left, histogramOf(b));
@@ -43,8 +43,8 @@ describe('histograms', () => {
     );
   });
 
-  it('report percentiles within the stated error', () => {
-    fc.assert(
+  it('report percentiles within the stated error', async () => {
+    await fc.assert(
       fc.property(
         values.filter(({ length }) => length > 0),
         fc.double({ min: 0.01, max: 100, noNaN: true }),
@@ -58,8 +58,8 @@ describe('histograms', () => {
     );
   });
 
-  it('survive arbitrary bytes', () => {
-    fc.assert(
+  it('survive arbitrary bytes', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
         expect(encodedCount(bytes)).toBe(-1);
       }),
@@ -153,8 +153,8 @@ const snapshotOf = (aggregate: Aggregate) => ({
 });
 
 describe('the aggregate', () => {
-  it('is the same for late, reordered and repeated windows', () => {
-    fc.assert(
+  it('is the same for late, reordered and repeated windows', async () => {
+    await fc.assert(
       fc.property(deliveries, fc.constantFrom(4, 16, 3600), ({ tidy: ordered, untidy: disordered }, pointsMax) => {
         expect(snapshotOf(aggregateOf(disordered, pointsMax))).toEqual(snapshotOf(aggregateOf(ordered, pointsMax)));
       }),
@@ -162,8 +162,8 @@ describe('the aggregate', () => {
     );
   });
 
-  it('counts every sample of winning claims once, and none of losing ones', () => {
-    fc.assert(
+  it('counts every sample of winning claims once, and none of losing ones', async () => {
+    await fc.assert(
       fc.property(deliveries, ({ tidy: ordered, untidy: disordered }) => {
         const aggregate = aggregateOf(disordered, 3600);
         let started = 0;
@@ -186,8 +186,8 @@ describe('the aggregate', () => {
     );
   });
 
-  it('limits the number of points for any clocks, and loses no sum when the step widens', () => {
-    fc.assert(
+  it('limits the number of points for any clocks, and loses no sum when the step widens', async () => {
+    await fc.assert(
       fc.property(deliveries, ({ tidy: ordered }) => {
         const aggregate = aggregateOf(ordered, 4);
         const sums = timelineReport(aggregate, 0).metrics.filter(({ metric }) => metric === 'bytes');
@@ -236,8 +236,8 @@ describe('the aggregate', () => {
 });
 
 describe('windows', () => {
-  it('survive encoding and decoding with any content', () => {
-    fc.assert(
+  it('survive encoding and decoding with any content', async () => {
+    await fc.assert(
       fc.property(spec, fc.integer({ min: 1, max: 1e9 }), (part, number) => {
         const window = makeWindow({ ...part, number });
         expect(decodeWindow(encodeWindow(window))).toEqual({ ok: true, value: window });
@@ -245,8 +245,8 @@ describe('windows', () => {
     );
   });
 
-  it('are rejected without an exception when bytes are changed', () => {
-    fc.assert(
+  it('are rejected without an exception when bytes are changed', async () => {
+    await fc.assert(
       fc.property(spec, fc.nat(), fc.nat(255), (part, at, byte) => {
         const bytes = encodeWindow(makeWindow({ ...part, number: 1 }));
         bytes[at % bytes.length] = byte;
@@ -260,8 +260,8 @@ describe('windows', () => {
 });
 
 describe('number sets', () => {
-  it('track their members and their gaps', () => {
-    fc.assert(
+  it('track their members and their gaps', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.integer({ min: 1, max: 40 })), fc.integer({ min: 0, max: 50 }), (numbers, upTo) => {
         const set = createNumberSet();
         const seen = new Set<number>();

@@ -75,7 +75,7 @@ function levelsAt(calls: readonly Call[], timesMs: readonly number[]): number[] 
   return timesMs.map((atMs) => calls.filter(({ fromMs, toMs }) => fromMs <= atMs && atMs < toMs).length);
 }
 
-it('reports the extremes of the swarm for any number of nodes and workers', () => {
+it('reports the extremes of the swarm for any number of nodes and workers', async () => {
   const property = fc.property(runs, ({ metric, calls, nodes, isReversed }) => {
     const windows = windowsOf(metric, calls, nodes);
     const whole = aggregateOf(isReversed ? windows.toReversed() : windows);
@@ -93,10 +93,10 @@ it('reports the extremes of the swarm for any number of nodes and workers', () =
     const [before = 0, trough = 0, after = 0] = levelsAt(calls, [2 * PHASE_MS, 2.5 * PHASE_MS, 3 * PHASE_MS]);
     if (before > 0) expect(selectMetric(interval, metric, {})).toMatchObject({ min: trough, max: Math.max(before, after) });
   });
-  fc.assert(property, cases(150, 68));
+  await fc.assert(property, cases(150, 68));
 });
 
-it('keeps every threshold that held for each node and group', () => {
+it('keeps every threshold that held for each node and group', async () => {
   const expressions = fc.tuple(fc.constantFrom('min', 'max', 'value'), fc.constantFrom('<', '<=', '==', '!=', '>=', '>'), fc.nat(6));
   const property = fc.property(runs, fc.array(expressions, { minLength: 5 }), ({ metric, calls, nodes }, parts) => {
     const windows = windowsOf(metric, calls, nodes).filter(({ window }) => window.startMs < 3 * PHASE_MS);
@@ -104,5 +104,5 @@ it('keeps every threshold that held for each node and group', () => {
     const lines = parts.map((part) => `${metric}: ${part.join('')}`);
     expect(lines.filter((line) => holds(released, line) && !holds(current, line))).toEqual([]);
   });
-  fc.assert(property, cases(100, 68));
+  await fc.assert(property, cases(100, 68));
 });

@@ -22,17 +22,17 @@ const encode = (ticket: Ticket): string => {
 };
 
 describe('tickets', () => {
-  it('round-trip', () => {
-    fc.assert(
+  it('round-trip', async () => {
+    await fc.assert(
       fc.property(tickets, (ticket) => {
         expect(decodeTicket(encode(ticket), 0)).toEqual({ ok: true, value: ticket });
       }),
     );
   });
 
-  it('are rejected if any one character is changed', () => {
+  it('are rejected if any one character is changed', async () => {
     const characters = [...'ABCabc012-_/+= é'];
-    fc.assert(
+    await fc.assert(
       fc.property(tickets, fc.nat(), fc.constantFrom(...characters), (ticket, position, character) => {
         const text = encode(ticket);
         const index = position % text.length;
@@ -43,8 +43,8 @@ describe('tickets', () => {
     );
   });
 
-  it('are rejected for a change at every position', () => {
-    const [ticket] = fc.sample(tickets, { numRuns: 1, seed: 1 });
+  it('are rejected for a change at every position', async () => {
+    const [ticket] = await fc.sample(tickets, { numRuns: 1, seed: 1 });
     if (ticket === undefined) throw new Error('no sample');
     const text = encode(ticket);
     for (let index = 0; index < text.length; index++) {
@@ -55,8 +55,8 @@ describe('tickets', () => {
     }
   });
 
-  it('never throw for arbitrary text', () => {
-    fc.assert(
+  it('never throw for arbitrary text', async () => {
+    await fc.assert(
       fc.property(
         fc.oneof(
           fc.string(),

@@ -168,9 +168,9 @@ const curlScript = fc.array(curlCommand, { minLength: 1, maxLength: 2 }).map((co
 it.each([
   ['a HAR file', recording],
   ['curl commands', curlScript],
-])('imports %s as a valid scenario, or says why it cannot', (_, source) => {
+])('imports %s as a valid scenario, or says why it cannot', async (_, source) => {
   const outcomes = { imported: 0, refused: 0 };
-  fc.assert(
+  await fc.assert(
     fc.property(source, anyText, (text, fileName) => {
       const result = importScenario({ name: fileName, text });
       outcomes[result.ok ? 'imported' : 'refused'] += 1;

@@ -85,15 +85,16 @@ type RunShape = typeof runShape extends fc.Arbitrary<infer Shape> ? Shape : neve
 
 const runOf = ({ group, ...rest }: RunShape): SimulatedRun => ({ ...rest, seconds: SECONDS, groups: [groupOf('shop', group)] });
 /** Ten thousand cases would otherwise look like a hang. */
-const letEventLoopRun = () => setImmediate();
+const letEventLoopRun = fc.afterEach(() => setImmediate());
+const casesWithSeed = (seed: number) => ({ ...cases(CASES, seed), plugins: [letEventLoopRun] });
 const passes = (run: SimulatedRun): boolean => failureCodesOf(simulateUsers(run)).length === 0;
 
 it('never passes a failed run because more requests failed', async () => {
-  const law = fc.asyncProperty(runShape, failureShape, async (shape, more) => {
+  const law = fc.property(runShape, failureShape, async (shape, more) => {
     const worse = { ...shape, group: { ...shape.group, failures: [...shape.group.failures, more] } };
     expect(!passes(runOf(worse)) || passes(runOf(shape))).toBe(true);
   });
-  await fc.assert(law.afterEach(letEventLoopRun), cases(CASES, 68_001));
+  await fc.assert(law, casesWithSeed(68_001));
 });
 
 /** Each request of each user keeps its number of failures, which now follow each other from the given part of the run on. */
@@ -117,7 +118,7 @@ function movedTogether(group: SimulatedGroup, startFraction: number): SimulatedG
 // Moving failures into a fault would excuse them, and moving them away from the end of the run would add a recovery.
 it('never passes a failed run because its failures happened together', async () => {
   const scattered = failureShape.map((failure) => ({ ...failure, seconds: [0, SECONDS] as const }));
-  const law = fc.asyncProperty(
+  const law = fc.property(
     runShape,
     fc.array(scattered, { minLength: 1, maxLength: 2 }),
     fc.double({ min: 0, max: 1, noNaN: true }),
@@ -129,20 +130,20 @@ it('never passes a failed run because its failures happened together', async () 
       expect(!passes(together) || apart.length === 0).toBe(true);
     },
   );
-  await fc.assert(law.afterEach(letEventLoopRun), cases(CASES, 68_002));
+  await fc.assert(law, casesWithSeed(68_002));
 });
 
 it('gives the same reasons beside an unrelated group, fault or impairment', async () => {
   const harmless = fc.record({ type: fc.constant('impairment'), options: fc.constant({ groups: 'shop', delay: '1ms' }), ...period });
   const unrelatedFaults = fc.array(fc.oneof(faultOn('other'), harmless), { maxLength: 2 });
-  const law = fc.asyncProperty(runShape, groupShape, unrelatedFaults, fc.boolean(), async (shape, other, faults, isDelayed) => {
+  const law = fc.property(runShape, groupShape, unrelatedFaults, fc.boolean(), async (shape, other, faults, isDelayed) => {
     const run = runOf(shape);
     const impairment = shape.group.impairment ?? (isDelayed ? { users: 1, conditions: { delayMs: 1 } } : undefined);
     const groups = [{ ...run.groups[0]!, impairment }, groupOf('other', { ...other, failures: [] })];
     const widened = { ...run, groups, faults: [...shape.faults, ...faults] };
     expect(failureCodesOf(simulateUsers(widened))).toEqual(failureCodesOf(simulateUsers(run)));
   });
-  await fc.assert(law.afterEach(letEventLoopRun), cases(CASES, 68_003));
+  await fc.assert(law, casesWithSeed(68_003));
 });
 
 it('gives the same reasons beside an unrelated threshold', async () => {
@@ -153,7 +154,7 @@ it('gives the same reasons beside an unrelated threshold', async () => {
     'http_req_failed{group:other}: rate<=100%',
     'ep_delivered{group:other}: rate>=0%',
   );
-  const law = fc.asyncProperty(runShape, unrelated, async (shape, threshold) => {
+  const law = fc.property(runShape, unrelated, async (shape, threshold) => {
     // Like a rate of cache hits, it is sampled after successful responses only.
     const ownRateOf: SimulatedGroup['ownRateOf'] = ({ index }, outcome) => (outcome === 200 ? index % 2 === 0 : null);
     const groups = [{ ...groupOf('shop', shape.group), ownRateOf }, groupOf('other', { ...shape.group, failures: [] })];
@@ -161,14 +162,14 @@ it('gives the same reasons beside an unrelated threshold', async () => {
       failureCodesOf(simulateUsers({ ...runOf(shape), groups, thresholds })).filter((code) => code !== 'threshold-failed');
     expect(defaultReasonsWith([...shape.thresholds, threshold])).toEqual(defaultReasonsWith(shape.thresholds));
   });
-  await fc.assert(law.afterEach(letEventLoopRun), cases(CASES, 68_005));
+  await fc.assert(law, casesWithSeed(68_005));
 });
 
 it('gives the same reasons on any number of nodes and workers', async () => {
   const count = fc.integer({ min: 1, max: 3 });
-  const law = fc.asyncProperty(runShape, count, count, async (shape, nodes, workers) => {
+  const law = fc.property(runShape, count, count, async (shape, nodes, workers) => {
     const run = runOf(shape);
     expect(failureCodesOf(simulateUsers({ ...run, nodes, workers }))).toEqual(failureCodesOf(simulateUsers(run)));
   });
-  await fc.assert(law.afterEach(letEventLoopRun), cases(CASES, 68_004));
+  await fc.assert(law, casesWithSeed(68_004));
 });

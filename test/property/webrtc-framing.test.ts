@@ -47,7 +47,7 @@ function randomMessage(rng: Rng): Buffer {
 
 /** Each piece is overwritten after its call, as the shared buffer is. */
 function feed(stream: FramedStream, bytes: Buffer, rng: Rng): void {
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const piece = Buffer.from(bytes.subarray(at, at + 1 + rng.below(rng.below(2) === 0 ? 3 : 5_000)));
     stream.onBytes(piece, 0);
     at += piece.fill(0xff).length;

@@ -53,7 +53,7 @@ const RESPONSE = Buffer.from(
 const PASSWORD = 'VOkJxbRl1RmTxUk/WvJxBt';
 
 describe(`with seed ${seed}`, () => {
-  it('STUN survives a round trip', () => {
+  it('STUN survives a round trip', async () => {
     const check = fc.property(addresses, fc.string({ unit: 'grapheme' }), fc.nat(), (address, text, number) => {
       const attributes = [
         [ATTRIBUTE.username, text],
@@ -68,7 +68,7 @@ describe(`with seed ${seed}`, () => {
       ]);
       expect([isAuthentic(message, text), isAuthentic(message, `${text}x`)]).toEqual([true, false]);
     });
-    fc.assert(check, runOptions);
+    await fc.assert(check, runOptions);
   });
 
   it('the response of RFC 5769 is authentic, and no mutation of it is', () => {
@@ -88,7 +88,7 @@ describe(`with seed ${seed}`, () => {
     }
   });
 
-  it('a candidate survives a round trip, and a mutated one is rejected or has a usable address', () => {
+  it('a candidate survives a round trip, and a mutated one is rejected or has a usable address', async () => {
     const rng = createRng(seed);
     const check = fc.property(addresses, fc.nat(), fc.constantFrom('host', 'srflx', 'relay'), (address, priority, type) => {
       const line = formatCandidate(type, { ...address, priority });
@@ -98,7 +98,7 @@ describe(`with seed ${seed}`, () => {
         if (read !== null) expect([usableHost(read.host), read.port & 0xffff]).toEqual([read.host, read.port]);
       }
     });
-    fc.assert(check, runOptions);
+    await fc.assert(check, runOptions);
     const unusable = [
       '0.0.0.0',
       '::',
@@ -190,7 +190,7 @@ describe(`with seed ${seed}`, () => {
 });
 
 describe('signatures and random bytes', () => {
-  it('signs like node:crypto, with keys shorter and longer than a block', () => {
+  it('signs like node:crypto, with keys shorter and longer than a block', async () => {
     const bytes = fc.uint8Array({ maxLength: 130, size: 'max' });
     const agrees = fc.property(
       fc.constantFrom('sha1', 'sha256'),
@@ -198,7 +198,7 @@ describe('signatures and random bytes', () => {
       bytes,
       (algorithm, key, message) => hmac(algorithm, key, message).equals(createHmac(algorithm, key).update(message).digest()),
     );
-    fc.assert(agrees, runOptions);
+    await fc.assert(agrees, runOptions);
   });
 
   it('never returns the same bytes twice, and does not overwrite returned bytes', () => {

@@ -48,7 +48,7 @@ function parseChunks(chunks: readonly Buffer[], messageBytesMax = 1_000_000, byt
 const text = (length: number): Buffer => Buffer.alloc(length, 'abc');
 const closing = Buffer.concat([Buffer.from([0x03, 0xe9]), Buffer.from('bye')]);
 
-it('parses the same way in any chunks', () => {
+it('parses the same way in any chunks', async () => {
   const frames = [
     serverFrame(OPCODE.text, text(5)),
     serverFrame(OPCODE.ping, text(3)),
@@ -68,7 +68,7 @@ it('parses the same way in any chunks', () => {
     'message \xff\x00',
     'close 1001 bye',
   ];
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.integer({ min: 0, max: 700 }), { maxLength: 12 }), (cuts) => {
       const offsets = [0, ...cuts.map((cut) => (cut < 400 ? cut : cut * 100)).sort((a, b) => a - b), stream.length];
       const { received, room, unfinished } = parseChunks(offsets.slice(1).map((end, index) => stream.subarray(offsets[index], end)));
@@ -121,8 +121,8 @@ it('stores no empty fragments', () => {
   expect(parseChunks([serverFrame(OPCODE.text, text(0), false), ...empty]).unfinished?.fragments).toHaveLength(0);
 });
 
-it('survives garbage', () => {
-  fc.assert(
+it('survives garbage', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.uint8Array({ maxLength: 60 }), { maxLength: 8 }), (chunks) => {
       const { room, unfinished } = parseChunks(
         chunks.map((chunk) => Buffer.from(chunk)),

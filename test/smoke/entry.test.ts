@@ -98,7 +98,7 @@ describe('the entry on the pinned runtime', () => {
   });
 
   it('is the runtime that the tests use', () => {
-    expect(Number.parseInt(process.versions.node, 10)).toBeGreaterThanOrEqual(24);
+    expect(Number.parseInt(process.versions.node, 10)).toBeGreaterThanOrEqual(26);
   });
 
   testCommonBehavior(process.execPath, () => entryPath);
@@ -129,7 +129,7 @@ describe.skipIf(olderNodePath === undefined)(
     it('reports the required Node version in one line when the pinned runtime is not installed', () => {
       const { status, stdout, stderr } = start(olderNodePath ?? '', copyEntryInIsolation('dist/quilt-swarm.mjs'), '--version');
       expect({ status, stdout }).toEqual({ status: 1, stdout: '' });
-      expect(stderr).toMatch(/^quilt-swarm: needs Node 24 or newer \(this is v\d+\.[^\n]*install Node 24[^\n]*\n$/);
+      expect(stderr).toMatch(/^quilt-swarm: needs Node 26 or newer \(this is v\d+\.[^\n]*install Node 26[^\n]*\n$/);
     });
   },
 );

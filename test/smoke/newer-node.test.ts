@@ -1,4 +1,4 @@
-// Tests which runtime the entry point chooses on Node 24 and newer.
+// Tests which runtime the entry point chooses on Node 26 and newer.
 
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -10,11 +10,11 @@ const mockRuntime = (version: string): string =>
   `#!/bin/sh\ncase "$*" in *--version) echo ${version};; *) shift 2; echo "pinned $$ $*";; esac\n`;
 
 it.each([
-  { when: 'by default', host: 99, pinned: mockRuntime('v24.9.0'), chosen: 'pinned' },
-  { when: 'because it is tested', host: 24, pinned: mockRuntime('v24.0.0'), chosen: 'host' },
-  { when: 'if their minor versions differ', host: 24, pinned: mockRuntime('v24.9.0'), chosen: 'pinned' },
-  { when: 'on request', host: 99, pinned: mockRuntime('v24.9.0'), env: { QUILT_USE_HOST_NODE: '1' }, chosen: 'host' },
-  { when: 'if a project has pinned another version', host: 99, pinned: mockRuntime('v22.1.0'), chosen: 'host' },
+  { when: 'by default', host: 99, pinned: mockRuntime('v26.9.0'), chosen: 'pinned' },
+  { when: 'because it is tested', host: 26, pinned: mockRuntime('v26.0.0'), chosen: 'host' },
+  { when: 'if their minor versions differ', host: 26, pinned: mockRuntime('v26.9.0'), chosen: 'pinned' },
+  { when: 'on request', host: 99, pinned: mockRuntime('v26.9.0'), env: { QUILT_USE_HOST_NODE: '1' }, chosen: 'host' },
+  { when: 'if a project has pinned another version', host: 99, pinned: mockRuntime('v24.1.0'), chosen: 'host' },
   { when: 'if the pinned one does not start', host: 99, pinned: '#!/missing-loader\n', chosen: 'host' },
   { when: 'if none is pinned', host: 99, pinned: null, chosen: 'host' },
 ])('Node $host runs the program on the $chosen runtime $when', ({ host, pinned, env = {}, chosen }) => {

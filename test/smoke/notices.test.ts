@@ -77,7 +77,7 @@ describe('the notices and the SBOM', () => {
     ['libp2p', 'Apache License'],
     ['leveldb', 'The LevelDB Authors'],
     ['libdatachannel', 'Mozilla Public License Version 2.0'],
-    ['openssl', 'Eric Young'],
+    ['openssl', 'Apache License'],
     ['pngjs', 'pngjs'],
     ['node', 'V8 project authors'],
   ])('reproduce the terms of %s', (name, text) => {
@@ -87,7 +87,7 @@ describe('the notices and the SBOM', () => {
   });
 
   it('cover these versions of the native packages; check tools/notices/embedded.ts for others', () => {
-    const checked = { 'classic-level': '3.0.0', esbuild: '0.28.2', highs: '1.15.3', koffi: '3.3.4', 'node-datachannel': '0.33.4' };
+    const checked = { 'classic-level': '3.0.0', esbuild: '0.28.2', highs: '1.15.4', koffi: '3.5.1', 'node-datachannel': '0.33.7' };
     for (const [name, version] of Object.entries(checked)) expect(versionsOf(name), name).toEqual([version]);
   });
 

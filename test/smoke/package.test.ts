@@ -80,10 +80,11 @@ describe('npm', () => {
     expect(packages.length, packages.join(' ')).toBeLessThanOrEqual(15);
   });
 
-  it('installs at most 260 MB', () => {
+  it('installs at most 70 MB beside the runtime', () => {
     const files = readdirSync(installation.packages, { recursive: true, withFileTypes: true }).filter((entry) => entry.isFile());
-    const sizeBytes = files.reduce((sum, { parentPath, name }) => sum + statSync(join(parentPath, name)).size, 0);
-    expect(sizeBytes).toBeLessThanOrEqual(260e6);
+    const ownFiles = files.filter(({ parentPath }) => !parentPath.startsWith(join(installation.packages, 'node-linux-')));
+    const sizeBytes = ownFiles.reduce((sum, { parentPath, name }) => sum + statSync(join(parentPath, name)).size, 0);
+    expect(sizeBytes).toBeLessThanOrEqual(70e6);
   });
 });
 
@@ -199,7 +200,7 @@ describe("installed into an empty folder, on the system's Node", { timeout: TIME
   });
 });
 
-describe('installed on Node 24, without the optional runtime and addons', { timeout: TIMEOUT_MS }, () => {
+describe('installed on Node 26, without the optional runtime and addons', { timeout: TIMEOUT_MS }, () => {
   const folder = giveToUser(pathTo('without-runtime'));
   const command = join(folder, 'node_modules', '.bin', 'quilt-swarm');
   let node: string;

@@ -1,7 +1,7 @@
 // fast-check with a fixed seed. Tests import it from here, which test/tidy.test.ts enforces, because its own default is a
 // different seed in every run.
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { scaledCases, seedOr } from './seeds.ts';
 
 const DEFAULT_SEED = 1;

@@ -129,10 +129,10 @@ export function createLockedProject(folder: string): void {
   writeFileSync(join(folder, 'package.json'), '{}');
 }
 
-/** Installs into a new project, on the system's Node. */
+/** Installs into a new project. */
 export function install(folder: string, source: string): Promise<Output> {
   createLockedProject(folder);
-  return run(olderNodePath ?? process.execPath, folder, 'npm', 'install', source);
+  return run(process.execPath, folder, 'npm', 'install', source);
 }
 
 /** Returns a folder that lasts for the test run. If several files fill it at once, the first to finish wins. */
@@ -178,7 +178,7 @@ export interface Installation {
   /** The path of node_modules. */
   readonly packages: string;
   readonly command: string;
-  /** The installed Node 24. An ordinary user may not be allowed to read the one that runs the tests. */
+  /** The installed Node 26. An ordinary user may not be allowed to read the one that runs the tests. */
   readonly runtime: string;
   /** The system's Node if it is older, and otherwise `runtime`. */
   readonly systemNode: string;

@@ -43,7 +43,7 @@ function cacheDelayMs(): number {
 
 function burn(cpuMs: number): void {
   const start = process.cpuUsage();
-  for (let usedUs = 0; usedUs < cpuMs * 1000; ) {
+  for (let usedUs = 0; usedUs < cpuMs * 1000;) {
     const { user, system } = process.cpuUsage(start);
     usedUs = user + system;
   }

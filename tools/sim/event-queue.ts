@@ -57,7 +57,7 @@ export function createEventQueue(): EventQueue {
   const heap: Item[] = [];
   let nowMs = 0;
   let order = 0;
-  const at = (atMs: number, run: () => void): void => siftUp(heap, { atMs: atMs > nowMs ? atMs : nowMs, order: order++, run });
+  const at = (atMs: number, run: () => void): void => siftUp(heap, { atMs: Math.max(atMs, nowMs), order: order++, run });
   return {
     get nowMs() {
       return nowMs;

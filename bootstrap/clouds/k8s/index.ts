@@ -2,7 +2,16 @@
 // instance is one of its pods. It needs no operator and no custom resources, only the Role in api.ts.
 
 import { fail, ok, type Result } from '../../../node/base/errors.ts';
-import type { Cloud, CloudComponents, CloudError, CloudFinding, CloudLaunchRequest, CloudType, TerminateOutcome } from '../../cloud.ts';
+import type {
+  Cloud,
+  CloudComponents,
+  CloudError,
+  CloudFinding,
+  CloudLaunchRequest,
+  CloudType,
+  LaunchOutcome,
+  TerminateOutcome,
+} from '../../cloud.ts';
 import { BOOT_LOG_LINES_MAX, failedFinding, isAlive } from '../../cloud.ts';
 import { CURRENT_NAMESPACE, KUBERNETES, POD_TYPE_DEFAULT, parsePodLocation, parsePodType } from '../../pod-request.ts';
 import { createNotePrinter, type PrintNote } from '../../validation-notes.ts';
@@ -207,7 +216,7 @@ function createKubernetesCloud(components: CloudComponents): Cloud {
     launch: (request, signal) =>
       inNamespace(
         request.region,
-        (errors) => ({ instances: [], errors }),
+        (errors): LaunchOutcome => ({ instances: [], errors }),
         async (api) => {
           const job = toJobRequest(request, components);
           if (!job.ok) return { instances: [], errors: job.problems };

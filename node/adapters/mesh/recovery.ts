@@ -195,7 +195,7 @@ export class ConnectionRecovery {
     };
     const ended = Promise.withResolvers<void>();
     silentConnection.addEventListener('close', () => ended.resolve(), { once: true });
-    for (let round = 0; isSilent(); ) {
+    for (let round = 0; isSilent();) {
       if (connectedDials.size === 0 && this.#takeRedial(silentConnection)) {
         const [best, ...others] = this.#addressesOf(silentConnection).filter((address) => !skippedAddresses.has(address));
         for (const address of [best, others[round++ % others.length]]) if (address !== undefined) startDial(address);

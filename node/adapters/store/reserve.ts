@@ -17,7 +17,7 @@ export function readReserve(path: string): StoredPair[] {
   if (!existsSync(path)) return [];
   const file = readFileSync(path);
   const pairs: StoredPair[] = [];
-  for (let at = 0; at + HEADER_BYTES <= file.length; ) {
+  for (let at = 0; at + HEADER_BYTES <= file.length;) {
     const body = file.subarray(at + HEADER_BYTES, at + HEADER_BYTES + file.readUInt32BE(at));
     if (body.length === 0 || crc32(body) !== file.readUInt32BE(at + 4)) break;
     pairs.push(...(decodeCbor(body) as StoredPair[]));

@@ -157,7 +157,7 @@ export async function bundleSource(folder: string, specifier: string, provided: 
       metafile: true,
       platform: 'node',
       format: 'esm',
-      target: 'node24',
+      target: 'node26',
       sourcemap: 'external',
       sourcesContent: false,
       banner: { js: BANNER },

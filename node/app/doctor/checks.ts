@@ -41,7 +41,7 @@ export interface DoctorCheck extends Omit<ExternalProgram, 'commands'> {
 
 export type DoctorFinding = ProbeResult & Omit<DoctorCheck, 'probe' | 'isForTests'> & { isRequired: boolean };
 
-const TESTED_NODE_MAJOR = 24;
+const TESTED_NODE_MAJOR = 26;
 /** Below this, a worker hits EMFILE before its core saturates at a few thousand connections. */
 const OPEN_FILES_MIN = 4096;
 /** On a busy machine, some programs take seconds to print their version, and must not be reported as missing. */

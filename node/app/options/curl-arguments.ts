@@ -67,7 +67,7 @@ export function splitArguments(command: Command, argv: readonly string[]): Resul
     address ??= url;
     operands.push(url);
   };
-  for (let at = 0; at < argv.length; ) {
+  for (let at = 0; at < argv.length;) {
     const word = argv[at] as string;
     if (word === '--' && !isWholeCommand) return ok({ own: [...own, ...argv.slice(at)], curlArguments, isWholeCommand, operands });
     if (!isOption(word)) {

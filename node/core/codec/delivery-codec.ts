@@ -127,7 +127,7 @@ function decodeWindows(bytes: Uint8Array): WindowsMessage | null {
   const [flag, serial, last] = [view.getUint8(1), view.getFloat64(2), view.getFloat64(10)];
   if (flag > 1 || !countShape(serial) || !countShape(last)) return null;
   const frames: ProvenFrame[] = [];
-  for (let at = HEADER_BYTES; at < bytes.byteLength; ) {
+  for (let at = HEADER_BYTES; at < bytes.byteLength;) {
     const start = at + FRAME_HEADER_BYTES;
     if (start > bytes.byteLength || frames.length === DELIVERY_LIMITS.framesPerMessageMax) return null;
     const number = view.getFloat64(at);

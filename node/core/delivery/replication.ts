@@ -155,7 +155,7 @@ function pushBatches(state: ReplicaState, effects: ReplicaEffects, to: NodeId, p
   const count = effects.sendBatches.length;
   for (const { origin, endBytes, acknowledged, sent } of cursors) {
     const bytesAfter = (from: number, to: number): number => (endBytes[to] ?? Number.POSITIVE_INFINITY) - (endBytes[from] ?? 0);
-    for (let last = sent; last < endBytes.length - 1 && bytesAfter(acknowledged, last) < IN_FLIGHT_BYTES_MAX / cursors.length; ) {
+    for (let last = sent; last < endBytes.length - 1 && bytesAfter(acknowledged, last) < IN_FLIGHT_BYTES_MAX / cursors.length;) {
       const first = last + 1;
       last = first;
       while (bytesAfter(first - 1, last + 1) <= DELIVERY_LIMITS.messageBytes) last += 1;

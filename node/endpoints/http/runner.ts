@@ -75,7 +75,7 @@ export class JourneyRunner {
     const session = this.#session;
     /** The completed rounds of the loops that are running, by the position after their end. */
     let loopRounds: number[] | undefined;
-    for (let position = 0; position < program.length; ) {
+    for (let position = 0; position < program.length;) {
       const instruction = program[position++] as JourneyInstruction;
       if (instruction.op !== 'request') {
         if (this.#mustYield() && (await clock.until(clock.nowMs() + 1, signal)) === 'aborted') return 'session-ended';

@@ -42,7 +42,7 @@ const MAIN_MODULE = 'data';
 const padded = (bytes: number): number => Math.ceil(bytes / BLOCK_BYTES) * BLOCK_BYTES;
 
 function* entriesOf(tar: Buffer): Generator<Entry> {
-  for (let at = 0; at + BLOCK_BYTES <= tar.length && tar[at] !== 0; ) {
+  for (let at = 0; at + BLOCK_BYTES <= tar.length && tar[at] !== 0;) {
     const size = Number.parseInt(tar.toString('latin1', at + FIELD.size, at + FIELD.size + 12), 8);
     const [name = ''] = tar.toString('utf8', at, at + FIELD.nameEnd).split('\0');
     const isFile = tar.toString('latin1', at + FIELD.type, at + FIELD.type + 1) === '0';

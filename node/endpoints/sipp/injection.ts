@@ -32,7 +32,7 @@ interface Line {
 /** The text of a line that is too long is cut off. */
 function* linesOf(bytes: Buffer, start: number): Generator<Line, undefined> {
   for (let from = start, end = start; from < bytes.length; from = end + (bytes[end] === 0x0d && bytes[end + 1] === 0x0a ? 2 : 1)) {
-    for (end = from; end < bytes.length && bytes[end] !== 0x0a && bytes[end] !== 0x0d; ) end += 1;
+    for (end = from; end < bytes.length && bytes[end] !== 0x0a && bytes[end] !== 0x0d;) end += 1;
     yield { from, end, text: bytes.toString('utf8', from, Math.min(end, from + LINE_BYTES_MAX)) };
   }
 }

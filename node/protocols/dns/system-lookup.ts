@@ -78,7 +78,7 @@ function bindGlibc(): Getaddrinfo {
     const list = read(request, GAICB.bytes).readBigUInt64LE(GAICB.result);
     const addresses = new Set<string>();
     const text = Buffer.alloc(ADDRESS_TEXT_BYTES);
-    for (let pointer = list; pointer !== 0n; ) {
+    for (let pointer = list; pointer !== 0n;) {
       const info = read(pointer, ADDRINFO.bytes);
       const socketAddress = info.readBigUInt64LE(ADDRINFO.address);
       libc.getnameinfo(socketAddress, info.readUInt32LE(ADDRINFO.addressLength), text, text.length, null, 0, NI_NUMERICHOST);
@@ -119,7 +119,7 @@ function bindGlibc(): Getaddrinfo {
 }
 
 async function pollUntil(isDone: () => boolean): Promise<void> {
-  for (let waitedMs = 0; !isDone(); ) {
+  for (let waitedMs = 0; !isDone();) {
     const intervalMs = Math.max(1, waitedMs * POLL_FRACTION);
     await new Promise((resolve) => setTimeout(resolve, intervalMs).unref());
     waitedMs += intervalMs;

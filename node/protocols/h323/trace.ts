@@ -32,7 +32,7 @@ export function traceRas(trace: Trace, direction: TraceDirection, bytes: Uint8Ar
 
 /** One packet can hold several messages. */
 export function traceH245(trace: Trace, direction: TraceDirection, bytes: Uint8Array, peer: string | undefined, isTunneled = false): void {
-  for (let rest = bytes; rest.length > 0; ) {
+  for (let rest = bytes; rest.length > 0;) {
     const decoded = decodePer(MultimediaSystemControlMessage, rest);
     const content = decoded.ok ? alternativeOf(alternativeOf(decoded.value).fields) : malformed(decoded.failure.detail, rest);
     const maskedWire = isTunneled ? undefined : wireOf(MultimediaSystemControlMessage, decoded);

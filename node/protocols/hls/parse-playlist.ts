@@ -167,13 +167,13 @@ function partsOf({ parts }: types.Segment): PartialSegment[] {
   let end = 0;
   return parts
     .filter(({ hint }) => !hint)
-    .map(({ uri, byterange, duration = 0, independent, gap }) => {
+    .map(({ uri, byterange, duration, independent, gap }) => {
       const range = rangeOf(byterange !== undefined && byterange.offset < 0 ? { ...byterange, offset: end } : byterange);
       end = range === null ? 0 : range.offset + range.length;
       return {
         uri: restoreAttribute(uri),
         range,
-        durationS: duration > 0 ? duration : 0,
+        durationS: Math.max(duration || 0, 0),
         isIndependent: independent === true,
         isGap: gap === true,
       };

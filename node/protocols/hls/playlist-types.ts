@@ -21,8 +21,7 @@ export interface PartialSegment extends HlsResource {
 
 /** The source of a `{$name}` variable (EXT-X-DEFINE): a literal value, the playlist's query string, or the multivariant playlist. */
 export type PlaylistVariable =
-  | { readonly name: string; readonly from: 'value'; readonly value: string }
-  | { readonly name: string; readonly from: 'query' | 'main' };
+  { readonly name: string; readonly from: 'value'; readonly value: string } | { readonly name: string; readonly from: 'query' | 'main' };
 
 export interface Encryption {
   /** METHOD of EXT-X-KEY, such as AES-128 or SAMPLE-AES. */

@@ -363,7 +363,7 @@ export class Pacer<Source> {
     const sinceMs = Math.max(0, atMs - (this.#doubles[stream * DOUBLES + START] as number));
     const cycle = Math.floor(sinceMs / cycleMs);
     let index = 0;
-    for (let end = count; index < end; ) {
+    for (let end = count; index < end;) {
       const middle = (index + end) >> 1;
       if ((dueMs[middle] as number) < sinceMs - cycle * cycleMs) index = middle + 1;
       else end = middle;

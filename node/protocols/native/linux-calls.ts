@@ -143,15 +143,10 @@ function selfTest(calls: LinuxCalls): void {
   }
 }
 
-/**
- * koffi's callbacks do not run the promise jobs that they queue. Node 24 runs them in every turn of the event loop, but
- * later versions only after a callback of their own, which may be the next timer.
- */
-const DEFERS_PROMISE_JOBS = Number.parseInt(process.versions.node, 10) > 24;
-
 function poll(koffi: typeof Koffi, fd: number, callback: () => void): PollHandle {
   const onReadable = (): void => {
-    if (DEFERS_PROMISE_JOBS) setImmediate(() => {});
+    // koffi does not run the promise jobs that a callback queues. Node would run them only after its next own callback.
+    setImmediate(() => {});
     try {
       callback();
     } catch (error) {

@@ -127,7 +127,7 @@ export class NodeStream implements ByteStream {
    */
   #readRest(): void {
     const fd = 'encrypted' in this.nodeSocket ? -1 : descriptorOf(this.nodeSocket);
-    for (let length = 1; length > 0 && fd >= 0 && !this.#isOver; ) {
+    for (let length = 1; length > 0 && fd >= 0 && !this.#isOver;) {
       try {
         length = readSync(fd, sharedBuffer);
       } catch {

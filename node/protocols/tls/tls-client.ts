@@ -281,7 +281,7 @@ export class TlsClient {
   /** Always empties the shared output, so that no other connection sends it. */
   #flush(): void {
     const { encrypted } = this.#library;
-    for (let length = encrypted.bytes.length; length === encrypted.bytes.length; ) {
+    for (let length = encrypted.bytes.length; length === encrypted.bytes.length;) {
       length = this.#library.takeOutput();
       if (length > 0 && this.#ssl !== 0) this.#listener.onCiphertext(encrypted.first(length));
     }

@@ -74,6 +74,8 @@ export class WsConnection implements WebSocketConnection {
       perMessageDeflate: compression,
       followRedirects: false,
       createConnection: createConnection as unknown as NonNullable<ClientOptions['createConnection']>,
+      // The package would fail on an interim response, such as 103 Early Hints, which a client must accept (RFC 9110, 15.2).
+      finishRequest: (request) => request.removeAllListeners('information').end(),
     });
     // The package's own timeout restarts with every byte, so a target that trickles its response would never reach it.
     this.#timer = new TargetTimeout(clock, clock.nowMs() + connectTimeout, () => this.#failConnect(timeoutFailure(group, this.pending)));

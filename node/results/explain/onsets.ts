@@ -139,7 +139,7 @@ export function onsetsOf(signal: EndpointSignal, attemptsIn: Attempts): TimeSpan
   const start = opening === undefined ? 0 : indexAfter(opening);
   const baseline = samples.slice(start, start + BASELINE_SAMPLES_MIN);
   const found: TimeSpan[] = opening === undefined ? [] : [opening];
-  for (let index = start + BASELINE_SAMPLES_MIN; index < samples.length; ) {
+  for (let index = start + BASELINE_SAMPLES_MIN; index < samples.length;) {
     const range = normalRangeOf(baseline, rule)!;
     const block = samples.slice(index, index + blockLength);
     const beginsInBlock = ({ fromMs }: TimeSpan): boolean => fromMs <= block.at(-1)!.atMs;

@@ -115,7 +115,7 @@ export function decodeBuckets(bytes: Uint8Array): number[] {
     }
   };
   const buckets: number[] = [];
-  for (let bucket = 0; at < bytes.length; ) {
+  for (let bucket = 0; at < bytes.length;) {
     bucket += read();
     buckets[bucket] = read();
   }

@@ -85,8 +85,7 @@ export const createRequestTally = (): RequestTally => ({ latency: createHistogra
 
 /** A series that is not a latency. */
 export type SumSeries =
-  | { readonly kind: 'counter'; readonly sum: number }
-  | { readonly kind: 'rate'; readonly pass: number; readonly total: number };
+  { readonly kind: 'counter'; readonly sum: number } | { readonly kind: 'rate'; readonly pass: number; readonly total: number };
 
 export function addSums(sums: RequestSums, part: RequestRule['part'], series: SumSeries): void {
   if (series.kind === 'counter') {

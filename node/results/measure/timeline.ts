@@ -285,7 +285,7 @@ export function addLoadToTimeline(timeline: Timeline, startMs: number, durationM
   const events = loadCell(pointAt(timeline, from), load.group);
   events.started += load.started;
   events.failed += load.failed;
-  for (let at = from; at < to; ) {
+  for (let at = from; at < to;) {
     const cell = loadCell(pointAt(timeline, at), load.group);
     const stepMs = 1000 * timeline.stepS;
     const next = Math.min(to, (Math.floor(at / stepMs) + 1) * stepMs);

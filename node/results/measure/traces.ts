@@ -45,7 +45,7 @@ export function traceSession(timeline: Timeline, { startMs, durationMs }: Window
 }
 
 function traceLevel(timeline: Timeline, key: string, level: number, fromMs: number, toMs: number): void {
-  for (let atMs = fromMs; atMs < toMs; ) {
+  for (let atMs = fromMs; atMs < toMs;) {
     const nextMs = Math.min(toMs, (Math.floor(atMs / 1000) + 1) * 1000);
     addTrace(timeline, atMs, key, { kind: 'counter', sum: level * (nextMs - atMs) });
     atMs = nextMs;

@@ -1,7 +1,7 @@
 // Writes and reads tar archives without the system's `tar`, whose options differ between GNU, BSD and BusyBox. The
 // library is loaded on first use, because every `run` imports the bundle code and few of them need an archive.
 
-import { lstatSync, readdirSync, readlinkSync, realpathSync, type Stats, symlinkSync } from 'node:fs';
+import { createReadStream, lstatSync, readdirSync, readlinkSync, realpathSync, symlinkSync } from 'node:fs';
 import { dirname, isAbsolute, join, relative, sep } from 'node:path';
 import { Readable } from 'node:stream';
 
@@ -15,40 +15,32 @@ function sortedPaths(root: string, folder: string): string[] {
   });
 }
 
-/** Hides hard links from the library, so that a folder and its copy give the same archive. */
-class StatsWithoutHardLinks extends Map<string, Stats> {
-  override set(path: string, stats: Stats): this {
-    stats.nlink = 1;
-    return super.set(path, stats);
-  }
-}
-
-/** The library's default is 16 MiB for each of four files at a time. */
+/** The library's default is 16 MiB. */
 const READ_BYTES_MAX = 1024 * 1024;
+
+/** Opens the file only when its content is read. */
+async function* contentOf(path: string): AsyncGenerator<Buffer> {
+  yield* createReadStream(path, { highWaterMark: READ_BYTES_MAX });
+}
 
 /**
  * Returns a folder's content as an uncompressed archive. Equal content gives equal bytes: entries are sorted, have no
  * time or owner, and keep only the executable bit of their mode.
  */
 export async function packFolder(folder: string): Promise<Readable> {
-  const { create } = await import('tar');
+  const { Pack, WriteEntry } = await import('tar');
+  const archive = new Pack({ strict: true, portable: true, noMtime: true });
   const paths = sortedPaths(folder, '.');
-  const archive = create(
-    {
-      cwd: folder,
-      strict: true,
-      portable: true,
-      noMtime: true,
-      noDirRecurse: true,
-      maxReadSize: READ_BYTES_MAX,
-      statCache: new StatsWithoutHardLinks(),
-      onWriteEntry({ stat }) {
-        if (stat !== undefined) stat.mode = (stat.mode & ~0o7777) | ((stat.mode & 0o111) === 0 ? 0o644 : 0o755);
-      },
-    },
-    // An archive needs at least one entry.
-    paths.length > 0 ? paths : ['.'],
-  );
+  // The library would store hard links as such, so a folder and its copy would differ. An archive needs at least one entry.
+  for (const path of paths.length > 0 ? paths : ['.']) {
+    const source = join(folder, path);
+    const stats = lstatSync(source);
+    const mode = (stats.mode & 0o111) === 0 ? 0o644 : 0o755;
+    if (stats.isSymbolicLink()) archive.add(new WriteEntry({ path, mode, type: 'SymbolicLink', linkpath: readlinkSync(source) }));
+    else if (stats.isFile()) archive.add(new WriteEntry({ path, mode, type: 'File', size: stats.size }, contentOf(source)));
+    else archive.add(new WriteEntry({ path: `${path}/`, mode, type: 'Directory' }));
+  }
+  archive.end();
   return Readable.from(archive, { objectMode: false });
 }
 
@@ -68,7 +60,7 @@ export async function unpackInto(archivePath: string, folder: string): Promise<v
     maxReadSize: READ_BYTES_MAX,
     // The library rejects links that leave the folder. They are created last, so that no file is written through one.
     filter(path, entry) {
-      if (!('type' in entry) || entry.type !== 'SymbolicLink') return true;
+      if (entry.type !== 'SymbolicLink') return true;
       links.set(join(root, join('/', path)), entry.linkpath ?? '');
       return false;
     },

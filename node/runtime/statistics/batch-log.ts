@@ -94,7 +94,7 @@ export function openBatchLog(path: string, replay: (batch: WindowBatch) => void)
     async append(batches: readonly WindowBatch[]): Promise<void> {
       for (const batch of batches) {
         const record = recordOf(batch);
-        for (let at = 0; at < record.byteLength; ) at += writeSync(fd, record, at, record.byteLength - at, sizeBytes + at);
+        for (let at = 0; at < record.byteLength;) at += writeSync(fd, record, at, record.byteLength - at, sizeBytes + at);
         indexBatch(batch, record.byteLength);
       }
       if (!isFolderSynced) syncFolder();

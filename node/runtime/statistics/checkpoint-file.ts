@@ -115,7 +115,7 @@ function* serializeCheckpoint(program: string, checkpoint: Checkpoint): Generato
 }
 
 function* readSections(bytes: Buffer): Generator<unknown> {
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const arraysAt = at + WORD_BYTES + bytes.readUInt32BE(at);
     const reader = new StateReader(bytes.subarray(at + WORD_BYTES, arraysAt), bytes.subarray(arraysAt));
     reader.readHeader();

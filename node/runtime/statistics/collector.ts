@@ -557,7 +557,7 @@ export class Collector {
 }
 
 async function runWithYields<T>(clock: RuntimeClock, steps: Generator<void, T>): Promise<T> {
-  for (let lastYieldMs = clock.nowMs(); ; ) {
+  for (let lastYieldMs = clock.nowMs(); ;) {
     const step = steps.next();
     if (step.done) return step.value;
     if (clock.nowMs() - lastYieldMs < WORK_MS_MAX) continue;

@@ -89,7 +89,7 @@ export function createPoster<Message extends ToHost | FromHost>(
   const batch: Message[] = [];
   const flush = (): void => {
     // A structured clone would copy the whole buffer behind each byte array, and payloads are often views of large ones.
-    if (batch.length > 0) port.postMessage(serialize(batch.splice(0)));
+    if (batch.length > 0) port.postMessage(serialize(batch.splice(0)), []);
   };
   return (message) => {
     batch.push(message);

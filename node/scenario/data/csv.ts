@@ -189,7 +189,7 @@ export function readCsv(
   const starts = new Uint32Array(capacity);
   const sizes = new Uint32Array(capacity);
   let height = 0;
-  for (let at = from; at < bytes.length && height < rowsMax; ) {
+  for (let at = from; at < bytes.length && height < rowsMax;) {
     const start = at;
     at = reader.read(at);
     if (reader.problem !== null) {

@@ -32,7 +32,7 @@ const garbage = createGcTrigger('major', 8 * 1024 * 1024);
 
 function readDirectory(source: ByteSource): Buffer {
   const tail = bufferOf(source, Math.max(0, source.length - TAIL_BYTES));
-  const end = tail.lastIndexOf(END_SIGNATURE, undefined, 'latin1');
+  const end = tail.lastIndexOf(END_SIGNATURE, 'latin1');
   if (end < 0) throw new Error('the archive is incomplete');
   let [sizeBytes, offset] = [tail.readUInt32LE(end + 12), tail.readUInt32LE(end + 16)];
   if (end >= 20 && tail.readUInt32LE(end - 20) === ZIP64_LOCATOR_SIGNATURE) {
@@ -78,7 +78,7 @@ function entryAt(source: ByteSource, directory: Buffer, at: number): ZipEntry {
 export function readZipDirectory(source: ByteSource, isWanted: (name: string) => boolean): ReadonlyMap<string, ZipEntry> {
   const directory = readDirectory(source);
   const entries = new Map<string, ZipEntry>();
-  for (let at = 0; at < directory.length && directory.readUInt32LE(at) === ENTRY_SIGNATURE; ) {
+  for (let at = 0; at < directory.length && directory.readUInt32LE(at) === ENTRY_SIGNATURE;) {
     const nameEnd = at + 46 + directory.readUInt16LE(at + 28);
     const name = directory.toString('utf8', at + 46, nameEnd);
     if (isWanted(name)) entries.set(name, entryAt(source, directory, at));

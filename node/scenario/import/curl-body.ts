@@ -16,10 +16,7 @@ export interface CurlSource {
 
 /** Paths are as the user wrote them, and `-` is standard input. */
 export type CurlBody =
-  | { readonly text: string }
-  | { readonly bytes: Uint8Array }
-  | { readonly path: string }
-  | { readonly parts: readonly RecordedPart[] };
+  { readonly text: string } | { readonly bytes: Uint8Array } | { readonly path: string } | { readonly parts: readonly RecordedPart[] };
 
 export const isDataArgument = ({ name }: CurlArgument): boolean => name === 'json' || name.startsWith('data');
 

@@ -20,7 +20,7 @@ function endOfString(text: string, at: number): number {
 /** Returns the index after the value that starts at `at`, or -1 if it is unterminated. */
 function endOfValue(text: string, at: number): number {
   let depth = 0;
-  for (let index = at; index < text.length; ) {
+  for (let index = at; index < text.length;) {
     const code = text.charCodeAt(index);
     if (code === QUOTE) {
       index = endOfString(text, index);
@@ -40,7 +40,7 @@ function endOfValue(text: string, at: number): number {
 export function isNestedDeeper(text: string, depthMax: number): boolean {
   if (!/^(\s*|\d+(\/[^,]*,\d*)?)[[{]/.test(text)) return false;
   let depth = 0;
-  for (let index = 0; index >= 0 && index < text.length; ) {
+  for (let index = 0; index >= 0 && index < text.length;) {
     const code = text.charCodeAt(index);
     if (isOpening(code) && ++depth > depthMax) return true;
     if (isClosing(code)) depth--;
@@ -60,7 +60,7 @@ function skipSeparators(text: string, at: number): number {
 /** Returns the start of a member's value in the object at `at`, or -1 if there is no such member. */
 function memberAt(text: string, at: number, name: string): number {
   if (text[at] !== '{') return -1;
-  for (let key = skipSeparators(text, at + 1); text[key] === '"'; ) {
+  for (let key = skipSeparators(text, at + 1); text[key] === '"';) {
     const end = endOfString(text, key);
     if (end < 0) return -1;
     const value = skipSeparators(text, end);
@@ -83,7 +83,7 @@ export function itemsAt(text: string, path: readonly string[]): Iterable<string 
 }
 
 function* itemsOf(text: string, at: number): Generator<string | null> {
-  for (let index = skipSeparators(text, at + 1); text[index] !== ']'; ) {
+  for (let index = skipSeparators(text, at + 1); text[index] !== ']';) {
     const end = index < text.length ? endOfValue(text, index) : -1;
     yield end < 0 ? null : text.slice(index, end);
     if (end < 0) return;

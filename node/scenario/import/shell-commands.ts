@@ -152,7 +152,7 @@ interface HereDocument {
 /** Returns the lines after the one containing `at`, up to the delimiter, or null if the delimiter is missing. */
 function hereDocument(script: string, at: number, word: string): HereDocument | null {
   const from = script.indexOf('\n', at) + 1;
-  for (let line = from; line > 0 && line < script.length; ) {
+  for (let line = from; line > 0 && line < script.length;) {
     const end = endOfLine(script, line);
     if (script.slice(line, end).trim() === word) return { text: script.slice(from, Math.max(from, line - 1)), end: end + 1 };
     line = end + 1;

@@ -50,7 +50,7 @@ async function startUpload(
       await timer.promise;
     },
     async finish() {
-      for (let isComplete = false; !isComplete; ) {
+      for (let isComplete = false; !isComplete;) {
         const response = await fetch(true);
         await copy.store(response);
         isComplete = response.isComplete;

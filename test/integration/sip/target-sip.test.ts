@@ -159,7 +159,8 @@ describe('hostile', () => {
       fc.array(fc.tuple(fc.nat(700), fc.nat(255)), { minLength: 1, maxLength: 8 }),
       fc.nat(60),
     );
-    const mutants = fc.sample(mutation, { numRuns: 2_000, seed: seedOr(11) }).map(([index, changes, cut]) => {
+    const mutations = await fc.sample(mutation, { numRuns: 2_000, seed: seedOr(11) });
+    const mutants = mutations.map(([index, changes, cut]) => {
       const bytes = Buffer.from(samples[index]!);
       for (const [at, value] of changes) if (at < bytes.length) bytes[at] = value;
       return bytes.subarray(0, bytes.length - (cut > 50 ? cut : 0));

@@ -441,7 +441,7 @@ it.skipIf(linux.isMissing)(
       return sockets.receivedAtMs(timestamps) - readMs;
     };
     // The kernel turns timestamps on in the background.
-    for (let ageMs = 0; ageMs >= 0; ) ageMs = await read(true);
+    for (let ageMs = 0; ageMs >= 0;) ageMs = await read(true);
     expect(await read(false)).toBeGreaterThanOrEqual(0);
   },
 );

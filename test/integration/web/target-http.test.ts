@@ -98,7 +98,7 @@ describe('API', () => {
     const { call } = await start();
     for (let index = 0; index < 5; index += 1) await call('POST', '/api/meetings', { title: `m${index}`, passcode: 'p' });
     const titles: string[] = [];
-    for (let offset: number | null = 0; offset !== null; ) {
+    for (let offset: number | null = 0; offset !== null;) {
       const { json } = await call('GET', `/api/meetings?offset=${offset}&limit=2`);
       expect(json.total).toBe(5);
       titles.push(...json.meetings.map((meeting: { title: string }) => meeting.title));

@@ -53,7 +53,7 @@ function h264Data(payload: Uint8Array): Uint8Array {
     return Buffer.concat([...(second & 0x80 ? [startCode, Buffer.of((first & 0xe0) | (second & 0x1f))] : []), payload.subarray(2)]);
   if ((first & 0x1f) !== 24) return Buffer.concat([startCode, payload]);
   const parts: Uint8Array[] = [];
-  for (let at = 1; at < payload.length; ) {
+  for (let at = 1; at < payload.length;) {
     const end = at + 2 + Buffer.from(payload).readUInt16BE(at);
     parts.push(startCode, payload.subarray(at + 2, end));
     at = end;

@@ -20,7 +20,7 @@ const LABEL = /^([a-zA-Z_][a-zA-Z0-9_]*)="((?:[^"\\\n]|\\["\\n])*)"(?:,|$)/;
 
 function readLabels(text: string, reportError: (what: string) => void): Record<string, string> {
   const labels: Record<string, string> = {};
-  for (let rest = text; rest !== ''; ) {
+  for (let rest = text; rest !== '';) {
     const match = LABEL.exec(rest);
     if (match === null) {
       reportError(`invalid labels at ${rest}`);

@@ -10,7 +10,7 @@ export function findOlderNode(): string | undefined {
     const path = join(folder, 'node');
     const result = spawnSync(path, ['--version'], { encoding: 'utf8', timeout: 5000 });
     const major = Number(/^v(\d+)/.exec(result.stdout ?? '')?.[1]);
-    if (major >= 18 && major < 24) return path;
+    if (major >= 18 && major < 26) return path;
   }
   return undefined;
 }

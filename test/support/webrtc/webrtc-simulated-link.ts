@@ -175,7 +175,7 @@ export function createSimulatedLink(
     },
     /** Advances time. A long step simulates a stalled generator. */
     play(forMs: number, stepMs = STEP_MS): void {
-      for (const untilMs = nowMs + forMs; nowMs < untilMs; ) {
+      for (const untilMs = nowMs + forMs; nowMs < untilMs;) {
         nowMs += stepMs;
         schedule.advance(nowMs);
         const due = inFlight.filter(({ atMs }) => atMs <= nowMs);

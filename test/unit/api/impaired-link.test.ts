@@ -145,7 +145,7 @@ async function echoedCall(isSecure = false) {
     onDtmf: (digit) => digits.push(digit),
   });
   const pass = (ms: number): void => {
-    for (const untilMs = nowMs + ms; nowMs < untilMs; ) {
+    for (const untilMs = nowMs + ms; nowMs < untilMs;) {
       nowMs += 2;
       while (timers[0] !== undefined && timers[0].atMs <= nowMs) timers.shift()?.callback();
       manualNetwork.pass(nowMs);

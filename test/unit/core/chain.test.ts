@@ -179,8 +179,8 @@ describe('the assignment', () => {
   const transitions = fc.array(fc.record({ node: fc.integer({ min: 1, max: 4 }), back: fc.boolean() }), { maxLength: 12 });
   const policies: fc.Arbitrary<NodeLossPolicy> = fc.constantFrom({ kind: 'reassign' }, { kind: 'tolerate', percent: 50 }, { kind: 'fail' });
 
-  it('is the same when computed incrementally or in one pass, even after decisions are discarded', () => {
-    fc.assert(
+  it('is the same when computed incrementally or in one pass, even after decisions are discarded', async () => {
+    await fc.assert(
       fc.property(transitions, policies, fc.nat(12), (draws, policy, kept) => {
         const complete = resolveChain(factsOf(history(draws).entries)).chain;
         if (complete === null) throw new Error('expected a complete chain');

@@ -34,9 +34,9 @@ describe('templates', () => {
     expect(missingNames(template, { a: '1' }, { b: '2' })).toEqual(['c']);
   });
 
-  it('escapes any value when rendering JSON', () => {
+  it('escapes any value when rendering JSON', async () => {
     const template = compileJsonTemplate({ text: '<${v}>', at: '${message.sentAtMs}', list: ['${v}'] }, ['message.sentAtMs']);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.string({ unit: 'binary' }), (v) => {
         const rendered = template.render({ v, 'message.sentAtMs': '12.5' });
         expect(JSON.parse(rendered as string)).toEqual({ text: `<${v}>`, at: 12.5, list: [v] });
@@ -157,8 +157,8 @@ it('resolves a Location as browsers do', () => {
   expect(resolveLocation(from, 'javascript:alert(1)')).toBeUndefined();
 });
 
-it('splits a stream into the same lines for any chunking', () => {
-  fc.assert(
+it('splits a stream into the same lines for any chunking', async () => {
+  await fc.assert(
     fc.property(
       fc.array(fc.string({ unit: 'grapheme', maxLength: 20 }).filter((text) => !text.includes('\n'))),
       fc.integer({ min: 1, max: 7 }),

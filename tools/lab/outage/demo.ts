@@ -27,7 +27,7 @@ async function startTarget(harness: SwarmHarness, host: LabHost, store: LabHost)
 /** Prints the seed's output until it exits, with the run folder's final path substituted. */
 async function relayOutput({ seed, ticket, runFolder }: ScoutedSwarm, reportFolder: string): Promise<void> {
   let shownCount = 0;
-  for (let isOver = false; !isOver; ) {
+  for (let isOver = false; !isOver;) {
     isOver = await Promise.race([seed.ended.then(() => true), sleep(POLL_MS).then(() => false)]);
     const lines = seed.text().split('\n').slice(shownCount, -1);
     shownCount += lines.length;

@@ -75,7 +75,7 @@ export function decodeQ931(bytes: Uint8Array): Q931Result {
   };
   let lockedCodeset = 0;
   let codeset = 0;
-  for (let at = HEADER_BYTES; at < bytes.length; ) {
+  for (let at = HEADER_BYTES; at < bytes.length;) {
     const id = bytes[at++] as number;
     if ((id & 0xf0) === SHIFT) {
       codeset = id & 7;

@@ -41,8 +41,7 @@ export type RequestOf<Name extends RasRequestName> = Omit<
 >;
 export type ConfirmOf<Name extends RasRequestName> = NonNullable<RasMessage[`${(typeof MESSAGE_PREFIXES)[Name]}Confirm`]>;
 export type RasOutcome<Name extends RasRequestName> =
-  | { readonly ok: true; readonly confirm: ConfirmOf<Name>; readonly atMs: number }
-  | { readonly ok: false; readonly failure: RasFailure };
+  { readonly ok: true; readonly confirm: ConfirmOf<Name>; readonly atMs: number } | { readonly ok: false; readonly failure: RasFailure };
 
 export interface RasChannelListener {
   /** Returns false for an unsupported request. */

@@ -70,7 +70,7 @@ function spanOf(timestamps: readonly number[]): MediaTimes {
 /** Stops silently at a truncated box. */
 function findBoxes(view: DataView, wanted: string): DataView[] {
   const found: DataView[] = [];
-  for (let at = 0; at + 8 <= view.byteLength; ) {
+  for (let at = 0; at + 8 <= view.byteLength;) {
     const size32 = view.getUint32(at);
     const hasLargeSize = size32 === 1 && at + 16 <= view.byteLength;
     const length = hasLargeSize ? Number(view.getBigUint64(at + 8)) : size32 === 0 ? view.byteLength - at : size32;

@@ -35,7 +35,7 @@ export class Upload {
   }
 
   #writeSlice(): void {
-    for (let room = SLICE_BYTES; room > 0 && this.#chunks.length > 0; ) {
+    for (let room = SLICE_BYTES; room > 0 && this.#chunks.length > 0;) {
       const chunk = this.#chunks.shift() as Buffer;
       const slice = chunk.subarray(0, room);
       if (slice.length < chunk.length) this.#chunks.unshift(chunk.subarray(slice.length));

@@ -27,7 +27,7 @@ const ANTILOGS = Int16Array.from({ length: 32 }, (_, index) => Math.round(2048 *
 const ZERO_COUNT = 6;
 
 const isNegative = (code: number): boolean => code < 32 || code > 61;
-const limit = (value: number, max: number): number => (value > max ? max : value < -max ? -max : value);
+const limit = (value: number, max: number): number => Math.min(Math.max(value, -max), max);
 
 /** Returns the quantizer interval of a byte's lower band, from 0 to 29. */
 function g722Magnitude(byte: number): number {

@@ -89,7 +89,7 @@ function readClassic(view: DataView, isLittleEndian: boolean, fractionMs: number
   // The upper bits hold the length of the frame check sequence.
   const linkType = view.getUint32(20, isLittleEndian) & 0x0fff_ffff;
   const frames: CapturedFrame[] = [];
-  for (let at = 24; at + 16 <= view.byteLength; ) {
+  for (let at = 24; at + 16 <= view.byteLength;) {
     const length = view.getUint32(at + 8, isLittleEndian);
     if (length > FRAME_BYTES_MAX) throw new PcapError('garbage', `packet ${frames.length + 1} of ${length} bytes`);
     const start = at + 16;
@@ -117,7 +117,7 @@ function readPcapng(view: DataView): CapturedFrame[] {
   const frames: CapturedFrame[] = [];
   let interfaces: CaptureInterface[] = [];
   let isLittleEndian = true;
-  for (let at = 0; at + 12 <= view.byteLength; ) {
+  for (let at = 0; at + 12 <= view.byteLength;) {
     const type = view.getUint32(at, isLittleEndian);
     if (type === SECTION_HEADER) {
       isLittleEndian = view.getUint32(at + 8, true) === BYTE_ORDER_MAGIC;
@@ -136,7 +136,7 @@ function readPcapng(view: DataView): CapturedFrame[] {
 
 function readInterface(body: DataView, isLittleEndian: boolean): CaptureInterface {
   let unitMs = 1e-3;
-  for (let at = 8; at + 4 <= body.byteLength; ) {
+  for (let at = 8; at + 4 <= body.byteLength;) {
     const code = body.getUint16(at, isLittleEndian);
     const length = body.getUint16(at + 2, isLittleEndian);
     if (code === OPTION_TIME_RESOLUTION && length >= 1 && at + 4 < body.byteLength) {

@@ -172,7 +172,7 @@ export function writeTransportFeedback(
   into[chunkAt++] = number;
   let end = chunkAt + 2 * Math.ceil(count / 7);
   let last = reference * REFERENCE_MS * DELTAS_PER_MS;
-  for (let index = 0; index < count; ) {
+  for (let index = 0; index < count;) {
     let chunk = 0xc000;
     for (let shift = 12; shift >= 0 && index < count; shift -= 2) {
       const delta = Math.round((timesMs[index++] as number) * DELTAS_PER_MS) - last;

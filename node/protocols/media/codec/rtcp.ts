@@ -51,8 +51,7 @@ export type RtcpPacket =
 export type RtcpFailure = 'truncated' | 'version' | 'first-type' | 'padding' | 'length' | 'sdes' | 'bye';
 
 export type RtcpParseResult =
-  | { readonly ok: true; readonly packets: readonly RtcpPacket[] }
-  | { readonly ok: false; readonly reason: RtcpFailure };
+  { readonly ok: true; readonly packets: readonly RtcpPacket[] } | { readonly ok: false; readonly reason: RtcpFailure };
 
 export const SDES_CNAME = 1;
 const HEADER_BYTES = 4;
@@ -74,7 +73,7 @@ export function parseRtcp(bytes: Uint8Array, form: 'compound' | 'reduced' = 'com
   const packets: RtcpPacket[] = [];
   const reject = (reason: RtcpFailure): RtcpParseResult => ({ ok: false, reason });
   if (bytes.length < HEADER_BYTES + 4) return reject('truncated');
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     if (at + HEADER_BYTES > bytes.length) return reject('length');
     const first = bytes[at] as number;
     const packetType = bytes[at + 1] as number;

@@ -36,7 +36,7 @@ export function extensionAt(bytes: Uint8Array, start: number, payloadStart: numb
   const profile = read16(bytes, at);
   const isOneByteHeader = profile === ONE_BYTE_PROFILE;
   if (!isOneByteHeader && (profile & 0xfff0) !== TWO_BYTE_PROFILE) return -1;
-  for (at += 4; at + 1 < payloadStart; ) {
+  for (at += 4; at + 1 < payloadStart;) {
     const first = bytes[at++] as number;
     if (first === 0) continue;
     const length = isOneByteHeader ? (first & 0x0f) + 1 : (bytes[at++] as number);

@@ -64,7 +64,7 @@ function downmixToMono(stereo: Int16Array): Int16Array {
 function findChunks(bytes: Uint8Array): { format: Format | null; data: Uint8Array | null } {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   let format: Format | null = null;
-  for (let at = 12; at + 8 <= bytes.length; ) {
+  for (let at = 12; at + 8 <= bytes.length;) {
     const tag = tagAt(bytes, at);
     const size = view.getUint32(at + 4, true);
     const start = at + 8;

@@ -83,7 +83,7 @@ export class IndexedTimerWheel {
   /** Removes the due entries first and then fires them, because a callback may insert or remove any entry. */
   #fireSlot(slot: number, nowMs: number, fire: (entry: number, dueMs: number) => void): void {
     let count = 0;
-    for (let entry = this.#heads[slot] as number; entry !== NONE; ) {
+    for (let entry = this.#heads[slot] as number; entry !== NONE;) {
       const next = this.#next[entry] as number;
       if ((this.#dueMs[entry] as number) <= nowMs) {
         this.remove(entry);

@@ -128,7 +128,7 @@ export function renderClip({ startMs, endMs, chunks }: AudioClip): Buffer | null
 
 function* recordsOf(chunks: readonly Chunk[]): Generator<Buffer> {
   for (const { bytes, usedBytes } of chunks)
-    for (let start = 0; start < usedBytes; ) {
+    for (let start = 0; start < usedBytes;) {
       const end = start + FIELD.payload + bytes.readUInt16LE(start + FIELD.length);
       yield bytes.subarray(start, end);
       start = end;

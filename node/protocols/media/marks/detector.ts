@@ -106,7 +106,7 @@ export class MarkDetector {
 
   /** Appends `count` samples, of which the first arrived at `atMs`. */
   push(samples: Int16Array, count: number, atMs: number): void {
-    for (let at = 0; at < count; ) {
+    for (let at = 0; at < count;) {
       const blockMs = atMs + (at - this.#partialCount) / SAMPLES_PER_MS;
       const taken = Math.min(BLOCK_SAMPLES - this.#partialCount, count - at);
       if (taken === BLOCK_SAMPLES) this.#addBlock(samples, at, blockMs);

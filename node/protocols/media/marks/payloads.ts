@@ -134,7 +134,7 @@ export class MarkPayloads {
     const length = Math.round(packetMs * SAMPLES_PER_MS);
     this.#position += length;
     if (codec === 'opus') return opusPayload(packetMs, bytesMin, (offsetMs) => this.#frameAt(first + offsetMs * SAMPLES_PER_MS).opus);
-    for (let at = 0; at < length; ) {
+    for (let at = 0; at < length;) {
       const from = first + at - Math.floor((first + at) / FRAME_SAMPLES) * FRAME_SAMPLES;
       const count = Math.min(FRAME_SAMPLES - from, length - at);
       const frame = this.#frameAt(first + at);

@@ -77,8 +77,7 @@ export type SdpAnswerResult =
   | { readonly ok: false; readonly rejection: SdpRejection };
 
 export type ApplyAnswerResult =
-  | { readonly ok: true; readonly agreed: readonly SdpMediaOutcome[] }
-  | { readonly ok: false; readonly rejection: SdpRejection };
+  { readonly ok: true; readonly agreed: readonly SdpMediaOutcome[] } | { readonly ok: false; readonly rejection: SdpRejection };
 
 const SUITE = 'AES_CM_128_HMAC_SHA1_80';
 const SUITE_KEY_BYTES = 30;

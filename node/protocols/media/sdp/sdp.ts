@@ -87,14 +87,7 @@ export interface SessionDescription {
 
 /** `no-media` means that there is no m-line, and `bad-media` that one cannot be parsed. */
 export type SdpFailureKind =
-  | 'too-large'
-  | 'garbage'
-  | 'origin'
-  | 'no-media'
-  | 'too-many-media'
-  | 'bad-media'
-  | 'bad-port'
-  | 'bad-connection';
+  'too-large' | 'garbage' | 'origin' | 'no-media' | 'too-many-media' | 'bad-media' | 'bad-port' | 'bad-connection';
 
 export type SdpParseResult =
   | { readonly ok: true; readonly description: SessionDescription }

@@ -85,8 +85,7 @@ export interface SipParseFailure {
 }
 
 export type SipParseResult =
-  | { readonly ok: true; readonly message: SipMessage }
-  | { readonly ok: false; readonly failure: SipParseFailure };
+  { readonly ok: true; readonly message: SipMessage } | { readonly ok: false; readonly failure: SipParseFailure };
 
 /** Returns the first value of a header by canonical name, or undefined. */
 export function headerOf(message: SipMessage, name: string): string | undefined {

@@ -56,7 +56,7 @@ export function usableFingerprints(fingerprints: Fingerprints): Fingerprints {
 
 /** Yields the complete records. */
 function* recordsOf(bytes: Uint8Array): Generator<Uint8Array> {
-  for (let at = 0; at + RECORD_HEADER_BYTES <= bytes.length; ) {
+  for (let at = 0; at + RECORD_HEADER_BYTES <= bytes.length;) {
     const end = at + RECORD_HEADER_BYTES + read16(bytes, at + 11);
     if (end > bytes.length) return;
     yield bytes.subarray(at, end);

@@ -22,7 +22,7 @@ function buildQuery(id: Buffer, name: string, type: number): Buffer {
 
 /** Skips a name, which ends with an empty label or a pointer. Pointers are not followed. */
 function skipName(bytes: Buffer, start: number): number {
-  for (let at = start; ; ) {
+  for (let at = start; ;) {
     const length = bytes[at] ?? 0;
     if (length === 0 || length >= 0xc0) return at + (length === 0 ? 1 : 2);
     at += 1 + length;

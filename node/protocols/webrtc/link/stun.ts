@@ -112,7 +112,7 @@ export function decodeStun(datagram: Uint8Array): StunMessage | null {
   const type = bytes.readUInt16BE(0);
   if (type >= 0x4000 || bytes.readUInt16BE(2) !== bytes.length - STUN_HEADER_BYTES || bytes.readUInt32BE(4) !== COOKIE) return null;
   const attributes = new Map<number, Buffer>();
-  for (let at = STUN_HEADER_BYTES; at < bytes.length; ) {
+  for (let at = STUN_HEADER_BYTES; at < bytes.length;) {
     const name = bytes.readUInt16BE(at);
     const length = bytes.readUInt16BE(at + 2);
     if (at + 4 + length > bytes.length) return null;

@@ -228,7 +228,7 @@ export class HttpChannel implements BodyReader, ArrivalTiming {
   }
 
   write(bytes: Buffer, atMs: number): void {
-    for (let start = 0; start < bytes.length && this.#state !== 'destroyed'; ) {
+    for (let start = 0; start < bytes.length && this.#state !== 'destroyed';) {
       const end = bytes.indexOf(this.#format.separator, start);
       if (end < 0) return this.#keepPartial(bytes.subarray(start));
       const last = bytes.subarray(start, end);

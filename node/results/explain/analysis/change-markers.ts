@@ -15,7 +15,7 @@ const RAMP_PENALTY_MS = 10_000;
 
 function cornersOf(levels: readonly number[], atMs: readonly number[], tolerance: number): number[] {
   const corners = [0, levels.length - 1];
-  for (let index = 0; index + 1 < corners.length; ) {
+  for (let index = 0; index + 1 < corners.length;) {
     const from = corners[index]!;
     const to = corners[index + 1]!;
     const slope = (levels[to]! - levels[from]!) / (atMs[to]! - atMs[from]!);

@@ -71,7 +71,7 @@ function proposeCuts(values: readonly number[]): number[] {
 function testedSteps(values: readonly number[], { metricCount, isRelevant }: StepTest): RunStep[] {
   // The splits are chosen to minimize the variance within levels, which alone would therefore underestimate the noise.
   const noiseMin = Math.max(NOISE_MIN, estimateNoise(values));
-  for (const cuts = proposeCuts(values); ; ) {
+  for (const cuts = proposeCuts(values); ;) {
     const levels = cuts.slice(1).map((to, index) => values.slice(cuts[index], to));
     const means = levels.map(mean);
     const degreesOfFreedom = values.length - levels.length;

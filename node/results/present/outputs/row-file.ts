@@ -53,7 +53,7 @@ export function createRowWriter({ name, path, fd }: RowFile, note: OutputCompone
     buffered = [];
     chars = 0;
     attempt(() => {
-      for (let offset = 0; offset < bytes.length; ) {
+      for (let offset = 0; offset < bytes.length;) {
         const written = writeSync(fd, bytes, offset, bytes.length - offset, position);
         offset += written;
         if (position !== null) position += written;

@@ -45,7 +45,7 @@ const NAMES_MAX = 5_000;
 /** Lists the names directly below `prefix`, with one request per name that skips the keys below it. */
 async function listNamesBelow(store: ArtifactStore, prefix: string, signal: AbortSignal): Promise<StoreResult<readonly string[]>> {
   const names: string[] = [];
-  for (let after = ''; names.length < NAMES_MAX; ) {
+  for (let after = ''; names.length < NAMES_MAX;) {
     const page = await store.list(prefix, after, signal, 1);
     if (!page.ok) return page;
     const key = page.value.items[0]?.key;

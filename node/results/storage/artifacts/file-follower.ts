@@ -126,7 +126,7 @@ async function compressRange(
     file = await open(sourcePath);
     // One buffer serves the whole range, because the segment has consumed it by the time `write` resolves.
     const buffer = Buffer.allocUnsafeSlow(Math.min(READ_BYTES, bytes));
-    for (let readBytes = 0; readBytes < bytes; ) {
+    for (let readBytes = 0; readBytes < bytes;) {
       signal.throwIfAborted();
       const { bytesRead } = await file.read(buffer, 0, Math.min(buffer.length, bytes - readBytes), fromByte + readBytes);
       if (bytesRead === 0) break;

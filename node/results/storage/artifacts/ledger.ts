@@ -19,8 +19,7 @@ export interface SealedSegment {
 }
 
 export type LedgerLine =
-  | ({ readonly kind: 'sealed'; readonly inode: string } & SealedSegment)
-  | { readonly kind: 'confirmed'; readonly key: string };
+  ({ readonly kind: 'sealed'; readonly inode: string } & SealedSegment) | { readonly kind: 'confirmed'; readonly key: string };
 
 /** The resume position of a source file. Its segments are stored under the name that the file had when it was first seen. */
 export interface SourcePosition {

@@ -11,11 +11,7 @@ const SKEW_S_MAX = 300;
 const REPLAY_CACHE_SIZE = 100_000;
 
 export type RasSecurityError =
-  | 'securityDenial'
-  | 'securityIntegrityFailed'
-  | 'securityWrongGeneralID'
-  | 'securityWrongSyncTime'
-  | 'securityReplay';
+  'securityDenial' | 'securityIntegrityFailed' | 'securityWrongGeneralID' | 'securityWrongSyncTime' | 'securityReplay';
 
 export class PasswordCheck {
   readonly #signer: H235Signer;

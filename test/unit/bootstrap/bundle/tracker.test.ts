@@ -172,8 +172,8 @@ describe('a report', () => {
 });
 
 describe('blocks', () => {
-  it('cover a bundle of any size exactly, within the block limit', () => {
-    fc.assert(
+  it('cover a bundle of any size exactly, within the block limit', async () => {
+    await fc.assert(
       fc.property(fc.integer({ min: 1, max: 4 * 1024 ** 3 }), (sizeBytes) => {
         const blockBytes = blockBytesFor(sizeBytes);
         let nextByte = 0;

@@ -123,10 +123,10 @@ describe('factors', () => {
     ]);
   });
 
-  it('give exactly the number of users that was entered', () => {
+  it('give exactly the number of users that was entered', async () => {
     expect([factorForUsers(50, 20), factorForUsers(0, 20), factorForUsers(10, 30)]).toEqual([2.5, 0, 0.33]);
     const count = fc.integer({ min: 1, max: 1_000_000 });
-    fc.assert(fc.property(count, count, (users, peak) => wantedSlots(peak * factorForUsers(users, peak)) === users));
+    await fc.assert(fc.property(count, count, (users, peak) => wantedSlots(peak * factorForUsers(users, peak)) === users));
   });
 
   it('are clamped to their limits, and no command is sent without groups', () => {
@@ -148,7 +148,7 @@ describe('instances in the form', () => {
     expect(formatOnArgument(parsePlacementRow(word))).toBe(word);
   });
 
-  it('round-trip from a request through the form', () => {
+  it('round-trip from a request through the form', async () => {
     const word = fc.stringMatching(/^[a-z][a-z0-9-]{0,8}$/);
     const placement = fc
       .tuple(word, word, word, fc.integer({ min: 1, max: 99 }))
@@ -160,7 +160,7 @@ describe('instances in the form', () => {
       host: fc.option(word),
       maxCostUsd: fc.option(fc.integer({ min: 1, max: 1000 })),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(request, (original) => {
         expect(toInstancesRequest(toInstancesForm(original))).toEqual(original);
       }),

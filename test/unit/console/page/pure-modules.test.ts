@@ -61,9 +61,9 @@ describe('the history', () => {
     expect(history.column(metricKey('m', 'g', 'perS'))?.every(Number.isNaN)).toBe(true);
   });
 
-  it('is independent of the order and repetition of points', () => {
+  it('is independent of the order and repetition of points', async () => {
     const seconds = fc.array(fc.integer({ min: 0, max: 3000 }), { minLength: 1, maxLength: 60 });
-    fc.assert(
+    await fc.assert(
       fc.property(seconds, (all) => {
         const history = new TimelineStore();
         for (const second of all) history.apply(message(false, [second]));
@@ -269,8 +269,8 @@ describe('texts', () => {
     ['node-1.eu-central-1.example', ['node-1.', 'eu-central-1.', 'example']],
   ])('may be broken into lines: %s', (text, expected) => expect(breakableSegments(text)).toEqual(expected));
 
-  it('split into short segments without losing anything', () => {
-    fc.assert(
+  it('split into short segments without losing anything', async () => {
+    await fc.assert(
       fc.property(fc.string({ unit: 'grapheme', maxLength: 400 }), (text) => {
         const actual = breakableSegments(text);
         return actual.join('') === text && actual.every((piece) => !/\S{21}/u.test(piece));
@@ -278,9 +278,9 @@ describe('texts', () => {
     );
   });
 
-  it('contain no control characters for any input', () => {
+  it('contain no control characters for any input', async () => {
     const bad = /[\u0000-\u001f\u007f-\u009f\u202a-\u202e\u2066-\u2069]/;
-    fc.assert(fc.property(fc.string({ unit: 'binary' }), (text) => !bad.test(displayText(text))));
+    await fc.assert(fc.property(fc.string({ unit: 'binary' }), (text) => !bad.test(displayText(text))));
   });
 });
 

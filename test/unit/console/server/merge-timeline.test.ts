@@ -37,8 +37,8 @@ function partOf(length: number, from: number, seriesFrom: number): LiveTimeline 
   };
 }
 
-it('yields the full timeline for any split', () => {
-  fc.assert(
+it('yields the full timeline for any split', async () => {
+  await fc.assert(
     fc.property(
       fc.integer({ min: 1, max: 30 }),
       fc.integer({ min: 0, max: 30 }),

@@ -53,14 +53,14 @@ describe('the times of a segment', () => {
     expect(mediaTimes(fragment(4000), new Map())).toMatch(/^neither/);
   });
 
-  it('can be computed for arbitrary bytes without throwing', () => {
+  it('can be computed for arbitrary bytes without throwing', async () => {
     const samples = [frames(1, 3), initSection, fragment(0)];
     const corrupted = fc.tuple(fc.constantFrom(...samples), fc.nat(), fc.nat(255), fc.nat()).map(([bytes, at, value, length]) => {
       const copy = Buffer.from(bytes);
       copy[at % copy.length] = value;
       return copy.subarray(0, length % (copy.length + 1));
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof(corrupted, fc.uint8Array({ maxLength: 400 })), (bytes) => {
         mediaTimes(bytes, parseTimescales(bytes));
         mediaTimes(bytes, parseTimescales(initSection));

@@ -1,7 +1,7 @@
 // Tests the HTTP/2 client against the frames of RFC 9113, and its retries against Node's server.
 
 import { once } from 'node:events';
-import { createServer } from 'node:http2';
+import { createServer, type ServerHttp2Stream } from 'node:http2';
 import type { AddressInfo } from 'node:net';
 import { expect, it, onTestFinished } from 'vitest';
 import { HttpClient } from '../../../../node/protocols/http/client.ts';
@@ -118,7 +118,7 @@ it.each([
 ])('after %i resets with the code %i, and keep-alive %s, a POST has %j', async (resets, code, keepAlive, expected) => {
   const counts = { requests: 0, connections: 0 };
   const server = createServer().on('session', () => counts.connections++);
-  server.on('stream', (stream) => {
+  server.on('stream', (stream: ServerHttp2Stream) => {
     stream.on('error', () => {});
     if (++counts.requests <= resets) stream.close(code);
     else stream.respond({ 'set-cookie': ['a=1', 'b=2'] }, { endStream: true });

@@ -82,7 +82,7 @@ describe('jitter', () => {
   });
 });
 
-it('never improves with more loss, burstiness, delay or jitter, and stays within the scale', () => {
+it('never improves with more loss, burstiness, delay or jitter, and stays within the scale', async () => {
   const ratio = fc.double({ min: 0, max: 1, noNaN: true });
   const ms = fc.double({ min: 0, max: 3000, noNaN: true });
   const input = fc.record({
@@ -92,7 +92,7 @@ it('never improves with more loss, burstiness, delay or jitter, and stays within
     oneWayDelayMs: ms,
     jitterMs: ms,
   });
-  fc.assert(
+  await fc.assert(
     fc.property(input, fc.constantFrom('lossRatio', 'burstRatio', 'oneWayDelayMs', 'jitterMs'), ratio, (better, key, increase) => {
       const worse = { ...better, [key]: key === 'lossRatio' ? Math.min(1, better.lossRatio + increase) : better[key] + increase * 1000 };
       const a = mosOf(better) as number;

@@ -132,7 +132,7 @@ describe('a late generator', () => {
   );
   const lateArbitrary = fc.uniqueArray(fc.nat(SECONDS - 1), { minLength: 2, maxLength: 7 });
 
-  it('never lets a run pass that would fail on time, and only turns a taint into the verdict on time', () => {
+  it('never lets a run pass that would fail on time, and only turns a taint into the verdict on time', async () => {
     const property = fc.property(secondsArbitrary, lateArbitrary, (onTime: Seconds, lateSeconds) => {
       const seconds = { ...onTime, ...Object.fromEntries(lateSeconds.map((at) => [at, { ...late(), latencyMs: 300, ...onTime[at] }])) };
       const { verdict } = verdictOf(seconds);
@@ -141,7 +141,7 @@ describe('a late generator', () => {
       if (verdict !== strict) expect([strict, verdict]).toEqual(['tainted', verdictOf(onTime).verdict]);
       expect(['pass', strict]).toContain(verdictOf(seconds, { revision: REVISION.defaultThresholds }).verdict);
     });
-    fc.assert(property, cases(100, 68));
+    await fc.assert(property, cases(100, 68));
   });
 });
 

@@ -48,7 +48,7 @@ describe('a missed threshold', () => {
   const permutations = (values: readonly number[]): number[][] =>
     values.length === 0 ? [[]] : values.flatMap((value, at) => permutations(values.toSpliced(at, 1)).map((rest) => [value, ...rest]));
 
-  it('fails exactly if no assignment of the uncertainties to the samples meets it', () => {
+  it('fails exactly if no assignment of the uncertainties to the samples meets it', async () => {
     const property = fc.property(times, statistics, (samples, statistic) => {
       const threshold = onLatency(`${statistic}<60.12`);
       const states = permutations(samples.map(([, uncertaintyMs]) => uncertaintyMs)).map((subtracted) => {
@@ -57,7 +57,7 @@ describe('a missed threshold', () => {
       });
       expect(stateOf(threshold, samples) === 'fail').toBe(!states.includes('pass'));
     });
-    fc.assert(property, cases(150, 82));
+    await fc.assert(property, cases(150, 82));
   });
 
   it.each<[Tags, string]>([

@@ -22,7 +22,7 @@ const newTimers = (): Timers =>
 
 it('fires in due order, and in insertion order for equal times', async () => {
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.array(fc.record({ atMs: fc.integer({ min: 0, max: 200 }), cancel: fc.boolean() }), { maxLength: 200 }),
       async (specs) => {
         vi.setSystemTime(0);

@@ -212,10 +212,10 @@ it.each([
   ]);
 });
 
-it('has the same canonical JSON as its rows of strings, whatever the cells contain', () => {
+it('has the same canonical JSON as its rows of strings, whatever the cells contain', async () => {
   const edges = fc.constantFrom('', 'ann', ' b', 'c ', 'd e', 'Jürgen', '\u00a0f', '"g"', 'h\\', 'i;j', 'k,l', 'm\tn', 'o\np', '😀');
   const csv = (cell: string): string => (/[",\n]/.test(cell) ? `"${cell.replaceAll('"', '""')}"` : cell);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.tuple(edges, edges), { minLength: 1, maxLength: 8 }), fc.constantFrom('\n', '\r\n'), (cells, end) => {
       const result = read(['user,x', 'first,1', ...cells.map((row) => row.map(csv).join(','))].join(end));
       if (!result.ok) return;

@@ -86,7 +86,7 @@ async function depart(harness: SwarmHarness, seed: HarnessProcess, options: Depa
     return hasLoad() && live.length === staying.size && owners.every((name) => staying.has(name)) ? owners : null;
   };
   while (joined < nodes) addNode();
-  for (let remaining = departures; ; ) {
+  for (let remaining = departures; ;) {
     const owners = await until('all shards are on nodes that stay', settledOwners, [seed], undefined, 100);
     if (remaining === 0) return;
     await sleep(rng.below(PAUSE_MS_MAX));

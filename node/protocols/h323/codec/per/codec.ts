@@ -19,8 +19,7 @@ export interface PerFailure {
 }
 
 export type PerResult<Value> =
-  | { readonly ok: true; readonly value: Value; readonly byteLength: number }
-  | { readonly ok: false; readonly failure: PerFailure };
+  { readonly ok: true; readonly value: Value; readonly byteLength: number } | { readonly ok: false; readonly failure: PerFailure };
 
 /** Four times the maximum of TPKT or UDP. Joining the fragments of a long value takes quadratic time. */
 const MESSAGE_BYTES_MAX = 256 * 1024;

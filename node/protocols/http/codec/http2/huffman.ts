@@ -32,7 +32,7 @@ export function huffmanDecode(bytes: Buffer, from: number, to: number): string |
   let codeBits = 0;
   for (let at = from; at < to; at++) {
     const byte = bytes[at] as number;
-    for (let unreadBits = 8; unreadBits > 0; ) {
+    for (let unreadBits = 8; unreadBits > 0;) {
       const stepBits = codeBits < CODE_BITS_MIN ? Math.min(unreadBits, CODE_BITS_MIN - codeBits) : 1;
       unreadBits -= stepBits;
       codeBits += stepBits;

@@ -31,7 +31,7 @@ function readIvf(bytes: Buffer): Result<Track> {
   const secondsPerUnit = bytes.readUInt32LE(20) / bytes.readUInt32LE(16);
   if (!(secondsPerUnit > 0 && secondsPerUnit < Infinity)) return damaged('has no valid time base');
   const packets: TrackPacket[] = [];
-  for (let at = IVF_HEADER_BYTES; at < bytes.length; ) {
+  for (let at = IVF_HEADER_BYTES; at < bytes.length;) {
     const start = at + IVF_FRAME_HEADER_BYTES;
     const end = start > bytes.length ? start : start + bytes.readUInt32LE(at);
     if (end > bytes.length) return TRUNCATED;

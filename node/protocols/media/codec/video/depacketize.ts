@@ -51,7 +51,7 @@ function vp9Frames(payloads: readonly Uint8Array[]): Uint8Array[] {
 function av1Elements(payload: Uint8Array): Uint8Array[] {
   const count = ((payload[0] ?? 0) >> 4) & 3;
   const elements: Uint8Array[] = [];
-  for (let at = 1; at < payload.length; ) {
+  for (let at = 1; at < payload.length;) {
     const isLast = elements.length + 1 === count;
     let length = isLast ? payload.length : 0;
     for (let shift = 0, hasMore = !isLast; hasMore && shift < 28; shift += 7) {
@@ -88,7 +88,7 @@ function av1Frames(payloads: readonly Uint8Array[]): Uint8Array[] {
 
 function aggregatedUnits(body: Uint8Array): Uint8Array[] {
   const parts: Uint8Array[] = [];
-  for (let at = 0; at + 2 < body.length; ) {
+  for (let at = 0; at + 2 < body.length;) {
     const length = ((body[at] as number) << 8) | (body[at + 1] as number);
     if (length === 0) break;
     parts.push(START_CODE, body.subarray(at + 2, at + 2 + length));

@@ -99,7 +99,7 @@ function keyHeight(bytes: Uint8Array, start: number, end: number, size?: Picture
   const type = (bytes[start] as number) & NAL_TYPE_MASK;
   if (type === FU_A) return (bytes[start + 1] as number) & FU_START ? unitHeight(bytes, start + 1, end, size) : -1;
   if (type !== STAP_A) return unitHeight(bytes, start, end, size);
-  for (let at = start + 1 + LENGTH_BYTES; at < end; ) {
+  for (let at = start + 1 + LENGTH_BYTES; at < end;) {
     const until = at + (((bytes[at - 2] as number) << 8) | (bytes[at - 1] as number));
     const height = unitHeight(bytes, at, Math.min(until, end), size);
     if (height >= 0) return height;

@@ -58,7 +58,7 @@ function keyHeight(bytes: Uint8Array, start: number, end: number, size?: Picture
     return isStartOfSps ? sequenceHeight(bytes.subarray(bodyAt + 1, end), size) : -1;
   }
   if (type !== AGGREGATION) return unitHeight(bytes, start, end, size);
-  for (let at = bodyAt + LENGTH_BYTES; at < end; ) {
+  for (let at = bodyAt + LENGTH_BYTES; at < end;) {
     const until = at + read16(bytes, at - LENGTH_BYTES);
     const height = unitHeight(bytes, at, Math.min(until, end), size);
     if (height >= 0) return height;

@@ -27,7 +27,7 @@ export interface Obu {
 /** Returns null if the temporal unit is damaged. */
 export function splitObus(bytes: Uint8Array): Obu[] | null {
   const obus: Obu[] = [];
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const first = bytes[at] as number;
     const header = bytes.subarray(at, at + (first & HAS_EXTENSION ? 2 : 1));
     at += first & HAS_EXTENSION ? 2 : 1;
@@ -53,10 +53,10 @@ const lengthField = ({ length }: Uint8Array): Uint8Array =>
 export function av1Payloads(unit: Uint8Array, isKey: boolean, payloadBytesMax: number): Uint8Array[] {
   const remaining = (splitObus(unit) ?? []).filter(({ type }) => !OMITTED_TYPES.includes(type)).map(withoutSizeField);
   const payloads: Uint8Array[] = [];
-  for (let isContinued = false; remaining.length > 0; ) {
+  for (let isContinued = false; remaining.length > 0;) {
     let header = isContinued ? IS_CONTINUATION : isKey && payloads.length === 0 ? NEW_SEQUENCE : 0;
     const elements: Uint8Array[] = [];
-    for (let roomBytes = payloadBytesMax - 1; roomBytes > 0 && remaining.length > 0 && elements.length < ELEMENTS_MAX; ) {
+    for (let roomBytes = payloadBytesMax - 1; roomBytes > 0 && remaining.length > 0 && elements.length < ELEMENTS_MAX;) {
       const obu = remaining.shift() as Uint8Array;
       isContinued = obu.length > roomBytes;
       if (isContinued) remaining.unshift(obu.subarray(roomBytes));

@@ -17,7 +17,7 @@ const START_CODE = Uint8Array.of(0, 0, 1);
 /** Yields the NAL units of a byte stream (H.264, Annex B), without start codes and trailing zeros. */
 export function* annexBUnits(stream: Uint8Array): Generator<Buffer> {
   const bytes = bufferOf(stream);
-  for (let code = bytes.indexOf(START_CODE); code >= 0; ) {
+  for (let code = bytes.indexOf(START_CODE); code >= 0;) {
     const start = code + START_CODE.length;
     code = bytes.indexOf(START_CODE, start);
     let end = code < 0 ? bytes.length : code;
@@ -29,7 +29,7 @@ export function* annexBUnits(stream: Uint8Array): Generator<Buffer> {
 /** Returns the payloads for the NAL units of one frame. */
 export function h264Payloads(units: readonly Uint8Array[], payloadBytesMax: number): Uint8Array[] {
   const payloads: Uint8Array[] = [];
-  for (let index = 0; index < units.length; ) {
+  for (let index = 0; index < units.length;) {
     const count = countAggregatable(units, index, payloadBytesMax);
     const unit = units[index] as Uint8Array;
     if (count > 1) payloads.push(aggregate(units.slice(index, index + count)));

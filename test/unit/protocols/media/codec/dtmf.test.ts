@@ -76,8 +76,8 @@ describe('detection', () => {
     expect(detect(dtmfPackets('1199*#AD', timing))).toEqual([...'1199*#AD'].map((digit) => [digit, 100]));
   });
 
-  it('detects each received digit once and in order under loss, duplication and reordering', () => {
-    fc.assert(
+  it('detects each received digit once and in order under loss, duplication and reordering', async () => {
+    await fc.assert(
       fc.property(fc.nat(), fc.stringMatching(/^[0-9*#A-D]{1,12}$/), (seed, digits) => {
         const rng = createRng(seed);
         const arrived = dtmfPackets(digits, timing)

@@ -32,7 +32,7 @@ function depacketize(payloads: readonly Uint8Array[]): Uint8Array[] {
       nals.push(payload);
       continue;
     }
-    for (let at = 1; at < payload.length; ) {
+    for (let at = 1; at < payload.length;) {
       const length = ((payload[at] as number) << 8) | (payload[at + 1] as number);
       nals.push(payload.subarray(at + 2, at + 2 + length));
       at += 2 + length;
@@ -60,11 +60,11 @@ describe('packets', () => {
     expect(h264Payloads([unit(0x41, 64)], 64)).toEqual([unit(0x41, 64)]);
   });
 
-  it('round-trip NAL units of any type and size', () => {
+  it('round-trip NAL units of any type and size', async () => {
     const nal = fc
       .tuple(fc.integer({ min: 1, max: 23 }), fc.integer({ min: 0, max: 3 }), fc.uint8Array({ maxLength: 3000 }))
       .map(([type, nri, rest]) => Uint8Array.of((nri << 5) | type, ...rest));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(nal, { minLength: 1, maxLength: 6 }), fc.integer({ min: 64, max: 1400 }), (nals, bytesMax) => {
         const payloads = h264Payloads(nals, bytesMax);
         expect(Math.max(...payloads.map(({ length }) => length))).toBeLessThanOrEqual(bytesMax);

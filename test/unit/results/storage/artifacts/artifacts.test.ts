@@ -66,11 +66,11 @@ describe('addresses and keys', () => {
     expect(result.ok ? '' : result.problems[0]?.hint).not.toBe('');
   });
 
-  it('maps every file name to a distinct valid key', () => {
+  it('maps every file name to a distinct valid key', async () => {
     const segment = fc
       .string({ minLength: 1, maxLength: 20, unit: 'binary' })
       .filter((text) => !/[/\0]/.test(text) && text !== '.' && text !== '..');
-    fc.assert(
+    await fc.assert(
       fc.property(segment, segment, (one, other) => {
         expect(validateKey(pathToKey(`folder/${one}`))).toBeNull();
         if (Buffer.from(one).compare(Buffer.from(other)) !== 0) expect(pathToKey(one)).not.toBe(pathToKey(other));
@@ -124,14 +124,14 @@ describe('segments', () => {
 });
 
 describe('pacing', () => {
-  it('never exceeds its rate plus one burst, for any request pattern', () => {
+  it('never exceeds its rate plus one burst, for any request pattern', async () => {
     const requestsArbitrary = fc.array(
       fc.record({ bytes: fc.integer({ min: 1, max: 100_000 }), idleMs: fc.integer({ min: 0, max: 50 }) }),
       {
         minLength: 1,
       },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(requestsArbitrary, (requests) => {
         const rateBps = 8_000_000;
         let nowMs = 1000;
@@ -207,8 +207,8 @@ describe('a resumed upload', () => {
     }
   });
 
-  it('splits any file into no more parts than S3 allows', () => {
-    fc.assert(
+  it('splits any file into no more parts than S3 allows', async () => {
+    await fc.assert(
       fc.property(fc.integer({ min: 0, max: 5 * 1024 ** 4 }), (sizeBytes) => {
         const partBytes = partBytesFor(sizeBytes, 8 * 1024 * 1024);
         expect(partBytes).toBeGreaterThanOrEqual(8 * 1024 * 1024);

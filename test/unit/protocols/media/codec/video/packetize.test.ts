@@ -11,9 +11,9 @@ const SIZE = { width: 640, height: 360 };
 const bytesMax = fc.integer({ min: 64, max: 1400 });
 
 describe.each(['VP8', 'VP9'] as const)('%s', (codec) => {
-  it('packets reassemble to the frame, with or without picture IDs', () => {
+  it('packets reassemble to the frame, with or without picture IDs', async () => {
     const data = fc.uint8Array({ minLength: 1, maxLength: 5000, size: 'max' });
-    fc.assert(
+    await fc.assert(
       fc.property(data, bytesMax, fc.boolean(), fc.boolean(), (data, payloadBytesMax, isKey, hasPictureId) => {
         const payloads = packetizeFrame({ data, isKey }, { codec, ...SIZE, payloadBytesMax, hasPictureId });
         expect(Math.max(...payloads.map(({ length }) => length))).toBeLessThanOrEqual(payloadBytesMax);
@@ -36,14 +36,14 @@ it('a still frame has the requested size, but at least that of the image', () =>
   expect(hex(stillFrame('VP8', 180, true, 400).subarray(0, 10))).toBe('d014009d012a4001b400');
 });
 
-it('AV1 packets reassemble to the temporal unit without its delimiter, and only a keyframe begins a sequence', () => {
+it('AV1 packets reassemble to the temporal unit without its delimiter, and only a keyframe begins a sequence', async () => {
   const obu = fc
     .tuple(fc.constantFrom(1, 3, 4, 6), fc.uint8Array({ maxLength: 3000, size: 'max' }), fc.boolean())
     .map(([type, bytes, isShort]) => {
       const body = isShort ? bytes.subarray(0, bytes.length % 70) : bytes;
       return Buffer.of((type << 3) | 2, 0x80 | (body.length & 0x7f), 0x80 | (body.length >> 7), 0, ...body);
     });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(obu, { minLength: 1, maxLength: 8 }), bytesMax, fc.boolean(), (obus, payloadBytesMax, isKey) => {
       const data = Buffer.concat([Buffer.of(0x12, 0), ...obus]);
       const payloads = packetizeFrame({ data, isKey }, { codec: 'AV1', ...SIZE, payloadBytesMax, hasPictureId: false });

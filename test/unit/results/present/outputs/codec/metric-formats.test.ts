@@ -161,8 +161,8 @@ describe('the exposition format', () => {
     );
   });
 
-  it('puts every value into the correct bucket', () => {
-    fc.assert(
+  it('puts every value into the correct bucket', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.integer({ min: 0, max: 3_600_000 }), { minLength: 1, maxLength: 60 }), (values) => {
         const histogram = createHistogram();
         for (const value of values) recordInHistogram(histogram, value);
@@ -187,10 +187,10 @@ describe('remote write', () => {
     expect(new TextDecoder().decode(readSnappy(known))).toBe(`${literal}pedia `);
   });
 
-  it('carries any label value as valid UTF-8', () => {
+  it('carries any label value as valid UTF-8', async () => {
     const piece = fc.oneof(fc.string({ unit: 'binary', minLength: 1, maxLength: 8 }), fc.constant('\ud83d'));
     const valuesIn = (bodies: readonly Uint8Array[]) => bodies.flatMap(readWriteRequest).flatMap(({ labels }) => labels.text ?? []);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(piece, { minLength: 1, maxLength: 4 }), (pieces) => {
         const text = `a${pieces.join('')}`;
         const snapshot = snapshotOf([windowWith([counter('x', 1, { text })])]);
