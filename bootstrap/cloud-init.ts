@@ -173,6 +173,14 @@ const TRUST_STEPS = `if [ -f ${EXTRA_CAS_FILE} ]; then
   export NODE_EXTRA_CA_CERTS="$folder/${EXTRA_CAS_FILE}" SSL_CERT_DIR="$folder/cas:\${SSL_CERT_DIR:-/etc/ssl/certs}"
 fi`;
 
+/** The bundle has no libatomic if the launcher had none for this platform, as on a Mac. */
+const INSTALL_LIBATOMIC = `if ./runtime/node --version 2>&1 | grep -q libatomic; then
+  log 'installing libatomic'
+  if command -v dnf >/dev/null; then dnf install -qy libatomic
+  else apt-get update -q; apt-get install -qy -o DPkg::Lock::Timeout=120 libatomic1; fi
+fi
+`;
+
 const POWER_OFF = 'log "exit code $code: powering off"; sync; poweroff || shutdown -P now || systemctl poweroff --force';
 /** On a host, `poweroff` is the provider's mock, which ends only the instance's processes. */
 const END_PROCESSES = 'log "exit code $code: ending the processes of this run"; poweroff';
@@ -218,7 +226,7 @@ log 'bundle downloaded and verified'
 ${platform === 'container' ? PYTHON_EXTRACT : 'tar -xzf bundle.tar.gz'} || { log 'cannot extract the bundle'; exit 1; }
 ulimit -n 1048576 2>/dev/null || ulimit -n "$(ulimit -H -n)"
 ${TRUST_STEPS}
-${beforeJoinSteps(init)}log 'joining'
+${platform === 'instance' ? INSTALL_LIBATOMIC : ''}${beforeJoinSteps(init)}log 'joining'
 ./runtime/node dist/quilt-swarm.mjs join @ticket --data "$folder/data" ${flags.map(shellQuote).join(' ')} $announce${platform === 'host' ? HOST_NAME_FLAG : ''} &
 node=$!
 trap 'kill -TERM "$node"; wait "$node"; exit 143' TERM INT HUP

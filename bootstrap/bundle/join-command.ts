@@ -32,7 +32,7 @@ fetch | head -c ${bundle.sizeBytes} >"$archive" || refuse "cannot store $url in 
 sha256sum <"$archive" | grep -q ^${bundle.sha256} || refuse "the download from $url has the wrong hash, so it was not started"
 tar -xzf "$archive" -C "$program" && rm "$archive" || refuse "cannot unpack $url in $PWD"
 "$program/runtime/node" --version >/dev/null ||
-  refuse "the program from $url does not start here: it needs glibc 2.28 or newer, and a folder that is not mounted noexec"
+  refuse "the program from $url does not start here: it needs glibc 2.28 or newer, libatomic, and a folder that is not mounted noexec"
 exec "$program/quilt-swarm" join "$@"`;
 
 /** Words that the user appends become flags of `join`. The line begins with a program, so that `nohup` can precede it. */

@@ -30,11 +30,16 @@ export const addonPackagesOf = (platform: Platform): string[] => [
   `@node-datachannel/${platform}${platform.startsWith('linux-') ? '-gnu' : ''}`,
 ];
 
+/** Node needs this library, which minimal images lack. */
+export const LIBATOMIC = 'libatomic.so.1';
+
 /** The parts of a bundle that depend on the platform. */
 export interface Runtime {
   readonly platform: Platform;
   /** The Node executable. */
   readonly path: string;
+  /** A copy of libatomic for machines that lack it. */
+  readonly libatomicPath?: string;
   /** The folders of the addons by package name. If absent, those that are installed with the program are packed. */
   readonly addons?: ReadonlyMap<string, string>;
 }

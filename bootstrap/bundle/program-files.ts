@@ -7,7 +7,7 @@ import { dirname, join, resolve } from 'node:path';
 import { shellJoin } from '../../node/base/shell-quote.ts';
 import { stripElf } from './elf.ts';
 import { describeRuntime, SBOM_FILE, sbomFor } from './notices.ts';
-import { addonPackagesOf, HOST_PLATFORM, type Runtime, unameOf } from './platform.ts';
+import { addonPackagesOf, HOST_PLATFORM, LIBATOMIC, type Runtime, unameOf } from './platform.ts';
 
 export interface ProgramInit {
   /** Output of `npm run build`. */
@@ -60,20 +60,27 @@ function buildFiles({ distFolder, runtimes, isForInstances }: ProgramInit): Prog
   return [...new Map([...built, ...addonFiles].map((file) => [file.name, file])).values()];
 }
 
-function runtimeFiles({ path }: Runtime, folder: string, isStripped: boolean): ProgramFile[] {
+function runtimeFiles({ path, libatomicPath }: Runtime, folder: string, isStripped: boolean): ProgramFile[] {
   const { licensePath } = describeRuntime(path);
   const read = (): Buffer => (isStripped ? stripElf(readFileSync(path)) : readFileSync(path));
   const license = licensePath === undefined ? [] : filesAt(licensePath, `${folder}/LICENSE`);
-  return [{ name: `${folder}/node`, isExecutable: true, read }, ...license];
+  const library = libatomicPath === undefined ? [] : filesAt(libatomicPath, `${folder}/${LIBATOMIC}`);
+  return [{ name: `${folder}/node`, isExecutable: true, read }, ...license, ...library];
 }
 
-/** With several runtimes, `runtime/node` is this script, so that no caller needs to know the platform. */
+/**
+ * With several runtimes or a library, `runtime/node` is this script, so that no caller needs to know about them. The machine's own
+ * library comes first, because the packed one may need a newer glibc.
+ */
 const selectorScript = (runtimes: readonly Runtime[]): string => `#!/bin/sh
 case $(uname -sm) in
-${runtimes.map(({ platform }) => `  ${shellJoin(unameOf(platform))}) exec "\${0%/*}/${platform}/node" "$@" ;;`).join('\n')}
+${runtimes.map(({ platform }) => `  ${shellJoin(unameOf(platform))}) runtime="\${0%/*}/${platform}" ;;`).join('\n')}
+  *) echo "quilt-swarm: this bundle has no runtime for $(uname -sm)" >&2; exit 1 ;;
 esac
-echo "quilt-swarm: this bundle has no runtime for $(uname -sm)" >&2
-exit 1
+if [ -f "$runtime/${LIBATOMIC}" ] && ! "$runtime/node" --version >/dev/null 2>&1; then
+  export LD_LIBRARY_PATH="\${LD_LIBRARY_PATH:+$LD_LIBRARY_PATH:}$(readlink -f "$runtime")"
+fi
+exec "$runtime/node" "$@"
 `;
 
 /** `folders` holds the folders that already have an entry. */
@@ -103,11 +110,11 @@ async function* tarEntries(files: readonly ProgramFile[], folders: Set<string>):
  */
 export function programSections(init: ProgramInit): AsyncIterable<Buffer>[] {
   const { runtimes, isForInstances = false } = init;
-  const isMixed = runtimes.length > 1;
+  const hasSelector = runtimes.length > 1 || runtimes.some(({ libatomicPath }) => libatomicPath !== undefined);
   const selector = { name: 'runtime/node', isExecutable: true, read: () => Buffer.from(selectorScript(runtimes)) };
   const sections = [
-    [...buildFiles(init), ...(isMixed ? [selector] : [])],
-    ...runtimes.map((runtime) => runtimeFiles(runtime, isMixed ? `runtime/${runtime.platform}` : 'runtime', isForInstances)),
+    [...buildFiles(init), ...(hasSelector ? [selector] : [])],
+    ...runtimes.map((runtime) => runtimeFiles(runtime, hasSelector ? `runtime/${runtime.platform}` : 'runtime', isForInstances)),
   ];
   const folders = new Set(['.']);
   return sections.map((files) => tarEntries(files, folders));

@@ -2,8 +2,9 @@
 # Usage: as-arm64.sh FOLDER COMMAND...
 # Runs a command as if on an Arm machine: `uname` says so, and arm64 programs start under emulation. FOLDER is for scratch files.
 #
-# It needs Debian's qemu-user-static and libstdc++6-arm64-cross, and Linux 6.7 or newer, where the emulator can be registered
-# in a user namespace without affecting the machine. QEMU and QEMU_LD_PREFIX name other copies of the emulator and the libraries.
+# It needs Debian's qemu-user-static, libstdc++6-arm64-cross and libatomic1-arm64-cross, and Linux 6.7 or newer, where the emulator
+# can be registered in a user namespace without affecting the machine.
+# QEMU and QEMU_LD_PREFIX name other copies of the emulator and the libraries.
 set -eu
 [ "$1" = --inside ] || exec unshare --map-root-user --mount "$0" --inside "$@"
 scratch=$(mktemp -d "$2/arm64.XXXXXX")

@@ -23,7 +23,7 @@ podman() {
 }
 
 if ! podman image exists lab-debian; then
-  [ -x "$folder/debian/usr/bin/apt-get" ] || debootstrap --variant=minbase bookworm "$folder/debian"
+  [ -x "$folder/debian/usr/bin/apt-get" ] || debootstrap --variant=minbase --include=libatomic1 bookworm "$folder/debian"
   tar -c -C "$folder/debian" --exclude '*.deb' . | podman import --quiet - lab-debian
 fi
 

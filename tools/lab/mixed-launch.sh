@@ -5,7 +5,7 @@
 set -eu
 cd "$(dirname "$0")/../.."
 [ "$(id -u)" = 0 ] || { echo 'this lab needs root' >&2; exit 1; }
-QEMU=${QEMU:-$(command -v qemu-aarch64-static)} || { echo 'install qemu-user-static and libstdc++6-arm64-cross' >&2; exit 1; }
+QEMU=${QEMU:-$(command -v qemu-aarch64-static)} || { echo 'see as-arm64.sh for the packages to install' >&2; exit 1; }
 export QEMU
 folder=$(mktemp -d)
 trap 'rm -rf "$folder"' EXIT

@@ -5,6 +5,7 @@ import { readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { Argument, Command, InvalidArgumentError, Option } from 'commander';
+import { environmentVariable } from '../../adapters/environment.ts';
 import { loadIdentity } from '../../adapters/identity.ts';
 import { isPublicKey } from '../../adapters/mesh/agent-channel.ts';
 import { err, out, print } from '../../adapters/terminal.ts';
@@ -117,10 +118,11 @@ function revoke(folder: string, keys: readonly string[]): void {
 function printServiceFile(action: 'systemd' | 'daemonset', flags: Flags, cli: Command): void {
   const host = readScoutHost(flags.allow, flags.label);
   if (!host.ok) return finishWithProblems(host.problems);
-  if (action === 'systemd')
-    return out(
-      systemdUnit([process.execPath, entryPaths().node], [...accessArgs(flags), ...scoutArgs(flags), ...pathArgs('--data', flags.data)]),
-    );
+  if (action === 'systemd') {
+    const args = [...accessArgs(flags), ...scoutArgs(flags), ...pathArgs('--data', flags.data)];
+    // A bundle sets this variable on a host that lacks a library of its runtime.
+    return out(systemdUnit([process.execPath, entryPaths().node], args, environmentVariable('LD_LIBRARY_PATH')));
+  }
   if (flags.image === undefined) cli.error('error: daemonset needs --image, with an image built from bootstrap/Dockerfile');
   if ((flags.data ?? flags.journal ?? flags.label.host) !== undefined)
     cli.error('error: the DaemonSet sets --data, --journal and the label host itself');

@@ -44,7 +44,7 @@ function mockCommand(name: string, body = ''): void {
 function makeBundle(exit: number): string {
   mkdirSync(pathTo('made', 'runtime'), { recursive: true });
   mkdirSync(pathTo('made', 'dist'), { recursive: true });
-  const runtime = `#!/bin/sh\nfor word in "$@"; do printf '<%s>' "$word" >>"${pathTo('started')}"; done\ncat ticket >>"${pathTo('started')}"\nexit ${exit}\n`;
+  const runtime = `#!/bin/sh\n[ "$1" != --version ] || exec cat "${pathTo('version')}" >&2\nfor word in "$@"; do printf '<%s>' "$word" >>"${pathTo('started')}"; done\ncat ticket >>"${pathTo('started')}"\nexit ${exit}\n`;
   writeFileSync(pathTo('made', 'runtime', 'node'), runtime, { mode: 0o755 });
   writeFileSync(pathTo('made', 'dist', 'quilt-swarm.mjs'), '');
   expect(spawnSync('tar', ['-czf', pathTo('bundle'), '-C', pathTo('made'), '.']).status).toBe(0);
@@ -257,9 +257,9 @@ describe.skipIf(python.isMissing)(python.title('instance boot with peer-to-peer 
 });
 
 describe('rendered user data', () => {
-  it('quotes hostile values for the shell', () => {
+  it('quotes hostile values for the shell', async () => {
     const withoutNul = fc.string({ unit: 'binary', maxLength: 40 }).filter((text) => !text.includes('\0') && text.isWellFormed());
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(withoutNul, { minLength: 1, maxLength: 20 }), (values) => {
         const script = `for word in ${values.map(shellQuote).join(' ')}; do printf '%s\\0' "$word"; done`;
         expect(spawnSync('sh', ['-c', script], { encoding: 'utf8' }).stdout).toBe(values.map((value) => `${value}\0`).join(''));
@@ -285,6 +285,20 @@ describe('rendered user data', () => {
     // The log goes to the console, which can be read without logging in.
     expect(readFileSync(pathTo('console'), 'utf8')).toMatch(/^(quilt-swarm: \S+Z .*\n)+$/);
     expect(readFileSync(pathTo('console'), 'utf8')).toContain('Z exit code 0: powering off\n');
+  });
+
+  it.each([
+    { version: 'v26.0.0', installs: [] },
+    { version: 'error while loading shared libraries: libatomic.so.1', installs: [expect.stringMatching(/ install .*libatomic/)] },
+  ])('installs libatomic only if the runtime lacks it: $version', ({ version, installs }) => {
+    writeFileSync(pathTo('version'), version);
+    mockCommand('apt-get');
+    mockCommand('dnf');
+    const { write_files: files } = parse(unwrap(renderUserData(bootConfig({ bundleSha256: makeBundle(0) }), 16_384)));
+    const script = files[0].content.replaceAll('/dev/console', '/dev/null');
+    expect(spawnSync('sh', ['-c', script], { env: { PATH: `${pathTo('bin')}:${process.env.PATH}` } }).status).toBe(0);
+    expect(calls().filter((call) => call.includes(' install '))).toEqual(installs);
+    expect(readFileSync(pathTo('started'), 'utf8')).toContain('<join>');
   });
 
   /** Runs the command that cloud-init runs first on each boot. Returns the kill timer's delay in seconds. */

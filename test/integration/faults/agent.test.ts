@@ -222,6 +222,7 @@ it.each([
 it('prints service files that keep their arguments and let a host heal', () => {
   const unit = systemdUnit(['/opt/my node'], ['--label', 'a=5%$']).split('\n');
   expect(unit).toEqual(expect.arrayContaining(['ExecStart="/opt/my node" agent --label "a=5%%$$"', 'KillMode=process']));
+  expect(systemdUnit(['node'], [], '/opt/my runtime').split('\n')).toContain('Environment="LD_LIBRARY_PATH=/opt/my runtime"');
   const [, config, daemonSet] = parseAllDocuments(daemonSetManifest('image', [], 'labels: {}\n')).map((each) => each.toJS());
   expect(config.data).toEqual({ 'scout.yaml': 'labels: {}\n' });
   expect(daemonSet.spec.template.spec).toMatchObject({ hostPID: true, containers: [{ securityContext: { runAsUser: 0 } }] });
