@@ -36,7 +36,7 @@ const colors = HighlightStyle.define([
   { tag: [tags.propertyName, tags.definition(tags.propertyName)], color: 'var(--accent-text)' },
   { tag: tags.comment, color: 'var(--dim)', fontStyle: 'italic' },
   { tag: [tags.string, tags.content], color: 'var(--text)' },
-  { tag: [tags.number, tags.bool, tags.keyword, tags.atom], color: 'var(--series-2)' },
+  { tag: [tags.number, tags.bool, tags.keyword, tags.atom], color: 'var(--good)' },
   { tag: [tags.punctuation, tags.separator], color: 'var(--dim)' },
 ]);
 
