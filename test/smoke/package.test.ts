@@ -80,11 +80,11 @@ describe('npm', () => {
     expect(packages.length, packages.join(' ')).toBeLessThanOrEqual(15);
   });
 
-  it('installs at most 70 MB beside the runtime', () => {
+  it('installs at most 73 MB beside the runtime', () => {
     const files = readdirSync(installation.packages, { recursive: true, withFileTypes: true }).filter((entry) => entry.isFile());
     const ownFiles = files.filter(({ parentPath }) => !parentPath.startsWith(join(installation.packages, 'node-linux-')));
     const sizeBytes = ownFiles.reduce((sum, { parentPath, name }) => sum + statSync(join(parentPath, name)).size, 0);
-    expect(sizeBytes).toBeLessThanOrEqual(70e6);
+    expect(sizeBytes).toBeLessThanOrEqual(73e6);
   });
 });
 

@@ -189,6 +189,8 @@ describe.skipIf(need.isMissing)(need.title('against Janus'), () => {
     });
     onTestFinished(() => hooks.deregister());
     const app = require('express')();
+    // It calls this alias, which Node 26 has removed.
+    app.response.writeHeader = app.response.writeHead;
     const whep = new (require('janus-whep-server').JanusWhepServer)({
       janus: { address: janus.url },
       rest: { app, basePath: '/whep' },

@@ -63,13 +63,16 @@ async function startServices(caPath: string) {
     const { method, url, headers } = request;
     const isS3 = headers.host === SERVER_ADDRESS;
     if (headers.host === 'sso.test') {
-      const keys = { accessKeyId: KEY_ID, secretAccessKey: 'x', sessionToken: headers['x-amz-sso_bearer_token'] };
+      // As at AWS, each login has its own key ID. The SDK does not accept one again that has been rejected.
+      const sessionToken = headers['x-amz-sso_bearer_token'];
+      const keys = { accessKeyId: `ASIA${sessionToken}`, secretAccessKey: 'x', sessionToken };
       return void response.end(JSON.stringify({ roleCredentials: { ...keys, expiration: wallNowMs() + HOUR_MS } }));
     }
     if (expiredTokens.has(headers['x-amz-security-token'])) {
       const error = '<Error><Code>ExpiredToken</Code><Message>expired</Message></Error>';
       return void response.writeHead(400).end(isS3 ? error : `<Response><Errors>${error}</Errors></Response>`);
     }
+    headers.authorization &&= headers.authorization.replace(/ASIA\w+/, KEY_ID);
     const upstream = requestTo(`${isS3 ? s3.url : ec2.url}${url}`, { method, headers, agent: false });
     upstream.on('response', (reply) => reply.pipe(response.writeHead(reply.statusCode ?? 500, reply.headers)));
     request.pipe(upstream).on('error', () => response.destroy());

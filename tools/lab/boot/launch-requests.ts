@@ -5,6 +5,7 @@ import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
 import { HOST_PLATFORM } from '../../../bootstrap/bundle/platform.ts';
 import { type ProgramBundle, packProgram } from '../../../bootstrap/bundle/program-bundle.ts';
+import { obtainRuntimes } from '../../../bootstrap/bundle/runtime.ts';
 import { type BundleServer, serveBundle } from '../../../bootstrap/bundle/server.ts';
 import type { CloudType } from '../../../bootstrap/cloud.ts';
 import { loadCloudType } from '../../../bootstrap/cloud-registry.ts';
@@ -36,9 +37,8 @@ function unwrap<T>(result: Result<T>): T {
 /** `distFolder` is the output of `npm run build`. The archive is written to `folder`. */
 export async function serveLabProgram(distFolder: string, folder: string, host: string, machines: number): Promise<LabServedProgram> {
   const outPath = join(folder, 'program.tar.gz');
-  const bundle = unwrap(
-    await packProgram({ distFolder, runtimes: [{ platform: HOST_PLATFORM, path: process.execPath }], extras: [], outPath }),
-  );
+  const runtimes = unwrap(await obtainRuntimes([HOST_PLATFORM], () => {}));
+  const bundle = unwrap(await packProgram({ distFolder, runtimes, extras: [], outPath }));
   const token = randomBytes(16).toString('hex');
   return { bundle, server: unwrap(await serveBundle({ bundle, host, port: 0, token, machines })) };
 }
