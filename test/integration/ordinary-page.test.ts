@@ -21,6 +21,7 @@ async function serve(status: number, body: string) {
 it.each([
   [200, '<h1>Riding whip</h1>', 'http'],
   [301, '', 'http'],
+  [304, '', 'http'],
   [200, '', 'webrtc'],
   [204, '', 'webrtc'],
   [307, '', 'webrtc'],

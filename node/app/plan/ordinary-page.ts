@@ -5,11 +5,11 @@ import type { IncomingMessage } from 'node:http';
 import type { UrlRequest } from './read-request.ts';
 
 const RESPONSE_MS_MAX = 5000;
-const PAGE_REDIRECTS = [301, 302, 303, 308];
+const PAGE_STATUSES = [301, 302, 303, 304, 308];
 
 async function isPageResponse(response: IncomingMessage): Promise<boolean> {
   const { statusCode = 0 } = response;
-  if (statusCode >= 300) return PAGE_REDIRECTS.includes(statusCode);
+  if (statusCode >= 300) return PAGE_STATUSES.includes(statusCode);
   const firstChunk = await response[Symbol.asyncIterator]().next();
   return firstChunk.done !== true;
 }

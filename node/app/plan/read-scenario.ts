@@ -194,15 +194,16 @@ interface AddressFlags extends VariableFlags, RequestFlags {
 }
 
 const PAGE_NOTE = 'note: the URL answers GET like a page, so it is loaded over HTTP; for WebRTC, write whip:// or whep://';
+const WEBRTC_NOTE = 'note: the path stands for WebRTC, unless a run finds a page there; for HTTP, write quilt-swarm curl URL';
 
 /** Loads a URL whose path suggests WebRTC over plain HTTP if its server returns a page. */
 async function checkedRequest(request: UrlRequest, { insecure, mayContactTarget }: AddressFlags): Promise<UrlRequest> {
   const isGuess = /^http/i.test(request.address) && schemeOf(request.address, request).startsWith('wh');
-  if (!isGuess || !mayContactTarget) return request;
+  if (!isGuess) return request;
   const { isOrdinaryPage } = await import('./ordinary-page.ts');
-  if (!(await isOrdinaryPage(request, insecure === true))) return request;
-  err(PAGE_NOTE);
-  return { ...request, isPlainHttp: true };
+  const isPage = mayContactTarget === true && (await isOrdinaryPage(request, insecure === true));
+  err(isPage ? PAGE_NOTE : WEBRTC_NOTE);
+  return isPage ? { ...request, isPlainHttp: true } : request;
 }
 
 /** Generates the scenario of a URL run. Its files may be anywhere, or pipes, so they enter the bundle as built files. */
