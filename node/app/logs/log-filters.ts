@@ -95,6 +95,6 @@ export function queryOf({ from, to, grep = [], regex = [], ignoreCase }: LogFilt
   if (fromStamp !== undefined && toStamp !== undefined && toStamp <= fromStamp)
     return fail({ code: 'QUILT_NO_LOG', message: `--to (${toStamp}) is not after --from (${fromStamp})`, hint: 'correct one of them' });
   const compile = (pattern: string): RegExp => new RegExp(pattern, ignoreCase ? 'i' : '');
-  const blockPatterns = grep.map((text) => compile(text.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&')));
+  const blockPatterns = grep.map((text) => compile(RegExp.escape(text)));
   return ok({ fromStamp, toStamp, patterns: [...blockPatterns, ...regex.map(compile)], blockPatterns });
 }

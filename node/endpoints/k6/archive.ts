@@ -133,7 +133,7 @@ export function withoutValues<Data>(options: Data, variables: Variables): Data {
   const names = new Map(Object.entries(variables).flatMap(([name, value]) => (value === '' ? [] : [[value, name] as const])));
   if (names.size === 0) return options;
   const longestFirst = [...names.keys()].sort((a, b) => b.length - a.length);
-  const pattern = new RegExp(longestFirst.map((value) => value.replace(/[^\w\s]/g, '\\$&')).join('|'), 'g');
+  const pattern = new RegExp(longestFirst.map(RegExp.escape).join('|'), 'g');
   return mapStrings(options, (text) => text.replace(pattern, (value) => `\0${names.get(value)}\0`));
 }
 

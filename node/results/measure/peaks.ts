@@ -34,14 +34,6 @@ const levelKey = memoizeKeys((metric: string, group) => `${metric}\u001f${group}
 /** The key strings are cached, because all nodes use the same ones and each keeps `reportsMax` of them. */
 const reportKeyOf = memoizeKeys((second: number, key) => `${key}\u001f${second}`);
 
-function getOrCreate<K, V>(map: Map<K, V>, key: K, create: () => V): V {
-  const found = map.get(key);
-  if (found !== undefined) return found;
-  const created = create();
-  map.set(key, created);
-  return created;
-}
-
 function evictOldest(map: Map<unknown, unknown>, sizeMax: number): void {
   if (map.size > sizeMax) map.delete(map.keys().next().value);
 }
@@ -49,17 +41,17 @@ function evictOldest(map: Map<unknown, unknown>, sizeMax: number): void {
 export function addPeak(peaks: Peaks, node: NodeId, startMs: number, metric: string, group: string, level: number): void {
   const key = levelKey(metric, group);
   const second = Math.floor(startMs / 1000);
-  const reported = getOrCreate(peaks.told, node, () => new Map<string, number>());
+  const reported = peaks.told.getOrInsertComputed(node, () => new Map<string, number>());
   const reportKey = reportKeyOf(second, key);
   const previous = reported.get(reportKey) ?? 0;
   if (level <= previous) return;
   reported.set(reportKey, level);
-  const byNode = getOrCreate(peaks.highestByNode, key, () => new Map<NodeId, number>());
+  const byNode = peaks.highestByNode.getOrInsertComputed(key, () => new Map<NodeId, number>());
   if (level > (byNode.get(node) ?? 0)) byNode.set(node, level);
   evictOldest(reported, PEAK_LIMITS.reportsMax);
-  const pages = getOrCreate(peaks.pages, key, () => new Map<number, Float64Array>());
+  const pages = peaks.pages.getOrInsertComputed(key, () => new Map<number, Float64Array>());
   const pageNumber = Math.floor(second / PAGE_SECONDS);
-  const page = getOrCreate(pages, pageNumber, () => new Float64Array(PAGE_SECONDS));
+  const page = pages.getOrInsertComputed(pageNumber, () => new Float64Array(PAGE_SECONDS));
   const slot = second - pageNumber * PAGE_SECONDS;
   const sum = page[slot]! + level - previous;
   page[slot] = sum;

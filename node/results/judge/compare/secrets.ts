@@ -47,7 +47,7 @@ export const comparableRun = (run: ComparedRun, secrets: readonly string[]): Com
 /** Matches the names from which a redacted name can have been made, and captures their secrets. */
 function patternOf(redactedName: string): RegExp {
   const literals = redactedName.replace(/ (?:#\d+|\(other\))$/, '').split(MASK);
-  return new RegExp(`^${literals.map((text) => text.replace(/[^\w\s]/g, '\\$&')).join('([^?&\\s]+)')}$`);
+  return new RegExp(`^${literals.map(RegExp.escape).join('([^?&\\s]+)')}$`);
 }
 
 const recordedTags = ({ summary, aggregate }: ComparedRun): Tags[] => [
