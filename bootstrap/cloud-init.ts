@@ -176,8 +176,8 @@ fi`;
 /** The bundle has no libatomic if the launcher had none for this platform, as on a Mac. */
 const INSTALL_LIBATOMIC = `if ./runtime/node --version 2>&1 | grep -q libatomic; then
   log 'installing libatomic'
-  if command -v dnf >/dev/null; then dnf install -qy libatomic
-  else apt-get update -q; apt-get install -qy -o DPkg::Lock::Timeout=120 libatomic1; fi
+  if command -v dnf >/dev/null; then timeout 180 dnf install -qy libatomic
+  else timeout 60 apt-get update -q; timeout 180 apt-get install -qy -o DPkg::Lock::Timeout=120 libatomic1; fi
 fi
 `;
 

@@ -118,6 +118,8 @@ function runOn(runtimePath) {
   child.on('exit', (code, signal) => {
     // Node 20 aborts when it tries to restore a terminal that has been closed, but skips closed descriptors.
     for (const descriptor of terminals.filter((each) => !isatty(each))) closeSync(descriptor);
+    // This is the status of the dynamic loader, and never that of the program.
+    if (code === 127) giveUp(`its runtime ${runtimePath} lacks a library: install the package libatomic1 or libatomic`);
     if (signal === null) process.exit(code ?? 1);
     for (const each of signals) process.removeListener(each, passOn);
     process.kill(process.pid, signal);

@@ -2,7 +2,8 @@
 // (tools/notices), but it may have run on another machine, with another version of Node.
 
 import { existsSync, readFileSync } from 'node:fs';
-import { basename, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
+import { LIBATOMIC_COMPONENT } from './libatomic.ts';
 import { addonPackagesOf, HOST_PLATFORM, type Runtime } from './platform.ts';
 
 export const NOTICES_FILE = 'THIRD-PARTY-NOTICES.txt';
@@ -21,7 +22,8 @@ export const nodeIdentity = (version: string): Record<'name' | 'version' | 'purl
 /** Reads the files beside the runtime's bin/ folder, because an executable for the instances may not start here. */
 export function describeRuntime(runtimePath: string): Record<'version' | 'licensePath', string | undefined> {
   const find = (...paths: string[]): string | undefined => paths.map((path) => join(runtimePath, '../..', path)).find(existsSync);
-  const licensePath = find('LICENSE', 'share/doc/nodejs/LICENSE');
+  // The last place is that in a bundle.
+  const licensePath = find('LICENSE', 'share/doc/nodejs/LICENSE', join(basename(dirname(runtimePath)), 'LICENSE'));
   if (runtimePath === process.execPath) return { version: process.versions.node, licensePath };
   const manifestPath = find('package.json');
   return { version: manifestPath && JSON.parse(readFileSync(manifestPath, 'utf8')).version, licensePath };
@@ -56,5 +58,10 @@ export function sbomFor(builtSbom: string, runtimes: readonly Runtime[]): string
     if (Array.isArray(value) && hasOtherPlatforms) return withPackedAddons(value, runtimes);
     return value?.purl === node.purl ? { ...value, ...node } : value;
   });
+  if (runtimes.some(({ libatomicPath }) => libatomicPath !== undefined)) {
+    sbom.components.push(LIBATOMIC_COMPONENT);
+    sbom.dependencies.push({ ref: LIBATOMIC_COMPONENT.purl, dependsOn: [] });
+    sbom.dependencies[0].dependsOn.push(LIBATOMIC_COMPONENT.purl);
+  }
   return `${JSON.stringify(sbom, null, 2)}\n`;
 }

@@ -30,9 +30,6 @@ export const addonPackagesOf = (platform: Platform): string[] => [
   `@node-datachannel/${platform}${platform.startsWith('linux-') ? '-gnu' : ''}`,
 ];
 
-/** Node needs this library, which minimal images lack. */
-export const LIBATOMIC = 'libatomic.so.1';
-
 /** The parts of a bundle that depend on the platform. */
 export interface Runtime {
   readonly platform: Platform;

@@ -6,8 +6,9 @@ import { createRequire } from 'node:module';
 import { dirname, join, resolve } from 'node:path';
 import { shellJoin } from '../../node/base/shell-quote.ts';
 import { stripElf } from './elf.ts';
+import { LIBATOMIC } from './libatomic.ts';
 import { describeRuntime, SBOM_FILE, sbomFor } from './notices.ts';
-import { addonPackagesOf, HOST_PLATFORM, LIBATOMIC, type Runtime, unameOf } from './platform.ts';
+import { addonPackagesOf, HOST_PLATFORM, type Runtime, unameOf } from './platform.ts';
 
 export interface ProgramInit {
   /** Output of `npm run build`. */

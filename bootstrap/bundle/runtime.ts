@@ -8,9 +8,10 @@ import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 import { fail, ok, type Problem, type Result } from '../../node/base/errors.ts';
 import { isElfFile } from './elf.ts';
+import { findLibatomic } from './libatomic.ts';
 import { obtainPackage } from './npm-package.ts';
 import pinnedPackages from './pinned-packages.json' with { type: 'json' };
-import { HOST_PLATFORM, LIBATOMIC, type Platform, type Runtime, unameOf } from './platform.ts';
+import { HOST_PLATFORM, type Platform, type Runtime } from './platform.ts';
 
 /**
  * Returns a runtime for each platform: the installed one for this computer's, and the pinned packages for any other. Their
@@ -25,18 +26,10 @@ export async function obtainRuntimes(
   for (const platform of platforms.toSorted()) {
     const runtime = platform === HOST_PLATFORM ? hostRuntime(isLocalOnly) : await foreignRuntime(platform, onProgress);
     if (!runtime.ok) return runtime;
-    runtimes.push({ ...runtime.value, libatomicPath: findLibatomic(runtime.value) });
+    const libatomicPath = isElfFile(runtime.value.path) ? findLibatomic(platform) : undefined;
+    runtimes.push({ ...runtime.value, libatomicPath });
   }
   return ok(runtimes);
-}
-
-/** Looks where distributions keep their own library, and where Debian's packages for other architectures put theirs. */
-function findLibatomic({ platform, path }: Runtime): string | undefined {
-  if (!isElfFile(path)) return undefined;
-  const triplet = `${unameOf(platform).replace('Linux ', '')}-linux-gnu`;
-  const ownFolders = platform === HOST_PLATFORM && !isMusl() ? ['/usr/lib64', '/usr/lib'] : [];
-  const folders = [`/usr/lib/${triplet}`, `/usr/${triplet}/lib`, ...ownFolders];
-  return folders.map((folder) => join(folder, LIBATOMIC)).find(existsSync);
 }
 
 function hostRuntime(isLocalOnly: boolean): Result<Runtime> {

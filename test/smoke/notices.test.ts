@@ -117,6 +117,13 @@ describe('the notices and the SBOM', () => {
     expectConnected(packedSbom);
   });
 
+  it('list a packed libatomic', () => {
+    const runtimes = [{ platform: HOST_PLATFORM, path: process.execPath, libatomicPath: 'libatomic.so.1' }];
+    const packedSbom: Sbom = JSON.parse(sbomFor(readText(distFolder, SBOM_FILE), runtimes));
+    expect(packedSbom.components.filter(({ name }) => name === 'libatomic')).toHaveLength(1);
+    expectConnected(packedSbom);
+  });
+
   it('list the addons of each packed platform', () => {
     const runtimes = (['linux-arm64', 'linux-x64'] as const).map((platform) => ({ platform, path: process.execPath }));
     const mixed: Sbom = JSON.parse(sbomFor(readText(distFolder, SBOM_FILE), runtimes));

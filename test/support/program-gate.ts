@@ -10,7 +10,7 @@ import { delimiter, join } from 'node:path';
 const BASE_PROGRAMS = `npm npx sh bash awk sed grep find xargs tar gzip cmp diff getconf getent hostname ldd which
   [ base64 basename cat chmod chown cp cut date dd df dirname du echo env expr false head id ln ls mkdir mkfifo mktemp mv nice
   nohup nproc od printenv printf pwd readlink realpath rm rmdir seq sha256sum sleep sort stat stty sync tail tee test timeout
-  touch tr true truncate uname uniq wc yes fallocate flock mount prlimit runuser setsid umount`.split(/\s+/);
+  touch tr true truncate uname uniq wc yes fallocate flock mknod mount prlimit runuser setsid umount`.split(/\s+/);
 
 /** Debian keeps sshd, nginx and nft off the PATH of ordinary users. */
 const ADMIN_FOLDERS = ['/usr/local/sbin', '/usr/sbin', '/sbin'];

@@ -75,7 +75,7 @@ export const explain = ({ reason, message }: { readonly reason?: string | undefi
 
 const LOG_TAIL_LINES = 4;
 const BOOT_REMEDY =
-  'the image needs glibc, libstdc++, sh, GNU coreutils and python3, and network policies must let the pods reach the swarm';
+  'the image needs glibc, libstdc++, libatomic, sh, GNU coreutils and python3, and network policies must let the pods reach the swarm';
 
 /** Returns Kubernetes' account of why an instance has ended, and the remedy. */
 export function endOf({ job, pod }: JobIndex): { readonly message: string; readonly hint: string } {

@@ -1,15 +1,20 @@
 // The two objects of a launch request: an indexed Job, and a Secret with the boot script, which holds the ticket. The Job
 // has a deadline and a time to live, and owns its pods and the Secret, so Kubernetes removes everything without the launcher.
 
-import { defaultArchitecture } from '../../bundle/platform.ts';
+import { findLibatomic } from '../../bundle/libatomic.ts';
+import { type Architecture, defaultArchitecture, linuxPlatform } from '../../bundle/platform.ts';
 import { type CloudLaunchRequest, runTagsOf, TAG_KEYS } from '../../cloud.ts';
 import { DATA_GB_FREE } from '../../disk-size.ts';
 import { parsePodType } from '../../pod-request.ts';
 import type { Job } from './api.ts';
 import { applyPodTemplate, type Fields, fieldAt, isMapping, NODE_CONTAINER } from './pod-template.ts';
 
-/** Debian with python3, which is all that the boot script needs. */
-export const IMAGE_DEFAULT = 'docker.io/library/python:3.13-slim';
+/** Debian with python3, which is all that the boot script needs. Only the full image has libatomic, if the bundle lacks it. */
+export function defaultImage(arch: Architecture, findLibrary = findLibatomic): string {
+  const isLibatomicPacked = findLibrary(linuxPlatform(arch)) !== undefined;
+  return `docker.io/library/python:3.13${isLibatomicPacked ? '-slim' : ''}`;
+}
+
 export const TYPE_LABEL = 'quilt-type';
 
 const BOOT_MOUNT = '/etc/quilt-swarm';
@@ -66,7 +71,7 @@ function containerOf(request: JobRequest): object {
   const limits = { cpu: String(size?.cores), memory: `${size?.memoryGiB}Gi` };
   return {
     name: NODE_CONTAINER,
-    image: image ?? IMAGE_DEFAULT,
+    image: image ?? defaultImage(request.arch ?? defaultArchitecture()),
     command: ['sh', `${BOOT_MOUNT}/boot.sh`],
     workingDir: WORK_MOUNT,
     env: [{ name: 'HOME', value: WORK_MOUNT }],

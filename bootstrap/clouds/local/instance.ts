@@ -11,6 +11,7 @@ import { join, resolve } from 'node:path';
 import { findExecutable } from '../../../node/base/programs/find-executable.ts';
 import { hasProcfs, isProcessAlive, startTicksOf } from '../../../node/base/programs/process-status.ts';
 import { removeBundles } from '../../../node/runtime/remove-bundles.ts';
+import { runtimeLibraryPath } from '../../bundle/libatomic.ts';
 import type { CloudLaunchRequest, Instance } from '../../cloud.ts';
 import { createLivenessPipe, isLivenessPipeHeld } from './liveness-pipe.ts';
 
@@ -69,7 +70,13 @@ export function startLocalInstance(stateFolder: string, id: string, request: Clo
     cwd: folder,
     detached: true,
     stdio: ['ignore', output, output, ...pipes],
-    env: { PATH: `${bin}:${systemPath}`, HOME: folder, LANG: 'C.UTF-8', QUILT_LOCAL_NODE: process.execPath },
+    env: {
+      PATH: `${bin}:${systemPath}`,
+      HOME: folder,
+      LANG: 'C.UTF-8',
+      QUILT_LOCAL_NODE: process.execPath,
+      LD_LIBRARY_PATH: runtimeLibraryPath(),
+    },
   });
   for (const descriptor of [output, ...pipes]) closeSync(descriptor);
   child.on('error', () => {

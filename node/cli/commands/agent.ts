@@ -5,7 +5,7 @@ import { readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { Argument, Command, InvalidArgumentError, Option } from 'commander';
-import { environmentVariable } from '../../adapters/environment.ts';
+import { runtimeLibraryPath } from '../../../bootstrap/bundle/libatomic.ts';
 import { loadIdentity } from '../../adapters/identity.ts';
 import { isPublicKey } from '../../adapters/mesh/agent-channel.ts';
 import { err, out, print } from '../../adapters/terminal.ts';
@@ -120,8 +120,7 @@ function printServiceFile(action: 'systemd' | 'daemonset', flags: Flags, cli: Co
   if (!host.ok) return finishWithProblems(host.problems);
   if (action === 'systemd') {
     const args = [...accessArgs(flags), ...scoutArgs(flags), ...pathArgs('--data', flags.data)];
-    // A bundle sets this variable on a host that lacks a library of its runtime.
-    return out(systemdUnit([process.execPath, entryPaths().node], args, environmentVariable('LD_LIBRARY_PATH')));
+    return out(systemdUnit([process.execPath, entryPaths().node], args, runtimeLibraryPath()));
   }
   if (flags.image === undefined) cli.error('error: daemonset needs --image, with an image built from bootstrap/Dockerfile');
   if ((flags.data ?? flags.journal ?? flags.label.host) !== undefined)

@@ -58,7 +58,7 @@ describe('a key file', () => {
     writeFileSync(path, generateKeyPairSync('ed448').privateKey.export({ format: 'pem', type: 'pkcs8' }));
     expect(codeOf(loadOrMakeIdentity(path))).toBe('QUILT_KEY_INVALID');
     expect(codeOf(loadOrMakeIdentity(folder))).toBe('QUILT_KEY_UNREADABLE');
-    // A folder cannot be created under a file. (Under /proc, Node 24's recursive mkdir never returns.)
+    // A folder cannot be created under a file. (Under /proc, Node's recursive mkdir can hang.)
     expect(codeOf(saveIdentity(join(path, 'below-a-file', 'node.key'), makeIdentity()))).toBe('QUILT_KEY_UNWRITABLE');
   });
 });
