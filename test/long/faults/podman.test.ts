@@ -71,7 +71,8 @@ describe.skipIf(need.isMissing)(need.title('faults on Podman containers'), { tim
   }
   async function applied(type: string, options: unknown) {
     const injection = inject(openExecutor(), faultOf(type, options));
-    expect(await injection.first).toMatchObject({ is: 'applied' });
+    const outcome = await injection.first;
+    expect(outcome, JSON.stringify(outcome)).toMatchObject({ is: 'applied' });
     return injection;
   }
 
@@ -105,6 +106,7 @@ describe.skipIf(need.isMissing)(need.title('faults on Podman containers'), { tim
 
   it('ends a fault whose container is gone', async () => {
     start('extra');
+    onTestFinished(() => void podman('rm', '--force', '--ignore', '--time=0', 'extra'));
     const injection = await applied('bandwidth', { rate: '1Mbit', interfaces: 'lo', within: 'extra' });
     expect(inside('extra', 'tc', 'qdisc', 'show').stdout).toContain('htb');
     podman('rm', '--force', '--time=0', 'extra');
