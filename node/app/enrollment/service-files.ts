@@ -5,13 +5,15 @@ import { stringify } from 'yaml';
 /** Quotes a word for ExecStart, in which % and $ are special even between quotes (systemd.service(5)). */
 const unitWord = (word: string): string => (/^[\w./:=@-]+$/.test(word) ? word : JSON.stringify(word).replace(/[%$]/g, '$&$&'));
 
+const libraryPathLine = (path?: string): string => (path === undefined ? '' : `Environment=${unitWord(`LD_LIBRARY_PATH=${path}`)}\n`);
+
 export const systemdUnit = (program: readonly string[], args: readonly string[], libraryPath?: string): string => `[Unit]
 Description=quilt-swarm agent
 Wants=network-online.target
 After=network-online.target
 
 [Service]
-${libraryPath === undefined ? '' : `Environment=${unitWord(`LD_LIBRARY_PATH=${libraryPath}`)}\n`}ExecStart=${[...program, 'agent', ...args].map(unitWord).join(' ')}
+${libraryPathLine(libraryPath)}ExecStart=${[...program, 'agent', ...args].map(unitWord).join(' ')}
 Restart=always
 RestartSec=2
 # The scout, its watchdogs and keepers heal this host, and must outlive the agent. So must the services that they restart.
