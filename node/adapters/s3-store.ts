@@ -14,6 +14,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Readable } from 'node:stream';
 import { DeleteObjectCommand, GetObjectCommand, HeadObjectCommand, ListObjectsV2Command, S3Client } from '@aws-sdk/client-s3';
+import { type AwsLogin, createLogin } from '../api/aws-login.ts';
 import type { ProxyRoutes } from '../api/outbound.ts';
 import { validateKey } from '../results/storage/artifacts/address.ts';
 import { type HashedFile, hashFile, localFileProblem, receiveFile } from '../results/storage/artifacts/files.ts';
@@ -185,15 +186,13 @@ export async function resolveLocalRegion(environment: (name: string) => string |
   }
 }
 
-/** The SDK keeps the keys of a profile forever, but the operator may have logged in again since they were read. */
-function renewRejectedCredentials({ config, middlewareStack }: S3Client): void {
+/** The operator may have logged in again since the keys were read. */
+function renewRejectedCredentials({ middlewareStack }: S3Client, login: AwsLogin): void {
   middlewareStack.add(
     (next) => async (args) => {
-      const keys = await config.credentials();
+      const keys = await login.keys();
       return next(args).catch(async (error) => {
-        if (s3CauseOf(error) !== 'credentials') throw error;
-        const renewed = await config.credentials({ forceRefresh: true }).catch(() => keys);
-        if (renewed.accessKeyId === keys.accessKeyId && renewed.sessionToken === keys.sessionToken) throw error;
+        if (s3CauseOf(error) !== 'credentials' || !(await login.renew(keys))) throw error;
         return next(args);
       });
     },
@@ -201,32 +200,37 @@ function renewRejectedCredentials({ config, middlewareStack }: S3Client): void {
   );
 }
 
-function createClient({ environment, ...init }: S3StoreInit, endpoint: string | null): S3Client {
+function openLogin(environment: S3StoreInit['environment'], region: () => Promise<string>, requestHandler: object): AwsLogin {
   const accessKeyId = environment('AWS_ACCESS_KEY_ID');
   const secretAccessKey = environment('AWS_SECRET_ACCESS_KEY');
-  const credentials =
-    accessKeyId === undefined || secretAccessKey === undefined
-      ? {}
-      : { credentials: { accessKeyId, secretAccessKey, sessionToken: environment('AWS_SESSION_TOKEN') } };
-  const timeouts = { connectionTimeout: CONNECT_MS_MAX, socketTimeout: init.idleMsMax ?? IDLE_MS_MAX };
-  const requestHandler = init.routes === undefined ? timeouts : createRoutingHandler(timeouts, init.routes);
+  if (accessKeyId !== undefined && secretAccessKey !== undefined) {
+    const keys = { accessKeyId, secretAccessKey, sessionToken: environment('AWS_SESSION_TOKEN') };
+    return createLogin(() => async () => keys);
+  }
   // The client passes these on to the SDK's credential chain, whose SSO clients do not inherit the request handler.
   const chainOptions = { ignoreCache: true, clientConfig: { requestHandler } };
-  let region: Promise<string> | undefined;
+  return createLogin(() => new S3Client({ region, requestHandler, ...chainOptions }).config.credentials);
+}
+
+function createClient({ environment, ...init }: S3StoreInit, endpoint: string | null): S3Client {
+  const timeouts = { connectionTimeout: CONNECT_MS_MAX, socketTimeout: init.idleMsMax ?? IDLE_MS_MAX };
+  const requestHandler = init.routes === undefined ? timeouts : createRoutingHandler(timeouts, init.routes);
+  let resolvedRegion: Promise<string> | undefined;
+  const region = (): Promise<string> => {
+    resolvedRegion ??= resolveLocalRegion(environment);
+    return resolvedRegion;
+  };
+  const login = openLogin(environment, region, requestHandler);
   const client = new S3Client({
-    region() {
-      region ??= resolveLocalRegion(environment);
-      return region;
-    },
-    ...credentials,
+    region,
+    credentials: login.keys,
     ...(endpoint === null ? {} : { endpoint, forcePathStyle: true }),
     maxAttempts: init.attemptsMax ?? ATTEMPTS_MAX,
     requestChecksumCalculation: 'WHEN_REQUIRED',
     responseChecksumValidation: 'WHEN_REQUIRED',
     requestHandler,
-    ...chainOptions,
   });
-  renewRejectedCredentials(client);
+  renewRejectedCredentials(client, login);
   return client;
 }
 

@@ -5,6 +5,7 @@
 // calls.ts and errors.ts turn API failures into values, permissions.ts defines the least-privilege policy, and sdk.ts
 // wraps the AWS SDK.
 
+import type { AwsLogin } from '../../../node/api/aws-login.ts';
 import { fail, ok, type Result } from '../../../node/base/errors.ts';
 import type { Cloud, CloudComponents, CloudType } from '../../cloud.ts';
 import { createNotePrinter } from '../../validation-notes.ts';
@@ -23,7 +24,6 @@ import {
   withLaunchSettings,
 } from './launch-settings.ts';
 import { fetchConsoleOutput, listInstances, runTagFilters, terminationReasons } from './listing.ts';
-import type { AwsLogin } from './login.ts';
 import { findEc2Network, subnetIdsFrom } from './network.ts';
 import { listAwsNetworkResources } from './network-resources.ts';
 import { renderPolicy } from './permissions.ts';

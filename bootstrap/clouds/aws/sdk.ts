@@ -3,10 +3,10 @@
 // them. SDK retries are disabled, because calls.ts retries with the injected clock and randomness. The SDK takes a
 // third of a second and 140 MB to load, so it is loaded on demand.
 
+import { type AwsKeys, type AwsKeysProvider, type AwsLogin, createLogin, isCredentialError } from '../../../node/api/aws-login.ts';
 import { fail, ok, type Result } from '../../../node/base/errors.ts';
 import type { CloudComponents } from '../../cloud.ts';
 import type { ActionName, OnProviderTime, SendToEc2 } from './api-types.ts';
-import { type AwsKeys, type AwsKeysProvider, type AwsLogin, createLogin, isCredentialError } from './login.ts';
 
 export interface SdkInit extends Pick<CloudComponents, 'environment' | 'prompt' | 'agents'> {
   readonly region: string;
@@ -86,8 +86,7 @@ export function openAwsClient(sdk: AwsSdk, init: SdkInit): AwsClient {
     maxAttempts: 1,
     requestHandler: requestHandlerOptions(init.agents, responseMsMax),
     ...(endpoint === undefined ? {} : { endpoint }),
-    // This flag stops the SDK from caching the credentials itself.
-    credentials: Object.assign(() => login.keys(), { memoized: true }),
+    credentials: login.keys,
   });
   client.middlewareStack.add(
     (next) => async (request) => {

@@ -4,7 +4,7 @@
 import { describe, expect, it } from 'vitest';
 import type { SendToEc2 } from '../../../../../bootstrap/clouds/aws/api-types.ts';
 import { createEc2Caller } from '../../../../../bootstrap/clouds/aws/calls.ts';
-import { type AwsKeys, createLogin } from '../../../../../bootstrap/clouds/aws/login.ts';
+import { type AwsKeys, createLogin } from '../../../../../node/api/aws-login.ts';
 
 const failure = (name: string, message = 'why'): Error => Object.assign(new Error(message), { name });
 

@@ -1,7 +1,7 @@
-// Holds the credentials that requests are signed with. The AWS SDK caches credentials for the lifetime of the process, but
-// users and CI rotate them, even during a run whose instances must still be terminated. When EC2 rejects the
-// credentials, they are reloaded, and the call is retried only if they changed. One login serves all regions, because
-// an MFA code is valid only once.
+// Holds the credentials that requests to EC2 and S3 are signed with. Users and CI rotate them, even during a run whose instances
+// must still be terminated. The AWS SDK caches them for the lifetime of the process, and after a failed refresh it ignores a new
+// login for a minute or more. So when AWS rejects the credentials, a new provider chain reloads them, and the call is retried only
+// if they changed. One login serves all regions, because an MFA code is valid only once.
 
 export interface AwsKeys {
   readonly accessKeyId: string;
@@ -13,6 +13,7 @@ export interface AwsKeys {
 export type AwsKeysProvider = () => Promise<AwsKeys>;
 
 export interface AwsLogin {
+  /** Can be a client's `credentials`. The flag `memoized` stops the SDK from caching them itself. */
   readonly keys: AwsKeysProvider;
   /** Reloads the credentials. Returns whether they differ from the rejected ones. */
   renew(rejectedKeys: AwsKeys): Promise<boolean>;
@@ -44,7 +45,7 @@ export function createLogin(openChain: () => AwsKeysProvider): AwsLogin {
     chain = next;
   };
   return {
-    keys: () => chain(),
+    keys: Object.assign(() => chain(), { memoized: true }),
     async renew(rejectedKeys) {
       try {
         // Another call may have reloaded them already.
