@@ -42,9 +42,10 @@ seed=$!
 {
   while read -r line && [ "${line%% *}" != env ]; do :; done
   emulated sh -c "$line --data node --listen /ip4/127.0.0.1/tcp/4003" &
-  tee summary.txt
+  cat
 } <output
 # An emulated node may be slow enough to taint the run.
 wait "$seed" || [ $? = 116 ]
-grep -q '2 of 2 met' summary.txt
+states=$(node -p "require('./seed/report/summary.json').thresholds.map(({ state }) => state).join()")
+[ "$states" = pass,pass ]
 echo 'the arm64 node met the thresholds'
