@@ -140,7 +140,7 @@ const RESPONSE_DIAGNOSES: Readonly<Record<string, DiagnosisText>> = {
   },
   'meeting-unheard': {
     text: 'listeners heard sound, but not their meeting',
-    hint: 'check the PIN, `media.dtmf`, and whether the room waits for a host; for long prompts, raise `meetings.verify.joinWithin`',
+    hint: "if they hear it under less load, check the bridge's CPU use; otherwise check the PIN, `media.dtmf`, and whether the room waits for a host; for long prompts, raise `meetings.verify.joinWithin`",
   },
   'speaker-missing': {
     text: 'a speaker was not heard',

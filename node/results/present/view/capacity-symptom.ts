@@ -1,6 +1,7 @@
 // Says in a user's words what happened above the capacity of a search by meetings, such as "audio became choppy, and the
 // CPU of bridge-1 was full".
 
+import { formatEvaluatedThreshold } from '../../explain/capacity/trial.ts';
 import type { ExhaustedResource, SearchStep, Sizing } from '../../explain/capacity/types.ts';
 import { isCertainMiss } from '../../measure/uncertainty.ts';
 
@@ -21,9 +22,11 @@ const SYMPTOMS: readonly (readonly [pattern: RegExp, text: string])[] = [
 ];
 const REJECTION = /^(status-[456]\d\d|busy|declined|unavailable|no-bandwidth|rejected)$/;
 
-/** The failed thresholds decided the step, so they come before its errors. */
+/** The threshold that decided the step comes first, then the other failed thresholds, and then the errors. */
 function symptomOf({ thresholds, causes = [], why }: SearchStep): string {
-  const metrics = thresholds.filter(isCertainMiss).map(({ selector }) => selector.replace(/\{.*/s, ''));
+  const failed = thresholds.filter(isCertainMiss);
+  const deciding = failed.filter((threshold) => formatEvaluatedThreshold(threshold) === why);
+  const metrics = [...deciding, ...failed].map(({ selector }) => selector.replace(/\{.*/s, ''));
   const symptoms = [...metrics, ...causes].flatMap((name) => SYMPTOMS.find(([pattern]) => pattern.test(name))?.[1] ?? []);
   const rejection = causes.find((cause) => REJECTION.test(cause));
   const isRejected = metrics.length === 0 && rejection !== undefined;

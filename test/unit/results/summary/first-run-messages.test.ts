@@ -37,6 +37,7 @@ it.each([
   ['status-404', 'offer answered 404 404 page not found', '/NAME/whep'],
   ['dtls-closed', '', 'when the publisher leaves'],
   ['restart-refused', '', 'ice.restartEvery'],
+  ['meeting-unheard', '', "the bridge's CPU use"],
 ])('%s from a media server has a hint', (cause, example, expectedHint) => {
   expect(diagnoseError({ cause, example }).hint).toContain(expectedHint);
 });

@@ -14,6 +14,7 @@ import { streamSamplesOf } from '../../../../../node/results/explain/capacity/de
 import { generatorCores, searchResultsOf, sizingExitOf } from '../../../../../node/results/explain/capacity/results.ts';
 import { advanceSearch, createSearchState } from '../../../../../node/results/explain/capacity/search.ts';
 import { evaluateInterval } from '../../../../../node/results/explain/capacity/seconds.ts';
+import { formatEvaluatedThreshold } from '../../../../../node/results/explain/capacity/trial.ts';
 import type { CpuSplit, EvaluatedThreshold, SearchPorts, Sizing, SwarmSecond } from '../../../../../node/results/explain/capacity/types.ts';
 import { fitUsl } from '../../../../../node/results/explain/capacity/usl.ts';
 import { sizePage } from '../../../../../node/results/present/html/size-page.ts';
@@ -353,6 +354,13 @@ describe('the answer of a search by meetings', () => {
     const thresholds = limit.thresholds.map((each) => ({ ...each, selector: 'meeting_delay{group:phones}' }));
     expect(answerOf({ limit: { ...limit, thresholds } })).toBe(`${capacity} audio arrived late`);
     expect(answerOf({})).toContain('wait max<200');
+  });
+
+  it('names the symptom of the threshold that decided the step, when another one failed too', () => {
+    const heard = { ...limit.thresholds[0]!, selector: 'meeting_heard' };
+    const delay = { ...limit.thresholds[0]!, selector: 'meeting_delay' };
+    const step = { ...limit, thresholds: [heard, delay], why: formatEvaluatedThreshold(delay) };
+    expect(answerOf({ limit: step })).toBe(`${capacity} audio arrived late`);
   });
 });
 
