@@ -1,8 +1,7 @@
 // Launches from a laptop whose only way out is Debian's Squid (proxy-lab.ts), with single sign-on, a private CA, an S3
 // store and outputs. The login expires during the run, and is renewed before the teardown.
 
-import { createHash } from 'node:crypto';
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { createServer, type RequestListener, request as requestTo } from 'node:http';
 import { createServer as createTlsServer } from 'node:https';
 import { join } from 'node:path';
@@ -22,6 +21,7 @@ import {
   startOnLaptop,
   startSquid,
 } from '../../support/clouds/proxy-lab.ts';
+import { LOGIN_DURATION_MS, logIn } from '../../support/clouds/sso-login.ts';
 import { thinRuntimeEnvironment } from '../../support/clouds/thin-runtime.ts';
 import { needsNetworkNamespace } from '../../support/faults/network-namespace.ts';
 import { openFauxqsHarness } from '../../support/results/store-harnesses.ts';
@@ -30,23 +30,11 @@ import { createSwarmHarness, SWARM_TIMEOUT_MS } from '../../support/swarm/swarm-
 
 const need = needsNetworkNamespace('squid', 'nft', 'python3', 'curl');
 const PASSWORD = 'correct-horse';
-const START_URL = 'https://sso.test/start';
-const PROFILE = `[default]\nregion=us-east-1\nsso_start_url=${START_URL}\nsso_region=us-east-1\nsso_account_id=111122223333\nsso_role_name=load\n`;
-const HOUR_MS = 3_600_000;
 const NOTIFIER = `export const output = {
   apiVersion: 1,
   name: 'notify',
   start: () => ({ write() {}, finish: () => fetch('http://hooks.test/finished') }),
 };`;
-
-/** Writes the files that `aws sso login` leaves. */
-function logIn(home: string, accessToken: string): void {
-  const cache = join(home, '.aws', 'sso', 'cache');
-  mkdirSync(cache, { recursive: true });
-  writeFileSync(join(home, '.aws', 'config'), PROFILE);
-  const token = { accessToken, expiresAt: new Date(wallNowMs() + HOUR_MS).toISOString() };
-  writeFileSync(join(cache, `${createHash('sha1').update(START_URL).digest('hex')}.json`), JSON.stringify(token));
-}
 
 /** Serves AWS on port 443, and the target and the outputs on port 80. */
 async function startServices(caPath: string) {
@@ -66,7 +54,7 @@ async function startServices(caPath: string) {
       // As at AWS, each login has its own key ID. The SDK does not accept one again that has been rejected.
       const sessionToken = headers['x-amz-sso_bearer_token'];
       const keys = { accessKeyId: `ASIA${sessionToken}`, secretAccessKey: 'x', sessionToken };
-      return void response.end(JSON.stringify({ roleCredentials: { ...keys, expiration: wallNowMs() + HOUR_MS } }));
+      return void response.end(JSON.stringify({ roleCredentials: { ...keys, expiration: wallNowMs() + LOGIN_DURATION_MS } }));
     }
     if (expiredTokens.has(headers['x-amz-security-token'])) {
       const error = '<Error><Code>ExpiredToken</Code><Message>expired</Message></Error>';
