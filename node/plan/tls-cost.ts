@@ -14,6 +14,6 @@ export const TLS_CPU_MS = {
 } as const;
 
 /** Resident memory of a listener on the lightweight WebSocket client. With TLS 1.2 or a client certificate, it keeps OpenSSL's state. */
-export const LISTENER_KB = { plain: 3.6, secure: 4.4, openSsl: 40 } as const;
+export const LISTENER_KB = { plain: 5.4, secure: 5.4, openSsl: 40 } as const;
 
 export const isSecureUrl = (url: string): boolean => /^(https|wss):/i.test(url);

@@ -28,10 +28,10 @@ export const HEADLINES: readonly Headline[] = [
     comparative: 'many',
   },
   {
-    title: 'Requests per CPU-second of users who log in, pause and check JSON',
+    title: 'Requests per CPU-second of a script that logs in, pauses and checks JSON',
     benchmark: 'peers',
     part: 'journey',
-    measurement: /YAML/,
+    measurement: /as a script/,
     comparative: 'many',
   },
   { title: 'WebRTC participants per core', benchmark: 'peers', part: 'webrtc-density', comparative: 'many' },

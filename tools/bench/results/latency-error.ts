@@ -6,6 +6,7 @@
 // of 15 s. In `busy`, 500 users share their core with a busy loop. `users` bisects a ladder from 125 to 7,000 users for the most
 // that deliver 97 % of their requests, without failures and with a p99 within 5 ms of the reference. `cpu` runs 500 users, whose
 // load k6 still delivers on one core, for a minute, and counts the CPU time of every process from start to exit.
+// Its ratio is that of the requests per CPU-second, so k6 is ahead below 1.
 //
 // The reference for nginx is an otherwise idle probe on the target's cores. It sends about 200 requests a second on an open
 // connection without waiting for responses, so about 60 samples lie above its p99. They include its own wait for a core. Our latency

@@ -42,7 +42,8 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
       const joins = Math.max(...seconds.map((sample, index) => sample.accepted - (seconds[index - 1]?.accepted ?? 0)));
       out(`server: ${JSON.stringify(last)}; ${peakCounts.open} concurrent, ${joins} joined in the busiest second`);
       publish('Concurrent viewers with one connection each', `${amount(peakCounts.open - 1)}, with ${amount(last.lost)} lost`);
-      publish('Verdict of the run', summary.verdict.verdict);
+      const decidingReason = summary.verdict.reasons.find(({ level }) => level !== 'note');
+      publish('Verdict of the run', `${summary.verdict.verdict}${decidingReason === undefined ? '' : ` (${decidingReason.message})`}`);
       for (const { message } of summary.verdict.reasons) out(message);
       // Subtract lost viewers, because they reconnected and would be counted twice.
       return {
