@@ -44,13 +44,15 @@ function isDigitAt(text: string, at: number): boolean {
 /** 2^53 has this many digits, and begins with 9. */
 const SAFE_DIGITS = 16;
 
-/** Whether the text has digits that a JavaScript number may round. Every such run covers one of the characters that are probed. */
+/** Whether the text may have an integer that a JavaScript number rounds. Its digits cover one of the characters that are probed. */
 function hasLongNumber(text: string): boolean {
   for (let at = SAFE_DIGITS - 1; at < text.length; at += SAFE_DIGITS) {
     if (!isDigitAt(text, at)) continue;
     let start = at;
     while (isDigitAt(text, start - 1)) start--;
     while (isDigitAt(text, at)) at++;
+    const isFraction = text[start - 1] === '.' && text[at] !== 'e' && text[at] !== 'E';
+    if (isFraction) continue;
     if (at - start > SAFE_DIGITS || (at - start === SAFE_DIGITS && text[start] === '9')) return true;
   }
   return false;

@@ -1,7 +1,7 @@
 // The fast ways to read a response body keep long numbers and agree with node:zlib, also on damaged input.
 
 import { gunzipSync, gzipSync } from 'node:zlib';
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { jsonText, parseJson } from '../../node/base/json-path.ts';
 import { decompressedBody } from '../../node/protocols/http/response-body.ts';
 import { cases, fc } from '../support/fast-check.ts';
@@ -9,6 +9,22 @@ import { cases, fc } from '../support/fast-check.ts';
 it.each(['9007199254740993', '12345678901234567'])('keeps the digits of %s at every position', (digits) => {
   for (let offset = 0; offset < 40; offset++)
     expect(jsonText(parseJson(`${' '.repeat(offset)}[12345,${digits}]`))).toBe(`[12345,${digits}]`);
+});
+
+it.each([
+  ['[0.12345678901234568,48.858370123456789]', false],
+  ['[0.12345678901234568,12345678901234567]', true],
+  ['[1.2345678901234567891e19]', true],
+])('parses %s with the slow reviver: %s', (text, isRevived) => {
+  const parse = vi.spyOn(JSON, 'parse');
+  onTestFinished(() => parse.mockRestore());
+  parseJson(text);
+  expect(parse.mock.lastCall?.[1] !== undefined).toBe(isRevived);
+});
+
+it.each(['\n', '\r\n', '\n\n'])('ignores %j after a gzip body, as browsers do', (lineBreak) => {
+  const compressed = Buffer.concat([gzipSync('{"ok":true}'), Buffer.from(lineBreak)]);
+  expect(decompressedBody(compressed, { 'content-encoding': 'gzip' }).toString()).toBe('{"ok":true}');
 });
 
 function referenceOf(compressed: Buffer): string {

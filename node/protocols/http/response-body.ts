@@ -30,7 +30,18 @@ const recentBodies: { readonly compressed: Buffer; readonly plain: Buffer }[] = 
 const RECENT_MAX = 8;
 const RECENT_BYTES_MAX = 256 * 1024;
 
-const gunzip: Decompress = (compressed, options) => {
+export const LINE_FEED = 0x0a;
+const CARRIAGE_RETURN = 0x0d;
+
+/** Browsers ignore a line break that a server appends to gzip data. Only a body beyond our limit ends with such a byte itself. */
+function withoutLineBreaks(bytes: Buffer): Buffer {
+  if (bytes.at(-1) !== LINE_FEED) return bytes;
+  const lastIndex = bytes.findLastIndex((byte) => byte !== LINE_FEED && byte !== CARRIAGE_RETURN);
+  return lastIndex < 0 ? bytes : bytes.subarray(0, lastIndex + 1);
+}
+
+const gunzip: Decompress = (bytes, options) => {
+  const compressed = withoutLineBreaks(bytes);
   const cached = recentBodies.find((each) => each.compressed.equals(compressed));
   if (cached !== undefined) return cached.plain;
   const plain = gunzipFastPath.get()?.(compressed) ?? gunzipSync(compressed, options);

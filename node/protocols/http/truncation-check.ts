@@ -3,7 +3,7 @@
 // budget allows. Every other gzip body without a declared length is judged by its trailer (RFC 1952, 2.3).
 
 import { networkError } from '../../base/network-cause.ts';
-import { isCutOff } from './response-body.ts';
+import { isCutOff, LINE_FEED } from './response-body.ts';
 
 export const BODY_TRUNCATED = 'body-truncated';
 
@@ -62,6 +62,8 @@ export class TruncationCheck {
       return isCutOff(Buffer.concat(this.#chunks), this.#coding);
     }
     if (this.#coding !== 'gzip' || this.#firstByte !== GZIP.firstByte) return false;
+    // A line break after the trailer hides it.
+    if (this.#tail >>> 24 === LINE_FEED) return false;
     return this.#bytes < GZIP.bytesMin || this.#tail >>> 0 > this.#bytes * GZIP.ratioMax;
   }
 }

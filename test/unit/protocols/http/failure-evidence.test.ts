@@ -63,5 +63,6 @@ it('still recognizes truncated gzip bodies when there are too many to decompress
     for (const part of [body.subarray(0, -2), body.subarray(-2)]) check?.write(part);
     return check?.end(0) instanceof Error;
   };
-  for (let round = 0; round < 200; round++) expect([isTruncated(whole), isTruncated(whole.subarray(0, 2000))]).toEqual([false, true]);
+  const bodies = [whole, Buffer.concat([whole, Buffer.from('\r\n')]), whole.subarray(0, 2000)];
+  for (let round = 0; round < 200; round++) expect(bodies.map(isTruncated)).toEqual([false, false, true]);
 });
