@@ -70,6 +70,7 @@ export class CallStreams implements CallMedia {
   #forwarded: ForwardedVideos | null = null;
   #isCaller = false;
   #hasPeerReported = false;
+  #hasEmptyAudioReport = false;
   /** Media kinds of which a usable interval has arrived. */
   readonly #begun = new Set<MediaKind>();
   /** Describes the peer's streams that this side has rejected. */
@@ -290,7 +291,8 @@ export class CallStreams implements CallMedia {
     const reasons: UnmeasuredReason[] = [];
     const audio = this.#streams.get('audio')?.stream;
     const { packetsSent = 0, roundTripMs = null } = audio?.totals() ?? {};
-    const lacksReports = !this.#hasPeerReported && roundTripMs === null && packetsSent >= UNREPORTED_PACKETS_MAX;
+    const isReportDue = this.#hasEmptyAudioReport || packetsSent >= UNREPORTED_PACKETS_MAX;
+    const lacksReports = isReportDue && !this.#hasPeerReported && roundTripMs === null;
     if (lacksReports && this.#group.expectsReports !== false) reasons.push('no-rtcp');
     if (audio !== undefined && this.#requires('audio') && this.#isPausedThroughout(audio)) reasons.push('peer-silent');
     const isRefused = ({ kind, isSending }: NegotiatedStream): boolean => kind !== 'content' && !isSending && !this.#wasTwoWay.has(kind);
@@ -476,6 +478,9 @@ export class CallStreams implements CallMedia {
         if (direction === 'out' || !this.#isForwarded(kind)) this.#onUsable(kind, direction, ratio);
       },
       expectsReports: this.#group.expectsReports,
+      onEmptyReport: () => {
+        this.#hasEmptyAudioReport ||= kind === 'audio';
+      },
       onMediaTimeout: (detail) => this.#onError('media-timeout', `outgoing ${kind}: ${detail}`),
       onQuality: (interval) => mediaHistoryOf(this.#owner)?.addQuality(kind === 'audio' ? kind : 'video', interval),
       onMos: (mos) => {

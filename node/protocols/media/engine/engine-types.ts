@@ -125,6 +125,8 @@ export interface MediaStreamInit {
   readonly expectsReports?: boolean | undefined;
   /** Called once, when the peer's reports show that it does not receive the stream (RFC 8083). */
   readonly onMediaTimeout?: (detail: string) => void;
+  /** Called for each report that confirms no packet, although the peer had time to receive some. */
+  readonly onEmptyReport?: () => void;
   /** Called once, for the first valid packet. */
   readonly onFirstPacket?: (atMs: number) => void;
   /** Called with each value recorded in `series.mos`. */

@@ -64,6 +64,7 @@ export class PeerReports {
   }
 
   receiveBlock(block: ReportBlock | null, atMs: number, packetsSent: number): void {
+    if (block === null && atMs - this.#progressMs >= PROGRESS_MS_MAX) this.#init.onEmptyReport?.();
     const lossRatio = this.#lossRatioOf(block, atMs, packetsSent);
     if (lossRatio !== null) this.#recordSentLoss(lossRatio, atMs, "the peer's RTCP reports confirm no packet");
   }

@@ -176,6 +176,17 @@ describe('RTCP', () => {
   });
 
   it.each([
+    [1, []],
+    [5, ['no-rtcp']],
+  ])('that confirms nothing after %i s of a short call is noted as %j', async (seconds, reasons) => {
+    const { play, report, streams, end } = await call([AUDIO, video()]);
+    play(seconds, AUDIO_PORT, VIDEO_PORT);
+    report(seconds * 50);
+    play(1, AUDIO_PORT, VIDEO_PORT);
+    expect([streams.unmeasured(), end()]).toEqual([reasons, []]);
+  });
+
+  it.each([
     [0, 18, [], false],
     [0, 3, ['audio-in waiting'], false],
     [100, 18, ['audio-in waiting'], true],
