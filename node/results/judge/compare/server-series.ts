@@ -80,8 +80,11 @@ export function scoutSeriesOf(summary: Summary, scouts: ScoutTracks | undefined,
   return sortedTracks(tracks).flatMap((track) => {
     const points = knownValues(pointStarts.map((atMs) => meanOfTrack(tracks, track, atMs, atMs + tracks.stepMs)));
     if (points.length === 0 || track.metric === SCOUT_WINDOWS_TRACK) return [];
-    const curve = curveOver(span, (fromMs, toMs) => meanOfTrack(tracks, track, t0SwarmMs + fromMs, t0SwarmMs + toMs));
-    const statistics = { mean: mean(points), max: Math.max(...points), ...(points.length >= CURVE_SAMPLES_MIN && { curve }) };
+    const meanOver = (fromMs: number, toMs: number): number | null => meanOfTrack(tracks, track, t0SwarmMs + fromMs, t0SwarmMs + toMs);
+    const curve = curveOver(span, meanOver);
+    // A counter includes the partial seconds at both ends, because a step of the load causes many events in the first one.
+    const rate = track.kind === 'counter' ? meanOver(span.fromMs, span.toMs) : null;
+    const statistics = { mean: rate ?? mean(points), max: Math.max(...points), ...(points.length >= CURVE_SAMPLES_MIN && { curve }) };
     return { ...identityOf(track, summary), ...statistics };
   });
 }

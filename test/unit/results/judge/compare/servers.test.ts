@@ -62,6 +62,17 @@ async function compare(first: ComparedRun, second: ComparedRun, flags: GateFlags
 
 const good = monitored({ web1: steady(1) });
 
+it('counts the events of the second in which the load began, as the summary does', () => {
+  const tracks = createHostTracks();
+  for (let second = 0; second <= SECONDS; second++) {
+    const data = { kind: 'counter', sum: second === 0 ? 12 : 0 };
+    const series = [{ metric: 'host_proxy_accepted', tags: { host: 'web1', proxy: 'db' }, data }];
+    addToHostTracks(tracks, { startMs: second * 1000 + 900, series } as unknown as Window);
+  }
+  const [accepted] = serverSeriesOf(LOAD.summary, { tracks, t0SwarmMs: 700 });
+  expect(Math.round(accepted!.mean * SECONDS)).toBe(12);
+});
+
 describe('a leak', () => {
   const leak = monitored({ web1: leaking });
 
