@@ -9,8 +9,9 @@ import type { GroupVerdictFacts, VerdictFacts } from './facts.ts';
 export function rejectedText({ group, type, sessionsStarted, sessionsFailed, errorSummary }: GroupVerdictFacts): string {
   const noun = endpointNoun({ type });
   // An HTTP endpoint counts as joined after its first successful request, and nothing disconnects it.
-  const outcome =
-    type === 'http' ? 'had no successful request' : noun === 'call' ? 'failed or were dropped' : 'failed to join or were disconnected';
+  const verb = sessionsFailed === 1 ? 'was' : 'were';
+  const sessionOutcome = noun === 'call' ? `failed or ${verb} dropped` : `failed to join or ${verb} disconnected`;
+  const outcome = type === 'http' ? 'had no successful request' : sessionOutcome;
   return `group ${group}: ${formatCount(sessionsFailed)} of ${plural(sessionsStarted, noun)} ${outcome}: ${errorSummary}`;
 }
 

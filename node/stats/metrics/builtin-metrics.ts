@@ -49,6 +49,7 @@ export const GENERATOR_METRICS: readonly string[] = [
   METRIC.startLateness,
   METRIC.generatorDelay,
   METRIC.latencyUncertainty,
+  METRIC.lookupDuration,
   METRIC.swarmTimeError,
   METRIC.allowanceExceeded,
 ];

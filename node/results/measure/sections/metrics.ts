@@ -177,12 +177,14 @@ export function categoriesOf(aggregate: Aggregate, types: readonly TypeMetrics[]
   );
   add('checks', builtin([METRIC.checks]), checkSummaries(aggregate, durationMs));
   add('traffic', builtin([METRIC.dataSent, METRIC.dataReceived]));
-  const undeclaredMetrics = new Map<string, MetricDeclaration>();
-  for (const totals of aggregate.series.values())
-    if (!shown.has(totals.metric) && !isHostSeries(totals)) undeclaredMetrics.set(totals.metric, defaultDeclarationOf(totals));
+  const otherMetrics = new Map<string, MetricDeclaration>();
+  for (const totals of aggregate.series.values()) {
+    if (shown.has(totals.metric) || isHostSeries(totals)) continue;
+    otherMetrics.set(totals.metric, builtin([totals.metric])[0] ?? defaultDeclarationOf(totals));
+  }
   add(
     'other',
-    [...undeclaredMetrics.values()].sort((left, right) => (left.name < right.name ? -1 : 1)),
+    [...otherMetrics.values()].sort((left, right) => (left.name < right.name ? -1 : 1)),
   );
   return categories;
 }

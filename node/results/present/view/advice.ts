@@ -1,6 +1,7 @@
 // Chooses the one next step of a run. It follows the reason that decided the verdict: the target's errors if they caused it,
 // and otherwise what the reason or the findings call for.
 
+import { METRIC } from '../../../stats/metrics/builtin-metrics.ts';
 import { diagnoseError, hintAfterReconnection, likelyJoinError } from '../../explain/errors/diagnosis.ts';
 import { TARGET_CODES } from '../../judge/facts.ts';
 import { endpointNoun } from '../../measure/endpoint-noun.ts';
@@ -127,6 +128,7 @@ function performanceHint(summary: Summary, finding: Finding | undefined): string
   const unmet = unmetThresholdsOf(summary);
   const incident = finding?.incident === undefined ? undefined : summary.incidents?.[finding.incident];
   const exhausted = incident?.servers.find(({ exhaustion }) => exhaustion !== undefined);
+  if (unmet[0]?.selector.startsWith(METRIC.lookupDuration)) return 'check the name servers of the load machines';
   if (incident?.faults.length) return `check how the target handles the fault ${incident.faults[0]}, such as its timeouts and retries`;
   if (exhausted?.host)
     return `start with the ${exhausted.exhaustion?.resource} on ${exhausted.host}: add capacity, or make requests use less`;

@@ -1,6 +1,7 @@
 // The tables of metrics, and the tables on WebRTC media: the quality by transport, simulated participants compared with
 // real browsers, and the streams with the lowest scores.
 
+import { BUILTIN_METRICS } from '../../../stats/metrics/builtin-metrics.ts';
 import { rolesOf } from '../../../stats/metrics/roles-by-name.ts';
 import { seriesLabel } from '../../../stats/series.ts';
 import { formatCount, formatPercent, formatRate, formatValue } from '../../../stats/units.ts';
@@ -159,7 +160,9 @@ export const metricSection = ({ categories }: Summary): SectionContent => ({
 });
 
 export function programMetricSection({ categories }: Summary): SectionContent {
-  const metrics = categories.flatMap(({ category, metrics }) => (PROGRAM_CATEGORIES.includes(category) ? metrics : []));
+  const metrics = categories
+    .flatMap(({ category, metrics }) => (PROGRAM_CATEGORIES.includes(category) ? metrics : []))
+    .filter(({ metric }) => !BUILTIN_METRICS.some(({ name }) => name === metric));
   const omitted = omittedText(metrics.length - PROGRAM_METRICS_SHOWN, 'metric');
   return { title: 'Metrics', blocks: [...metricBlocks(metrics.slice(0, PROGRAM_METRICS_SHOWN)), ...textBlocks([omitted], 'dim')] };
 }

@@ -88,11 +88,14 @@ describe('the advice', () => {
     expect(storyText(asUrlRun(declared)).hint).not.toContain(line);
   });
 
-  const unmet = (selector: string, unit: 'mos' | 'percent') => [{ ...sample.thresholds[0]!, selector, unit, state: 'fail' as const }];
+  const unmet = (selector: string, unit: 'mos' | 'ms' | 'percent') => [
+    { ...sample.thresholds[0]!, selector, unit, state: 'fail' as const },
+  ];
   const NOT_FOUND = { ...REFUSED, group: 'viewers', cause: 'status-404', count: 1 };
 
   it.each([
     ['sip_mos', 'mos', 'less load'],
+    ['dns_lookup_duration', 'ms', 'name servers'],
     ['http_req_failed', 'percent', 'check the path'],
     ['http_req_failed{group:speakers}', 'percent', '--once'],
   ] as const)('on %s follows a single 404 only if that threshold counts it', (selector, unit, expected) => {
