@@ -11,11 +11,12 @@ export function isListed(patterns: readonly string[], path: string): boolean {
   return patterns.some((pattern) => matchesGlob(relativePath, pattern));
 }
 
-/** Files that get no network namespace of their own, because they download packages or the boot lab has given them one. */
+/** Files that get no network namespace of their own, because they download packages or use the network of a lab. */
 export const ON_HOST_NETWORK = [
   'test/smoke/package{,-archive}.test.ts',
   'test/long/{cloud/architectures,swarm/demo}.test.ts',
   'test/integration/cloud/boot{,-kills}.test.ts',
+  'test/compliance/cloud-openstack-real.test.ts',
   'test/long/faults/keeper-systemd.test.ts',
 ];
 
