@@ -46,7 +46,7 @@ export const rowOf = ({ benchmark, part, measurement }: Headline, results: Store
 export function describeRatio(ratio: number, comparative: Headline['comparative']): string {
   const factor = Math.max(ratio, 1 / ratio);
   if (factor < EQUAL_FACTOR_MAX) return `about as ${comparative}`;
-  if (ratio >= 5 && ratio < 10) return `about 5 to 10 times as ${comparative}`;
+  if (ratio >= 5 && ratio < 15) return `about 5 to 15 times as ${comparative}`;
   if (ratio >= 2 && ratio < 5) return `about ${Math.floor(ratio)} to ${Math.floor(ratio) + 1} times as ${comparative}`;
   if (ratio > 1 && ratio < 1.5) return `about 1 to 1.5 times as ${comparative}`;
   const rounded = ratio > 1 && ratio < 2 ? Math.round(ratio * 2) / 2 : Number(ratio.toPrecision(1));

@@ -74,8 +74,8 @@ describe('the pages', () => {
     [1.87, 'about 2 times as many'],
     [2.24, 'about 2 to 3 times as many'],
     [2.55, 'about 2 to 3 times as many'],
-    [6.4, 'about 5 to 10 times as many'],
-    [11.07, 'about 10 times as many'],
+    [6.4, 'about 5 to 15 times as many'],
+    [12, 'about 5 to 15 times as many'],
     [18, 'about 20 times as many'],
   ])('describe the ratio %d as "%s"', (ratio, text) => expect(describeRatio(ratio, 'many')).toBe(text));
 });
