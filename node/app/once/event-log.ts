@@ -1,4 +1,4 @@
-// Collects the events of `run --once` and prints them in order. Printing waits for the next turn of the event loop, so a
+// Collects the events of `run --once` and prints them in order. Printing waits until the pending promise jobs have run, so a
 // captured secret is known before the response that contains it is printed.
 
 import type { Clock } from '../../base/clock.ts';
@@ -13,16 +13,21 @@ export type OnceEventLog = ReturnType<typeof createOnceEventLog>;
 const EVENTS_PER_GROUP_MAX = 2000;
 const UNLIMITED_KINDS = new Set<OnceEvent['kind']>(['result', 'verdict', 'endpoint', 'request-end']);
 
-export function createOnceEventLog(clock: Clock, redactor: Redactor, print: (events: LoggedEvent[]) => void) {
+export function createOnceEventLog(clock: Pick<Clock, 'nowMs'>, redactor: Redactor, print: (events: LoggedEvent[]) => void) {
   const startMs = clock.nowMs();
   const counts = new Map<string | null, number>();
   const waiting: { readonly atMs: number; readonly group: string | null; readonly event: OnceEvent }[] = [];
   const flush = (): void => {
     print(waiting.splice(0).map(({ atMs, group, event }) => ({ atMs, group, ...sanitize(event, redactor) })));
   };
+  // Sockets are also read in the clock's batches and in native callbacks, after which Node runs no promise jobs. It always
+  // runs them between two immediates.
+  const flushAfterPromiseJobs = (): void => {
+    setImmediate(() => {});
+    setImmediate(flush);
+  };
   const enqueue = (group: string | null, event: OnceEvent): void => {
-    const nowMs = clock.nowMs();
-    if (waiting.push({ atMs: roundMs(nowMs - startMs), group, event }) === 1) clock.at(nowMs, flush);
+    if (waiting.push({ atMs: roundMs(clock.nowMs() - startMs), group, event }) === 1) flushAfterPromiseJobs();
   };
   return {
     add(group: string | null, event: OnceEvent): void {
