@@ -38,8 +38,11 @@ export interface Redactor {
 export interface SecretKeeper {
   /** For text that is shortened before it is reported, because only a whole value is recognized with certainty. */
   readonly redactor?: Redactor | undefined;
-  /** Reports the new value of a template name such as `captured.token`, so that it is redacted if it is secret. */
-  noteValue?(name: string, value: string): void;
+  /**
+   * Reports the new value of a template name such as `captured.token`, so that it is redacted if it is secret. A candidate
+   * is a value that the name may never take, so it does not replace the current one.
+   */
+  noteValue?(name: string, value: string, isCandidate?: boolean): void;
   /** Names the values that the endpoint itself holds in `redactor`, so that its examples are masked even after their release. */
   shareSecrets?(holder: SecretHolder): void;
 }

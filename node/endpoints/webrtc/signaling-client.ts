@@ -90,8 +90,8 @@ export class SignalingClient {
   }
 
   /** Reports a captured value, so that it is redacted if it is secret. */
-  noteValue(name: string, value: string): void {
-    this.#init.context.noteValue?.(name, value);
+  noteValue(name: string, value: string, isCandidate?: boolean): void {
+    this.#init.context.noteValue?.(name, value, isCandidate);
   }
 
   /** Name of the oldest pending request. */
@@ -259,7 +259,7 @@ export class SignalingClient {
         historyOwner: context,
         serverAddresses: context.serverAddresses,
         redactor: context.redactor,
-        noteValue: (name, value) => this.noteValue(name, value),
+        noteValue: this.noteValue.bind(this),
         rng: context.rng,
         signal: context.signal,
         fail: collectFailures('target'),

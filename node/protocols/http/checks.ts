@@ -6,6 +6,7 @@ import { formatDuration } from '../../base/duration.ts';
 import { tryOr } from '../../base/errors.ts';
 import { findAtJsonPath, isJsonText } from '../../base/json-index.ts';
 import { getAtJsonPath, type JsonPath, jsonText, parseJson, parseJsonPath } from '../../base/json-path.ts';
+import type { SecretKeeper } from '../../base/redactor.ts';
 import { type ComparisonRules, compileComparison } from '../../plan/comparison.ts';
 import type { CaptureOptions, CheckOptions } from '../../plan/http-call-schema.ts';
 import { isStatusIn } from '../../plan/option-schemas.ts';
@@ -35,6 +36,27 @@ export interface CheckedResponse {
   readonly render: (template: Template) => string | undefined;
   /** Returns a number in [0, 1) from the endpoint's seeded generator. */
   readonly random: () => number;
+}
+
+export function checkedResponseOf(
+  response: HttpResponse,
+  text: string,
+  isExpected: boolean,
+  random: CheckedResponse['random'],
+  render: CheckedResponse['render'],
+): CheckedResponse {
+  return {
+    status: response.status,
+    url: response.request,
+    headers: () => response.headers,
+    text,
+    json: lazyJson(text),
+    isPlainJson: true,
+    mayLackJson: mayLackJson(response, text, isExpected),
+    durationMs: response.latencyMs,
+    random,
+    render,
+  };
 }
 
 export interface ResponseCheck {
@@ -175,6 +197,16 @@ function headerText(response: CheckedResponse, name: string): string | undefined
 export function compileCapture(name: string, options: CaptureOptions): ResponseCapture {
   const source = typeof options === 'string' ? { json: options } : options;
   return { name, key: `captured.${name}`, isOptional: source.optional === true, ...extractorOf(source) };
+}
+
+/** Call this before a response is quoted, because its captures may be secret, and may run only later or never. */
+export function noteCandidates(captures: readonly ResponseCapture[], response: CheckedResponse, keeper: SecretKeeper): void {
+  // Drawing from the endpoint's generator would change its later choices.
+  const withoutDraws = { ...response, random: () => 0 };
+  for (const { key, extract } of captures) {
+    const value = extract(withoutDraws);
+    if (value !== undefined) keeper.noteValue?.(key, value, true);
+  }
 }
 
 type Extractor = Pick<ResponseCapture, 'description' | 'needsBody' | 'extract'>;

@@ -198,3 +198,10 @@ function constantFields(headers: HeaderTemplates): string[] | undefined {
   if (headers.some(([, template]) => template.constant === undefined)) return undefined;
   return headers.flatMap(([name, template]) => [name, template.constant as string]);
 }
+
+/** Until a request has had a response, only its timeout says how long it may take. */
+export const isAwaitingFirst = ({ recentMaxLatency, stream }: CompiledRequest): boolean =>
+  recentMaxLatency.ms === 0 && stream === undefined;
+
+export const hasChecksOrCaptures = ({ checks, captures, stream }: CompiledRequest): boolean =>
+  checks.length + captures.length > 0 || (stream !== undefined && stream.checks.length + stream.captures.length > 0);

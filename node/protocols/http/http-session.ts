@@ -13,9 +13,9 @@ import { COOKIE_PREFIX, COOKIE_SOURCE, type CookieSource, type TemplateValues } 
 import type { AttemptReporter } from '../../stats/attempt-rows.ts';
 import type { Expectation } from '../../stats/delivery-account.ts';
 import { DigestAuthenticator } from './auth.ts';
-import { type CheckedResponse, lazyJson, mayLackJson, type ResponseCheck, URL_SOURCE } from './checks.ts';
+import { type CheckedResponse, checkedResponseOf, noteCandidates, type ResponseCheck, URL_SOURCE } from './checks.ts';
 import { HttpClient } from './client.ts';
-import type { CompiledRequest } from './compile-request.ts';
+import { type CompiledRequest, hasChecksOrCaptures, isAwaitingFirst } from './compile-request.ts';
 import { type CookieJar, createCookieJar } from './cookies.ts';
 import { departureOf } from './destination.ts';
 import { cookieSecrets, EXCERPT_SOURCE_BYTES, excerpt, secretsSent } from './excerpt.ts';
@@ -318,6 +318,7 @@ export class HttpSession implements RequestObserver, CookieSource {
             captured: this.#captured,
             random: rng.float,
             trace: this.#transport.trace,
+            secrets: this.#context,
             excerpt: (data) => this.#excerpt(data, this.#client.progress),
           });
     const authorized = digest === null ? request : (this.#digestAuthenticator?.authorize(request) ?? request);
@@ -396,11 +397,13 @@ export class HttpSession implements RequestObserver, CookieSource {
   }
 
   /** Fails a request that has an expected status at the wrong place, and then returns true. */
-  #checkDestination({ name, destination }: CompiledRequest, response: HttpResponse): boolean {
+  #checkDestination(compiled: CompiledRequest, response: HttpResponse): boolean {
+    const { name, destination } = compiled;
     if (destination === null || !this.#isExpected || this.#retryAtMs !== null) return false;
     const departure = departureOf(destination, response, this.hasFollowedRedirect, this.#context.values, this.#captured);
     if (departure === null) return false;
     this.#isExpected = false;
+    this.#noteCandidates(compiled, response);
     this.#context.fail(departure.cause, `${name} ${departure.text}`, responseFields(name, response));
     return true;
   }
@@ -467,19 +470,27 @@ export class HttpSession implements RequestObserver, CookieSource {
 
   /** `textOf` receives the status and the start of the body, without this endpoint's cookies and secrets. */
   #failResponse(
-    { name, descriptions, digest }: CompiledRequest,
+    compiled: CompiledRequest,
     response: HttpResponse,
     cause: string,
     textOf: (description: string) => string,
-    fields: ErrorFields = responseFields(name, response),
+    fields: ErrorFields = responseFields(compiled.name, response),
   ): void {
+    const { descriptions, digest } = compiled;
     const { values, redactor } = this.#context;
     const secrets = (): string[] => [...cookieSecrets(this.#cookies, response), digest?.password.render(values, this.#captured) ?? ''];
-    const describe = (): string => describeResponse(response, secrets, redactor);
+    const describe = (): string => {
+      this.#noteCandidates(compiled, response);
+      return describeResponse(response, secrets, redactor);
+    };
     // Only journeys fail at a high rate. The owners of other sessions may report the error after the response is gone.
     if (this.#expectation === null) return this.#context.fail(cause, textOf(describe()), fields);
     const text = textOf(descriptions.of(response, describe));
     this.#context.fail(cause, text, descriptions.wasReused ? withOwnText(fields, () => textOf(describe())) : fields);
+  }
+
+  #noteCandidates(compiled: CompiledRequest, response: HttpResponse): void {
+    if (compiled.captures.length > 0) noteCandidates(compiled.captures, this.#viewOf(compiled, response), this.#context);
   }
 
   /** Hints at the most common cause of a 401 or 403 after a form login. */
@@ -503,22 +514,8 @@ export class HttpSession implements RequestObserver, CookieSource {
     const { name, checks, captures, sendOptions } = compiled;
     if (!hasChecksOrCaptures(compiled)) return 'right';
     const stream = this.#stream;
-    const { status, latencyMs } = response;
-    const hasBodyText = sendOptions.body === 'text';
-    const text = hasBodyText ? response.text() : '';
-    const problem = hasBodyText ? response.bodyProblem : null;
-    const checked: CheckedResponse = {
-      status,
-      url: response.request,
-      headers: () => response.headers,
-      text,
-      json: lazyJson(text),
-      isPlainJson: true,
-      mayLackJson: mayLackJson(response, text, this.#isExpected),
-      durationMs: latencyMs,
-      random: this.#context.rng.float,
-      render: (template) => template.constant ?? template.render(this.#context.values, this.#captured),
-    };
+    const checked = this.#viewOf(compiled, response);
+    const problem = sendOptions.body === 'text' ? response.bodyProblem : null;
     let isRight = true;
     const isBodyRead = problem === null && response.request.method !== 'HEAD';
     for (const check of checks) {
@@ -552,6 +549,12 @@ export class HttpSession implements RequestObserver, CookieSource {
       }
     }
     return foundAll ? (isRight ? 'right' : 'wrong') : 'incomplete';
+  }
+
+  #viewOf({ sendOptions }: CompiledRequest, response: HttpResponse): CheckedResponse {
+    const text = sendOptions.body === 'text' ? response.text() : '';
+    const render: CheckedResponse['render'] = (template) => template.constant ?? template.render(this.#context.values, this.#captured);
+    return checkedResponseOf(response, text, this.#isExpected, this.#context.rng.float, render);
   }
 
   /** Returns the start of the example of a failed check, which the description of the response completes. */
@@ -600,9 +603,3 @@ export class HttpSession implements RequestObserver, CookieSource {
 }
 
 const responseFields = (request: string, response: HttpResponse): ErrorFields => ({ request, ...traceFields(response) });
-
-/** Until a request has had a response, only its timeout says how long it may take. */
-const isAwaitingFirst = ({ recentMaxLatency, stream }: CompiledRequest): boolean => recentMaxLatency.ms === 0 && stream === undefined;
-
-const hasChecksOrCaptures = ({ checks, captures, stream }: CompiledRequest): boolean =>
-  checks.length + captures.length > 0 || (stream !== undefined && stream.checks.length + stream.captures.length > 0);

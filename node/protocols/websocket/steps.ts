@@ -9,7 +9,7 @@ import type { Trace } from '../../base/trace/trace.ts';
 import { itemValues } from '../../plan/for-each.ts';
 import { drawThinkMs } from '../../plan/option-schemas.ts';
 import type { TemplateValues } from '../../plan/template.ts';
-import type { CheckedResponse } from '../http/checks.ts';
+import { type CheckedResponse, noteCandidates } from '../http/checks.ts';
 import { EXCERPT_SOURCE_BYTES, excerpt } from '../http/excerpt.ts';
 import type { ResponseAccount } from '../http/response-account.ts';
 import { formatPacket, isAckOf, PACKET, parsePacket } from './codec/socket-io.ts';
@@ -210,7 +210,7 @@ export class SocketSteps {
     return true;
   }
 
-  #check({ name, checks }: SocketStep, checked: CheckedResponse): boolean {
+  #check({ name, checks, captures }: SocketStep, checked: CheckedResponse): boolean {
     let isRight = true;
     for (const check of checks) {
       const passed = check.passes(checked);
@@ -219,7 +219,7 @@ export class SocketSteps {
       this.#group.trace?.({ kind: 'check', name: check.name, passed, source: check.source, found: check.find(checked) ?? null });
       if (passed) continue;
       const received = check.lacksJson(checked) ? 'received a message that is not JSON' : 'received';
-      this.#context.fail(`check-failed:${check.name}`, `${name} ${received}: ${this.#excerpt(checked)}`, { request: name });
+      this.#context.fail(`check-failed:${check.name}`, `${name} ${received}: ${this.#excerpt(checked, captures)}`, { request: name });
     }
     return isRight;
   }
@@ -232,13 +232,14 @@ export class SocketSteps {
       this.#session.capture(capture.key, value);
       if (value !== undefined || capture.isOptional) continue;
       foundAll = false;
-      const example = `${name}: no value at ${capture.description} for '${capture.name}' in: ${this.#excerpt(checked)}`;
+      const example = `${name}: no value at ${capture.description} for '${capture.name}' in: ${this.#excerpt(checked, captures)}`;
       this.#context.fail(`capture-failed:${capture.name}`, example, { request: name });
     }
     return foundAll;
   }
 
-  #excerpt({ text }: CheckedResponse): string {
-    return excerpt(text.slice(0, EXCERPT_SOURCE_BYTES), [], this.#context.redactor);
+  #excerpt(message: CheckedResponse, captures: SocketStep['captures']): string {
+    noteCandidates(captures, message, this.#context);
+    return excerpt(message.text.slice(0, EXCERPT_SOURCE_BYTES), [], this.#context.redactor);
   }
 }

@@ -355,10 +355,10 @@ class EndpointSession implements RunningSession, ClientHost, MeetingHost, MediaH
     else this.#connection.attempt(event === 'up');
   }
 
-  noteValue(name: string, value: string): void {
+  noteValue(name: string, value: string, isCandidate?: boolean): void {
     const { secretNames, ambiguousNames } = this.#scope.group;
     if (!secretNames.has(name) || (ambiguousNames.has(name) && isOrdinaryValue(name, value))) return;
-    this.#ownSecrets.set(name, value);
+    this.#ownSecrets.set(name, value, isCandidate);
     if (this.#hasEnded) this.#ownSecrets.release();
   }
 

@@ -162,8 +162,9 @@ async function callOnce(
   const known = { ...init.valuesOf(meeting) };
   for (const [name, value] of Object.entries(earlier)) known[`captured.${name}`] = value;
   const secrets = new SessionSecrets(redactor);
-  const noteValue = (key: string, value: string): void => {
-    if (isCookieName(key) || init.secretCaptures.includes(key.replace(/^(?:captured|meeting)\./, ''))) secrets.set(key, value);
+  const noteValue = (key: string, value: string, isCandidate?: boolean): void => {
+    const isSecret = isCookieName(key) || init.secretCaptures.includes(key.replace(/^(?:captured|meeting)\./, ''));
+    if (isSecret) secrets.set(key, value, isCandidate);
   };
   const problems: { readonly cause: string; readonly example: string }[] = [];
   const recordProblem = (cause: string, example: string, fields?: ErrorFields): void => {

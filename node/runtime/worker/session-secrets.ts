@@ -25,11 +25,12 @@ export class SessionSecrets {
     this.#clock = clock;
   }
 
-  /** Replaces the earlier value of this name. */
-  set(name: string, value: string): void {
-    this.#replace(name, value);
+  /** Replaces the earlier value of this name, or its earlier candidate. */
+  set(name: string, value: string, isCandidate = false): void {
+    const slot = isCandidate ? `${name} candidate` : name;
+    this.#replace(slot, value);
     // The filter `urldecode` sends this form.
-    if (value.includes('%')) this.#replace(`${name} decoded`, percentDecode(value));
+    if (value.includes('%')) this.#replace(`${slot} decoded`, percentDecode(value));
   }
 
   #replace(name: string, value: string): void {

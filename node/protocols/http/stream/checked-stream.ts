@@ -2,11 +2,20 @@
 // and captures. Only the outcomes are kept, so that the session can report them like those of any other response.
 
 import { formatDuration } from '../../../base/duration.ts';
+import type { SecretKeeper } from '../../../base/redactor.ts';
 import type { Trace } from '../../../base/trace/trace.ts';
 import type { EventCondition, StreamOptions } from '../../../plan/stream-schema.ts';
 import type { TemplateValues } from '../../../plan/template.ts';
 import type { Recorder } from '../../../stats/stats-types.ts';
-import { type CheckedResponse, compileCapture, compileCheck, lazyJson, type ResponseCapture, type ResponseCheck } from '../checks.ts';
+import {
+  type CheckedResponse,
+  compileCapture,
+  compileCheck,
+  lazyJson,
+  noteCandidates,
+  type ResponseCapture,
+  type ResponseCheck,
+} from '../checks.ts';
 import type { StreamEvent } from '../codec/event-stream.ts';
 import { compileCondition } from '../message-condition.ts';
 import { RecentMaxLatency } from '../recent-max-latency.ts';
@@ -68,6 +77,7 @@ export interface CheckedStreamInit {
   readonly captured: TemplateValues;
   readonly random: () => number;
   readonly trace: Trace | undefined;
+  readonly secrets: SecretKeeper;
   /** Returns the start of an event's data, without secrets. */
   readonly excerpt: (data: string) => string;
 }
@@ -113,9 +123,19 @@ export class CheckedStream implements StreamListener {
   }
 
   onEvent({ type, data }: StreamEvent): void {
-    if (this.#isFailure) return this.reader.fail('stream-error', `the stream sent an error: ${this.#init.excerpt(data)}`);
     const { until, countMax, checks, captures } = this.#compiled;
     const event = this.#view as CheckedResponse;
+    if (this.#isFailure) {
+      noteCandidates(captures, event, this.#init.secrets);
+      return this.reader.fail('stream-error', `the stream sent an error: ${this.#init.excerpt(data)}`);
+    }
+    for (const capture of captures) {
+      const value = capture.extract(event);
+      if (value === undefined) continue;
+      this.found.set(capture, value);
+      // The capture takes its value only when the stream has ended, and the event may be quoted before that.
+      this.#init.secrets.noteValue?.(capture.key, value, true);
+    }
     const isFinal = until?.(type, event, this.#init.values, this.#init.captured) ?? false;
     if (isFinal && (this.reader.count === 0 || (checks.length > 0 && this.checked.size === 0)))
       return this.reader.fail('stream-truncated', 'the event of `until` arrived before any counted event');
@@ -123,10 +143,6 @@ export class CheckedStream implements StreamListener {
     if (this.#isSelected && !isFinal)
       for (const check of checks)
         if (this.checked.get(check)?.passed !== false) this.checked.set(check, { passed: check.passes(event), event });
-    for (const capture of captures) {
-      const value = capture.extract(event);
-      if (value !== undefined) this.found.set(capture, value);
-    }
     if (isFinal) this.reader.stop(true);
     else if (this.reader.count >= countMax) this.reader.stopAtEvent();
   }

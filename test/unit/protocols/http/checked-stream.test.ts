@@ -20,7 +20,7 @@ async function read(options: object, body: string | Buffer, headers: Record<stri
     { name: 'chat', timeoutMs: 1000, overdueAfterMs: undefined },
     createStatistics(),
   );
-  const stream = new CheckedStream(compiled, { values: {}, captured: {}, random: () => 0, trace: undefined, excerpt: String });
+  const stream = new CheckedStream(compiled, { values: {}, captured: {}, random: () => 0, trace: undefined, secrets: {}, excerpt: String });
   const { reader } = stream;
   const { promise, resolve } = Promise.withResolvers<void>();
   const exchange = new HttpExchange(new ManualClock(0), { onExchangeEnd: () => resolve() });

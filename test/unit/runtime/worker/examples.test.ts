@@ -237,6 +237,14 @@ it('omits the messages that are older than the captures that a session remembers
   expect(draft.omittedEvents).toBe(11);
 });
 
+it('keeps the current value of a capture masked while candidates come and go', () => {
+  const redactor = createRedactor();
+  const secrets = new SessionSecrets(redactor);
+  secrets.set('captured.entry', 'current-Zq81xk');
+  for (let index = 0; index < 2000; index++) secrets.set('captured.entry', `offered-${index}-Lm3`, true);
+  expect(redactor.text('current-Zq81xk offered-1999-Lm3')).toBe('... ...');
+});
+
 it.each([
   { graceMs: 10_000, exits: false, count: 1 },
   { graceMs: 0, exits: false, count: 1 },

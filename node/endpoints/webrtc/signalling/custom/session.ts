@@ -4,7 +4,7 @@
 
 import { parseJson } from '../../../../base/json-path.ts';
 import type { TemplateValues } from '../../../../plan/template.ts';
-import { type CheckedResponse, lazyJson } from '../../../../protocols/http/checks.ts';
+import { type CheckedResponse, lazyJson, noteCandidates } from '../../../../protocols/http/checks.ts';
 import type { PeerConnection } from '../../../../protocols/webrtc/peer.ts';
 import type { IncomingWebSocketMessage } from '../../../../protocols/websocket/incoming.ts';
 import type { PendingRequest } from '../../signaling-client.ts';
@@ -146,7 +146,9 @@ export class CustomSession implements SignalingSession {
     for (const { name, key, description, extract, isOptional } of step.captures) {
       const value = extract(response);
       if (value !== undefined) captured[key] = value;
-      else if (!isOptional) throw visitTargetError(`capture-failed:${name}`, `${step.name}: nothing at ${description} in ${message.text}`);
+      if (value !== undefined || isOptional) continue;
+      noteCandidates(step.captures, response, this.#host.client);
+      throw visitTargetError(`capture-failed:${name}`, `${step.name}: nothing at ${description} in ${message.text}`);
     }
     for (const [key, value] of Object.entries(captured)) this.#host.client.noteValue(key, value);
     this.#applyCaptures(step, captured);
