@@ -107,6 +107,11 @@ function janusHint({ load, run }: Summary, { cause, group }: Errors[number]): st
   return `if this is Janus, it needs the subprotocol janus-protocol; to join a room, run \`quilt-swarm new --type webrtc ${url}\``;
 }
 
+function hasPlayedHls({ load, delivery = [] }: Summary, name: string): boolean {
+  const isHls = load.groups.some(({ group, type }) => group === name && type === 'hls');
+  return isHls && delivery.some(({ group, stream, deliveredMs }) => group === name && stream === 'playback' && deliveredMs > 0);
+}
+
 function errorHint(summary: Summary, reason: VerdictReason): string | null {
   const { load, run, delivery = [] } = summary;
   const errors = decidingErrors(summary, reason);
@@ -115,6 +120,8 @@ function errorHint(summary: Summary, reason: VerdictReason): string | null {
   const { hint, unresponsiveHint, urlHint } = diagnoseError(error);
   const isCall = load.groups.some((group) => group.group === error.group && endpointNoun(group) === 'call');
   if (isCall && error.cause === 'status-404') return "check the called number and the server's dial plan";
+  if (error.cause === 'status-404' && hasPlayedHls(summary, error.group))
+    return 'the stream has played, so look for missing segments or playlists in the logs of the packager and the CDN';
   if (run.source === 'url' && urlHint !== null && !isCall) return urlHint;
   const isUnresponsive = isAllFailed(summary) && errors.every((each) => diagnoseError(each).isNoResponse);
   const connections = delivery.find(({ group, stream }) => group === error.group && stream === 'connection');

@@ -102,6 +102,16 @@ describe('the advice', () => {
     expect(storyText({ ...failed(NOT_MET, false, NOT_FOUND), thresholds: unmet(selector, unit) }).hint).toContain(expected);
   });
 
+  it.each([
+    [0, 'check the path'],
+    [100, 'missing segments'],
+  ])('on a 404 of HLS viewers with %i ms of playback says %s', (deliveredMs, expected) => {
+    const summary = { ...failed(NOT_MET, false, NOT_FOUND), thresholds: unmet('hls_req_failed', 'percent') };
+    const load = { ...summary.load, groups: [{ ...summary.load.groups[0]!, group: 'viewers', type: 'hls' }] };
+    const delivery = [{ group: 'viewers', stream: 'playback', deliveredMs, delivered: 0 }] as never;
+    expect(storyText({ ...summary, load, delivery }).hint).toContain(expected);
+  });
+
   it('follows the errors that breached a stop condition', () => {
     const summary = failed({ ...NOT_MET, code: 'stop-condition' }, false, NOT_FOUND);
     const stopCondition = { ...unmet('http_req_failed', 'percent')[0]!, windowMs: 1000, atMs: 1000 };
