@@ -4,6 +4,7 @@
 import type { Clock } from '../../base/clock.ts';
 import type { Redactor } from '../../base/redactor.ts';
 import { learnCredentials, roundMs } from '../../runtime/worker/examples/sanitize-trace.ts';
+import { afterPromiseJobs } from '../../runtime/worker/timers.ts';
 import type { LoggedEvent, OnceEvent } from './events.ts';
 import { sanitize } from './sanitize.ts';
 
@@ -20,14 +21,8 @@ export function createOnceEventLog(clock: Pick<Clock, 'nowMs'>, redactor: Redact
   const flush = (): void => {
     print(waiting.splice(0).map(({ atMs, group, event }) => ({ atMs, group, ...sanitize(event, redactor) })));
   };
-  // Sockets are also read in the clock's batches and in native callbacks, after which Node runs no promise jobs. It always
-  // runs them between two immediates.
-  const flushAfterPromiseJobs = (): void => {
-    setImmediate(() => {});
-    setImmediate(flush);
-  };
   const enqueue = (group: string | null, event: OnceEvent): void => {
-    if (waiting.push({ atMs: roundMs(clock.nowMs() - startMs), group, event }) === 1) flushAfterPromiseJobs();
+    if (waiting.push({ atMs: roundMs(clock.nowMs() - startMs), group, event }) === 1) afterPromiseJobs(flush);
   };
   return {
     add(group: string | null, event: OnceEvent): void {

@@ -160,7 +160,7 @@ function capturedKeysOf(program: JourneyProgram): string[] {
   return program.flatMap((step) => {
     if (step.op === 'block') return capturedKeysOf(step.program);
     if (step.op === 'fan-out') return [...step.collect.map(({ key }) => key), ...step.programs.flatMap(capturedKeysOf)];
-    return step.op === 'request' ? [...step.call.captures, ...(step.call.stream?.captures ?? [])].map(({ key }) => key) : [];
+    return step.op === 'request' ? step.call.allCaptures.map(({ key }) => key) : [];
   });
 }
 

@@ -6,7 +6,6 @@ import { formatDuration } from '../../base/duration.ts';
 import { tryOr } from '../../base/errors.ts';
 import { findAtJsonPath, isJsonText } from '../../base/json-index.ts';
 import { getAtJsonPath, type JsonPath, jsonText, parseJson, parseJsonPath } from '../../base/json-path.ts';
-import type { SecretKeeper } from '../../base/redactor.ts';
 import { type ComparisonRules, compileComparison } from '../../plan/comparison.ts';
 import type { CaptureOptions, CheckOptions } from '../../plan/http-call-schema.ts';
 import { isStatusIn } from '../../plan/option-schemas.ts';
@@ -80,6 +79,8 @@ export interface ResponseCheck {
 
 export interface ResponseCapture {
   readonly name: string;
+  /** The name of the JSON field that holds the value. */
+  readonly fieldName: string | undefined;
   /** The template name: captured.NAME. */
   readonly key: string;
   /** Description of where the value is taken from, for messages. */
@@ -196,17 +197,9 @@ function headerText(response: CheckedResponse, name: string): string | undefined
 
 export function compileCapture(name: string, options: CaptureOptions): ResponseCapture {
   const source = typeof options === 'string' ? { json: options } : options;
-  return { name, key: `captured.${name}`, isOptional: source.optional === true, ...extractorOf(source) };
-}
-
-/** Call this before a response is quoted, because its captures may be secret, and may run only later or never. */
-export function noteCandidates(captures: readonly ResponseCapture[], response: CheckedResponse, keeper: SecretKeeper): void {
-  // Drawing from the endpoint's generator would change its later choices.
-  const withoutDraws = { ...response, random: () => 0 };
-  for (const { key, extract } of captures) {
-    const value = extract(withoutDraws);
-    if (value !== undefined) keeper.noteValue?.(key, value, true);
-  }
+  const path = source.json === undefined ? [] : [source.json, source.value ?? '$'].flatMap((part) => parseJsonPath(part) ?? []);
+  const fieldName = path.findLast((step) => typeof step === 'string');
+  return { name, key: `captured.${name}`, isOptional: source.optional === true, fieldName, ...extractorOf(source) };
 }
 
 type Extractor = Pick<ResponseCapture, 'description' | 'needsBody' | 'extract'>;

@@ -106,6 +106,7 @@ export function compileRequest(source: HttpCallOptions & { readonly stream?: Str
   const spellings = spellingsOf(Object.keys({ ...defaults.headers, ...source.headers }));
   const encodeBody = compileEncoder(source, headers);
   const usedNames = [url, body, ...headers.map(([, value]) => value)].flatMap((part) => part?.names ?? []);
+  const compiledStream = stream && recorder && compileStream(stream, { name, timeoutMs, overdueAfterMs }, recorder);
   const redirectsMax = source.redirects ?? defaultRedirectsMax(source, expect, defaults.redirectsMax);
   return {
     name,
@@ -142,7 +143,9 @@ export function compileRequest(source: HttpCallOptions & { readonly stream?: Str
     checks,
     captures,
     /** Set if the response is read as a stream of events. */
-    stream: stream && recorder && compileStream(stream, { name, timeoutMs, overdueAfterMs }, recorder),
+    stream: compiledStream,
+    /** Its own captures, and then those of its stream. */
+    allCaptures: [...captures, ...(compiledStream?.captures ?? [])],
     metrics: defaults.metricsOf?.(name, redirectsMax > 0),
     /** The longest response time of this request over all endpoints. */
     recentMaxLatency: new RecentMaxLatency(overdueAfterMs),

@@ -13,13 +13,15 @@ import { COOKIE_PREFIX, COOKIE_SOURCE, type CookieSource, type TemplateValues } 
 import type { AttemptReporter } from '../../stats/attempt-rows.ts';
 import type { Expectation } from '../../stats/delivery-account.ts';
 import { DigestAuthenticator } from './auth.ts';
-import { type CheckedResponse, checkedResponseOf, noteCandidates, type ResponseCheck, URL_SOURCE } from './checks.ts';
+import { noteCandidates } from './capture-candidates.ts';
+import { type CheckedResponse, checkedResponseOf, type ResponseCheck, URL_SOURCE } from './checks.ts';
 import { HttpClient } from './client.ts';
 import { type CompiledRequest, hasChecksOrCaptures, isAwaitingFirst } from './compile-request.ts';
 import { type CookieJar, createCookieJar } from './cookies.ts';
 import { departureOf } from './destination.ts';
 import { cookieSecrets, EXCERPT_SOURCE_BYTES, excerpt, secretsSent } from './excerpt.ts';
 import { IN_FLIGHT_MS, OVERDUE_MS_MIN } from './recent-max-latency.ts';
+import { redirectedRequest } from './redirect.ts';
 import { emptyListOf, isFromCapturedItem, missingCookieText, missingNamesOf, renderRequest } from './render.ts';
 import { describeResponse, requestErrorOf, traceFields } from './request-error.ts';
 import { BODY_TOO_LARGE } from './response-body.ts';
@@ -319,6 +321,7 @@ export class HttpSession implements RequestObserver, CookieSource {
             random: rng.float,
             trace: this.#transport.trace,
             secrets: this.#context,
+            onOpen: (response) => this.#noteCandidates(response),
             excerpt: (data) => this.#excerpt(data, this.#client.progress),
           });
     const authorized = digest === null ? request : (this.#digestAuthenticator?.authorize(request) ?? request);
@@ -364,6 +367,7 @@ export class HttpSession implements RequestObserver, CookieSource {
     if (compiled === null) return;
     const { ended, status, endMs } = response;
     const { metrics, recentMaxLatency } = compiled;
+    if (status >= 300 || (status !== 0 && ended !== 'answered')) this.#noteCandidates(response);
     if (this.#cookies === null && ended === 'answered') this.#noteDroppedCookie(compiled, response);
     // Time spent waiting to be dispatched is not part of the server's response time.
     const waitedMs = this.#redirectsMs + endMs - response.dispatchedMs;
@@ -397,13 +401,11 @@ export class HttpSession implements RequestObserver, CookieSource {
   }
 
   /** Fails a request that has an expected status at the wrong place, and then returns true. */
-  #checkDestination(compiled: CompiledRequest, response: HttpResponse): boolean {
-    const { name, destination } = compiled;
+  #checkDestination({ name, destination }: CompiledRequest, response: HttpResponse): boolean {
     if (destination === null || !this.#isExpected || this.#retryAtMs !== null) return false;
     const departure = departureOf(destination, response, this.hasFollowedRedirect, this.#context.values, this.#captured);
     if (departure === null) return false;
     this.#isExpected = false;
-    this.#noteCandidates(compiled, response);
     this.#context.fail(departure.cause, `${name} ${departure.text}`, responseFields(name, response));
     return true;
   }
@@ -470,17 +472,16 @@ export class HttpSession implements RequestObserver, CookieSource {
 
   /** `textOf` receives the status and the start of the body, without this endpoint's cookies and secrets. */
   #failResponse(
-    compiled: CompiledRequest,
+    { name, descriptions, digest }: CompiledRequest,
     response: HttpResponse,
     cause: string,
     textOf: (description: string) => string,
-    fields: ErrorFields = responseFields(compiled.name, response),
+    fields: ErrorFields = responseFields(name, response),
   ): void {
-    const { descriptions, digest } = compiled;
     const { values, redactor } = this.#context;
     const secrets = (): string[] => [...cookieSecrets(this.#cookies, response), digest?.password.render(values, this.#captured) ?? ''];
     const describe = (): string => {
-      this.#noteCandidates(compiled, response);
+      this.#noteCandidates(response);
       return describeResponse(response, secrets, redactor);
     };
     // Only journeys fail at a high rate. The owners of other sessions may report the error after the response is gone.
@@ -489,8 +490,12 @@ export class HttpSession implements RequestObserver, CookieSource {
     this.#context.fail(cause, text, descriptions.wasReused ? withOwnText(fields, () => textOf(describe())) : fields);
   }
 
-  #noteCandidates(compiled: CompiledRequest, response: HttpResponse): void {
-    if (compiled.captures.length > 0) noteCandidates(compiled.captures, this.#viewOf(compiled, response), this.#context);
+  /** A capture from the final URL is sought where a redirect leads. */
+  #noteCandidates(response: HttpResponse): void {
+    const captures = this.#current?.allCaptures ?? [];
+    if (captures.length === 0) return;
+    const url = redirectedRequest(response.request, response) ?? response.request;
+    noteCandidates(captures, { ...this.#viewOf(response, response.text()), url }, this.#context);
   }
 
   /** Hints at the most common cause of a 401 or 403 after a form login. */
@@ -514,7 +519,7 @@ export class HttpSession implements RequestObserver, CookieSource {
     const { name, checks, captures, sendOptions } = compiled;
     if (!hasChecksOrCaptures(compiled)) return 'right';
     const stream = this.#stream;
-    const checked = this.#viewOf(compiled, response);
+    const checked = this.#viewOf(response, sendOptions.body === 'text' ? response.text() : '');
     const problem = sendOptions.body === 'text' ? response.bodyProblem : null;
     let isRight = true;
     const isBodyRead = problem === null && response.request.method !== 'HEAD';
@@ -531,7 +536,7 @@ export class HttpSession implements RequestObserver, CookieSource {
     if (problem !== null)
       this.#context.fail('body-unreadable', `${name}: the response body cannot be checked: ${problem}`, responseFields(name, response));
     let foundAll = true;
-    for (const capture of compiled.stream === undefined ? captures : [...captures, ...compiled.stream.captures]) {
+    for (const capture of compiled.allCaptures) {
       const value = stream === null || captures.includes(capture) ? capture.extract(checked) : stream.found.get(capture);
       this.#transport.trace?.({ kind: 'capture', name: capture.name, source: capture.description, found: value ?? null });
       if (value === undefined) {
@@ -551,8 +556,7 @@ export class HttpSession implements RequestObserver, CookieSource {
     return foundAll ? (isRight ? 'right' : 'wrong') : 'incomplete';
   }
 
-  #viewOf({ sendOptions }: CompiledRequest, response: HttpResponse): CheckedResponse {
-    const text = sendOptions.body === 'text' ? response.text() : '';
+  #viewOf(response: HttpResponse, text: string): CheckedResponse {
     const render: CheckedResponse['render'] = (template) => template.constant ?? template.render(this.#context.values, this.#captured);
     return checkedResponseOf(response, text, this.#isExpected, this.#context.rng.float, render);
   }

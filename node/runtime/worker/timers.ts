@@ -47,6 +47,15 @@ const TIMEOUT_WAIT_MS_MAX = 1000;
 
 export const createTimers = (init: TimersInit): Timers => new HeapTimers(init);
 
+/**
+ * Calls back when no promise job is pending. A timer cannot ensure that, because sockets are also read in a batch of timers
+ * and in native callbacks, after which Node runs no such jobs. It always runs them between two immediates.
+ */
+export function afterPromiseJobs(callback: () => void): void {
+  setImmediate(() => {});
+  setImmediate(callback);
+}
+
 /** Its public functions are fields, because callers pass them on. */
 class HeapTimers implements Timers {
   readonly nowMs: () => number;

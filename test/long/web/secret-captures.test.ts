@@ -20,6 +20,18 @@ const server = createServer(({ url = '' }, response) => {
   const route = url.split(/[/?]/)[1] ?? '';
   const body = bodyFor(route);
   if (route === 'departure') return void response.writeHead(302, { location: `/elsewhere/${valueFor(route)}` }).end();
+  const headerValue = valueFor(`${route}Header`);
+  if (route.endsWith('Head')) response.setHeader('x-entry', headerValue);
+  if (route === 'landing') return void response.writeHead(302, { location: `/elsewhere/${valueFor(route)}` }).end();
+  if (route === 'elsewhere') return void response.end('{"ok":true}');
+  if (route.startsWith('retry')) return void response.writeHead(503).end(route === 'retry' ? body : '');
+  if (route === 'cut') return void response.end(body.slice(0, -5));
+  if (route === 'truncatedHead') return void response.writeHead(200, { 'content-length': 99 }).write('{', () => response.destroy());
+  if (route === 'streamStatus') return void response.writeHead(500).end(body);
+  if (route === 'streamHead') {
+    response.writeHead(200, { 'content-type': 'text/event-stream' }).flushHeaders();
+    return void setTimeout(() => response.end(`event: error\ndata: ${headerValue} has expired\n\n`), 50);
+  }
   if (!route.startsWith('stream')) return void response.writeHead(/status/i.test(route) ? 500 : 200).end(body);
   response.writeHead(200, { 'content-type': 'text/event-stream' }).write(`data: ${body}\n\n`);
   const errors: Record<string, string> = { streamEcho: body, streamError: bodyFor(route) };
@@ -45,6 +57,8 @@ afterAll(async () => {
 const load = { endpoints: 1, shape: [{ step: '100%', for: '3s' }] };
 const captures = { entry: { json: '$.entry', secret: true } };
 const afterMissing = { absent: '$.absent', ...captures };
+const fromUrl = { entry: { url: true, regex: 'elsewhere/(\\w+)', secret: true } };
+const fromHeader = { entry: { header: 'x-entry', secret: true } };
 const checks = [{ json: '$.ok', equals: true }];
 const journey = (route: string, request: object) => ({
   type: 'http',
@@ -63,7 +77,9 @@ function failingGroups() {
     status: journey('status', { captures }),
     check: journey('check', { checks, captures }),
     missing: journey('missing', { captures: afterMissing }),
-    departure: journey('departure', { endsAt: '/home', captures: { entry: { url: true, regex: 'elsewhere/(\\w+)', secret: true } } }),
+    cut: journey('cut', { captures }),
+    retry: journey('retry', { retries: 1, captures }),
+    streamStatus: journey('streamStatus', { stream: { captures } }),
     streamCheck: journey('streamCheck', { stream: { checks, captures } }),
     streamEcho: journey('streamEcho', { stream: { captures } }),
     streamError: journey('streamError', { stream: { captures } }),
@@ -73,20 +89,30 @@ function failingGroups() {
   };
 }
 
+/** The secrets of these groups are in the URL or a header. Only `landing` is healthy. */
+const groupsWithoutBody = () => ({
+  landing: journey('landing', { captures: fromUrl }),
+  departure: journey('departure', { endsAt: '/home', captures: fromUrl }),
+  retryHead: journey('retryHead', { retries: 1, captures: fromHeader }),
+  truncatedHead: journey('truncatedHead', { captures: fromHeader }),
+  streamHead: journey('streamHead', { stream: {}, captures: fromHeader }),
+});
+
 function textOfRunFolder() {
   const files = readdirSync(harness.runFolder(), { recursive: true, withFileTypes: true }).filter((entry) => entry.isFile());
   return files.map(({ parentPath, name }) => readFileSync(join(parentPath, name), 'latin1')).join('\n');
 }
 
 test('a run masks a secret capture in the error of the same response', { timeout: SWARM_TIMEOUT_MS }, async () => {
-  const groups = failingGroups();
-  const run = await harness.run('run', writeScenario(harness, { groups }), '--nodes', '1');
+  const quoting = failingGroups();
+  const scenario = { examples: { bodies: true }, groups: { ...quoting, ...groupsWithoutBody() } };
+  const run = await harness.run('run', writeScenario(harness, scenario), '--nodes', '1');
   expect(run.code, run.err()).toBe(99);
   const text = run.out() + run.err() + textOfRunFolder();
   expect(leaksIn(text)).toEqual([]);
-  const { departure: _, ...quoting } = groups;
   for (const route of Object.keys(quoting)) expect(text.includes(`\\"from\\":\\"${route}\\",\\"entry\\":\\"...\\"`), route).toBe(true);
-  expect(text.includes('wrong-destination')).toBe(true);
+  const masks = ['/elsewhere/... instead of /home', 'http_reqs_redirected', '... has expired', 'x-entry'];
+  expect(masks.filter((mask) => !text.includes(mask))).toEqual([]);
 });
 
 test.each(['setup', 'meetings'])('a failure of %s masks its secret capture', { timeout: SWARM_TIMEOUT_MS }, async (section) => {
@@ -104,9 +130,8 @@ test.each(['setup', 'meetings'])('a failure of %s masks its secret capture', { t
 
 test('--once masks secret captures in streams and in responses that arrive together', { timeout: SWARM_TIMEOUT_MS }, async () => {
   const logins = Array.from({ length: 30 }, (_, index) => [`login${index}`, journey('login', { captures })]);
-  const { departure: _, ...failing } = failingGroups();
-  const groups = { ...failing, ...Object.fromEntries(logins), stream: journey('stream', { stream: { captures } }) };
-  const run = await runOnce(harness, { groups });
+  const groups = { ...failingGroups(), ...Object.fromEntries(logins), stream: journey('stream', { stream: { captures } }) };
+  const run = await runOnce(harness, { groups: { ...groups, ...groupsWithoutBody() } });
   expect(leaksIn(run.text)).toEqual([]);
   const responses = run.ofKind('message').filter(({ body }) => body?.includes('"entry":"***"'));
   expect(new Set(responses.map(({ group }) => group))).toEqual(new Set(Object.keys(groups)));

@@ -7,18 +7,12 @@ import type { Trace } from '../../../base/trace/trace.ts';
 import type { EventCondition, StreamOptions } from '../../../plan/stream-schema.ts';
 import type { TemplateValues } from '../../../plan/template.ts';
 import type { Recorder } from '../../../stats/stats-types.ts';
-import {
-  type CheckedResponse,
-  compileCapture,
-  compileCheck,
-  lazyJson,
-  noteCandidates,
-  type ResponseCapture,
-  type ResponseCheck,
-} from '../checks.ts';
+import { noteCandidates } from '../capture-candidates.ts';
+import { type CheckedResponse, compileCapture, compileCheck, lazyJson, type ResponseCapture, type ResponseCheck } from '../checks.ts';
 import type { StreamEvent } from '../codec/event-stream.ts';
 import { compileCondition } from '../message-condition.ts';
 import { RecentMaxLatency } from '../recent-max-latency.ts';
+import type { HttpResponse } from '../types.ts';
 import { createStreamSeries } from './metrics.ts';
 import { type StreamListener, StreamReader, type StreamSettings } from './reader.ts';
 
@@ -78,6 +72,7 @@ export interface CheckedStreamInit {
   readonly random: () => number;
   readonly trace: Trace | undefined;
   readonly secrets: SecretKeeper;
+  readonly onOpen?: StreamListener['onOpen'];
   /** Returns the start of an event's data, without secrets. */
   readonly excerpt: (data: string) => string;
 }
@@ -99,6 +94,10 @@ export class CheckedStream implements StreamListener {
     this.#compiled = compiled;
     this.#init = init;
     this.reader = new StreamReader({ ...compiled.settings, trace: init.trace }, this);
+  }
+
+  onOpen(response: HttpResponse): void {
+    this.#init.onOpen?.(response);
   }
 
   selects({ type, data, id }: StreamEvent): boolean {

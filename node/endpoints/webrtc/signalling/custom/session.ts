@@ -4,7 +4,8 @@
 
 import { parseJson } from '../../../../base/json-path.ts';
 import type { TemplateValues } from '../../../../plan/template.ts';
-import { type CheckedResponse, lazyJson, noteCandidates } from '../../../../protocols/http/checks.ts';
+import { noteCandidates } from '../../../../protocols/http/capture-candidates.ts';
+import { type CheckedResponse, lazyJson } from '../../../../protocols/http/checks.ts';
 import type { PeerConnection } from '../../../../protocols/webrtc/peer.ts';
 import type { IncomingWebSocketMessage } from '../../../../protocols/websocket/incoming.ts';
 import type { PendingRequest } from '../../signaling-client.ts';
