@@ -87,7 +87,7 @@ describe('the notices and the SBOM', () => {
   });
 
   it('cover these versions of the native packages; check tools/notices/embedded.ts for others', () => {
-    const checked = { 'classic-level': '3.0.0', esbuild: '0.28.2', highs: '1.15.4', koffi: '3.5.1', 'node-datachannel': '0.33.7' };
+    const checked = { 'classic-level': '3.0.0', esbuild: '0.28.2', highs: '1.15.4', koffi: '3.5.1', 'node-datachannel': '0.34.0' };
     for (const [name, version] of Object.entries(checked)) expect(versionsOf(name), name).toEqual([version]);
   });
 

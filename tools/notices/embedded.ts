@@ -58,13 +58,13 @@ export const EMBEDDED: Readonly<Record<string, (folder: string) => Component[]>>
   koffi: () => [nodeAddonApi],
   'libopus-wasm': () => [libopus, emscripten],
   'node-datachannel': () => [
-    fromGitHub('paullouisageneau/libdatachannel', { version: 'v0.24.6', license: 'MPL-2.0' }),
+    fromGitHub('paullouisageneau/libdatachannel', { version: 'v0.25.1', license: 'MPL-2.0' }),
     fromGitHub('paullouisageneau/libjuice', { license: 'MPL-2.0' }),
     fromGitHub('cisco/libsrtp', { version: 'v2.8.0', license: 'BSD-3-Clause', copyright: 'Copyright (c) 2001-2017 Cisco Systems, Inc.' }),
     fromGitHub('sctplab/usrsctp', { license: 'BSD-3-Clause', copyright: `Copyright (c) ${USRSCTP_HOLDERS}` }),
     fromGitHub('SergiusTheBest/plog', { license: 'MIT', copyright: 'Copyright (c) 2022 Sergey Podobry' }),
     // This is the version in the addon for Linux with glibc on x64.
-    fromGitHub('openssl/openssl', { version: '3.5.9', license: 'Apache-2.0', cpe: 'cpe:2.3:a:openssl:openssl:3.5.9:*:*:*:*:*:*:*' }),
+    fromGitHub('openssl/openssl', { version: '3.5.10', license: 'Apache-2.0', cpe: 'cpe:2.3:a:openssl:openssl:3.5.10:*:*:*:*:*:*:*' }),
     nodeAddonApi,
   ],
   'playwright-core': inlinedByPlaywright,
