@@ -12,7 +12,7 @@ export const SECTIONS: Readonly<Record<string, readonly string[]>> = {
   'Large loads': ['conference-20k', 'ws-hold', 'ws-memory'],
   'Small runs and the previous release': ['small-run', 'demo', 'regression'],
   Swarms: ['coordinator-loss', 'losses', 'swarm-1000'],
-  Meetings: ['meeting-capacity', 'mixer-faults'],
+  Meetings: ['meeting-capacity', 'mixer-faults', 'meeting-faults'],
   Accuracy: ['latency-error', 'differential', 'percentile-error', 'capacity-search', 'lip-sync', 'fault-time'],
 };
 

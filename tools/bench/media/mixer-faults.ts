@@ -1,9 +1,8 @@
 // mixer-faults: runs meetings on two nodes, once in each broken and healthy state. The scenarios have `meetings.verify` and no
 // thresholds. A broken run must exit with 99 and report the cause of its state, and a healthy run must exit with 0 and no error.
 // The audio states use Asterisk ConfBridge, Janus AudioBridge, and a SIP bridge of the lab that adds RNNoise or static. The video
-// states use Janus VideoRoom, ConfBridge, and a SIP bridge that switches video or composes a live mosaic with ffmpeg. The remaining
-// states add packet loss, split rooms, hum, stalled processes and unusual members. Only wrong verdicts are listed by name.
-// `--rows` selects `audio`, `video`, `meetings`, or states of the last two by name. It needs root.
+// states use Janus VideoRoom, ConfBridge, and a SIP bridge that switches video or composes a live mosaic with ffmpeg. Only wrong
+// verdicts are listed by name. `--rows` selects `audio`, `video`, or video states by name. It needs root.
 
 import { out } from '../../../node/adapters/terminal.ts';
 import { EXIT } from '../../../node/base/errors.ts';
@@ -14,7 +13,6 @@ import { startMixerLab } from '../../lab/mixers/lab.ts';
 import { BROKEN_STATES, HEALTHY_STATES, type MixerState, SEPARATE_STATES } from '../../lab/mixers/states.ts';
 import { withSwarmHarness } from '../../lab/swarm-harness.ts';
 import { runOnTwoNodes } from '../shared/run-scenario.ts';
-import { runMeetingTrials } from './meetings/trials.ts';
 import { runVideoTrials } from './video/faults.ts';
 
 export const about = 'correct verdicts on healthy and broken meetings in Asterisk ConfBridge and Janus AudioBridge';
@@ -87,9 +85,9 @@ async function runAudioTrials({ quick, concurrency = CONCURRENT_RUNS }: BenchOpt
 }
 
 export async function bench(options: BenchOptions): Promise<BenchResult> {
-  const rows = options.rows?.split(',') ?? (options.quick ? ['audio'] : ['audio', 'video', 'meetings']);
+  const rows = options.rows?.split(',') ?? (options.quick ? ['audio'] : ['audio', 'video']);
   const audioVerdicts = await runAudioTrials(options, rows);
-  const verdicts = [...audioVerdicts, ...(await runVideoTrials(rows)), ...(await runMeetingTrials(rows))];
+  const verdicts = [...audioVerdicts, ...(await runVideoTrials(rows))];
   if (verdicts.length === 0) throw new Error(`there is no row ${options.rows}`);
   return { figure: verdicts.filter(Boolean).length, unit: 'correct verdicts', baseline: null, reach: verdicts.length, better: 'higher' };
 }

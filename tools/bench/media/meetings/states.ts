@@ -1,4 +1,4 @@
-// The meetings of `mixer-faults` that need more than a setting of the mixer: a lossy network, a split room, a stalled process,
+// The meetings of `meeting-faults` that need more than a setting of the mixer: a lossy network, a split room, a stalled process,
 // or members that behave unusually. Their scenarios have no thresholds, so that only the built-in rules can fail them.
 
 import type { ConfBridgeMode } from '../../../lab/mixers/confbridge.ts';

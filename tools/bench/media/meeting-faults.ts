@@ -1,19 +1,26 @@
-// Runs the states of states.ts for the benchmark `mixer-faults`, each on two nodes and against a bridge of its own.
+// meeting-faults: runs meetings with packet loss, split rooms, hum, stalled processes and unusual members. Each state runs on two
+// nodes, against its own Asterisk ConfBridge, Janus VideoRoom or SIP bridge of the lab. The scenarios have no thresholds. A broken
+// run must exit with 99 and report the cause of its state. A healthy run must report no error and exit with 0, unless its generator
+// was stalled, which may taint it. Only wrong verdicts are listed by name. `--rows` selects states by name. It needs root.
 
 import { readFileSync } from 'node:fs';
-import { out } from '../../../../node/adapters/terminal.ts';
-import { EXIT } from '../../../../node/base/errors.ts';
-import type { Summary } from '../../../../node/results/schemas/summary-types.ts';
-import { sum } from '../../../../node/stats/numbers.ts';
-import { publish } from '../../../bench-helpers.ts';
-import { createHum } from '../../../lab/audio-filters.ts';
-import { startJanus } from '../../../lab/janus/janus.ts';
-import { CONFBRIDGE_MODES, CONFBRIDGE_RTP_PORTS, startConfBridge } from '../../../lab/mixers/confbridge.ts';
-import { dropDatagrams } from '../../../lab/nft-loss.ts';
-import { startSipBridge } from '../../../lab/sip-bridge/sip-bridge.ts';
-import { kill, type SwarmHarness, sleep, withSwarmHarness } from '../../../lab/swarm-harness.ts';
-import { runOnTwoNodes } from '../../shared/run-scenario.ts';
-import { MEETING_STATES, type MeetingState, type Members } from './states.ts';
+import { out } from '../../../node/adapters/terminal.ts';
+import { EXIT } from '../../../node/base/errors.ts';
+import type { Summary } from '../../../node/results/schemas/summary-types.ts';
+import { sum } from '../../../node/stats/numbers.ts';
+import { type BenchOptions, type BenchResult, publish } from '../../bench-helpers.ts';
+import { createHum } from '../../lab/audio-filters.ts';
+import { startJanus } from '../../lab/janus/janus.ts';
+import { CONFBRIDGE_MODES, CONFBRIDGE_RTP_PORTS, startConfBridge } from '../../lab/mixers/confbridge.ts';
+import { dropDatagrams } from '../../lab/nft-loss.ts';
+import { startSipBridge } from '../../lab/sip-bridge/sip-bridge.ts';
+import { kill, type SwarmHarness, sleep, withSwarmHarness } from '../../lab/swarm-harness.ts';
+import { runOnTwoNodes } from '../shared/run-scenario.ts';
+import { selectRows } from '../shared/select-rows.ts';
+import { MEETING_STATES, type MeetingState, type Members } from './meetings/states.ts';
+
+export const about = 'correct verdicts on meetings with lossy networks, split rooms, stalls and unusual members';
+export const minutesMax = 25;
 
 const CALL_SECONDS = 24;
 const ROOM = 4_000;
@@ -106,24 +113,24 @@ function judge({ cause, disturbance, groups }: MeetingState, summary: Summary): 
   return { isCorrect: hasPassed && hasEvidence && causes.length === 0, outcome };
 }
 
-/** Returns whether each verdict was correct. `rows` selects states by name, or all of them with `meetings`. */
-export async function runMeetingTrials(rows: readonly string[]): Promise<boolean[]> {
-  const states = MEETING_STATES.filter(({ name }) => rows.includes('meetings') || rows.includes(name));
-  if (states.length === 0) return [];
+async function runTrial(state: MeetingState, harness: SwarmHarness): Promise<boolean> {
+  const summary = await runState(state, harness);
+  const { isCorrect, outcome } = judge(state, summary);
+  out(`${isCorrect ? 'correct' : 'WRONG  '} ${state.name}: ${outcome}`);
+  if (isCorrect) return true;
+  for (const { message } of summary.verdict.reasons) out(`        ${message}`);
+  publish(`Wrong: ${state.name}`, outcome);
+  return false;
+}
+
+export async function bench({ quick, rows }: BenchOptions): Promise<BenchResult> {
+  const statesByName = Object.fromEntries(MEETING_STATES.map((state) => [state.name, state]));
+  const selection = rows ?? (quick ? 'video-loss' : undefined);
+  const states = selectRows(statesByName, selection).map(([, state]) => state);
   return withSwarmHarness(async (harness) => {
-    const verdicts: boolean[] = [];
-    for (const state of states) {
-      const summary = await runState(state, harness);
-      const { isCorrect, outcome } = judge(state, summary);
-      out(`${isCorrect ? 'correct' : 'WRONG  '} ${state.name}: ${outcome}`);
-      if (!isCorrect) for (const { message } of summary.verdict.reasons) out(`        ${message}`);
-      if (!isCorrect) publish(`Wrong: ${state.name}`, outcome);
-      verdicts.push(isCorrect);
-    }
-    publish(
-      'Networks, rooms, stalls and unusual members with the right verdict and cause',
-      `${verdicts.filter(Boolean).length} of ${verdicts.length}`,
-    );
-    return verdicts;
+    let correct = 0;
+    for (const state of states) if (await runTrial(state, harness)) correct++;
+    publish('Networks, rooms, stalls and unusual members with the right verdict and cause', `${correct} of ${states.length}`);
+    return { figure: correct, unit: 'correct verdicts', baseline: null, reach: states.length, better: 'higher' };
   });
 }
