@@ -20,8 +20,8 @@ export interface WorkerCounts {
 /** In planned millicores, of which a user who sends one request per second has 0.04. */
 const WORKER_CAPACITY = {
   atOnce: 3,
-  /** The TLS handshakes of 200 users per second take about a third of a slow core. */
-  perRampSecond: 8,
+  /** 100 new users per second. On a 2 GHz core, the TLS handshakes and first requests of 200 saturate a worker that has just started. */
+  perRampSecond: 4,
   /** About 1,100 requests per second, which take a third of a slow core if they check compressed JSON. */
   full: 45,
 } as const;
