@@ -35,7 +35,7 @@ export const HEADLINES: readonly Headline[] = [
     comparative: 'many',
   },
   { title: 'WebRTC participants per core', benchmark: 'peers', part: 'webrtc-density', comparative: 'many' },
-  { title: 'SIP calls with audio per core', benchmark: 'peers', part: 'media-calls', comparative: 'many' },
+  { title: 'SIP calls without media per CPU-second', benchmark: 'peers', part: 'sip-calls', comparative: 'many' },
   { title: 'Time from the command to the first request', benchmark: 'small-run', measurement: /first request/, comparative: 'long' },
 ];
 

@@ -58,9 +58,9 @@ describe('the pages', () => {
 
   it('show only the stored rows in the README, as rounded ratios', () => {
     const peer = { name: 'SIPp', values: [1000, 1000, 1000] };
-    const row = { part: 'media-calls', ...resultRowOf({ work: 'Calls', ours: [2000, 3100, 4000], peer, goal: null }) };
+    const row = { part: 'sip-calls', ...resultRowOf({ work: 'Calls', ours: [2000, 3100, 4000], peer, goal: null }) };
     const readme = withHeadlines(read('README.md'), resultsOf('peers', [row]));
-    expect(readme).toContain('---|\n| SIP calls with audio per core | SIPp | about 3 to 4 times as many |\n\n');
+    expect(readme).toContain('---|\n| SIP calls without media per CPU-second | SIPp | about 3 to 4 times as many |\n\n');
     expect(withHeadlines(readme, new Map())).not.toContain('| Measurement |');
   });
 
