@@ -4,7 +4,6 @@
 // was stalled, which may taint it. Only wrong verdicts are listed by name. `--rows` selects states by name. It needs root.
 
 import { readFileSync } from 'node:fs';
-import { out } from '../../../node/adapters/terminal.ts';
 import { EXIT } from '../../../node/base/errors.ts';
 import type { Summary } from '../../../node/results/schemas/summary-types.ts';
 import { sum } from '../../../node/stats/numbers.ts';
@@ -15,6 +14,7 @@ import { CONFBRIDGE_MODES, CONFBRIDGE_RTP_PORTS, startConfBridge } from '../../l
 import { dropDatagrams } from '../../lab/nft-loss.ts';
 import { startSipBridge } from '../../lab/sip-bridge/sip-bridge.ts';
 import { kill, type SwarmHarness, sleep, withSwarmHarness } from '../../lab/swarm-harness.ts';
+import { type Judgment, reportVerdict } from '../shared/report-verdict.ts';
 import { runOnTwoNodes } from '../shared/run-scenario.ts';
 import { selectRows } from '../shared/select-rows.ts';
 import { MEETING_STATES, type MeetingState, type Members } from './meetings/states.ts';
@@ -100,7 +100,7 @@ async function runState(state: MeetingState, harness: SwarmHarness): Promise<Sum
   }
 }
 
-function judge({ cause, disturbance, groups }: MeetingState, summary: Summary): { isCorrect: boolean; outcome: string } {
+function judge({ cause, disturbance, groups }: MeetingState, summary: Summary): Judgment {
   const { verdict, errors, conversation } = summary;
   const causes = [...new Set(errors.causes.map((error) => error.cause))];
   const verified = sum(conversation?.groups.map((row) => row.verified) ?? []);
@@ -113,23 +113,18 @@ function judge({ cause, disturbance, groups }: MeetingState, summary: Summary): 
   return { isCorrect: hasPassed && hasEvidence && causes.length === 0, outcome };
 }
 
-async function runTrial(state: MeetingState, harness: SwarmHarness): Promise<boolean> {
-  const summary = await runState(state, harness);
-  const { isCorrect, outcome } = judge(state, summary);
-  out(`${isCorrect ? 'correct' : 'WRONG  '} ${state.name}: ${outcome}`);
-  if (isCorrect) return true;
-  for (const { message } of summary.verdict.reasons) out(`        ${message}`);
-  publish(`Wrong: ${state.name}`, outcome);
-  return false;
-}
-
 export async function bench({ quick, rows }: BenchOptions): Promise<BenchResult> {
   const statesByName = Object.fromEntries(MEETING_STATES.map((state) => [state.name, state]));
   const selection = rows ?? (quick ? 'video-loss' : undefined);
   const states = selectRows(statesByName, selection).map(([, state]) => state);
   return withSwarmHarness(async (harness) => {
     let correct = 0;
-    for (const state of states) if (await runTrial(state, harness)) correct++;
+    for (const state of states) {
+      const summary = await runState(state, harness);
+      const judgment = judge(state, summary);
+      reportVerdict(state.name, judgment, summary);
+      if (judgment.isCorrect) correct++;
+    }
     publish('Networks, rooms, stalls and unusual members with the right verdict and cause', `${correct} of ${states.length}`);
     return { figure: correct, unit: 'correct verdicts', baseline: null, reach: states.length, better: 'higher' };
   });

@@ -1,6 +1,5 @@
 // The video rows of the benchmark `mixer-faults`: one run on two nodes for each state of the video lab.
 
-import { out } from '../../../../node/adapters/terminal.ts';
 import { EXIT } from '../../../../node/base/errors.ts';
 import type { Summary } from '../../../../node/results/schemas/summary-types.ts';
 import { VIDEO_CAUSES } from '../../../../node/stats/metrics/meeting-video-metrics.ts';
@@ -9,9 +8,10 @@ import { publish } from '../../../bench-helpers.ts';
 import { withSwarmHarness } from '../../../lab/swarm-harness.ts';
 import { startVideoLab } from '../../../lab/video/lab.ts';
 import { BROKEN_VIDEO_STATES, HEALTHY_VIDEO_STATES, type VideoState } from '../../../lab/video/states.ts';
+import { type Judgment, reportVerdict } from '../../shared/report-verdict.ts';
 import { runOnTwoNodes } from '../../shared/run-scenario.ts';
 
-function judge({ cause }: VideoState, { verdict, errors, conversation, load }: Summary): { isCorrect: boolean; outcome: string } {
+function judge({ cause }: VideoState, { verdict, errors, conversation, load }: Summary): Judgment {
   const causes = new Set(errors.causes.map((error) => error.cause));
   const verified = sum(conversation?.video?.map((row) => row.verified) ?? []);
   const { livesDue } = load.total;
@@ -32,11 +32,9 @@ export async function runVideoTrials(rows: readonly string[]): Promise<boolean[]
     const verdicts: boolean[] = [];
     for (const state of states) {
       const summary = await runOnTwoNodes(harness, await lab.scenario([state], harness.folder));
-      const { isCorrect, outcome } = judge(state, summary);
-      out(`${isCorrect ? 'correct' : 'WRONG  '} ${state.name}: ${outcome}`);
-      if (!isCorrect) for (const { message } of summary.verdict.reasons) out(`        ${message}`);
-      if (!isCorrect) publish(`Wrong: ${state.name}`, outcome);
-      verdicts.push(isCorrect);
+      const judgment = judge(state, summary);
+      reportVerdict(state.name, judgment, summary);
+      verdicts.push(judgment.isCorrect);
     }
     publish('Video states with the right verdict and cause', `${verdicts.filter(Boolean).length} of ${verdicts.length}`);
     return verdicts;
