@@ -9,7 +9,7 @@ import { out } from '../../../node/adapters/terminal.ts';
 import { rootPath, type SwarmHarness } from '../../lab/swarm-harness.ts';
 
 /** The default of `--commit`. */
-export const LAST_RELEASE = '411175e4';
+export const LAST_RELEASE = 'a6e31f57';
 
 const ENTRY = 'node/quilt-swarm.mjs';
 const RUNTIME = 'bin/node';
