@@ -119,7 +119,7 @@ export const FIRST = [
   'test/long/k6/k6-{failures,equivalence}.test.ts',
   'test/long/faults/{outage-demo,enrolled-runs,fault-types}.test.ts',
   'test/long/web/{differential,recordings,recipes}.test.ts',
-  'test/long/results/{advice,released-scenarios,size-joined,size-meetings,analysis-s3}.test.ts',
+  'test/long/results/{advice,healthy-targets,size-joined,size-meetings,analysis-s3}.test.ts',
   'test/long/secrets.test.ts',
 ];
 

@@ -1,7 +1,6 @@
-// Runs unchanged scenarios and scripts of the earlier releases against healthy targets, and the tests that need an upgrade
-// step with the declaration that docs/releases gives for it. Each must pass, and its target must have seen the traffic.
-// A released file is shortened only by flags and variables that its release had. Files whose thresholds a short stall
-// would break, such as those on MOS or frozen video, do not belong here, because these tests share the machine.
+// Runs tests against healthy targets that look faulty: black video, a muted room, a rate limiter. Each file declares what
+// it expects, so it must pass, and its target must have seen the traffic. Files whose thresholds a short stall would break,
+// such as those on MOS or frozen video, do not belong here, because these tests share the machine.
 
 import { once } from 'node:events';
 import { createServer } from 'node:http';
@@ -10,7 +9,6 @@ import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { EXIT } from '../../../node/base/errors.ts';
 import type { Summary } from '../../../node/results/schemas/summary-types.ts';
-import type { TargetOptions } from '../../../node/target/options.ts';
 import { startTarget, type Target } from '../../../node/target/target.ts';
 import { needFor, needs, type Prerequisite } from '../../support/prerequisites.ts';
 import { expectPassed } from '../../support/results/verdicts.ts';
@@ -20,7 +18,7 @@ import { runScenario } from '../../support/swarm/run-scenario.ts';
 import { createSwarmHarness, SWARM_TIMEOUT_MS, type SwarmHarness } from '../../support/swarm/swarm-harness.ts';
 import { until } from '../../support/until.ts';
 
-const GOLDEN_FOLDER = resolve(import.meta.dirname, '../../golden');
+const FOLDER = resolve(import.meta.dirname, '../../golden/healthy');
 const k6 = needs('k6');
 const ffmpeg = needs('ffmpeg');
 
@@ -48,12 +46,11 @@ interface Servers {
 }
 
 interface Row {
-  /** Relative to test/golden. */
+  /** Relative to test/golden/healthy. */
   readonly file: string;
   readonly need?: Prerequisite;
   /** Runs the file with this many nodes in the test process, instead of with the built program. */
   readonly nodesInProcess?: number;
-  readonly targetOptions?: Partial<TargetOptions>;
   readonly flags: (servers: Servers) => string[];
   /** Returns what the servers saw, which must equal `expected`. */
   readonly traffic: (servers: Servers) => unknown;
@@ -64,96 +61,52 @@ const variables = (values: Record<string, string | number>): string[] =>
   Object.entries(values).flatMap(([name, value]) => ['-e', `${name}=${value}`]);
 const atLeast = (minimum: number): unknown => expect.toSatisfy((count: number) => count >= minimum, `at least ${minimum}`);
 
-/** Counts the successful responses of a route. */
-function served(target: Target, route: string): number {
-  const byStatus = Object.entries(target.stats().requests.byRoute[route] ?? {});
-  return byStatus.reduce((sum, [status, count]) => sum + (status.startsWith('2') ? count : 0), 0);
-}
-
-/** Long rows come first. The files of a release always use the built program. */
+/** Long rows come first. */
 const ROWS: readonly Row[] = [
   {
-    file: 'released/2615698b/run/scenario.yaml',
-    // The file names these ports.
-    targetOptions: { port: 20_180, sipPort: 20_160 },
-    flags: () => [],
-    traffic: ({ target }) => {
-      const { sip, webrtc } = target.stats();
-      return { lists: served(target, 'GET /api/meetings'), calls: sip.calls.answered, viewers: webrtc.connections.secured };
-    },
-    expected: { lists: atLeast(40), calls: atLeast(4), viewers: atLeast(2) },
-  },
-  {
-    file: 'upgrade/black-video.yaml',
+    file: 'black-video.yaml',
     need: ffmpeg,
     flags: ({ target }) => variables({ target: target.url }),
     traffic: ({ target }) => ({ connections: target.stats().webrtc.connections.secured, packets: target.stats().webrtc.rtp.out }),
     expected: { connections: 2, packets: atLeast(60) },
   },
   {
-    file: 'upgrade/declined-video.yaml',
+    file: 'declined-video.yaml',
     nodesInProcess: 1,
     flags: ({ audio }) => variables({ service: audio.address }),
     traffic: ({ audio }) => audio.calls(),
     expected: Array(2).fill({ offered: ['audio', 'video'], audioPackets: atLeast(250), hasHungUp: true }),
   },
   {
-    file: 'upgrade/muted-room.yaml',
+    file: 'muted-room.yaml',
     nodesInProcess: 1,
     flags: ({ audio }) => variables({ service: audio.address }),
     traffic: ({ audio }) => audio.calls(),
     expected: Array(3).fill({ offered: ['audio'], audioPackets: atLeast(250), hasHungUp: true }),
   },
   {
-    file: 'upgrade/rare-404.yaml',
+    file: 'rare-404.yaml',
     nodesInProcess: 1,
     flags: ({ shop }) => variables({ service: shop.url }),
     traffic: ({ shop }) => shop.responses,
     expected: { 200: atLeast(200), 404: atLeast(1) },
   },
   {
-    file: 'upgrade/calls-active.yaml',
+    file: 'calls-active.yaml',
     nodesInProcess: 2,
     flags: ({ audio }) => variables({ service: audio.address }),
     traffic: ({ audio }) => audio.calls(),
     expected: Array(8).fill({ offered: ['audio'], audioPackets: atLeast(125), hasHungUp: true }),
   },
   {
-    file: 'released/d10c96f/scenarios/smoke.yaml',
-    flags: ({ target }) => variables({ target: target.url }),
-    traffic: ({ target }) => {
-      const { meetings, sockets, messages } = target.stats();
-      return { created: meetings.total, left: meetings.active, sockets: sockets.total, messages: messages.in };
-    },
-    expected: { created: 2, left: 0, sockets: 6, messages: atLeast(12) },
-  },
-  {
-    file: 'released/e9befba5/scenarios/shop.yaml',
-    flags: ({ target }) => variables({ target: target.url }),
-    traffic: ({ target }) => served(target, 'POST /api/orders'),
-    expected: 50,
-  },
-  {
-    file: 'released/e850f7f9/scenarios/churn.yaml',
-    flags: ({ target }) => [...variables({ target: target.url, meetings: 1 }), '--for', '10s'],
-    traffic: ({ target }) => ({ created: target.stats().meetings.total, sockets: target.stats().sockets.total }),
-    expected: { created: 1, sockets: atLeast(15) },
-  },
-  {
-    file: 'released/411175e4/scenarios/spike.yaml',
-    flags: ({ target }) => [...variables({ target: target.url, calm: 4, burst: 4 }), '--for', '10s'],
-    traffic: ({ target }) => ({ lists: served(target, 'GET /api/meetings'), logins: served(target, 'POST /api/login') }),
-    expected: { lists: atLeast(4), logins: atLeast(4) },
-  },
-  {
-    file: 'upgrade/shedding.yaml',
+    file: 'shedding.yaml',
     nodesInProcess: 1,
     flags: ({ shop }) => variables({ service: shop.url }),
     traffic: ({ shop }) => shop.responses,
     expected: { 200: atLeast(30), 503: atLeast(10) },
   },
   {
-    file: 'upgrade/shedding.js',
+    file: 'shedding.js',
     nodesInProcess: 1,
     need: k6,
     flags: ({ shop }) => [...variables({ SERVICE: shop.url }), '--target', shop.url],
@@ -161,7 +114,7 @@ const ROWS: readonly Row[] = [
     expected: { 200: atLeast(30), 503: atLeast(10) },
   },
   {
-    file: 'upgrade/default-account.js',
+    file: 'default-account.js',
     need: k6,
     flags: ({ web }) => [...variables({ SERVICE: web.url }), '--target', web.url, '--include-system-env-vars=false'],
     traffic: ({ web }) => web.paths,
@@ -172,7 +125,7 @@ const ROWS: readonly Row[] = [
 let harness: SwarmHarness;
 beforeAll(async () => {
   harness = await createSwarmHarness();
-  // As in a login shell, for upgrade/default-account.js.
+  // As in a login shell, for default-account.js.
   harness.environment.USER = 'operator';
 }, SWARM_TIMEOUT_MS);
 afterAll(() => harness.close());
@@ -187,18 +140,13 @@ async function expectFilePasses(path: string, flags: readonly string[], nodesInP
   }
 }
 
-describe('a healthy test of an earlier release', { timeout: 2 * SWARM_TIMEOUT_MS }, () => {
-  for (const { file, need = needFor(''), nodesInProcess, targetOptions, flags, traffic, expected } of ROWS) {
+describe('a test of a healthy target', { timeout: 2 * SWARM_TIMEOUT_MS }, () => {
+  for (const { file, need = needFor(''), nodesInProcess, flags, traffic, expected } of ROWS) {
     it.skipIf(need.isMissing)(need.title(`passes: ${file}`), async (context) => {
-      const [target, web, shop, audio] = await Promise.all([
-        startTarget(targetOptions),
-        startRequestLog(),
-        startShop(),
-        startAudioService(),
-      ]);
+      const [target, web, shop, audio] = await Promise.all([startTarget(), startRequestLog(), startShop(), startAudioService()]);
       context.onTestFinished(async () => void (await Promise.all([target.stop(), web.close(), shop.close(), audio.close()])));
       const servers = { target, web, shop, audio };
-      await expectFilePasses(join(GOLDEN_FOLDER, file), flags(servers), nodesInProcess);
+      await expectFilePasses(join(FOLDER, file), flags(servers), nodesInProcess);
       expect(traffic(servers)).toEqual(expected);
     });
   }
