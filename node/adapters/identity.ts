@@ -58,8 +58,9 @@ export function loadIdentity(path: string): Result<Identity> {
         hint: `chmod 600 ${path}; if the key may have been exposed, delete it and start a new swarm`,
       });
     }
-    const decoded = decodeText(readFileSync(path));
-    pem = decoded.ok ? withLineFeeds(decoded.value.text) : '';
+    const decoded = decodeText(readFileSync(path), { file: path });
+    if (!decoded.ok) return decoded;
+    pem = withLineFeeds(decoded.value);
   } catch (error) {
     const missing = (error as NodeJS.ErrnoException).code === 'ENOENT';
     return fail({

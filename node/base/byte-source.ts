@@ -13,9 +13,9 @@ export function bufferOf(source: ByteSource, from = 0, end = source.length): Buf
   return Buffer.from(buffer, byteOffset, byteLength);
 }
 
-export const CHUNK_BYTES = 65_536;
+const CHUNK_BYTES = 65_536;
 
-/** Yields the range in chunks. Each chunk also has the first `overlap` bytes of the next. */
-export function* chunksOf(source: ByteSource, from = 0, end = source.length, overlap = 0): Generator<Buffer, undefined, undefined> {
-  for (let at = from; at < end; at += CHUNK_BYTES) yield bufferOf(source, at, Math.min(end, at + CHUNK_BYTES) + overlap);
+/** Yields the range in chunks. */
+export function* chunksOf(source: ByteSource, from = 0, end = source.length): Generator<Buffer, undefined, undefined> {
+  for (let at = from; at < end; at += CHUNK_BYTES) yield bufferOf(source, at, Math.min(end, at + CHUNK_BYTES));
 }

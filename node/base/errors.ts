@@ -23,6 +23,12 @@ export type Result<T> = { readonly ok: true; readonly value: T } | { readonly ok
 export const ok = <T>(value: T): Result<T> => ({ ok: true, value });
 export const fail = (...problems: Problem[]): { ok: false; problems: readonly Problem[] } => ({ ok: false, problems });
 
+/** Moves the position of a problem into its message, for a problem that is shown at another place, such as the key that names the file. */
+export const withFileInMessage = (file: string, { line, column: _, ...problem }: Problem): Problem => ({
+  ...problem,
+  message: `${file}${line === undefined ? '' : `, line ${line}:`} ${problem.message}`,
+});
+
 /** Returns whether a system call failed because a disk or a quota is full. */
 export const isDiskFull = (error: unknown): boolean =>
   error instanceof Error && 'code' in error && (error.code === 'ENOSPC' || error.code === 'EDQUOT');

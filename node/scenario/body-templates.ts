@@ -3,15 +3,13 @@
 // secrets and plan hash as a body that is written inline.
 
 import { basename, dirname, join } from 'node:path';
-import { decodeText, isEncoding } from '../base/decode-text.ts';
+import { declaredXmlEncoding, decodeText, XML_ENCODING } from '../base/decode-text.ts';
 import { fail, ok, type Result } from '../base/errors.ts';
 import { exactNumber } from '../base/exact-number.ts';
 import type { ScenarioFinding } from '../base/yaml/schema-problems.ts';
 import { namesIn, type Scalar, SOLE_REFERENCE, substituteKnown } from '../plan/substitute.ts';
 import { escapeReferences, REFERENCE } from '../plan/template.ts';
-import { XML_ENCODING } from '../protocols/http/body-charset.ts';
 import { mediaTypeOf } from '../protocols/http/request-body.ts';
-import { encodingGuessNote } from './data/read-table.ts';
 import type { EndpointKind, ScenarioFiles } from './endpoint-kind.ts';
 import { type FileSender, mapEntries, mapFileSenders } from './request-tree.ts';
 import { isMapping, type KeyPath, type Mapping } from './validate/schema.ts';
@@ -51,7 +49,6 @@ function parseJsonTemplate(text: string): Result<unknown> {
 
 export class BodyTemplates {
   readonly findings: ScenarioFinding[] = [];
-  readonly warnings: ScenarioFinding[] = [];
   readonly #files: ScenarioFiles;
   readonly #known: ReadonlyMap<string, Scalar>;
   readonly #folder: string;
@@ -122,15 +119,9 @@ export class BodyTemplates {
     if (!bytes.ok) return bytes;
     if (bytes.value.length > TEMPLATE_BYTES_MAX)
       return refuse(`exceeds the limit of ${TEMPLATE_BYTES_MAX >> 20} MiB for a template`, 'shorten it, or remove template');
-    const declared = XML_ENCODING.exec(String.fromCharCode(...bytes.value.subarray(0, 200)))?.[0] ?? '';
-    // A declaration that can be read as ASCII is not in UTF-16, whatever it says.
-    const decoded = decodeText(bytes.value, isEncoding(declared) && !/^utf/i.test(declared) ? declared : undefined);
+    const decoded = decodeText(bytes.value, { encoding: declaredXmlEncoding(bytes.value) });
     if (!decoded.ok) return decoded;
-    const { text, guess } = decoded.value;
-    if (guess !== null) {
-      const { code, message, hint = '' } = encodingGuessNote(guess);
-      this.warnings.push({ path, part: 'value', code, message, hint, position: this.#positionIn(file, guess.line) });
-    }
+    const text = decoded.value;
     const isJson = mediaTypeOf(file) === 'application/json';
     this.#inlined.push({ path: [...path, isJson ? 'json' : 'text'], file, text });
     // A part is always sent as UTF-8.

@@ -99,7 +99,7 @@ export function parseScenario(text: string, fileName: string, options: ParseOpti
       tree: mappingOf(withSchemaKeys(scenarioSchema, substituted.value, [], findings)),
       substituted,
       findings,
-      warnings: [...templates.warnings],
+      warnings: [],
       isFromVariable: (path) => substituted.replaced.has(pathKey(pathAsWritten(root, path))),
     };
   };

@@ -72,9 +72,9 @@ export const dataSchema = z.strictObject({
   delimiter: z.string().length(1).optional().describe('Field separator of a CSV file. It is detected if omitted.'),
   encoding: z
     .string()
-    .refine(isEncoding, { message: 'is not a known encoding' })
+    .refine(isEncoding, { message: 'is not a known encoding; save the file as "CSV UTF-8", or name one such as windows-1252' })
     .optional()
-    .describe('Character encoding of a CSV file from a legacy program, such as `windows-1251`.'),
+    .describe('Character encoding of a CSV file that is not UTF-8 and has no byte order mark, such as `windows-1252` or `macintosh`.'),
   sheet: z.string().optional().describe('Worksheet to read. The default is the first sheet that is not hidden.'),
   secret: z
     .union([z.array(z.string()), z.record(z.string(), z.boolean())])

@@ -31,6 +31,11 @@ export interface FileKind {
   readonly refused?: Readonly<Record<string, RegExp>>;
 }
 
+const NOT_UTF8 = /is not UTF-8 text \(save it as .*UTF-8/;
+/** An ASCII sample is the same in windows-1252. */
+const REFUSED_FOR_ASCII = { 'UTF-16 without a byte order mark': NOT_UTF8 };
+const REFUSED = { ...REFUSED_FOR_ASCII, 'windows-1252': NOT_UTF8 };
+
 const toError = (problems: readonly Problem[]): Error => new Error(problems.map(({ message, hint }) => `${message} (${hint})`).join('\n'));
 
 function unwrap<T>(result: Result<T>): T {
@@ -143,18 +148,20 @@ export const FILE_KINDS: readonly FileKind[] = [
   {
     name: 'a scenario',
     samples: { text: scenario, words: scenario },
+    refused: REFUSED,
     read: onDisk(async (path) => {
       const { notes: _, ...scenario } = unwrap(await readScenarioFile(path, {})).scenario;
       return scenario;
     }),
   },
-  { name: 'a CSV table', samples: { text: csvText(USERS), csv: USERS }, read: tableReader('people.csv') },
+  { name: 'a CSV table', samples: { text: csvText(USERS), csv: USERS }, refused: REFUSED, read: tableReader('people.csv') },
   { name: 'a workbook', samples: { workbook: USERS }, read: tableReader('people.xlsx') },
   {
     name: "SIPp's scenario",
     samples: { text: xml },
+    refused: REFUSED,
     read(bytes) {
-      const normalized = unwrap(decodeText(Buffer.from(normalizeSippXml(bytes) ?? bytes))).text;
+      const normalized = unwrap(decodeText(Buffer.from(normalizeSippXml(bytes) ?? bytes)));
       expect(normalized).not.toMatch(/^\ufeff|\r(?!\n)/);
       return { needs: unwrap(sippRequirementsOf(bytes)), given: normalized.replaceAll('\r\n', '\n').trimEnd() };
     },
@@ -162,6 +169,7 @@ export const FILE_KINDS: readonly FileKind[] = [
   {
     name: "SIPp's users",
     samples: { text: 'SEQUENTIAL\nann;one\nJürgen;two\n' },
+    refused: REFUSED,
     read(bytes) {
       const { order, rows } = unwrap(readInjection(bytes));
       return { order, rows: [...rows()] };
@@ -177,20 +185,28 @@ export const FILE_KINDS: readonly FileKind[] = [
       return read.stream.packets.map(({ atMs, ticks, payload }) => ({ atMs: Math.round(atMs), ticks, payload: [...payload] }));
     },
   },
-  { name: 'a ticket', samples: { text: `${ticket}\n` }, read: onDisk((path) => unwrap(readTicketArgument(`@${path}`))) },
+  {
+    name: 'a ticket',
+    samples: { text: `${ticket}\n` },
+    refused: REFUSED_FOR_ASCII,
+    read: onDisk((path) => unwrap(readTicketArgument(`@${path}`))),
+  },
   {
     name: "an operator's key",
     samples: { text: keyText() },
+    refused: REFUSED_FOR_ASCII,
     read: onDisk((path) => unwrap(loadIdentity(path)).nodeId),
   },
   {
     name: 'a list of hosts',
     samples: { text: 'Zürich:\n  - { host: 10.0.0.5, user: load, cores: 8, labels: { ort: Zürich } }\n'.replace(/^Zürich/, 'zurich') },
+    refused: REFUSED,
     read: onDisk((path) => [...unwrap(readInventory(path))]),
   },
   {
     name: 'a certificate',
     samples: { text: pair.cert },
+    refused: { 'UTF-16 without a byte order mark': /contains no certificate.*must be PEM files/ },
     read(bytes) {
       const files = filesOf({ './cert.pem': bytes, './key.pem': pair.key });
       const problems = connectionSettingsProblems({ tls: { ca: './cert.pem', cert: './cert.pem', key: './key.pem' } }, files);

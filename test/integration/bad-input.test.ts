@@ -61,7 +61,7 @@ async function expectRefused(run: () => Promise<{ status: number | null; stderr:
 it.each<[string, string[], RegExp]>([
   ['an empty scenario', ['run', 'empty.yaml'], /a scenario must be a map of keys/],
   ['a folder as the scenario', ['run', 'folder.yaml'], /is a folder/],
-  ['an executable as the scenario', ['run', 'program.yaml'], /is an executable, not text/],
+  ['an executable as the scenario', ['run', 'program.yaml'], /is not UTF-8 text/],
   ['a huge scenario', ['run', 'huge.yaml'], /larger than 1 MiB/],
   ['an alias inside its own anchor', ['run', 'circle.yaml'], /aliases/],
   ['a deeply nested scenario', ['run', 'deep.yaml'], /nested too deeply/],

@@ -12,10 +12,12 @@ export function readPodTemplate(path: string): Fields {
   if (status?.isFile() !== true) throw new Error(`${path} is not a file`);
   if (status.size > SCENARIO_BYTES_MAX) throw new Error(`${path} is larger than 1 MiB`);
   const decoded = decodeText(readFileSync(path));
-  const source = decoded.ok ? parseYamlSource(decoded.value.text, path) : decoded;
+  const source = decoded.ok ? parseYamlSource(decoded.value, path) : decoded;
   const [problem] = source.ok ? source.value.problems : source.problems;
   if (!source.ok || problem !== undefined)
-    throw new Error(`${path}${problem?.line === undefined ? '' : `:${problem.line}`}: ${problem?.message}`);
+    throw new Error(
+      `${path}${problem?.line === undefined ? '' : `:${problem.line}`}: ${problem?.message}${problem?.hint ? `; ${problem.hint}` : ''}`,
+    );
   const document = source.value.value;
   const template = fieldAt(document, ['kind']) === 'PodTemplate' ? fieldAt(document, ['template']) : document;
   if (!isMapping(template)) throw new Error(`${path} does not contain a mapping`);

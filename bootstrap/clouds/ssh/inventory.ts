@@ -62,7 +62,7 @@ export function readInventory(path: string | undefined): Result<Inventory> {
   try {
     const text = decodeText(readFileSync(path));
     if (!text.ok) return fail(...text.problems.map((problem): Problem => ({ ...problem, code: 'QUILT_SSH_HOSTS', file: path })));
-    return parseInventory(parseYaml(withLineFeeds(text.value.text)), path);
+    return parseInventory(parseYaml(withLineFeeds(text.value)), path);
   } catch (error) {
     return fail({ code: 'QUILT_SSH_HOSTS', file: path, message: `cannot be read: ${(error as Error).message}`, hint: EXAMPLE });
   }

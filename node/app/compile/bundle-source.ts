@@ -89,19 +89,21 @@ const nativeModules: Esbuild.Plugin = {
   },
 };
 
-/** esbuild reads only UTF-8, whereas the user's own files may be in any usual encoding and have an uppercase extension. */
+/** esbuild reads only UTF-8, whereas the user's own files may be in UTF-16 and have an uppercase extension. */
 const textEncodings: Esbuild.Plugin = {
   name: 'text-encodings',
   setup({ onLoad }) {
     const extensions = [...TEXT_EXTENSIONS.map((extension) => extension.slice(1)), 'json', '[cm]?[jt]s'];
     onLoad({ filter: new RegExp(`\\.(${extensions.join('|')})$`, 'i'), namespace: 'file' }, ({ path, with: attributes }) => {
       if (packageFolderOf(path) !== undefined || attributes.type === 'bytes') return undefined;
-      const bytes = readFileSync(path);
-      const decoded = bytes.length === 0 ? ok({ text: '' }) : decodeText(bytes);
-      if (!decoded.ok) return { errors: decoded.problems.map(({ message, hint }) => ({ text: message, detail: hint })) };
+      const decoded = decodeText(readFileSync(path));
+      if (!decoded.ok)
+        return {
+          errors: decoded.problems.map(({ message, hint, line }) => ({ text: message, detail: hint, location: { file: path, line } })),
+        };
       const extension = extname(path).toLowerCase();
       const loader = LOADERS[extension] ?? (extension.replace(/^\.[cm]?/, '') as 'js' | 'ts' | 'json');
-      return { contents: decoded.value.text, loader: attributes.type === 'text' ? 'text' : loader };
+      return { contents: decoded.value, loader: attributes.type === 'text' ? 'text' : loader };
     });
   },
 };

@@ -13,6 +13,6 @@ export function readTicketArgument(argument: string): Result<Ticket> {
   const path = argument.slice(1);
   const bytes = readWholeFile(path, path, FILE_BYTES_MAX);
   if (!bytes.ok) return bytes;
-  const text = decodeText(bytes.value);
-  return text.ok ? decodeTicket(text.value.text, wallNowMs()) : text;
+  const text = decodeText(bytes.value, { file: path });
+  return text.ok ? decodeTicket(text.value, wallNowMs()) : text;
 }

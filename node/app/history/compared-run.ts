@@ -75,10 +75,11 @@ export const storedServersOf = (summary: Summary, stored?: unknown): ComparedRun
   orNull(() => serversSchema.parse(stored ?? serverSeriesOf(summary))) ?? undefined;
 
 export function parseRun(bytes: Uint8Array, label: string): Result<ComparedRun> {
-  const decoded = decodeText(bytes);
+  const decoded = decodeText(bytes, { file: label });
+  if (!decoded.ok) return decoded;
   let parsed: (Partial<Summary> & Pick<ComparedRun, 'onTime'> & { readonly profile?: unknown; readonly servers?: unknown }) | null = null;
   try {
-    parsed = JSON.parse(decoded.ok ? decoded.value.text : '');
+    parsed = JSON.parse(decoded.value);
   } catch {
     return fail({ code: 'QUILT_BAD_SUMMARY', message: `${label} is not JSON` });
   }

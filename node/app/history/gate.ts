@@ -4,6 +4,7 @@
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import { columns, errLines, isTty, write } from '../../adapters/terminal.ts';
 import { noteInput } from '../../adapters/whole-file.ts';
+import { decodeText } from '../../base/decode-text.ts';
 import { exitForProblems, fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import { redactStrings } from '../../base/redactor.ts';
 import { allResults } from '../../base/results.ts';
@@ -31,7 +32,8 @@ function readBudgets(argument: string): Result<readonly Budget[]> {
     const budget = parseBudget(argument);
     return budget.ok ? ok([budget.value]) : budget;
   }
-  return parseBudgets(readFileSync(noteInput(argument), 'utf8'), argument);
+  const text = decodeText(readFileSync(noteInput(argument)), { file: argument });
+  return text.ok ? parseBudgets(text.value, argument) : text;
 }
 
 export interface RegressionLimits {

@@ -56,10 +56,10 @@ async function readText(flags: VariableFlags, flag: string, path: string): Promi
   const known = texts.get(path);
   if (known !== undefined) return known;
   const bytes = await readFileOrPipe(path, FILE_BYTES_MAX);
-  const decoded = bytes.ok ? decodeText(bytes.value) : bytes;
-  const text = decoded.ok
-    ? ok(withLineFeeds(decoded.value.text))
-    : fail(...decoded.problems.map((problem) => ({ code: problem.code, message: problem.message, key: `${flag} ${path}` })));
+  const decoded = bytes.ok
+    ? decodeText(bytes.value, { file: path })
+    : fail(...bytes.problems.map(({ code, message }) => ({ code, message, key: `${flag} ${path}` })));
+  const text = decoded.ok ? ok(withLineFeeds(decoded.value)) : decoded;
   fileTexts.set(flags, texts.set(path, text));
   return text;
 }

@@ -24,9 +24,9 @@ const HINTS: Readonly<Record<string, string>> = { QUILT_FILE_TOO_LARGE: 'make a 
 export async function readImportSource(from: string, file: string): Promise<Result<ImportSource>> {
   const bytes = from === STANDARD_INPUT ? await readStandardInput() : await readFileOrPipe(from, SOURCE_BYTES_MAX);
   if (!bytes.ok) return fail(...bytes.problems.map((problem) => ({ ...problem, hint: HINTS[problem.code] ?? PASTE_HINT })));
-  const decoded = decodeText(bytes.value);
-  if (!decoded.ok) return fail(...decoded.problems.map((problem) => ({ ...problem, file: from })));
-  const { text } = decoded.value;
+  const decoded = decodeText(bytes.value, { file: from });
+  if (!decoded.ok) return decoded;
+  const text = decoded.value;
   if (from === STANDARD_INPUT) return ok({ name: 'standard input', text });
   const nameOf = (path: string): string => relative(dirname(file), path).split(sep).join('/');
   return ok({ name: nameOf(from), text, beside: readCsvFiles(dirname(from), nameOf) });

@@ -20,7 +20,6 @@ import type { ReadScenario } from '../../runtime/load-run.ts';
 import { loadEndpointTypes, loadNamedEndpointTypes, typesMentionedIn } from '../../runtime/registry/endpoint-registry.ts';
 import { loadFaultTypes } from '../../runtime/registry/fault-registry.ts';
 import { BUNDLE_BYTES_MAX } from '../../runtime/scenario-bundle.ts';
-import { encodingGuessNote } from '../../scenario/data/read-table.ts';
 import { type Builder, derivedFilesOf, NO_DERIVED_FILES } from '../../scenario/derived-files.ts';
 import { NO_FILES, type ScenarioFiles } from '../../scenario/endpoint-kind.ts';
 import { isK6Script } from '../../scenario/import/other-tools.ts';
@@ -267,18 +266,17 @@ export async function readScenarioFile(
   if (requestProblems.length > 0) return fail(...requestProblems);
   const bytes = await readFileOrPipe(path, isScriptPath(path) ? BUNDLE_BYTES_MAX : SCENARIO_FILE_BYTES_MAX);
   if (!bytes.ok) return fail(...(await unreadFileProblems(path, bytes.problems)));
-  const decoded = decodeText(bytes.value);
-  if (!decoded.ok) return fail(...decoded.problems.map((problem): Problem => ({ ...problem, file: path })));
-  const { guess } = decoded.value;
+  const decoded = decodeText(bytes.value, { file: path });
+  if (!decoded.ok) return decoded;
   const isScript = isScriptPath(path);
-  const isK6 = isScript && (await isK6Entry(path, decoded.value.text));
+  const isK6 = isScript && (await isK6Entry(path, decoded.value));
   if (total.meetings !== undefined && isK6) return fail(NO_MEETINGS);
   const run = { path, targets: flags.target ?? [], variables: await givenVariableNames(flags) };
   const written = isK6
     ? await (await import('./script-k6.ts')).scenarioOfK6Script(run, flags, extrasFolder, total)
-    : await scenarioWithTotal(run, decoded.value.text, extrasFolder, load);
+    : await scenarioWithTotal(run, decoded.value, extrasFolder, load);
   if (!written.ok) return written;
-  const lineCount = decoded.value.text.trimEnd().split('\n').length;
+  const lineCount = decoded.value.trimEnd().split('\n').length;
   // The flags that set the load append a line, which the file does not have.
   const withinFile = (problem: Problem): Problem =>
     problem.key?.startsWith('total') && (problem.line ?? 0) > lineCount ? withoutGeneratedPosition(problem) : problem;
@@ -290,14 +288,13 @@ export async function readScenarioFile(
   const variables = { ...written.value.variables, ...given.value };
   const read = await readScenario({ text, file: path, folder: dirname(path), variables, extrasFolder });
   if (!read.ok) {
-    const formatProblem = isScript ? null : await otherToolProblem(path, decoded.value.text);
+    const formatProblem = isScript ? null : await otherToolProblem(path, decoded.value);
     return formatProblem === null ? fail(...located(read.problems)) : fail(formatProblem);
   }
-  const notes = [...(guess === null ? [] : [{ ...encodingGuessNote(guess), file: path }]), ...read.value.scenario.notes];
   const { scenario } = read.value;
   const hasK6Group = !isScript && scenario.groups.some(({ type }) => type === 'k6');
   const environmentNotes = hasK6Group ? (await import('./script-k6.ts')).withheldVariableNotes(scenario) : (written.value.notes ?? []);
-  for (const note of [...located(notes), ...environmentNotes]) err(renderNote(note));
+  for (const note of [...located(scenario.notes), ...environmentNotes]) err(renderNote(note));
   const hosts = flags.isLoadRemote ? [] : targetsOf(scenario).map(hostOf);
   const problems = unresolvedProblems(scenario, text, path, await unresolvedHosts(hosts));
   return problems.length > 0

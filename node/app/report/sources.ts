@@ -67,8 +67,8 @@ async function readEntries(path: string): Promise<Result<SourceEntry[]>> {
   const bytes = await readFileOrPipe(path, FILE_BYTES_MAX);
   if (!bytes.ok)
     return fail(...bytes.problems.map((problem) => ({ ...problem, hint: '--sources takes a YAML file, --source takes NAME=FROM' })));
-  const decoded = decodeText(bytes.value);
-  return decoded.ok ? entriesOfFile(decoded.value.text, path) : fail(...decoded.problems.map((problem) => ({ ...problem, file: path })));
+  const decoded = decodeText(bytes.value, { file: path });
+  return decoded.ok ? entriesOfFile(decoded.value, path) : decoded;
 }
 
 async function resolveSources({ source = [], sources }: SourceFlags): Promise<Result<ChosenSource[]>> {

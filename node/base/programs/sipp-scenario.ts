@@ -2,9 +2,10 @@
 // input that is not well-formed XML (a bare & or < in a regular expression), so this module uses patterns instead of a
 // parser.
 
+import { isUtf8 } from 'node:buffer';
 import { dirname, isAbsolute, join } from 'node:path';
-import { decodeText, withLineFeeds } from '../decode-text.ts';
-import { fail, ok, type Problem, type Result } from '../errors.ts';
+import { declaredXmlEncoding, decodeText, encodingOfByteOrderMark, withLineFeeds } from '../decode-text.ts';
+import { fail, ok, type Problem, type Result, withFileInMessage } from '../errors.ts';
 
 const MEDIA_ATTRIBUTE = /\b(?:play_pcap_(?:audio|video|image)|rtp_stream)\s*=\s*(?:"([^"]*)"|'([^']*)')/g;
 /** `rtp_stream` values that are commands or generated patterns, not files. */
@@ -24,10 +25,14 @@ export interface SippRequirements {
   readonly fields: number;
 }
 
+/** SIPp ignores the declaration, so files in UTF-8 keep the `ISO-8859-1` of the built-in scenarios that they were copied from. */
+const decodeSippXml = (bytes: Uint8Array): Result<string> =>
+  decodeText(bytes, { encoding: isUtf8(bytes) ? 'utf-8' : declaredXmlEncoding(bytes) });
+
 export function sippRequirementsOf(bytes: Uint8Array): Result<SippRequirements> {
-  const decoded = decodeText(bytes);
+  const decoded = decodeSippXml(bytes);
   if (!decoded.ok) return decoded;
-  const text = decoded.value.text.replace(/<!--.*?-->/gs, '');
+  const text = decoded.value.replace(/<!--.*?-->/gs, '');
   if (!text.includes('<scenario')) return fail({ code: 'QUILT_SIPP_XML', message: 'contains no <scenario> element' });
   const paths = [...text.matchAll(MEDIA_ATTRIBUTE)].map(
     ([, doubleQuoted, singleQuoted]) => (doubleQuoted ?? singleQuoted ?? '').split(',')[0] as string,
@@ -45,11 +50,9 @@ export function sippRequirementsOf(bytes: Uint8Array): Result<SippRequirements> 
  * byte order marks nor UTF-16, and does not treat a lone CR as a line ending.
  */
 export function normalizeSippXml(bytes: Uint8Array): string | null {
-  const hasBomOrUtf16 =
-    (bytes[0] === 0xef && bytes[1] === 0xbb) || bytes[0] === 0xff || bytes[0] === 0xfe || bytes[0] === 0 || bytes[1] === 0;
-  if (!hasBomOrUtf16 && !/\r(?!\n)/.test(Buffer.from(bytes).toString('latin1'))) return null;
-  const decoded = decodeText(bytes);
-  return decoded.ok ? withLineFeeds(decoded.value.text).replace(/encoding\s*=\s*(["'])[^"']*\1/, 'encoding="UTF-8"') : null;
+  if (encodingOfByteOrderMark(bytes) === undefined && !/\r(?!\n)/.test(Buffer.from(bytes).toString('latin1'))) return null;
+  const decoded = decodeSippXml(bytes);
+  return decoded.ok ? withLineFeeds(decoded.value).replace(/encoding\s*=\s*(["'])[^"']*\1/, 'encoding="UTF-8"') : null;
 }
 
 export interface SippFileAccess {
@@ -64,7 +67,7 @@ export interface SippFileAccess {
 export function mediaProblems(path: string, files: SippFileAccess, key: string): Problem[] {
   const bytes = files.read(path);
   const requirements = bytes.ok ? sippRequirementsOf(bytes.value) : bytes;
-  if (!requirements.ok) return requirements.problems.map((problem) => ({ ...problem, message: `${path} ${problem.message}`, key }));
+  if (!requirements.ok) return requirements.problems.map((problem) => ({ ...withFileInMessage(path, problem), key }));
   const missing = requirements.value.media.filter(
     (mediaPath) => !isAbsolute(mediaPath) && !files.fileExists(join(dirname(path), mediaPath)),
   );

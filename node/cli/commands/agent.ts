@@ -125,9 +125,9 @@ function printServiceFile(action: 'systemd' | 'daemonset', flags: Flags, cli: Co
   if (flags.image === undefined) cli.error('error: daemonset needs --image, with an image built from bootstrap/Dockerfile');
   if ((flags.data ?? flags.journal ?? flags.label.host) !== undefined)
     cli.error('error: the DaemonSet sets --data, --journal and the label host itself');
-  const text = decodeText(flags.allow === undefined ? new Uint8Array() : readFileSync(flags.allow));
+  const text = decodeText(flags.allow === undefined ? new Uint8Array() : readFileSync(flags.allow), { file: flags.allow });
   if (!text.ok) return finishWithProblems(text.problems);
-  out(daemonSetManifest(flags.image, [...accessArgs(flags), ...labelArgs(flags)], text.value.text));
+  out(daemonSetManifest(flags.image, [...accessArgs(flags), ...labelArgs(flags)], text.value));
 }
 
 async function agent(action: (typeof ACTIONS)[number], flags: Flags, cli: Command): Promise<void> {

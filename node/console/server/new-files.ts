@@ -8,7 +8,7 @@ import { readCsvFiles } from '../../app/plan/import-source.ts';
 import { readScenario } from '../../app/plan/read-scenario.ts';
 import { secretsFileOf, secretsFileText, secretsNote, writeSecretsFile } from '../../app/plan/secrets-file.ts';
 import { decodeText } from '../../base/decode-text.ts';
-import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
+import { fail, ok, type Problem, type Result, withFileInMessage } from '../../base/errors.ts';
 import { orNull } from '../../base/results.ts';
 import { shellJoin } from '../../base/shell-quote.ts';
 import { parseYaml } from '../../base/yaml/aliases.ts';
@@ -125,7 +125,7 @@ function writeUnderFreeName(folder: string, name: string, bytes: Uint8Array, sec
 
 /** Prefixes problems with the file name, which the page would not show otherwise. */
 const withFileName = (name: string, problems: readonly Problem[]): ReturnType<typeof fail> =>
-  fail(...problems.map((problem) => ({ ...problem, message: `${name} ${problem.message}` })));
+  fail(...problems.map((problem) => withFileInMessage(name, problem)));
 
 /** Distinguishes a scenario from other YAML files. */
 function isScenario(text: string): boolean {
@@ -239,8 +239,8 @@ export function createNewFiles(root: string, { resolveInside }: Pick<ScenarioFol
       if (TABLE_EXTENSION.test(name)) return addTable(name, bytes);
       const text = decodeText(bytes);
       if (!text.ok) return withFileName(name, text.problems);
-      if (SCENARIO_EXTENSION.test(name) && isScenario(text.value.text)) return addScenario(name, bytes);
-      return importOther(name, bytes, text.value.text, request);
+      if (SCENARIO_EXTENSION.test(name) && isScenario(text.value)) return addScenario(name, bytes);
+      return importOther(name, bytes, text.value, request);
     },
   };
 }

@@ -6,7 +6,7 @@ import { createHash } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync, realpathSync, renameSync, statSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join, relative, resolve, sep } from 'node:path';
 import { decodeText } from '../../base/decode-text.ts';
-import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
+import { fail, ok, type Problem, type Result, withFileInMessage } from '../../base/errors.ts';
 import { shellJoin } from '../../base/shell-quote.ts';
 import { parseYaml } from '../../base/yaml/aliases.ts';
 import type { ScenarioRow } from '../protocol.ts';
@@ -26,11 +26,9 @@ const NOT_FOUND: Problem = {
 /** Returns the entity tag of a text (RFC 9110, 8.8.3). */
 export const scenarioEtag = (text: string): string => `"${createHash('sha256').update(text).digest('base64url').slice(0, 22)}"`;
 
-/** Reads a file in any supported encoding, because the page writes back what it displays. */
-function readText(path: string): string {
-  const bytes = readFileSync(path);
-  const decoded = decodeText(bytes);
-  return decoded.ok ? decoded.value.text : bytes.toString();
+function readText(realPath: string, path: string): Result<string> {
+  const text = decodeText(readFileSync(realPath));
+  return text.ok ? text : fail(...text.problems.map((problem) => withFileInMessage(path, problem)));
 }
 
 /** Returns a problem unless the file still has this version. `text` is null if the file was deleted. */
@@ -56,7 +54,10 @@ export function createScenarioFolder(root: string) {
   const rowOf = (path: string): ScenarioRow => {
     const row = { path, name: basename(path).replace(/\.ya?ml$/, ''), description: '', isValid: false };
     try {
-      const { name, description, groups } = parseYaml(readText(join(root, path))) as Record<string, unknown>;
+      const text = readText(join(root, path), path);
+      // The user learns why a file cannot be read by opening it.
+      if (!text.ok) return { ...row, isValid: true };
+      const { name, description, groups } = parseYaml(text.value) as Record<string, unknown>;
       return {
         ...row,
         ...(typeof name === 'string' ? { name } : {}),
@@ -87,21 +88,24 @@ export function createScenarioFolder(root: string) {
     read(path: string): Result<string> {
       const realPath = resolveInside(path);
       if (realPath === null || !existsSync(realPath) || statSync(realPath).size > SCENARIO_LENGTH_MAX) return fail(NOT_FOUND);
-      return ok(readText(realPath));
+      return readText(realPath, path);
     },
     /** Returns the text and the folder that its relative paths refer to. If `version` is given, the file must match it. */
     source(path: string, version?: string): Result<{ readonly text: string; readonly folder: string }> {
       const realPath = resolveInside(path);
       if (realPath === null || !existsSync(realPath)) return fail(NOT_FOUND);
-      const text = readText(realPath);
-      const conflict = checkVersion(version, path, text);
-      return conflict === null ? ok({ text, folder: dirname(realPath) }) : fail(conflict);
+      const text = readText(realPath, path);
+      if (!text.ok) return text;
+      const conflict = checkVersion(version, path, text.value);
+      return conflict === null ? ok({ text: text.value, folder: dirname(realPath) }) : fail(conflict);
     },
     /** Writes a scenario. If `version` is given, the existing file must match it. */
     save(path: string, text: string, version?: string): Result<{ readonly command: string }> {
       const realPath = resolveInside(path);
       if (realPath === null) return fail(NOT_FOUND);
-      const conflict = checkVersion(version, path, existsSync(realPath) ? readText(realPath) : null);
+      const current = version !== undefined && existsSync(realPath) ? readText(realPath, path) : ok(null);
+      if (!current.ok) return current;
+      const conflict = checkVersion(version, path, current.value);
       if (conflict !== null) return fail(conflict);
       writeFileSync(`${realPath}.part`, text);
       renameSync(`${realPath}.part`, realPath);

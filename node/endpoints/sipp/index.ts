@@ -3,7 +3,7 @@
 // one process. statistics.ts reads SIPp's measurements, and outcome.ts interprets its exit.
 
 import type { EndpointContext, EndpointFactory, EndpointType, GroupContext, ValidationEnvironment } from '../../api/endpoint.ts';
-import type { Problem } from '../../base/errors.ts';
+import { type Problem, withFileInMessage } from '../../base/errors.ts';
 import { installationOf, SIPP } from '../../base/programs/known-programs.ts';
 import { mediaProblems, sippRequirementsOf } from '../../base/programs/sipp-scenario.ts';
 import { isSecretName } from '../../base/secrets.ts';
@@ -41,9 +41,7 @@ function check(options: SippOptions, environment: ValidationEnvironment): Proble
     const injection = bytes?.ok === true ? readInjection(bytes.value) : bytes;
     if (injection?.ok === true) return injection.value.fieldCount;
     if (injection !== null)
-      problems.push(
-        ...injection.problems.map((problem) => ({ ...problem, message: `${path} ${problem.message}`, key: `inject[${index}]` })),
-      );
+      problems.push(...injection.problems.map((problem) => ({ ...withFileInMessage(path, problem), key: `inject[${index}]` })));
     return null;
   });
   if (isRelativeFilePath(scenario) && environment.fileExists(scenario))

@@ -41,7 +41,7 @@ function* linesOf(bytes: Buffer, start: number): Generator<Line, undefined> {
 export function readInjection(input: ByteSource): Result<InjectionFile> {
   const decoded = toUtf8(input);
   if (!decoded.ok) return decoded;
-  const bytes = bufferOf(decoded.value.bytes);
+  const bytes = bufferOf(decoded.value);
   const [first, second] = linesOf(bytes, 0);
   const { text: firstLine = '', end = bytes.length } = (/^"?sep=/i.test(first?.text ?? '') ? second : first) ?? {};
   const order = firstLine

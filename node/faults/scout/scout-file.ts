@@ -6,8 +6,8 @@
 import { readFileSync, statSync } from 'node:fs';
 import { isIP } from 'node:net';
 import * as z from 'zod';
-import { decodeText } from '../../base/decode-text.ts';
-import { fail, ok, type Result, tryOr } from '../../base/errors.ts';
+import { decodeText, isEncoding } from '../../base/decode-text.ts';
+import { fail, ok, type Result } from '../../base/errors.ts';
 import { suggestion } from '../../base/suggest.ts';
 import { parseLenientNumber } from '../../base/yaml/coerce.ts';
 import { pathAsWritten, withSchemaKeys } from '../../base/yaml/key-aliases.ts';
@@ -164,8 +164,6 @@ const exporterSchema = z.strictObject({
   every: durationSchema.prefault('1s').describe('Interval between scrapes.'),
 });
 
-const isDecodable = (encoding: string): boolean => tryOr(false, () => new TextDecoder(encoding).encoding !== '');
-
 const logSchema = z
   .strictObject({
     file: path.describe('Absolute path of the file, which is followed as by `tail -F`. Data above 4 MiB per read is skipped and counted.'),
@@ -182,7 +180,7 @@ const logSchema = z
     maxSize: sizeSchema.prefault('1GB').describe('Maximum size of the text that is uploaded in one run, such as `500MB`.'),
     encoding: z
       .string()
-      .refine(isDecodable, 'expected an encoding such as utf-8, utf-16le, windows-1252 or shift_jis')
+      .refine(isEncoding, 'expected an encoding such as utf-8, utf-16le, windows-1252 or shift_jis')
       .default('utf-8')
       .describe('Encoding of an uploaded file that has no byte order mark.'),
     rotatedCopy: path
@@ -293,8 +291,8 @@ export function readScoutFile(file: string, types?: readonly string[]): Result<S
     const { code, message } = error as NodeJS.ErrnoException;
     return fileError(code === 'ENOENT' ? 'the file does not exist' : `cannot be read: ${message}`);
   }
-  const decoded = decodeText(bytes);
-  return decoded.ok ? parseScoutFile(decoded.value.text, file, types) : fail(...decoded.problems.map((problem) => ({ ...problem, file })));
+  const decoded = decodeText(bytes, { file });
+  return decoded.ok ? parseScoutFile(decoded.value, file, types) : decoded;
 }
 
 export function parseScoutFile(yamlText: string, file: string, types?: readonly string[]): Result<ScoutFile> {

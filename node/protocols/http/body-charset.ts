@@ -7,9 +7,6 @@ import { percentDecode } from '../../base/percent-decode.ts';
 /** Returns the bytes to send, or undefined if the charset cannot express the body, which is then sent as UTF-8. */
 export type BodyEncoder = (body: string) => Buffer | undefined;
 
-/** Matches the name of the encoding in an XML declaration. */
-export const XML_ENCODING = /(?<=^<\?xml\s[^>]{0,80}encoding\s?=\s?["'])[\w.:-]+/;
-
 type ByteTable = ReadonlyMap<string, string>;
 
 const tables = new Map<string, ByteTable>();

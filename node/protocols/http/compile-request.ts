@@ -1,6 +1,7 @@
 // Compiles a request of a scenario, once for all endpoints of a group: its templates, header fields, JSON paths,
 // patterns and metric series. At run time, a request without variables needs no string processing.
 
+import { XML_ENCODING } from '../../base/decode-text.ts';
 import type { FileReader } from '../../base/file-reader.ts';
 import type { AuthOptions, HttpCallOptions } from '../../plan/http-call-schema.ts';
 import type { StatusRange } from '../../plan/option-schemas.ts';
@@ -10,7 +11,7 @@ import { urlEscape } from '../../plan/template-filters.ts';
 import type { FailedCheck } from '../../stats/metrics/excused-requests.ts';
 import type { Recorder } from '../../stats/stats-types.ts';
 import { authorizationOf, digestLoginOf } from './auth.ts';
-import { type BodyEncoder, bodyEncoderOf, XML_ENCODING } from './body-charset.ts';
+import { type BodyEncoder, bodyEncoderOf } from './body-charset.ts';
 import { compileCapture, compileCheck } from './checks.ts';
 import { compileDestination, defaultRedirectsMax } from './destination.ts';
 import { spellingsOf } from './header-spellings.ts';

@@ -105,7 +105,7 @@ function createContext(options: SecureContextOptions): SecureContext {
 /** Normalizes the encoding and line endings of a PEM file. Binary content is returned unchanged. */
 function normalizePem(bytes: Buffer): string | Buffer {
   const decoded = decodeText(bytes);
-  return decoded.ok ? withLineFeeds(decoded.value.text) : bytes;
+  return decoded.ok ? withLineFeeds(decoded.value) : bytes;
 }
 
 /** Node silently accepts a file without certificates, after which every connection fails. */

@@ -47,10 +47,8 @@ export interface ParsedTable {
   readonly notes: readonly Omit<Problem, 'file'>[];
 }
 
-interface BuiltTable extends ParsedTable {
-  /** Returns whether a text from this line of the file may be part of a secret. */
-  readonly mayBeSecret: (text: string, line: number) => boolean;
-}
+/** Returns whether a text from this line of the file may be part of a secret. */
+type SecretTest = (text: string, line: number) => boolean;
 
 interface Column {
   /** Column index in the grid. */
@@ -72,7 +70,7 @@ function toColumnName(title: string): string {
 export function buildDataTable(
   { name, file, unique, isSecret = isSecretName, usedNames = [] }: DataTableInit,
   rawGrid: TextGrid,
-): Result<BuiltTable> {
+): Result<ParsedTable> {
   if (rawGrid.height > GRID_ROWS_MAX) return fail({ ...TOO_MANY_ROWS, file });
   const grid = withoutFrame(rawGrid);
   const problem = (message: string, hint: string, line: number): { ok: false; problems: readonly Problem[] } =>
@@ -121,7 +119,7 @@ export function buildDataTable(
     cell: (row, column, bytesMax) => grid.cell(rows.rowIndexes[row]!, columns[column]!.gridIndex, bytesMax),
     lineOf: (row) => grid.lineOf(rows.rowIndexes[row]!),
   });
-  return ok({ table, mayBeSecret, notes: [...notesOf(grid, header, columns, mayBeSecret), ...cellWarnings] });
+  return ok({ table, notes: [...notesOf(grid, header, columns, mayBeSecret), ...cellWarnings] });
 }
 
 const filledCount = (grid: TextGrid, row: number): number => grid.filledColumnsOf(row).length;
@@ -223,7 +221,7 @@ function isUnitRow(grid: TextGrid, row: number, columns: Columns): boolean {
   return !areUnits(below) && (areUnits(cells) || (cells[0] === '' && below[0] !== '' && !cells.some((text) => /\d/.test(text))));
 }
 
-function notesOf(grid: TextGrid, header: number, columns: Columns, mayBeSecret: BuiltTable['mayBeSecret']): ParsedTable['notes'] {
+function notesOf(grid: TextGrid, header: number, columns: Columns, mayBeSecret: SecretTest): ParsedTable['notes'] {
   const quoted = (text: string, row: number): string => `'${mayBeSecret(text, grid.lineOf(row)) ? MASK : text}'`;
   const notes: { code: `QUILT_${string}`; line: number; column: number; message: string }[] = [];
   const line = grid.lineOf(header);

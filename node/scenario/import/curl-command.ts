@@ -124,7 +124,7 @@ function parseHeader(line: string, place: string): Result<Header> {
 function headersInFile(path: string, reader: CurlReader): Header[] {
   const [content] = reader.take(contentOf(path, '--header', reader.source));
   if (content === undefined) return [];
-  const text = reader.take(decodeText(content))[0]?.text ?? '';
+  const text = reader.take(decodeText(content, { file: path }))[0] ?? '';
   if (text.trim() === '') reader.notes.push(`--header @${path} has no headers, because the file is empty`);
   return text
     .split(/\r?\n/)

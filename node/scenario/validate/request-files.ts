@@ -86,8 +86,9 @@ function chosenFileProblems(written: string, { machine, groupTables, secretNames
 function templateWarnings(file: string, files: ScenarioFiles): Problem[] {
   const source = (files.open ?? files.read)(file);
   if (!source.ok || source.value.length > TEMPLATE_BYTES_MAX) return [];
-  const decoded = decodeText(source.value.subarray(0, source.value.length));
-  const text = decoded.ok ? decoded.value.text : '';
+  // The file is sent unchanged, so its encoding is free. Placeholders are ASCII, and every byte is valid in Latin-1.
+  const decoded = decodeText(source.value.subarray(0, source.value.length), { encoding: 'latin1' });
+  const text = decoded.ok ? decoded.value : '';
   const [name] = namesIn(text);
   if (name === undefined) return [];
   const message = `${file} has \${${name}} in line ${lineOfReference(text, name)}, which is sent as written`;

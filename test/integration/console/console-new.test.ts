@@ -109,7 +109,7 @@ describe('an uploaded file', () => {
     });
     expect(await upload('a.png', Buffer.from('89504e470d0a1a0a', 'hex'))).toMatchObject({
       status: 409,
-      body: { message: 'a.png is an image, not text' },
+      body: { message: 'a.png, line 1: is not UTF-8 text' },
     });
     expect(readdirSync(folder)).toEqual([]);
   });

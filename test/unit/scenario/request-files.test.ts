@@ -62,7 +62,6 @@ describe('a template file', () => {
     ['a.json', json, 'application/json', Buffer.from(rendered)],
     ['utf16.json', Buffer.from(`\ufeff${json}`, 'utf16le'), 'application/json', Buffer.from(rendered)],
     ['marked.txt', '\ufeffé ${data.name}\r\n', 'text/plain', Buffer.from('é Zoë "Z"\r\n')],
-    ['windows.txt', Buffer.from('café ${data.name}', 'latin1'), 'text/plain', Buffer.from('café Zoë "Z"')],
     ['a.xml', Buffer.from(xml('${data.name}'), 'latin1'), 'text/xml', Buffer.from(xml('Zoë "Z"'), 'latin1')],
   ])('%s is rendered and bundled', (name, content, type, body) => {
     const { send, scenario } = parse({ file: `./${name}`, template: true }, { [name]: content });
@@ -91,7 +90,7 @@ describe('a template file', () => {
     ['a.xml', '<a>\r\n${data.name}\r\n${captured.id}</a>', { file: 'a.xml', line: 3, code: 'QUILT_REFERENCE_UNKNOWN' }],
     ['a.txt', 'a\n${data.name', { file: 'a.txt', line: 2, code: 'QUILT_REFERENCE' }],
     ['a.json', '{\n"a": 1,\n}', { file: 'a.json', line: 3, message: 'is not valid JSON' }],
-    ['a.pdf', '%PDF-1.7', { file: 'a.yaml', message: './a.pdf is a PDF file, not text' }],
+    ['a.txt', Buffer.from('a\r\ncafé', 'latin1'), { file: 'a.txt', line: 2, message: 'is not UTF-8 text', hint: 'save it as UTF-8' }],
   ])('reports the problem of %s with %j', (name, content, problem) => {
     expect(parse({ file: `./${name}`, template: true }, { [name]: content }).problems).toMatchObject([problem]);
   });
@@ -116,6 +115,13 @@ describe('a template file', () => {
     const sockets = { type: 'websocket', load: LOAD, behavior: { url: 'ws://a/', before: [call, { url: 'http://a/', json: call }] } };
     const { scenario } = parse({}, { 'a.txt': '${uuid}' }, { setup: [call], meetings: { count: 1, provision: call }, groups: { sockets } });
     expect(JSON.stringify(scenario).split('"text":"${uuid}"')).toHaveLength(4);
+  });
+
+  it('is sent unchanged in any encoding, with a note on its placeholders', () => {
+    const content = Buffer.from('café\n${uuid}', 'latin1');
+    const { send, scenario } = parse({ file: './a.txt' }, { 'a.txt': content });
+    expect(scenario?.notes).toMatchObject([{ message: './a.txt has ${uuid} in line 2, which is sent as written' }]);
+    expect(send({}).body).toEqual(content);
   });
 
   it.each([

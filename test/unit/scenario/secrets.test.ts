@@ -140,7 +140,7 @@ it.each([
   ['a cell with symbols', 'ann,MARKER!\nbob,x', '', 'in the name of column 2'],
   ['a suspicious cell', "ann,MARKER\nbob,'1MARKER", '', 'column 2: the apostrophe'],
   ['a last row with one cell', 'user,password\nann,x\n,MARKER', '', 'is read as a data row'],
-  ['a guessed encoding', 'user,password\nann,MARKERgrün', '', 'is not UTF-8'],
+  ['a wrong encoding', 'user,password\nann,MARKERgrün', '', 'is not UTF-8'],
   ['a column that is used as a credential', "user,code\nann,'1MARKER", '?token=${data.code}', 'code: the apostrophe'],
 ])('quotes no password of a table in the message about %s', (_, table, path, message) => {
   const load = { endpoints: 1, shape: [{ step: '100%', for: '1s' }] };

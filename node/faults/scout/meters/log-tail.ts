@@ -5,6 +5,7 @@
 import { constants } from 'node:fs';
 import { type FileHandle, open, stat } from 'node:fs/promises';
 import { TextDecoder } from 'node:util';
+import { encodingOfByteOrderMark } from '../../../base/decode-text.ts';
 
 export interface TailListener {
   line(text: string): void;
@@ -44,7 +45,6 @@ export const READ_BYTES_MAX = 4 * 1024 * 1024;
 const CHUNK_BYTES = 64 * 1024;
 /** The last bytes read must still be at their position. Otherwise the file was truncated and has grown again. */
 const FINGERPRINT_BYTES = 64;
-const ENCODING_BY_MARK: Readonly<Record<string, string>> = { fffe: 'utf-16le', feff: 'utf-16be' };
 
 async function readBytes(file: FileHandle, position: number, length: number): Promise<Buffer> {
   const { buffer, bytesRead } = await file.read(Buffer.alloc(length), 0, length, position);
@@ -73,7 +73,7 @@ class OpenLog {
   async jumpTo(position: number, file = this.#file): Promise<void> {
     this.#position = position;
     this.#fingerprint = await this.#readFingerprint(file);
-    this.#decoder = new TextDecoder(ENCODING_BY_MARK[(await readBytes(file, 0, 2)).toString('hex')] ?? this.#options.encoding);
+    this.#decoder = new TextDecoder(encodingOfByteOrderMark(await readBytes(file, 0, 3)) ?? this.#options.encoding);
     const before = this.#decoder.decode(this.#fingerprint);
     this.#partialLine = before.split(this.#options.lineEnding).at(-1) === '' ? '' : null;
   }

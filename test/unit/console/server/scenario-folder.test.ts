@@ -32,7 +32,10 @@ it('does not start a file that has changed', async () => {
   expect(await start({ path: 'a.yaml', version: scenarioEtag('name: before\n'), variables: {}, nodes: 1 })).toMatchObject(changed);
 });
 
-it('decodes a non-UTF-8 file correctly, so that saving does not corrupt it', () => {
-  writeFileSync(join(root, 'a.yaml'), Buffer.from('name: Grüße\n', 'latin1'));
-  expect(createScenarioFolder(root).read('a.yaml')).toEqual({ ok: true, value: 'name: Grüße\n' });
+it('lists a file that is not UTF-8, and refuses to open it, so that saving cannot corrupt it', () => {
+  writeFileSync(join(root, 'a.yaml'), Buffer.from('groups: {}\nname: Grüße\n', 'latin1'));
+  const folder = createScenarioFolder(root);
+  const refusal = { ok: false, problems: [{ message: 'a.yaml, line 2: is not UTF-8 text', hint: 'save it as UTF-8' }] };
+  expect(folder.scenarios()).toContainEqual(expect.objectContaining({ path: 'a.yaml' }));
+  expect([folder.read('a.yaml'), folder.source('a.yaml')]).toMatchObject([refusal, refusal]);
 });

@@ -90,6 +90,11 @@ describe('a scenario', () => {
     });
   });
 
+  it.each(['latin1', 'utf8'] as const)('may be saved as %s if it declares ISO-8859-1', (encoding) => {
+    const bytes = Buffer.from(xml('<exec play_pcap_audio="grüße.pcap"/>'), encoding);
+    expect(sippRequirementsOf(bytes)).toMatchObject({ ok: true, value: { media: ['grüße.pcap'] } });
+  });
+
   it('is converted to UTF-8 without a byte order mark for SIPp', () => {
     expect(normalizeSippXml(Buffer.from(xml('')))).toBeNull();
     expect(normalizeSippXml(Buffer.from(`\ufeff${xml('')}`))).toBe(xml('').replace('ISO-8859-1', 'UTF-8'));

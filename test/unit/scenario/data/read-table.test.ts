@@ -66,7 +66,6 @@ describe('reads the same users and passwords from', () => {
   it.each([
     ['UTF-16 with a byte order mark', utf16('\ufeffuser\tpassword\r\nann\tone\r\nbob\ttwo\r\n')],
     ['UTF-16, big-endian', utf16('\ufeffuser\tpassword\r\nann\tone\r\nbob\ttwo\r\n', true)],
-    ['UTF-16 without a byte order mark', utf16('user,password\r\nann,one\r\nbob,two\r\n')],
   ])('%s', (_, bytes) => {
     expect(tableOf(bytes)).toEqual({ columns: ['user', 'password'], rows: USERS, notes: [] });
   });
@@ -100,49 +99,34 @@ describe('values', () => {
   });
 
   it.each([
-    ['windows-1252', latin1('user,city\nann,Bonn\nJ\u00fcrgen,K\u00f6ln\n'), 'Jürgen', "windows-1252: 'Jürgen'"],
-    [
-      'windows-1250',
-      Buffer.from([...Buffer.from('user,city\n'), 0xa3, ...Buffer.from('ukasz,Krak'), 0xf3, ...Buffer.from('w\n')]),
-      'Łukasz',
-      "windows-1250: 'Łukasz'",
-    ],
-  ])('in %s are decoded, with a note on the detected encoding', (_, bytes, name, expectedNote) => {
-    const { rows, notes } = tableOf(bytes);
-    expect(rows.at(-1)?.[0]).toBe(name);
-    expect(notes).toEqual([`is not UTF-8, and was read as ${expectedNote}`]);
+    ['windows-1252', latin1('a\r\nb\r\nL\u0092\u00c9tang \u0080\r\n'), 3, 'L’Étang €'],
+    ['windows-1250', latin1('a\nb\n\u00a3ukasz\n'), 3, 'Łukasz'],
+    ['windows-1251', latin1('a\n\u00c8\u00e2\u00e0\u00ed\n'), 2, 'Иван'],
+    ['macintosh', latin1('a\rb\rc\rJ\u009frgen\r'), 4, 'Jürgen'],
+    ['shift_jis', latin1('a\n\u008eR\u0093c\n'), 2, '山田'],
+    ['utf-16le', utf16('a\r\nann\r\n'), 1, 'ann'],
+  ])('in %s are refused with their line, unless the encoding is set', (encoding, bytes, line, cell) => {
+    const hint = expect.stringMatching(/CSV UTF-8.*encoding/);
+    expect(read(bytes)).toMatchObject({ ok: false, problems: [{ line, message: 'is not UTF-8 text', hint }] });
+    expect(tableOf(bytes, { encoding }).rows.at(-1)).toEqual([cell]);
   });
 
   it.each([
-    ['macintosh', 'J\u009frgen;K\u009aln', 'Jürgen', 'Köln'],
-    ['ibm850', 'J\u0081rgen;K\u0094ln', 'Jürgen', 'Köln'],
-    ['ibm850', 'Ren\u0082;Orl\u0082ans', 'René', 'Orléans'],
-    ['macintosh', 'Ren\u008e;Orl\u008eans', 'René', 'Orléans'],
-    ['windows-1252', 'Andr\u00e9;L\u0092\u00c9tang', 'André', 'L’Étang'],
-  ])('saved by Excel as %s are decoded: %j', (encoding, row, ...cells) => {
-    const { rows, notes } = tableOf(latin1(`name;ort\r\n${row}\r\n`));
-    expect(rows).toEqual([cells]);
-    expect(notes).toEqual([`is not UTF-8, and was read as ${encoding}: '${cells[0]}'`]);
+    ['UTF-8 with one line in another encoding', latin1('a\nJ\u00c3\u00bcrgen\nJ\u00fcrgen\n'), undefined, 3, 'UTF-8'],
+    ['UTF-8 that ends within a character', latin1('a\nJ\u00c3'), undefined, 2, 'UTF-8'],
+    ['UTF-16 with half a character', utf16('\ufeffa\nb\n\ud83d\n'), undefined, 3, 'UTF-16LE'],
+    ['UTF-32', utf16('\ufeff\0a\0\n\0'), undefined, 1, 'UTF-16LE'],
+    ['another encoding than the one that is set', latin1('a\n\u00fc\n'), 'shift_jis', 2, 'shift_jis'],
+  ])('in %s are refused', (_, bytes, encoding, line, name) => {
+    expect(read(bytes, { encoding })).toMatchObject({ ok: false, problems: [{ line, message: `is not ${name} text` }] });
   });
 
-  it.each([
-    ['Japanese', '\u008eR\u0093c,\u0093\u008c\u008b\u009e', 'encoding could not be detected', 2],
-    ['UTF-8 with one line in another encoding', 'J\u00c3\u00bcrgen,1\nJ\u00fcrgen,2', 'is UTF-8, but this line contains invalid bytes', 3],
-  ])('in %s are rejected rather than guessed', (_, text, expectedText, line) => {
-    expect(read(latin1(`user,x\n${text}\n`))).toMatchObject({
-      ok: false,
-      problems: [{ line, message: expect.stringContaining(expectedText) }],
-    });
+  it('follow their byte order mark, even if another encoding is set', () => {
+    expect(tableOf('\ufeffa\nKöln\n', { encoding: 'windows-1252' })).toEqual({ columns: ['a'], rows: [['Köln']], notes: [] });
   });
 
-  it('are decoded with an explicit encoding', () => {
-    expect(tableOf(latin1('a\nK\u0094ln\n'), { encoding: 'cp850' }).rows).toEqual([['Köln']]);
-    const russian = Buffer.from([0xe8, 0xec, 0xff, 0x0a, 0xc8, 0xe2, 0xe0, 0xed, 0x0a]);
-    expect(tableOf(russian, { encoding: 'windows-1251' })).toEqual({ columns: ['имя'], rows: [['Иван']], notes: [] });
-    expect(read(russian)).toMatchObject({
-      ok: false,
-      problems: [{ line: 1, message: expect.stringContaining('encoding could not be detected') }],
-    });
+  it.each(['ID3', 'RIFF'])('may begin with a column %s, as a media file does', (name) => {
+    expect(tableOf(`${name},b\n1,2\n`).columns).toEqual([name, 'b']);
   });
 });
 
@@ -203,10 +187,10 @@ it.each([
   ['a,b\n"1\n2",x\n3,4,5', 4, 'has 3 fields'],
   ['sep=,\na,b\n1,2,3\n', 3, 'has 3 fields'],
   ['[{"user": "ann"}]', 1, 'is JSON'],
-  ['%PDF-1.7', undefined, 'is a PDF file'],
-  ['\u001f\u008b\u0008', undefined, 'is a gzip file'],
+  ['\u001f\u008b\u0008', 1, 'is not UTF-8 text'],
+  ['\u00d0\u00cf\u0011\u00e0', undefined, 'is an .xls file or a workbook with a password'],
 ])('rejects %j', (text, line, expectedText) => {
-  const result = read(text.startsWith('\u001f') ? latin1(text) : text);
+  const result = read(latin1(text));
   expect(result.ok ? [] : result.problems).toMatchObject([
     { message: expect.stringContaining(expectedText), ...(line === undefined ? {} : { line }) },
   ]);
@@ -242,7 +226,7 @@ it.each([0, 1, 2, 3])('reads UTF-8 whose characters cross chunks, shifted by %i'
   expect(tableOf(`user\n${value}\n`)).toMatchObject({ rows: [[value]], notes: [] });
 });
 
-it('converts a legacy encoding across chunks, and locates its first letter', () => {
+it('locates a letter that is not UTF-8 far down in a file', () => {
   const result = read(latin1(`user\r\n${'ann\r\n'.repeat(30_000)}J\u00fcrgen\r\n`));
-  expect(result.ok && [result.value.table.rows.at(30_000), result.value.notes[0]?.line]).toEqual([['J\u00fcrgen'], 30_002]);
+  expect(result).toMatchObject({ ok: false, problems: [{ line: 30_002, message: 'is not UTF-8 text' }] });
 });
