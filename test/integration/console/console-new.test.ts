@@ -88,7 +88,7 @@ describe('an uploaded file', () => {
     const { status, body } = await upload('my people.csv', 'user;First Name\nann;Änn\n');
     expect([status, body.path, body.files]).toEqual([200, null, ['my-people.csv']]);
     expect((body.notes as string[])[0]).toContain('${data.user}, ${data.First_Name}');
-    expect(await upload('empty.csv', '\n')).toMatchObject({ status: 409, body: { message: 'empty.csv is empty' } });
+    expect(await upload('empty.csv', '\n')).toMatchObject({ status: 409, body: { message: 'empty.csv, line 1: is empty' } });
   });
 
   it.each([
