@@ -8,7 +8,7 @@ import type { Effects } from './events.ts';
 import { applyEntry, refKey } from './facts.ts';
 import { electedCoordinators } from './leadership.ts';
 import { appendOwn, ingest, nextHeader } from './log.ts';
-import { type Entry, type EntryBodies, type EntryDraft, type EntryKind, isFaultReportEntry, type NodeId } from './messages.ts';
+import type { Entry, EntryBodies, EntryDraft, EntryKind, NodeId } from './messages.ts';
 import { countRejected, type NodeState } from './state.ts';
 import { troublesOf } from './trouble/trouble-facts.ts';
 
@@ -54,6 +54,7 @@ const COORDINATOR_KINDS: ReadonlySet<EntryKind> = new Set([
   'stop',
   'scale',
   'fault',
+  'fault-report',
 ]);
 
 /** Kinds that change the set of anti-entropy neighbors. */
@@ -90,7 +91,7 @@ export function append<K extends EntryKind>(state: NodeState, effects: Effects, 
   refreshDerived(state);
   const coordinator = state.coordinator?.node;
   // Hundreds of nodes may report the outcome of one fault dispatch, and only the coordinator waits for those reports.
-  if (GOSSIPED_KINDS.has(kind) && (coordinator === self || !isFaultReportEntry(entry))) gossip(effects, entry);
+  if (GOSSIPED_KINDS.has(kind) || (kind === 'fault-report' && coordinator === self)) gossip(effects, entry);
   if (coordinator !== undefined && coordinator !== self && COORDINATOR_KINDS.has(kind)) sendEntries(effects, coordinator, [entry]);
   return entry;
 }

@@ -3,16 +3,7 @@
 // one small update. Authority is checked later, against the complete state (chain.ts): an unauthorized entry stays in
 // the log and every node ignores it.
 
-import {
-  type ChainPosition,
-  type DecisionRef,
-  type Entry,
-  type EntryBodies,
-  type EntryOf,
-  isFaultReportEntry,
-  type NodeId,
-  type SignedCommand,
-} from './messages.ts';
+import type { ChainPosition, DecisionRef, Entry, EntryBodies, EntryOf, NodeId, SignedCommand } from './messages.ts';
 import { applyToRecords, type ClaimRecord, recordKey } from './progress/records.ts';
 import { applyTrouble, detectCrash, type NodeTroubles } from './trouble/trouble-facts.ts';
 
@@ -58,7 +49,7 @@ export const createLogFacts = () => ({
   /** Commands with a valid operator signature, in (lamport, author, seq) order. */
   commands: [] as { entry: EntryOf<'manifest' | 'stop' | 'scale' | 'fault'>; signed: SignedCommand }[],
   /** Fault reports from nodes, in any order. The fault scheduler determines which authors count. */
-  faultReports: [] as EntryOf<'fault'>[],
+  faultReports: [] as EntryOf<'fault-report'>[],
   /** Nodes that released their claims in order to leave. */
   leaving: new Set<NodeId>(),
   byes: new Set<NodeId>(),
@@ -214,8 +205,9 @@ export function applyEntry(facts: LogFacts, entry: Entry, verifyCommand: (comman
     case 'bye':
       facts.byes.add(entry.author);
       return;
-    case 'fault':
-      return isFaultReportEntry(entry) ? void facts.faultReports.push(entry) : applyCommand(facts, entry, verifyCommand);
+    case 'fault-report':
+      facts.faultReports.push(entry);
+      return;
     default:
       return applyCommand(facts, entry, verifyCommand);
   }

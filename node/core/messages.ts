@@ -8,7 +8,7 @@ import type { Checkpoint } from '../plan/checkpoint.ts';
 import type { MeetingFacts, NodeLossPolicy, ScaleCommand, ShardId } from '../plan/plan-types.ts';
 import type { Exclusion, Trouble } from './trouble/work.ts';
 
-export const WIRE_VERSION = 5;
+export const WIRE_VERSION = 6;
 
 /** A libp2p PeerId in string form, or any short string in the simulator. */
 export type NodeId = string;
@@ -17,9 +17,10 @@ export type EntryHash = string;
 
 /**
  * A node's role in the run. Load nodes claim shards. Witnesses (seeds) vote but claim no shards. Scouts run inside the
- * system under test and produce windows, but neither claim shards nor vote. See core/codec/node-role.ts for the encoding.
+ * system under test and produce windows, but neither claim shards nor vote.
  */
-export type NodeRole = 'load' | 'witness' | 'scout';
+export type NodeRole = (typeof NODE_ROLES)[number];
+export const NODE_ROLES = ['load', 'witness', 'scout'] as const;
 
 export interface Capabilities {
   readonly types: readonly string[];
@@ -111,16 +112,6 @@ export interface SignedCommand {
   readonly order: OperatorCommand;
   readonly signature: Uint8Array;
 }
-
-/**
- * Wraps a node's fault report as a `fault` command with an all-zero signature. This is compatible with wire version 1,
- * in which a command without the operator's signature is forwarded and ignored.
- */
-export const wrapFaultReport = (runId: string, fault: unknown): SignedCommand => ({
-  order: { order: 'fault', runId, fault },
-  signature: new Uint8Array(64),
-});
-export const isFaultReportEntry = (entry: Entry): boolean => entry.kind === 'fault' && entry.body.signature.every((byte) => byte === 0);
 
 /** Phases in chronological order. 'forming' means that there is no roster yet. */
 export const PHASES = ['forming', 'claiming', 'running', 'draining', 'sealed'] as const;
@@ -224,6 +215,8 @@ export interface EntryBodies {
   readonly stop: SignedCommand;
   readonly scale: SignedCommand;
   readonly fault: SignedCommand;
+  /** A node's message about faults, such as a dispatch or its outcome. It is opaque to the core (faults/scheduler/log-messages.ts). */
+  readonly 'fault-report': { readonly message: unknown };
   /** The author claims these shards under that decision. */
   readonly claim: { readonly decision: DecisionRef; readonly claims: readonly Claim[] };
   /** A node that leaves early has released these claims, and their load has stopped. */

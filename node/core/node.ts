@@ -22,7 +22,7 @@ import { applyEntry, createLogFacts } from './facts.ts';
 import { leaderTick, noteExit, onStatusReport } from './leader.ts';
 import { lifecycleTick } from './lifecycle.ts';
 import { createLog, ingest } from './log.ts';
-import { type Gossip, type Message, type NodeId, type SignedCommand, wrapFaultReport } from './messages.ts';
+import type { Gossip, Message, NodeId, SignedCommand } from './messages.ts';
 import { expireLeaseIfDue } from './owned-shards.ts';
 import { onLocalEvent, ownerTick } from './owner.ts';
 import { onPeerCheckpoints, onWorkerCheckpoints } from './progress/checkpoints.ts';
@@ -215,7 +215,7 @@ function handle(state: NodeState, effects: Effects, event: NodeEvent): void {
     case 'order':
       return onCommand(state, effects, event.order);
     case 'word':
-      append(state, effects, 'fault', wrapFaultReport(state.chain.manifest?.runId ?? '', event.word));
+      append(state, effects, 'fault-report', { message: event.word });
       return;
     case 'hold':
       state.startBlocker = event.why;

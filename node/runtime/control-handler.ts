@@ -25,8 +25,7 @@ import type { LiveFacts, NodeHealth, RunReport, TimelineResponse } from './stati
 export interface StatusNode {
   readonly node: NodeId;
   readonly name: string;
-  /** Omitted by releases that predate roles, which have only load nodes and witnesses. */
-  readonly role?: NodeRole;
+  readonly role: NodeRole;
   /** Whether the node generates load. */
   readonly load: boolean;
   readonly voter: boolean;

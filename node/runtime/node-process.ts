@@ -417,7 +417,7 @@ class RunningNode {
     for (const entry of entries) {
       // Meeting facts count only once their author is in the roster, which may arrive later.
       if (entry.kind === 'meeting' || entry.kind === 'roster' || entry.kind === 'lead') this.#relay?.forwardMeetings();
-      if (entry.kind === 'fault') this.#faultScheduler.wake();
+      if (entry.kind === 'fault' || entry.kind === 'fault-report') this.#faultScheduler.wake();
       if (entry.kind === 'done' && entry.author === this.#init.config.self) this.#windows.stop();
     }
   }

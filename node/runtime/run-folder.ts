@@ -21,7 +21,6 @@ import {
 import { basename, dirname, join } from 'node:path';
 import { encodeCbor } from '../base/binary/fast-cbor.ts';
 import { isDiskFull } from '../base/errors.ts';
-import { wireBodyOf } from '../core/codec/node-role.ts';
 import type { Entry, NodeId, WindowFrame } from '../core/messages.ts';
 import type { Plan } from '../plan/plan-types.ts';
 import { SERVER_LOGS_FOLDER } from '../results/storage/logs/log-format.ts';
@@ -83,9 +82,9 @@ const FLUSH_MS = 1000;
 
 const prettyJson = (value: unknown): string => `${JSON.stringify(value, null, 2)}\n`;
 
-/** Formats an entry in its wire form, so that its hash can be verified, with bytes as base64. */
+/** Formats a whole entry, so that its hash can be verified, with bytes as base64. */
 function jsonLine(entry: Entry): string {
-  return `${JSON.stringify({ ...entry, body: wireBodyOf(entry) }, (_key, value) => (value instanceof Uint8Array ? Buffer.from(value).toString('base64') : value))}\n`;
+  return `${JSON.stringify(entry, (_key, value) => (value instanceof Uint8Array ? Buffer.from(value).toString('base64') : value))}\n`;
 }
 
 /** Replaces a file by rename. The new inode keeps a collector that tails the file from treating the new content as a continuation. */

@@ -20,7 +20,7 @@ function nodeRow(node: StatusNode, coordinator: string | null, style: Style): Te
   return [
     { text: sanitizeLine(node.name), paint: style.name },
     { text: node.state, paint: node.state === 'lost' ? style.bad : String },
-    { text: node.load ? plural(node.shards, 'shard') : (node.role ?? 'witness') },
+    { text: node.load ? plural(node.shards, 'shard') : node.role },
     { text: committeeRole },
     { text: isTainted(node) ? 'tainted' : '', paint: style.warn },
     { text: regionOf(node), paint: style.dim },

@@ -14,7 +14,6 @@ import { SIGNATURE_BYTES } from '../../base/binary/ed25519.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import { type Entry, type EntryDraft, type EntryHash, WIRE_VERSION } from '../messages.ts';
 import { bodyShapes, countShape, isEntryKind, nodeShape } from './entry-validators.ts';
-import { fromWireBody, wireBodyOf } from './node-role.ts';
 
 /** Fits a roster of 4,000 nodes. One author can make others store at most CORE_LIMITS.entriesPerAuthorMax times this. */
 export const ENTRY_BYTES_MAX = 1024 * 1024;
@@ -68,16 +67,7 @@ export function createEntryCodec(swarmId: string) {
       const { content, sig, parts } = decoded.value;
       const [author, seq, prev, lamport, kind, body] = parts;
       const hash: EntryHash = Buffer.from(hashOf(content)).toString('hex');
-      const entry = {
-        author,
-        seq,
-        prev: Buffer.from(prev).toString('hex'),
-        lamport,
-        kind,
-        body: fromWireBody(kind, body),
-        hash,
-        sig,
-      } as Entry;
+      const entry = { author, seq, prev: Buffer.from(prev).toString('hex'), lamport, kind, body, hash, sig } as Entry;
       encodingCache.set(entry, ownedBytes);
       if (ownedBytes.byteLength <= RECENT_BYTES_MAX) {
         if (recentEntries.size >= RECENT_MAX) recentEntries.clear();
@@ -96,14 +86,7 @@ export type EntryCodec = ReturnType<typeof createEntryCodec>;
 type Content = readonly [author: string, seq: number, prev: Uint8Array, lamport: number, kind: Entry['kind'], body: unknown];
 
 function encodeContent(draft: EntryDraft): Uint8Array {
-  return encodeCbor([
-    draft.author,
-    draft.seq,
-    new Uint8Array(Buffer.from(draft.prev, 'hex')),
-    draft.lamport,
-    draft.kind,
-    wireBodyOf(draft),
-  ]);
+  return encodeCbor([draft.author, draft.seq, new Uint8Array(Buffer.from(draft.prev, 'hex')), draft.lamport, draft.kind, draft.body]);
 }
 
 function decodeOuter(bytes: Uint8Array): Result<{ content: Uint8Array; sig: Uint8Array; parts: Content }> {

@@ -31,12 +31,13 @@ import {
   type EntryBodies,
   type EntryKind,
   type Manifest,
+  NODE_ROLES,
   PHASES,
+  type RosterMember,
   SETUP_STAGES,
   type SignedCommand,
 } from '../messages.ts';
 import { type Exclusion, HOOK_WORK, TROUBLE_LIMITS, type Trouble } from '../trouble/work.ts';
-import type { WireHello, WireMember } from './node-role.ts';
 
 /**
  * Counters that the core increments. Limited to half of the safe integer range, so that no peer can push one to where
@@ -84,6 +85,8 @@ const troubleShape = fields<Trouble>({
 });
 const exclusionShape = fields<Exclusion>({ seq: countShape, work: workShape, hasStartedSetup: flagShape });
 
+const roleShape = oneOf(...NODE_ROLES);
+const faultDataShape = dataOf(8);
 const reasonShape = oneOf(...END_REASONS);
 
 const manifestShape = fields<Manifest>({
@@ -116,16 +119,16 @@ const commandShapes = {
     runId: nameShape,
     scale: fields<ScaleCommand>({ group: nameShape, factor: numberShape, atMs: numberShape }),
   }),
-  fault: fields({ order: oneOf('fault'), runId: nameShape, fault: dataOf(8) }),
+  fault: fields({ order: oneOf('fault'), runId: nameShape, fault: faultDataShape }),
 };
 
 export const commandShape: Shape = eitherOf(...Object.values(commandShapes));
 
 export const bodyShapes: { readonly [K in EntryKind]: Shape } = {
-  hello: fields<WireHello>({
+  hello: fields<EntryBodies['hello']>({
     incarnation: countShape,
     voter: flagShape,
-    load: flagShape,
+    role: roleShape,
     capabilities: capabilitiesShape,
     addresses: addressesShape,
     version: nameShape,
@@ -139,10 +142,10 @@ export const bodyShapes: { readonly [K in EntryKind]: Shape } = {
     ...decisionFields,
     manifest: nullOr(decisionShape),
     add: listShape(
-      fields<WireMember>({
+      fields<RosterMember>({
         node: nodeShape,
         voter: flagShape,
-        load: flagShape,
+        role: roleShape,
         capabilities: capabilitiesShape,
         exclusion: optionalShape(exclusionShape),
       }),
@@ -169,6 +172,7 @@ export const bodyShapes: { readonly [K in EntryKind]: Shape } = {
   stop: signedCommandOf(commandShapes.stop),
   scale: signedCommandOf(commandShapes.scale),
   fault: signedCommandOf(commandShapes.fault),
+  'fault-report': fields<EntryBodies['fault-report']>({ message: faultDataShape }),
   claim: fields<EntryBodies['claim']>({ decision: decisionShape, claims: claimsShape }),
   release: fields<EntryBodies['release']>({ claims: claimsShape, reason: messageTextShape }),
   yield: fields<EntryBodies['yield']>({ claims: claimsShape }),

@@ -130,7 +130,7 @@ function buildFaultState({ facts, chain, coordinators }: NodeState): FaultState 
       applyCommand(faultState, command.fault, entry.lamport);
   }
   for (const { author, lamport, body } of facts.faultReports.toSorted(compareEntries)) {
-    const message = body.order.order === 'fault' ? body.order.fault : null;
+    const { message } = body;
     if (!chain.roster.has(author) || !isFaultMessage(message)) continue;
     if (message.say === 'here') {
       faultState.addresses.set(author, message.addresses);

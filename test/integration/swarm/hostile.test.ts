@@ -21,7 +21,15 @@ import { createProver, ed25519Keys } from '../../../node/core/codec/delivery-pro
 import { createEntryCodec } from '../../../node/core/codec/entry-codec.ts';
 import { createMessageCodec } from '../../../node/core/codec/message-codec.ts';
 import type { DeliveryMessage, ProvenFrame } from '../../../node/core/delivery/messages.ts';
-import type { Entry, EntryBodies, EntryDraft, EntryKind, Message, OperatorCommand } from '../../../node/core/messages.ts';
+import {
+  type Entry,
+  type EntryBodies,
+  type EntryDraft,
+  type EntryKind,
+  type Message,
+  type OperatorCommand,
+  WIRE_VERSION,
+} from '../../../node/core/messages.ts';
 import type { Summary } from '../../../node/results/schemas/summary-types.ts';
 import { socketPathOf } from '../../../node/runtime/control.ts';
 import type { StatusView } from '../../../node/runtime/control-handler.ts';
@@ -55,7 +63,7 @@ function sendRaw(portOrPath: number | string, bytes: Uint8Array | string): Socke
 }
 
 async function startInsider({ swarmKey, swarmId }: Ticket, seed: Uint8Array, addresses: readonly string[]): Promise<Libp2pHost> {
-  const topics = ['entries', 'heartbeats'].map((topic) => `quilt/5/${swarmId}/${topic}`);
+  const topics = ['entries', 'heartbeats'].map((topic) => `quilt/${WIRE_VERSION}/${swarmId}/${topic}`);
   const init = { privateKey: seed, swarmKey, swarmId, listen: [], seeds: [], handlers: undefined as never };
   const host = await createHost(init, { ...DEFAULT_MESH_LIMITS, gossipBytesMax: 64 * 1024 * 1024 }, topics, {});
   await host.start();
@@ -162,18 +170,18 @@ async function attackLog(host: Libp2pHost, ticket: Ticket, status: StatusView): 
   const { entries, forged, foreign } = hostileEntries(ticket, status);
   const envelopes = [
     ...codec.encodeEntries([...entries, forged], 1e6),
-    encode({ v: 5, type: 'entries', entries: [createEntryCodec('another-swarm').encode(foreign)] }),
+    encode({ v: WIRE_VERSION, type: 'entries', entries: [createEntryCodec('another-swarm').encode(foreign)] }),
   ];
-  const heartbeat = encode({ v: 5, type: 'heartbeat', term: 999_999, heartbeat: 1e9, swarmMs: 0 });
+  const heartbeat = encode({ v: WIRE_VERSION, type: 'heartbeat', term: 999_999, heartbeat: 1e9, swarmMs: 0 });
   const garbage = GARBAGE.subarray(0, 1000);
   await sendToAll(
     host,
-    `/quilt/5/${swarmId}/direct`,
+    `/quilt/${WIRE_VERSION}/${swarmId}/direct`,
     [...envelopes, ...hostileMessages(status).map((message) => codec.encodeMessage(message)), heartbeat, garbage].map(framed),
   );
-  for (const bytes of [...envelopes, garbage]) await host.services.gossip.publish(`quilt/5/${swarmId}/entries`, bytes);
+  for (const bytes of [...envelopes, garbage]) await host.services.gossip.publish(`quilt/${WIRE_VERSION}/${swarmId}/entries`, bytes);
   for (const bytes of [heartbeat, envelopes[0] ?? garbage, garbage])
-    await host.services.gossip.publish(`quilt/5/${swarmId}/heartbeats`, bytes);
+    await host.services.gossip.publish(`quilt/${WIRE_VERSION}/${swarmId}/heartbeats`, bytes);
 }
 
 async function attackStreams(host: Libp2pHost, { swarmId }: Ticket): Promise<void> {
@@ -186,9 +194,11 @@ async function attackStreams(host: Libp2pHost, { swarmId }: Ticket): Promise<voi
     `{"ask":"order","order":"${Buffer.from(encode(stop)).toString('base64')}"}`,
     '{"ask":"order","order":"9g=="}',
   ];
-  for (const request of requests) await sendToAll(host, `/quilt/5/${swarmId}/control`, [framed(Buffer.from(request))]);
-  await sendToAll(host, `/quilt/5/${swarmId}/blob`, [framed(Buffer.from('../../operator.key'))]);
-  const swarmProtocols = ['direct', 'delivery', 'control', 'blob', 'examples', 'logs'].map((name) => `/quilt/5/${swarmId}/${name}`);
+  for (const request of requests) await sendToAll(host, `/quilt/${WIRE_VERSION}/${swarmId}/control`, [framed(Buffer.from(request))]);
+  await sendToAll(host, `/quilt/${WIRE_VERSION}/${swarmId}/blob`, [framed(Buffer.from('../../operator.key'))]);
+  const swarmProtocols = ['direct', 'delivery', 'control', 'blob', 'examples', 'logs'].map(
+    (name) => `/quilt/${WIRE_VERSION}/${swarmId}/${name}`,
+  );
   const libp2pProtocols = ['/meshsub/1.2.0', '/ipfs/id/1.0.0', '/libp2p/circuit/relay/0.2.0/hop'];
   await Promise.all([...swarmProtocols, ...libp2pProtocols].map((protocol) => sendToAll(host, protocol, [GARBAGE])));
 }
@@ -210,7 +220,7 @@ async function attackDelivery(
   const hello = entryCodec.seal({ author: insiderIdentity.nodeId, seq: 1, prev: '', lamport: 1, kind: 'hello', body }, (hash) =>
     insiderIdentity.sign(hash),
   );
-  await sendToAll(host, `/quilt/5/${swarmId}/direct`, createMessageCodec(entryCodec).encodeEntries([hello], 1e6).map(framed));
+  await sendToAll(host, `/quilt/${WIRE_VERSION}/${swarmId}/direct`, createMessageCodec(entryCodec).encodeEntries([hello], 1e6).map(framed));
   await waitUntilKnown();
 
   const health = { cpuCores: 0, memoryMb: 0, loopDelayMsMax: 0, latenessMsP99: 0, socketDrops: 0, tainted: [] };
@@ -232,7 +242,10 @@ async function attackDelivery(
     { ...ownWindow, last: 2, frames: [{ ...frame(1, 'forged'), number: 2 }] },
   ];
   const flood = Buffer.concat(new Array<Uint8Array>(FLOOD_MESSAGES).fill(framed(encodeDelivery(ownWindow))));
-  await sendToAll(host, `/quilt/5/${swarmId}/delivery`, [...[...messages.map(encodeDelivery), Uint8Array.of(0, 9)].map(framed), flood]);
+  await sendToAll(host, `/quilt/${WIRE_VERSION}/${swarmId}/delivery`, [
+    ...[...messages.map(encodeDelivery), Uint8Array.of(0, 9)].map(framed),
+    flood,
+  ]);
 }
 
 function attackSockets(ports: readonly number[], controlPath: string): void {

@@ -7,13 +7,14 @@ import { multiaddr } from '@multiformats/multiaddr';
 import { afterEach, describe, expect, it } from 'vitest';
 import { createHost, type Libp2pHost } from '../../../node/adapters/mesh/host.ts';
 import { DEFAULT_MESH_LIMITS } from '../../../node/adapters/mesh/limits.ts';
+import { WIRE_VERSION } from '../../../node/core/messages.ts';
 import { fromText, type RecordingMesh, SWARM_ID, SWARM_KEY, startMesh, text } from '../../support/swarm/mesh-helpers.ts';
 import { until } from '../../support/until.ts';
 
 const GARBAGE = randomBytes(10 * 1024 * 1024);
-const DIRECT = `/quilt/5/${SWARM_ID}/direct`;
-const CONTROL = `/quilt/5/${SWARM_ID}/control`;
-const ENTRIES = `quilt/5/${SWARM_ID}/entries`;
+const DIRECT = `/quilt/${WIRE_VERSION}/${SWARM_ID}/direct`;
+const CONTROL = `/quilt/${WIRE_VERSION}/${SWARM_ID}/control`;
+const ENTRIES = `quilt/${WIRE_VERSION}/${SWARM_ID}/entries`;
 
 const cleanups: (() => unknown)[] = [];
 afterEach(async () => {

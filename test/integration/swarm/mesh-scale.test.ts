@@ -101,7 +101,7 @@ describe('a peer', () => {
     await old.start();
     const { mesh } = await startMesh({ seeds: old.getMultiaddrs().map(String) });
     await until('it is rejected', () => mesh.counters().refusedVersion > 0 && mesh.peers().length === 0);
-    const message = 'the swarm uses wire version 1, but this program uses version 5';
+    const message = 'the swarm uses wire version 1, but this program uses version 6';
     expect(mesh.seedState()).toMatchObject({ connected: false, problem: { code: 'QUILT_WIRE_VERSION', message } });
   });
 });

@@ -66,13 +66,17 @@ export const sampleBodies: { readonly [K in EntryKind]: EntryBodies[K] } = {
     term: 3,
     previous: decision,
     manifest: decision,
-    add: [{ node: author.nodeId, voter: true, role: 'load', capabilities }],
+    add: [
+      { node: author.nodeId, voter: true, role: 'load', capabilities },
+      { node: operator.nodeId, voter: false, role: 'scout', capabilities },
+    ],
     movableFromMs: -1,
   },
   manifest: signed(sampleCommands.manifest),
   stop: signed(sampleCommands.stop),
   scale: signed(sampleCommands.scale),
   fault: signed(sampleCommands.fault),
+  'fault-report': { message: { say: 'here', addresses: ['203.0.113.5'] } },
   claim: {
     decision,
     claims: [
@@ -140,6 +144,7 @@ const ENTRY_KINDS = [
   'trouble',
   'yield',
   'move',
+  'fault-report',
 ] as const;
 
 /** A chain of one entry per kind, in the order of ENTRY_KINDS. */

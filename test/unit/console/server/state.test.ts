@@ -21,6 +21,7 @@ const health: NodeHealth = {
 const nodeWithState = (state: StatusNode['state']): StatusNode => ({
   node: state,
   name: state,
+  role: 'load',
   load: true,
   voter: true,
   state,

@@ -4,8 +4,7 @@ import { makeIdentity, verifyByKey, verifyByNode } from '../../../../node/adapte
 import { isSignedCommand, signCommand } from '../../../../node/core/codec/command-signing.ts';
 import { createEntryCodec, ENTRY_BYTES_MAX } from '../../../../node/core/codec/entry-codec.ts';
 import { createMessageCodec } from '../../../../node/core/codec/message-codec.ts';
-import { wireBodyOf } from '../../../../node/core/codec/node-role.ts';
-import type { EntryDraft } from '../../../../node/core/messages.ts';
+import { type EntryDraft, WIRE_VERSION } from '../../../../node/core/messages.ts';
 import { author, entryCodec, operator, SWARM, sampleBodies, sampleCommands, sampleEntries } from '../../../support/swarm/wire-samples.ts';
 
 const codeOf = (result: { ok: boolean; problems?: readonly { code: string }[] }): string =>
@@ -38,15 +37,6 @@ describe('an entry', () => {
     expect(received.ok && Buffer.compare(entryCodec.encode({ ...received.value }), entryCodec.encode(first))).toBe(0);
   });
 
-  it('encodes the hello of a scout so that nodes without the scout role can read it', () => {
-    const { capabilities } = sampleBodies.hello;
-    const body = { ...sampleBodies.hello, voter: false, role: 'scout', capabilities: { ...capabilities, types: [] } } as const;
-    const { role, ...withoutRole } = body;
-    const sealed = entryCodec.seal({ author: author.nodeId, seq: 1, prev: '', lamport: 1, kind: 'hello', body }, author.sign);
-    expect(wireBodyOf(sealed)).toEqual({ ...withoutRole, load: false, capabilities: { ...capabilities, types: ['scout'] } });
-    expect(entryCodec.decode(entryCodec.encode(sealed))).toEqual({ ok: true, value: sealed });
-  });
-
   it('from another swarm has a different hash, so its signature does not verify', () => {
     const foreign = createEntryCodec('another-swarm').decode(entryCodec.encode(first));
     expect(foreign.ok && foreign.value.hash).not.toBe(first.hash);
@@ -56,6 +46,11 @@ describe('an entry', () => {
   it.each([
     ['an unknown kind', (parts: unknown[]) => parts.with(4, 'coup'), 'QUILT_ENTRY_UNKNOWN_KIND'],
     ['the body of another kind', (parts: unknown[]) => parts.with(4, 'hello'), 'QUILT_ENTRY_MALFORMED'],
+    [
+      'an unknown role',
+      (parts: unknown[]) => parts.with(4, 'hello').with(5, { ...sampleBodies.hello, role: 'king' }),
+      'QUILT_ENTRY_MALFORMED',
+    ],
     ['an extra key', (parts: unknown[]) => parts.with(5, { ...sampleBodies.vote, extra: 1 }), 'QUILT_ENTRY_MALFORMED'],
     ['a missing key', (parts: unknown[]) => parts.with(5, { term: 3 }), 'QUILT_ENTRY_MALFORMED'],
     ['a wrong type', (parts: unknown[]) => parts.with(5, { ...sampleBodies.vote, term: '3' }), 'QUILT_ENTRY_MALFORMED'],
@@ -114,9 +109,7 @@ describe('an entry', () => {
     const withKey = (value: string) => JSON.parse(`{"__proto__": ${value}}`);
     const facts = forged((parts) => parts.with(4, 'meeting').with(5, { facts: [{ meeting: 1, values: withKey('"x"') }], torndown: [] }));
     expect(codeOf(entryCodec.decode(facts))).toBe('QUILT_ENTRY_MALFORMED');
-    const fault = forged((parts) =>
-      parts.with(4, 'fault').with(5, { order: { ...sampleCommands.fault, fault: withKey('{"x": 1}') }, signature: new Uint8Array(64) }),
-    );
+    const fault = forged((parts) => parts.with(4, 'fault-report').with(5, { message: withKey('{"x": 1}') }));
     expect(codeOf(entryCodec.decode(fault))).toBe('QUILT_ENTRY_MALFORMED');
     expect(({} as Record<string, unknown>).x).toBeUndefined();
   });
@@ -127,7 +120,7 @@ describe('messages', () => {
 
   it('skip and count an invalid entry', () => {
     const bytes = encodeCbor({
-      v: 5,
+      v: WIRE_VERSION,
       type: 'entries',
       entries: [entryCodec.encode(first), forged((parts) => parts.with(4, 'coup')), entryCodec.encode(second)],
     });
@@ -136,11 +129,10 @@ describe('messages', () => {
   });
 
   it.each([
-    ['another version', { v: 6, type: 'have', have: {}, digest: 1, full: true }, 'QUILT_WIRE_VERSION'],
-    ['an unknown type', { v: 5, type: 'toString' }, 'QUILT_MESSAGE_MALFORMED'],
-    ['a missing field', { v: 5, type: 'have', have: {}, digest: 1 }, 'QUILT_MESSAGE_MALFORMED'],
-    ['an extra field', { v: 5, type: 'have', have: {}, digest: 1, full: true, more: 1 }, 'QUILT_MESSAGE_MALFORMED'],
-    ['a type of wire version 1', { v: 5, type: 'beat', term: 1, beat: 1, swarmMs: 1 }, 'QUILT_MESSAGE_MALFORMED'],
+    ['another version', { v: WIRE_VERSION + 1, type: 'have', have: {}, digest: 1, full: true }, 'QUILT_WIRE_VERSION'],
+    ['an unknown type', { v: WIRE_VERSION, type: 'toString' }, 'QUILT_MESSAGE_MALFORMED'],
+    ['a missing field', { v: WIRE_VERSION, type: 'have', have: {}, digest: 1 }, 'QUILT_MESSAGE_MALFORMED'],
+    ['an extra field', { v: WIRE_VERSION, type: 'have', have: {}, digest: 1, full: true, more: 1 }, 'QUILT_MESSAGE_MALFORMED'],
     ['a list', [1], 'QUILT_MESSAGE_MALFORMED'],
     ['nothing', null, 'QUILT_MESSAGE_MALFORMED'],
   ])('with %s are rejected', (_title, message, code) => {

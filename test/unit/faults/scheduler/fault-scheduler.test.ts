@@ -3,9 +3,7 @@
 
 import { describe, expect, it } from 'vitest';
 import { createRng } from '../../../../node/base/rng.ts';
-import { bodyShapes } from '../../../../node/core/codec/entry-validators.ts';
-import { wrapFaultReport } from '../../../../node/core/messages.ts';
-import { faultStateOf, permitCommandOf } from '../../../../node/faults/scheduler/fault-state.ts';
+import { faultStateOf } from '../../../../node/faults/scheduler/fault-state.ts';
 import { canSwarmSurvive, peerContextOf, startBlockerOf } from '../../../../node/faults/scheduler/host-selection.ts';
 import { bandsOf } from '../../../../node/results/measure/notes.ts';
 import {
@@ -372,9 +370,5 @@ describe('authority', () => {
     await swarm.until();
     expect(swarm.deeds).toEqual([]);
     expect(swarm.plays()).toMatchObject([{ hosts: [{ node: 'scout1', why: "this node does not match the fault's host selection" }] }]);
-  });
-
-  it('needs only wire version 1', () => {
-    expect(bodyShapes.fault(wrapFaultReport('run', permitCommandOf(farFault)))).toBe(true);
   });
 });
