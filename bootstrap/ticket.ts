@@ -1,4 +1,4 @@
-// Encodes and decodes the ticket, a single string that lets a machine join a swarm: `quilt2-` followed by the base64url
+// Encodes and decodes the ticket, a single string that lets a machine join a swarm: `quilt4-` followed by the base64url
 // of the content, the operator's signature and a checksum. The ticket contains the swarm key, so it must never be
 // logged.
 //
@@ -9,18 +9,9 @@
 import { createHash } from 'node:crypto';
 import { decode as decodeCbor, encode as encodeCbor } from '@ipld/dag-cbor';
 import { isSignedWith, PUBLIC_KEY_BYTES, publicKeyObject, SIGNATURE_BYTES } from '../node/base/binary/ed25519.ts';
-import {
-  bytesOf,
-  fields,
-  flagShape,
-  integerOf,
-  listShape,
-  optionalShape,
-  type Shape,
-  textOf,
-  tupleOf,
-} from '../node/base/binary/shape-check.ts';
+import { bytesOf, flagShape, integerOf, listShape, nullOr, type Shape, textOf, tupleOf } from '../node/base/binary/shape-check.ts';
 import { fail, ok, type Problem, type Result } from '../node/base/errors.ts';
+import { orNull } from '../node/base/results.ts';
 import { COORDINATOR_TIMEOUT_MS } from '../node/core/config.ts';
 
 export interface Ticket {
@@ -45,7 +36,7 @@ export interface Ticket {
   readonly expiresWallMs: number;
   /** Release and build of the program (program-version.ts). All nodes of a run must have the same one. */
   readonly program: string;
-  /** The seed coordinates without an election, because the other nodes depend on its process, as with `run`. Absent in older tickets. */
+  /** The seed coordinates without an election, because the other nodes depend on its process, as with `run`. */
   readonly isLedBySeed?: boolean;
   /** The run may start with this many load nodes if its plan fits on them. Default: all expected nodes. */
   readonly minNodes?: number;
@@ -55,12 +46,8 @@ export interface Ticket {
   readonly founder?: string;
 }
 
-type TicketOptions = Pick<Ticket, 'minNodes' | 'coordinatorTimeoutMs' | 'founder'>;
-
-const VERSION = 2;
+const VERSION = 4;
 const PREFIX = `quilt${VERSION}-`;
-/** A ticket with options has a different prefix, so that an earlier release rejects it with a version error. */
-const VERSION_WITH_OPTIONS = 3;
 const CHECKSUM_BYTES = 4;
 const TEXT_LENGTH_MAX = 2048;
 
@@ -71,60 +58,36 @@ const isSeedList = listShape(textOf(256), 8);
 export const fitsInTicket = (seeds: readonly string[]): boolean =>
   isSeedList(seeds) && Buffer.byteLength(seeds.join('')) <= SEEDS_BYTES_MAX;
 
-const contentShapes: readonly Shape[] = [
-  (value) => typeof value === 'string' && /^[a-z0-9-]{1,40}$/.test(value),
-  bytesOf(32, 32),
-  bytesOf(PUBLIC_KEY_BYTES, PUBLIC_KEY_BYTES),
-  (value) => Array.isArray(value) && value.length > 0 && isSeedList(value),
-  integerOf(1, 4096),
-  integerOf(0, 64),
-  integerOf(1000, 7 * 86_400_000),
+/** The content is the list of these fields' values, in this order. An optional field that is not set is null. */
+const FIELD_SHAPES: { readonly [K in keyof Ticket]-?: Shape } = {
+  swarmId: (value) => typeof value === 'string' && /^[a-z0-9-]{1,40}$/.test(value),
+  swarmKey: bytesOf(32, 32),
+  operatorKey: bytesOf(PUBLIC_KEY_BYTES, PUBLIC_KEY_BYTES),
+  seeds: (value) => Array.isArray(value) && value.length > 0 && isSeedList(value),
+  expectNodes: integerOf(1, 4096),
+  witnesses: integerOf(0, 64),
+  joinWithinMs: integerOf(1000, 7 * 86_400_000),
   // The latest time that Date can represent.
-  integerOf(0, 8.64e15),
-  (value) => typeof value === 'string' && /^[\w.+-]{1,64}$/.test(value),
-  optionalShape(flagShape),
-  optionalShape(
-    fields<TicketOptions>({
-      minNodes: optionalShape(integerOf(1, 4096)),
-      coordinatorTimeoutMs: optionalShape(integerOf(COORDINATOR_TIMEOUT_MS.min, COORDINATOR_TIMEOUT_MS.max)),
-      founder: optionalShape(textOf(128)),
-    }),
-  ),
-];
-const isContent = tupleOf(contentShapes);
+  expiresWallMs: integerOf(0, 8.64e15),
+  program: (value) => typeof value === 'string' && /^[\w.+-]{1,64}$/.test(value),
+  isLedBySeed: nullOr(flagShape),
+  minNodes: nullOr(integerOf(1, 4096)),
+  coordinatorTimeoutMs: nullOr(integerOf(COORDINATOR_TIMEOUT_MS.min, COORDINATOR_TIMEOUT_MS.max)),
+  founder: nullOr(textOf(128)),
+};
+const FIELDS = Object.keys(FIELD_SHAPES) as (keyof Ticket)[];
+const isContent = tupleOf(Object.values(FIELD_SHAPES));
 
 /**
  * `sign` uses the operator's key. The result has about 330 characters with one seed. Fails with QUILT_TICKET_CONTENT if
  * a value is out of range.
  */
 export function encodeTicket(ticket: Ticket, sign: (bytes: Uint8Array) => Uint8Array): Result<string> {
-  const content = [
-    ticket.swarmId,
-    ticket.swarmKey,
-    ticket.operatorKey,
-    ticket.seeds,
-    ticket.expectNodes,
-    ticket.witnesses,
-    ticket.joinWithinMs,
-    ticket.expiresWallMs,
-    ticket.program,
-    ...optionalContent(ticket),
-  ];
+  const content = FIELDS.map((field) => ticket[field] ?? null);
   if (!isContent(content)) return fail(INVALID_CONTENT);
   const signed = encodeCbor(content);
   const body = Buffer.concat([sign(signedBytes(signed)), signed]);
-  const version = content.length === contentShapes.length ? VERSION_WITH_OPTIONS : VERSION;
-  return ok(`quilt${version}-${Buffer.concat([body, checksum(body)]).toString('base64url')}`);
-}
-
-/** A ticket without options has the same bytes as those of earlier releases. */
-function optionalContent({ isLedBySeed = false, expectNodes, minNodes, coordinatorTimeoutMs, founder }: Ticket): unknown[] {
-  const defaults: Record<string, number> = { minNodes: expectNodes, coordinatorTimeoutMs: COORDINATOR_TIMEOUT_MS.default };
-  const options = Object.entries({ minNodes, coordinatorTimeoutMs, founder }).filter(
-    ([name, value]) => value !== undefined && value !== defaults[name],
-  );
-  if (options.length > 0) return [isLedBySeed, Object.fromEntries(options)];
-  return isLedBySeed ? [true] : [];
+  return ok(`${PREFIX}${Buffer.concat([body, checksum(body)]).toString('base64url')}`);
 }
 
 /** Returns the peer ID of the node that leads the first term. */
@@ -143,7 +106,7 @@ const PARTS_MAX = 60;
 export function decodeTicket(text: string, nowWallMs: number): Result<Ticket> {
   const [, version, rest = ''] = /quilt(\d+)-(.*)/s.exec(text.slice(0, TEXT_LENGTH_MAX * 2)) ?? [];
   if (version === undefined) return fail(NOT_A_TICKET);
-  if (version !== String(VERSION) && version !== String(VERSION_WITH_OPTIONS)) return fail(unsupportedVersionProblem(version));
+  if (version !== String(VERSION)) return fail(unsupportedVersionProblem(version));
   let compact = PREFIX;
   let body: Buffer | null = null;
   for (const part of rest.split(/[^\w-]+/, PARTS_MAX)) {
@@ -174,26 +137,10 @@ function checkedBody(compact: string): Buffer | null {
 }
 
 function readContent(bytes: Uint8Array): Ticket | null {
-  try {
-    const content: unknown = decodeCbor(bytes);
-    if (!Array.isArray(content) || !isContent(content)) return null;
-    const [swarmId, swarmKey, operatorKey, seeds, expectNodes, witnesses, joinWithinMs, expiresWallMs, program, isLedBySeed] = content;
-    return {
-      swarmId,
-      swarmKey: new Uint8Array(swarmKey),
-      operatorKey: new Uint8Array(operatorKey),
-      seeds,
-      expectNodes,
-      witnesses,
-      joinWithinMs,
-      expiresWallMs,
-      program,
-      ...(isLedBySeed === true ? { isLedBySeed } : {}),
-      ...(content[10] as TicketOptions | undefined),
-    };
-  } catch {
-    return null;
-  }
+  // The decoded keys take the class of these bytes, and some methods of a Buffer differ from those of a Uint8Array.
+  const content: unknown = orNull(() => decodeCbor(new Uint8Array(bytes)));
+  if (!Array.isArray(content) || !isContent(content)) return null;
+  return Object.fromEntries(FIELDS.map((field, index) => [field, content[index]]).filter(([, value]) => value !== null)) as Ticket;
 }
 
 function signedBytes(content: Uint8Array): Uint8Array {
@@ -207,7 +154,7 @@ function checksum(body: Uint8Array): Buffer {
 const NOT_A_TICKET: Problem = {
   code: 'QUILT_TICKET_MALFORMED',
   message: 'this is not a ticket',
-  hint: `a ticket starts with ${PREFIX} or quilt${VERSION_WITH_OPTIONS}-; copy the whole line that seed, run or launch printed`,
+  hint: `a ticket starts with ${PREFIX}; copy the whole line that seed, run or launch printed`,
 };
 const DAMAGED: Problem = {
   code: 'QUILT_TICKET_DAMAGED',
@@ -228,8 +175,8 @@ const INVALID_CONTENT: Problem = {
 function unsupportedVersionProblem(version: string): Problem {
   return {
     code: 'QUILT_TICKET_VERSION',
-    message: `the ticket has version ${version.slice(0, 9)}, but this program reads versions ${VERSION} and ${VERSION_WITH_OPTIONS}`,
-    hint: 'use the version of quilt-swarm that created the ticket',
+    message: `the ticket is from another release: it has version ${version.slice(0, 9)}, but this program reads version ${VERSION}`,
+    hint: 'use the release of quilt-swarm that created the ticket, or install this one on all machines and start a new swarm',
   };
 }
 

@@ -88,7 +88,7 @@ describe('run', () => {
     ['a missing scenario', ['run', 'nowhere.yaml'], 'the file nowhere.yaml does not exist'],
     ['an undeclared variable', ['run', 'whole.yaml', '-e', 'nobody=1'], 'nobody'],
     ['a target that does not resolve', ['run', 'lost.yaml'], 'nowhere.invalid'],
-    ['a truncated ticket', ['join', 'quilt2-abcdefgh'], 'the ticket is incomplete'],
+    ['a truncated ticket', ['join', 'quilt4-abcdefgh'], 'the ticket is incomplete'],
     ['a missing run folder', ['status', 'runs/none'], 'the run folder runs/none does not exist'],
   ])('rejects %s with 104 before anything starts', { timeout: SWARM_TIMEOUT_MS }, async (_title, args, expected) => {
     const { code, err } = await harness.run(...args);

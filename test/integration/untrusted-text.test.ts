@@ -162,7 +162,7 @@ it('the summary of a run', () => {
   expect(lines.filter((line) => TERMINAL_CONTROLS.test(line) || line.includes('\n'))).toEqual([]);
 });
 
-const ticket = `quilt2-${randomBytes(240).toString('base64url')}`;
+const ticket = `quilt4-${randomBytes(240).toString('base64url')}`;
 it.each([
   [ticket],
   ['run', ticket],

@@ -60,7 +60,7 @@ describe('tickets', () => {
       fc.property(
         fc.oneof(
           fc.string(),
-          fc.string().map((text) => `quilt2-${text}`),
+          fc.string().map((text) => `quilt4-${text}`),
         ),
         (text) => {
           expect(decodeTicket(text, 0).ok).toBe(false);

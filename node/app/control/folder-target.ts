@@ -8,7 +8,7 @@ import { type ControlRequest, type ControlResponse, sendControlRequest, socketPa
 import { RUN_FILES } from '../../runtime/run-folder.ts';
 import { systemClock } from '../system-clock.ts';
 import { hedge } from './hedge.ts';
-import { isAwaited, type RememberedSwarm, updateMembers } from './member-file.ts';
+import { isAwaited, otherReleaseProblem, type RememberedSwarm, updateMembers } from './member-file.ts';
 import { readDetachedSwarm, reportLocationLines, resultsFolderOf } from './report-location.ts';
 import { attemptLines, type ClientRoute, openSwarmClient, type SwarmClient } from './swarm-client.ts';
 
@@ -29,6 +29,12 @@ function runOverProblem(folder: string): Problem {
   const summaryPath = join(resultsFolderOf(folder), RUN_FILES.summaryText);
   const hint = existsSync(summaryPath) ? `the run has ended: see ${summaryPath}` : 'start one with quilt-swarm run or seed';
   return { code: 'QUILT_RUN_OVER', message: `no node of ${folder} is running`, hint };
+}
+
+/** The voters of another release may still be running, although no node of the folder is. */
+function outOfReachProblems(folder: string): Problem[] {
+  const [otherRelease, details] = [otherReleaseProblem(folder), reportLocationLines(folder)];
+  return otherRelease === null || details.length === 0 ? [] : [{ ...otherRelease, details }];
 }
 
 export async function requestLocally(folder: string, request: ControlRequest): Promise<Result<ControlResponse>> {
@@ -70,7 +76,10 @@ export class FolderTarget {
     this.#options = options;
   }
 
-  request(request: ControlRequest): Promise<Result<ControlResponse>> {
+  async request(request: ControlRequest): Promise<Result<ControlResponse>> {
+    // A local node of another release would report the signature of a command as wrong.
+    const otherRelease = request.ask === 'order' ? otherReleaseProblem(this.folder) : null;
+    if (otherRelease !== null) return fail(otherRelease);
     return hedge(systemClock, requestLocally(this.folder, request), () => this.#requestRemotely(request));
   }
 
@@ -100,7 +109,7 @@ export class FolderTarget {
   async #requestRemotely(request: ControlRequest): Promise<Result<ControlResponse>> {
     const { folder } = this;
     const swarm = readDetachedSwarm(folder);
-    if (swarm === null) return fail(runOverProblem(folder));
+    if (swarm === null) return fail(runOverProblem(folder), ...outOfReachProblems(folder));
     this.#opening ??= openSwarmClient(swarm.ticket, swarm.list.members, (list) => updateMembers(folder, list), this.#options.route);
     const client = await this.#opening;
     if (!client.ok) return client;
@@ -128,6 +137,7 @@ export class FolderTarget {
 
 /** Waits for the report of a run that has outlived its seed and stores it in the folder, or else says where that report is. */
 export async function collectReport(folder: string): Promise<void> {
+  for (const { message, details = [] } of outOfReachProblems(folder)) for (const line of [message, ...details]) err(line);
   if (readDetachedSwarm(folder) === null || (await hasLocalNode(folder))) return;
   const target = new FolderTarget(folder, { followsReport: true });
   const reached = await target.request({ ask: 'members' });

@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { decodeTicket, founderOf, type Ticket } from '../../../bootstrap/ticket.ts';
 import { wallNowMs } from '../../adapters/clock.ts';
 import { fields, numberShape, oneOf } from '../../base/binary/shape-check.ts';
+import type { Problem, Result } from '../../base/errors.ts';
 import { orNull } from '../../base/results.ts';
 import { timingFor } from '../../core/config.ts';
 import { isMemberList, type MemberList } from '../../runtime/members/member-directory.ts';
@@ -33,13 +34,30 @@ export const REWRITE_MS = 5000;
 /** The expiry of a ticket limits joining, and must not lock the operator out of a run that lasts longer. */
 const IGNORE_EXPIRY_WALL_MS = 0;
 
+const readTicket = (folder: string): Result<Ticket> | null =>
+  orNull(() => decodeTicket(readFileSync(join(folder, RUN_FILES.ticket), 'utf8'), IGNORE_EXPIRY_WALL_MS));
+
+/** Returns null if the folder has no valid member list. */
+export function readMemberFile(folder: string): MemberFile | null {
+  const file: unknown = orNull(() => JSON.parse(readFileSync(join(folder, RUN_FILES.members), 'utf8')));
+  return isMemberFile(file) ? (file as MemberFile) : null;
+}
+
 /** Returns null if the folder has no valid ticket and member list. */
 export function readRememberedSwarm(folder: string): RememberedSwarm | null {
-  return orNull(() => {
-    const ticket = decodeTicket(readFileSync(join(folder, RUN_FILES.ticket), 'utf8'), IGNORE_EXPIRY_WALL_MS);
-    const file = JSON.parse(readFileSync(join(folder, RUN_FILES.members), 'utf8')) as MemberFile;
-    return ticket.ok && isMemberFile(file) ? { ticket: ticket.value, seenWallMs: file.seenWallMs, list: file.list } : null;
-  });
+  const [ticket, file] = [readTicket(folder), readMemberFile(folder)];
+  return ticket?.ok && file !== null ? { ticket: ticket.value, seenWallMs: file.seenWallMs, list: file.list } : null;
+}
+
+/** Returns a problem if another release started the folder's swarm, which this program can then neither reach nor command. */
+export function otherReleaseProblem(folder: string): Problem | null {
+  const ticket = readTicket(folder);
+  if (ticket?.ok !== false || ticket.problems[0]?.code !== 'QUILT_TICKET_VERSION') return null;
+  return {
+    code: 'QUILT_TICKET_VERSION',
+    message: `the swarm of ${folder} was started by another release of quilt-swarm`,
+    hint: 'if its nodes are still running, use that release to watch, stop or rejoin it',
+  };
 }
 
 export function writeMembers(folder: string, list: MemberList): void {

@@ -4,12 +4,15 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { founderOf } from '../../../bootstrap/ticket.ts';
+import { loadIdentity } from '../../adapters/identity.ts';
 import { orNull } from '../../base/results.ts';
 import { sanitizeLine } from '../../base/sanitize-text.ts';
 import { shellJoin } from '../../base/shell-quote.ts';
+import type { NodeId } from '../../core/messages.ts';
 import type { Summary } from '../../results/schemas/summary-types.ts';
+import type { MemberList } from '../../runtime/members/member-directory.ts';
 import { RUN_FILES } from '../../runtime/run-folder.ts';
-import { type RememberedSwarm, readRememberedSwarm } from './member-file.ts';
+import { otherReleaseProblem, type RememberedSwarm, readMemberFile, readRememberedSwarm } from './member-file.ts';
 import { describeContact } from './swarm-client.ts';
 
 const REPORT_FOLDER = 'report';
@@ -38,12 +41,28 @@ export function readDetachedSwarm(folder: string): RememberedSwarm | null {
   return swarm === null || swarm.ticket.isLedBySeed === true || readSwarmSummary(folder) !== null ? null : swarm;
 }
 
+export interface DetachedRun {
+  readonly list: MemberList;
+  /** The node whose folder this is. */
+  readonly founder: NodeId;
+}
+
+/** Like `readDetachedSwarm`, but also for a folder whose ticket has another version, because its report must still be found. */
+export function readDetachedRun(folder: string): DetachedRun | null {
+  const swarm = readDetachedSwarm(folder);
+  if (swarm !== null) return { list: swarm.list, founder: founderOf(swarm.ticket) };
+  if (otherReleaseProblem(folder) === null || readSwarmSummary(folder) !== null) return null;
+  const file = readMemberFile(folder);
+  const seed = [folder, join(folder, RUN_FILES.nodes, 'seed')].map((data) => loadIdentity(join(data, 'node.key'))).find((key) => key.ok);
+  return file === null || seed === undefined ? null : { list: file.list, founder: seed.value.nodeId };
+}
+
 /** Returns no lines if the report is in the folder, or if no other node writes one. */
 export function reportLocationLines(folder: string): string[] {
-  const swarm = readDetachedSwarm(folder);
-  if (swarm === null || swarm.list.phase === 'forming') return [];
-  const { runId, members } = swarm.list;
-  const voters = members.filter(({ node, isVoter }) => isVoter && node !== founderOf(swarm.ticket));
+  const run = readDetachedRun(folder);
+  if (run === null || run.list.phase === 'forming') return [];
+  const { runId, members } = run.list;
+  const voters = members.filter(({ node, isVoter }) => isVoter && node !== run.founder);
   if (voters.length === 0) return [];
   const folders = voters.map((voter) => {
     const path = voter.report === null ? `${REPORT_FOLDER}/ in its data folder` : `${voter.report.host}:${voter.report.folder}`;

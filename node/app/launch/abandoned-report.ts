@@ -14,8 +14,8 @@ import type { Manifest } from '../../core/messages.ts';
 import { createRunFolder, RUN_FILES } from '../../runtime/run-folder.ts';
 import { RUNS_FOLDER } from '../control/control-client.ts';
 import { type FolderTarget, hasLocalNode } from '../control/folder-target.ts';
-import { readRememberedSwarm } from '../control/member-file.ts';
-import { readDetachedSwarm, readSwarmSummary } from '../control/report-location.ts';
+import { otherReleaseProblem, readMemberFile, readRememberedSwarm } from '../control/member-file.ts';
+import { readDetachedRun, readDetachedSwarm, readSwarmSummary } from '../control/report-location.ts';
 import { sendOperatorCommand } from '../control/send-command.ts';
 import { readJson } from '../report/run-metadata.ts';
 import { openClouds, openJournals, sleep } from './clouds.ts';
@@ -35,6 +35,7 @@ export type CollectionEvent =
 const REASONS = {
   noFolder: 'this computer does not have its run folder',
   noSwarm: 'its run folder names no nodes',
+  otherRelease: 'its nodes run another release of quilt-swarm',
   expired: 'the run had expired',
   late: 'its nodes did not deliver it in time',
   unreachable: 'none of its nodes could be reached',
@@ -43,7 +44,7 @@ const REASONS = {
 /** A record may come from an untrusted folder, so the path that it names counts only if it holds that run. */
 function runFolderOf({ runFolder, runId }: LaunchRecord): string | null {
   if (runFolder === undefined) return null;
-  const folderRunId = readRememberedSwarm(runFolder)?.list.runId ?? readJson<Manifest>(join(runFolder, RUN_FILES.manifest))?.runId;
+  const folderRunId = readMemberFile(runFolder)?.list.runId ?? readJson<Manifest>(join(runFolder, RUN_FILES.manifest))?.runId;
   return folderRunId === runId ? runFolder : null;
 }
 
@@ -71,8 +72,14 @@ async function stopAndAwaitReport(target: FolderTarget, record: LaunchRecord, si
 function lossEvents(runId: string, runFolder: string | null, reason: string): CollectionEvent[] {
   const swarm = runFolder === null ? null : readRememberedSwarm(runFolder);
   if (runFolder !== null && (readSwarmSummary(runFolder) !== null || swarm?.ticket.isLedBySeed === true)) return [];
-  const [artifacts = null] = swarm?.list.members.flatMap(({ report }) => report?.artifacts ?? []) ?? [];
+  const members = runFolder === null ? [] : (readMemberFile(runFolder)?.list.members ?? []);
+  const [artifacts = null] = members.flatMap(({ report }) => report?.artifacts ?? []);
   return [{ event: 'not-collected', run: runId, reason, artifacts }];
+}
+
+function unusableFolderReason(runFolder: string | null): string {
+  if (runFolder === null) return REASONS.noFolder;
+  return otherReleaseProblem(runFolder) === null ? REASONS.noSwarm : REASONS.otherRelease;
 }
 
 export function createReapCollector(runId: string, record: LaunchRecord | null) {
@@ -82,7 +89,7 @@ export function createReapCollector(runId: string, record: LaunchRecord | null) 
   const finished = new AbortController();
   let target: FolderTarget | null = null;
   let fetching: Promise<void> | null = null;
-  let reason: string = isDetached ? REASONS.expired : REASONS[runFolder === null ? 'noFolder' : 'noSwarm'];
+  let reason: string = isDetached ? REASONS.expired : unusableFolderReason(runFolder);
   let mayHaveStarted = true;
   let areDisksLost = false;
   const fetchFromSwarm = async (fleet: FleetComponents): Promise<void> => {
@@ -139,7 +146,7 @@ export function createReapCollector(runId: string, record: LaunchRecord | null) 
 
 /** Copies the swarm's report into the folder of a launch, if it is on the disk of an instance that has ended. Deletes nothing. */
 export async function fetchAbandonedReport(runFolder: string): Promise<void> {
-  const runId = readDetachedSwarm(runFolder)?.list.runId;
+  const runId = readDetachedRun(runFolder)?.list.runId;
   const record = openJournals()
     .read()
     .records.find((each) => each.runId === runId);

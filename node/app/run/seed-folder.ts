@@ -10,7 +10,7 @@ import { makeFolder } from '../../runtime/make-folder.ts';
 import { RUN_FILES } from '../../runtime/run-folder.ts';
 import { tryInFolder } from '../compose/node-store.ts';
 import { FolderTarget, hasLocalNode } from '../control/folder-target.ts';
-import { hasOtherVoters, isAwaited, type RememberedSwarm, readRememberedSwarm } from '../control/member-file.ts';
+import { hasOtherVoters, isAwaited, otherReleaseProblem, type RememberedSwarm, readRememberedSwarm } from '../control/member-file.ts';
 import { readSwarmSummary, resultsFolderOf } from '../control/report-location.ts';
 import { readJson } from '../report/run-metadata.ts';
 import { hasProcess } from '../report/stored-run.ts';
@@ -55,6 +55,8 @@ export async function inspectSeedFolder(folder: string, planHash: string | undef
   const resultsFolder = resultsFolderOf(folder);
   if (readSwarmSummary(folder) !== null)
     return refuse(`the run of ${folder} is over; for its report, run ${shellJoin('quilt-swarm', 'report', resultsFolder)}`);
+  const otherRelease = otherReleaseProblem(folder);
+  if (otherRelease !== null) return fail({ ...otherRelease, hint: `${otherRelease.hint}; ${NEW_FOLDER_HINT}` });
   // The folder of `run` or `launch` has no node of its own.
   if (swarm === null || resultsFolder === folder) return refuse(`${folder} already belongs to another swarm: it contains an operator key`);
   const manifest = readJson<Manifest>(join(resultsFolder, RUN_FILES.manifest));

@@ -6,7 +6,7 @@ import { Command, Option } from 'commander';
 import { err, out } from '../../adapters/terminal.ts';
 import { latestRun } from '../../app/control/control-client.ts';
 import { collectReport, hasLocalNode } from '../../app/control/folder-target.ts';
-import { operatorFolderOf, readDetachedSwarm, resultsFolderOf } from '../../app/control/report-location.ts';
+import { operatorFolderOf, readDetachedRun, resultsFolderOf } from '../../app/control/report-location.ts';
 import { finishWithProblems } from '../../app/finish.ts';
 import { s3Options } from '../../app/options/artifact-store.ts';
 import { PathArgument } from '../../app/options/path-argument.ts';
@@ -90,7 +90,7 @@ async function report(folder: string | undefined, flags: Flags): Promise<void> {
 
 /** The report of a run that outlived its seed is on nodes that still run, or on the disks of launched instances that have ended. */
 async function fetchSwarmReport(folder: string): Promise<void> {
-  const isAbandonedLaunch = readDetachedSwarm(folder) !== null && readStartRecord(folder)?.verb === 'launch';
+  const isAbandonedLaunch = readDetachedRun(folder) !== null && readStartRecord(folder)?.verb === 'launch';
   if (isAbandonedLaunch) await (await import('../../app/launch/abandoned-report.ts')).fetchAbandonedReport(folder);
   await collectReport(folder);
 }

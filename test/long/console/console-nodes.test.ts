@@ -185,6 +185,6 @@ it.each([
 });
 
 it('treats the argument after a bare --console as the ticket or scenario', async () => {
-  const { code, err } = await harness.run('join', '--console', 'quilt2-broken');
+  const { code, err } = await harness.run('join', '--console', 'quilt4-broken');
   expect([code, err()]).toEqual([104, expect.stringMatching(/ticket/i)]);
 });

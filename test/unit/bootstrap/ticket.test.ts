@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import { decodeTicket, encodeTicket, type Ticket } from '../../../bootstrap/ticket.ts';
 import { makeIdentity } from '../../../node/adapters/identity.ts';
+import { unwrap } from '../../support/unwrap.ts';
 
 const operator = makeIdentity();
 const NOW = 1_800_000_000_000;
@@ -26,28 +27,24 @@ const encoded = (() => {
 
 /** Modifies the content and recomputes the checksum, as a forger would. */
 function forge(change: (body: Buffer) => void): string {
-  const body = Buffer.from(encoded.slice('quilt2-'.length), 'base64url').subarray(0, -4);
+  const body = Buffer.from(encoded.slice('quilt4-'.length), 'base64url').subarray(0, -4);
   change(body);
-  const checksum = createHash('sha256').update('quilt2-').update(body).digest().subarray(0, 4);
-  return `quilt2-${Buffer.concat([body, checksum]).toString('base64url')}`;
+  const checksum = createHash('sha256').update('quilt4-').update(body).digest().subarray(0, 4);
+  return `quilt4-${Buffer.concat([body, checksum]).toString('base64url')}`;
 }
 
 describe('a ticket', () => {
   it('is one line that fits a terminal and round-trips all fields', () => {
-    expect(encoded).toMatch(/^quilt2-[A-Za-z0-9_-]+$/);
+    expect(encoded).toMatch(/^quilt4-[A-Za-z0-9_-]+$/);
     expect(encoded.length).toBeLessThanOrEqual(400);
     expect(decodeTicket(encoded, NOW)).toEqual({ ok: true, value: ticket });
   });
 
-  it('is of version 3 only if an option differs from its default', () => {
-    const textOf = (options: Partial<Ticket>): string => {
-      const result = encodeTicket({ ...ticket, ...options }, operator.sign);
-      return result.ok ? result.value : '';
-    };
-    expect(textOf({ minNodes: 12, coordinatorTimeoutMs: 10_000 })).toBe(encoded);
-    const options = { minNodes: 9, coordinatorTimeoutMs: 30_000, founder: 'observer' };
-    expect(textOf(options)).toMatch(/^quilt3-/);
-    expect(decodeTicket(textOf(options), NOW)).toEqual({ ok: true, value: { ...ticket, ...options } });
+  it('has the same prefix with its optional fields, and round-trips them', () => {
+    const full = { ...ticket, isLedBySeed: true, minNodes: 9, coordinatorTimeoutMs: 30_000, founder: 'observer' };
+    const text = unwrap(encodeTicket(full, operator.sign));
+    expect(text).toMatch(/^quilt4-/);
+    expect(decodeTicket(text, NOW)).toEqual({ ok: true, value: full });
   });
 
   it('tolerates line breaks and surrounding spaces', () => {
@@ -66,7 +63,7 @@ describe('a ticket', () => {
   });
 
   it('that is truncated at any point is reported as damaged, not forged', () => {
-    for (let length = 'quilt2-'.length; length < encoded.length; length++) {
+    for (let length = 'quilt4-'.length; length < encoded.length; length++) {
       expect(codeOf(decodeTicket(encoded.slice(0, length), NOW)), `${length}`).toBe('QUILT_TICKET_DAMAGED');
     }
     expect(codeOf(decodeTicket(`${encoded}A`, NOW))).toBe('QUILT_TICKET_DAMAGED');
@@ -74,7 +71,7 @@ describe('a ticket', () => {
   });
 
   it('that is altered with a valid checksum is reported as forged', () => {
-    const expectNodesAt = (body: Buffer): number => body.length - 36;
+    const expectNodesAt = (body: Buffer): number => body.length - 40;
     expect(
       codeOf(
         decodeTicket(
@@ -117,12 +114,13 @@ describe('a ticket', () => {
   it.each([
     ['', 'QUILT_TICKET_MALFORMED'],
     ['hello', 'QUILT_TICKET_MALFORMED'],
-    ['quilt2', 'QUILT_TICKET_MALFORMED'],
-    ['quilt2-', 'QUILT_TICKET_DAMAGED'],
-    ['quilt1-abc', 'QUILT_TICKET_VERSION'],
-    ['quilt20-abc', 'QUILT_TICKET_VERSION'],
-    [`quilt2-${'A'.repeat(100_000)}`, 'QUILT_TICKET_DAMAGED'],
-    [`quilt2-${Buffer.alloc(200).toString('base64url')}`, 'QUILT_TICKET_DAMAGED'],
+    ['quilt4', 'QUILT_TICKET_MALFORMED'],
+    ['quilt4-', 'QUILT_TICKET_DAMAGED'],
+    ['quilt2-abc', 'QUILT_TICKET_VERSION'],
+    ['quilt3-abc', 'QUILT_TICKET_VERSION'],
+    ['quilt40-abc', 'QUILT_TICKET_VERSION'],
+    [`quilt4-${'A'.repeat(100_000)}`, 'QUILT_TICKET_DAMAGED'],
+    [`quilt4-${Buffer.alloc(200).toString('base64url')}`, 'QUILT_TICKET_DAMAGED'],
   ])('%.20s is rejected as %s', (text, code) => {
     expect(codeOf(decodeTicket(text, NOW))).toBe(code);
   });

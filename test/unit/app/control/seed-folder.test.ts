@@ -51,6 +51,7 @@ it('rejoins at once if the only voter was just killed', async () => {
 it.each([
   ['a finished run', {}, { 'report/summary.json': '{"run":{}}' }, 'is over; for its report'],
   ['another scenario', {}, MANIFEST, 'belongs to a run of shop'],
+  ['a run of another release', {}, { ...MANIFEST, ticket: 'quilt2-abc' }, 'was started by another release'],
   ['a run whose member list is damaged', null, { ...MANIFEST, members: '{' }, 'already belongs to another swarm'],
 ])('refuses the folder of %s', async (_case, list, files, message) => {
   const folder = seedFolder(list, files);
