@@ -6,7 +6,6 @@
 import { RELAY_V2_HOP_CODEC } from '@libp2p/circuit-relay-v2';
 import type { Connection, Stream } from '@libp2p/interface';
 import { fail, ok, type Problem, type Result } from '../base/errors.ts';
-import { tcpPartsOf } from '../base/multiaddr.ts';
 import { type NodeId, WIRE_VERSION } from '../core/messages.ts';
 import { GOSSIP_TOPICS, type GossipTopic, REQUEST_PROTOCOLS } from '../core/ports.ts';
 import { createConnectionMonitor } from './mesh/connection-monitor.ts';
@@ -19,9 +18,8 @@ import { reopenGossip, wireGossip } from './mesh/gossip.ts';
 import { createHost } from './mesh/host.ts';
 import { createInboundStreams } from './mesh/inbound.ts';
 import { DEFAULT_MESH_LIMITS } from './mesh/limits.ts';
-import { explicitAddressesOf, listenByDefault, listenProblem, listenSettingProblem } from './mesh/listen.ts';
+import { listenEverywhere, listenProblem, listenSettingProblem } from './mesh/listen.ts';
 import { OwnAddresses } from './mesh/own-addresses.ts';
-import { claimPort } from './mesh/port-handover.ts';
 import { ConnectionRecovery } from './mesh/recovery.ts';
 import { Relays } from './mesh/relays.ts';
 import { requestOnStream } from './mesh/request.ts';
@@ -76,23 +74,19 @@ export async function createMesh(init: MeshInit): Promise<Result<Mesh>> {
   const addressError = listenSettingProblem(init.listen) ?? announceProblem(init.announce ?? []);
   if (addressError !== null) return fail(addressError);
   const context = await createContext(init);
-  const { host, ownAddresses } = context;
+  const { host } = context;
   const direct = createChannel(context, 'direct');
   const delivery = createChannel(context, 'delivery');
   await handleProtocols(context);
   listenForPeerEvents(context, [direct, delivery]);
-  const { transports } = host.services;
-  let withdrawPortOffer = (): void => {};
   try {
-    for (const address of explicitAddressesOf(init.listen)) await claimPort(tcpPartsOf(address));
     await host.start();
-    if ('preferredPort' in init.listen)
-      withdrawPortOffer = await listenByDefault(transports, init.listen, () => ownAddresses.onListenerChanged());
+    if ('preferredPort' in init.listen) await listenEverywhere(host.services.transports, init.listen);
   } catch (error) {
     await host.stop();
     return fail(listenProblem(error, init.listen));
   }
-  return ok(assemble(context, direct, delivery, withdrawPortOffer));
+  return ok(assemble(context, direct, delivery));
 }
 
 function topicName(swarmId: string, topic: GossipTopic): string {
@@ -125,10 +119,9 @@ function subscribeGossip({ init, limits, counters, host }: MeshContext): () => v
   });
 }
 
-function assemble(context: MeshContext, direct: DirectChannel, delivery: DirectChannel, withdrawPortOffer: () => void): Mesh {
+function assemble(context: MeshContext, direct: DirectChannel, delivery: DirectChannel): Mesh {
   const { init, limits, counters, host, monitor, inbound, addressBook, recovery, identified, relays, ownAddresses } = context;
   const self = host.peerId.toString();
-  const { transports } = host.services;
   const sweepGossip = subscribeGossip(context);
   const seeds = createSeedConnector({
     self,
@@ -156,8 +149,7 @@ function assemble(context: MeshContext, direct: DirectChannel, delivery: DirectC
   return {
     self,
     addresses: () => ownAddresses.list(),
-    ticketAddresses: () => ownAddresses.listForTicket(),
-    listenAddresses: () => [...transports.standby.listenAddresses(), ...transports.listenAddresses()],
+    listenAddresses: () => host.services.transports.listenAddresses(),
     addressesSettled: () => Promise.race([ownAddresses.settled(), firstRoundFailed.promise, sleep(limits.sweepMs)]),
     dial: (peer, addresses) => dial(context, peer, addresses),
     async publish(topic, bytes) {
@@ -209,7 +201,6 @@ function assemble(context: MeshContext, direct: DirectChannel, delivery: DirectC
     },
     async stop() {
       clearInterval(sweeper);
-      withdrawPortOffer();
       context.dialer.stop();
       direct.stop();
       delivery.stop();

@@ -63,17 +63,8 @@ export class OwnAddresses {
     return [...this.#directAddresses(), ...this.#relayRoutes()].map((address) => `${address}/p2p/${self}`);
   }
 
-  /** A machine with many addresses gives up the worst one, so that its ticket has room for the standby port. */
-  listForTicket(): string[] {
-    const { host } = this.#context;
-    const listening = host.services.transports.standby.listenAddresses();
-    if (listening.length === 0) return this.list();
-    const standby = rankAddresses(listening, readInterfaces()).map((address) => `${address}/p2p/${host.peerId}`);
-    return [...this.list().slice(0, DIRECT_ADDRESSES_MAX - 1), ...standby].slice(0, DIRECT_ADDRESSES_MAX);
-  }
-
-  /** Announces a new port or interface address at once. The next sweep repeats the dial-back, because a firewall may block it. */
-  onListenerChanged(): void {
+  /** Announces a new interface address at once. The next sweep repeats the dial-back, because a firewall may block it. */
+  #onMoved(): void {
     this.#verifiedAddress = null;
     this.#asked = null;
     this.#awaited = null;
@@ -94,7 +85,7 @@ export class OwnAddresses {
   }
 
   sweep(): void {
-    if (this.#hasMoved()) this.onListenerChanged();
+    if (this.#hasMoved()) this.#onMoved();
     else this.#reportChange();
     const observer = this.#observer;
     if (observer === null || this.#verifiedAddress !== null) return;

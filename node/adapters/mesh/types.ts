@@ -11,13 +11,8 @@ export type MeshLimits = Readonly<typeof DEFAULT_MESH_LIMITS>;
 /** All IPv4 and IPv6 addresses, with a port that is replaced by a free one if it is in use. */
 export interface DefaultListen {
   readonly preferredPort: number;
-  /** Tried before any free port. */
-  readonly fallbackPort?: number;
-  /**
-   * If set, the node also listens on a free standby port, and hands the preferred one to a later node that names it
-   * (port-handover.ts). Called after that has happened.
-   */
-  readonly onHandover?: (standbyPort: number) => void;
+  /** Makes it an error if the port is in use. */
+  readonly isRequired?: boolean;
 }
 
 /** Either multiaddrs, such as /ip4/0.0.0.0/tcp/0, or the default listeners. With an empty list, the node only dials. */
@@ -89,9 +84,7 @@ export type MeshCounters = ReturnType<typeof newCounters>;
 export interface Mesh extends RuntimeMesh {
   /** Returns the multiaddrs, with /p2p/ID, at which peers should dial this node, best first (own-addresses.ts). */
   addresses(): string[];
-  /** Returns `addresses`, followed by those of the standby port, so that a ticket remains valid after a handover of the port. */
-  ticketAddresses(): string[];
-  /** Returns the multiaddrs at which this machine reaches the node. Those of the standby port come first, because they last. */
+  /** Returns the multiaddrs at which this machine reaches the node. */
   listenAddresses(): string[];
   /** Resolves once `addresses` reflects the first dial-back, or no seed is reachable, and within limits.sweepMs. */
   addressesSettled(): Promise<void>;

@@ -107,7 +107,7 @@ export interface ComposeInit extends SwarmSize {
   readonly host?: Required<Pick<NodeProcessInit, 'ownSeries' | 'scout'>>;
 }
 
-export interface ComposedNode extends Pick<Mesh, 'addresses' | 'ticketAddresses' | 'listenAddresses' | 'seedState'> {
+export interface ComposedNode extends Pick<Mesh, 'addresses' | 'listenAddresses' | 'seedState'> {
   readonly node: NodeProcess;
   /** Resolves after the control socket is closed and the workers have exited. */
   readonly exited: Promise<NodeExit>;
@@ -251,8 +251,8 @@ export async function composeNode(init: ComposeInit): Promise<Result<ComposedNod
   // The socket is optional. Without it, only local `status` cannot see the node.
   const control = await serveControl(socketPathOf(dataFolder), (request) => node.control(request)).catch(() => null);
   const exited = node.exited.finally(() => Promise.all([control?.close(), workers.close(systemClock)]));
-  const { addresses, ticketAddresses, listenAddresses, seedState } = mesh.value;
-  return ok({ node, addresses, ticketAddresses, listenAddresses, seedState, exited });
+  const { addresses, listenAddresses, seedState } = mesh.value;
+  return ok({ node, addresses, listenAddresses, seedState, exited });
 }
 
 /** Whether a voter processes the statistics on its main thread. */

@@ -1,7 +1,7 @@
 // Chooses the two ports on which cloud instances reach this computer: one for the bundle and one for the mesh. The
-// defaults are fixed, so that they can be opened in a firewall in advance, and the next pair is used if another launch
-// has them. The launch that binds a bundle port also owns that pair's mesh port, and takes it over from a node that
-// holds it only by default. Explicit ports are used as given, and local instances use any free port.
+// defaults are fixed, so that they can be opened in a firewall in advance, and the next pair is used if either is in use.
+// The launch that binds a bundle port also owns that pair's mesh port. Explicit ports are used as given, and local
+// instances use any free port.
 
 import { randomInt } from 'node:crypto';
 import { createServer } from 'node:net';
@@ -9,7 +9,6 @@ import { networkInterfaces } from 'node:os';
 import { type BundleServer, type BundleServerInit, serveBundle } from '../../../bootstrap/bundle/server.ts';
 import type { CloudFinding } from '../../../bootstrap/cloud.ts';
 import { isPrivateIpv4 } from '../../../bootstrap/network-checks.ts';
-import { claimPort, isPortOffered } from '../../adapters/mesh/port-handover.ts';
 import { fail, ok, type Result } from '../../base/errors.ts';
 import { MESH_PORT } from '../options/listen-option.ts';
 
@@ -49,11 +48,6 @@ const isFree = (port: number, host: string): Promise<boolean> =>
     probe.listen(port, host, () => probe.close(() => resolve(true)));
   });
 
-async function canTake(port: number, host: string): Promise<boolean> {
-  await claimPort({ host, port });
-  return isFree(port, host);
-}
-
 /** Returns distinct ports that are currently free, for committee instances on this computer. */
 export async function freeLoopbackPorts(count: number): Promise<number[]> {
   // A random start keeps concurrent launches apart.
@@ -78,7 +72,7 @@ function candidatePairs({ meshPort, bundlePort, isRemote }: RequestedPorts): [nu
 /** Returns the mesh port and the bundle port that a launch on other computers would use at this moment, or null if none are free. */
 export async function likelyPorts(requested: Omit<RequestedPorts, 'isRemote'>, host: string): Promise<number[] | null> {
   for (const [mesh, bundle] of candidatePairs({ ...requested, isRemote: true }))
-    if ((await isFree(bundle, host)) && (await canTake(mesh, host))) return [mesh, bundle];
+    if ((await isFree(bundle, host)) && (await isFree(mesh, host))) return [mesh, bundle];
   return null;
 }
 
@@ -96,7 +90,7 @@ export async function serveProgram(bundle: Omit<BundleServerInit, 'port'>, reque
     const served = await serveBundle({ ...bundle, port });
     if (!served.ok && isFixed) return served;
     if (!served.ok) continue;
-    if (!isRemote || meshPort !== undefined || (await canTake(mesh, bundle.host))) return ok({ server: served.value, meshPort: mesh });
+    if (!isRemote || meshPort !== undefined || (await isFree(mesh, bundle.host))) return ok({ server: served.value, meshPort: mesh });
     await served.value.close();
   }
   return fail(NO_PORTS);
@@ -117,7 +111,7 @@ export async function portsFinding(): Promise<CloudFinding> {
   );
   const isBehindNat = addresses.every(isPrivateIpv4);
   for (const ports of candidatePairs({ isRemote: true })) {
-    const free = await Promise.all(ports.map(async (port) => isPortOffered(port) || isFree(port, ALL_INTERFACES)));
+    const free = await Promise.all(ports.map((port) => isFree(port, ALL_INTERFACES)));
     if (free.includes(false)) continue;
     const inUseNote = ports[0] === MESH_PORT ? '' : `${MESH_PORT} or ${BUNDLE_PORT} is already in use; `;
     const advice = isBehindNat ? 'this computer has no public address, so a router must forward both' : 'the firewall must allow both';

@@ -20,17 +20,10 @@ interface AddressFlags {
   readonly announce?: string;
 }
 
-const warnOfHandover = (port: number): void =>
-  err(
-    `warning: another quilt-swarm command asked for port ${MESH_PORT}, so this node now listens on port ${port}; to keep the port, start it with QUILT_DEFAULT_PORT=${MESH_PORT}`,
-  );
-
-/** A node hands its port to a later command only if the operator has not chosen that port, by the variable or by announcing it. */
+/** An announced address leads to one port, so a node that took a free one instead could not be reached. */
 export function listenOf({ listen, announce }: AddressFlags): MeshListen {
   if (listen !== undefined) return [listen];
-  const chosenPort = environmentVariable('QUILT_DEFAULT_PORT');
-  if (chosenPort === undefined && announce === undefined) return { preferredPort: MESH_PORT, onHandover: warnOfHandover };
-  return { preferredPort: Number(chosenPort ?? MESH_PORT) };
+  return { preferredPort: Number(environmentVariable('QUILT_DEFAULT_PORT') ?? MESH_PORT), isRequired: announce !== undefined };
 }
 
 /** Warns if no other machine can use the addresses of a ticket, unless the operator asked for loopback. */

@@ -57,7 +57,7 @@ export async function composeSeed(init: SeedInit): Promise<Result<Seed>> {
   });
   if (!composed.ok) return composed;
   const { expectNodes, witnesses, formMsMax: joinWithinMs, isLedBySeed = false, minNodes, coordinatorTimeoutMs } = node;
-  const seeds = committee ?? composed.value.ticketAddresses();
+  const seeds = committee ?? composed.value.addresses();
   const founder = committee === undefined ? undefined : composed.value.node.self;
   const size = { expectNodes, witnesses, isLedBySeed, minNodes, coordinatorTimeoutMs };
   const ticket = makeTicket(swarm, { seeds, founder, ...size, joinWithinMs, validMs: ticketMs, program: version });

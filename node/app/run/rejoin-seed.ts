@@ -27,13 +27,12 @@ export interface RejoinInit extends Pick<DriveRunOptions, 'prepared' | 'folder' 
   readonly node: Pick<ComposeInit, 'listen' | 'announce' | 'labels' | 'extrasFolder' | 'artifacts'>;
 }
 
-/** Prefers the ports in the first ticket, which the other nodes keep dialing, and therefore never hands its port over. */
+/** Prefers the port in the first ticket, which the other nodes keep dialing. */
 function formerListen({ node: { listen }, remembered: { ticket } }: RejoinInit): ComposeInit['listen'] {
-  const ports = ticket.seeds.flatMap((address) => /\/tcp\/(\d+)/.exec(address)?.[1] ?? []);
-  const [port, standbyPort = 0] = new Set(ports);
+  const port = /\/tcp\/(\d+)/.exec(ticket.seeds[0] ?? '')?.[1];
   if (port === undefined) return listen;
   return 'preferredPort' in listen
-    ? { preferredPort: Number(port), fallbackPort: Number(standbyPort) }
+    ? { preferredPort: Number(port) }
     : listen.map((address) => address.replace(/\/tcp\/0$/, `/tcp/${port}`));
 }
 

@@ -14,6 +14,7 @@ import { DEFAULT_MESH_LIMITS } from '../../../node/adapters/mesh/limits.ts';
 import { listenEverywhere } from '../../../node/adapters/mesh/listen.ts';
 import { newCounters } from '../../../node/adapters/mesh/types.ts';
 import { warnOfLoopbackTicket } from '../../../node/app/options/listen-option.ts';
+import { freePort } from '../../../tools/lab/ports.ts';
 import { startMesh, stopMesh, text } from '../../support/swarm/mesh-helpers.ts';
 import { until } from '../../support/until.ts';
 
@@ -133,8 +134,15 @@ describe('the default listeners', () => {
       if (unavailable.test(address)) throw new Error('cannot listen');
       listening.push(address.replace(/\/0$/, `/${50_000 + listening.length}`));
     };
-    await listenEverywhere({ listen, listenAddresses: () => listening }, 4001);
+    await listenEverywhere({ listen, listenAddresses: () => listening }, { preferredPort: 4001 });
     expect(listening).toEqual(expected);
+  });
+
+  it('fail if a required port is in use, and take it if it is free', async () => {
+    const listen = { preferredPort: await freePort(), isRequired: true };
+    const { mesh } = await startMesh({ listen });
+    expect(new Set(mesh.listenAddresses().map((address) => Number(address.split('/')[4])))).toEqual(new Set([listen.preferredPort]));
+    await expect(startMesh({ listen })).rejects.toThrow('QUILT_PORT_IN_USE');
   });
 
   it('fall back to a free port, and reject an invalid one', async () => {
