@@ -52,6 +52,8 @@ export interface CommonBoot {
   readonly labels: Readonly<Record<string, string>>;
   /** Extra arguments for `join`, such as `--listen` and its value. */
   readonly joinFlags: readonly string[];
+  /** Environment variables for `join`. User data is no place for secrets. */
+  readonly environment?: Readonly<Record<string, string>>;
   /** Working folder of the run on the instance. For scripts, it may be relative to their working directory. */
   readonly folder: string;
 }
@@ -213,7 +215,8 @@ trap leave EXIT`;
 
 /** Returns the script from after the kill timer until shutdown. */
 function bootSteps(init: BootInit, platform: Platform): string {
-  const { bundleSha256, labels, joinFlags, folder } = init;
+  const { bundleSha256, labels, joinFlags, environment = {}, folder } = init;
+  const assignments = Object.entries(environment).map(([name, value]) => `${name}=${shellQuote(value)} `);
   const flags = [...Object.entries(labels).flatMap(([name, value]) => ['--label', `${name}=${value}`]), ...joinFlags];
   return `umask 077
 folder=${shellQuote(folder)}
@@ -227,7 +230,7 @@ ${platform === 'container' ? PYTHON_EXTRACT : 'tar -xzf bundle.tar.gz'} || { log
 ulimit -n 1048576 2>/dev/null || ulimit -n "$(ulimit -H -n)"
 ${TRUST_STEPS}
 ${platform === 'instance' ? INSTALL_LIBATOMIC : ''}${beforeJoinSteps(init)}log 'joining'
-./runtime/node dist/quilt-swarm.mjs join @ticket --data "$folder/data" ${flags.map(shellQuote).join(' ')} $announce${platform === 'host' ? HOST_NAME_FLAG : ''} &
+${assignments.join('')}./runtime/node dist/quilt-swarm.mjs join @ticket --data "$folder/data" ${flags.map(shellQuote).join(' ')} $announce${platform === 'host' ? HOST_NAME_FLAG : ''} &
 node=$!
 trap 'kill -TERM "$node"; wait "$node"; exit 143' TERM INT HUP
 wait "$node"

@@ -14,7 +14,7 @@ import { addressText } from '../../base/host-port.ts';
 import { suggestion } from '../../base/suggest.ts';
 import { junit } from '../../results/present/outputs/junit.ts';
 import { markdown } from '../../results/present/outputs/markdown.ts';
-import { otlp } from '../../results/present/outputs/otlp.ts';
+import { OTLP_PROTOCOL_VARIABLES, otlp } from '../../results/present/outputs/otlp.ts';
 import type { OpenNodeOutput, OutputType } from '../../results/present/outputs/output.ts';
 import { prometheusRemoteWrite } from '../../results/present/outputs/prometheus-rw.ts';
 import { openRowFile, type RowFile } from '../../results/present/outputs/row-file.ts';
@@ -237,6 +237,12 @@ export const outputArgs = ({ out, metricsListen }: OutputFlags): string[] => [
   ...nodeScopedOutputs(out).flatMap((text) => ['--out', text]),
   ...(metricsListen === undefined ? [] : listenArgs(metricsListen)),
 ];
+
+/** Returns the variables, none of them secret, that nodes on separate machines need to send as this one does. */
+export function outputEnvironment({ out = [] }: Partial<OutputFlags>): Record<string, string> {
+  const names = sendsFromNodes({ out }) ? OTLP_PROTOCOL_VARIABLES : [];
+  return Object.fromEntries(names.map((name) => [name, environmentVariable(name)]).filter(([, value]) => value !== undefined));
+}
 
 /** Returns the output arguments for local node `index` (from 1), which listens on the given port plus `index`. */
 export function localOutputArgs({ out, metricsListen }: OutputFlags, index: number): string[] {

@@ -20,6 +20,7 @@ import { isOneCluster, isPodRequest } from '../../../bootstrap/pod-request.ts';
 import { wallNowMs } from '../../adapters/clock.ts';
 import { ok, type Problem, type Result } from '../../base/errors.ts';
 import { allResults } from '../../base/results.ts';
+import { outputEnvironment } from '../compose/outputs.ts';
 import { MESH_PORT } from '../options/listen-option.ts';
 import type { OpenClouds } from './clouds.ts';
 import { priceFlags } from './cost.ts';
@@ -112,6 +113,7 @@ export function commonBoot(context: LaunchRequestContext, request: InstanceReque
       ...(isSpot && type.hasInterruptionNotice === true ? ['--watch-interruption', cloud] : []),
       ...extraJoinArgs,
     ],
+    environment: outputEnvironment(flags),
     folder: type.boot === 'cloud-init' ? BOOT_FOLDER : SCRIPT_FOLDER,
   };
 }

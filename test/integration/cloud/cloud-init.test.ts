@@ -44,7 +44,7 @@ function mockCommand(name: string, body = ''): void {
 function makeBundle(exit: number): string {
   mkdirSync(pathTo('made', 'runtime'), { recursive: true });
   mkdirSync(pathTo('made', 'dist'), { recursive: true });
-  const runtime = `#!/bin/sh\n[ "$1" != --version ] || exec cat "${pathTo('version')}" >&2\nfor word in "$@"; do printf '<%s>' "$word" >>"${pathTo('started')}"; done\ncat ticket >>"${pathTo('started')}"\nexit ${exit}\n`;
+  const runtime = `#!/bin/sh\n[ "$1" != --version ] || exec cat "${pathTo('version')}" >&2\nfor word in "$@"; do printf '<%s>' "$word" >>"${pathTo('started')}"; done\ncat ticket >>"${pathTo('started')}"\nprintf %s "$PROTOCOL" >"${pathTo('protocol')}"\nexit ${exit}\n`;
   writeFileSync(pathTo('made', 'runtime', 'node'), runtime, { mode: 0o755 });
   writeFileSync(pathTo('made', 'dist', 'quilt-swarm.mjs'), '');
   expect(spawnSync('tar', ['-czf', pathTo('bundle'), '-C', pathTo('made'), '.']).status).toBe(0);
@@ -85,6 +85,11 @@ describe('instance boot', () => {
     expect(status).toBe(0);
     expect(calls()[0]).toContain(' --on-active=4500 ');
     expect(calls().filter((call) => /^(poweroff|shutdown|systemctl)/.test(call))).toEqual([]);
+  });
+
+  it('starts the node with the given environment', () => {
+    boot({ bundleSha256: makeBundle(0), environment: { PROTOCOL: "it's $HOME" } });
+    expect(readFileSync(pathTo('protocol'), 'utf8')).toBe("it's $HOME");
   });
 
   it('sets the kill timer first, joins with the ticket from a private file, and powers off when the node exits', () => {

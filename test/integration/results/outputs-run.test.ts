@@ -5,7 +5,7 @@ import { readFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import type { Summary } from '../../../node/results/schemas/summary-types.ts';
 import { freePort } from '../../../tools/lab/ports.ts';
 import { readExposition } from '../../support/results/exposition.ts';
@@ -79,6 +79,8 @@ describe('a run with outputs', () => {
     const sink = await receiver();
     harness.environment.QUILT_OUT_HEADERS = 'x-scope-orgid=load%20team';
     harness.environment.OTEL_EXPORTER_OTLP_HEADERS = 'authorization=Bearer%20sesame';
+    harness.environment.OTEL_EXPORTER_OTLP_PROTOCOL = 'http/json';
+    onTestFinished(() => void delete harness.environment.OTEL_EXPORTER_OTLP_PROTOCOL);
     const outputFlags = [
       '--out',
       `otlp=${sink.url}`,

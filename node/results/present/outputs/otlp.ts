@@ -6,14 +6,15 @@ import { ok } from '../../../base/errors.ts';
 import type { MetricSnapshot } from '../../../stats/metrics/metric-snapshot.ts';
 import { outputUrl, parseOutputHeaders } from './address.ts';
 import { otlpMetrics, otlpRejection } from './codec/otlp-metrics.ts';
-import { OTLP_PROTOCOLS, otlpPoster } from './otlp-encoding.ts';
+import { encodingHint, OTLP_PROTOCOLS, otlpPoster } from './otlp-encoding.ts';
 import type { OutputType } from './output.ts';
 import { BatchSender, postByFetch } from './sender.ts';
 
 const NAME = 'otlp';
 const HEADERS_VARIABLE = 'OTEL_EXPORTER_OTLP_HEADERS';
+const PROTOCOL_VARIABLE = 'OTEL_EXPORTER_OTLP_PROTOCOL';
 /** The first that is set applies. */
-const PROTOCOL_VARIABLES = ['OTEL_EXPORTER_OTLP_METRICS_PROTOCOL', 'OTEL_EXPORTER_OTLP_PROTOCOL'];
+export const OTLP_PROTOCOL_VARIABLES = ['OTEL_EXPORTER_OTLP_METRICS_PROTOCOL', PROTOCOL_VARIABLE];
 const PATH = '/v1/metrics';
 
 /** OTLP/HTTP, "Retryable Response Codes". After any other error the batch is dropped, and the next one carries its cumulative totals. */
@@ -31,11 +32,12 @@ export const otlp: OutputType = {
     if (!headers.ok) return headers;
     const path = url.value.pathname.replace(/\/+$/, '');
     url.value.pathname = path.endsWith(PATH) ? path : `${path}${PATH}`;
-    const variable = PROTOCOL_VARIABLES.find((name) => environment(name));
-    const protocol = OTLP_PROTOCOLS.find((known) => variable !== undefined && known === environment(variable)?.trim().toLowerCase());
+    const variable = OTLP_PROTOCOL_VARIABLES.find((name) => environment(name));
+    const chosen = OTLP_PROTOCOLS.find((known) => variable !== undefined && known === environment(variable)?.trim().toLowerCase());
+    const protocol = chosen ?? 'http/protobuf';
     return ok((components) => {
       // The variable is often set to grpc for other programs on the machine.
-      if (variable !== undefined && protocol === undefined)
+      if (variable !== undefined && chosen === undefined)
         components.note('warning', `--out ${NAME}: ${variable} is ignored, because it is neither ${OTLP_PROTOCOLS.join(' nor ')}`);
       const sender = new BatchSender({
         ...components,
@@ -44,6 +46,7 @@ export const otlp: OutputType = {
         url: url.value.href,
         rejection: otlpRejection,
         isRetryable: (status) => RETRYABLE.has(status),
+        rejectionHint: (status) => encodingHint(status, protocol, variable ?? PROTOCOL_VARIABLE),
         headers: { 'user-agent': 'quilt-swarm', ...headers.value },
         post: otlpPoster(postByFetch, protocol),
       });

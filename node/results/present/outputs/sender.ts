@@ -18,6 +18,8 @@ export interface BatchSenderInit extends OutputComponents {
   readonly rejection?: (response: string) => PartialRejection | null;
   /** Returns true for statuses that are retried. Default: 429 and all 5xx. */
   readonly isRetryable?: (status: number) => boolean;
+  /** Returns what the user can do about a batch that was rejected with this status, or null. */
+  readonly rejectionHint?: (status: number) => string | null;
   readonly post?: PostBatch;
 }
 
@@ -52,6 +54,7 @@ const backoffMs = exponentialBackoff({ firstMs: 500, maxMs: 30_000 });
 const RETRY_AFTER_MS_MAX = 60_000;
 const RESPONSE_BYTES_MAX = 64 * 1024;
 const NOTES_MAX = 20;
+const CREDENTIALS_HINT = 'pass credentials in environment variables (docs/results/outputs.md)';
 
 /** The default retryable statuses: rate limiting and server errors. */
 const isRetryableStatus = (status: number): boolean => status === 429 || status >= 500;
@@ -215,8 +218,8 @@ export class BatchSender {
   #recordRejectedBatch({ status, text }: BatchResponse): void {
     this.#failures += 1;
     const why = text.replaceAll(/\s+/g, ' ').trim().slice(0, 200);
-    const hint = status === 401 || status === 403 ? '; pass credentials in environment variables (docs/results/outputs.md)' : '';
-    this.#lastFailure = `rejected a batch with status ${status}${why === '' ? '' : `: ${why}`}${hint}`;
+    const hint = status === 401 || status === 403 ? CREDENTIALS_HINT : this.#init.rejectionHint?.(status);
+    this.#lastFailure = `rejected a batch with status ${status}${why === '' ? '' : `: ${why}`}${hint ? `; ${hint}` : ''}`;
     if (this.#failures === 1) this.#notify('warning', `${redactedUrl(this.#init.url)} ${this.#lastFailure}`);
   }
 

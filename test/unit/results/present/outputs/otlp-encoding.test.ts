@@ -1,29 +1,36 @@
 // Tests the choice between JSON and protobuf for OTLP. dashboard.test.ts has a real receiver for the protobuf messages.
 
-import { expect, it } from 'vitest';
+import { assert, expect, it, onTestFinished } from 'vitest';
 import { otlpRejection } from '../../../../../node/results/present/outputs/codec/otlp-metrics.ts';
-import { type OtlpProtocol, otlpPoster } from '../../../../../node/results/present/outputs/otlp-encoding.ts';
+import { otlp } from '../../../../../node/results/present/outputs/otlp.ts';
+import { otlpPoster } from '../../../../../node/results/present/outputs/otlp-encoding.ts';
+import type { MetricSnapshot } from '../../../../../node/stats/metrics/metric-snapshot.ts';
+import { createManualRuntimeClock } from '../../../../../tools/sim/runtime/manual-runtime-clock.ts';
+import { startMetricsReceiver } from '../../../../support/results/metrics-receiver.ts';
+import { unwrap } from '../../../../support/unwrap.ts';
 
 const BODY = new TextEncoder().encode('{"resourceMetrics":[{}]}');
 const { signal } = new AbortController();
 
-it.each<[string, OtlpProtocol | undefined, number, number, string, number]>([
-  ['accepts both', undefined, 200, 200, 'json json', 200],
-  ['needs protobuf', undefined, 400, 200, 'json protobuf protobuf', 200],
-  ['rejects the data as JSON, and protobuf as such', undefined, 400, 415, 'json protobuf json protobuf', 400],
-  ['needs credentials', undefined, 401, 401, 'json json', 401],
-  ['is sent protobuf by choice', 'http/protobuf', 200, 200, 'protobuf protobuf', 200],
-  ['is sent JSON by choice', 'http/json', 415, 200, 'json json', 415],
-])('posts two batches to a receiver that %s', async (_, chosen, jsonStatus, protobufStatus, expected, lastStatus) => {
-  const sent: string[] = [];
-  const post = otlpPoster(async (_url, headers) => {
-    const isJson = headers['content-type'] === 'application/json';
-    sent.push(isJson ? 'json' : 'protobuf');
-    return { status: isJson ? jsonStatus : protobufStatus, retryAfter: null, text: '' };
-  }, chosen);
-  await post('', {}, BODY, signal);
-  expect(await post('', {}, BODY, signal)).toMatchObject({ status: lastStatus });
-  expect(sent.join(' ')).toBe(expected);
+const source = { id: 'n1', name: 'node-1', vendor: '', region: '' };
+const SNAPSHOT: MetricSnapshot = { families: [], source, run: 'r1', version: '1', startWallMs: 0, wallMs: 1 };
+const [GENERAL, METRICS] = ['OTEL_EXPORTER_OTLP_PROTOCOL', 'OTEL_EXPORTER_OTLP_METRICS_PROTOCOL'];
+
+it.each<[Record<string, string>, number, string, string | undefined]>([
+  [{}, 415, 'application/x-protobuf', `${GENERAL}=http/json`],
+  [{}, 413, 'application/x-protobuf', undefined],
+  [{ [GENERAL]: 'grpc' }, 400, 'application/x-protobuf', `${GENERAL}=http/json`],
+  [{ [GENERAL]: 'http/json' }, 400, 'application/json', `${GENERAL}=http/protobuf`],
+  [{ [GENERAL]: 'http/protobuf', [METRICS]: 'http/json' }, 415, 'application/json', `${METRICS}=http/protobuf`],
+])('with %j, a receiver that returns %i gets one %s, and the advice is %s', async (variables, status, contentType, advice) => {
+  const receiver = await startMetricsReceiver(status);
+  onTestFinished(receiver.close);
+  const failures: string[] = [];
+  assert(otlp.scope === 'node');
+  const open = unwrap(otlp.check(receiver.url, { environment: (name) => variables[name], random: () => 0 }));
+  await open({ clock: createManualRuntimeClock(), note() {}, onFailure: (text) => failures.push(text) }).finish(SNAPSHOT, 1000);
+  expect(receiver.received.map(({ headers }) => headers['content-type'])).toEqual([contentType]);
+  expect(failures.map((text) => /set (\S+);/.exec(text)?.[1])).toEqual([advice]);
 });
 
 it('reads rejected data points and error messages from protobuf responses', async () => {
